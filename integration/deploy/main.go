@@ -3,8 +3,8 @@
 //
 //	go run ./deploy [-setups "groupkit,kgo"]
 //
-// `make bench-deploy` runs it, and it prints a table. simulate/deploy_test.go measures the same in virtual
-// time, for docs/deploys.md.
+// `make bench-deploy` runs it, and it prints the table of docs/deploys.md. simulate/deploy_test.go
+// measures the same in virtual time, for CI.
 package main
 
 import (
@@ -14,14 +14,14 @@ import (
 	"log"
 	"os"
 	"os/signal"
-	"slices"
 	"syscall"
 
 	"github.com/groupkit/groupkit/integration/cluster"
 )
 
-// together is how many setups are measured at the same time. More would need more than two processors.
-const together = 3
+// together is how many setups are measured at the same time. With more, records wait for one of two
+// processors, and that would be measured.
+const together = 2
 
 func main() {
 	if os.Getenv(memberVariable) != "" {
@@ -57,13 +57,20 @@ func compare(ctx context.Context, names string) (err error) {
 			err = closed
 		}
 	}()
-	var results []result
-	for some := range slices.Chunk(setups, together) {
-		more, err := try(ctx, c, some)
+	// Neighbours go into different trials, because two setups in Java take too long to start together.
+	trials := make([][]setup, (len(setups)+together-1)/together)
+	for i, s := range setups {
+		trials[i%len(trials)] = append(trials[i%len(trials)], s)
+	}
+	results := make([]result, len(setups))
+	for n, some := range trials {
+		measured, err := try(ctx, c, some)
 		if err != nil {
 			return err
 		}
-		results = append(results, more...)
+		for i, r := range measured {
+			results[n+i*len(trials)] = r
+		}
 	}
 	fmt.Print(table(results))
 	return nil

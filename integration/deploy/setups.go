@@ -24,12 +24,12 @@ type setup struct {
 }
 
 var setups = []setup{
-	{Name: "groupkit", run: runGroupkit(func(seat, *member.Config) {})},
-	{Name: "groupkit static", run: runGroupkit(func(s seat, config *member.Config) {
-		config.Client = append(config.Client, kgo.InstanceID(s.Name))
-	})},
 	{Name: "groupkit HandOver", run: runGroupkit(func(s seat, config *member.Config) {
 		config.HandOver = true
+		config.Client = append(config.Client, kgo.InstanceID(s.Name))
+	})},
+	{Name: "groupkit", run: runGroupkit(func(seat, *member.Config) {})},
+	{Name: "groupkit static", run: runGroupkit(func(s seat, config *member.Config) {
 		config.Client = append(config.Client, kgo.InstanceID(s.Name))
 	})},
 	{Name: "groupkit Hold", run: runGroupkit(func(s seat, config *member.Config) {

@@ -9,15 +9,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// createTopic creates the topic on these brokers, which have as many partitions each, without replicas:
-// what these cost is not measured.
-func createTopic(ctx context.Context, client *kgo.Client, name string, brokers []int32) error {
+// createTopic creates the topic on one broker, without replicas. Each further broker would add a fetch for
+// each member and tick, and on a small machine records would wait for a processor.
+func createTopic(ctx context.Context, client *kgo.Client, name string, broker int32) error {
 	topic := kmsg.NewCreateTopicsRequestTopic()
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, -1, -1
 	for partition := range int32(partitions) {
 		assignment := kmsg.NewCreateTopicsRequestTopicReplicaAssignment()
 		assignment.Partition = partition
-		assignment.Replicas = []int32{brokers[int(partition)%len(brokers)]}
+		assignment.Replicas = []int32{broker}
 		topic.ReplicaAssignment = append(topic.ReplicaAssignment, assignment)
 	}
 	one := kmsg.NewCreateTopicsRequestTopicConfig()

@@ -59,7 +59,7 @@ func try(ctx context.Context, c *cluster.Cluster, setups []setup) ([]result, err
 	return t.run(ctx)
 }
 
-// prepare creates the topic on two brokers, and groups that the third coordinates.
+// prepare creates the topic on one broker, and groups that another coordinates.
 func (t *trial) prepare(ctx context.Context, setups []setup) error {
 	admin := kadm.NewClient(t.client)
 	for n := 0; len(t.groups) < len(setups); n++ {
@@ -75,7 +75,7 @@ func (t *trial) prepare(ctx context.Context, setups []setup) error {
 		}
 	}
 	others := slices.DeleteFunc(t.cluster.NodeIDs(), func(id int32) bool { return id == t.leads })
-	return createTopic(ctx, t.client, t.topic, others)
+	return createTopic(ctx, t.client, t.topic, others[0])
 }
 
 func (t *trial) run(ctx context.Context) (results []result, err error) {
@@ -213,7 +213,7 @@ func (t *trial) each(ctx context.Context, lasts time.Duration, do func(context.C
 // calm waits until partitions have a handler while nothing happens. If they seem to have none, other
 // programs keep the machine busy, and what would be measured is not what the setups cost.
 func (t *trial) calm(ctx context.Context) error {
-	const look, most = 10 * time.Second, 0.01 // of the time of all partitions
+	const look, most = 10 * time.Second, 0.001 // of the time of all partitions
 	for deadline := time.Now().Add(busy); ; {
 		s := span{from: time.Now()}
 		s.to = s.from.Add(look)
@@ -228,9 +228,9 @@ func (t *trial) calm(ctx context.Context) error {
 			return nil
 		}
 		if time.Now().After(deadline) {
-			return fmt.Errorf("the machine is too busy to measure anything: records wait %.0f %% of the time although nothing happens; try again when less else runs", 100*worst)
+			return fmt.Errorf("the machine is too busy to measure anything: records wait %.1f %% of the time although nothing happens; try again when less else runs", 100*worst)
 		}
-		log.Printf("the machine is busy: records wait %.0f %% of the time although nothing happens", 100*worst)
+		log.Printf("the machine is busy: records wait %.1f %% of the time although nothing happens", 100*worst)
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 )
 
 // tick is the time between two records of a partition.
-const tick = 100 * time.Millisecond
+const tick = 200 * time.Millisecond
 
 // write writes a record to each partition every tick until ctx ends, and returns when all are written.
 func write(ctx context.Context, seeds []string, topic string, w *writes) error {
