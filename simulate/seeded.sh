@@ -3,13 +3,13 @@
 # select, the order of maps, math/rand, and timers of the same time. It prints the overlay
 # for `go build -overlay`, and fails where this version of Go has other lines than it edits.
 set -euo pipefail
-source=$(go env GOROOT)/src/runtime
+source=$(go env GOROOT)/src
 folder=$1/runtime-$(cat "$(go env GOROOT)/VERSION" "$0" | sha256sum | cut -c1-12)
 if [ -e "$folder/overlay.json" ]; then
   echo "$folder/overlay.json"
   exit
 fi
-rm -rf "$folder" && mkdir -p "$folder"
+rm -rf "$folder" && mkdir -p "$folder"/{runtime,context}
 
 # edit FILE OLD NEW replaces the only place that has OLD.
 edit() {
@@ -23,31 +23,43 @@ edit() {
   printf '%s\n' "${text/"$2"/"$3"}" >"$folder/$1"
 }
 
-edit rand.go 'globalRand.state.Init(*seed)' '*seed = [32]byte{}; globalRand.state.Init(*seed)'
-edit rand.go 'func rand() uint64 {' 'func rand() uint64 {
+edit runtime/rand.go 'globalRand.state.Init(*seed)' '*seed = [32]byte{}; globalRand.state.Init(*seed)'
+edit runtime/rand.go 'func rand() uint64 {' 'func rand() uint64 {
 	if getg().bubble != nil {
 		return simRand()
 	}'
-edit select.go 'cheaprandn(uint32(norder + 1))' 'simRandn(uint32(norder + 1))'
-edit time.go 't.rand = cheaprand()' 't.rand = uint32(simRand())'
+edit runtime/select.go 'cheaprandn(uint32(norder + 1))' 'simRandn(uint32(norder + 1))'
+edit runtime/time.go 't.rand = cheaprand()' 't.rand = uint32(simRand())'
 # Nobody is interrupted, nor overtaken by what the runtime does in the background.
-edit proc.go 'forcePreemptNS = 10 *' 'forcePreemptNS = 100000 *'
-edit proc.go 'runqput(mp.p.ptr(), gp, next)' 'runqput(mp.p.ptr(), gp, next && gp.bubble != nil)'
+edit runtime/proc.go 'newm(sysmon, nil, -1)' ''
+edit runtime/proc.go 'runqput(mp.p.ptr(), gp, next)' 'runqput(mp.p.ptr(), gp, next && gp.bubble != nil)'
+# A context ends its children by their age. In their map they lie by their addresses, which no seed decides.
+edit context/context.go '"sync/atomic"' '"sync/atomic"; "maps"; "slices"'
+edit context/context.go 'children map[canceler]struct{}' 'born int; children map[canceler]int'
+edit context/context.go 'make(map[canceler]struct{})' 'make(map[canceler]int)'
+edit context/context.go 'p.children[child] = struct{}{}' 'p.born++; p.children[child] = p.born'
+edit context/context.go 'for child := range c.children {' 'var children []canceler
+	if len(c.children) > 0 {
+		children = slices.SortedFunc(maps.Keys(c.children), func(a, b canceler) int { return c.children[a] - c.children[b] })
+	}
+	for _, child := range children {'
 # A lock goes to whoever waited for it for a millisecond, which has to be no matter of real time.
-edit sema.go 'func internal_sync_nanotime() int64 {' 'func internal_sync_nanotime() int64 {
+edit runtime/sema.go 'func internal_sync_nanotime() int64 {' 'func internal_sync_nanotime() int64 {
 	if getg().bubble != nil {
 		return 1
 	}'
 # The clock goes on also while somebody waits for a lock that is held over a request.
-edit runtime2.go 'isIdleInSynctest = [len(waitReasonStrings)]bool{' 'isIdleInSynctest = [len(waitReasonStrings)]bool{
+edit runtime/runtime2.go 'isIdleInSynctest = [len(waitReasonStrings)]bool{' 'isIdleInSynctest = [len(waitReasonStrings)]bool{
 	waitReasonSyncMutexLock:    true,
 	waitReasonSyncRWMutexLock:  true,
 	waitReasonSyncRWMutexRLock: true,'
 # Not for the seed but for speed: most goroutines need more stack than they begin with, and without a
 # collector nobody learns how much.
-edit stack.go 'startingStackSize uint32 = fixedStack' 'startingStackSize uint32 = 4 * fixedStack'
+edit runtime/stack.go 'startingStackSize uint32 = fixedStack' 'startingStackSize uint32 = 16 * fixedStack'
+# All memory is new without a collector, and in small pages the kernel takes long to hand it out.
+edit runtime/mem_linux.go '// Disable huge pages if the GODEBUG for it is set.' 'sysHugePageOS(v, n)'
 
-cat >>"$folder/rand.go" <<'END'
+cat >>"$folder/runtime/rand.go" <<'END'
 
 // simState is what seeded.go sets.
 //
@@ -77,8 +89,8 @@ END
 {
   printf '{"Replace": {'
   comma=
-  for file in "$folder"/*.go; do
-    printf '%s\n  "%s/%s": "%s"' "$comma" "$source" "$(basename "$file")" "$file"
+  for file in "$folder"/*/*.go; do
+    printf '%s\n  "%s/%s": "%s"' "$comma" "$source" "${file#"$folder"/}" "$file"
     comma=,
   done
   printf '\n}}\n'

@@ -26,6 +26,8 @@ var (
 	hours  = flag.Float64("hours", 1, "virtual hours of the walk")
 	faults = flag.String("faults", strings.Join(append(slices.Sorted(maps.Keys(kindsOfFaults)), mixed), ","), "what goes wrong in it; "+resets+" is one more")
 	events = flag.Bool("events", false, "log every event of the walk as it comes")
+
+	timeouts = flag.String("timeouts", "short", "of the members: short or usual")
 )
 
 // mixed is no fault by itself: in walks with an even seed some members speak KIP-848, and the
@@ -47,19 +49,38 @@ var kindsOfFaults = map[string]func(w *walk, h *Host, d time.Duration){
 }
 
 const (
-	brokers  = 3
-	session  = 10 * time.Second
-	interval = 500 * time.Millisecond
-
+	brokers     = 3
 	longestWork = 3 * time.Second // on some records
+)
+
+// A pace is the timeouts of a walk. How often faults come and how long they last goes by the session.
+type pace struct {
+	session, rebalance time.Duration
+
+	// The time between heartbeats.
+	classic, consumer, candidate time.Duration
 
 	// Once nothing goes wrong any more, somebody leads and nothing moves after this time.
-	rest = 2 * time.Minute
-)
+	rest time.Duration
+}
+
+var paces = map[string]pace{
+	// More happens in an hour.
+	"short": {
+		session: 10 * time.Second, rebalance: 30 * time.Second, rest: 2 * time.Minute,
+		classic: time.Second, consumer: time.Second, candidate: 500 * time.Millisecond,
+	},
+	// The defaults of kgo and of brokers. Faults outlast the timeouts of requests and of rounds.
+	"usual": {
+		session: 45 * time.Second, rebalance: time.Minute, rest: 5 * time.Minute,
+		classic: 3 * time.Second, consumer: 5 * time.Second, candidate: 3 * time.Second,
+	},
+}
 
 // A walk starts and ends processes at random times and has things go wrong around them.
 // Now and then it stops that, and looks whether the group comes to rest.
 type walk struct {
+	pace
 	t     *T
 	c     *Cluster
 	kind  string
@@ -99,19 +120,22 @@ type walking struct {
 func TestWalk(t *testing.T) {
 	kind := []string{"Elect", "Run", "Hooks"}[*seed%3]
 	byKey := kind == "Run" && *seed%4 == 3 // 7, 19, 31 …
+	pace, known := paces[*timeouts]
+	if !known {
+		t.Fatalf("TIMEOUTS is %q; set it to short or usual", *timeouts)
+	}
 	setup := Setup{Seed: *seed, Brokers: brokers, Last: 60, Config: map[string]string{
-		// KIP-848 as quick as the classic protocol in these walks.
-		"group.consumer.session.timeout.ms":        fmt.Sprint(session.Milliseconds()),
-		"group.consumer.min.session.timeout.ms":    fmt.Sprint(session.Milliseconds()),
-		"group.consumer.heartbeat.interval.ms":     "1000",
-		"group.consumer.min.heartbeat.interval.ms": "1000",
+		"group.consumer.session.timeout.ms":        fmt.Sprint(pace.session.Milliseconds()),
+		"group.consumer.min.session.timeout.ms":    fmt.Sprint(pace.session.Milliseconds()),
+		"group.consumer.heartbeat.interval.ms":     fmt.Sprint(pace.consumer.Milliseconds()),
+		"group.consumer.min.heartbeat.interval.ms": fmt.Sprint(pace.consumer.Milliseconds()),
 	}}
 	if *events {
 		setup.Last = 0
 	}
 	simulate(t, setup, func(t *T, c *Cluster) {
 		from := realTime()
-		w := &walk{t: t, c: c, kind: kind, byKey: byKey, assigned: make(map[string]time.Time), random: rand.New(rand.NewPCG(*seed, 0))}
+		w := &walk{pace: pace, t: t, c: c, kind: kind, byKey: byKey, assigned: make(map[string]time.Time), random: rand.New(rand.NewPCG(*seed, 0))}
 		w.faults = strings.Split(*faults, ",")
 		if i := slices.Index(w.faults, mixed); i >= 0 {
 			w.faults, w.mixed = slices.Delete(w.faults, i, i+1), *seed%2 == 0
@@ -133,10 +157,10 @@ func TestWalk(t *testing.T) {
 		for _, p := range c.PartitionInfos("t") {
 			records += p.HighWatermark
 		}
-		fmt.Printf("walk %d: %s, %.1f virtual hours, %d rounds, %d faults, %d processes, %d records%s in %.0f s, log %x\n",
-			*seed, kind, time.Since(t.began).Hours(), w.rounds, w.faulty, w.started, records, done, (realTime() - from).Seconds(), t.all.Sum(nil))
+		fmt.Printf("walk %d: %s, %s timeouts, %.1f virtual hours, %d rounds, %d faults, %d processes, %d records%s in %.0f s, log %x\n",
+			*seed, kind, *timeouts, time.Since(t.began).Hours(), w.rounds, w.faulty, w.started, records, done, (realTime() - from).Seconds(), t.all.Sum(nil))
 		if t.Failed() {
-			fmt.Printf("This repeats it exactly: make simulate SEED=%d HOURS=%g FAULTS=%s\n", *seed, *hours, *faults)
+			fmt.Printf("This repeats it exactly: make simulate SEED=%d HOURS=%g TIMEOUTS=%s FAULTS=%s\n", *seed, *hours, *timeouts, *faults)
 		}
 	})
 }
@@ -157,19 +181,20 @@ func (w *walk) walk() {
 		if w.kind != "Run" {
 			return func() {}
 		}
-		return w.c.Produce("t", 5*time.Second, keys...)
+		return w.c.Produce("t", w.session/2, keys...)
 	}
 	stop := produce()
-	next := 20 * time.Minute
+	troubled := 120 * w.session // between two rests
+	next := troubled
 	for time.Since(w.t.began).Hours() < *hours && !w.t.Failed() {
 		w.step()
-		pause := []time.Duration{interval, session, 3 * session}[w.roll(3)]
+		pause := []time.Duration{500 * time.Millisecond, w.session, 3 * w.session}[w.roll(3)]
 		time.Sleep(time.Duration(w.roll(int(pause))))
 		if time.Since(w.t.began) > next {
 			stop()
 			w.checkRest()
 			stop = produce()
-			next = time.Since(w.t.began) + 20*time.Minute
+			next = time.Since(w.t.began) + troubled
 		}
 	}
 	stop()
@@ -180,7 +205,7 @@ func (w *walk) walk() {
 // it. That may fail; what CheckCommits holds members to may not.
 func (w *walk) resetOffsets() {
 	w.reset++
-	h, when := w.c.Host(fmt.Sprint(resetter, w.reset)), time.Duration(w.roll(int(session)))
+	h, when := w.c.Host(fmt.Sprint(resetter, w.reset)), time.Duration(w.roll(int(w.session)))
 	// Not far back: all has to be handled again when the group comes to rest.
 	to := max(0, w.c.PartitionInfos("t")[0].HighWatermark-int64(w.roll(50)))
 	w.t.Logf("%s resets the group to %d", h.Name, to)
@@ -234,7 +259,7 @@ func (w *walk) fault(h *Host) {
 	if w.calm {
 		return
 	}
-	kind, d := w.faults[w.roll(len(w.faults))], time.Duration(w.roll(int(2*session)))
+	kind, d := w.faults[w.roll(len(w.faults))], time.Duration(w.roll(int(2*w.session)))
 	w.mu.Lock()
 	w.faulty++
 	w.mu.Unlock()
@@ -249,7 +274,7 @@ func (w *walk) checkRest() {
 	w.calm = true
 	w.c.heal()
 	w.c.SlowReplication(0)
-	time.Sleep(rest)
+	time.Sleep(w.rest)
 	w.mu.Lock()
 	joins := w.joins
 	w.mu.Unlock()
@@ -264,7 +289,7 @@ func (w *walk) checkRest() {
 			}
 		}
 		if leading != want {
-			w.t.Errorf("%s after the last fault %d of %d processes lead, not %d", rest, leading, len(w.processes), want)
+			w.t.Errorf("%s after the last fault %d of %d processes lead, not %d", w.rest, leading, len(w.processes), want)
 		}
 		time.Sleep(time.Minute)
 	}
@@ -272,7 +297,7 @@ func (w *walk) checkRest() {
 	joins = w.joins - joins
 	w.mu.Unlock()
 	if joins > 0 {
-		w.t.Errorf("the group did not come to rest within %s after the last fault: members joined %d times", rest, joins)
+		w.t.Errorf("the group did not come to rest within %s after the last fault: members joined %d times", w.rest, joins)
 	}
 	if w.kind == "Run" {
 		for _, p := range w.c.PartitionInfos("t") {
@@ -316,15 +341,15 @@ func (w *walk) event(h *Host) func(member.Event) {
 
 func (w *walk) elect(h *Host) *walking {
 	e := h.Elect("e", member.ElectionConfig{
-		Priority: int32(w.roll(3)), OnEvent: w.event(h), SessionTimeout: session, HeartbeatInterval: interval,
+		Priority: int32(w.roll(3)), OnEvent: w.event(h), SessionTimeout: w.session, HeartbeatInterval: w.candidate,
 	})
 	return &walking{host: h, leading: e.Leading, close: e.Close}
 }
 
-// options are shorter timeouts than the default ones, so that more happens in an hour.
 func (w *walk) options() []kgo.Opt {
 	return []kgo.Opt{
-		kgo.SessionTimeout(session), kgo.HeartbeatInterval(time.Second), kgo.RebalanceTimeout(3 * session), kgo.FetchMaxWait(5 * time.Second),
+		kgo.SessionTimeout(w.session), kgo.HeartbeatInterval(w.classic), kgo.RebalanceTimeout(w.rebalance), kgo.FetchMaxWait(w.session / 2),
+		kgo.DisableClientMetrics(), // which only kfake would read
 	}
 }
 
@@ -369,13 +394,13 @@ func (w *walk) drain(who, successor string) time.Duration {
 	w.mu.Lock()
 	converted, assigned := w.converted, w.assigned[successor]
 	w.mu.Unlock()
-	if converted.IsZero() || time.Since(converted) >= 2*session {
+	if converted.IsZero() || time.Since(converted) >= 2*w.session {
 		return 0
 	}
 	_, kip848 := w.kip848.Load(who)
 	_, succeeds := w.kip848.Load(successor)
 	if !kip848 || !succeeds && !assigned.IsZero() && assigned.Before(converted) {
-		return session + longestWork
+		return w.session + longestWork
 	}
 	return 0
 }

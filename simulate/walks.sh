@@ -4,9 +4,12 @@
 #
 #   SEED     the first seed (1, or the first that RESULTS has not)
 #   WALKS    how many walks: 7, or 1 if SEED is set
-#   HOURS    virtual hours in each (1); a walk takes 300 MB of memory for each of them
+#   HOURS    virtual hours in each (1); a walk takes 300 MB of memory for each of them, with
+#            usual timeouts 100 MB
 #   FAULTS   what goes wrong, of cut,early,late,load,lost,move,slow,mixed (all of them), and reset,
 #            which is none: the offsets of groups are changed while they run
+#   TIMEOUTS short: sessions of 10 s (the default); usual: those of 45 s and the heartbeats that
+#            consumers have by default, with faults that are longer and rarer by as much
 #   EVENTS   log every event
 #   RESULTS  a file that gets a line for each walk; the sum is that of all lines in it. What a walk
 #            that failed has printed is kept beside it.
@@ -21,7 +24,7 @@ results=${results:-$work/results}
 touch "$results"
 last=$(sed -n 's/^walk \([0-9]*\):.*/\1/p' "$results" | sort -n | tail -1)
 first=${SEED:-$((${last:-0} + 1))} walks=${WALKS:-$([ -n "${SEED:-}" ] && echo 1 || echo 7)}
-flags=(-test.run 'TestWalk$' -test.timeout 2h -hours "${HOURS:-1}")
+flags=(-test.run 'TestWalk$' -test.timeout 2h -hours "${HOURS:-1}" -timeouts "${TIMEOUTS:-short}")
 [[ "${FAULTS:-all}" = all ]] || flags+=(-faults "$FAULTS")
 [ -z "${EVENTS:-}" ] || flags+=(-events -test.v)
 
@@ -31,10 +34,20 @@ overlay=$(./seeded.sh "$built")
 cp -r "$built/classes" "$work/classes"
 go test -c -tags synctests,seeded -overlay "$overlay" -o "$work/walk" .
 
+# processor SLOT prints where a walk and its coordinators run. They take turns, and to wake each other on
+# two processors takes longer than most requests do.
+processor() {
+  taskset -cp $$ | sed 's/.*: //' | tr , '\n' | awk -F- '{ for (n = $1; n <= $NF; n++) print n }' | sed -n "$(($1 + 1))p"
+}
+
+# Java's best compiler pays off after some minutes.
+compiler=$((walks < 50 ? 1 : 4))
+
 # coordinate SLOT keeps a process for all walks of the slot, because it is slow at first.
 coordinate() {
   while [ -e "$work/$1.in" ]; do
-    java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xmx256m -Dorg.slf4j.simpleLogger.defaultLogLevel=error \
+    taskset -c "$(processor "$1")" java -XX:+UseSerialGC -XX:TieredStopAtLevel=$compiler -Xmx256m -XX:+UseTransparentHugePages \
+      -Xlog:disable -XX:MaxJavaStackTraceDepth=4 -Dorg.slf4j.simpleLogger.defaultLogLevel=error \
       -cp "$work/classes:$built/coordinator/*" org.apache.kafka.coordinator.group.Simulation \
       <"$work/$1.in" >"$work/$1.out" 2>>"$work/$1.err" || true
   done
@@ -54,7 +67,7 @@ done
 walk() {
   local output=$work/$1 code=0 line
   : >"$work/$SLOT.err"
-  GROUPKIT_COORDINATORS=$work/$SLOT "$work/walk" -seed "$@" >"$output" 2>&1 || code=$?
+  GROUPKIT_COORDINATORS=$work/$SLOT taskset -c "$(processor "$SLOT")" "$work/walk" -seed "$@" >"$output" 2>&1 || code=$?
   [ $code = 0 ] || cat "$work/$SLOT.err" >>"$output"
   line=$(grep '^walk ' "$output" || echo "walk $1: ended early")
   if [ $code = 0 ]; then
@@ -67,10 +80,11 @@ walk() {
   rm "$output"
   return $code
 }
-export -f walk
+export -f walk processor
 
-# One processor, and no garbage collector, which would change who runs first.
-export work results GROUPKIT_SIMULATE=$work GOMAXPROCS=1 GOGC=off GOMEMLIMIT=off
+# One processor, and no garbage collector, which would change who runs first. Stacks keep the size that
+# seeded.sh gives them.
+export work results GROUPKIT_SIMULATE=$work GOMAXPROCS=1 GOGC=off GOMEMLIMIT=off GODEBUG=adaptivestackstart=0
 began=$(date +%s)
 code=0
 seq "$first" $((first + walks - 1)) | xargs -P "$slots" --process-slot-var SLOT -I SEED bash -c 'walk "$@"' walk SEED "${flags[@]}" || code=1
