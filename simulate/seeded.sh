@@ -43,6 +43,10 @@ edit context/context.go 'for child := range c.children {' 'var children []cancel
 		children = slices.SortedFunc(maps.Keys(c.children), func(a, b canceler) int { return c.children[a] - c.children[b] })
 	}
 	for _, child := range children {'
+# select goes through its channels by their age too, because it starts their timers in that order.
+edit runtime/chan.go 'lock mutex' 'lock mutex; born uintptr'
+edit runtime/chan.go 'c.dataqsiz = uint(size)' 'c.dataqsiz = uint(size); c.born = atomic.Xadduintptr(&simChannels, 1)'
+edit runtime/select.go 'return uintptr(unsafe.Pointer(c))' 'return c.born'
 # A lock goes to whoever waited for it for a millisecond, which has to be no matter of real time.
 edit runtime/sema.go 'func internal_sync_nanotime() int64 {' 'func internal_sync_nanotime() int64 {
 	if getg().bubble != nil {
@@ -65,6 +69,9 @@ cat >>"$folder/runtime/rand.go" <<'END'
 //
 //go:linkname simState
 var simState uint64
+
+// simChannels is how many channels were made.
+var simChannels uintptr
 
 // simRand is SplitMix64.
 //

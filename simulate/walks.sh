@@ -43,11 +43,13 @@ processor() {
 # Java's best compiler pays off after some minutes.
 compiler=$((walks < 50 ? 1 : 4))
 
-# coordinate SLOT keeps a process for all walks of the slot, because it is slow at first.
+# coordinate SLOT keeps a process for all walks of the slot, because it is slow at first. Objects without a
+# hash of their own all have the same, or their order would depend on the walks before.
 coordinate() {
   while [ -e "$work/$1.in" ]; do
     taskset -c "$(processor "$1")" java -XX:+UseSerialGC -XX:TieredStopAtLevel=$compiler -Xmx256m -XX:+UseTransparentHugePages \
-      -Xlog:disable -XX:MaxJavaStackTraceDepth=4 -Dorg.slf4j.simpleLogger.defaultLogLevel=error \
+      -Xlog:disable -XX:MaxJavaStackTraceDepth=4 -XX:+UnlockExperimentalVMOptions -XX:hashCode=2 \
+      -Dorg.slf4j.simpleLogger.defaultLogLevel=error \
       -cp "$work/classes:$built/coordinator/*" org.apache.kafka.coordinator.group.Simulation \
       <"$work/$1.in" >"$work/$1.out" 2>>"$work/$1.err" || true
   done
