@@ -31,7 +31,7 @@ func (f *letterFlags) addTo(command *cobra.Command) {
 	flags.StringVar(&f.origin, "origin", "", "only those that came from this topic, partition or record: TOPIC[:PARTITION[:OFFSET]]")
 	flags.StringVar(&f.group, "group", "", "only those that this group could not handle")
 	flags.StringVar(&f.since, "since", "", "only those that became dead letters since this time, or so long ago, such as 2h")
-	flags.StringVar(&f.until, "until", "", "only those that became dead letters before this time, or before so long ago")
+	flags.StringVar(&f.until, "until", "", "only those that became dead letters before this time, or longer ago than this, such as 2h")
 	flags.StringArrayVar(&f.at, "at", nil, "only this partition, or this letter, of the dead letter topic: PARTITION[:OFFSET]; repeat it for more")
 	flags.Int64Var(&f.replayed, "replayed", 0, "only those that were sent back at least so often, and came back")
 	onlyByHand(command, "error", "origin", "group", "since", "until", "at", "replayed")

@@ -47,6 +47,9 @@ groups whose names begin with TOPIC.replay-.`,
 	}
 	executeFlag(command, &execute, "send the letters")
 	flags.addTo(command)
+	// A replay refuses durations, because they would select other letters when it resumes.
+	command.Flags().Lookup("since").Usage = "only those that became dead letters since this time, such as 2026-01-31T12:00:00Z"
+	command.Flags().Lookup("until").Usage = "only those that became dead letters before this time, such as 2026-01-31T12:00:00Z"
 	command.Flags().Float64Var(&rate, "rate", 0, "send so many letters a second at most (default: as fast as the brokers take them)")
 	command.Flags().Int64Var(&request.MaxReplays, "max-replays", deadletters.DefaultReplays, "leave letters that were sent back so often")
 	command.Flags().StringVar(&request.ReplayTopic, "replay-topic", "", "send to this topic (default: the name of the group and .replay)")

@@ -82,7 +82,7 @@ func newDeadLettersShowCommand(s *session) *cobra.Command {
 		Use:   "show TOPIC",
 		Short: "Show single dead letters: where from, why, and with --payload what is in them",
 		Long: `Show dead letters one by one: AT is their place in this topic, FROM where the record came
-from. Keys, values and headers may hold what is nobody's business, and are shown with
+from. Keys, values and headers may hold confidential data, and are shown with
 --payload only. What is not text is shown as base64.
 
 ` + letterFlagsHelp + `
