@@ -161,6 +161,7 @@ func newRootCommand(s *session) *cobra.Command {
                   'group explain' says why it keeps rebalancing
   dead-letters    records that groups could not handle: count them, send them back
   watch           elections and rebalances as they happen, with their causes
+  exporter        metrics of groups for Prometheus
   impact, elect   what happens if brokers go down, and elections by hand
   plan            which member would get what, in a live group or in a file
   demo            elections to watch and to provoke, as text or on a page

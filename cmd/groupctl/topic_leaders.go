@@ -68,7 +68,7 @@ Needs DESCRIBE on each topic, and DESCRIBE_CONFIGS on it for min.insync.replicas
 			hasData: func([]inspect.Partition) bool { return found },
 			table: func(t *table, rows []inspect.Partition) {
 				if len(rows) == 0 {
-					s.say("no such partition was found")
+					s.say("no partition matches")
 				}
 				leadersTable(t, rows)
 			},
