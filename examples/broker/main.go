@@ -1,6 +1,10 @@
 // Command broker runs a Kafka in memory and writes an order a second to it, so that the
 // other examples, and a first program of your own, have something to consume. All of it is
 // gone when the program ends.
+//
+// It has no controller quorum and no __consumer_offsets. So groupctl shows members and lag,
+// but no generations, and 'cluster controller', 'group coordinator' and 'offsets dump' fail.
+// To see elections without a real Kafka, run 'groupctl demo'.
 package main
 
 import (

@@ -2,6 +2,8 @@
 // SIGTERM it tells the leader that it is draining, goes on with what it has until the
 // others have taken all of it, and leaves with nothing. No partition waits for a session
 // to end.
+//
+// Config.HandOver does this in one line. This program shows the steps, with SetTraits.
 package main
 
 import (

@@ -42,7 +42,8 @@ func main() {
 		fmt.Println("handled", handled.Add(int64(len(records))), "records")
 		return nil
 	}
-	// At the signal report returns, then this member leaves the group, and another reports at once.
+	// At the signal report returns, then this member leaves the group, and another reports
+	// after its next heartbeat.
 	if err := m.RunUntil(ctx, handle); err != nil {
 		log.Fatal(err)
 	}
