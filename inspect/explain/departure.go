@@ -147,7 +147,7 @@ func (h *history) findHow(d *departure) {
 		d.quote(r.at, r.source, fmt.Sprintf("%s went away after a member of the same name had joined: it did not leave, its session ended", named(d.member.MemberRef)))
 		return
 	}
-	if h.handedOver(d) {
+	if h.handedOver(d) || h.wentEarly(d) {
 		return
 	}
 	if d.member.Instance != nil {
@@ -164,6 +164,10 @@ const handOverTakes = time.Minute
 // handedOver reports whether the member's partitions had gone to others just before it went away. A
 // session that ends takes the partitions with it.
 func (h *history) handedOver(d *departure) bool {
+	if len(d.member.Assigned) > 0 { // it got partitions again, as after a live reset
+		return false
+	}
+	var last *round
 	for _, r := range h.rounds {
 		if r == d.round {
 			break
@@ -175,12 +179,31 @@ func (h *history) handedOver(d *departure) bool {
 		if was == nil || len(was.Assigned) == 0 || is != nil && len(is.Assigned) > 0 {
 			continue
 		}
-		r.handedOver = &d.member
-		d.how, d.sure = howLeft, Likely
-		d.quote(d.round.at, d.round.source, fmt.Sprintf("%s had handed its partitions over to others before it went away: it left", named(d.member.MemberRef)))
-		return true
+		last = r
 	}
-	return false
+	if last == nil {
+		return false
+	}
+	last.handedOver = &d.member
+	d.how, d.sure = howLeft, Likely
+	d.quote(d.round.at, d.round.source, fmt.Sprintf("%s had handed its partitions over to others before it went away: it left", named(d.member.MemberRef)))
+	return true
+}
+
+// wentEarly reports whether a static member was gone before its session could have ended. In a classic
+// group all sessions begin anew with each generation.
+func (h *history) wentEarly(d *departure) bool {
+	r, session := d.round, h.sessionOf(d.member)
+	if d.member.Instance == nil || r.before.Type != "classic" || r.previous == nil {
+		return false
+	}
+	stayed := r.at.Sub(r.previous.at)
+	if stayed+r.previous.planned >= session*8/10 {
+		return false
+	}
+	d.how, d.sure = howLeft, Likely
+	d.quote(r.at, r.source, fmt.Sprintf("%s went away %s after a rebalance, which is less than its session timeout of %s: it left, or was removed", named(d.member.MemberRef), about.Duration(max(stayed, 0)), about.Duration(session)))
+	return true
 }
 
 // outlived reports whether the member was alive when its successor had joined. In a classic

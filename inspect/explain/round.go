@@ -20,6 +20,8 @@ type round struct {
 	// beforeAt is when the previous generation was written, or zero if that is not known.
 	beforeAt     time.Time
 	joined, left []watch.Member
+	// previous is the round before this one in the log, or nil. A generation may be written again after it.
+	previous *round
 	// waited is how long the coordinator was seen to wait for members, and planned how long it
 	// waited for the leader's plan.
 	waited, planned time.Duration
@@ -232,6 +234,9 @@ func (h *history) roundsFromLog() {
 		r := &round{at: o.At, source: SourceLog, before: *before, after: now, beforeAt: beforeAt, restarted: back.before(o.At)}
 		r.unseen = int(max(0, record.Generation-*before.Generation-1))
 		r.planned = h.plannedBy(record, *before, now)
+		if n := len(h.rounds); n > 0 {
+			r.previous = h.rounds[n-1]
+		}
 		h.rounds = append(h.rounds, r)
 	}
 	// Polls show how long the group waited before a record.

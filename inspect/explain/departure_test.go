@@ -1,0 +1,30 @@
+package explain
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestWhetherTheSessionOfAStaticMemberExpired(t *testing.T) {
+	a, b := static(member("a-1", 0, 1)), static(member("b-1", 2, 3))
+	restarted := static(member("a-2", 0, 1))
+	for name, test := range map[string]struct {
+		then    []Observation // b has joined at 20, with a session of 10 s
+		expired bool
+	}{
+		"gone within its session":           {[]Observation{logged(23, 3, a)}, false},
+		"gone after its session":            {[]Observation{logged(31, 3, a)}, true},
+		"gone soon after another restarted": {[]Observation{logged(40, 2, restarted, b), logged(43, 3, restarted)}, true},
+		"gone after a live reset": {[]Observation{
+			logged(30, 3, static(member("a-1")), static(member("b-1"))), logged(32, 4, a, b), logged(50, 5, a),
+		}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			seen := append([]Observation{logged(0, 1, a), logged(20, 2, a, b)}, test.then...)
+			causes := causesOf(Diagnose("g", seen, Limits{}))
+			if expired := slices.Contains(causes, SessionExpired); expired != test.expired {
+				t.Errorf("the causes are %v; want an expired session among them: %v", causes, test.expired)
+			}
+		})
+	}
+}
