@@ -52,7 +52,7 @@ func TestImpactOfABroker(t *testing.T) {
 		if result := fake.run(t, "impact", "--brokers-back", id); result.code != exitFound || !strings.Contains(result.stderr, "warning: node "+id+" is up: its return changes nothing") {
 			t.Errorf("%+v", result)
 		}
-		if result := fake.run(t, "impact", "--brokers-down", "77"); result.code != exitNotFound || !strings.Contains(result.stderr, "no such node as 77; there are 0, 1, 2") {
+		if result := fake.run(t, "impact", "--brokers-down", "77"); result.code != exitNotFound || !strings.Contains(result.stderr, "no such node as 77; choose from 0, 1, 2") {
 			t.Errorf("%+v", result)
 		}
 		if result := fake.run(t, "impact", "--racks-down", "moon"); result.code != exitNotFound || !strings.Contains(result.stderr, `no such rack as "moon"`) {

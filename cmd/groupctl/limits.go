@@ -62,7 +62,7 @@ func (l *limits) judge(answer *inspect.Answer[[]inspect.Group]) {
 			continue
 		}
 		if l.hasLag() {
-			l.hold(answer, g, g.Lag.Exceeds(l.lag), fmt.Sprintf("is more than %d records behind", l.lag), groupLag(g), whyLagUnknown(g.Lag))
+			l.hold(answer, g, g.Lag.Exceeds(l.lag), "is more than "+counted(int(l.lag), "record")+" behind", groupLag(g), whyLagUnknown(g.Lag))
 		}
 		if l.hasAge() {
 			l.hold(answer, g, g.Lag.Older(l.age), fmt.Sprintf("has not handled records that are older than %v", l.age), groupAge(g), whyAgeUnknown(g.Lag))

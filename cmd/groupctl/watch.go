@@ -46,10 +46,11 @@ coordinators. Names after them select topics or groups; it waits for a group tha
 not exist yet.
 
 Changes are shown within about two seconds, at no more than two requests a second to
-each broker. Only another controller takes some ten seconds if the host of the one before
-died, because brokers hold the question back. With --controllers the controllers are asked
-instead, at the listener that they have for each other. A cause is shown if what was seen
-leaves no other.
+each broker. On a cluster of one broker that can be five seconds; raise --rate there.
+Another controller takes some ten seconds if the host of the one before died, because
+brokers hold the question back. With --controllers the controllers are asked instead, at
+the listener that they have for each other. A cause is shown if what was seen leaves no
+other.
 
 It goes on until you interrupt it, or for --for. --timeout is how long it waits for a
 first answer of any broker before it fails. If brokers do not answer later, it says so and

@@ -117,7 +117,7 @@ func TestStepsMayBeRunOneByOne(t *testing.T) {
 
 func TestANodeThatIsNotThere(t *testing.T) {
 	c := Cluster{Brokers: []Broker{{ID: 1}}, Voters: []Voter{{ID: 3000}}}
-	if _, err := Run(c, Crash(1), Crash(9)); !errors.Is(err, ErrUnknownNode) || err.Error() != "step 2: no such node as 9; there are 1, 3000" {
+	if _, err := Run(c, Crash(1), Crash(9)); !errors.Is(err, ErrUnknownNode) || err.Error() != "step 2: no such node as 9; choose from 1, 3000" {
 		t.Error(err)
 	}
 	if _, err := Run(c, Crash(3000)); err != nil {
@@ -136,7 +136,7 @@ func TestARackGoesWithAllOfIts(t *testing.T) {
 			t.Errorf("%+v", b)
 		}
 	}
-	if _, err := Run(c, StopRacks("b"), StopRacks("c")); !errors.Is(err, ErrUnknownRack) || err.Error() != `step 2: no such rack as "c"; there are "a", "b"` {
+	if _, err := Run(c, StopRacks("b"), StopRacks("c")); !errors.Is(err, ErrUnknownRack) || err.Error() != `step 2: no such rack as "c"; choose from "a", "b"` {
 		t.Error(err)
 	}
 }

@@ -71,7 +71,7 @@ func TestARollingRestartRackByRack(t *testing.T) {
 	if len(r.Offline) != 1 || !r.Offline[0].Already || r.After.Brokers[2].Down || !r.After.Brokers[3].Down {
 		t.Errorf("%+v", r.Outcome)
 	}
-	if _, err := Roll(c, StopRacks("a"), Crash(9)); !errors.Is(err, ErrUnknownNode) || err.Error() != "round 2: no such node as 9; there are 1, 2, 3, 4" {
+	if _, err := Roll(c, StopRacks("a"), Crash(9)); !errors.Is(err, ErrUnknownNode) || err.Error() != "round 2: no such node as 9; choose from 1, 2, 3, 4" {
 		t.Error(err)
 	}
 	if empty, err := Roll(c); err != nil || empty.Rounds == nil || empty.Partitions == nil {

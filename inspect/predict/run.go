@@ -50,14 +50,14 @@ func (s *simulation) resolve(step Step) (Step, error) {
 		if racks := s.before.racks(); len(brokers) == 0 && len(racks) == 0 {
 			return step, fmt.Errorf("%w as %q; no broker tells a rack (broker.rack)", ErrUnknownRack, rack)
 		} else if len(brokers) == 0 {
-			return step, fmt.Errorf("%w as %q; there are %s", ErrUnknownRack, rack, list(racks, "%q"))
+			return step, fmt.Errorf("%w as %q; choose from %s", ErrUnknownRack, rack, list(racks, "%q"))
 		}
 		named = append(slices.Clone(named), brokers...)
 	}
 	step.nodes = nil
 	for _, node := range named {
 		if !s.knows(node) {
-			return step, fmt.Errorf("%w as %d; there are %s", ErrUnknownNode, node, list(s.ids(), "%d"))
+			return step, fmt.Errorf("%w as %d; choose from %s", ErrUnknownNode, node, list(s.ids(), "%d"))
 		}
 		if !slices.Contains(step.nodes, node) {
 			step.nodes = append(step.nodes, node)

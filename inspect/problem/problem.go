@@ -230,6 +230,8 @@ func UnreachableCluster(client *kgo.Client, err error) Problem {
 			p.Message += "; check the user and the password, or what else the client logs in with"
 		case kerr.UnsupportedSaslMechanism:
 			p.Message += "; log in with a mechanism that this listener has"
+		case kerr.IllegalSaslState:
+			p.Message += "; this listener seems to take no login, so connect without SASL or to another port"
 		}
 	case wantsTLS(err):
 		p.Message = fmt.Sprintf("the listener at %s wants TLS, and this client connects without; turn TLS on (--tls, or security.protocol in a client configuration)", where)

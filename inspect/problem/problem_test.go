@@ -81,6 +81,7 @@ func TestWhatToDoIfALoginIsRefused(t *testing.T) {
 	for refusal, says := range map[*kerr.Error]string{
 		kerr.SaslAuthenticationFailed: "check the user and the password",
 		kerr.UnsupportedSaslMechanism: "log in with a mechanism that this listener has",
+		kerr.IllegalSaslState:         "connect without SASL",
 	} {
 		if p := problem.UnreachableCluster(client, refusal); !strings.Contains(p.Message, says) {
 			t.Errorf("%q does not say %q", p.Message, says)
