@@ -46,6 +46,9 @@ RACE := -race -cpu 1
 # They take longest, and packages run in the order in which they are named.
 FIRST := ./member ./inspect ./cmd/groupctl
 
+# The race detector would sleep for a second after each package, and it makes collections slow.
+unit: export GORACE ?= atexit_sleep_ms=0
+unit: export GOGC ?= 400
 unit: ## tests that need no Kafka, with the race detector
 	scripts/c-compiler.sh
 	scripts/gotest.sh $(TAGS) -timeout 20m $(PURE)
