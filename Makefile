@@ -106,7 +106,7 @@ cost: ## Run beside a bare kgo client and the Parallel Consumer, planning beside
 # Setups to measure alone, such as "groupkit,kgo".
 SETUPS ?=
 
-bench-deploy: ## what a deploy costs beside kgo, Java and sarama, on real brokers (15 minutes); SETUPS=groupkit,kgo measures these
+bench-deploy: ## what a deploy costs beside kgo, Java and sarama, on real brokers (25 minutes); SETUPS=groupkit,kgo measures these
 	scripts/debian-packages.sh mvn=maven 'javac=openjdk-17-jdk-headless|openjdk-21-jdk-headless'
 	go -C integration build -o $(BIN)/deploy ./deploy
 	cd integration && ./engine.sh run -- $(BIN)/deploy -setups '$(SETUPS)'

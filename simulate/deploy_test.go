@@ -226,7 +226,7 @@ func writeEvenly(t *T, c *Cluster, partitions int32) (stop func()) {
 }
 
 // Members that hand over and have an instance id cost less than a third of what members of a bare kgo
-// client do, in a deploy and in a crash. With GROUPKIT_FULL this prints the table of docs/deploys.md.
+// client do, in a deploy and in a crash. With GROUPKIT_FULL it measures all setups, at full size.
 func TestWhatADeployCosts(t *testing.T) {
 	recommended := ofMember("groupkit HandOver", func(cfg *member.Config, seat string) {
 		cfg.HandOver, cfg.Client = true, append(cfg.Client, kgo.InstanceID(seat))

@@ -12,7 +12,8 @@
 //	simulate/test.sh -v -run TestATermOutlives    # one scenario, with all that happens in it
 //	make simulate SEED=$RANDOM WALKS=500 HOURS=2  # more walks
 //	make simulate SEED=4 EVENTS=1                 # one walk, and all that happens in it
-//	make simulate RESULTS=year.txt WALKS=2190 HOURS=4  # a virtual year; again, it goes on after the last seed
+//	make simulate TIMEOUTS=usual HOURS=12         # with sessions of 45 s instead of 10 s
+//	make simulate RESULTS=walks.txt WALKS=100     # again, it goes on after the last seed and adds up
 //
 // Arguments of test.sh go to go test. It needs Java 17 and Maven, which it installs on
 // Debian as root; Kafka's jars are fetched once, into .cache/simulate.
@@ -70,7 +71,8 @@
 // record from there on has to be handled again before it is committed.
 //
 // Every 20 minutes nothing goes wrong for a while. Two minutes later one process has to
-// lead, the group has come to rest, and all records are committed.
+// lead, the group has come to rest, and all records are committed. With the usual timeouts
+// that is every 90 minutes, and five minutes later.
 //
 // A failure prints the last events, and the command that repeats the walk exactly. For that
 // a walk runs in a process of its own, on a copy of Go's runtime in which the seed decides
@@ -78,10 +80,6 @@
 // processor time once; CI pays it too, so that a fixed seed is a fixed run, and never red by
 // accident. Scenarios run on the ordinary runtime. The same code, command and versions of Go and
 // Java are needed. Two runs are the same if the sums at the end of their lines are.
-//
-// Twelve virtual hours with 1,940 rounds took 57 s of processor time, with the build of the test, on a
-// machine with seventeen times as much work as cores
-// (make simulate SEED=400 WALKS=6 HOURS=2 FAULTS=cut,early,late,load,lost,move,slow).
 //
 // # What bubbles ask for
 //
