@@ -24,7 +24,7 @@ results=${results:-$work/results}
 touch "$results"
 last=$(sed -n 's/^walk \([0-9]*\):.*/\1/p' "$results" | sort -n | tail -1)
 first=${SEED:-$((${last:-0} + 1))} walks=${WALKS:-$([ -n "${SEED:-}" ] && echo 1 || echo 7)}
-flags=(-test.run 'TestWalk$' -test.timeout 2h -hours "${HOURS:-1}" -timeouts "${TIMEOUTS:-short}")
+flags=(-test.run 'TestWalk$' -hours "${HOURS:-1}" -timeouts "${TIMEOUTS:-short}")
 [[ "${FAULTS:-all}" = all ]] || flags+=(-faults "$FAULTS")
 [ -z "${EVENTS:-}" ] || flags+=(-events -test.v)
 
@@ -34,11 +34,10 @@ overlay=$(./seeded.sh "$built")
 cp -r "$built/classes" "$work/classes"
 go test -c -tags synctests,seeded -overlay "$overlay" -o "$work/walk" .
 
-# processor SLOT prints where a walk and its coordinators run. They take turns, and to wake each other on
-# two processors takes longer than most requests do.
-processor() {
-  taskset -cp $$ | sed 's/.*: //' | tr , '\n' | awk -F- '{ for (n = $1; n <= $NF; n++) print n }' | sed -n "$(($1 + 1))p"
-}
+# A walk and its coordinators share a processor. They take turns, and to wake each other on two takes
+# longer than most requests do. The order is random, so that runs side by side spread out.
+processors=$(taskset -cp $$ | sed 's/.*: //' | tr , '\n' | awk -F- '{ for (n = $1; n <= $NF; n++) print n }' | shuf -n "$walks")
+processor() { sed -n "$(($1 + 1))p" <<<"$processors"; }
 
 # Java's best compiler pays off after some minutes.
 compiler=$((walks < 50 ? 1 : 4))
@@ -54,7 +53,7 @@ coordinate() {
       <"$work/$1.in" >"$work/$1.out" 2>>"$work/$1.err" || true
   done
 }
-slots=$(($(nproc) < walks ? $(nproc) : walks)) # the process of a slot without a walk would never end
+slots=$(wc -l <<<"$processors") # no more than walks: the process of a slot without one would never end
 for ((slot = 0; slot < slots; slot++)); do
   mkfifo "$work/$slot.in" "$work/$slot.out"
   coordinate "$slot" &
@@ -69,7 +68,9 @@ done
 walk() {
   local output=$work/$1 code=0 line
   : >"$work/$SLOT.err"
-  GROUPKIT_COORDINATORS=$work/$SLOT taskset -c "$(processor "$SLOT")" "$work/walk" -seed "$@" >"$output" 2>&1 || code=$?
+  # Nothing interrupts a goroutine that spins, not even the timeout of the test.
+  GROUPKIT_COORDINATORS=$work/$SLOT timeout --foreground -s QUIT -k 10 2h \
+    taskset -c "$(processor "$SLOT")" "$work/walk" -seed "$@" >"$output" 2>&1 || code=$?
   [ $code = 0 ] || cat "$work/$SLOT.err" >>"$output"
   line=$(grep '^walk ' "$output" || echo "walk $1: ended early")
   if [ $code = 0 ]; then
@@ -86,7 +87,7 @@ export -f walk processor
 
 # One processor, and no garbage collector, which would change who runs first. Stacks keep the size that
 # seeded.sh gives them.
-export work results GROUPKIT_SIMULATE=$work GOMAXPROCS=1 GOGC=off GOMEMLIMIT=off GODEBUG=adaptivestackstart=0
+export work results processors GROUPKIT_SIMULATE=$work GOMAXPROCS=1 GOGC=off GOMEMLIMIT=off GODEBUG=adaptivestackstart=0
 began=$(date +%s)
 code=0
 seq "$first" $((first + walks - 1)) | xargs -P "$slots" --process-slot-var SLOT -I SEED bash -c 'walk "$@"' walk SEED "${flags[@]}" || code=1
