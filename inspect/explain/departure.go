@@ -197,8 +197,9 @@ func (h *history) wentEarly(d *departure) bool {
 	if d.member.Instance == nil || r.before.Type != "classic" || r.previous == nil {
 		return false
 	}
-	stayed := r.at.Sub(r.previous.at)
-	if stayed+r.previous.planned >= session*8/10 {
+	// A dead one that the generation still has is dropped after the rebalance timeout, for want of its SyncGroup.
+	stayed, kept := r.at.Sub(r.previous.at), min(session, h.longestBefore(r))
+	if stayed+r.previous.planned >= kept*8/10 {
 		return false
 	}
 	d.how, d.sure = howLeft, Likely

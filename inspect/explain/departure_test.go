@@ -8,6 +8,8 @@ import (
 func TestWhetherTheSessionOfAStaticMemberExpired(t *testing.T) {
 	a, b := static(member("a-1", 0, 1)), static(member("b-1", 2, 3))
 	restarted := static(member("a-2", 0, 1))
+	patient := b
+	patient.SessionTimeout *= 30
 	for name, test := range map[string]struct {
 		then    []Observation // b has joined at 20, with a session of 10 s
 		expired bool
@@ -15,6 +17,7 @@ func TestWhetherTheSessionOfAStaticMemberExpired(t *testing.T) {
 		"gone within its session":           {[]Observation{logged(23, 3, a)}, false},
 		"gone after its session":            {[]Observation{logged(31, 3, a)}, true},
 		"gone soon after another restarted": {[]Observation{logged(40, 2, restarted, b), logged(43, 3, restarted)}, true},
+		"gone after the rebalance timeout":  {[]Observation{logged(100, 3, a, patient), logged(160, 4, a)}, true},
 		"gone after a live reset": {[]Observation{
 			logged(30, 3, static(member("a-1")), static(member("b-1"))), logged(32, 4, a, b), logged(50, 5, a),
 		}, true},

@@ -34,6 +34,9 @@ func TestTenTimesTheMembersTakeTenTimesTheWork(t *testing.T) {
 		work.During(func() {
 			found := Replay(d.group, seen, Limits{}, Period{})
 			work.Add("rebalances", found.Rebalances)
+			if causes := causesOf(found); !slices.Contains(causes, SessionExpired) {
+				t.Errorf("the causes are %v, and members were killed", causes)
+			}
 		})
 	})
 }

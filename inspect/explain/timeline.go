@@ -144,7 +144,7 @@ func (h *history) timeline(all []*finding, period Period) *Timeline {
 			continue
 		}
 		one := Rebalance{Span: t.clip(r.waitedOr(r.at), r.at), Generation: r.after.Generation, IsEpoch: r.after.Type != "classic", Members: len(r.after.Members), Unseen: r.unseen}
-		if i := slices.Index(all, r.by); r.by != nil && i >= 0 && r.by.Cause != Fine {
+		if i := slices.Index(all, r.by); r.by != nil && i >= 0 && r.by.Cause != Fine && r.by.Cause != Empty {
 			one.Verdict = &i
 		}
 		t.Rebalances = append(t.Rebalances, one)

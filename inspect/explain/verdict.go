@@ -100,7 +100,7 @@ type Account struct {
 	// came, went or asked for one, and [Unexplained] for those without a known cause.
 	Cause Cause `json:"cause"`
 	// Verdict is the index in [Diagnosis.Verdicts]. It is nil for ordinary rebalances if there
-	// are other verdicts.
+	// are other verdicts, unless they left the group [Empty].
 	Verdict *int `json:"verdict"`
 	// Rebalances is how many there are, and At is when they completed. If there are more than
 	// 20, At has the first ten and the last ten.

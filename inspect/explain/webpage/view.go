@@ -69,7 +69,7 @@ func newView(c Content) view {
 	for _, d := range c.Verdicts {
 		one := verdict{
 			Name: sentence(strings.ReplaceAll(string(d.Cause), "-", " ")), Sure: string(d.Sure), Shares: shares(d, c.Rebalances),
-			Says: visible(d.Says), Do: visible(d.Do), IsFine: d.Cause == explain.Fine || strings.HasPrefix(d.Do, "Nothing"),
+			Says: visible(d.Says), Do: visible(d.Do), IsFine: d.Cause == explain.Fine || d.Cause != explain.Empty && strings.HasPrefix(d.Do, "Nothing"),
 		}
 		for _, e := range d.Evidence {
 			one.Evidence = append(one.Evidence, line{clock(e.At, from, to), visible(e.Text)})
@@ -97,7 +97,7 @@ func newView(c Content) view {
 // shares says what a verdict has to do with how many of some rebalances.
 func shares(v explain.Verdict, of int) string {
 	var parts []string
-	if v.Explains > 0 {
+	if v.Explains > 0 && v.Cause != explain.Empty { // the rebalances did not make it so
 		parts = append(parts, fmt.Sprintf("accounts for %s", thousands(v.Explains)))
 	}
 	if v.Prolongs > 0 {
