@@ -1,6 +1,7 @@
 package metrics_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -58,7 +59,11 @@ func TestTenTimesTheGroupsTakeTheExporterTenTimesTheWork(t *testing.T) {
 					work.During(func() {
 						exporter := start(t, fake.NewClient(t, kgo.WithHooks(work)), options)
 						time.Sleep(35 * time.Second)
-						work.Add("bytes of the answer", len(exporter.Text()))
+						text := string(exporter.Text())
+						work.Add("bytes of the answer", len(text))
+						if last := kafkatest.GroupName(groups - 1); !strings.Contains(text, `groupkit_group_members{group="`+last+`"} 1`) {
+							t.Errorf("the member of %s is not counted", last)
+						}
 					})
 				})
 			})
