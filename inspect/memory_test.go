@@ -61,7 +61,7 @@ func TestMemoryOfManyGroupsAndPartitions(t *testing.T) {
 	}
 	for _, task := range []string{"describe", "watch", "predict"} {
 		command := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")
-		command.Env = append(os.Environ(), memoryTask+"="+task, memoryAddress+"="+address)
+		command.Env = append(os.Environ(), memoryTask+"="+task, memoryAddress+"="+address, "GOGC=100") // as users have it
 		out, err := command.CombinedOutput()
 		if err != nil {
 			t.Fatalf("%s: %v: %s", task, err, out)

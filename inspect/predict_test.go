@@ -259,7 +259,7 @@ func TestPredictRunsTheStepsOnWhatIsRead(t *testing.T) {
 
 		answer, err = inspect.New(newClient(t, fake)).Predict(testContext(t), predict.Crash(4))
 		if err != nil || answer.Data.Partitions != nil || len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeNodeNotFound ||
-			!strings.Contains(answer.Errors[0].Message, "no such node as 4; there are 0, 1, 2, 7, 9") {
+			!strings.Contains(answer.Errors[0].Message, "no such node as 4; choose from 0, 1, 2, 7, 9") {
 			t.Errorf("a broker that is not there: %v, %+v", err, answer)
 		}
 

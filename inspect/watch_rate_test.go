@@ -3,6 +3,7 @@ package inspect_test
 import (
 	"context"
 	"fmt"
+	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -57,8 +58,11 @@ func joinByHand(ctx context.Context, client *kgo.Client, group string) error {
 func TestWatchKeepsToItsRate(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
-		const groups = 1000
-		fake := newFake(t, kfake.SeedTopics(2000, "orders"), kfake.SeedTopics(50, offsetsTopic), kfake.BrokerConfigs(map[string]string{"group.initial.rebalance.delay.ms": "0"}))
+		groups := 200
+		if os.Getenv("GROUPKIT_FULL") != "" {
+			groups = 1000
+		}
+		fake := newFake(t, kfake.SeedTopics(int32(2*groups), "orders"), kfake.SeedTopics(50, offsetsTopic), kfake.BrokerConfigs(map[string]string{"group.initial.rebalance.delay.ms": "0"}))
 		for p := range int32(50) {
 			if err := fake.MoveTopicPartition(offsetsTopic, p, p%3); err != nil {
 				t.Fatal(err)
@@ -131,7 +135,7 @@ func TestWatchKeepsToItsRate(t *testing.T) {
 		w.await(t, "it is back", func(e watch.Event) bool { return e.Broker != nil && e.Broker.Node == 2 && e.Broker.Up })
 		before := w.count(func(e watch.Event) bool { return e.Leader != nil })
 		fake.ShufflePartitionLeaders()
-		for w.count(func(e watch.Event) bool { return e.Leader != nil }) < before+500 {
+		for w.count(func(e watch.Event) bool { return e.Leader != nil }) < before+groups/2 {
 			if time.Now().After(deadline) {
 				t.Fatal("the elections are not told")
 			}

@@ -93,11 +93,11 @@ func TestMembersHandTheirPartitionsOver(t *testing.T) {
 				}
 				time.Sleep(20 * time.Second)
 				defer write(t.Context(), t, kafka.Client(), handOverPartitions, 50*time.Millisecond)()
-				time.Sleep(5 * time.Second)
+				time.Sleep(time.Second)
 				w.longest()
 				check := func(what string, i int) {
 					t.Helper()
-					time.Sleep(10 * time.Second)
+					time.Sleep(7 * time.Second) // two rounds, if members only hear of them by heartbeats
 					if gap := w.longest(); gap > 250*time.Millisecond {
 						t.Errorf("member %d %s: a partition was not handled for %s", i, what, gap)
 					}

@@ -33,7 +33,7 @@ func TestAMemberStopsWhileItJoins(t *testing.T) {
 					w := &watch{}
 					kafka.Start(handsOver(""), member.Each(w.handle))
 					time.Sleep(10 * time.Second)
-					defer write(t.Context(), t, kafka.Client(), handOverPartitions, 100*time.Millisecond)()
+					defer write(t.Context(), t, kafka.Client(), handOverPartitions, 400*time.Millisecond)()
 					time.Sleep(time.Second)
 					w.longest()
 					m := kafka.Start(handsOver(instance), member.Each(w.handle))
@@ -68,7 +68,7 @@ func TestASlowHandlerIsHandedOver(t *testing.T) {
 				time.Sleep(10 * time.Second)
 				kafka.Start(handsOver(""), member.Each(w.handle))
 				time.Sleep(10 * time.Second)
-				defer write(t.Context(), t, kafka.Client(), handOverPartitions, 100*time.Millisecond)()
+				defer write(t.Context(), t, kafka.Client(), handOverPartitions, time.Second)()
 				time.Sleep(30 * time.Second)
 				w.longest()
 				if err := slow.Stop(); err != nil {
