@@ -76,7 +76,7 @@ full: ## these and all others on a real Kafka: older versions, ZooKeeper, other 
 	GROUPKIT_FULL=1 integration/engine.sh run -- integration/test.sh
 
 predict: ## predictions for every broker and every pair of five, against what Kafka does (35 minutes)
-	GROUPKIT_FULL=1 GROUPKIT_PREDICT_EVERY=1 integration/engine.sh run -- integration/test.sh -v -timeout 60m -run TestPredictionsComeTrue .
+	GROUPKIT_FULL=1 GROUPKIT_PREDICT_EVERY=1 integration/engine.sh run -- integration/test.sh -v -timeout 60m -parallel 2 -run TestPredictionsComeTrue .
 
 # How often each cause makes the leader change in the soak, and which parts of it run.
 SOAK ?= 22

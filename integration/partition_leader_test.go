@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/watch"
@@ -172,17 +173,20 @@ func leadersOf(t *testing.T, in *inspect.Inspector, topic string, wanted func([]
 func leadersOfAll(t *testing.T, c *cluster.Cluster, topic string, wanted func([]inspect.Partition) bool) (rows []inspect.Partition) {
 	t.Helper()
 	for _, id := range c.NodeIDs() {
-		rows = leadersOf(t, inspect.New(newClient(t, c, onlyNode(c, id))), topic, wanted)
+		rows = leadersOf(t, inspect.New(newClient(t, c, onlyNode(c, id)...)), topic, wanted)
 	}
 	return rows
 }
 
 // onlyNode has a client ask that node, whatever others it hears of.
-func onlyNode(c *cluster.Cluster, id int32) kgo.Opt {
+func onlyNode(c *cluster.Cluster, id int32) []kgo.Opt {
 	address, dialer := c.Address(id), net.Dialer{Timeout: 2 * time.Second}
-	return kgo.Dialer(func(ctx context.Context, network, _ string) (net.Conn, error) {
+	// From version 5 on the client names the node that it expects, and any other refuses it (KIP-1242).
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(int16(kmsg.ApiVersions), 4)
+	return []kgo.Opt{kgo.MaxVersions(versions), kgo.Dialer(func(ctx context.Context, network, _ string) (net.Conn, error) {
 		return dialer.DialContext(ctx, network, address)
-	})
+	})}
 }
 
 // brokersAre waits until the view of all brokers shows which are down: one that is asked

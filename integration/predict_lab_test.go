@@ -64,7 +64,7 @@ func newElectionLab(t *testing.T, options ...cluster.Option) *electionLab {
 	l.in = inspect.New(l.client, inspect.SkipMinISR())
 	l.of = map[int32]*inspect.Inspector{}
 	for _, id := range c.NodeIDs() {
-		l.of[id] = inspect.New(newClient(t, c, onlyNode(c, id)), inspect.SkipMinISR())
+		l.of[id] = inspect.New(newClient(t, c, onlyNode(c, id)...), inspect.SkipMinISR())
 	}
 	started := time.Now()
 	l.ctl = buildGroupctl(t, c)

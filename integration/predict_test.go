@@ -76,6 +76,7 @@ func TestPredictionsComeTrue(t *testing.T) {
 	t.Parallel()
 	for _, sequence := range sequences() {
 		t.Run(sequence.name, func(t *testing.T) {
+			t.Parallel()
 			lab := newElectionLab(t, sequence.options...)
 			lab.elr = !sequence.noELR
 			for _, script := range sequence.scripts {

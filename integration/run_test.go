@@ -123,7 +123,7 @@ func createdAgain(t *testing.T, c *cluster.Cluster, protocol member.GroupProtoco
 	})
 	// Brokers may know the one before for a while.
 	for _, id := range c.NodeIDs() {
-		its := kadm.NewClient(newClient(t, c, onlyNode(c, id)))
+		its := kadm.NewClient(newClient(t, c, onlyNode(c, id)...))
 		eventually(t, fmt.Sprintf("broker %d knows the new topic", id), func() (bool, string) {
 			topics, err := its.ListTopics(fresh(t), topic)
 			return err == nil && topics[topic].ID == created.ID, fmt.Sprint(err, topics[topic].ID, created.ID)
