@@ -310,6 +310,9 @@ func (s *soaker) lead(ctx context.Context, term member.Term) error {
 	for {
 		e := entry{What: acted, At: clock(), Member: term.Member, Fence: term.Fence().Number}
 		over := ctx.Err() != nil
+		if over {
+			e.At = clock() // the process may have been stopped since it read the clock
+		}
 		if time.Duration(e.At-before) > soakSession/2 {
 			// The process was stopped. What it would have done next is refused.
 			e.What, e.Over = woke, over

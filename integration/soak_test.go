@@ -273,7 +273,7 @@ func (s *soak) succeeded(leader *soakProcess, since int64) {
 	took := time.Duration(first.At - since)
 	acted := time.Now().Add(-time.Duration(clock() - first.At))
 	s.takeovers = append(s.takeovers, took-s.late.between(acted.Add(-took), acted))
-	if took > soakSession+time.Second {
+	if took > soakRebalance+2*time.Second {
 		s.t.Logf("the next leader acted %s after the leader was hurt; on the way:", took.Round(time.Millisecond))
 		for _, e := range s.ledger.copied() {
 			if e.What == happened && e.At > since && e.At <= first.At {
@@ -384,7 +384,7 @@ func (s *soak) run(count int, hurt hurt) {
 	if s.of == soakMixed {
 		s.t.Logf("%d of the leaders handled records by Run", s.ran)
 	}
-	s.t.Logf("%d times; the leader changed %d times; the next one acted after %s to %s, median %s", count, changes,
+	s.t.Logf("%s, %d times; the leader changed %d times; the next one acted after %s to %s, median %s", s.t.Name(), count, changes,
 		s.takeovers[0].Round(time.Millisecond), s.takeovers[len(s.takeovers)-1].Round(time.Millisecond), s.takeovers[len(s.takeovers)/2].Round(time.Millisecond))
 }
 
