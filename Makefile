@@ -75,14 +75,14 @@ full: ## these and all others on a real Kafka: older versions, ZooKeeper, other 
 	GROUPKIT_FULL=1 simulate/test.sh -run TestALargeGroup
 	GROUPKIT_FULL=1 integration/engine.sh run -- integration/test.sh
 
-predict: ## predictions for every broker and every pair of five, against what Kafka does (35 minutes)
+predict: ## predictions for every broker and every pair of five, against what Kafka does (20 minutes)
 	GROUPKIT_FULL=1 GROUPKIT_PREDICT_EVERY=1 integration/engine.sh run -- integration/test.sh -v -timeout 60m -parallel 2 -run TestPredictionsComeTrue .
 
 # How often each cause makes the leader change in the soak, and which parts of it run.
 SOAK ?= 22
 SOAK_RUN ?= TestSoak
 
-soak: ## over 300 changes of leaders, then 1,000 rebalances and 5 million records under random faults, on a real Kafka (most of an hour)
+soak: ## over 300 changes of leaders, then 1,000 rebalances and 5 million records under random faults, on a real Kafka (25 minutes)
 	GROUPKIT_FULL=1 GROUPKIT_FIGURES=1 GROUPKIT_SOAK=$(SOAK) integration/engine.sh run -- integration/test.sh -timeout 90m -parallel 8 -v -run '$(SOAK_RUN)' .
 
 release-snapshot: ## archives, images and checksums of groupctl for this commit, into dist/
