@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/member"
 )
@@ -302,11 +303,35 @@ func (w *walk) checkRest() {
 	if w.kind == "Run" {
 		for _, p := range w.c.PartitionInfos("t") {
 			if committed := w.c.ledger.committed("g", "t", p.Partition); committed != p.HighWatermark {
-				w.t.Errorf("%d of the %d records of t-%d are committed at rest", committed, p.HighWatermark, p.Partition)
+				w.t.Errorf("%d of the %d records of t-%d are committed at rest%s", committed, p.HighWatermark, p.Partition, w.describeGroup())
 			}
 		}
 	}
 	w.calm = false
+}
+
+// describeGroup returns a line for each member as the coordinator has it, if that assigns the partitions.
+func (w *walk) describeGroup() (lines string) {
+	client := w.c.Host("administrator").Client()
+	defer client.Close()
+	request := kmsg.NewPtrConsumerGroupDescribeRequest()
+	request.Groups = []string{"g"}
+	response, err := request.RequestWith(w.t.Context(), client)
+	if err != nil {
+		return fmt.Sprint("; the group cannot be described: ", err)
+	}
+	partitions := func(a kmsg.Assignment) (all []int32) {
+		for _, topic := range a.TopicPartitions {
+			all = append(all, topic.Partitions...)
+		}
+		return all
+	}
+	for _, g := range response.Groups {
+		for _, m := range g.Members {
+			lines += fmt.Sprintf("\n\t%s, epoch %d of %d: has %v, is to have %v", m.ClientID, m.MemberEpoch, g.Epoch, partitions(m.Assignment), partitions(m.TargetAssignment))
+		}
+	}
+	return lines
 }
 
 // roll returns a number below n.
