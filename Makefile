@@ -10,7 +10,7 @@ PLUGINS := plugin/otel plugin/prom
 # Modules whose code is checked.
 MODULES := . integration simulate bench tools $(PLUGINS)
 
-.PHONY: help demo playground test unit simulate fuzz integration full predict soak lint bench bench-deploy bench-inspect cost
+.PHONY: help demo playground test unit unit-race unit-modules simulate fuzz integration full predict soak lint bench bench-deploy bench-inspect cost
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | expand -t 14
@@ -31,6 +31,7 @@ playground: ## the page of `groupctl demo --web` without groupctl: a folder for 
 test: ## unit tests, simulations and tests on a real Kafka; on Debian as root it installs what is missing
 	rm -rf .cache/tests
 	$(MAKE) unit simulate integration
+	scripts/get-plugins.sh $(PLUGINS)
 	scripts/slowest.sh
 
 # The clock of tests that have a client goes on only with this tag; see internal/virtualtime.
@@ -52,10 +53,15 @@ unit: export GOGC ?= 400
 unit: ## tests that need no Kafka, with the race detector
 	scripts/c-compiler.sh
 	scripts/gotest.sh $(TAGS) -timeout 20m $(PURE)
+	@$(MAKE) --no-print-directory -j2 unit-race unit-modules
+
+unit-race:
 	scripts/gotest.sh $(RACE) $(TAGS) -timeout 20m $(FIRST) $$(go list ./... | grep -vxF "$$(go list $(PURE))")
+
+# Each of these keeps one processor busy at most, so they run beside the others.
+unit-modules:
 	for plugin in $(PLUGINS); do ( cd $$plugin && ../../scripts/gotest.sh $(RACE) $(TAGS) ./... ) || exit 1; done
 	cd tools && ../scripts/gotest.sh ./...
-	scripts/get-plugins.sh $(PLUGINS)
 
 simulate: ## members with Kafka's own coordinator, in virtual time; with SEED, WALKS or HOURS random walks only
 	$(if $(SEED)$(WALKS)$(HOURS),,simulate/test.sh)
