@@ -65,7 +65,7 @@ unit-modules:
 
 simulate: ## members with Kafka's own coordinator, in virtual time; with SEED, WALKS or HOURS random walks only
 	$(if $(SEED)$(WALKS)$(HOURS),,simulate/test.sh)
-	@SEED=$(SEED) WALKS=$(WALKS) HOURS=$(HOURS) TIMEOUTS=$(TIMEOUTS) FAULTS=$(FAULTS) EVENTS=$(EVENTS) RESULTS=$(RESULTS) simulate/walks.sh
+	@SEED=$(SEED) WALKS=$(WALKS) HOURS=$(HOURS) TIMEOUTS=$(TIMEOUTS) FAULTS=$(FAULTS) EVENTS=$(EVENTS) REQUESTS=$(REQUESTS) RESULTS=$(RESULTS) simulate/walks.sh
 
 fuzz: ## each random test and each fuzz target on new cases, FUZZTIME=10s each; SEED= begins there
 	FUZZTIME='$(FUZZTIME)' SEED='$(SEED)' scripts/fuzz.sh

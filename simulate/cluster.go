@@ -41,9 +41,19 @@ type Cluster struct {
 	calls    *callLedger   // what members report of their handlers
 	ledger   *commitLedger // nil unless commits are checked
 	keys     *keyLedger    // nil unless the order by key is
+
+	onAnswer func(exchange) // may be set before members start
 }
 
 const firstPort = 9092 // broker 0's; the others follow
+
+// An exchange is a request to a coordinator, and its response.
+type exchange struct {
+	host              string
+	broker            int32
+	arrived, answered time.Time
+	request, response []byte
+}
 
 func newCluster(t *T, jvm *jvm, setup Setup) *Cluster {
 	c := &Cluster{
@@ -81,17 +91,18 @@ func (c *Cluster) close() {
 	c.Cluster.Close()
 }
 
-// ask has the JVM do something, and sees to it that it is called when its next timer fires.
-func (c *Cluster) ask(what byte, token int32, body []byte) {
+// ask has the JVM do something, and sees to it that it is called when its next timer fires. It
+// reports whether that wrote to __consumer_offsets.
+func (c *Cluster) ask(what byte, token int32, body []byte) (wrote bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	next, err := c.jvm.ask(what, token, body, func(token int32, response []byte) {
+	next, wrote, err := c.jvm.ask(what, token, body, func(token int32, response []byte) {
 		c.waiting[token] <- response
 		delete(c.waiting, token)
 	})
 	select {
 	case <-c.closed:
-		return
+		return wrote
 	default:
 	}
 	switch {
@@ -104,20 +115,27 @@ func (c *Cluster) ask(what byte, token int32, body []byte) {
 	case next >= 0:
 		c.timer.Reset(time.Until(time.UnixMilli(next)))
 	}
+	return wrote
 }
 
-// coordinate has a broker's coordinator handle a request, and returns its response, or
+// coordinate has a broker's coordinator handle a request of a host, and returns its response, or
 // nil if the cluster ends before.
-func (c *Cluster) coordinate(broker int32, frame []byte) []byte {
+func (c *Cluster) coordinate(host string, broker int32, frame []byte) []byte {
 	done := make(chan []byte, 1)
 	c.mu.Lock()
 	c.token++
 	token := c.token
 	c.waiting[token] = done
 	c.mu.Unlock()
-	c.ask(askRequest, token, append(binary.BigEndian.AppendUint32(make([]byte, 0, 4+len(frame)), uint32(broker)), frame...))
+	arrived := time.Now()
+	if c.ask(askRequest, token, append(binary.BigEndian.AppendUint32(make([]byte, 0, 4+len(frame)), uint32(broker)), frame...)) {
+		c.ledger.written(c, host, frame)
+	}
 	select {
 	case response := <-done:
+		if response != nil && c.onAnswer != nil {
+			c.onAnswer(exchange{host: host, broker: broker, arrived: arrived, answered: time.Now(), request: frame, response: response})
+		}
 		return response
 	case <-c.closed:
 		return nil

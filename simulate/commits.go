@@ -71,8 +71,9 @@ func (l *commitLedger) handled(group string, records []*kgo.Record) {
 	}
 }
 
-// answered looks at a request of a host that was answered: was it a commit?
-func (l *commitLedger) answered(c *Cluster, host string, request, response []byte) {
+// written looks at a request of a host that had the coordinator write: was it a commit? It counts
+// whatever the answer will be, because one that times out is in the log all the same.
+func (l *commitLedger) written(c *Cluster, host string, request []byte) {
 	if l == nil || kmsg.Key(binary.BigEndian.Uint16(request)) != kmsg.OffsetCommit {
 		return
 	}
@@ -80,21 +81,14 @@ func (l *commitLedger) answered(c *Cluster, host string, request, response []byt
 	if err := readRequest(request, req); err != nil {
 		l.t.Fatalf("%s: %v", host, err)
 	}
-	resp := req.ResponseKind().(*kmsg.OffsetCommitResponse)
-	if err := readResponse(response, resp); err != nil {
-		l.t.Fatalf("%s: %v", host, err)
-	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for i, topic := range req.Topics {
+	for _, topic := range req.Topics {
 		name := topic.Topic
 		if name == "" {
 			name = c.topicName(topic.TopicID)
 		}
-		for j, partition := range topic.Partitions {
-			if resp.Topics[i].Partitions[j].ErrorCode != 0 {
-				continue
-			}
+		for _, partition := range topic.Partitions {
 			p := l.partition(req.Group, name, partition.Partition)
 			if strings.HasPrefix(host, resetter) {
 				*p = handledPartition{handled: map[int64]bool{}, below: partition.Offset, committed: partition.Offset, by: host}

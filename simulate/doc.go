@@ -12,6 +12,7 @@
 //	simulate/test.sh -v -run TestATermOutlives    # one scenario, with all that happens in it
 //	make simulate SEED=$RANDOM WALKS=500 HOURS=2  # more walks
 //	make simulate SEED=4 EVENTS=1                 # one walk, and all that happens in it
+//	make simulate SEED=4 REQUESTS=55m             # and the requests to coordinators from then on
 //	make simulate TIMEOUTS=usual HOURS=12         # with sessions of 45 s instead of 10 s
 //	make simulate RESULTS=walks.txt WALKS=100     # again, it goes on after the last seed and adds up
 //
@@ -43,7 +44,7 @@
 //   - [Host.Join], [Host.Elect] and [Host.Hook] start a member, a candidate, or a client with
 //     hooks, log their events, keep them for Events, and close them at the end.
 //     [Host.Client] is a kgo client for anything else, such as what an administrator does.
-//   - [Host.Cut], Up.Hold and Down.Hold hold up what a host sends and is sent.
+//   - [Host.Cut], [Host.Clog], Up.Hold and Down.Hold hold up what a host sends and is sent.
 //   - [Cluster.Move], [Cluster.SlowReplication], [Cluster.SetPartitions]
 //     and [Cluster.SetGroupConfig] do something to the cluster.
 //   - [Cluster.Produce] gives members something to handle, [Work] takes its time for it.
@@ -72,7 +73,8 @@
 //
 // Every 20 minutes nothing goes wrong for a while. Two minutes later one process has to
 // lead, the group has come to rest, and all records are committed. With the usual timeouts
-// that is every 90 minutes, and five minutes later.
+// that is every 90 minutes, and five minutes later. If Kafka has kept a dead member whose JoinGroup timed
+// out, the walk removes it first, as an operator has to, and counts it.
 //
 // A failure prints the last events, and the command that repeats the walk exactly. For that
 // a walk runs in a process of its own, on a copy of Go's runtime in which the seed decides

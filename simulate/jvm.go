@@ -88,30 +88,31 @@ func (j *java) close() error {
 }
 
 // ask sends a message and hands on the responses that are complete by now. It returns
-// when the coordinators want to be called again, in ms since 1970, or -1 for never.
+// when the coordinators want to be called again, in ms since 1970, or -1 for never, and whether the
+// message had them write to __consumer_offsets.
 //
 // The goroutine that waits here for the process is not durably blocked, as synctest calls
 // it: the bubble's clock stands still until Java has answered.
-func (j *jvm) ask(what byte, token int32, body []byte, respond func(token int32, response []byte)) (next int64, err error) {
+func (j *jvm) ask(what byte, token int32, body []byte, respond func(token int32, response []byte)) (next int64, wrote bool, err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	message := binary.BigEndian.AppendUint32(make([]byte, 0, 17+len(body)), uint32(13+len(body)))
 	message = binary.BigEndian.AppendUint64(append(message, what), uint64(time.Now().UnixMilli()))
 	message = append(binary.BigEndian.AppendUint32(message, uint32(token)), body...)
 	if _, err := j.in.Write(message); err != nil {
-		return 0, fmt.Errorf("the process of the coordinators has ended; its output says why: %w", err)
+		return 0, false, fmt.Errorf("the process of the coordinators has ended; its output says why: %w", err)
 	}
 	answer, err := readFrame(j.out)
 	if err != nil {
-		return 0, fmt.Errorf("the process of the coordinators has ended; its output says why: %w", err)
+		return 0, false, fmt.Errorf("the process of the coordinators has ended; its output says why: %w", err)
 	}
-	next, answer = int64(binary.BigEndian.Uint64(answer)), answer[8:]
+	next, wrote, answer = int64(binary.BigEndian.Uint64(answer)), answer[8] != 0, answer[9:]
 	for len(answer) > 0 {
 		end := 8 + binary.BigEndian.Uint32(answer[4:])
 		respond(int32(binary.BigEndian.Uint32(answer)), answer[8:end])
 		answer = answer[end:]
 	}
-	return next, nil
+	return next, wrote, nil
 }
 
 // A pipe blocks without the knowledge of Go's scheduler. With GOMAXPROCS=1 no other

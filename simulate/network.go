@@ -56,10 +56,24 @@ func (h *Host) Cut(d time.Duration) {
 	h.Down.Hold(d)
 }
 
+// Clog holds up for so long what the host sends on the connections that it has. New ones overtake them.
+func (h *Host) Clog(d time.Duration) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, c := range h.connections {
+		c.clogged.Hold(d)
+	}
+}
+
 // Heal lets everything through from now on.
 func (h *Host) Heal() {
 	h.Up.release()
 	h.Down.release()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, c := range h.connections {
+		c.clogged.release()
+	}
 }
 
 // Break ends all connections of the host. What is on its way is lost.
@@ -139,6 +153,7 @@ type connection struct {
 	id       int32 // of the broker
 	client   *socket
 	up, down *queue
+	clogged  Way // up
 	broken   chan struct{}
 }
 
@@ -170,14 +185,12 @@ func (c *connection) serve() {
 	defer kfake.close()
 	for {
 		p, ok := c.up.next()
-		if !ok || !c.h.Up.wait(p.sent, c.broken) {
+		if !ok || !c.clogged.wait(p.sent, c.broken) || !c.h.Up.wait(p.sent, c.broken) {
 			return
 		}
 		var response []byte
 		if isCoordinated(p.frame) {
-			if response = c.h.c.coordinate(c.id, p.frame); response != nil {
-				c.h.c.ledger.answered(c.h.c, c.h.Name, p.frame, response)
-			}
+			response = c.h.c.coordinate(c.h.Name, c.id, p.frame)
 		} else {
 			response = kfake.request(p.frame)
 		}

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/member"
 )
@@ -28,6 +27,7 @@ var (
 	faults = flag.String("faults", strings.Join(append(slices.Sorted(maps.Keys(kindsOfFaults)), mixed), ","), "what goes wrong in it; "+resets+" is one more")
 	events = flag.Bool("events", false, "log every event of the walk as it comes")
 
+	requests = flag.Duration("requests", -1, "print what coordinators were asked from this time of the walk on")
 	timeouts = flag.String("timeouts", "short", "of the members: short or usual")
 )
 
@@ -107,6 +107,10 @@ type walk struct {
 
 	converted time.Time            // when a KIP-848 member was last taken into the group
 	assigned  map[string]time.Time // when each host was last told its partitions
+
+	exchanges []exchange      // those to be printed
+	timedOut  map[string]bool // hosts with a JoinGroup that timed out, and none that succeeded since
+	removed   int             // by removeDead
 }
 
 // A walking process is one that things happen to.
@@ -134,9 +138,16 @@ func TestWalk(t *testing.T) {
 	if *events {
 		setup.Last = 0
 	}
+	var w *walk
+	defer func() { // not before, because to decode them would change what the seed decides
+		for _, e := range w.exchanges {
+			fmt.Println(e.describe(w.t.began))
+		}
+	}()
 	simulate(t, setup, func(t *T, c *Cluster) {
 		from := realTime()
-		w := &walk{pace: pace, t: t, c: c, kind: kind, byKey: byKey, assigned: make(map[string]time.Time), random: rand.New(rand.NewPCG(*seed, 0))}
+		w = &walk{pace: pace, t: t, c: c, kind: kind, byKey: byKey, assigned: make(map[string]time.Time), random: rand.New(rand.NewPCG(*seed, 0))}
+		w.timedOut, c.onAnswer = make(map[string]bool), w.answered
 		w.faults = strings.Split(*faults, ",")
 		if i := slices.Index(w.faults, mixed); i >= 0 {
 			w.faults, w.mixed = slices.Delete(w.faults, i, i+1), *seed%2 == 0
@@ -153,6 +164,9 @@ func TestWalk(t *testing.T) {
 		done := ""
 		if w.resets {
 			done = fmt.Sprintf(", %d resets that moved %d offsets", w.reset, c.ledger.resets)
+		}
+		if w.removed > 0 {
+			done += fmt.Sprintf(", %d dead members removed", w.removed)
 		}
 		records := int64(0)
 		for _, p := range c.PartitionInfos("t") {
@@ -266,72 +280,6 @@ func (w *walk) fault(h *Host) {
 	w.mu.Unlock()
 	w.t.Logf("%s, %s: %s", h.Name, kind, d)
 	kindsOfFaults[kind](w, h, d)
-}
-
-// checkRest has nothing go wrong for a while. Then one process has to lead, no rounds may
-// go on, and all records are handled and committed.
-func (w *walk) checkRest() {
-	w.t.Logf("nothing goes wrong from now on")
-	w.calm = true
-	w.c.heal()
-	w.c.SlowReplication(0)
-	time.Sleep(w.rest)
-	w.mu.Lock()
-	joins := w.joins
-	w.mu.Unlock()
-	for range 2 {
-		leading, want := 0, 1
-		for _, p := range w.processes {
-			if p.leading() {
-				leading++
-			}
-			if p.kip848 {
-				want = 0 // the broker assigns, and nobody leads
-			}
-		}
-		if leading != want {
-			w.t.Errorf("%s after the last fault %d of %d processes lead, not %d", w.rest, leading, len(w.processes), want)
-		}
-		time.Sleep(time.Minute)
-	}
-	w.mu.Lock()
-	joins = w.joins - joins
-	w.mu.Unlock()
-	if joins > 0 {
-		w.t.Errorf("the group did not come to rest within %s after the last fault: members joined %d times", w.rest, joins)
-	}
-	if w.kind == "Run" {
-		for _, p := range w.c.PartitionInfos("t") {
-			if committed := w.c.ledger.committed("g", "t", p.Partition); committed != p.HighWatermark {
-				w.t.Errorf("%d of the %d records of t-%d are committed at rest%s", committed, p.HighWatermark, p.Partition, w.describeGroup())
-			}
-		}
-	}
-	w.calm = false
-}
-
-// describeGroup returns a line for each member as the coordinator has it, if that assigns the partitions.
-func (w *walk) describeGroup() (lines string) {
-	client := w.c.Host("administrator").Client()
-	defer client.Close()
-	request := kmsg.NewPtrConsumerGroupDescribeRequest()
-	request.Groups = []string{"g"}
-	response, err := request.RequestWith(w.t.Context(), client)
-	if err != nil {
-		return fmt.Sprint("; the group cannot be described: ", err)
-	}
-	partitions := func(a kmsg.Assignment) (all []int32) {
-		for _, topic := range a.TopicPartitions {
-			all = append(all, topic.Partitions...)
-		}
-		return all
-	}
-	for _, g := range response.Groups {
-		for _, m := range g.Members {
-			lines += fmt.Sprintf("\n\t%s, epoch %d of %d: has %v, is to have %v", m.ClientID, m.MemberEpoch, g.Epoch, partitions(m.Assignment), partitions(m.TargetAssignment))
-		}
-	}
-	return lines
 }
 
 // roll returns a number below n.

@@ -11,6 +11,8 @@
 #   TIMEOUTS short: sessions of 10 s (the default); usual: those of 45 s and the heartbeats that
 #            consumers have by default, with faults that are longer and rarer by as much
 #   EVENTS   log every event
+#   REQUESTS a time of the walk such as 7h2m: after the events, print what coordinators were asked
+#            from then on, and their answers
 #   RESULTS  a file that gets a line for each walk; the sum is that of all lines in it. What a walk
 #            that failed has printed is kept beside it.
 #
@@ -26,6 +28,7 @@ last=$(sed -n 's/^walk \([0-9]*\):.*/\1/p' "$results" | sort -n | tail -1)
 first=${SEED:-$((${last:-0} + 1))} walks=${WALKS:-$([ -n "${SEED:-}" ] && echo 1 || echo 7)}
 flags=(-test.run 'TestWalk$' -hours "${HOURS:-1}" -timeouts "${TIMEOUTS:-short}")
 [[ "${FAULTS:-all}" = all ]] || flags+=(-faults "$FAULTS")
+[ -z "${REQUESTS:-}" ] || { flags+=(-requests "$REQUESTS") && export EVENTS=1; }
 [ -z "${EVENTS:-}" ] || flags+=(-events -test.v)
 
 built=$(./build.sh)
@@ -99,11 +102,12 @@ wait
 awk -v seconds=$(($(date +%s) - began)) '
   function number(what) { return match($0, "[0-9.]+ " what) ? substr($0, RSTART) + 0 : 0 }
   /^walk / {
-    walks++; failed += /FAILED$/
+    walks++; failed += /FAILED$/; dead += number("dead members")
     hours += number("virtual hours"); rounds += number("rounds"); faults += number("faults"); records += number("records")
   }
   END {
     printf "%d walks, %d of them failed: %.0f virtual hours, %d rounds, %d faults and %d records; %d s for the last run\n",
       walks, failed, hours, rounds, faults, records, seconds
+    if (dead) printf "dead members that Kafka kept, and that were removed as docs/protocols.md says: %d\n", dead
   }' "$results"
 exit $code

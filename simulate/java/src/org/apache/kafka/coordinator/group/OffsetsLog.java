@@ -54,6 +54,11 @@ final class OffsetsLog {
         active.clear();
     }
 
+    /** Returns how many records were ever written. */
+    long end() {
+        return end;
+    }
+
     /** Makes a broker the leader, which takes so long to read the log. */
     void lead(int broker, int loadingMs) {
         this.leader = broker;

@@ -27,7 +27,8 @@ import org.apache.kafka.common.Uuid;
  *
  * <pre>
  * message: int32 size, byte what, int64 now (ms), int32 token, body
- * answer:  int32 size, int64 when the next timer fires (ms, -1: none), [int32 token, int32 size, response]...
+ * answer:  int32 size, int64 when the next timer fires (ms, -1: none), byte whether the message
+ *          wrote to the log, [int32 token, int32 size, response]...
  * </pre>
  *
  * An answer holds the responses to all requests that were completed meanwhile, by their tokens.
@@ -65,11 +66,14 @@ public final class Simulation {
                 simulation = new Simulation(now, message);
             }
             simulation.advance(now);
+            long end = simulation.log.end();
             simulation.take(what, token, message);
+            boolean wrote = simulation.log.end() > end;
             simulation.log.replicate();
 
-            out.writeInt(8 + simulation.responses.size());
+            out.writeInt(9 + simulation.responses.size());
             out.writeLong(simulation.timers.next());
+            out.writeBoolean(wrote);
             simulation.responses.writeTo(out);
             simulation.responses.reset();
             out.flush();

@@ -1,0 +1,119 @@
+//go:build seeded
+
+package simulate
+
+import (
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// checkRest has nothing go wrong for a while. Then one process has to lead, no rounds may
+// go on, and all records are handled and committed.
+func (w *walk) checkRest() {
+	w.t.Logf("nothing goes wrong from now on")
+	w.calm = true
+	w.c.heal()
+	w.c.SlowReplication(0)
+	time.Sleep(w.rest)
+	if w.removeDead() {
+		time.Sleep(w.rest)
+	}
+	w.mu.Lock()
+	joins := w.joins
+	w.mu.Unlock()
+	for range 2 {
+		leading, want := 0, 1
+		for _, p := range w.processes {
+			if p.leading() {
+				leading++
+			}
+			if p.kip848 {
+				want = 0 // the broker assigns, and nobody leads
+			}
+		}
+		if leading != want {
+			w.t.Errorf("%s after the last fault %d of %d processes lead, not %d", w.rest, leading, len(w.processes), want)
+		}
+		time.Sleep(time.Minute)
+	}
+	w.mu.Lock()
+	joins = w.joins - joins
+	w.mu.Unlock()
+	if joins > 0 {
+		w.t.Errorf("the group did not come to rest within %s after the last fault: members joined %d times", w.rest, joins)
+	}
+	if w.kind == "Run" {
+		for _, p := range w.c.PartitionInfos("t") {
+			if committed := w.c.ledger.committed("g", "t", p.Partition); committed != p.HighWatermark {
+				w.t.Errorf("%d of the %d records of t-%d are committed at rest%s", committed, p.HighWatermark, p.Partition, w.describeGroup())
+			}
+		}
+	}
+	w.calm = false
+}
+
+// answered notes what a coordinator has answered.
+func (w *walk) answered(e exchange) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if *requests >= 0 && e.answered.Sub(w.t.began) >= *requests {
+		w.exchanges = append(w.exchanges, e)
+	}
+	if !w.mixed || e.key() != kmsg.JoinGroup {
+		return
+	}
+	_, response, err := e.decode()
+	if err != nil {
+		w.t.Fatalf("%s: %v", e.host, err)
+	}
+	switch response.(*kmsg.JoinGroupResponse).ErrorCode {
+	case kerr.CoordinatorNotAvailable.Code:
+		w.timedOut[e.host] = true
+	case 0:
+		delete(w.timedOut, e.host)
+	}
+}
+
+// removeDead does an operator's work, and reports whether there was any: it removes the members that
+// Kafka keeps because their process ended after a JoinGroup that timed out, and no others. See
+// TestKafkaKeepsAMemberWhoseJoinGroupTimedOut.
+func (w *walk) removeDead() (removed bool) {
+	w.mu.Lock()
+	dead := maps.Clone(w.timedOut)
+	clear(w.timedOut)
+	w.mu.Unlock()
+	for _, p := range w.processes {
+		delete(dead, p.host.Name)
+	}
+	if len(dead) == 0 || w.kind != "Run" {
+		return false
+	}
+	for _, m := range w.c.describeHosted().Members {
+		if dead[m.ClientID] {
+			w.t.Logf("the coordinator still has %s, which is removed", m.ClientID)
+			w.c.removeMember(m.MemberID)
+			w.removed++
+			removed = true
+		}
+	}
+	return removed
+}
+
+// describeGroup returns a line for each member as the coordinator has it, if that assigns the partitions.
+func (w *walk) describeGroup() (lines string) {
+	partitions := func(a kmsg.Assignment) (all []int32) {
+		for _, topic := range a.TopicPartitions {
+			all = append(all, topic.Partitions...)
+		}
+		return all
+	}
+	g := w.c.describeHosted()
+	for _, m := range g.Members {
+		lines += fmt.Sprintf("\n\t%s, epoch %d of %d: has %v, is to have %v", m.ClientID, m.MemberEpoch, g.Epoch, partitions(m.Assignment), partitions(m.TargetAssignment))
+	}
+	return lines
+}
