@@ -62,6 +62,8 @@ func (m *Member) revoked(_ context.Context, _ *kgo.Client, lost map[string][]int
 	if len(parts) == 0 {
 		return
 	}
+	m.answered.setRevoking(true)
+	defer m.answered.setRevoking(false)
 	for _, p := range parts {
 		p.setPhase(draining, nil)
 	}

@@ -46,6 +46,9 @@ func (r *run) commits() {
 		m.mu.Lock()
 		parts := m.list()
 		m.mu.Unlock()
+		if m.strays.expire(m.settings.session) {
+			doubt(parts)
+		}
 		if !slices.ContainsFunc(parts, func(p *partition) bool { _, dirty := p.toCommit(); return dirty }) {
 			failures = 0
 			continue // what is handled next is committed at once
@@ -142,6 +145,7 @@ func (m *Member) commit(ctx context.Context, parts []*partition) error {
 	if failed != nil {
 		return fmt.Errorf("offsets could not be committed: %w", failed)
 	}
+	m.strays.overtake()
 	return nil
 }
 
@@ -170,7 +174,7 @@ func (p *partition) committedTo(position kgo.EpochOffset, err error) error {
 	defer p.mu.Unlock()
 	switch {
 	case err == nil:
-		p.committed = position
+		p.committed, p.doubted = position, false
 	case errors.Is(err, kerr.UnknownTopicID), errors.Is(err, kerr.UnknownTopicOrPartition):
 		p.forgotten = true
 	}
@@ -191,6 +195,9 @@ func (m *Member) commitFinally(ctx context.Context, parts []*partition) {
 		p.mu.Lock()
 		p.forgotten = false // a broker that did not know the topic yet may do so now
 		p.mu.Unlock()
+	}
+	if m.strays.areOvertaken() {
+		doubt(parts)
 	}
 	for attempt := 1; ctx.Err() == nil; attempt++ {
 		err := m.commit(ctx, parts)

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -93,82 +91,6 @@ func (h *Hooks) observed(byBroker bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.machine.hosted, h.membership.refusal = byBroker, reminder{}
-}
-
-// answered is when a broker last answered a heartbeat of kgo's.
-type answered struct {
-	mu   sync.Mutex
-	by   int32
-	sent time.Time
-}
-
-func (a *answered) note(broker int32, sent time.Time) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.by, a.sent = broker, sent
-}
-
-func (a *answered) last() (by int32, sent time.Time) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.by, a.sent
-}
-
-// confirm reports whether the coordinator acknowledged kgo's last heartbeat, and when that
-// was sent. A heartbeat of our own would take away from kgo what the answer assigns, and
-// that kgo's was answered does not say what the answer was. So the broker that answered
-// it is asked something that changes nothing, the offsets of no topic, with an epoch that no
-// member has: when it is the coordinator and says that the epoch is stale, then it knows the member,
-// and that heartbeat has renewed the session. An answer without an error comes of a group that was
-// deleted, or that the classic protocol has taken over.
-func (m *Member) confirm(ctx context.Context) (sent time.Time, err error) {
-	by, sent := m.answered.last()
-	id, _ := m.client.GroupMetadata()
-	if sent.IsZero() {
-		return sent, errors.New("no broker has answered a heartbeat yet")
-	}
-	// kgo's heartbeats go on to a coordinator that is dead for as long as the client takes it
-	// for a broker of the cluster, or until a request that is tried again, which they are
-	// not, fails to connect: one of the classic protocol, about no member, is. Connections to
-	// a host that is down take long to fail.
-	answer, cancel := context.WithTimeout(ctx, m.settings.session/5)
-	defer cancel()
-	resp, err := m.client.Broker(int(by)).Request(answer, m.asMember(id))
-	if err != nil {
-		m.client.ForceMetadataRefresh()
-		lookUp := kmsg.NewPtrHeartbeatRequest()
-		lookUp.Group = m.cfg.Group
-		_, _ = lookUp.RequestWith(ctx, m.client)
-		return sent, err
-	}
-	fetched := resp.(*kmsg.OffsetFetchResponse)
-	code := fetched.ErrorCode
-	for _, g := range fetched.Groups {
-		code = g.ErrorCode
-	}
-	err = kerr.ErrorForCode(code)
-	switch {
-	case errors.Is(err, kerr.StaleMemberEpoch): // is said to members only
-		return sent, nil
-	case err == nil:
-		err = kerr.GroupIDNotFound
-	case !errors.Is(err, kerr.UnknownMemberID) && !errors.Is(err, kerr.GroupIDNotFound):
-		return sent, err
-	}
-	if now, _ := m.client.GroupMetadata(); now == id {
-		err = fmt.Errorf("%w: %w", ErrLost, err)
-	}
-	return sent, err
-}
-
-// asMember asks for the offsets of no topic with an epoch that is never the member's.
-func (m *Member) asMember(id string) *kmsg.OffsetFetchRequest {
-	group := kmsg.NewOffsetFetchRequestGroup()
-	group.Group, group.MemberID, group.MemberEpoch = m.cfg.Group, &id, math.MaxInt32
-	group.Topics = []kmsg.OffsetFetchRequestGroupTopic{} // none; nil asks for all
-	req := kmsg.NewPtrOffsetFetchRequest()
-	req.Groups = append(req.Groups, group)
-	return req
 }
 
 // brokerSession returns the session timeout that the brokers set for the group.

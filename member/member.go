@@ -52,6 +52,7 @@ type Member struct {
 	share    atomic.Int64 // how many bytes each partition may hold
 
 	committing requestLock // held while a commit is under way
+	strays     strays
 
 	traitsMu sync.Mutex // held while traits are changed; taken before mu
 	traits   Traits     // as the user set them

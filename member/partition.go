@@ -69,6 +69,7 @@ type partition struct {
 	position  kgo.EpochOffset // behind what was handled; -1 before that
 	committed kgo.EpochOffset // the last position that a commit was answered for
 	forgotten bool            // a commit was answered that there is no such topic, and no record has come since
+	doubted   bool            // a stray commit may have set committed back
 	begins    *beginning      // while it is not known where the partition begins, of which the group has no offset
 	expected  int64           // the offset that is polled next, -1 if that is not known
 	highest   int64           // the high watermark at the last poll, -1 before that
@@ -274,7 +275,7 @@ func (p *partition) toCommit() (kgo.EpochOffset, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	position := p.positionLocked()
-	return position, p.phase != gone && !p.forgotten && position.Offset >= 0 && position != p.committed
+	return position, p.phase != gone && !p.forgotten && position.Offset >= 0 && (position != p.committed || p.doubted)
 }
 
 // setPhase changes the phase, never back. The calls under way are asked to

@@ -374,12 +374,22 @@ func (h memberHook) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net
 
 // OnBrokerE2E implements kgo.HookBrokerE2E.
 func (h memberHook) OnBrokerE2E(broker kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
-	if key != int16(kmsg.ConsumerGroupHeartbeat) || e2e.Err() != nil {
-		return
+	switch kmsg.Key(key) {
+	case kmsg.OffsetCommit:
+		if e2e.Err() != nil && e2e.BytesWritten > 0 {
+			h.m.strays.add()
+		}
+	case kmsg.ConsumerGroupHeartbeat:
+		sent := time.Now().Add(-e2e.DurationE2E())
+		if e2e.Err() == nil {
+			h.m.session.synced.Store(&sent)
+		}
+		var id string
+		if closed(h.m.ready) && h.m.client != nil {
+			id, _ = h.m.client.GroupMetadata()
+		}
+		h.m.answered.note(broker.NodeID, id, sent, e2e)
 	}
-	sent := time.Now().Add(-e2e.DurationE2E())
-	h.m.session.synced.Store(&sent)
-	h.m.answered.note(broker.NodeID, sent)
 }
 
 // OnClientClosed implements kgo.HookClientClosed.

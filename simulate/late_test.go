@@ -58,3 +58,33 @@ func TestAFollowerWhoseJoinGroupWasLate(t *testing.T) {
 		time.Sleep(time.Minute)
 	})
 }
+
+// A commit hangs on a connection that the client gives up, and arrives after later ones. Kafka keeps
+// whichever comes last.
+func TestACommitThatWasOvertaken(t *testing.T) {
+	for name, then := range map[string]func(*Member){
+		"and no record follows": func(*Member) { time.Sleep(time.Minute) },
+		"and the member leaves": func(m *Member) { m.host.closed(m.Close) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, Setup{Topics: map[string]int32{"t": 1}}, func(t *T, c *Cluster) {
+				c.CheckCommits()
+				stop := c.Produce("t", time.Second)
+				a := c.Host("a").Join(member.Config{}, nil)
+				time.Sleep(time.Minute)
+				a.host.Clog(40 * time.Second)
+				time.Sleep(30 * time.Second)
+				stop()
+				time.Sleep(11 * time.Second)
+				end := c.PartitionInfos("t")[0].HighWatermark
+				if c.ledger.committed("g", "t", 0) == end {
+					t.Fatalf("no commit was overtaken")
+				}
+				then(a)
+				if at := c.ledger.committed("g", "t", 0); at != end {
+					t.Errorf("%d of %d records are committed", at, end)
+				}
+			})
+		})
+	}
+}

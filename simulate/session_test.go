@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -61,5 +62,66 @@ func TestTheSessionTimeoutOfAMemberThatFellBack(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		b.Cut(time.Minute)
 		time.Sleep(time.Minute)
+	})
+}
+
+// A KIP-848 member is put out a rebalance timeout after the coordinator first wanted partitions back, however
+// many heartbeats it has sent since. It is cut off before it can say that it gave them up.
+func TestAMemberThatOwesPartitionsIsCutOff(t *testing.T) {
+	for name, trouble := range map[string]func(*Cluster){
+		"as it drains them": func(c *Cluster) {
+			time.Sleep(20 * time.Second)
+		},
+		"before it hears of it, because writes time out": func(c *Cluster) {
+			c.SlowReplication(8 * time.Second)
+			time.Sleep(45 * time.Second)
+			c.SlowReplication(0)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, Setup{}, func(t *T, c *Cluster) {
+				c.SetGroupConfig("g", map[string]string{"consumer.session.timeout.ms": "60000"})
+				cfg := member.Config{GroupProtocol: member.ConsumerProtocol, DrainTimeout: 20 * time.Second}
+				c.Produce("t", time.Second)
+				a := c.Host("a").Join(cfg, func(ctx context.Context, records []*kgo.Record) error {
+					if records[0].Partition == 0 {
+						return nil // heartbeats wait for its commits
+					}
+					return Work(time.Hour)(ctx, records)
+				})
+				time.Sleep(59 * time.Second)
+				b := c.Host("b").Join(cfg, Work(time.Second))
+				trouble(c)
+				if fenced := a.Events(member.EventFenced); len(fenced) > 0 {
+					t.Errorf("a stopped long before it could be put out: %v", fenced)
+				}
+				a.host.Cut(3 * time.Minute)
+				time.Sleep(2 * time.Minute)
+				if has := len(b.Partitions()); has != 4 {
+					t.Errorf("b has %d of 4 partitions", has)
+				}
+			})
+		})
+	}
+}
+
+// Who gives partitions back in time, or has a few heartbeats time out, goes on with the others.
+func TestAMemberThatOwesNothingGoesOn(t *testing.T) {
+	simulate(t, Setup{}, func(t *T, c *Cluster) {
+		cfg := member.Config{GroupProtocol: member.ConsumerProtocol, DrainTimeout: 20 * time.Second}
+		c.Produce("t", time.Second)
+		a := c.Host("a").Join(cfg, Work(time.Hour))
+		for _, name := range []string{"b", "c", "d"} {
+			time.Sleep(15 * time.Second)
+			c.Host(name).Join(cfg, nil)
+		}
+		time.Sleep(2 * time.Minute)
+		c.SlowReplication(8 * time.Second)
+		time.Sleep(25 * time.Second)
+		c.SlowReplication(0)
+		time.Sleep(2 * time.Minute)
+		if fenced := a.Events(member.EventFenced); len(fenced) > 0 || len(a.Partitions()) != 1 {
+			t.Errorf("a has %d partitions, not 1, or was fenced: %v", len(a.Partitions()), fenced)
+		}
 	})
 }
