@@ -100,11 +100,13 @@ type Commit struct {
 // not have is replaced by the nearest one, with a warning. Members in the way are among the
 // Errors, with [CodeGroupNotEmpty], and so is each partition for which there is no plan;
 // [Actor.Reset] refuses such a plan. A warning with [CodeKeepsState] says that offsets alone do
-// not rewind the program, because it seems to be Kafka Streams or Flink.
+// not rewind the program, because it seems to be Kafka Streams or Flink; one with
+// [CodeRewindsCopies] that retries or replays are repeated.
 //
 // It takes DESCRIBE on the group and the topics.
 func (a *Actor) PlanReset(ctx context.Context, group string, position Position, partitions ...predict.TopicPartition) (inspect.Answer[*Reset], error) {
-	answer, committed, err := a.begin(ctx, group, len(partitions) > 0 || position.from != nil)
+	named := len(partitions) > 0 || position.from != nil
+	answer, committed, err := a.begin(ctx, group, named)
 	if err != nil || answer.Data == nil {
 		return answer, err
 	}
@@ -158,6 +160,9 @@ func (a *Actor) PlanReset(ctx context.Context, group string, position Position, 
 		}
 		row.measure()
 		answer.Data.Partitions = append(answer.Data.Partitions, row)
+	}
+	if !named {
+		answer.Warnings = append(answer.Warnings, rewoundCopies(answer.Data)...)
 	}
 	return answer, nil
 }

@@ -224,7 +224,8 @@ func (a *Actor) resettable(ctx context.Context, group string, mayBeNew bool) (in
 	answer.Data = &Reset{Group: group, Partitions: []PartitionReset{}}
 	if len(found.Members) > 0 {
 		p := a.inTheWay(found, "reset the group", found.Members)
-		if found.Type != nil && *found.Type == "classic" {
+		sticky := found.Assignor != nil && *found.Assignor == "sticky" // see whyNotPaused
+		if found.Type != nil && *found.Type == "classic" && !sticky {
 			p.Message += "; members of groupkit may run on: add --live"
 		}
 		answer.Errors = append(answer.Errors, p)

@@ -277,3 +277,14 @@ func TestAwaitEmpty(t *testing.T) {
 		}
 	})
 }
+
+func TestLiveIsNotAdvisedWhereNoMemberCanPause(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := kafkatest.NewCluster(t, kfake.SeedTopics(1, "orders"))
+		join(t, fake, "orders", kgo.Balancers(kgo.StickyBalancer()))
+		plan, _ := act.New(fake.NewClient(t)).PlanReset(t.Context(), "workers", act.ToStart(), inOrders(0))
+		if len(plan.Errors) != 1 || plan.Errors[0].Code != act.CodeGroupNotEmpty || strings.Contains(plan.Errors[0].Message, "--live") {
+			t.Errorf("the errors are %v", plan.Errors)
+		}
+	})
+}
