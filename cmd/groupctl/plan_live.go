@@ -20,6 +20,7 @@ import (
 const (
 	codeMemberNotFound inspect.Code = "MEMBER_NOT_FOUND"
 	codeNotSubscribed  inspect.Code = "TOPIC_NOT_SUBSCRIBED"
+	codeNoPartition    inspect.Code = "PARTITION_NOT_FOUND"
 )
 
 // planner plans for one live group.
@@ -115,8 +116,8 @@ func (r *planner) plan(ctx context.Context, in *inspect.Inspector, id string, fl
 	}
 }
 
-// warnOfStrangers tells of topics in the options that nobody subscribes to: what is said of
-// them has no effect.
+// warnOfStrangers tells of topics in the options that nobody subscribes to, and of partitions
+// that do not exist: what is said of them has no effect.
 func (r *planner) warnOfStrangers(g assign.Group, options offline.Options) {
 	topics := subscribed(g)
 	var told []string
@@ -132,6 +133,15 @@ func (r *planner) warnOfStrangers(g assign.Group, options offline.Options) {
 	}
 	for _, pin := range options.Pins {
 		tell("pin", pin.Topic)
+		for _, t := range g.Topics {
+			beyond := func(p int32) bool { return p >= t.Partitions }
+			if t.Name == pin.Topic && t.Partitions > 0 && slices.ContainsFunc(pin.Partitions, beyond) {
+				r.warnings = append(r.warnings, inspect.Problem{
+					Code: codeNoPartition, Target: t.Name,
+					Message: fmt.Sprintf("--pin names partition %d of the topic %q, whose last one is %d; check the numbers", slices.Max(pin.Partitions), t.Name, t.Partitions-1),
+				})
+			}
+		}
 	}
 	for _, together := range options.CoPartition {
 		for _, topic := range together {

@@ -211,6 +211,14 @@ func TestPlanOfALiveGroup(t *testing.T) {
 			}
 		})
 	})
+	t.Run("with a pin of a partition that does not exist", func(t *testing.T) {
+		kafkatest.InVirtualTime(t, func(t *testing.T) {
+			_, _, envelope := planJSON(t, newCluster(t), "workers", "--pin", "orders:0,99=instance:one")
+			if w := envelope.Warnings; len(w) != 1 || !strings.Contains(w[0]["message"], `--pin names partition 99 of the topic "orders"`) {
+				t.Errorf("%+v", w)
+			}
+		})
+	})
 	t.Run("by its options", func(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			fake := newCluster(t)
