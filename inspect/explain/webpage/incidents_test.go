@@ -142,3 +142,13 @@ func hostile() Content {
 func groupIn(record *watch.GroupRecord) *watch.Group {
 	return &watch.Group{Group: record.Group, Type: "classic", State: "Stable", Assignor: record.Protocol, Members: record.Members}
 }
+
+// deserted is a group whose only member has left.
+func deserted() Content {
+	i := newIncident(6, memberOf("orders-0", 1))
+	i.wait(time.Minute)
+	i.remove(0)
+	i.wait(10 * time.Minute)
+	i.seen = append(i.seen, explain.Observation{At: i.now, Source: explain.SourcePoll, Look: &watch.Group{Group: "orders", Type: "classic", State: "Empty"}})
+	return i.content("orders")
+}
