@@ -25,7 +25,7 @@ const minLook = 10 * time.Millisecond
 // ends. A commit that fails is tried again with the next, sooner than that.
 func (r *run) commits() {
 	m := r.m
-	failures := 0
+	failures, lookedForStrays := 0, time.Now()
 	// Calls say when they have returned. What they report by Progress before that is
 	// looked for, because a signal for each record would cost each record.
 	look := time.NewTicker(max(m.cfg.CommitInterval, minLook))
@@ -46,8 +46,9 @@ func (r *run) commits() {
 		m.mu.Lock()
 		parts := m.list()
 		m.mu.Unlock()
-		if m.strays.expire(m.settings.session) {
-			doubt(parts)
+		if began.Sub(lookedForStrays) >= strayLook {
+			m.findStrays(m.stopping().commit, parts)
+			lookedForStrays = time.Now()
 		}
 		if !slices.ContainsFunc(parts, func(p *partition) bool { _, dirty := p.toCommit(); return dirty }) {
 			failures = 0
@@ -145,7 +146,6 @@ func (m *Member) commit(ctx context.Context, parts []*partition) error {
 	if failed != nil {
 		return fmt.Errorf("offsets could not be committed: %w", failed)
 	}
-	m.strays.overtake()
 	return nil
 }
 
@@ -174,7 +174,7 @@ func (p *partition) committedTo(position kgo.EpochOffset, err error) error {
 	defer p.mu.Unlock()
 	switch {
 	case err == nil:
-		p.committed, p.doubted = position, false
+		p.committed = position
 	case errors.Is(err, kerr.UnknownTopicID), errors.Is(err, kerr.UnknownTopicOrPartition):
 		p.forgotten = true
 	}
@@ -196,11 +196,11 @@ func (m *Member) commitFinally(ctx context.Context, parts []*partition) {
 		p.forgotten = false // a broker that did not know the topic yet may do so now
 		p.mu.Unlock()
 	}
-	if m.strays.areOvertaken() {
-		doubt(parts)
-	}
 	for attempt := 1; ctx.Err() == nil; attempt++ {
 		err := m.commit(ctx, parts)
+		if err == nil && m.findStrays(ctx, parts) {
+			err = m.commit(ctx, parts)
+		}
 		if err == nil {
 			return
 		}

@@ -1,56 +1,64 @@
 package member
 
 import (
-	"sync"
+	"context"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// strays are commits that were sent on a connection which the client then gave up. They may still
-// arrive, after later ones, and Kafka keeps the offset that comes last. So the member commits all its
-// positions once more a session later, and those of partitions that it gives up before that.
-type strays struct {
-	mu        sync.Mutex
-	fresh     bool      // no commit has succeeded since the last of them
-	overtaken time.Time // when one did; zero if they have expired
-}
+// A stray is a commit that was sent on a connection which the client then gave up. It may still
+// arrive, after later ones, and Kafka keeps the offset that comes last.
+const (
+	strayLife = 15 * time.Minute // about as long as TCP tries on Linux
+	strayLook = 30 * time.Second // between two looks whether one has arrived
+)
 
-func (s *strays) add() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.fresh = true
-}
-
-// overtake notes that a commit has succeeded.
-func (s *strays) overtake() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.fresh {
-		s.fresh, s.overtaken = false, time.Now()
-	}
-}
-
-func (s *strays) areOvertaken() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return !s.overtaken.IsZero()
-}
-
-// expire reports, once, that they were overtaken so long ago.
-func (s *strays) expire(after time.Duration) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.overtaken.IsZero() || time.Since(s.overtaken) < after {
+// findStrays reports whether a stray has replaced what was committed of one of the partitions, which then
+// has to be committed again. It asks the coordinator, because a commit on suspicion could give an old
+// position to a topic that was created anew.
+func (m *Member) findStrays(ctx context.Context, parts []*partition) (found bool) {
+	if last := m.lastStray.Load(); last == nil || time.Since(*last) > strayLife || len(parts) == 0 {
 		return false
 	}
-	s.overtaken = time.Time{}
-	return true
+	m.committing.Lock()
+	defer m.committing.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, m.settings.session/3)
+	defer cancel()
+	m.mu.Lock()
+	m.cancelCommit = cancel
+	m.mu.Unlock()
+
+	of, byTopic := make(map[topicPartition]*partition), make(map[string][]int32)
+	for _, p := range parts {
+		of[p.topicPartition] = p
+		byTopic[p.topic] = append(byTopic[p.topic], p.partition)
+	}
+	offsets, err := fetchMarks(ctx, m.client, m.cfg.Group, offsetFetchTopics(byTopic))
+	if err != nil {
+		return false
+	}
+	id, _ := m.client.GroupMetadata()
+	for _, topic := range offsets {
+		for _, stored := range topic.Partitions {
+			p := of[topicPartition{topic.Topic, stored.Partition}]
+			if by, _ := parseMark(stored.Metadata); p != nil && by == id && p.correctCommitted(stored) {
+				found = true
+			}
+		}
+	}
+	return found
 }
 
-// doubt has the positions of the partitions committed even if they were.
-func doubt(parts []*partition) {
-	for _, p := range parts {
-		p.mu.Lock()
-		p.doubted = true
-		p.mu.Unlock()
+// correctCommitted takes over the offset that the coordinator has, and reports whether it is another
+// than the member took for committed.
+func (p *partition) correctCommitted(stored kmsg.OffsetFetchResponseGroupTopicPartition) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if stored.ErrorCode != 0 || stored.Offset < 0 || p.committed.Offset < 0 || stored.Offset == p.committed.Offset {
+		return false
 	}
+	p.committed = kgo.EpochOffset{Epoch: stored.LeaderEpoch, Offset: stored.Offset}
+	return true
 }

@@ -17,6 +17,9 @@ import (
 // the wire. kgo's hooks tell no more of an answer than its size.
 const refusalSize = 27
 
+// slowAnswer tells a write that timed out from a success, as long as these may have the same size.
+const slowAnswer = time.Second
+
 // answered is what is known of kgo's heartbeats in KIP-848.
 //
 // The coordinator puts a member out if that has not given partitions back a rebalance timeout after
@@ -25,13 +28,13 @@ const refusalSize = 27
 // that the member owes nothing from before only if it and the one before it succeeded, and the member was
 // not giving partitions up.
 type answered struct {
-	mu   sync.Mutex
-	by   int32     // who answered the last one that was answered
-	sent time.Time // when that was sent
-	owes bool      // it does not show that the member owes nothing
+	mu      sync.Mutex
+	by      int32     // who answered the last one that was answered
+	sent    time.Time // when that was sent
+	settled time.Time // when the last one was sent that shows that the member owed nothing
 
 	failed   bool      // the last one got an error, or no answer
-	namesUs  bool      // successes repeat the member's id, as Kafka's do; if not, they look like errors
+	namesUs  bool      // a success has repeated the member's id, as Kafka's do, and so was longer than an error
 	revoking bool      // partitions are being given up
 	revoked  time.Time // when that was last done
 }
@@ -45,8 +48,10 @@ func (a *answered) note(broker int32, id string, sent time.Time, e2e kgo.BrokerE
 		return
 	}
 	a.namesUs = a.namesUs || id != "" && e2e.BytesRead == refusalSize+len(id)
-	failed := a.namesUs && e2e.BytesRead == refusalSize
-	a.owes = failed || a.failed || a.revoking || sent.Before(a.revoked)
+	failed := e2e.BytesRead == refusalSize && (a.namesUs || e2e.DurationE2E() >= slowAnswer)
+	if !failed && !a.failed && !a.revoking && !sent.Before(a.revoked) {
+		a.settled = sent
+	}
 	a.by, a.sent, a.failed = broker, sent, failed
 }
 
@@ -57,10 +62,10 @@ func (a *answered) setRevoking(revoking bool) {
 	a.revoking, a.revoked = revoking, time.Now()
 }
 
-func (a *answered) last() (by int32, sent time.Time, owes bool) {
+func (a *answered) last() (by int32, sent, settled time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.by, a.sent, a.owes
+	return a.by, a.sent, a.settled
 }
 
 // confirm reports whether the coordinator acknowledged kgo's last heartbeat, and when that
@@ -69,9 +74,10 @@ func (a *answered) last() (by int32, sent time.Time, owes bool) {
 // it is asked something that changes nothing, the offsets of no topic, with an epoch that no
 // member has: when it is the coordinator and says that the epoch is stale, then it knows the member,
 // and that heartbeat has renewed the session. An answer without an error comes of a group that was
-// deleted, or that the classic protocol has taken over.
+// deleted, or that the classic protocol has taken over. errRebalancing says that the member may owe
+// partitions, see answered.
 func (m *Member) confirm(ctx context.Context) (sent time.Time, err error) {
-	by, sent, owes := m.answered.last()
+	by, sent, settled := m.answered.last()
 	id, _ := m.client.GroupMetadata()
 	if sent.IsZero() {
 		return sent, errors.New("no broker has answered a heartbeat yet")
@@ -98,10 +104,13 @@ func (m *Member) confirm(ctx context.Context) (sent time.Time, err error) {
 	err = kerr.ErrorForCode(code)
 	switch {
 	case errors.Is(err, kerr.StaleMemberEpoch): // is said to members only
-		if owes {
-			return sent, errRebalancing
+		if settled.Equal(sent) {
+			return sent, nil
 		}
-		return sent, nil
+		if l, _ := m.session.current(); l != nil {
+			l.settle(settled) // which may lie between two calls
+		}
+		return sent, errRebalancing
 	case err == nil:
 		err = kerr.GroupIDNotFound
 	case !errors.Is(err, kerr.UnknownMemberID) && !errors.Is(err, kerr.GroupIDNotFound):

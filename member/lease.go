@@ -99,7 +99,8 @@ func (l *lease) renew(sent time.Time, answer error) {
 	}
 }
 
-// settle notes that a follower's SyncGroup was answered, which was sent at the given time.
+// settle notes that a follower's SyncGroup was answered, which was sent at the given time; in KIP-848,
+// that the member owed no partitions then.
 func (l *lease) settle(sent time.Time) {
 	if l.ended(time.Now()) {
 		return

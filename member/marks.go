@@ -42,13 +42,7 @@ func (m *Member) readMarks(ctx context.Context, parts map[topicPartition]*partit
 	if len(byTopic) == 0 {
 		return nil
 	}
-	var topics []kmsg.OffsetFetchRequestGroupTopic
-	for name, partitions := range byTopic {
-		topic := kmsg.NewOffsetFetchRequestGroupTopic()
-		topic.Topic, topic.Partitions = name, partitions
-		topics = append(topics, topic)
-	}
-	offsets, err := fetchMarks(ctx, m.client, m.cfg.Group, topics)
+	offsets, err := fetchMarks(ctx, m.client, m.cfg.Group, offsetFetchTopics(byTopic))
 	if isRefusal(err) {
 		return nil
 	}
@@ -73,6 +67,16 @@ func (m *Member) readMarks(ctx context.Context, parts map[topicPartition]*partit
 		}
 	}
 	return nil
+}
+
+func offsetFetchTopics(byTopic map[string][]int32) []kmsg.OffsetFetchRequestGroupTopic {
+	var topics []kmsg.OffsetFetchRequestGroupTopic
+	for name, partitions := range byTopic {
+		topic := kmsg.NewOffsetFetchRequestGroupTopic()
+		topic.Topic, topic.Partitions = name, partitions
+		topics = append(topics, topic)
+	}
+	return topics
 }
 
 // write puts the mark into a commit.
@@ -212,7 +216,7 @@ func (m *Member) commitMark(ctx context.Context) (done bool) {
 	sortPartitions(parts)
 	for _, p := range parts {
 		p.mu.Lock()
-		committed, ok := p.committed, p.phase == open && p.committed.Offset >= 0
+		committed, ok := p.committed, p.phase == open && !p.deleted && p.committed.Offset >= 0
 		p.mu.Unlock()
 		if !ok {
 			continue

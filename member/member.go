@@ -51,8 +51,8 @@ type Member struct {
 	polls    pollGate
 	share    atomic.Int64 // how many bytes each partition may hold
 
-	committing requestLock // held while a commit is under way
-	strays     strays
+	committing requestLock               // held while a commit is under way
+	lastStray  atomic.Pointer[time.Time] // when a commit last got no answer
 
 	traitsMu sync.Mutex // held while traits are changed; taken before mu
 	traits   Traits     // as the user set them

@@ -156,12 +156,16 @@ func (s *session) notify() {
 // handlers go on, when it does again.
 func (s *session) keep(ctx context.Context, heartbeat func(context.Context) (sent time.Time, err error)) {
 	m := s.m
-	var asked *lease // the last one for which a heartbeat was sent
+	var asked *lease      // the last one for which a heartbeat was sent
+	var pausing time.Time // since when the next is waited for, which no assignment puts off
 	for {
 		l, held := s.current()
 		var due <-chan time.Time
 		if l != nil {
-			wait := min(l.pause(m.settings.interval), s.untilAsked(time.Now()))
+			if pausing.IsZero() {
+				pausing = time.Now()
+			}
+			wait := min(l.pause(m.settings.interval)-time.Since(pausing), s.untilAsked(time.Now()))
 			switch {
 			case l != asked && s.ended(l) == errUnconfirmed:
 				wait = 0 // handlers wait for it
@@ -176,6 +180,7 @@ func (s *session) keep(ctx context.Context, heartbeat func(context.Context) (sen
 		case <-s.changed:
 			continue
 		case <-due:
+			pausing = time.Time{}
 		}
 		limit := min(m.settings.session, 3*m.settings.interval)
 		switch now := time.Now(); {
@@ -377,7 +382,7 @@ func (h memberHook) OnBrokerE2E(broker kgo.BrokerMetadata, key int16, e2e kgo.Br
 	switch kmsg.Key(key) {
 	case kmsg.OffsetCommit:
 		if e2e.Err() != nil && e2e.BytesWritten > 0 {
-			h.m.strays.add()
+			h.m.lastStray.Store(new(time.Now()))
 		}
 	case kmsg.ConsumerGroupHeartbeat:
 		sent := time.Now().Add(-e2e.DurationE2E())

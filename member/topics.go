@@ -166,6 +166,7 @@ func (r *run) recreated(topic string) {
 		r.stop(err)
 		return
 	}
+	m.markDeleted(topic) // kgo refuses such commits only until it has forgotten the topic
 	// Not on this goroutine: the partitions are given up by a callback that waits
 	// for polls.
 	r.helpers.Go(func() {
@@ -174,6 +175,19 @@ func (r *run) recreated(topic string) {
 		delete(m.resubscribing, topic)
 		m.mu.Unlock()
 	})
+}
+
+// markDeleted has nothing more committed of the partitions that the member has of a topic.
+func (m *Member) markDeleted(topic string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, p := range m.partitions {
+		if p.topic == topic {
+			p.mu.Lock()
+			p.deleted = true
+			p.mu.Unlock()
+		}
+	}
 }
 
 // subscribeAnew has kgo forget what it knows of a topic and consume it again. It waits for

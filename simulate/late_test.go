@@ -72,10 +72,10 @@ func TestACommitThatWasOvertaken(t *testing.T) {
 				stop := c.Produce("t", time.Second)
 				a := c.Host("a").Join(member.Config{}, nil)
 				time.Sleep(time.Minute)
-				a.host.Clog(40 * time.Second)
+				a.host.Clog(100 * time.Second)
 				time.Sleep(30 * time.Second)
 				stop()
-				time.Sleep(11 * time.Second)
+				time.Sleep(71 * time.Second)
 				end := c.PartitionInfos("t")[0].HighWatermark
 				if c.ledger.committed("g", "t", 0) == end {
 					t.Fatalf("no commit was overtaken")

@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -124,4 +125,29 @@ func TestAMemberThatOwesNothingGoesOn(t *testing.T) {
 			t.Errorf("a has %d partitions, not 1, or was fenced: %v", len(a.Partitions()), fenced)
 		}
 	})
+}
+
+// One assignment follows the other, each with a drain, and the members look at their lease less
+// often than the brokers have them send heartbeats.
+func TestAssignmentsInARowFenceNobody(t *testing.T) {
+	for _, interval := range []time.Duration{3 * time.Second, 10 * time.Second, 15 * time.Second} {
+		t.Run(interval.String(), func(t *testing.T) {
+			simulate(t, Setup{Topics: map[string]int32{"t": 60}}, func(t *T, c *Cluster) {
+				cfg := member.Config{GroupProtocol: member.ConsumerProtocol, DrainTimeout: 20 * time.Second, Client: []kgo.Opt{kgo.HeartbeatInterval(interval)}}
+				c.Produce("t", 5*time.Second)
+				members := []*Member{c.Host("slow").Join(cfg, Work(time.Hour))}
+				time.Sleep(31 * time.Second)
+				for i := range 4 {
+					members = append(members, c.Host(fmt.Sprint("m", i)).Join(cfg, nil))
+					time.Sleep(18 * time.Second)
+				}
+				time.Sleep(time.Minute)
+				for _, m := range members {
+					if fenced := m.Events(member.EventFenced); len(fenced) > 0 {
+						t.Errorf("%s was fenced: %v", m.host.Name, fenced)
+					}
+				}
+			})
+		})
+	}
 }

@@ -7,8 +7,11 @@ import (
 	"maps"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 )
 
 // checkRest has nothing go wrong for a while. Then one process has to lead, no rounds may
@@ -47,13 +50,28 @@ func (w *walk) checkRest() {
 		w.t.Errorf("the group did not come to rest within %s after the last fault: members joined %d times", w.rest, joins)
 	}
 	if w.kind == "Run" {
+		stored := w.fetchOffsets()
 		for _, p := range w.c.PartitionInfos("t") {
-			if committed := w.c.ledger.committed("g", "t", p.Partition); committed != p.HighWatermark {
+			committed := stored["t"][p.Partition].At
+			if noted := w.c.ledger.committed("g", "t", p.Partition); noted != committed {
+				w.t.Errorf("the ledger has %d for t-%d, and the coordinator %d", noted, p.Partition, committed)
+			}
+			if committed != p.HighWatermark {
 				w.t.Errorf("%d of the %d records of t-%d are committed at rest%s", committed, p.HighWatermark, p.Partition, w.describeGroup())
 			}
 		}
 	}
 	w.calm = false
+}
+
+func (w *walk) fetchOffsets() kadm.OffsetResponses {
+	client := w.c.Host("administrator").Client(kgo.MaxVersions(kversion.V4_0_0())) // with names of topics
+	defer client.Close()
+	offsets, err := kadm.NewClient(client).FetchOffsets(w.t.Context(), "g")
+	if err != nil {
+		w.t.Fatalf("the group's offsets cannot be read: %v", err)
+	}
+	return offsets
 }
 
 // answered notes what a coordinator has answered.
