@@ -37,6 +37,9 @@ func (b *balancer) JoinGroupMetadata(topics []string, current map[string][]int32
 		b.hooks.joining(topics)
 	}
 	owned := toTopicPartitions(current)
+	b.hooks.mu.Lock()
+	b.hooks.hosting.joinedWith = owned
+	b.hooks.mu.Unlock()
 	if !b.IsCooperative() {
 		// An eager member has given up everything by now. What it had is
 		// sent all the same, so that the leader can give it back.
@@ -113,6 +116,7 @@ func (b *balancer) ParseSyncAssignment(assignment []byte) (map[string][]int32, e
 		from = parseAnnouncement(read.UserData)
 		from.foreign = read.Version != 0
 	}
+	from.leftOver = from.foreign && b.hooks.dropLeftovers(assigned)
 	b.hooks.synced(b.protocol.name(), assigned, from)
 	return assigned, nil
 }
@@ -236,6 +240,10 @@ func (h *Hooks) synced(protocol string, assigned map[string][]int32, from announ
 		h.mu.Lock()
 	}
 	h.membership.owned = owned
+	h.hosting.unled = h.hosting.unled && from.foreign
+	if from.leftOver {
+		h.callRoundLocked(h.settings.interval, "the assignment may be left over from when the broker hosted the group")
+	}
 	h.noteProtocolLocked(protocol)
 	traits := h.sentTraits
 	r := h.round

@@ -114,6 +114,11 @@ type dueRound struct {
 type hosting struct {
 	question int            // the number of the newest; answers to older ones are out of date
 	asking   sync.WaitGroup // goroutines that ask; added to before Close, with Hooks.mu held
+
+	// See downgrade.go.
+	unled        bool                     // the group was hosted, and no round has been called or led by a kgo client since
+	otherClients bool                     // it was seen to have such members since
+	joinedWith   []assign.TopicPartitions // what the client had at its last JoinGroup
 }
 
 // settings are what Hooks read from the client.

@@ -213,7 +213,8 @@ type announcement struct {
 	Leader string `json:"leader"`
 	Reason string `json:"reason,omitempty"`
 
-	foreign bool // the assignment is not in the version that leaders write which are kgo clients
+	foreign  bool // the assignment is not in the version that leaders write which are kgo clients
+	leftOver bool // partitions were taken out of it, see dropLeftovers
 }
 
 // announcementPrefix opens the user data: "gk" and the version.

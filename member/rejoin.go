@@ -155,8 +155,8 @@ const hostedPatience = 250 * time.Millisecond
 //
 // While the broker hosts the group it is asked again once in a session. Most often a round
 // says so first if it does not any more. There is none if the last member that spoke KIP-848 is
-// static and comes back by the classic protocol: this member then brings one about, for nobody
-// leads before.
+// static and comes back by the classic protocol, or if the coordinator moves just then (see
+// downgrade.go): this member then brings one about, for nobody leads before.
 func (h *Hooks) findOutHosted() <-chan struct{} {
 	done := make(chan struct{})
 	h.mu.Lock()
@@ -175,9 +175,13 @@ func (h *Hooks) findOutHosted() <-chan struct{} {
 			if !sleep(h.ctx, s.session) {
 				return
 			}
-			if hosts = h.askHosted(client, s, asked); !hosts {
-				h.callUnled(asked, "the broker does not host the group any more, and named no leader")
-			}
+			hosts = h.askHosted(client, s, asked)
+		}
+		h.mu.Lock()
+		unled := h.hosting.unled
+		h.mu.Unlock()
+		if unled {
+			h.callUnled(asked, "the broker does not host the group any more, and named no leader")
 		}
 	})
 	return done
@@ -192,6 +196,9 @@ func (h *Hooks) askHosted(client *kgo.Client, s settings, asked int) bool {
 	h.mu.Lock()
 	was := h.machine.hosted
 	stale := asked != h.hosting.question
+	if !stale && is {
+		h.hosting.unled, h.hosting.otherClients = true, false
+	}
 	h.mu.Unlock()
 	switch {
 	case stale:
@@ -213,6 +220,7 @@ func (h *Hooks) callUnled(asked int, reason string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if asked == h.hosting.question && h.ctx.Err() == nil && h.machine.phase == StateFollowing {
+		h.hosting.unled = false
 		h.callRoundLocked(h.settings.interval, reason)
 	}
 }

@@ -3,6 +3,7 @@ package simulate
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -44,5 +45,60 @@ func TestFencesOfAGroupThatWasEmptyBetweenProtocols(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+	})
+}
+
+// The last KIP-848 member leaves between the JoinGroup and the SyncGroup of others, and the coordinator
+// moves before the round that follows. The next one takes the group for settled.
+func TestTheCoordinatorMovesAsAGroupGoesBackToTheClassicProtocol(t *testing.T) {
+	// syncsLate holds up the answer to the nth JoinGroup from now on.
+	syncsLate := func(h *Host, nth *atomic.Int32) func(member.Event) {
+		return func(e member.Event) {
+			if e.Kind == member.EventJoining && nth.Add(-1) == 0 {
+				h.Down.Hold(10 * time.Second)
+			}
+		}
+	}
+	hosted := member.Config{GroupProtocol: member.ConsumerProtocol}
+
+	t.Run("a new member takes nothing that another still has", func(t *testing.T) {
+		simulate(t, Setup{Topics: map[string]int32{"t": 6}}, func(t *T, c *Cluster) {
+			c.Produce("t", time.Second)
+			last := c.Host("hosted").Join(hosted, nil)
+			time.Sleep(10 * time.Second)
+			a := c.Host("a").Join(member.Config{}, Work(time.Hour))
+			time.Sleep(time.Minute)
+			a.host.Cut(20 * time.Second)
+			var nth atomic.Int32
+			nth.Store(2) // the first one brings the member's id
+			h := c.Host("b")
+			b := h.Join(member.Config{HooksConfig: member.HooksConfig{OnEvent: syncsLate(h, &nth)}}, Work(time.Second))
+			time.Sleep(time.Second)
+			last.host.closed(last.Close)
+			c.Move(0, 0)
+			time.Sleep(2 * time.Minute)
+			if len(a.Partitions()) != 3 || len(b.Partitions()) != 3 || a.Leading() == b.Leading() {
+				t.Errorf("a is %s with %d partitions, b is %s with %d", a.State(), len(a.Partitions()), b.State(), len(b.Partitions()))
+			}
+		})
+	})
+	t.Run("somebody leads, and each partition has a member", func(t *testing.T) {
+		simulate(t, Setup{}, func(t *T, c *Cluster) {
+			last := c.Host("hosted").Join(hosted, nil)
+			time.Sleep(10 * time.Second)
+			var nth atomic.Int32
+			h := c.Host("a")
+			a := h.Hook(member.HooksConfig{OnEvent: syncsLate(h, &nth)})
+			time.Sleep(10 * time.Second) // later JoinGroup would need a new connection
+			nth.Store(1)
+			a.Client.ForceRebalance()
+			time.Sleep(time.Second)
+			last.host.closed(last.Close)
+			c.Move(0, 0)
+			time.Sleep(2 * time.Minute)
+			if !a.Leading() || len(owned(a)) != 4 {
+				t.Errorf("a is %s with the partitions %v", a.State(), owned(a))
+			}
+		})
 	})
 }

@@ -1,0 +1,87 @@
+package member
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/memberbytes"
+)
+
+// When the last member that speaks KIP-848 leaves, Kafka stores a stable classic group in which each member
+// has what it was to get, and begins a round in memory only (GroupMetadataManager.convertToClassicGroup).
+// A coordinator that loads the group before that round has ended knows of none. It answers SyncGroup
+// with partitions that others may still have, nobody gets those of who left, and nobody knows that it leads.
+
+// dropLeftovers takes out of an assignment that no kgo client wrote the partitions that are new to the
+// member, if it may be left over in this way. It reports whether it did, and a round is needed.
+func (h *Hooks) dropLeftovers(assigned map[string][]int32) bool {
+	h.mu.Lock()
+	client, s, had, trusted := h.client, h.settings, h.hosting.joinedWith, h.membership.trusted
+	undecidable := !h.owner.drains || h.hosting.otherClients
+	h.mu.Unlock()
+	if client == nil || undecidable || !gains(assigned, had) {
+		return false
+	}
+	if id, _ := client.GroupMetadata(); s.instance != "" && id != trusted {
+		return false // a static member that comes back gets what it had, see findLeader
+	}
+	ctx, cancel := context.WithTimeout(h.ctx, s.session/3)
+	defer cancel()
+	if !h.mayBeLeftOver(ctx, client, s.group) {
+		return false
+	}
+	for topic, partitions := range assigned {
+		assigned[topic] = slices.DeleteFunc(partitions, func(n int32) bool { return !contains(had, topic, n) })
+		if len(assigned[topic]) == 0 {
+			delete(assigned, topic)
+		}
+	}
+	return true
+}
+
+func gains(assigned map[string][]int32, had []assign.TopicPartitions) bool {
+	for topic, partitions := range assigned {
+		if slices.ContainsFunc(partitions, func(n int32) bool { return !contains(had, topic, n) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// mayBeLeftOver reports false if the broker hosts the group, or another client may have led it. A
+// coordinator that refuses to say so holds up no partition.
+func (h *Hooks) mayBeLeftOver(ctx context.Context, client *kgo.Client, group string) bool {
+	hosts, err := prompt(ctx, func(ctx context.Context) (bool, error) { return hosted(ctx, client, group) })
+	others := false
+	if err == nil && !hosts {
+		others, err = prompt(ctx, func(ctx context.Context) (bool, error) { return hasOtherClients(ctx, client, group) })
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.hosting.unled, h.hosting.otherClients = h.hosting.unled || hosts, others
+	return !hosts && !others && !isRefusal(err)
+}
+
+// hasOtherClients reports whether a classic group is seen to have a member that is no [Member]. During
+// a round the coordinator does not show that.
+func hasOtherClients(ctx context.Context, client *kgo.Client, group string) (bool, error) {
+	req := kmsg.NewPtrDescribeGroupsRequest()
+	req.Groups = []string{group}
+	resp, err := req.RequestWith(ctx, client)
+	if err != nil {
+		return false, err
+	}
+	if len(resp.Groups) != 1 {
+		return false, fmt.Errorf("the coordinator described %d groups in place of %q", len(resp.Groups), group)
+	}
+	g := resp.Groups[0]
+	return slices.ContainsFunc(g.Members, func(m kmsg.DescribeGroupsResponseGroupMember) bool {
+		return g.State == "Stable" && memberbytes.ReadPauseNote(m.ProtocolMetadata).Able == 0
+	}), kerr.ErrorForCode(g.ErrorCode)
+}
