@@ -116,7 +116,7 @@ func (b *balancer) ParseSyncAssignment(assignment []byte) (map[string][]int32, e
 		from = parseAnnouncement(read.UserData)
 		from.foreign = read.Version != 0
 	}
-	from.leftOver = from.foreign && b.hooks.dropLeftovers(assigned)
+	from.leftOver = from.foreign && from.Leader == "" && b.hooks.dropLeftovers(assigned)
 	b.hooks.synced(b.protocol.name(), assigned, from)
 	return assigned, nil
 }
@@ -242,7 +242,10 @@ func (h *Hooks) synced(protocol string, assigned map[string][]int32, from announ
 	h.membership.owned = owned
 	h.hosting.unled = h.hosting.unled && from.foreign
 	if from.leftOver {
+		h.hosting.drops++
 		h.callRoundLocked(h.settings.interval, "the assignment may be left over from when the broker hosted the group")
+	} else {
+		h.hosting.drops = 0
 	}
 	h.noteProtocolLocked(protocol)
 	traits := h.sentTraits

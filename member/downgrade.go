@@ -18,14 +18,18 @@ import (
 // A coordinator that loads the group before that round has ended knows of none. It answers SyncGroup
 // with partitions that others may still have, nobody gets those of who left, and nobody knows that it leads.
 
+// maxDrops is in how many rounds in a row a member drops partitions. A coordinator that cannot be asked
+// must not keep them from it for ever.
+const maxDrops = 2
+
 // dropLeftovers takes out of an assignment that no kgo client wrote the partitions that are new to the
 // member, if it may be left over in this way. It reports whether it did, and a round is needed.
 func (h *Hooks) dropLeftovers(assigned map[string][]int32) bool {
 	h.mu.Lock()
 	client, s, had, trusted := h.client, h.settings, h.hosting.joinedWith, h.membership.trusted
-	undecidable := !h.owner.drains || h.hosting.otherClients
+	trusts := !h.owner.drains || h.round != nil || h.hosting.otherClients || h.hosting.drops >= maxDrops
 	h.mu.Unlock()
-	if client == nil || undecidable || !gains(assigned, had) {
+	if client == nil || trusts || !gains(assigned, had) {
 		return false
 	}
 	if id, _ := client.GroupMetadata(); s.instance != "" && id != trusted {
@@ -58,30 +62,39 @@ func gains(assigned map[string][]int32, had []assign.TopicPartitions) bool {
 // coordinator that refuses to say so holds up no partition.
 func (h *Hooks) mayBeLeftOver(ctx context.Context, client *kgo.Client, group string) bool {
 	hosts, err := prompt(ctx, func(ctx context.Context) (bool, error) { return hosted(ctx, client, group) })
-	others := false
+	var g *kmsg.DescribeGroupsResponseGroup
 	if err == nil && !hosts {
-		others, err = prompt(ctx, func(ctx context.Context) (bool, error) { return hasOtherClients(ctx, client, group) })
+		g, err = prompt(ctx, func(ctx context.Context) (*kmsg.DescribeGroupsResponseGroup, error) {
+			return describeClassic(ctx, client, group)
+		})
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.hosting.unled, h.hosting.otherClients = h.hosting.unled || hosts, others
-	return !hosts && !others && !isRefusal(err)
+	switch {
+	case err != nil:
+		return !isRefusal(err)
+	case hosts:
+		h.hosting.unled = true
+		return false
+	case g.State != "Stable": // members are not described during a round, and rounds often follow each other
+		return h.hosting.unled
+	}
+	// Who does not say that it can pause the group is not known to be a Member.
+	h.hosting.otherClients = slices.ContainsFunc(g.Members, func(m kmsg.DescribeGroupsResponseGroupMember) bool {
+		return memberbytes.ReadPauseNote(m.ProtocolMetadata).Able == 0
+	})
+	return !h.hosting.otherClients
 }
 
-// hasOtherClients reports whether a classic group is seen to have a member that is no [Member]. During
-// a round the coordinator does not show that.
-func hasOtherClients(ctx context.Context, client *kgo.Client, group string) (bool, error) {
+func describeClassic(ctx context.Context, client *kgo.Client, group string) (*kmsg.DescribeGroupsResponseGroup, error) {
 	req := kmsg.NewPtrDescribeGroupsRequest()
 	req.Groups = []string{group}
 	resp, err := req.RequestWith(ctx, client)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	if len(resp.Groups) != 1 {
-		return false, fmt.Errorf("the coordinator described %d groups in place of %q", len(resp.Groups), group)
+		return nil, fmt.Errorf("the coordinator described %d groups in place of %q", len(resp.Groups), group)
 	}
-	g := resp.Groups[0]
-	return slices.ContainsFunc(g.Members, func(m kmsg.DescribeGroupsResponseGroupMember) bool {
-		return g.State == "Stable" && memberbytes.ReadPauseNote(m.ProtocolMetadata).Able == 0
-	}), kerr.ErrorForCode(g.ErrorCode)
+	return &resp.Groups[0], kerr.ErrorForCode(resp.Groups[0].ErrorCode)
 }

@@ -119,6 +119,7 @@ type hosting struct {
 	unled        bool                     // the group was hosted, and no round has been called or led by a kgo client since
 	otherClients bool                     // it was seen to have such members since
 	joinedWith   []assign.TopicPartitions // what the client had at its last JoinGroup
+	drops        int                      // rounds in a row in which partitions were dropped
 }
 
 // settings are what Hooks read from the client.

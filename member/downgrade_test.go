@@ -1,0 +1,60 @@
+package member_test
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/member"
+)
+
+// Assignments that no kgo client wrote are not all left over from KIP-848.
+func TestAssignmentsOfAnotherVersionAreTaken(t *testing.T) {
+	for name, test := range map[string]struct {
+		follows, undescribed bool
+		partitions, rounds   int
+	}{
+		"another client leads":          {follows: true, partitions: 2, rounds: 2},
+		"the group cannot be described": {follows: true, undescribed: true, partitions: 2, rounds: 4},
+		"the member leads":              {partitions: 4, rounds: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			kafkatest.InVirtualTime(t, func(t *testing.T) {
+				cluster := fakeCluster(t, 4)
+				cluster.ControlKey(int16(kmsg.SyncGroup), func(req kmsg.Request) (kmsg.Response, error, bool) {
+					for _, a := range req.(*kmsg.SyncGroupRequest).GroupAssignment {
+						a.MemberAssignment[1] = 1 // the version
+					}
+					return nil, nil, false
+				})
+				cluster.ControlKey(int16(kmsg.DescribeGroups), func(kmsg.Request) (kmsg.Response, error, bool) {
+					cluster.KeepControl()
+					return nil, errors.New("the connection ends"), test.undescribed
+				})
+				if test.follows {
+					leader, err := kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...), kgo.Dialer(cluster.Dial), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"))
+					if err != nil {
+						t.Fatal(err)
+					}
+					defer leader.Close()
+					time.Sleep(5 * time.Second)
+				}
+				r := startRun(t, cluster, func(cfg *member.Config) {
+					cfg.Group, cfg.Protocols = "g", nil
+				}, func(context.Context, []*kgo.Record) error { return nil },
+					kgo.SessionTimeout(45*time.Second), kgo.HeartbeatInterval(3*time.Second), kgo.RebalanceTimeout(time.Minute))
+				time.Sleep(2 * time.Minute)
+				rounds := len(slices.DeleteFunc(r.copied(), func(e member.Event) bool { return e.Kind != member.EventAssigned }))
+				if has := len(r.Partitions()); has != test.partitions || rounds > test.rounds {
+					t.Errorf("it has %d partitions after %d rounds, want %d after %d at most", has, rounds, test.partitions, test.rounds)
+				}
+			})
+		})
+	}
+}
