@@ -117,6 +117,9 @@ func (b *balancer) ParseSyncAssignment(assignment []byte) (map[string][]int32, e
 		from.foreign = read.Version != 0
 	}
 	from.leftOver = from.foreign && from.Leader == "" && b.hooks.dropLeftovers(assigned)
+	if err := b.hooks.checkSynced(); err != nil {
+		return nil, err
+	}
 	b.hooks.synced(b.protocol.name(), assigned, from)
 	return assigned, nil
 }
@@ -230,15 +233,21 @@ func (h *Hooks) lastOwned() []assign.TopicPartitions {
 	return h.membership.owned
 }
 
+// checkSynced returns why a follower may not go on with the answer to its SyncGroup.
+func (h *Hooks) checkSynced() error {
+	h.mu.Lock()
+	follows := h.round == nil
+	h.mu.Unlock()
+	if h.owner.synced == nil || !follows {
+		return nil
+	}
+	return h.owner.synced()
+}
+
 // synced: SyncGroup was answered, and with it the plan was adopted.
 func (h *Hooks) synced(protocol string, assigned map[string][]int32, from announcement) {
 	owned := toTopicPartitions(assigned)
 	h.mu.Lock()
-	if h.owner.synced != nil && h.round == nil {
-		h.mu.Unlock()
-		h.owner.synced()
-		h.mu.Lock()
-	}
 	h.membership.owned = owned
 	h.hosting.unled = h.hosting.unled && from.foreign
 	if from.leftOver {

@@ -69,7 +69,7 @@ type owner struct {
 	expelled  func(why error)             // the client is about to join under another id, see detectExpulsion
 	numbered  func(t *term, waits func()) // returns when t may begin, see noteTerm
 	termBegan func(*term)                 // runs until the term ends, see markTerm
-	synced    func()                      // SyncGroup was answered and another member leads, see checkReturn
+	synced    func() error                // SyncGroup was answered and another member leads, see checkReturn
 
 	retryDelay func(topic string) time.Duration // how long records wait in a topic before they are due; 0 for most
 

@@ -280,49 +280,25 @@ func namesLeaders(ctx context.Context, client *kgo.Client, broker int32) bool {
 // so. The client goes on with partitions that others have had since, and would commit what it
 // handled long ago. Groups of the classic protocol answer UNKNOWN_MEMBER_ID.
 
+var errTakenInAgain = errors.New("the broker hosts the group, and may have put the member out before it took it in again")
+
 // errPutOut holds a member that such a group may have put out.
-var errPutOut = fmt.Errorf("%w: the broker hosts the group, and may have put the member out before it took it in again", ErrLost)
+var errPutOut = fmt.Errorf("%w: %w", ErrLost, errTakenInAgain)
 
 // checkReturn is called when SyncGroup was answered, before the client goes on. If the lease ended
-// meanwhile, and the group is not one of the classic protocol, the member leaves: the client finds
-// out, gives up all that it had without a commit, and joins anew.
-func (m *Member) checkReturn() {
+// meanwhile, and the group is not one of the classic protocol, it returns an error for the client,
+// which then gives up all that it had without a commit, and joins anew. To leave would not do: the member
+// comes back under the same id, and a LeaveGroup that is late would put it out while it works.
+func (m *Member) checkReturn() error {
 	l, held := m.session.current()
 	if l == nil || m.session.ended(l) == errUnconfirmed || !held && !l.ended(time.Now()) {
-		return
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), m.settings.interval)
 	defer cancel()
 	if hosts, err := hosted(ctx, m.client, m.cfg.Group); err == nil && !hosts {
-		return
+		return nil
 	}
 	m.session.hold(l, errPutOut)
-	id, _ := m.client.GroupMetadata()
-	m.inBackground(func(ctx context.Context) {
-		for attempt := 1; ; attempt++ {
-			_ = m.leaveAs(ctx, id) // else again
-			if !sleep(ctx, backoff(attempt)) {
-				return
-			}
-			if now, _ := m.session.current(); now != l {
-				return
-			}
-		}
-	})
-}
-
-// leaveAs has the coordinator forget a member id of this client.
-func (m *Member) leaveAs(ctx context.Context, id string) error {
-	ctx, cancel := context.WithTimeout(ctx, m.settings.session)
-	defer cancel()
-	req := kmsg.NewPtrLeaveGroupRequest()
-	req.Group, req.MemberID = m.cfg.Group, id
-	member := kmsg.NewLeaveGroupRequestMember()
-	member.MemberID = id
-	if m.settings.instance != "" {
-		member.InstanceID = &m.settings.instance
-	}
-	req.Members = append(req.Members, member)
-	_, err := req.RequestWith(ctx, m.client)
-	return err
+	return errTakenInAgain
 }

@@ -55,6 +55,8 @@ type exchange struct {
 	request, response []byte
 }
 
+func (e exchange) key() kmsg.Key { return kmsg.Key(binary.BigEndian.Uint16(e.request)) }
+
 func newCluster(t *T, jvm *jvm, setup Setup) *Cluster {
 	c := &Cluster{
 		t: t, jvm: jvm, config: setup.Config, groupConfigs: map[string]map[string]string{}, closed: make(chan struct{}), waiting: map[int32]chan []byte{}, fences: map[string]member.Fence{}, topics: map[[16]byte]string{}, versions: map[int16][]byte{},

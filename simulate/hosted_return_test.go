@@ -1,11 +1,13 @@
 package simulate
 
 import (
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/member"
 )
@@ -16,6 +18,8 @@ import (
 func TestAMemberThatAHostedGroupPutOut(t *testing.T) {
 	simulate(t, Setup{Topics: map[string]int32{"t": 1}}, func(t *T, c *Cluster) {
 		c.CheckCommits()
+		var left atomic.Bool
+		c.onAnswer = func(e exchange) { left.CompareAndSwap(false, e.key() == kmsg.LeaveGroup) }
 		c.Produce("t", 100*time.Millisecond)
 		cfg := member.Config{Client: []kgo.Opt{kgo.SessionTimeout(10 * time.Second), kgo.HeartbeatInterval(time.Second)}}
 		var joinsLate atomic.Bool
@@ -25,12 +29,18 @@ func TestAMemberThatAHostedGroupPutOut(t *testing.T) {
 				a.Up.Hold(25 * time.Second)
 			}
 		}
-		a.Join(late, Work(time.Second))
+		m := a.Join(late, Work(time.Second))
 		time.Sleep(10 * time.Second)
 		c.Host("hosted").Join(member.Config{GroupProtocol: member.ConsumerProtocol}, Work(100*time.Millisecond))
-		time.Sleep(30 * time.Second)
+		time.Sleep(5 * time.Second) // later JoinGroup would need a new connection, and fail
 		joinsLate.Store(true)
 		c.Host("b").Join(cfg, Work(100*time.Millisecond)) // for which a has to join again
 		time.Sleep(time.Minute)
+		if lost := m.Events(member.EventLost); len(lost) != 1 || !strings.Contains(lost[0].Err.Error(), "may have put the member out") || m.State() != member.StateLeaderless {
+			t.Errorf("a should have been lost once, and be back: it is %s after %v", m.State(), lost)
+		}
+		if left.Load() {
+			t.Errorf("a sent a LeaveGroup, which may arrive when it is back under the same id")
+		}
 	})
 }

@@ -3,7 +3,6 @@
 package simulate
 
 import (
-	"encoding/binary"
 	"fmt"
 	"reflect"
 	"strings"
@@ -11,8 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
-
-func (e exchange) key() kmsg.Key { return kmsg.Key(binary.BigEndian.Uint16(e.request)) }
 
 func (e exchange) decode() (kmsg.Request, kmsg.Response, error) {
 	request := e.key().Request()
