@@ -54,7 +54,7 @@ func TestTenTimesTheGroupsTakeTheExporterTenTimesTheWork(t *testing.T) {
 					crowd := kafkatest.Crowd{Groups: groups, Members: 1, Topics: groups / 5, Partitions: 10}
 					fake := newFake(t, crowd.Seed())
 					crowd.Serve(t, fake)
-					var options metrics.Options
+					options := metrics.Options{MaxSeries: 1_000_000} // the default has no room for 10,000 groups
 					prepare(fake, groups, &options)
 					work.During(func() {
 						exporter := start(t, fake.NewClient(t, kgo.WithHooks(work)), options)
