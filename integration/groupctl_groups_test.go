@@ -350,7 +350,8 @@ func TestGroupctlNamesTheCoordinatorsOfTransactionsAndShares(t *testing.T) {
 				rows[0].Agrees != nil && *rows[0].Agrees, fmt.Sprintf("%+v, named %+v", rows, named)
 		})
 	}
-	if out, err := ctl.try(t, "group", "coordinator", "--share", key); err != nil || !strings.HasPrefix(out, "SHARE-KEY") || !strings.Contains(out, key) {
-		t.Errorf("%v: %s", err, out)
-	}
+	eventually(t, "the table shows the key", func() (bool, string) { // not every broker may know the new topic yet
+		out, err := ctl.try(t, "group", "coordinator", "--share", key)
+		return err == nil && strings.HasPrefix(out, "SHARE-KEY") && strings.Contains(out, key), fmt.Sprintf("%v: %s", err, out)
+	})
 }

@@ -194,9 +194,17 @@ func TestLagOfAllGroupsBesideKadmAndKafkasOwnTool(t *testing.T) {
 	if seen != n {
 		t.Errorf("%d groups, want %d", seen, n)
 	}
+	command := []string{"java", "-cp", "/opt/kafka/libs/*", "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
+		"--bootstrap-server", c.InternalSeeds()[0], "--describe", "--timeout", "60000"}
+	if figures() {
+		command = append(command, "--all-groups")
+	} else { // the tool fails if another test deletes the topic of its group
+		for _, group := range groups {
+			command = append(command, "--group", group)
+		}
+	}
 	start := time.Now()
-	out, err := c.Exec(ctx, 1, "java", "-cp", "/opt/kafka/libs/*", "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
-		"--bootstrap-server", c.InternalSeeds()[0], "--describe", "--all-groups", "--timeout", "60000")
+	out, err := c.Exec(ctx, 1, command...)
 	java := time.Since(start)
 	if err != nil || strings.Count(out, groups[n-1]) < partitions {
 		t.Fatalf("%v: %.2000s", err, out)
