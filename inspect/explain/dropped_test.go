@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -38,5 +39,19 @@ func TestWhoWasDroppedInAWaitThatHadBegunBefore(t *testing.T) {
 	}, Limits{}).Verdicts[0]
 	if v.Cause != SlowToRejoin || len(v.Members) != 1 {
 		t.Errorf("%+v", v)
+	}
+}
+
+// Of two rounds in a row, the time that the first one took is no wait in the second.
+func TestWhoCommitsBetweenTwoRoundsIsNotLate(t *testing.T) {
+	a, b, c := member("a-1", 0, 1), member("b-1", 2, 3), member("c-1", 4, 5)
+	seen := slices.Concat(
+		[]Observation{logged(0, 1, a, b), logged(28, 2, a, b, c), logged(30, 3, a, b, c)},
+		commits(1, 20, 0.5, 0, 1, 2, 3), commits(28.5, 29, 0.5, 2, 3), commits(30.5, 33, 0.5, 0, 1, 2, 3),
+	)
+	for _, v := range Diagnose("g", seen, Limits{}).Verdicts {
+		if v.Cause == SlowToRejoin {
+			t.Errorf("%s: %v", v.Says, v.Evidence)
+		}
 	}
 }

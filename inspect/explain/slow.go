@@ -238,8 +238,12 @@ func (h *history) slowByCommits(who map[string]watch.MemberRef, v *finding, long
 				late, slowest = last, m
 			}
 		}
+		stopped := early
+		if r.previous != nil && early.Before(r.previous.at) {
+			early = r.previous.at // no round waits before the last one has ended
+		}
 		gap := late.Sub(early)
-		if counted < 2 || gap < h.limits.Slow || gap < 4*every || h.whyNotIdle(first, r, early, gap) == "" {
+		if counted < 2 || gap < h.limits.Slow || gap < 4*every || h.whyNotIdle(first, r, stopped, late.Sub(stopped)) == "" {
 			continue // the others may have had nothing to commit
 		}
 		found++
