@@ -253,10 +253,11 @@ func removeByHand(t *testing.T, c *cluster.Cluster, groups []string) {
 func TestTheLeaderIsFoundInALargeOffsetsPartition(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
-	c, records := cluster.Shared(t), 100_000
+	nodes, records := 1, 100_000
 	if figures() {
-		c, records = cluster.Start(t, cluster.WithNodes(3)), 1_000_000
+		nodes, records = 3, 1_000_000
 	}
+	c := cluster.Start(t, cluster.WithNodes(nodes)) // fillLog has the coordinator load its groups anew
 	topic, group, filler := newTopic(t, c, 1), unique(t, "group"), ""
 	for i := 0; filler == ""; i++ { // another group that is kept in the same partition
 		if name := fmt.Sprintf("%s-filler-%d", group, i); inspect.OffsetsPartition(name, 50) == inspect.OffsetsPartition(group, 50) {
@@ -270,11 +271,6 @@ func TestTheLeaderIsFoundInALargeOffsetsPartition(t *testing.T) {
 		eventually(t, name+" is stable", func() (bool, string) {
 			err := joinByHand(ctx, client, name, topic, 1)
 			return err == nil, fmt.Sprint(err)
-		})
-		t.Cleanup(func() {
-			if !figures() {
-				removeByHand(t, c, []string{name})
-			}
 		})
 	}
 	buried := group + "-buried"

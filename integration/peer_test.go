@@ -106,13 +106,14 @@ func unharmed(t *testing.T, members ...*hooked) {
 }
 
 // protocolOf returns the protocol that the coordinator chose for a group.
-func protocolOf(t *testing.T, admin *kadm.Client, group string) string {
+func protocolOf(t *testing.T, admin *kadm.Client, group string) (protocol string) {
 	t.Helper()
-	groups, err := admin.DescribeGroups(t.Context(), group)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return groups[group].Protocol
+	eventually(t, "the group is described with a protocol", func() (bool, string) { // not so during a round
+		groups, err := admin.DescribeGroups(t.Context(), group)
+		protocol = groups[group].Protocol
+		return protocol != "", fmt.Sprint(groups[group].State, err)
+	})
+	return protocol
 }
 
 // patient is a session that a member does not lose on a busy machine. All members leave by

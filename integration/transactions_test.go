@@ -33,7 +33,8 @@ func copyInTransactions(ctx context.Context, cfg processConfig, tell func(report
 	session, err := kgo.NewGroupTransactSession(append(hooks.Opts(),
 		kgo.SeedBrokers(cfg.Seeds...), kgo.ConsumerGroup(cfg.Group), kgo.ConsumeTopics(cfg.Topic),
 		kgo.DefaultProduceTopic(cfg.To), kgo.TransactionalID(transactionalID(cfg.Group, os.Getpid())),
-		kgo.TransactionTimeout(5*time.Minute), // or a busy machine would end it in a process that lives
+		kgo.TransactionTimeout(5*time.Minute),    // or a busy machine would end it in a process that lives
+		kgo.MetadataMinAge(100*time.Millisecond), // for which each write waits that a busy broker refuses
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.SessionTimeout(10*time.Second), kgo.HeartbeatInterval(200*time.Millisecond),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
