@@ -102,6 +102,9 @@ func (h *history) partitions() []*finding {
 				continue // the topic itself was looked at, or this does not prove anything
 			}
 			v.Sure = Likely
+			if i == 0 && h.mayFollowUnseen(r) {
+				v.Sure = Possible
+			}
 			v.takes(r)
 			v.quote(r.at, r.source, fmt.Sprintf("%s: %s of %s are assigned; there were %d before", generationOf(r), many(int(size), "partition"), topic, was))
 		}
@@ -115,6 +118,15 @@ func (h *history) partitions() []*finding {
 		v.Says = "A topic that the group consumes has another number of partitions. No rebalance was seen for it."
 	}
 	return []*finding{v}
+}
+
+// mayFollowUnseen reports whether the first round that was seen may give out what the one before it withheld.
+func (h *history) mayFollowUnseen(r *round) bool {
+	since := r.beforeAt
+	if since.IsZero() && len(h.looks) > 0 {
+		since = h.looks[0].At // that round may have ended just then
+	}
+	return r.before.Assignor != nil && !isEager(*r.before.Assignor) && r.at.Sub(since) < followWithin
 }
 
 // wholeTopics returns the topics of which all partitions up to the highest one are assigned,
