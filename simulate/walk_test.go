@@ -15,7 +15,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/groupkit/groupkit/member"
 )
@@ -187,6 +189,9 @@ func (w *walk) walk() {
 		// Whichever of the two commits last.
 		w.c.ledger.allowed = func(who, other string) bool { return w.drain(who, other) > 0 || w.drain(other, who) > 0 }
 	}
+	if w.kind == "Hooks" {
+		w.keepGroup()
+	}
 	var keys []string
 	if w.byKey {
 		w.c.CheckKeys()
@@ -214,6 +219,18 @@ func (w *walk) walk() {
 	}
 	stop()
 	w.leaving.Wait()
+}
+
+// keepGroup commits an offset for clients that consume nothing. Kafka deletes a group that has neither
+// offsets nor members, and its fences then begin again, as [member.Fence] says.
+func (w *walk) keepGroup() {
+	client := w.c.Host("administrator").Client(kgo.MaxVersions(kversion.V4_0_0())) // with names of topics
+	defer client.Close()
+	var offsets kadm.Offsets
+	offsets.AddOffset("t", 0, 0, -1)
+	if err := kadm.NewClient(client).CommitAllOffsets(w.t.Context(), "g", offsets); err != nil {
+		w.t.Fatalf("no offset can be committed: %v", err)
+	}
 }
 
 // resetOffsets moves the group to other offsets while it runs, and has something go wrong with who does
