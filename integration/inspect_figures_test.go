@@ -148,19 +148,15 @@ func interleaved(t *testing.T, runs int, one, other func()) (time.Duration, time
 func TestLagOfAllGroupsBesideKadmAndKafkasOwnTool(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
-	c, n := cluster.Shared(t), 100
+	nodes, n := 1, 100
 	if figures() {
-		c, n = cluster.Start(t, cluster.WithNodes(3)), 3000
+		nodes, n = 3, 3000
 	}
+	c := cluster.Start(t, cluster.WithNodes(nodes)) // both peers fail if another test deletes a topic meanwhile
 	const partitions = 4
 	topic := newTopic(t, c, partitions)
 	produce(t, c, topic, 40)
 	groups := manyGroups(t, c, n, topic, partitions)
-	t.Cleanup(func() {
-		if !figures() {
-			removeByHand(t, c, groups)
-		}
-	})
 
 	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
 	defer cancel()
@@ -180,9 +176,6 @@ func TestLagOfAllGroupsBesideKadmAndKafkasOwnTool(t *testing.T) {
 	})
 	seen := 0
 	for _, g := range mine.Data {
-		if !strings.HasPrefix(g.Group, groups[0][:len(groups[0])-4]) {
-			continue // of another test
-		}
 		seen++
 		if g.Lag == nil || len(g.Members) != 1 || g.Members[0].Lag == nil {
 			t.Fatalf("%+v, %v", g, mine.Errors)
@@ -194,17 +187,9 @@ func TestLagOfAllGroupsBesideKadmAndKafkasOwnTool(t *testing.T) {
 	if seen != n {
 		t.Errorf("%d groups, want %d", seen, n)
 	}
-	command := []string{"java", "-cp", "/opt/kafka/libs/*", "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
-		"--bootstrap-server", c.InternalSeeds()[0], "--describe", "--timeout", "60000"}
-	if figures() {
-		command = append(command, "--all-groups")
-	} else { // the tool fails if another test deletes the topic of its group
-		for _, group := range groups {
-			command = append(command, "--group", group)
-		}
-	}
 	start := time.Now()
-	out, err := c.Exec(ctx, 1, command...)
+	out, err := c.Exec(ctx, 1, "java", "-cp", "/opt/kafka/libs/*", "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
+		"--bootstrap-server", c.InternalSeeds()[0], "--describe", "--all-groups", "--timeout", "60000")
 	java := time.Since(start)
 	if err != nil || strings.Count(out, groups[n-1]) < partitions {
 		t.Fatalf("%v: %.2000s", err, out)
@@ -213,40 +198,6 @@ func TestLagOfAllGroupsBesideKadmAndKafkasOwnTool(t *testing.T) {
 		len(mine.Data), partitions, ours.Round(time.Millisecond), kadms.Round(time.Millisecond), float64(ours)/float64(kadms), java.Round(time.Millisecond), float64(java)/float64(ours))
 	if figures() && (float64(ours) > 1.5*float64(kadms) || java < 20*ours) {
 		t.Errorf("too slow: at most 1.5 times kadm's and a twentieth of Kafka's own tool are wanted")
-	}
-}
-
-// removeByHand removes groups whose members no client runs.
-func removeByHand(t *testing.T, c *cluster.Cluster, groups []string) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	client, err := kgo.NewClient(kgo.SeedBrokers(c.Seeds()...))
-	if err != nil {
-		t.Log(err)
-		return
-	}
-	defer client.Close()
-	admin := kadm.NewClient(client)
-	described, err := admin.DescribeGroups(ctx, groups...)
-	if err != nil {
-		t.Log(err)
-		return
-	}
-	for _, g := range described {
-		for _, m := range g.Members {
-			leave := kmsg.NewPtrLeaveGroupRequest()
-			leave.Group = g.Group
-			member := kmsg.NewLeaveGroupRequestMember()
-			member.MemberID = m.MemberID
-			leave.Members = append(leave.Members, member)
-			if _, err := leave.RequestWith(ctx, client); err != nil {
-				t.Log(err)
-			}
-		}
-	}
-	if _, err := admin.DeleteGroups(ctx, groups...); err != nil {
-		t.Log(err)
 	}
 }
 
