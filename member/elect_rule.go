@@ -25,11 +25,12 @@ const maxAhead = 10 * 365 * 24 * time.Hour
 // A term is given to somebody else only when the member that has it is out of the group,
 // or has said that just this term is over. A member that the coordinator has put out
 // ended its term before, because its lease is shorter. So terms do not overlap, and what is
-// late, lost or sent twice can only make a term last longer:
+// late, lost or sent twice can only keep a term from others for longer:
 //
 //   - a candidacy from before the term began, sent again by the network, does not know
 //     the term, and so cannot say that it is over;
-//   - a member that was named and did not hear of it is named again;
+//   - a member that was named and did not hear of it is named again, with a new number: another
+//     may have had a term since, of which nobody in this round has heard;
 //   - if two members may have a term, one of them by what is old, both are asked to
 //     end it.
 //
@@ -48,6 +49,9 @@ func elect(members []voter, now time.Time) verdict {
 			last = m.Last
 		}
 	}
+
+	// A time, for memory ends with the last member: then the next number is still higher.
+	next := max(last.Number+1, now.UnixMilli())
 
 	held, clean := ballot{}, last.Leader == "" && last.Clean
 	var holder *voter
@@ -76,6 +80,9 @@ func elect(members []voter, now time.Time) verdict {
 		for _, other := range members {
 			v.Yields = v.Yields || other.Candidate && other.TakesOver && other.Priority > holder.Priority
 		}
+		if !v.Yields && !(holder.Holds && holder.Last == held) {
+			v.Number = next
+		}
 		return v
 	}
 
@@ -90,12 +97,7 @@ func elect(members []voter, now time.Time) verdict {
 		return verdict{Ballot: ballot{Number: last.Number, Clean: clean}}
 	}
 	return verdict{
-		Ballot: ballot{
-			// A time, for memory ends with the last member: then the next
-			// number is still higher.
-			Number: max(last.Number+1, now.UnixMilli()),
-			Leader: best.id, Clean: clean,
-		},
+		Ballot:   ballot{Number: next, Leader: best.id, Clean: clean},
 		Priority: best.Priority, Payload: best.Payload,
 	}
 }

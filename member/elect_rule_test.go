@@ -49,9 +49,9 @@ func TestWhoIsElected(t *testing.T) {
 		"who resigns is asked to end":                {[]voter{willing("a", 0, of("b")), holding(unwilling(willing("b", 0, of("b"))))}, of("b"), true},
 		"who has resigned is not elected":            {[]voter{willing("a", 0, of("b")), unwilling(willing("b", 9, of("b")))}, ballot{Number: now, Leader: "a", Clean: true}, false},
 		"who is gone is succeeded":                   {[]voter{willing("a", 0, of("b"))}, ballot{Number: now, Leader: "a"}, false},
-		"who did not hear stays":                     {[]voter{willing("a", 0, of("b")), willing("b", 0, none)}, of("b"), false},
+		"who did not hear stays":                     {[]voter{willing("a", 0, of("b")), willing("b", 0, none)}, ballot{Number: now, Leader: "b"}, false},
 		"who did not hear and does not want":         {[]voter{willing("a", 0, of("b")), unwilling(willing("b", 0, none))}, of("b"), true},
-		"an older term that is over says nothing":    {[]voter{willing("a", 0, of("b")), willing("b", 0, ballot{Number: 6, Leader: "b"})}, of("b"), false},
+		"an older term that is over says nothing":    {[]voter{willing("a", 0, of("b")), willing("b", 0, ballot{Number: 6, Leader: "b"})}, ballot{Number: now, Leader: "b"}, false},
 		"nobody took it":                             {[]voter{unwilling(willing("b", 0, of("b")))}, ballot{Number: 7, Clean: true}, false},
 		"nobody took it, somebody does":              {[]voter{willing("a", 0, ballot{Number: 7, Clean: true})}, ballot{Number: now, Leader: "a", Clean: true}, false},
 		"numbers are higher than all, clocks or not": {[]voter{willing("a", 0, ballot{Number: now + 50, Leader: "x"})}, ballot{Number: now + 51, Leader: "a"}, false},
@@ -301,4 +301,15 @@ func FuzzWhatOthersSend(f *testing.F) {
 			t.Errorf("out of bounds: %+v", v)
 		}
 	})
+}
+
+// b was named and did not hear of it. Then c had a term and died, and neither a nor b heard of that.
+func TestWhoIsNamedAgainIsAboveTermsThatNobodyRemembers(t *testing.T) {
+	a, b, c := voter{"a", candidacy{}}, voter{"b", candidacy{Candidate: true}}, voter{"c", candidacy{Candidate: true, Priority: 1}}
+	a.Last = elect([]voter{a, b}, time.UnixMilli(1000)).Ballot
+	between := elect([]voter{b, c}, time.UnixMilli(2000))
+	again := elect([]voter{a, b}, time.UnixMilli(3000))
+	if between.Leader != "c" || again.Leader != "b" || again.Number <= between.Number {
+		t.Errorf("after the term %+v comes %+v", between.Ballot, again.Ballot)
+	}
 }
