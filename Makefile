@@ -73,7 +73,7 @@ fuzz: ## each random test and each fuzz target on new cases, FUZZTIME=10s each; 
 integration: ## tests on a real Kafka in containers
 	integration/engine.sh run -- integration/test.sh
 
-full: ## these and all others on a real Kafka: older versions, ZooKeeper, other clients, soaks (an hour); and in a browser
+full: ## these and all others on a real Kafka: older versions, ZooKeeper, other clients, soaks (half an hour); and in a browser
 	scripts/debian-packages.sh chromium=chromium
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run InABrowser ./inspect/explain/webpage ./cmd/groupctl/internal/web
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run TestWatchGoesOnWhereBrokersMisbehave ./inspect
