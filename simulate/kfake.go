@@ -79,18 +79,6 @@ func readRequest(frame []byte, request kmsg.Request) error {
 	return nil
 }
 
-// readResponse reads the response to a request, without its size.
-func readResponse(frame []byte, response kmsg.Response) error {
-	body := frame[4:]
-	if response.IsFlexible() {
-		body = body[1:]
-	}
-	if err := response.ReadFrom(body); err != nil {
-		return fmt.Errorf("a response with key %d cannot be read: %w", response.Key(), err)
-	}
-	return nil
-}
-
 // appendResponse is the counterpart of readResponse; request is the frame that it answers.
 func appendResponse(request []byte, response kmsg.Response) []byte {
 	frame := append([]byte(nil), request[4:8]...) // the correlation id
