@@ -174,9 +174,7 @@ func TestLagOfAllGroupsBesideKadmAndKafkasOwnTool(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
-	seen := 0
 	for _, g := range mine.Data {
-		seen++
 		if g.Lag == nil || len(g.Members) != 1 || g.Members[0].Lag == nil {
 			t.Fatalf("%+v, %v", g, mine.Errors)
 		}
@@ -184,8 +182,8 @@ func TestLagOfAllGroupsBesideKadmAndKafkasOwnTool(t *testing.T) {
 			t.Fatalf("%+v, and to kadm %d", g.Lag, theirs[g.Group].Lag.Total())
 		}
 	}
-	if seen != n {
-		t.Errorf("%d groups, want %d", seen, n)
+	if len(mine.Data) != n {
+		t.Errorf("%d groups, want %d", len(mine.Data), n)
 	}
 	start := time.Now()
 	out, err := c.Exec(ctx, 1, "java", "-cp", "/opt/kafka/libs/*", "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",

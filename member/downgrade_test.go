@@ -1,7 +1,6 @@
 package member_test
 
 import (
-	"context"
 	"errors"
 	"slices"
 	"testing"
@@ -47,7 +46,7 @@ func TestAssignmentsOfAnotherVersionAreTaken(t *testing.T) {
 				}
 				r := startRun(t, cluster, func(cfg *member.Config) {
 					cfg.Group, cfg.Protocols = "g", nil
-				}, func(context.Context, []*kgo.Record) error { return nil },
+				}, ignore,
 					kgo.SessionTimeout(45*time.Second), kgo.HeartbeatInterval(3*time.Second), kgo.RebalanceTimeout(time.Minute))
 				time.Sleep(2 * time.Minute)
 				rounds := len(slices.DeleteFunc(r.copied(), func(e member.Event) bool { return e.Kind != member.EventAssigned }))

@@ -109,7 +109,7 @@ func TestAVerdictThatMayHaveGoneOutIsRemembered(t *testing.T) {
 	}
 	// "you" began, and an old JoinGroup speaks for it.
 	v := elect([]voter{{"me", me.candidacy()}, willing("you", 0, ballot{})}, ruleTime)
-	if v.Leader != made.Leader || v.Number <= made.Number {
+	if want := (ballot{Number: ruleTime.UnixMilli(), Leader: made.Leader, Clean: made.Clean}); v.Ballot != want {
 		t.Errorf("the verdict is %+v", v)
 	}
 	me.holds = true

@@ -117,7 +117,7 @@ type hosting struct {
 
 	// See downgrade.go.
 	unled        bool                     // the group was hosted, and no round has been called or led by a kgo client since
-	otherClients bool                     // it was seen to have such members since
+	otherClients bool                     // since then it was seen to have a member that is no Member
 	joinedWith   []assign.TopicPartitions // what the client had at its last JoinGroup
 	drops        int                      // rounds in a row in which partitions were dropped
 }

@@ -14,10 +14,11 @@ import (
 )
 
 // refusalSize is that of a ConsumerGroupHeartbeatResponse with an error code and nothing else, in bytes on
-// the wire. kgo's hooks tell no more of an answer than its size.
+// the wire. kgo's hooks report only the size of an answer.
 const refusalSize = 27
 
-// slowAnswer tells a write that timed out from a success, as long as these may have the same size.
+// slowAnswer is the time after which an answer of refusalSize counts as a write that timed out, even
+// if successes of this broker may be as short.
 const slowAnswer = time.Second
 
 // answered is what is known of kgo's heartbeats in KIP-848.

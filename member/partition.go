@@ -69,7 +69,7 @@ type partition struct {
 	position  kgo.EpochOffset // behind what was handled; -1 before that
 	committed kgo.EpochOffset // the last position that a commit was answered for
 	forgotten bool            // a commit was answered that there is no such topic, and no record has come since
-	deleted   bool            // its topic was; a commit would count for a new one of that name
+	deleted   bool            // its topic was deleted; a commit would count for a new one of that name
 	begins    *beginning      // while it is not known where the partition begins, of which the group has no offset
 	expected  int64           // the offset that is polled next, -1 if that is not known
 	highest   int64           // the high watermark at the last poll, -1 before that

@@ -197,10 +197,7 @@ func (h *Hooks) explainProtocols(err error) error {
 	if client != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), s.interval)
 		defer cancel()
-		req := kmsg.NewPtrDescribeGroupsRequest()
-		req.Groups = []string{s.group}
-		if resp, err := req.RequestWith(ctx, client); err == nil && len(resp.Groups) == 1 {
-			group := resp.Groups[0]
+		if group, failed := describeClassic(ctx, client, s.group); failed == nil {
 			if ours := optValue[string](client, kgo.GroupProtocol); group.ProtocolType != "" && group.ProtocolType != ours {
 				return fmt.Errorf("group %q has members of type %q, and this one is of type %q; give it a group of its own: %w", s.group, group.ProtocolType, ours, err)
 			}

@@ -93,8 +93,8 @@ func (c *Cluster) close() {
 	c.Cluster.Close()
 }
 
-// ask has the JVM do something, and sees to it that it is called when its next timer fires. It
-// reports whether that wrote to __consumer_offsets.
+// ask sends a message to the JVM, and schedules a call for when its next timer fires. It
+// reports whether the message wrote to __consumer_offsets.
 func (c *Cluster) ask(what byte, token int32, body []byte) (wrote bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

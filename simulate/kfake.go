@@ -79,7 +79,7 @@ func readRequest(frame []byte, request kmsg.Request) error {
 	return nil
 }
 
-// appendResponse is the counterpart of readResponse; request is the frame that it answers.
+// appendResponse encodes a response, without its size; request is the frame that it answers.
 func appendResponse(request []byte, response kmsg.Response) []byte {
 	frame := append([]byte(nil), request[4:8]...) // the correlation id
 	if response.IsFlexible() {

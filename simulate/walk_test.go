@@ -140,7 +140,7 @@ func TestWalk(t *testing.T) {
 	if *events {
 		setup.Last = 0
 	}
-	var w *walk
+	w := new(walk) // in case the cluster does not start
 	defer func() { // not before, because to decode them would change what the seed decides
 		for _, e := range w.exchanges {
 			fmt.Println(e.describe(w.t.began))

@@ -116,8 +116,8 @@ func (r *planner) plan(ctx context.Context, in *inspect.Inspector, id string, fl
 	}
 }
 
-// warnOfStrangers tells of topics in the options that nobody subscribes to, and of partitions
-// that do not exist: what is said of them has no effect.
+// warnOfStrangers warns of topics in the options that nobody subscribes to, and of partitions
+// that do not exist: options for them have no effect.
 func (r *planner) warnOfStrangers(g assign.Group, options offline.Options) {
 	topics := subscribed(g)
 	var told []string
