@@ -104,7 +104,7 @@ lint: $(BIN)/staticcheck ## gofmt, go vet, staticcheck, and tidy go.mod files
 $(BIN)/staticcheck: tools/go.mod tools/go.sum
 	go -C tools build -o $@ honnef.co/go/tools/cmd/staticcheck
 
-cost: ## Run beside a bare kgo client and the Parallel Consumer, planning beside kgo's balancer; tables for docs/figures.md
+cost: ## Run beside a bare kgo client and the Parallel Consumer, planning beside kgo's balancer; tables for docs/reference/benchmarks.md
 	scripts/debian-packages.sh mvn=maven 'javac=openjdk-17-jdk-headless|openjdk-21-jdk-headless'
 	go test -run NONE -bench BenchmarkAdapter -benchtime 30x ./member
 	integration/engine.sh run -- integration/test.sh -run NONE -bench 'BenchmarkRunBesideABareClient|BenchmarkByKey' -benchtime 1x -timeout 30m .
@@ -120,7 +120,7 @@ bench-deploy: ## what a deploy costs beside kgo, Java and sarama, on real broker
 bench: ## Kafka's, kgo's and sarama's assignors beside ours, into bench/RESULTS.md
 	$(MAKE) -C bench full
 
-bench-inspect: ## the figures of docs/figures.md, beside kadm and Kafka's own tool
+bench-inspect: ## the figures of docs/reference/benchmarks.md, beside kadm and Kafka's own tool
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -v -run 'TestMemoryOf|TestWatchKeepsToItsRate' ./inspect
 	GROUPKIT_FULL=1 GROUPKIT_FIGURES=1 integration/engine.sh run -- integration/test.sh -v -timeout 15m \
 	  -run 'TestLagOfAllGroups|TestTheLeaderIsFound|TestWatchOfAThousand|TestWatchTells(Every|Elections)' .

@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-// TestDocsShowTheExample: the assignor in docs/assignors.md is the one of ExampleNew.
+// TestDocsShowTheExample: the assignor in docs/library/assignors.md is the one of ExampleNew.
 func TestDocsShowTheExample(t *testing.T) {
-	page, err := os.ReadFile("../docs/assignors.md")
+	page, err := os.ReadFile("../docs/library/assignors.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// An option is a row of options.md.
+// An option is a row of configuration.md.
 type option struct{ kip848, also string }
 
 var optionRow = regexp.MustCompile("(?m)^\\| `(\\w+)` \\|(.*)\\|$")
@@ -48,30 +48,30 @@ func fields(of reflect.Type) (names []string) {
 }
 
 // TestEveryOptionHasARow asks who adds a field to member.Config, HooksConfig or ElectionConfig for a row
-// in options.md: its default, when one wants it, and whether it works on KIP-848.
+// in configuration.md: its default, when one wants it, and whether it works on KIP-848.
 func TestEveryOptionHasARow(t *testing.T) {
-	page, err := os.ReadFile("options.md")
+	page, err := os.ReadFile("reference/configuration.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	ofMember, ofElect, found := strings.Cut(string(page), "\n## Options of Elect alone\n")
 	if !found {
-		t.Fatal("options.md has no part on Elect")
+		t.Fatal("configuration.md has no part on Elect")
 	}
 	rows, alone := optionsOf(t, ofMember), optionsOf(t, ofElect)
 	hooks, elect := fields(reflect.TypeFor[member.HooksConfig]()), fields(reflect.TypeFor[member.ElectionConfig]())
 	for _, name := range fields(reflect.TypeFor[member.Config]()) {
 		row, found := rows[name]
 		if !found {
-			t.Errorf("member.Config.%s has no row in options.md; add one", name)
+			t.Errorf("member.Config.%s has no row in configuration.md; add one", name)
 			continue
 		}
 		if works := !refusedOnKIP848(t, name); works != strings.HasPrefix(row.kip848, "yes") || !works != strings.HasPrefix(row.kip848, "no") {
-			t.Errorf("options.md says %q of %s on KIP-848, and member.New accepts it there: %t", row.kip848, name, works)
+			t.Errorf("configuration.md says %q of %s on KIP-848, and member.New accepts it there: %t", row.kip848, name, works)
 		}
 		for other, names := range map[string][]string{"Hooks": hooks, "Elect": elect} {
 			if has, says := slices.Contains(names, name), strings.Contains(row.also, other); has != says {
-				t.Errorf("options.md says that %s is for %q, and %s has it: %t", name, row.also, other, has)
+				t.Errorf("configuration.md says that %s is for %q, and %s has it: %t", name, row.also, other, has)
 			}
 		}
 		delete(rows, name)
@@ -81,15 +81,15 @@ func TestEveryOptionHasARow(t *testing.T) {
 			continue
 		}
 		if _, found := alone[name]; !found {
-			t.Errorf("member.ElectionConfig.%s has no row in options.md; add one", name)
+			t.Errorf("member.ElectionConfig.%s has no row in configuration.md; add one", name)
 		}
 		delete(alone, name)
 	}
 	for name := range rows {
-		t.Errorf("options.md has a row for %s, which member.Config lacks", name)
+		t.Errorf("configuration.md has a row for %s, which member.Config lacks", name)
 	}
 	for name := range alone {
-		t.Errorf("options.md has a row for %s, which ElectionConfig lacks, or member.Config has too", name)
+		t.Errorf("configuration.md has a row for %s, which ElectionConfig lacks, or member.Config has too", name)
 	}
 }
 

@@ -25,7 +25,7 @@ func pages(t *testing.T) map[string]string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, folder := range []string{"..", "../assign", "../inspect", "../member"} {
+	for _, folder := range []string{"*", "..", "../assign", "../inspect", "../member"} {
 		more, err := filepath.Glob(folder + "/*.md")
 		if err != nil {
 			t.Fatal(err)
@@ -152,7 +152,7 @@ func TestSnippetsCompile(t *testing.T) {
 				t.Errorf("%s:%d: %v", page, line, err)
 				continue
 			}
-			add(fmt.Sprintf("%s_%d.go", strings.TrimSuffix(filepath.Base(page), ".md"), line), code)
+			add(fmt.Sprintf("%s_%d.go", strings.ReplaceAll(strings.TrimSuffix(page, ".md"), "/", "_"), line), code)
 		}
 	}
 	if len(overlay) < 5 {

@@ -43,7 +43,7 @@ const (
 
 // BenchmarkByKeyBesideParallelConsumer measures members that handle records by key beside Confluent's
 // Parallel Consumer: the same topic and number of handlers, each side in a process of its own. They take
-// turns, see costSides. It prints the table "By key" of docs/figures.md.
+// turns, see costSides. It prints the table "By key" of docs/reference/benchmarks.md.
 func BenchmarkByKeyBesideParallelConsumer(b *testing.B) {
 	build := exec.CommandContext(b.Context(), "mvn", "-q", "-B", "-f", "parallelconsumer/pom.xml", "process-classes")
 	if out, err := build.CombinedOutput(); err != nil {

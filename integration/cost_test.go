@@ -31,7 +31,7 @@ const (
 // bare kgo client: the same options, the same work on each record, a commit a second
 // both. They take turns in blocks, see costSides. Beside records a second it tells the
 // processor time of this process for each record, which other programs on the machine
-// disturb less. It prints the first table of docs/figures.md.
+// disturb less. It prints the first table of docs/reference/benchmarks.md.
 func BenchmarkRunBesideABareClient(b *testing.B) {
 	c := cluster.Start(b, cluster.WithNodes(1))
 	var table strings.Builder

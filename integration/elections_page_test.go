@@ -14,7 +14,7 @@ import (
 	"github.com/groupkit/groupkit/integration/cluster"
 )
 
-const electionsPage = "../docs/elections.md"
+const electionsPage = "../docs/groupctl/leaders.md"
 
 // documented holds a block of the page on elections to what groupctl prints: with
 // GROUPKIT_DOCS=1 in the environment it is written anew, and otherwise it has to begin as

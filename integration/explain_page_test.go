@@ -15,7 +15,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/explain/webpage"
 )
 
-const explainPage = "../docs/explain.md"
+const explainPage = "../docs/groupctl/rebalances.md"
 
 var explainPageMu sync.Mutex
 

@@ -20,7 +20,7 @@ import (
 	"github.com/groupkit/groupkit/integration/cluster"
 )
 
-// figures makes tests as large as docs/figures.md says, and holds them to the figures there:
+// figures makes tests as large as docs/reference/benchmarks.md says, and holds them to the figures there:
 // make bench-inspect. Without it they check that what is measured is right, on a tenth of it or
 // less, and print the figures: how long something takes says more about the machine.
 func figures() bool { return os.Getenv("GROUPKIT_FIGURES") != "" }

@@ -206,6 +206,6 @@ func (h *Hooks) explainProtocols(err error) error {
 			}
 		}
 	}
-	return fmt.Errorf("the other members of group %q do not offer %s%s; offer their protocol, by another assignor or by Protocol.Name, see docs/protocols.md: %w",
+	return fmt.Errorf("the other members of group %q do not offer %s%s; offer their protocol, by another assignor or by Protocol.Name, see docs/concepts/rebalance-protocols.md: %w",
 		s.group, strings.Join(offered, " and "), theirs, err)
 }

@@ -1,5 +1,5 @@
 # Alerts on the metrics of 'groupctl exporter'. What each means and what to do is in
-# docs/runbook.md. Severity "page" is for what needs somebody now, "ticket" for working hours.
+# docs/groupctl/runbook.md. Severity "page" is for what needs somebody now, "ticket" for working hours.
 groups:
   - name: groupkit
     rules:
@@ -10,7 +10,7 @@ groups:
           severity: page
         annotations:
           summary: The group {{ $labels.group }} has no members, and records wait for it.
-          runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/runbook.md#groupdead
+          runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#groupdead
 
       - alert: PartitionStuck
         expr: groupkit_partition_stalled_seconds > 300
@@ -19,7 +19,7 @@ groups:
           severity: page
         annotations:
           summary: The group {{ $labels.group }} makes no progress in {{ $labels.topic }}-{{ $labels.partition }}.
-          runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/runbook.md#partitionstuck
+          runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#partitionstuck
 
       # Not if members were restarted one after the other, and not without a verdict.
       - alert: GroupKeepsRebalancing
@@ -32,7 +32,7 @@ groups:
           severity: page
         annotations:
           summary: The group {{ $labels.group }} keeps rebalancing.
-          runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/runbook.md#groupkeepsrebalancing
+          runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#groupkeepsrebalancing
 
       # Whatever the verdict is, no deployment takes that long.
       - alert: GroupNeverSettles
@@ -42,7 +42,7 @@ groups:
           severity: ticket
         annotations:
           summary: The group {{ $labels.group }} has been rebalancing for more than an hour.
-          runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/runbook.md#groupneversettles
+          runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#groupneversettles
 
       - alert: GroupLate
         expr: groupkit_group_age_seconds > 900 and groupkit_group_members > 0
@@ -51,7 +51,7 @@ groups:
           severity: page
         annotations:
           summary: The group {{ $labels.group }} is {{ $value | humanizeDuration }} late.
-          runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/runbook.md#grouplate
+          runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#grouplate
 
       # Nine tenths of the time for which the topic keeps records are over.
       - alert: RecordsLostSoon
@@ -61,7 +61,7 @@ groups:
           severity: page
         annotations:
           summary: Kafka is about to delete records that the group {{ $labels.group }} has not handled.
-          runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/runbook.md#recordslostsoon
+          runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#recordslostsoon
 
       # The other alerts rest on what was seen last.
       - alert: GroupsNotSeen
@@ -74,4 +74,4 @@ groups:
           severity: ticket
         annotations:
           summary: Groups cannot be looked at, so no other alert on them can be trusted.
-          runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/runbook.md#groupsnotseen
+          runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#groupsnotseen

@@ -89,7 +89,7 @@ tests:
           - exp_labels: {severity: page, group: orders}
             exp_annotations:
               summary: The group orders has no members, and records wait for it.
-              runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/runbook.md#groupdead
+              runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#groupdead
     promql_expr_test:
       - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[90m]))
         eval_time: 90m
@@ -111,7 +111,7 @@ tests:
           - exp_labels: {severity: page, group: orders, topic: orders, partition: "2"}
             exp_annotations:
               summary: The group orders makes no progress in orders-2.
-              runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/runbook.md#partitionstuck
+              runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#partitionstuck
     promql_expr_test:
       - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[90m]))
         eval_time: 90m
@@ -137,7 +137,7 @@ tests:
           - exp_labels: {severity: page, group: orders}
             exp_annotations:
               summary: The group orders keeps rebalancing.
-              runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/runbook.md#groupkeepsrebalancing
+              runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#groupkeepsrebalancing
     promql_expr_test:
       - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[40m]))
         eval_time: 40m
@@ -175,7 +175,7 @@ tests:
           - exp_labels: {severity: page, group: orders}
             exp_annotations:
               summary: The group orders is 30m 0s late.
-              runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/runbook.md#grouplate
+              runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#grouplate
     promql_expr_test:
       - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[90m]))
         eval_time: 90m
@@ -200,7 +200,7 @@ tests:
           - exp_labels: {severity: page, group: orders}
             exp_annotations:
               summary: Kafka is about to delete records that the group orders has not handled.
-              runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/runbook.md#recordslostsoon
+              runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#recordslostsoon
     promql_expr_test:
       - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[90m]))
         eval_time: 90m

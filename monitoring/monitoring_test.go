@@ -132,7 +132,7 @@ func TestTheDashboardsExpressionsAreValid(t *testing.T) {
 
 func TestNamedMetricsExist(t *testing.T) {
 	exist := served(t)
-	for _, path := range []string{"alerts.yaml", "alerts_test.yaml", "dashboard.json", "../docs/alerts.md", "../docs/runbook.md"} {
+	for _, path := range []string{"alerts.yaml", "alerts_test.yaml", "dashboard.json", "../docs/groupctl/alerts.md", "../docs/groupctl/runbook.md"} {
 		named := metric.FindAllString(read(t, path), -1)
 		for _, name := range named {
 			if !slices.Contains(exist, name) {
@@ -140,24 +140,24 @@ func TestNamedMetricsExist(t *testing.T) {
 			}
 		}
 	}
-	page := metric.FindAllString(read(t, "../docs/alerts.md"), -1)
+	page := metric.FindAllString(read(t, "../docs/groupctl/alerts.md"), -1)
 	for _, name := range exist {
 		if !slices.Contains(page, name) {
-			t.Errorf("docs/alerts.md leaves out %s", name)
+			t.Errorf("docs/groupctl/alerts.md leaves out %s", name)
 		}
 	}
 }
 
 // TestEachAlertHasItsPlaceInTheRunbook looks for a section with three commands.
 func TestEachAlertHasItsPlaceInTheRunbook(t *testing.T) {
-	rules, runbook := read(t, "alerts.yaml"), read(t, "../docs/runbook.md")
+	rules, runbook := read(t, "alerts.yaml"), read(t, "../docs/groupctl/runbook.md")
 	alerts := alert.FindAllStringSubmatch(rules, -1)
 	if len(alerts) < 5 {
 		t.Fatalf("only %q are found", alerts)
 	}
 	for _, match := range alerts {
 		name := match[1]
-		if !strings.Contains(rules, "/docs/runbook.md#"+strings.ToLower(name)+"\n") {
+		if !strings.Contains(rules, "/docs/groupctl/runbook.md#"+strings.ToLower(name)+"\n") {
 			t.Errorf("no runbook_url leads to %s", name)
 		}
 		_, section, found := strings.Cut(runbook, "\n## "+name+"\n")

@@ -108,6 +108,6 @@ awk -v seconds=$(($(date +%s) - began)) '
   END {
     printf "%d walks, %d of them failed: %.0f virtual hours, %d rounds, %d faults and %d records; %d s for the last run\n",
       walks, failed, hours, rounds, faults, records, seconds
-    if (dead) printf "dead members that Kafka kept, and that were removed as docs/protocols.md says: %d\n", dead
+    if (dead) printf "dead members that Kafka kept, and that were removed as docs/concepts/rebalance-protocols.md says: %d\n", dead
   }' "$results"
 exit $code

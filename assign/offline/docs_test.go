@@ -9,9 +9,9 @@ import (
 	"testing"
 )
 
-// TestTheDocumentedLinesHold reads the examples of docs/planning.md.
+// TestTheDocumentedLinesHold reads the examples of docs/groupctl/plan.md.
 func TestTheDocumentedLinesHold(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "planning.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "groupctl", "plan.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

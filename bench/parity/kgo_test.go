@@ -13,7 +13,7 @@ import (
 	"github.com/groupkit/groupkit/bench/parity"
 )
 
-// TestFranzGosRangeAndRoundRobin holds docs/assignors.md to what it says of kgo's
+// TestFranzGosRangeAndRoundRobin holds docs/library/assignors.md to what it says of kgo's
 // balancers: they plan as Kafka's do as long as no racks are used.
 func TestFranzGosRangeAndRoundRobin(t *testing.T) {
 	balancers := map[string]kgo.GroupBalancer{"range": kgo.RangeBalancer(), "roundrobin": kgo.RoundRobinBalancer()}

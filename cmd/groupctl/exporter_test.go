@@ -76,7 +76,7 @@ func TestExporterServesMetrics(t *testing.T) {
 
 // Somebody pastes these at night.
 func TestCommandsOfTheRunbookExist(t *testing.T) {
-	text, err := os.ReadFile("../../docs/runbook.md")
+	text, err := os.ReadFile("../../docs/groupctl/runbook.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -47,7 +47,7 @@ KIP-848. --add-members and --remove change it on paper, --weights lag makes part
 heavy as they lag, and --svg draws members as columns of partitions, before and after.
 
 With --input it reads problems as JSON Lines, one a line, and writes one result a line, in
-their order; docs/planning.md has the format. There is no envelope, not with -o json
+their order; docs/groupctl/plan.md has the format. There is no envelope, not with -o json
 either. A line that is wrong gets an "error", the rest goes on, and the exit code is 1.
 
 --pin says which members may have the partitions of a topic, or some of them: the member

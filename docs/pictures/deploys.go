@@ -8,7 +8,7 @@ import (
 )
 
 // deploysPage has the table that deploysPicture shows.
-const deploysPage, deploysPicture = "deploys.md", "deploys.svg"
+const deploysPage, deploysPicture = "library/shutdown.md", "images/deploys.svg"
 
 // A chart is what a table says in numbers: a row for each setup, and a value for each column.
 type chart struct {

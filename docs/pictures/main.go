@@ -1,6 +1,6 @@
-// Command pictures draws what docs/assignors.md shows: what each assignor makes of a small
-// group, before and after something changes. It also draws the table of docs/deploys.md. It writes
-// assignors-*.svg and deploys.svg into the folder of these pages:
+// Command pictures draws what docs/library/assignors.md shows: what each assignor makes of a small
+// group, before and after something changes. It also draws the table of docs/library/shutdown.md. It writes
+// assignors-*.svg and deploys.svg into the images folder of the manual:
 //
 //	go run ./docs/pictures docs
 package main

@@ -14,7 +14,7 @@ import (
 // TestPicturesAreWhatAssignorsPlan: the committed pictures are those that the command
 // draws, and the page shows each of them.
 func TestPicturesAreWhatAssignorsPlan(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "assignors.md"))
+	page, err := os.ReadFile(filepath.Join("..", "library", "assignors.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,7 +27,7 @@ func TestPicturesAreWhatAssignorsPlan(t *testing.T) {
 		if err != nil || !bytes.Equal(got, want) {
 			t.Errorf("%s is not what is drawn (%v); go generate ./docs/pictures", s.file(), err)
 		}
-		if !strings.Contains(string(page), "]("+s.file()+")") {
+		if !strings.Contains(string(page), "](../"+s.file()+")") {
 			t.Errorf("assignors.md does not show %s", s.file())
 		}
 	}
@@ -47,7 +47,7 @@ func TestThePictureOfDeploysIsThatOfTheTable(t *testing.T) {
 	if err != nil || !bytes.Equal(got, want) {
 		t.Errorf("%s is not what is drawn (%v); go generate ./docs/pictures", deploysPicture, err)
 	}
-	if !strings.Contains(string(page), "]("+deploysPicture+")") {
+	if !strings.Contains(string(page), "](../"+deploysPicture+")") {
 		t.Errorf("%s does not show %s", deploysPage, deploysPicture)
 	}
 }

@@ -16,7 +16,7 @@ type scene struct {
 	captions []string                       // of the one or two plans
 }
 
-func (s scene) file() string { return "assignors-" + s.name + ".svg" }
+func (s scene) file() string { return "images/assignors-" + s.name + ".svg" }
 
 func scenes() []scene {
 	two := func(partitions ...int32) assign.Group { return groupOf(3, partitions...) }

@@ -54,14 +54,14 @@ func TestInABrowser(t *testing.T) {
 	}
 }
 
-// TestPictureOfTheDocs draws the picture in docs/explain.md anew, with GROUPKIT_DOCS=1.
+// TestPictureOfTheDocs draws the picture in docs/groupctl/rebalances.md anew, with GROUPKIT_DOCS=1.
 func TestPictureOfTheDocs(t *testing.T) {
 	if os.Getenv("GROUPKIT_DOCS") == "" {
-		t.Skip("GROUPKIT_DOCS=1 draws the picture of docs/explain.md")
+		t.Skip("GROUPKIT_DOCS=1 draws the picture of docs/groupctl/rebalances.md")
 	}
 	tab := browsertest.Start(t).Open([]byte(render(t, crowd())))
 	tab.Look(browsertest.View{Width: 900})
-	if err := os.WriteFile("../../../docs/explain.png", tab.Screenshot("section[aria-labelledby=members]"), 0o644); err != nil {
+	if err := os.WriteFile("../../../docs/images/explain.png", tab.Screenshot("section[aria-labelledby=members]"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -17,10 +17,10 @@ import (
 
 func TestInABrowser(t *testing.T) { tour(t, browsertest.Start(t).Visit(serve(t))) }
 
-// TestPictureOfTheDocs takes the picture in docs/elections.md anew, with GROUPKIT_DOCS=1.
+// TestPictureOfTheDocs takes the picture in docs/groupctl/leaders.md anew, with GROUPKIT_DOCS=1.
 func TestPictureOfTheDocs(t *testing.T) {
 	if os.Getenv("GROUPKIT_DOCS") == "" {
-		t.Skip("GROUPKIT_DOCS=1 takes the picture of docs/elections.md")
+		t.Skip("GROUPKIT_DOCS=1 takes the picture of docs/groupctl/leaders.md")
 	}
 	tab := browsertest.Start(t).Visit(serve(t))
 	tab.Look(browsertest.View{Width: 900, Still: true})
@@ -30,7 +30,7 @@ func TestPictureOfTheDocs(t *testing.T) {
 	wait(t, tab, "the next controller", `state.tour.ended`)
 	tab.Eval(`document.querySelectorAll('#groups, #second, aside').forEach(e => e.hidden = true) ?? 1`, &n)
 	tab.Eval(`(document.documentElement.style.overflow = 'hidden', 1)`, &n) // without a scroll bar
-	if err := os.WriteFile("../../../../docs/elections.png", tab.Screenshot("main"), 0o644); err != nil {
+	if err := os.WriteFile("../../../../docs/images/elections.png", tab.Screenshot("main"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 }
