@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/member"
@@ -29,6 +30,7 @@ type Cluster struct {
 	waiting      map[int32]chan []byte
 	token        int32
 	coordinator  int32
+	frozen       map[int32]*frozenBroker
 	hosts        []*Host
 	config       map[string]string // of the brokers
 	groupConfigs map[string]map[string]string
@@ -60,7 +62,8 @@ func (e exchange) key() kmsg.Key { return kmsg.Key(binary.BigEndian.Uint16(e.req
 func newCluster(t *T, jvm *jvm, setup Setup) *Cluster {
 	c := &Cluster{
 		t: t, jvm: jvm, config: setup.Config, groupConfigs: map[string]map[string]string{}, closed: make(chan struct{}), waiting: map[int32]chan []byte{}, fences: map[string]member.Fence{}, topics: map[[16]byte]string{}, versions: map[int16][]byte{},
-		terms: exclusive{t: t, what: "leading"}, handling: exclusive{t: t, what: "handling"}, calls: newCallLedger(t),
+		frozen: map[int32]*frozenBroker{},
+		terms:  exclusive{t: t, what: "leading"}, handling: exclusive{t: t, what: "handling"}, calls: newCallLedger(t),
 	}
 	ports := make([]int, setup.Brokers)
 	for i := range ports {
@@ -230,7 +233,7 @@ func (c *Cluster) describeGroupConfigs(request kmsg.Request) (kmsg.Response, err
 	return response, nil, true
 }
 
-// SetPartitions creates a topic, or gives one more partitions.
+// SetPartitions creates a topic, or adds partitions to it. Clients notice with their next metadata refresh.
 func (c *Cluster) SetPartitions(topic string, partitions int32) {
 	info := c.TopicInfo(topic)
 	if info == nil {
@@ -244,6 +247,7 @@ func (c *Cluster) SetPartitions(topic string, partitions int32) {
 	c.mu.Lock()
 	c.topics[info.TopicID] = topic
 	c.mu.Unlock()
+	c.electLeaders()
 	body := append(appendText(nil, topic), info.TopicID[:]...)
 	c.ask(askTopic, 0, binary.BigEndian.AppendUint32(body, uint32(partitions)))
 }
@@ -255,7 +259,11 @@ func (c *Cluster) topicName(id [16]byte) string {
 }
 
 func (c *Cluster) grow(topic string, partitions int32) {
-	client := c.Host("administrator").Client()
+	// Directly to kfake, whose controller may be a frozen broker.
+	client, err := kgo.NewClient(kgo.SeedBrokers(c.addrs...), kgo.Dialer(c.network.DialContext))
+	if err != nil {
+		c.t.Fatalf("the client cannot be made: %v", err)
+	}
 	defer client.Close()
 	request := kmsg.NewPtrCreatePartitionsRequest()
 	one := kmsg.NewCreatePartitionsRequestTopic()
@@ -276,6 +284,11 @@ func (c *Cluster) Move(broker int32, loading time.Duration) {
 	c.coordinator = broker
 	c.mu.Unlock()
 	c.t.Logf("broker %d becomes the coordinator and loads for %s", broker, loading)
+	c.load(broker, loading)
+}
+
+// load has the coordinator in the JVM resign, and a broker load the groups.
+func (c *Cluster) load(broker int32, loading time.Duration) {
 	body := binary.BigEndian.AppendUint32(nil, uint32(broker))
 	c.ask(askMove, 0, binary.BigEndian.AppendUint32(body, uint32(loading.Milliseconds())))
 }

@@ -45,7 +45,7 @@
 //     hooks, log their events, keep them for Events, and close them at the end.
 //     [Host.Client] is a kgo client for anything else, such as what an administrator does.
 //   - [Host.Cut], [Host.Clog], Up.Hold and Down.Hold hold up what a host sends and is sent.
-//   - [Cluster.Move], [Cluster.SlowReplication], [Cluster.SetPartitions]
+//   - [Cluster.Move], [Cluster.Freeze], [Cluster.SlowReplication], [Cluster.SetPartitions]
 //     and [Cluster.SetGroupConfig] do something to the cluster.
 //   - [Cluster.Produce] gives members something to handle, [Work] takes its time for it.
 //
@@ -91,5 +91,5 @@
 // scenario starts has to end with it.
 //
 // Not simulated: authorization, quotas, transactions that commit offsets, topics that are
-// deleted, and a process that is stopped. Holding up its network is as near as it gets.
+// deleted, and a client process that is stopped. Holding up its network is as near as it gets.
 package simulate

@@ -36,6 +36,9 @@ func (k *kfakeConnection) request(frame []byte) []byte {
 		}
 	}
 	response := k.ask(frame)
+	if key == kmsg.Metadata && response != nil {
+		return k.c.hideFenced(frame, response, version)
+	}
 	if key == kmsg.ApiVersions && response != nil {
 		k.c.mu.Lock()
 		k.c.versions[version] = response
@@ -86,4 +89,16 @@ func appendResponse(request []byte, response kmsg.Response) []byte {
 		frame = append(frame, 0)
 	}
 	return response.AppendTo(frame)
+}
+
+// readResponse reads the response to a request, without its size.
+func readResponse(frame []byte, response kmsg.Response) error {
+	body := frame[4:]
+	if response.IsFlexible() {
+		body = body[1:]
+	}
+	if err := response.ReadFrom(body); err != nil {
+		return fmt.Errorf("a response with key %d cannot be read: %w", response.Key(), err)
+	}
+	return nil
 }

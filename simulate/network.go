@@ -185,7 +185,7 @@ func (c *connection) serve() {
 	defer kfake.close()
 	for {
 		p, ok := c.up.next()
-		if !ok || !c.clogged.wait(p.sent, c.broken) || !c.h.Up.wait(p.sent, c.broken) {
+		if !ok || !c.clogged.wait(p.sent, c.broken) || !c.h.Up.wait(p.sent, c.broken) || !c.h.c.awaitRunning(c.id, c.broken) {
 			return
 		}
 		var response []byte
@@ -194,7 +194,7 @@ func (c *connection) serve() {
 		} else {
 			response = kfake.request(p.frame)
 		}
-		if response == nil {
+		if response == nil || !c.h.c.awaitRunning(c.id, c.broken) {
 			return
 		}
 		c.down.push(response)

@@ -13,14 +13,21 @@ import (
 // Produce gives each partition of a topic a record, again after each interval, until stop
 // is called or the scenario ends. If there are keys, it is a record for each.
 func (c *Cluster) Produce(topic string, interval time.Duration, keys ...string) (stop func()) {
-	client := c.Host("producer").Client(kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	host, opts := c.Host("producer"), []kgo.Opt{kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner())}
+	client := host.Client(opts...)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
+		known := len(c.PartitionInfos(topic))
 		for ctx.Err() == nil {
+			partitions := c.PartitionInfos(topic)
+			if len(partitions) > known { // kgo rejects a record for a partition that it does not know yet
+				client.Close()
+				client, known = host.Client(opts...), len(partitions)
+			}
 			var records []*kgo.Record
-			for _, p := range c.PartitionInfos(topic) {
+			for _, p := range partitions {
 				if len(keys) == 0 {
 					records = append(records, &kgo.Record{Partition: p.Partition})
 				}

@@ -59,15 +59,3 @@ func fields(v reflect.Value) string {
 	}
 	return fmt.Sprint(v)
 }
-
-// readResponse reads the response to a request, without its size.
-func readResponse(frame []byte, response kmsg.Response) error {
-	body := frame[4:]
-	if response.IsFlexible() {
-		body = body[1:]
-	}
-	if err := response.ReadFrom(body); err != nil {
-		return fmt.Errorf("a response with key %d cannot be read: %w", response.Key(), err)
-	}
-	return nil
-}
