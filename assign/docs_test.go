@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-// TestDocsShowTheExample: the assignor in docs/library/assignors.md is the one of ExampleNew.
+// TestDocsShowTheExample: the assignor in docs/library/custom-assignors.md is the one of ExampleNew.
 func TestDocsShowTheExample(t *testing.T) {
-	page, err := os.ReadFile("../docs/library/assignors.md")
+	page, err := os.ReadFile("../docs/library/custom-assignors.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -16,8 +16,7 @@ func TestDocsShowTheExample(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, section, _ := strings.Cut(string(page), "\n## Writing one\n")
-	_, rest, _ := strings.Cut(section, "```go\n")
+	_, rest, _ := strings.Cut(string(page), "```go\n")
 	shown, _, found := strings.Cut(rest, "```")
 	if !found {
 		t.Fatal("the page shows no code")

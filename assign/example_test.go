@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
+	"strconv"
 
 	"github.com/groupkit/groupkit/assign"
 )
@@ -69,40 +71,39 @@ func ExampleMember() {
 	// small: orders[1 4]
 }
 
-// This assignor is a hot standby: one member consumes everything, the one with the
-// lowest number in its label "priority". That a member is draining or does not
-// subscribe to a topic passes the topic on to the next.
+// A hot standby: each topic goes to the subscriber with the lowest number in its "priority" label.
 func ExampleNew() {
-	byPriority := func(l, r assign.Member) int {
-		return cmp.Or(cmp.Compare(l.Labels["priority"], r.Labels["priority"]), cmp.Compare(l.ID, r.ID))
+	priority := func(m assign.Member) int {
+		n, err := strconv.Atoi(m.Labels["priority"])
+		if err != nil || m.Draining {
+			return math.MaxInt // unlabeled and draining members come last
+		}
+		return n
 	}
 	standby := assign.New("standby", func(g assign.Group) (assign.Plan, error) {
-		if err := g.Check(); err != nil {
-			return assign.Plan{}, err
-		}
+		members := slices.SortedFunc(slices.Values(g.Members), func(a, b assign.Member) int {
+			return cmp.Or(cmp.Compare(priority(a), priority(b)), cmp.Compare(a.ID, b.ID))
+		})
 		plan := assign.NewPlan(g)
-		members := slices.SortedFunc(slices.Values(g.Members), byPriority) // a copy: g is not ours to sort
 		for _, topic := range g.Topics {
-			best := -1
-			for i, m := range members {
-				if slices.Contains(m.Topics, topic.Name) && (best < 0 || members[best].Draining && !m.Draining) {
-					best = i
-				}
+			first := slices.IndexFunc(members, func(m assign.Member) bool {
+				return slices.Contains(m.Topics, topic.Name)
+			})
+			if first < 0 {
+				continue
 			}
 			for p := range topic.Partitions {
-				if best >= 0 {
-					plan.Give(members[best].ID, topic.Name, p)
-				}
+				plan.Give(members[first].ID, topic.Name, p)
 			}
 		}
-		plan.Assignment.Sort()
 		return plan, nil
 	})
 
 	g := assign.Group{
 		Members: []assign.Member{
-			{ID: "a", Topics: []string{"orders"}, Labels: map[string]string{"priority": "2"}},
-			{ID: "b", Topics: []string{"orders"}, Labels: map[string]string{"priority": "1"}},
+			{ID: "a", Topics: []string{"orders"}, Labels: map[string]string{"priority": "10"}},
+			{ID: "b", Topics: []string{"orders"}, Labels: map[string]string{"priority": "2"}},
+			{ID: "c", Topics: []string{"orders"}},
 		},
 		Topics: []assign.Topic{{Name: "orders", Partitions: 3}},
 	}
@@ -116,6 +117,7 @@ func ExampleNew() {
 	// Output:
 	// a:
 	// b: orders[0 1 2]
+	// c:
 	// valid: true
 }
 

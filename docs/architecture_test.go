@@ -42,6 +42,9 @@ func TestEveryPackageHasARow(t *testing.T) {
 			if i := strings.LastIndex(folder, "internal/"); i >= 0 && rows[folder[:i]+"internal/"] {
 				missing[folder] = false
 			}
+			if strings.HasPrefix(folder, "internal/released/") { // one package per release
+				missing[folder] = !rows["internal/released/"]
+			}
 		default:
 			missing[top+"/"] = !rows[top+"/"] && top != "docs"
 		}

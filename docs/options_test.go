@@ -54,7 +54,7 @@ func TestEveryOptionHasARow(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ofMember, ofElect, found := strings.Cut(string(page), "\n## Options of Elect alone\n")
+	ofMember, ofElect, found := strings.Cut(string(page), "\n## Election options\n")
 	if !found {
 		t.Fatal("configuration.md has no part on Elect")
 	}

@@ -62,6 +62,7 @@ var imports = map[string]string{
 	"inspect":    "github.com/groupkit/groupkit/inspect",
 	"json":       "encoding/json",
 	"kgo":        "github.com/twmb/franz-go/pkg/kgo",
+	"math":       "math",
 	"member":     "github.com/groupkit/groupkit/member",
 	"membertest": "github.com/groupkit/groupkit/member/membertest",
 	"os":         "os",
@@ -70,6 +71,7 @@ var imports = map[string]string{
 	"slices":     "slices",
 	"slog":       "log/slog",
 	"sql":        "database/sql",
+	"strconv":    "strconv",
 	"syscall":    "syscall",
 	"testing":    "testing",
 	"time":       "time",
@@ -86,6 +88,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/member"
 )
@@ -96,12 +99,12 @@ var (
 	db        *sql.DB
 	t         *testing.T
 	config    member.Config
+	standby   assign.Assignor
 	m         *member.Member
 	in        *inspect.Inspector
 	anHourAgo time.Time
 
 	book           func(context.Context, *sql.Tx, *kgo.Record) error
-	compactReports func(context.Context) error
 	handle         func(context.Context, []*kgo.Record) error
 	lead           func(context.Context, member.Term) error
 	process        func(context.Context, *kgo.Record) error
@@ -114,9 +117,6 @@ var (
 	}
 	prom       struct{ New func(group string) *promMetrics }
 	prometheus struct{ MustRegister func(*promMetrics) }
-	tracer     interface { // as *kotel.Tracer
-		WithProcessSpan(*kgo.Record) (context.Context, interface{ End() })
-	}
 )
 
 type promMetrics struct {
