@@ -67,10 +67,9 @@ func (passingError) Timeout() bool   { return true }
 func (passingError) Temporary() bool { return true }
 func (e passingError) Unwrap() error { return e.error }
 
-// withPatience has the client that is made with the options dial as [Dialer] does. The dialer
-// that it would have is made by kgo, of the options about dialing alone. If that does not work
-// the options stay as they are.
-func withPatience(opts []kgo.Opt, isMember func() bool) []kgo.Opt {
+// withDialer returns opts with their dialer wrapped. kgo builds that dialer from the options about
+// dialing; if it cannot, opts are returned unchanged.
+func withDialer(opts []kgo.Opt, wrap func(dialFunc) dialFunc) []kgo.Opt {
 	aboutDialing := func(opt kgo.Opt) bool {
 		return slices.Contains([]string{"Dialer", "DialTimeout", "DialTLS", "DialTLSConfig"}, optionName(opt))
 	}
@@ -90,7 +89,7 @@ func withPatience(opts []kgo.Opt, isMember func() bool) []kgo.Opt {
 		return opts
 	}
 	// In front, so that one that is not known by its name stays in force.
-	with := append([]kgo.Opt{kgo.Dialer(patientDialer(dial, isMember))}, slices.DeleteFunc(slices.Clone(opts), aboutDialing)...)
+	with := append([]kgo.Opt{kgo.Dialer(wrap(dial))}, slices.DeleteFunc(slices.Clone(opts), aboutDialing)...)
 	if kgo.ValidateOpts(with...) != nil {
 		return opts
 	}

@@ -149,13 +149,15 @@ func Elect(name string, cfg ElectionConfig) (*Election, error) {
 	if err := cfg.complete(name); err != nil {
 		return nil, err
 	}
-	client, err := kgo.NewClient(slices.Concat([]kgo.Opt{
+	coordinator := new(coordinatorWatch)
+	client, err := kgo.NewClient(withDialer(slices.Concat([]kgo.Opt{
 		// A connection that went silent must not cost the session: two tries
 		// have to fit into it.
 		kgo.RequestTimeoutOverhead(max(cfg.SessionTimeout/3, 100*time.Millisecond)),
 		kgo.DialTimeout(cfg.SessionTimeout / 3),
 		kgo.RetryTimeout(cfg.SessionTimeout),
-	}, cfg.Client)...)
+		kgo.WithHooks(coordinator),
+	}, cfg.Client), coordinator.connections.track)...)
 	if err != nil {
 		return nil, fmt.Errorf("the client of election %q cannot be made: %w", name, err)
 	}
@@ -179,6 +181,7 @@ func Elect(name string, cfg ElectionConfig) (*Election, error) {
 		changed: make(chan struct{}),
 	}
 	e.ctx, e.cancel = context.WithCancelCause(context.Background())
+	go coordinator.run(client, e.settings)
 	go e.run()
 	return e, nil
 }

@@ -42,6 +42,8 @@ type Hooks struct {
 
 	owner owner
 
+	coordinator coordinatorWatch
+
 	mu             sync.Mutex // guards all that follows
 	machine        machine
 	client         *kgo.Client // nil before Attach
@@ -177,7 +179,7 @@ func (h *Hooks) Opts() []kgo.Opt {
 	for i, p := range h.cfg.Protocols {
 		balancers[i] = &balancer{hooks: h, protocol: p, first: i == 0}
 	}
-	return []kgo.Opt{kgo.Balancers(balancers...), kgo.WithHooks(clientHook{h})}
+	return []kgo.Opt{kgo.Balancers(balancers...), kgo.WithHooks(clientHook{h}, &h.coordinator)}
 }
 
 // Attach connects h to the client that was made with Opts. Call it as soon as kgo.NewClient has
@@ -230,6 +232,9 @@ func (h *Hooks) Attach(client *kgo.Client) error {
 	if h.client != nil && h.client != client {
 		h.mu.Unlock()
 		return errors.New("the hooks are attached to another client; make hooks of their own for each client")
+	}
+	if h.client == nil {
+		go h.coordinator.run(client, s)
 	}
 	h.client, h.settings = client, s
 	if h.attachReminder != nil {

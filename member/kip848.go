@@ -82,6 +82,7 @@ func (h *Hooks) observe(client *kgo.Client, s settings) {
 	h.mu.Lock()
 	h.client, h.settings = client, s
 	h.mu.Unlock()
+	go h.coordinator.run(client, s)
 	h.emit(Event{Kind: EventJoining})
 }
 

@@ -124,7 +124,7 @@ func New(cfg Config) (*Member, error) {
 			return nil, problems
 		}
 		m.hooks = newObserver(cfg.HooksConfig)
-		opts = append(opts, kgo.ServerSideBalancer(), kgo.Balancers(kgo.CooperativeStickyBalancer()))
+		opts = append(opts, kgo.ServerSideBalancer(), kgo.Balancers(kgo.CooperativeStickyBalancer()), kgo.WithHooks(&m.hooks.coordinator))
 	}
 	callback := func(f func(context.Context, *kgo.Client, map[string][]int32)) func(context.Context, *kgo.Client, map[string][]int32) {
 		return func(ctx context.Context, client *kgo.Client, partitions map[string][]int32) {
@@ -151,9 +151,11 @@ func New(cfg Config) (*Member, error) {
 		kgo.WithHooks(memberHook{m}),
 	)
 	opts, m.endRequests = withContext(opts)
-	opts = withPatience(opts, func() bool {
-		in, _, _ := m.session.state()
-		return in
+	opts = withDialer(opts, func(dial dialFunc) dialFunc {
+		return m.hooks.coordinator.connections.track(patientDialer(dial, func() bool {
+			in, _, _ := m.session.state()
+			return in
+		}))
 	})
 	if err := kgo.ValidateOpts(opts...); err != nil {
 		return nil, fmt.Errorf("the client of group %q cannot be made: %w", cfg.Group, err)

@@ -1,0 +1,186 @@
+package member
+
+import (
+	"context"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// A coordinatorWatch moves a client off a coordinator that hangs. kgo looks a coordinator up again
+// only if it refuses a connection, returns NOT_COORDINATOR or leaves the metadata. A frozen broker
+// accepts connections and returns nothing, and kgo refreshes metadata every five minutes.
+//
+// While group requests go unanswered the watch refreshes the metadata. kgo then drops a broker that
+// the controller has fenced, and retries its requests elsewhere. If the client dials through the
+// watch's connections, the watch also abandons a former coordinator that is still in the metadata,
+// and connections that hang in their handshake.
+//
+// The watch is a hook of the client. It renews no lease.
+type coordinatorWatch struct {
+	connections connections
+
+	mu       sync.Mutex
+	broker   kgo.BrokerMetadata // where the last group request went; no Host before the first
+	status   requestStatus
+	statusAt time.Time
+	movedAt  time.Time
+}
+
+// requestStatus is the state of the latest group request.
+type requestStatus int
+
+const (
+	requestAnswered requestStatus = iota
+	requestInFlight
+	requestFailed
+)
+
+func isMembershipRequest(key kmsg.Key) bool {
+	return key == kmsg.JoinGroup || key == kmsg.SyncGroup || key == kmsg.Heartbeat || key == kmsg.ConsumerGroupHeartbeat
+}
+
+// OnBrokerWrite implements kgo.HookBrokerWrite.
+func (w *coordinatorWatch) OnBrokerWrite(broker kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if !isMembershipRequest(kmsg.Key(key)) {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if broker.NodeID != w.broker.NodeID {
+		w.movedAt = time.Now()
+	}
+	w.broker = broker
+	if w.status == requestAnswered {
+		w.status, w.statusAt = requestInFlight, time.Now()
+	}
+}
+
+// OnBrokerE2E implements kgo.HookBrokerE2E.
+func (w *coordinatorWatch) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
+	if !isMembershipRequest(kmsg.Key(key)) {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if e2e.Err() != nil {
+		w.status, w.movedAt = requestFailed, time.Now()
+		return
+	}
+	w.status, w.statusAt = requestAnswered, time.Now()
+}
+
+// lastMove returns when a group request last went to another broker, or failed as it does when the
+// broker restarts. A coordinator restarts all sessions when it loads the group.
+func (w *coordinatorWatch) lastMove() time.Time {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.movedAt
+}
+
+// run watches the coordinator until the client is closed, which includes its LeaveGroup.
+func (w *coordinatorWatch) run(client *kgo.Client, s settings) {
+	ctx := client.Context()
+	period := min(max(s.session/10, 500*time.Millisecond), 2*time.Second)
+	lookup := coordinatorLookup{client: client, group: s.group, timeout: period}
+	started := time.Now()
+	ticker := time.NewTicker(period)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		w.mu.Lock()
+		broker, status, silent := w.broker, w.status, min(time.Since(w.statusAt), time.Since(started))
+		w.mu.Unlock()
+		// Hooks do not see a request that waits for a connection, so long silence counts too.
+		if status == requestAnswered && silent < max(s.session/3, s.interval)+period || status == requestInFlight && silent < period {
+			continue
+		}
+		address := net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port)))
+		known := broker.Host != "" && !w.connections.refuses(address)
+		responds := known && lookup.responds(ctx, broker.NodeID)
+		if responds && status == requestInFlight {
+			continue // JoinGroup and SyncGroup wait for other members
+		}
+		if known && !responds && lookup.movedFrom(ctx, broker.NodeID) {
+			// For long enough that kgo does not pick this broker for its own lookup.
+			w.connections.abandon(address, 3*period)
+			lookup.evict(ctx, broker.NodeID)
+		}
+		lookup.refreshBrokers(ctx)
+	}
+}
+
+// A coordinatorLookup sends the requests of a coordinatorWatch. Any broker may hang, so each request
+// has a short timeout.
+type coordinatorLookup struct {
+	client  *kgo.Client
+	group   string
+	timeout time.Duration
+	turn    int // rotates through the brokers
+}
+
+type requestFunc = func(context.Context, kmsg.Request) (kmsg.Response, error)
+
+func (l *coordinatorLookup) send(ctx context.Context, to requestFunc, req kmsg.Request) (kmsg.Response, error) {
+	ctx, cancel := context.WithTimeout(ctx, l.timeout)
+	defer cancel()
+	return prompt(ctx, func(ctx context.Context) (kmsg.Response, error) { return to(ctx, req) })
+}
+
+func brokersRequest() *kmsg.MetadataRequest {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{} // none; nil requests all
+	return req
+}
+
+func (l *coordinatorLookup) responds(ctx context.Context, broker int32) bool {
+	_, err := l.send(ctx, l.client.Broker(int(broker)).Request, brokersRequest())
+	return err == nil
+}
+
+// refreshBrokers has kgo drop the brokers that have left the cluster.
+func (l *coordinatorLookup) refreshBrokers(ctx context.Context) {
+	_, _ = l.send(ctx, l.client.Request, brokersRequest())
+}
+
+// evict clears kgo's cached coordinator, which happens when a retriable request fails to dial it.
+// KIP-848 heartbeats are not retriable requests.
+func (l *coordinatorLookup) evict(ctx context.Context, broker int32) {
+	_, _ = l.send(ctx, l.client.Broker(int(broker)).RetriableRequest, brokersRequest())
+}
+
+// movedFrom reports whether another broker says that former is no longer the coordinator.
+func (l *coordinatorLookup) movedFrom(ctx context.Context, former int32) bool {
+	cached, cancel := context.WithTimeout(ctx, l.timeout)
+	defer cancel()
+	known, err := l.client.RequestCachedMetadata(cached, brokersRequest(), time.Hour)
+	if err != nil {
+		return false
+	}
+	others := slices.DeleteFunc(known.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == former })
+	if len(others) == 0 {
+		return false
+	}
+	l.turn++
+	req := kmsg.NewPtrFindCoordinatorRequest()
+	req.CoordinatorKey, req.CoordinatorKeys = l.group, []string{l.group}
+	resp, err := l.send(ctx, l.client.Broker(int(others[l.turn%len(others)].NodeID)).Request, req)
+	if err != nil {
+		return false
+	}
+	found := resp.(*kmsg.FindCoordinatorResponse)
+	code, coordinator := found.ErrorCode, found.NodeID
+	for _, c := range found.Coordinators {
+		code, coordinator = c.ErrorCode, c.NodeID
+	}
+	return code == 0 && coordinator != former
+}
