@@ -33,7 +33,8 @@ func (m *Member) assigned(_ context.Context, _ *kgo.Client, added map[string][]i
 	// A partition that is there already was not given up in between: kgo starts it
 	// afresh when its topic was purged and added again.
 	m.lose(m.find(added), ErrLost)
-	was := m.session.joined()
+	id, _ := m.client.GroupMetadata()
+	was := m.session.joined(id)
 	m.mu.Lock()
 	for _, p := range parts {
 		p.last = m.lingering[p.topicPartition]

@@ -219,7 +219,7 @@ func TestWhatMakesNoLeaseOfHandlersLonger(t *testing.T) {
 				answered := func() *lease {
 					now := time.Now()
 					s.synced.Store(&now)
-					s.joined()
+					s.joined("me")
 					l, _ := s.current()
 					return l
 				}
@@ -249,7 +249,7 @@ func TestWhoBeginsWhileARoundIsOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := &Member{settings: settings{session: 10 * time.Second, rebalance: time.Minute}, hooks: newObserver(HooksConfig{})}
 		s := &session{m: m, settings: m.settings}
-		s.joined()
+		s.joined("me")
 		l, _ := s.current()
 		time.Sleep(time.Second)
 		s.release(l, time.Now(), errRebalancing)

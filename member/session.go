@@ -44,6 +44,8 @@ type session struct {
 	settled time.Time // when the last cooperative round ended; zero if another need not be expected
 	refused time.Time // since when the coordinator has refused the instance id; zero when it does not
 
+	admitted string // the member id that last got an assignment
+
 	synced atomic.Pointer[time.Time] // when the request was sent that the group last took this member in with; in KIP-848 the last heartbeat that was answered, with whatever
 }
 
@@ -65,14 +67,14 @@ func (s *session) ended(l *lease) error {
 }
 
 // joined: a round ended, or brokers assigned something, if only nothing, and the member is
-// in the group. It reports whether it was in before.
-func (s *session) joined() (was bool) {
+// in the group under id. It reports whether it was in before.
+func (s *session) joined(id string) (was bool) {
 	from := time.Now()
 	if sent := s.synced.Load(); sent != nil {
 		from = *sent
 	}
 	s.mu.Lock()
-	was, s.in, s.out, s.refused = s.in, true, nil, time.Time{}
+	was, s.in, s.out, s.refused, s.admitted = s.in, true, nil, time.Time{}, id
 	classic := !s.m.speaksKIP848.Load()
 	s.settled = time.Time{}
 	if classic {
@@ -109,17 +111,24 @@ func (s *session) lost(why error) (was bool) {
 	return was
 }
 
-// refusedFor reports whether another process must be holding the instance id: in KIP-848
-// the coordinator refuses a second one (UNRELEASED_INSTANCE_ID) for as long as it hears
-// of the first, and after a crash until the session ends.
-func (s *session) refusedFor(err error) bool {
+// isDuplicate reports whether err, with which the member of the given id lost or was refused its
+// membership, proves that another live process has the instance id.
+//
+// The coordinator may hold the id for a dead process until its session expires. On KIP-848 it then
+// returns UNRELEASED_INSTANCE_ID. On the classic protocol it returns FENCED_INSTANCE_ID if it took
+// over before the member's first SyncGroup, which is what stores the new member id. Both errors
+// prove a duplicate only if they outlast a session on one coordinator; moved is when that last changed.
+func (s *session) isDuplicate(err error, id string, moved time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !errors.Is(err, kerr.UnreleasedInstanceID) {
+	fenced := errors.Is(err, kerr.FencedInstanceID)
+	switch {
+	case fenced && id == s.admitted:
+		return true
+	case !fenced && !errors.Is(err, kerr.UnreleasedInstanceID):
 		s.refused = time.Time{}
 		return false
-	}
-	if s.refused.IsZero() {
+	case s.refused.IsZero() || s.refused.Before(moved):
 		s.refused = time.Now()
 	}
 	return time.Since(s.refused) > s.settings.session+s.settings.session/4
@@ -422,8 +431,12 @@ func (h memberHook) OnGroupManageError(err error) {
 	if reports {
 		h.m.emit(Event{Kind: EventLost, Err: err})
 	}
+	var id string
+	if h.m.client != nil {
+		id, _ = h.m.client.GroupMetadata()
+	}
 	switch {
-	case errors.Is(err, kerr.FencedInstanceID) || h.m.session.refusedFor(err):
+	case h.m.session.isDuplicate(err, id, h.m.hooks.coordinator.lastMove()):
 		h.m.fenced(err)
 	case wasIn:
 		h.m.emit(Event{Kind: EventJoining, Reason: "it was put out of the group"})

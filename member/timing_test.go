@@ -47,7 +47,7 @@ func TestHandlersEndNineTenthsIntoTheSession(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var events []Event
 				m, p := timedMember(&events)
-				m.session.joined()
+				m.session.joined("me")
 				began := time.Now()
 				ctx, stop := context.WithCancel(t.Context())
 				defer stop()

@@ -1,0 +1,105 @@
+package simulate
+
+import (
+	"errors"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member"
+)
+
+func asInstance(id string, protocol member.GroupProtocol) member.Config {
+	return member.Config{GroupProtocol: protocol, Client: []kgo.Opt{kgo.InstanceID(id)}}
+}
+
+// runResult returns what Run returned within five minutes, and whether it did.
+func runResult(m *Member) (returned bool, err error) {
+	select {
+	case err := <-m.closed:
+		return true, err
+	case <-time.After(5 * time.Minute):
+		return false, nil
+	}
+}
+
+func wantConsuming(t *T, m *Member) {
+	if returned, err := runResult(m); returned || len(m.Partitions()) == 0 {
+		t.Errorf("Run returned: %t (%v), and the member has %d partitions; want it to consume", returned, err, len(m.Partitions()))
+	}
+}
+
+// Each new coordinator restarts the session of the process that crashed.
+func TestARestartedInstanceOutwaitsFailoversOnKIP848(t *testing.T) {
+	simulate(t, Setup{Brokers: 2}, func(t *T, c *Cluster) {
+		crashed := c.Host("before")
+		crashed.Join(asInstance("pod-0", member.ConsumerProtocol), nil)
+		time.Sleep(time.Minute)
+		crashed.Cut(time.Hour)
+		restarted := c.Host("after").Join(asInstance("pod-0", member.ConsumerProtocol), nil)
+		for _, broker := range []int32{1, 0, 1} {
+			time.Sleep(30 * time.Second)
+			c.Move(broker, 0)
+		}
+		wantConsuming(t, restarted)
+	})
+}
+
+func TestADuplicateInstanceIsFencedDespiteAFailoverOnKIP848(t *testing.T) {
+	simulate(t, Setup{Brokers: 2}, func(t *T, c *Cluster) {
+		first := c.Host("first").Join(asInstance("pod-0", member.ConsumerProtocol), nil)
+		time.Sleep(time.Minute)
+		second := c.Host("second").Join(asInstance("pod-0", member.ConsumerProtocol), nil)
+		time.Sleep(30 * time.Second)
+		c.Move(1, 0)
+		if _, err := runResult(second); !errors.Is(err, member.ErrFenced) {
+			t.Errorf("Run of the second process returned %v, want ErrFenced", err)
+		}
+		wantConsuming(t, first)
+	})
+}
+
+// The coordinator moves before the restarted process's member id is in the log.
+func TestARestartedInstanceSurvivesAFailoverBeforeItsFirstSyncGroup(t *testing.T) {
+	simulate(t, Setup{Brokers: 2}, func(t *T, c *Cluster) {
+		var armed atomic.Bool
+		leader := asInstance("pod-0", member.ClassicProtocol)
+		leader.OnEvent = func(e member.Event) {
+			if e.Kind == member.EventElected && armed.Swap(false) {
+				c.Move(1, 0)
+			}
+		}
+		c.Host("leader").Join(leader, nil)
+		time.Sleep(time.Minute)
+		stopped := c.Host("before").Join(asInstance("pod-1", member.ClassicProtocol), nil)
+		time.Sleep(time.Minute)
+		shut(t, stopped)
+		armed.Store(true)
+		c.Host("third").Join(asInstance("pod-2", member.ClassicProtocol), nil)
+		time.Sleep(5 * time.Second)
+		wantConsuming(t, c.Host("after").Join(asInstance("pod-1", member.ClassicProtocol), nil))
+	})
+}
+
+// The older process is replaced before it ever got an assignment.
+func TestADuplicateInstanceIsFencedBeforeItsFirstSyncGroup(t *testing.T) {
+	simulate(t, Setup{}, func(t *T, c *Cluster) {
+		slow := c.Host("slow")
+		slow.Join(member.Config{}, nil)
+		time.Sleep(time.Minute)
+		host := c.Host("older")
+		cfg := asInstance("pod-0", member.ClassicProtocol)
+		slow.Cut(10 * time.Second)
+		older := host.Join(cfg, nil)
+		time.Sleep(time.Second)
+		host.Up.Hold(20 * time.Second) // its SyncGroup
+		time.Sleep(12 * time.Second)
+		newer := c.Host("newer").Join(cfg, nil)
+		if _, err := runResult(older); !errors.Is(err, member.ErrFenced) {
+			t.Errorf("Run of the older process returned %v, want ErrFenced", err)
+		}
+		wantConsuming(t, newer)
+	})
+}
