@@ -384,7 +384,7 @@ func (h *Hooks) heartbeat(ctx context.Context, client *kgo.Client, to kmsg.Reque
 	if err != nil {
 		return err
 	}
-	if err := heartbeatError(resp.ErrorCode); err != nil {
+	if err := heartbeatError(resp.ErrorCode, generation); err != nil {
 		if errors.Is(err, errRebalancing) {
 			h.joinRound(client, generation)
 		}
@@ -395,7 +395,7 @@ func (h *Hooks) heartbeat(ctx context.Context, client *kgo.Client, to kmsg.Reque
 	if h.machine.phase == StateJoining || h.machine.phase == StateSyncing {
 		// Between JoinGroup and SyncGroup the coordinator answers as if all
 		// was settled, but still drops a member that does not sync in time.
-		return errRebalancing
+		return rebalancingIn(generation)
 	}
 	return nil
 }

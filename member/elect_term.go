@@ -167,7 +167,7 @@ func (e *Election) heartbeat(ctx context.Context, m *membership, to kmsg.Request
 	if err != nil {
 		return err
 	}
-	err = heartbeatError(resp.ErrorCode)
+	err = heartbeatError(resp.ErrorCode, generation)
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	switch {
@@ -175,7 +175,7 @@ func (e *Election) heartbeat(ctx context.Context, m *membership, to kmsg.Request
 		if err == nil {
 			// Between JoinGroup and SyncGroup the coordinator answers as if all
 			// was settled, but still drops a member that does not sync in time.
-			return errRebalancing
+			return rebalancingIn(generation)
 		}
 	case e.joining || generation != e.generation:
 	case errors.Is(err, kerr.IllegalGeneration):

@@ -14,14 +14,20 @@ import (
 // the coordinator.
 var errRebalancing = errors.New("a round is on")
 
+// rebalancingIn is errRebalancing for a heartbeat that the coordinator accepted in this generation.
+type rebalancingIn int32
+
+func (rebalancingIn) Error() string { return errRebalancing.Error() }
+func (rebalancingIn) Unwrap() error { return errRebalancing }
+
 // heartbeatError sorts the error code of a HeartbeatResponse.
-func heartbeatError(code int16) error {
+func heartbeatError(code int16, generation int32) error {
 	err := kerr.ErrorForCode(code)
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, kerr.RebalanceInProgress):
-		return errRebalancing
+		return rebalancingIn(generation)
 	case errors.Is(err, kerr.UnknownMemberID), errors.Is(err, kerr.FencedInstanceID):
 		return fmt.Errorf("%w: %w", ErrLost, err)
 	}
@@ -40,6 +46,10 @@ func heartbeatError(code int16) error {
 // when the rebalance timeout ends. Heartbeats answered with REBALANCE_IN_PROGRESS
 // renew the first and not the second. That a round is on may not have been heard of, so
 // both bounds always count.
+//
+// The rebalance timeout starts again with each generation. A heartbeat that is accepted in a later
+// generation than the one before shows that the group moved on after that earlier heartbeat. So
+// rebalances that other members keep from completing, as in a crash loop, do not add up.
 //
 // An answered SyncGroup ends the round for the member, and renews no session unless it
 // brings the leader's plan: if the group has that already, Kafka 4 answers and goes on
@@ -61,6 +71,8 @@ type lease struct {
 	mu           sync.Mutex
 	acknowledged time.Time // when the last request was sent that was answered at all
 	settled      time.Time // when the last one was sent whose answer said that no round was on
+	generation   int32     // the latest in which a heartbeat was accepted during a rebalance
+	generationAt time.Time // when the last such heartbeat was sent
 	over         bool      // ended has returned true
 }
 
@@ -96,6 +108,14 @@ func (l *lease) renew(sent time.Time, answer error) {
 	}
 	if answer == nil && sent.After(l.settled) {
 		l.settled = sent
+	}
+	if generation, ok := errors.AsType[rebalancingIn](answer); ok {
+		if int32(generation) > l.generation && l.generationAt.After(l.settled) {
+			l.settled = l.generationAt
+		}
+		if sent.After(l.generationAt) {
+			l.generation, l.generationAt = int32(generation), sent
+		}
 	}
 }
 

@@ -78,12 +78,12 @@ func TestLeaseEndsBeforeAnotherLeaderCanBeElected(t *testing.T) {
 		{name: "round after round, each joined", answers: round, syncs: 20 * time.Second, ends: forever, why: closed},
 		{name: "a round, then silence: the session runs from the last answer", answers: until(30*time.Second, round, hang), ends: 55500 * time.Millisecond, why: ErrLeaseExpired},
 		{name: "a round, then silence, with a long rebalance timeout", rebalance: 5 * minute, answers: until(30*time.Second, round, hang), ends: 70500 * time.Millisecond, why: ErrLeaseExpired},
-		{name: "unknown member", answers: until(6*time.Second, ok, always(heartbeatError(kerr.UnknownMemberID.Code))), ends: 9 * time.Second, why: ErrLost},
-		{name: "fenced instance", answers: always(heartbeatError(kerr.FencedInstanceID.Code)), ends: 3 * time.Second, why: ErrLost},
-		{name: "illegal generation proves nothing", answers: always(heartbeatError(kerr.IllegalGeneration.Code)), ends: 40500 * time.Millisecond, why: ErrLeaseExpired},
-		{name: "illegal generation for a while", answers: until(30*time.Second, always(heartbeatError(kerr.IllegalGeneration.Code)), ok), ends: forever, why: closed},
-		{name: "no coordinator", answers: always(heartbeatError(kerr.CoordinatorNotAvailable.Code)), ends: 40500 * time.Millisecond, why: ErrLeaseExpired},
-		{name: "the member may not be asked about any more", answers: always(heartbeatError(kerr.GroupAuthorizationFailed.Code)), ends: 40500 * time.Millisecond, why: ErrLeaseExpired},
+		{name: "unknown member", answers: until(6*time.Second, ok, always(heartbeatError(kerr.UnknownMemberID.Code, 1))), ends: 9 * time.Second, why: ErrLost},
+		{name: "fenced instance", answers: always(heartbeatError(kerr.FencedInstanceID.Code, 1)), ends: 3 * time.Second, why: ErrLost},
+		{name: "illegal generation proves nothing", answers: always(heartbeatError(kerr.IllegalGeneration.Code, 1)), ends: 40500 * time.Millisecond, why: ErrLeaseExpired},
+		{name: "illegal generation for a while", answers: until(30*time.Second, always(heartbeatError(kerr.IllegalGeneration.Code, 1)), ok), ends: forever, why: closed},
+		{name: "no coordinator", answers: always(heartbeatError(kerr.CoordinatorNotAvailable.Code, 1)), ends: 40500 * time.Millisecond, why: ErrLeaseExpired},
+		{name: "the member may not be asked about any more", answers: always(heartbeatError(kerr.GroupAuthorizationFailed.Code, 1)), ends: 40500 * time.Millisecond, why: ErrLeaseExpired},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -265,4 +265,26 @@ func TestWhoBeginsWhileARoundIsOn(t *testing.T) {
 			t.Error("a member that was fenced goes on")
 		}
 	})
+}
+
+func TestEachGenerationRestartsTheRebalanceTimeout(t *testing.T) {
+	for name, c := range map[string]struct {
+		generations []int32 // of heartbeats, one each second
+		settled     time.Duration
+	}{
+		"one rebalance":          {[]int32{4, 4, 4, 4}, 0},
+		"the group moves on":     {[]int32{4, 4, 5, 5}, 2 * time.Second},
+		"it moves on twice":      {[]int32{4, 5, 5, 6}, 3 * time.Second},
+		"a failover goes back":   {[]int32{5, 5, 4, 4}, 0},
+		"back, and forward then": {[]int32{5, 4, 4, 5}, 3 * time.Second},
+	} {
+		began := time.Now()
+		l := newLease(settings{session: time.Hour, rebalance: 10 * time.Minute}, began)
+		for i, generation := range c.generations {
+			l.renew(began.Add(time.Duration(i+1)*time.Second), rebalancingIn(generation))
+		}
+		if got, want := l.end().Sub(began), c.settled+9*time.Minute; got != want {
+			t.Errorf("%s: the lease ends after %s, want %s", name, got, want)
+		}
+	}
 }
