@@ -43,7 +43,7 @@ const (
 
 // BenchmarkByKeyBesideParallelConsumer measures members that handle records by key beside Confluent's
 // Parallel Consumer: the same topic and number of handlers, each side in a process of its own. They take
-// turns, see costSides. It prints the table "By key" of docs/reference/benchmarks.md.
+// turns, see costSides. It prints the table "Per-key parallelism" of docs/reference/benchmarks.md.
 func BenchmarkByKeyBesideParallelConsumer(b *testing.B) {
 	build := exec.CommandContext(b.Context(), "mvn", "-q", "-B", "-f", "parallelconsumer/pom.xml", "process-classes")
 	if out, err := build.CombinedOutput(); err != nil {
@@ -65,7 +65,7 @@ func BenchmarkByKeyBesideParallelConsumer(b *testing.B) {
 	}
 
 	var table strings.Builder
-	table.WriteString("\n| a record takes | | Parallel Consumer | by key | ratio |\n|---|---|---|---|---|\n")
+	table.WriteString("\n| Handler time | | Parallel Consumer | `ByKey` | Ratio |\n|---|---|---|---|---|\n")
 	for _, pause := range []time.Duration{0, time.Millisecond, 10 * time.Millisecond} {
 		cfg := byKeyConfig{Seeds: c.Seeds(), Topic: topic, Concurrency: byKeyConcurrency, Pause: pause, Before: byKeyRecords / 4, Measured: byKeyRecords / 2}
 		sides := costSides{
@@ -77,8 +77,8 @@ func BenchmarkByKeyBesideParallelConsumer(b *testing.B) {
 		}
 		speed := sides[0].compare(sides[1], func(s costSample) float64 { return s.seconds }).invert()
 		memory := sides[0].compare(sides[1], func(s costSample) float64 { return s.memory })
-		fmt.Fprintf(&table, "| %s | records a second | %.0f | %.0f | %.2f |\n", pause, 1/speed.one, 1/speed.other, speed.ratio)
-		fmt.Fprintf(&table, "| | memory at most | %.0f MB | %.0f MB | %.2f |\n", memory.one/1e6, memory.other/1e6, memory.ratio)
+		fmt.Fprintf(&table, "| %s | Records/s | %.0f | %.0f | %.2f |\n", pause, 1/speed.one, 1/speed.other, speed.ratio)
+		fmt.Fprintf(&table, "| | Peak memory | %.0f MB | %.0f MB | %.2f |\n", memory.one/1e6, memory.other/1e6, memory.ratio)
 		b.ReportMetric(speed.ratio, fmt.Sprintf("speed-ratio-%s", pause))
 	}
 	fmt.Fprintln(os.Stderr, table.String())

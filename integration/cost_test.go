@@ -31,11 +31,11 @@ const (
 // bare kgo client: the same options, the same work on each record, a commit a second
 // both. They take turns in blocks, see costSides. Beside records a second it tells the
 // processor time of this process for each record, which other programs on the machine
-// disturb less. It prints the first table of docs/reference/benchmarks.md.
+// disturb less. It prints the table "Throughput" of docs/reference/benchmarks.md.
 func BenchmarkRunBesideABareClient(b *testing.B) {
 	c := cluster.Start(b, cluster.WithNodes(1))
 	var table strings.Builder
-	table.WriteString("\n| | bare client | Run | ratio | 95 % interval | blocks |\n|---|---|---|---|---|---|\n")
+	table.WriteString("\n| | kgo | `Run` | Ratio | 95% interval | Blocks |\n|---|---|---|---|---|---|\n")
 	b.Run("throughput", func(b *testing.B) { benchmarkThroughput(b, c, &table) })
 	b.Run("rebalance", func(b *testing.B) { benchmarkRebalance(b, c, &table) })
 	fmt.Fprintln(os.Stderr, table.String())
@@ -224,9 +224,9 @@ func benchmarkThroughput(b *testing.B, c *cluster.Cluster, table *strings.Builde
 		bytes := sides[0].compare(side, func(s costSample) float64 { return s.fetched })
 		b.ReportMetric(1/throughput.ratio, side.name+"-throughput-ratio")
 		b.ReportMetric(processor.ratio, side.name+"-cpu-ratio")
-		throughput.invert().row(table, "records a second, "+what, perSecond)
-		processor.row(table, "processor time for a record, "+what, micros)
-		bytes.row(table, "bytes fetched for a record, "+what, func(bytes float64) string { return fmt.Sprintf("%.1f", bytes) })
+		throughput.invert().row(table, "Records/s, "+what, perSecond)
+		processor.row(table, "CPU/record, "+what, micros)
+		bytes.row(table, "Bytes fetched/record, "+what, func(bytes float64) string { return fmt.Sprintf("%.1f", bytes) })
 	}
 }
 
@@ -314,5 +314,5 @@ func benchmarkRebalance(b *testing.B, c *cluster.Cluster, table *strings.Builder
 	}
 	result := sides[0].compare(sides[1], func(s costSample) float64 { return s.seconds })
 	b.ReportMetric(result.ratio, "run/bare")
-	result.row(table, "rebalance time", func(seconds float64) string { return fmt.Sprintf("%.0f ms", seconds*1000) })
+	result.row(table, "Rebalance time", func(seconds float64) string { return fmt.Sprintf("%.0f ms", seconds*1000) })
 }

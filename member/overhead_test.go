@@ -79,7 +79,7 @@ func (l *largeRound) play(b testing.TB, bal kgo.GroupBalancer) kgo.GroupMemberBa
 // in the same turns; and the rest, which is the adapter's own. Last kgo's own balancer with
 // the same members. "listened" is with OnEvent, for which the plan is measured and copied.
 //
-// It prints the table "Planning a round" of docs/reference/benchmarks.md.
+// It prints the table "Assignment time" of docs/reference/benchmarks.md.
 func BenchmarkAdapter(b *testing.B) {
 	fastest, medians := "", ""
 	for _, assignor := range []assign.Assignor{assign.CooperativeSticky(), assign.Balanced{}} {

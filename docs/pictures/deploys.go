@@ -8,7 +8,7 @@ import (
 )
 
 // deploysPage has the table that deploysPicture shows.
-const deploysPage, deploysPicture = "library/shutdown.md", "images/deploys.svg"
+const deploysPage, deploysPicture = "reference/benchmarks.md", "images/deploys.svg"
 
 // A chart is what a table says in numbers: a row for each setup, and a value for each column.
 type chart struct {
@@ -21,7 +21,7 @@ type chartRow struct {
 	values []float64
 }
 
-// readChart reads the first table of a page. Columns called "twice" belong to the one before them, and
+// readChart reads the first table of a page. Columns called "Redelivered" belong to the one before them, and
 // are left out.
 func readChart(page string) (chart, error) {
 	var c chart
@@ -41,7 +41,7 @@ func readChart(page string) (chart, error) {
 		switch {
 		case c.columns == nil:
 			for i, name := range cells[1:] {
-				if name != "twice" {
+				if name != "Redelivered" {
 					shown, c.columns = append(shown, i+1), append(c.columns, name)
 				}
 			}

@@ -1,5 +1,5 @@
 // Command pictures draws what docs/library/assignors.md shows: what each assignor makes of a small
-// group, before and after something changes. It also draws the table of docs/library/shutdown.md. It writes
+// group, before and after something changes. It also draws the table of docs/reference/benchmarks.md. It writes
 // assignors-*.svg and deploys.svg into the images folder of the manual:
 //
 //	go run ./docs/pictures docs

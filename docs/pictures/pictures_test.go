@@ -53,7 +53,7 @@ func TestThePictureOfDeploysIsThatOfTheTable(t *testing.T) {
 }
 
 func TestAChartHasTheNumbersOfATable(t *testing.T) {
-	c, err := readChart("text\n\n| setup | a deploy | twice |\n|---|---|---|\n| **ours** | 12 | 0 |\n| theirs | 1,234.5 | 7 |\n\n| another | 1 |\n")
+	c, err := readChart("text\n\n| setup | a deploy | Redelivered |\n|---|---|---|\n| **ours** | 12 | 0 |\n| theirs | 1,234.5 | 7 |\n\n| another | 1 |\n")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,7 +3,7 @@
 //
 //	go run ./deploy [-setups "groupkit,kgo"]
 //
-// `make bench-deploy` runs it, and it prints the table of docs/library/shutdown.md. simulate/deploy_test.go
+// `make bench-deploy` runs it, and it prints the table of docs/reference/benchmarks.md. simulate/deploy_test.go
 // measures the same in virtual time, for CI.
 package main
 

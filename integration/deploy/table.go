@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// table returns the results as a table in Markdown, with partition-seconds and records handled twice.
+// table returns the results as a table in Markdown, with partition-seconds and redelivered records.
 func table(results []result) string {
 	var b strings.Builder
-	b.WriteString("| setup | a deploy | twice | a crash | twice | the coordinator dies | twice |\n|---|---|---|---|---|---|---|\n")
+	b.WriteString("| Setup | Deploy | Redelivered | Crash | Redelivered | Coordinator failure | Redelivered |\n|---|---|---|---|---|---|---|\n")
 	for _, r := range results {
 		fmt.Fprintf(&b, "| %s", r.Setup)
 		for _, f := range []figure{r.Deploy, r.Crash, r.Coordinator} {

@@ -10,7 +10,7 @@ func TestTheTableHasARowForEachSetup(t *testing.T) {
 		{Setup: "ours", Deploy: figure{1500 * time.Millisecond, 0}, Crash: figure{20 * time.Second, 3}},
 		{Setup: "theirs", Coordinator: figure{time.Minute, 4}},
 	})
-	want := `| setup | a deploy | twice | a crash | twice | the coordinator dies | twice |
+	want := `| Setup | Deploy | Redelivered | Crash | Redelivered | Coordinator failure | Redelivered |
 |---|---|---|---|---|---|---|
 | ours | 2 | 0 | 20 | 3 | 0 | 0 |
 | theirs | 0 | 0 | 0 | 0 | 60 | 4 |
