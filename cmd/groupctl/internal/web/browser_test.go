@@ -17,10 +17,10 @@ import (
 
 func TestInABrowser(t *testing.T) { tour(t, browsertest.Start(t).Visit(serve(t))) }
 
-// TestPictureOfTheDocs takes the picture in docs/groupctl/leaders.md anew, with GROUPKIT_DOCS=1.
+// TestPictureOfTheDocs takes the picture in docs/concepts/elections.md anew, with GROUPKIT_DOCS=1.
 func TestPictureOfTheDocs(t *testing.T) {
 	if os.Getenv("GROUPKIT_DOCS") == "" {
-		t.Skip("GROUPKIT_DOCS=1 takes the picture of docs/groupctl/leaders.md")
+		t.Skip("GROUPKIT_DOCS=1 takes the picture of docs/concepts/elections.md")
 	}
 	tab := browsertest.Start(t).Visit(serve(t))
 	tab.Look(browsertest.View{Width: 900, Still: true})

@@ -60,7 +60,7 @@ func TestOnlyThePageIsAnswered(t *testing.T) {
 
 // The manual links to every step of the tour, with its question.
 func TestTheManualLinksToTheTour(t *testing.T) {
-	manual, err := os.ReadFile("../../../../docs/groupctl/leaders.md")
+	manual, err := os.ReadFile("../../../../docs/concepts/elections.md")
 	if err != nil {
 		t.Fatal(err)
 	}
