@@ -45,6 +45,7 @@
 //     hooks, log their events, keep them for Events, and close them at the end.
 //     [Host.Client] is a kgo client for anything else, such as what an administrator does.
 //   - [Host.Cut], [Host.Clog], Up.Hold and Down.Hold hold up what a host sends and is sent.
+//     [Host.Kill] crashes its processes.
 //   - [Cluster.Move], [Cluster.Freeze], [Cluster.SlowReplication], [Cluster.SetPartitions]
 //     and [Cluster.SetGroupConfig] do something to the cluster.
 //   - [Cluster.Produce] gives members something to handle, [Work] takes its time for it.
@@ -59,10 +60,11 @@
 //
 // # Random walks
 //
-// A walk starts, cuts off and ends candidates of [member.Elect], members with Run or clients with
-// Hooks at random, moves their coordinator, and holds up or loses what they send. All the
-// time it holds that
+// A walk starts and ends candidates of [member.Elect], members with Run or clients with Hooks at random
+// (a third of the seeds each), and injects the faults that the head of walks.sh lists. Only members with
+// Run consume. Every instance id belongs to one live process. At all times:
 //
+//   - Run returns only when its process is stopped, and then without an error;
 //   - terms never overlap, and each has a higher fence than those before;
 //   - no partition is handled by two members;
 //   - nobody commits a record that was not handled, or over what another member committed;
@@ -71,10 +73,30 @@
 // With "reset" in FAULTS the offsets of groups with Run are changed now and then while they run. Each
 // record from there on has to be handled again before it is committed.
 //
-// Every 20 minutes nothing goes wrong for a while. Two minutes later one process has to
-// lead, the group has come to rest, and all records are committed. With the usual timeouts
-// that is every 90 minutes, and five minutes later. If Kafka has kept a dead member whose JoinGroup timed
-// out, the walk removes it first, as an operator has to, and counts it.
+// # Liveness
+//
+// Every few minutes the faults stop: the network heals and the coordinator finishes loading. A frozen
+// broker stays frozen, but is fenced. From then on the group has two session timeouts and three rebalance
+// timeouts to recover: 110 s with the short timeouts, 270 s with the usual ones (495 s in an election,
+// whose rebalance timeout is three sessions). It has recovered when the following holds for a session:
+//
+//   - exactly one process leads, or none if all are observers or a member uses KIP-848;
+//   - every subscribed partition has one owner, which subscribes to it and keeps to its MaxPartitions;
+//   - with Run, a record that is written to each of these partitions in that time is handled.
+//
+// A new partition is exempt until it is first assigned, for kgo.MetadataMaxAge (5 min) at most. If Kafka
+// has kept a dead member whose JoinGroup timed out, the walk removes it, as an operator has to, counts it,
+// and waits again. Every 120 sessions the pause is longer: rebalances have to end within 2 min (5 min with
+// the usual timeouts), and all records have to be committed.
+//
+// A healthy, reachable leader keeps its term, whatever happens to other processes. A leader is healthy if
+// the walk is not stopping it. It is reachable if no fault has affected its network or the cluster for a
+// session timeout plus a rebalance timeout. Its term may then end only by design: a candidate of higher
+// priority takes over, or a KIP-848 member joins. The line of each walk has the number of recoveries, the
+// slowest one, and the "tests of a healthy leader": the faults and crashes of other processes that such a
+// leader had to survive.
+//
+// # Repeating a walk
 //
 // A failure prints the last events, and the command that repeats the walk exactly. For that
 // a walk runs in a process of its own, on a copy of Go's runtime in which the seed decides

@@ -21,6 +21,15 @@ type Member struct {
 	closed chan error // gets what Run returned
 	end    context.CancelFunc
 	host   *Host
+
+	returned chan struct{} // closed when err is set
+	err      error
+}
+
+// Wait waits until Run returns, and returns its error.
+func (m *Member) Wait() error {
+	<-m.returned
+	return m.err
 }
 
 // Stop ends a member with HandOver as a signal does. It fails the scenario if that takes longer than the
@@ -65,7 +74,7 @@ func (h *Host) Join(cfg member.Config, handler member.Handler) *Member {
 	if h.c.calls.joins() {
 		cfg.Monitors = append(cfg.Monitors, h.c.calls.monitor(h.Name))
 	}
-	m := &Member{closed: make(chan error, 1), host: h}
+	m := &Member{closed: make(chan error, 1), host: h, returned: make(chan struct{})}
 	m.on(h, &cfg.OnEvent)
 	if cfg.GroupProtocol == member.ClassicProtocol {
 		cfg.Lead = h.leads(cfg.Lead)
@@ -78,7 +87,11 @@ func (h *Host) Join(cfg member.Config, handler member.Handler) *Member {
 	if until, m.end = context.WithCancel(until); cfg.HandOver {
 		run = m.RunUntil
 	}
-	go func() { m.closed <- run(until, h.handles(cfg.Group, handler)) }()
+	go func() {
+		m.err = run(until, h.handles(cfg.Group, handler))
+		close(m.returned)
+		m.closed <- m.err
+	}()
 	h.c.t.Cleanup(func() { h.closed(m.Close) })
 	return m
 }
@@ -134,7 +147,11 @@ func (h *Host) closed(shut func(context.Context) error) {
 // leads is a Lead that notes its term, and then does what the scenario wants.
 func (h *Host) leads(lead func(context.Context, member.Term) error) func(context.Context, member.Term) error {
 	return func(ctx context.Context, term member.Term) error {
-		h.c.terms.begin(ctx, "group "+term.Group, h.Name)
+		if h.killed() {
+			return member.ErrTermDone
+		}
+		alive, _ := h.whileAlive(ctx) // ends with the term, which may outlast this call
+		h.c.terms.begin(alive, "group "+term.Group, h.Name)
 		h.c.checkFence(term.Fence())
 		if lead != nil {
 			return lead(ctx, term)
@@ -147,7 +164,11 @@ func (h *Host) leads(lead func(context.Context, member.Term) error) func(context
 // handles is a handler that notes when it has a partition.
 func (h *Host) handles(group string, handler member.Handler) member.Handler {
 	return func(ctx context.Context, records []*kgo.Record) error {
-		ctx, cancel := context.WithCancel(ctx)
+		if h.killed() {
+			<-ctx.Done()
+			return ctx.Err()
+		}
+		ctx, cancel := h.whileAlive(ctx)
 		defer cancel()
 		h.c.handling.begin(ctx, fmt.Sprintf("%s-%d of group %s", records[0].Topic, records[0].Partition, group), h.Name)
 		end := h.c.keys.begin(h.Name, group, records[0])

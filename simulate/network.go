@@ -21,6 +21,8 @@ type Host struct {
 	Name     string
 	Up, Down Way
 	c        *Cluster
+	alive    context.Context // canceled by Kill
+	kill     context.CancelFunc
 
 	mu          sync.Mutex
 	connections []*connection
@@ -29,6 +31,7 @@ type Host struct {
 // Host returns a new machine. Its name is in the log, and is the client id of its clients.
 func (c *Cluster) Host(name string) *Host {
 	h := &Host{Name: name, c: c}
+	h.alive, h.kill = context.WithCancel(context.Background())
 	c.mu.Lock()
 	c.hosts = append(c.hosts, h)
 	c.mu.Unlock()
@@ -87,6 +90,24 @@ func (h *Host) Break() {
 		c.down.close()
 	}
 	h.connections = nil
+}
+
+// Kill is SIGKILL for the processes of the host, as far as others can tell: its connections end, it makes no
+// new ones, and its handlers and Lead no longer count as running. Close its members to free them.
+func (h *Host) Kill() {
+	h.c.t.Logf("%s is killed", h.Name)
+	h.kill()
+	h.Break()
+}
+
+func (h *Host) killed() bool { return h.alive.Err() != nil }
+
+// whileAlive returns a context that is also canceled when the host is killed.
+func (h *Host) whileAlive(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	stop := context.AfterFunc(h.alive, cancel)
+	context.AfterFunc(ctx, func() { stop() })
+	return ctx, cancel
 }
 
 // A Way is one of the two directions.
@@ -161,6 +182,10 @@ func (h *Host) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second) // with a Dialer kgo sets no timeout
 	defer cancel()
 	if !h.Up.wait(time.Now(), ctx.Done()) {
+		return nil, ctx.Err()
+	}
+	if h.killed() {
+		<-ctx.Done()
 		return nil, ctx.Err()
 	}
 	port, err := strconv.Atoi(address[strings.LastIndex(address, ":")+1:])

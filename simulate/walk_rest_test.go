@@ -14,14 +14,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 )
 
-// checkRest has nothing go wrong for a while. Then one process has to lead, no rounds may
-// go on, and all records are handled and committed.
-func (w *walk) checkRest() {
-	w.t.Logf("nothing goes wrong from now on")
-	w.calm = true
-	w.c.heal()
-	w.c.SlowReplication(0)
-	time.Sleep(w.rest)
+// checkRest stops the faults and, once the group is live, the producer. Then the leader has to stay, no
+// rebalances may happen, and all records have to be committed.
+func (w *walk) checkRest(stopProducing func()) {
+	w.stopFaults()
+	stopped := time.Now()
+	w.checkLiveness()
+	if wait := metadataMaxAge - time.Since(w.grown); wait > 0 { // a new partition may still cause a rebalance
+		time.Sleep(wait)
+		stopped = time.Now()
+		w.checkLiveness()
+	}
+	w.thawBroker()
+	stopProducing()
+	time.Sleep(w.rest - time.Since(stopped))
 	if w.removeDead() {
 		time.Sleep(w.rest)
 	}
@@ -29,17 +35,8 @@ func (w *walk) checkRest() {
 	joins := w.joins
 	w.mu.Unlock()
 	for range 2 {
-		leading, want := 0, 1
-		for _, p := range w.processes {
-			if p.leading() {
-				leading++
-			}
-			if p.kip848 {
-				want = 0 // the broker assigns, and nobody leads
-			}
-		}
-		if leading != want {
-			w.t.Errorf("%s after the last fault %d of %d processes lead, not %d", w.rest, leading, len(w.processes), want)
+		if problem := w.leaderProblem(); problem != "" {
+			w.t.Errorf("%s after the last fault %s", w.rest, problem)
 		}
 		time.Sleep(time.Minute)
 	}
@@ -51,13 +48,13 @@ func (w *walk) checkRest() {
 	}
 	if w.kind == "Run" {
 		stored := w.fetchOffsets()
-		for _, p := range w.c.PartitionInfos("t") {
-			committed := stored["t"][p.Partition].At
-			if noted := w.c.ledger.committed("g", "t", p.Partition); noted != committed {
-				w.t.Errorf("the ledger has %d for t-%d, and the coordinator %d", noted, p.Partition, committed)
+		for _, end := range w.logEnds(true) {
+			committed := stored[end.topic][end.partition].At
+			if noted := w.c.ledger.committed("g", end.topic, end.partition); noted != committed {
+				w.t.Errorf("the ledger has %d for %s-%d, and the coordinator %d", noted, end.topic, end.partition, committed)
 			}
-			if committed != p.HighWatermark {
-				w.t.Errorf("%d of the %d records of t-%d are committed at rest%s", committed, p.HighWatermark, p.Partition, w.describeGroup())
+			if committed != end.offset {
+				w.t.Errorf("%d of the %d records of %s-%d are committed at rest%s", committed, end.offset, end.topic, end.partition, w.describeGroup())
 			}
 		}
 	}
@@ -76,6 +73,7 @@ func (w *walk) fetchOffsets() kadm.OffsetResponses {
 
 // answered notes what a coordinator has answered.
 func (w *walk) answered(e exchange) {
+	w.health.answered(e)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if *requests >= 0 && e.answered.Sub(w.t.began) >= *requests {
@@ -110,6 +108,7 @@ func (w *walk) removeDead() (removed bool) {
 	if len(dead) == 0 || w.kind != "Run" {
 		return false
 	}
+	w.thawBroker() // the operator's client is not under test
 	for _, m := range w.c.describeHosted().Members {
 		if dead[m.ClientID] {
 			w.t.Logf("the coordinator still has %s, which is removed", m.ClientID)

@@ -6,8 +6,19 @@
 #   WALKS    how many walks: 7, or 1 if SEED is set
 #   HOURS    virtual hours in each (1); a walk takes 300 MB of memory for each of them, with
 #            usual timeouts 100 MB
-#   FAULTS   what goes wrong, of cut,early,late,load,lost,move,slow,mixed (all of them), and reset,
-#            which is none: the offsets of groups are changed while they run
+#   FAULTS   what goes wrong, separated by commas (all but reset, static, reconfigure and grow):
+#              cut, early, late  a process's traffic, its requests or its responses are delayed
+#              lost              its connections break
+#              move, load        the coordinator moves, and loads the groups at once or slowly
+#              slow              __consumer_offsets replicates slowly
+#              freeze            the coordinator's broker freezes; its roles move 8 to 12 s later
+#              grow              a topic gets another partition
+#              static            half of the members are static; they restart after a crash or a shutdown
+#              reconfigure       static, and a restart may change the topics or, with an odd seed, the traits
+#              followers         for a while, faults hit only processes other than the leader
+#              crashloop         one of those is killed and restarted repeatedly; elections have observers
+#              mixed             with an even seed, some members use KIP-848
+#              reset             the group's offsets are changed while it runs
 #   TIMEOUTS short: sessions of 10 s (the default); usual: those of 45 s and the heartbeats that
 #            consumers have by default, with faults that are longer and rarer by as much
 #   EVENTS   log every event
@@ -104,10 +115,12 @@ awk -v seconds=$(($(date +%s) - began)) '
   /^walk / {
     walks++; failed += /FAILED$/; dead += number("dead members")
     hours += number("virtual hours"); rounds += number("rounds"); faults += number("faults"); records += number("records")
+    recoveries += number("recoveries"); tests += number("tests of a healthy leader")
   }
   END {
     printf "%d walks, %d of them failed: %.0f virtual hours, %d rounds, %d faults and %d records; %d s for the last run\n",
       walks, failed, hours, rounds, faults, records, seconds
+    printf "liveness: %d recoveries checked; %d faults of other processes while a leader was healthy\n", recoveries, tests
     if (dead) printf "dead members that Kafka kept, and that were removed as docs/concepts/rebalance-protocols.md says: %d\n", dead
   }' "$results"
 exit $code

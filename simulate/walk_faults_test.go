@@ -1,0 +1,146 @@
+//go:build seeded
+
+package simulate
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+)
+
+// defaultFaults is FAULTS if it is not set. The head of walks.sh describes each name.
+const defaultFaults = "cut,early,late,load,lost,move,slow,mixed,freeze,followers,crashloop"
+
+// hostFaults hit the network of one process for d.
+var hostFaults = map[string]func(h *Host, d time.Duration){
+	"cut":   (*Host).Cut,
+	"late":  func(h *Host, d time.Duration) { h.Down.Hold(d) }, // responses
+	"early": func(h *Host, d time.Duration) { h.Up.Hold(d) },   // requests
+	"lost":  func(h *Host, _ time.Duration) { h.Break() },      // both
+}
+
+// clusterFaults hit all processes.
+var clusterFaults = map[string]func(w *walk, d time.Duration){
+	"move": func(w *walk, _ time.Duration) { w.move(0) },
+	"load": (*walk).move,
+	"slow": func(w *walk, d time.Duration) { w.slowReplication(d / 10) },
+}
+
+// A selection is what FAULTS and the seed switch on in a walk.
+type selection struct {
+	faults   []string // of hostFaults and clusterFaults
+	episodes []func(*walk)
+
+	mixed     bool // some members speak KIP-848, and the group converts between the protocols
+	resets    bool // the group's offsets are changed while it runs
+	static    bool // some members have an instance id, and restart
+	topics    bool // members differ in their topics, and a restart may change them
+	traits    bool // the same for traits
+	observers bool // some processes of an election are not candidates
+}
+
+func selectFaults(names string, seed uint64) (selection, error) {
+	s := selection{episodes: []func(*walk){(*walk).checkLiveness}}
+	for name := range strings.SplitSeq(names, ",") {
+		switch name {
+		case "mixed":
+			s.mixed = seed%2 == 0 // the other walks have more rebalances
+		case "reset":
+			s.resets = seed%3 == 1
+		case "static":
+			s.static = true
+		case "reconfigure":
+			s.static, s.topics, s.traits = true, true, seed%2 == 1 // Kafka's assignors ignore traits
+			s.episodes = append(s.episodes, (*walk).reconfigure)
+		case "freeze":
+			s.episodes = append(s.episodes, (*walk).freezeCoordinator)
+		case "grow":
+			s.episodes = append(s.episodes, (*walk).growTopic)
+		case "followers":
+			s.episodes = append(s.episodes, (*walk).disturbFollowers)
+		case "crashloop":
+			s.episodes, s.observers = append(s.episodes, (*walk).crashLoop), true
+		default:
+			if hostFaults[name] == nil && clusterFaults[name] == nil {
+				return s, fmt.Errorf("FAULTS has the unknown name %q; the head of walks.sh lists the names", name)
+			}
+			s.faults = append(s.faults, name)
+		}
+	}
+	return s, nil
+}
+
+// disturb makes a process crash, leave or restart, or injects a fault.
+func (w *walk) disturb(p *walking) {
+	switch n := w.roll(6); {
+	case n <= 2 && p.instance != "" && w.roll(2) == 0:
+		w.restartStatic(p)
+	case n == 0:
+		w.count(p.host)
+		p.host.Cut(time.Hour) // it crashes
+		w.leave(p)
+	case n == 1:
+		w.leave(p)
+	default:
+		w.fault(p.host)
+	}
+}
+
+// fault injects a random fault into the host's network or into the cluster.
+func (w *walk) fault(h *Host) {
+	if w.calm || len(w.faults) == 0 {
+		return
+	}
+	kind, d := w.faults[w.roll(len(w.faults))], time.Duration(w.roll(int(2*w.session)))
+	inject := hostFaults[kind]
+	if w.spared != nil && (inject == nil || h == w.spared.host) {
+		return
+	}
+	w.t.Logf("%s, %s: %s", h.Name, kind, d)
+	if inject == nil {
+		clusterFaults[kind](w, d)
+	} else {
+		w.health.hostFault(h, d)
+		inject(h, d)
+	}
+	w.count(h)
+}
+
+// count counts a fault of a host, or one of the cluster that w.health knows already.
+func (w *walk) count(h *Host) {
+	w.mu.Lock()
+	w.faulty++
+	w.mu.Unlock()
+	w.health.count(h)
+}
+
+func (w *walk) move(loading time.Duration) {
+	w.health.clusterFault(loading)
+	w.c.Move(w.c.running(int32(w.roll(brokers))), loading)
+}
+
+func (w *walk) slowReplication(delay time.Duration) {
+	w.health.replication(delay)
+	w.c.SlowReplication(delay)
+}
+
+// resetOffsets moves the group to other offsets while it runs, and has something go wrong with who does
+// it. That may fail; what CheckCommits holds members to may not.
+func (w *walk) resetOffsets() {
+	w.reset++
+	h, when := w.c.Host(fmt.Sprint(resetter, w.reset)), time.Duration(w.roll(int(w.session)))
+	// Not far back: all has to be handled again when the group comes to rest.
+	to := max(0, w.c.PartitionInfos("t")[0].HighWatermark-int64(w.roll(50)))
+	w.t.Logf("%s resets the group to %d", h.Name, to)
+	w.leaving.Go(func() {
+		time.Sleep(when)
+		w.fault(h)
+	})
+	w.leaving.Go(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+		answer, err := h.resetLive(ctx, to)
+		w.t.Logf("%s is done: %v, %v", h.Name, err, answer.Errors)
+	})
+}

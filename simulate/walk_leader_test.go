@@ -1,0 +1,146 @@
+//go:build seeded
+
+package simulate
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/member"
+)
+
+// leaderHealth checks that a healthy, reachable leader keeps its term, whatever other processes do.
+// doc.go defines healthy and reachable.
+type leaderHealth struct {
+	t *T
+
+	// quiet is how long a fault may still end a term: a request that it delayed times out within a
+	// session, and the lease counts from at most a rebalance timeout before that.
+	quiet time.Duration
+
+	mu        sync.Mutex
+	cluster   time.Time           // when the last fault of the cluster ends
+	slow      time.Duration       // the delay of replication
+	hosts     map[*Host]time.Time // when the last fault of each host ends
+	processes map[string]*walking // by host name
+	joined    map[int32]time.Time // by priority, when a candidate last got a JoinGroup response
+	hosted    time.Time           // when a KIP-848 member last got a response
+	leader    *walking
+	applied   int // faults of other processes while the leader was healthy
+}
+
+func newLeaderHealth(t *T, p pace) *leaderHealth {
+	return &leaderHealth{
+		t: t, quiet: p.session + p.rebalance,
+		hosts: map[*Host]time.Time{}, processes: map[string]*walking{}, joined: map[int32]time.Time{},
+	}
+}
+
+func (l *leaderHealth) started(p *walking) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.processes[p.host.Name] = p
+}
+
+// hostFault notes a fault of a host's network that lasts for d.
+func (l *leaderHealth) hostFault(h *Host, d time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if end := time.Now().Add(d); end.After(l.hosts[h]) {
+		l.hosts[h] = end
+	}
+}
+
+// clusterFault notes a fault of the cluster that lasts for d.
+func (l *leaderHealth) clusterFault(d time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if end := time.Now().Add(d); end.After(l.cluster) {
+		l.cluster = end
+	}
+}
+
+// replication notes a new delay of replication. Writes in flight keep the former delay.
+func (l *leaderHealth) replication(delay time.Duration) {
+	l.mu.Lock()
+	former := l.slow
+	l.slow = delay
+	l.mu.Unlock()
+	if former > 0 {
+		l.clusterFault(former)
+	}
+}
+
+// clusterReady returns when the last fault of the cluster ends.
+func (l *leaderHealth) clusterReady() time.Time {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.cluster
+}
+
+// answered notes the processes that have a right to end a term.
+func (l *leaderHealth) answered(e exchange) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch p := l.processes[e.host]; {
+	case e.key() == kmsg.ConsumerGroupHeartbeat:
+		l.hosted = e.answered
+	case e.key() == kmsg.JoinGroup && p != nil && !p.observer:
+		l.joined[p.priority] = e.answered
+	}
+}
+
+// healthy reports whether a process is healthy and reachable; l.mu is held.
+func (l *leaderHealth) healthy(p *walking) bool {
+	return !p.stopping.Load() && !p.host.killed() && l.slow == 0 &&
+		time.Since(l.cluster) >= l.quiet && time.Since(l.hosts[p.host]) >= l.quiet
+}
+
+// count counts a fault of a host if the check applies to it.
+func (l *leaderHealth) count(h *Host) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.leader != nil && l.leader.host != h && l.healthy(l.leader) {
+		l.applied++
+	}
+}
+
+func (l *leaderHealth) event(p *walking, e member.Event) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch e.Kind {
+	case member.EventLeading:
+		l.leader = p
+	case member.EventResigned:
+		if l.leader == p {
+			l.leader = nil
+		}
+		if l.healthy(p) && !l.displaced(p, e.Err) {
+			l.t.Errorf("the term of %s ended (%v), want it to continue: no fault has hit it or the cluster for %s", p.host.Name, e.Err, l.quiet)
+		}
+	}
+}
+
+// displaced reports whether a term ended by design: a KIP-848 member converted the group, or a candidate
+// of higher priority took over; l.mu is held.
+func (l *leaderHealth) displaced(p *walking, why error) bool {
+	if errors.Is(why, member.ErrLeaderless) && time.Since(l.hosted) < l.quiet {
+		return true
+	}
+	for priority, joined := range l.joined {
+		if errors.Is(why, member.ErrSucceeded) && priority > p.priority && time.Since(joined) < l.quiet {
+			return true
+		}
+	}
+	return false
+}
+
+func (l *leaderHealth) summary() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return fmt.Sprintf("%d tests of a healthy leader", l.applied)
+}

@@ -1,0 +1,161 @@
+//go:build seeded
+
+package simulate
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// metadataMaxAge is kgo's default. A leader may take this long to notice a new partition.
+const metadataMaxAge = 5 * time.Minute
+
+// recovery is the time that a group has to become live after the last fault: one session for requests
+// in flight to time out, one for dead members to expire, and one rebalance timeout each for the rebalance
+// in progress and for the two of a cooperative reassignment.
+func (p pace) recovery() time.Duration { return 2*p.session + 3*p.rebalance }
+
+// A logEnd is a partition and its high watermark at some time.
+type logEnd struct {
+	topic     string
+	partition int32
+	offset    int64
+}
+
+// stopFaults heals the network and waits for the coordinator. A broker that is frozen stays so: once it is
+// fenced, the cluster is healthy without it.
+func (w *walk) stopFaults() {
+	w.t.Logf("nothing goes wrong from now on")
+	w.calm = true
+	w.c.heal()
+	w.slowReplication(0)
+	time.Sleep(time.Until(w.health.clusterReady()))
+}
+
+// checkLiveness stops the faults until the group is live, which has to be within the recovery time.
+func (w *walk) checkLiveness() {
+	defer func(calm bool) { w.calm = calm }(w.calm)
+	w.stopFaults()
+	for _, topic := range w.subscribed()[1:] { // only now, or a backlog would grow while nobody subscribes
+		defer w.produce(topic)()
+	}
+	took, problem := w.awaitLive()
+	if problem != "" && w.removeDead() {
+		took, problem = w.awaitLive()
+	}
+	if problem != "" {
+		w.t.Errorf("the group is not live %s after the last fault: %s%s", w.recovery(), problem, w.describeProcesses())
+		return
+	}
+	w.t.Logf("the group was live after %s", took)
+	w.checks, w.slowest = w.checks+1, max(w.slowest, took)
+}
+
+// awaitLive returns how long the group took to become live, or why it did not. The leader and the owners
+// have to last for a session, because a lease from before the last fault may still be running.
+func (w *walk) awaitLive() (took time.Duration, problem string) {
+	stopped := time.Now()
+	all := stopped.Sub(w.grown) >= metadataMaxAge
+	var since time.Time
+	var written []logEnd
+	for ; ; time.Sleep(w.session / 10) {
+		ends := w.logEnds(all)
+		if problem = cmp.Or(w.leaderProblem(), w.ownerProblem(ends)); problem != "" {
+			if since = (time.Time{}); time.Since(stopped) >= w.recovery() {
+				return 0, problem
+			}
+			continue
+		}
+		if since.IsZero() {
+			since, written = time.Now(), ends
+		}
+		if time.Since(since) < w.session {
+			continue
+		}
+		if problem = w.handlerProblem(written); problem == "" || time.Since(stopped) >= w.recovery()+w.session {
+			return since.Sub(stopped), problem
+		}
+	}
+}
+
+// logEnds returns the subscribed partitions. Unless all is set it omits those that were never assigned.
+func (w *walk) logEnds(all bool) (ends []logEnd) {
+	if w.kind == "Elect" {
+		return nil
+	}
+	for _, topic := range w.subscribed() {
+		w.mu.Lock()
+		noticed := max(w.noticed[topic], walkPartitions[topic])
+		w.mu.Unlock()
+		for _, p := range w.c.PartitionInfos(topic) {
+			if all || p.Partition < noticed {
+				ends = append(ends, logEnd{topic, p.Partition, p.HighWatermark})
+			}
+		}
+	}
+	return ends
+}
+
+func (w *walk) leaderProblem() string {
+	leading, want := 0, 0
+	for _, p := range w.processes {
+		if p.leading() {
+			leading++
+		}
+		if !p.observer {
+			want = 1
+		}
+	}
+	if slices.ContainsFunc(w.processes, func(p *walking) bool { return p.kip848 }) {
+		want = 0 // the broker assigns, and nobody leads
+	}
+	if leading != want {
+		return fmt.Sprintf("%d of %d processes lead, want %d", leading, len(w.processes), want)
+	}
+	return ""
+}
+
+// ownerProblem requires one owner for each partition, which subscribes to it and keeps to its traits.
+func (w *walk) ownerProblem(partitions []logEnd) string {
+	owned := map[*walking]int32{}
+	for _, end := range partitions {
+		owners := 0
+		for _, p := range w.processes {
+			if !slices.Contains(p.topics, end.topic) || !p.owns(end.topic, end.partition) {
+				continue
+			}
+			owners++
+			if owned[p]++; p.traits.MaxPartitions > 0 && owned[p] > p.traits.MaxPartitions {
+				return fmt.Sprintf("%s owns more partitions than its MaxPartitions of %d", p.host.Name, p.traits.MaxPartitions)
+			}
+		}
+		if owners != 1 {
+			return fmt.Sprintf("%d subscribers own %s-%d, want 1", owners, end.topic, end.partition)
+		}
+	}
+	return ""
+}
+
+// handlerProblem requires that the first record written after each log end was handled, if the walk consumes.
+func (w *walk) handlerProblem(ends []logEnd) string {
+	if w.kind != "Run" {
+		return ""
+	}
+	for _, end := range ends {
+		if handled := w.c.ledger.handledBelow("g", end.topic, end.partition); handled <= end.offset {
+			return fmt.Sprintf("%d records of %s-%d are handled, want more than %d", handled, end.topic, end.partition, end.offset)
+		}
+	}
+	return ""
+}
+
+func (w *walk) describeProcesses() (lines string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, p := range w.processes {
+		lines += fmt.Sprintf("\n\t%s: %s; assigned %v", p.host.Name, p.processConfig, p.assigned)
+	}
+	return lines
+}

@@ -1,0 +1,259 @@
+//go:build seeded
+
+package simulate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/member"
+)
+
+// walkTopics are the topics of a walk. Every member subscribes to the first.
+var walkTopics = []string{"t", "u"}
+
+// walkPartitions are their partition counts at the start.
+var walkPartitions = map[string]int32{"t": 4, "u": 1}
+
+// A processConfig is the configuration of a process, which a restart keeps or changes.
+type processConfig struct {
+	instance string // empty for a dynamic member
+	topics   []string
+	traits   member.Traits
+	kip848   bool
+	handOver bool
+
+	priority int32
+	observer bool
+}
+
+// A walking process is one that things happen to.
+type walking struct {
+	processConfig
+	host     *Host
+	client   *kgo.Client // nil in an election
+	leading  func() bool
+	owns     func(topic string, partition int32) bool
+	close    func(context.Context) error
+	stopping atomic.Bool
+
+	assigned []assign.TopicPartitions // by its last event; walk.mu guards it
+}
+
+func (w *walk) newConfig() (config processConfig) {
+	if w.kind == "Elect" {
+		return processConfig{priority: int32(w.roll(3)), observer: w.observers && w.roll(4) == 0}
+	}
+	if w.static && w.roll(2) == 0 {
+		config.instance = fmt.Sprint("i", w.started+1)
+	}
+	if w.kind == "Run" {
+		config.kip848 = w.mixed && w.roll(3) == 0
+		config.handOver = !config.kip848 && w.roll(2) == 0
+	}
+	w.subscribe(&config)
+	return config
+}
+
+// subscribe chooses the topics and traits of a process that is not running.
+func (w *walk) subscribe(config *processConfig) {
+	config.topics, config.traits = walkTopics[:1], member.Traits{}
+	limited := func(p *walking) bool { return p.traits.MaxPartitions > 0 }
+	switch {
+	case w.topics && w.roll(3) == 0:
+		config.topics = walkTopics
+	case w.traits && w.roll(2) == 0 && !slices.ContainsFunc(w.processes, limited): // the others can take the rest
+		config.traits.MaxPartitions = 1
+	}
+}
+
+// subscribed returns the topics that running processes subscribe to.
+func (w *walk) subscribed() []string {
+	if slices.ContainsFunc(w.processes, func(p *walking) bool { return len(p.topics) > 1 }) {
+		return walkTopics
+	}
+	return walkTopics[:1]
+}
+
+// leader returns a process that leads, or nil.
+func (w *walk) leader() *walking {
+	if i := slices.IndexFunc(w.processes, func(p *walking) bool { return p.leading() }); i >= 0 {
+		return w.processes[i]
+	}
+	return nil
+}
+
+// start starts a process on a new host.
+func (w *walk) start(config processConfig) *walking {
+	w.started++
+	p := &walking{processConfig: config, host: w.c.Host(fmt.Sprint("p", w.started))}
+	w.t.Logf("%s starts: %s", p.host.Name, config)
+	w.health.started(p)
+	map[string]func(*walking){"Elect": w.elect, "Run": w.run, "Hooks": w.hook}[w.kind](p)
+	w.processes = append(w.processes, p)
+	return p
+}
+
+func (c processConfig) String() string {
+	if c.topics == nil {
+		return fmt.Sprintf("priority %d, observer %t", c.priority, c.observer)
+	}
+	return fmt.Sprintf("instance %q, topics %v, MaxPartitions %d, KIP-848 %t, HandOver %t", c.instance, c.topics, c.traits.MaxPartitions, c.kip848, c.handOver)
+}
+
+// remove takes a process out of the walk, and returns a function that shuts it down and waits for that.
+func (w *walk) remove(p *walking) (shutDown func()) {
+	w.processes, w.last = slices.DeleteFunc(w.processes, func(other *walking) bool { return other == p }), nil
+	if p.stopping.Swap(true) {
+		return func() {}
+	}
+	return func() {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+		_ = p.close(ctx)
+	}
+}
+
+// leave begins the graceful shutdown of a process.
+func (w *walk) leave(p *walking) {
+	w.t.Logf("%s leaves", p.host.Name)
+	w.leaving.Go(w.remove(p))
+}
+
+// stop waits for the graceful shutdown of a process.
+func (w *walk) stop(p *walking) {
+	w.t.Logf("%s stops", p.host.Name)
+	w.remove(p)()
+}
+
+// kill ends a process at once. Nothing that it sent arrives later, so its instance id can be reused.
+func (w *walk) kill(p *walking) {
+	w.count(p.host)
+	p.host.Kill()
+	w.leaving.Go(w.remove(p))
+}
+
+func (w *walk) elect(p *walking) {
+	e := p.host.Elect("e", member.ElectionConfig{
+		Priority: p.priority, Observer: p.observer, SessionTimeout: w.session, HeartbeatInterval: w.candidate,
+		OnEvent: func(e member.Event) { w.event(p, e) },
+	})
+	p.leading, p.close = e.Leading, e.Close
+}
+
+func (w *walk) options(p *walking) []kgo.Opt {
+	options := []kgo.Opt{
+		kgo.SessionTimeout(w.session), kgo.HeartbeatInterval(w.classic), kgo.RebalanceTimeout(w.rebalance), kgo.FetchMaxWait(w.session / 2),
+		kgo.DisableClientMetrics(), // which only kfake would read
+	}
+	if p.instance != "" {
+		options = append(options, kgo.InstanceID(p.instance))
+	}
+	return options
+}
+
+func (w *walk) hooksConfig(p *walking) member.HooksConfig {
+	cfg := member.HooksConfig{Traits: p.traits, OnEvent: func(e member.Event) { w.event(p, e) }}
+	if w.traits {
+		cfg.Protocols = []member.Protocol{{Assignor: assign.Balanced{}}}
+	}
+	return cfg
+}
+
+func (w *walk) hook(p *walking) {
+	k := p.host.Hook(w.hooksConfig(p), append(w.options(p), kgo.ConsumeTopics(p.topics...))...)
+	p.client, p.leading = k.Client, k.Leading
+	p.close = func(context.Context) error {
+		k.Hooks.Close()
+		k.Client.Close()
+		return nil
+	}
+	p.owns = func(topic string, partition int32) bool {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		return slices.ContainsFunc(p.assigned, func(a assign.TopicPartitions) bool {
+			return a.Topic == topic && slices.Contains(a.Partitions, partition)
+		})
+	}
+}
+
+func (w *walk) run(p *walking) {
+	cfg := member.Config{Topics: p.topics, HandOver: p.handOver, Client: w.options(p), HooksConfig: w.hooksConfig(p)}
+	if p.kip848 {
+		cfg.GroupProtocol = member.ConsumerProtocol
+		w.kip848.Store(p.host.Name, true)
+	}
+	handler := Work(longestWork)
+	if w.byKey {
+		cfg.Order, cfg.MaxAhead, handler = member.ByKey, 10, w.work
+	}
+	m := p.host.Join(cfg, handler)
+	p.client, p.leading, p.close = m.Client(), m.Leading, m.Close
+	if cfg.HandOver {
+		p.close = m.Stop
+	}
+	p.owns = func(topic string, partition int32) bool {
+		return slices.ContainsFunc(m.Partitions(), func(s member.PartitionStatus) bool { return s.Topic == topic && s.Partition == partition })
+	}
+	go func() {
+		switch err := m.Wait(); {
+		case p.host.killed():
+		case !p.stopping.Load():
+			w.t.Errorf("Run of %s returned %v, want it to run until the process is stopped", p.host.Name, err)
+		case err != nil && !errors.Is(err, member.ErrClosed): // closed before Run began
+			w.t.Errorf("Run of %s returned %v at its shutdown, want nil", p.host.Name, err)
+		}
+	}()
+}
+
+// work is a handler that takes a while, or fails. One record after the other it could not keep up.
+func (w *walk) work(ctx context.Context, records []*kgo.Record) error {
+	if err := Work(time.Duration(w.roll(int(longestWork/2))))(ctx, records); err != nil {
+		return err
+	}
+	if w.roll(20) == 0 {
+		return errors.New("this record fails now and then")
+	}
+	return nil
+}
+
+// drain is how long two members may handle a partition at once. When the first KIP-848 member joins,
+// Kafka gives away what the last plan took from a cooperative member, which may still drain it, or not
+// have heard of that plan (ConsumerGroup.fromClassicGroup goes by what members were assigned, not by
+// what they say that they own). Such a member is told within its session, or loses it. Until then it may
+// also begin another record, and looks like the successor of whom the partition was given to.
+func (w *walk) drain(who, successor string) time.Duration {
+	w.mu.Lock()
+	converted, assigned := w.converted, w.assigned[successor]
+	w.mu.Unlock()
+	if converted.IsZero() || time.Since(converted) >= 2*w.session {
+		return 0
+	}
+	_, kip848 := w.kip848.Load(who)
+	_, succeeds := w.kip848.Load(successor)
+	if !kip848 || !succeeds && !assigned.IsZero() && assigned.Before(converted) {
+		return w.session + longestWork
+	}
+	return 0
+}
+
+// keepGroup commits an offset for clients that consume nothing. Kafka deletes a group that has neither
+// offsets nor members, and its fences then begin again, as [member.Fence] says.
+func (w *walk) keepGroup() {
+	client := w.c.Host("administrator").Client(kgo.MaxVersions(kversion.V4_0_0())) // with names of topics
+	defer client.Close()
+	var offsets kadm.Offsets
+	offsets.AddOffset("t", 0, 0, -1)
+	if err := kadm.NewClient(client).CommitAllOffsets(w.t.Context(), "g", offsets); err != nil {
+		w.t.Fatalf("no offset can be committed: %v", err)
+	}
+}
