@@ -31,7 +31,9 @@ func TestDemoOnRealBrokers(t *testing.T) {
 		t.Errorf("%v: %s", err, &stderr)
 	}
 	t.Logf("it took %s", time.Since(began).Round(time.Millisecond))
-	for _, want := range []string{"is the controller", "All 6 steps were seen to happen"} {
+	for _, want := range []string{
+		"Lead starts on ann", "DescribeQuorum", "by-number", "[0,3]", "+ eve-", "+ fay-", "Completed all 3 steps",
+	} {
 		if !strings.Contains(stdout.String(), want) {
 			t.Errorf("it does not say %q", want)
 		}
@@ -51,7 +53,7 @@ func TestDemoInterrupted(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
 	defer cancel()
 	command := exec.CommandContext(ctx, g.path, "demo", "--brokers", strings.Join(g.c.Seeds(), ","))
-	told := &watched{word: "is killed", seen: make(chan struct{})}
+	told := &watched{word: "Kill ann", seen: make(chan struct{})}
 	command.Stdout, command.Stderr = told, told
 	if err := command.Start(); err != nil {
 		t.Fatal(err)

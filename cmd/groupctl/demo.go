@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/demo"
+	"github.com/groupkit/groupkit/internal/playground"
 )
 
 func newDemoCommand(s *session) *cobra.Command {
@@ -19,52 +20,56 @@ func newDemoCommand(s *session) *cobra.Command {
 	var onPage bool
 	command := &cobra.Command{
 		Use:   "demo",
-		Short: "Stop the leaders of a small Kafka, and see who takes over and why",
-		Long: `Stop the leaders of a small Kafka one after the other, and see who takes over and why:
-the controller, a partition's leader, a group's coordinator and the group's leader. Then
-it shows idle members, a second group, and an unclean election.
+		Short: "Run a custom assignor and a leader hook, and inspect each election",
+		Long: `Start three consumers with a custom assignor and a Lead function, and print the output of
+'group coordinator', 'cluster controller', 'topic leaders' and 'group describe'. Then stop
+the controller, a partition leader, the group coordinator and the group leader in turn, and
+show the rows that change. The last steps show an idle member, a second group and an
+unclean leader election.
 
-Without --brokers it starts five brokers in this process and takes half a minute; it
-ignores the environment variable ` + bootstrapVariable + `.
-With --brokers it uses a real cluster, with a topic and two groups of its own, which it
-removes at the end. It stops members of its own there, and no broker. If the cluster
-never had a consumer, the brokers create __consumer_offsets, as for any consumer, and
-that topic stays.
+By default the demo takes about 10 seconds on an embedded five-broker cluster, which is an
+emulation. It ignores ` + bootstrapVariable + `.
 
-With --web it serves a page on 127.0.0.1 until Ctrl-C, and opens it in the browser: the
-same steps, and buttons to stop whom you like.
+With -b or --brokers it uses a real cluster, in plaintext. It creates a topic and two groups
+whose names start with groupctl-demo-, and deletes them at the end. It stops only its own
+members, never a broker. If __consumer_offsets does not exist yet, the brokers create it,
+and it is not deleted.
 
-It exits with 0 only if every step was seen to happen. It uses colours on a terminal,
-unless NO_COLOR is set.
+With --web it serves an interactive page on 127.0.0.1 until Ctrl-C, and opens it in your
+browser. The page has the same steps, and buttons to stop any broker or member.
 
-On a real cluster it needs CREATE, DELETE, READ, WRITE and DESCRIBE on topics, and
-READ, DELETE and DESCRIBE on groups, whose names begin with groupctl-demo-.`,
+The exit code is 0 only if every step had its expected effect. Output to a terminal is
+colored unless NO_COLOR is set.
+
+On a real cluster it needs CREATE, DELETE, READ, WRITE and DESCRIBE on those topics, and
+READ, DELETE and DESCRIBE on those groups. The four commands print a warning or an error
+for anything that you are not authorized to see.`,
 		Example: `  groupctl demo
   groupctl demo --web
   groupctl demo --brokers localhost:9092`,
 		Args: noArguments,
 	}
-	command.Flags().StringSliceVar(&brokers, "brokers", nil, "use a real cluster, at these brokers: host:port,host:port; -b does the same")
-	command.Flags().BoolVar(&onPage, "web", false, "show the elections on a page in the browser")
+	command.Flags().StringSliceVar(&brokers, "brokers", nil, "use a real cluster: host:port,host:port (same as -b)")
+	command.Flags().BoolVar(&onPage, "web", false, "serve an interactive page and open it in the browser")
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		if s.output != outputTable {
-			return &usageError{"'groupctl demo' prints text only; leave out --output"}
+			return &usageError{"'groupctl demo' prints text only; remove --output"}
 		}
 		if s.timeout <= 0 {
-			return &usageError{fmt.Sprintf("--timeout is %v and has to be more than 0; give something like --timeout 8s", s.timeout)}
+			return &usageError{fmt.Sprintf("invalid --timeout %v: use a positive duration, such as 8s", s.timeout)}
 		}
 		if s.security != (securityFlags{}) {
-			return &usageError{"'groupctl demo' connects in plaintext only; leave out --config and the flags for TLS and SASL"}
+			return &usageError{"'groupctl demo' connects in plaintext only; remove --config and the TLS and SASL flags"}
 		}
 		given := command.Flags().Changed("brokers")
 		if command.Flags().Changed("bootstrap-server") {
 			if given {
-				return &usageError{"give --brokers or --bootstrap-server, not both"}
+				return &usageError{"use --brokers or --bootstrap-server, not both"}
 			}
 			brokers, given = strings.Split(s.bootstrap, ","), true
 		}
 		if onPage && given {
-			return &usageError{"--web has brokers of its own; leave out --brokers"}
+			return &usageError{"--web always uses the embedded cluster; remove --brokers"}
 		}
 		if onPage {
 			return s.demoOnPage(command.Context())
@@ -74,7 +79,7 @@ READ, DELETE and DESCRIBE on groups, whose names begin with groupctl-demo-.`,
 			return err
 		}
 		if given && len(seeds) == 0 {
-			return &usageError{"--brokers names no broker; give --brokers host:port, or leave it out"}
+			return &usageError{"--brokers is empty; use --brokers host:port, or omit it for the embedded cluster"}
 		}
 		return s.demo(command.Context(), seeds)
 	}
@@ -86,16 +91,26 @@ func (s *session) demo(ctx context.Context, brokers []string) error {
 	// removing what it made on a real cluster.
 	signal.Ignore(syscall.SIGPIPE)
 	seen, err := demo.Run(ctx, demo.Options{
-		Brokers: brokers,
-		Reach:   s.timeout,
-		Dial:    s.dial,
-		Out:     s.stdout,
-		Colour:  isTerminal(s.stdout) && s.getenv("NO_COLOR") == "" && s.getenv("TERM") != "dumb",
+		Brokers:  brokers,
+		Reach:    s.timeout,
+		Dial:     s.dial,
+		Groupctl: s.runForDemo,
+		Out:      s.stdout,
+		Colour:   isTerminal(s.stdout) && s.getenv("NO_COLOR") == "" && s.getenv("TERM") != "dumb",
 	})
 	if !seen {
 		s.exit = exitFailed
 	}
 	return err
+}
+
+// runForDemo runs another command in this process. It hides the environment, so that the user's
+// profile and credentials do not apply.
+func (s *session) runForDemo(ctx context.Context, seeds []string, dial playground.Dialer, args ...string) (stdout, stderr string) {
+	var out, errs strings.Builder
+	args = append([]string{"-b", strings.Join(seeds, ","), "--timeout", s.timeout.String()}, args...)
+	run(ctx, args, environment{stdout: &out, stderr: &errs, getenv: func(string) string { return "" }, dial: dial})
+	return out.String(), errs.String()
 }
 
 func isTerminal(w io.Writer) bool {

@@ -3,8 +3,10 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -18,14 +20,90 @@ func TestDemo(t *testing.T) {
 		getenv := func(name string) string {
 			return map[string]string{bootstrapVariable: "127.0.0.1:1"}[name]
 		}
+		began := time.Now()
 		got := runIn(t, environment{getenv: getenv}, "demo")
 		if got.code != exitFound || got.stderr != "" {
 			t.Errorf("exit %d, stderr %q", got.code, got.stderr)
 		}
-		if !strings.Contains(got.stdout, "All 7 steps were seen to happen") || strings.Contains(got.stdout, "\x1b") {
-			t.Error(got.stdout)
+		if took := time.Since(began); took > 15*time.Second {
+			t.Errorf("took %s of virtual time, want at most 15s", took)
+		}
+		rest := got.stdout
+		for _, want := range []string{
+			`an emulation`,
+			`Lead starts on ann with fencing token 1\.`,
+			`\$ groupctl group coordinator billing\n.*\n +billing +-109829509 +9 +50 +5 .* 5 +yes`,
+			`\$ groupctl cluster controller\n.*\n +1 +1 +kraft`,
+			`\$ groupctl topic leaders orders\n.*\n +orders +0 +1 `,
+			`\$ groupctl group describe billing\n.*\n.*Stable +3 .* by-number`,
+			`ann-\w+ +yes .* orders\[0,3\]`,
+			`- 1 +1 +kraft\n +\+ [2-5] +2 +kraft`,
+			`\+ orders +0 +1 +2 .*under-replicated`,
+			`- billing +9 +5 .*\n +\+ billing +9 +1 `,
+			`Lead starts on bob with fencing token \d+`,
+			`\+ bob-\w+ +yes +orders\[0,2\]`,
+			`\+ eve-\w+ +no +-\n`,
+			`\+ eve-\w+ +no +orders\[3\]`,
+			`\+ fay-\w+ +yes +orders\[0-3\]`,
+			`\+ orders +0 +- .*offline`,
+			`\+ orders +0 +2 `,
+			`Completed all 7 steps`,
+		} {
+			at := regexp.MustCompile(want).FindStringIndex(rest)
+			if at == nil {
+				t.Fatalf("the output does not continue with %s:\n%s", want, got.stdout)
+			}
+			rest = rest[at[1]:]
+		}
+		// Lead survives the failure of a broker, and no command prints a warning.
+		for _, unwanted := range []string{"Lead stops", "groupctl:", "\x1b"} {
+			if strings.Contains(got.stdout, unwanted) {
+				t.Errorf("the output contains %q:\n%s", unwanted, got.stdout)
+			}
 		}
 	})
+}
+
+// triggerWriter calls trigger when a text is written, and returns its error.
+type triggerWriter struct {
+	bytes.Buffer
+	text    string
+	trigger func() error
+}
+
+func (w *triggerWriter) Write(p []byte) (int, error) {
+	w.Buffer.Write(p)
+	if bytes.Contains(p, []byte(w.text)) {
+		return len(p), w.trigger()
+	}
+	return len(p), nil
+}
+
+func TestDemoEndsEarly(t *testing.T) {
+	for name, test := range map[string]struct {
+		writeErr error
+		want     string
+	}{
+		"interrupted":   {nil, "\nInterrupted.\n"},
+		"closed output": {errors.New("broken pipe"), "cannot write the output: broken pipe\n"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			kafkatest.InVirtualTime(t, func(t *testing.T) {
+				ctx, cancel := context.WithCancel(t.Context())
+				defer cancel()
+				out := &triggerWriter{text: "\n2. ", trigger: func() error {
+					if test.writeErr == nil {
+						cancel()
+					}
+					return test.writeErr
+				}}
+				code := run(ctx, []string{"demo"}, environment{stdout: out, stderr: out, getenv: func(string) string { return "" }})
+				if code != exitFailed || !strings.HasSuffix(out.String(), test.want) {
+					t.Errorf("got exit code %d, want %d and %q at the end of:\n%s", code, exitFailed, test.want, out)
+				}
+			})
+		})
+	}
 }
 
 func TestDemoWithoutBrokers(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"github.com/groupkit/groupkit/internal/playground"
 )
 
-// demoOnPage serves the page until ctx ends.
+// demoOnPage serves the page until ctx is canceled.
 func (s *session) demoOnPage(ctx context.Context) error {
 	engine, err := playground.Open(ctx)
 	if err != nil {
@@ -21,7 +21,7 @@ func (s *session) demoOnPage(ctx context.Context) error {
 	defer engine.Close()
 	listener, err := web.Listen()
 	if err != nil {
-		return fmt.Errorf("no port of 127.0.0.1 can be used: %w", err)
+		return fmt.Errorf("cannot listen on 127.0.0.1: %w", err)
 	}
 	address := listener.Addr().String()
 	server := &http.Server{Handler: web.Handler(engine, address), ReadHeaderTimeout: 5 * time.Second}
@@ -29,7 +29,7 @@ func (s *session) demoOnPage(ctx context.Context) error {
 	go func() { served <- server.Serve(listener) }()
 	defer server.Close()
 	url := "http://" + address + "/"
-	fmt.Fprintf(s.stdout, "Kafka's elections are at %s; Ctrl-C ends it.\n", url)
+	fmt.Fprintf(s.stdout, "The demo is running at %s (Ctrl-C to stop).\n", url)
 	if s.browse != nil {
 		s.browse(url)
 	}
@@ -41,7 +41,7 @@ func (s *session) demoOnPage(ctx context.Context) error {
 	}
 }
 
-// openBrowser tries to; the address was printed for those whose browser it does not find.
+// openBrowser ignores failures, because the address is printed too.
 func openBrowser(url string) {
 	command := exec.Command("xdg-open", url)
 	switch runtime.GOOS {

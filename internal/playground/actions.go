@@ -16,6 +16,7 @@ type Verb string
 // The verbs, and which fields of an Action they need.
 const (
 	Kill           Verb = "kill"     // Broker, or Member
+	Stop           Verb = "stop"     // Member: a graceful shutdown
 	Cut            Verb = "cut"      // Broker, or Member
 	Revive         Verb = "start"    // Broker, or Member: one that was killed or cut off
 	AddMember      Verb = "add"      // Group; the name is given by the engine
@@ -44,7 +45,7 @@ const (
 )
 
 // ErrAction is in the error of [Engine.Do] for an action that is not possible.
-var ErrAction = errors.New("this cannot be done")
+var ErrAction = errors.New("invalid action")
 
 func refuse(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrAction, fmt.Sprintf(format, args...))
@@ -70,13 +71,15 @@ func (e *Engine) Do(ctx context.Context, a Action) error {
 
 func (e *Engine) do(a Action) error {
 	if e.real != nil && (a.Broker != 0 || a.Do == AllowUnclean || a.Do == ElectPreferred) {
-		return refuse("the brokers of a real cluster are left alone")
+		return refuse("the demo does not change the brokers of a real cluster")
 	}
 	switch a.Do {
 	case GoOn:
 		return e.goOn()
 	case Visit:
 		return e.visit(a.To)
+	case Stop:
+		return e.changeMember(a)
 	case Kill, Cut, Revive:
 		if a.Member != "" {
 			return e.changeMember(a)
@@ -119,17 +122,17 @@ func (e *Engine) changeBroker(a Action) error {
 		return refuse("broker %d is %s", a.Broker, was)
 	case a.Do == Revive:
 		e.conditions[a.Broker] = Up
-		e.sayLocked(AboutAction, fmt.Sprintf("Broker %d is back, and copies from the leaders what it has missed.", a.Broker))
+		e.sayLocked(AboutAction, fmt.Sprintf("Broker %d restarts and catches up with the partition leaders.", a.Broker))
 		e.applyLocked(predict.Return(a.Broker))
 		return nil
 	case a.Do == Kill:
 		e.conditions[a.Broker] = Killed
-		e.sayLocked(AboutAction, fmt.Sprintf("Broker %d is killed; the others notice when its heartbeats stay away.", a.Broker))
+		e.sayLocked(AboutAction, fmt.Sprintf("Broker %d is killed; the failure is detected when its session times out.", a.Broker))
 	default:
 		e.conditions[a.Broker] = CutOff
-		e.sayLocked(AboutAction, fmt.Sprintf("Broker %d is cut off from the network: it runs, but for all others it is as good as dead.", a.Broker))
+		e.sayLocked(AboutAction, fmt.Sprintf("Broker %d is disconnected from the network; the cluster treats it as failed.", a.Broker))
 	}
-	e.stopped[a.Broker] = e.written
+	e.stopped[a.Broker] = outage{time.Now(), e.written}
 	for i := range e.cluster.Voters { // it votes no more from now on
 		if e.cluster.Voters[i].ID == a.Broker {
 			e.cluster.Voters[i].Down = true
@@ -175,7 +178,7 @@ func (e *Engine) changeMember(a Action) error {
 		return refuse("there is no member %q", a.Member)
 	}
 	was := p.condition
-	if (a.Do == Revive) == (was == Up) || a.Do == Cut && was == Killed {
+	if (a.Do == Revive) == (was == Up) {
 		e.mu.Unlock()
 		return refuse("%s is %s", p.name, was)
 	}
@@ -183,22 +186,25 @@ func (e *Engine) changeMember(a Action) error {
 	case a.Do == Revive:
 		p.host.cut = false
 		p.condition = Up
-		e.sayLocked(AboutAction, fmt.Sprintf("%s is back and joins %s again, behind the others.", p.name, g.name))
+		e.sayLocked(AboutAction, fmt.Sprintf("%s rejoins %s.", p.name, g.name))
+	case a.Do == Stop:
+		p.condition = Stopped
+		e.sayLocked(AboutAction, fmt.Sprintf("%s shuts down gracefully: it commits its offsets and leaves the group.", p.name))
 	case a.Do == Kill:
 		p.condition, p.host.cut = Killed, true
-		e.sayLocked(AboutAction, fmt.Sprintf("%s is killed; its coordinator waits %.0f seconds for a heartbeat before it gives it up.", p.name, e.session.Seconds()))
+		e.sayLocked(AboutAction, fmt.Sprintf("%s is killed; the coordinator evicts it after the session timeout of %.0f seconds.", p.name, e.session.Seconds()))
 	default:
 		p.condition, p.host.cut = CutOff, true
-		e.sayLocked(AboutAction, fmt.Sprintf("%s is cut off from the network and runs on, but no heartbeat gets out.", p.name))
+		e.sayLocked(AboutAction, fmt.Sprintf("%s is disconnected from the network; it keeps running, but its heartbeats fail.", p.name))
 	}
 	e.mu.Unlock()
 	switch {
-	case a.Do == Revive && was == Killed:
+	case a.Do == Revive && was != CutOff:
 		return e.join(g, p.name)
-	case a.Do != Revive:
+	case a.Do == Kill, a.Do == Cut:
 		e.disconnect(func(c *connection) bool { return c.host == p.host })
 	}
-	if a.Do == Kill {
+	if a.Do == Kill || a.Do == Stop {
 		e.running.Go(p.close)
 	}
 	return nil
@@ -215,9 +221,9 @@ func (e *Engine) addMember(g *company) error {
 	i := slices.IndexFunc(names, func(name string) bool { return !used[name] })
 	if i < 0 {
 		e.mu.Unlock()
-		return refuse("there are %d members already", len(names))
+		return refuse("the demo has at most %d members", len(names))
 	}
-	e.sayLocked(AboutAction, fmt.Sprintf("%s asks to join %s.", names[i], g.name))
+	e.sayLocked(AboutAction, fmt.Sprintf("%s joins %s.", names[i], g.name))
 	e.mu.Unlock()
 	return e.join(g, names[i])
 }
@@ -225,9 +231,9 @@ func (e *Engine) addMember(g *company) error {
 func (e *Engine) checkNameLocked(name string) error {
 	switch {
 	case name == "" || len(name) > mostName:
-		return refuse("the name of a group has 1 to %d bytes", mostName)
+		return refuse("a group name must have 1 to %d bytes", mostName)
 	case e.companyLocked(name) != nil:
-		return refuse("there is a group %q already", name)
+		return refuse("group %q already exists", name)
 	}
 	return nil
 }
@@ -236,7 +242,7 @@ func (e *Engine) addGroup(name string) error {
 	e.mu.Lock()
 	err := e.checkNameLocked(name)
 	if err == nil && len(e.companies) == mostGroups {
-		err = refuse("there are %d groups already", mostGroups)
+		err = refuse("the demo has at most %d groups", mostGroups)
 	}
 	if err != nil {
 		e.mu.Unlock()
@@ -245,7 +251,7 @@ func (e *Engine) addGroup(name string) error {
 	g := &company{name: name, assignor: Assignors()[0]}
 	e.companies = append(e.companies, g)
 	if len(e.companies) > 1 {
-		e.sayLocked(AboutAction, fmt.Sprintf("%s is a group of its own, so it reads every record once more.", name))
+		e.sayLocked(AboutAction, fmt.Sprintf("%s is a separate group, so it also receives every record.", name))
 	}
 	e.sayCoordinatorLocked(name)
 	e.mu.Unlock()
@@ -254,9 +260,9 @@ func (e *Engine) addGroup(name string) error {
 
 func (e *Engine) sayCoordinatorLocked(name string) {
 	partition := e.homeLocked(name).Partition
-	text := fmt.Sprintf("The name %s hashes to partition %d of %s, which nobody leads, so the group has no coordinator.", name, partition, predict.OffsetsTopic)
+	text := fmt.Sprintf("The group id %s hashes to partition %d of %s, which has no leader, so the group has no coordinator.", name, partition, predict.OffsetsTopic)
 	if id := e.coordinatorLocked(name); id != predict.NoLeader {
-		text = fmt.Sprintf("Broker %d coordinates %s, because the name hashes to partition %d of %s and it leads that.", id, name, partition, predict.OffsetsTopic)
+		text = fmt.Sprintf("Broker %d is the coordinator of %s, because the group id hashes to partition %d of %s, which it leads.", id, name, partition, predict.OffsetsTopic)
 	}
 	e.sayLocked(AboutCoordinator, text)
 }
@@ -278,14 +284,14 @@ func (e *Engine) restart(g *company, a Action) error {
 	e.stopMembers(g)
 	e.mu.Lock()
 	if a.Do == Rename {
-		e.sayLocked(AboutAction, fmt.Sprintf("%s is now called %s; for Kafka that is another group, which begins anew.", g.name, a.To))
+		e.sayLocked(AboutAction, fmt.Sprintf("%s is renamed to %s. To Kafka that is a new group, with no committed offsets.", g.name, a.To))
 		g.name, g.read = a.To, [partitions]int64{}
 		e.sayCoordinatorLocked(g.name)
 	} else {
 		g.assignor = a.To
-		e.sayLocked(AboutAction, fmt.Sprintf("The members of %s start again, and their leader plans by %s.", g.name, a.To))
+		e.sayLocked(AboutAction, fmt.Sprintf("The members of %s restart with the %s assignor.", g.name, a.To))
 	}
-	delete(e.coordinated, g.name) // it is empty, and begins anew
+	delete(e.coordinated, g.name) // the group is empty
 	members := slices.Clone(g.members)
 	e.mu.Unlock()
 	for _, p := range members {

@@ -1,22 +1,22 @@
-// Package playground runs a small Kafka in this process, in which the four elections can be
-// watched and provoked: those of the controller, of partitions' leaders, of a group's
-// coordinator, and of a group's leader.
+// Package playground emulates a Kafka cluster in this process, for `groupctl demo` and
+// examples/broker. Brokers and members can be stopped to trigger four elections: of the controller,
+// a partition leader, a group coordinator and a group leader.
 //
-// Members are those of package member. They talk to what looks like three to five brokers:
+// Clients see three to five brokers. Each is a proxy in front of one kfake broker:
 //
-//	member ── kgo ──► connection to broker N ──► kfake, one broker: records, groups, offsets
-//	                         │
-//	                         └─ answers that depend on elections: Metadata and FindCoordinator
-//	                            from inspect/predict, one leader for each group in JoinGroup
+//	client ──► proxy of broker N ──► kfake: records, groups, offsets
+//	                 │
+//	                 ├─ Metadata, FindCoordinator, DescribeQuorum and the like: from inspect/predict
+//	                 └─ JoinGroup, SyncGroup: one leader per group, recorded in __consumer_offsets
 //
-// inspect/predict is held to real clusters, so a broker that dies has the successors that it
-// would have in Kafka. A dead broker is noticed after a second, and a silent member after four.
+// inspect/predict is tested against real clusters, so a failed broker has the same successors as in
+// Kafka. The broker session timeout is 1 s, and the members' session timeout 4 s.
 //
-// [Engine.Do] does something to the cluster, [Engine.Next] returns its state and what has
-// happened, each event in one sentence. [Steps] are a tour, which [GoOn] leads through.
+// [Engine.Do] applies an action, and [Engine.Next] returns the resulting state and events. [Steps]
+// defines a guided tour, which [GoOn] advances. [Listen] serves the cluster over TCP. [On] runs the
+// members against a real cluster instead, and never stops its brokers.
 //
-// [On] has the members play on a real cluster instead, whose brokers are left alone.
-//
-// Simplified: replicas share one log, so that what an unclean election loses is counted, and still
-// there; and a client that has an old leader's address may be served by it until it asks for metadata.
+// Limits of the emulation: replicas share one log, so records that an unclean election loses are
+// counted but stay readable. A former partition leader still serves clients until they refresh their
+// metadata. __consumer_offsets holds the rebalances of classic groups, but no offset commits.
 package playground

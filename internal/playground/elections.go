@@ -17,14 +17,14 @@ func (e *Engine) allowUnclean(on bool) {
 		}
 	}
 	if !on {
-		e.sayLocked(AboutAction, "Unclean elections are forbidden: only a replica that has every record may lead.")
+		e.sayLocked(AboutAction, "Unclean leader election is disabled: only an in-sync replica can become the leader.")
 		return
 	}
-	e.sayLocked(AboutAction, "Unclean elections are allowed: a replica that lacks records may lead if no other can.")
+	e.sayLocked(AboutAction, "Unclean leader election is enabled: an out-of-sync replica can become the leader as a last resort.")
 	e.applyLocked(predict.ElectUnclean(predict.TopicPartition{Topic: e.topic, Partition: predict.AllPartitions}))
 }
 
-// applyLocked lets a step happen, and says what follows and why.
+// applyLocked applies a step to the cluster, and reports the elections that follow.
 func (e *Engine) applyLocked(step predict.Step) {
 	e.cluster.Groups = nil
 	for _, g := range e.companies {
@@ -38,6 +38,7 @@ func (e *Engine) applyLocked(step predict.Step) {
 	e.cluster = outcome.After
 	e.sayControllerLocked(before.Controller, outcome.Controller)
 	for _, change := range outcome.Partitions {
+		e.leaderEpochs[change.TopicPartition]++
 		if change.Topic == e.topic {
 			e.sayLocked(AboutPartition, e.explainLocked(change))
 		}
@@ -45,9 +46,9 @@ func (e *Engine) applyLocked(step predict.Step) {
 	for _, change := range outcome.Coordinators {
 		switch {
 		case change.To == nil:
-			e.sayLocked(AboutCoordinator, fmt.Sprintf("%s has no coordinator, because nobody leads partition %d of %s.", change.Group, change.Partition, predict.OffsetsTopic))
+			e.sayLocked(AboutCoordinator, fmt.Sprintf("%s has no coordinator, because partition %d of %s has no leader.", change.Group, change.Partition, predict.OffsetsTopic))
 		default:
-			e.sayLocked(AboutCoordinator, fmt.Sprintf("Broker %d coordinates %s now, because it became the leader of partition %d of %s.", *change.To, change.Group, change.Partition, predict.OffsetsTopic))
+			e.sayLocked(AboutCoordinator, fmt.Sprintf("Broker %d is the new coordinator of %s, because it became the leader of partition %d of %s.", *change.To, change.Group, change.Partition, predict.OffsetsTopic))
 		}
 	}
 	e.touchLocked()
@@ -57,7 +58,7 @@ func (e *Engine) applyLocked(step predict.Step) {
 func (e *Engine) sayControllerLocked(before *int32, c predict.Controller) {
 	if len(c.Candidates) == 0 {
 		if e.cluster.Controller = nil; before != nil {
-			e.sayLocked(AboutController, fmt.Sprintf("Nobody is the controller: %d of %d voters are up and %d are needed, so no partition gets a new leader.", len(c.Quorum.Up), len(c.Quorum.Voters), *c.Quorum.Majority))
+			e.sayLocked(AboutController, fmt.Sprintf("There is no controller: %d of %d voters are up and %d are needed, so no partition leader can be elected.", len(c.Quorum.Up), len(c.Quorum.Voters), *c.Quorum.Majority))
 		}
 		return
 	}
@@ -73,16 +74,16 @@ func (e *Engine) explainLocked(c predict.Change) string {
 	name := fmt.Sprintf("%s-%d", c.Topic, c.Partition)
 	if c.To == nil {
 		if c.Reason == predict.RuleNoQuorum {
-			return name + " has no leader, because there is no controller that could elect one."
+			return name + " has no leader, because there is no controller to elect one."
 		}
-		return name + " has no leader, because no replica that is up has every record."
+		return name + " has no leader, because no in-sync replica is running."
 	}
 	why := map[predict.Rule]string{
-		predict.RulePreferred:       "because it is the first of the partition's replicas",
-		predict.RuleInSync:          "because it is the first replica that is up and in sync",
-		predict.RuleELR:             "because it is back and has every record that was acknowledged",
-		predict.RuleLastKnownLeader: "because it was the last leader",
-		predict.RuleUnclean:         fmt.Sprintf("although it lacks %d records, because unclean elections are allowed: those records are lost", e.written[c.Partition]-e.stopped[*c.To][c.Partition]),
+		predict.RulePreferred:       "because it is the preferred replica",
+		predict.RuleInSync:          "because it is the first running replica in the ISR",
+		predict.RuleELR:             "because it is an eligible leader replica (ELR)",
+		predict.RuleLastKnownLeader: "because it is the last known leader",
+		predict.RuleUnclean:         fmt.Sprintf("because unclean election is enabled; %d records that it never replicated are lost", e.written[c.Partition]-e.stopped[*c.To].written[c.Partition]),
 	}[c.Reason]
-	return fmt.Sprintf("Broker %d leads %s now, %s.", *c.To, name, why)
+	return fmt.Sprintf("Broker %d is the new leader of %s, %s.", *c.To, name, why)
 }

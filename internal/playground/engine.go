@@ -19,6 +19,7 @@ const (
 	Topic = "orders"
 
 	partitions        = 4
+	topicReplicas     = 2
 	offsetsPartitions = 50 // offsets.topic.num.partitions
 
 	// brokerSession is how long it takes until the controller notices that a broker is gone. It is
@@ -34,10 +35,12 @@ var ErrClosed = errors.New("the playground is closed")
 
 // Engine is the cluster with its groups. Its methods may be called from any goroutine.
 type Engine struct {
-	fake    *kfake.Cluster
-	network kfake.VirtualNetwork
-	real    *real // instead of these, or nil
-	topic   string
+	fake       *kfake.Cluster
+	network    kfake.VirtualNetwork
+	offsetsLog *kgo.Client        // writes to __consumer_offsets
+	endpoints  map[int32]endpoint // read-only once clients connect
+	real       *real              // instead of these, or nil
+	topic      string
 	// session is how long it takes until a coordinator notices that a member is gone, and patience
 	// how long an action may take to have its effect. If others were stopped too, it may have none.
 	session, patience time.Duration
@@ -56,7 +59,8 @@ type Engine struct {
 	companies       []*company
 	coordinated     map[string]*group // by name, also those of other clients
 	written         [partitions]int64
-	stopped         map[int32][partitions]int64 // what was written when a broker stopped
+	leaderEpochs    map[predict.TopicPartition]int32
+	stopped         map[int32]outage // by broker
 	connections     map[*connection]struct{}
 	events          []Event
 	version         int64
@@ -64,23 +68,38 @@ type Engine struct {
 	ended           bool
 }
 
+// An outage records when a broker stopped, and how many records were written by then.
+type outage struct {
+	at      time.Time
+	written [partitions]int64
+}
+
 // Start starts a cluster of three to five brokers, with [Topic] and no group yet.
 func Start(brokers int) (*Engine, error) {
 	if brokers < 3 || brokers > 5 {
-		return nil, fmt.Errorf("%d brokers cannot be played; use 3 to 5", brokers)
+		return nil, fmt.Errorf("invalid broker count %d: use 3 to 5", brokers)
 	}
 	e := newEngine(Topic, memberSession, 15*time.Second)
 	e.cluster, e.controllerEpoch = newCluster(int32(brokers)), 1
 	for _, b := range e.cluster.Brokers {
-		e.conditions[b.ID] = Up
+		e.conditions[b.ID], e.endpoints[b.ID] = Up, endpoint{fmt.Sprint("broker-", b.ID), 9092}
 	}
 	var err error
 	e.fake, err = kfake.NewCluster(
-		kfake.Ports(brokerPort), kfake.ListenFn(e.network.Listen), kfake.GroupMinSessionTimeout(time.Second),
-		kfake.SeedTopics(partitions, Topic), kfake.SeedTopics(offsetsPartitions, predict.OffsetsTopic),
+		kfake.Ports(9092), kfake.ListenFn(e.network.Listen), kfake.GroupMinSessionTimeout(time.Second),
+		kfake.SeedTopics(partitions, Topic),
 	)
 	if err != nil {
-		return nil, fmt.Errorf("cannot start Kafka in this process: %w", err)
+		return nil, fmt.Errorf("cannot start the embedded cluster: %w", err)
+	}
+	err = e.fake.CreateTopic(predict.OffsetsTopic, offsetsPartitions, map[string]string{"kfake.is_internal": "true"})
+	if err == nil {
+		e.offsetsLog, err = kgo.NewClient(kgo.SeedBrokers(e.fake.ListenAddrs()...), kgo.Dialer(e.network.DialContext),
+			kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.DisableIdempotentWrite(), kgo.DisableClientMetrics())
+	}
+	if err != nil {
+		e.fake.Close()
+		return nil, fmt.Errorf("cannot start the embedded cluster: %w", err)
 	}
 	return e, nil
 }
@@ -89,11 +108,12 @@ func newEngine(topic string, session, patience time.Duration) *Engine {
 	return &Engine{
 		topic: topic, session: session, patience: patience, version: 1,
 		began: time.Now(), acting: make(chan struct{}, 1), closed: make(chan struct{}), changed: make(chan struct{}),
-		conditions: map[int32]Condition{}, stopped: map[int32][partitions]int64{}, connections: map[*connection]struct{}{}, coordinated: map[string]*group{},
+		conditions: map[int32]Condition{}, stopped: map[int32]outage{}, endpoints: map[int32]endpoint{},
+		leaderEpochs: map[predict.TopicPartition]int32{}, connections: map[*connection]struct{}{}, coordinated: map[string]*group{},
 	}
 }
 
-// Open starts five brokers, and what [Engine.Begin] does.
+// Open starts five brokers and calls [Engine.Begin].
 func Open(ctx context.Context) (*Engine, error) {
 	e, err := Start(5)
 	if err != nil {
@@ -105,8 +125,8 @@ func Open(ctx context.Context) (*Engine, error) {
 	return e, nil
 }
 
-// Begin has records written, and returns when three members of the group billing share them. The
-// tour begins like this.
+// Begin starts a producer and three members of the group billing, and returns once the group has
+// settled. The tour starts from this state.
 func (e *Engine) Begin(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, e.patience)
 	defer cancel()
@@ -119,18 +139,18 @@ func (e *Engine) Begin(ctx context.Context) error {
 		return err
 	}
 	group := e.nameOf("billing")
-	for _, verb := range []Verb{AddGroup, AddMember, AddMember} {
-		if err := e.Do(ctx, Action{Do: verb, Group: group}); err != nil {
-			return err
-		}
+	if err := e.Do(ctx, Action{Do: AddGroup, Group: group}); err != nil {
+		return err
 	}
-	for version := int64(0); ; {
-		u, err := e.Next(ctx, version)
-		if err != nil {
-			return fmt.Errorf("the members of %s do not share its partitions: %w", group, err)
+	for added := 0; ; added++ {
+		if _, err := e.Await(ctx, State.Settled); err != nil {
+			return fmt.Errorf("group %s did not finish rebalancing: %w", group, err)
 		}
-		if version = u.Version; len(readers(u.State.Groups[0])) == 3 {
+		if added == 2 {
 			return nil
+		}
+		if err := e.Do(ctx, Action{Do: AddMember, Group: group}); err != nil {
+			return err
 		}
 	}
 }
@@ -148,14 +168,12 @@ func (e *Engine) Produce() error {
 	producer, err := kgo.NewClient(append(e.client(&host{}, "producer"), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.DisableIdempotentWrite(), kgo.RecordDeliveryTimeout(2*time.Second), kgo.MaxBufferedRecords(100))...)
 	if err != nil {
-		return fmt.Errorf("cannot write records: %w", err)
+		return fmt.Errorf("cannot start the producer: %w", err)
 	}
 	e.running.Go(func() { e.write(producer) })
 	return nil
 }
 
-// newCluster spreads the replicas as Kafka does for a new topic: each partition begins at the next
-// broker.
 func newCluster(brokers int32) predict.Cluster {
 	first := int32(1)
 	c := predict.Cluster{ELR: true, Controller: &first}
@@ -165,20 +183,30 @@ func newCluster(brokers int32) predict.Cluster {
 	}
 	add := func(topic string, partitions, replicas int32) {
 		for number := range partitions {
-			p := predict.Partition{Topic: topic, Partition: number, MinISR: 1}
-			for i := range replicas {
-				p.Replicas = append(p.Replicas, (number+i)%brokers+1)
-			}
-			p.Leader, p.ISR = p.Replicas[0], p.Replicas
-			c.Partitions = append(c.Partitions, p)
+			c.Partitions = append(c.Partitions, place(topic, number, replicas, brokers))
 		}
 	}
-	add(Topic, partitions, 2)
+	add(Topic, partitions, topicReplicas)
 	add(predict.OffsetsTopic, offsetsPartitions, 3)
 	return c
 }
 
-func (e *Engine) addresses() []string {
+// place spreads replicas as Kafka does for a new topic: each partition starts at the next broker.
+func place(topic string, number, replicas, brokers int32) predict.Partition {
+	p := predict.Partition{Topic: topic, Partition: number, MinISR: 1}
+	for i := range replicas {
+		p.Replicas = append(p.Replicas, (number+i)%brokers+1)
+	}
+	p.Leader, p.ISR = p.Replicas[0], p.Replicas
+	return p
+}
+
+// Seeds returns the addresses of the running brokers, for [Engine.Dial].
+func (e *Engine) Seeds() []string {
+	return e.addresses(func(broker int32) bool { return e.conditions[broker] == Up })
+}
+
+func (e *Engine) addresses(include func(broker int32) bool) []string {
 	if e.real != nil {
 		return e.real.seeds
 	}
@@ -186,14 +214,16 @@ func (e *Engine) addresses() []string {
 	defer e.mu.Unlock()
 	var all []string
 	for _, b := range e.cluster.Brokers {
-		all = append(all, addressOf(b.ID))
+		if include(b.ID) {
+			all = append(all, e.endpoints[b.ID].String())
+		}
 	}
 	return all
 }
 
 func (e *Engine) client(h *host, name string) []kgo.Opt {
 	return []kgo.Opt{
-		kgo.SeedBrokers(e.addresses()...), kgo.ClientID(name), kgo.DisableClientMetrics(),
+		kgo.SeedBrokers(e.addresses(func(int32) bool { return true })...), kgo.ClientID(name), kgo.DisableClientMetrics(),
 		kgo.Dialer(func(ctx context.Context, _, address string) (net.Conn, error) { return e.dial(ctx, h, address) }),
 		kgo.MetadataMinAge(100 * time.Millisecond), kgo.MetadataMaxAge(time.Second),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 100 * time.Millisecond }),
@@ -247,6 +277,7 @@ func (e *Engine) Close() error {
 	if e.real != nil {
 		return e.clear()
 	}
+	e.offsetsLog.Close()
 	e.fake.Close()
 	return nil
 }

@@ -100,7 +100,7 @@ func TestAGroupsLeaderIsSucceeded(t *testing.T) {
 				if leader := leaderOf(t, look(t, e).State); leader != "bob" {
 					t.Errorf("%s leads, want bob", leader)
 				}
-				said(t, e, "bob leads billing after ann")
+				said(t, e, "bob replaces ann as the leader of billing")
 				do(t, e, Action{Do: Revive, Member: "ann"})
 				time.Sleep(15 * time.Second)
 				s := look(t, e).State
@@ -161,7 +161,7 @@ func TestWithoutAMajorityNobodyIsElected(t *testing.T) {
 			do(t, e, Action{Do: Kill, Broker: id + 1})
 		}
 		time.Sleep(5 * time.Second)
-		said(t, e, "Nobody is the controller: 2 of 5 voters are up and 3 are needed")
+		said(t, e, "There is no controller: 2 of 5 voters are up and 3 are needed")
 		do(t, e, Action{Do: Revive, Broker: 1})
 		time.Sleep(20 * time.Second)
 		said(t, e, "is the new controller")
@@ -191,7 +191,7 @@ func TestAnUncleanElection(t *testing.T) {
 		if lost == 0 {
 			t.Error("the other replica got no records")
 		}
-		said(t, e, fmt.Sprintf("although it lacks %d records, because unclean elections are allowed: those records are lost", lost))
+		said(t, e, fmt.Sprintf("because unclean election is enabled; %d records that it never replicated are lost", lost))
 	})
 }
 

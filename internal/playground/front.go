@@ -7,35 +7,44 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kbin"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/groupkit/groupkit/inspect/predict"
 )
 
-const (
-	brokerHost = "broker-"
-	brokerPort = 9092
-)
+// maxFrame is Kafka's default socket.request.max.bytes.
+const maxFrame = 100 << 20
 
-var errUnreachable = errors.New("the broker cannot be reached")
+// errUnreachable has the type of a refused TCP connection, after which clients refresh their metadata
+// and retry.
+var errUnreachable = &net.OpError{Op: "dial", Net: "tcp", Err: errors.New("connection refused")}
 
-func addressOf(broker int32) string { return fmt.Sprintf("%s%d:%d", brokerHost, broker, brokerPort) }
+// An endpoint is the address that a broker advertises.
+type endpoint struct {
+	host string
+	port int32
+}
+
+func (p endpoint) String() string { return net.JoinHostPort(p.host, strconv.Itoa(int(p.port))) }
 
 // A host is a machine on which a client runs.
 type host struct{ cut bool } // under the engine's lock
 
-// A connection leads from a client by way of the broker that it believes to talk to.
+// A connection links a client to kfake through the proxy of one broker.
 type connection struct {
 	host         *host
 	broker       int32
 	client, fake net.Conn
-	gone         chan struct{} // closed with it
+	gone         chan struct{} // closed on disconnect
+}
+
+// Dial connects to one of [Engine.Seeds], or to an address that the cluster advertises.
+func (e *Engine) Dial(ctx context.Context, _, address string) (net.Conn, error) {
+	if e.real != nil {
+		return e.real.dial(ctx, "tcp", address)
+	}
+	return e.dial(ctx, &host{}, address)
 }
 
 func (e *Engine) dial(ctx context.Context, h *host, address string) (net.Conn, error) {
@@ -53,28 +62,37 @@ func (e *Engine) dial(ctx context.Context, h *host, address string) (net.Conn, e
 		e.connections[&connection{host: h, client: conn, fake: conn, gone: make(chan struct{})}] = struct{}{}
 		return conn, nil
 	}
-	id, err := strconv.ParseInt(strings.TrimSuffix(strings.TrimPrefix(address, brokerHost), fmt.Sprintf(":%d", brokerPort)), 10, 32)
-	if err != nil {
-		return nil, fmt.Errorf("no broker has the address %s: %w", address, err)
+	for id, at := range e.endpoints {
+		if at.String() == address {
+			client, end := net.Pipe()
+			if err := e.attach(ctx, h, id, end); err != nil {
+				return nil, err
+			}
+			return client, nil
+		}
 	}
-	fake, err := e.network.DialContext(ctx, "tcp", e.fake.ListenAddrs()[0])
-	if err != nil {
-		return nil, err
-	}
-	client, end := net.Pipe()
-	c := &connection{host: h, broker: int32(id), client: end, fake: fake, gone: make(chan struct{})}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if h.cut || e.conditions[c.broker] != Up {
-		fake.Close()
-		return nil, errUnreachable
-	}
-	e.connections[c] = struct{}{}
-	go e.serve(c)
-	return client, nil
+	return nil, fmt.Errorf("no broker has the address %s", address)
 }
 
-// disconnect ends the connections that match.
+// attach serves a client's connection as the given broker.
+func (e *Engine) attach(ctx context.Context, h *host, broker int32, client net.Conn) error {
+	fake, err := e.network.DialContext(ctx, "tcp", e.fake.ListenAddrs()[0])
+	if err != nil {
+		return err
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if h.cut || e.conditions[broker] != Up {
+		fake.Close()
+		return errUnreachable
+	}
+	c := &connection{host: h, broker: broker, client: client, fake: fake, gone: make(chan struct{})}
+	e.connections[c] = struct{}{}
+	go e.serve(c)
+	return nil
+}
+
+// disconnect closes the connections that match.
 func (e *Engine) disconnect(match func(*connection) bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -88,7 +106,7 @@ func (e *Engine) disconnect(match func(*connection) bool) {
 	}
 }
 
-// serve answers one request after the other, as a broker does.
+// serve handles requests in order, as a broker does.
 func (e *Engine) serve(c *connection) {
 	defer e.disconnect(func(other *connection) bool { return other == c })
 	for {
@@ -96,176 +114,131 @@ func (e *Engine) serve(c *connection) {
 		if err != nil {
 			return
 		}
-		if frame, err = e.answer(c, frame); err != nil {
-			return
-		}
-		if _, err = c.client.Write(frame); err != nil {
+		if err := e.handle(c, frame); err != nil {
 			return
 		}
 	}
 }
 
-// answer returns the response to a request, each with its size in front.
-func (e *Engine) answer(c *connection, frame []byte) ([]byte, error) {
+// A call is a request in flight: its connection and its header.
+type call struct {
+	*connection
+	correlation int32
+	clientID    string
+}
+
+// handle decodes a request and writes its response to the client.
+func (e *Engine) handle(conn *connection, frame []byte) error {
 	reader := kbin.Reader{Src: frame[4:]}
-	key, version, correlation := reader.Int16(), reader.Int16(), reader.Int32()
-	clientID := "" // of those that have none
+	key, version := reader.Int16(), reader.Int16()
+	c := call{connection: conn, correlation: reader.Int32()}
 	if id := reader.NullableString(); id != nil {
-		clientID = *id
-	}
-	switch kmsg.Key(key) {
-	case kmsg.Metadata, kmsg.FindCoordinator, kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.LeaveGroup, kmsg.ApiVersions:
-	default:
-		return exchange(c, frame)
+		c.clientID = *id
 	}
 	request := kmsg.RequestForKey(key)
+	if request == nil || version < 0 || version > request.MaxVersion() {
+		return fmt.Errorf("unsupported request %d, version %d", key, version)
+	}
 	request.SetVersion(version)
 	if request.IsFlexible() {
 		kmsg.SkipTags(&reader)
 	}
 	if err := request.ReadFrom(reader.Src); err != nil {
-		return nil, err
+		return err
 	}
-	encode := func() []byte {
-		return kmsg.NewRequestFormatter(kmsg.FormatterClientID(clientID)).AppendRequest(nil, request, correlation)
+	if produce, ok := request.(*kmsg.ProduceRequest); ok && produce.Acks == 0 { // it has no response
+		_, err := c.fake.Write(frame)
+		return err
 	}
-	if versions, ok := request.(*kmsg.ApiVersionsRequest); ok {
-		versions.ClusterID, versions.NodeID = nil, -1 // kfake would refuse what is meant for a broker that it is not
-		frame = encode()
+	response, err := e.respond(c, request)
+	if err != nil {
+		return err
 	}
-	response := request.ResponseKind()
-	if !e.refuses(c, request, response) {
-		if sync, ok := request.(*kmsg.SyncGroupRequest); ok {
-			if !e.addPlan(c, sync) {
-				return nil, errUnreachable
-			}
-			frame = encode()
-		}
-		if join, ok := request.(*kmsg.JoinGroupRequest); ok {
-			e.noteJoin(join, clientID)
-		}
-		raw, err := exchange(c, frame)
-		if err != nil {
-			return nil, err
-		}
-		body := kbin.Reader{Src: raw[8:]}
-		if response.IsFlexible() && key != int16(kmsg.ApiVersions) {
-			kmsg.SkipTags(&body)
-		}
-		if err := response.ReadFrom(body.Src); err != nil {
-			return nil, err
-		}
-		switch response := response.(type) {
-		case *kmsg.MetadataResponse:
-			e.describe(response)
-		case *kmsg.FindCoordinatorResponse:
-			e.nameCoordinator(request.(*kmsg.FindCoordinatorRequest), response)
-		case *kmsg.JoinGroupResponse:
-			e.nameLeader(request.(*kmsg.JoinGroupRequest).Group, response)
-		}
+	frame = binary.BigEndian.AppendUint32(make([]byte, 4, 64), uint32(c.correlation))
+	if hasHeaderTags(response) {
+		frame = append(frame, 0)
 	}
-	answer := binary.BigEndian.AppendUint32(make([]byte, 4, 64), uint32(correlation))
-	if response.IsFlexible() && key != int16(kmsg.ApiVersions) {
-		answer = append(answer, 0) // no tags
-	}
-	answer = response.AppendTo(answer)
-	binary.BigEndian.PutUint32(answer, uint32(len(answer)-4))
-	return answer, nil
+	frame = response.AppendTo(frame)
+	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
+	_, err = c.client.Write(frame)
+	return err
 }
 
-func exchange(c *connection, frame []byte) ([]byte, error) {
-	if _, err := c.fake.Write(frame); err != nil {
+// respond returns kfake's response, corrected wherever it depends on an election.
+func (e *Engine) respond(c call, request kmsg.Request) (kmsg.Response, error) {
+	if refusal := e.notCoordinator(c.broker, request); refusal != nil {
+		return refusal, nil
+	}
+	switch request := request.(type) {
+	case *kmsg.DescribeQuorumRequest:
+		return e.describeQuorum(request), nil
+	case *kmsg.DescribeConfigsRequest:
+		return describeConfigs(c, request)
+	case *kmsg.JoinGroupRequest:
+		return e.joinGroup(c, request)
+	case *kmsg.SyncGroupRequest:
+		return e.syncGroup(c, request)
+	case *kmsg.ApiVersionsRequest:
+		request.ClusterID, request.NodeID = nil, -1 // kfake rejects a node ID other than its own
+	}
+	clearLeaderEpochs(request)
+	response, err := c.forward(request)
+	if err != nil {
 		return nil, err
 	}
-	return readFrame(c.fake)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	switch response := response.(type) {
+	case *kmsg.ApiVersionsResponse:
+		advertiseQuorum(response)
+	case *kmsg.MetadataResponse:
+		e.correctMetadataLocked(response)
+	case *kmsg.DescribeTopicPartitionsResponse:
+		e.correctPartitionsLocked(response)
+	case *kmsg.DescribeClusterResponse:
+		e.correctClusterLocked(request.(*kmsg.DescribeClusterRequest), response)
+	case *kmsg.FindCoordinatorResponse:
+		e.correctCoordinatorsLocked(request.(*kmsg.FindCoordinatorRequest), response)
+	case *kmsg.DescribeGroupsResponse:
+		correctHosts(response)
+	case *kmsg.ListGroupsResponse:
+		e.correctGroupListLocked(c.broker, response)
+	}
+	return response, nil
 }
 
-// readFrame returns a request or response with its size in front.
+// forward sends a request to kfake and returns its response.
+func (c call) forward(request kmsg.Request) (kmsg.Response, error) {
+	formatter := kmsg.NewRequestFormatter(kmsg.FormatterClientID(c.clientID))
+	if _, err := c.fake.Write(formatter.AppendRequest(nil, request, c.correlation)); err != nil {
+		return nil, err
+	}
+	frame, err := readFrame(c.fake)
+	if err != nil {
+		return nil, err
+	}
+	response, body := request.ResponseKind(), kbin.Reader{Src: frame[8:]}
+	if hasHeaderTags(response) {
+		kmsg.SkipTags(&body)
+	}
+	return response, response.ReadFrom(body.Src)
+}
+
+func hasHeaderTags(response kmsg.Response) bool {
+	return response.IsFlexible() && response.Key() != int16(kmsg.ApiVersions)
+}
+
+// readFrame returns a request or response, including its length prefix.
 func readFrame(r io.Reader) ([]byte, error) {
-	size := make([]byte, 4)
-	if _, err := io.ReadFull(r, size); err != nil {
+	prefix := make([]byte, 4)
+	if _, err := io.ReadFull(r, prefix); err != nil {
 		return nil, err
 	}
-	frame := append(size, make([]byte, binary.BigEndian.Uint32(size))...)
+	size := binary.BigEndian.Uint32(prefix)
+	if size < 4 || size > maxFrame {
+		return nil, fmt.Errorf("invalid frame size %d", size)
+	}
+	frame := append(prefix, make([]byte, size)...)
 	_, err := io.ReadFull(r, frame[4:])
 	return frame, err
-}
-
-// refuses answers what a broker is asked about a group that another one coordinates.
-func (e *Engine) refuses(c *connection, request kmsg.Request, response kmsg.Response) bool {
-	refused := func(group string, code *int16) bool {
-		e.mu.Lock()
-		defer e.mu.Unlock()
-		if e.coordinatorLocked(group) == c.broker {
-			return false
-		}
-		*code = kerr.NotCoordinator.Code
-		return true
-	}
-	switch r := request.(type) {
-	case *kmsg.JoinGroupRequest:
-		return refused(r.Group, &response.(*kmsg.JoinGroupResponse).ErrorCode)
-	case *kmsg.SyncGroupRequest:
-		return refused(r.Group, &response.(*kmsg.SyncGroupResponse).ErrorCode)
-	case *kmsg.HeartbeatRequest:
-		return refused(r.Group, &response.(*kmsg.HeartbeatResponse).ErrorCode)
-	case *kmsg.LeaveGroupRequest:
-		return refused(r.Group, &response.(*kmsg.LeaveGroupResponse).ErrorCode)
-	}
-	return false
-}
-
-// describe puts the brokers and leaders into kfake's Metadata. Leader epochs stay kfake's,
-// which checks them.
-func (e *Engine) describe(response *kmsg.MetadataResponse) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	response.Brokers = nil
-	for _, b := range e.cluster.Brokers {
-		if !b.Fenced {
-			broker := kmsg.NewMetadataResponseBroker()
-			broker.NodeID, broker.Host, broker.Port = b.ID, fmt.Sprint(brokerHost, b.ID), brokerPort
-			response.Brokers = append(response.Brokers, broker)
-		}
-	}
-	response.ControllerID = predict.NoLeader
-	if e.cluster.Controller != nil {
-		response.ControllerID = *e.cluster.Controller
-	}
-	for i := range response.Topics {
-		topic := &response.Topics[i]
-		for j := range topic.Partitions {
-			p := &topic.Partitions[j]
-			at := slices.IndexFunc(e.cluster.Partitions, func(known predict.Partition) bool {
-				return topic.Topic != nil && known.Topic == *topic.Topic && known.Partition == p.Partition
-			})
-			if at < 0 {
-				continue
-			}
-			known := &e.cluster.Partitions[at]
-			p.Leader, p.Replicas, p.ISR, p.OfflineReplicas = known.Leader, known.Replicas, known.ISR, nil
-			if known.Leader == predict.NoLeader {
-				p.ErrorCode = kerr.LeaderNotAvailable.Code
-			}
-		}
-	}
-}
-
-func (e *Engine) nameCoordinator(request *kmsg.FindCoordinatorRequest, response *kmsg.FindCoordinatorResponse) {
-	if request.CoordinatorType != 0 {
-		return
-	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	name := func(group string) (id int32, host string, port int32, code int16) {
-		if id = e.coordinatorLocked(group); id == predict.NoLeader {
-			return id, "", -1, kerr.CoordinatorNotAvailable.Code
-		}
-		return id, fmt.Sprint(brokerHost, id), brokerPort, 0
-	}
-	response.NodeID, response.Host, response.Port, response.ErrorCode = name(request.CoordinatorKey)
-	for i := range response.Coordinators {
-		c := &response.Coordinators[i]
-		c.NodeID, c.Host, c.Port, c.ErrorCode = name(c.Key)
-	}
 }

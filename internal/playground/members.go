@@ -22,10 +22,25 @@ const closingTime = 2 * time.Second
 var names = []string{"ann", "bob", "cid", "dan", "eve", "fay", "gus", "hal", "ida", "jon", "kim", "leo"}
 
 func assignors() []assign.Assignor {
-	return []assign.Assignor{assign.CooperativeSticky(), assign.Sticky(), assign.RoundRobin(), assign.Range()}
+	return []assign.Assignor{assign.New("by-number", byNumber), assign.CooperativeSticky(), assign.Sticky(), assign.RoundRobin(), assign.Range()}
 }
 
-// Assignors returns the names of the assignors that a group may have, its first one first.
+// byNumber is the demo's custom assignor, the same as in examples/quickstart: partition p goes to
+// member p modulo the member count.
+func byNumber(g assign.Group) (assign.Plan, error) {
+	members := slices.SortedFunc(slices.Values(g.Members), func(a, b assign.Member) int {
+		return cmp.Compare(a.ID, b.ID)
+	})
+	plan := assign.NewPlan(g)
+	for _, topic := range g.Topics {
+		for p := range topic.Partitions {
+			plan.Give(members[int(p)%len(members)].ID, topic.Name, p)
+		}
+	}
+	return plan, nil
+}
+
+// Assignors returns the names of the assignors that a group can use. The first is the default.
 func Assignors() []string {
 	var all []string
 	for _, a := range assignors() {
@@ -57,6 +72,7 @@ type participant struct {
 	member    *member.Member
 	done      chan struct{} // closed when it does not run any more
 	condition Condition
+	leading   bool // Lead is running
 	has       []int32
 	handled   int64
 	id        string // at the coordinator
@@ -71,9 +87,10 @@ func (e *Engine) join(g *company, name string) error {
 	all := assignors()
 	assignor := all[slices.IndexFunc(all, func(a assign.Assignor) bool { return a.Name() == chosen })]
 	m, err := member.New(member.Config{
-		Group: groupName, Topics: []string{e.topic}, StopTimeout: closingTime,
+		Group: groupName, Topics: []string{e.topic}, StopTimeout: closingTime, CommitInterval: trafficPause,
 		HooksConfig: member.HooksConfig{
 			Protocols: []member.Protocol{{Assignor: assignor}},
+			Lead:      func(ctx context.Context, term member.Term) error { return e.lead(ctx, p, term) },
 			OnEvent:   func(event member.Event) { e.observe(g, p, event) },
 		},
 		Client: append(e.client(p.host, name),
@@ -109,11 +126,27 @@ func (e *Engine) join(g *company, name string) error {
 	return nil
 }
 
+// lead is the Lead function of every member.
+func (e *Engine) lead(ctx context.Context, p *participant, term member.Term) error {
+	report := func(leading bool, text string) {
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		p.leading = leading
+		if p.condition != Killed && !e.ended { // a killed process reports nothing
+			e.sayLocked(AboutLead, text)
+		}
+	}
+	report(true, fmt.Sprintf("Lead starts on %s with fencing token %d.", p.name, term.Fence().Number))
+	<-ctx.Done()
+	report(false, fmt.Sprintf("Lead stops on %s: %v.", p.name, context.Cause(ctx)))
+	return nil
+}
+
 // observe is the OnEvent of every member.
 func (e *Engine) observe(g *company, p *participant, event member.Event) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if p.condition == Killed || e.ended {
+	if p.condition == Killed || p.condition == Stopped || e.ended {
 		return
 	}
 	p.id = cmp.Or(event.Member, p.id)
@@ -131,13 +164,13 @@ func (e *Engine) observe(g *company, p *participant, event member.Event) {
 			return
 		}
 		p.has = has
-		if len(has) == 0 {
-			e.sayLocked(AboutGroup, fmt.Sprintf("%s has no partition: only one member of a group reads a partition at a time.", p.name))
+		if len(has) > 0 {
+			e.sayLocked(AboutGroup, fmt.Sprintf("%s is assigned %s.", p.name, partitionList(has)))
 		} else {
-			e.sayLocked(AboutGroup, fmt.Sprintf("%s reads %s.", p.name, partitionList(has)))
+			e.sayLocked(AboutGroup, fmt.Sprintf("%s has no partition in this generation.", p.name))
 		}
 	case member.EventFenced:
-		e.sayLocked(AboutGroup, fmt.Sprintf("%s stops reading by itself, because its coordinator has not answered it in time and others may get its partitions.", p.name))
+		e.sayLocked(AboutGroup, fmt.Sprintf("%s stops consuming, because its lease expired and its partitions may have been reassigned.", p.name))
 	}
 }
 

@@ -51,7 +51,7 @@ func On(ctx context.Context, seeds []string, dial Dialer) (*Engine, error) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.Dialer(dial), kgo.ClientID("groupctl-demo"),
 		kgo.RetryTimeout(5*time.Second), kgo.DisableClientMetrics())
 	if err != nil {
-		return nil, fmt.Errorf("the brokers %s cannot be used: %w", strings.Join(seeds, ","), err)
+		return nil, fmt.Errorf("invalid broker addresses %s: %w", strings.Join(seeds, ","), err)
 	}
 	e.real = &real{seeds: seeds, dial: dial, client: client, admin: kadm.NewClient(client), inspect: inspect.New(client, inspect.CreateInternalTopics(), inspect.SkipMinISR())}
 	// The question is asked for its error, which says in a sentence what may be wrong with the address.
@@ -88,12 +88,12 @@ func (r *real) createTopic(ctx context.Context, topic string) error {
 	removing, cancel := context.WithTimeout(uninterrupted, removalTime)
 	defer cancel()
 	if _, removal := r.admin.DeleteTopic(removing, topic); removal != nil {
-		return fmt.Errorf("%w; if it turns up yet, remove it by hand", err)
+		return fmt.Errorf("%w; if the topic appears later, delete it manually", err)
 	}
 	return err
 }
 
-// meet waits until all partitions that matter have leaders, and goes on reading who leads them.
+// meet waits until the topic has leaders and __consumer_offsets exists.
 func (e *Engine) meet(ctx context.Context) error {
 	if _, err := e.real.inspect.Coordinators(ctx, e.nameOf("billing")); err != nil { // which creates __consumer_offsets
 		return err
@@ -104,21 +104,12 @@ func (e *Engine) meet(ctx context.Context) error {
 			return err
 		}
 		if known {
-			break
+			return nil
 		}
 		if !pause(ctx, 200*time.Millisecond) {
 			return fmt.Errorf("%s has no leaders: %w", e.topic, ctx.Err())
 		}
 	}
-	e.running.Go(func() {
-		ctx, cancel := context.WithCancel(context.Background())
-		defer cancel()
-		e.running.Go(func() { <-e.closed; cancel() })
-		for pause(ctx, time.Second) {
-			_, _ = e.look(ctx) // or a second later
-		}
-	})
-	return nil
 }
 
 // look reads who leads what, and reports whether all of the topic's partitions and those of
@@ -173,46 +164,12 @@ func (e *Engine) noteRoundLocked(g *company, p *participant, event member.Event)
 		return
 	}
 	known.round.leader, known.names[p.name] = p.name, p.name
-	if before == "" {
-		e.sayLocked(AboutGroup, fmt.Sprintf("%s leads %s, because it was the first to join: it plans who reads which partition.", p.name, g.name))
-	} else {
-		e.sayLocked(AboutGroup, fmt.Sprintf("%s leads %s after %s, because the coordinator chose it of those that are left.", p.name, g.name, before))
-	}
+	e.sayLeaderLocked(g.name, p.name, before)
 }
 
-// sayWhoLocked says who is in charge, which on a real cluster is all that is to be seen of brokers.
-func (e *Engine) sayWhoLocked(about Subject) {
-	switch about {
-	case AboutController:
-		text := "These brokers do not say who the controller is."
-		if id := e.cluster.Controller; id != nil {
-			text = fmt.Sprintf("Node %d is the controller: it won the votes of a majority of the %d voters.", *id, len(e.cluster.Voters))
-		}
-		e.sayLocked(about, text)
-	case AboutPartition:
-		for _, p := range e.cluster.Partitions {
-			if p.Topic == e.topic {
-				e.sayLocked(about, fmt.Sprintf("Broker %d leads partition %d.", p.Leader, p.Partition))
-			}
-		}
-	case AboutCoordinator:
-		e.sayCoordinatorLocked(e.companies[0].name)
-	}
-}
-
-// steps returns those that can be taken.
+// steps returns the tour, on a real cluster without the steps that stop a broker.
 func (e *Engine) steps() []Step {
-	steps := Steps()
-	if e.real == nil {
-		return steps
-	}
-	steps = slices.DeleteFunc(steps, func(s Step) bool { return s.ID == "unclean" })
-	for i := range steps {
-		if s := &steps[i]; s.about != AboutGroup {
-			s.acts, s.end = nil, "No broker of a real cluster is stopped. Leave out --brokers to see who takes over."
-		}
-	}
-	return steps
+	return slices.DeleteFunc(Steps(), func(s Step) bool { return e.real != nil && s.about != AboutGroup })
 }
 
 // pause returns false if ctx ends first.
@@ -245,7 +202,7 @@ func (e *Engine) clear() error {
 	}
 	removals.Wait()
 	if err := errors.Join(errs...); err != nil {
-		return fmt.Errorf("what the demo made could not be removed, and needs your hand: %w", err)
+		return fmt.Errorf("cleanup failed; delete these manually: %w", err)
 	}
 	return nil
 }

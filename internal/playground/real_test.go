@@ -61,7 +61,7 @@ func TestATopicThatMayHaveBeenCreated(t *testing.T) {
 		says    string
 	}{
 		"created, and removed":         {nil, "cannot create the topic groupctl-demo-"},
-		"neither answered nor removed": {[]kmsg.Key{kmsg.CreateTopics, kmsg.DeleteTopics}, "remove it by hand"},
+		"neither answered nor removed": {[]kmsg.Key{kmsg.CreateTopics, kmsg.DeleteTopics}, "delete it manually"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {

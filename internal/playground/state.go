@@ -24,9 +24,10 @@ type Condition string
 
 // The conditions.
 const (
-	Up     Condition = "up"
-	Killed Condition = "killed"
-	CutOff Condition = "cut off"
+	Up      Condition = "up"
+	Killed  Condition = "killed"
+	Stopped Condition = "stopped"
+	CutOff  Condition = "disconnected"
 )
 
 // Broker is a broker, which is a voter for the controller too.
@@ -66,6 +67,7 @@ type Member struct {
 	Name       string    `json:"name"`
 	Condition  Condition `json:"condition"`
 	Leader     bool      `json:"leader"`
+	Leading    bool      `json:"leading"` // its Lead function is running
 	Partitions []int32   `json:"partitions"`
 	Handled    int64     `json:"handled"` // records
 }
@@ -73,12 +75,13 @@ type Member struct {
 // Subject is what an event is about.
 type Subject string
 
-// The subjects: the four elections, and what somebody did.
+// The subjects: the four elections, the Lead function, and actions.
 const (
 	AboutController  Subject = "controller"
 	AboutPartition   Subject = "partition"
 	AboutCoordinator Subject = "coordinator"
 	AboutGroup       Subject = "group"
+	AboutLead        Subject = "lead"
 	AboutAction      Subject = "action"
 )
 
@@ -140,6 +143,39 @@ func (e *Engine) Next(ctx context.Context, version int64) (Update, error) {
 	}
 }
 
+// Await waits until the state meets the condition, and returns it with all events that are kept.
+// The error is that of ctx, or [ErrClosed].
+func (e *Engine) Await(ctx context.Context, condition func(State) bool) (Update, error) {
+	for {
+		u, err := e.Next(ctx, 0)
+		if err != nil || condition(u.State) {
+			return u, err
+		}
+		if _, err := e.Next(ctx, u.Version); err != nil {
+			return Update{}, err
+		}
+	}
+}
+
+// Settled reports whether every group has finished rebalancing.
+func (s State) Settled() bool {
+	return !slices.ContainsFunc(s.Groups, func(g Group) bool { return !g.settled() })
+}
+
+// settled reports whether each partition has one running owner, as many members as possible own a
+// partition, and Lead is running.
+func (g Group) settled() bool {
+	running, leading := 0, false
+	var owned []int32
+	for _, m := range g.Members {
+		if m.Condition == Up {
+			running, leading, owned = running+1, leading || m.Leading, append(owned, m.Partitions...)
+		}
+	}
+	slices.Sort(owned)
+	return leading && len(owned) == partitions && len(slices.Compact(owned)) == partitions && len(readers(g)) == min(running, partitions)
+}
+
 // touchLocked wakes those who wait for a change.
 func (e *Engine) touchLocked() {
 	e.version++
@@ -180,7 +216,7 @@ func (e *Engine) stateLocked() State {
 		}
 		for _, p := range g.members {
 			group.Members = append(group.Members, Member{
-				Name: p.name, Condition: p.condition, Leader: leader == p.name,
+				Name: p.name, Condition: p.condition, Leader: leader == p.name, Leading: p.leading,
 				Partitions: append([]int32{}, p.has...), Handled: p.handled,
 			})
 		}

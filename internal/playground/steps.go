@@ -2,7 +2,7 @@ package playground
 
 import "slices"
 
-// Step is a question of the tour. It is answered by what is done to the cluster.
+// Step is one step of the tour.
 type Step struct {
 	ID       string `json:"id"`
 	Name     string `json:"name"`
@@ -13,7 +13,7 @@ type Step struct {
 
 	about Subject // of the events that answer it
 	acts  []act
-	end   string // what is to be learned
+	end   string // the explanation, in one sentence
 }
 
 // An act does something, and is over when that has had its effect.
@@ -29,57 +29,57 @@ type act struct {
 func Steps() []Step {
 	return []Step{
 		{
-			ID: "controller", Name: "Controller", Question: "Who is in charge of the cluster?", Shows: "controller", about: AboutController,
-			acts: []act{kill("Kafka runs on several servers, called brokers. One of them, the controller, decides what the others are in charge of. What if it dies?", controller)},
-			end:  "The others missed its heartbeats and voted. Whoever gets a majority is the next controller.",
+			ID: "controller", Name: "Controller", Question: "What if the controller fails?", Shows: "controller", about: AboutController,
+			acts: []act{kill("The active controller manages the cluster's metadata and elects partition leaders. It is the leader of the KRaft quorum.", controller)},
+			end:  "A majority of the KRaft voters elected a new controller in a higher epoch.",
 		},
 		{
-			ID: "partition", Name: "Partition", Question: "Who takes the records?", Shows: "orders-0", about: AboutPartition,
-			acts: []act{kill("Records are kept in partitions, each with a copy on a second broker. The leader of a partition takes its new records. What if the leader of orders-0 dies?", partitionLeader)},
-			end:  "Nobody voted: the controller took the first copy on its list that has every record.",
+			ID: "partition", Name: "Partition leader", Question: "What if a partition leader fails?", Shows: "orders-0", about: AboutPartition,
+			acts: []act{kill("Each partition of orders has two replicas. The leader handles writes, and the follower replicates them.", partitionLeader)},
+			end:  "The controller elected the first running replica in the ISR, without a vote.",
 		},
 		{
-			ID: "coordinator", Name: "Coordinator", Question: "Who looks after a group of readers?", Shows: "coordinator", about: AboutCoordinator,
-			acts: []act{kill("Programs that share the reading are a group. One broker, its coordinator, keeps who is in the group and how far it has read. What if it dies?", coordinator)},
-			end:  "The name of a group leads to a partition, and whoever leads that is the coordinator. So the next leader took over. Rename the group, and it gets another one.",
+			ID: "coordinator", Name: "Coordinator", Question: "What if the group coordinator fails?", Shows: "coordinator", about: AboutCoordinator,
+			acts: []act{kill("The coordinator is the broker that tracks a group's members and stores its committed offsets.", coordinator)},
+			end:  "The group id still hashes to the same partition of __consumer_offsets, so that partition's new leader is the coordinator.",
 		},
 		{
-			ID: "group", Name: "Group", Question: "Who shares out the reading?", Shows: "members", about: AboutGroup,
-			acts: []act{kill("Each partition is read by one member of the group. The leader of the group, a member too, plans who reads what. What if it dies?", groupLeader)},
-			end:  "The member that joined next leads now. It has planned anew, so every partition has a reader again.",
+			ID: "group", Name: "Group leader", Question: "What if the group leader fails?", Shows: "members", about: AboutGroup,
+			acts: []act{{"The group leader is the member that runs the assignor and the Lead function.", func(now State, _ []Action) Action { return groupLeader(now) }, settled}},
+			end:  "After the session timeout the coordinator picked a new leader, which ran the assignor and started Lead with a higher fencing token.",
 		},
 		{
-			ID: "idle", Name: "Idle", Question: "What if there are more members than partitions?", Shows: "members", about: AboutGroup,
+			ID: "idle", Name: "Idle member", Question: "What if there are more members than partitions?", Shows: "members", about: AboutGroup,
 			acts: []act{
-				{"There are four partitions. Add members until one has nothing to read.", addMember, settled},
-				{"Now each member reads one partition. What does the next one get?", addMember, settled},
-				{"Nothing: it is idle. But what if one of the others dies?", killReader, settled},
+				{"The topic has four partitions. Add members until one is idle.", addMember, settled},
+				{"Each member now owns one partition. Add another member.", addMember, settled},
+				{"One member is idle. Stop a member that owns a partition.", stopReader, settled},
 			},
-			end: "The idle member took over. That is what it is there for.",
+			end: "A partition has one owner per group, so the extra member was idle until another member left.",
 		},
 		{
-			ID: "subscribe", Name: "Second group", Question: "What if two programs need every record?", Shows: "members", about: AboutGroup,
-			acts: []act{{"The members of a group share the records. A program that needs all of them gets a group of its own.", addGroup, func(_, now State, _ Action) bool {
-				return len(readers(now.Groups[len(now.Groups)-1])) > 0
+			ID: "subscribe", Name: "Second group", Question: "What if two applications need every record?", Shows: "members", about: AboutGroup,
+			acts: []act{{"The members of a group share the records. An application that needs every record uses its own group.", addGroup, func(before, now State, _ Action) bool {
+				return len(now.Groups) > len(before.Groups) && now.Groups[len(now.Groups)-1].settled()
 			}}},
-			end: "Both groups read every record, each at its own pace: publish/subscribe between groups, a shared queue within one.",
+			end: "Each group owns every partition and has its own offsets: publish/subscribe across groups, load balancing within a group.",
 		},
 		{
-			ID: "unclean", Name: "Unclean", Question: "What if no complete copy is left?", Shows: "orders-0", about: AboutPartition,
+			ID: "unclean", Name: "Unclean election", Question: "What if no in-sync replica is left?", Shows: "orders-0", about: AboutPartition,
 			acts: []act{
-				{"A leader has to have every record. First stop the second copy of orders-0, so that it misses some.", killFollower, func(_, now State, _ Action) bool { return len(now.Partitions[0].InSync) == 1 }},
-				{"Only one complete copy is left. Now stop that too.", func(now State, _ []Action) Action { return partitionLeader(now) }, func(_, now State, _ Action) bool { return now.Partitions[0].Leader == nil }},
-				{"Nobody can write to orders-0. Bring back the copy that missed records.", func(_ State, done []Action) Action { return Action{Do: Revive, Broker: done[0].Broker} }, func(_, now State, done Action) bool {
+				{"Only an in-sync replica can become the leader. Kill the follower of orders-0 so that it falls behind.", killFollower, func(_, now State, _ Action) bool { return len(now.Partitions[0].InSync) == 1 }},
+				{"The leader is the only in-sync replica. Kill it too.", func(now State, _ []Action) Action { return partitionLeader(now) }, func(_, now State, _ Action) bool { return now.Partitions[0].Leader == nil }},
+				{"orders-0 is offline. Restart the out-of-sync replica.", func(_ State, done []Action) Action { return Action{Do: Revive, Broker: done[0].Broker} }, func(_, now State, done Action) bool {
 					return slices.ContainsFunc(now.Brokers, func(b Broker) bool { return b.ID == done.Broker && b.Condition == Up })
 				}},
-				{"It may not lead, because records would be lost. Wait for the other broker, or give those records up.", func(State, []Action) Action { return Action{Do: AllowUnclean, On: true} }, func(_, now State, _ Action) bool { return now.Partitions[0].Leader != nil }},
+				{"The partition stays offline, because electing this replica would lose records. Wait for the former leader, or accept the loss.", func(State, []Action) Action { return Action{Do: AllowUnclean, On: true} }, func(_, now State, _ Action) bool { return now.Partitions[0].Leader != nil }},
 			},
-			end: "Kafka works again, and the records that only the other broker has are given up. So Kafka does this only if it is allowed to.",
+			end: "An unclean election brought the partition back online, but the records that only the former leader had are lost.",
 		},
 	}
 }
 
-// kill stops the one who holds an office, and is over when somebody else does.
+// kill stops the broker that has a role, and is over when another broker has it.
 func kill(say string, holder func(State) Action) act {
 	return act{say, func(now State, _ []Action) Action { return holder(now) }, func(_, now State, done Action) bool {
 		next := holder(now)
@@ -127,10 +127,10 @@ func killFollower(s State, _ []Action) Action {
 
 func addMember(s State, _ []Action) Action { return Action{Do: AddMember, Group: s.Groups[0].Name} }
 
-func killReader(s State, _ []Action) Action {
+func stopReader(s State, _ []Action) Action {
 	for _, m := range readers(s.Groups[0]) {
 		if !m.Leader {
-			return Action{Do: Kill, Member: m.Name}
+			return Action{Do: Stop, Member: m.Name}
 		}
 	}
 	return Action{}
@@ -148,13 +148,7 @@ func readers(g Group) []Member {
 	return slices.DeleteFunc(slices.Clone(g.Members), func(m Member) bool { return m.Condition != Up || len(m.Partitions) == 0 })
 }
 
-// settled reports whether the first group has planned again, and as many members read as can.
+// settled reports whether the first group has completed a rebalance since the action.
 func settled(before, now State, _ Action) bool {
-	up := 0
-	for _, m := range now.Groups[0].Members {
-		if m.Condition == Up {
-			up++
-		}
-	}
-	return now.Groups[0].Generation > before.Groups[0].Generation && len(readers(now.Groups[0])) == min(up, len(now.Partitions))
+	return now.Groups[0].Generation > before.Groups[0].Generation && now.Groups[0].settled()
 }

@@ -34,14 +34,14 @@ func (g *guide) lookLocked(steps []Step, now State, events []Event) Tour {
 	if g.over < len(g.done) && step.acts[g.over].over(g.before, now, g.done[g.over]) {
 		g.over++
 	}
-	t := Tour{Step: step.ID, Say: step.end, Next: "Next question", Told: []string{}}
+	t := Tour{Step: step.ID, Say: step.end, Next: "Next step", Told: []string{}}
 	t.Ended = g.over == len(step.acts)
 	t.Waits = g.over < len(g.done)
 	switch {
 	case t.Ended && g.step == len(steps)-1:
-		t.Next = "Begin again"
+		t.Next = "Restart the tour"
 	case t.Waits:
-		t.Say, t.Next = step.acts[g.over].say, "Watch…"
+		t.Say, t.Next = step.acts[g.over].say, "Waiting…"
 		if time.Now().After(g.late) {
 			t.Waits, t.Next = false, StartAll
 		}
@@ -58,26 +58,28 @@ func (g *guide) lookLocked(steps []Step, now State, events []Event) Tour {
 }
 
 // StartAll is [Tour.Next] if nobody can be elected, because too many were stopped.
-const StartAll = "Start everything again"
+const StartAll = "Restart everything"
 
 // String says what the action does, for a button; "" if it does nothing.
 func (a Action) String() string {
 	switch a.Do {
+	case Stop:
+		return "Stop " + a.Member + " gracefully"
 	case Kill, Revive:
 		who := a.Member
 		if a.Broker != 0 {
 			who = fmt.Sprintf("broker %d", a.Broker)
 		}
 		if a.Do == Revive {
-			return "Start " + who + " again"
+			return "Restart " + who
 		}
 		return "Kill " + who
 	case AddMember:
 		return "Add a member"
 	case AddGroup:
-		return "Start the group " + a.Group
+		return "Start group " + a.Group
 	case AllowUnclean:
-		return "Allow unclean elections"
+		return "Enable unclean leader election"
 	}
 	return string(a.Do)
 }
@@ -129,9 +131,6 @@ func (e *Engine) visit(id string) error {
 	e.mu.Lock()
 	now := e.stateLocked()
 	e.guide = guide{step: at}
-	if e.real != nil {
-		e.sayWhoLocked(e.steps()[at].about)
-	}
 	e.touchLocked()
 	e.mu.Unlock()
 	if now.Unclean {

@@ -1,4 +1,5 @@
-// Package demo is `groupctl demo`: the tour of the playground, as text.
+// Package demo is `groupctl demo`: it runs the playground's tour, and prints what groupctl's own
+// commands report before and after each action.
 package demo
 
 import (
@@ -12,55 +13,60 @@ import (
 	"github.com/groupkit/groupkit/internal/playground"
 )
 
-// Options say where the demo plays and how it is told.
+// Options configure the cluster and the output of the demo.
 type Options struct {
-	// Brokers are the addresses of a real cluster. Without any, five brokers are started in this
-	// process.
+	// Brokers are the addresses of a real cluster. If empty, an embedded cluster is started.
 	Brokers []string
-	// Reach is how long to try to reach real brokers.
+	// Reach is the timeout for connecting to a real cluster.
 	Reach time.Duration
-	// Dial connects to real brokers; nil means over the network of this machine.
+	// Dial connects to real brokers; nil means TCP.
 	Dial playground.Dialer
-	// Out gets the text, Colour says whether it takes escape codes.
+	// Groupctl runs the inspector's commands.
+	Groupctl Groupctl
+	// Out receives the text, with ANSI escape codes if Colour is set.
 	Out    io.Writer
 	Colour bool
 }
 
-// rest is a pause for what follows from an election, and for the reader.
-const rest = time.Second
+// Groupctl runs a groupctl command against a cluster, and returns what it printed.
+type Groupctl func(ctx context.Context, seeds []string, dial playground.Dialer, args ...string) (stdout, stderr string)
 
-// Run takes the tour and returns whether every step was seen to happen. The error is for what keeps it
-// from beginning or from cleaning up.
+// A demo is one run.
+type demo struct {
+	text
+	engine   *playground.Engine
+	groupctl Groupctl
+}
+
+// Run runs the demo and reports whether every step had its expected effect. It returns an error if
+// the demo cannot start, write its output or clean up.
 func Run(ctx context.Context, options Options) (seen bool, err error) {
-	e, err := open(ctx, options)
+	began := time.Now()
+	engine, err := open(ctx, options)
 	if err != nil {
 		return false, err
 	}
-	t := &text{out: options.Out, colour: options.Colour}
-	t.line(bold, "Kafka's elections")
+	d := &demo{text{out: options.Out, colour: options.Colour}, engine, options.Groupctl}
 	if len(options.Brokers) == 0 {
-		t.wrap("", "", "A small Kafka runs in this process: five brokers, and the group billing. One leader after the other is stopped, to see who takes over.")
+		d.wrap(dim, "", "Using an embedded five-broker cluster. It is an emulation, not Apache Kafka; add -b HOST:PORT to use a real cluster.")
 	} else {
-		t.wrap("", "", "The demo makes a topic and groups on your cluster, and removes them at the end. It stops members of its own, and no broker.")
+		d.wrap(dim, "", "Using your cluster, with a temporary topic and groups. The steps that stop a broker are skipped.")
 	}
-	began := time.Now()
-	steps, missing := 0, e.Begin(ctx)
-	if missing == nil {
-		steps, missing = t.tour(ctx, e)
-	}
-	err = e.Close()
+	steps, failure := d.tour(ctx)
+	err = engine.Close()
 	switch {
-	case t.err != nil:
-		return false, errors.Join(fmt.Errorf("cannot write what happens: %w", t.err), err)
-	case errors.Is(missing, context.Canceled):
-		t.line(red, "\nInterrupted.")
-	case missing != nil:
-		t.line(red, "\nNot seen to the end: "+missing.Error())
+	case d.err != nil:
+		return false, errors.Join(fmt.Errorf("cannot write the output: %w", d.err), err)
+	case errors.Is(failure, context.Canceled):
+		d.line(red, "\nInterrupted.")
+	case failure != nil:
+		d.line(red, "\nThe demo failed: "+failure.Error())
 	case err == nil:
-		t.line(bold, fmt.Sprintf("\nAll %d steps were seen to happen, in %.0f seconds.", steps, time.Since(began).Seconds()))
-		t.line("", "To stop others yourself: groupctl demo --web")
+		d.line(bold, fmt.Sprintf("\nCompleted all %d steps in %.0f seconds.", steps, time.Since(began).Seconds()))
+		d.line("", "The assignor and Lead are in examples/quickstart. To stop brokers and members")
+		d.line("", "yourself, run: groupctl demo --web")
 	}
-	return missing == nil && err == nil, err
+	return failure == nil && err == nil, err
 }
 
 func open(ctx context.Context, options Options) (*playground.Engine, error) {
@@ -76,46 +82,125 @@ func open(ctx context.Context, options Options) (*playground.Engine, error) {
 	return playground.On(ctx, options.Brokers, dial)
 }
 
-// tour takes all steps, and returns how many there are. The error says what was not seen.
-func (t *text) tour(ctx context.Context, e *playground.Engine) (int, error) {
-	u, err := e.Next(ctx, 0)
+// tour prints the initial state, runs all steps and returns their number.
+func (d *demo) tour(ctx context.Context) (int, error) {
+	d.line(bold, "\nThree members, a custom assignor and a leader hook")
+	if err := d.engine.Begin(ctx); err != nil {
+		return 0, err
+	}
+	u, err := d.engine.Next(ctx, 0)
 	if err != nil {
 		return 0, err
 	}
-	t.events(u)
-	steps, at, said := u.Steps, -1, ""
-	err = e.Do(ctx, playground.Action{Do: playground.Visit, To: steps[0].ID})
-	for err == nil && t.err == nil {
-		if u, err = e.Next(ctx, u.Version); err != nil {
-			break
-		}
-		tour := u.State.Tour
-		if at < 0 || steps[at].ID != tour.Step {
-			at, said = at+1, ""
-			t.line(bold, fmt.Sprintf("\n%d. %s", at+1, steps[at].Question))
-		}
-		t.events(u)
-		switch {
-		case tour.Next == playground.StartAll:
-			return 0, errors.New("nobody was elected")
-		case tour.Waits:
-			continue
-		case tour.Say != said: // what else follows is shown first
-			said = tour.Say
-			select {
-			case <-ctx.Done():
-			case <-time.After(rest):
-			}
-			continue
-		}
-		t.wrap(dim, "    ", tour.Say)
-		if tour.Ended && at == len(steps)-1 {
-			return len(steps), nil
-		}
-		if !tour.Ended {
-			t.line(bold, "  → "+tour.Next)
-		}
-		err = e.Do(ctx, playground.Action{Do: playground.GoOn})
+	if err := d.overview(ctx, u); err != nil {
+		return 0, err
 	}
-	return 0, err
+	for i, step := range u.Steps {
+		d.line(bold, fmt.Sprintf("\n%d. %s", i+1, step.Question))
+		if err := d.step(ctx, step); err != nil {
+			return 0, fmt.Errorf("step %d: %w", i+1, err)
+		}
+	}
+	return len(u.Steps), nil
+}
+
+// overview prints the complete output of the four commands.
+func (d *demo) overview(ctx context.Context, u playground.Update) error {
+	group, topic := u.State.Groups[0], u.State.Partitions[0].Topic
+	d.wrap("", "", fmt.Sprintf("ann, bob and cid consume %s in the group %s. The group leader runs the custom assignor %s, which gives partition p to member p mod n, and the Lead function.",
+		topic, group.Name, group.Assignor))
+	d.leadEvents(u)
+	for _, args := range [][]string{
+		{"group", "coordinator", group.Name},
+		{"cluster", "controller"},
+		{"topic", "leaders", topic},
+		{"group", "describe", group.Name},
+	} {
+		// A real cluster may not support or authorize a command. Its error is part of the output.
+		stdout, stderr := d.groupctl(ctx, d.engine.Seeds(), d.engine.Dial, args...)
+		if err := errors.Join(ctx.Err(), d.err); err != nil {
+			return err
+		}
+		d.line("", "")
+		d.command(args)
+		d.verbatim(stdout + stderr)
+	}
+	return nil
+}
+
+// step applies the actions of one step, and prints the rows that each of them changes.
+func (d *demo) step(ctx context.Context, step playground.Step) error {
+	if err := d.engine.Do(ctx, playground.Action{Do: playground.Visit, To: step.ID}); err != nil {
+		return err
+	}
+	u, err := d.await(ctx, playground.State.Settled) // a member stopped in the last step rejoins
+	if err != nil {
+		return err
+	}
+	view := viewOf(step.ID, u.State)
+	before, err := d.inspect(ctx, view, func(snapshot) bool { return true })
+	if err != nil {
+		return err
+	}
+	for shown := false; !u.State.Tour.Ended; shown = true {
+		if d.err != nil {
+			return d.err
+		}
+		if step.ID == "unclean" { // the purpose of its actions is not obvious
+			d.wrap(dim, "  ", u.State.Tour.Say)
+		}
+		d.line("", "  → "+u.State.Tour.Next)
+		if u, err = d.act(ctx); err != nil {
+			return err
+		}
+		if next := viewOf(step.ID, u.State); !next.equal(view) {
+			view, before = next, snapshot{} // a new group has no earlier rows
+		}
+		after, err := d.inspect(ctx, view, func(now snapshot) bool { return len(changes(before.rows, now.rows)) > 0 })
+		if err != nil {
+			return err
+		}
+		d.leadEvents(u)
+		if !shown {
+			d.command(view.args)
+		}
+		d.diff(view.columns, changes(before.rows, after.rows))
+		d.verbatim(after.warnings)
+		before = after
+	}
+	d.wrap("", "  ", u.State.Tour.Say)
+	return nil
+}
+
+// act applies the tour's next action, and returns the state and the events once it has taken effect.
+func (d *demo) act(ctx context.Context) (playground.Update, error) {
+	before, err := d.engine.Next(ctx, 0)
+	if err == nil {
+		err = d.engine.Do(ctx, playground.Action{Do: playground.GoOn})
+	}
+	if err == nil {
+		_, err = d.await(ctx, func(s playground.State) bool { return !s.Tour.Waits })
+	}
+	if err != nil {
+		return playground.Update{}, err
+	}
+	u, err := d.engine.Next(ctx, before.Version)
+	if err == nil && u.State.Tour.Next == playground.StartAll {
+		err = fmt.Errorf("%q did not have its expected effect in time", before.State.Tour.Next)
+	}
+	return u, err
+}
+
+func (d *demo) await(ctx context.Context, condition func(playground.State) bool) (playground.Update, error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	return d.engine.Await(ctx, condition)
+}
+
+func (d *demo) leadEvents(u playground.Update) {
+	for _, event := range u.Events {
+		if event.About == playground.AboutLead {
+			d.wrap(green, "  ", event.Text)
+		}
+	}
 }

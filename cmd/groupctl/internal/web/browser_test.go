@@ -17,7 +17,7 @@ import (
 
 func TestInABrowser(t *testing.T) { tour(t, browsertest.Start(t).Visit(serve(t))) }
 
-// TestPictureOfTheDocs takes the picture in docs/concepts/elections.md anew, with GROUPKIT_DOCS=1.
+// TestPictureOfTheDocs regenerates the screenshot of the README and the manual, with GROUPKIT_DOCS=1.
 func TestPictureOfTheDocs(t *testing.T) {
 	if os.Getenv("GROUPKIT_DOCS") == "" {
 		t.Skip("GROUPKIT_DOCS=1 takes the picture of docs/concepts/elections.md")
@@ -100,7 +100,7 @@ func tour(t *testing.T, tab *browsertest.Tab) {
 		wait(t, tab, "the step "+step.name, fmt.Sprintf(`step == %q && state.brokers.every(b => b.condition == 'up')`, step.name))
 		tab.Eval(fmt.Sprintf(`(window.victim = %s, String(victim))`, step.who), &text)
 		tab.Press("Enter")
-		wait(t, tab, "the successor of the "+step.name, fmt.Sprintf(`(now => now != null && now != victim)(%s) && $('#go').textContent == 'Next question'`, step.who))
+		wait(t, tab, "the successor of the "+step.name, fmt.Sprintf(`(now => now != null && now != victim)(%s) && $('#go').textContent == 'Next step'`, step.who))
 		if tab.Eval(`$('#told').textContent`, &text); !strings.Contains(text, "because") && !strings.Contains(text, "won the votes") {
 			t.Errorf("%s: the page does not say why: %s", step.name, text)
 		}

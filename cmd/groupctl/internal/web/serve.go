@@ -46,7 +46,7 @@ func Handler(e *playground.Engine, address string) http.Handler {
 	mux.HandleFunc("POST /do", func(w http.ResponseWriter, r *http.Request) {
 		var action playground.Action
 		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 4096)).Decode(&action); err != nil {
-			http.Error(w, "the action cannot be read: "+err.Error(), http.StatusBadRequest)
+			http.Error(w, "invalid action: "+err.Error(), http.StatusBadRequest)
 			return
 		}
 		switch err := e.Do(r.Context(), action); {
@@ -61,7 +61,7 @@ func Handler(e *playground.Engine, address string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		origin, site := r.Header.Get("Origin"), r.Header.Get("Sec-Fetch-Site")
 		if r.Host != address || origin != "" && origin != "http://"+address || site != "" && site != "same-origin" && site != "none" {
-			http.Error(w, "only the page itself is answered; open it at http://"+address+"/", http.StatusForbidden)
+			http.Error(w, "cross-origin requests are refused; open the page at http://"+address+"/", http.StatusForbidden)
 			return
 		}
 		w.Header().Set("Cache-Control", "no-store")

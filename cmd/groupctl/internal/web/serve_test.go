@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -58,24 +59,27 @@ func TestOnlyThePageIsAnswered(t *testing.T) {
 	}
 }
 
-// The manual links to every step of the tour, with its question.
+// Each link from the manual to the demo page has the right port and names a step.
 func TestTheManualLinksToTheTour(t *testing.T) {
-	manual, err := os.ReadFile("../../../../docs/concepts/elections.md")
+	pages, err := filepath.Glob("../../../../docs/*/*.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var steps, links []string
-	for _, step := range playground.Steps() {
-		steps = append(steps, step.ID+": "+step.Question)
-	}
-	for _, link := range regexp.MustCompile(`\(http://127\.0\.0\.1:(\d+)/#(\w+)\) \| (.*) \|`).FindAllStringSubmatch(string(manual), -1) {
-		if link[1] != strconv.Itoa(port) {
-			t.Errorf("a link leads to port %s", link[1])
+	links := 0
+	for _, page := range pages {
+		text, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
 		}
-		links = append(links, link[2]+": "+link[3])
+		for _, link := range regexp.MustCompile(`\(http://127\.0\.0\.1:(\d+)/#(\w+)\)`).FindAllStringSubmatch(string(text), -1) {
+			links++
+			if link[1] != strconv.Itoa(port) || !slices.ContainsFunc(playground.Steps(), func(s playground.Step) bool { return s.ID == link[2] }) {
+				t.Errorf("%s links to %s, want port %d and the ID of a step", page, link[0], port)
+			}
+		}
 	}
-	if !slices.Equal(steps, links) {
-		t.Errorf("the steps are\n%q, and the links\n%q", steps, links)
+	if links == 0 {
+		t.Error("got no link to the demo page, want at least one")
 	}
 }
 

@@ -1,5 +1,5 @@
 'use strict';
-const gone = 'groupctl does not run any more. Start it again, and this page goes on.';
+const gone = 'groupctl has stopped. Restart it and this page will reconnect.';
 // engine is the page's way to the playground, which runs in groupctl. As WebAssembly it has the same
 // two functions: act returns why an action was refused, or ''; updates calls show with each update,
 // and fail with a sentence if there are no more.

@@ -18,7 +18,7 @@ async function act(action) {
 }
 
 // switches are the buttons of a broker or member. The first keeps its key, and so the focus.
-const switches = (condition, who) => (condition == 'up' ? [['kill', 'Kill'], ['cut', 'Cut off']] : [['start', 'Start']]).map(([verb, textContent], i) =>
+const switches = (condition, who) => (condition == 'up' ? [['kill', 'Kill'], ['cut', 'Disconnect']] : [['start', 'Start']]).map(([verb, textContent], i) =>
   make('button', {textContent, ariaLabel: `${textContent} ${who.broker ? 'broker ' : ''}${Object.values(who)}`, data: {key: `${i} ${Object.values(who)}`}, onclick: () => act({do: verb, ...who})}));
 
 // redraw replaces what is in a place. The focus stays, and who is in charge glides there from where
@@ -41,10 +41,10 @@ function redraw(place, ...children) {
 
 // A row of the table says who is in charge of something, and who can take over.
 function row({key, name, leader, replicas, inSync}) {
-  return make('tr', {data: {row: key}}, make('th', {scope: 'row', title: name}, make('span', {className: 'name', textContent: name}), leader == null ? make('small', {className: 'bad', textContent: 'nobody'}) : null),
+  return make('tr', {data: {row: key}}, make('th', {scope: 'row', title: name}, make('span', {className: 'name', textContent: name}), leader == null ? make('small', {className: 'bad', textContent: 'no leader'}) : null),
     state.brokers.map(b => {
-      const [className, text] = b.id == leader ? ['mark leads', 'in charge'] : !replicas.includes(b.id) ? []
-        : b.condition == 'up' && inSync.includes(b.id) ? ['mark', 'can take over'] : ['mark barred', 'cannot take over now'];
+      const [className, text] = b.id == leader ? ['mark leads', 'leader'] : !replicas.includes(b.id) ? []
+        : b.condition == 'up' && inSync.includes(b.id) ? ['mark', 'eligible'] : ['mark barred', 'not eligible'];
       return make('td', {className: b.condition == 'up' ? '' : 'down'},
         text ? make('span', {className, role: 'img', ariaLabel: text, title: text, data: b.id == leader ? {glide: key} : {}}) : null);
     }));
@@ -56,9 +56,9 @@ function drawBrokers() {
   redraw($('#brokers'),
     make('thead', {}, make('tr', {}, make('th', {textContent: 'Broker'}), state.brokers.map(b => make('th', {scope: 'col', className: b.condition == 'up' ? '' : 'down'},
       make('b', {textContent: b.id}), make('small', {className: 'bad', textContent: b.condition == 'up' ? '' : b.condition}))))),
-    part('One broker decides for all', [{key: 'controller', name: 'Controller', leader: state.brokers.find(b => b.controller)?.id, replicas: all, inSync: all}]),
-    part('One broker takes the records of each partition', state.partitions.map(p => ({...p, key: `${p.topic}-${p.number}`, name: `${p.topic}-${p.number}`}))),
-    part('One broker coordinates each group', state.groups.map(g => ({...g, key: `group ${g.name}`, leader: g.coordinator}))),
+    part('KRaft quorum', [{key: 'controller', name: 'Controller', leader: state.brokers.find(b => b.controller)?.id, replicas: all, inSync: all}]),
+    part('Partition leaders', state.partitions.map(p => ({...p, key: `${p.topic}-${p.number}`, name: `${p.topic}-${p.number}`}))),
+    part('Group coordinators', state.groups.map(g => ({...g, key: `group ${g.name}`, leader: g.coordinator}))),
     make('tfoot', {}, make('tr', {}, make('td'), state.brokers.map(b => make('td', {}, switches(b.condition, {broker: b.id}))))));
 }
 
@@ -68,7 +68,7 @@ const lane = (group, number) => make('span', {className: 'lane', data: {glide: `
 
 const memberOf = group => m => make('li', {className: m.condition == 'up' ? '' : 'down'},
   make('strong', {textContent: m.name}),
-  make('span', {className: 'what'}, m.leader ? make('span', {className: 'badge', textContent: 'leader'}) : null,
+  make('span', {className: 'what'}, m.leader ? make('span', {className: 'badge', textContent: m.leading ? 'leader, runs Lead' : 'leader'}) : null,
     m.condition == 'up' ? null : make('span', {className: 'bad', textContent: m.condition}),
     m.condition == 'up' && !m.partitions.length ? make('span', {className: 'quiet', textContent: 'idle'}) : null),
   make('span', {className: 'lanes'}, m.partitions.map(number => lane(group, number))),
@@ -98,7 +98,7 @@ function drawGroups() {
     all[i].querySelector('select').value = g.assignor;
     const coordinator = state.brokers.find(b => b.id == g.coordinator);
     all[i].querySelector('.path').replaceChildren(...[g.name, `hash ${g.hash}`, `partition ${g.partition} of ${g.of} of __consumer_offsets`,
-      !coordinator ? 'led by nobody, so there is no coordinator' : `led by broker ${coordinator.id}, ${coordinator.condition == 'up' ? 'the coordinator' : `which is ${coordinator.condition}`}`].map(textContent => make('li', {textContent})));
+      !coordinator ? 'no leader, so no coordinator' : `led by broker ${coordinator.id}, ${coordinator.condition == 'up' ? 'the coordinator' : `which is ${coordinator.condition}`}`].map(textContent => make('li', {textContent})));
     redraw(all[i].querySelector('.members'), ...g.members.map(memberOf(g)));
   });
 }
@@ -113,7 +113,7 @@ function flow() {
       const element = document.querySelector(`[data-lane="${CSS.escape(key)}"]`);
       if (!element) return;
       const count = element.querySelector('.count');
-      count.textContent = waiting > 9 ? `${waiting} waiting` : `${read} read`;
+      count.textContent = waiting > 9 ? `lag ${waiting}` : `offset ${read}`;
       count.classList.toggle('waiting', waiting > 9);
       for (let i = 0; i < new_ && !still.matches && !document.hidden; i++) {
         const dot = make('i');

@@ -10,6 +10,6 @@ const engine = {
   }),
   updates: (show, fail) => {
     worker.onmessage = message => show(JSON.parse(message.data));
-    worker.onerror = error => fail(`The engine does not run: ${error.message}`);
+    worker.onerror = error => fail(`The emulator failed: ${error.message}`);
   },
 };

@@ -8,5 +8,5 @@ importScripts('wasm_exec.js');
   const program = await new Response(file.body.pipeThrough(new DecompressionStream('gzip'))).arrayBuffer();
   const go = new Go(), {instance} = await WebAssembly.instantiate(program, go.importObject);
   await go.run(instance);
-  throw new Error('it has ended');
+  throw new Error('it exited');
 })().catch(error => setTimeout(() => { throw error; })); // so that the page hears of it
