@@ -10,13 +10,17 @@ PLUGINS := plugin/otel plugin/prom
 # Modules whose code is checked.
 MODULES := . integration simulate bench tools $(PLUGINS)
 
-.PHONY: help demo playground test unit unit-race unit-modules simulate fuzz integration full predict soak lint bench bench-deploy bench-inspect cost
+.PHONY: help demo kafka playground test unit unit-race unit-modules simulate fuzz integration full predict soak lint bench bench-deploy bench-inspect cost
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | expand -t 14
 
-demo: ## stop the leaders of a small Kafka in this process, and see who takes over
+demo: ## a custom assignor, the leader hook and the inspector, on an embedded cluster
 	go run ./cmd/groupctl demo
+
+kafka: PORT = 9092
+kafka: ## a real three-broker Kafka on localhost:9092 until Ctrl-C; PORT= picks another port
+	integration/engine.sh run -- integration/kafka/run.sh -port $(PORT)
 
 # Where the page is built; the folder is replaced.
 PLAYGROUND ?= playground

@@ -78,6 +78,9 @@ func (e *engine) startNode(ctx context.Context, spec nodeSpec, id int32) (*node,
 		if chosen, err = spec.config.freePorts(); err != nil {
 			break
 		}
+		if id == 1 && spec.config.firstPort != 0 {
+			chosen.external = spec.config.firstPort
+		}
 		var started *node
 		if started, err = e.tryNode(ctx, spec, id, chosen); err == nil {
 			return started, nil

@@ -14,6 +14,7 @@ type Option func(*config)
 type config struct {
 	nodes          int
 	version        string
+	firstPort      int
 	zookeeper      bool
 	zookeeperTLS   *ZooKeeperTLS
 	dynamicQuorum  bool
@@ -33,6 +34,11 @@ func WithNodes(n int) Option {
 // [image.DefaultVersion].
 func WithVersion(version string) Option {
 	return func(c *config) { c.version = version }
+}
+
+// WithFirstPort publishes node 1 on this port instead of a free one.
+func WithFirstPort(port int) Option {
+	return func(c *config) { c.firstPort = port }
 }
 
 // WithZooKeeper runs the cluster with one ZooKeeper server instead of KRaft, in a version
