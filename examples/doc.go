@@ -1,8 +1,7 @@
-// Package examples holds small programs, one in each folder, to be copied and changed.
-// Begin with consume. The others show what the leader of a group is good for, and
-// the pages in docs/library link to them.
+// Package examples holds small programs, one per folder, to copy and adapt. Start with quickstart,
+// which has a custom assignor and a leader hook, or consume, which is a minimal consumer.
 //
-// They look for a cluster at localhost:9092, or at -brokers, and the topic has to exist;
-// `go run ./examples/broker` starts one in memory that has it. `go run ./examples/NAME -help`
-// lists the flags.
+// The programs connect to localhost:9092, or to the address in -brokers, and their topics must
+// exist. `go run ./examples/broker` serves an emulated cluster with those topics, and `make kafka` a
+// real one. `go run ./examples/NAME -help` lists a program's flags.
 package examples

@@ -5,17 +5,23 @@ import (
 	"testing"
 )
 
-func TestConsumePrintsTheOrdersOfBroker(t *testing.T) {
-	t.Parallel()
+// startBroker starts examples/broker and returns its address.
+func startBroker(t *testing.T) (address string) {
+	t.Helper()
 	broker := launch(t, "broker", "-port", "0")
-	var address string
-	eventually(t, "the broker says where it is", func() bool {
-		line, ok := broker.says("^Kafka is at ")
+	eventually(t, "the broker prints its address", func() bool {
+		line, ok := broker.says("^Emulated Kafka cluster at ")
 		if ok {
-			address = strings.Fields(line)[3]
+			address = strings.Fields(line)[4]
 		}
 		return ok
 	})
+	return address
+}
+
+func TestConsumePrintsTheOrdersOfBroker(t *testing.T) {
+	t.Parallel()
+	address := startBroker(t)
 	consume := startAt(t, address, "consume")
 	for _, order := range []string{"^order 1$", "^order 2$"} {
 		eventually(t, order, func() bool { _, ok := consume.says(order); return ok })

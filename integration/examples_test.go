@@ -2,9 +2,14 @@ package integration
 
 import (
 	"bufio"
+	"fmt"
+	"net"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -77,5 +82,94 @@ func TestExamplesRunOnRealKafka(t *testing.T) {
 				t.Errorf("it ended with %v, and never said %v, but:\n%s", err, missing, strings.Join(said, "\n"))
 			}
 		})
+	}
+}
+
+// TestReadmeOnRealKafka follows the README: `make kafka`, two members of examples/quickstart, and the
+// commands of its console block. With GROUPKIT_DOCS=1 it rewrites their output. Otherwise the tables
+// must have the same headers.
+func TestReadmeOnRealKafka(t *testing.T) {
+	cluster.Full(t)
+	t.Parallel()
+	binaries := t.TempDir() + string(filepath.Separator)
+	for folder, packages := range map[string][]string{".": {"./kafka"}, "..": {"./examples/quickstart", "./cmd/groupctl"}} {
+		build := exec.Command("go", append([]string{"build", "-C", folder, "-buildvcs=false", "-o", binaries}, packages...)...)
+		if out, err := build.CombinedOutput(); err != nil {
+			t.Fatalf("build %v: %v: %s", packages, err, out)
+		}
+	}
+	free, err := net.Listen("tcp4", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	free.Close()
+	address := free.Addr().String()
+	runUntilCleanup(t, "Apache Kafka is ready at "+address, binaries+"kafka", "-port", strconv.Itoa(free.Addr().(*net.TCPAddr).Port))
+	runUntilCleanup(t, "leading with fencing token", binaries+"quickstart", "-brokers", address)
+	runUntilCleanup(t, ": order ", binaries+"quickstart", "-brokers", address)
+
+	readme, err := os.ReadFile("../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	block := regexp.MustCompile("(?ms)^```console\n(.*?)^```$").FindSubmatch(readme)
+	if block == nil {
+		t.Fatal("README.md has no console block")
+	}
+	shown := string(block[1])
+	var outputs []string
+	for _, command := range regexp.MustCompile(`(?m)^\$ groupctl -b localhost:9092 (.*)$`).FindAllStringSubmatch(shown, -1) {
+		eventually(t, command[0]+" reports a settled group and no warning", func() (bool, string) {
+			out, err := exec.Command(binaries+"groupctl", append([]string{"-b", address}, strings.Fields(command[1])...)...).CombinedOutput()
+			// Old records and missing commits add columns.
+			if err != nil || regexp.MustCompile(`groupctl:|Rebalance| AGE | UNCOMMITTED`).Match(out) {
+				return false, fmt.Sprint(err, string(out))
+			}
+			outputs = append(outputs, command[0]+"\n"+string(out))
+			return true, ""
+		})
+	}
+	fresh := strings.Join(outputs, "\n")
+	if os.Getenv("GROUPKIT_DOCS") == "1" {
+		if err := os.WriteFile("../README.md", []byte(strings.Replace(string(readme), shown, fresh, 1)), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		return
+	}
+	headers := func(text string) []string {
+		columns := strings.Fields(strings.Join(regexp.MustCompile(`(?m)^[A-Z][A-Z -]+$`).FindAllString(text, -1), " "))
+		return slices.DeleteFunc(columns, func(column string) bool { return column == "LOST-IN" }) // shown with any lag
+	}
+	if len(outputs) == 0 || !slices.Equal(headers(shown), headers(fresh)) {
+		t.Errorf("README.md shows\n%s\nwant the headers of\n%s\nrun this test with GROUPKIT_DOCS=1", shown, fresh)
+	}
+}
+
+// runUntilCleanup starts a program and waits until it prints ready. When the test ends, the program
+// is interrupted and must exit with code 0.
+func runUntilCleanup(t *testing.T, ready, path string, args ...string) {
+	t.Helper()
+	command := exec.Command(path, args...)
+	out := &watched{word: ready, seen: make(chan struct{})}
+	command.Stdout, command.Stderr = out, out
+	if err := command.Start(); err != nil {
+		t.Fatal(err)
+	}
+	exited := make(chan struct{})
+	var failure error
+	go func() { failure = command.Wait(); close(exited) }()
+	t.Cleanup(func() {
+		_ = command.Process.Signal(os.Interrupt) // fails if it has exited
+		<-exited
+		if failure != nil || t.Failed() {
+			t.Errorf("%s exited with error %v:\n%s", filepath.Base(path), failure, &out.all)
+		}
+	})
+	select {
+	case <-out.seen:
+	case <-exited:
+		t.Fatalf("%s exited before it printed %q", filepath.Base(path), ready)
+	case <-time.After(10 * time.Minute):
+		t.Fatalf("%s did not print %q", filepath.Base(path), ready)
 	}
 }

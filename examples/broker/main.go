@@ -1,56 +1,41 @@
-// Command broker runs a Kafka in memory and writes an order a second to it, so that the
-// other examples, and a first program of your own, have something to consume. All of it is
-// gone when the program ends.
+// Command broker serves an emulated Kafka cluster on localhost:9092 and produces one record per
+// second to the topic orders, so that the other examples and groupctl work without installing Kafka.
+// It is the five-broker cluster of `groupctl demo`, and keeps all data in memory.
 //
-// It has no controller quorum and no __consumer_offsets. So groupctl shows members and lag,
-// but no generations, and 'cluster controller', 'group coordinator' and 'offsets dump' fail.
-// To see elections without a real Kafka, run 'groupctl demo'.
+// It is not Apache Kafka: docs/start/quick-start.md lists its limits. `make kafka` runs a real
+// cluster at the same address.
 package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"log"
 	"os"
 	"os/signal"
 	"syscall"
-	"time"
 
-	"github.com/twmb/franz-go/pkg/kfake"
-	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/groupkit/groupkit/internal/playground"
 )
 
 func main() {
-	port := flag.Int("port", 9092, "the port on localhost; 0 picks a free one")
+	port := flag.Int("port", 9092, "port of the first broker on 127.0.0.1; 0 picks a free port")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-
-	cluster, err := kfake.NewCluster(kfake.Ports(*port), kfake.SeedTopics(6, "orders", "invoices", "orders.dead"))
-	if err != nil {
+	if err := run(ctx, *port); err != nil {
 		log.Fatal(err)
 	}
-	defer cluster.Close()
-	brokers := cluster.ListenAddrs()
-	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.DefaultProduceTopic("orders"),
-		kgo.RecordPartitioner(kgo.RoundRobinPartitioner())) // every member gets some
-	if err != nil {
-		log.Fatal(err)
-	}
-	defer client.Close()
-	fmt.Println("Kafka is at", brokers[0], "and gets an order a second in the topic orders")
+}
 
-	every := time.NewTicker(time.Second)
-	defer every.Stop()
-	for number := 1; ; number++ {
-		if err := client.ProduceSync(ctx, kgo.StringRecord(fmt.Sprint("order ", number))).FirstErr(); err != nil && ctx.Err() == nil {
-			log.Fatal(err)
-		}
-		select {
-		case <-every.C:
-		case <-ctx.Done():
-			return
-		}
+func run(ctx context.Context, port int) error {
+	cluster, err := playground.Listen(port, "invoices", "orders.dead")
+	if err != nil {
+		return fmt.Errorf("%w; choose another port with -port", err)
 	}
+	seed := cluster.Seeds()[0]
+	fmt.Printf("Emulated Kafka cluster at %s (five brokers in memory, not Apache Kafka).\n", seed)
+	fmt.Println("Producing one record per second to the topic orders. Press Ctrl-C to stop.")
+	return errors.Join(playground.ProduceOrders(ctx, seed), cluster.Close())
 }

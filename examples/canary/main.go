@@ -1,5 +1,5 @@
-// Command canary lets a new version prove itself on a small part of the load: whoever
-// leads the group gives each member that is labelled canary one partition and no more.
+// Command canary limits a new version to a small share of the load: the group leader assigns at most
+// one partition to each member that has the canary label.
 package main
 
 import (
@@ -20,10 +20,10 @@ import (
 )
 
 func main() {
-	brokers := flag.String("brokers", "localhost:9092", "where the cluster is")
+	brokers := flag.String("brokers", "localhost:9092", "bootstrap brokers: host:port,host:port")
 	group := flag.String("group", "canary", "the consumer group")
-	topic := flag.String("topic", "orders", "what to consume")
-	canary := flag.Bool("canary", false, "this is the new version")
+	topic := flag.String("topic", "orders", "the topic to consume")
+	canary := flag.Bool("canary", false, "label this member as a canary")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -38,7 +38,7 @@ func main() {
 			Logger:    slog.Default(),
 			Protocols: []member.Protocol{{Assignor: assign.Balanced{}}},
 			Traits:    member.Traits{Labels: labels},
-			OnPlan:    small, // in all members, for any may lead
+			OnPlan:    small, // set on every member, because any can become the leader
 			OnEvent: func(e member.Event) {
 				if e.Kind == member.EventAssigned {
 					fmt.Println(labels["version"], "has", e.Assigned)
@@ -56,8 +56,8 @@ func main() {
 	}
 }
 
-// small makes the plan of the same problem with one thing added: a canary takes one
-// partition at most. What it returns is checked before it is sent, like any plan.
+// small recomputes the assignment with at most one partition per canary. Its result is validated
+// like any other plan.
 func small(_ context.Context, round member.Round) (assign.Plan, error) {
 	problem := round.Problem.Clone()
 	stable := 0
@@ -69,7 +69,7 @@ func small(_ context.Context, round member.Round) (assign.Plan, error) {
 		}
 	}
 	if stable == 0 {
-		return round.Proposed, nil // they have to take all
+		return round.Proposed, nil // only canaries are left, so they take everything
 	}
 	return assign.Balanced{}.Assign(problem)
 }

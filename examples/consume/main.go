@@ -1,5 +1,4 @@
-// Command consume prints the records of a topic, as one of the members of a group. It is the
-// program to begin with.
+// Command consume is a minimal consumer: it joins a group and prints the records of a topic.
 package main
 
 import (
@@ -19,16 +18,16 @@ import (
 )
 
 func main() {
-	brokers := flag.String("brokers", "localhost:9092", "where the cluster is")
+	brokers := flag.String("brokers", "localhost:9092", "bootstrap brokers: host:port,host:port")
 	group := flag.String("group", "billing", "the consumer group")
-	topic := flag.String("topic", "orders", "what to consume")
+	topic := flag.String("topic", "orders", "the topic to consume")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 
 	m, err := member.New(member.Config{
 		Group: *group, Topics: []string{*topic},
-		HooksConfig: member.HooksConfig{Logger: slog.Default()}, // says what is in the way
+		HooksConfig: member.HooksConfig{Logger: slog.Default()}, // logs rebalances and errors
 		Client:      []kgo.Opt{kgo.SeedBrokers(strings.Split(*brokers, ",")...)},
 	})
 	if err != nil {
@@ -39,8 +38,8 @@ func main() {
 	}
 }
 
-// handle is called for one record of a partition after the other, and for several partitions
-// at the same time. Once it returns nil the record's offset is committed.
+// handle is called in order within a partition, and concurrently across partitions. The offset of a
+// record is committed after handle returns nil.
 func handle(_ context.Context, record *kgo.Record) error {
 	fmt.Printf("%s\n", record.Value)
 	return nil

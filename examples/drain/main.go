@@ -1,7 +1,5 @@
-// Command drain hands its partitions over before it ends, as a deploy wants it: at
-// SIGTERM it tells the leader that it is draining, goes on with what it has until the
-// others have taken all of it, and leaves with nothing. No partition waits for a session
-// to end.
+// Command drain hands over its partitions before it exits. On SIGTERM it tells the leader that it is
+// draining, and keeps consuming until all its partitions are reassigned.
 //
 // Config.HandOver does this in one line. This program shows the steps, with SetTraits.
 package main
@@ -25,20 +23,20 @@ import (
 )
 
 func main() {
-	brokers := flag.String("brokers", "localhost:9092", "where the cluster is")
+	brokers := flag.String("brokers", "localhost:9092", "bootstrap brokers: host:port,host:port")
 	group := flag.String("group", "drain", "the consumer group")
-	topic := flag.String("topic", "orders", "what to consume")
-	limit := flag.Duration("limit", 20*time.Second, "how long to drain at most")
+	topic := flag.String("topic", "orders", "the topic to consume")
+	limit := flag.Duration("limit", 20*time.Second, "maximum time to drain")
 	flag.Parse()
 	asked, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 
-	owned := make(chan []assign.TopicPartitions, 1) // the newest
+	owned := make(chan []assign.TopicPartitions, 1) // the latest assignment
 	m, err := member.New(member.Config{
 		Group: *group, Topics: []string{*topic},
 		HooksConfig: member.HooksConfig{
 			Logger:    slog.Default(),
-			Protocols: []member.Protocol{{Assignor: assign.Balanced{}}}, // heeds draining
+			Protocols: []member.Protocol{{Assignor: assign.Balanced{}}}, // assigns nothing to a draining member
 			OnEvent: func(e member.Event) {
 				if e.Kind != member.EventAssigned {
 					return
@@ -73,8 +71,8 @@ func main() {
 					fmt.Println("drained")
 					return
 				}
-			case <-late: // nobody else is there, say
-				fmt.Println("leaves with what it has")
+			case <-late: // for example, there is no other member
+				fmt.Println("drain timed out; leaving with partitions")
 				return
 			}
 		}

@@ -1,6 +1,6 @@
-// Command elect elects a leader among processes that consume nothing: no topic is needed.
-// Start it several times with different addresses; all know where the leader is. Stop the
-// leader, and another leads. One with a higher -priority takes over.
+// Command elect elects a leader among processes that consume no topic. Start it several times with
+// different addresses: each process learns the address of the leader. If the leader stops, or a
+// candidate with a higher -priority joins, leadership moves.
 package main
 
 import (
@@ -20,10 +20,10 @@ import (
 )
 
 func main() {
-	brokers := flag.String("brokers", "localhost:9092", "where the cluster is")
+	brokers := flag.String("brokers", "localhost:9092", "bootstrap brokers: host:port,host:port")
 	name := flag.String("election", "elect", "the election's name")
 	address := flag.String("address", "localhost:8080", "where this process is, for the others")
-	priority := flag.Int("priority", 0, "the candidate with the highest leads")
+	priority := flag.Int("priority", 0, "the candidate with the highest priority is elected")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -35,7 +35,7 @@ func main() {
 		Logger:   slog.Default(),
 		Lead: func(ctx context.Context, term member.Term) error {
 			fmt.Println("leading under fence", term.Fence().Number)
-			<-ctx.Done() // what only the leader may do
+			<-ctx.Done() // the leader's work goes here
 			fmt.Println("not leading any more:", context.Cause(ctx))
 			return nil
 		},
@@ -45,12 +45,12 @@ func main() {
 	}
 	for leader := range election.Leaders(ctx) {
 		if leader.Member == "" {
-			fmt.Println("nobody leads")
+			fmt.Println("there is no leader")
 			continue
 		}
 		fmt.Printf("the leader is at %s\n", leader.Payload)
 	}
-	// The term ends, Lead returns, and only then this process leaves the group.
+	// The process leaves the group only after Lead has returned.
 	if err := election.Close(context.Background()); err != nil {
 		log.Fatal(err)
 	}

@@ -1,6 +1,5 @@
-// Command lag shares out partitions by how far behind they are: the leader asks the
-// cluster for the lag of each partition, and plans so that no member has much more to
-// catch up on than another. While that stays uneven it makes a new plan.
+// Command lag assigns partitions by consumer lag, so that every member has a similar backlog. The
+// leader triggers a rebalance if the lag stays uneven.
 package main
 
 import (
@@ -22,9 +21,9 @@ import (
 )
 
 func main() {
-	brokers := flag.String("brokers", "localhost:9092", "where the cluster is")
+	brokers := flag.String("brokers", "localhost:9092", "bootstrap brokers: host:port,host:port")
 	group := flag.String("group", "lag", "the consumer group")
-	topic := flag.String("topic", "orders", "what to consume")
+	topic := flag.String("topic", "orders", "the topic to consume")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()

@@ -1,6 +1,5 @@
-// Command singleton consumes a topic as one of many, and beside that runs a job of which
-// there must be only one: in the member that leads the group. Start it several times,
-// stop the one that reports, and another reports.
+// Command singleton consumes a topic, and also runs a job on the group leader only. Start it several
+// times and stop the process that reports: another process takes over the job.
 package main
 
 import (
@@ -22,9 +21,9 @@ import (
 )
 
 func main() {
-	brokers := flag.String("brokers", "localhost:9092", "where the cluster is")
+	brokers := flag.String("brokers", "localhost:9092", "bootstrap brokers: host:port,host:port")
 	group := flag.String("group", "singleton", "the consumer group")
-	topic := flag.String("topic", "orders", "what to consume")
+	topic := flag.String("topic", "orders", "the topic to consume")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -42,7 +41,7 @@ func main() {
 		fmt.Println("handled", handled.Add(int64(len(records))), "records")
 		return nil
 	}
-	// At the signal report returns, then this member leaves the group, and another reports
+	// On a signal, report returns before this member leaves the group. Another member takes over
 	// after its next heartbeat.
 	if err := m.RunUntil(ctx, handle); err != nil {
 		log.Fatal(err)
@@ -53,8 +52,8 @@ func main() {
 func report(ctx context.Context, term member.Term) error {
 	every := time.NewTicker(time.Second)
 	defer every.Stop()
-	for ctx.Err() == nil { // Err looks at the clock: ask it before each act
-		// A store that keeps the number refuses what a former leader still writes:
+	for ctx.Err() == nil { // Err checks the lease, so call it before each write
+		// A store that keeps the fencing token rejects late writes from a former leader:
 		// UPDATE report SET … , fence = $1 WHERE fence <= $1
 		fmt.Println("reporting under fence", term.Fence().Number)
 		select {

@@ -1,6 +1,6 @@
-// Command transactions puts the hooks on a client that is not this module's: a kgo
-// session that reads one topic and writes another exactly once. The poll loop and the
-// transactions stay its own; the assignor and the work of the leader come with the hooks.
+// Command transactions adds the hooks to an existing kgo client: a transactional session that reads
+// one topic and writes another exactly once. It keeps its own poll loop, and gains an assignor and a
+// leader hook.
 package main
 
 import (
@@ -29,10 +29,10 @@ func main() {
 }
 
 func run() error {
-	brokers := flag.String("brokers", "localhost:9092", "where the cluster is")
+	brokers := flag.String("brokers", "localhost:9092", "bootstrap brokers: host:port,host:port")
 	group := flag.String("group", "transactions", "the consumer group")
-	from := flag.String("topic", "orders", "what to consume")
-	to := flag.String("to", "invoices", "what to produce")
+	from := flag.String("topic", "orders", "the topic to consume")
+	to := flag.String("to", "invoices", "the topic to produce to")
 	id := flag.String("id", "transactions-1", "the transactional id, of its own for each process")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -52,11 +52,11 @@ func run() error {
 	}
 	session, err := kgo.NewGroupTransactSession(append(hooks.Opts(),
 		kgo.SeedBrokers(strings.Split(*brokers, ",")...),
-		member.Dialer(nil), // a coordinator that restarts costs no membership
+		member.Dialer(nil), // keeps the membership when the coordinator restarts
 		kgo.ConsumerGroup(*group), kgo.ConsumeTopics(*from),
 		kgo.TransactionalID(*id), kgo.DefaultProduceTopic(*to),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
-		kgo.FetchMaxWait(500*time.Millisecond), // for which partitions just assigned may wait
+		kgo.FetchMaxWait(500*time.Millisecond), // bounds the delay for newly assigned partitions
 	)...)
 	if err != nil {
 		return err
@@ -65,7 +65,7 @@ func run() error {
 	if err := hooks.Attach(session.Client()); err != nil {
 		return err
 	}
-	defer hooks.Close() // before the session: Lead has returned when the group learns
+	defer hooks.Close() // before the session, so that Lead returns before the member leaves
 
 	for {
 		fetches := session.PollFetches(ctx)
@@ -86,7 +86,7 @@ func transact(session *kgo.GroupTransactSession, fetches kgo.Fetches) error {
 	if err := session.Begin(); err != nil {
 		return err
 	}
-	ctx := context.Background() // what was begun is brought to its end
+	ctx := context.Background() // finish the transaction even during shutdown
 	var failed kgo.FirstErrPromise
 	fetches.EachRecord(func(r *kgo.Record) {
 		session.Produce(ctx, &kgo.Record{Key: r.Key, Value: append([]byte("invoice for "), r.Value...)}, failed.Promise())
@@ -94,7 +94,7 @@ func transact(session *kgo.GroupTransactSession, fetches kgo.Fetches) error {
 	produced := failed.Err() // waits for all
 	committed, err := session.End(ctx, produced == nil)
 	if err := errors.Join(produced, err); err != nil {
-		return err // what was read is read again, by who has the partition next
+		return err // the partition's next owner reads these records again
 	}
 	if n := fetches.NumRecords(); n > 0 {
 		fmt.Println("records:", n, "committed:", committed)

@@ -1,0 +1,49 @@
+package examples
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func TestQuickstartAssignsAndLeads(t *testing.T) {
+	t.Parallel()
+	address := startBroker(t)
+	logs := func(p *program, pattern string) {
+		t.Helper()
+		eventually(t, p.what+" logs "+pattern, func() bool { _, ok := p.says(pattern); return ok })
+	}
+	first := startAt(t, address, "quickstart")
+	logs(first, `leading with fencing token 1$`)
+	logs(first, `orders/\d: order 1$`)
+	second := startAt(t, address, "quickstart")
+	logs(second, `orders/\d: order \d+$`)
+	if line, ok := second.says("leading with"); ok {
+		t.Errorf("got %q from the second member, want one leader", line)
+	}
+	first.stop()
+	logs(second, `leading with fencing token ([2-9]|\d\d+)$`)
+}
+
+func TestReadmeShowsQuickstart(t *testing.T) {
+	find := func(path, pattern string) string {
+		t.Helper()
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		match := regexp.MustCompile(pattern).FindSubmatch(text)
+		if match == nil {
+			t.Fatalf("%s does not match %s", path, pattern)
+		}
+		return string(match[1])
+	}
+	got := find("../README.md", "(?ms)^```go\n(.*?)^```$")
+	want := find("quickstart/main.go", `(?ms)^func run\([^\n]*\n(.*?)^}$`)
+	want = regexp.MustCompile(`(?m)^\t`).ReplaceAllString(want, "")
+	want = strings.Replace(want, "brokers...", `"localhost:9092"`, 1) // the default of -brokers
+	if got != want {
+		t.Errorf("the sample in README.md is\n%s\nwant the body of run in quickstart/main.go:\n%s", got, want)
+	}
+}
