@@ -35,6 +35,7 @@ func (b *balancer) IsCooperative() bool { return b.protocol.cooperative() }
 func (b *balancer) JoinGroupMetadata(topics []string, current map[string][]int32, generation int32) []byte {
 	if b.first {
 		b.hooks.joining(topics)
+		b.hooks.static.prepare(b.hooks.ctx, b.hooks.created.Load(), topics)
 	}
 	owned := toTopicPartitions(current)
 	b.hooks.mu.Lock()
@@ -53,15 +54,15 @@ func (b *balancer) JoinGroupMetadata(topics []string, current map[string][]int32
 		}
 		userData = memberbytes.AddAble(userData, noted)
 	}
-	return encodeSubscription(b.protocol, topics, owned, generation, userData)
+	return b.hooks.static.subscription(b.protocol, encodeSubscription(b.protocol, topics, owned, generation, userData))
 }
 
 // MemberBalancer implements kgo.GroupBalancer. It never fails: a member whose
 // metadata cannot be read is kept aside.
 func (b *balancer) MemberBalancer(members []kmsg.JoinGroupResponseMember) (kgo.GroupMemberBalancer, map[string]struct{}, error) {
-	r := &round{hooks: b.hooks, protocol: b.protocol}
-	r.group.Members = make([]assign.Member, 0, len(members))
 	topics := make(map[string]struct{})
+	r := &round{hooks: b.hooks, protocol: b.protocol, topics: topics}
+	r.group.Members = make([]assign.Member, 0, len(members))
 	b.hooks.mu.Lock()
 	reader := newSubscriptionReader(b.hooks.adopted)
 	b.hooks.mu.Unlock()
@@ -103,19 +104,11 @@ func (b *balancer) MemberBalancer(members []kmsg.JoinGroupResponseMember) (kgo.G
 
 // ParseSyncAssignment implements kgo.GroupBalancer.
 func (b *balancer) ParseSyncAssignment(assignment []byte) (map[string][]int32, error) {
-	assigned := map[string][]int32{}
-	var from announcement
-	if len(assignment) > 0 { // else the leader left this member out, which means nothing
-		read, err := memberbytes.Assignment(assignment)
-		if err != nil {
-			return nil, err
-		}
-		for _, t := range read.Topics {
-			assigned[t.Topic] = append(assigned[t.Topic], t.Partitions...)
-		}
-		from = parseAnnouncement(read.UserData)
-		from.foreign = read.Version != 0
+	assigned, from, err := decodeAssignment(assignment)
+	if err != nil {
+		return nil, err
 	}
+	from.outdated = b.hooks.static.finish(b.protocol, assigned, b.hooks.isElected())
 	from.leftOver = from.foreign && from.Leader == "" && b.hooks.dropLeftovers(assigned)
 	if err := b.hooks.checkSynced(); err != nil {
 		return nil, err
@@ -126,6 +119,9 @@ func (b *balancer) ParseSyncAssignment(assignment []byte) (map[string][]int32, e
 
 // clientHook is what Hooks learn from the client outside of rounds.
 type clientHook struct{ hooks *Hooks }
+
+// OnNewClient implements kgo.HookNewClient.
+func (c clientHook) OnNewClient(client *kgo.Client) { c.hooks.created.CompareAndSwap(nil, client) }
 
 // OnGroupManageError implements kgo.HookGroupManageError.
 func (c clientHook) OnGroupManageError(err error) {
@@ -233,12 +229,16 @@ func (h *Hooks) lastOwned() []assign.TopicPartitions {
 	return h.membership.owned
 }
 
+// isElected reports whether this member is the leader of the rebalance in progress.
+func (h *Hooks) isElected() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.round != nil
+}
+
 // checkSynced returns why a follower may not go on with the answer to its SyncGroup.
 func (h *Hooks) checkSynced() error {
-	h.mu.Lock()
-	follows := h.round == nil
-	h.mu.Unlock()
-	if h.owner.synced == nil || !follows {
+	if h.owner.synced == nil || h.isElected() {
 		return nil
 	}
 	return h.owner.synced()
@@ -274,9 +274,9 @@ func (h *Hooks) synced(protocol string, assigned map[string][]int32, from announ
 			cameBack = h.settings.instance != "" && h.membership.trusted != id && h.ctx.Err() == nil
 			h.membership.trusted = id
 		}
-		if cameBack && len(owned) == 0 && !h.lastRound.eager {
-			// It may have been killed just after it handed over what it had: then the group is settled,
-			// and gives it nothing before the next round.
+		if h.static.rebalancing && len(owned) == 0 && !h.lastRound.eager {
+			// The rebalance in which the previous process handed over its partitions may have
+			// completed just before this one joined.
 			h.callRoundLocked(h.settings.interval, "a static member came back, and has nothing")
 		}
 	case !r.adopted(owned) || h.doubtLocked(r):
@@ -314,6 +314,13 @@ func (h *Hooks) synced(protocol string, assigned map[string][]int32, from announ
 		if end, any := r.nextEnd(); any {
 			h.callRoundLocked(max(0, time.Until(end)), "a place is not held any more")
 		}
+		if len(r.unconfirmed) > 0 && h.ctx.Err() == nil {
+			h.hosting.asking.Go(func() { h.recheckCounts(r) })
+		}
+	}
+	if from.outdated != "" {
+		h.reasonLocked(from.outdated)
+		replan = true
 	}
 	if replan && client == nil {
 		h.due.atAttach = true
@@ -335,7 +342,9 @@ func (h *Hooks) synced(protocol string, assigned map[string][]int32, from announ
 	if r == nil {
 		h.findOutHosted()
 	}
-	if cameBack {
+	if cameBack && !replan {
+		// In a classic group with other clients, one of them wrote the assignment, not the broker.
+		from.foreign = from.foreign && !h.static.otherClients
 		h.findLeader(client, from)
 	}
 	if started != nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -43,6 +44,10 @@ type Hooks struct {
 	owner owner
 
 	coordinator coordinatorWatch
+
+	created atomic.Pointer[kgo.Client] // made with Opts; known before Attach
+	counts  partitionCounts
+	static  staticJoin
 
 	mu             sync.Mutex // guards all that follows
 	machine        machine

@@ -137,6 +137,24 @@ func encodeAssignment(members []string, a assign.Assignment, userData []byte) []
 	return out
 }
 
+// decodeAssignment reads what a member got in SyncGroup. No bytes mean no partitions.
+func decodeAssignment(assignment []byte) (assigned map[string][]int32, from announcement, err error) {
+	assigned = map[string][]int32{}
+	if len(assignment) == 0 {
+		return assigned, from, nil
+	}
+	read, err := memberbytes.Assignment(assignment)
+	if err != nil {
+		return nil, from, err
+	}
+	for _, t := range read.Topics {
+		assigned[t.Topic] = append(assigned[t.Topic], t.Partitions...)
+	}
+	from = parseAnnouncement(read.UserData)
+	from.foreign = read.Version != 0
+	return assigned, from, nil
+}
+
 // toTopicPartitions turns kgo's form into the sorted one of package assign.
 func toTopicPartitions(from map[string][]int32) []assign.TopicPartitions {
 	list := make([]assign.TopicPartitions, 0, len(from))
@@ -215,6 +233,8 @@ type announcement struct {
 
 	foreign  bool // the assignment is not in the version that leaders write which are kgo clients
 	leftOver bool // partitions were taken out of it, see dropLeftovers
+
+	outdated string // why a static member has to trigger a rebalance, see staticJoin.finish
 }
 
 // announcementPrefix opens the user data: "gk" and the version.

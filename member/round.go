@@ -63,6 +63,7 @@ type round struct {
 	hooks    *Hooks
 	protocol Protocol
 	group    assign.Group
+	topics   map[string]struct{} // that members subscribe to
 	isolated []isolated
 	held     map[string]held // by member id; they are in group too
 	pause    groupPause
@@ -87,6 +88,7 @@ type round struct {
 	sentUserData        int       // bytes of user data at the end of each
 	sentAt              time.Time // before SyncGroup is sent
 	withheldForIsolated bool
+	unconfirmed         []string // topics whose partition count no broker confirmed
 }
 
 // SetBalanceInfo implements kgo.GroupMemberBalancerInfo.
@@ -108,7 +110,7 @@ func (r *round) Balance(partitions map[string]int32) kgo.IntoSyncAssignment {
 // error would cost this member all its partitions and leave the group without a plan.
 func (r *round) BalanceOrError(partitions map[string]int32) (kgo.IntoSyncAssignment, error) {
 	began := time.Now()
-	r.describeTopics(partitions)
+	r.describeTopics(r.currentCounts(partitions))
 	r.causes = r.findCauses(r.before)
 	r.unrevoked = r.unrevoked || r.missed(r.before)
 	if r.completes(r.before) {
@@ -227,8 +229,8 @@ func (r *round) emit(e Event) {
 }
 
 // describeTopics fills in the topics, and the racks of their replicas when a member
-// has a rack. Topics and brokers come from the client's metadata, which may be as old
-// as its MetadataMaxAge.
+// has a rack. Replicas and brokers come from the client's metadata cache, which currentCounts
+// has just refreshed unless its request failed.
 func (r *round) describeTopics(partitions map[string]int32) {
 	var names []string
 	racks := false

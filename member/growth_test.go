@@ -1,0 +1,151 @@
+package member_test
+
+import (
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/member"
+)
+
+// A metadataFault is how brokers respond to Metadata requests, given the response from before the topic grew.
+type metadataFault func(cluster *kafkatest.Cluster, old kmsg.MetadataResponse) *kmsg.MetadataResponse
+
+var metadataFaults = map[string]metadataFault{
+	"stale": func(_ *kafkatest.Cluster, old kmsg.MetadataResponse) *kmsg.MetadataResponse { return &old },
+	"error": func(_ *kafkatest.Cluster, old kmsg.MetadataResponse) *kmsg.MetadataResponse {
+		old.Topics = []kmsg.MetadataResponseTopic{{Topic: old.Topics[0].Topic, ErrorCode: kerr.LeaderNotAvailable.Code}}
+		return &old
+	},
+	"slow": func(cluster *kafkatest.Cluster, old kmsg.MetadataResponse) *kmsg.MetadataResponse {
+		cluster.SleepControl(func() { time.Sleep(2 * time.Second) })
+		return &old
+	},
+}
+
+// growTopic grows "t" to 6 partitions. The fault applies while the result is true.
+func growTopic(t *testing.T, cluster *kafkatest.Cluster, fault metadataFault) *atomic.Bool {
+	t.Helper()
+	client := cluster.NewClient(t)
+	old, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), client)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := kadm.NewClient(client).UpdatePartitions(t.Context(), 6, "t"); err != nil {
+		t.Fatal(err)
+	}
+	on := new(atomic.Bool)
+	cluster.ControlKey(int16(kmsg.Metadata), func(kmsg.Request) (kmsg.Response, error, bool) {
+		cluster.KeepControl()
+		if !on.Load() {
+			return nil, nil, false
+		}
+		return fault(cluster, *old), nil, true
+	})
+	return on
+}
+
+func partitionsOf(m *testMember) (n int) {
+	assigned, _ := m.assigned()
+	for _, tp := range assigned {
+		n += len(tp.Partitions)
+	}
+	return n
+}
+
+// The new leader has cached 4 partitions, gets no current count, and another member owns all 6.
+func TestANewLeaderKeepsPartitionsBeyondAStaleCount(t *testing.T) {
+	for name, fault := range metadataFaults {
+		t.Run(name, func(t *testing.T) {
+			kafkatest.InVirtualTime(t, func(t *testing.T) {
+				cluster := fakeCluster(t, 4)
+				draining := member.HooksConfig{Traits: member.Traits{Draining: true}}
+				first := startMember(t, cluster, draining)
+				eventually(t, "the first member leads", first.hooks.Leading)
+				successor := startMember(t, cluster, draining)
+				time.Sleep(5 * time.Second)
+				owner := startMember(t, cluster, member.HooksConfig{})
+				time.Sleep(5 * time.Second)
+				faulty := growTopic(t, cluster, fault)
+				first.hooks.Replan("test")
+				eventually(t, "one member has 6 partitions", func() bool { return partitionsOf(owner) == 6 })
+				time.Sleep(5 * time.Second)
+
+				faulty.Store(true)
+				before := len(owner.all(member.EventAssigned))
+				first.close()
+				eventually(t, "another member leads", func() bool { return successor.hooks.Leading() || owner.hooks.Leading() })
+				if !successor.hooks.Leading() {
+					t.Fatal("got the owner as the leader, want the member with the stale cache")
+				}
+				time.Sleep(8 * time.Second)
+				faulty.Store(false)
+				time.Sleep(time.Minute)
+				if rebalances := len(owner.all(member.EventAssigned)) - before; rebalances != 1 || partitionsOf(owner) != 6 {
+					t.Errorf("got %d partitions after %d rebalances, want 6 after 1", partitionsOf(owner), rebalances)
+				}
+			})
+		})
+	}
+}
+
+func TestALeaderRechecksACountThatItCouldNotGet(t *testing.T) {
+	for _, name := range []string{"error", "slow"} {
+		t.Run(name, func(t *testing.T) {
+			kafkatest.InVirtualTime(t, func(t *testing.T) {
+				cluster := fakeCluster(t, 4)
+				leader := startMember(t, cluster, member.HooksConfig{PlanTimeout: 4 * time.Second})
+				eventually(t, "the member leads", leader.hooks.Leading)
+				faulty := growTopic(t, cluster, metadataFaults[name])
+				faulty.Store(true)
+				leader.hooks.Replan("test")
+				eventually(t, "the rebalance ends", func() bool { return len(leader.all(member.EventAssigned)) == 2 })
+				if took := leader.all(member.EventPlanned)[1].Took; took > time.Second || partitionsOf(leader) != 4 {
+					t.Errorf("got %d partitions after %s, want 4 within 1s", partitionsOf(leader), took)
+				}
+				faulty.Store(false)
+				time.Sleep(10 * time.Second)
+				if got := partitionsOf(leader); got != 6 {
+					t.Errorf("got %d partitions, want 6", got)
+				}
+			})
+		})
+	}
+}
+
+func TestALeaderAcceptsThatATopicWasRecreatedSmaller(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		cluster := fakeCluster(t, 1)
+		admin := kadm.NewClient(cluster.NewClient(t))
+		create := func(partitions int32) {
+			if _, err := admin.CreateTopic(t.Context(), partitions, 1, nil, "u"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		create(6)
+		leader := startMember(t, cluster, member.HooksConfig{})
+		eventually(t, "the first member leads", leader.hooks.Leading)
+		follower := startMember(t, cluster, member.HooksConfig{}, kgo.ConsumeTopics("u"))
+		eventually(t, "the follower has 6 partitions", func() bool { return partitionsOf(follower) == 6 })
+		if _, err := admin.DeleteTopic(t.Context(), "u"); err != nil {
+			t.Fatal(err)
+		}
+		create(2)
+		leader.hooks.Replan("test")
+		time.Sleep(30 * time.Second)
+		if got := partitionsOf(follower); got != 2 {
+			t.Errorf("got %d partitions, want 2", got)
+		}
+		before := len(leader.all(member.EventAssigned))
+		time.Sleep(20 * time.Minute)
+		if got := len(leader.all(member.EventAssigned)) - before; got > 1 || partitionsOf(follower) != 2 {
+			t.Errorf("got %d partitions after %d more rebalances, want 2 after at most 1", partitionsOf(follower), got)
+		}
+	})
+}
