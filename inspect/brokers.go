@@ -14,7 +14,7 @@ type Broker struct {
 	ID int32 `json:"id"`
 	// Up is whether the other brokers list this one as alive. It is false if the broker is
 	// down or fenced by the controller (KIP-631). Without a controller nobody is fenced, and
-	// Up stays as it was.
+	// Up stays as it was; [CheckLiveness] detects that.
 	Up bool `json:"up"`
 	// Host and Port are the address for clients, at the listener in use. Nil if the broker is
 	// down and nobody knows them.
@@ -90,6 +90,7 @@ func (in *Inspector) Brokers(ctx context.Context) (Answer[[]Broker], error) {
 			rows[id].BrokerLoad = load
 		}
 	}
+	answer.missing(in.staleMetadata(ctx, metadata, ask.NodesOf(metadata.Brokers), "up")...)
 	answer.Data = []Broker{}
 	for _, id := range wire.SortedKeys(rows) {
 		answer.Data = append(answer.Data, *rows[id])

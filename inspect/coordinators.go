@@ -2,10 +2,8 @@ package inspect
 
 import (
 	"context"
-	"encoding/base64"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -30,20 +28,28 @@ type Coordinator struct {
 	Topic string `json:"topic"`
 	// Hash is [Hash] of the name.
 	Hash int32 `json:"hash"`
-	// Partition is [OffsetsPartition] of the name, in Topic; nil if the number of
-	// partitions is not known.
+	// Partition is [OffsetsPartition] of the name, with Modulus partitions; nil if that
+	// number is not known.
 	Partition *int32 `json:"partition"`
 	// PartitionCount is how many partitions Topic has, as read from the cluster.
 	PartitionCount *int32 `json:"partitionCount"`
+	// Modulus is the partition count with which the brokers hash names. It differs from
+	// PartitionCount if partitions were added since they started. Nil if not known.
+	Modulus *int32 `json:"modulus"`
 	// Leader is the broker that leads Partition, nil if none does or it is not known.
 	Leader *int32 `json:"leader"`
 	// LeaderEpoch counts the elections of Partition, nil if not known.
 	LeaderEpoch *int32 `json:"leaderEpoch"`
 	// ISR are the in-sync replicas of Partition, which can take over. Nil if not known.
 	ISR []int32 `json:"isr"`
+	// MinISR and UnderMinISR are those of [Partition]. A coordinator that is under the minimum
+	// cannot write. Nil if min.insync.replicas could not be read.
+	MinISR      *int32 `json:"minIsr"`
+	UnderMinISR *bool  `json:"underMinIsr"`
 	// Coordinator is the answer to FindCoordinator, nil if it names no broker.
 	Coordinator *int32 `json:"coordinator"`
-	// Agrees is whether Leader is Coordinator, nil if either is not known.
+	// Agrees is whether Leader is Coordinator and all brokers name the same coordinator. Nil if
+	// Leader or Coordinator is not known.
 	Agrees *bool `json:"agrees"`
 }
 
@@ -62,10 +68,20 @@ type Coordinator struct {
 // If the two ways give different brokers, the brokers are asked again after a moment, because
 // an election may be spreading. A difference that stays is returned as it is, with the warning
 // [CodeCoordinatorMismatch]. Servers other than Kafka may place groups differently; Redpanda
-// does.
+// does. The same warning is returned if brokers disagree with each other, which is checked for
+// the first 1,000 names.
+//
+// Brokers hash names with the partition count that the topic had when they started. If partitions
+// were added since, Partition follows the brokers, with the warning [CodeStateTopicResized]. To
+// detect that, each broker is asked for the coordinators of some made-up names, which creates no
+// groups, and if necessary for its configuration. It goes undetected if the ACLs allow neither.
+//
+// A group whose partition has no leader ([CodeNoLeader]) or too few in-sync replicas
+// ([CodeUnderMinISR]) is among the Errors: it can neither commit nor rebalance. The latter is
+// checked only with DESCRIBE_CONFIGS on the topic.
 //
 // Brokers know only what the controller last told them. While there is no controller (see
-// [Inspector.Controller]), a dead coordinator stays in the answer.
+// [Inspector.Controller]), a dead coordinator stays in the answer; [CheckLiveness] detects that.
 //
 // It takes DESCRIBE on each group, and on the topic __consumer_offsets. The rule is that of
 // GroupCoordinatorService.partitionFor.
@@ -121,13 +137,21 @@ func (in *Inspector) coordinators(ctx context.Context, kind ask.CoordinatorKind,
 			named = in.cluster.FindCoordinatorsOf(ctx, kind, names)
 		}
 	}
-	rows := coordinatorRows(names, topic, named)
+	resized := in.cluster.Place(ctx, topic, names...)
+	disputed := in.cluster.Disagreements(ctx, topic, names)
+	rows := coordinatorRows(names, topic, named, disputed)
 	if anyDisagrees(rows) && ask.Pause(ctx, ask.Spreading) {
 		if again, _, err := in.cluster.StateTopic(ctx, kind); err == nil && !again.MayBeAbsent() {
 			named = in.cluster.FindCoordinatorsOf(ctx, kind, names)
+			again.KeepModulus(topic)
 			topic = again
-			rows = coordinatorRows(names, topic, named)
+			disputed = in.cluster.Disagreements(ctx, topic, names)
+			rows = coordinatorRows(names, topic, named, disputed)
 		}
+	}
+	in.addStateMinISR(ctx, topic, rows)
+	if topic.Modulus != nil {
+		answer.warn(resized...)
 	}
 	answer.Data = rows
 	if topic.Problem != nil {
@@ -154,22 +178,77 @@ func (in *Inspector) coordinators(ctx context.Context, kind ask.CoordinatorKind,
 		}
 	}
 	answer.missing(findProblems(kind, names, named)...)
+	var coordinators []int32
 	for _, row := range rows {
-		if row.Partition != nil && row.Leader == nil {
-			answer.missing(Problem{
-				Code: CodeNoLeader, Target: row.Name,
-				Message: fmt.Sprintf("%s %q cannot work at present: %s-%d has no leader, so nobody coordinates it", kind.The, row.Name, kind.Topic, *row.Partition),
-			})
-		}
-		if row.Agrees != nil && !*row.Agrees {
-			answer.warn(Problem{
-				Code: CodeCoordinatorMismatch, Target: row.Name,
-				Message: fmt.Sprintf("the brokers name broker %d as coordinator of %q, and %s-%d is led by broker %d: an election is spreading, or these servers do not place %ss as Kafka does",
-					*row.Coordinator, row.Name, kind.Topic, *row.Partition, *row.Leader, kind.What),
-			})
+		answer.missing(unavailable(kind, row)...)
+		answer.warn(mismatch(kind, row, disputed[row.Name])...)
+		if row.Coordinator != nil {
+			coordinators = append(coordinators, *row.Coordinator)
 		}
 	}
+	silent, _ := in.unresponsive(ctx, coordinators, "a coordinator")
+	answer.missing(silent...)
 	return answer, nil
+}
+
+// addStateMinISR sets MinISR and UnderMinISR of the rows, if the topic's configuration can be read.
+func (in *Inspector) addStateMinISR(ctx context.Context, topic *ask.StateTopic, rows []Coordinator) {
+	if topic.Modulus == nil || in.skipMinISR {
+		return
+	}
+	var partitions []Partition
+	index := map[int32]int{}
+	for number, p := range topic.Partitions {
+		index[number] = len(partitions)
+		partitions = append(partitions, Partition{Topic: topic.Kind.Topic, Leader: wire.Known(p.Leader), Replicas: p.Replicas, ISR: p.ISR})
+	}
+	ctx, cancel := ask.Step(ctx, 0.6)
+	defer cancel()
+	in.addMinISR(ctx, partitions)
+	for i := range rows {
+		if at, ok := index[*rows[i].Partition]; ok {
+			rows[i].MinISR, rows[i].UnderMinISR = partitions[at].MinISR, partitions[at].UnderMinISR
+		}
+	}
+}
+
+// unavailable returns why the coordinator of a row cannot work, if so.
+func unavailable(kind ask.CoordinatorKind, row Coordinator) []Problem {
+	switch {
+	case row.Partition != nil && row.Leader == nil:
+		return []Problem{{
+			Code: CodeNoLeader, Target: row.Name,
+			Message: fmt.Sprintf("%s %q cannot work at present: %s-%d has no leader, so nobody coordinates it", kind.The, row.Name, kind.Topic, *row.Partition),
+		}}
+	case row.UnderMinISR != nil && *row.UnderMinISR:
+		return []Problem{{
+			Code: CodeUnderMinISR, Target: row.Name,
+			Message: fmt.Sprintf("%s %q cannot work at present: its coordinator cannot write to %s-%d, which has %d of the %d in-sync replicas that min.insync.replicas requires; restore the replicas, or lower that setting",
+				kind.The, row.Name, kind.Topic, *row.Partition, len(row.ISR), *row.MinISR),
+		}}
+	}
+	return nil
+}
+
+// mismatch returns why a row does not agree, if so. namers has the brokers that name each
+// coordinator, if they disagree.
+func mismatch(kind ask.CoordinatorKind, row Coordinator, namers map[int32][]int32) []Problem {
+	p := Problem{Code: CodeCoordinatorMismatch, Target: row.Name}
+	switch {
+	case len(namers) > 0:
+		var views []string
+		for _, coordinator := range wire.SortedKeys(namers) {
+			views = append(views, fmt.Sprintf("broker %d according to %s", coordinator, ask.BrokerList(namers[coordinator])))
+		}
+		p.Message = fmt.Sprintf("the brokers disagree on the coordinator of %q: %s; a broker has stale metadata, or only some have restarted since %s was resized",
+			row.Name, strings.Join(views, ", but "), kind.Topic)
+	case row.Agrees != nil && !*row.Agrees:
+		p.Message = fmt.Sprintf("the brokers name broker %d as coordinator of %q, and %s-%d is led by broker %d: an election is spreading, the topic was resized while the brokers ran, or these servers do not place %ss as Kafka does",
+			*row.Coordinator, row.Name, kind.Topic, *row.Partition, *row.Leader, kind.What)
+	default:
+		return nil
+	}
+	return []Problem{p}
 }
 
 // findProblems returns the problems of FindCoordinator, in the order of the names. If an ACL
@@ -190,7 +269,7 @@ func findProblems(kind ask.CoordinatorKind, names []string, named map[string]ask
 	return problems
 }
 
-func coordinatorRows(names []string, topic *ask.StateTopic, named map[string]ask.CoordinatorOrProblem) []Coordinator {
+func coordinatorRows(names []string, topic *ask.StateTopic, named map[string]ask.CoordinatorOrProblem, disputed map[string]map[int32][]int32) []Coordinator {
 	rows := make([]Coordinator, 0, len(names))
 	for _, name := range names {
 		row := Coordinator{
@@ -200,6 +279,7 @@ func coordinatorRows(names []string, topic *ask.StateTopic, named map[string]ask
 			Hash:           Hash(name),
 			Partition:      topic.PartitionOf(name),
 			PartitionCount: topic.Count,
+			Modulus:        topic.Modulus,
 			Coordinator:    named[name].Node,
 		}
 		if row.Partition != nil {
@@ -210,7 +290,7 @@ func coordinatorRows(names []string, topic *ask.StateTopic, named map[string]ask
 			}
 		}
 		if row.Leader != nil && row.Coordinator != nil {
-			agrees := *row.Leader == *row.Coordinator
+			agrees := *row.Leader == *row.Coordinator && disputed[name] == nil
 			row.Agrees = &agrees
 		}
 		rows = append(rows, row)
@@ -232,101 +312,8 @@ func anyDisagrees(rows []Coordinator) bool {
 func Hash(group string) int32 { return offsetslog.Hash(group) }
 
 // OffsetsPartition returns the partition of __consumer_offsets whose leader coordinates a
-// group. partitions is how many partitions that topic has, 50 by default. It panics if that
-// is not positive. See [offsetslog.Partition].
+// group. partitions is how many partitions that topic had when the brokers started, 50 by
+// default. It panics if that is not positive. See [offsetslog.Partition].
 func OffsetsPartition(group string, partitions int32) int32 {
 	return offsetslog.Partition(group, partitions)
-}
-
-// ShareKey returns the name by which Kafka places the coordinator of one partition of a share
-// group: "group:topicId:partition". The ID is in base64, as Kafka writes UUIDs
-// (SharePartitionKey.asCoordinatorKey).
-func ShareKey(group string, topicID [16]byte, partition int32) string {
-	return fmt.Sprintf("%s:%s:%d", group, base64.RawURLEncoding.EncodeToString(topicID[:]), partition)
-}
-
-// shareKey is a key from the arguments. Kafka knows no coordinator for a share group whose
-// name is blank or has a colon, because it splits keys there (SharePartitionKey.getInstance).
-type shareKey struct {
-	given     string
-	group     string
-	topic     string    // as it was given
-	topicID   *[16]byte // what it is as an id; nil if it can only be a name
-	partition int32
-}
-
-// blanks are the characters that Java's String.trim removes.
-const blanks = "\x00\x01\x02\x03\x04\x05\x06\x07\x08\t\n\v\f\r\x0e\x0f" +
-	"\x10\x11\x12\x13\x14\x15\x16\x17\x18\x19\x1a\x1b\x1c\x1d\x1e\x1f "
-
-func parseShareKey(text string) (shareKey, *Problem) {
-	key := shareKey{given: text}
-	bad := &Problem{
-		Code: CodeInvalidName, Target: text,
-		Message: fmt.Sprintf("%q is no key of a share group's partition; give GROUP:TOPIC:PARTITION, with the topic's name or id, and a group that is not blank and has no colon", text),
-	}
-	parts := strings.Split(text, ":")
-	if len(parts) != 3 || strings.Trim(parts[0], blanks) == "" || parts[1] == "" {
-		return key, bad
-	}
-	partition, err := strconv.ParseInt(parts[2], 10, 32)
-	if err != nil || partition < 0 {
-		return key, bad
-	}
-	key.group, key.topic, key.partition = parts[0], parts[1], int32(partition)
-	if id, err := base64.RawURLEncoding.Strict().DecodeString(key.topic); err == nil && len(id) == 16 {
-		key.topicID = (*[16]byte)(id)
-	}
-	return key, nil
-}
-
-func (in *Inspector) shareCoordinators(ctx context.Context, given []string) (Answer[[]Coordinator], error) {
-	failed := newAnswer[[]Coordinator]()
-	given, invalid := uniqueNames(ask.OfShares.What, given)
-	if invalid != nil {
-		return failed.fail(*invalid)
-	}
-	var keys []shareKey
-	names := map[string]bool{}
-	for _, text := range given {
-		key, problem := parseShareKey(text)
-		if problem != nil {
-			return failed.fail(*problem)
-		}
-		keys = append(keys, key)
-		if ask.CanBeTopic(key.topic) {
-			names[key.topic] = true
-		}
-	}
-	var ids map[string][16]byte
-	var refused map[string]Problem
-	if len(names) > 0 {
-		resp, err := in.cluster.Metadata(ctx, wire.SortedKeys(names))
-		if err != nil {
-			return failed.fail(problem.UnreachableCluster(in.client, err))
-		}
-		ids, refused = ask.TopicIDs(resp)
-	}
-	var problems []Problem
-	var written []string
-	for _, key := range keys {
-		// A name of 22 characters may look like an id. It is one only if there is no topic
-		// of that name.
-		if id, ok := ids[key.topic]; ok {
-			key.topicID = &id
-		}
-		if key.topicID == nil {
-			p, told := refused[key.topic]
-			if !told {
-				p = ask.TopicProblem(key.topic, kerr.UnknownTopicOrPartition)
-			}
-			p.Target = key.given
-			problems = append(problems, p)
-			continue
-		}
-		written = append(written, ShareKey(key.group, *key.topicID, key.partition))
-	}
-	answer, err := in.coordinators(ctx, ask.OfShares, written)
-	answer.missing(problems...)
-	return answer, err
 }

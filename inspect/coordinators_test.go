@@ -113,8 +113,10 @@ func TestCoordinatorsOfThousandsOfNamesTakeFewRequests(t *testing.T) {
 				}
 				fake := newFake(t, append(test.options, kfake.SeedTopics(50, offsetsTopic))...)
 				asked := 0
-				fake.ControlKey(int16(kmsg.FindCoordinator), func(kmsg.Request) (kmsg.Response, error, bool) {
-					asked++
+				fake.ControlKey(int16(kmsg.FindCoordinator), func(req kmsg.Request) (kmsg.Response, error, bool) {
+					if !isProbe(req) {
+						asked++
+					}
 					return nil, nil, false
 				})
 				answer, err := inspect.New(newClient(t, fake)).Coordinators(testContext(t), some...)
@@ -126,8 +128,9 @@ func TestCoordinatorsOfThousandsOfNamesTakeFewRequests(t *testing.T) {
 						t.Fatalf("row %d: %+v", i, row)
 					}
 				}
-				// Names do not agree here, so all are asked for twice.
-				if int64(asked) > 2*test.most {
+				// Names do not agree here, so all are asked for twice. Each time, each of the three
+				// brokers is also asked whether it agrees.
+				if int64(asked) > 2*(test.most+3) {
 					t.Errorf("%d requests for %d names", asked, len(some))
 				}
 			})
@@ -229,7 +232,8 @@ func TestCoordinatorsOfThousandsTakeARequestForEachBroker(t *testing.T) {
 		if len(answer.Warnings) > 0 {
 			looks = 2 // the disagreements were looked at again
 		}
-		if hits := asked.Hits(); hits > 3*looks {
+		// For each broker: its batch and the check that it agrees, and four probes of the modulus.
+		if hits := asked.Hits(); hits > 3*(2*looks+4) {
 			t.Errorf("%d requests to 3 brokers", hits)
 		}
 	})

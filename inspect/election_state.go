@@ -74,7 +74,7 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 		elr        bool
 		featureErr error
 		groups     ask.Listing
-		moving     []string
+		moving     map[ask.PartitionID][]int32
 		movingErr  error
 	)
 	reading, cancel := ask.Step(ctx, 0.9)
@@ -90,7 +90,7 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 	if !in.skipGroups {
 		parts.Go(func() { groups = in.cluster.Groups(reading, metadata.Brokers, nil) })
 	}
-	parts.Go(func() { moving, movingErr = in.cluster.Reassigned(reading) })
+	parts.Go(func() { moving, movingErr = in.cluster.Reassignments(reading) })
 	parts.Wait()
 
 	if tableErr != nil {
@@ -124,9 +124,14 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 	case movingErr != nil:
 		answer.warn(problem.From(movingErr, problem.Cluster, "find out whether partitions are being reassigned", "DESCRIBE on the cluster"))
 	case len(moving) > 0:
+		var names []string
+		for p := range moving {
+			names = append(names, fmt.Sprintf("%s-%d", p.Topic, p.Partition))
+		}
+		slices.Sort(names)
 		answer.warn(Problem{
 			Code: CodeReassigning, Target: problem.Cluster,
-			Message: fmt.Sprintf("partitions are being reassigned: %s; predictions take their replicas as they are at present", problem.FewOf(moving)),
+			Message: fmt.Sprintf("partitions are being reassigned: %s; predictions take their replicas as they are at present", problem.FewOf(names)),
 		})
 	}
 
@@ -147,6 +152,9 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 		elr = elr || featureErr != nil && len(row.ELR)+len(row.LastKnownELR) > 0
 	}
 	c.ELR = elr
+	if slices.ContainsFunc(c.Partitions, func(p predict.Partition) bool { return p.MinISR > len(p.Replicas) }) {
+		c.StrictMinISR = len(in.cluster.StrictMinISR(ctx, ask.NodesOf(metadata.Brokers))) > 0
+	}
 	answer.warn(in.ignoredUnclean(reading, c.Partitions)...)
 	if quorum != nil {
 		c.Controller = wire.Known(quorum.LeaderID)
@@ -155,7 +163,11 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 	}
 	offsets := ask.OffsetsTopicFrom(metadata)
 	in.cluster.TellConcealed(ctx, offsets, groups)
-	found, lost := placeGroups(wire.SortedKeys(groups.Groups), offsets, c.Partitions)
+	names := wire.SortedKeys(groups.Groups)
+	if len(names) > 0 {
+		answer.warn(in.cluster.Place(ctx, offsets, names...)...)
+	}
+	found, lost := placeGroups(names, offsets, c.Partitions)
 	c.Groups = found
 	if lost != nil {
 		answer.missing(*lost)
@@ -232,7 +244,7 @@ func electionRow(row Partition, configs ask.TopicConfigs, up map[int32]bool) pre
 // for those that have none. The number of partitions does not come from rows: some may be
 // missing there, and then all groups would be placed wrongly.
 func placeGroups(names []string, topic *ask.OffsetsTopic, rows []predict.Partition) ([]predict.Group, *Problem) {
-	if topic.Count == nil && len(names) > 0 {
+	if topic.Modulus == nil && len(names) > 0 {
 		return nil, &Problem{
 			Code: topic.Problem.Code, Target: ask.OffsetsTopicName, Cause: topic.Problem.Cause,
 			Message: fmt.Sprintf("cannot predict the coordinators of %d groups: %s", len(names), topic.Problem.Message),
@@ -247,7 +259,7 @@ func placeGroups(names []string, topic *ask.OffsetsTopic, rows []predict.Partiti
 	var placed []predict.Group
 	var lost []string
 	for _, name := range names {
-		if partition := OffsetsPartition(name, *topic.Count); read[partition] {
+		if partition := *topic.PartitionOf(name); read[partition] {
 			placed = append(placed, predict.Group{Name: name, Partition: partition})
 		} else {
 			lost = append(lost, name)

@@ -166,6 +166,10 @@ func (in *Inspector) logged(ctx context.Context, group string, since time.Time, 
 		h, told := answer.Data, false
 		reaches := h != nil && len(h.Entries) > 0 && h.Entries[0].Timestamp.Before(since)
 		for _, p := range append(answer.Errors, answer.Warnings...) {
+			if p.Code == CodeStateTopicResized && h != nil { // the log was read nevertheless
+				warn(p)
+				continue
+			}
 			if told = told || p.Code == CodeLogTruncated; told && reaches {
 				continue
 			}

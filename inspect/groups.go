@@ -135,6 +135,9 @@ func (in *Inspector) DescribeGroups(ctx context.Context, details GroupDetails, g
 		answer.missing(in.keepReaders(readersCtx, details.Topic, described.groups)...)
 		cancel()
 	}
+	if len(described.groups) > 0 {
+		answer.warn(in.cluster.Place(ctx, topic, groups...)...)
+	}
 	in.addDetails(ctx, details, described.groups, topic, &answer)
 	answer.Data = []Group{}
 	for _, name := range groups {

@@ -111,11 +111,13 @@ func (in *Inspector) OffsetsLog(ctx context.Context, group string, within LogRan
 	}
 	answer.ClusterID = metadata.ClusterID
 	in.cluster.LookForGroups(ctx, topic, metadata.Brokers)
+	resized := in.cluster.Place(ctx, topic, group)
 	partition := topic.PartitionOf(group)
 	if partition == nil {
 		answer.missing(*topic.Problem)
 		return answer, nil
 	}
+	answer.warn(resized...)
 	history, ids, err := in.readHistory(ctx, topic, group, *partition, within)
 	if history == nil {
 		answer.missing(in.historyProblem(err, *partition, history))

@@ -19,6 +19,7 @@ type Inspector struct {
 	skipMinISR           bool
 	skipGroups           bool
 	internalTopics       bool
+	checkLiveness        bool
 	log                  ask.LogBudget
 	// inflater is created on first use, and shared by all calls that read logs.
 	inflater func() (kgo.Decompressor, error)
@@ -56,9 +57,9 @@ func InternalTopics() Option {
 	return func(in *Inspector) { in.internalTopics = true }
 }
 
-// SkipMinISR makes [Inspector.Partitions] leave min.insync.replicas unread. That saves a
-// request for every 1,000 topics and the ACL DESCRIBE_CONFIGS. MinISR and UnderMinISR are then
-// nil, without a warning.
+// SkipMinISR makes [Inspector.Partitions] and [Inspector.Coordinators] leave min.insync.replicas
+// unread. That saves a request for every 1,000 topics and the ACL DESCRIBE_CONFIGS. MinISR and
+// UnderMinISR are then nil, without a warning.
 func SkipMinISR() Option {
 	return func(in *Inspector) { in.skipMinISR = true }
 }

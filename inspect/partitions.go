@@ -47,14 +47,18 @@ type Partition struct {
 	// OfflineReplicas are the replicas whose broker is down, or whose disk
 	// failed.
 	OfflineReplicas []int32 `json:"offlineReplicas"`
-	// UnderReplicated is whether fewer replicas are in sync than there are.
+	// AddingReplicas are the replicas that a reassignment is adding. Nil if there are none, or
+	// if the reassignments were not read.
+	AddingReplicas []int32 `json:"addingReplicas"`
+	// UnderReplicated is whether fewer replicas are in sync than there are, not counting
+	// AddingReplicas (KIP-352).
 	UnderReplicated bool `json:"underReplicated"`
 	// MinISR is the topic's min.insync.replicas, as the broker that answered has it in force.
 	// Nil if it could not be read.
 	MinISR *int32 `json:"minIsr"`
 	// UnderMinISR is whether too few replicas are in sync, so that the leader refuses records
 	// produced with acks=all. A MinISR greater than the number of replicas counts as that
-	// number, as in brokers. Nil if MinISR is.
+	// number if the leader runs Kafka 3.7 or later. Nil if MinISR is.
 	UnderMinISR *bool `json:"underMinIsr"`
 }
 
@@ -73,7 +77,9 @@ func (p Partition) NotPreferred() bool {
 // It takes DESCRIBE on each topic, and DESCRIBE_CONFIGS for MinISR. A named topic that may not
 // be seen is left out with [CodeNotAuthorized]. If none is named, brokers silently leave out
 // topics that may not be seen. If only configurations may not be read, MinISR and UnderMinISR
-// are nil, with one warning for all such topics.
+// are nil, with one warning for all such topics. Reassignments are read only if a replica is out
+// of sync, and need DESCRIBE on the cluster. Without it, a partition that is being moved counts as
+// under-replicated.
 //
 // DescribeTopicPartitions (KIP-966) returns 2,000 partitions at a time, so 100,000 of them are
 // never in memory twice. Brokers that do not know it (before Kafka 3.8, with ZooKeeper, or not
@@ -82,8 +88,8 @@ func (p Partition) NotPreferred() bool {
 // missing topics.
 //
 // Leaders are as the controller last told the broker that answers. While there is no
-// controller (see [Inspector.Controller]) they stay as they were, even if the leader died. The
-// order of election is that of Kafka's PartitionChangeBuilder.
+// controller (see [Inspector.Controller]) they stay as they were, even if the leader died;
+// [CheckLiveness] detects that. The order of election is that of Kafka's PartitionChangeBuilder.
 func (in *Inspector) Partitions(ctx context.Context, topics ...string) (Answer[[]Partition], error) {
 	answer := newAnswer[[]Partition]()
 	topics, invalid := uniqueNames("topic", topics)
@@ -106,6 +112,10 @@ func (in *Inspector) Partitions(ctx context.Context, topics ...string) (Answer[[
 	answer.warn(found.warnings...)
 	if !in.skipMinISR {
 		answer.warn(in.addMinISR(ctx, found.rows)...)
+	}
+	in.addReassignments(ctx, found.rows)
+	if len(found.rows) > 0 {
+		answer.missing(in.staleMetadata(ctx, brokers, leadersOf(found.rows), "a partition leader")...)
 	}
 	answer.Data = found.rows
 	return answer, nil
@@ -298,26 +308,4 @@ func (in *Inspector) metadataOfPartitions(ctx context.Context, table *partitionT
 		topic.Partitions = nil // they are in the table
 	}
 	return nil
-}
-
-// addMinISR reads min.insync.replicas of all topics in rows, and sets what follows from it. If
-// it cannot be read, rows stay as they are, and there is one problem for each reason.
-func (in *Inspector) addMinISR(ctx context.Context, rows []Partition) []Problem {
-	configs := in.cluster.TopicConfigs(ctx, topicsOf(rows), ask.MinISRName)
-	var topic string
-	var least *int32
-	for i := range rows {
-		row := &rows[i]
-		if i == 0 || row.Topic != topic {
-			topic, least = row.Topic, nil
-			if value, ok := configs.Number(topic, ask.MinISRName); ok {
-				least = &value
-			}
-		}
-		if row.MinISR = least; least != nil {
-			under := len(row.ISR) < min(int(*least), len(row.Replicas))
-			row.UnderMinISR = &under
-		}
-	}
-	return configs.Problems("so whether too few replicas are in sync is not known")
 }

@@ -27,6 +27,10 @@ const (
 	CodeOffsetsTopicConcealed = problem.OffsetsTopicConcealed
 	CodeStateTopicAbsent      = problem.StateTopicAbsent
 	CodeCoordinatorMismatch   = problem.CoordinatorMismatch
+	CodeStateTopicResized     = problem.StateTopicResized
+	CodeUnderMinISR           = problem.UnderMinISR
+	CodeNoController          = problem.NoController
+	CodeNotResponding         = problem.NotResponding
 	CodeNoLeader              = problem.NoLeader
 	CodeMigrating             = problem.Migrating
 	CodeRebalancing           = problem.Rebalancing

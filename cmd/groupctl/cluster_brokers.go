@@ -21,10 +21,11 @@ leads, how many it would lead after a preferred election of all, and how many
 replicas it holds. Internal topics count. SKEW is how far LEADS is from an even
 share among the brokers that are up: +50% is half as many again.
 
-While the cluster has no controller, which 'cluster controller' shows, brokers answer
-with what they knew last, so a broker that died is still shown as up.
+UP is the controller's view. If a broker that is shown as up does not respond, or the
+cluster has no controller, that is an error and the exit code is 5.
 
-Needs DESCRIBE on each topic; topics that you may not see do not count.`,
+Needs DESCRIBE on each topic; topics that you may not see do not count. Without DESCRIBE
+on the cluster, the controller is not checked.`,
 		Example: `  groupctl -b localhost:9092 cluster brokers
   groupctl -b localhost:9092 -o json cluster brokers | jq '.data[] | select(.up | not).id'`,
 		Annotations: map[string]string{schemaAnnotation: "cluster-brokers"},
@@ -32,6 +33,7 @@ Needs DESCRIBE on each topic; topics that you may not see do not count.`,
 	}
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		return answer(command, s, question[[]inspect.Broker]{
+			options: []inspect.Option{inspect.CheckLiveness()},
 			ask: func(ctx context.Context, in *inspect.Inspector) (inspect.Answer[[]inspect.Broker], error) {
 				return in.Brokers(ctx)
 			},

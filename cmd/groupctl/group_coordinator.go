@@ -16,7 +16,10 @@ func newGroupCoordinatorCommand(s *session) *cobra.Command {
 		Short: "Show which broker coordinates each group, and why",
 		Long: `Show which broker coordinates each group: the hash of its name, the partition of
 __consumer_offsets that follows from it, the leader of that partition, and the broker
-that the cluster names. AGREES says whether these two are the same.
+that the cluster names. AGREES says whether these two are the same, on all brokers.
+
+OF is the partition count with which the brokers hash names. If partitions were added to
+the topic while they ran, it is the former count, and a warning says so.
 
 With --transactional-id the names are transactional ids, which are placed in
 __transaction_state. With --share they are partitions of share groups, as
@@ -26,11 +29,12 @@ Every name has a coordinator, even if there is no such group. If the topic does 
 yet, only the hash is shown, because the question for the coordinator would create the
 topic; --create-internal-topic allows that.
 
-While the cluster has no controller, which 'cluster controller' shows, brokers answer with
-what they knew last, so a coordinator that died is still shown.
+The exit code is 5 if a coordinator cannot work: it does not respond, or its partition has
+no leader or fewer in-sync replicas than min.insync.replicas.
 
 Needs DESCRIBE on each group or transactional id, or CLUSTER_ACTION on the cluster
-with --share, and DESCRIBE on the topic.`,
+with --share, and DESCRIBE on the topic. Without DESCRIBE_CONFIGS on the topic,
+min.insync.replicas is not checked.`,
 		Example: `  groupctl -b localhost:9092 group coordinator orders billing
   groupctl -b localhost:9092 group coordinator --transactional-id payments-writer-1
   groupctl -b localhost:9092 group coordinator --share jobs:orders:0
@@ -47,6 +51,7 @@ with --share, and DESCRIBE on the topic.`,
 			return &usageError{"give --transactional-id or --share, not both"}
 		}
 		q := question[[]inspect.Coordinator]{
+			options: []inspect.Option{inspect.CheckLiveness()},
 			ask: func(ctx context.Context, in *inspect.Inspector) (inspect.Answer[[]inspect.Coordinator], error) {
 				switch {
 				case transactional:
@@ -67,7 +72,7 @@ with --share, and DESCRIBE on the topic.`,
 				}
 				t.row(what, "HASH", "PARTITION", "OF", "LEADER", "EPOCH", "ISR", "COORDINATOR", "AGREES")
 				for _, r := range rows {
-					t.row(name(r.Name), strconv.Itoa(int(r.Hash)), number(r.Partition), number(r.PartitionCount),
+					t.row(name(r.Name), strconv.Itoa(int(r.Hash)), number(r.Partition), number(r.Modulus),
 						number(r.Leader), number(r.LeaderEpoch), numbers(r.ISR), number(r.Coordinator), yesNo(r.Agrees))
 				}
 			},

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -33,16 +35,19 @@ it is back, if it is the only one.
 
 STATE is the worst that is true of a partition: offline (no leader),
 under-min-isr (too few in sync for producers with acks=all), under-replicated;
-and not-preferred if it is led, but not by its first replica.
+and not-preferred if it is led, but not by its first replica. A partition is
+reassigning while replicas are being added; they do not make it under-replicated.
 
 Without a topic it shows all but the internal ones; name an internal topic to see it.
 The flags below select partitions, of internal topics too; with several of them, those
-for which any is true. If there is none, the exit code is 0. It never creates a topic.
+for which any is true. No match is no error. It never creates a topic.
 
-While the cluster has no controller, which 'cluster controller' shows, brokers answer
-with what they knew last, so a leader that died is still shown.
+Brokers serve this data from a cache, so the command also checks that each leader responds
+and that the cluster has a controller. If a check fails, the data may be stale: that is a
+warning, or with any of the flags below an error and exit code 5.
 
-Needs DESCRIBE on each topic, and DESCRIBE_CONFIGS on it for min.insync.replicas.`,
+Needs DESCRIBE on each topic, and DESCRIBE_CONFIGS on it for min.insync.replicas. Without
+DESCRIBE on the cluster, the controller and reassignments are not checked.`,
 		Example: `  groupctl -b localhost:9092 topic leaders
   groupctl -b localhost:9092 topic leaders orders __consumer_offsets
   groupctl -b localhost:9092 topic leaders --offline --under-min-isr`,
@@ -55,20 +60,26 @@ Needs DESCRIBE on each topic, and DESCRIBE_CONFIGS on it for min.insync.replicas
 	flags.BoolVar(&filter.underMinISR, "under-min-isr", false, "show partitions with fewer replicas in sync than min.insync.replicas")
 	flags.BoolVar(&filter.offline, "offline", false, "show partitions without a leader")
 	command.RunE = func(command *cobra.Command, topics []string) error {
-		found := false
+		found, complete := false, false
 		q := question[[]inspect.Partition]{
+			options: []inspect.Option{inspect.CheckLiveness()},
 			ask: func(ctx context.Context, in *inspect.Inspector) (inspect.Answer[[]inspect.Partition], error) {
 				answer, err := in.Partitions(ctx, topics...)
 				found = len(answer.Data) > 0
 				if err == nil {
 					filter.apply(&answer)
 				}
+				complete = len(answer.Errors) == 0
 				return answer, err
 			},
 			hasData: func([]inspect.Partition) bool { return found },
 			table: func(t *table, rows []inspect.Partition) {
-				if len(rows) == 0 {
+				switch {
+				case len(rows) > 0:
+				case complete:
 					s.say("no partition matches")
+				default:
+					s.say("the result is incomplete, so partitions may match although none is shown")
 				}
 				leadersTable(t, rows)
 			},
@@ -85,6 +96,14 @@ Needs DESCRIBE on each topic, and DESCRIBE_CONFIGS on it for min.insync.replicas
 // to be shown, a part of the answer is missing.
 func (f leaderFilter) apply(answer *inspect.Answer[[]inspect.Partition]) {
 	if f == (leaderFilter{}) {
+		// A plain listing is complete even if it may be stale.
+		answer.Errors = slices.DeleteFunc(answer.Errors, func(p inspect.Problem) bool {
+			stale := p.Code == inspect.CodeNotResponding || p.Code == inspect.CodeNoController
+			if stale {
+				answer.Warnings = append(answer.Warnings, p)
+			}
+			return stale
+		})
 		return
 	}
 	unknown := 0
@@ -119,22 +138,20 @@ func leadersTable(t *table, rows []inspect.Partition) {
 }
 
 func leaderState(p inspect.Partition) string {
-	state := ""
+	var states []string
 	switch {
 	case p.Offline:
 		return "offline"
 	case p.UnderMinISR != nil && *p.UnderMinISR:
-		state = "under-min-isr"
+		states = append(states, "under-min-isr")
 	case p.UnderReplicated:
-		state = "under-replicated"
+		states = append(states, "under-replicated")
 	}
-	switch {
-	case !p.NotPreferred() && state == "":
-		return "ok"
-	case !p.NotPreferred():
-		return state
-	case state == "":
-		return "not-preferred"
+	if len(p.AddingReplicas) > 0 {
+		states = append(states, "reassigning")
 	}
-	return state + ",not-preferred"
+	if p.NotPreferred() {
+		states = append(states, "not-preferred")
+	}
+	return cmp.Or(strings.Join(states, ","), "ok")
 }

@@ -83,3 +83,18 @@ func TestLeadersWhoseMinISRMayNotBeRead(t *testing.T) {
 		}
 	})
 }
+
+func TestMonitoringCommandsFailWhileAListedBrokerIsDown(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := serveLeaders(t)
+		fake.Refuse(2)
+		for command, want := range map[string]int{
+			"topic leaders": exitFound, "topic leaders --offline --under-min-isr": exitPartial, "cluster brokers": exitPartial,
+		} {
+			result := fake.run(t, strings.Fields(command)...)
+			if result.code != want || !strings.Contains(result.stderr, "broker 2 is listed as") {
+				t.Errorf("%s: %+v, want exit code %d and a message about broker 2", command, result, want)
+			}
+		}
+	})
+}

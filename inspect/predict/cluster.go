@@ -21,6 +21,9 @@ type Cluster struct {
 	// ELR is whether eligible leader replicas are on (the feature
 	// eligible.leader.replicas.version of KIP-966 at 1 or more).
 	ELR bool
+	// StrictMinISR is whether leaders require MinISR in-sync replicas even of a partition that
+	// has fewer replicas, as they do before Kafka 3.7.
+	StrictMinISR bool
 	// Partitions in any order; the outcome keeps it.
 	Partitions []Partition
 	// Groups in any order; the outcome keeps it.
@@ -66,9 +69,9 @@ type Partition struct {
 	// LastKnownELR is what the metadata has under that name: with the brokers of
 	// 4.x at most the leader before the partition lost its leader.
 	LastKnownELR []int32
-	// MinISR is min.insync.replicas as configured for the topic. Leaders never ask for
-	// more than there are replicas, and the controller, where it decides who is
-	// eligible, for no more than partition 0 of the topic has. Less than 1 counts as 1.
+	// MinISR is min.insync.replicas as configured for the topic. Leaders cap it at the number of
+	// replicas, unless [Cluster.StrictMinISR] is set. The controller, where it decides who is
+	// eligible, caps it at the replicas of the topic's partition 0. Less than 1 counts as 1.
 	MinISR int
 	// Unclean is unclean.leader.election.enable as configured for the topic.
 	Unclean bool

@@ -113,7 +113,7 @@ type simulation struct {
 // of nodes that went and came in the order in which the steps name them.
 type simulated struct {
 	fixed *Partition
-	// minISR is what the leader asks for, at most the partition's replicas
+	// minISR is what the leader asks for, since Kafka 3.7 at most the replicas
 	// (kafka.cluster.Partition.effectiveMinIsr). The controller, which decides by it
 	// who is eligible, asks for at most the replicas of the topic's partition 0
 	// (ReplicationControlManager.getTopicEffectiveMinIsr).
@@ -148,9 +148,13 @@ func newSimulation(c Cluster) *simulation {
 		if !known {
 			ofFirst = len(p.Replicas)
 		}
+		minISR := p.MinISR
+		if !c.StrictMinISR {
+			minISR = min(minISR, len(p.Replicas))
+		}
 		s.partitions[i] = simulated{
 			fixed:            p,
-			minISR:           max(1, min(p.MinISR, len(p.Replicas))),
+			minISR:           max(1, minISR),
 			controllerMinISR: max(1, min(p.MinISR, ofFirst)),
 			states:           []state{{leader: max(p.Leader, NoLeader), isr: p.ISR, elr: p.ELR, last: p.LastKnownELR}},
 		}

@@ -61,8 +61,19 @@ const (
 	// far.
 	StateTopicAbsent Code = "STATE_TOPIC_ABSENT"
 	// CoordinatorMismatch: the brokers name another coordinator than the
-	// leader of the group's offsets partition.
+	// leader of the group's offsets partition, or disagree with each other.
 	CoordinatorMismatch Code = "COORDINATOR_MISMATCH"
+	// StateTopicResized: partitions were added to __consumer_offsets, __transaction_state or
+	// __share_group_state, and brokers still hash names with the former partition count.
+	StateTopicResized Code = "STATE_TOPIC_RESIZED"
+	// UnderMinISR: a coordinator cannot write, because its partition has fewer in-sync replicas
+	// than min.insync.replicas.
+	UnderMinISR Code = "UNDER_MIN_ISR"
+	// NoController: the cluster has no active controller, or it did not respond in time, so
+	// metadata may be stale.
+	NoController Code = "NO_CONTROLLER"
+	// NotResponding: metadata lists a broker as alive, but it does not respond.
+	NotResponding Code = "BROKER_NOT_RESPONDING"
 	// NoLeader: there is no leader at present.
 	NoLeader Code = "LEADER_NOT_AVAILABLE"
 	// Migrating: the cluster migrates, or migrated, from ZooKeeper to KRaft.
@@ -121,6 +132,10 @@ func (p Problem) Unwrap() error { return p.Cause }
 
 // Cluster is the Target of a problem that is about the cluster as a whole.
 const Cluster = "cluster"
+
+// ErrControllerListener is the cause of an [Unreachable] problem if the seed addresses belong to
+// KRaft controllers instead of brokers.
+var ErrControllerListener = errors.New("the address is a KRaft controller's listener")
 
 // BrokerError is why one broker did not answer.
 type BrokerError struct {
@@ -218,6 +233,8 @@ func UnreachableCluster(client *kgo.Client, err error) Problem {
 	case errors.Is(err, context.Canceled):
 		p.Code = Canceled
 		p.Message = fmt.Sprintf("canceled before a broker answered at %s", where)
+	case errors.Is(err, ErrControllerListener):
+		p.Message = fmt.Sprintf("the listener at %s belongs to a KRaft controller, which does not serve clients; use the address of a broker (advertised.listeners) instead", where)
 	case isLate:
 		p.Message = fmt.Sprintf("no broker could be reached within the time given, although %s may answer; check the addresses that the brokers advertise (%v)", where, late.Last)
 	case errors.Is(err, context.DeadlineExceeded):

@@ -3,7 +3,6 @@ package ask
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -16,6 +15,8 @@ type Cluster struct {
 	client *kgo.Client
 	// Pace spaces the requests to each broker. Nil sends them at once.
 	Pace *Pace
+
+	placed placementCache
 }
 
 // New returns a Cluster that sends its requests through client.
@@ -60,10 +61,9 @@ func (cluster *Cluster) HasFeature(ctx context.Context, name string) (bool, erro
 	return false, nil
 }
 
-// Reassigned returns the partitions whose replicas are being added or removed, as
-// "topic-partition". It returns none if the brokers do not support the question (before Kafka
-// 2.4).
-func (cluster *Cluster) Reassigned(ctx context.Context) ([]string, error) {
+// Reassignments returns the partitions that are being reassigned, each with the replicas that are
+// being added. It returns none if the brokers do not support the request (before Kafka 2.4).
+func (cluster *Cluster) Reassignments(ctx context.Context) (map[PartitionID][]int32, error) {
 	resp, err := Any[*kmsg.ListPartitionReassignmentsResponse](ctx, cluster, func() kmsg.Request {
 		req := kmsg.NewPtrListPartitionReassignmentsRequest()
 		req.TimeoutMillis = int32(LongestStep.Milliseconds())
@@ -78,12 +78,11 @@ func (cluster *Cluster) Reassigned(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	var partitions []string
+	adding := map[PartitionID][]int32{}
 	for _, topic := range resp.Topics {
 		for _, p := range topic.Partitions {
-			partitions = append(partitions, fmt.Sprintf("%s-%d", topic.Topic, p.Partition))
+			adding[PartitionID{topic.Topic, p.Partition}] = p.AddingReplicas
 		}
 	}
-	slices.Sort(partitions)
-	return partitions, nil
+	return adding, nil
 }

@@ -44,22 +44,29 @@ type CoordinatorKind struct {
 	// absent is the code of the problem that the topic does not exist.
 	absent problem.Code
 	ACL    func(name string) string
+	// countConfig is the broker setting for the partition count with which the topic is created.
+	countConfig string
+	// beforeRestart is what to do before brokers restart with a resized topic.
+	beforeRestart string
 }
 
 var (
 	OfGroups = CoordinatorKind{
 		Name: "group", What: "group", The: "the group", first: "the first consumer",
 		Topic: OffsetsTopicName, key: 0, absent: problem.OffsetsTopicAbsent,
+		countConfig: "offsets.topic.num.partitions", beforeRestart: "save their committed offsets",
 		ACL: func(name string) string { return fmt.Sprintf("DESCRIBE on the group %q", name) },
 	}
 	OfTransactions = CoordinatorKind{
 		Name: "transaction", What: "transactional id", The: "the transactional id", first: "the first transactional producer",
 		Topic: "__transaction_state", key: 1, absent: problem.StateTopicAbsent,
+		countConfig: "transaction.state.log.num.partitions", beforeRestart: "let open transactions finish",
 		ACL: func(name string) string { return fmt.Sprintf("DESCRIBE on the transactional id %q", name) },
 	}
 	OfShares = CoordinatorKind{
 		Name: "share", What: "share key", The: "the share key", first: "the first share consumer",
 		Topic: "__share_group_state", key: 2, absent: problem.StateTopicAbsent,
+		countConfig: "share.coordinator.state.topic.num.partitions", beforeRestart: "save the offsets of the share groups",
 		ACL: func(string) string { return "CLUSTER_ACTION on the cluster" },
 	}
 )
@@ -218,6 +225,7 @@ func (cluster *Cluster) AwaitCoordinators(ctx context.Context, topic *StateTopic
 		}
 		if creating || pending {
 			if now, _, err := cluster.StateTopic(ctx, topic.Kind); err == nil {
+				now.KeepModulus(topic)
 				topic = now
 			}
 		}

@@ -24,10 +24,10 @@ const OffsetsTopicName = "__consumer_offsets"
 // seconds old. It never lets the broker create a topic.
 func (cluster *Cluster) Metadata(ctx context.Context, topics []string) (*kmsg.MetadataResponse, error) {
 	resp, err := Any[*kmsg.MetadataResponse](ctx, cluster, func() kmsg.Request { return MetadataRequest(topics) })
-	if err == nil {
-		err = TooManyBrokers(resp)
+	if err != nil {
+		return resp, cluster.explainSeeds(ctx, err)
 	}
-	return resp, err
+	return resp, TooManyBrokers(resp)
 }
 
 // mostBrokers bounds how many brokers are believed, because each may be asked on its own

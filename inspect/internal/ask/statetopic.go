@@ -20,10 +20,14 @@ type StateTopic struct {
 	ID         [16]byte
 	Partitions map[int32]kmsg.MetadataResponseTopicPartition
 	Count      *int32 // nil if not known
-	Absent     bool
-	Concealed  bool             // the brokers do not show it, and it may exist
-	Hidden     bool             // an ACL is missing, so it may also be absent
-	Problem    *problem.Problem // why count is nil
+	// Modulus is the partition count with which the brokers hash names, nil if not known. It is
+	// Count unless [Cluster.Place] finds another.
+	Modulus   *int32
+	Brokers   []int32 // that are listed as alive
+	Absent    bool
+	Concealed bool             // the brokers do not show it, and it may exist
+	Hidden    bool             // an ACL is missing, so it may also be absent
+	Problem   *problem.Problem // why Modulus is nil
 }
 
 // OffsetsTopic is __consumer_offsets, the topic of groups.
@@ -35,11 +39,18 @@ func (t *StateTopic) MayBeAbsent() bool { return t.Absent || t.Hidden }
 // PartitionOf returns the partition that holds a name, nil if the number of partitions is not
 // known.
 func (t *StateTopic) PartitionOf(name string) *int32 {
-	if t.Count == nil {
+	if t.Modulus == nil {
 		return nil
 	}
-	partition := offsetslog.Partition(name, *t.Count)
+	partition := offsetslog.Partition(name, *t.Modulus)
 	return &partition
+}
+
+// KeepModulus carries the result of [Cluster.Place] over from an earlier snapshot of the topic.
+func (t *StateTopic) KeepModulus(earlier *StateTopic) {
+	if t.Count != nil && earlier.Count != nil && t.ID == earlier.ID {
+		t.Modulus, t.Problem = earlier.Modulus, earlier.Problem
+	}
 }
 
 // LeaderOf returns the leader of a partition, nil if there is none.
@@ -126,7 +137,7 @@ func OffsetsTopicFrom(resp *kmsg.MetadataResponse) *OffsetsTopic {
 }
 
 func stateTopicFrom(resp *kmsg.MetadataResponse, kind CoordinatorKind) *StateTopic {
-	topic := &StateTopic{Kind: kind, Partitions: map[int32]kmsg.MetadataResponseTopicPartition{}}
+	topic := &StateTopic{Kind: kind, Brokers: NodesOf(resp.Brokers), Partitions: map[int32]kmsg.MetadataResponseTopicPartition{}}
 	code := kerr.UnknownTopicOrPartition.Code
 	for _, rt := range resp.Topics {
 		if rt.Topic == nil || *rt.Topic != kind.Topic {
@@ -156,7 +167,7 @@ func stateTopicFrom(resp *kmsg.MetadataResponse, kind CoordinatorKind) *StateTop
 		}
 	default:
 		count := int32(len(topic.Partitions))
-		topic.Count = &count
+		topic.Count, topic.Modulus = &count, &count
 	}
 	return topic
 }

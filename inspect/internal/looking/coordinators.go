@@ -11,7 +11,6 @@ import (
 
 	"github.com/groupkit/groupkit/inspect/internal/ask"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
-	"github.com/groupkit/groupkit/inspect/offsetslog"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/inspect/watch"
 )
@@ -88,11 +87,12 @@ func (c *coordinatorWatch) coordinates(name string, group *watchedGroup) bool {
 // its partition; or, if that one refuses the group, the broker that was found instead; or the
 // one that listed it, if __consumer_offsets is hidden. The caller holds the lock.
 func (w *watcher) coordinatorOf(name string, group *watchedGroup) int32 {
-	switch count := int32(len(w.layout.offsets)); {
+	switch {
 	case group.found != nil && slices.Contains(w.layout.brokers, *group.found):
 		return *group.found // one that is gone is asked nothing, and so cannot refuse
-	case count > 0:
-		return w.layout.offsets[offsetslog.Partition(name, count)]
+	case len(w.layout.offsets) > 0:
+		_, leader := w.layout.place(name)
+		return leader
 	case group.listed:
 		return group.lister
 	}
@@ -146,15 +146,9 @@ func (c *coordinatorWatch) findRefused(ctx context.Context) {
 		return
 	}
 	c.settle(ctx, ofCoordinators)
-	answers := resp.Coordinators
-	if resp.Version < 4 {
-		one := kmsg.NewFindCoordinatorResponseCoordinator()
-		one.Key, one.NodeID, one.ErrorCode = groups[0], resp.NodeID, resp.ErrorCode
-		answers = append(answers, one)
-	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, answer := range answers {
+	for _, answer := range ask.CoordinatorsIn(resp, groups[0]) {
 		if group := c.names[answer.Key]; group != nil && answer.ErrorCode == 0 && group.refused >= mostRefusals {
 			group.found = wire.Known(answer.NodeID)
 		}

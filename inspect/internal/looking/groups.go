@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect/internal/ask"
-	"github.com/groupkit/groupkit/inspect/offsetslog"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/inspect/watch"
 )
@@ -297,8 +296,8 @@ func (c *coordinatorWatch) isOf(name, groupType string, taken *watch.GroupsLook,
 	}
 	known.groupType, known.tried, known.refused, known.hidden = groupType, 0, 0, false
 	known.topics = topicsOfMembers(group.Members)
-	if n := len(c.layout.offsets); n > 0 {
-		partition := offsetslog.Partition(name, int32(n))
+	if len(c.layout.offsets) > 0 {
+		partition, _ := c.layout.place(name)
 		group.OffsetsPartition = &partition
 	}
 	taken.Groups = append(taken.Groups, group)

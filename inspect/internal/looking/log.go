@@ -157,13 +157,12 @@ func (l *logTail) fail(ctx context.Context, of string, began time.Time, err erro
 func (l *logTail) partitions() []int32 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	count := int32(len(l.layout.offsets))
-	if count == 0 {
+	if len(l.layout.offsets) == 0 {
 		return nil
 	}
 	used := map[int32]bool{}
 	for name, group := range l.names {
-		if p := offsetslog.Partition(name, count); l.layout.offsets[p] == l.node && (group.groupType == wire.TypeClassic || group.groupType == "") {
+		if p, leader := l.layout.place(name); leader == l.node && (group.groupType == wire.TypeClassic || group.groupType == "") {
 			used[p] = true
 		}
 	}

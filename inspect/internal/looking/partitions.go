@@ -67,12 +67,14 @@ type metadataAsker struct {
 	// addresses are the brokers' as the client has them, since followedAt.
 	addresses  map[int32]string
 	followedAt time.Time
+	placement  *placement
 }
 
 func (w *watcher) watchPartitions(ctx context.Context) {
 	asker := metadataAsker{
 		watcher: w, checked: time.Now(), checkedBy: -1, unlike: make(chan int32, 1),
-		elr: elrAsker{watcher: w, known: map[ask.PartitionID]eligible{}},
+		elr:       elrAsker{watcher: w, known: map[ask.PartitionID]eligible{}},
+		placement: newPlacement(w),
 	}
 	for ctx.Err() == nil {
 		began := time.Now()
@@ -186,6 +188,7 @@ func (a *metadataAsker) take(ctx context.Context, resp *kmsg.MetadataResponse, a
 		if topic.ErrorCode == 0 {
 			known.offsetsID = topic.TopicID
 			known.offsets = offsetsLeaders(topic.Partitions)
+			known.modulus = a.placement.modulus(ctx, resp.Brokers, topic)
 		}
 		known.offsetsHidden = topic.ErrorCode == kerr.TopicAuthorizationFailed.Code
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/offsetslog"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/internal/exchange"
@@ -72,8 +73,21 @@ type layout struct {
 	// if the topic does not exist or may not be seen.
 	offsets   []int32
 	offsetsID [16]byte
+	// modulus is the partition count with which the brokers hash group names; positive if offsets
+	// is not empty.
+	modulus int32
 	// offsetsHidden is whether an ACL is missing to see __consumer_offsets, or it was not seen yet.
 	offsetsHidden bool
+}
+
+// place returns a group's partition of __consumer_offsets and its leader, -1 for none. offsets
+// must not be empty.
+func (l layout) place(group string) (partition, leader int32) {
+	partition = offsetslog.Partition(group, l.modulus)
+	if int(partition) >= len(l.offsets) {
+		return partition, -1
+	}
+	return partition, l.offsets[partition]
 }
 
 // offsetsAbsent reports whether there is no __consumer_offsets, and so no group. Some services
@@ -233,7 +247,7 @@ func (w *watcher) setLayout(now layout) (gone []int32) {
 		clear(w.lists) // groups may be at others
 		clear(w.searched)
 	}
-	if !slices.Equal(was.brokers, now.brokers) || !slices.Equal(was.offsets, now.offsets) {
+	if !slices.Equal(was.brokers, now.brokers) || !slices.Equal(was.offsets, now.offsets) || was.modulus != now.modulus {
 		close(w.moved)
 		w.moved = make(chan struct{})
 	}

@@ -1,0 +1,325 @@
+package ask
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/inspect/internal/wire"
+	"github.com/groupkit/groupkit/inspect/offsetslog"
+	"github.com/groupkit/groupkit/inspect/problem"
+)
+
+// A broker reads the partition count of a state topic once, at startup, or takes it from its
+// configuration if the topic does not exist yet. After partitions were added, it keeps hashing
+// names modulo the former count until it restarts. No request returns that modulus, so this file
+// infers it.
+
+const (
+	// probeCount is how many made-up names a broker is asked for. With two brokers, a wrong
+	// modulus matches all of them by chance once in four billion times.
+	probeCount = 32
+	// placementTTL is how long a topic is not checked again after no resize was found.
+	placementTTL = 5 * time.Minute
+	// unknownModulus stands for a modulus that is not the partition count, and is ambiguous.
+	unknownModulus = 0
+)
+
+// placementCache remembers the state topics whose modulus is their partition count. Restarts do
+// not change that; only a new partition count does.
+type placementCache struct {
+	mu      sync.Mutex
+	checked map[string]placementCheck // by topic
+}
+
+type placementCheck struct {
+	id    [16]byte
+	count int32
+	at    time.Time
+}
+
+func (c *placementCache) has(t *StateTopic) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	check, ok := c.checked[t.Kind.Topic]
+	return ok && check.id == t.ID && check.count == *t.Count && time.Since(check.at) < placementTTL
+}
+
+func (c *placementCache) add(t *StateTopic) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.checked == nil {
+		c.checked = map[string]placementCheck{}
+	}
+	c.checked[t.Kind.Topic] = placementCheck{t.ID, *t.Count, time.Now()}
+}
+
+// Place finds out with which modulus the brokers place names in t, and corrects t.Modulus. If a
+// broker does not use the partition count, it returns a warning. If the brokers do not respond, t
+// stays as it is; if ACLs are missing, the modulus is the partition count. Neither is a warning.
+//
+// The made-up names begin with the first of names, so that a prefixed ACL covers them.
+func (cluster *Cluster) Place(ctx context.Context, t *StateTopic, names ...string) []problem.Problem {
+	if t.Count == nil {
+		return nil // FindCoordinator could create the topic
+	}
+	if cluster.placed.has(t) {
+		t.Modulus, t.Problem = t.Count, nil
+		return nil
+	}
+	ctx, cancel := Step(ctx, 1.0/3)
+	defer cancel()
+	probes := probeNames(t.Kind, names)
+	moduli, _ := poll(ctx, t.Brokers, stragglerWait, func(ctx context.Context, node int32) (int32, error) {
+		return cluster.modulusOf(ctx, node, t, probes)
+	})
+	users := map[int32][]int32{}
+	for _, node := range wire.SortedKeys(moduli) {
+		users[moduli[node]] = append(users[moduli[node]], node)
+	}
+	if len(users[*t.Count]) == len(moduli) {
+		if len(moduli) > 0 {
+			t.Modulus, t.Problem = t.Count, nil
+			cluster.placed.add(t)
+		}
+		return nil
+	}
+	// Of equally common moduli the smallest wins: it is the older one, so it has the records.
+	modulus := slices.MaxFunc(wire.SortedKeys(users), func(a, b int32) int { return len(users[a]) - len(users[b]) })
+	p := resizedProblem(t, users)
+	if modulus == unknownModulus {
+		t.Modulus, t.Problem = nil, &p
+	} else {
+		t.Modulus, t.Problem = &modulus, nil
+	}
+	return []problem.Problem{p}
+}
+
+func resizedProblem(t *StateTopic, users map[int32][]int32) problem.Problem {
+	var uses []string
+	for _, modulus := range wire.SortedKeys(users) {
+		number := strconv.Itoa(int(modulus))
+		if modulus == unknownModulus {
+			number = "a former count that cannot be determined"
+		}
+		uses = append(uses, number+" on "+BrokerList(users[modulus]))
+	}
+	message := fmt.Sprintf("%s has %d partitions, but %ss are hashed modulo %s: brokers keep the partition count that they had at startup, so the topic was resized while they ran; ",
+		t.Kind.Topic, *t.Count, t.Kind.What, strings.Join(uses, ", and modulo "))
+	if len(users) > 1 {
+		message += fmt.Sprintf("the brokers disagree, so a %s can have two coordinators or none, until all have restarted", t.Kind.What)
+	} else {
+		message += fmt.Sprintf("a restart moves most %ss to partitions that do not have their state, so %s first", t.Kind.What, t.Kind.beforeRestart)
+	}
+	return problem.Problem{Code: problem.StateTopicResized, Target: t.Kind.Topic, Message: message}
+}
+
+// BrokerList returns "broker 1" or "brokers 1, 2".
+func BrokerList(nodes []int32) string {
+	ids := make([]string, len(nodes))
+	for i, node := range nodes {
+		ids[i] = strconv.Itoa(int(node))
+	}
+	if len(ids) == 1 {
+		return "broker " + ids[0]
+	}
+	return "brokers " + strings.Join(ids, ", ")
+}
+
+// probeNames returns names with scattered hashes. They have the form of a share key, which is
+// also a valid group ID and transactional ID.
+func probeNames(kind CoordinatorKind, like []string) []string {
+	prefix := "groupkit"
+	if len(like) > 0 && len(like[0]) < 256 && kind.key != OfShares.key {
+		prefix = like[0]
+	}
+	names := make([]string, probeCount)
+	for i := range names {
+		names[i] = fmt.Sprintf("%s-probe-%x:AAAAAAAAAAAAAAAAAAAAAg:0", prefix, uint32(i+1)*2654435761)
+	}
+	return names
+}
+
+// modulusOf infers the modulus of one broker.
+func (cluster *Cluster) modulusOf(ctx context.Context, node int32, t *StateTopic, probes []string) (int32, error) {
+	named, err := cluster.namedBy(ctx, node, t.Kind, probes)
+	if err != nil {
+		return 0, err
+	}
+	count := *t.Count
+	if len(named) > 0 && !t.explains(count, named) {
+		// Leaders may have changed, so compare with this broker's own metadata.
+		resp, err := One[*kmsg.MetadataResponse](ctx, cluster, node, MetadataRequest([]string{t.Kind.Topic}))
+		if err != nil {
+			return 0, err
+		}
+		if t = stateTopicFrom(resp, t.Kind); t.Count == nil {
+			return 0, *t.Problem
+		}
+		if named, err = cluster.namedBy(ctx, node, t.Kind, probes); err != nil {
+			return 0, err
+		}
+	}
+	return t.inferModulus(count, named, func() int32 { return cluster.configuredCount(ctx, node, t.Kind) }), nil
+}
+
+// inferModulus returns the modulus of a broker that named these coordinators, or count if nothing
+// shows another. configured returns the partition count of the broker's configuration, 0 if it is
+// not known; it is called only if the coordinators are not conclusive.
+func (t *StateTopic) inferModulus(count int32, named map[string]int32, configured func() int32) int32 {
+	var matching []int32
+	for modulus := int32(1); modulus <= count && len(named) > 0; modulus++ {
+		if t.explains(modulus, named) {
+			matching = append(matching, modulus)
+		}
+	}
+	if slices.Equal(matching, []int32{count}) {
+		return count
+	}
+	original := configured()
+	originalMatches := original > 0 && t.explains(original, named)
+	if t.explains(count, named) {
+		// One broker leads all partitions, the leaders repeat, or an ACL is missing. A partition
+		// in its first leader epoch was created after its leader started.
+		if last, ok := t.Partitions[count-1]; originalMatches && ok && last.LeaderEpoch == 0 {
+			return original
+		}
+		return count
+	}
+	coordinators := slices.Compact(slices.Sorted(maps.Values(named)))
+	switch {
+	case originalMatches:
+		return original
+	case len(matching) == 0, len(coordinators) < 2:
+		return count // the servers do not place names as Kafka does
+	case len(matching) == 1:
+		return matching[0]
+	}
+	return unknownModulus
+}
+
+// explains reports whether each coordinator leads the partition that its name has with modulus.
+func (t *StateTopic) explains(modulus int32, named map[string]int32) bool {
+	for name, coordinator := range named {
+		leader := int32(noCoordinator)
+		if id := t.LeaderOf(offsetslog.Partition(name, modulus)); id != nil {
+			leader = *id
+		}
+		if leader != coordinator {
+			return false
+		}
+	}
+	return true
+}
+
+// noCoordinator stands for COORDINATOR_NOT_AVAILABLE.
+const noCoordinator = -1
+
+// namedBy returns the coordinators that one broker names. It sends the first name alone, and the
+// others only if that is authorized, because brokers log each denial.
+func (cluster *Cluster) namedBy(ctx context.Context, node int32, kind CoordinatorKind, names []string) (map[string]int32, error) {
+	named := map[string]int32{}
+	for size := 1; len(names) > 0; size = len(names) {
+		answered, err := cluster.findAt(ctx, node, kind, names[:size])
+		if err != nil {
+			return nil, err
+		}
+		if len(answered) == 0 {
+			return nil, nil
+		}
+		maps.Copy(named, answered)
+		names = names[min(size, len(answered)):] // brokers before Kafka 3.0 take one name at a time
+	}
+	return named, nil
+}
+
+// findAt sends one FindCoordinator request to a broker. The result leaves out the names that the
+// broker refuses.
+func (cluster *Cluster) findAt(ctx context.Context, node int32, kind CoordinatorKind, names []string) (map[string]int32, error) {
+	req := CoordinatorsRequest(kind, slices.Clone(names))
+	req.CoordinatorKey = names[0]
+	resp, err := One[*kmsg.FindCoordinatorResponse](ctx, cluster, node, req)
+	if err != nil {
+		return nil, err
+	}
+	named := make(map[string]int32, len(names))
+	for _, c := range CoordinatorsIn(resp, names[0]) {
+		switch c.ErrorCode {
+		case 0:
+			named[c.Key] = max(c.NodeID, noCoordinator)
+		case kerr.CoordinatorNotAvailable.Code:
+			named[c.Key] = noCoordinator
+		}
+	}
+	return named, nil
+}
+
+// CoordinatorsIn returns the coordinators of a response of any version. Before v4 it has one, for
+// the CoordinatorKey of the request.
+func CoordinatorsIn(resp *kmsg.FindCoordinatorResponse, key string) []kmsg.FindCoordinatorResponseCoordinator {
+	if resp.Version >= 4 {
+		return resp.Coordinators
+	}
+	one := kmsg.NewFindCoordinatorResponseCoordinator()
+	one.Key, one.NodeID, one.ErrorCode = key, resp.NodeID, resp.ErrorCode
+	return []kmsg.FindCoordinatorResponseCoordinator{one}
+}
+
+// Disagreements sends FindCoordinator to every broker, for the first thousand names. For each name
+// with more than one coordinator, it returns the brokers that name each coordinator.
+func (cluster *Cluster) Disagreements(ctx context.Context, t *StateTopic, names []string) map[string]map[int32][]int32 {
+	if t.Count == nil || len(t.Brokers) < 2 || len(names) == 0 {
+		return nil
+	}
+	ctx, cancel := Optional(ctx)
+	defer cancel()
+	for batch := range coordinatorBatches(names, leastCoordinatorBatch, coordinatorBatchBytes) {
+		names = batch
+		break
+	}
+	views, _ := poll(ctx, t.Brokers, stragglerWait, func(ctx context.Context, node int32) (map[string]int32, error) {
+		return cluster.findAt(ctx, node, t.Kind, names)
+	})
+	nodes := wire.SortedKeys(views)
+	disputed := map[string]map[int32][]int32{}
+	for _, name := range names {
+		namers := map[int32][]int32{}
+		for _, node := range nodes {
+			if coordinator, ok := views[node][name]; ok && coordinator != noCoordinator {
+				namers[coordinator] = append(namers[coordinator], node)
+			}
+		}
+		if len(namers) > 1 {
+			disputed[name] = namers
+		}
+	}
+	return disputed
+}
+
+// configuredCount returns with how many partitions a broker would create the topic, 0 if it does
+// not tell. It needs DESCRIBE_CONFIGS on the cluster.
+func (cluster *Cluster) configuredCount(ctx context.Context, node int32, kind CoordinatorKind) int32 {
+	resource := kmsg.NewDescribeConfigsRequestResource()
+	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(node))
+	resource.ConfigNames = []string{kind.countConfig}
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	req.Resources = append(req.Resources, resource)
+	resp, err := One[*kmsg.DescribeConfigsResponse](ctx, cluster, node, req)
+	if err != nil || len(resp.Resources) == 0 {
+		return 0
+	}
+	values, _ := TopicConfigs{names: resource.ConfigNames}.from(&resp.Resources[0])
+	count, err := strconv.ParseInt(values[kind.countConfig], 10, 32)
+	if err != nil {
+		return 0
+	}
+	return int32(count)
+}

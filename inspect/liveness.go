@@ -1,0 +1,67 @@
+package inspect
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/internal/wire"
+	"github.com/groupkit/groupkit/inspect/problem"
+)
+
+// CheckLiveness makes an [Inspector] verify the metadata that it returns. Use it for monitoring:
+// brokers serve metadata from a cache, which shows a failed broker as healthy until the controller
+// fences it, and indefinitely if there is no controller.
+//
+// [Inspector.Partitions] then sends a request to each leader, [Inspector.Brokers] to each broker
+// that is listed as up, and [Inspector.Coordinators] and its siblings to each coordinator. A
+// broker that does not respond is among the Errors, with [CodeNotResponding]. Partitions and
+// Brokers also report a missing controller, with [CodeNoController]. That check needs DESCRIBE on
+// the cluster, and is skipped without it.
+//
+// In an unhealthy cluster the checks can use most of the time that the context has left.
+func CheckLiveness() Option {
+	return func(in *Inspector) { in.checkLiveness = true }
+}
+
+// unresponsive returns a problem for each node that does not respond, and the errors by node.
+// role completes "broker 1 is listed as".
+func (in *Inspector) unresponsive(ctx context.Context, nodes []int32, role string) (problems []Problem, failed map[int32]error) {
+	if !in.checkLiveness {
+		return nil, nil
+	}
+	ctx, cancel := ask.Step(ctx, 0.5)
+	defer cancel()
+	failed = in.cluster.Unresponsive(ctx, slices.Compact(slices.Sorted(slices.Values(nodes))))
+	for _, node := range wire.SortedKeys(failed) {
+		target := fmt.Sprintf("broker %d", node)
+		p := problem.From(failed[node], target, "confirm that", "none")
+		if p.Code != CodeCanceled {
+			p.Code = CodeNotResponding
+		}
+		p.Message = fmt.Sprintf("%s is listed as %s; %s", target, role, p.Message)
+		problems = append(problems, p)
+	}
+	return problems, failed
+}
+
+// staleMetadata returns the reasons to distrust metadata that lists the nodes in this role.
+func (in *Inspector) staleMetadata(ctx context.Context, metadata *kmsg.MetadataResponse, nodes []int32, role string) []Problem {
+	if !in.checkLiveness {
+		return nil
+	}
+	// The controller comes second: a broker holds DescribeQuorum while it has no controller, and
+	// later requests on that connection wait behind it.
+	problems, failed := in.unresponsive(ctx, nodes, role)
+	responsive := *metadata
+	responsive.Brokers = slices.DeleteFunc(slices.Clone(metadata.Brokers), func(b kmsg.MetadataResponseBroker) bool { return failed[b.NodeID] != nil })
+	ctx, cancel := ask.Step(ctx, 0.9)
+	defer cancel()
+	if p := in.cluster.MissingController(ctx, &responsive); p != nil {
+		problems = append(problems, *p)
+	}
+	return problems
+}

@@ -1,0 +1,77 @@
+package inspect
+
+import (
+	"context"
+	"slices"
+
+	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/internal/wire"
+)
+
+// addMinISR reads min.insync.replicas of all topics in rows, and sets what follows from it. If
+// it cannot be read, rows stay as they are, and there is one problem for each reason.
+func (in *Inspector) addMinISR(ctx context.Context, rows []Partition) []Problem {
+	configs := in.cluster.TopicConfigs(ctx, topicsOf(rows), ask.MinISRName)
+	var topic string
+	var least *int32
+	short := map[int32]bool{} // leaders of partitions with fewer replicas than the minimum
+	for i := range rows {
+		row := &rows[i]
+		if i == 0 || row.Topic != topic {
+			topic, least = row.Topic, nil
+			if value, ok := configs.Number(topic, ask.MinISRName); ok {
+				least = &value
+			}
+		}
+		row.MinISR = least
+		if least != nil && int(*least) > len(row.Replicas) && row.Leader != nil {
+			short[*row.Leader] = true
+		}
+	}
+	strict := in.cluster.StrictMinISR(ctx, wire.SortedKeys(short))
+	for i := range rows {
+		row := &rows[i]
+		if row.MinISR == nil {
+			continue
+		}
+		required := int(*row.MinISR)
+		if row.Leader == nil || !strict[*row.Leader] {
+			required = min(required, len(row.Replicas))
+		}
+		row.UnderMinISR = new(len(row.ISR) < required)
+	}
+	return configs.Problems("so whether too few replicas are in sync is not known")
+}
+
+// addReassignments corrects the rows that seem under-replicated only because replicas are being
+// added, as Kafka's TopicCommand does (KIP-352). If the reassignments cannot be read, rows stay as
+// they are.
+func (in *Inspector) addReassignments(ctx context.Context, rows []Partition) {
+	if !slices.ContainsFunc(rows, func(row Partition) bool { return row.UnderReplicated }) {
+		return
+	}
+	ctx, cancel := ask.Optional(ctx)
+	defer cancel()
+	adding, _ := in.cluster.Reassignments(ctx)
+	for i := range rows {
+		row := &rows[i]
+		// The two responses may be of different moments.
+		for _, replica := range adding[ask.PartitionID{Topic: row.Topic, Partition: row.Partition}] {
+			if slices.Contains(row.Replicas, replica) {
+				row.AddingReplicas = append(row.AddingReplicas, replica)
+			}
+		}
+		row.UnderReplicated = len(row.ISR) < len(row.Replicas)-len(row.AddingReplicas)
+	}
+}
+
+// leadersOf returns the brokers that lead any of the rows, sorted.
+func leadersOf(rows []Partition) []int32 {
+	leaders := map[int32]bool{}
+	for _, row := range rows {
+		if row.Leader != nil {
+			leaders[*row.Leader] = true
+		}
+	}
+	return wire.SortedKeys(leaders)
+}

@@ -1,0 +1,108 @@
+package inspect
+
+import (
+	"context"
+	"encoding/base64"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/internal/wire"
+	"github.com/groupkit/groupkit/inspect/problem"
+)
+
+// ShareKey returns the name by which Kafka places the coordinator of one partition of a share
+// group: "group:topicId:partition". The ID is in base64, as Kafka writes UUIDs
+// (SharePartitionKey.asCoordinatorKey).
+func ShareKey(group string, topicID [16]byte, partition int32) string {
+	return fmt.Sprintf("%s:%s:%d", group, base64.RawURLEncoding.EncodeToString(topicID[:]), partition)
+}
+
+// shareKey is a key from the arguments. Kafka knows no coordinator for a share group whose
+// name is blank or has a colon, because it splits keys there (SharePartitionKey.getInstance).
+type shareKey struct {
+	given     string
+	group     string
+	topic     string    // as it was given
+	topicID   *[16]byte // what it is as an id; nil if it can only be a name
+	partition int32
+}
+
+// blanks are the characters that Java's String.trim removes.
+const blanks = "\x00\x01\x02\x03\x04\x05\x06\x07\x08\t\n\v\f\r\x0e\x0f" +
+	"\x10\x11\x12\x13\x14\x15\x16\x17\x18\x19\x1a\x1b\x1c\x1d\x1e\x1f "
+
+func parseShareKey(text string) (shareKey, *Problem) {
+	key := shareKey{given: text}
+	bad := &Problem{
+		Code: CodeInvalidName, Target: text,
+		Message: fmt.Sprintf("%q is no key of a share group's partition; give GROUP:TOPIC:PARTITION, with the topic's name or id, and a group that is not blank and has no colon", text),
+	}
+	parts := strings.Split(text, ":")
+	if len(parts) != 3 || strings.Trim(parts[0], blanks) == "" || parts[1] == "" {
+		return key, bad
+	}
+	partition, err := strconv.ParseInt(parts[2], 10, 32)
+	if err != nil || partition < 0 {
+		return key, bad
+	}
+	key.group, key.topic, key.partition = parts[0], parts[1], int32(partition)
+	if id, err := base64.RawURLEncoding.Strict().DecodeString(key.topic); err == nil && len(id) == 16 {
+		key.topicID = (*[16]byte)(id)
+	}
+	return key, nil
+}
+
+func (in *Inspector) shareCoordinators(ctx context.Context, given []string) (Answer[[]Coordinator], error) {
+	failed := newAnswer[[]Coordinator]()
+	given, invalid := uniqueNames(ask.OfShares.What, given)
+	if invalid != nil {
+		return failed.fail(*invalid)
+	}
+	var keys []shareKey
+	names := map[string]bool{}
+	for _, text := range given {
+		key, problem := parseShareKey(text)
+		if problem != nil {
+			return failed.fail(*problem)
+		}
+		keys = append(keys, key)
+		if ask.CanBeTopic(key.topic) {
+			names[key.topic] = true
+		}
+	}
+	var ids map[string][16]byte
+	var refused map[string]Problem
+	if len(names) > 0 {
+		resp, err := in.cluster.Metadata(ctx, wire.SortedKeys(names))
+		if err != nil {
+			return failed.fail(problem.UnreachableCluster(in.client, err))
+		}
+		ids, refused = ask.TopicIDs(resp)
+	}
+	var problems []Problem
+	var written []string
+	for _, key := range keys {
+		// A name of 22 characters may look like an id. It is one only if there is no topic
+		// of that name.
+		if id, ok := ids[key.topic]; ok {
+			key.topicID = &id
+		}
+		if key.topicID == nil {
+			p, told := refused[key.topic]
+			if !told {
+				p = ask.TopicProblem(key.topic, kerr.UnknownTopicOrPartition)
+			}
+			p.Target = key.given
+			problems = append(problems, p)
+			continue
+		}
+		written = append(written, ShareKey(key.group, *key.topicID, key.partition))
+	}
+	answer, err := in.coordinators(ctx, ask.OfShares, written)
+	answer.missing(problems...)
+	return answer, err
+}
