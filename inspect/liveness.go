@@ -38,11 +38,11 @@ func (in *Inspector) unresponsive(ctx context.Context, nodes []int32, role strin
 	failed = in.cluster.Unresponsive(ctx, slices.Compact(slices.Sorted(slices.Values(nodes))))
 	for _, node := range wire.SortedKeys(failed) {
 		target := fmt.Sprintf("broker %d", node)
-		p := problem.From(failed[node], target, "confirm that", "none")
+		p := problem.From(failed[node], target, "confirm that it is alive", "none")
 		if p.Code != CodeCanceled {
 			p.Code = CodeNotResponding
 		}
-		p.Message = fmt.Sprintf("%s is listed as %s; %s", target, role, p.Message)
+		p.Message = fmt.Sprintf("%s is listed as %s, but the client %s", target, role, p.Message)
 		problems = append(problems, p)
 	}
 	return problems, failed

@@ -29,37 +29,45 @@ const (
 	probeCount = 32
 	// placementTTL is how long a topic is not checked again after no resize was found.
 	placementTTL = 5 * time.Minute
+	// resizedTTL is the same after a resize was found.
+	resizedTTL = 30 * time.Second
 	// unknownModulus stands for a modulus that is not the partition count, and is ambiguous.
 	unknownModulus = 0
 )
 
-// placementCache remembers the state topics whose modulus is their partition count. Restarts do
-// not change that; only a new partition count does.
+// placement is the result of checking one state topic.
+type placement struct {
+	id      [16]byte
+	count   int32
+	at      time.Time
+	modulus int32
+	resized *problem.Problem // nil if all brokers use count
+}
+
+// placementCache has the last placement of each state topic.
 type placementCache struct {
 	mu      sync.Mutex
-	checked map[string]placementCheck // by topic
+	byTopic map[string]placement
 }
 
-type placementCheck struct {
-	id    [16]byte
-	count int32
-	at    time.Time
-}
-
-func (c *placementCache) has(t *StateTopic) bool {
+// get returns the placement of t if it is recent. That of a resized topic changes when a broker
+// restarts, so it is reused only if requests are rate-limited.
+func (c *placementCache) get(t *StateTopic, limited bool) (placement, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	check, ok := c.checked[t.Kind.Topic]
-	return ok && check.id == t.ID && check.count == *t.Count && time.Since(check.at) < placementTTL
+	p, ok := c.byTopic[t.Kind.Topic]
+	age := time.Since(p.at)
+	recent := age < placementTTL && (p.resized == nil || limited && age < resizedTTL)
+	return p, ok && recent && p.id == t.ID && p.count == *t.Count
 }
 
-func (c *placementCache) add(t *StateTopic) {
+func (c *placementCache) put(topic string, p placement) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.checked == nil {
-		c.checked = map[string]placementCheck{}
+	if c.byTopic == nil {
+		c.byTopic = map[string]placement{}
 	}
-	c.checked[t.Kind.Topic] = placementCheck{t.ID, *t.Count, time.Now()}
+	c.byTopic[topic] = p
 }
 
 // Place finds out with which modulus the brokers place names in t, and corrects t.Modulus. If a
@@ -71,36 +79,44 @@ func (cluster *Cluster) Place(ctx context.Context, t *StateTopic, names ...strin
 	if t.Count == nil {
 		return nil // FindCoordinator could create the topic
 	}
-	if cluster.placed.has(t) {
-		t.Modulus, t.Problem = t.Count, nil
+	p, ok := cluster.placed.get(t, cluster.Pace != nil)
+	if !ok {
+		if p, ok = cluster.checkPlacement(ctx, t, probeNames(t.Kind, names)); !ok {
+			return nil
+		}
+		cluster.placed.put(t.Kind.Topic, p)
+	}
+	t.Modulus, t.Problem = &p.modulus, nil
+	if p.resized == nil {
 		return nil
 	}
+	if p.modulus == unknownModulus {
+		t.Modulus, t.Problem = nil, p.resized
+	}
+	return []problem.Problem{*p.resized}
+}
+
+// checkPlacement infers the modulus of each broker. It returns false if none responds.
+func (cluster *Cluster) checkPlacement(ctx context.Context, t *StateTopic, probes []string) (placement, bool) {
 	ctx, cancel := Step(ctx, 1.0/3)
 	defer cancel()
-	probes := probeNames(t.Kind, names)
 	moduli, _ := poll(ctx, t.Brokers, stragglerWait, func(ctx context.Context, node int32) (int32, error) {
 		return cluster.modulusOf(ctx, node, t, probes)
 	})
+	if len(moduli) == 0 {
+		return placement{}, false
+	}
 	users := map[int32][]int32{}
 	for _, node := range wire.SortedKeys(moduli) {
 		users[moduli[node]] = append(users[moduli[node]], node)
 	}
-	if len(users[*t.Count]) == len(moduli) {
-		if len(moduli) > 0 {
-			t.Modulus, t.Problem = t.Count, nil
-			cluster.placed.add(t)
-		}
-		return nil
-	}
+	p := placement{id: t.ID, count: *t.Count, at: time.Now()}
 	// Of equally common moduli the smallest wins: it is the older one, so it has the records.
-	modulus := slices.MaxFunc(wire.SortedKeys(users), func(a, b int32) int { return len(users[a]) - len(users[b]) })
-	p := resizedProblem(t, users)
-	if modulus == unknownModulus {
-		t.Modulus, t.Problem = nil, &p
-	} else {
-		t.Modulus, t.Problem = &modulus, nil
+	p.modulus = slices.MaxFunc(wire.SortedKeys(users), func(a, b int32) int { return len(users[a]) - len(users[b]) })
+	if len(users[p.count]) < len(moduli) {
+		p.resized = new(resizedProblem(t, users))
 	}
-	return []problem.Problem{p}
+	return p, true
 }
 
 func resizedProblem(t *StateTopic, users map[int32][]int32) problem.Problem {
