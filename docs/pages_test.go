@@ -261,6 +261,18 @@ func TestLinksLeadSomewhere(t *testing.T) {
 	}
 }
 
+// TestIndexListsEveryPage keeps every page of the manual reachable from its index.
+func TestIndexListsEveryPage(t *testing.T) {
+	const index = "docs/README.md"
+	all := pages(t)
+	for page := range all {
+		name, inManual := strings.CutPrefix(page, "docs/")
+		if inManual && page != index && !strings.Contains(all[index], "]("+name+")") {
+			t.Errorf("%s has no link to %s, want one for every page", index, name)
+		}
+	}
+}
+
 var (
 	named     = regexp.MustCompile(`\bTest[A-Z]\w+`)
 	declared  = regexp.MustCompile(`(?m)^func (Test[A-Z]\w+)\(`)
