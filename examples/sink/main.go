@@ -1,0 +1,58 @@
+// Command sink writes records in batches that span partitions, as a database or an object store
+// wants them. A batch is flushed when it is large enough or old enough. Handlers return only after
+// the flush, so offsets are committed only for flushed records.
+package main
+
+import (
+	"bufio"
+	"context"
+	"flag"
+	"fmt"
+	"log"
+	"log/slog"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member"
+)
+
+func main() {
+	brokers := flag.String("brokers", "localhost:9092", "seed brokers, separated by commas")
+	group := flag.String("group", "archive", "the consumer group")
+	topic := flag.String("topic", "orders", "the topic to consume")
+	size := flag.Int("size", 1000, "flush a batch when it has this many records")
+	wait := flag.Duration("wait", time.Second, "flush a batch when it is this old; keep it well below the DrainTimeout of 15s")
+	flag.Parse()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+
+	m, err := member.New(member.Config{
+		Group: *group, Topics: []string{*topic},
+		MaxBatch:    *size, // keeps a batch below twice the size
+		HooksConfig: member.HooksConfig{Logger: slog.Default()},
+		Client:      []kgo.Opt{kgo.SeedBrokers(strings.Split(*brokers, ",")...)},
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	s := &sink{size: *size, wait: *wait, write: write, shutdown: ctx.Done()}
+	if err := m.RunUntil(ctx, s.handle); err != nil {
+		log.Fatal(err)
+	}
+}
+
+// write stands in for a bulk insert. Make yours idempotent, for example with topic, partition and
+// offset as the key: records are redelivered after a failed flush or a crash.
+func write(_ context.Context, records []*kgo.Record) error {
+	out := bufio.NewWriter(os.Stdout)
+	for _, record := range records {
+		fmt.Fprintf(out, "%s\n", record.Value)
+	}
+	fmt.Fprintf(out, "flushed %d records\n", len(records))
+	return out.Flush()
+}
