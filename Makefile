@@ -108,10 +108,23 @@ lint: $(BIN)/staticcheck ## gofmt, go vet, staticcheck, and tidy go.mod files
 $(BIN)/staticcheck: tools/go.mod tools/go.sum
 	go -C tools build -o $@ honnef.co/go/tools/cmd/staticcheck
 
-cost: ## Run beside a bare kgo client and the Parallel Consumer, planning beside kgo's balancer; tables for docs/reference/benchmarks.md
+# A regexp of the cells to measure alone, such as "live.*forward". integration/cost_grid_test.go
+# lists the cells, and the variables for an existing broker and for CPU profiles.
+CELLS ?=
+
+COST := -run NONE -benchtime 1x -timeout 25m
+
+cost: export GROUPKIT_COST_CELLS := $(value CELLS)
+cost: ## Run compared with kgo poll loops and the Parallel Consumer (25 minutes at most); CELLS=regexp measures only these workloads
+ifdef GROUPKIT_COST_PORT
+	go -C integration test $(COST) -bench BenchmarkGrid .
+else ifdef CELLS
+	integration/engine.sh run -- integration/test.sh $(COST) -bench BenchmarkGrid .
+else
 	scripts/debian-packages.sh mvn=maven 'javac=openjdk-17-jdk-headless|openjdk-21-jdk-headless'
 	go test -run NONE -bench BenchmarkAdapter -benchtime 30x ./member
-	integration/engine.sh run -- integration/test.sh -run NONE -bench 'BenchmarkRunBesideABareClient|BenchmarkByKey' -benchtime 1x -timeout 30m .
+	integration/engine.sh run -- integration/test.sh $(COST) -bench 'BenchmarkGrid|BenchmarkRebalance|BenchmarkByKey' .
+endif
 
 # Setups to measure alone, such as "groupkit,kgo".
 SETUPS ?=

@@ -13,10 +13,8 @@ import (
 
 // A costSample is what one round of one side took, or each record of it.
 type costSample struct {
-	seconds   float64
-	processor float64 // seconds of processor time of this process
-	fetched   float64 // bytes
-	memory    float64 // bytes that the process had at most
+	seconds float64
+	memory  float64 // bytes that the process had at most
 }
 
 // A costSide is one way of doing something, and what its rounds came to.

@@ -1,0 +1,264 @@
+package integration
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member"
+)
+
+// A gridSide is a way to consume.
+type gridSide string
+
+const (
+	gridMember   gridSide = "Member"
+	gridPlain    gridSide = "plain loop"
+	gridParallel gridSide = "goroutine per partition"
+	gridDefaults gridSide = "plain loop, kgo defaults"
+)
+
+// gridFetch holds the fetch settings that the peers share with a Member.
+type gridFetch struct {
+	MaxWait                     time.Duration
+	MaxBytes, MaxPartitionBytes int32
+}
+
+func memberFetchSettings(b *testing.B, seeds []string, topic string) gridFetch {
+	m, err := member.New(member.Config{Group: topic, Topics: []string{topic}, Client: []kgo.Opt{kgo.SeedBrokers(seeds...)}})
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer m.Close(b.Context())
+	return gridFetch{
+		MaxWait:           m.Client().OptValue(kgo.FetchMaxWait).(time.Duration),
+		MaxBytes:          m.Client().OptValue(kgo.FetchMaxBytes).(int32),
+		MaxPartitionBytes: m.Client().OptValue(kgo.FetchMaxPartitionBytes).(int32),
+	}
+}
+
+// consume runs the job's side until ctx is canceled, and commits the handled records.
+func (j *gridJob) consume(ctx context.Context, ledger *gridLedger) error {
+	// Forwarders choose the output partition, so that acknowledgements arrive in input order.
+	opts := []kgo.Opt{kgo.SeedBrokers(j.Seeds...), kgo.RecordPartitioner(kgo.ManualPartitioner())}
+	work := gridWork{handler: j.Cell.Handler, output: j.Output, ledger: ledger}
+	if j.Side == gridMember {
+		m, err := member.New(member.Config{Group: j.Group, Topics: []string{j.Topic}, Client: opts})
+		if err != nil {
+			return err
+		}
+		work.client = m.Client()
+		return m.RunUntil(ctx, work.memberHandler())
+	}
+
+	// The peers commit in the background. They are alone in their group, and ignore rebalances.
+	opts = append(opts, kgo.ConsumerGroup(j.Group), kgo.ConsumeTopics(j.Topic), kgo.AutoCommitMarks(), kgo.AutoCommitInterval(time.Second))
+	if j.Side != gridDefaults {
+		opts = append(opts, kgo.FetchMaxWait(j.Fetch.MaxWait), kgo.FetchMaxBytes(j.Fetch.MaxBytes), kgo.FetchMaxPartitionBytes(j.Fetch.MaxPartitionBytes))
+	}
+	client, err := kgo.NewClient(opts...)
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	work.client = client
+	if j.Side == gridParallel {
+		work.parallelLoop(ctx, j.Cell.Partitions, int(j.Fetch.MaxPartitionBytes))
+	} else {
+		work.plainLoop(ctx)
+	}
+	return client.CommitMarkedOffsets(context.Background())
+}
+
+// gridWork is the handler of a cell, written for each side as its user would write it. A forwarded
+// record counts as handled when its output is acknowledged.
+type gridWork struct {
+	handler gridHandler
+	client  *kgo.Client
+	output  string
+	ledger  *gridLedger
+}
+
+func (w *gridWork) memberHandler() member.Handler {
+	switch w.handler {
+	case gridPerRecord:
+		return member.Each(func(_ context.Context, r *kgo.Record) error { w.record(r); return nil })
+	case gridForward:
+		return member.Each(func(ctx context.Context, r *kgo.Record) error { w.forward(ctx, r); return nil })
+	}
+	return func(_ context.Context, records []*kgo.Record) error { w.call(records); return nil }
+}
+
+// plainLoop handles each poll before the next. It pays for a call or a flush once per poll, not
+// once per partition.
+func (w *gridWork) plainLoop(ctx context.Context) {
+	for ctx.Err() == nil {
+		fetches := w.poll(ctx)
+		switch w.handler {
+		case gridPerCall:
+			time.Sleep(gridCallTime)
+		case gridForward:
+			fetches.EachRecord(func(r *kgo.Record) { w.forward(context.Background(), r) })
+			gridMust(w.client.Flush(context.Background()))
+		}
+		fetches.EachPartition(func(p kgo.FetchTopicPartition) {
+			switch w.handler {
+			case gridFree, gridPerCall:
+				w.ledger.note(p.Records...)
+			case gridPerRecord:
+				p.Records = w.each(ctx, p.Records)
+			}
+			w.mark(p.Records)
+		})
+	}
+}
+
+// parallelLoop passes records to a goroutine per partition, which handles all that is queued in one
+// call. A queue holds as much as one fetch can, which is also the limit of a Member's call.
+func (w *gridWork) parallelLoop(ctx context.Context, partitions int32, queueBytes int) {
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	queues := make([]*gridQueue, partitions)
+	for i := range queues {
+		queue := &gridQueue{limit: queueBytes, filled: make(chan struct{}, 1), emptied: make(chan struct{}, 1)}
+		queues[i] = queue
+		workers.Go(func() {
+			for records := queue.take(ctx); records != nil; records = queue.take(ctx) {
+				switch w.handler {
+				case gridPerRecord:
+					records = w.each(ctx, records)
+				case gridForward:
+					w.forwardAll(records)
+				default:
+					w.call(records)
+				}
+				w.mark(records)
+			}
+		})
+	}
+	for ctx.Err() == nil {
+		w.poll(ctx).EachPartition(func(p kgo.FetchTopicPartition) { queues[p.Partition].put(ctx, p.Records) })
+	}
+}
+
+func (w *gridWork) poll(ctx context.Context) kgo.Fetches {
+	fetches := w.client.PollFetches(ctx)
+	if ctx.Err() != nil {
+		return nil
+	}
+	gridMust(fetches.Err())
+	return fetches
+}
+
+// mark marks the handled records of one partition for the next commit.
+func (w *gridWork) mark(records []*kgo.Record) {
+	if len(records) > 0 {
+		w.client.MarkCommitRecords(records[len(records)-1])
+	}
+}
+
+const gridCallTime = 50 * time.Millisecond
+
+func (w *gridWork) call(records []*kgo.Record) {
+	if w.handler == gridPerCall {
+		time.Sleep(gridCallTime)
+	}
+	w.ledger.note(records...)
+}
+
+func (w *gridWork) record(r *kgo.Record) {
+	time.Sleep(time.Millisecond)
+	w.ledger.note(r)
+}
+
+// each returns the records that it handled before ctx was canceled.
+func (w *gridWork) each(ctx context.Context, records []*kgo.Record) []*kgo.Record {
+	for i, r := range records {
+		if ctx.Err() != nil {
+			return records[:i]
+		}
+		w.record(r)
+	}
+	return records
+}
+
+// result is the output for a record. It is short, or forwarding a backlog would measure the disk.
+func (w *gridWork) result(r *kgo.Record) *kgo.Record {
+	return &kgo.Record{Topic: w.output, Partition: r.Partition % gridOutputPartitions, Value: r.Value[:gridLiveBytes]}
+}
+
+func (w *gridWork) forward(ctx context.Context, r *kgo.Record) {
+	w.client.Produce(ctx, w.result(r), func(_ *kgo.Record, err error) {
+		if err != nil {
+			gridMust(fmt.Errorf("forwarding offset %d of partition %d: %w", r.Offset, r.Partition, err))
+		}
+		w.ledger.note(r)
+	})
+}
+
+// forwardAll uses ProduceSync, which skips the linger as Flush does, but does not wait for the
+// output of other partitions.
+func (w *gridWork) forwardAll(records []*kgo.Record) {
+	results := make([]*kgo.Record, len(records))
+	for i, r := range records {
+		results[i] = w.result(r)
+	}
+	gridMust(w.client.ProduceSync(context.Background(), results...).FirstErr())
+	w.ledger.note(records...)
+}
+
+// A gridQueue passes records from one goroutine to another.
+type gridQueue struct {
+	limit           int           // bytes of values; an empty queue accepts any fetch
+	filled, emptied chan struct{} // with room for one signal
+
+	mu      sync.Mutex
+	records []*kgo.Record
+}
+
+func (q *gridQueue) put(ctx context.Context, records []*kgo.Record) {
+	for len(records) > 0 && ctx.Err() == nil {
+		q.mu.Lock()
+		switch {
+		case q.records == nil:
+			q.records, records = records, nil
+		case (len(q.records)+len(records))*len(records[0].Value) <= q.limit: // values have one size
+			q.records, records = append(q.records, records...), nil
+		}
+		q.mu.Unlock()
+		if records == nil {
+			gridSignal(q.filled)
+			return
+		}
+		select {
+		case <-q.emptied:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// take returns all queued records, or nil once ctx is canceled.
+func (q *gridQueue) take(ctx context.Context) (records []*kgo.Record) {
+	for records == nil && ctx.Err() == nil {
+		select {
+		case <-q.filled:
+			q.mu.Lock()
+			records, q.records = q.records, nil
+			q.mu.Unlock()
+			gridSignal(q.emptied)
+		case <-ctx.Done():
+		}
+	}
+	return records
+}
+
+func gridSignal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

@@ -1,0 +1,136 @@
+package integration
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// The targets of a Member in every cell, against the better peer.
+const (
+	gridThroughputTarget = 0.95
+	gridLatencyTarget    = 1.2
+	gridLatencySlack     = 0.005 // seconds
+)
+
+// A gridSample is the result of one run, or the medians of several.
+type gridSample struct {
+	throughput float64 // records per second
+	p99        float64 // seconds; infinite if the side fell behind
+	cpu        float64 // seconds per record
+	heap       float64 // bytes
+}
+
+// gridP99 returns the 99th percentile in seconds. Records that were sent but not handled count as
+// infinitely late, or a side would look better for falling behind.
+func gridP99(latencies []time.Duration, sent int) float64 {
+	if sent == 0 {
+		return 0
+	}
+	rank := (99*sent + 99) / 100
+	if rank > len(latencies) {
+		return math.Inf(1)
+	}
+	slices.Sort(latencies)
+	return latencies[rank-1].Seconds()
+}
+
+func gridMedians(samples []gridSample) gridSample {
+	var throughput, p99, cpu, heap []float64
+	for _, s := range samples {
+		throughput, p99, cpu, heap = append(throughput, s.throughput), append(p99, s.p99), append(cpu, s.cpu), append(heap, s.heap)
+	}
+	return gridSample{median(throughput), median(p99), median(cpu), median(heap)}
+}
+
+// A gridTable has a row for each cell and side. The Member's row has its ratios to the better peer,
+// which is chosen separately for throughput and for latency.
+type gridTable struct {
+	rows          strings.Builder
+	cells, missed int
+}
+
+func (t *gridTable) add(cell gridCell, samples map[gridSide][]gridSample) {
+	throughput, p99 := 0.0, math.Inf(1)
+	for side := range samples {
+		if peer := gridMedians(samples[side]); side != gridMember {
+			throughput, p99 = max(throughput, peer.throughput), min(p99, peer.p99)
+		}
+	}
+	ours := gridMedians(samples[gridMember])
+	var misses []string
+	if ours.throughput < gridThroughputTarget*throughput {
+		misses = append(misses, "throughput")
+	}
+	p99Ratio := "–"
+	switch {
+	case cell.Rate == gridBacklog:
+	case math.IsInf(p99, 1):
+		misses = append(misses, "no peer kept up")
+	case ours.p99 > gridLatencyTarget*p99+gridLatencySlack:
+		misses = append(misses, "p99")
+		fallthrough
+	default:
+		p99Ratio = fmt.Sprintf("%.2f", ours.p99/p99)
+	}
+	verdict := "met"
+	if t.cells++; len(misses) > 0 {
+		t.missed++
+		verdict = "**missed: " + strings.Join(misses, ", ") + "**"
+	}
+	for _, side := range cell.sides() {
+		s := gridMedians(samples[side])
+		name, ratios, latency := "", "| |", fmt.Sprintf("%.1f ms", s.p99*1e3)
+		if side == gridMember {
+			name, ratios = fmt.Sprintf("`%s`", cell), fmt.Sprintf("%.2f | %s | %s", s.throughput/throughput, p99Ratio, verdict)
+		}
+		if cell.Rate == gridBacklog {
+			latency = "–"
+		} else if math.IsInf(s.p99, 1) {
+			latency = "fell behind"
+		}
+		fmt.Fprintf(&t.rows, "| %s | %s | %.0f | %s | %.2f µs | %.0f MiB | %s |\n", name, side, s.throughput, latency, s.cpu*1e6, s.heap/(1<<20), ratios)
+	}
+}
+
+func (t *gridTable) String() string {
+	return "| Cell | Side | Records/s | p99 | CPU/record | Peak heap | Throughput ratio | p99 ratio | Targets |\n" +
+		"|---|---|--:|--:|--:|--:|--:|--:|---|\n" + t.rows.String() +
+		fmt.Sprintf("\n%d of %d cells meet the targets.\n", t.cells-t.missed, t.cells)
+}
+
+func TestGridP99CountsUnhandledRecordsAsLate(t *testing.T) {
+	t.Parallel()
+	var latencies []time.Duration
+	for i := range 198 {
+		latencies = append(latencies, time.Duration(198-i)*time.Second)
+	}
+	for sent, want := range map[int]float64{198: 197, 200: 198, 201: math.Inf(1)} {
+		if got := gridP99(latencies, sent); got != want {
+			t.Errorf("198 of %d records handled: got p99 %v, want %v", sent, got, want)
+		}
+	}
+}
+
+func TestGridTableComparesWithTheBetterPeer(t *testing.T) {
+	t.Parallel()
+	for want, ours := range map[string]gridSample{
+		"| 0.96 | 1.24 | met |":                         {throughput: 96, p99: 0.124},
+		"| 0.94 | 1.00 | **missed: throughput** |":      {throughput: 94, p99: 0.1},
+		"| 1.00 | 1.26 | **missed: p99** |":             {throughput: 100, p99: 0.126},
+		"| 0.20 | +Inf | **missed: throughput, p99** |": {throughput: 20, p99: math.Inf(1)},
+	} {
+		var table gridTable
+		table.add(gridCell{100, gridFree, 1}, map[gridSide][]gridSample{
+			gridMember:   {ours, {throughput: 1, p99: 9}, ours}, // the median ignores the outlier
+			gridPlain:    {{throughput: 100, p99: 0.2}},
+			gridParallel: {{throughput: 90, p99: 0.1}},
+		})
+		if got := table.String(); !strings.Contains(got, want) {
+			t.Errorf("got\n%s\nwant a row with %q", got, want)
+		}
+	}
+}

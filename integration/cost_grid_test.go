@@ -1,0 +1,255 @@
+package integration
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/groupkit/groupkit/integration/cluster"
+)
+
+// Environment variables of BenchmarkGrid. All are optional.
+const (
+	gridCellsVariable    = "GROUPKIT_COST_CELLS"    // a regexp that selects cells by name
+	gridPortVariable     = "GROUPKIT_COST_PORT"     // the port of a broker on 127.0.0.1, instead of a container
+	gridProfilesVariable = "GROUPKIT_COST_PROFILES" // an absolute directory for CPU profiles of the member
+	gridWindowVariable   = "GROUPKIT_COST_WINDOW"   // how long a run is measured; warm-up and backlog scale with it
+)
+
+const (
+	gridWindow = 3 * time.Second
+	gridRounds = 3 // at least
+
+	// gridCellWindows limits further rounds: a cell gets one if it then still takes at most this
+	// many windows.
+	gridCellWindows = 13
+)
+
+type gridHandler string
+
+const (
+	gridFree      gridHandler = "free"
+	gridPerRecord gridHandler = "1ms-record"
+	gridPerCall   gridHandler = "50ms-call"
+	gridForward   gridHandler = "forward"
+)
+
+// A gridCell is one workload.
+type gridCell struct {
+	Rate       int // records per second, or gridBacklog
+	Handler    gridHandler
+	Partitions int32
+}
+
+const gridBacklog = 0
+
+// gridCells has only live rates that the better peer can sustain. Backlogs come first, because they
+// also warm up the broker.
+var gridCells = []gridCell{
+	{gridBacklog, gridFree, 1},
+	{gridBacklog, gridFree, 12},
+	{gridBacklog, gridFree, 500},
+	{gridBacklog, gridPerRecord, 500},
+	{gridBacklog, gridPerCall, 12},
+	{gridBacklog, gridForward, 12},
+	{100, gridFree, 500},
+	{100, gridPerCall, 1},
+	{100, gridForward, 1},
+	{2_000, gridPerRecord, 12},
+	{2_000, gridPerCall, 500},
+	{2_000, gridForward, 12},
+	{20_000, gridFree, 1},
+	{20_000, gridPerRecord, 500},
+	{20_000, gridPerCall, 12},
+	{20_000, gridForward, 500},
+}
+
+// String returns the name of the cell, such as "live2000/forward/12p".
+func (c gridCell) String() string {
+	traffic := "backlog"
+	if c.Rate != gridBacklog {
+		traffic = fmt.Sprint("live", c.Rate)
+	}
+	return fmt.Sprintf("%s/%s/%dp", traffic, c.Handler, c.Partitions)
+}
+
+func (c gridCell) sides() []gridSide {
+	sides := []gridSide{gridMember, gridPlain, gridParallel}
+	if c.Rate == gridBacklog && c.Handler == gridFree {
+		sides = append(sides, gridDefaults)
+	}
+	return sides
+}
+
+// BenchmarkGrid compares a Member that has the default Config with kgo poll loops, for each of
+// gridCells, and prints a Markdown table of medians. Every run is a new consumer group in a child
+// process, so that CPU time and heap are the consumer's alone; this process produces.
+//
+// It fails if a side loses, duplicates or reorders records. A missed target is only marked, because
+// it depends on the machine.
+func BenchmarkGrid(b *testing.B) {
+	if job := os.Getenv(gridJobVariable); job != "" {
+		gridChildMain(job)
+	}
+	selected, err := regexp.Compile(os.Getenv(gridCellsVariable))
+	if err != nil {
+		b.Fatalf("invalid %s: %v", gridCellsVariable, err)
+	}
+	cells := slices.DeleteFunc(slices.Clone(gridCells), func(c gridCell) bool { return !selected.MatchString(c.String()) })
+	if len(cells) == 0 {
+		b.Fatalf("%s=%s matches no cell; the cells are %v", gridCellsVariable, selected, gridCells)
+	}
+	window, err := time.ParseDuration(cmp.Or(os.Getenv(gridWindowVariable), gridWindow.String()))
+	if err != nil || window < 100*time.Millisecond {
+		b.Fatalf("invalid %s %q: use a duration of at least 100ms", gridWindowVariable, os.Getenv(gridWindowVariable))
+	}
+	profiles := os.Getenv(gridProfilesVariable)
+	if profiles != "" {
+		if !filepath.IsAbs(profiles) {
+			b.Fatalf("invalid %s %q: use an absolute path", gridProfilesVariable, profiles)
+		}
+		if err := os.MkdirAll(profiles, 0o755); err != nil {
+			b.Fatal(err)
+		}
+	}
+	g := &grid{b: b, broker: newGridBroker(b, gridSeeds(b)), window: window, profiles: profiles}
+	g.fetch = memberFetchSettings(b, g.broker.seeds, g.broker.output.name)
+
+	var table gridTable
+	defer func() { // a failure keeps the cells before it
+		fmt.Fprintf(os.Stderr, "\nFetch settings of the peers: %+v. Window: %s.\n\n%s\n", g.fetch, window, &table)
+	}()
+	for _, cell := range cells {
+		began := time.Now()
+		samples := g.measure(cell)
+		table.add(cell, samples)
+		fmt.Fprintf(os.Stderr, "%s: %d rounds in %.0f s\n", cell, len(samples[gridMember]), time.Since(began).Seconds())
+	}
+}
+
+func gridSeeds(b *testing.B) []string {
+	port := os.Getenv(gridPortVariable)
+	if port == "" {
+		return cluster.Start(b, cluster.WithNodes(1), cluster.WithPatience()).Seeds()
+	}
+	if _, err := strconv.ParseUint(port, 10, 16); err != nil {
+		b.Fatalf("invalid %s %q: use the port of a broker on 127.0.0.1", gridPortVariable, port)
+	}
+	return []string{"127.0.0.1:" + port}
+}
+
+type grid struct {
+	b        *testing.B
+	broker   *gridBroker
+	fetch    gridFetch
+	window   time.Duration
+	profiles string
+}
+
+// measure runs the sides in turn. The first side rotates, so that drift affects all alike.
+func (g *grid) measure(cell gridCell) map[gridSide][]gridSample {
+	topic, created := g.broker.input(cell, g.window)
+	if created {
+		g.run(cell, gridPlain, topic, "") // warms up the broker
+	}
+	samples := make(map[gridSide][]gridSample)
+	sides, began := cell.sides(), time.Now()
+	fits := func(rounds int) bool {
+		return time.Since(began)/time.Duration(rounds)*time.Duration(rounds+1) <= gridCellWindows*g.window
+	}
+	for round := 0; round < gridRounds || fits(round); round++ {
+		for i := range sides {
+			side, profile := sides[(round+i)%len(sides)], ""
+			if side == gridMember && g.profiles != "" {
+				profile = filepath.Join(g.profiles, fmt.Sprintf("%s.%d.pprof", strings.ReplaceAll(cell.String(), "/", "_"), round+1))
+			}
+			samples[side] = append(samples[side], g.run(cell, side, topic, profile))
+		}
+	}
+	return samples
+}
+
+// run measures one side once.
+func (g *grid) run(cell gridCell, side gridSide, topic *gridTopic, profile string) gridSample {
+	job := gridJob{
+		Cell: cell, Side: side, Seeds: g.broker.seeds, Fetch: g.fetch, Window: g.window, Profile: profile,
+		Group: fmt.Sprintf("grid-%d", time.Now().UnixNano()), Topic: topic.name, Output: g.broker.output.name,
+		Start: make([]int64, cell.Partitions),
+	}
+	if cell.Rate != gridBacklog {
+		copy(job.Start, topic.ends)
+		g.broker.prime(topic, 1) // the child knows that it has joined when it gets this record
+	}
+	g.broker.commit(job.Group, topic, job.Start)
+	report, measured, err := g.runChild(job, topic)
+	if err != nil {
+		g.b.Fatalf("%s, %s: %v", cell, side, err)
+	}
+	for partition, committed := range g.broker.committed(job.Group, topic) {
+		if handled := report.Next[partition]; committed != handled {
+			g.b.Fatalf("%s, %s: partition %d: got committed offset %d, want %d, the next after the handled records", cell, side, partition, committed, handled)
+		}
+	}
+	return gridSample{
+		throughput: float64(report.Records) / report.Elapsed.Seconds(),
+		p99:        gridP99(report.Latencies, measured),
+		cpu:        report.CPU.Seconds() / float64(report.Records),
+		heap:       float64(report.PeakHeap),
+	}
+}
+
+// runChild runs a job, and produces its live traffic. measured is the number of records that were
+// sent within the window.
+//
+// The child writes a gridSpan when it has joined, reads the number of records that it has to
+// handle, and writes a gridReport.
+func (g *grid) runChild(job gridJob, topic *gridTopic) (report gridReport, measured int, err error) {
+	text, err := json.Marshal(job)
+	if err != nil {
+		return report, 0, err
+	}
+	child := exec.CommandContext(g.b.Context(), os.Args[0], "-test.run=^$", "-test.bench=^BenchmarkGrid$")
+	child.Env = append(os.Environ(), gridJobVariable+"="+string(text))
+	child.Stderr = os.Stderr
+	stdin, err := child.StdinPipe()
+	if err != nil {
+		return report, 0, err
+	}
+	stdout, err := child.StdoutPipe()
+	if err != nil {
+		return report, 0, err
+	}
+	if err := child.Start(); err != nil {
+		return report, 0, err
+	}
+	defer time.AfterFunc(patience+2*job.Window, func() { _ = child.Process.Kill() }).Stop()
+	defer func() { err = cmp.Or(child.Wait(), err) }()
+	defer stdin.Close()
+
+	from := json.NewDecoder(stdout)
+	var span gridSpan
+	if err := from.Decode(&span); err != nil {
+		return report, 0, err
+	}
+	if job.Cell.Rate != gridBacklog {
+		measured = g.broker.stream(topic, job.Cell.Rate, span)
+	}
+	var total int64
+	for partition, end := range topic.ends {
+		total += end - job.Start[partition]
+	}
+	if err := json.NewEncoder(stdin).Encode(total); err != nil {
+		return report, 0, err
+	}
+	err = from.Decode(&report)
+	return report, measured, err
+}
