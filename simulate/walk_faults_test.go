@@ -10,7 +10,7 @@ import (
 )
 
 // defaultFaults is FAULTS if it is not set. The head of walks.sh describes each name.
-const defaultFaults = "cut,early,late,load,lost,move,slow,mixed,freeze,followers,crashloop"
+const defaultFaults = "cut,early,late,load,lost,move,slow,mixed,freeze,grow,followers,crashloop"
 
 // hostFaults hit the network of one process for d.
 var hostFaults = map[string]func(h *Host, d time.Duration){
