@@ -22,7 +22,7 @@ func (m *Member) assigned(_ context.Context, _ *kgo.Client, added map[string][]i
 	var parts []*partition
 	for topic, numbers := range added {
 		for _, number := range numbers {
-			p := newPartition(topicPartition{topic, number})
+			p := newPartition(topicPartition{topic, number}, m.buffer)
 			p.markers, p.group, p.retries = m.keepsMarkers, m.cfg.Group, m.cfg.asRetryTopic(topic)
 			if m.cfg.Order == ByKey {
 				p.keys = newWindow(m.cfg.MaxAhead)
@@ -46,7 +46,7 @@ func (m *Member) assigned(_ context.Context, _ *kgo.Client, added map[string][]i
 		}
 	}
 	maps.DeleteFunc(m.suspended, func(tp topicPartition, _ bool) bool { return m.partitions[tp] == nil })
-	m.shareLocked()
+	m.buffer.divide(len(m.partitions))
 	m.mu.Unlock()
 	if m.cfg.GroupProtocol == ConsumerProtocol {
 		m.hooks.observed(m.speaksKIP848.Load())
@@ -149,7 +149,7 @@ func (m *Member) remove(parts []*partition) {
 		if w := p.last.unended(); w != nil {
 			m.lingering[p.topicPartition] = w
 		}
-		if p.paused {
+		if p.paused || p.trimmedAt != nil {
 			paused[p.topic] = append(paused[p.topic], p.partition)
 		}
 		p.mu.Unlock()
@@ -157,7 +157,7 @@ func (m *Member) remove(parts []*partition) {
 			delete(m.partitions, p.topicPartition)
 		}
 	}
-	m.shareLocked()
+	m.buffer.divide(len(m.partitions))
 	left := len(m.partitions)
 	m.mu.Unlock()
 	if left == 0 {
@@ -182,11 +182,12 @@ func (m *Member) drain(parts []*partition, why error) error {
 			continue
 		}
 		if p.isReleased() {
+			p.expire(why)
 			late = append(late, p) // its handler had its time, and its context ended
 			continue
 		}
 		if !w.endsBefore(patience) {
-			p.endCalls(why)
+			p.expire(why)
 			late = append(late, p)
 		}
 	}
@@ -220,13 +221,6 @@ func (m *Member) drain(parts []*partition, why error) error {
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// isOver reports whether the partition is being given up, or was.
-func (p *partition) isOver() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.phase != open
 }
 
 // markReleased has nothing more handled before the call under way has returned, whose
@@ -269,23 +263,6 @@ func (p *partition) worker() *worker {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.last
-}
-
-// shareLocked computes how many bytes each partition may hold.
-func (m *Member) shareLocked() {
-	m.share.Store(m.cfg.BufferBytes / int64(max(1, len(m.partitions))))
-}
-
-// resumeFetching undoes a pause. The lock orders it with the pauses of dispatch.
-func (m *Member) resumeFetching(p *partition) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	p.mu.Lock()
-	paused := p.paused
-	p.mu.Unlock()
-	if !paused && m.partitions[p.topicPartition] == p {
-		m.client.ResumeFetchPartitions(map[string][]int32{p.topic: {p.partition}})
-	}
 }
 
 // stopPartition has nothing more of it handled or fetched.

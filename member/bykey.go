@@ -49,6 +49,9 @@ type window struct {
 	last    map[uint64]int64 // by the hash of a key: its newest entry, while one of it is not handled
 	ready   []int64          // what may be handled next and is not yet, ascending
 
+	newest int64 // the highest that is handled
+	failed int64 // the lowest that is not handled before the partition closes, see drain.go
+
 	seed  maphash.Seed
 	lanes []*lane // all that were ever needed at the same time
 	idle  []*lane
@@ -62,21 +65,15 @@ type window struct {
 type entry struct {
 	record []*kgo.Record   // this one; nil once it is handled
 	next   kgo.EpochOffset // the position once this and all before it are handled
-	polled *pollCount
+	memory *allocation
 	lane   *lane // on which it is handled; nil if it waits
 	keyed  bool
 	key    uint64 // its hash: two keys with the same one wait for each other without need
 	after  int64  // the next entry of the key; 0 if none was taken yet
 }
 
-// A pollCount is how many records of one poll are not handled: they share their memory.
-type pollCount struct {
-	left  int
-	bytes int64
-}
-
 func newWindow(most int) *window {
-	return &window{most: most, first: 1, last: make(map[uint64]int64), seed: maphash.MakeSeed()}
+	return &window{most: most, first: 1, failed: noFailedGap, last: make(map[uint64]int64), seed: maphash.MakeSeed()}
 }
 
 func (w *window) isEmpty() bool { return w == nil || len(w.entries) == 0 }
@@ -157,21 +154,21 @@ func (p *partition) readyLocked() bool {
 	if !p.mayHandleLocked() || w.late > 0 {
 		return false
 	}
+	if p.closing {
+		return p.isOwedLocked()
+	}
 	for len(w.ready) == 0 && len(p.queue) > 0 && !w.isFull() {
 		b := &p.queue[0]
 		if len(p.dueLocked(b.records[:1])) == 0 {
 			break
 		}
-		if b.polled == nil {
-			b.polled = &pollCount{len(b.records), b.bytes}
+		if b.memory.left == 0 {
+			b.memory.left = len(b.records)
 		}
-		e := entry{record: b.records[:1:1], next: behind(b.records[0]), polled: b.polled}
+		e := entry{record: b.records[:1:1], next: after(b.records[0]), memory: b.memory}
 		if b.records = b.records[1:]; len(b.records) == 0 {
 			e.next = b.next
-			p.queue[0] = batch{}
-			if p.queue = p.queue[1:]; len(p.queue) == 0 {
-				p.queue = nil
-			}
+			p.popLocked()
 		}
 		w.add(e)
 	}
@@ -193,7 +190,7 @@ func (p *partition) heldUp() (e Event, again time.Duration) {
 	defer p.mu.Unlock()
 	w := p.keys
 	why := p.heldUpLocked()
-	if !p.mayHandleLocked() || why == nil {
+	if !p.mayHandleLocked() || p.closing || why == nil {
 		return e, 0
 	}
 	now := time.Now()
@@ -244,7 +241,7 @@ func (l *lane) record() []*kgo.Record {
 
 // handled counts the lane's record as handled, if n is 1, and reports whether there is room to fetch
 // again. The next record of the key may be handled from then on.
-func (l *lane) handled(n int, share int64) (resume bool) {
+func (l *lane) handled(n int) (resume bool) {
 	p := l.of
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -253,7 +250,7 @@ func (l *lane) handled(n int, share int64) (resume bool) {
 	}
 	w := p.keys
 	e := w.at(l.number)
-	l.number = 0
+	w.newest, l.number = max(w.newest, l.number), 0
 	if l.call != nil {
 		l.call.counted = true
 	}
@@ -262,13 +259,13 @@ func (l *lane) handled(n int, share int64) (resume bool) {
 	} else if e.keyed {
 		w.makeReady(e.after)
 	}
-	if e.polled.left--; e.polled.left == 0 {
-		p.bytes -= e.polled.bytes
+	if e.memory.left--; e.memory.left == 0 {
+		p.freeLocked(e.memory)
 	}
-	e.record, e.lane, e.polled = nil, nil, nil
+	e.record, e.lane, e.memory = nil, nil, nil
 	w.open--
 	p.progress = time.Now()
-	if w.isFull() && w.entries[0].record == nil {
+	if p.closing || w.isFull() && w.entries[0].record == nil {
 		p.notify() // more than this lane may have something to do
 	}
 	for len(w.entries) > 0 && w.entries[0].record == nil {
@@ -276,7 +273,7 @@ func (l *lane) handled(n int, share int64) (resume bool) {
 		w.entries = w.entries[1:]
 		w.first++
 	}
-	return p.resumeLocked(share)
+	return p.resumeLocked()
 }
 
 // rest takes the lane's record back if it is not handled, and keeps the lane for another one.
@@ -295,7 +292,7 @@ func (p *partition) rest(l *lane) {
 		p.notify()
 	}
 	w.idle = append(w.idle, l)
-	if len(w.ready) > 0 || !p.dueAt.IsZero() {
+	if len(w.ready) > 0 || !p.dueAt.IsZero() || p.closing {
 		p.notify()
 	}
 }
@@ -309,7 +306,9 @@ func (r *run) workByKey(p *partition) {
 			r.stop(err)
 			return
 		}
-		if r.mayBegin() && p.isReady() && r.takeSlot(&p.lane) {
+		halted := r.isHalted()
+		closing, busy := p.drainState() // before isReady, because a lane that ends may leave a gap
+		if (closing || !halted) && r.mayBegin() && p.isReady() && r.takeSlot(&p.lane) {
 			if l := p.take(nil); l != nil {
 				l.hasSlot = true
 				lanes.Go(func() { r.guard(l, func() { r.workOn(l) }) })
@@ -318,7 +317,11 @@ func (r *run) workByKey(p *partition) {
 			}
 			continue
 		}
-		if r.isHalted() || p.isOver() {
+		if closing && busy {
+			<-p.wake
+			continue
+		}
+		if closing || halted {
 			return
 		}
 		heldUp, again := p.heldUp()
@@ -351,7 +354,17 @@ func (r *run) workOn(l *lane) {
 		}
 		p.rest(l)
 	}()
-	for r.process(l, l.record(), undecided) && r.mayBegin() && p.isReady() {
+	for {
+		gap := l.isOwed()
+		if !r.process(l, l.record(), undecided) {
+			if gap {
+				l.stopFilling()
+			}
+			return
+		}
+		if !r.mayBegin() || !p.isReady() {
+			return
+		}
 		select {
 		case <-r.slots:
 			l.hasSlot = true
@@ -367,5 +380,5 @@ func (r *run) workOn(l *lane) {
 // mayBegin reports whether a handler that is called now has time to do something.
 func (r *run) mayBegin() bool {
 	lease, held := r.m.session.current()
-	return !held && !r.isHalted() && r.ctx.Err() == nil && (lease == nil || !lease.ended(time.Now()))
+	return !held && r.ctx.Err() == nil && (lease == nil || !lease.ended(time.Now()))
 }

@@ -50,15 +50,26 @@ type Config struct {
 	// The default is 10,000. EventHeldUp reports that the limit was reached.
 	MaxAhead int
 
-	// MaxBatch limits how many records a handler is called with. The default is all that one fetch
-	// returned for the partition. With ByKey it is always one.
+	// MaxBatch limits how many records a handler is called with. A call gets the records that are
+	// queued for its partition, up to this number. By default it gets as many as one fetch can hold
+	// (kgo.FetchMaxPartitionBytes, 1 MiB). With ByKey it always gets one.
 	MaxBatch int
 
+	// BatchWait is how long to wait for a full batch, counted from when the oldest record was queued.
+	// The handler is called earlier if the partition is revoked, the member shuts down gracefully, or
+	// the partition's share of BufferBytes is full. The wait does not count toward StallTimeout. The
+	// default is 0: the handler is called as soon as it is free. It cannot be used with ByKey.
+	BatchWait time.Duration
+
 	// BufferBytes limits the memory of records that wait for their handlers: keys, values, headers,
-	// and 200 bytes for each record. The default is 64 MiB. Each partition has an even share. When
-	// that is full the partition is not fetched until its handler has caught up, but the last fetch
-	// may exceed the share (kgo.FetchMaxPartitionBytes, 1 MiB as sent: compressed). kgo holds one
-	// more fetch from each broker in memory.
+	// and 200 bytes for each record. The default is 64 MiB. Each partition has an even share, and may
+	// borrow what the others leave free. A partition whose share is full is not fetched until its
+	// handler has caught up.
+	//
+	// With fetches in flight the live heap stays below four times BufferBytes for one broker and
+	// uncompressed records. Each further broker adds a fetch, and compression multiplies its size.
+	// Unless Client sets them, kgo.FetchMaxBytes is an eighth of BufferBytes (1 to 32 MiB), and
+	// kgo.FetchMaxPartitionBytes shrinks while the buffer is full.
 	BufferBytes int64
 
 	// CommitInterval is the least time between two commits, unless one fails. The default is a
@@ -69,7 +80,8 @@ type Config struct {
 	// DrainTimeout is how long handlers may go on when their partition has to be given up or the
 	// member closes. Then their contexts end, and they have half of DrainTimeout more to return.
 	// After that the partition is given up regardless, with an EventAbandoned. The commit has the
-	// rest of twice DrainTimeout.
+	// rest of twice DrainTimeout. With ByKey, this time is also used to handle the records below the
+	// newest handled one, so that nothing is redelivered.
 	//
 	// The default is a quarter of the rebalance timeout (kgo.RebalanceTimeout, a minute). It may be
 	// a third of it at most, because a member that takes longer is put out of the group.
@@ -224,7 +236,7 @@ func (cfg *Config) check() error {
 		name  string
 		value time.Duration
 	}{
-		{"CommitInterval", cfg.CommitInterval}, {"DrainTimeout", cfg.DrainTimeout}, {"StopTimeout", cfg.StopTimeout}, {"StallTimeout", cfg.StallTimeout},
+		{"BatchWait", cfg.BatchWait}, {"CommitInterval", cfg.CommitInterval}, {"DrainTimeout", cfg.DrainTimeout}, {"StopTimeout", cfg.StopTimeout}, {"StallTimeout", cfg.StallTimeout},
 	} {
 		if number.value < 0 {
 			wrong("the member's %s is %s; give 0 for the default, or more", number.name, number.value)
@@ -235,6 +247,8 @@ func (cfg *Config) check() error {
 		wrong("the member's Order is %d, which is no Order; use one of the constants", cfg.Order)
 	case cfg.Order == ByKey && cfg.MaxBatch > 1:
 		wrong("the member's MaxBatch is %d, and by key records are handled one at a time; leave it out", cfg.MaxBatch)
+	case cfg.Order == ByKey && cfg.BatchWait > 0:
+		wrong("invalid Config.BatchWait %s: ByKey handles one record per call; remove BatchWait or use ByPartition", cfg.BatchWait)
 	case cfg.Order != ByKey && cfg.MaxAhead > 0:
 		wrong("the member's MaxAhead is set and has no effect without order by key; set Config.Order to ByKey")
 	}

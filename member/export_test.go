@@ -10,7 +10,7 @@ var AssignedInWords = assignedInWords
 
 // SleepUntilDue sleeps as the worker of a retry topic does before it looks at the clock again.
 func SleepUntilDue(at time.Time) {
-	p := newPartition(topicPartition{})
+	p := newPartition(topicPartition{}, newBuffer(1<<40))
 	p.dueAt = at
 	due, over := p.untilDue()
 	<-due

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"reflect"
 	"runtime/debug"
 	"sync/atomic"
 	"time"
@@ -37,30 +38,58 @@ type Handler func(ctx context.Context, records []*kgo.Record) error
 // Each returns a Handler that calls handle for one record after the other and reports [Progress].
 // So an error concerns one record only, and a partition that has to be given up is given up after
 // the current record.
+//
+// If other partitions wait for a slot of Config.Concurrency, the partition yields its slot after the
+// current record, unless the Handler is wrapped in another.
 func Each(handle func(ctx context.Context, record *kgo.Record) error) Handler {
-	return func(ctx context.Context, records []*kgo.Record) error {
-		c := handling.Of(ctx)
-		if c == nil { // called by somebody else, a test for one
-			for _, record := range records {
-				if err := handle(ctx, record); err != nil {
-					return err
-				}
-			}
-			return nil
-		}
-		c.Single.Store(true)
-		of, _ := ctx.Value(callKey{}).(*call)
-		for i, record := range records {
-			if c.Halting.Load() {
-				return ErrHalted
-			}
-			if err := of.handle(ctx, record, handle); err != nil {
+	return recordHandler(handle).each
+}
+
+type recordHandler func(context.Context, *kgo.Record) error
+
+// isEach reports whether Each returned handle. All values of one method have the same code pointer.
+func isEach(handle Handler) bool {
+	return reflect.ValueOf(handle).Pointer() == reflect.ValueOf(Each(nil)).Pointer()
+}
+
+func (handle recordHandler) each(ctx context.Context, records []*kgo.Record) error {
+	c := handling.Of(ctx)
+	if c == nil { // called by somebody else, a test for one
+		for _, record := range records {
+			if err := handle(ctx, record); err != nil {
 				return err
 			}
-			c.Handled.Store(int64(i + 1))
 		}
 		return nil
 	}
+	c.Single.Store(true)
+	of, _ := ctx.Value(callKey{}).(*call)
+	for i, record := range records {
+		if c.Halting.Load() {
+			return ErrHalted
+		}
+		if i > 0 && of != nil && of.yields() {
+			return nil
+		}
+		if err := of.handle(ctx, record, handle); err != nil {
+			return err
+		}
+		c.Handled.Store(int64(i + 1))
+	}
+	return nil
+}
+
+// timeSlice is how long Each keeps a slot for which others wait.
+const timeSlice = 10 * time.Millisecond
+
+// yields reports whether Each ends the call early, so that its remaining records get another. A
+// wrapper of Each would take that for the end of the batch.
+func (c *call) yields() bool {
+	r := c.run
+	if r.each && (c.results.broken.Load() || r.waiters.Load() > 0 && time.Since(c.began) >= timeSlice) {
+		c.yielded = true
+	}
+	return c.yielded
 }
 
 // Progress reports, within a [Handler], that the first n of its records are handled. They may be
@@ -97,6 +126,8 @@ type call struct {
 	lane    *lane
 	records []*kgo.Record
 	began   time.Time
+	owed    bool // it began although the partition is closing, see drain.go
+	yielded bool // Each returned nil before the last record
 
 	monitoring *monitoring // nil if the handler is not called
 

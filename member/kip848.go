@@ -19,7 +19,8 @@ const (
 	// ClassicProtocol: the coordinator elects a member that plans with an assignor.
 	ClassicProtocol GroupProtocol = iota
 	// ConsumerProtocol is KIP-848 (Kafka 4.0 and later; franz-go recommends 4.3): the brokers plan
-	// with their uniform assignor, and no member leads. They also set the session timeout. On older
+	// with their uniform assignor, or with range if Config.RetryDelays is set, and no member leads.
+	// They also set the session timeout. On older
 	// brokers the client falls back to the classic protocol with franz-go's cooperative-sticky. The
 	// state is then StateFollowing in all members, and Lead never runs.
 	ConsumerProtocol

@@ -69,10 +69,14 @@ func (p *partition) endCalls(why error) {
 	}
 }
 
-// interrupt asks the calls under way to stop soon.
+// interrupt asks the calls in flight to stop soon, unless closing the partition has decided that.
 func (p *partition) interrupt() {
-	for _, c := range p.underWay() {
-		c.askToStop()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for l := range p.lanesLocked() {
+		if l.call != nil && !p.closing {
+			l.call.askToStop()
+		}
 	}
 }
 
@@ -82,7 +86,8 @@ func (l *lane) begin(r *run, records []*kgo.Record, lease *lease) *call {
 	p := l.of
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.mayHandleLocked() || l.taken != p.seeks {
+	c.owed = l.isOwedLocked() && r.ctx.Err() == nil
+	if !p.mayHandleLocked() || l.taken != p.seeks || (p.closing || r.isHalted()) && !c.owed {
 		return nil
 	}
 	c.Context, c.cancel = context.WithCancelCause(r.ctx)

@@ -38,6 +38,7 @@ type Member struct {
 	session      session
 	marks        marks
 	answered     answered               // KIP-848 only
+	assignor     rangeAssignor          // KIP-848 with retry topics only
 	speaksKIP848 atomic.Bool            // what the client last joined with
 	lostAs       atomic.Pointer[string] // ConsumerProtocol only: the member id of a loss that EventLost is still to report; see lost
 	rejoins      atomic.Bool            // a round of the classic protocol goes on, in a member of ConsumerProtocol
@@ -49,7 +50,8 @@ type Member struct {
 	handing  handingOver
 	fetching fetching
 	polls    pollGate
-	share    atomic.Int64 // how many bytes each partition may hold
+	buffer   *buffer
+	sizes    fetchSizes
 
 	committing requestLock               // held while a commit is under way
 	lastStray  atomic.Pointer[time.Time] // when a commit last got no answer
@@ -96,9 +98,9 @@ func New(cfg Config) (*Member, error) {
 	}
 	m.session.m, m.session.changed, m.session.hosted = m, make(chan struct{}, 1), make(chan struct{}, 1)
 	m.handing.over = make(chan struct{}, 1)
-	m.share.Store(cfg.BufferBytes)
+	m.buffer = newBuffer(cfg.BufferBytes)
 
-	opts := append([]kgo.Opt{kgo.FetchMaxWait(fetchMaxWait)}, cfg.Client...)
+	opts := append([]kgo.Opt{kgo.FetchMaxWait(fetchMaxWait), kgo.FetchMaxBytes(m.buffer.defaultFetchBytes(cfg.Client))}, cfg.Client...)
 	if cfg.GroupProtocol == ClassicProtocol {
 		hooksConfig := cfg.HooksConfig
 		hooksConfig.Protocols = make([]Protocol, len(cfg.Protocols))
@@ -148,10 +150,13 @@ func New(cfg Config) (*Member, error) {
 		kgo.OnPartitionsAssigned(callback(m.assigned)),
 		kgo.OnPartitionsRevoked(callback(m.revoked)),
 		kgo.OnPartitionsLost(callback(m.lost)),
-		kgo.WithHooks(memberHook{m}),
+		kgo.WithHooks(memberHook{m}, m.buffer),
 	)
 	opts, m.endRequests = withContext(opts)
 	opts = withDialer(opts, func(dial dialFunc) dialFunc {
+		if cfg.GroupProtocol == ConsumerProtocol && len(cfg.RetryDelays) > 0 {
+			dial = m.assignor.wrap(dial)
+		}
 		return m.hooks.coordinator.connections.track(patientDialer(dial, func() bool {
 			in, _, _ := m.session.state()
 			return in
@@ -195,7 +200,7 @@ func (m *Member) attach(client *kgo.Client) error {
 	} else {
 		m.hooks.observe(client, m.settings)
 	}
-	m.client = client
+	m.client, m.sizes = client, fetchSizesOf(client, m.cfg.Client)
 	m.startOffset = optValue[kgo.Offset](client, kgo.ConsumeStartOffset)
 	m.life, m.quit = context.WithCancel(context.Background())
 	m.inBackground(func(ctx context.Context) { m.session.keep(ctx, m.heartbeat) })

@@ -97,12 +97,13 @@ func (r *run) monitoring(p *partition) *monitoring {
 	return &monitoring{m: r.m, each: p.each.Load()}
 }
 
-// maxBatch returns how many records the handler is called with at most; 0 for no bound.
-func (r *run) maxBatch(p *partition) int {
-	if len(r.m.cfg.Monitors) > 0 && !p.called.Load() {
-		return 1 // whether Each made the handler is not known, and makes no difference for one
+// batching returns the limits of the partition's next call.
+func (r *run) batching(p *partition) batching {
+	cfg := &r.m.cfg
+	if len(cfg.Monitors) > 0 && !p.called.Load() {
+		return batching{records: 1} // whether Each made the handler is not known, and makes no difference for one
 	}
-	return r.m.cfg.MaxBatch
+	return batching{records: cfg.MaxBatch, bytes: int64(r.m.sizes.partition), wait: cfg.BatchWait}
 }
 
 // begin informs the monitors of a call, and returns what to call the handler with.

@@ -242,7 +242,11 @@ func (p *partition) findGap(polled *kgo.FetchPartition, action OutOfRangeAction)
 		return Event{}, false
 	}
 	if lost, ok := errors.AsType[*kgo.ErrDataLoss](polled.Err); ok {
-		p.expected = lost.ResetTo
+		if at := p.trimmedAt; at == nil {
+			p.expected = lost.ResetTo
+		} else if lost.ResetTo < at.Offset {
+			p.expected, *at = lost.ResetTo, kgo.EpochOffset{Epoch: -1, Offset: lost.ResetTo}
+		}
 		return p.meetLocked(gap{from: lost.ResetTo, records: lost.ConsumedTo - lost.ResetTo, next: lost.ResetTo, why: lost}, action), true
 	}
 	if len(polled.Records) == 0 {
@@ -306,7 +310,7 @@ func (r *run) watchIdle() {
 func (p *partition) isIdle() (expected int64, idle bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.expected, p.phase == open && len(p.queue) == 0 && p.keys.isEmpty() && !p.paused && p.outOfRange == nil && p.expected >= 0
+	return p.expected, p.phase == open && len(p.queue) == 0 && p.keys.isEmpty() && !p.paused && p.trimmedAt == nil && p.outOfRange == nil && p.expected >= 0
 }
 
 // afterEmptied returns where kgo goes on in a log that holds nothing at the offset expected, -1 if

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"runtime/debug"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -39,14 +38,23 @@ type partition struct {
 	wake chan struct{} // capacity 1
 	over chan struct{} // closed when the phase is no longer open
 
+	expired chan struct{} // closed when no call may begin any more, see drain.go
+	buffer  *buffer
+
 	mu    sync.Mutex
 	phase phase
+
+	closing bool // see drain.go
+	filling bool // the oldest records waited for BatchWait, and their call has not ended
 
 	// queue holds what was polled and not handled, the oldest first. It outlives
 	// a Run.
 	queue  []batch
 	bytes  int64 // that the records in queue take
 	paused bool  // not fetched, for queue is full or the partition is stopped
+	lent   int   // how many of the oldest batches the worker may hold
+
+	trimmedAt *kgo.EpochOffset // the first record that was dropped for lack of room, until kgo is rewound to it
 
 	keys *window // what is handled by key; nil without ByKey
 
@@ -75,185 +83,23 @@ type partition struct {
 	highest   int64           // the high watermark at the last poll, -1 before that
 }
 
-// What a record and a header take beside the bytes in them, about: a record may have none.
-const (
-	recordBytes = 200
-	headerBytes = 40
-)
-
-// batch is what one poll brought of a partition, and was not handled.
-type batch struct {
-	records []*kgo.Record
-	next    kgo.EpochOffset // the position once all of them are handled: behind markers of transactions too
-	bytes   int64           // of all that was polled with them
-	polled  *pollCount      // ByKey: nil before the first of them is taken
-}
-
-func newPartition(tp topicPartition) *partition {
+func newPartition(tp topicPartition, buffer *buffer) *partition {
 	none := kgo.EpochOffset{Epoch: -1, Offset: -1}
-	p := &partition{topicPartition: tp, wake: make(chan struct{}, 1), over: make(chan struct{}), moved: make(chan struct{}), position: none, committed: none, expected: -1, highest: -1}
+	p := &partition{
+		topicPartition: tp, buffer: buffer, position: none, committed: none, expected: -1, highest: -1,
+		wake: make(chan struct{}, 1), over: make(chan struct{}), expired: make(chan struct{}), moved: make(chan struct{}),
+	}
 	p.lane.of = p
 	return p
 }
 
 // notify has the worker look again.
-func (p *partition) notify() {
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
-}
+func (p *partition) notify() { signal(p.wake) }
 
-// add takes what was polled and reports whether the queue now holds more than the share,
-// so that fetching has to pause.
-func (p *partition) add(polled kgo.FetchPartition, share int64) (pause bool) {
-	bytes := int64(len(polled.Records)) * recordBytes
-	markers := false
-	for _, r := range polled.Records {
-		markers = markers || isMarker(r)
-		bytes += int64(len(r.Key) + len(r.Value))
-		for i := range r.Headers {
-			bytes += headerBytes + int64(len(r.Headers[i].Key)+len(r.Headers[i].Value))
-		}
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.begins != nil && p.phase != gone && len(polled.Records) > 0 {
-		// kgo found out where it begins.
-		p.position, p.begins = kgo.EpochOffset{Epoch: -1, Offset: polled.Records[0].Offset}, nil
-	}
-	if p.phase != open || p.outOfRange != nil {
-		return false
-	}
-	p.highest = polled.HighWatermark
-	if len(polled.Records) == 0 {
-		return false
-	}
-	p.forgotten = false
-	p.truncateLocked(polled.Records[0].Offset)
-	next := behind(polled.Records[len(polled.Records)-1])
-	records := polled.Records
-	if markers && !p.markers {
-		records = slices.DeleteFunc(records, isMarker)
-	}
-	if p.retries != nil {
-		records = slices.DeleteFunc(records, p.isOfOthers)
-	}
-	if len(records) == 0 {
-		p.passLocked(next)
-		return false
-	}
-	if len(p.queue) == 0 {
-		p.progress = time.Now()
-	}
-	p.queue = append(p.queue, batch{records: records, next: next, bytes: bytes})
-	p.bytes += bytes
-	p.notify()
-	if p.bytes > share && !p.paused {
-		p.paused = true
-		return true
-	}
-	return false
-}
-
-// isMarker reports whether the record only ends a transaction.
-func isMarker(r *kgo.Record) bool { return r.Attrs.IsControl() }
-
-// passLocked moves the position behind offsets that hold nothing to handle, once
-// everything before them is handled.
-func (p *partition) passLocked(next kgo.EpochOffset) {
-	switch {
-	case len(p.queue) > 0:
-		p.queue[len(p.queue)-1].next = next
-	case p.keys.isEmpty():
-		p.position = next
-	default:
-		p.keys.entries[len(p.keys.entries)-1].next = next
-	}
-}
-
-// truncateLocked drops what waits from an offset on, because kgo fetched that anew: the log
-// lost records that were polled, or begins elsewhere. What the worker may be at stays.
-func (p *partition) truncateLocked(from int64) {
-	for last := len(p.queue) - 1; last > 0; last-- {
-		b := &p.queue[last]
-		keep := len(b.records)
-		for keep > 0 && b.records[keep-1].Offset >= from {
-			keep--
-		}
-		if keep == len(b.records) {
-			return
-		}
-		if b.records = b.records[:keep]; keep > 0 {
-			b.next = behind(b.records[keep-1])
-			return
-		}
-		p.bytes -= b.bytes
-		p.queue[last] = batch{}
-		p.queue = p.queue[:last]
-	}
-}
-
-// next returns the oldest records, at most so many, without taking them out of the
-// queue, and nil when there are none or they are not to be handled.
-func (p *partition) next(most int) []*kgo.Record {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.taken, p.dueAt = p.seeks, time.Time{}
-	if !p.mayHandleLocked() || len(p.queue) == 0 {
-		return nil
-	}
-	records := p.queue[0].records
-	if most > 0 && len(records) > most {
-		records = records[:most]
-	}
-	if records = p.dueLocked(records); len(records) == 0 {
-		return nil
-	}
-	return records
-}
-
-// mayHandleLocked reports whether a handler may be called.
+// mayHandleLocked reports whether a handler may be called; while the partition is closing, only
+// for records that are owed.
 func (p *partition) mayHandleLocked() bool {
-	return p.phase == open && p.stopped == nil && p.outOfRange == nil && p.released == 0 && !p.suspended
-}
-
-// handled takes the oldest n records out of the queue, and reports whether there is room
-// to fetch again.
-func (p *partition) handled(n int, share int64) (resume bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if n == 0 || len(p.queue) == 0 || p.taken != p.seeks {
-		return false
-	}
-	first := &p.queue[0]
-	p.position = behind(first.records[n-1])
-	if p.call != nil {
-		p.call.counted = true
-	}
-	if first.records = first.records[n:]; len(first.records) == 0 {
-		p.position = first.next
-		p.bytes -= first.bytes
-		p.queue[0] = batch{}
-		if p.queue = p.queue[1:]; len(p.queue) == 0 {
-			p.queue = nil
-		}
-	}
-	return p.resumeLocked(share)
-}
-
-// resumeLocked ends a pause if there is room to fetch again, and reports whether it did.
-func (p *partition) resumeLocked(share int64) bool {
-	if p.paused && p.stopped == nil && p.bytes <= share/2 {
-		p.paused = false
-		return true
-	}
-	return false
-}
-
-// behind is what to commit when r was handled.
-func behind(r *kgo.Record) kgo.EpochOffset {
-	return kgo.EpochOffset{Epoch: r.LeaderEpoch, Offset: r.Offset + 1}
+	return !(p.closing && closed(p.expired)) && p.stopped == nil && p.outOfRange == nil && p.released == 0 && !p.suspended
 }
 
 // positionLocked is the position, with the progress of the call under way.
@@ -263,7 +109,7 @@ func (p *partition) positionLocked() kgo.EpochOffset {
 	}
 	if c := p.call; c != nil && !c.counted {
 		if n := c.acknowledged(); n > 0 {
-			return behind(c.records[n-1])
+			return after(c.records[n-1])
 		}
 	}
 	return p.position
@@ -289,20 +135,18 @@ func (p *partition) setPhase(to phase, why error) {
 		}
 		p.phase = to
 	}
-	if p.phase == gone {
-		p.queue, p.bytes = nil, 0
-		p.keys.clear()
+	if p.phase != gone {
+		p.closeLocked()
+		return
 	}
+	p.closing = true
+	p.expireLocked()
+	p.dropLocked()
 	for l := range p.lanesLocked() {
-		switch {
-		case l.call == nil:
-		case p.phase == gone:
+		if l.call != nil {
 			l.call.end(why)
-		default:
-			l.call.askToStop()
 		}
 	}
-	p.notify()
 }
 
 // A worker is the goroutine that handles one partition during one Run.

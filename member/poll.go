@@ -38,7 +38,7 @@ func (r *run) poll() {
 // owner fetches them. queued is called before any event is reported.
 func (r *run) dispatch(fetches kgo.Fetches, queued func()) {
 	m := r.m
-	share := m.share.Load()
+	response := m.buffer.newResponse()
 	var full map[string][]int32
 	var failed, news []Event
 	m.mu.Lock()
@@ -68,7 +68,7 @@ func (r *run) dispatch(fetches kgo.Fetches, queued func()) {
 				if p != nil && p.retries != nil {
 					p.retries.restore(polled.Records)
 				}
-				if p != nil && p.add(*polled, share) {
+				if p != nil && p.add(*polled, response) {
 					if full == nil {
 						full = make(map[string][]int32)
 					}
@@ -83,6 +83,8 @@ func (r *run) dispatch(fetches kgo.Fetches, queued func()) {
 		m.client.PauseFetchPartitions(full)
 	}
 	m.mu.Unlock()
+	response.done()
+	m.buffer.scaleFetches(m.client, &m.sizes)
 	queued()
 	for _, e := range news {
 		m.emit(e)

@@ -15,15 +15,12 @@ import (
 	"github.com/groupkit/groupkit/internal/handling"
 )
 
-// lingerPatience is how long results may take before the client is flushed, which ends a
-// linger. kgo's default linger is shorter, and needs no help.
-const lingerPatience = 20 * time.Millisecond
-
 var errUnacknowledged = errors.New("what the handler produced is not acknowledged")
 
 // results are records that one call of a handler produced through [Member.Client].
 type results struct {
-	any atomic.Bool // so that who produces nothing takes no lock
+	any    atomic.Bool // so that who produces nothing takes no lock
+	broken atomic.Bool // failed is set
 
 	mu       sync.Mutex
 	open     int           // records that are not acknowledged
@@ -48,12 +45,13 @@ func (s *results) add() bool {
 	return true
 }
 
-// done takes what became of a record.
-func (s *results) done(err error) {
+// done records the outcome of a result. late says that the function of Each that produced it has returned.
+func (s *results) done(err error, late bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.returned {
+	if s.returned || late {
 		s.failed = cmp.Or(s.failed, err)
+		s.broken.Store(s.failed != nil)
 	} else {
 		s.known = cmp.Or(s.known, err)
 	}
@@ -87,7 +85,8 @@ func (s *results) end() (failed, known error) {
 type resultContext struct {
 	context.Context
 	record *kgo.Record // nil once it is settled
-	of     *results
+	of     *call
+	input  int64 // how many records of the call were handled when it was produced
 }
 
 type (
@@ -122,7 +121,7 @@ func (h memberHook) OnProduceRecordBuffered(r *kgo.Record) {
 			r.Context = c // else kgo gives the record up
 		}
 	}
-	r.Context = &resultContext{Context: r.Context, record: r, of: &c.results}
+	r.Context = &resultContext{Context: r.Context, record: r, of: c, input: c.Handled.Load()}
 }
 
 // OnProduceRecordUnbuffered implements kgo.HookProduceRecordUnbuffered.
@@ -133,7 +132,8 @@ func (h memberHook) OnProduceRecordUnbuffered(r *kgo.Record, err error) {
 		if r.Context == result {
 			r.Context = result.Context
 		}
-		result.of.done(err)
+		c := result.of
+		c.results.done(err, c.Single.Load() && c.Handled.Load() > result.input)
 	}
 }
 
@@ -170,7 +170,7 @@ func (r *run) settle(c *call, err error) (n int, known, _ error) {
 		return int(c.acknowledged()), known, fmt.Errorf("%w: %w", errUnacknowledged, failed)
 	case failed != nil:
 		return int(c.acknowledged()), known, err
-	case err != nil:
+	case err != nil || c.yielded:
 		return int(c.Handled.Load()), known, err
 	}
 	return len(c.records), known, nil
@@ -182,15 +182,25 @@ func (r *run) awaitResults(c *call, pending <-chan struct{}) error {
 	c.lane.setUnwritten(errUnacknowledged)
 	defer c.lane.setUnwritten(nil)
 	c.leave() // the handler has returned, and others may run
-	ctx, stop := context.WithCancel(c)
-	defer stop()
-	flush := time.AfterFunc(lingerPatience, func() { _ = r.m.client.Flush(ctx) })
-	defer flush.Stop()
+	signal(r.produced)
 	select {
 	case <-pending:
 		return nil
 	case <-c.Done():
 		return context.Cause(c)
+	}
+}
+
+// flushResults ends the producer's linger whenever a call waits for its results, because the
+// partition's next call waits too. One flush serves all calls that wait during it.
+func (r *run) flushResults() {
+	for {
+		select {
+		case <-r.produced:
+			_ = r.m.client.Flush(r.ctx) // fails only when the run ends
+		case <-r.ctx.Done():
+			return
+		}
 	}
 }
 

@@ -19,6 +19,9 @@ type run struct {
 	cancel context.CancelCauseFunc
 
 	slots    chan struct{}   // holds one for each handler more that may run; nil for no bound
+	waiters  atomic.Int32    // lanes that wait for a slot
+	each     bool            // the handler is one that Each returned, and not a wrapper of it
+	produced chan struct{}   // capacity 1: a call waits for its results
 	dirty    chan struct{}   // capacity 1: there is something to commit
 	brokeOff atomic.Int64    // calls that did not finish because the context of Run ended
 	given    context.Context // to Run
@@ -62,7 +65,10 @@ func (m *Member) consume(ctx, until context.Context, ended func(), handle Handle
 	if handle == nil {
 		return errors.New("the member has no handler; pass one to Run")
 	}
-	r := &run{m: m, handle: handle, given: ctx, dirty: make(chan struct{}, 1), halted: make(chan struct{}), over: make(chan struct{})}
+	r := &run{
+		m: m, handle: handle, each: isEach(handle), given: ctx,
+		produced: make(chan struct{}, 1), dirty: make(chan struct{}, 1), halted: make(chan struct{}), over: make(chan struct{}),
+	}
 	r.ctx, r.cancel = context.WithCancelCause(ctx)
 	if m.cfg.Concurrency > 0 {
 		r.slots = make(chan struct{}, m.cfg.Concurrency)
@@ -104,6 +110,7 @@ func (m *Member) consume(ctx, until context.Context, ended func(), handle Handle
 		r.beginRevive(topic)
 	}
 	r.helpers.Go(r.watchIdle)
+	r.helpers.Go(r.refetchTrimmed)
 	if m.cfg.StallTimeout > 0 {
 		r.helpers.Go(r.watch)
 	}
@@ -111,6 +118,9 @@ func (m *Member) consume(ctx, until context.Context, ended func(), handle Handle
 		<-r.halted
 		m.polls.interrupt()
 	})
+	var flushing sync.WaitGroup // outlasts the helpers, because handlers that drain produce too
+	defer flushing.Wait()
+	flushing.Go(r.flushResults)
 	r.poll()
 	return r.finish()
 }
@@ -188,12 +198,12 @@ func (r *run) work(p *partition) {
 			r.stop(err)
 			return
 		}
-		if records := p.next(r.maxBatch(p)); records != nil && (r.process(&p.lane, records, undecided) || p.wasMoved()) {
+		halted := r.isHalted()
+		closing, _ := p.drainState() // before next, which may have a last call to make
+		if r.handleNext(p) {
 			continue
 		}
-		// Looked at before waiting, because what woke the worker may have been taken
-		// on the way.
-		if r.isHalted() || p.isOver() {
+		if halted || closing {
 			return
 		}
 		due, over := p.untilDue()
@@ -204,6 +214,26 @@ func (r *run) work(p *partition) {
 		}
 		over()
 	}
+}
+
+// handleNext has the partition's oldest records handled, and reports whether to continue at once.
+func (r *run) handleNext(p *partition) bool {
+	records := p.next(r.batching(p))
+	if records == nil {
+		return false
+	}
+	defer p.stopFilling()
+	if r.slots != nil {
+		if !r.takeSlot(&p.lane) {
+			return p.wasMoved()
+		}
+		if records = p.next(r.batching(p)); records == nil { // with what was queued during the wait
+			r.giveSlot()
+			return true
+		}
+		p.hasSlot = true
+	}
+	return r.process(&p.lane, records, undecided) || p.wasMoved()
 }
 
 // process has the records handled, and tries again and decides as configured. It
@@ -291,7 +321,7 @@ func (r *run) begin(l *lane, records []*kgo.Record) *call {
 	}
 	lease, fenced := r.m.session.current()
 	var c *call
-	if !fenced && !r.isHalted() {
+	if !fenced {
 		c = l.begin(r, records, lease)
 	}
 	if c == nil {
@@ -299,7 +329,7 @@ func (r *run) begin(l *lane, records []*kgo.Record) *call {
 		return nil
 	}
 	// Both may have come about while the call was made, too early to find it.
-	if r.isHalted() {
+	if r.isHalted() && !c.owed {
 		c.askToStop()
 	}
 	if why := r.m.session.ended(lease); why != nil {
@@ -330,8 +360,23 @@ func (r *run) takeSlot(l *lane) bool {
 	case <-r.slots:
 		return true
 	default:
-		defer l.waitFor(errNoSlot)()
-		return wait(r, l, r.slots)
+	}
+	defer l.waitFor(errNoSlot)()
+	r.waiters.Add(1)
+	defer r.waiters.Add(-1)
+	if wait(r, l, r.slots) {
+		return true
+	}
+	if !l.isOwed() {
+		return false
+	}
+	select {
+	case <-r.slots:
+		return true
+	case <-l.of.expired:
+		return false
+	case <-r.ctx.Done():
+		return false
 	}
 }
 
@@ -350,19 +395,14 @@ func (r *run) advance(l *lane, n int) {
 	if l != &l.of.lane {
 		handled = l.handled
 	}
-	if handled(n, r.m.share.Load()) {
+	if handled(n) {
 		r.m.resumeFetching(l.of)
 	}
 	r.toCommit()
 }
 
 // toCommit has the committing goroutine look for something to commit.
-func (r *run) toCommit() {
-	select {
-	case r.dirty <- struct{}{}:
-	default:
-	}
-}
+func (r *run) toCommit() { signal(r.dirty) }
 
 // pause waits before the handler is called again, which is no stalling, and returns false
 // when the partition is given up or moved, or the run ends, first.
@@ -375,7 +415,11 @@ func (r *run) pause(l *lane, d time.Duration) bool {
 func (r *run) sleep(l *lane, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
-	return wait(r, l, timer.C)
+	if wait(r, l, timer.C) {
+		return true
+	}
+	l.stopFilling()
+	return false
 }
 
 // wait waits for something, and returns false when the lane's partition is given up or moved by Seek,

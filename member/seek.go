@@ -127,8 +127,8 @@ func (p *partition) moveTo(offset int64) bool {
 	p.seeks++
 	close(p.moved)
 	p.moved = make(chan struct{})
-	p.keys.clear()
-	p.queue, p.bytes, p.paused = nil, 0, p.stopped != nil
+	p.dropLocked()
+	p.paused, p.trimmedAt, p.filling = p.stopped != nil, nil, false
 	p.position = kgo.EpochOffset{Epoch: -1, Offset: offset}
 	// Unknown, because a commit of before may be on its way.
 	p.committed = kgo.EpochOffset{Epoch: -1, Offset: -1}

@@ -153,12 +153,7 @@ func (s *session) state() (in bool, out, held error) {
 	return s.in, s.out, s.held
 }
 
-func (s *session) notify() {
-	select {
-	case s.changed <- struct{}{}:
-	default:
-	}
-}
+func (s *session) notify() { signal(s.changed) }
 
 // keep sends heartbeats while the member has partitions, and ends the contexts of
 // handlers when the coordinator does not acknowledge them. It goes on, and lets the
@@ -421,6 +416,9 @@ func (h memberHook) OnClientClosed(client *kgo.Client) {
 func (h memberHook) OnGroupManageError(err error) {
 	<-h.m.ready
 	h.m.managed.Store(&err)
+	if errors.Is(err, kerr.UnsupportedAssignor) {
+		h.m.assignor.unsupported.Store(true)
+	}
 	wasIn := h.m.lostAs.Swap(nil) != nil
 	if wasIn {
 		err = fmt.Errorf("%w: %w", ErrLost, err)

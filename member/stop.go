@@ -143,6 +143,11 @@ func (m *Member) beginClose(giveUp bool) {
 	}
 	m.closed = true
 	r := m.run
+	if r != nil && !r.isHalted() {
+		for _, p := range m.partitions {
+			p.close()
+		}
+	}
 	m.mu.Unlock()
 	m.beginStop()
 	if r != nil {

@@ -23,8 +23,8 @@ func timedMember(events *[]Event) (*Member, *partition) {
 	}
 	m.hooks.lastRound.eager = true // heartbeats come at their interval
 	m.session.m, m.session.settings, m.session.changed = m, m.settings, make(chan struct{}, 1)
-	p := newPartition(topicPartition{"t", 0})
-	p.add(kgo.FetchPartition{Records: []*kgo.Record{{Topic: "t"}, {Topic: "t", Offset: 1}}}, 1<<20)
+	p := newPartition(topicPartition{"t", 0}, newBuffer(1<<40))
+	p.add(kgo.FetchPartition{Records: []*kgo.Record{{Topic: "t"}, {Topic: "t", Offset: 1}}}, p.buffer.newResponse())
 	m.partitions[p.topicPartition] = p
 	return m, p
 }
@@ -63,7 +63,7 @@ func TestHandlersEndNineTenthsIntoTheSession(t *testing.T) {
 					})
 				}()
 				lease, _ := m.session.current()
-				c := p.begin(&run{m: new(Member), ctx: t.Context()}, p.next(0), lease)
+				c := p.begin(&run{m: new(Member), ctx: t.Context()}, p.next(batching{}), lease)
 				<-c.Done()
 				if at := time.Since(began); at != 12*time.Second { // sent after 3 s, and 9 more
 					t.Errorf("the context ended after %s, want 12 s", at)
@@ -112,7 +112,7 @@ func TestHowLongADrainTakes(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var events []Event
 				m, p := timedMember(&events)
-				call := p.begin(&run{m: new(Member), ctx: t.Context()}, p.next(0), nil)
+				call := p.begin(&run{m: new(Member), ctx: t.Context()}, p.next(batching{}), nil)
 				returned := make(chan struct{})
 				p.last = &worker{done: returned}
 				go func() {
@@ -180,7 +180,7 @@ func TestAPanicInAWorkerEndsRun(t *testing.T) {
 // The watchdog counts from the last progress, tells once, and again after a recovery.
 func TestWhenAHandlerStalls(t *testing.T) {
 	_, p := timedMember(new([]Event))
-	c := p.begin(&run{m: new(Member), ctx: t.Context()}, p.next(0), nil)
+	c := p.begin(&run{m: new(Member), ctx: t.Context()}, p.next(batching{}), nil)
 	defer p.finish(c)
 	const timeout = 10 * time.Second
 	look := func(after time.Duration, wantStalled, wantRecovered bool) {
@@ -255,19 +255,18 @@ func TestWhenAPartitionWithoutACallStalls(t *testing.T) {
 				var events []Event
 				m, first := timedMember(&events)
 				m.cfg = Config{StallTimeout: timeout, Backoff: func(int) time.Duration { return 2 * timeout }}.withDefaults()
-				m.share.Store(1 << 20)
 				r := &run{m: m, handle: c.handle, slots: make(chan struct{}, 1), dirty: make(chan struct{}, 1), halted: make(chan struct{}), over: make(chan struct{})}
 				r.ctx, r.cancel = context.WithCancelCause(t.Context())
 				r.giveSlot()
 				if c.prepare != nil {
 					c.prepare(m, r, first)
 				}
-				second := newPartition(topicPartition{"t", 1})
+				second := newPartition(topicPartition{"t", 1}, newBuffer(1<<40))
 				m.partitions[second.topicPartition] = second
 				m.mu.Lock()
 				r.start(first)
 				synctest.Wait()
-				second.add(kgo.FetchPartition{Records: []*kgo.Record{{Topic: "t", Partition: 1}}}, 1<<20)
+				second.add(kgo.FetchPartition{Records: []*kgo.Record{{Topic: "t", Partition: 1}}}, second.buffer.newResponse())
 				r.start(second)
 				m.mu.Unlock()
 				r.helpers.Go(r.watch)
@@ -314,15 +313,15 @@ func TestHandlingAllocatesNothingPerRecord(t *testing.T) {
 		for i := range records {
 			records[i] = &kgo.Record{Topic: "t", Offset: int64(i), Value: make([]byte, 10)}
 		}
-		p := newPartition(topicPartition{"t", 0})
+		p := newPartition(topicPartition{"t", 0}, newBuffer(1<<40))
 		handle := Each(func(context.Context, *kgo.Record) error { return nil })
 		return testing.AllocsPerRun(50, func() {
-			p.add(kgo.FetchPartition{Records: records}, 1<<40)
-			c := p.begin(&run{m: new(Member), ctx: context.Background()}, p.next(0), nil)
+			p.add(kgo.FetchPartition{Records: records}, p.buffer.newResponse())
+			c := p.begin(&run{m: new(Member), ctx: context.Background()}, p.next(batching{}), nil)
 			if err := c.invoke(handle); err != nil {
 				t.Fatal(err)
 			}
-			p.handled(n, 1<<40)
+			p.handled(n)
 			p.finish(c)
 			<-p.wake
 		})

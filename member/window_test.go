@@ -19,9 +19,8 @@ func TestRandomRecordsByKey(t *testing.T) {
 }
 
 func handleByKey(t *testing.T, random *rand.Rand) {
-	const share = 1 << 40
 	ahead, keys, end := 1+random.IntN(20), 1+random.IntN(8), int64(1+random.IntN(200))
-	p := newPartition(topicPartition{"t", 0})
+	p := newPartition(topicPartition{"t", 0}, newBuffer(1<<40))
 	p.keys = newWindow(ahead)
 	var records []*kgo.Record
 	handled := make([]bool, end)
@@ -44,7 +43,7 @@ func handleByKey(t *testing.T, random *rand.Rand) {
 				records, polled.Records = append(records, r), append(polled.Records, r)
 				added++
 			}
-			p.add(polled, share)
+			p.add(polled, p.buffer.newResponse())
 		case 1, 2: // a lane takes a record
 			l := p.take(nil)
 			if l == nil {
@@ -72,7 +71,7 @@ func handleByKey(t *testing.T, random *rand.Rand) {
 			busy = append(busy[:i], busy[i+1:]...)
 			if random.IntN(4) > 0 {
 				handled[l.record()[0].Offset] = true
-				l.handled(1, share)
+				l.handled(1)
 			}
 			p.rest(l)
 		}

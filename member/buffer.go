@@ -1,0 +1,307 @@
+package member
+
+import (
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// A buffer keeps the memory of a member's queues near Config.BufferBytes. It has three tools:
+//
+//   - Pausing. A partition is not fetched while it holds more than its limit: an even share, or
+//     what the others leave free.
+//   - Copying. Records point into the response that brought them, so one waiting record keeps a
+//     whole response alive. Once such responses add up to half the buffer, new records are copied.
+//   - Trimming. A broker returns at least one producer batch, however small the share is. If many
+//     partitions overshoot at once, the excess is dropped and fetched again later.
+//
+// All methods may be called from any goroutine.
+type buffer struct {
+	size    int64
+	share   atomic.Int64 // of each partition
+	queued  atomic.Int64 // in all partitions
+	pinned  atomic.Int64 // responses that queued records point into
+	fetched atomic.Int64 // bytes read since the last poll
+
+	refetch chan struct{} // capacity 1: a trimmed partition has room again
+}
+
+// The approximate size of a record and of a header, without their contents.
+const (
+	recordBytes = 200
+	headerBytes = 40
+)
+
+// minTrimBytes keeps a small BufferBytes from having ordinary fetches repeated.
+const minTrimBytes = 4 << 20
+
+func newBuffer(size int64) *buffer {
+	b := &buffer{size: size, refetch: make(chan struct{}, 1)}
+	b.divide(1)
+	return b
+}
+
+// divide sets the number of partitions that share the buffer.
+func (b *buffer) divide(partitions int) { b.share.Store(b.size / int64(max(1, partitions))) }
+
+// limit returns how many bytes a partition may hold before it is paused. A partition whose records
+// are blocked borrows nothing from the others.
+func (b *buffer) limit(blocked bool) int64 {
+	if blocked {
+		return b.share.Load()
+	}
+	return max(b.share.Load(), b.size-b.queued.Load())
+}
+
+// mayOvershoot reports whether a partition may keep so many new bytes although they exceed its share.
+func (b *buffer) mayOvershoot(bytes int64, blocked bool) bool {
+	most := b.size + b.size/2
+	if blocked {
+		most = b.size / 4
+	}
+	return b.queued.Load()+bytes <= max(most, minTrimBytes)
+}
+
+// OnBrokerRead implements kgo.HookBrokerRead.
+func (b *buffer) OnBrokerRead(_ kgo.BrokerMetadata, key int16, bytes int, _, _ time.Duration, _ error) {
+	if key == int16(kmsg.Fetch) {
+		b.fetched.Add(int64(bytes))
+	}
+}
+
+// A response is the memory of one poll. It is freed when no queued record points into it.
+type response struct {
+	buffer  *buffer
+	crowded bool  // earlier responses take too much memory, so the records of this one are copied
+	bytes   int64 // only the polling goroutine changes it, before done
+	users   atomic.Int32
+}
+
+// newResponse is called after each poll, and done once its records are queued.
+func (b *buffer) newResponse() *response {
+	r := &response{buffer: b, crowded: b.pinned.Load() > b.size/2}
+	r.users.Store(1)
+	return r
+}
+
+func (r *response) done() {
+	// The response also holds what kgo dropped, such as aborted records.
+	r.bytes = max(r.bytes, r.buffer.fetched.Swap(0))
+	r.buffer.pinned.Add(r.bytes)
+	r.release()
+}
+
+func (r *response) release() {
+	if r.users.Add(-1) == 0 {
+		r.buffer.pinned.Add(-r.bytes)
+	}
+}
+
+// An allocation is the memory of the records that one poll returned for one partition. They share
+// it until the last is handled. The partition's lock guards it.
+type allocation struct {
+	bytes    int64
+	response *response // nil if the records were copied
+	left     int       // ByKey: records that are not handled; 0 before the first is taken
+}
+
+func (p *partition) allocateLocked(bytes int64, in *response) *allocation {
+	if in != nil {
+		in.users.Add(1)
+	}
+	p.bytes += bytes
+	p.buffer.queued.Add(bytes)
+	return &allocation{bytes: bytes, response: in}
+}
+
+// freeLocked may be called more than once for an allocation.
+func (p *partition) freeLocked(a *allocation) {
+	if a == nil {
+		return
+	}
+	p.bytes -= a.bytes
+	p.buffer.queued.Add(-a.bytes)
+	if a.response != nil {
+		a.response.release()
+	}
+	a.bytes, a.response = 0, nil
+}
+
+// payloadOf returns the bytes in a record's key, value and headers.
+func payloadOf(r *kgo.Record) int64 {
+	n := len(r.Key) + len(r.Value)
+	for i := range r.Headers {
+		n += len(r.Headers[i].Key) + len(r.Headers[i].Value)
+	}
+	return int64(n)
+}
+
+// sizeOf returns the memory that a record counts for.
+func sizeOf(r *kgo.Record) int64 {
+	return recordBytes + headerBytes*int64(len(r.Headers)) + payloadOf(r)
+}
+
+// copyRecords returns records that share no memory with a response.
+func copyRecords(records []*kgo.Record) []*kgo.Record {
+	var payload int64
+	for _, r := range records {
+		payload += payloadOf(r)
+	}
+	data := make([]byte, 0, payload)
+	clone := func(b []byte) []byte {
+		if b == nil {
+			return nil // a tombstone, or no key
+		}
+		data = append(data, b...)
+		return slices.Clip(data[len(data)-len(b):])
+	}
+	copies, pointers := make([]kgo.Record, len(records)), make([]*kgo.Record, len(records))
+	for i, r := range records {
+		c := &copies[i]
+		*c = *r
+		c.Key, c.Value, c.Headers = clone(r.Key), clone(r.Value), slices.Clone(r.Headers)
+		for j, h := range c.Headers {
+			c.Headers[j] = kgo.RecordHeader{Key: strings.Clone(h.Key), Value: clone(h.Value)}
+		}
+		pointers[i] = c
+	}
+	return pointers
+}
+
+// fetchSizes are the limits of a fetch request, in bytes.
+type fetchSizes struct {
+	total, partition int32
+	scales           bool  // the user did not set partition
+	requested        int32 // of each partition now; only the polling goroutine uses it
+}
+
+const (
+	// maxFetchBytes arrive within the timeout of a fetch on any link on which kgo's 50 MiB do
+	// within kgo's timeout, which is longer by the difference in FetchMaxWait.
+	maxFetchBytes = 32 << 20
+	// partitionFetchBytes is kgo's default.
+	partitionFetchBytes    = 1 << 20
+	minPartitionFetchBytes = 16 << 10
+)
+
+// defaultFetchBytes leaves room for a response that is being queued and another that kgo is reading,
+// both of which grow when they are decoded.
+func (b *buffer) defaultFetchBytes(opts []kgo.Opt) int32 {
+	total := int32(min(max(b.size/8, partitionFetchBytes), maxFetchBytes))
+	for _, opt := range opts {
+		if optionName(opt) == "FetchMaxPartitionBytes" { // kgo would lower it to the total
+			total = max(total, valueOf[int32](opt, kgo.FetchMaxPartitionBytes))
+		}
+	}
+	return total
+}
+
+func fetchSizesOf(client *kgo.Client, opts []kgo.Opt) fetchSizes {
+	partition := optValue[int32](client, kgo.FetchMaxPartitionBytes)
+	return fetchSizes{
+		total: optValue[int32](client, kgo.FetchMaxBytes), partition: partition, requested: partition,
+		scales: !slices.ContainsFunc(opts, func(opt kgo.Opt) bool { return optionName(opt) == "FetchMaxPartitionBytes" }),
+	}
+}
+
+// scaleFetches requests less of each partition while the buffer is full. Otherwise it requests the
+// usual amount, because a broker returns only one batch per fetch that exceeds the partition limit.
+func (b *buffer) scaleFetches(client *kgo.Client, sizes *fetchSizes) {
+	if !sizes.scales {
+		return
+	}
+	partition := int64(sizes.partition)
+	if b.queued.Load() > b.size {
+		partition = min(partition, max(b.share.Load()/2, minPartitionFetchBytes))
+	}
+	if int32(partition) != sizes.requested {
+		sizes.requested = int32(partition)
+		client.UpdateFetchMaxBytes(sizes.total, sizes.requested)
+	}
+}
+
+// refetchInterval is the least time between two rewinds, each of which cancels kgo's fetches.
+const refetchInterval = time.Second
+
+// refetchTrimmed rewinds kgo to the first dropped record of each trimmed partition, whenever one
+// of them has room again.
+func (r *run) refetchTrimmed() {
+	m := r.m
+	for {
+		select {
+		case <-m.buffer.refetch:
+		case <-r.halted:
+			return
+		}
+		var trimmed []*partition
+		m.polls.between(func() {
+			m.mu.Lock()
+			parts := m.list()
+			m.mu.Unlock()
+			offsets := make(map[string]map[int32]kgo.EpochOffset)
+			for _, p := range parts {
+				if at := p.takeTrim(); at != nil {
+					if offsets[p.topic] == nil {
+						offsets[p.topic] = make(map[int32]kgo.EpochOffset)
+					}
+					offsets[p.topic][p.partition] = *at
+					trimmed = append(trimmed, p)
+				}
+			}
+			m.client.SetOffsets(offsets)
+		})
+		m.resumeFetching(trimmed...)
+		select {
+		case <-time.After(refetchInterval):
+		case <-r.halted:
+			return
+		}
+	}
+}
+
+// takeTrim returns where a trimmed partition has to be fetched next, and forgets it.
+func (p *partition) takeTrim() *kgo.EpochOffset {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	at := p.trimmedAt
+	if p.phase != open {
+		return nil
+	}
+	p.trimmedAt = nil
+	return at
+}
+
+// resumeFetching resumes those of the partitions that have room. The member's lock orders it with
+// the pauses of dispatch.
+func (m *Member) resumeFetching(parts ...*partition) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	resumed := make(map[string][]int32)
+	for _, p := range parts {
+		p.mu.Lock()
+		paused, trimmed := p.paused, p.trimmedAt != nil
+		p.mu.Unlock()
+		switch {
+		case paused || m.partitions[p.topicPartition] != p:
+		case trimmed:
+			signal(m.buffer.refetch)
+		default:
+			resumed[p.topic] = append(resumed[p.topic], p.partition)
+		}
+	}
+	if len(resumed) > 0 {
+		m.client.ResumeFetchPartitions(resumed)
+	}
+}
+
+// signal wakes the goroutine that receives from c, whose capacity is 1.
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
