@@ -18,21 +18,20 @@ func TestANewLeaderAssignsRecentlyAddedPartitions(t *testing.T) {
 				cfg := member.HooksConfig{Protocols: []member.Protocol{{Assignor: assign.Balanced{}, Eager: eager}}}
 				first := c.Host("a").Hook(cfg)
 				awaitLeader(t, first)
-				cfg.Traits.MaxPartitions = 1 // so that it gets no new partition, which would refresh its cache
+				cfg.Traits.Draining = true // it gets no partition for now, which would refresh its cache
 				successor := c.Host("b").Hook(cfg)
-				awaitShare(t, c, first, successor)
+				time.Sleep(20 * time.Second)
 				c.SetPartitions("t", 6)
 				first.Client.ForceMetadataRefresh()
 				time.Sleep(20 * time.Second)
-				wantAssigned(t, map[string]int{"t": 6}, first, successor)
+				wantAssigned(t, map[string]int{"t": 6}, first)
 
 				first.Close()
 				first.Client.Close()
 				awaitLeader(t, successor)
-				cfg.Traits.MaxPartitions = 0
-				third := c.Host("c").Hook(cfg)
-				time.Sleep(20 * time.Second)
-				wantAssigned(t, map[string]int{"t": 6}, successor, third)
+				if e := successor.Events(member.EventPlanned)[0]; e.Plan.Assignment.Count(e.Member) != 6 {
+					t.Errorf("got the first assignment %v, want all 6 partitions", e.Plan.Assignment)
+				}
 				wantAtMostOneMoreRebalance(t, successor)
 			})
 		})
