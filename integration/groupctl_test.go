@@ -96,7 +96,8 @@ func (g groupctl) ask(t *testing.T, code int, data any, args ...string) (answer,
 	if err := json.Unmarshal(stdout.Bytes(), &a); err != nil {
 		t.Fatalf("%q: %v in %s", args, err, &stdout)
 	}
-	if strings.Contains(stdout.String(), ": -1,") || strings.Contains(stdout.String(), ": -1\n") {
+	// A broker that leads nothing has a skew of -1.
+	if out := strings.ReplaceAll(stdout.String(), `"skew": -1`, ""); strings.Contains(out, ": -1,") || strings.Contains(out, ": -1\n") {
 		t.Errorf("%q: -1 for unknown in %s", args, &stdout)
 	}
 	if data != nil {
