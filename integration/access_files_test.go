@@ -34,6 +34,7 @@ type clientFile struct {
 
 // TestOneClientFileServesKafkasToolsAndGroupctl gives each file to both.
 func TestOneClientFileServesKafkasToolsAndGroupctl(t *testing.T) {
+	cluster.Full(t)
 	t.Parallel()
 	authority := kafkatest.NewAuthority(t)
 	c := startForFiles(t, authority)

@@ -21,7 +21,6 @@ const controllerDeadline = 20 * time.Second
 
 // controllerIsReplaced kills the node that is the active controller.
 func controllerIsReplaced(t *testing.T, c *cluster.Cluster) {
-	cluster.Full(t) // "all of them are as documented" replaces one too
 	in := inspect.New(newClient(t, c))
 	// A node that asks before it knows its place is shown as an observer for a moment.
 	before := controllerOf(t, in, func(c inspect.Controller) bool { return len(c.Voters) == 3 && len(c.Observers) == 0 }, patience)

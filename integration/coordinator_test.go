@@ -216,7 +216,6 @@ func offsetsTopicIsCreatedOnRequest(t *testing.T, c *cluster.Cluster) {
 
 // coordinatorIsReplaced kills the broker that coordinates a group.
 func coordinatorIsReplaced(t *testing.T, c *cluster.Cluster) {
-	cluster.Full(t) // others kill coordinators too
 	const partitions, batch = 6, 300
 	topic, group := newTopic(t, c, partitions), unique(t, "group")
 	in := inspect.New(newClient(t, c))

@@ -63,6 +63,9 @@ func (g groupctl) page(t *testing.T, block string, args ...string) {
 // electionsAreDocumented has all four elections happen at the death of one broker and one
 // member.
 func electionsAreDocumented(t *testing.T, c *cluster.Cluster) {
+	if os.Getenv("GROUPKIT_DOCS") != "1" {
+		cluster.Full(t) // the other parts of TestElections cover each failover
+	}
 	g := buildGroupctl(t, c)
 	client := newClient(t, c)
 	in := inspect.New(client, inspect.CreateInternalTopics())

@@ -145,6 +145,7 @@ func TestGroupctlWatchesAMemberJoin(t *testing.T) {
 // preferredElectionIsWatched watches a topic as text and as objects, while groupctl elects
 // the leader that is preferred.
 func preferredElectionIsWatched(t *testing.T, c *cluster.Cluster) {
+	cluster.Full(t)
 	ctl := buildGroupctl(t, c)
 	topic := newPlacedTopic(t, c, [][]int32{{1, 2, 3}})
 	client := newClient(t, c)

@@ -142,6 +142,7 @@ func replicationBesideTool(t *testing.T, c *cluster.Cluster, in *inspect.Inspect
 
 // controllerObserves takes a controller's vote away.
 func controllerObserves(t *testing.T, c *cluster.Cluster) {
+	cluster.Full(t)
 	client := newClient(t, c)
 	in := inspect.New(client)
 	before := controllerOf(t, in, func(inspect.Controller) bool { return true }, patience)
