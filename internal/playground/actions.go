@@ -25,8 +25,8 @@ const (
 	Choose         Verb = "assignor" // Group, To: one of Assignors
 	AllowUnclean   Verb = "unclean"  // On
 	ElectPreferred Verb = "prefer"   // the first replicas lead again
-	Visit          Verb = "visit"    // To: the ID of one of Steps; starts who is down
-	GoOn           Verb = "go"       // what the tour names next
+	Visit          Verb = "visit"    // To: the ID of one of Steps; restarts every stopped broker and member
+	GoOn           Verb = "go"       // the tour's next action
 )
 
 // Action is something that is done to the cluster.
@@ -51,8 +51,8 @@ func refuse(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrAction, fmt.Sprintf(format, args...))
 }
 
-// Do does something, one action at a time, and returns when it is done; what follows from it is
-// seen later. The error wraps [ErrAction], or is that of ctx or [ErrClosed].
+// Do applies one action at a time. It returns before the elections that follow. The error wraps
+// [ErrAction], or is that of ctx or [ErrClosed].
 func (e *Engine) Do(ctx context.Context, a Action) error {
 	select {
 	case e.acting <- struct{}{}:
@@ -133,7 +133,7 @@ func (e *Engine) changeBroker(a Action) error {
 		e.sayLocked(AboutAction, fmt.Sprintf("Broker %d is disconnected from the network; the cluster treats it as failed.", a.Broker))
 	}
 	e.stopped[a.Broker] = outage{time.Now(), e.written}
-	for i := range e.cluster.Voters { // it votes no more from now on
+	for i := range e.cluster.Voters { // it stops voting at once
 		if e.cluster.Voters[i].ID == a.Broker {
 			e.cluster.Voters[i].Down = true
 		}

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// Topic is the topic that the groups read, but on a real cluster.
+	// Topic is the topic that the groups consume. On a real cluster it has a unique name instead.
 	Topic = "orders"
 
 	partitions        = 4
@@ -41,8 +41,7 @@ type Engine struct {
 	endpoints  map[int32]endpoint // read-only once clients connect
 	real       *real              // instead of these, or nil
 	topic      string
-	// session is how long it takes until a coordinator notices that a member is gone, and patience
-	// how long an action may take to have its effect. If others were stopped too, it may have none.
+	// session is the members' session timeout. patience bounds the wait for an action's effect.
 	session, patience time.Duration
 
 	began   time.Time
@@ -155,7 +154,7 @@ func (e *Engine) Begin(ctx context.Context) error {
 	}
 }
 
-// nameOf returns the name of a group, which on a real cluster has to be one that nobody else has.
+// nameOf returns the name of a group, which is unique on a real cluster.
 func (e *Engine) nameOf(group string) string {
 	if e.real == nil {
 		return group
@@ -231,7 +230,7 @@ func (e *Engine) client(h *host, name string) []kgo.Opt {
 	}
 }
 
-// write writes a record to each partition again and again.
+// write writes a record to each partition until the engine is closed.
 func (e *Engine) write(producer *kgo.Client) {
 	defer producer.Close()
 	ticker := time.NewTicker(trafficPause)
@@ -255,8 +254,8 @@ func (e *Engine) write(producer *kgo.Client) {
 	}
 }
 
-// Close ends all members and brokers, and waits for them. On a real cluster it removes what was made;
-// the error says what is left. It may be called again.
+// Close stops all members and brokers, and waits for them. On a real cluster it deletes the topic and
+// the groups; the error names any that remain. It may be called more than once.
 func (e *Engine) Close() error {
 	e.acting <- struct{}{}
 	defer func() { <-e.acting }()

@@ -15,7 +15,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// closingTime is how long a member that ends may take to say so.
+// closingTime is the timeout for a member's graceful shutdown.
 const closingTime = 2 * time.Second
 
 // names are given to members in this order, whatever their group.
@@ -208,6 +208,6 @@ func (e *Engine) stopMembers(g *company) {
 func (p *participant) close() {
 	ctx, cancel := context.WithTimeout(context.Background(), closingTime)
 	defer cancel()
-	_ = p.member.Close(ctx) // one that was cut off cannot say that it leaves
+	_ = p.member.Close(ctx) // a disconnected member cannot send LeaveGroup
 	<-p.done
 }

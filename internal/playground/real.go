@@ -23,9 +23,9 @@ import (
 )
 
 const (
-	// removalTime is how long to try to remove a topic of which it is not known whether it was created.
+	// removalTime is the timeout for deleting a topic whose creation was not confirmed.
 	removalTime = 1500 * time.Millisecond
-	// clearingTime is how long a real cluster gets to remove what was made there.
+	// clearingTime is the timeout for the cleanup on a real cluster.
 	clearingTime = 30 * time.Second
 )
 
@@ -41,9 +41,8 @@ type real struct {
 	inspect *inspect.Inspector
 }
 
-// On plays on a real cluster, with a topic and groups of its own, whose names begin with
-// groupctl-demo-. [Engine.Close] removes them. Only members can be stopped there, not brokers.
-// ctx is for connecting.
+// On runs the members against a real cluster, with a topic and groups whose names start with
+// groupctl-demo-. [Engine.Close] deletes them. Brokers cannot be stopped. ctx bounds the setup.
 func On(ctx context.Context, seeds []string, dial Dialer) (*Engine, error) {
 	random := make([]byte, 4)
 	rand.Read(random) // never fails
@@ -54,7 +53,7 @@ func On(ctx context.Context, seeds []string, dial Dialer) (*Engine, error) {
 		return nil, fmt.Errorf("invalid broker addresses %s: %w", strings.Join(seeds, ","), err)
 	}
 	e.real = &real{seeds: seeds, dial: dial, client: client, admin: kadm.NewClient(client), inspect: inspect.New(client, inspect.CreateInternalTopics(), inspect.SkipMinISR())}
-	// The question is asked for its error, which says in a sentence what may be wrong with the address.
+	// Only the error matters: it explains an unreachable address.
 	_, err = e.real.inspect.Partitions(ctx, e.topic)
 	if err == nil {
 		err = e.real.createTopic(ctx, e.topic)
@@ -66,8 +65,8 @@ func On(ctx context.Context, seeds []string, dial Dialer) (*Engine, error) {
 	return e, nil
 }
 
-// createTopic is not given up on Ctrl-C, only when the time given by ctx is over, so that it is known
-// whether there is a topic to remove.
+// createTopic honors the deadline of ctx but not its cancellation, so that after Ctrl-C it is known
+// whether there is a topic to delete.
 func (r *real) createTopic(ctx context.Context, topic string) error {
 	uninterrupted := context.WithoutCancel(ctx)
 	creating, cancel := uninterrupted, context.CancelFunc(func() {})
@@ -76,7 +75,7 @@ func (r *real) createTopic(ctx context.Context, topic string) error {
 	}
 	defer cancel()
 	_, err := r.admin.CreateTopic(creating, partitions, -1, nil, topic)
-	// The name is this run's own: the client may have asked twice.
+	// The name is unique, so an existing topic comes from a retry.
 	if err == nil || errors.Is(err, kerr.TopicAlreadyExists) {
 		return nil
 	}
@@ -84,7 +83,7 @@ func (r *real) createTopic(ctx context.Context, topic string) error {
 	if _, refused := errors.AsType[*kerr.Error](err); refused && !errors.Is(err, kerr.RequestTimedOut) {
 		return err
 	}
-	// Nobody said that it was not created.
+	// The topic may have been created.
 	removing, cancel := context.WithTimeout(uninterrupted, removalTime)
 	defer cancel()
 	if _, removal := r.admin.DeleteTopic(removing, topic); removal != nil {
@@ -182,8 +181,8 @@ func pause(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// clear removes the topic and the groups. A group with members cannot be removed, so those that never
-// said that they leave are taken out.
+// clear deletes the topic and the groups. It first evicts killed members, because only an empty group
+// can be deleted.
 func (e *Engine) clear() error {
 	ctx, cancel := context.WithTimeout(context.Background(), clearingTime)
 	defer cancel()

@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// Tour is where the tour is.
+// Tour is the progress of the tour.
 type Tour struct {
 	Step  string   `json:"step"`  // its ID
-	Say   string   `json:"say"`   // what to know now
-	Next  string   `json:"next"`  // what GoOn does
-	Waits bool     `json:"waits"` // for the effect of what was done, so that GoOn does nothing
+	Say   string   `json:"say"`   // the current explanation
+	Next  string   `json:"next"`  // the label of GoOn's action
+	Waits bool     `json:"waits"` // the last action has not taken effect, so GoOn does nothing
 	Ended bool     `json:"ended"` // the step has nothing more to do
-	Told  []string `json:"told"`  // what has followed from the last action
+	Told  []string `json:"told"`  // events since the last action
 }
 
 // A guide is how far somebody has come in the tour. All is under the engine's lock.
