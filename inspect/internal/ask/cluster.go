@@ -16,11 +16,13 @@ type Cluster struct {
 	// Pace spaces the requests to each broker. Nil sends them at once.
 	Pace *Pace
 
-	placed placementCache
+	placed *placementCache // shared by copies
 }
 
 // New returns a Cluster that sends its requests through client.
-func New(client *kgo.Client) *Cluster { return &Cluster{client: client} }
+func New(client *kgo.Client) *Cluster {
+	return &Cluster{client: client, placed: &placementCache{byTopic: map[string]placement{}}}
+}
 
 // FencedBrokers returns the brokers that are registered but not alive. It returns none if the
 // brokers do not support the question (before Kafka 4.0).

@@ -64,9 +64,6 @@ func (c *placementCache) get(t *StateTopic, limited bool) (placement, bool) {
 func (c *placementCache) put(topic string, p placement) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.byTopic == nil {
-		c.byTopic = map[string]placement{}
-	}
 	c.byTopic[topic] = p
 }
 
