@@ -89,10 +89,7 @@ const (
 func (m *Member) isolation() int8 { return isolationOf(m.client) }
 
 func isolationOf(client *kgo.Client) int8 {
-	if optValue[kgo.IsolationLevel](client, kgo.FetchIsolationLevel) == kgo.ReadCommitted() {
-		return readCommitted
-	}
-	return readUncommitted
+	return optValue[int8](client, kgo.FetchIsolationLevel) // kgo returns the wire value
 }
 
 // listEnds asks for both ends of logs. Partitions whose leader does not answer in time are
