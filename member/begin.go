@@ -177,7 +177,7 @@ func (b *beginning) from(offset, end int64) {
 }
 
 // expect notes where the partition begins to be fetched although it is not known whether that is
-// in the log: findGap and watchIdle compare it later.
+// in the log: findGap and checkEmptied compare it later.
 func (b *beginning) expect(offset int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -62,6 +62,7 @@ func (r *run) commits() {
 			failures = 0
 		} else {
 			failures++
+			noteCommitFailure(parts, err)
 			m.emit(Event{Kind: EventCommitFailed, Attempt: failures, Err: err})
 			pause = min(m.cfg.CommitInterval, backoff(failures))
 			r.toCommit()

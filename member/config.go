@@ -164,10 +164,12 @@ type Config struct {
 	// and partition of such a record for its partition of ReplayTopic.
 	ReplayTopic string
 
-	// StallTimeout is how long a partition may have records waiting without progress before it
-	// counts as stalled. A handler makes progress when it returns or calls [Progress], OnFailure
-	// when it returns. Pauses of Backoff do not count, nor does time in which the coordinator does
-	// not acknowledge the member. Zero, the default, disables the check.
+	// StallTimeout is how long a partition may have work without making progress before the member
+	// is not ready. It covers every [Blocker], such as a handler that keeps failing. Zero, the default,
+	// disables the check; blockers are then still reported in Health.Err.
+	//
+	// OnStall applies only to a call that neither returns nor calls [Progress] for this long. Backoff,
+	// and time in which the coordinator does not acknowledge the member, do not count toward that.
 	StallTimeout time.Duration
 
 	// OnStall is what happens, beside an EventStalled, if a running handler stalls. All but

@@ -113,6 +113,8 @@
 //   - A member stops within [Config].StopTimeout, whatever handlers and brokers do.
 //   - If a handler makes no progress for [Config].StallTimeout that is reported, and the member can
 //     release the partition or leave the group.
+//   - A partition that has work and makes no progress is reported with its [Blocker], and its lag
+//     stays current.
 //
 // What no client can guarantee for Lead, it cannot guarantee for handlers either.
 //
@@ -125,7 +127,8 @@
 // client's Close waits for a call that is part of a round, until its deadline.
 //
 // A Member has a goroutine that keeps the lease, and one that looks for the reason until it is in the
-// group. During Run it has one for each partition, on which the handler is called, one that commits
-// and one that is the watchdog. With ByKey there is another for each record that is being handled. Run
-// and Close wait for all of them, except for abandoned handlers.
+// group. During Run it has one for each partition, on which the handler is called, one that commits,
+// one that tracks end offsets and progress, and the watchdog. With ByKey there is another for each record
+// that is being handled. Run and Close wait for all of them, except for abandoned
+// handlers.
 package member

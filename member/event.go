@@ -75,8 +75,9 @@ const (
 // the partition that it is about.
 const (
 	// EventWaiting: the member cannot ask the group to take it in, for the reason in Err: no broker
-	// can be reached, or a topic does not exist. This is checked once in each heartbeat interval
-	// until the member is in the group, and reported again when the reason changes.
+	// can be reached, a topic does not exist, or no topic matches the patterns. This is checked once
+	// in each heartbeat interval until the member is in the group, and reported again when the reason
+	// changes.
 	EventWaiting EventKind = "waiting"
 	// EventRevoked: the partitions in Assigned were drained, committed and given up.
 	EventRevoked EventKind = "revoked"
@@ -115,12 +116,15 @@ const (
 	// the handlers of others take all of Config.Concurrency and make no progress either, or
 	// because dead letters or results have not been acknowledged for as long.
 	EventStalled EventKind = "stalled"
+	// EventBlocked: the partition has made no progress for a minute, or for Config.StallTimeout if that
+	// is shorter. Reason is the [Blocker], and Err has the details. Config.OnStall is not followed.
+	// Conditions that have their own event, such as a stalled handler, are not reported again.
+	EventBlocked EventKind = "blocked"
 	// EventHeldUp: with [ByKey], the record at Offset is not handled, Records behind it are, and
 	// Config.MaxAhead or BufferBytes has let no further ones begin for a second. It is reported every
 	// five minutes at most.
 	EventHeldUp EventKind = "held-up"
-	// EventRecovered: a stalled partition makes progress again, or has no records left; or a
-	// partition that could not be fetched can be again.
+	// EventRecovered: a partition is no longer stalled or blocked, or can be fetched again.
 	EventRecovered EventKind = "recovered"
 	// EventFenced: the coordinator has not acknowledged the member in time, or refuses it, see Err,
 	// so that another member may have its partitions. The contexts of all handlers have ended. The
@@ -190,7 +194,7 @@ func (h *Hooks) listened(level slog.Level) bool {
 func (k EventKind) warns() bool {
 	switch k {
 	case EventIsolated, EventFallback, EventLeadFailed, EventLoadUnknown, EventLost, EventLeaderless, EventAbandoned, EventHandlerFailed,
-		EventSkipped, EventDeadLettered, EventPartitionStopped, EventStalled, EventFenced, EventCommitFailed,
+		EventSkipped, EventDeadLettered, EventPartitionStopped, EventStalled, EventBlocked, EventFenced, EventCommitFailed,
 		EventFetchFailed, EventProduceFailed, EventOutOfRange, EventRecreated, EventWaiting, EventUnattached, EventDeadLetterTopic, EventRetryTopic:
 		return true
 	}

@@ -53,6 +53,9 @@ type Member struct {
 	buffer   *buffer
 	sizes    fetchSizes
 
+	responses fetchResponses
+	limits    progressLimits
+
 	committing requestLock               // held while a commit is under way
 	lastStray  atomic.Pointer[time.Time] // when a commit last got no answer
 
@@ -142,7 +145,7 @@ func New(cfg Config) (*Member, error) {
 			if <-m.ready; m.client == nil {
 				return offsets, nil
 			}
-			return m.begin(ctx, offsets)
+			return m.trackStart(ctx, offsets, m.begin)
 		}),
 		kgo.ConsumerGroup(cfg.Group),
 		kgo.ConsumeTopics(cfg.Topics...),
@@ -150,7 +153,7 @@ func New(cfg Config) (*Member, error) {
 		kgo.OnPartitionsAssigned(callback(m.assigned)),
 		kgo.OnPartitionsRevoked(callback(m.revoked)),
 		kgo.OnPartitionsLost(callback(m.lost)),
-		kgo.WithHooks(memberHook{m}, m.buffer),
+		kgo.WithHooks(memberHook{m}, m.buffer, &m.responses),
 	)
 	opts, m.endRequests = withContext(opts)
 	opts = withDialer(opts, func(dial dialFunc) dialFunc {
@@ -201,6 +204,8 @@ func (m *Member) attach(client *kgo.Client) error {
 		m.hooks.observe(client, m.settings)
 	}
 	m.client, m.sizes = client, fetchSizesOf(client, m.cfg.Client)
+	m.responses.maxBytes.Store(m.sizes.total)
+	m.limits = progressLimits{stallTimeout: m.cfg.StallTimeout, fetchWait: optValue[time.Duration](client, kgo.FetchMaxWait)}
 	m.startOffset = optValue[kgo.Offset](client, kgo.ConsumeStartOffset)
 	m.life, m.quit = context.WithCancel(context.Background())
 	m.inBackground(func(ctx context.Context) { m.session.keep(ctx, m.heartbeat) })

@@ -118,6 +118,11 @@ func (m *Member) listOffsets(ctx context.Context, parts []topicPartition, timest
 func listOffsets(ctx context.Context, client *kgo.Client, parts []topicPartition, timestamp int64, isolation int8) map[topicPartition]int64 {
 	ctx, cancel := context.WithTimeout(ctx, listPatience)
 	defer cancel()
+	return requestOffsets(ctx, client, parts, timestamp, isolation)
+}
+
+// requestOffsets is listOffsets without a timeout of its own.
+func requestOffsets(ctx context.Context, client *kgo.Client, parts []topicPartition, timestamp int64, isolation int8) map[topicPartition]int64 {
 	topics := make(map[string]*kmsg.ListOffsetsRequestTopic)
 	for _, tp := range parts {
 		topic := topics[tp.topic]
@@ -261,53 +266,21 @@ func (p *partition) findGap(polled *kgo.FetchPartition, action OutOfRangeAction)
 	return p.meetLocked(gap{from: from, records: polled.LogStartOffset - from, next: first, deleted: true}, action), true
 }
 
-// emptiedInterval is how often partitions that bring no records are looked at.
-const emptiedInterval = time.Minute
-
-// watchIdle looks for logs that were emptied before they were fetched, until the run ends: kgo
-// goes on at their new start, and says nothing until a record comes.
-func (r *run) watchIdle() {
+// checkEmptied handles a log that was emptied before the offset expected was fetched: kgo continues
+// at its new start, and reports nothing until a record arrives.
+func (r *run) checkEmptied(ctx context.Context, p *partition, expected int64, log logEnds) {
 	m := r.m
-	look := time.NewTicker(emptiedInterval)
-	defer look.Stop()
-	for {
-		select {
-		case <-look.C:
-		case <-r.halted:
-			return
-		}
-		idle := make(map[topicPartition]int64) // the offset that each expects
-		var parts []topicPartition
-		m.mu.Lock()
-		all := m.list()
-		m.mu.Unlock()
-		for _, p := range all {
-			if expected, ok := p.isIdle(); ok {
-				idle[p.topicPartition] = expected
-				parts = append(parts, p.topicPartition)
-			}
-		}
-		if len(parts) == 0 {
-			continue
-		}
-		logs := m.listEnds(r.ctx, parts, readUncommitted)
-		for _, p := range all {
-			expected := idle[p.topicPartition]
-			if log, ok := logs[p.topicPartition]; ok && (log.start > expected || log.end < expected && log.start == log.end) {
-				if e, found := p.emptied(expected, log, m.afterEmptied(r.ctx, p, expected, log), m.cfg.OnOutOfRange); found {
-					m.emit(e)
-					r.toCommit()
-				}
-			}
+	if log.start > expected || log.end < expected && log.start == log.end {
+		if e, found := p.emptied(expected, log, m.afterEmptied(ctx, p, expected, log), m.cfg.OnOutOfRange); found {
+			m.emit(e)
+			r.toCommit()
 		}
 	}
 }
 
-// isIdle returns the offset that is polled next, if nothing of the partition waits or is paused.
-func (p *partition) isIdle() (expected int64, idle bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.expected, p.phase == open && len(p.queue) == 0 && p.keys.isEmpty() && !p.paused && p.trimmedAt == nil && p.outOfRange == nil && p.expected >= 0
+// isIdleLocked reports whether the partition is being fetched from a known offset, and has nothing queued.
+func (p *partition) isIdleLocked() bool {
+	return p.phase == open && len(p.queue) == 0 && p.keys.isEmpty() && !p.paused && p.trimmedAt == nil && p.outOfRange == nil && p.expected >= 0
 }
 
 // afterEmptied returns where kgo goes on in a log that holds nothing at the offset expected, -1 if

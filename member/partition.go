@@ -80,7 +80,9 @@ type partition struct {
 	deleted   bool            // its topic was deleted; a commit would count for a new one of that name
 	begins    *beginning      // while it is not known where the partition begins, of which the group has no offset
 	expected  int64           // the offset that is polled next, -1 if that is not known
-	highest   int64           // the high watermark at the last poll, -1 before that
+	highest   int64           // the last known high watermark, or -1
+
+	watched partitionProgress
 }
 
 func newPartition(tp topicPartition, buffer *buffer) *partition {

@@ -276,6 +276,19 @@ func (f *fetching) err(tp topicPartition) error {
 	return nil
 }
 
+// last returns the last fetch error of the partition since it received records.
+func (f *fetching) last(tp topicPartition) setback {
+	if !f.any.Load() {
+		return setback{}
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if t := f.trouble[tp]; t != nil {
+		return setback{t.err, t.last}
+	}
+	return setback{}
+}
+
 // reviveAfter is when kgo has tried again after an error, if it does at all: that comes within
 // a second, unless kgo.RetryBackoffFn says otherwise.
 const reviveAfter = 5 * time.Second
@@ -299,9 +312,13 @@ func (r *run) revive(topic string) {
 		}
 		m.mu.Lock()
 		var dropped []topicPartition
+		curable := false
 		for tp, p := range m.partitions {
-			if tp.topic == topic && !p.wasFetched() && m.fetching.isDropped(tp) {
-				dropped = append(dropped, tp)
+			if tp.topic != topic || !m.fetching.isDropped(tp) {
+				continue
+			}
+			if unread, uncommitted := p.lacksOffset(); unread || uncommitted {
+				dropped, curable = append(dropped, tp), curable || unread
 			}
 		}
 		again, last := len(dropped) > 0 && !m.resubscribing[topic], r.revived[topic]
@@ -312,7 +329,7 @@ func (r *run) revive(topic string) {
 		if !again {
 			return
 		}
-		if time.Since(last) > reviveInterval && m.describe(r.ctx, topic) == nil {
+		if curable && time.Since(last) > reviveInterval && m.describe(r.ctx, topic) == nil {
 			m.mu.Lock()
 			delete(r.reviving, topic)
 			r.revived[topic] = time.Now()
@@ -376,11 +393,12 @@ func (f *fetching) drop(tp topicPartition) error {
 	return t.err
 }
 
-// wasFetched reports whether records of the partition were ever polled.
-func (p *partition) wasFetched() bool {
+// lacksOffset reports why kgo has no offset to fetch the partition from: it has not read the committed
+// offset, or there is none and kgo.Offset.AtCommitted requires one. A rebalance can fix only the first.
+func (p *partition) lacksOffset() (unread, uncommitted bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.highest >= 0
+	return p.watched.stage == awaitingOffset, p.begins != nil && p.begins.offset == kgo.NewOffset().AtCommitted()
 }
 
 // fetchAdvice says what to do about a fetch error.

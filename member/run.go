@@ -109,7 +109,7 @@ func (m *Member) consume(ctx, until context.Context, ended func(), handle Handle
 	for _, topic := range m.fetching.topics() { // since an earlier Run
 		r.beginRevive(topic)
 	}
-	r.helpers.Go(r.watchIdle)
+	r.helpers.Go(r.watchProgress)
 	r.helpers.Go(r.refetchTrimmed)
 	if m.cfg.StallTimeout > 0 {
 		r.helpers.Go(r.watch)
@@ -270,6 +270,7 @@ func (r *run) process(l *lane, records []*kgo.Record, decided Decision) bool {
 		}
 		r.m.emit(Event{Kind: EventHandlerFailed, Topic: p.topic, Partition: p.partition, Offset: records[0].Offset, Records: len(f.Records), Attempt: attempts, Err: err})
 		if attempts < r.m.cfg.Attempts && !isPermanent(err) {
+			l.noteRetry(f)
 			if !r.pause(l, r.m.backoff(attempts)) {
 				return false
 			}
@@ -475,6 +476,7 @@ func (r *run) decide(l *lane, f *Failure, decision Decision) (n int, ok bool) {
 	done := Event{Topic: p.topic, Partition: p.partition, Offset: f.Records[0].Offset, Records: len(f.Records), Err: f.Err}
 	switch decision {
 	case Retry:
+		l.noteRetry(f)
 		f.decided(OutcomeRetried)
 		return 0, r.pause(l, r.m.backoff(f.Attempts))
 	case Skip:

@@ -52,12 +52,15 @@ func (m *Member) reportObstacles(ctx context.Context) {
 // findObstacle returns why the client cannot ask the group to take the member in, nil
 // if it can as far as brokers say.
 func (m *Member) findObstacle(ctx context.Context) error {
-	topics := m.cfg.Topics
-	if optValue[bool](m.client, kgo.ConsumeRegex) {
+	topics, patterns := m.cfg.Topics, optValue[bool](m.client, kgo.ConsumeRegex)
+	if patterns {
 		topics = nil
 	}
 	if err := m.describe(ctx, topics...); err != nil {
 		return err
+	}
+	if patterns && len(m.client.GetConsumeTopics()) == 0 {
+		return fmt.Errorf("no topic that the member may describe matches %q; create one, which is found within kgo.MetadataMaxAge, or correct Config.Topics", m.cfg.Topics)
 	}
 	return m.findCoordinator(ctx)
 }

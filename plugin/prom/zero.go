@@ -10,7 +10,7 @@ var (
 		"joining", "syncing", "elected", "isolated", "vetoed", "fallback", "planned", "assigned", "leading",
 		"lead-failed", "lead-done", "load-unknown", "resigned", "lead-returned", "leaderless", "led", "lost",
 		"unattached", "closed", "waiting", "revoked", "abandoned", "handler-failed", "produce-failed", "skipped",
-		"dead-lettered", "dead-letter-topic", "partition-stopped", "stalled", "held-up", "recovered", "fenced",
+		"dead-lettered", "dead-letter-topic", "partition-stopped", "stalled", "blocked", "held-up", "recovered", "fenced",
 		"acknowledged", "retry-later", "retry-topic", "commit-failed", "fetch-failed", "out-of-range", "recreated",
 	}
 	causes = []string{
