@@ -140,7 +140,7 @@ func (m *Member) list() []*partition {
 
 // remove forgets partitions, of which nothing is committed any more.
 func (m *Member) remove(parts []*partition) {
-	paused := make(map[string][]int32)
+	removed := make(map[string][]int32)
 	m.mu.Lock()
 	for _, p := range parts {
 		m.fetching.forget(p.topicPartition)
@@ -149,10 +149,8 @@ func (m *Member) remove(parts []*partition) {
 		if w := p.last.unended(); w != nil {
 			m.lingering[p.topicPartition] = w
 		}
-		if p.paused || p.trimmedAt != nil {
-			paused[p.topic] = append(paused[p.topic], p.partition)
-		}
 		p.mu.Unlock()
+		removed[p.topic] = append(removed[p.topic], p.partition)
 		if m.partitions[p.topicPartition] == p {
 			delete(m.partitions, p.topicPartition)
 		}
@@ -163,9 +161,7 @@ func (m *Member) remove(parts []*partition) {
 	if left == 0 {
 		m.session.idle()
 	}
-	if len(paused) > 0 {
-		m.client.ResumeFetchPartitions(paused) // kgo would remember it for the next time
-	}
+	m.client.ResumeFetchPartitions(removed) // kgo would remember a pause for the next time
 }
 
 // drain waits until no handler of the partitions is under way, as long as they may

@@ -304,3 +304,38 @@ func TestAQuietPartitionGetsItsTurn(t *testing.T) {
 		})
 	}
 }
+
+func TestBatchWaitDeliversWhatWasQueuedDuringACall(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 1)
+		s := &sink{cost: 500 * time.Millisecond}
+		m := kafka.Start(onT(member.Config{BatchWait: time.Second}), s.handle)
+		time.Sleep(5 * time.Second)
+		trickle(t, kafka, 130, 10*time.Millisecond)
+		timeToStop(t, m)
+		if sizes, records, _ := s.result(); records != 130 {
+			t.Errorf("the calls had %v records, want 130 in all", sizes)
+		}
+	})
+}
+
+func TestANestedEachHandlesAllOfItsRecords(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 2)
+		for i := range int32(20) {
+			kafka.ProduceRecords(&kgo.Record{Topic: "t", Partition: i % 2})
+		}
+		var parts atomic.Int64
+		inner := member.Each(func(context.Context, *kgo.Record) error {
+			time.Sleep(20 * time.Millisecond)
+			parts.Add(1)
+			return nil
+		})
+		runDirectly(t, kafka, member.Config{Concurrency: 1}, func(*member.Member) member.Handler {
+			return member.Each(func(ctx context.Context, r *kgo.Record) error { return inner(ctx, []*kgo.Record{r, r, r}) })
+		})
+		if parts.Load() != 60 {
+			t.Errorf("%d parts were handled, want 60", parts.Load())
+		}
+	})
+}

@@ -57,15 +57,6 @@ func (b *buffer) limit(blocked bool) int64 {
 	return max(b.share.Load(), b.size-b.queued.Load())
 }
 
-// mayOvershoot reports whether a partition may keep so many new bytes although they exceed its share.
-func (b *buffer) mayOvershoot(bytes int64, blocked bool) bool {
-	most := b.size + b.size/2
-	if blocked {
-		most = b.size / 4
-	}
-	return b.queued.Load()+bytes <= max(most, minTrimBytes)
-}
-
 // OnBrokerRead implements kgo.HookBrokerRead.
 func (b *buffer) OnBrokerRead(_ kgo.BrokerMetadata, key int16, bytes int, _, _ time.Duration, _ error) {
 	if key == int16(kmsg.Fetch) {
@@ -76,6 +67,7 @@ func (b *buffer) OnBrokerRead(_ kgo.BrokerMetadata, key int16, bytes int, _, _ t
 // A response is the memory of one poll. It is freed when no queued record points into it.
 type response struct {
 	buffer  *buffer
+	queued  int64 // in the buffer before the poll
 	crowded bool  // earlier responses take too much memory, so the records of this one are copied
 	bytes   int64 // only the polling goroutine changes it, before done
 	users   atomic.Int32
@@ -83,9 +75,19 @@ type response struct {
 
 // newResponse is called after each poll, and done once its records are queued.
 func (b *buffer) newResponse() *response {
-	r := &response{buffer: b, crowded: b.pinned.Load() > b.size/2}
+	r := &response{buffer: b, queued: b.queued.Load(), crowded: b.pinned.Load() > b.size/2}
 	r.users.Store(1)
 	return r
+}
+
+// mayOvershoot reports whether a partition may keep records of the response beyond its share. The
+// response itself does not count: it is in memory already, and a fast handler frees it soon.
+func (r *response) mayOvershoot(blocked bool) bool {
+	most := r.buffer.size + r.buffer.size/2
+	if blocked {
+		most = r.buffer.size / 4
+	}
+	return r.queued <= max(most, minTrimBytes)
 }
 
 func (r *response) done() {
@@ -268,11 +270,18 @@ func (p *partition) takeTrim() *kgo.EpochOffset {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	at := p.trimmedAt
-	if p.phase != open {
+	if at == nil || p.phase != open {
 		return nil
 	}
-	p.trimmedAt = nil
+	p.trimmedAt, p.rewound = nil, true
 	return at
+}
+
+// rewindLocked has kgo fetch from offset again. After a rewind kgo treats an offset that is out of
+// range as it does at the start, and may skip records by kgo.ConsumeResetOffset.
+func (p *partition) rewindLocked(offset int64) {
+	p.expected, p.trimmedAt = offset, &kgo.EpochOffset{Epoch: -1, Offset: offset}
+	signal(p.buffer.refetch)
 }
 
 // resumeFetching resumes those of the partitions that have room. The member's lock orders it with

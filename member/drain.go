@@ -5,7 +5,7 @@ import "math"
 // A partition closes when it is revoked or the member shuts down gracefully. Calls in flight are
 // asked to stop, and no new ones begin, with two exceptions that last until DrainTimeout:
 //
-//   - Records that were waiting for Config.BatchWait get their call at once.
+//   - A partial batch that Config.BatchWait holds back gets its call at once.
 //   - With ByKey, the gaps below the newest handled record are filled. Otherwise the commit would
 //     stop at the first gap, and everything after it would be redelivered.
 
@@ -19,9 +19,6 @@ func (p *partition) close() {
 func (p *partition) closeLocked() {
 	p.closing = true
 	for l := range p.lanesLocked() {
-		if l.call != nil && !l.call.owed {
-			p.filling = false // the batch has its call
-		}
 		if l.call != nil && !l.isOwedLocked() {
 			l.call.askToStop()
 		}
@@ -53,7 +50,7 @@ func (l *lane) isOwedLocked() bool {
 	case !p.closing || !p.mayHandleLocked():
 		return false
 	case p.keys == nil:
-		return p.filling
+		return p.lastBatch
 	case l == &p.lane:
 		return len(p.keys.ready) > 0 && p.keys.isGap(p.keys.ready[0])
 	default:
@@ -80,7 +77,7 @@ func (l *lane) stopFilling() {
 	p := l.of
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.filling = false; p.closing && l.number > 0 {
+	if p.lastBatch, p.drained = false, p.closing; p.closing && l.number > 0 {
 		p.keys.failed = min(p.keys.failed, l.number)
 	}
 }

@@ -150,3 +150,26 @@ func TestGapsOfAPausedPartitionAreNotFilled(t *testing.T) {
 		}
 	})
 }
+
+func TestAPermanentErrorInAGapIsLeftToTheNextOwner(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 1)
+		for _, key := range []string{"a", "a", "b"} {
+			kafka.ProduceRecords(&kgo.Record{Topic: "t", Key: []byte(key)})
+		}
+		m := kafka.Start(onT(member.Config{Order: member.ByKey}), member.Each(func(_ context.Context, r *kgo.Record) error {
+			if r.Offset == 0 {
+				time.Sleep(10 * time.Second)
+			}
+			if r.Offset == 1 {
+				return member.Permanent(errors.New("bad"))
+			}
+			return nil
+		}))
+		time.Sleep(5 * time.Second)
+		timeToStop(t, m)
+		if committed := kafka.Committed("g", "t")[0]; committed != 1 {
+			t.Errorf("%d is committed, want 1", committed)
+		}
+	})
+}

@@ -54,16 +54,23 @@ func isEach(handle Handler) bool {
 
 func (handle recordHandler) each(ctx context.Context, records []*kgo.Record) error {
 	c := handling.Of(ctx)
-	if c == nil { // called by somebody else, a test for one
+	of, _ := ctx.Value(callKey{}).(*call)
+	// Outside of a handler, or inside the function of another Each, the records are not the call's.
+	if c == nil || of != nil && of.inEach.Swap(true) {
 		for _, record := range records {
+			if c != nil && c.Halting.Load() {
+				return ErrHalted
+			}
 			if err := handle(ctx, record); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
+	if of != nil {
+		defer of.inEach.Store(false)
+	}
 	c.Single.Store(true)
-	of, _ := ctx.Value(callKey{}).(*call)
 	for i, record := range records {
 		if c.Halting.Load() {
 			return ErrHalted
@@ -107,6 +114,10 @@ func Progress(ctx context.Context, n int) {
 // member closes. Return [ErrHalted] then: what was reported by [Progress] is committed, except after
 // Seek. Returning nil means that all records are handled. Outside of a handler it reports whether ctx
 // has ended.
+//
+// Halting stays false in the calls that a revoked or closing partition still needs: those below the
+// newest handled record with [ByKey], and the last batch of Config.BatchWait. Their contexts are
+// canceled after Config.DrainTimeout.
 func Halting(ctx context.Context) bool {
 	c := handling.Of(ctx)
 	return ctx.Err() != nil || c != nil && c.Halting.Load()
@@ -133,6 +144,7 @@ type call struct {
 
 	askedToStop atomic.Pointer[time.Time] // since when; nil before that
 	left        atomic.Bool               // its slot was given back
+	inEach      atomic.Bool
 
 	results results // of the handler
 	safe    int64   // how many records are handled and have their results; under the lock of results

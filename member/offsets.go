@@ -244,17 +244,18 @@ func (p *partition) findGap(polled *kgo.FetchPartition, action OutOfRangeAction)
 		return Event{}, false
 	}
 	if lost, ok := errors.AsType[*kgo.ErrDataLoss](polled.Err); ok {
-		if at := p.trimmedAt; at == nil {
+		if p.trimmedAt == nil {
 			p.expected = lost.ResetTo
-		} else if lost.ResetTo < at.Offset {
-			p.expected, *at = lost.ResetTo, kgo.EpochOffset{Epoch: -1, Offset: lost.ResetTo}
+		} else if lost.ResetTo < p.expected {
+			p.rewindLocked(lost.ResetTo)
 		}
 		return p.meetLocked(gap{from: lost.ResetTo, records: lost.ConsumedTo - lost.ResetTo, next: lost.ResetTo, why: lost}, action), true
 	}
-	if len(polled.Records) == 0 {
+	if len(polled.Records) == 0 || p.trimmedAt != nil {
 		return Event{}, false
 	}
-	from, first := p.expected, polled.Records[0].Offset
+	from, first, rewound := p.expected, polled.Records[0].Offset, p.rewound
+	p.rewound = false
 	p.expected = polled.Records[len(polled.Records)-1].Offset + 1
 	if first < from && polled.HighWatermark < from {
 		return p.meetLocked(gap{from: polled.HighWatermark, records: from - polled.HighWatermark, next: first}, action), true
@@ -262,6 +263,10 @@ func (p *partition) findGap(polled *kgo.FetchPartition, action OutOfRangeAction)
 	// Offsets are also missing if the log was compacted, or a transaction aborted.
 	if from < 0 || first <= from || polled.LogStartOffset <= from {
 		return Event{}, false
+	}
+	if rewound && first > polled.LogStartOffset {
+		first = polled.LogStartOffset
+		p.rewindLocked(first)
 	}
 	return p.meetLocked(gap{from: from, records: polled.LogStartOffset - from, next: first, deleted: true}, action), true
 }
@@ -308,7 +313,9 @@ func (p *partition) emptied(expected int64, log logEnds, next int64, action OutO
 	}
 	if action == OutOfRangeReset {
 		if p.expected = next; next >= 0 {
-			p.position.Epoch, p.position.Offset = -1, next
+			if p.position.Epoch, p.position.Offset = -1, next; p.rewound {
+				p.rewindLocked(next)
+			}
 		}
 		p.highest = max(p.highest, log.end)
 	}

@@ -44,8 +44,9 @@ type partition struct {
 	mu    sync.Mutex
 	phase phase
 
-	closing bool // see drain.go
-	filling bool // the oldest records waited for BatchWait, and their call has not ended
+	closing   bool // see drain.go
+	lastBatch bool // the worker has taken the partial batch that BatchWait held back
+	drained   bool // there is no further such batch
 
 	// queue holds what was polled and not handled, the oldest first. It outlives
 	// a Run.
@@ -55,6 +56,7 @@ type partition struct {
 	lent   int   // how many of the oldest batches the worker may hold
 
 	trimmedAt *kgo.EpochOffset // the first record that was dropped for lack of room, until kgo is rewound to it
+	rewound   bool             // it was, and no record has come since
 
 	keys *window // what is handled by key; nil without ByKey
 

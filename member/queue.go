@@ -28,7 +28,7 @@ func (p *partition) add(polled kgo.FetchPartition, from *response) (pause bool) 
 		return false
 	}
 	p.highest = polled.HighWatermark
-	if len(polled.Records) == 0 {
+	if len(polled.Records) == 0 || p.trimmedAt != nil {
 		return false
 	}
 	p.forgotten = false
@@ -47,7 +47,7 @@ func (p *partition) add(polled kgo.FetchPartition, from *response) (pause bool) 
 		return false
 	}
 	blocked := p.isBlockedLocked()
-	if room := p.buffer.share.Load() - p.bytes; bytes > room && !p.buffer.mayOvershoot(bytes, blocked) {
+	if room := p.buffer.share.Load() - p.bytes; bytes > room && !from.mayOvershoot(blocked) {
 		if keep, size := prefixOver(records, room); keep < len(records) {
 			records, bytes, next = records[:keep], size, after(records[keep-1])
 			p.trimmedAt, p.expected = new(next), next.Offset
@@ -159,12 +159,17 @@ func (p *partition) next(limits batching) []*kgo.Record {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.taken, p.dueAt = p.seeks, time.Time{}
-	if !p.mayHandleLocked() || len(p.queue) == 0 || p.closing && !p.filling {
+	if !p.mayHandleLocked() || len(p.queue) == 0 {
 		return nil
 	}
 	batches, n, full := p.measureLocked(limits)
-	if due := p.queue[0].queued.Add(limits.wait); limits.wait > 0 && !full && !p.paused && !p.closing && time.Now().Before(due) {
-		p.dueAt, p.filling = due, true
+	partial := limits.wait > 0 && !full
+	if p.closing {
+		if p.lastBatch = partial && !p.drained; !p.lastBatch {
+			return nil
+		}
+	} else if due := p.queue[0].queued.Add(limits.wait); partial && !p.paused && time.Now().Before(due) {
+		p.dueAt = due
 		return nil
 	}
 	records := p.queue[0].records
@@ -175,7 +180,6 @@ func (p *partition) next(limits batching) []*kgo.Record {
 		}
 	}
 	if records = p.dueLocked(slices.Clip(records[:n])); len(records) == 0 {
-		p.filling = false
 		return nil
 	}
 	p.lent = batches

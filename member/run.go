@@ -222,7 +222,6 @@ func (r *run) handleNext(p *partition) bool {
 	if records == nil {
 		return false
 	}
-	defer p.stopFilling()
 	if r.slots != nil {
 		if !r.takeSlot(&p.lane) {
 			return p.wasMoved()
@@ -233,7 +232,11 @@ func (r *run) handleNext(p *partition) bool {
 		}
 		p.hasSlot = true
 	}
-	return r.process(&p.lane, records, undecided) || p.wasMoved()
+	if r.process(&p.lane, records, undecided) || p.wasMoved() {
+		return true
+	}
+	p.stopFilling()
+	return false
 }
 
 // process has the records handled, and tries again and decides as configured. It
@@ -459,6 +462,10 @@ func (r *run) decide(l *lane, f *Failure, decision Decision) (n int, ok bool) {
 		}
 	}
 	if decision == undecided {
+		if l.isOwed() { // the next owner decides, so that a graceful shutdown does not fail
+			l.stopFilling()
+			return 0, false
+		}
 		if decision, ok = r.ask(l, f); !ok {
 			return 0, false
 		}

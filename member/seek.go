@@ -128,7 +128,7 @@ func (p *partition) moveTo(offset int64) bool {
 	close(p.moved)
 	p.moved = make(chan struct{})
 	p.dropLocked()
-	p.paused, p.trimmedAt, p.filling = p.stopped != nil, nil, false
+	p.paused, p.trimmedAt, p.rewound = p.stopped != nil, nil, false
 	p.position = kgo.EpochOffset{Epoch: -1, Offset: offset}
 	// Unknown, because a commit of before may be on its way.
 	p.committed = kgo.EpochOffset{Epoch: -1, Offset: -1}
