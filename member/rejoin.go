@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -89,13 +90,43 @@ func onceLoaded(ctx context.Context, client *kgo.Client, group string, heartbeat
 		if err != nil {
 			return err
 		}
-		err = heartbeat(ctx, client.Broker(int(id)))
+		var to kmsg.Requestor = client.Broker(int(id))
+		if try < 3 { // a server that never checks generations must not keep the member waiting
+			to = confirming{to}
+		}
+		err = heartbeat(ctx, to)
 		var answer *kerr.Error
-		answered := err == nil || errors.Is(err, errRebalancing) || errors.Is(err, ErrLost) || errors.As(err, &answer) && answer != kerr.NotCoordinator
+		answered := err == nil || errors.Is(err, errRebalancing) || errors.Is(err, ErrLost) ||
+			errors.As(err, &answer) && answer != kerr.NotCoordinator && answer != kerr.CoordinatorLoadInProgress
 		if answered || try == 3 || ctx.Err() != nil {
 			return err
 		}
 	}
+}
+
+// confirming sends each successful heartbeat again with a generation that no group has, because the
+// broker may have begun to load the group just before the first. A loading coordinator accepts the
+// second too. ILLEGAL_GENERATION comes only from one that has loaded the group and knows the member.
+type confirming struct{ kmsg.Requestor }
+
+// Request implements kmsg.Requestor for heartbeats.
+func (c confirming) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	resp, err := c.Requestor.Request(ctx, req)
+	if err != nil || resp.(*kmsg.HeartbeatResponse).ErrorCode != 0 {
+		return resp, err
+	}
+	stale := *req.(*kmsg.HeartbeatRequest)
+	stale.Generation = math.MaxInt32
+	proof, err := stale.RequestWith(ctx, c.Requestor)
+	switch {
+	case err != nil:
+		return nil, err
+	case proof.ErrorCode == 0:
+		return nil, kerr.CoordinatorLoadInProgress
+	case proof.ErrorCode == kerr.IllegalGeneration.Code:
+		return resp, nil
+	}
+	return proof, nil
 }
 
 // loadedCoordinator returns who coordinates the group, once that has loaded it. One that refuses the

@@ -33,7 +33,7 @@ func (t Term) Fence() Fence {
 }
 
 // Check asks the coordinator whether the member still leads. It returns nil if that was so when the
-// answer was made, and the lease has not run out. It takes two round trips to the coordinator, and
+// answer was made, and the lease has not run out. It takes three round trips to the coordinator, and
 // also renews the lease. While a coordinator loads the group, for example after a restart of its
 // broker, Check waits for it.
 //
