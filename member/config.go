@@ -83,8 +83,8 @@ type Config struct {
 	// rest of twice DrainTimeout. With ByKey, this time is also used to handle the records below the
 	// newest handled one, so that nothing is redelivered.
 	//
-	// The default is a quarter of the rebalance timeout (kgo.RebalanceTimeout, a minute). It may be
-	// a third of it at most, because a member that takes longer is put out of the group.
+	// The default is 15 s, or a quarter of kgo.RebalanceTimeout if Client sets that. It may be a third
+	// of the rebalance timeout at most, because the coordinator evicts a member that takes longer.
 	DrainTimeout time.Duration
 
 	// StopTimeout limits how long the member takes to stop, whatever handlers and brokers do: from
@@ -191,7 +191,8 @@ type Config struct {
 	// Client are further options for the kgo client: seed brokers, TLS, instance id, rack,
 	// timeouts. New refuses options for what the member sets itself: group, topics, balancers,
 	// callbacks and commits. The default of kgo.FetchMaxWait is 500 ms here, as in Kafka's Java
-	// client. If there is a kgo.RecordPartitioner, dead letters and records for retry topics come to
+	// client, and that of kgo.RebalanceTimeout is the session timeout plus 45 s, at least a minute.
+	// If there is a kgo.RecordPartitioner, dead letters and records for retry topics come to
 	// it with the Partition that they had first, modulo the number of partitions of their new topic.
 	Client []kgo.Opt
 }
@@ -351,15 +352,36 @@ func (cfg Config) withDefaults() Config {
 	return cfg
 }
 
+// kgoRebalanceTimeout is kgo's default.
+const kgoRebalanceTimeout = time.Minute
+
+// rebalanceTimeout returns the default of kgo.RebalanceTimeout, or 0 if Client sets it. A member may
+// drain for half of kgo's default and then crash, so that the rebalance waits for its session too. If
+// that reached the rebalance timeout, the leases of all other members would expire.
+func (cfg *Config) rebalanceTimeout() time.Duration {
+	session := defaultSessionTimeout
+	for _, opt := range cfg.Client {
+		switch optionName(opt) {
+		case "RebalanceTimeout":
+			return 0
+		case "SessionTimeout":
+			session = valueOf[time.Duration](opt, kgo.SessionTimeout)
+		}
+	}
+	return max(kgoRebalanceTimeout, session+kgoRebalanceTimeout*3/4)
+}
+
 // drainTimeout returns the configured one or its default.
 func (cfg *Config) drainTimeout(rebalance time.Duration) (time.Duration, error) {
-	if cfg.DrainTimeout > rebalance/3 {
+	switch {
+	case cfg.DrainTimeout > rebalance/3:
 		return 0, fmt.Errorf("the member's DrainTimeout of %s is more than a third of the client's rebalance timeout of %s; lower DrainTimeout or raise kgo.RebalanceTimeout", cfg.DrainTimeout, rebalance)
+	case cfg.DrainTimeout > 0:
+		return cfg.DrainTimeout, nil
+	case rebalance == cfg.rebalanceTimeout():
+		return kgoRebalanceTimeout / 4, nil
 	}
-	if cfg.DrainTimeout == 0 {
-		return rebalance / 4, nil
-	}
-	return cfg.DrainTimeout, nil
+	return rebalance / 4, nil
 }
 
 // backoff is the default of Config.Backoff.

@@ -28,7 +28,7 @@ func TestMistakesInTheConfigAreToldInSentences(t *testing.T) {
 			CommitInterval: -time.Second, DrainTimeout: -time.Minute, StallTimeout: -1, OnStall: 9, OnRecreated: -1, GroupProtocol: 7},
 			[]string{"Concurrency is -1", "MaxBatch is -2", "BufferBytes is -3", "Attempts is -4", "CommitInterval is -1s", "DrainTimeout is -1m0s", "StallTimeout is -1ns", "OnStall is 9", "OnRecreated is -1", "GroupProtocol is 7"}},
 		"slow drains": {member.Config{Group: "g", Topics: []string{"t"}, DrainTimeout: 31 * time.Second},
-			[]string{"DrainTimeout of 31s is more than a third of the client's rebalance timeout of 1m0s"}},
+			[]string{"DrainTimeout of 31s is more than a third of the client's rebalance timeout of 1m30s"}},
 		"stalls that nothing finds": {member.Config{Group: "g", Topics: []string{"t"}, OnStall: member.StallLeave},
 			[]string{"OnStall is set without StallTimeout"}},
 		"its own dead letters": {member.Config{Group: "g", Topics: []string{"t", "dead"}, DeadLetterTopic: "dead"},

@@ -172,6 +172,9 @@ func NewHooks(cfg HooksConfig) (*Hooks, error) {
 // newly assigned partition may wait that long for another fetch from the same broker. A [Member]
 // does this by itself.
 //
+// Set kgo.RebalanceTimeout well above the session timeout, such as 90 s. A rebalance that waits for
+// crashed members can otherwise last long enough to end the leader's lease.
+//
 // Add [Dialer] too. Without it kgo may give up the membership, and with it the term, when a broker
 // restarts.
 //

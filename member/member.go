@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -104,6 +105,9 @@ func New(cfg Config) (*Member, error) {
 	m.buffer = newBuffer(cfg.BufferBytes)
 
 	opts := append([]kgo.Opt{kgo.FetchMaxWait(fetchMaxWait), kgo.FetchMaxBytes(m.buffer.defaultFetchBytes(cfg.Client))}, cfg.Client...)
+	if timeout := cfg.rebalanceTimeout(); timeout > 0 {
+		opts = slices.Insert(opts, 0, kgo.Opt(kgo.RebalanceTimeout(timeout)))
+	}
 	if cfg.GroupProtocol == ClassicProtocol {
 		hooksConfig := cfg.HooksConfig
 		hooksConfig.Protocols = make([]Protocol, len(cfg.Protocols))
