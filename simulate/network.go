@@ -80,16 +80,21 @@ func (h *Host) Heal() {
 }
 
 // Break ends all connections of the host. What is on its way is lost.
-func (h *Host) Break() {
+func (h *Host) Break() { h.breakIf(func(*connection) bool { return true }) }
+
+func (h *Host) breakIf(matches func(*connection) bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for _, c := range h.connections {
+	h.connections = slices.DeleteFunc(h.connections, func(c *connection) bool {
+		if !matches(c) {
+			return false
+		}
 		close(c.broken)
 		c.client.end()
 		c.up.close()
 		c.down.close()
-	}
-	h.connections = nil
+		return true
+	})
 }
 
 // Kill is SIGKILL for the processes of the host, as far as others can tell: its connections end, it makes no
@@ -108,6 +113,16 @@ func (h *Host) whileAlive(ctx context.Context) (context.Context, context.CancelF
 	stop := context.AfterFunc(h.alive, cancel)
 	context.AfterFunc(ctx, func() { stop() })
 	return ctx, cancel
+}
+
+// BreakConnections ends all connections to a broker, as its restart does.
+func (c *Cluster) BreakConnections(broker int32) {
+	c.mu.Lock()
+	hosts := slices.Clone(c.hosts)
+	c.mu.Unlock()
+	for _, h := range hosts {
+		h.breakIf(func(c *connection) bool { return c.id == broker })
+	}
 }
 
 // A Way is one of the two directions.

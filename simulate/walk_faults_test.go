@@ -10,7 +10,7 @@ import (
 )
 
 // defaultFaults is FAULTS if it is not set. The head of walks.sh describes each name.
-const defaultFaults = "cut,early,late,load,lost,move,slow,mixed,freeze,grow,followers,crashloop"
+const defaultFaults = "cut,early,late,load,lost,move,slow,mixed,freeze,grow,reconfigure,followers,crashloop"
 
 // hostFaults hit the network of one process for d.
 var hostFaults = map[string]func(h *Host, d time.Duration){
@@ -117,7 +117,12 @@ func (w *walk) count(h *Host) {
 
 func (w *walk) move(loading time.Duration) {
 	w.health.clusterFault(loading)
-	w.c.Move(w.c.running(int32(w.roll(brokers))), loading)
+	broker := w.c.running(int32(w.roll(brokers)))
+	if broker == w.c.Coordinator() && w.static {
+		// A reload without a restart shows nothing to a static member that waits for its instance id.
+		w.c.BreakConnections(broker)
+	}
+	w.c.Move(broker, loading)
 }
 
 func (w *walk) slowReplication(delay time.Duration) {

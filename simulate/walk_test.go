@@ -47,9 +47,9 @@ var paces = map[string]pace{
 		session: 10 * time.Second, rebalance: 30 * time.Second, rest: 2 * time.Minute,
 		classic: time.Second, consumer: time.Second, candidate: 500 * time.Millisecond,
 	},
-	// The defaults of kgo and of brokers. Faults outlast the timeouts of requests and of rounds.
+	// The defaults of a Member and of brokers. Faults outlast the timeouts of requests and of rounds.
 	"usual": {
-		session: 45 * time.Second, rebalance: time.Minute, rest: 5 * time.Minute,
+		session: 45 * time.Second, rebalance: 90 * time.Second, rest: 5 * time.Minute,
 		classic: 3 * time.Second, consumer: 5 * time.Second, candidate: 3 * time.Second,
 	},
 }

@@ -6,7 +6,7 @@
 #   WALKS    how many walks: 7, or 1 if SEED is set
 #   HOURS    virtual hours in each (1); a walk takes 300 MB of memory for each of them, with
 #            usual timeouts 100 MB
-#   FAULTS   what goes wrong, separated by commas (all but reset, static and reconfigure):
+#   FAULTS   what goes wrong, separated by commas (all but reset):
 #              cut, early, late  a process's traffic, its requests or its responses are delayed
 #              lost              its connections break
 #              move, load        the coordinator moves, and loads the groups at once or slowly
