@@ -11,7 +11,7 @@ require (
 	github.com/IBM/sarama v1.62.0
 	github.com/containerd/errdefs v1.0.0
 	github.com/go-zookeeper/zk v1.0.4
-	github.com/groupkit/groupkit v0.0.0-20261223044753-8e89b1b5bca5
+	github.com/groupkit/groupkit v0.0.0-20261225205026-1107a547b258
 	github.com/groupkit/groupkit/plugin/otel v0.0.0-00010101000000-000000000000
 	github.com/moby/docker-image-spec v1.3.1
 	github.com/moby/moby/api v1.57.1

@@ -18,6 +18,7 @@ var buckets = []float64{.005, .01, .025, .05, .075, .1, .25, .5, .75, 1, 2.5, 5,
 type meter struct {
 	group    attribute.KeyValue
 	duration messagingconv.ProcessDuration
+	consumed messagingconv.ClientConsumedMessages
 	records  metric.Int64Counter
 	retries  metric.Int64Counter
 }
@@ -27,16 +28,22 @@ type meter struct {
 func newMeter(provider metric.MeterProvider, group attribute.KeyValue) *meter {
 	made := provider.Meter(instrumentation, metric.WithSchemaURL(semconv.SchemaURL))
 	m := &meter{group: group}
-	var errs [3]error
+	var errs [4]error
 	m.duration, errs[0] = messagingconv.NewProcessDuration(made, metric.WithExplicitBucketBoundaries(buckets...))
 	m.records, errs[1] = made.Int64Counter("groupkit.handler.records", metric.WithUnit("{record}"), metric.WithDescription("Records that the member is done with, by what became of them."))
 	m.retries, errs[2] = made.Int64Counter("groupkit.handler.retries", metric.WithUnit("{record}"), metric.WithDescription("Records that the handler got once more."))
+	m.consumed, errs[3] = messagingconv.NewClientConsumedMessages(made)
 	for _, err := range errs {
 		if err != nil {
 			global.Handle(err)
 		}
 	}
 	return m
+}
+
+// delivered counts records that are passed to the handler, except for further attempts in one span.
+func (m *meter) delivered(ctx context.Context, topic string, records int) {
+	m.consumed.Add(ctx, int64(records), process, messagingconv.SystemKafka, m.group, semconv.MessagingDestinationName(topic))
 }
 
 // call measures a call of the handler. ctx is that of its span.

@@ -43,6 +43,7 @@ func Monitor(group string, options ...Option) member.Monitor {
 		if !again {
 			ctx, span = t.start(ctx, records)
 			ctx = context.WithValue(ctx, spanKey{}, span)
+			measure.delivered(ctx, records[0].Topic, len(records))
 		}
 		began, topic := time.Now(), records[0].Topic
 		return ctx, func(call member.HandlerCall) {
@@ -68,9 +69,9 @@ func (t *tracer) start(ctx context.Context, records []*kgo.Record) (context.Cont
 	first := records[0]
 	attrs := []attribute.KeyValue{
 		semconv.MessagingSystemKafka, semconv.MessagingOperationName(process), semconv.MessagingOperationTypeProcess, t.group,
-		semconv.MessagingDestinationName(first.Topic), semconv.MessagingDestinationPartitionID(strconv.Itoa(int(first.Partition))),
+		semconv.MessagingDestinationName(first.Topic),
 	}
-	options := []trace.SpanStartOption{trace.WithSpanKind(trace.SpanKindConsumer)}
+	options := []trace.SpanStartOption{trace.WithSpanKind(trace.SpanKindConsumer), trace.WithLinks(t.links(records)...)}
 	if len(records) == 1 {
 		attrs = append(attrs, recordAttrs(first)...)
 		if !trace.SpanContextFromContext(ctx).IsValid() { // that of kotel continues the trace already
@@ -78,7 +79,10 @@ func (t *tracer) start(ctx context.Context, records []*kgo.Record) (context.Cont
 		}
 	} else {
 		attrs = append(attrs, semconv.MessagingBatchMessageCount(len(records)))
-		options = append(options, trace.WithNewRoot(), trace.WithLinks(t.links(records)...))
+		if first.Partition >= 0 { // retried and replayed records may come from different partitions
+			attrs = append(attrs, partitionAttr(first.Partition))
+		}
+		options = append(options, trace.WithNewRoot())
 	}
 	return t.tracer.Start(ctx, process+" "+first.Topic, append(options, trace.WithAttributes(attrs...))...)
 }
@@ -99,12 +103,24 @@ func (t *tracer) links(records []*kgo.Record) []trace.Link {
 	return links
 }
 
-func recordAttrs(r *kgo.Record) []attribute.KeyValue {
-	attrs := []attribute.KeyValue{semconv.MessagingKafkaOffset(int(r.Offset))}
+func partitionAttr(partition int32) attribute.KeyValue {
+	return semconv.MessagingDestinationPartitionID(strconv.Itoa(int(partition)))
+}
+
+// recordAttrs describes a record. A retried or replayed record has the name of its original topic, so
+// it is given its partition and offset in that topic.
+func recordAttrs(r *kgo.Record) (attrs []attribute.KeyValue) {
+	partition, offset := r.Partition, r.Offset
+	if partition < 0 {
+		_, partition, offset = member.Origin(r)
+	}
+	if partition >= 0 {
+		attrs = append(attrs, partitionAttr(partition), semconv.MessagingKafkaOffset(int(offset)))
+	}
 	if r.Key != nil && utf8.Valid(r.Key) {
 		attrs = append(attrs, semconv.MessagingKafkaMessageKey(string(r.Key)))
 	}
-	if r.Key != nil && r.Value == nil {
+	if r.Value == nil {
 		attrs = append(attrs, semconv.MessagingKafkaMessageTombstone(true))
 	}
 	return attrs

@@ -7,9 +7,10 @@
 // # Traces
 //
 // Each record that the handler gets has a span "process TOPIC", which continues the trace of its
-// producer. It is in the handler's context and in record.Context, and both still end with the
-// partition, as without this package. Records that the handler produces by Member.Client go on in
-// the trace.
+// producer and links to the producer's span. It is in the handler's context and in record.Context,
+// and both are still canceled when the partition is lost. Records that the handler produces with
+// Member.Client continue the trace. A retried or replayed record is identified by its original topic,
+// partition and offset.
 //
 // If the handler takes several records at once, they have one span in a trace of its own, with a link
 // to the producer of each. The SDK keeps 128 links of a span by default
@@ -33,15 +34,16 @@
 //
 // # Metrics
 //
-//	messaging.process.duration  histogram  seconds that a call of the handler took, with member.Each
-//	                                       for each record, by groupkit.outcome
-//	groupkit.handler.records    counter    records that are done with, by groupkit.outcome: handled,
-//	                                       skipped or dead-lettered
-//	groupkit.handler.retries    counter    records that the handler got once more
+//	messaging.client.consumed.messages  counter    records passed to the handler; attempts within one
+//	                                               span count once
+//	messaging.process.duration          histogram  seconds that a call of the handler took, with
+//	                                               member.Each for each record, by groupkit.outcome
+//	groupkit.handler.records            counter    finished records, by groupkit.outcome: handled,
+//	                                               skipped or dead-lettered
+//	groupkit.handler.retries            counter    records that were passed to the handler again
 //
-// All have messaging.destination.name, which is the topic, and messaging.consumer.group.name. They
-// mean the same as groupkit_handler_duration_seconds, groupkit_handler_records_total and
-// groupkit_handler_retries_total of package prom. The client's own metrics are kotel's.
+// All have messaging.destination.name, which is the topic, and messaging.consumer.group.name. [Watch]
+// adds health and lag. The client's own metrics are kotel's.
 package otel
 
 import (

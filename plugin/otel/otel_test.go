@@ -172,6 +172,9 @@ func TestTheHandlersSpanContinuesTheProducersTrace(t *testing.T) {
 				t.Errorf("%q is not a child of %q in the trace of the order", child, parent)
 			}
 		}
+		if len(process.Links) != 1 || process.Links[0].SpanContext.SpanID() != l.span("orders publish").SpanContext.SpanID() {
+			t.Errorf("got links %v, want one to the producer's span", process.Links)
+		}
 		if process.SpanKind != trace.SpanKindConsumer || words(process) != "Unset" {
 			t.Errorf("the span is of kind %s with %s", process.SpanKind, words(process))
 		}
@@ -411,6 +414,7 @@ func TestHandlersAreMeasured(t *testing.T) {
 			}
 		}
 		want := map[string]string{
+			"messaging.client.consumed.messages":       "4",
 			"messaging.process.duration handled":       "3 in 0.06 s",
 			"messaging.process.duration retried":       "3 in 0.06 s",
 			"messaging.process.duration dead-lettered": "1 in 0.02 s",
@@ -425,6 +429,33 @@ func TestHandlersAreMeasured(t *testing.T) {
 		}
 		if len(got) != len(want) {
 			t.Errorf("got %v", got)
+		}
+	})
+}
+
+func TestARetriedTombstoneIsIdentifiedByItsOrigin(t *testing.T) {
+	test(t, []string{"1", "2"}, func(t *testing.T, l *lab) {
+		l.ProduceRecords(&kgo.Record{Topic: "orders"})
+		l.handle(member.Config{Attempts: 1, RetryDelays: []time.Duration{time.Second}}, member.Each(func(_ context.Context, r *kgo.Record) error {
+			if r.Value == nil && r.Partition >= 0 {
+				return errBad
+			}
+			return nil
+		}))
+		time.Sleep(time.Minute)
+		spans := l.spans("process orders")
+		if len(spans) != 4 {
+			t.Fatalf("got %d spans, want 4", len(spans))
+		}
+		for _, want := range []attribute.KeyValue{
+			attribute.String("messaging.destination.name", "orders"),
+			attribute.String("messaging.destination.partition.id", "0"),
+			attribute.Int("messaging.kafka.offset", 2),
+			attribute.Bool("messaging.kafka.message.tombstone", true),
+		} {
+			if got := spans[3].Attributes; !slices.Contains(got, want) {
+				t.Errorf("got attributes %v, want %v among them", got, want)
+			}
 		}
 	})
 }

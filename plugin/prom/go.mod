@@ -5,10 +5,11 @@ go 1.26.0
 replace github.com/groupkit/groupkit => ../../
 
 require (
-	github.com/groupkit/groupkit v0.0.0-20261223044753-8e89b1b5bca5
+	github.com/groupkit/groupkit v0.0.0-20261225205026-1107a547b258
 	github.com/prometheus/client_golang v1.25.0
 	github.com/twmb/franz-go v1.22.4
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c
+	github.com/twmb/franz-go/pkg/kmsg v1.15.3
 	github.com/twmb/franz-go/plugin/kprom v1.5.0
 )
 
@@ -22,7 +23,6 @@ require (
 	github.com/prometheus/common v0.72.0 // indirect
 	github.com/prometheus/procfs v0.22.0 // indirect
 	github.com/twmb/franz-go/pkg/kadm v1.20.1 // indirect
-	github.com/twmb/franz-go/pkg/kmsg v1.15.3 // indirect
 	golang.org/x/sys v0.48.0 // indirect
 	google.golang.org/protobuf v1.36.12 // indirect
 )

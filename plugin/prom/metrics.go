@@ -35,6 +35,9 @@
 //	groupkit_handler_lag                 gauge      by "topic" and "partition": offsets behind the end
 //	groupkit_handler_queued_records      gauge      by "topic" and "partition": fetched, not handled
 //	groupkit_handler_seconds             gauge      by "topic" and "partition": age of the call under way
+//	groupkit_handler_paused              gauge      by "topic" and "partition": 1 from Pause to Resume
+//	groupkit_handler_blocked_seconds     gauge      by "topic", "partition" and "cause", a member.Blocker: time
+//	                                                without progress; present only while the partition is blocked
 //	groupkit_handler_duration_seconds    histogram  by "topic" and "outcome": calls of the handler, with Each
 //	                                                for each record; the outcomes are those of member.Outcome
 //	groupkit_handler_records_total       counter    by "topic" and "outcome": records that are done with, because
@@ -73,7 +76,7 @@ type Metrics struct {
 	retries *prometheus.CounterVec
 	topics  sync.Map // of which records were handled
 
-	leader, term, generation, owned, leaseLeft, state, health, lag, queued, calls *prometheus.Desc
+	leader, term, generation, owned, leaseLeft, state, health, lag, queued, calls, paused, blocked *prometheus.Desc
 
 	mu         sync.Mutex
 	member     *member.Member // nil before Watch
@@ -121,6 +124,8 @@ func New(group string) *Metrics {
 		lag:        gauge("handler_lag", "Offsets between what was handled and the end of the partition.", "topic", "partition"),
 		queued:     gauge("handler_queued_records", "Records that were fetched and not handled.", "topic", "partition"),
 		calls:      gauge("handler_seconds", "For how long the call of the handler that is under way has run, 0 where none is.", "topic", "partition"),
+		paused:     gauge("handler_paused", "Whether the application has paused the partition.", "topic", "partition"),
+		blocked:    gauge("handler_blocked_seconds", "How long the partition has had work without making progress.", "topic", "partition", "cause"),
 		current:    member.StateJoining,
 	}
 	m.beginAtZero()
@@ -214,7 +219,7 @@ func (m *Metrics) Describe(to chan<- *prometheus.Desc) {
 	for _, c := range m.counters() {
 		c.Describe(to)
 	}
-	for _, d := range []*prometheus.Desc{m.leader, m.term, m.generation, m.owned, m.leaseLeft, m.state, m.health, m.lag, m.queued, m.calls} {
+	for _, d := range []*prometheus.Desc{m.leader, m.term, m.generation, m.owned, m.leaseLeft, m.state, m.health, m.lag, m.queued, m.calls, m.paused, m.blocked} {
 		to <- d
 	}
 }
@@ -267,6 +272,10 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 			running = time.Since(p.Since).Seconds()
 		}
 		tell(m.calls, running, p.Topic, n)
+		tell(m.paused, number(p.Paused), p.Topic, n)
+		if p.Blocked != "" {
+			tell(m.blocked, time.Since(p.BlockedSince).Seconds(), p.Topic, n, string(p.Blocked))
+		}
 	}
 }
 

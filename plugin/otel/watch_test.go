@@ -1,0 +1,77 @@
+package otel_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/sdk/metric/metricdata"
+
+	"github.com/groupkit/groupkit/member"
+	"github.com/groupkit/groupkit/plugin/otel"
+)
+
+// gauges returns the gauges that are not 0, sorted, as "name attribute values = value".
+func (l *lab) gauges() (lines []string) {
+	var all metricdata.ResourceMetrics
+	if err := l.reader.Collect(l.t.Context(), &all); err != nil {
+		l.t.Fatal(err)
+	}
+	add := func(name string, attrs attribute.Set, value float64) {
+		for _, a := range attrs.ToSlice() {
+			name += " " + a.Value.AsString()
+		}
+		if value != 0 {
+			lines = append(lines, fmt.Sprintf("%s = %.0f", name, value))
+		}
+	}
+	for _, scope := range all.ScopeMetrics {
+		for _, m := range scope.Metrics {
+			switch data := m.Data.(type) {
+			case metricdata.Gauge[int64]:
+				for _, p := range data.DataPoints {
+					add(m.Name, p.Attributes, float64(p.Value))
+				}
+			case metricdata.Gauge[float64]:
+				for _, p := range data.DataPoints {
+					add(m.Name, p.Attributes, p.Value)
+				}
+			}
+		}
+	}
+	slices.Sort(lines)
+	return lines
+}
+
+func TestWatchShowsBlockedAndPausedPartitions(t *testing.T) {
+	test(t, []string{"1", "2"}, func(t *testing.T, l *lab) {
+		called := make(chan struct{}, 1000)
+		m := l.handle(member.Config{OnFailure: func(context.Context, member.Failure) member.Decision { return member.Retry }},
+			func(context.Context, []*kgo.Record) error { called <- struct{}{}; return errBad })
+		registration, err := otel.Watch(m.Member, l.options()...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		check := func(want ...string) {
+			t.Helper()
+			if got := l.gauges(); !slices.Equal(got, want) {
+				t.Errorf("got gauges\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+			}
+		}
+		const lag, working = "groupkit.handler.lag billing orders 0 = 2", "groupkit.health working billing = 1"
+		<-called
+		time.Sleep(time.Minute)
+		check("groupkit.handler.blocked handler-failing billing orders 0 = 60", lag, working)
+		m.Pause("orders", 0)
+		check(lag, "groupkit.handler.paused billing orders 0 = 1", working)
+		if err := registration.Unregister(); err != nil {
+			t.Fatal(err)
+		}
+		check()
+	})
+}

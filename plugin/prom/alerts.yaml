@@ -1,0 +1,36 @@
+# Alerts on the metrics of plugin/prom, see docs/start/production-checklist.md. Severity "page" needs
+# attention now, "ticket" during working hours.
+groups:
+  - name: groupkit-members
+    rules:
+      # Summed, so that alternating between these states does not restart the five minutes.
+      - alert: MemberNotReady
+        expr: sum without (health) (groupkit_health{health=~"joining|stalled|fenced"}) > 0
+        for: 5m
+        labels:
+          severity: page
+        annotations:
+          summary: A member of group {{ $labels.group }} is not ready. Its log and Health().Err give the cause.
+
+      - alert: MemberPartitionBlocked
+        expr: groupkit_handler_blocked_seconds > 300
+        labels:
+          severity: page
+        annotations:
+          summary: Group {{ $labels.group }} makes no progress on {{ $labels.topic }}-{{ $labels.partition }} ({{ $labels.cause }}).
+
+      # Records that wait in a retry topic count as its lag.
+      - alert: MemberLagHigh
+        expr: sum by (group, topic) (groupkit_handler_lag) > 10000
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: Group {{ $labels.group }} is more than 10,000 records behind on {{ $labels.topic }}.
+
+      - alert: MemberRecordsNotHandled
+        expr: increase(groupkit_events_total{kind=~"dead-lettered|skipped|partition-stopped|produce-failed"}[10m]) > 0
+        labels:
+          severity: ticket
+        annotations:
+          summary: Group {{ $labels.group }} did not handle some records ({{ $labels.kind }}).

@@ -1,0 +1,222 @@
+package prom_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/member"
+	"github.com/groupkit/groupkit/member/membertest"
+	"github.com/groupkit/groupkit/plugin/prom"
+)
+
+// A scene is a member of topic "t" that is about to start. A record arrives before each scrape.
+type scene struct {
+	*membertest.Kafka
+	t       *testing.T
+	cfg     member.Config
+	handle  func(context.Context, *kgo.Record) error
+	started func(*membertest.Member)
+}
+
+func (s *scene) produceWith(record *kgo.Record, transactional bool, opts ...kgo.Opt) *kgo.Client {
+	client, err := kgo.NewClient(append(s.Client(), opts...)...)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.t.Cleanup(client.Close)
+	if transactional {
+		err = client.BeginTransaction()
+	}
+	if err = errors.Join(err, client.ProduceSync(s.t.Context(), record).FirstErr()); err != nil {
+		s.t.Fatal(err)
+	}
+	return client
+}
+
+func (s *scene) openTransaction() *kgo.Client {
+	s.cfg.Client = append(s.cfg.Client, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	return s.produceWith(&kgo.Record{Topic: "t"}, true, kgo.TransactionalID("tx"), kgo.TransactionTimeout(15*time.Minute))
+}
+
+func (s *scene) fail(key kmsg.Key, err *kerr.Error) {
+	s.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{key}, Topic: "t", Err: err, Count: -1})
+}
+
+func (s *scene) failAndDecide(decision member.Decision) {
+	s.handle = func(context.Context, *kgo.Record) error { return errors.New("down") }
+	s.cfg.OnFailure = func(context.Context, member.Failure) member.Decision { return decision }
+}
+
+func (s *scene) pause(backlog int) {
+	s.cfg.BufferBytes = 100
+	s.started = func(m *membertest.Member) {
+		for !m.Pause("t", 0) {
+			time.Sleep(time.Second)
+		}
+		s.Produce("t", "fills the buffer")
+		time.Sleep(time.Second)
+		s.Produce("t", make([]string, backlog)...)
+	}
+}
+
+const scrapeInterval, scrapes = 30 * time.Second, 24
+
+// record runs a scene in virtual time, and returns the scraped series in promtool's format.
+func record(t *testing.T, prepare func(*scene)) (input []map[string]string) {
+	series := make(map[string][]string)
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 1)
+		metrics, registry := prom.New("g"), prometheus.NewPedanticRegistry()
+		registry.MustRegister(metrics)
+		s := &scene{Kafka: kafka, t: t, handle: func(context.Context, *kgo.Record) error { return nil }, started: func(*membertest.Member) {}}
+		s.cfg = member.Config{Group: "g", Topics: []string{"t"}, HooksConfig: member.HooksConfig{OnEvent: metrics.Observe, Logger: slog.New(slog.DiscardHandler)}}
+		prepare(s)
+		m := kafka.Start(s.cfg, member.Each(s.handle))
+		metrics.Watch(m.Member)
+		s.started(m)
+		for i := range scrapes {
+			kafka.Produce("t", "x")
+			time.Sleep(scrapeInterval)
+			families, err := registry.Gather()
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, family := range families {
+				for _, metric := range family.GetMetric() {
+					var labels []string
+					for _, label := range metric.GetLabel() {
+						labels = append(labels, fmt.Sprintf("%s=%q", label.GetName(), label.GetValue()))
+					}
+					name := family.GetName() + "{" + strings.Join(labels, ",") + "}"
+					if series[name] == nil {
+						series[name] = slices.Repeat([]string{"_"}, scrapes)
+					}
+					series[name][i] = fmt.Sprintf("%f", metric.GetGauge().GetValue()+metric.GetCounter().GetValue())
+				}
+			}
+		}
+	})
+	for _, name := range slices.Sorted(maps.Keys(series)) {
+		input = append(input, map[string]string{"series": name, "values": strings.Join(series[name], " ")})
+	}
+	return input
+}
+
+// TestAlertsFireForStuckMembersOnly scrapes a member for 12 minutes in each situation, and has promtool
+// check which alerts fired at any time.
+func TestAlertsFireForStuckMembersOnly(t *testing.T) {
+	const notReady, lagHigh, notHandled = `alertname="MemberNotReady"`, `alertname="MemberLagHigh"`, `alertname="MemberRecordsNotHandled"`
+	blocked := func(cause member.Blocker) string {
+		return fmt.Sprintf(`alertname="MemberPartitionBlocked",cause=%q`, cause)
+	}
+	type offsets = map[string]map[int32]kgo.Offset
+	var tests []map[string]any
+	for _, test := range []struct {
+		name    string
+		prepare func(*scene)
+		want    []string
+	}{
+		{"healthy", func(s *scene) { s.cfg.StallTimeout = time.Minute }, nil},
+		{"paused", func(s *scene) { s.cfg.StallTimeout = time.Minute; s.pause(1) }, nil},
+		{"long BatchWait", func(s *scene) { s.cfg.StallTimeout, s.cfg.BatchWait = time.Minute, time.Hour }, nil},
+		{"retries are not due", func(s *scene) {
+			s.failAndDecide(member.Retry)
+			s.cfg.StallTimeout, s.cfg.RetryDelays = time.Minute, []time.Duration{time.Hour}
+		}, nil},
+		{"every first attempt fails", func(s *scene) {
+			failed := int64(-1)
+			s.cfg.Backoff = func(int) time.Duration { return 29 * time.Second }
+			s.handle = func(_ context.Context, r *kgo.Record) error {
+				if time.Sleep(400 * time.Millisecond); failed < r.Offset {
+					failed = r.Offset
+					return errors.New("once")
+				}
+				return nil
+			}
+			s.Produce("t", "backlog", "backlog")
+		}, nil},
+		{"aborted transaction", func(s *scene) {
+			if err := s.openTransaction().EndTransaction(s.t.Context(), kgo.TryAbort); err != nil {
+				s.t.Fatal(err)
+			}
+		}, nil},
+
+		{"paused with a backlog", func(s *scene) { s.pause(10_000) }, []string{lagHigh}},
+		{"outage", func(s *scene) { s.failAndDecide(member.Retry) }, []string{blocked(member.BlockedByFailure)}},
+		{"outage with StallTimeout", func(s *scene) {
+			s.failAndDecide(member.Retry)
+			s.cfg.StallTimeout = 5 * time.Minute
+		}, []string{blocked(member.BlockedByFailure), notReady}},
+		{"handler hangs", func(s *scene) {
+			s.cfg.StallTimeout = time.Minute
+			s.handle = func(ctx context.Context, _ *kgo.Record) error { <-ctx.Done(); return ctx.Err() }
+		}, []string{blocked(member.BlockedByStall), notReady}},
+		{"records are skipped", func(s *scene) { s.failAndDecide(member.Skip) }, []string{notHandled}},
+		{"fetches time out", func(s *scene) {
+			s.Fake().ControlKey(int16(kmsg.Fetch), func(kmsg.Request) (kmsg.Response, error, bool) {
+				s.Fake().KeepControl()
+				return nil, nil, true
+			})
+		}, []string{blocked(member.BlockedByFetch)}},
+		{"kgo stops fetching", func(s *scene) {
+			s.cfg.Client = []kgo.Opt{kgo.MaxDecompressBatchBytes(2 << 20)}
+			s.produceWith(&kgo.Record{Topic: "t", Value: make([]byte, 3<<20)}, false, kgo.ProducerBatchMaxBytes(8<<20), kgo.ProducerBatchCompression(kgo.GzipCompression()))
+		}, []string{blocked(member.BlockedByFetch)}},
+		{"transaction hangs", func(s *scene) { s.openTransaction() }, []string{blocked(member.BlockedByTransaction)}},
+		{"commits fail", func(s *scene) { s.fail(kmsg.OffsetCommit, kerr.OffsetMetadataTooLarge) }, []string{blocked(member.BlockedByCommit)}},
+		{"AdjustFetchOffsetsFn hangs", func(s *scene) {
+			s.cfg.Client = []kgo.Opt{kgo.AdjustFetchOffsetsFn(func(ctx context.Context, at offsets) (offsets, error) { <-ctx.Done(); return at, ctx.Err() })}
+		}, []string{blocked(member.BlockedByStart)}},
+		{"no topic matches", func(s *scene) { s.cfg.Topics, s.cfg.Client = []string{"^none"}, []kgo.Opt{kgo.ConsumeRegex()} }, []string{notReady}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			fired := []map[string]any{}
+			for _, labels := range test.want {
+				fired = append(fired, map[string]any{"labels": "{" + labels + "}", "value": 1})
+			}
+			tests = append(tests, map[string]any{
+				"name": test.name, "interval": scrapeInterval.String(), "input_series": record(t, test.prepare),
+				"promql_expr_test": []map[string]any{{
+					"expr":      `max by (alertname, cause) (max_over_time(ALERTS{alertstate="firing"}[1h]))`,
+					"eval_time": ((scrapes - 1) * scrapeInterval).String(), "exp_samples": fired,
+				}},
+			})
+		})
+	}
+	rules, err := filepath.Abs("alerts.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, err := json.Marshal(map[string]any{"rule_files": []string{rules}, "evaluation_interval": scrapeInterval.String(), "tests": tests})
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(t.TempDir(), "alerts_test.yaml") // JSON is YAML
+	if err := os.WriteFile(path, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	out, err := exec.CommandContext(t.Context(), "../../scripts/promtool.sh", "test", "rules", path).CombinedOutput()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 3 {
+		t.Skipf("%s", out) // a machine without apt-get
+	}
+	if err != nil {
+		t.Errorf("promtool: %v\n%s", err, out)
+	}
+}
