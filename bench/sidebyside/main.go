@@ -204,9 +204,9 @@ func noteSlow(slow map[string]string, s scenario, c contestant, first measuremen
 	switch {
 	case c.byWeight || s.Mixed || s.Weights != nil:
 	case first.NotMeasured != "":
-		slow[c.Name] = "not run: heeds no weights, and gave no plan where they are equal"
+		slow[c.Name] = "not run: ignores weights, and gave no plan with equal weights"
 	case first.Median > l.cutOff/4:
-		slow[c.Name] = "not run: heeds no weights, and took " + duration(first.Median) + " where they are equal"
+		slow[c.Name] = "not run: ignores weights, and took " + duration(first.Median) + " with equal weights"
 	}
 }
 

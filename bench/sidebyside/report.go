@@ -48,7 +48,7 @@ func writeReport(w io.Writer, seen results) {
 	fmt.Fprintf(w, "`%s` on %s: %d cores (%s), %s, %s; %s; franz-go %s, sarama %s, kafka-clients %s.\n",
 		seen.Command, m.Date, m.Cores, m.CPU, m.System, m.Go, m.Java, m.Kgo, m.Sarama, kafkaVersion)
 	if ratio := noise(seen); ratio > 0 {
-		fmt.Fprintf(w, "Of the warm runs behind one figure the slowest took %.2f times as long as the fastest, in the median of all figures.\n", ratio)
+		fmt.Fprintf(w, "In the median measurement, the slowest warm run took %.2f times as long as the fastest.\n", ratio)
 	}
 	switch {
 	case len(seen.Loads) > 1:
@@ -56,8 +56,7 @@ func writeReport(w io.Writer, seen results) {
 	case m.Load != "":
 		fmt.Fprintf(w, "The machine's load average was %s when the run began.\n", m.Load)
 	}
-	fmt.Fprintf(w, "A peer that took longer than %.0f s for one plan was cut off.\n\n", seen.CutOff.Seconds())
-	writeTargets(w, seen)
+	fmt.Fprintf(w, "An assignor that took longer than %.0f s for one assignment was cut off.\n\n", seen.CutOff.Seconds())
 	writeScaling(w, seen)
 	for _, s := range scenarios(seen.Quick) {
 		writeScenario(w, seen, s)
@@ -179,8 +178,8 @@ func each(steps []string, of func(string) *measurement, cell func(*measurement) 
 
 func writeScaling(w io.Writer, seen results) {
 	fmt.Fprint(w, "### As partitions double\n\n")
-	fmt.Fprint(w, "1,000 members, 100 topics, all weights equal, from scratch. *Growth* is the time over that with half the partitions; "+
-		"*memory* is what was allocated over what the plan takes by itself (4 bytes a partition, 40 for each member and each of its topics).\n\n")
+	fmt.Fprint(w, "1,000 members, 100 topics, all weights equal, from scratch. *Growth* is the time relative to half as many partitions; "+
+		"*memory* is the bytes allocated relative to the size of the assignment (4 bytes per partition, 40 per member and per topic of a member).\n\n")
 	fmt.Fprint(w, "| | partitions | time | growth | allocations | MB | memory |\n|---|---:|---:|---:|---:|---:|---:|\n")
 	for _, c := range contestants {
 		var half *measurement

@@ -24,16 +24,15 @@ func TestReportNamesTheVersionOfKafkaThatItRan(t *testing.T) {
 
 func TestReportTellsWhatWasNotMeasured(t *testing.T) {
 	seen := results{CutOff: 2 * time.Minute, Measured: []measurement{
-		{Scenario: "large", Peer: counts, Step: fromScratch, Median: 40 * time.Millisecond, Runs: 7, Min: time.Millisecond, Max: 2 * time.Millisecond,
+		{Scenario: "large", Peer: "groupkit balanced, counts only", Step: fromScratch, Median: 40 * time.Millisecond, Runs: 7, Min: time.Millisecond, Max: 2 * time.Millisecond,
 			Stats: assign.Stats{MaxLoad: 1, LowerBound: 1}},
-		{Scenario: "large", Peer: kgo, Step: fromScratch, Median: 10 * time.Millisecond, Stats: assign.Stats{MaxLoad: 1, LowerBound: 1}},
-		{Scenario: "large", Peer: java, Step: fromScratch, NotMeasured: "cut off after 120 s"},
+		{Scenario: "large", Peer: "kgo sticky", Step: fromScratch, Median: 10 * time.Millisecond, Stats: assign.Stats{MaxLoad: 1, LowerBound: 1}},
+		{Scenario: "large", Peer: "Java sticky", Step: fromScratch, NotMeasured: "cut off after 120 s"},
 	}}
 	var report bytes.Buffer
 	writeReport(&report, seen)
 	for _, want := range []string{
-		"| 1,000 × 100,000, from scratch: warm Java sticky over balanced, counts only | ≥ 3× | – | not measured |",
-		"| 1,000 × 100,000, from scratch: balanced, counts only, over kgo sticky | ≤ 3× | 4× | **not reached** |",
+		"| groupkit balanced | not run |",
 		"| Java sticky | cut off after 120 s |",
 	} {
 		if !strings.Contains(report.String(), want) {
