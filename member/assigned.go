@@ -83,7 +83,7 @@ func (m *Member) revoked(_ context.Context, _ *kgo.Client, lost map[string][]int
 	left := len(m.partitions)
 	m.mu.Unlock()
 	if left == 0 {
-		m.handedOver(true)
+		m.handedOver()
 	}
 }
 

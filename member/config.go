@@ -101,7 +101,7 @@ type Config struct {
 	// HandOver has [Member.RunUntil] hand the member's partitions over before it stops: the others take
 	// them while handlers go on, and each waits only from its last record here until its first there.
 	// They have two fifths of StopTimeout for that; what is left then is given up as usual. A static
-	// member that has nothing left gives up its place. The default is to give everything up at once.
+	// member then leaves the group, as by [Member.Leave]. The default is to give everything up at once.
 	//
 	// The leader has to be a member of this package, with an assignor that heeds draining, as the
 	// default does, and a cooperative protocol.

@@ -16,7 +16,6 @@ const handOverShare = 0.4
 // handingOver is what is known while a member hands over what it has, see Config.HandOver.
 type handingOver struct {
 	asked atomic.Bool
-	done  atomic.Bool   // the member has nothing left
 	over  chan struct{} // capacity 1: all of it was given up, or nobody takes it
 }
 
@@ -35,7 +34,6 @@ func (m *Member) handOver(ctx context.Context) {
 		// The group may be about to give it something. A static member can leave only once it knows its
 		// id, which the answer to its first JoinGroup brings, unless there is no broker to give one.
 		if id, _ := m.client.GroupMetadata(); m.settings.instance == "" || id != "" || m.refusedConnection.Load() != nil {
-			m.handing.done.Store(true)
 			return
 		}
 	} else if err := m.drainAll(); err != nil {
@@ -71,23 +69,17 @@ func (m *Member) planned(traits []byte, owned []assign.TopicPartitions) {
 	m.mu.Lock()
 	has := len(m.partitions)
 	m.mu.Unlock()
-	switch {
-	case has == 0: // it was joining, or was put out of the group meanwhile
-		m.handedOver(true)
-	case left >= has && ParseTraits(traits).Draining: // nobody else is there, or the leader's assignor does not heed it
-		m.handedOver(false)
+	// With no partitions it was joining, or was evicted meanwhile. If it keeps them all although it is
+	// draining, nobody else is there, or the leader's assignor does not support draining.
+	if has == 0 || left >= has && ParseTraits(traits).Draining {
+		m.handedOver()
 	}
 }
 
 // handedOver ends the wait of handOver.
-func (m *Member) handedOver(all bool) {
-	if !m.handing.asked.Load() {
-		return
-	}
-	m.handing.done.Store(all)
-	select {
-	case m.handing.over <- struct{}{}:
-	default:
+func (m *Member) handedOver() {
+	if m.handing.asked.Load() {
+		signal(m.handing.over)
 	}
 }
 

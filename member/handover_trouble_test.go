@@ -3,6 +3,7 @@ package member_test
 import (
 	"context"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -131,4 +132,35 @@ func TestTraitsThatAreSetWhileAMemberHandsOver(t *testing.T) {
 			t.Errorf("it took %s to stop", took)
 		}
 	})
+}
+
+// Static members that find nobody to take over leave the group, so that processes with other instance
+// ids need not wait for their sessions to expire.
+func TestStaticMembersThatNobodyReplacesLeave(t *testing.T) {
+	for _, stopping := range []int{1, 3} {
+		t.Run(fmt.Sprint(stopping, " at once"), func(t *testing.T) {
+			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+				kafka.CreateTopic("t", handOverPartitions)
+				var members []*membertest.Member
+				for i := range stopping {
+					members = append(members, kafka.Start(handsOver(fmt.Sprint("old-", i)), ignore))
+				}
+				time.Sleep(20 * time.Second)
+				var stops sync.WaitGroup
+				for _, m := range members {
+					stops.Go(func() {
+						if err := m.Stop(); err != nil {
+							t.Error(err)
+						}
+					})
+				}
+				stops.Wait()
+				next := kafka.Start(handsOver("new"), ignore)
+				time.Sleep(10 * time.Second)
+				if n := len(next.Partitions()); n != handOverPartitions {
+					t.Errorf("the next member has %d partitions after 10 s, want %d", n, handOverPartitions)
+				}
+			})
+		})
+	}
 }

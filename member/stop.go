@@ -101,8 +101,8 @@ func (m *Member) timeLeft(until, least float64) time.Duration {
 var errRunsAlready = errors.New("the member runs already; call Run once at a time")
 
 // RunUntil handles records until ctx ends, and then stops in order: handlers finish what they have
-// begun, what was handled is committed, and the member is closed as by [Member.Close]. Use it in
-// programs that are stopped by a signal:
+// begun, what was handled is committed, and the member is closed as by [Member.Close], or with
+// Config.HandOver as by [Member.Leave]. Use it in programs that are stopped by a signal:
 //
 //	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 //	defer stop()
@@ -123,8 +123,8 @@ func (m *Member) RunUntil(ctx context.Context, handle Handler) error {
 		if m.cfg.HandOver {
 			m.handOver(returned)
 		}
-		// The place of a static member that has nothing left is of no use: nobody would give it anything.
-		m.beginClose(m.handing.done.Load())
+		// A static member that kept its place would keep the partitions that nobody took over.
+		m.beginClose(m.cfg.HandOver)
 	}, handle)
 	if errors.Is(err, errRunsAlready) {
 		return err
