@@ -16,6 +16,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/internal/exchange"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/internal/sideclient"
 )
 
 // CodeCannotPause says that a group cannot be reset while its members run.
@@ -80,7 +81,7 @@ func (a *Actor) pausable(ctx context.Context, group string) (p *pauser, why stri
 			return nil, "", nil
 		}
 		if now.State == "Stable" {
-			return &pauser{client: a.client, group: group, protocolType: now.ProtocolType, protocol: now.Protocol}, whyNotPaused(now), nil
+			return &pauser{group: group, protocolType: now.ProtocolType, protocol: now.Protocol}, whyNotPaused(now), nil
 		}
 		// Members are described once the round is over.
 		if !ask.Pause(ctx, 200*time.Millisecond) {
@@ -132,6 +133,9 @@ func notPausedBy(unable []string) string {
 // The offsets are those of the plan. From, Again and Skipped are those of the moment when the group
 // had paused. A group without members is reset by [Actor.Reset].
 //
+// It joins through a second client with the options of the actor's, except for hooks. So the actor's
+// client may belong to a member of the group.
+//
 // If a member, the leader or the coordinator fails meanwhile, it tries again until ctx ends. If this
 // process dies, the group goes on after 10 s, from the old offsets or from those of the plan. An
 // error with [CodeCannotPause] says that nothing was changed. Each offset that is not where the plan
@@ -155,6 +159,12 @@ func (a *Actor) ResetLive(ctx context.Context, plan inspect.Answer[*Reset], save
 	case p == nil:
 		return a.Reset(ctx, plan, save)
 	}
+	// kgo sends all JoinGroup requests to a broker over one connection. If the actor's client is a member
+	// of the group, its request would wait behind the pauser's, which waits for that member.
+	if p.client, err = sideclient.New(a.client); err != nil {
+		return refuse(plan, cannotPause(group, "cannot create a client to join it with: "+err.Error()))
+	}
+	defer p.client.Close()
 	r := &liveReset{actor: a, pauser: p, save: save, answer: plan}
 	r.answer.Data = &Reset{Group: group, Partitions: slices.Clone(plan.Data.Partitions)}
 	err = p.during(ctx, r.move)

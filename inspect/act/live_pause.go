@@ -35,7 +35,7 @@ var errAgain = errors.New("the group has begun another round")
 // A pauser is a member of a classic group that subscribes to nothing and asks the leader to pause the
 // group for as long as it is there. See [memberbytes.PauseNote].
 type pauser struct {
-	client                        *kgo.Client
+	client                        *kgo.Client // used for nothing else
 	group, protocolType, protocol string
 
 	id         string
