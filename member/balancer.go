@@ -142,15 +142,22 @@ func (c clientHook) OnGroupManageError(err error) {
 
 // OnBrokerWrite implements kgo.HookBrokerWrite.
 func (c clientHook) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
-	if key == int16(kmsg.SyncGroup) && err == nil {
-		c.hooks.syncing()
+	if !c.hooks.coordinator.tapped {
+		c.hooks.written(kmsg.Key(key), err)
 	}
-	if key != int16(kmsg.LeaveGroup) || !c.hooks.endTerm(ErrLeft) {
+}
+
+// written is called after a request was written. A Member passes only its own requests.
+func (h *Hooks) written(key kmsg.Key, err error) {
+	if key == kmsg.SyncGroup && err == nil {
+		h.syncing()
+	}
+	if key != kmsg.LeaveGroup || !h.endTerm(ErrLeft) {
 		return
 	}
 	// The request may have been the user's, about another member. If this one
-	// is still in the group, a round brings the term back.
-	c.hooks.forceRebalance()
+	// is still in the group, a rebalance brings the term back.
+	h.forceRebalance()
 }
 
 // OnClientClosed implements kgo.HookClientClosed.

@@ -2,12 +2,14 @@ package member
 
 import (
 	"context"
+	"errors"
 	"net"
 	"slices"
 	"strconv"
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -24,6 +26,7 @@ import (
 // The watch is a hook of the client. It renews no lease.
 type coordinatorWatch struct {
 	connections connections
+	tapped      bool // requests are reported by a groupTap, not by kgo's hooks; set before the client exists
 
 	mu       sync.Mutex
 	broker   kgo.BrokerMetadata // where the last group request went; no Host before the first
@@ -45,11 +48,30 @@ func isMembershipRequest(key kmsg.Key) bool {
 	return key == kmsg.JoinGroup || key == kmsg.SyncGroup || key == kmsg.Heartbeat || key == kmsg.ConsumerGroupHeartbeat
 }
 
+// forMember prepares the watch for the client of a Member, which also carries the user's requests
+// about other groups. It returns the wrapper for the client's dialer. While inGroup returns true, kgo
+// retries refused and closed connections.
+func (w *coordinatorWatch) forMember(inGroup func() bool) func(dialFunc) dialFunc {
+	w.tapped, w.connections.retriesEOF = true, inGroup
+	return func(dial dialFunc) dialFunc { return w.connections.track(patientDialer(dial, inGroup)) }
+}
+
 // OnBrokerWrite implements kgo.HookBrokerWrite.
 func (w *coordinatorWatch) OnBrokerWrite(broker kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
-	if !isMembershipRequest(kmsg.Key(key)) {
-		return
+	if !w.tapped && isMembershipRequest(kmsg.Key(key)) {
+		w.sending(broker)
 	}
+}
+
+// OnBrokerE2E implements kgo.HookBrokerE2E.
+func (w *coordinatorWatch) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
+	if !w.tapped && isMembershipRequest(kmsg.Key(key)) {
+		w.finished(groupResponse{failure: e2e.Err()})
+	}
+}
+
+// sending records a group request to broker.
+func (w *coordinatorWatch) sending(broker kgo.BrokerMetadata) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if broker.NodeID != w.broker.NodeID {
@@ -61,22 +83,32 @@ func (w *coordinatorWatch) OnBrokerWrite(broker kgo.BrokerMetadata, key int16, _
 	}
 }
 
-// OnBrokerE2E implements kgo.HookBrokerE2E.
-func (w *coordinatorWatch) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
-	if !isMembershipRequest(kmsg.Key(key)) {
-		return
-	}
+// finished records the outcome of a group request.
+func (w *coordinatorWatch) finished(resp groupResponse) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if e2e.Err() != nil {
+	if resp.failure != nil {
 		w.status, w.movedAt = requestFailed, time.Now()
 		return
 	}
 	w.status, w.statusAt = requestAnswered, time.Now()
+	if errors.Is(resp.refusal, kerr.CoordinatorLoadInProgress) || errors.Is(resp.refusal, kerr.NotCoordinator) {
+		w.movedAt = time.Now()
+	}
 }
 
-// lastMove returns when a group request last went to another broker, or failed as it does when the
-// broker restarts. A coordinator restarts all sessions when it loads the group.
+// unreachable records a failed connection to a broker. A group request may have been waiting for it.
+func (w *coordinatorWatch) unreachable(broker int32) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.broker.Host != "" && w.broker.NodeID == broker {
+		w.status, w.movedAt = requestFailed, time.Now()
+	}
+}
+
+// lastMove returns when a group request last went to another broker, failed as it does when the
+// broker restarts, or found that the broker was loading the group or no longer had it. A coordinator
+// restarts all sessions when it loads the group.
 func (w *coordinatorWatch) lastMove() time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()

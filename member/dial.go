@@ -21,6 +21,7 @@ type dialFunc = func(ctx context.Context, network, address string) (net.Conn, er
 // classic protocol, and Lead ends, as soon as two connections in a row are refused while it looks
 // for the group's coordinator. If one of three brokers restarts, that happens to about one member
 // in six. With this dialer kgo tries again for the session timeout. A [Member] does so by itself.
+// Behind a TCP proxy, which accepts and closes connections instead, add kgo.AlwaysRetryEOF too.
 //
 // dial makes the connections. If it is nil, a net.Dialer with a timeout of 10 s does, as in kgo.
 // kgo does not accept kgo.DialTLSConfig beside a dialer: use the DialContext of a tls.Dialer with
@@ -47,13 +48,15 @@ func patientDialer(dial dialFunc, isMember func() bool) dialFunc {
 // asPassing makes a failure to connect one that may pass. kgo tries timeouts again, and takes
 // other errors of dialing for a wrong address, of which it tries the next.
 func asPassing(err error) error {
-	failed, ok := err.(*net.OpError) // not one that is wrapped: kgo looks at the outermost
+	failed, ok := errors.AsType[*net.OpError](err)
 	if !ok || failed.Op != "dial" || failed.Timeout() {
 		return err
 	}
 	passing := *failed
 	call := &os.SyscallError{Syscall: "connect", Err: passingError{failed.Err}}
-	if inner, ok := errors.AsType[*os.SyscallError](failed.Err); ok {
+	if err != error(failed) {
+		call.Err = passingError{err} // keeps what the user's dialer added
+	} else if inner, ok := errors.AsType[*os.SyscallError](failed.Err); ok {
 		call = &os.SyscallError{Syscall: inner.Syscall, Err: passingError{inner.Err}}
 	}
 	passing.Err = call
@@ -68,11 +71,8 @@ func (passingError) Temporary() bool { return true }
 func (e passingError) Unwrap() error { return e.error }
 
 // withDialer returns opts with their dialer wrapped. kgo builds that dialer from the options about
-// dialing; if it cannot, opts are returned unchanged.
+// dialing; if those are invalid, opts are returned unchanged for kgo to reject.
 func withDialer(opts []kgo.Opt, wrap func(dialFunc) dialFunc) []kgo.Opt {
-	aboutDialing := func(opt kgo.Opt) bool {
-		return slices.Contains([]string{"Dialer", "DialTimeout", "DialTLS", "DialTLSConfig"}, optionName(opt))
-	}
 	dialing := []kgo.Opt{kgo.DisableClientMetrics()}
 	for _, opt := range opts {
 		if aboutDialing(opt) {
@@ -84,14 +84,16 @@ func withDialer(opts []kgo.Opt, wrap func(dialFunc) dialFunc) []kgo.Opt {
 		return opts
 	}
 	defer client.Close()
-	dial := optValue[dialFunc](client, kgo.Dialer)
-	if dial == nil {
-		return opts
+	dial := wrap(optValue[dialFunc](client, kgo.Dialer))
+	return append(slices.DeleteFunc(slices.Clone(opts), aboutDialing), kgo.Dialer(dial))
+}
+
+// aboutDialing reports whether opt configures the dialer. A KIP-848 lease depends on the wrapped
+// dialer, so an option without a name is recognized by kgo's rule that a dialer and TLS conflict.
+func aboutDialing(opt kgo.Opt) bool {
+	if name := optionName(opt); name != "" {
+		return slices.Contains([]string{"Dialer", "DialTimeout", "DialTLS", "DialTLSConfig"}, name)
 	}
-	// In front, so that one that is not known by its name stays in force.
-	with := append([]kgo.Opt{kgo.Dialer(wrap(dial))}, slices.DeleteFunc(slices.Clone(opts), aboutDialing)...)
-	if kgo.ValidateOpts(with...) != nil {
-		return opts
-	}
-	return with
+	return opt != nil && kgo.ValidateOpts(opt) == nil &&
+		(kgo.ValidateOpts(opt, kgo.DialTLS()) != nil || kgo.ValidateOpts(opt, kgo.Dialer(new(net.Dialer).DialContext)) != nil)
 }

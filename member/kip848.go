@@ -5,11 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // A GroupProtocol is the protocol between members and coordinator, Kafka's group.protocol.
@@ -93,32 +90,4 @@ func (h *Hooks) observed(byBroker bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.machine.hosted, h.membership.refusal = byBroker, reminder{}
-}
-
-// brokerSession returns the session timeout that the brokers set for the group.
-func brokerSession(ctx context.Context, client *kgo.Client, group string) (time.Duration, error) {
-	const name = "consumer.session.timeout.ms"
-	req := kmsg.NewPtrDescribeConfigsRequest()
-	resource := kmsg.NewDescribeConfigsRequestResource()
-	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeGroupConfig, group
-	resource.ConfigNames = []string{name}
-	req.Resources = append(req.Resources, resource)
-	resp, err := req.RequestWith(ctx, client)
-	if err != nil {
-		return 0, err
-	}
-	for _, r := range resp.Resources {
-		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
-			return 0, err
-		}
-		for _, c := range r.Configs {
-			if c.Name != name || c.Value == nil {
-				continue
-			}
-			if d, err := time.ParseDuration(*c.Value + "ms"); err == nil && d > 0 {
-				return d, nil
-			}
-		}
-	}
-	return 0, fmt.Errorf("the brokers did not return %s of group %q", name, group)
 }

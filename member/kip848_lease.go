@@ -9,93 +9,96 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// refusalSize is that of a ConsumerGroupHeartbeatResponse with an error code and nothing else, in bytes on
-// the wire. kgo's hooks report only the size of an answer.
-const refusalSize = 27
-
-// slowAnswer is the time after which an answer of refusalSize counts as a write that timed out, even
-// if successes of this broker may be as short.
-const slowAnswer = time.Second
-
-// answered is what is known of kgo's heartbeats in KIP-848.
+// answered is what is known of kgo's heartbeats in KIP-848. Only a successful response renews the lease.
 //
-// The coordinator puts a member out if that has not given partitions back a rebalance timeout after
-// the heartbeat in whose answer it first asked for them (GroupMetadataManager.maybeReconcile). That
-// answer may have been lost, or have become an error because the log was slow. So a heartbeat shows
-// that the member owes nothing from before only if it and the one before it succeeded, and the member was
-// not giving partitions up.
+// The coordinator evicts a member that has not revoked partitions a rebalance timeout after the
+// heartbeat in whose response it first asked for them (GroupMetadataManager.maybeReconcile). That
+// response may have been lost, or have become an error because the log was slow. So a heartbeat shows
+// that no revocation is outstanding only if it and the one before it succeeded, and the member was not
+// revoking partitions.
 type answered struct {
-	mu      sync.Mutex
-	by      int32     // who answered the last one that was answered
-	sent    time.Time // when that was sent
-	settled time.Time // when the last one was sent that shows that the member owed nothing
+	mu   sync.Mutex
+	last acknowledgement
 
-	failed   bool      // the last one got an error, or no answer
-	namesUs  bool      // a success has repeated the member's id, as Kafka's do, and so was longer than an error
-	revoking bool      // partitions are being given up
-	revoked  time.Time // when that was last done
+	failed   bool      // the last heartbeat got an error, or no response
+	revoking bool      // partitions are being revoked
+	revoked  time.Time // when that last began or ended
 }
 
-// note takes note of a heartbeat of the member with this id.
-func (a *answered) note(broker int32, id string, sent time.Time, e2e kgo.BrokerE2E) {
+// An acknowledgement is a successful KIP-848 heartbeat.
+type acknowledgement struct {
+	broker int32
+	sent   time.Time
+	status error // errRebalancing if a revocation may be outstanding, otherwise nil
+}
+
+// succeed records a successful heartbeat.
+func (a *answered) succeed(broker int32, sent time.Time) acknowledgement {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if e2e.Err() != nil {
-		a.failed = true
-		return
+	a.last = acknowledgement{broker: broker, sent: sent}
+	if a.failed || a.revoking || sent.Before(a.revoked) {
+		a.last.status = errRebalancing
 	}
-	a.namesUs = a.namesUs || id != "" && e2e.BytesRead == refusalSize+len(id)
-	failed := e2e.BytesRead == refusalSize && (a.namesUs || e2e.DurationE2E() >= slowAnswer)
-	if !failed && !a.failed && !a.revoking && !sent.Before(a.revoked) {
-		a.settled = sent
-	}
-	a.by, a.sent, a.failed = broker, sent, failed
+	a.failed = false
+	return a.last
 }
 
-// setRevoking notes that the member begins to give partitions up, or has done so.
+// fail records that a heartbeat was refused, or that kgo did not get its response.
+func (a *answered) fail() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.failed = true
+}
+
+// setRevoking records that the member begins to revoke partitions, or has finished.
 func (a *answered) setRevoking(revoking bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.revoking, a.revoked = revoking, time.Now()
 }
 
-func (a *answered) last() (by int32, sent, settled time.Time) {
+func (a *answered) latest() acknowledgement {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.by, a.sent, a.settled
+	return a.last
 }
 
-// confirm reports whether the coordinator acknowledged kgo's last heartbeat, and when that
-// was sent. A heartbeat of our own would take away from kgo what the answer assigns, and
-// that kgo's was answered does not say what the answer was. So the broker that answered
-// it is asked something that changes nothing, the offsets of no topic, with an epoch that no
-// member has: when it is the coordinator and says that the epoch is stale, then it knows the member,
-// and that heartbeat has renewed the session. An answer without an error comes of a group that was
-// deleted, or that the classic protocol has taken over. errRebalancing says that the member may owe
-// partitions, see answered.
-func (m *Member) confirm(ctx context.Context) (sent time.Time, err error) {
-	by, sent, settled := m.answered.last()
-	id, _ := m.client.GroupMetadata()
-	if sent.IsZero() {
-		return sent, errors.New("no broker has answered a heartbeat yet")
+// heartbeatFinished renews the lease with a heartbeat of kgo's. resp is nil unless it succeeded.
+func (m *Member) heartbeatFinished(r *groupRequest, resp *kmsg.ConsumerGroupHeartbeatResponse) {
+	if resp == nil {
+		m.answered.fail()
+		return
 	}
-	// kgo's heartbeats go on to a coordinator that is dead for as long as the client takes it
-	// for a broker of the cluster, or until a request that is tried again, which they are
-	// not, fails to connect: one of the classic protocol, about no member, is. Connections to
-	// a host that is down take long to fail.
-	answer, cancel := context.WithTimeout(ctx, m.settings.session/5)
+	ack := m.answered.succeed(r.broker.NodeID, r.sent)
+	m.session.synced.Store(&ack.sent)
+	if l, _ := m.session.current(); l != nil {
+		l.renew(ack.sent, ack.status)
+	}
+	m.session.setBrokerInterval(time.Duration(resp.HeartbeatIntervalMillis) * time.Millisecond)
+}
+
+// confirm returns the last successful heartbeat if the coordinator still knows the member, and ErrLost
+// if it does not. It detects a removal between kgo's heartbeats, whose interval the brokers set, and
+// while kgo waits for a revocation before it reports the loss.
+//
+// A heartbeat of our own would take the assignment in its response away from kgo. So confirm requests
+// the offsets of no topic with an invalid epoch, which only for a member is STALE_MEMBER_EPOCH. No error
+// means that the group was deleted, or has become a classic one.
+func (m *Member) confirm(ctx context.Context) (sent time.Time, err error) {
+	ack := m.answered.latest()
+	id, _ := m.client.GroupMetadata()
+	if ack.sent.IsZero() {
+		return ack.sent, errors.New("no heartbeat has succeeded yet")
+	}
+	ctx, cancel := context.WithTimeout(ctx, m.settings.session/5)
 	defer cancel()
-	resp, err := m.client.Broker(int(by)).Request(answer, m.asMember(id))
+	resp, err := m.client.Broker(int(ack.broker)).Request(ctx, m.asMember(id))
 	if err != nil {
-		m.client.ForceMetadataRefresh()
-		lookUp := kmsg.NewPtrHeartbeatRequest()
-		lookUp.Group = m.cfg.Group
-		_, _ = lookUp.RequestWith(ctx, m.client)
-		return sent, err
+		return ack.sent, err // the coordinatorWatch finds the next coordinator
 	}
 	fetched := resp.(*kmsg.OffsetFetchResponse)
 	code := fetched.ErrorCode
@@ -104,30 +107,24 @@ func (m *Member) confirm(ctx context.Context) (sent time.Time, err error) {
 	}
 	err = kerr.ErrorForCode(code)
 	switch {
-	case errors.Is(err, kerr.StaleMemberEpoch): // is said to members only
-		if settled.Equal(sent) {
-			return sent, nil
-		}
-		if l, _ := m.session.current(); l != nil {
-			l.settle(settled) // which may lie between two calls
-		}
-		return sent, errRebalancing
+	case errors.Is(err, kerr.StaleMemberEpoch):
+		return ack.sent, ack.status
 	case err == nil:
 		err = kerr.GroupIDNotFound
 	case !errors.Is(err, kerr.UnknownMemberID) && !errors.Is(err, kerr.GroupIDNotFound):
-		return sent, err
+		return ack.sent, err
 	}
 	if now, _ := m.client.GroupMetadata(); now == id {
 		err = fmt.Errorf("%w: %w", ErrLost, err)
 	}
-	return sent, err
+	return ack.sent, err
 }
 
-// asMember asks for the offsets of no topic with an epoch that is never the member's.
+// asMember requests the offsets of no topic with an epoch that is never the member's.
 func (m *Member) asMember(id string) *kmsg.OffsetFetchRequest {
 	group := kmsg.NewOffsetFetchRequestGroup()
 	group.Group, group.MemberID, group.MemberEpoch = m.cfg.Group, &id, math.MaxInt32
-	group.Topics = []kmsg.OffsetFetchRequestGroupTopic{} // none; nil asks for all
+	group.Topics = []kmsg.OffsetFetchRequestGroupTopic{} // none; nil requests all
 	req := kmsg.NewPtrOffsetFetchRequest()
 	req.Groups = append(req.Groups, group)
 	return req

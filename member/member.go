@@ -39,7 +39,6 @@ type Member struct {
 	session      session
 	marks        marks
 	answered     answered               // KIP-848 only
-	assignor     rangeAssignor          // KIP-848 with retry topics only
 	speaksKIP848 atomic.Bool            // what the client last joined with
 	lostAs       atomic.Pointer[string] // ConsumerProtocol only: the member id of a loss that EventLost is still to report; see lost
 	rejoins      atomic.Bool            // a round of the classic protocol goes on, in a member of ConsumerProtocol
@@ -157,18 +156,13 @@ func New(cfg Config) (*Member, error) {
 		kgo.OnPartitionsAssigned(callback(m.assigned)),
 		kgo.OnPartitionsRevoked(callback(m.revoked)),
 		kgo.OnPartitionsLost(callback(m.lost)),
-		kgo.WithHooks(memberHook{m}, m.buffer, &m.responses),
+		kgo.WithHooks(&ownRequests{m: m}, memberHook{m}, m.buffer, &m.responses),
 	)
 	opts, m.endRequests = withContext(opts)
-	opts = withDialer(opts, func(dial dialFunc) dialFunc {
-		if cfg.GroupProtocol == ConsumerProtocol && len(cfg.RetryDelays) > 0 {
-			dial = m.assignor.wrap(dial)
-		}
-		return m.hooks.coordinator.connections.track(patientDialer(dial, func() bool {
-			in, _, _ := m.session.state()
-			return in
-		}))
-	})
+	opts = withDialer(opts, m.hooks.coordinator.forMember(func() bool {
+		in, _, _ := m.session.state()
+		return in
+	}))
 	if err := kgo.ValidateOpts(opts...); err != nil {
 		return nil, fmt.Errorf("the client of group %q cannot be made: %w", cfg.Group, err)
 	}
@@ -241,7 +235,8 @@ func (m *Member) inBackground(f func(ctx context.Context)) {
 
 // Client returns the kgo client, for producing and for requests of your own. Leave polling,
 // commits, pausing and subscriptions to the member. Close closes the client. If anything else
-// closes it, the member cannot go on, and Run returns kgo.ErrClientClosed.
+// closes it, the member cannot go on, and Run returns kgo.ErrClientClosed. Do not join a group through
+// it: kgo sends all JoinGroup requests to a broker over one connection, so they wait for each other.
 //
 // A handler need not wait for what it produces. Its records are committed once the brokers have
 // acknowledged the results. If a result fails after the handler returned, the handler has failed. If
@@ -355,8 +350,8 @@ func (m *Member) clientClosed() error {
 	return m.fatal
 }
 
-// leaveGroup leaves the group. A static member's place is given up only if Leave or
-// StallLeave said so.
+// leaveGroup leaves the group. A static member's place is given up only if Leave,
+// HandOver or StallLeave said so.
 func (m *Member) leaveGroup() {
 	ctx, cancel := context.WithTimeout(context.Background(), m.timeLeft(leaveShare, leaveShare-commitShare))
 	defer cancel()

@@ -35,6 +35,7 @@ type session struct {
 
 	mu       sync.Mutex
 	settings settings // of the client; in KIP-848 the brokers' session timeout, once it is known
+	broker   brokerTiming
 
 	lease *lease // nil before the member is in the group, and in the classic protocol from its last partition given up to the end of the round
 	held  error  // why no handler may run under the lease; nil when they may
@@ -46,7 +47,7 @@ type session struct {
 
 	admitted string // the member id that last got an assignment
 
-	synced atomic.Pointer[time.Time] // when the request was sent that the group last took this member in with; in KIP-848 the last heartbeat that was answered, with whatever
+	synced atomic.Pointer[time.Time] // when the request was sent that the group last took this member in with; in KIP-848 the last successful heartbeat
 }
 
 // current returns the lease that handlers run under, and whether none may run.
@@ -77,11 +78,9 @@ func (s *session) joined(id string) (was bool) {
 	was, s.in, s.out, s.refused, s.admitted = s.in, true, nil, time.Time{}, id
 	classic := !s.m.speaksKIP848.Load()
 	s.settled = time.Time{}
-	if classic {
-		s.settings.session = s.m.settings.session
-		if !s.m.hooks.isEager() {
-			s.settled = time.Now()
-		}
+	s.settings.session, _ = s.timeoutBoundsLocked()
+	if classic && !s.m.hooks.isEager() {
+		s.settled = time.Now()
 	}
 	switch {
 	case s.lease == nil:
@@ -92,7 +91,7 @@ func (s *session) joined(id string) (was bool) {
 		s.lease.settle(from)
 	default:
 		// kgo says so too, with nothing new, when the coordinator refused its
-		// heartbeats for a while. What renews the lease is that confirm asked.
+		// heartbeats for a while. Only heartbeatFinished renews the lease.
 	}
 	s.mu.Unlock()
 	s.notify()
@@ -131,7 +130,8 @@ func (s *session) isDuplicate(err error, id string, moved time.Time) bool {
 	case s.refused.IsZero() || s.refused.Before(moved):
 		s.refused = time.Now()
 	}
-	return time.Since(s.refused) > s.settings.session+s.settings.session/4
+	_, session := s.timeoutBoundsLocked()
+	return time.Since(s.refused) > session+session/4
 }
 
 // idle: the member has no partition. After the round it gets a new lease. In KIP-848, where
@@ -208,64 +208,6 @@ func (s *session) keep(ctx context.Context, heartbeat func(context.Context) (sen
 			l.renew(sent, err)
 		}
 	}
-}
-
-// sessionLook is how often the brokers are asked for the session timeout: it can be altered
-// while members run, and applies from the next heartbeat on.
-const sessionLook = 30 * time.Second
-
-// asksBrokers notes that the session timeout is the brokers' from now on.
-func (s *session) asksBrokers() {
-	select {
-	case s.hosted <- struct{}{}:
-	default:
-	}
-}
-
-// followSession asks the brokers for the session timeout, again and again while the member
-// speaks KIP-848, in which it is theirs. Until they answer, the client's is used.
-func (s *session) followSession(ctx context.Context) {
-	look := time.NewTicker(sessionLook)
-	defer look.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-s.hosted:
-		case <-look.C:
-		}
-		restarting(ctx, "DescribeConfigs", func() error { return s.askSession(ctx) }, func(err error, wait time.Duration) {
-			s.mu.Lock()
-			session := s.settings.session
-			s.mu.Unlock()
-			s.m.cfg.Logger.Warn("the group's session timeout cannot be read from the brokers, and the last known one stays in use", "group", s.m.cfg.Group, "session", session, "again in", wait, "err", err)
-		})
-	}
-}
-
-// askSession asks for the session timeout once, if it is the brokers'.
-func (s *session) askSession(ctx context.Context) error {
-	if !s.m.speaksKIP848.Load() {
-		return nil
-	}
-	call, cancel := context.WithTimeout(ctx, s.m.settings.session)
-	defer cancel()
-	session, err := brokerSession(call, s.m.client, s.m.cfg.Group)
-	if err != nil {
-		return err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.m.speaksKIP848.Load() {
-		return nil // the coordinator refused KIP-848 meanwhile
-	}
-	s.settings.session = session
-	if l := s.lease; l != nil {
-		l.mu.Lock()
-		l.session, l.margin = session, min(session, l.rebalance)/10
-		l.mu.Unlock()
-	}
-	return nil
 }
 
 // hold ends the contexts of all handlers.
@@ -351,27 +293,6 @@ func (m *Member) heartbeat(ctx context.Context) (sent time.Time, err error) {
 // memberHook is what a Member learns from its client outside of callbacks.
 type memberHook struct{ m *Member }
 
-// OnBrokerWrite implements kgo.HookBrokerWrite.
-func (h memberHook) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, took time.Duration, err error) {
-	switch {
-	case err != nil:
-	case key == int16(kmsg.JoinGroup):
-		h.m.speaksKIP848.Store(false)
-		h.m.rejoins.Store(h.m.cfg.GroupProtocol == ConsumerProtocol)
-	case key == int16(kmsg.SyncGroup):
-		sent := time.Now().Add(-took)
-		h.m.session.synced.Store(&sent)
-	case key == int16(kmsg.ConsumerGroupHeartbeat):
-		if !h.m.speaksKIP848.Swap(true) {
-			h.m.session.asksBrokers()
-		}
-		if id := h.m.lostAs.Swap(nil); id != nil {
-			h.m.emit(Event{Kind: EventLost, Member: *id, Err: ErrLost})
-			h.m.emit(Event{Kind: EventJoining, Reason: "it was put out of the group"})
-		}
-	}
-}
-
 // OnBrokerConnect implements kgo.HookBrokerConnect.
 func (h memberHook) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
 	if err == nil {
@@ -382,22 +303,13 @@ func (h memberHook) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net
 }
 
 // OnBrokerE2E implements kgo.HookBrokerE2E.
-func (h memberHook) OnBrokerE2E(broker kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
-	switch kmsg.Key(key) {
-	case kmsg.OffsetCommit:
-		if e2e.Err() != nil && e2e.BytesWritten > 0 {
-			h.m.lastStray.Store(new(time.Now()))
-		}
-	case kmsg.ConsumerGroupHeartbeat:
-		sent := time.Now().Add(-e2e.DurationE2E())
-		if e2e.Err() == nil {
-			h.m.session.synced.Store(&sent)
-		}
-		var id string
-		if closed(h.m.ready) && h.m.client != nil {
-			id, _ = h.m.client.GroupMetadata()
-		}
-		h.m.answered.note(broker.NodeID, id, sent, e2e)
+func (h memberHook) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
+	switch {
+	case e2e.Err() == nil:
+	case kmsg.Key(key) == kmsg.OffsetCommit && e2e.BytesWritten > 0:
+		h.m.lastStray.Store(new(time.Now()))
+	case kmsg.Key(key) == kmsg.ConsumerGroupHeartbeat:
+		h.m.answered.fail() // kgo drops the responses that it has buffered when a connection fails
 	}
 }
 
@@ -416,9 +328,6 @@ func (h memberHook) OnClientClosed(client *kgo.Client) {
 func (h memberHook) OnGroupManageError(err error) {
 	<-h.m.ready
 	h.m.managed.Store(&err)
-	if errors.Is(err, kerr.UnsupportedAssignor) {
-		h.m.assignor.unsupported.Store(true)
-	}
 	wasIn := h.m.lostAs.Swap(nil) != nil
 	if wasIn {
 		err = fmt.Errorf("%w: %w", ErrLost, err)
