@@ -61,14 +61,14 @@
 // # Random walks
 //
 // A walk starts and ends candidates of [member.Elect], members with Run or clients with Hooks at random
-// (a third of the seeds each), and injects the faults that the head of walks.sh lists. Only members with
+// (five of seven seeds use Run), and injects the faults that the head of walks.sh lists. Only members with
 // Run consume. Every instance id belongs to one live process. At all times:
 //
 //   - Run returns only when its process is stopped, and then without an error;
 //   - terms never overlap, and each has a higher fence than those before;
 //   - no partition is handled by two members;
 //   - nobody commits a record that was not handled, or over what another member committed;
-//   - in walks by key (SEED=7, 19, 31 …), records of one key are handled in order, one at a time.
+//   - with ByKey, records of one key are handled in order, one at a time.
 //
 // With "reset" in FAULTS the offsets of groups with Run are changed now and then while they run. Each
 // record from there on has to be handled again before it is committed.

@@ -40,14 +40,14 @@ type selection struct {
 	observers bool // some processes of an election are not candidates
 }
 
-func selectFaults(names string, seed uint64) (selection, error) {
+func selectFaults(names string, seed uint64, load workload) (selection, error) {
 	s := selection{episodes: []func(*walk){(*walk).checkLiveness}}
 	for name := range strings.SplitSeq(names, ",") {
 		switch name {
 		case "mixed":
 			s.mixed = seed%2 == 0 // the other walks have more rebalances
 		case "reset":
-			s.resets = seed%3 == 1
+			s.resets = load.kind == "Run"
 		case "static":
 			s.static = true
 		case "reconfigure":

@@ -31,6 +31,7 @@ type processConfig struct {
 	traits   member.Traits
 	kip848   bool
 	handOver bool
+	tuning   tuning
 
 	priority int32
 	observer bool
@@ -59,6 +60,7 @@ func (w *walk) newConfig() (config processConfig) {
 	if w.kind == "Run" {
 		config.kip848 = w.mixed && w.roll(3) == 0
 		config.handOver = !config.kip848 && w.roll(2) == 0
+		config.tuning = w.drawTuning()
 	}
 	w.subscribe(&config)
 	return config
@@ -107,7 +109,8 @@ func (c processConfig) String() string {
 	if c.topics == nil {
 		return fmt.Sprintf("priority %d, observer %t", c.priority, c.observer)
 	}
-	return fmt.Sprintf("instance %q, topics %v, MaxPartitions %d, KIP-848 %t, HandOver %t", c.instance, c.topics, c.traits.MaxPartitions, c.kip848, c.handOver)
+	return fmt.Sprintf("instance %q, topics %v, MaxPartitions %d, KIP-848 %t, HandOver %t, %+v",
+		c.instance, c.topics, c.traits.MaxPartitions, c.kip848, c.handOver, c.tuning)
 }
 
 // remove takes a process out of the walk, and returns a function that shuts it down and waits for that.
@@ -187,16 +190,18 @@ func (w *walk) hook(p *walking) {
 }
 
 func (w *walk) run(p *walking) {
-	cfg := member.Config{Topics: p.topics, HandOver: p.handOver, Client: w.options(p), HooksConfig: w.hooksConfig(p)}
+	cfg := member.Config{
+		Topics: p.topics, HandOver: p.handOver, Client: w.options(p), HooksConfig: w.hooksConfig(p),
+		BatchWait: p.tuning.BatchWait, MaxBatch: p.tuning.MaxBatch, Concurrency: p.tuning.Concurrency, BufferBytes: p.tuning.BufferBytes,
+	}
 	if p.kip848 {
 		cfg.GroupProtocol = member.ConsumerProtocol
 		w.kip848.Store(p.host.Name, true)
 	}
-	handler := Work(longestWork)
 	if w.byKey {
-		cfg.Order, cfg.MaxAhead, handler = member.ByKey, 10, w.work
+		cfg.Order, cfg.MaxAhead = member.ByKey, 10
 	}
-	m := p.host.Join(cfg, handler)
+	m := p.host.Join(cfg, func(ctx context.Context, records []*kgo.Record) error { return w.work(ctx, p, records) })
 	p.client, p.leading, p.close = m.Client(), m.Leading, m.Close
 	if cfg.HandOver {
 		p.close = m.Stop
@@ -215,12 +220,15 @@ func (w *walk) run(p *walking) {
 	}()
 }
 
-// work is a handler that takes a while, or fails. One record after the other it could not keep up.
-func (w *walk) work(ctx context.Context, records []*kgo.Record) error {
-	if err := Work(time.Duration(w.roll(int(longestWork/2))))(ctx, records); err != nil {
+// work is the handler of a process.
+func (w *walk) work(ctx context.Context, p *walking, records []*kgo.Record) error {
+	if most := p.tuning.MaxBatch; most > 0 && len(records) > most {
+		w.t.Errorf("the handler of %s got %d records, want at most MaxBatch %d", p.host.Name, len(records), most)
+	}
+	if err := Work(w.workTime(p))(ctx, records); err != nil {
 		return err
 	}
-	if w.roll(20) == 0 {
+	if w.byKey && w.roll(20) == 0 {
 		return errors.New("this record fails now and then")
 	}
 	return nil

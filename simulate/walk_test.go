@@ -58,10 +58,9 @@ var paces = map[string]pace{
 // faults and checks that the group recovers.
 type walk struct {
 	pace
-	t     *T
-	c     *Cluster
-	kind  string
-	byKey bool // members with Run handle records by key
+	t *T
+	c *Cluster
+	workload
 	selection
 
 	// Only the goroutine of the walk changes these fields.
@@ -98,17 +97,16 @@ type walk struct {
 
 // TestWalk is a random walk, which a seed repeats exactly.
 func TestWalk(t *testing.T) {
-	kind := []string{"Elect", "Run", "Hooks"}[*seed%3]
-	byKey := kind == "Run" && *seed%4 == 3 // 7, 19, 31 …
+	load := drawWorkload(*seed)
 	pace, known := paces[*timeouts]
 	if !known {
 		t.Fatalf("TIMEOUTS is %q; set it to short or usual", *timeouts)
 	}
-	selected, err := selectFaults(*faults, *seed)
+	selected, err := selectFaults(*faults, *seed, load)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if kind == "Elect" {
+	if load.kind == "Elect" {
 		pace.rebalance = 3 * pace.session // the default of ElectionConfig
 	}
 	setup := Setup{Seed: *seed, Brokers: brokers, Last: 60, Topics: walkPartitions, Config: map[string]string{
@@ -129,7 +127,7 @@ func TestWalk(t *testing.T) {
 	simulate(t, setup, func(t *T, c *Cluster) {
 		from := realTime()
 		w = &walk{
-			pace: pace, t: t, c: c, kind: kind, byKey: byKey, selection: selected, health: newLeaderHealth(t, pace),
+			pace: pace, t: t, c: c, workload: load, selection: selected, health: newLeaderHealth(t, pace),
 			random:  rand.New(rand.NewPCG(*seed, 0)),
 			noticed: map[string]int32{}, assigned: map[string]time.Time{}, timedOut: map[string]bool{},
 		}
@@ -141,10 +139,6 @@ func TestWalk(t *testing.T) {
 
 // report prints the line that walks.sh adds up. Two runs are the same if their logs have the same sum.
 func (w *walk) report(took time.Duration) {
-	kind := w.kind
-	if w.byKey {
-		kind += " by key"
-	}
 	records := int64(0)
 	for _, topic := range walkTopics {
 		for _, p := range w.c.PartitionInfos(topic) {
@@ -152,7 +146,7 @@ func (w *walk) report(took time.Duration) {
 		}
 	}
 	parts := []string{
-		fmt.Sprintf("%s, %s timeouts, %.1f virtual hours", kind, *timeouts, time.Since(w.t.began).Hours()),
+		fmt.Sprintf("%s, %s timeouts, %.1f virtual hours", w.workload, *timeouts, time.Since(w.t.began).Hours()),
 		fmt.Sprintf("%d rounds, %d faults, %d processes, %d records", w.rounds, w.faulty, w.started, records),
 		fmt.Sprintf("%d recoveries within %.0f s", w.checks, w.slowest.Seconds()),
 		w.health.summary(),
