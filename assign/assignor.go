@@ -1,23 +1,28 @@
 package assign
 
-// An Assignor computes the assignment of a whole group. It corresponds to
-// org.apache.kafka.clients.consumer.ConsumerPartitionAssignor in Kafka's Java client.
+// An Assignor computes the assignment for a whole group. It corresponds to
+// org.apache.kafka.clients.consumer.ConsumerPartitionAssignor in Kafka's Java
+// client.
 //
-// Only the group's leader calls Assign, on the goroutine that manages its membership. No
-// heartbeat is sent during the call, so Assign should return well within the session timeout.
+// Only the group leader calls Assign, and its group management goroutine waits
+// for the call. No heartbeats are sent meanwhile, so Assign should return well
+// within the session timeout.
 type Assignor interface {
-	// Name is the protocol name that members offer in JoinGroup. A group uses only a protocol
-	// that all its members offer, so members of one group need an assignor of the same name.
+	// Name returns the protocol name that members offer in JoinGroup. The
+	// coordinator selects a protocol that all members offer, so every member of
+	// a group needs an assignor with the same name.
 	Name() string
 
-	// Assign returns the target for g: each partition of every subscribed topic exactly once,
-	// on a member that subscribes to it. Assign must not modify or keep g, and must return the
-	// same Plan for the same Group. The caller owns the Plan but must not change its lists,
-	// because they may be lists of g.
+	// Assign returns the target assignment for g, in which each partition of
+	// every subscribed topic has exactly one owner that subscribes to the
+	// topic. Assign must be deterministic, and must not modify or retain g. The
+	// caller owns the Plan but must not modify its slices, which may alias
+	// those of g.
 	Assign(g Group) (Plan, error)
 }
 
-// New returns an Assignor with this protocol name that calls assign.
+// New returns an Assignor with the given protocol name, whose Assign method
+// calls assign.
 func New(name string, assign func(Group) (Plan, error)) Assignor {
 	return assignorFunc{name, assign}
 }

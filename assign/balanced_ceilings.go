@@ -229,7 +229,7 @@ func (p *problem) reportCeilings() {
 		for ; partitions > c.partitions[m]; at++ {
 			partitions -= list[at].partitions
 			weight -= list[at].weight
-			report(list[at], ConstraintMaxPartitions, fmt.Sprintf("no member that may have it has room below its ceiling; %s may have %s", member.ID, counted(int(member.MaxPartitions), "partition")))
+			report(list[at], ConstraintMaxPartitions, fmt.Sprintf("no eligible member has room; %s is limited to %s", member.ID, counted(int(member.MaxPartitions), "partition")))
 		}
 		list = list[at:]
 		for !c.fits(m, 0, weight) && len(list) > 0 {
@@ -237,7 +237,7 @@ func (p *problem) reportCeilings() {
 			at, _ := slices.BinarySearchFunc(list, excess, func(h held, w float64) int { return cmp.Compare(h.weight, w) })
 			at = min(at, len(list)-1)
 			weight -= list[at].weight
-			report(list[at], ConstraintMaxWeight, fmt.Sprintf("no member that may have it has room below its ceiling; %s may have a weight of %v", member.ID, member.MaxWeight))
+			report(list[at], ConstraintMaxWeight, fmt.Sprintf("no eligible member has room; %s is limited to a weight of %v", member.ID, member.MaxWeight))
 			list = slices.Delete(list, at, at+1)
 		}
 	}

@@ -72,9 +72,9 @@ func (p *problem) pin(l *lane, t int, pin Pin) {
 		case after != unassigned:
 			l.setKind(u, after)
 		case before == l.same:
-			p.giveUp(t, u, ConstraintPin, fmt.Sprintf("no member that may have it matches %s", pin))
+			p.giveUp(t, u, ConstraintPin, fmt.Sprintf("no eligible member matches %s", pin))
 		default:
-			p.giveUp(t, u, ConstraintPin, fmt.Sprintf("no member that earlier pins name is %s", pin))
+			p.giveUp(t, u, ConstraintPin, fmt.Sprintf("no member allowed by earlier pins matches %s", pin))
 		}
 	}
 }
@@ -121,7 +121,7 @@ func (p *problem) refuse() {
 				}
 				switch {
 				case after == unassigned:
-					p.giveUp(t, u, ConstraintRefused, "no member that may have it does not refuse it")
+					p.giveUp(t, u, ConstraintRefused, "every eligible member refuses it")
 				case after != before:
 					l.setKind(u, after)
 				}

@@ -79,7 +79,7 @@ func (p *problem) staying() [][]int32 {
 		}
 		if lists[t] == nil {
 			lists[t] = subscribers
-			p.giveUp(t, -1, ConstraintDraining, "every member that subscribes to it is draining")
+			p.giveUp(t, -1, ConstraintDraining, "all subscribers are draining")
 		}
 	}
 	return lists
@@ -103,7 +103,7 @@ func (p *problem) makeLanes(groups [][]string, staying [][]int32) {
 				names[i] = ix.topics[t].Name
 			}
 			for _, t := range topics {
-				p.giveUp(t, -1, ConstraintCoPartition, fmt.Sprintf("no member that stays subscribes to all of %v", names))
+				p.giveUp(t, -1, ConstraintCoPartition, fmt.Sprintf("no non-draining member subscribes to all of %v", names))
 				p.lanes = append(p.lanes, lane{topics: []int{t}, size: ix.topics[t].Partitions})
 			}
 			continue

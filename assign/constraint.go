@@ -7,50 +7,53 @@ import (
 	"strings"
 )
 
-// A Constraint names a rule that a plan keeps if possible.
+// A Constraint names a rule that a plan satisfies when possible.
 type Constraint string
 
 // The constraints of [Balanced].
 const (
-	// ConstraintCoPartition: partitions with the same number go to one member, for all topics
-	// of a group in Balanced.CoPartition.
+	// ConstraintCoPartition keeps partitions with the same number on one
+	// member, for each set of topics in Balanced.CoPartition.
 	ConstraintCoPartition Constraint = "coPartition"
-	// ConstraintPin: a partition goes to the instance or label that it is pinned to.
+	// ConstraintPin assigns a partition to the instance or label that it is
+	// pinned to.
 	ConstraintPin Constraint = "pin"
-	// ConstraintRefused: a partition does not go to a member that refuses it
-	// (Member.Refused).
+	// ConstraintRefused keeps a partition off members that list it in
+	// Member.Refused.
 	ConstraintRefused Constraint = "refused"
-	// ConstraintDraining: a draining member gets nothing.
+	// ConstraintDraining assigns no partitions to a draining member.
 	ConstraintDraining Constraint = "draining"
-	// ConstraintMaxPartitions and ConstraintMaxWeight: a member has no more than its ceilings
-	// allow. Unmet lists the partitions that exceed them.
+	// ConstraintMaxPartitions and ConstraintMaxWeight keep a member within its
+	// caps. Plan.Unmet lists the partitions that exceed a cap.
 	ConstraintMaxPartitions Constraint = "maxPartitions"
 	ConstraintMaxWeight     Constraint = "maxWeight"
 )
 
-// Unmet is a constraint that could not be kept for one partition.
+// Unmet describes a constraint that could not be satisfied for one partition.
 type Unmet struct {
 	Topic      string     `json:"topic"`
 	Partition  int32      `json:"partition"`
 	Constraint Constraint `json:"constraint"`
-	Reason     string     `json:"reason"` // one clause for people
+	Reason     string     `json:"reason"` // human-readable
 }
 
-// A Pin says which members may have partitions of a topic.
+// A Pin restricts partitions of a topic to certain members.
 type Pin struct {
 	Topic string `json:"topic"`
 
-	// Partitions are the pinned partitions. nil means all of the topic; an empty list is an
-	// error.
+	// Partitions are the pinned partitions. Nil means all partitions of the
+	// topic; an empty slice is an error.
 	Partitions []int32 `json:"partitions,omitempty"`
 
-	// Instance is the instance that may have them (Member.Instance). If it is empty, Label,
-	// written "key=value", names the members that may.
+	// Instance selects the owner by instance ID (Member.Instance). Label
+	// selects the eligible members by a label, written as "key=value". Set
+	// exactly one of the two.
 	Instance string `json:"instance,omitempty"`
 	Label    string `json:"label,omitempty"`
 }
 
-// String returns what p pins to, such as "instance a" or "label tier=gold".
+// String returns the target of the pin, such as "instance a" or "label
+// tier=gold".
 func (p Pin) String() string {
 	if p.Instance != "" {
 		return "instance " + p.Instance
@@ -71,13 +74,13 @@ func (p Pin) names(m *Member) bool {
 func (p Pin) check() error {
 	switch {
 	case p.Topic == "":
-		return fmt.Errorf("the pin to %s names no topic; set Pin.Topic", p)
+		return fmt.Errorf("pin to %s has no topic: set Pin.Topic", p)
 	case p.Instance == "" && p.Label == "", p.Instance != "" && p.Label != "":
-		return fmt.Errorf("the pin of topic %q needs either an instance or a label; set one of the two", p.Topic)
+		return fmt.Errorf("pin for topic %q needs either an instance or a label: set exactly one", p.Topic)
 	case p.Partitions != nil && len(p.Partitions) == 0:
-		return fmt.Errorf("the pin of topic %q names no partition; leave Partitions nil to pin all of them", p.Topic)
+		return fmt.Errorf("pin for topic %q has an empty partition list: leave Partitions nil to pin all partitions", p.Topic)
 	case p.Label != "" && !strings.Contains(p.Label, "="):
-		return fmt.Errorf("the pin of topic %q names label %q; write it as key=value", p.Topic, p.Label)
+		return fmt.Errorf("pin for topic %q has invalid label %q: use key=value", p.Topic, p.Label)
 	}
 	return nil
 }

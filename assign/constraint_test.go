@@ -28,16 +28,16 @@ func TestConstraints(t *testing.T) {
 			"C0[t:3] C1[t:0,1,2]", "[]"},
 		{"a pin to an instance that is away", group("t:2", "C0: t", "C1: t"),
 			assign.Balanced{Pins: []assign.Pin{{Topic: "t", Partitions: []int32{1}, Instance: "i9"}}},
-			"C0[t:0] C1[t:1]", "[{t 1 pin no member that may have it matches instance i9}]"},
+			"C0[t:0] C1[t:1]", "[{t 1 pin no eligible member matches instance i9}]"},
 		{"the first of two pins holds", labelled(labelled(group("t:2", "C0: t", "C1: t"), 0, "a", "1"), 1, "b", "1"),
 			assign.Balanced{Pins: []assign.Pin{{Topic: "t", Label: "a=1"}, {Topic: "t", Partitions: []int32{0}, Label: "b=1"}}},
-			"C0[t:0,1] C1[]", "[{t 0 pin no member that earlier pins name is label b=1}]"},
+			"C0[t:0,1] C1[]", "[{t 0 pin no member allowed by earlier pins matches label b=1}]"},
 		{"partitions of one number stay together", group("t:4 u:3", "C0: t u", "C1: t u"),
 			assign.Balanced{CoPartition: [][]string{{"u", "t"}}},
 			"C0[t:0,2 u:0,2] C1[t:1,3 u:1]", "[]"},
 		{"nobody subscribes to both", group("t:1 u:1", "C0: t", "C1: u"),
 			assign.Balanced{CoPartition: [][]string{{"t", "u"}}},
-			"C0[t:0] C1[u:0]", "[{t 0 coPartition no member that stays subscribes to all of [t u]} {u 0 coPartition no member that stays subscribes to all of [t u]}]"},
+			"C0[t:0] C1[u:0]", "[{t 0 coPartition no non-draining member subscribes to all of [t u]} {u 0 coPartition no non-draining member subscribes to all of [t u]}]"},
 		{"two pins that agree", labelled(group("t:2 u:2", "C0: t u", "C1: t u"), 1, "a", "1"),
 			assign.Balanced{CoPartition: [][]string{{"t", "u"}}, Pins: []assign.Pin{{Topic: "t", Label: "a=1"}, {Topic: "u", Label: "a=1"}, {Topic: "u", Partitions: []int32{0, 0}, Label: "a=1"}}},
 			"C0[] C1[t:0,1 u:0,1]", "[]"},
@@ -49,12 +49,12 @@ func TestConstraints(t *testing.T) {
 			g.Members[0].Draining = true
 			return g
 		}(), assign.Balanced{CoPartition: [][]string{{"t", "u"}}}, "C0[] C1[t:0,1] C2[u:0,1]",
-			"[{t 0 coPartition no member that stays subscribes to all of [t u]} {t 1 coPartition no member that stays subscribes to all of [t u]} {u 0 coPartition no member that stays subscribes to all of [t u]} {u 1 coPartition no member that stays subscribes to all of [t u]}]"},
+			"[{t 0 coPartition no non-draining member subscribes to all of [t u]} {t 1 coPartition no non-draining member subscribes to all of [t u]} {u 0 coPartition no non-draining member subscribes to all of [t u]} {u 1 coPartition no non-draining member subscribes to all of [t u]}]"},
 		{"all are draining", func() assign.Group {
 			g := group("t:1", "C0: t")
 			g.Members[0].Draining = true
 			return g
-		}(), assign.Balanced{}, "C0[t:0]", "[{t 0 draining every member that subscribes to it is draining}]"},
+		}(), assign.Balanced{}, "C0[t:0]", "[{t 0 draining all subscribers are draining}]"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			plan := mustAssign(t, test.balanced, test.group)

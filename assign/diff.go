@@ -5,16 +5,17 @@ import (
 	"slices"
 )
 
-// A Move is a partition that changes its member.
+// A Move is a change in the owner of a partition.
 type Move struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
-	From      string `json:"from,omitempty"` // empty if nobody had it
-	To        string `json:"to,omitempty"`   // empty if nobody gets it
+	From      string `json:"from,omitempty"` // empty if the partition had no owner
+	To        string `json:"to,omitempty"`   // empty if the partition becomes unassigned
 }
 
-// Diff returns the moves from one assignment to another, by topic and partition. To compare a
-// plan with what members own, call Diff(g.Ownership(), plan.Assignment).
+// Diff returns the moves between two assignments, sorted by topic and
+// partition. To compare a plan with current ownership, call Diff(g.Ownership(),
+// plan.Assignment).
 func Diff(before, after Assignment) []Move {
 	from, to := before.Owners(), after.Owners()
 	var moves []Move

@@ -1,31 +1,39 @@
-// Package assign decides which member of a consumer group consumes which partition.
+// Package assign computes partition assignments for Kafka consumer groups. It
+// provides the standard assignors ([Range], [RoundRobin], [Sticky],
+// [CooperativeSticky]), the load-aware [Balanced], [Rendezvous] and [Failover],
+// and [New] for writing your own.
 //
-// It is pure: no I/O, no clock, no goroutine, no state between calls. Input is a [Group], output
-// is a [Plan]. The caller fetches load, lag, racks and ownership and puts them into the Group, so
-// you can test an assignor with a table and run it offline.
+// An assignor takes a [Group] and returns a [Plan]. The package does no I/O,
+// reads no clock, starts no goroutines and keeps no state between calls. The
+// caller supplies load, lag, racks and ownership in the Group, so assignors can
+// be unit tested and run offline.
 //
-//	Group ──► Assignor.Assign ──► Plan (the target) ──► Withhold ──► Plan (what may be sent now)
+//	Group ──► Assignor.Assign ──► Plan (target) ──► Withhold ──► Plan (safe to send now)
 //	                                │
-//	                                ├─ Validate: does it follow the rules?
-//	                                ├─ Measure:  how even is it, and how much moves?
-//	                                └─ Diff:     what changes since the last plan?
+//	                                ├─ Validate: is the plan valid?
+//	                                ├─ Measure:  how balanced is it, and how much moves?
+//	                                └─ Diff:     which partitions change owner?
 //
-// # The contract of an assignor
+// # The assignor contract
 //
-// An [Assignor] returns the target: where every partition should end up. It gives each partition
-// of every subscribed topic to exactly one member that subscribes to the topic. It is
-// deterministic: the same Group gives the same Plan, in any order of members and topics.
+// An [Assignor] returns the target assignment: the final owner of every
+// partition. It must assign each partition of every subscribed topic to exactly
+// one subscriber. It must also be deterministic: the same Group produces the
+// same Plan, regardless of the order of members and topics.
 //
-// In a cooperative group (KIP-429), a partition may go to its new member only after the old one
-// has given it up. An assignor need not care: [Withhold] takes such partitions out of a target
-// and lists them in Plan.Withheld, with their owner and the reason. [Validate] counts them as
-// assigned.
+// In a cooperative group (KIP-429), a partition cannot go to its new owner
+// until the previous owner has revoked it. Assignors do not need to handle
+// this: [Withhold] removes such partitions from the target and lists them in
+// Plan.Withheld, with their owner and the reason. [Validate] counts withheld
+// partitions as assigned.
 //
-// # Bad input
+// # Invalid input
 //
-// Members claim what they own, and claims are often wrong: a topic was deleted, a member missed a
-// round, two members claim the same partition. [Group.Ownership] decides between them by the
-// rules of KIP-792. A claim that cannot hold is ignored and never makes Assign fail. Weights and
-// capacities come from the caller, so a mistake there is an error: [Group.Check] names each one
-// that is not a finite number of at least zero.
+// Members report the partitions that they own, and these claims are often
+// stale: a topic was deleted, a member missed a rebalance, or two members claim
+// the same partition. [Group.Ownership] resolves conflicts as specified in
+// KIP-792. Invalid claims are ignored and never make Assign fail.
+//
+// Weights and capacities come from the caller, so invalid values are errors:
+// [Group.Check] reports each value that is negative, infinite or NaN.
 package assign

@@ -164,7 +164,7 @@ func ExampleValidate() {
 		}
 	}
 	// Output:
-	// complete orders 1 - orders[1] is given to nobody
+	// complete orders 1 - orders[1] is unassigned
 }
 
 // The newer of two claims holds, and one for a topic that does not exist is dropped.

@@ -6,31 +6,32 @@ import (
 	"strconv"
 )
 
-// Failover is the assignor "failover": one member has everything, and the others stand by. The
-// member with the lowest priority number has all partitions while it is in the group. If it
-// leaves, the next one takes over, and gives everything back when the first one returns. If
-// that member does not subscribe to a topic, the topic goes to the next one that does. The zero
-// value is ready to use.
+// Failover is the "failover" assignor, for active/standby groups. The member
+// with the lowest priority number gets all partitions. If it leaves, the next
+// member takes over until it returns. Each topic goes to the first member in
+// that order that subscribes to it. The zero value is ready to use.
 //
-// The priority is a label of the member. Members without it, or whose label is not a number,
-// come last. Members of equal priority are ordered by instance, then by id, static ones first.
-// Draining members come after all others.
+// The priority is read from a member label. Members with a missing or
+// non-numeric label come last, followed only by draining members. Ties are
+// broken in favor of static members, then by instance ID, then by member ID.
 type Failover struct {
-	// ProtocolName replaces the name "failover".
+	// ProtocolName overrides the protocol name "failover".
 	ProtocolName string
 
-	// Label is the label that holds the priority, a whole number. The default is "priority".
+	// Label is the name of the label that holds the priority, an integer. The
+	// default is "priority".
 	Label string
 
-	// StayPut leaves a topic with its owner if a member of better priority comes, until the
-	// owner leaves or drains.
+	// StayPut disables failback: a topic stays with its owner until the owner
+	// leaves or drains, even if a preferred member joins.
 	StayPut bool
 }
 
 // Name returns the protocol name.
 func (f Failover) Name() string { return cmp.Or(f.ProtocolName, "failover") }
 
-// Assign returns the target for g. It returns an error if g fails [Group.Check].
+// Assign returns the target assignment for g. It returns an error if g fails
+// [Group.Check].
 func (f Failover) Assign(g Group) (Plan, error) {
 	if err := g.Check(); err != nil {
 		return Plan{}, err

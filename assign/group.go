@@ -8,18 +8,18 @@ import (
 	"slices"
 )
 
-// A Group is the whole problem that an [Assignor] solves: the members, and the
-// topics that at least one of them subscribes to. Members and Topics may be in any
-// order. Neither member ids nor topic names may repeat.
+// A Group is the input to an [Assignor]: the members, and the topics that at
+// least one of them subscribes to. Members and Topics may be in any order.
+// Member IDs and topic names must be unique.
 type Group struct {
 	Members []Member `json:"members"`
 	Topics  []Topic  `json:"topics"`
 }
 
-// A Member is what the leader knows about one member of the group.
+// A Member describes one member of the group, as seen by the leader.
 type Member struct {
-	// ID is the member id that the coordinator gave. It is unique in the group, and changes
-	// when the member joins as a new one.
+	// ID is the member ID assigned by the coordinator. It is unique in the
+	// group, and changes when the process joins as a new member.
 	ID string `json:"id"`
 
 	// Instance is the group.instance.id of a static member (KIP-345), which survives restarts.
@@ -32,55 +32,59 @@ type Member struct {
 	// Topics are the topics that the member subscribes to.
 	Topics []string `json:"topics"`
 
-	// Owned is what the member claims to own from an earlier round (KIP-429). The claim may be
-	// wrong; see [Group.Ownership].
+	// Owned lists the partitions that the member claims from an earlier
+	// rebalance (KIP-429). The claim may be stale; see [Group.Ownership].
 	Owned []TopicPartitions `json:"owned,omitempty"`
 
-	// Generation is the group's generation in which the member owned Owned (KIP-792). If it is
-	// 0 or less, it is not known, and any known generation takes precedence.
+	// Generation is the generation in which the member owned the partitions in
+	// Owned (KIP-792). Zero or less means unknown, and any known generation
+	// takes precedence.
 	Generation int32 `json:"generation,omitempty"`
 
-	// Capacity is how much load the member can take, relative to the others: 2 takes twice as
-	// much as 1. Zero means 1.
+	// Capacity is how much load the member can take, relative to the other
+	// members: capacity 2 takes twice the load of capacity 1. Zero means 1.
 	Capacity float64 `json:"capacity,omitempty"`
 
-	// MaxPartitions is how many partitions the member may have at most, and MaxWeight how much
-	// weight, in the unit of Topic.Weights. Zero means no ceiling. Only [Balanced] heeds them.
+	// MaxPartitions caps the number of partitions assigned to the member, and
+	// MaxWeight caps their total weight, in the unit of Topic.Weights. Zero
+	// means no cap. Only [Balanced] enforces caps.
 	MaxPartitions int32   `json:"maxPartitions,omitempty"`
 	MaxWeight     float64 `json:"maxWeight,omitempty"`
 
-	// Labels are facts about the member, set by whoever configured it.
+	// Labels are user-defined key-value pairs that describe the member.
 	Labels map[string]string `json:"labels,omitempty"`
 
-	// Draining says that the member is about to leave. Assignors that support it give the
-	// member nothing, as long as there is another subscriber.
+	// Draining indicates that the member is about to leave. Assignors that
+	// support draining assign it no partitions, as long as the topic has
+	// another subscriber.
 	Draining bool `json:"draining,omitempty"`
 
-	// Refused are partitions that the member must not have, in any order, for example because
-	// its handler hangs on them. [Balanced], [Sticky], [CooperativeSticky], [Rendezvous] and
-	// [Failover] give them to another subscriber, if one may have them.
+	// Refused lists, in any order, partitions that the member must not own, for
+	// example because its handler hangs on them. [Balanced], [Sticky],
+	// [CooperativeSticky], [Rendezvous] and [Failover] assign them to another
+	// eligible subscriber, if there is one.
 	Refused []TopicPartitions `json:"refused,omitempty"`
 }
 
-// A Topic is what the leader knows about one topic.
+// A Topic describes one topic, as seen by the leader.
 type Topic struct {
 	Name string `json:"name"`
 
-	// Partitions is the number of partitions, which are numbered from 0. Zero means that the
-	// topic does not exist or is not known. Then none of it is assigned.
+	// Partitions is the number of partitions, which are numbered from 0. Zero
+	// means that the topic is missing or unknown, and is not assigned.
 	Partitions int32 `json:"partitions"`
 
-	// Weights is the load of each partition, by index, in any unit (bytes per second, lag, …),
-	// at least 0. A partition beyond the end of the list weighs the median of the list, or 1 if
-	// the list is empty.
+	// Weights is the non-negative load of each partition, indexed by partition,
+	// in any unit, such as bytes per second or lag. Partitions past the end of
+	// the slice get its median, or 1 if it is empty.
 	Weights []float64 `json:"weights,omitempty"`
 
-	// Class names a group of topics, for example those of one tenant. Assignors that spread
-	// each topic evenly also spread each class evenly.
+	// Class names a set of topics, such as those of one tenant. Assignors that
+	// balance each topic also balance each class.
 	Class string `json:"class,omitempty"`
 
-	// Racks lists the racks of each partition's replicas, by partition, with the leader's
-	// first. The rack of a replica is "" if it is not known.
+	// Racks lists the racks of each partition's replicas, indexed by partition,
+	// with the leader's rack first. An unknown rack is "".
 	Racks [][]string `json:"racks,omitempty"`
 }
 
@@ -98,8 +102,8 @@ func (m *Member) EffectiveCapacity() float64 {
 	return m.Capacity
 }
 
-// EffectiveWeights returns the weight of every partition, by the rules of Topic.Weights. The
-// result has Partitions entries.
+// EffectiveWeights returns one weight per partition, with missing weights
+// filled in as described for Topic.Weights.
 func (t *Topic) EffectiveWeights() []float64 {
 	weights := make([]float64, max(t.Partitions, 0))
 	known := copy(weights, t.Weights)
@@ -126,10 +130,10 @@ func median(values []float64) float64 {
 	return low + (high-low)/2 // the sum of both could overflow
 }
 
-// Check returns an error if g cannot be planned: a member id or topic name is empty or repeats,
-// a weight, capacity or ceiling is negative, infinite or NaN, or a number of partitions is
-// negative. The error joins all that is wrong, and names each member or partition. All
-// assignors of this package call Check.
+// Check returns an error if g is invalid: a member ID or topic name is empty or
+// duplicated; a weight, capacity or cap is negative, infinite or NaN; or a
+// partition count is negative. The error joins all problems, and names the
+// member or partition of each. Every assignor in this package calls Check.
 func (g Group) Check() error {
 	var errs []error
 	members := make(map[string]bool, len(g.Members))
@@ -137,19 +141,19 @@ func (g Group) Check() error {
 		m := &g.Members[i]
 		switch {
 		case m.ID == "":
-			errs = append(errs, fmt.Errorf("member %d of the group has no id; give each member one", i))
+			errs = append(errs, fmt.Errorf("member %d has no id: set a unique id", i))
 		case members[m.ID]:
-			errs = append(errs, fmt.Errorf("member %q is in the group twice; list each member once", m.ID))
+			errs = append(errs, fmt.Errorf("duplicate member %q: list each member once", m.ID))
 		}
 		members[m.ID] = true
 		if !finite(m.Capacity) {
-			errs = append(errs, fmt.Errorf("member %q has capacity %v; give a finite number, 0 or more", m.ID, m.Capacity))
+			errs = append(errs, fmt.Errorf("member %q has capacity %v: use a finite, non-negative number", m.ID, m.Capacity))
 		}
 		if !finite(m.MaxWeight) {
-			errs = append(errs, fmt.Errorf("member %q has maxWeight %v; give a finite number, 0 for no ceiling", m.ID, m.MaxWeight))
+			errs = append(errs, fmt.Errorf("member %q has maxWeight %v: use a finite, positive number, or 0 for no limit", m.ID, m.MaxWeight))
 		}
 		if m.MaxPartitions < 0 {
-			errs = append(errs, fmt.Errorf("member %q has maxPartitions %d; give 0 for no ceiling, or more", m.ID, m.MaxPartitions))
+			errs = append(errs, fmt.Errorf("member %q has maxPartitions %d: use a positive number, or 0 for no limit", m.ID, m.MaxPartitions))
 		}
 	}
 	topics := make(map[string]bool, len(g.Topics))
@@ -157,17 +161,17 @@ func (g Group) Check() error {
 		t := &g.Topics[i]
 		switch {
 		case t.Name == "":
-			errs = append(errs, fmt.Errorf("topic %d of the group has no name; give each topic one", i))
+			errs = append(errs, fmt.Errorf("topic %d has no name: set a unique name", i))
 		case topics[t.Name]:
-			errs = append(errs, fmt.Errorf("topic %q is in the group twice; list each topic once", t.Name))
+			errs = append(errs, fmt.Errorf("duplicate topic %q: list each topic once", t.Name))
 		}
 		topics[t.Name] = true
 		if t.Partitions < 0 {
-			errs = append(errs, fmt.Errorf("topic %q has %d partitions; give 0 when their number is unknown", t.Name, t.Partitions))
+			errs = append(errs, fmt.Errorf("topic %q has %d partitions: use 0 if the count is unknown", t.Name, t.Partitions))
 		}
 		for p, w := range t.Weights {
 			if !finite(w) {
-				errs = append(errs, fmt.Errorf("partition %d of topic %q has weight %v; give a finite number, 0 or more", p, t.Name, w))
+				errs = append(errs, fmt.Errorf("partition %d of topic %q has weight %v: use a finite, non-negative number", p, t.Name, w))
 			}
 		}
 	}
@@ -176,7 +180,7 @@ func (g Group) Check() error {
 
 func finite(v float64) bool { return v >= 0 && !math.IsInf(v, 1) }
 
-// Clone returns a copy of g that shares no memory with it.
+// Clone returns a deep copy of g.
 func (g Group) Clone() Group {
 	members := slices.Clone(g.Members)
 	for i := range members {

@@ -102,10 +102,10 @@ func TestCheck(t *testing.T) {
 		{"no partitions", group("t0:0", "C0: t0"), nil},
 		{"zero weights and capacities", assign.Group{
 			Members: []assign.Member{{ID: "C0"}}, Topics: []assign.Topic{{Name: "t0", Partitions: 1, Weights: []float64{0}}}}, nil},
-		{"member without id", assign.Group{Members: []assign.Member{{ID: "C0"}, {}}}, []string{"member 1 of the group has no id"}},
-		{"repeated member", assign.Group{Members: []assign.Member{{ID: "C0"}, {ID: "C0"}}}, []string{`member "C0" is in the group twice`}},
-		{"topic without name", assign.Group{Topics: []assign.Topic{{Partitions: 1}}}, []string{"topic 0 of the group has no name"}},
-		{"repeated topic", group("t0:1 t0:2"), []string{`topic "t0" is in the group twice`}},
+		{"member without id", assign.Group{Members: []assign.Member{{ID: "C0"}, {}}}, []string{"member 1 has no id"}},
+		{"repeated member", assign.Group{Members: []assign.Member{{ID: "C0"}, {ID: "C0"}}}, []string{`duplicate member "C0"`}},
+		{"topic without name", assign.Group{Topics: []assign.Topic{{Partitions: 1}}}, []string{"topic 0 has no name"}},
+		{"repeated topic", group("t0:1 t0:2"), []string{`duplicate topic "t0"`}},
 		{"negative partitions", group("t0:-1"), []string{`topic "t0" has -1 partitions`}},
 		{"everything at once", assign.Group{
 			Members: []assign.Member{{ID: "C0", Capacity: -1}, {ID: "C1", Capacity: math.NaN()}, {ID: "C2", Capacity: math.Inf(1)}},
@@ -127,7 +127,7 @@ func TestCheck(t *testing.T) {
 				t.Fatalf("got %q, want %q", lines, test.want)
 			}
 			for i, want := range test.want {
-				if !strings.HasPrefix(lines[i], want+"; ") {
+				if !strings.HasPrefix(lines[i], want+": ") {
 					t.Errorf("line %d is %q, want %q and what to do", i, lines[i], want)
 				}
 			}

@@ -1,9 +1,10 @@
 package assign
 
-// Keep returns the plan that changes least. Every partition stays with its owner as long as the
-// owner subscribes to the topic. A partition without an owner goes to the subscriber with the
-// fewest partitions, the first one in the order of [Group.Ownership]. Keep works for every
-// Group and cannot fail, so use it as a fallback if another plan cannot be used.
+// Keep returns the plan with the fewest changes. Each partition stays with its
+// owner as long as the owner subscribes to the topic. Unowned partitions go to
+// the subscriber with the fewest partitions, with ties broken in the member
+// order of [Group.Ownership]. Keep accepts any Group and cannot fail, which
+// makes it a safe fallback.
 func Keep(g Group) Plan {
 	ix := newIndex(g)
 	return ix.plan(ix.keep())

@@ -1,14 +1,19 @@
 package assign
 
-// LimitMoves returns an assignor of the same name that approaches a's target with at most so
-// many moves in one plan, from the fullest members first. Later plans continue from there. If
-// a's target does not depend on what members own, as with [Range], it is reached after as many
-// plans as the moves need; until then, counts may be less even than before and after.
-// Partitions without an owner go where the target has them. Partitions whose owner drains, or
-// does not subscribe any more, move in any case and do not count.
+// LimitMoves wraps a so that each plan moves no more than most partitions
+// toward a's target, starting with the fullest members. Later rebalances
+// continue from there. The wrapper has the same name as a, and most must be at
+// least 1.
 //
-// most must be at least 1. [Balanced] has MaxMoves instead, which also heeds its constraints. A
-// plan of a that breaks the rules of the group ([Validate]) is returned unchanged.
+// If the target does not depend on current ownership, as with [Range], the
+// group reaches it once enough rebalances have made all the moves. Partition
+// counts can be less even in the meantime.
+//
+// Unowned partitions go directly to their target. So do partitions whose owner
+// is draining or no longer subscribed, and these moves do not count. If a
+// returns an invalid plan (see [Validate]), it is returned unchanged.
+//
+// With [Balanced], use MaxMoves instead, which also respects its constraints.
 func LimitMoves(a Assignor, most int) Assignor {
 	return New(a.Name(), func(g Group) (Plan, error) {
 		plan, err := a.Assign(g)

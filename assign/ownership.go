@@ -1,13 +1,16 @@
 package assign
 
-// Ownership returns who owns what when the round begins. These are the claims in Member.Owned,
-// without those that cannot hold. A claim holds if a subscribed topic has the partition, and no
-// other member claims it with a later generation (KIP-792). Of two claims in the same
-// generation, that of the first member holds: static members before dynamic ones, then by
-// instance, then by id. A member that no longer subscribes to a topic still owns what it claims
-// of it, until it gives that up.
+// Ownership returns the owner of each partition at the start of the rebalance:
+// the valid claims in Member.Owned.
 //
-// The result has an entry for every member, in the order of [Assignment].
+// A claim is valid if the partition exists in a subscribed topic, and no other
+// member claims it with a later generation (KIP-792). Within a generation the
+// first member wins, in this order: static members before dynamic members, then
+// by instance ID, then by member ID. A member that has unsubscribed from a
+// topic still owns the partitions that it claims, until it revokes them.
+//
+// The result has an entry for every member, sorted as described for
+// [Assignment].
 func (g Group) Ownership() Assignment {
 	ix := newIndex(g)
 	return ix.plan(ix.owned()).Assignment

@@ -6,42 +6,43 @@ import (
 	"slices"
 )
 
-// A Plan says which member gets which partitions.
+// A Plan assigns partitions to members.
 type Plan struct {
-	// Assignment is what each member gets.
+	// Assignment holds the partitions of each member.
 	Assignment Assignment `json:"assignment"`
 
-	// Withheld are partitions that have a member in the target but are given to nobody in this
-	// round; see [Withhold]. Assignors leave it empty.
+	// Withheld lists partitions that have an owner in the target but stay
+	// unassigned in this rebalance; see [Withhold]. Assignors leave it empty.
 	Withheld []Withheld `json:"withheld,omitempty"`
 
-	// Unmet are the constraints that could not be kept, one entry for each partition. These
-	// partitions are assigned all the same.
+	// Unmet lists the constraints that could not be satisfied, with one entry
+	// per partition. These partitions are still assigned.
 	Unmet []Unmet `json:"unmet,omitempty"`
 }
 
-// An Assignment maps member ids to partitions. Assignments from this package have an entry for
-// every member of the group, even if it gets nothing, with topics sorted by name and partitions
-// ascending. Other assignments may be in any order; [Assignment.Sort] sorts them.
+// An Assignment maps member IDs to partitions. Assignments returned by this
+// package have an entry for every member, even if it has no partitions, and are
+// sorted by topic name and partition. Other assignments may be in any order;
+// [Assignment.Sort] sorts them.
 type Assignment map[string][]TopicPartitions
 
-// Withheld is a partition that must wait until its owner gives it up.
+// Withheld is a partition that cannot be assigned until its current owner
+// revokes it.
 type Withheld struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 
-	// Member is the member that the partition is meant for.
+	// Member is the owner of the partition in the target assignment.
 	Member string `json:"member"`
 
-	// Owner is the member that still owns the partition, or empty if it is not known.
+	// Owner is the current owner, or empty if unknown.
 	Owner string `json:"owner,omitempty"`
 
-	// Reason is one sentence for people.
+	// Reason is a human-readable explanation.
 	Reason string `json:"reason"`
 }
 
-// NewPlan returns a plan in which every member of g has an entry and none has a
-// partition.
+// NewPlan returns a plan with an empty entry for every member of g.
 func NewPlan(g Group) Plan {
 	a := make(Assignment, len(g.Members))
 	for i := range g.Members {
@@ -50,8 +51,8 @@ func NewPlan(g Group) Plan {
 	return Plan{Assignment: a}
 }
 
-// Give adds a partition to a member. It does not check whether another member has the partition
-// or whether the member exists; [Validate] does.
+// Give assigns a partition to a member. It does not check that the member
+// exists or that the partition is unassigned; [Validate] does.
 func (p *Plan) Give(member, topic string, partition int32) {
 	if p.Assignment == nil {
 		p.Assignment = make(Assignment)
@@ -66,8 +67,8 @@ func (p *Plan) Give(member, topic string, partition int32) {
 	p.Assignment[member] = append(list, TopicPartitions{topic, []int32{partition}})
 }
 
-// Move gives a partition to the member, and takes it from all others and from Withheld. It does
-// so even if nobody had the partition.
+// Move assigns a partition to a member, and removes it from all other members
+// and from Withheld. The partition need not have been assigned before.
 func (p *Plan) Move(topic string, partition int32, member string) {
 	for id, list := range p.Assignment {
 		has := func(tp TopicPartitions) bool {
@@ -99,8 +100,9 @@ func (p *Plan) Move(topic string, partition int32, member string) {
 	p.Assignment[member] = sortTopicPartitions(p.Assignment[member])
 }
 
-// Owner returns the member that gets the partition, and false if there is none. It searches the
-// whole plan; use [Assignment.Owners] for many partitions.
+// Owner returns the member that the partition is assigned to, or false if it is
+// unassigned. It searches the whole plan; use [Assignment.Owners] to look up
+// many partitions.
 func (p Plan) Owner(topic string, partition int32) (member string, ok bool) {
 	for _, id := range p.Assignment.Members() {
 		for _, tp := range p.Assignment[id] {
@@ -112,16 +114,16 @@ func (p Plan) Owner(topic string, partition int32) (member string, ok bool) {
 	return "", false
 }
 
-// Clone returns a copy of p that shares no memory with it.
+// Clone returns a deep copy of p.
 func (p Plan) Clone() Plan {
 	return Plan{Assignment: p.Assignment.Clone(), Withheld: slices.Clone(p.Withheld), Unmet: slices.Clone(p.Unmet)}
 }
 
-// Members returns the member ids in a, sorted.
+// Members returns the member IDs in a, sorted.
 func (a Assignment) Members() []string { return slices.Sorted(maps.Keys(a)) }
 
-// Owners returns topic → partition → member. If a gives a partition to several members, the
-// first one by id is returned.
+// Owners returns a map from topic to partition to member ID. If a partition is
+// assigned to several members, the lowest ID is returned.
 func (a Assignment) Owners() map[string]map[int32]string {
 	owners := make(map[string]map[int32]string)
 	for _, id := range a.Members() {
@@ -141,7 +143,7 @@ func (a Assignment) Owners() map[string]map[int32]string {
 	return owners
 }
 
-// Count returns how many partitions the member gets.
+// Count returns the number of partitions assigned to the member.
 func (a Assignment) Count(member string) int {
 	n := 0
 	for _, tp := range a[member] {
@@ -150,15 +152,15 @@ func (a Assignment) Count(member string) int {
 	return n
 }
 
-// Sort sorts a in place: one entry for each topic, topics by name, partitions ascending. It
-// removes entries without partitions.
+// Sort sorts a in place by topic name and partition. It merges entries for the
+// same topic, and removes entries without partitions.
 func (a Assignment) Sort() {
 	for id, list := range a {
 		a[id] = sortTopicPartitions(list)
 	}
 }
 
-// Clone returns a copy of a that shares no memory with it.
+// Clone returns a deep copy of a.
 func (a Assignment) Clone() Assignment {
 	if a == nil {
 		return nil
@@ -192,8 +194,8 @@ func (a Assignment) Clone() Assignment {
 	return c
 }
 
-// Equal reports whether a and b give the same partitions to the same members, in any order.
-// Members without partitions do not count.
+// Equal reports whether a and b assign the same partitions to the same members.
+// It ignores order, and members without partitions.
 func (a Assignment) Equal(b Assignment) bool {
 	x, y := a.Clone(), b.Clone()
 	for _, c := range []Assignment{x, y} {

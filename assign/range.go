@@ -2,19 +2,21 @@ package assign
 
 import "slices"
 
-// Range returns the assignor "range". It cuts each topic by itself into runs of neighbouring
-// partitions, one run for each subscriber. If the number does not divide evenly, the first runs
-// are longer by one. In topics with the same subscribers and size, partitions with the same
-// number therefore go to the same member.
+// Range returns the "range" assignor. It splits each topic into contiguous
+// ranges of partitions, one per subscriber. If the count does not divide
+// evenly, the first members get one extra partition. Topics with the same
+// subscribers and partition count are therefore co-partitioned.
 //
-// If a topic has partitions without a replica in some rack of its subscribers, racks matter
-// (KIP-881): members first get partitions with a replica in their own rack, up to their even
-// share, and runs are cut from the rest. Topics with the same subscribers and size are matched
-// together, so that partitions with the same number still meet. Any replica in Topic.Racks
-// counts. A member without a rack matches every partition.
+// Range is rack-aware (KIP-881) for a topic in which some partition has no
+// replica in some subscriber's rack. Members then first get partitions with a
+// replica in their own rack, up to their even share, and the remainder is split
+// into ranges. Topics with the same subscribers and partition count are matched
+// together, so they stay co-partitioned. Any replica in Topic.Racks counts, and
+// a member without a rack matches every partition.
 //
-// It makes the same plans as org.apache.kafka.clients.consumer.RangeAssignor of Kafka 4.4. It
-// ignores what members own, weights, capacities and draining.
+// Range produces the same assignments as
+// org.apache.kafka.clients.consumer.RangeAssignor in Kafka 4.4. It ignores
+// current ownership, weights, capacities and draining.
 func Range() Assignor { return New("range", assignRange) }
 
 func assignRange(g Group) (Plan, error) {

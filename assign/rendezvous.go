@@ -8,39 +8,45 @@ import (
 	"slices"
 )
 
-// Rendezvous is the assignor "rendezvous". It places a partition by names alone, its own and
-// those of the members (highest random weight hashing, weighted by capacity), so that leaders
-// that know nothing of the past agree. If a member leaves, its partitions are spread over the
-// others. If one joins, it takes a share from each. A member with an instance id counts by
-// that, so the restart of a static member moves nothing. The zero value is ready to use.
+// Rendezvous is the "rendezvous" assignor. It uses rendezvous (highest random
+// weight) hashing, weighted by capacity. Placement depends on the names of
+// partitions and members and not on history, so every leader computes the same
+// assignment. The zero value is ready to use.
 //
-// Counts are even only by chance, unless Bound limits them: partitions beyond a member's bound
-// go to their next choice. It ignores what members own, weights and racks. A draining member
-// gets nothing, as long as there is another subscriber.
+// When a member leaves, its partitions are spread over the others. When a
+// member joins, it takes a share from each. Static members are hashed by
+// instance ID, so restarting one moves nothing.
+//
+// Hashing alone balances counts only approximately, so Bound caps each member:
+// excess partitions go to the member with the next highest hash. Rendezvous
+// ignores current ownership, weights and racks. A draining member gets no
+// partitions, as long as the topic has another subscriber.
 type Rendezvous struct {
-	// ProtocolName replaces the name "rendezvous".
+	// ProtocolName overrides the protocol name "rendezvous".
 	ProtocolName string
 
-	// Bound is how many partitions a member may have, as a multiple of its fair share by
-	// capacity, rounded up. 1 makes counts as even as possible; 1.25 allows a quarter more than
-	// the share. With a lower bound, more partitions move when members change. Zero means 1.25;
-	// values between 0 and 1 are an error. If subscriptions differ and no subscriber has room
-	// for a partition, it goes to its first choice.
+	// Bound caps a member's partition count, as a multiple of its fair share by
+	// capacity, rounded up. 1 makes counts as even as possible; 1.25 allows 25%
+	// more than the fair share. A lower bound moves more partitions when
+	// membership changes. Zero means 1.25; other values below 1 are an error.
+	// If subscriptions differ and no subscriber has room for a partition, it
+	// goes to the subscriber with the highest hash.
 	Bound float64
 }
 
 // Name returns the protocol name.
 func (r Rendezvous) Name() string { return cmp.Or(r.ProtocolName, "rendezvous") }
 
-// Assign returns the target for g. It returns an error if g fails [Group.Check] or the bound is
-// out of range. Its time grows with partitions × subscribers.
+// Assign returns the target assignment for g. It returns an error if g fails
+// [Group.Check] or Bound is out of range. Its running time is proportional to
+// partitions × subscribers.
 func (r Rendezvous) Assign(g Group) (Plan, error) {
 	bound := r.Bound
 	if bound == 0 {
 		bound = 1.25
 	}
 	if !finite(bound) || bound < 1 {
-		return Plan{}, fmt.Errorf("the bound of assignor %q is %v; give a number of at least 1, or 0 for the default", r.Name(), bound)
+		return Plan{}, fmt.Errorf("assignor %q has invalid Bound %v: use at least 1, or 0 for the default", r.Name(), bound)
 	}
 	if err := g.Check(); err != nil {
 		return Plan{}, err

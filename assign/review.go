@@ -2,10 +2,9 @@ package assign
 
 import "slices"
 
-// A Review validates, measures and withholds plans for one group. Its methods are
-// [Validate], [Measure] and [Withhold] for that group; only Assign and MeasureValid do more.
-// The group must not change while the Review is in use, and one goroutine may use it at a
-// time.
+// A Review runs [Validate], [Measure] and [Withhold] on several plans for one
+// group, without indexing the group each time. The group must not change while
+// the Review is in use. A Review is not safe for concurrent use.
 type Review struct {
 	group  Group
 	ix     *index
@@ -16,15 +15,15 @@ type Review struct {
 	withheld int
 }
 
-// NewReview returns a Review of plans for g. It keeps g.
+// NewReview returns a Review for g. It retains g.
 func NewReview(g Group) *Review {
 	ix := newIndex(g)
 	return &Review{group: g, ix: ix, owners: ix.owned()}
 }
 
-// Assign returns a's plan for the group, without topics of which a member gets no partition.
-// It returns a's error, or that of [Validate] if the plan breaks the rules. The caller owns the
-// plan, even if a changes its lists later.
+// Assign runs a on the group and returns the validated plan, with empty topic
+// entries removed. It returns a's error, or the error from [Validate] if the
+// plan is invalid. The plan is a copy that the caller owns.
 func (r *Review) Assign(a Assignor) (Plan, error) {
 	r.valid = nil
 	plan, err := a.Assign(r.group)
@@ -53,8 +52,9 @@ func (r *Review) Measure(plan Plan) Stats {
 	return r.ix.measure(r.ix.place(plan), r.owners, len(plan.Withheld))
 }
 
-// MeasureValid measures the plan that Validate checked last, as it was then. It returns false if
-// that plan broke the rules, or if there was none.
+// MeasureValid measures the plan most recently passed to Validate, as it was at
+// that time. It returns false if that plan was invalid, or if no plan has been
+// validated.
 func (r *Review) MeasureValid() (Stats, bool) {
 	if r.valid == nil {
 		return Stats{}, false
@@ -65,5 +65,5 @@ func (r *Review) MeasureValid() (Stats, bool) {
 // Withhold is [Withhold] for the group.
 func (r *Review) Withhold(target Plan) Plan { return r.ix.withhold(target, r.owners) }
 
-// WithholdValid is Withhold.
+// WithholdValid is equivalent to Withhold.
 func (r *Review) WithholdValid(target Plan) Plan { return r.Withhold(target) }

@@ -1,11 +1,12 @@
 package assign
 
-// RoundRobin returns the assignor "roundrobin". It deals out all partitions, by topic and
-// number, one at a time to the members in turn. A member that does not subscribe to the topic
-// is skipped.
+// RoundRobin returns the "roundrobin" assignor. It sorts all partitions by
+// topic and number, and assigns them to the members in turn, skipping members
+// that do not subscribe to the topic.
 //
-// It makes the same plans as org.apache.kafka.clients.consumer.RoundRobinAssignor of Kafka 4.4.
-// It ignores what members own, weights, capacities, racks and draining.
+// RoundRobin produces the same assignments as
+// org.apache.kafka.clients.consumer.RoundRobinAssignor in Kafka 4.4. It ignores
+// current ownership, weights, capacities, racks and draining.
 func RoundRobin() Assignor { return New("roundrobin", assignRoundRobin) }
 
 func assignRoundRobin(g Group) (Plan, error) {

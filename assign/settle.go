@@ -6,31 +6,33 @@ import (
 	"math"
 )
 
-// ErrUnsettled is returned by [Settle] if partitions are still withheld after the last round
-// that it may play.
+// ErrUnsettled is wrapped by the error that [Settle] returns if partitions are
+// still withheld when the rebalance limit is reached.
 var ErrUnsettled = errors.New("the group has not settled")
 
-// Settle plays the rounds of a cooperative group (KIP-429) until no partition is withheld. It
-// returns the plan of the last round and the number of rounds, which is 1 if nothing had to be
-// withheld. In each round, members get what [Withhold] leaves them, give up the rest, and claim
-// what they have in the next generation. No member joins or leaves.
+// Settle simulates the rebalances of a cooperative group (KIP-429) until no
+// partition is withheld. It returns the final plan and the number of
+// rebalances, which is 1 if nothing had to be withheld. In each rebalance,
+// members receive the result of [Withhold], revoke their other partitions, and
+// claim their new assignment in the next generation. Membership does not
+// change, and g is not modified.
 //
-// Settle calls a once. Like a leader of package member, it sends the same target again in a
-// round that only gives out what was withheld before. Therefore two rounds are enough for every
+// Settle calls a once and reuses the target in follow-up rebalances, as a
+// leader in package member does. Two rebalances are therefore enough for any
 // assignor that returns a target.
 //
-// limit is how many rounds to play at most; 0 or less means 10. If partitions are still
-// withheld then, Settle returns the plan of the last round with an error that wraps
-// [ErrUnsettled]. That always happens if the target itself withholds partitions. Settle also
-// returns an error if a does, or if a's plan breaks the rules of g (a [*PlanError]); rounds is
-// then 0. It does not modify g.
+// limit is the maximum number of rebalances; 0 or less means 10. If partitions
+// are still withheld at the limit, Settle returns the last plan and an error
+// that wraps [ErrUnsettled]. This always happens if the assignor itself
+// withholds partitions. If a fails or returns an invalid plan (a [*PlanError]),
+// Settle returns that error and rounds is 0.
 func Settle(g Group, a Assignor, limit int) (plan Plan, rounds int, err error) {
 	if limit <= 0 {
 		limit = 10
 	}
 	target, err := a.Assign(g)
 	if err != nil {
-		return Plan{}, 0, fmt.Errorf("assignor %q made no plan: %w", a.Name(), err)
+		return Plan{}, 0, fmt.Errorf("assignor %q failed: %w", a.Name(), err)
 	}
 	if err := Validate(g, target); err != nil {
 		return Plan{}, 0, fmt.Errorf("assignor %q: %w", a.Name(), err)
@@ -45,7 +47,7 @@ func Settle(g Group, a Assignor, limit int) (plan Plan, rounds int, err error) {
 		g = g.adopt(plan)
 	}
 	first := plan.Withheld[0]
-	return plan, rounds, fmt.Errorf("%w: %d partitions are withheld in round %d, such as %s[%d] from %s; allow more rounds, or look at an assignor that withholds by itself",
+	return plan, rounds, fmt.Errorf("%w: %d partitions are still withheld in rebalance %d, such as %s[%d] from %s; raise the limit, or check whether the assignor itself withholds partitions",
 		ErrUnsettled, len(plan.Withheld), rounds, first.Topic, first.Partition, first.Member)
 }
 

@@ -5,19 +5,21 @@ import (
 	"slices"
 )
 
-// Stats measures a plan against its group. A load is weight divided by the member's capacity: a
-// member of capacity 2 with weight 10 has load 5. Values too large for a float64 are
-// math.MaxFloat64, never infinite.
+// Stats describes the balance and cost of a plan. A member's load is its total
+// weight divided by its capacity: weight 10 on capacity 2 is a load of 5.
+// Values that overflow a float64 are math.MaxFloat64, never infinite.
 type Stats struct {
-	// Members is the number of members. Idle is how many of them get nothing.
+	// Members is the number of members, and Idle the number without partitions.
 	Members int `json:"members"`
 	Idle    int `json:"idle"`
 
-	// Partitions is how many partitions are placed, including the withheld ones.
+	// Partitions is the number of assigned partitions, including withheld
+	// partitions.
 	Partitions int `json:"partitions"`
 	Withheld   int `json:"withheld"`
 
-	// CountSpread is the difference between the most and the fewest partitions of any member.
+	// CountSpread is the difference between the highest and lowest partition
+	// count of any member.
 	CountSpread int `json:"countSpread"`
 
 	// TopicSpread is the largest CountSpread of any single topic, among its subscribers.
@@ -27,25 +29,31 @@ type Stats struct {
 	MaxLoad float64 `json:"maxLoad"`
 	MinLoad float64 `json:"minLoad"`
 
-	// LowerBound is a MaxLoad that no plan can go below, the largest of these:
-	// the total weight over the capacity of all members that subscribe to
-	// something; each partition's weight over the largest capacity of a
-	// subscriber; the load at which the members have room for the k heaviest
-	// partitions, if all weighed what the last of these does; and one at which
-	// a search found that the heaviest ones do not fit together.
+	// LowerBound is a lower bound on the MaxLoad of any plan. It is the largest
+	// of:
+	//
+	//   - the total weight divided by the total capacity of members with a
+	//     subscription;
+	//   - each partition's weight divided by the largest capacity among its
+	//     subscribers;
+	//   - the load needed to fit the k heaviest partitions, if each weighed as
+	//     much as the lightest of them;
+	//   - a load at which a search found that the heaviest partitions cannot be
+	//     packed.
 	LowerBound float64 `json:"lowerBound"`
 
-	// MovedPartitions is how many partitions leave their owner, and MovedWeight is their
-	// weight.
+	// MovedPartitions is the number of partitions that change owner, and
+	// MovedWeight is their total weight.
 	MovedPartitions int     `json:"movedPartitions"`
 	MovedWeight     float64 `json:"movedWeight"`
 
-	// RackLocal is how many partitions have a replica in the rack of their member.
+	// RackLocal is the number of partitions with a replica in their owner's
+	// rack.
 	RackLocal int `json:"rackLocal"`
 }
 
-// Measure returns the stats of a plan for g. A withheld partition counts for the member that
-// will get it. Measure ignores what breaks the rules of g (see [Validate]).
+// Measure returns the stats of a plan for g. A withheld partition counts toward
+// its future owner. Invalid entries (see [Validate]) are ignored.
 func Measure(g Group, plan Plan) Stats {
 	ix := newIndex(g)
 	return ix.measure(ix.place(plan), ix.owned(), len(plan.Withheld))

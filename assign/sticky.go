@@ -2,17 +2,20 @@ package assign
 
 import "slices"
 
-// Sticky returns the assignor "sticky" (KIP-54). Counts of partitions are as even as
-// subscriptions and refusals allow, and as many partitions as possible stay with their owner.
-// Both are exact, while Java's StickyAssignor only approximates them.
+// Sticky returns the "sticky" assignor (KIP-54). Partition counts are as even
+// as subscriptions and Member.Refused allow, and as few partitions as possible
+// change owner. Both results are optimal, whereas Java's StickyAssignor
+// approximates them.
 //
-// It ignores weights, capacities, ceilings and racks. Members that drain get nothing, if others can
-// take it. It is [Balanced] under the standard name, so that members with other clients can be in the
-// group.
+// Sticky ignores weights, capacities, caps and racks. A draining member gets no
+// partitions, as long as the topic has another subscriber. It uses the
+// algorithm of [Balanced] under the standard protocol name, so other Kafka
+// clients can join the group.
 func Sticky() Assignor { return sticky("sticky") }
 
-// CooperativeSticky returns the assignor "cooperative-sticky". It has the same target as
-// [Sticky], but partitions change hands by the cooperative protocol (KIP-429); see [Withhold].
+// CooperativeSticky returns the "cooperative-sticky" assignor. It computes the
+// same target as [Sticky], but moves partitions with the cooperative protocol
+// (KIP-429); see [Withhold].
 func CooperativeSticky() Assignor { return sticky("cooperative-sticky") }
 
 // sticky is the algorithm of Balanced under this name.

@@ -8,35 +8,38 @@ import (
 )
 
 // ErrInvalidPlan is wrapped by every [PlanError].
-var ErrInvalidPlan = errors.New("the plan breaks the rules of a group")
+var ErrInvalidPlan = errors.New("invalid plan")
 
 // A Rule names one of the rules that [Validate] checks.
 type Rule string
 
-// The rules of a group.
+// The rules that a valid plan satisfies.
 const (
-	// RuleMember: partitions go only to members of the group.
+	// RuleMember requires that partitions are assigned only to members of the
+	// group.
 	RuleMember Rule = "member"
-	// RulePartition: only partitions that exist are given out.
+	// RulePartition requires that every assigned partition exists.
 	RulePartition Rule = "partition"
-	// RuleSubscription: a partition goes to a member that subscribes to its topic.
+	// RuleSubscription requires that a partition's owner subscribes to its
+	// topic.
 	RuleSubscription Rule = "subscription"
-	// RuleOnce: no partition is given out twice.
+	// RuleOnce requires that no partition is assigned twice.
 	RuleOnce Rule = "once"
-	// RuleComplete: every partition of a subscribed topic is given out.
+	// RuleComplete requires that every partition of a subscribed topic is
+	// assigned.
 	RuleComplete Rule = "complete"
 )
 
-// A Violation is one place where a plan breaks a rule.
+// A Violation describes how one partition in a plan breaks a rule.
 type Violation struct {
 	Rule      Rule
-	Member    string // the member that gets the partition; empty for RuleComplete
+	Member    string // the member that the partition is assigned to; empty for RuleComplete
 	Topic     string
 	Partition int32
-	Detail    string // the violation in words
+	Detail    string // human-readable description
 }
 
-// A PlanError lists everything that is wrong with a plan.
+// A PlanError lists all violations in an invalid plan.
 type PlanError struct {
 	Violations []Violation // at least one; sorted by topic, partition and member
 }
@@ -47,17 +50,17 @@ func (e *PlanError) Error() string {
 	if n := len(e.Violations) - 1; n > 0 {
 		more = fmt.Sprintf(" (and %d more)", n)
 	}
-	return fmt.Sprintf("%s: %s%s; give each partition of a subscribed topic once, to a member that subscribes to it",
+	return fmt.Sprintf("%s: %s%s; assign each partition of a subscribed topic to exactly one subscriber",
 		ErrInvalidPlan, e.Violations[0].Detail, more)
 }
 
 // Unwrap returns [ErrInvalidPlan].
 func (e *PlanError) Unwrap() error { return ErrInvalidPlan }
 
-// Validate returns a [*PlanError] if plan breaks the rules of g: each partition of every
-// subscribed topic goes to exactly one member, which subscribes to the topic. A withheld
-// partition counts for the member that will get it. Members that the plan does not mention get
-// nothing.
+// Validate returns a [*PlanError] unless plan assigns each partition of every
+// subscribed topic in g to exactly one subscriber. A withheld partition counts
+// as assigned to its future owner. Members that are missing from the plan get
+// no partitions.
 func Validate(g Group, plan Plan) error {
 	_, err := newIndex(g).validate(g.Topics, plan)
 	return err
@@ -77,7 +80,7 @@ func (ix *index) validate(topics []Topic, plan Plan) (table, error) {
 	for t, topic := range v.ix.topics {
 		for p, m := range v.given[t] {
 			if m == unassigned {
-				v.add(RuleComplete, "", topic.Name, int32(p), "%s[%d] is given to nobody", topic.Name, p)
+				v.add(RuleComplete, "", topic.Name, int32(p), "%s[%d] is unassigned", topic.Name, p)
 			}
 		}
 	}
@@ -113,13 +116,13 @@ func (v *validation) give(id string, list ...TopicPartitions) {
 		for _, p := range list[i].Partitions {
 			switch {
 			case !isMember:
-				v.add(RuleMember, id, topic, p, "%s[%d] is given to %q, which is not a member of the group", topic, p, id)
+				v.add(RuleMember, id, topic, p, "%s[%d] is assigned to %q, which is not a member of the group", topic, p, id)
 				continue
 			case p < 0 || p >= size:
-				v.add(RulePartition, id, topic, p, "%s[%d] is given to %s and does not exist: the group knows %d partitions of the topic", topic, p, id, size)
+				v.add(RulePartition, id, topic, p, "%s[%d] is assigned to %s but does not exist: the topic has %d known partitions", topic, p, id, size)
 				continue
 			case !subscribes:
-				v.add(RuleSubscription, id, topic, p, "%s[%d] is given to %s, which does not subscribe to %s", topic, p, id, topic)
+				v.add(RuleSubscription, id, topic, p, "%s[%d] is assigned to %s, which does not subscribe to %s", topic, p, id, topic)
 				if !hasSubscriber {
 					continue
 				}
@@ -128,9 +131,9 @@ func (v *validation) give(id string, list ...TopicPartitions) {
 			case unassigned:
 				v.given[t][p] = int32(m)
 			case int32(m):
-				v.add(RuleOnce, id, topic, p, "%s[%d] is given to %s twice", topic, p, id)
+				v.add(RuleOnce, id, topic, p, "%s[%d] is assigned to %s twice", topic, p, id)
 			default:
-				v.add(RuleOnce, id, topic, p, "%s[%d] is given to both %s and %s", topic, p, v.ix.members[holder].ID, id)
+				v.add(RuleOnce, id, topic, p, "%s[%d] is assigned to both %s and %s", topic, p, v.ix.members[holder].ID, id)
 			}
 		}
 	}

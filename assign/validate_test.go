@@ -10,7 +10,7 @@ import (
 
 func TestValidate(t *testing.T) {
 	g := group("t:3 u:1 alone:2 none:0", "C0: t u none", "C1: t")
-	const rest = "; give each partition of a subscribed topic once, to a member that subscribes to it"
+	const rest = "; assign each partition of a subscribed topic to exactly one subscriber"
 	tests := []struct {
 		name     string
 		plan     string
@@ -23,36 +23,36 @@ func TestValidate(t *testing.T) {
 		{"in no order", "C0[u:0 t:2 t:0] C1[t:1]", nil, nil, ""},
 		{"withheld counts as given", "C0[u:0] C1[t:1,2]", []assign.Withheld{{Topic: "t", Partition: 0, Member: "C0"}}, nil, ""},
 		{"withheld and given", "C0[t:0 u:0] C1[t:1,2]", []assign.Withheld{{Topic: "t", Partition: 0, Member: "C1"}}, []assign.Rule{assign.RuleOnce},
-			"the plan breaks the rules of a group: t[0] is given to both C0 and C1" + rest},
+			"invalid plan: t[0] is assigned to both C0 and C1" + rest},
 		{"withheld for a stranger", "C0[u:0] C1[t:1,2]", []assign.Withheld{{Topic: "t", Partition: 0, Member: "C9"}}, []assign.Rule{assign.RuleComplete, assign.RuleMember},
-			"the plan breaks the rules of a group: t[0] is given to nobody (and 1 more)" + rest},
+			"invalid plan: t[0] is unassigned (and 1 more)" + rest},
 		{"a stranger", "C0[t:0,1,2 u:0] C9[alone:0]", nil, []assign.Rule{assign.RuleMember},
-			`the plan breaks the rules of a group: alone[0] is given to "C9", which is not a member of the group` + rest},
+			`invalid plan: alone[0] is assigned to "C9", which is not a member of the group` + rest},
 		{"no such partition", "C0[t:0,1,2,3 u:0]", nil, []assign.Rule{assign.RulePartition},
-			"the plan breaks the rules of a group: t[3] is given to C0 and does not exist: the group knows 3 partitions of the topic" + rest},
+			"invalid plan: t[3] is assigned to C0 but does not exist: the topic has 3 known partitions" + rest},
 		{"a negative partition", "C0[t:0,1,2,-1 u:0]", nil, []assign.Rule{assign.RulePartition},
-			"the plan breaks the rules of a group: t[-1] is given to C0 and does not exist: the group knows 3 partitions of the topic" + rest},
+			"invalid plan: t[-1] is assigned to C0 but does not exist: the topic has 3 known partitions" + rest},
 		{"no such topic", "C0[t:0,1,2 u:0 gone:0]", nil, []assign.Rule{assign.RulePartition},
-			"the plan breaks the rules of a group: gone[0] is given to C0 and does not exist: the group knows 0 partitions of the topic" + rest},
+			"invalid plan: gone[0] is assigned to C0 but does not exist: the topic has 0 known partitions" + rest},
 		{"not subscribed", "C0[t:0,1,2] C1[u:0]", nil, []assign.Rule{assign.RuleSubscription},
-			"the plan breaks the rules of a group: u[0] is given to C1, which does not subscribe to u" + rest},
+			"invalid plan: u[0] is assigned to C1, which does not subscribe to u" + rest},
 		{"nobody subscribes", "C0[t:0,1,2 u:0 alone:1]", nil, []assign.Rule{assign.RuleSubscription},
-			"the plan breaks the rules of a group: alone[1] is given to C0, which does not subscribe to alone" + rest},
+			"invalid plan: alone[1] is assigned to C0, which does not subscribe to alone" + rest},
 		{"twice to one member", "C0[t:0,1,2,1 u:0]", nil, []assign.Rule{assign.RuleOnce},
-			"the plan breaks the rules of a group: t[1] is given to C0 twice" + rest},
+			"invalid plan: t[1] is assigned to C0 twice" + rest},
 		{"to two members", "C0[t:0,1 u:0] C1[t:1,2]", nil, []assign.Rule{assign.RuleOnce},
-			"the plan breaks the rules of a group: t[1] is given to both C0 and C1" + rest},
+			"invalid plan: t[1] is assigned to both C0 and C1" + rest},
 		{"to nobody", "C0[t:0,2 u:0]", nil, []assign.Rule{assign.RuleComplete},
-			"the plan breaks the rules of a group: t[1] is given to nobody" + rest},
+			"invalid plan: t[1] is unassigned" + rest},
 		{"empty", "", nil, []assign.Rule{assign.RuleComplete, assign.RuleComplete, assign.RuleComplete, assign.RuleComplete},
-			"the plan breaks the rules of a group: t[0] is given to nobody (and 3 more)" + rest},
+			"invalid plan: t[0] is unassigned (and 3 more)" + rest},
 		{"everything at once", "C0[t:0,0,7] C1[u:0 t:0] C9[t:1]", nil, []assign.Rule{
 			assign.RuleOnce, assign.RuleOnce, // t[0], C0 and C1
 			assign.RuleComplete, assign.RuleMember, // t[1]
 			assign.RuleComplete,     // t[2]
 			assign.RulePartition,    // t[7]
 			assign.RuleSubscription, // u[0]
-		}, "the plan breaks the rules of a group: t[0] is given to C0 twice (and 6 more)" + rest},
+		}, "invalid plan: t[0] is assigned to C0 twice (and 6 more)" + rest},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

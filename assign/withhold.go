@@ -2,15 +2,18 @@ package assign
 
 import "slices"
 
-// Withhold turns a target into the plan that may be sent in this round of a cooperative group
-// (KIP-429). If a partition still has another owner, Withhold takes it out of the assignment
-// and lists it in Withheld, until the owner has given it up and joined again. The group has
-// settled when Withheld is empty.
+// Withhold converts a target assignment into the plan that is safe to send in
+// the current rebalance of a cooperative group (KIP-429). A partition that
+// another member still owns is moved from Assignment to Withheld; it can be
+// assigned once that member has revoked it and rejoined. The group has settled
+// when Withheld is empty.
 //
-// The owner is the member whose claim holds, see [Group.Ownership]. It keeps its partition if
-// the target says so, even if others claim it too. Partitions that g does not have are left as
-// they are. Withhold does not modify target, but the result may share lists with it, so clone a
-// list before you change it in place.
+// [Group.Ownership] determines the current owner. If the target leaves a
+// partition with that owner, it is not withheld, even if other members also
+// claim it. Partitions that are not in g are left unchanged.
+//
+// Withhold does not modify target, but the result may share slices with it, so
+// clone a slice before modifying it.
 func Withhold(g Group, target Plan) Plan {
 	ix := newIndex(g)
 	return ix.withhold(target, ix.owned())

@@ -98,10 +98,10 @@ func TestAReleasedPartitionMovesWithinTheConstraints(t *testing.T) {
 			to: map[string]string{"t": "b", "u": "b"},
 		},
 		"a pin to others":   {assignor: assign.Balanced{Pins: []assign.Pin{{Topic: "t", Partitions: []int32{0}, Instance: "c"}}}, to: map[string]string{"t": "c"}},
-		"a pin to it alone": {assignor: assign.Balanced{Pins: []assign.Pin{{Topic: "t", Partitions: []int32{0}, Instance: "a"}}}, to: map[string]string{"t": "a"}, unmet: "[{t 0 refused no member that may have it does not refuse it}]"},
+		"a pin to it alone": {assignor: assign.Balanced{Pins: []assign.Pin{{Topic: "t", Partitions: []int32{0}, Instance: "a"}}}, to: map[string]string{"t": "a"}, unmet: "[{t 0 refused every eligible member refuses it}]"},
 		"all refuse it": {
 			assignor: assign.Balanced{}, change: func(m []assign.Member) { m[1].Refused, m[2].Refused = m[0].Refused, m[0].Refused },
-			unmet: "[{t 0 refused no member that may have it does not refuse it}]",
+			unmet: "[{t 0 refused every eligible member refuses it}]",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -160,7 +160,7 @@ func TestEachFailureOfTheUsersCodeHasItsEvent(t *testing.T) {
 	}{
 		"assignor panics":  {HooksConfig{Protocols: []Protocol{{Assignor: assign.New("a", func(assign.Group) (assign.Plan, error) { panic("boom") })}}}, EventFallback, "the assignor panicked: boom"},
 		"assignor fails":   {HooksConfig{Protocols: []Protocol{{Assignor: assign.New("a", func(assign.Group) (assign.Plan, error) { return assign.Plan{}, errors.New("no") })}}}, EventFallback, `assignor "a" failed: no`},
-		"assignor forgets": {HooksConfig{Protocols: []Protocol{{Assignor: assign.New("a", func(assign.Group) (assign.Plan, error) { return assign.Plan{}, nil })}}}, EventFallback, "t[0] is given to nobody"},
+		"assignor forgets": {HooksConfig{Protocols: []Protocol{{Assignor: assign.New("a", func(assign.Group) (assign.Plan, error) { return assign.Plan{}, nil })}}}, EventFallback, "t[0] is unassigned"},
 		"assignor overdue": {HooksConfig{Protocols: []Protocol{{Assignor: assign.New("a", func(assign.Group) (assign.Plan, error) { time.Sleep(time.Hour); return assign.Plan{}, nil })}}}, EventFallback, "did not return within 15s"},
 		"weights panic":    {HooksConfig{Weights: func(context.Context, []assign.Topic) (map[string][]float64, error) { panic("boom") }}, EventFallback, "without weights: Weights panicked: boom"},
 		"weights overdue": {HooksConfig{Weights: func(ctx context.Context, _ []assign.Topic) (map[string][]float64, error) {
@@ -184,8 +184,8 @@ func TestEachFailureOfTheUsersCodeHasItsEvent(t *testing.T) {
 		"OnPlan invents a member": {HooksConfig{OnPlan: func(_ context.Context, r Round) (assign.Plan, error) {
 			r.Proposed.Move("t", 0, "nobody")
 			return r.Proposed, nil
-		}}, EventFallback, "OnPlan failed: the plan breaks the rules"},
-		"OnPlan has nil": {HooksConfig{OnPlan: func(context.Context, Round) (assign.Plan, error) { return assign.Plan{}, nil }}, EventFallback, "given to nobody"},
+		}}, EventFallback, "OnPlan failed: invalid plan"},
+		"OnPlan has nil": {HooksConfig{OnPlan: func(context.Context, Round) (assign.Plan, error) { return assign.Plan{}, nil }}, EventFallback, "is unassigned"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -1,8 +1,9 @@
-// Package offline puts problems of package assign, and what assignors make of them, into
-// JSON Lines: one problem a line in, one result a line out, so that plans can be made,
-// compared and kept without a cluster. "groupctl plan --input" is [Solver.Run] on files.
+// Package offline runs the assignors of package assign on JSON Lines input, so
+// that plans can be computed, compared and stored without a cluster. Each input
+// line is a problem, and produces one result line. "groupctl plan --input"
+// calls [Solver.Run] on files.
 //
-// A problem:
+// A problem, shown here on several lines:
 //
 //	{"id":"x",
 //	 "topics":[{"name":"t","partitions":3,"weights":[1,2.5,0],"class":"c",
@@ -15,17 +16,18 @@
 //	            "coPartition":[["t","u"]],
 //	            "pins":[{"topic":"t","partitions":[0],"instance":"i1"}]}}
 //
-// Required are "id", a topic's "name" and "partitions", a member's "id" and "topics". The
-// rest means what the fields of [assign.Group] and [Options] mean. A field that is not
-// known, is given twice or has the wrong type is an error, and so is anything behind the
-// object; names are case-sensitive. null stands for what is not known: a field that may be
-// left out, a topic's partitions, the weight of a partition, the rack of a replica.
+// The required fields are "id", each topic's "name" and "partitions", and each
+// member's "id" and "topics". The other fields correspond to those of
+// [assign.Group] and [Options]. Field names are case-sensitive. Unknown fields,
+// duplicate fields, wrong types and trailing data are errors. null means
+// unknown, and is accepted for any optional field, a topic's partition count, a
+// partition's weight and a replica's rack.
 //
-// A result, or what is wrong with the line:
+// The output is a result, or an error for an invalid line:
 //
 //	{"id":"x","results":{"balanced":{"assignment":{…},"stats":{…},"unmet":[]}}}
-//	{"id":"x","error":"members[0].capacity is \"2\"; give a number"}
+//	{"id":"x","error":"members[0].capacity is \"2\"; use a number"}
 //
-// The package does no I/O but through the reader and writer that it is given, and takes
-// nothing from the world but the time that a plan takes.
+// The package does I/O only through the reader and writer passed to it. Results
+// are deterministic, except for the elapsed time.
 package offline

@@ -18,8 +18,8 @@ func ExampleSolver_Run() {
 	counts, err := offline.Solver{}.Run(context.Background(), strings.NewReader(problems), os.Stdout)
 	fmt.Printf("%+v %v\n", counts, err)
 	// Output:
-	// {"id":"1","error":"the assignor \"best\" is not known; name one of balanced, cooperative-sticky, failover, keep, range, rendezvous, roundrobin, sticky"}
-	// {"id":"2","error":"topics[0].partitions is \"2\"; give a whole number that an int32 can hold"}
+	// {"id":"1","error":"unknown assignor \"best\": use one of balanced, cooperative-sticky, failover, keep, range, rendezvous, roundrobin, sticky"}
+	// {"id":"2","error":"topics[0].partitions is \"2\"; use an integer within int32 range"}
 	// {Problems:2 Failed:2} <nil>
 }
 

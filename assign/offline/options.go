@@ -9,30 +9,32 @@ import (
 	"github.com/groupkit/groupkit/assign"
 )
 
-// Options say what "balanced" is to heed. Start from [DefaultOptions].
+// Options configure the "balanced" assignor. Start from [DefaultOptions].
 type Options struct {
-	// PerTopic evens each topic, and each class of topics, by itself.
+	// PerTopic balances each topic and each topic class individually.
 	PerTopic bool
 
-	// Racks seeks partitions whose leader is in the rack of their member, and
-	// FollowerFetching those with any replica there (KIP-392).
+	// Racks prefers members in the rack of the partition leader. With
+	// FollowerFetching, the rack of any replica counts (KIP-392).
 	Racks            bool
 	FollowerFetching bool
 
-	// Tolerance is how far a load may be from its fair share, as a fraction of
-	// it, before partitions move; 0 is exact, unlike in [assign.Balanced].
+	// Tolerance is how far a member's load may deviate from its fair share, as
+	// a fraction of that share, before partitions move. Unlike in
+	// [assign.Balanced], 0 means exact.
 	Tolerance float64
 
-	// MaxMoves caps how many partitions leave their owner; 0 means no cap.
+	// MaxMoves limits how many partitions change owner; 0 means no limit.
 	MaxMoves int
 
-	// CoPartition and Pins are those of assign.Balanced.
+	// CoPartition and Pins are as in [assign.Balanced].
 	CoPartition [][]string
 	Pins        []assign.Pin
 }
 
-// DefaultOptions are the options of a problem that names none: each topic even, racks
-// heeded, a tolerance of 0.05, and no cap, groups or pins.
+// DefaultOptions returns the options used when a problem sets none: per-topic
+// balancing, rack awareness, a tolerance of 0.05, and no move limit,
+// co-partitioning or pins.
 func DefaultOptions() Options {
 	return Options{PerTopic: true, Racks: true, Tolerance: assign.DefaultTolerance}
 }
@@ -59,8 +61,8 @@ func builders() map[string]func(Options) assign.Assignor {
 	}
 }
 
-// Assignors returns the names that [Build] knows, sorted. "keep" is [assign.Keep]: what
-// moving nothing would cost.
+// Assignors returns the names that [Build] accepts, sorted. "keep" is
+// [assign.Keep], a baseline that moves nothing.
 func Assignors() []string {
 	known := builders()
 	names := make([]string, 0, len(known))
@@ -71,20 +73,20 @@ func Assignors() []string {
 	return names
 }
 
-// Build makes the assignor of that name. The options are for "balanced" and are checked for
-// all. It fails where the name is not among [Assignors], where the tolerance is not a
-// finite number of at least 0, where the cap is negative, and where a pin does not say
-// what is pinned where.
+// Build returns the named assignor. The options apply only to "balanced", but
+// are always validated. Build returns an error if the name is not in
+// [Assignors], Tolerance is negative or not finite, MaxMoves is negative, or a
+// pin is invalid.
 func Build(name string, o Options) (assign.Assignor, error) {
 	build, known := builders()[name]
 	if !known {
-		return nil, fmt.Errorf("the assignor %q is not known; name one of %s", name, strings.Join(Assignors(), ", "))
+		return nil, fmt.Errorf("unknown assignor %q: use one of %s", name, strings.Join(Assignors(), ", "))
 	}
 	if !(o.Tolerance >= 0) || math.IsInf(o.Tolerance, 1) {
-		return nil, fmt.Errorf("the tolerance is %v; give a finite number, 0 or more", o.Tolerance)
+		return nil, fmt.Errorf("the tolerance is %v; use a finite, non-negative number", o.Tolerance)
 	}
 	if o.MaxMoves < 0 {
-		return nil, fmt.Errorf("maxMoves is %d; give 1 or more, or leave it out for no cap", o.MaxMoves)
+		return nil, fmt.Errorf("maxMoves is %d; use 1 or more, or omit it for no limit", o.MaxMoves)
 	}
 	if _, err := o.balanced().Assign(assign.Group{}); err != nil {
 		return nil, err

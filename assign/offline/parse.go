@@ -10,12 +10,12 @@ import (
 	"github.com/groupkit/groupkit/assign"
 )
 
-// Parse reads one line of input. The error, one sentence, names the field that is wrong
-// and what to give, or the offset in bytes at which the line is not JSON. What a group
-// itself has to keep is checked too, by [Problem.Check].
+// Parse parses one input line and validates it with [Problem.Check]. The error
+// is a single line that names the invalid field and the expected value, or the
+// byte offset of a JSON syntax error.
 func Parse(line []byte) (Problem, error) {
 	if !utf8.Valid(line) {
-		return Problem{}, errors.New("the line is not valid UTF-8; encode it anew")
+		return Problem{}, errors.New("the line is not valid UTF-8; convert it to UTF-8")
 	}
 	var raw json.RawMessage
 	if err := json.Unmarshal(line, &raw); err != nil {
@@ -147,7 +147,7 @@ func (r *reader) options() Options {
 		{"maxMoves", false, func() {
 			// 0 could be taken for no moves at all, which no cap gives.
 			if o.MaxMoves = int(r.int32()); o.MaxMoves == 0 {
-				r.fail("is 0; give 1 or more, or leave it out for no cap")
+				r.fail("is 0; use 1 or more, or omit it for no limit")
 			}
 		}},
 		{"coPartition", false, func() { o.CoPartition = list(r, func() []string { return list(r, r.string) }) }},
@@ -162,7 +162,7 @@ func (r *reader) pin() assign.Pin {
 		{"topic", true, func() { p.Topic = r.string() }},
 		{"partitions", false, func() {
 			if p.Partitions = list(r, r.int32); len(p.Partitions) == 0 {
-				r.fail("is empty; name partitions, or leave it out for all of the topic")
+				r.fail("is empty; list partitions, or omit it to pin the whole topic")
 			}
 		}},
 		{"instance", false, func() { p.Instance = r.string() }},

@@ -8,34 +8,33 @@ import (
 	"github.com/groupkit/groupkit/assign"
 )
 
-// A Problem is one line of input: a group, and who shall plan for it.
+// A Problem is one input line: a group, and the assignors to run on it.
 type Problem struct {
-	// ID is repeated in the result, so that lines can be told apart. It need
-	// not be unique.
+	// ID is copied to the result to identify the line. It need not be unique.
 	ID string
 
-	// Group is the group to plan for. As anywhere, its claims may be wrong
-	// and its members may subscribe to topics that it does not have.
+	// Group is the input to the assignors. Its ownership claims may be stale,
+	// and its members may subscribe to topics that it does not list.
 	Group assign.Group
 
-	// Assignors are names out of [Assignors]; nil means "balanced".
+	// Assignors lists names from [Assignors]; nil means "balanced".
 	Assignors []string
 
-	// Options are for "balanced".
+	// Options configure the "balanced" assignor.
 	Options Options
 }
 
-// Limits of one problem, so that a short line cannot ask for all memory.
+// Size limits per problem, so that a short input line cannot exhaust memory.
 const (
-	// MaxPartitions is how many partitions all topics of a problem may have together.
+	// MaxPartitions limits the total number of partitions across all topics.
 	MaxPartitions = 10_000_000
-	// MaxPairs is how many pairs of a member and a topic a problem may have,
-	// subscribed or not.
+	// MaxPairs limits members × topics, regardless of subscriptions.
 	MaxPairs = 100_000_000
 )
 
-// Check reports what makes p no problem to solve, all of it, joined: what
-// [assign.Group.Check] and [Build] report, no assignor, and a size beyond the limits.
+// Check returns an error if p is invalid. It joins the errors from
+// [assign.Group.Check] and [Build] with those for an empty assignor list and an
+// exceeded size limit.
 func (p Problem) Check() error {
 	errs := []error{p.Group.Check()}
 	partitions := int64(0)
@@ -43,13 +42,13 @@ func (p Problem) Check() error {
 		partitions += int64(p.Group.Topics[i].Partitions)
 	}
 	if partitions > MaxPartitions {
-		errs = append(errs, fmt.Errorf("the topics have %d partitions together and may have %d; plan for fewer topics at a time", partitions, MaxPartitions))
+		errs = append(errs, fmt.Errorf("the topics have %d partitions in total, above the limit of %d; plan for fewer topics at a time", partitions, MaxPartitions))
 	}
 	if pairs := int64(len(p.Group.Topics)) * int64(len(p.Group.Members)); pairs > MaxPairs {
-		errs = append(errs, fmt.Errorf("%d members and %d topics make %d pairs and may make %d; plan for fewer topics at a time", len(p.Group.Members), len(p.Group.Topics), pairs, MaxPairs))
+		errs = append(errs, fmt.Errorf("%d members and %d topics make %d pairs, above the limit of %d; plan for fewer topics at a time", len(p.Group.Members), len(p.Group.Topics), pairs, MaxPairs))
 	}
 	if p.Assignors != nil && len(p.Assignors) == 0 {
-		errs = append(errs, errors.New("assignors is empty; name at least one, or leave it out for balanced"))
+		errs = append(errs, errors.New("assignors is empty; list at least one, or omit it to use balanced"))
 	}
 	for _, name := range p.assignors() {
 		if _, err := Build(name, p.Options); err != nil {
@@ -67,8 +66,8 @@ func (p Problem) assignors() []string {
 	return p.Assignors
 }
 
-// MarshalJSON writes p as a line of input, without the line's end. Options at their
-// defaults are left out.
+// MarshalJSON encodes p as an input line, without a trailing newline. Options
+// with default values are omitted.
 func (p Problem) MarshalJSON() ([]byte, error) {
 	line := struct {
 		ID        string          `json:"id"`
@@ -89,7 +88,7 @@ func (p Problem) MarshalJSON() ([]byte, error) {
 	return json.Marshal(line)
 }
 
-// UnmarshalJSON reads what [Parse] reads.
+// UnmarshalJSON decodes the format that [Parse] accepts.
 func (p *Problem) UnmarshalJSON(line []byte) error {
 	parsed, err := Parse(line)
 	if err == nil {

@@ -62,7 +62,7 @@ func (r *reader) fail(format string, args ...any) {
 // want fails with the value that is next.
 func (r *reader) want(what string) {
 	if r.err == nil {
-		r.fail("is %s; give %s", excerpt(r.value()), what)
+		r.fail("is %s; use %s", excerpt(r.value()), what)
 	}
 }
 
@@ -164,9 +164,9 @@ func (r *reader) object(fields []field) {
 			for i, f := range fields {
 				names[i] = f.name
 			}
-			r.fail("has the field %s, which is not known; the fields are %s", excerpt([]byte(mustQuote(key))), strings.Join(names, ", "))
+			r.fail("has unknown field %s; valid fields are %s", excerpt([]byte(mustQuote(key))), strings.Join(names, ", "))
 		case given&(1<<i) != 0:
-			r.fail("has the field %q twice; give it once", key)
+			r.fail("has the field %q twice; remove one", key)
 		case r.null():
 			given |= 1 << i
 			if key == "partitions" {
@@ -182,7 +182,7 @@ func (r *reader) object(fields []field) {
 	r.at++
 	for i, f := range fields {
 		if f.required && filled&(1<<i) == 0 {
-			r.fail("has no %q; give one", f.name)
+			r.fail("has no %q; the field is required", f.name)
 			return
 		}
 	}
@@ -286,7 +286,7 @@ func (r *reader) string() string {
 	decoded := string(text)
 	if strings.Contains(decoded, `\`) {
 		if err := json.Unmarshal(raw, &decoded); err != nil {
-			r.fail("is no string: %v", err)
+			r.fail("is not a valid string: %v", err)
 		}
 	}
 	r.strings[string(text)] = decoded
@@ -305,7 +305,7 @@ func (r *reader) number() float64 {
 	n, err := strconv.ParseFloat(string(r.value()), 64)
 	if err != nil {
 		r.at = start
-		r.want("a number that a float64 can hold")
+		r.want("a number within float64 range")
 	}
 	return n
 }
@@ -319,7 +319,7 @@ func (r *reader) int32() int32 {
 	n, err := strconv.ParseInt(string(r.value()), 10, 32)
 	if err != nil {
 		r.at = start
-		r.want("a whole number that an int32 can hold")
+		r.want("an integer within int32 range")
 	}
 	return int32(n)
 }
@@ -359,7 +359,7 @@ func (r *reader) labels() map[string]string {
 		r.next()
 		r.at++ // the colon
 		if _, twice := labels[key]; twice {
-			r.fail("has the label %q twice; give it once", key)
+			r.fail("has the label %q twice; remove one", key)
 			break
 		}
 		r.path = append(r.path, step{field: strconv.Quote(key)})

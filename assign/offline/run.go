@@ -10,19 +10,21 @@ import (
 	"io"
 )
 
-// MaxLine is how long a line may be, in bytes, without its end.
+// MaxLine is the maximum length of an input line in bytes, excluding the
+// newline.
 const MaxLine = 512 << 20
 
-// Counts say how many problems were read, and of how many a result is an error.
+// Counts holds the number of problems read, and how many of them produced an
+// error.
 type Counts struct{ Problems, Failed int }
 
-// Run reads problems from r, one a line, and writes one result a line to w, in the order of
-// the problems and each as soon as it is known. A line that is wrong gets a result that
-// says so, and the rest goes on; a line longer than [MaxLine] is wrong. Lines of nothing
-// but white space are passed over. The last line need not end.
+// Run reads one problem per line from r, and writes one result per line to w,
+// in input order and as soon as each is ready. An invalid line, including one
+// longer than [MaxLine], produces an error result and processing continues.
+// Blank lines are skipped, and the final newline is optional.
 //
-// It returns early when ctx ends, which is looked at between lines, or when reading or
-// writing fails, with the error of that.
+// Run returns an error early if reading or writing fails, or if ctx is
+// canceled. It checks ctx between lines.
 func (s Solver) Run(ctx context.Context, r io.Reader, w io.Writer) (Counts, error) {
 	var counts Counts
 	in, out := lines{r: bufio.NewReaderSize(r, 1<<16), max: MaxLine}, bufio.NewWriterSize(w, 1<<16)

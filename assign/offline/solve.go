@@ -8,39 +8,40 @@ import (
 	"github.com/groupkit/groupkit/assign"
 )
 
-// Stats are the stats of a plan, and what it took to make.
+// Stats holds the stats of a plan and the time taken to compute it.
 type Stats struct {
-	// ElapsedNs is how long the assignor took, in nanoseconds; reading,
-	// checking and measuring are not in it.
+	// ElapsedNs is the assignor's running time in nanoseconds, excluding
+	// parsing, validation and measurement.
 	ElapsedNs int64 `json:"elapsedNs"`
 	assign.Stats
 }
 
-// An Outcome is what one assignor made of a problem.
+// An Outcome is the result of one assignor for a problem.
 type Outcome struct {
-	// Assignment is the target: where every partition should end up, which is
-	// what an eager group gets at once.
+	// Assignment is the target assignment, which an eager group reaches in one
+	// rebalance.
 	Assignment assign.Assignment `json:"assignment"`
 	Stats      Stats             `json:"stats"`
 
-	// Unmet are the constraints that could not be kept; never nil.
+	// Unmet lists the constraints that could not be satisfied. It is never nil.
 	Unmet []assign.Unmet `json:"unmet"`
 
-	// Settled is what a cooperative group has after Rounds rounds, see
-	// [assign.Settle]; nil and 0 unless Solver.Settle is set.
+	// Settled is the assignment of a cooperative group after Rounds rebalances;
+	// see [assign.Settle]. Both fields are zero unless Solver.Settle is set.
 	Settled assign.Assignment `json:"settled,omitzero"`
 	Rounds  int               `json:"rounds,omitempty"`
 }
 
-// A Result is one line of output: of Results, by assignor, and Err one is nil.
+// A Result is one output line. It has either Results, keyed by assignor name,
+// or Err.
 type Result struct {
-	ID      *string // nil where it could not be read
+	ID      *string // nil if the ID could not be parsed
 	Results map[string]Outcome
 	Err     error
 }
 
-// MarshalJSON writes the result as a line, without the line's end. Maps are sorted, so
-// that the same result gives the same bytes, but for the time taken.
+// MarshalJSON encodes r as an output line, without a trailing newline. Map keys
+// are sorted, so the output is deterministic except for the elapsed time.
 func (r Result) MarshalJSON() ([]byte, error) { return json.Marshal(r.line()) }
 
 func (r Result) line() any {
@@ -56,16 +57,16 @@ func (r Result) line() any {
 	}{r.ID, r.Results}
 }
 
-// A Solver makes results of problems. The zero value is ready to use, by any number of
-// goroutines at once.
+// A Solver runs assignors on problems. The zero value is ready to use, and is
+// safe for concurrent use.
 type Solver struct {
-	// Settle plays the rounds of a cooperative group too.
+	// Settle also simulates the rebalances of a cooperative group.
 	Settle bool
 }
 
-// Solve asks every assignor that p names, once each, on the goroutine of the caller. Every
-// plan was held to the rules of the group ([assign.Validate]). It fails when p does not
-// pass its Check, and when an assignor fails or panics, as a whole.
+// Solve runs each assignor that p lists once, on the calling goroutine, and
+// checks each plan with [assign.Validate]. The whole call fails if p fails
+// [Problem.Check], or if any assignor fails or panics.
 func (s Solver) Solve(p Problem) (map[string]Outcome, error) {
 	if err := p.Check(); err != nil {
 		return nil, oneLine(err)
@@ -99,7 +100,7 @@ func (s Solver) ask(name string, p Problem) (Outcome, error) {
 func (s Solver) plan(a assign.Assignor, g assign.Group) (outcome Outcome, err error) {
 	defer func() {
 		if v := recover(); v != nil {
-			err = fmt.Errorf("it panicked: %v", v)
+			err = fmt.Errorf("panic: %v", v)
 		}
 	}()
 	start := time.Now()

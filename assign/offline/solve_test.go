@@ -119,7 +119,7 @@ func TestEveryAssignorHasItsName(t *testing.T) {
 func TestAPanicIsTheErrorOfItsLine(t *testing.T) {
 	g := assign.Group{Members: []assign.Member{{ID: "a", Topics: []string{"t"}}}, Topics: []assign.Topic{{Name: "t", Partitions: 1}}}
 	bad := assign.New("bad", func(assign.Group) (assign.Plan, error) { panic("no") })
-	if _, err := (Solver{}).plan(bad, g); err == nil || err.Error() != "it panicked: no" {
+	if _, err := (Solver{}).plan(bad, g); err == nil || err.Error() != "panic: no" {
 		t.Errorf("%v", err)
 	}
 	invalid := assign.New("invalid", func(assign.Group) (assign.Plan, error) { return assign.Plan{}, nil })

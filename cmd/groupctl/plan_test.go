@@ -69,7 +69,7 @@ func TestPlanUsage(t *testing.T) {
 		{"plan --input f --pin x", "--pin is for a live group"},
 		{"plan --input f -o yaml", `"yaml"`},
 		{"plan -b x:1 g --weights size", `no weights "size"`},
-		{"plan -b x:1 g --assignor best", `"best" is not known; name one of balanced`},
+		{"plan -b x:1 g --assignor best", `unknown assignor "best": use one of balanced`},
 		{"plan -b x:1 g --max-moves 0", "--max-moves is 0"},
 		{"plan -b x:1 g --max-moves -1", "--max-moves is -1"},
 		{"plan -b x:1 g --tolerance -1", "the tolerance is -1"},
@@ -242,7 +242,7 @@ func TestPlanOfALiveGroup(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "plan.svg")
 			got := fake.run(t, "plan", "workers", "--add-members", "1", "--settle", "--assignor", "balanced", "--assignor", "failover",
 				"--pin", "orders:0=instance:gone", "--svg", file)
-			for _, want := range []string{"workers  classic  Stable", "AFTER BALANCED", "AFTER FAILOVER", "████", "joins", "ROUNDS", "orders-1", "one   new-1", "no member that may have it"} {
+			for _, want := range []string{"workers  classic  Stable", "AFTER BALANCED", "AFTER FAILOVER", "████", "joins", "ROUNDS", "orders-1", "one   new-1", "no eligible member"} {
 				if !strings.Contains(got.stdout, want) {
 					t.Errorf("no %q in\n%s", want, got.stdout)
 				}
