@@ -146,8 +146,7 @@ type PartitionStatus struct {
 
 	// Blocked is why the partition makes no progress, BlockedSince when that began, and Err has the
 	// details. All are zero if it makes progress or has nothing to do. Errors are reported at once, and
-	// waiting for a broker within about 30 s. None of this requires Config.StallTimeout, except
-	// BlockedByStall.
+	// waiting for a broker within about 30 s. None of this requires Config.StallTimeout.
 	Blocked      Blocker
 	BlockedSince time.Time
 	Err          error

@@ -117,6 +117,11 @@ func (p *partition) judgeLocked(now time.Time, f progressFacts, limits progressL
 		if l.stalled != nil && f.stalled.err == nil {
 			f.stalled, f.stallWrite = setback{l.stalled, l.progress}, !errors.Is(l.stalled, ErrStalled)
 		}
+		if c := l.call; c != nil && (f.call.began.IsZero() || c.began.Before(f.call.began)) {
+			f.call = callState{c.began, c.Handled.Load() + c.Beats.Load()}
+		} else if l.waits == errBehind {
+			f.call = callState{began: l.progress}
+		}
 		switch {
 		case l.unwritten == nil:
 		case !isInFlight(l.unwritten):

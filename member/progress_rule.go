@@ -19,7 +19,8 @@ const (
 	// BlockedByFailure means that the handler failed on a record and is retrying it.
 	BlockedByFailure Blocker = "handler-failing"
 	// BlockedByStall means that a handler has not returned or called [Progress] for
-	// Config.StallTimeout, or cannot be called because of such a handler.
+	// Config.StallTimeout, or for a minute if that is not set; or that it cannot be called because of
+	// such a handler.
 	BlockedByStall Blocker = "handler-stalled"
 	// BlockedByStop means that the partition was stopped, see PartitionStatus.Stopped.
 	BlockedByStop Blocker = "stopped"
@@ -42,6 +43,8 @@ const (
 const (
 	// progressPatience is how long a partition may wait for a broker before it counts as blocked.
 	progressPatience = 10 * time.Second
+	// handlerPatience is how long a handler may be silent if StallTimeout does not say.
+	handlerPatience = time.Minute
 	// endMaxAge is how long an end offset is used before it is requested again.
 	endMaxAge = 10 * time.Second
 	// announceAfter is how long a partition is blocked before EventBlocked, unless StallTimeout is
@@ -64,6 +67,12 @@ type setback struct {
 	at  time.Time
 }
 
+// A callState changes whenever a handler call makes progress. The zero value means that there is no call.
+type callState struct {
+	began   time.Time
+	reports int64 // by Progress
+}
+
 // progressFacts is a snapshot of a partition, and the only input of the progress rule.
 type progressFacts struct {
 	// Conditions that have their own events, and make the member unready at once.
@@ -80,6 +89,8 @@ type progressFacts struct {
 	next   int64 // the offset to fetch next; -1 if unknown
 	end    int64 // the high watermark; -1 if unknown
 	queued bool  // fetched records wait for the handler or their time
+
+	call callState // of the oldest call, or of the wait for an abandoned one
 
 	handler setback // at is the first failure on the oldest record that is being retried
 	commit  setback // at is the first failure since the last successful commit
@@ -139,6 +150,7 @@ type tracker struct {
 	starved  streak[int64] // since the leader has records, or is unavailable, and none arrive
 	starting streak[struct{}]
 	writing  streak[time.Time]
+	calling  streak[callState]
 	halted   streak[Blocker]
 
 	listed    listing
@@ -163,6 +175,7 @@ func (t *tracker) judge(now time.Time, f progressFacts, limits progressLimits) d
 	starting := t.starting.observe(now, due && f.stage != started, struct{}{})
 	starved := t.starved.observe(now, due && !f.queued && (behind || unavailable), f.next)
 	writing := t.writing.observe(now, f.active && f.write.err != nil, f.write.at)
+	calling := t.calling.observe(now, f.active && !f.call.began.IsZero(), f.call)
 
 	v := f.halt()
 	if t.halted.observe(now, v.blocker != "", v.blocker); v.blocker != "" {
@@ -178,6 +191,8 @@ func (t *tracker) judge(now time.Time, f progressFacts, limits progressLimits) d
 		v = diagnosis{blocker: BlockedByWrite, since: t.writing.since, err: fmt.Errorf("%w; check the destination topic's brokers", f.write.err)}
 	case due && f.handler.err != nil:
 		v = diagnosis{blocker: BlockedByFailure, since: f.handler.at, err: f.handler.err}
+	case calling >= handlerPatience && limits.stallTimeout == 0: // otherwise the watchdog decides
+		v = diagnosis{blocker: BlockedByStall, since: t.calling.since, err: errors.New("a handler call has neither returned nor called Progress; set Config.StallTimeout to allow for slow calls, or to act on hung ones")}
 	case f.active && f.commit.err != nil:
 		v = diagnosis{blocker: BlockedByCommit, since: f.commit.at, err: f.commit.err}
 	case starting >= progressPatience:

@@ -134,3 +134,24 @@ func TestBlockersAreAnnouncedOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestASilentHandlerIsReportedWithoutStallTimeout(t *testing.T) {
+	for name, test := range map[string]struct {
+		later   callState
+		timeout time.Duration
+		want    Blocker
+	}{
+		"silent":              {callState{second(0), 0}, 0, BlockedByStall},
+		"reported progress":   {callState{second(0), 1}, 0, ""},
+		"another call":        {callState{second(30), 0}, 0, ""},
+		"within StallTimeout": {callState{second(0), 0}, time.Hour, ""},
+	} {
+		var rule tracker
+		f, limits := progressFacts{active: true, stage: started, queued: true, call: callState{second(0), 0}}, progressLimits{stallTimeout: test.timeout}
+		rule.judge(second(0), f, limits)
+		f.call = test.later
+		if v := rule.judge(second(60), f, limits); v.blocker != test.want || v.unready {
+			t.Errorf("%s: got %q, unready %t; want %q and ready", name, v.blocker, v.unready, test.want)
+		}
+	}
+}

@@ -165,6 +165,9 @@ func TestAlertsFireForStuckMembersOnly(t *testing.T) {
 			s.cfg.StallTimeout = 5 * time.Minute
 		}, []string{blocked(member.BlockedByFailure), notReady}},
 		{"handler hangs", func(s *scene) {
+			s.handle = func(ctx context.Context, _ *kgo.Record) error { <-ctx.Done(); return ctx.Err() }
+		}, []string{blocked(member.BlockedByStall)}},
+		{"handler hangs with StallTimeout", func(s *scene) {
 			s.cfg.StallTimeout = time.Minute
 			s.handle = func(ctx context.Context, _ *kgo.Record) error { <-ctx.Done(); return ctx.Err() }
 		}, []string{blocked(member.BlockedByStall), notReady}},
