@@ -114,6 +114,7 @@ var (
 	otel struct {
 		Instrument func(*member.Config)
 		Monitor    func(group string) member.Monitor
+		Watch      func(*member.Member) (interface{ Unregister() error }, error)
 	}
 	prom       struct{ New func(group string) *promMetrics }
 	prometheus struct{ MustRegister func(*promMetrics) }
