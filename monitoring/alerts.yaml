@@ -1,5 +1,5 @@
-# Alerts on the metrics of 'groupctl exporter'. What each means and what to do is in
-# docs/groupctl/runbook.md. Severity "page" is for what needs somebody now, "ticket" for working hours.
+# Alerts on the metrics of 'groupctl exporter'. docs/groupctl/runbook.md has a section for each.
+# Severity "page" needs immediate attention, and "ticket" can wait for working hours.
 groups:
   - name: groupkit
     rules:
@@ -9,7 +9,7 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: The group {{ $labels.group }} has no members, and records wait for it.
+          summary: The group {{ $labels.group }} has no members, and its lag is growing.
           runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#groupdead
 
       - alert: PartitionStuck
@@ -18,10 +18,10 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: The group {{ $labels.group }} makes no progress in {{ $labels.topic }}-{{ $labels.partition }}.
+          summary: The group {{ $labels.group }} is stalled on partition {{ $labels.topic }}-{{ $labels.partition }}.
           runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#partitionstuck
 
-      # Not if members were restarted one after the other, and not without a verdict.
+      # Ignores rolling restarts, other expected causes, and groups without a verdict.
       - alert: GroupKeepsRebalancing
         expr: >
           increase(groupkit_group_rebalances_total[15m]) > 5
@@ -34,7 +34,7 @@ groups:
           summary: The group {{ $labels.group }} keeps rebalancing.
           runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#groupkeepsrebalancing
 
-      # Whatever the verdict is, no deployment takes that long.
+      # Ignores the verdict, because no deployment takes this long.
       - alert: GroupNeverSettles
         expr: increase(groupkit_group_rebalances_total[15m]) > 3
         for: 1h
@@ -50,20 +50,20 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: The group {{ $labels.group }} is {{ $value | humanizeDuration }} late.
+          summary: The group {{ $labels.group }} is {{ $value | humanizeDuration }} behind.
           runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#grouplate
 
-      # Nine tenths of the time for which the topic keeps records are over.
+      # The oldest unconsumed record has used up 90% of the topic's retention time.
       - alert: RecordsLostSoon
         expr: 9 * groupkit_group_lost_in_seconds < groupkit_group_age_seconds
         for: 5m
         labels:
           severity: page
         annotations:
-          summary: Kafka is about to delete records that the group {{ $labels.group }} has not handled.
+          summary: Retention is about to delete records that the group {{ $labels.group }} has not consumed.
           runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#recordslostsoon
 
-      # The other alerts rest on what was seen last.
+      # The other alerts depend on the last successful poll.
       - alert: GroupsNotSeen
         expr: >
           count by (job, instance) (time() - groupkit_group_look_timestamp_seconds > 600)
@@ -73,5 +73,5 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: Groups cannot be looked at, so no other alert on them can be trusted.
+          summary: The exporter is down or cannot poll consumer groups, so their other alerts are unreliable.
           runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#groupsnotseen

@@ -1,4 +1,4 @@
-# Each test has the series of one situation, and which alerts fired within its time:
+# Each test has the series of one scenario, and the alerts that it must fire. Run them with:
 # scripts/promtool.sh test rules monitoring/alerts_test.yaml
 rule_files:
   - alerts.yaml
@@ -88,7 +88,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, group: orders}
             exp_annotations:
-              summary: The group orders has no members, and records wait for it.
+              summary: The group orders has no members, and its lag is growing.
               runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#groupdead
     promql_expr_test:
       - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[90m]))
@@ -110,7 +110,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, group: orders, topic: orders, partition: "2"}
             exp_annotations:
-              summary: The group orders makes no progress in orders-2.
+              summary: The group orders is stalled on partition orders-2.
               runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#partitionstuck
     promql_expr_test:
       - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[90m]))
@@ -174,7 +174,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, group: orders}
             exp_annotations:
-              summary: The group orders is 30m 0s late.
+              summary: The group orders is 30m 0s behind.
               runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#grouplate
     promql_expr_test:
       - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[90m]))
@@ -199,7 +199,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, group: orders}
             exp_annotations:
-              summary: Kafka is about to delete records that the group orders has not handled.
+              summary: Retention is about to delete records that the group orders has not consumed.
               runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#recordslostsoon
     promql_expr_test:
       - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[90m]))

@@ -1,5 +1,5 @@
-# The exporter on Kubernetes. Set the image and the address of the brokers first. One replica is
-# enough: a second one would double every series.
+# The exporter on Kubernetes. Set the image and the broker address first. Run one replica: a
+# second would duplicate every series.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -28,7 +28,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: exporter
-          image: registry.example.org/groupctl:latest # the image of a release, in your registry
+          image: registry.example.org/groupctl:latest # a release image, pushed to your registry
           args: [exporter, --listen=:9460]
           env:
             - name: GROUPCTL_BOOTSTRAP_SERVER
@@ -36,7 +36,7 @@ spec:
           ports:
             - name: metrics
               containerPort: 9460
-          # Both answer while Kafka is down: the metrics say so then.
+          # Both probes succeed while Kafka is down. The metrics report the outage.
           livenessProbe:
             httpGet:
               path: /healthz
