@@ -36,7 +36,7 @@ func TestSingletonReportsInOneMemberAtATime(t *testing.T) {
 		t.Error("both report")
 	}
 	one.stop()
-	if _, ok := one.says("^not reporting any more: the member was closed"); !ok {
+	if _, ok := one.says("^no longer reporting: the member was closed"); !ok {
 		t.Error("the one that was stopped did not stop reporting first")
 	}
 	eventually(t, "the other reports", func() bool { _, ok := other.says("^reporting"); return ok })
@@ -56,7 +56,7 @@ func TestElectTellsAllWhereTheLeaderIs(t *testing.T) {
 	eventually(t, "the follower knows where the leader is", func() bool { _, ok := follower.says("^the leader is at " + at[leader]); return ok })
 	high := start(t, cluster, "elect", "-address", "high:1", "-priority", "5")
 	eventually(t, "the higher one leads", func() bool { _, ok := high.says("^leading"); return ok })
-	if _, ok := leader.says("^not leading any more: .*a candidate of higher priority takes over"); !ok {
+	if _, ok := leader.says("^no longer leading: .*a candidate of higher priority takes over"); !ok {
 		t.Error("the leader was not told why")
 	}
 	eventually(t, "all know", func() bool {
@@ -93,7 +93,7 @@ func TestLagIsWhatThePlanGoesBy(t *testing.T) {
 	cluster := fakeCluster(t, 12_000)
 	p := start(t, cluster, "lag")
 	eventually(t, "a plan with the lag", func() bool {
-		_, ok := p.says(`^planned: the most loaded member weighs 120\d\d, the least 120\d\d$`)
+		_, ok := p.says(`^assigned: highest member load 120\d\d, lowest 120\d\d$`)
 		return ok
 	})
 }

@@ -35,10 +35,10 @@ func TestExamplesRunOnRealKafka(t *testing.T) {
 		args []string
 		says []string
 	}{
-		"singleton":    {[]string{"-topic", topic}, []string{`^reporting under fence \d+$`, `^handled \d+ records$`}},
-		"elect":        {[]string{"-address", "here:1"}, []string{`^leading under fence \d{13}$`, `^the leader is at here:1$`}},
+		"singleton":    {[]string{"-topic", topic}, []string{`^reporting with fencing token \d+$`, `^handled \d+ records$`}},
+		"elect":        {[]string{"-address", "here:1"}, []string{`^leading with fencing token \d{13}$`, `^the leader is at here:1$`}},
 		"canary":       {[]string{"-topic", topic, "-canary"}, []string{`^canary has .*\[0 1 2 3 4 5\]`}},
-		"lag":          {[]string{"-topic", topic}, []string{`^planned: the most loaded member weighs ([6-9]\d|1[01]\d|120),`}}, // 60 records, and as many again once they have waited
+		"lag":          {[]string{"-topic", topic}, []string{`^assigned: highest member load ([6-9]\d|1[01]\d|120),`}}, // 60 records, and as many again once they have waited
 		"drain":        {[]string{"-topic", topic, "-limit", "100ms"}, []string{`^has .*\[0 1 2 3 4 5\]`}},
 		"transactions": {[]string{"-topic", topic, "-to", newTopic(t, c, 1), "-id", unique(t, "id")}, []string{`^leading `, `^records: \d+ committed: true$`}},
 	} {

@@ -22,7 +22,7 @@ import (
 func main() {
 	brokers := flag.String("brokers", "localhost:9092", "bootstrap brokers: host:port,host:port")
 	name := flag.String("election", "elect", "the election's name")
-	address := flag.String("address", "localhost:8080", "where this process is, for the others")
+	address := flag.String("address", "localhost:8080", "the address that this process publishes when it is the leader")
 	priority := flag.Int("priority", 0, "the candidate with the highest priority is elected")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -34,9 +34,9 @@ func main() {
 		Payload:  []byte(*address),
 		Logger:   slog.Default(),
 		Lead: func(ctx context.Context, term member.Term) error {
-			fmt.Println("leading under fence", term.Fence().Number)
+			fmt.Println("leading with fencing token", term.Fence().Number)
 			<-ctx.Done() // the leader's work goes here
-			fmt.Println("not leading any more:", context.Cause(ctx))
+			fmt.Println("no longer leading:", context.Cause(ctx))
 			return nil
 		},
 	})

@@ -37,7 +37,7 @@ func main() {
 			ReplanOnLoad: member.LoadPolicy{Every: 30 * time.Second},
 			OnEvent: func(e member.Event) {
 				if e.Kind == member.EventPlanned {
-					fmt.Printf("planned: the most loaded member weighs %.0f, the least %.0f\n", e.Stats.MaxLoad, e.Stats.MinLoad)
+					fmt.Printf("assigned: highest member load %.0f, lowest %.0f\n", e.Stats.MaxLoad, e.Stats.MinLoad)
 				}
 			},
 		},

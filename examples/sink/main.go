@@ -22,7 +22,7 @@ import (
 )
 
 func main() {
-	brokers := flag.String("brokers", "localhost:9092", "seed brokers, separated by commas")
+	brokers := flag.String("brokers", "localhost:9092", "bootstrap brokers: host:port,host:port")
 	group := flag.String("group", "archive", "the consumer group")
 	topic := flag.String("topic", "orders", "the topic to consume")
 	size := flag.Int("size", 1000, "flush a batch when it has this many records")

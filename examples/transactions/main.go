@@ -33,7 +33,7 @@ func run() error {
 	group := flag.String("group", "transactions", "the consumer group")
 	from := flag.String("topic", "orders", "the topic to consume")
 	to := flag.String("to", "invoices", "the topic to produce to")
-	id := flag.String("id", "transactions-1", "the transactional id, of its own for each process")
+	id := flag.String("id", "transactions-1", "the transactional id, unique to each process")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
