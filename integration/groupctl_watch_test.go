@@ -63,7 +63,7 @@ func (w *watching) interrupt(t *testing.T) string {
 	err := w.command.Wait()
 	out := w.text()
 	// It says so if the first look takes long.
-	said := strings.ReplaceAll(w.stderr.String(), "groupctl: the brokers answer, and there is nothing to show yet\n", "")
+	said := strings.ReplaceAll(w.stderr.String(), "groupctl: connected; there is nothing to show yet\n", "")
 	if err != nil || said != "" || !strings.HasSuffix(out, "\n") {
 		t.Errorf("%q, interrupted: %v, %s, after\n%s", w.command.Args, err, said, out)
 	}

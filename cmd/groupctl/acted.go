@@ -17,7 +17,7 @@ import (
 
 // executeFlag adds --execute, without which a command shows its plan only.
 func executeFlag(command *cobra.Command, execute *bool, does string) {
-	command.Flags().BoolVar(execute, "execute", false, does+", instead of showing what would change")
+	command.Flags().BoolVar(execute, "execute", false, does+" (default: dry run)")
 }
 
 // onlyByHand takes flags out of the environment and of profiles, because they say what an
@@ -37,7 +37,7 @@ func (s *session) logAction(what string) {
 	if host, err := os.Hostname(); err == nil {
 		who += " at " + host
 	}
-	s.say(printable(fmt.Sprintf("%s %s, as asked for by %s", time.Now().UTC().Format(time.RFC3339), what, who)))
+	s.say(printable(fmt.Sprintf("%s %s, requested by %s", time.Now().UTC().Format(time.RFC3339), what, who)))
 }
 
 // actor returns an actor whose advice can be pasted: its commands find the same cluster.

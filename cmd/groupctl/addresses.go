@@ -21,7 +21,7 @@ func addresses(named []string) ([]string, error) {
 		}
 		address := withoutProtocol(seed)
 		if !isAddress(address) {
-			return nil, &usageError{fmt.Sprintf("%q is not an address; give host:port", seed)}
+			return nil, &usageError{fmt.Sprintf("invalid address %q: use host:port", seed)}
 		}
 		seeds = append(seeds, address)
 	}

@@ -15,17 +15,20 @@ import (
 func newClusterBrokersCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "brokers",
-		Short: "Show the brokers, and how much each leads",
-		Long: `Show each broker: whether it is up, its address and rack, how many partitions it
-leads, how many it would lead after a preferred election of all, and how many
-replicas it holds. Internal topics count. SKEW is how far LEADS is from an even
-share among the brokers that are up: +50% is half as many again.
+		Short: "Show the brokers and their share of partition leadership",
+		Long: `Show each broker's status, address and rack, and its partition counts, including internal
+topics:
 
-UP is the controller's view. If a broker that is shown as up does not respond, or the
-cluster has no controller, that is an error and the exit code is 5.
+  LEADS      partitions that the broker leads
+  PREFERRED  partitions that it would lead after a preferred election of all partitions
+  REPLICAS   replicas that it hosts
+  SKEW       LEADS relative to the average of the live brokers; +50% is 1.5 times that
 
-Needs DESCRIBE on each topic; topics that you may not see do not count. Without DESCRIBE
-on the cluster, the controller is not checked.`,
+UP is the controller's view. The exit code is 5 if a broker that is shown as up does not
+respond, or if the cluster has no controller.
+
+Needs DESCRIBE on each topic; unauthorized topics are not counted. Without DESCRIBE on the
+cluster, the controller is not checked.`,
 		Example: `  groupctl -b localhost:9092 cluster brokers
   groupctl -b localhost:9092 -o json cluster brokers | jq '.data[] | select(.up | not).id'`,
 		Annotations: map[string]string{schemaAnnotation: "cluster-brokers"},

@@ -18,23 +18,23 @@ func newClusterControllerCommand(s *session) *cobra.Command {
 	var watch bool
 	command := &cobra.Command{
 		Use:   "controller",
-		Short: "Show the active controller and the quorum behind it",
-		Long: `Show the node that is the active controller, the epoch of its election, and how far the
-voters and observers of the metadata quorum are: how many records they lag, and how long
-ago they had all of them, by the controller's clock.
+		Short: "Show the active controller and the metadata quorum",
+		Long: `Show the active controller, its epoch, and the voters and observers of the metadata quorum.
+LAG is a node's lag in records. CAUGHT-UP is when it last had the whole metadata log, by the
+controller's clock.
 
-The quorum itself answers this (DescribeQuorum). The controller in a Metadata response,
-which many tools show, is a random broker under KRaft.
+The data comes from DescribeQuorum. Under KRaft, the controller id in a Metadata response,
+which many tools show, is a random broker.
 
-Brokers that run with ZooKeeper (Kafka before 4.0) do not say who the controller is.
---zookeeper reads it from the node /controller, and says which of the two holds it while a
-cluster migrates to KRaft. With --watch each election is a line, or with -o jsonl a JSON
-object, until you interrupt it.
+Brokers in ZooKeeper mode (before Kafka 4.0) do not expose the controller, so use --zookeeper
+to read the znode /controller. During a migration, HELD-BY shows whether the controller is a
+ZooKeeper broker or a KRaft node. Add --watch to print each election until interrupted, as
+text or with -o jsonl as one JSON object per line.
 
-With --zookeeper the TLS flags are for ZooKeeper, and --user, without --sasl, logs in there
-by its scheme digest.
+With --zookeeper, the TLS flags apply to ZooKeeper, and --user (without --sasl) uses digest
+authentication.
 
-Needs DESCRIBE on the cluster; with --zookeeper nothing.`,
+Needs DESCRIBE on the cluster. With --zookeeper, no ACL is needed.`,
 		Example: `  groupctl -b localhost:9092 cluster controller
   groupctl -b localhost:9092 -o json cluster controller | jq .data.node
   groupctl cluster controller --zookeeper zk1:2181,zk2:2181/kafka --watch
@@ -43,8 +43,8 @@ Needs DESCRIBE on the cluster; with --zookeeper nothing.`,
 		Args:        noArguments,
 	}
 	flags := command.Flags()
-	flags.StringVar(&zookeeper, "zookeeper", "", "ask ZooKeeper instead, at addresses as in zookeeper.connect: host:port,host:port/chroot")
-	flags.BoolVar(&watch, "watch", false, "with --zookeeper, show each election until interrupted")
+	flags.StringVar(&zookeeper, "zookeeper", "", "query ZooKeeper instead of the brokers: host:port,host:port/chroot, as in zookeeper.connect")
+	flags.BoolVar(&watch, "watch", false, "with --zookeeper, print each election until interrupted")
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		q := question[inspect.Controller]{
 			ask: func(ctx context.Context, in *inspect.Inspector) (inspect.Answer[inspect.Controller], error) {
@@ -55,11 +55,11 @@ Needs DESCRIBE on the cluster; with --zookeeper nothing.`,
 		}
 		switch {
 		case zookeeper == "" && watch:
-			return &usageError{"--watch needs --zookeeper; to watch a cluster with KRaft use 'groupctl watch elections'"}
+			return &usageError{"--watch needs --zookeeper; for a KRaft cluster, use 'groupctl watch elections'"}
 		case zookeeper == "":
 			return answer(command, s, q)
 		case s.bootstrap != "":
-			return &usageError{"give --bootstrap-server or --zookeeper, not both"}
+			return &usageError{"use --bootstrap-server or --zookeeper, not both"}
 		}
 		asLines := false
 		if watch {

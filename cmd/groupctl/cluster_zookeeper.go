@@ -29,9 +29,9 @@ func (s *session) zooKeeperOptions() ([]zk.Option, error) {
 	f := &s.security
 	switch {
 	case f.config != "":
-		return nil, &usageError{"--config is for the brokers; with --zookeeper give --tls, --tls-ca, --tls-cert and --tls-key"}
+		return nil, &usageError{"--config is for the brokers; with --zookeeper, use --tls, --tls-ca, --tls-cert and --tls-key"}
 	case f.mechanism != "", f.token != (tokenFlags{}):
-		return nil, &usageError{"SASL with ZooKeeper is not supported, and Kafka's nodes can be read without it; give --user without --sasl for its scheme digest"}
+		return nil, &usageError{"SASL with ZooKeeper is not supported, and Kafka's znodes are readable without it; for digest authentication, use --user without --sasl"}
 	}
 	config := clientfile.Config{}
 	if err := f.addTLS(&config); err != nil {
@@ -94,7 +94,7 @@ func eventLine(e zk.Event) string {
 	case zk.ControllerChanged:
 		line := fmt.Sprintf("%s  controller %s → %s, epoch %s, held by %s", at, controller(e.From), controller(e.To), number(e.Controller.Epoch), nameOr(e.Controller.Mode))
 		if e.Missed > 0 {
-			line += "; not seen: " + counted(e.Missed, "election") + " in between"
+			line += "; missed " + counted(e.Missed, "election") + " in between"
 		}
 		return line
 	case zk.BrokersChanged:
@@ -109,7 +109,7 @@ func eventLine(e zk.Event) string {
 	case zk.MigrationChanged:
 		m := e.Controller.ZooKeeper.Migration
 		if m == nil {
-			return at + "  migration: ZooKeeper holds nothing of one; it was undone"
+			return at + "  migration: rolled back; ZooKeeper has no migration state"
 		}
 		line := fmt.Sprintf("%s  migration: %s", at, name(m.Stage))
 		if m.Controller != nil {
@@ -124,7 +124,7 @@ func eventLine(e zk.Event) string {
 
 func problemText(p *inspect.Problem) string {
 	if p == nil {
-		return "no ZooKeeper server answers"
+		return "no ZooKeeper server responds"
 	}
 	return printable(p.Message)
 }

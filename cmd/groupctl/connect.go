@@ -34,13 +34,13 @@ func (s *session) connect(ctx context.Context) (*kgo.Client, error) {
 	}
 	seeds, err := addresses(strings.Split(bootstrap, ","))
 	if err != nil && bootstrap == config.Brokers {
-		return nil, &usageError{"bootstrap.servers in the client configuration holds something that is not host:port; check that line, and whether it ends in a backslash"}
+		return nil, &usageError{"bootstrap.servers in the client configuration has an entry that is not host:port; check that line, and whether it ends in a backslash"}
 	}
 	if err != nil {
 		return nil, err
 	}
 	if len(seeds) == 0 {
-		return nil, &usageError{"no broker to ask; give -b host:port or set " + bootstrapVariable}
+		return nil, &usageError{"no bootstrap broker; pass -b host:port or set " + bootstrapVariable}
 	}
 	return s.clientFor(ctx, config, seeds)
 }
@@ -56,7 +56,7 @@ func (s *session) connectTo(ctx context.Context, named string) (*kgo.Client, err
 		return nil, err
 	}
 	if len(seeds) == 0 {
-		return nil, &usageError{fmt.Sprintf("%q names no address; give host:port", named)}
+		return nil, &usageError{fmt.Sprintf("%q contains no address; use host:port", named)}
 	}
 	return s.clientFor(ctx, config, seeds)
 }
@@ -67,10 +67,10 @@ func (s *session) clientFor(ctx context.Context, config clientfile.Config, seeds
 	case config.Mechanism == "PLAIN" && !config.TLS:
 		s.warnOfPassword("use --tls, or scram-sha-512")
 	case !config.TLS && (config.Mechanism == "OAUTHBEARER" || config.Mechanism == "AWS_MSK_IAM"):
-		s.warn("the token is sent unencrypted, and whoever reads it can log in with it; use --tls")
+		s.warn("the token is sent unencrypted, so anyone who intercepts it can authenticate with it; use --tls")
 	}
 	if config.Mechanism == "OAUTHBEARER" && strings.HasPrefix(config.OAuth.Endpoint, "http:") {
-		s.warn("the client's secret is sent unencrypted to the token endpoint; use https")
+		s.warn("the client secret is sent unencrypted to the token endpoint; use https")
 	}
 	client, err := s.newClient(ctx, config, seeds)
 	if err != nil || config.AsKafkaReads == nil {
@@ -84,7 +84,7 @@ func (s *session) clientFor(ctx context.Context, config clientfile.Config, seeds
 	// Kafka's tools send other letters, which is what the brokers may have.
 	client.Close()
 	config.Credentials = *config.AsKafkaReads
-	s.hint = `user or password have letters beyond ASCII, which depend on how the client configuration was saved; write them as \u and four digits, such as \u00e4 for ä`
+	s.hint = `the user or password has non-ASCII characters, which depend on the encoding of the client configuration; write them as \u escapes, such as \u00e4 for ä`
 	return s.newClient(ctx, config, seeds)
 }
 
@@ -125,7 +125,7 @@ func (s *session) newClient(ctx context.Context, config clientfile.Config, seeds
 		kgo.DisableClientMetrics(),
 	)...)
 	if err != nil {
-		return nil, &usageError{fmt.Sprintf("%q cannot be used: %v", strings.Join(seeds, ","), err)}
+		return nil, &usageError{fmt.Sprintf("cannot create a client for %q: %v", strings.Join(seeds, ","), err)}
 	}
 	return client, nil
 }

@@ -22,18 +22,19 @@ type letterFlags struct {
 	replayed            int64
 }
 
-const letterFlagsHelp = `It reads dead letters of groupkit and of Spring Kafka. Filters can be combined. --error takes a
-part of an error, also as 'dead-letters list' shows it: # fits any number or word.`
+const letterFlagsHelp = `Dead-letter records written by groupkit and by Spring Kafka are supported. Filters can be
+combined. --error matches a substring of the error, in which # stands for any number or word,
+as in the output of 'dead-letters list'.`
 
 func (f *letterFlags) addTo(command *cobra.Command) {
 	flags := command.Flags()
-	flags.StringVar(&f.text, "error", "", "only those with this in their error")
-	flags.StringVar(&f.origin, "origin", "", "only those that came from this topic, partition or record: TOPIC[:PARTITION[:OFFSET]]")
-	flags.StringVar(&f.group, "group", "", "only those that this group could not handle")
-	flags.StringVar(&f.since, "since", "", "only those that became dead letters since this time, or so long ago, such as 2h")
-	flags.StringVar(&f.until, "until", "", "only those that became dead letters before this time, or longer ago than this, such as 2h")
-	flags.StringArrayVar(&f.at, "at", nil, "only this partition, or this letter, of the dead letter topic: PARTITION[:OFFSET]; repeat it for more")
-	flags.Int64Var(&f.replayed, "replayed", 0, "only those that were sent back at least so often, and came back")
+	flags.StringVar(&f.text, "error", "", "only records whose error contains this text")
+	flags.StringVar(&f.origin, "origin", "", "only records from this original topic, partition or offset: TOPIC[:PARTITION[:OFFSET]]")
+	flags.StringVar(&f.group, "group", "", "only records that failed in this group")
+	flags.StringVar(&f.since, "since", "", "only records dead-lettered since this time, or this long ago, such as 2h")
+	flags.StringVar(&f.until, "until", "", "only records dead-lettered before this time, or more than this long ago, such as 2h")
+	flags.StringArrayVar(&f.at, "at", nil, "only this position in the dead-letter topic: PARTITION[:OFFSET]; repeatable")
+	flags.Int64Var(&f.replayed, "replayed", 0, "only records that failed again after at least this many replays")
 	onlyByHand(command, "error", "origin", "group", "since", "until", "at", "replayed")
 }
 
@@ -51,7 +52,7 @@ func (f *letterFlags) filter(now time.Time) (deadletters.Filter, error) {
 		if filter.Topic = topic; some {
 			at, ok := parsePlace(place)
 			if !ok || topic == "" {
-				return filter, &usageError{fmt.Sprintf("--origin is %q; give a topic, or a place in it such as orders:3 or orders:3:1500", f.origin)}
+				return filter, &usageError{fmt.Sprintf("invalid --origin %q: use TOPIC[:PARTITION[:OFFSET]], such as orders:3 or orders:3:1500", f.origin)}
 			}
 			filter.Partition, filter.Offset = &at.Partition, at.Offset
 		}
@@ -59,7 +60,7 @@ func (f *letterFlags) filter(now time.Time) (deadletters.Filter, error) {
 	for _, text := range f.at {
 		at, ok := parsePlace(text)
 		if !ok {
-			return filter, &usageError{fmt.Sprintf("--at is %q; give a partition of the dead letter topic, or a letter such as 3:1500", text)}
+			return filter, &usageError{fmt.Sprintf("invalid --at %q: use PARTITION[:OFFSET] of the dead-letter topic, such as 3:1500", text)}
 		}
 		filter.At = append(filter.At, at)
 	}
@@ -69,7 +70,7 @@ func (f *letterFlags) filter(now time.Time) (deadletters.Filter, error) {
 func letterTime(flag, text string, now time.Time) (time.Time, error) {
 	at, err := sinceFlag(text, now)
 	if err != nil {
-		return at, &usageError{fmt.Sprintf("--%s is %q; give a duration before now such as 30m, or a time such as 2026-01-31T12:00:00Z", flag, text)}
+		return at, &usageError{fmt.Sprintf("invalid --%s %q: use a duration such as 30m, or a time such as 2026-01-31T12:00:00Z", flag, text)}
 	}
 	return at, nil
 }
@@ -103,7 +104,7 @@ func place(at deadletters.Place) string {
 
 // oneTopic refuses a command line that does not name exactly one topic.
 func oneTopic(command *cobra.Command, args []string) error {
-	return needOne("topic with dead letters", command, args)
+	return needOne("dead-letter topic", command, args)
 }
 
 // letters returns the topic named, which says now and then what was done, such as "read %d of %d
@@ -125,15 +126,16 @@ func newDeadLettersListCommand(s *session) *cobra.Command {
 	var flags letterFlags
 	command := &cobra.Command{
 		Use:   "list TOPIC",
-		Short: "Count dead letters by error, topic and group",
-		Long: `Count the dead letters in a topic by their error, by the topic that they came from, and by
-the group that could not handle them. EXAMPLE is the newest of each kind; give it to
-'dead-letters show --at'.
+		Short: "Count dead-letter records by error, topic and group",
+		Long: `Count the records in a dead-letter topic by error, original topic and consumer group.
+EXAMPLE is the position of the newest record in each row; pass it to 'dead-letters show --at'.
 
 ` + letterFlagsHelp + `
 
-It reads the topic for as long as --timeout allows. The exit code is 5 if that was too short
-for all of it, and the counts are of what was read. Needs DESCRIBE and READ on the topic.`,
+The whole topic is read. If --timeout expires first, the counts are partial and the exit
+code is 5.
+
+Needs DESCRIBE and READ on the topic.`,
 		Example: `  groupctl -b localhost:9092 dead-letters list orders.dead
   groupctl -b localhost:9092 dead-letters list orders.dead --since 2h --group billing --timeout 1m`,
 		Annotations: map[string]string{schemaAnnotation: "dead-letters-list"},
@@ -162,7 +164,7 @@ for all of it, and the counts are of what was read. Needs DESCRIBE and READ on t
 // noLetters says that there are none, or none in the part that was read.
 func noLetters(t *table, none string, whole bool) {
 	if !whole {
-		none += " in what was read, which is not all"
+		none += " so far; the topic was only partly read"
 	}
 	t.row(none)
 }
@@ -177,7 +179,7 @@ func countsTable(t *table, c *deadletters.Counts, whole bool) {
 	const most = 30
 	for i, k := range c.Kinds {
 		if i == most && !t.wide {
-			t.row(fmt.Sprintf("and %d more kinds; -o wide shows all", len(c.Kinds)-most))
+			t.row(fmt.Sprintf("and %d more rows; -o wide shows all", len(c.Kinds)-most))
 			break
 		}
 		t.row(strconv.FormatInt(k.Letters, 10), strconv.FormatInt(k.Replayed, 10), nameOr(k.Topic), nameOr(k.Group),

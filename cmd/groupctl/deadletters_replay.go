@@ -23,38 +23,41 @@ func newDeadLettersReplayCommand(s *session) *cobra.Command {
 	var rate float64
 	command := &cobra.Command{
 		Use:   "replay TOPIC",
-		Short: "Send dead letters back to the group that failed: show which, or do it with --execute",
-		Long: `Show how many dead letters would be sent back, and where to. With --execute, send them.
+		Short: "Replay dead-letter records (dry run without --execute)",
+		Long: `Show how many dead-letter records would be replayed, and to which topics. Add --execute to
+send them.
 
-By default they reach only the group that could not handle them, by a topic of its own: its
-name and ".replay". Members of groupkit read it if it is the ReplayTopic of their Config, and
-other clients if they subscribe to it. If the group does not read it, nothing is sent. --to-origin
-sends letters to the topics that they came from instead, and names the other groups that get them.
+By default, records go to the topic GROUP.replay, so only the group that failed receives
+them. groupkit members consume it through Config.ReplayTopic, and other clients subscribe to
+it. Nothing is sent if the group does not consume that topic. --to-origin replays to the
+original topics instead, and lists the other groups that will receive the records.
 
 ` + letterFlagsHelp + `
 
-It notes how far it is in the offsets of a group of its own. So the same command goes on after
-it was killed, and sends a batch of 500 letters twice at most. Later it sends what is new. A
-letter that has come back --max-replays times is left.
+Progress is stored as the offsets of a group named TOPIC.replay-... Run the same command
+again to resume, or to send records that were dead-lettered since. A killed replay resends at
+most one batch of 500 records. Records that have failed --max-replays replays are skipped.
 
-The exit code is 5 if not all was sent. Needs DESCRIBE and READ on the topic, and DESCRIBE on
-the groups and the topics to send to; with --execute also WRITE on those, and READ on the
-groups whose names begin with TOPIC.replay-.`,
+The exit code is 5 if some records were not sent.
+
+Needs DESCRIBE and READ on the dead-letter topic, and DESCRIBE on the groups and the target
+topics. --execute also needs WRITE on the target topics, and READ on groups with the prefix
+TOPIC.replay-.`,
 		Example: `  groupctl -b localhost:9092 dead-letters replay orders.dead --error timeout
   groupctl -b localhost:9092 dead-letters replay orders.dead --group billing --rate 100 --execute`,
 		Annotations: map[string]string{schemaAnnotation: "dead-letters-replay"},
 		Args:        oneTopic,
 	}
-	executeFlag(command, &execute, "send the letters")
+	executeFlag(command, &execute, "send the records")
 	flags.addTo(command)
 	// A replay refuses durations, because they would select other letters when it resumes.
-	command.Flags().Lookup("since").Usage = "only those that became dead letters since this time, such as 2026-01-31T12:00:00Z"
-	command.Flags().Lookup("until").Usage = "only those that became dead letters before this time, such as 2026-01-31T12:00:00Z"
-	command.Flags().Float64Var(&rate, "rate", 0, "send so many letters a second at most (default: as fast as the brokers take them)")
-	command.Flags().Int64Var(&request.MaxReplays, "max-replays", deadletters.DefaultReplays, "leave letters that were sent back so often")
-	command.Flags().StringVar(&request.ReplayTopic, "replay-topic", "", "send to this topic (default: the name of the group and .replay)")
-	command.Flags().BoolVar(&request.ToOrigin, "to-origin", false, "send to the topics that the letters came from, where all groups get them")
-	command.Flags().StringVar(&request.Group, "unnamed-to", "", "the group of letters that do not name theirs")
+	command.Flags().Lookup("since").Usage = "only records dead-lettered since this time, such as 2026-01-31T12:00:00Z"
+	command.Flags().Lookup("until").Usage = "only records dead-lettered before this time, such as 2026-01-31T12:00:00Z"
+	command.Flags().Float64Var(&rate, "rate", 0, "maximum records per second (default: unlimited)")
+	command.Flags().Int64Var(&request.MaxReplays, "max-replays", deadletters.DefaultReplays, "skip records that were already replayed this many times")
+	command.Flags().StringVar(&request.ReplayTopic, "replay-topic", "", "send to this topic (default: GROUP.replay)")
+	command.Flags().BoolVar(&request.ToOrigin, "to-origin", false, "send to the original topics, where every group receives the records")
+	command.Flags().StringVar(&request.Group, "unnamed-to", "", "the group to use for records that have no group header")
 	onlyByHand(command, "rate", "max-replays", "replay-topic", "to-origin", "unnamed-to")
 	command.RunE = func(command *cobra.Command, args []string) error {
 		now := time.Now()
@@ -64,16 +67,16 @@ groups whose names begin with TOPIC.replay-.`,
 		}
 		for flag, at := range map[string]time.Time{"since": request.Filter.Since, "until": request.Filter.Until} {
 			if given := command.Flag(flag).Value.String(); given != "" && !strings.Contains(given, "T") {
-				return &usageError{fmt.Sprintf("--%s %s moves with the clock, and a replay that was killed could not go on; give --%s %s", flag, given, flag, at.UTC().Format(time.RFC3339))}
+				return &usageError{fmt.Sprintf("--%s %s is a relative time, so an interrupted replay could not resume; use --%s %s", flag, given, flag, at.UTC().Format(time.RFC3339))}
 			}
 		}
 		switch {
 		case rate < 0 || math.IsNaN(rate) || math.IsInf(rate, 0):
-			return &usageError{fmt.Sprintf("--rate is %v; give a number of letters a second, or leave it out", rate)}
+			return &usageError{fmt.Sprintf("invalid --rate %v: use a positive number of records per second, or omit it", rate)}
 		case request.MaxReplays < 1:
-			return &usageError{fmt.Sprintf("--max-replays is %d; give 1 or more", request.MaxReplays)}
+			return &usageError{fmt.Sprintf("invalid --max-replays %d: use 1 or more", request.MaxReplays)}
 		case request.ToOrigin && request.ReplayTopic != "":
-			return &usageError{"--to-origin and --replay-topic name two places to send letters to; give one"}
+			return &usageError{"use --to-origin or --replay-topic, not both"}
 		}
 		return replay(command, s, args[0], request, execute, rate)
 	}
@@ -92,7 +95,7 @@ func replay(command *cobra.Command, s *session, topic string, request deadletter
 		for _, p := range plan.Warnings { // while it can be interrupted
 			s.warn(p.Message)
 		}
-		plan, err = s.letters(client, topic, "sent %d of %d letters").Replay(command.Context(), plan, rate)
+		plan, err = s.letters(client, topic, "sent %d of %d records").Replay(command.Context(), plan, rate)
 	}
 	planned := err == nil && len(plan.Errors) == 0 && plan.Data != nil
 	err = conclude(command, s, question[*deadletters.Replay]{
@@ -101,9 +104,9 @@ func replay(command *cobra.Command, s *session, topic string, request deadletter
 	}, plan, err)
 	switch {
 	case acts && plan.Data != nil:
-		s.logAction(fmt.Sprintf("sent %d of %d dead letters back by: %s", plan.Data.Sent, plan.Data.Letters, replayCommand(command, topic)))
+		s.logAction(fmt.Sprintf("replayed %d of %d dead letters with: %s", plan.Data.Sent, plan.Data.Letters, replayCommand(command, topic)))
 	case planned && plan.Data.Letters > 0:
-		s.say("nothing was sent; --execute sends these letters")
+		s.say("nothing was sent; add --execute to replay these records")
 	}
 	return err
 }

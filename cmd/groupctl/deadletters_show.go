@@ -80,10 +80,10 @@ func newDeadLettersShowCommand(s *session) *cobra.Command {
 	most := 20
 	command := &cobra.Command{
 		Use:   "show TOPIC",
-		Short: "Show single dead letters: where from, why, and with --payload what is in them",
-		Long: `Show dead letters one by one: AT is their place in this topic, FROM where the record came
-from. Keys, values and headers may hold confidential data, and are shown with
---payload only. What is not text is shown as base64.
+		Short: "Show individual dead-letter records, with their origin and error",
+		Long: `Show individual dead-letter records. AT is the position in the dead-letter topic, and FROM is
+the original position. Keys, values and headers can be confidential, so they are shown only
+with --payload. Binary data is shown in base64.
 
 ` + letterFlagsHelp + `
 
@@ -94,8 +94,8 @@ Needs DESCRIBE and READ on the topic.`,
 		Args:        oneTopic,
 	}
 	flags.addTo(command)
-	command.Flags().BoolVar(&withPayload, "payload", false, "show keys, values and headers too")
-	command.Flags().IntVar(&most, "limit", most, "show so many at most, the first")
+	command.Flags().BoolVar(&withPayload, "payload", false, "also show keys, values and headers")
+	command.Flags().IntVar(&most, "limit", most, "maximum number of records to show")
 	onlyByHand(command, "payload")
 	command.RunE = func(command *cobra.Command, args []string) error {
 		filter, err := flags.filter(time.Now())
@@ -103,7 +103,7 @@ Needs DESCRIBE and READ on the topic.`,
 			return err
 		}
 		if most < 1 {
-			return &usageError{fmt.Sprintf("--limit is %d; give 1 or more", most)}
+			return &usageError{fmt.Sprintf("invalid --limit %d: use 1 or more", most)}
 		}
 		whole := true
 		return answer(command, s, question[*shownLetters]{
@@ -128,7 +128,7 @@ Needs DESCRIBE and READ on the topic.`,
 
 func lettersTable(t *table, l *shownLetters, whole bool) {
 	if len(l.Letters) == 0 {
-		noLetters(t, "no such dead letters", whole)
+		noLetters(t, "no matching dead letters", whole)
 		return
 	}
 	t.row("AT", "WRITTEN", "FROM", "GROUP", "ATTEMPTS", "REPLAYS", "KEY-BYTES", "VALUE-BYTES", "ERROR")
@@ -151,7 +151,7 @@ func lettersTable(t *table, l *shownLetters, whole bool) {
 	}
 	if l.More {
 		t.gap()
-		t.row("there are more; --limit shows more of them, and filters others")
+		t.row("more records match; raise --limit or narrow the filters")
 	}
 }
 

@@ -18,28 +18,28 @@ import (
 
 func TestDeadLettersUsage(t *testing.T) {
 	for args, says := range map[string]string{
-		"list":                         "needs one topic",
-		"show a b":                     `needs one topic with dead letters, so leave out "b"`,
-		"list a --since soon":          `--since is "soon"; give a duration`,
-		"list a --until soon":          `--until is "soon"; give a duration`,
-		"list a --origin :1":           "--origin is",
-		"list a --origin t:x":          "--origin is",
-		"list a --at x":                "--at is",
-		"list a --at 1:x":              "--at is",
-		"show a --limit 0":             "give 1 or more",
-		"list a --bootstrap-server ,":  "no broker",
-		"show a --origin t:1:-1":       "--origin is",
+		"list":                         "needs one dead-letter topic",
+		"show a b":                     `needs one dead-letter topic; remove "b"`,
+		"list a --since soon":          `invalid --since "soon": use a duration`,
+		"list a --until soon":          `invalid --until "soon": use a duration`,
+		"list a --origin :1":           "invalid --origin",
+		"list a --origin t:x":          "invalid --origin",
+		"list a --at x":                "invalid --at",
+		"list a --at 1:x":              "invalid --at",
+		"show a --limit 0":             "use 1 or more",
+		"list a --bootstrap-server ,":  "no bootstrap broker",
+		"show a --origin t:1:-1":       "invalid --origin",
 		"show a --payload=perhaps":     "--payload",
 		"list a --replayed often":      "--replayed",
-		"list a --since 1h --until 1x": `--until is "1x"`,
+		"list a --since 1h --until 1x": `invalid --until "1x"`,
 
-		"replay a --since 2h":                          "could not go on; give --since 20",
-		"replay a --rate -1":                           "--rate is -1",
-		"replay a --rate NaN":                          "--rate is NaN",
-		"replay a --max-replays 0":                     "--max-replays is 0",
-		"replay a --to-origin --replay-topic b":        "give one",
+		"replay a --since 2h":                          "could not resume; use --since 20",
+		"replay a --rate -1":                           "invalid --rate -1",
+		"replay a --rate NaN":                          "invalid --rate NaN",
+		"replay a --max-replays 0":                     "invalid --max-replays 0",
+		"replay a --to-origin --replay-topic b":        "not both",
 		"replay a --execute --read-only":               "forbids that",
-		"replay a --until 2026-01-31T12:00:00Z --at x": "--at is",
+		"replay a --until 2026-01-31T12:00:00Z --at x": "invalid --at",
 	} {
 		if result := runArgs(t, strings.Fields("-b x dead-letters "+args)...); result.code != exitUsage || !strings.Contains(result.stderr, says) {
 			t.Errorf("%s: %+v", args, result)
@@ -82,8 +82,8 @@ func TestDeadLettersAreCountedAndShown(t *testing.T) {
 			{"show dead", exitFound, `0:1  00:00:00Z  orders:3:1500  billing  5         0          8            \x1b[2Jno customer 4712`, "customer 7"},
 			{"show dead --at 0:0 --payload", exitFound, "KEY     customer 7\nHEADER  trace = abc\nVALUE   {\"name\":\\n\"ä\"}\n", "gone"},
 			{"show dead --at 0:1 --payload", exitFound, "KEY     null\nHEADER  trace = abc\nVALUE   base64 G1sySmdvbmU=\n", "customer 7"},
-			{"show dead --limit 1", exitFound, "there are more", "0:1"},
-			{"show dead --error other", exitFound, "no such dead letters", ""},
+			{"show dead --limit 1", exitFound, "more records match", "0:1"},
+			{"show dead --error other", exitFound, "no matching dead letters", ""},
 			{"-o json show dead", exitFound, `"valueBytes": 8`, "customer 7"},
 			{"-o json show dead --payload", exitFound, `"text": "customer 7"`, "\x1b"},
 		} {
@@ -146,8 +146,8 @@ func TestDeadLettersThatMayNotBeRead(t *testing.T) {
 			return resp, nil, true
 		})
 		for args, says := range map[string]string{
-			"list dead":               "no dead letters in what was read, which is not all\n",
-			"show dead":               "no such dead letters in what was read, which is not all\n",
+			"list dead":               "no dead letters so far; the topic was only partly read\n",
+			"show dead":               "no matching dead letters so far; the topic was only partly read\n",
 			"replay dead --to-origin": "no dead letters can be sent\n",
 		} {
 			if result := fake.run(t, strings.Fields("dead-letters "+args)...); result.code != exitPartial || result.stdout != says || !strings.Contains(result.stderr, "READ on the topic") {
@@ -183,10 +183,10 @@ func TestDeadLettersAreSentBack(t *testing.T) {
 			{"replay nothing", exitNotFound, "", "does not exist"},
 			{"replay dead", exitPartial, "workers  orders  workers.replay  3", `"workers" does not read the topic "workers.replay"; set it as ReplayTopic`},
 			{"replay dead --execute", exitPartial, "workers.replay  3", "does not read"},
-			{"replay dead --to-origin", exitFound, "workers  orders  orders  3", "nothing was sent; --execute sends these letters"},
+			{"replay dead --to-origin", exitFound, "workers  orders  orders  3", "nothing was sent; add --execute to replay these records"},
 			{"replay dead --to-origin --error none", exitFound, "no dead letters to send", ""},
 			{"replay dead --to-origin --error a#b --execute", exitFound, "no dead letters to send", ""},
-			{"replay dead --to-origin --at 0:0 --at 0:2 --execute", exitFound, "workers  orders  orders  2", "sent 2 of 2 dead letters back by: dead-letters replay dead --at 0:0 --at 0:2 --execute --to-origin, as asked for by"},
+			{"replay dead --to-origin --at 0:0 --at 0:2 --execute", exitFound, "workers  orders  orders  2", "replayed 2 of 2 dead letters with: dead-letters replay dead --at 0:0 --at 0:2 --execute --to-origin, requested by"},
 			{"replay dead --to-origin --at 0:0 --at 0:2 --execute", exitFound, "no dead letters to send", ""},
 			{"replay dead --to-origin", exitFound, "orders  3", "groupctl: warning: 2 of these letters were sent before"},
 		} {
@@ -197,7 +197,7 @@ func TestDeadLettersAreSentBack(t *testing.T) {
 		}
 		// What cannot be taken back is said once, and before it is done.
 		result := fake.run(t, "dead-letters", "replay", "dead", "--to-origin", "--rate", "0.5", "--execute")
-		warned, sending := strings.Index(result.stderr, "were sent before"), strings.Index(result.stderr, "sent 2 of 3 letters")
+		warned, sending := strings.Index(result.stderr, "were sent before"), strings.Index(result.stderr, "sent 2 of 3 records")
 		if warned < 0 || sending < warned || strings.Count(result.stderr, "were sent before") != 1 {
 			t.Errorf("%+v", result)
 		}

@@ -18,7 +18,7 @@ import (
 const lossFlag = "records-may-be-lost"
 
 func newElectCommand(s *session) *cobra.Command {
-	return newParentCommand("elect", "Elect partition leaders: show what would happen, or do it with --execute",
+	return newParentCommand("elect", "Run a partition leader election (dry run without --execute)",
 		newElectPreferredCommand(s),
 		newElectUncleanCommand(s),
 	)
@@ -28,31 +28,32 @@ func newElectPreferredCommand(s *session) *cobra.Command {
 	var execute bool
 	command := &cobra.Command{
 		Use:   "preferred [TOPIC[:PARTITION,...]...]",
-		Short: "Give partitions back to their first replica",
-		Long: `Show which partitions would get their first replica back as leader, if that is in
-sync and up. With --execute, do it, and show who leads then.
+		Short: "Move partition leadership back to the preferred replicas",
+		Long: `Preview a preferred leader election, which moves leadership to a partition's first replica if
+that replica is live and in sync. Add --execute to run it. No records are lost.
 
-  EXPECTED, RESULT                THE PARTITION
-  ELECTED                         gets the leader that is shown
-  ELECTION_NOT_NEEDED             is led by its first replica already
-  PREFERRED_LEADER_NOT_AVAILABLE  stays as it is: the first replica is down or
-                                  not in sync
+Without a topic, it covers all partitions that need an election, including internal topics.
 
-RESULT is the controller's answer. It is not asked about partitions that need no
-election, and UNKNOWN means that it did not answer. -o json has the same words.
+  EXPECTED, RESULT                MEANING
+  ELECTED                         the broker shown becomes the leader
+  ELECTION_NOT_NEEDED             the preferred replica is already the leader
+  PREFERRED_LEADER_NOT_AVAILABLE  the preferred replica is down or out of sync
+  UNKNOWN                         the controller did not respond
 
-Without a topic it is about all partitions, internal ones too, and leaves out those
-that need no election. This election loses no records.
+RESULT is the controller's response. Partitions that need no election are not sent to the
+controller. -o json uses the same values.
 
-The exit code is 5 if the election of some partitions is refused, for example because
-their first replica is down. Needs DESCRIBE on the cluster and the topics,
-DESCRIBE_CONFIGS on the topics, and with --execute ALTER on the cluster.`,
+The exit code is 5 if the election is rejected for some partitions, for example because
+their preferred replica is down.
+
+Needs DESCRIBE on the cluster and the topics, and DESCRIBE_CONFIGS on the topics. --execute
+also needs ALTER on the cluster.`,
 		Example: `  groupctl -b localhost:9092 elect preferred
   groupctl -b localhost:9092 elect preferred orders:0,3 payments --execute`,
 		Annotations: map[string]string{schemaAnnotation: "elect-preferred"},
 		Args:        cobra.ArbitraryArgs,
 	}
-	command.Flags().BoolVar(&execute, "execute", false, "hold the election, instead of showing what it would do")
+	command.Flags().BoolVar(&execute, "execute", false, "run the election (default: dry run)")
 	command.RunE = func(command *cobra.Command, args []string) error {
 		return elect(command, s, act.Preferred(), execute, args)
 	}
@@ -63,35 +64,36 @@ func newElectUncleanCommand(s *session) *cobra.Command {
 	var execute, loss bool
 	command := &cobra.Command{
 		Use:   "unclean [TOPIC[:PARTITION,...]...]",
-		Short: "Give a leader to partitions that have none, in sync or not",
-		Long: `Show which leader partitions without one would get, in sync or not. With --execute
-and --records-may-be-lost, do it, and show who leads then.
+		Short: "Elect leaders for offline partitions, even from out-of-sync replicas",
+		Long: `Preview an unclean leader election, which brings an offline partition back online even if no
+in-sync replica is available. Add --execute and --records-may-be-lost to run it.
 
-  EXPECTED, RESULT                THE PARTITION
-  ELECTED                         gets the leader that is shown
-  ELECTION_NOT_NEEDED             has a leader
-  ELIGIBLE_LEADERS_NOT_AVAILABLE  stays without: all of its replicas are down
+Records that the new leader has not replicated are lost permanently. If you can, restart the
+broker of an in-sync or eligible replica instead: 'topic leaders --offline' shows ISR and ELR.
 
-RESULT is the controller's answer. It is not asked about partitions that need no
-election, and UNKNOWN means that it did not answer. -o json has the same words.
+Without a topic, it covers all offline partitions.
 
-Every record that the new leader does not have is lost for good. If a replica that is
-in sync or eligible can come back, start its broker instead: 'topic leaders --offline'
-shows ISR and ELR.
+  EXPECTED, RESULT                MEANING
+  ELECTED                         the broker shown becomes the leader
+  ELECTION_NOT_NEEDED             the partition already has a leader
+  ELIGIBLE_LEADERS_NOT_AVAILABLE  all replicas are down, so the partition stays offline
+  UNKNOWN                         the controller did not respond
 
-Without a topic it is about all partitions without a leader. Needs DESCRIBE on the
-cluster and the topics, DESCRIBE_CONFIGS on the topics, and with --execute ALTER on the
-cluster.`,
+RESULT is the controller's response. Partitions that need no election are not sent to the
+controller. -o json uses the same values.
+
+Needs DESCRIBE on the cluster and the topics, and DESCRIBE_CONFIGS on the topics. --execute
+also needs ALTER on the cluster.`,
 		Example: `  groupctl -b localhost:9092 elect unclean
   groupctl -b localhost:9092 elect unclean orders:3 --execute --records-may-be-lost`,
 		Annotations: map[string]string{schemaAnnotation: "elect-unclean"},
 		Args:        cobra.ArbitraryArgs,
 	}
-	command.Flags().BoolVar(&execute, "execute", false, "hold the election, instead of showing what it would do")
-	command.Flags().BoolVar(&loss, lossFlag, false, "accept that records are lost")
+	command.Flags().BoolVar(&execute, "execute", false, "run the election (default: dry run)")
+	command.Flags().BoolVar(&loss, lossFlag, false, "confirm that you accept data loss")
 	command.RunE = func(command *cobra.Command, args []string) error {
 		if execute && !loss {
-			return &usageError{"an unclean election loses the records that the new leader does not have; if you accept that, give --" + lossFlag + " too"}
+			return &usageError{"an unclean election loses the records that the new leader has not replicated; to accept that, add --" + lossFlag}
 		}
 		consent := act.Consent("")
 		if loss {
@@ -119,7 +121,7 @@ func elect(command *cobra.Command, s *session, kind act.Kind, execute bool, args
 					}
 				}
 				if held > 0 {
-					acted = fmt.Sprintf("held the %v election of %d partitions", kind, held)
+					acted = fmt.Sprintf("ran the %v election for %s", kind, counted(held, "partition"))
 				}
 				return reply, err
 			}
@@ -139,9 +141,9 @@ func elect(command *cobra.Command, s *session, kind act.Kind, execute bool, args
 		s.logAction(acted)
 	}
 	if err == nil && shown && !execute {
-		how := "--execute holds the election"
+		how := "add --execute to run the election"
 		if kind.String() == "unclean" {
-			how = "--execute --" + lossFlag + " holds the election"
+			how = "add --execute --" + lossFlag + " to run the election"
 		}
 		s.say("nothing was changed; " + how)
 	}
@@ -173,7 +175,7 @@ func parsePartitions(args []string) ([]predict.TopicPartition, error) {
 	for _, arg := range args {
 		topic, list, some := strings.Cut(arg, ":")
 		if topic == "" {
-			return nil, &usageError{fmt.Sprintf("%q names no topic; give TOPIC or TOPIC:PARTITION,...", arg)}
+			return nil, &usageError{fmt.Sprintf("%q has no topic; use TOPIC or TOPIC:PARTITION,...", arg)}
 		}
 		if !some {
 			all = append(all, predict.TopicPartition{Topic: topic, Partition: predict.AllPartitions})
@@ -182,7 +184,7 @@ func parsePartitions(args []string) ([]predict.TopicPartition, error) {
 		for text := range strings.SplitSeq(list, ",") {
 			number, err := strconv.ParseUint(text, 10, 31)
 			if err != nil {
-				return nil, &usageError{fmt.Sprintf("%q in %q is no partition; give numbers, as in TOPIC:0,3", text, arg)}
+				return nil, &usageError{fmt.Sprintf("invalid partition %q in %q: use numbers, as in TOPIC:0,3", text, arg)}
 			}
 			all = append(all, predict.TopicPartition{Topic: topic, Partition: int32(number)})
 		}

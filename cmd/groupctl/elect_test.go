@@ -19,11 +19,11 @@ func TestElectUsage(t *testing.T) {
 	for args, says := range map[string]string{
 		"elect":                                      "needs a command",
 		"elect clean":                                `no command "clean"`,
-		"-b x elect preferred :0":                    "names no topic",
-		"-b x elect preferred orders:":               "is no partition",
+		"-b x elect preferred :0":                    "has no topic",
+		"-b x elect preferred orders:":               "invalid partition",
 		"-b x elect preferred orders:0,-1":           `"-1" in "orders:0,-1"`,
 		"-b x elect preferred orders:0-3":            "as in TOPIC:0,3",
-		"-b x elect preferred --records-may-be-lost": "there is no flag",
+		"-b x elect preferred --records-may-be-lost": "unknown flag",
 		"-b x elect unclean orders --execute":        "--records-may-be-lost",
 		"-b x elect unclean --execute":               "--records-may-be-lost",
 	} {
@@ -103,7 +103,7 @@ func TestElectPreferredShowsAndActs(t *testing.T) {
 			aligned(t, strings.TrimSuffix(result.stdout, "\n"))
 		}
 		result := fake.run(t, "-o", "json", "elect", "preferred", "orders", "--execute")
-		if result.code != exitPartial || !strings.Contains(result.stderr, "held the preferred election of 1 partitions, as asked for by ") {
+		if result.code != exitPartial || !strings.Contains(result.stderr, "ran the preferred election for 1 partition, requested by ") {
 			t.Fatalf("%+v", result)
 		}
 		p := parse(t, result.stdout)

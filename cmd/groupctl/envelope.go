@@ -106,6 +106,6 @@ func (s *session) writeError(command *cobra.Command, problem inspect.Problem) {
 		Errors:     []inspect.Problem{problem},
 	})
 	if err != nil {
-		fmt.Fprintf(s.stderr, "groupctl: cannot write the answer: %v\n", err)
+		fmt.Fprintf(s.stderr, "groupctl: cannot write the output: %v\n", err)
 	}
 }

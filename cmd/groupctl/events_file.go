@@ -10,7 +10,7 @@ import (
 )
 
 func nobodyWrote(ctx context.Context) error {
-	return fmt.Errorf("nobody has opened the named pipe to write: %w", ctx.Err())
+	return fmt.Errorf("no writer opened the named pipe: %w", ctx.Err())
 }
 
 // openEvents opens a file to read. To open a named pipe is to wait until somebody opens it

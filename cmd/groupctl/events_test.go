@@ -65,7 +65,7 @@ func TestFilesWithNothingOfTheGroupAreNamed(t *testing.T) {
 	if err != nil || len(said) != 0 || len(files.warnings) != 2 {
 		t.Fatalf("%v, %d read, %v", err, len(said), files.warnings)
 	}
-	for i, want := range []string{"1 of its 2 lines were skipped: no JSON object", `none of its 2 lines is about group "orders"; 1 is about "billing"`} {
+	for i, want := range []string{"1 of its 2 lines were skipped: not a JSON object", `none of its 2 lines is about group "orders"; 1 is about "billing"`} {
 		if !strings.Contains(files.warnings[i].Message, want) {
 			t.Errorf("%q, want %q", files.warnings[i].Message, want)
 		}

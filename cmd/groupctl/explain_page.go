@@ -26,7 +26,7 @@ func (s *session) writePage(path string, reply inspect.Answer[explain.Diagnosis]
 		s.exit = exitFailed
 		return fmt.Errorf("cannot write --html: %w", err)
 	}
-	s.say("the page is in " + printable(path))
+	s.say("wrote the report to " + printable(path))
 	return nil
 }
 
@@ -81,7 +81,7 @@ func replaced(path string) (string, fs.FileMode, error) {
 	}
 	info, err := os.Stat(target)
 	if err == nil && info.IsDir() {
-		err = fmt.Errorf("%s is a folder; name a file in it", path)
+		err = fmt.Errorf("%s is a directory; use a file name", path)
 	}
 	if err != nil {
 		return path, 0, err

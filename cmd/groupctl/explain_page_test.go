@@ -23,11 +23,11 @@ func TestExplainWritesAPage(t *testing.T) {
 			code        int
 			says, holds string
 		}{
-			{"workers", "new.html", exitFound, "the page is in " + at("new.html"), "<bdi>workers</bdi>"},
-			{"workers", "link.html", exitFound, "the page is in", "<bdi>workers</bdi>"},
+			{"workers", "new.html", exitFound, "wrote the report to " + at("new.html"), "<bdi>workers</bdi>"},
+			{"workers", "link.html", exitFound, "wrote the report to", "<bdi>workers</bdi>"},
 			{"nobody", "kept.html", exitNotFound, "does not exist", "what was there"},
 			{"workers", "no/folder.html", exitUsage, "cannot write --html", ""},
-			{"workers", ".", exitUsage, "is a folder; name a file in it", ""},
+			{"workers", ".", exitUsage, "is a directory; use a file name", ""},
 		} {
 			result := fake.run(t, "group", "explain", test.group, "--for", "1s", "--html", at(test.file))
 			if result.code != test.code || !strings.Contains(result.stderr, test.says) {

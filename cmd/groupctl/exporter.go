@@ -22,42 +22,42 @@ func newExporterCommand(s *session) *cobra.Command {
 	var listen string
 	command := &cobra.Command{
 		Use:   "exporter [GROUP...]",
-		Short: "Serve Prometheus metrics of all groups, or of some",
-		Long: `Serve metrics of groups for Prometheus at /metrics: how far each is behind, in records
-and in seconds, its members, state and generation, who joined and left, partitions that
-make no progress, and why it keeps rebalancing.
+		Short: "Serve consumer group metrics for Prometheus",
+		Long: `Serve Prometheus metrics for the named groups, or all groups, at /metrics until interrupted.
+They cover consumer lag in records and seconds, state, generation, members, joins and leaves,
+stalled partitions, and the cause of repeated rebalances.
 
-It sends each broker at most two requests a second, however many groups there are and
-whoever scrapes it: a scrape gets what was seen last. If brokers do not answer, the
-values stay, and metrics of their own say what failed and when the last good look was.
-It goes on until you interrupt it.
+The exporter polls in the background, and scrapes return the latest values. It sends each
+broker at most --rate requests per second, regardless of the number of groups or scrapes. If
+brokers do not respond, the last values are kept, and separate metrics report the error and
+the time of the last successful poll.
 
-/healthz answers with 200 while it works, also if Kafka does not.
+/healthz returns 200 while the exporter is working, even if Kafka is down.
 
-Needs DESCRIBE on the groups and their topics, READ on the topics for precise ages,
-and READ on __consumer_offsets for generations and verdicts.`,
+Needs DESCRIBE on the groups and their topics. Precise ages need READ on the topics.
+Generations and verdicts need READ on __consumer_offsets.`,
 		Example: `  groupctl -b localhost:9092 exporter
   groupctl -b localhost:9092 exporter orders billing
-  groupctl -b kafka:9092 exporter --listen :9460   # for others than this machine`,
+  groupctl -b kafka:9092 exporter --listen :9460   # listen on all interfaces`,
 		Args: cobra.ArbitraryArgs,
 	}
 	flags := command.Flags()
-	flags.StringVar(&listen, "listen", "127.0.0.1:9460", "serve at this address: host:port, or :port for all addresses of this machine")
-	flags.Float64Var(&options.Rate, "rate", 2, "how many requests a second to send to each broker at most")
-	flags.DurationVar(&options.Every, "every", 30*time.Second, "how often to look at lag, such as 30s")
-	flags.IntVar(&options.MaxSeries, "max-series", 50_000, "how many series to serve at most; those of partitions with the least lag are left out first")
-	flags.DurationVar(&options.StallAfter, "stall-after", time.Minute, "how long a committed offset may stand still, with records left, until its partition counts as stalled")
-	flags.BoolVar(&options.NoAge, "no-age", false, "read no records to find out how old they are")
+	flags.StringVar(&listen, "listen", "127.0.0.1:9460", "listen address: host:port, or :port for all interfaces")
+	flags.Float64Var(&options.Rate, "rate", 2, "maximum requests per second to each broker")
+	flags.DurationVar(&options.Every, "every", 30*time.Second, "how often to poll consumer lag, such as 30s")
+	flags.IntVar(&options.MaxSeries, "max-series", 50_000, "maximum number of series; the partitions with the least lag are dropped first")
+	flags.DurationVar(&options.StallAfter, "stall-after", time.Minute, "report a partition as stalled if it has lag and its committed offset has not moved for this long")
+	flags.BoolVar(&options.NoAge, "no-age", false, "do not fetch records to measure their age")
 	command.RunE = func(command *cobra.Command, args []string) error {
 		if !(options.Rate > 0) || math.IsInf(options.Rate, 1) || options.Every <= 0 || options.MaxSeries <= 0 || options.StallAfter <= 0 {
-			return &usageError{"--rate, --every, --max-series and --stall-after have to be more than 0; see 'groupctl exporter --help'"}
+			return &usageError{"--rate, --every, --max-series and --stall-after must be positive; see 'groupctl exporter --help'"}
 		}
 		if s.output != outputTable {
-			return &usageError{"'groupctl exporter' prints nothing, so leave out -o"}
+			return &usageError{"'groupctl exporter' has no output format; remove -o"}
 		}
 		for _, name := range args {
 			if !utf8.ValidString(name) {
-				return &usageError{fmt.Sprintf("%+q is not valid UTF-8, so it cannot be the name of a group", name)}
+				return &usageError{fmt.Sprintf("invalid group id %+q: it is not valid UTF-8", name)}
 			}
 		}
 		options.Groups = args
@@ -75,7 +75,7 @@ func (s *session) export(ctx context.Context, address string, options metrics.Op
 	defer client.Close()
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
-		return fmt.Errorf("cannot serve at --listen %s: %w", address, err)
+		return fmt.Errorf("cannot listen on --listen %s: %w", address, err)
 	}
 	options.Logger = slog.New(slog.NewTextHandler(s.stderr, nil))
 	exporter := metrics.New(client, options)
@@ -91,10 +91,10 @@ func (s *session) export(ctx context.Context, address string, options metrics.Op
 	go func() {
 		defer close(served)
 		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-			cancel(fmt.Errorf("cannot serve metrics any more: %w", err))
+			cancel(fmt.Errorf("the metrics server failed: %w", err))
 		}
 	}()
-	s.say(fmt.Sprintf("metrics are at http://%s/metrics", listener.Addr()))
+	s.say(fmt.Sprintf("serving metrics at http://%s/metrics", listener.Addr()))
 	err = exporter.Run(ctx)
 	ending, stop := context.WithTimeout(context.WithoutCancel(ctx), 3*time.Second)
 	defer stop()

@@ -26,7 +26,7 @@ func TestExporterServesMetrics(t *testing.T) {
 	}()
 	lines := bufio.NewReader(log)
 	said, err := lines.ReadString('\n')
-	_, address, found := strings.Cut(strings.TrimSpace(said), "metrics are at ")
+	_, address, found := strings.Cut(strings.TrimSpace(said), "serving metrics at ")
 	if err != nil || !found {
 		t.Fatalf("%v: %q", err, said)
 	}

@@ -16,16 +16,16 @@ func flagError(command *cobra.Command, err error) *usageError {
 	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		flag, large := invalid.GetFlag(), ""
 		if errors.Is(err, strconv.ErrRange) {
-			large = ", which is out of range"
+			large = " (out of range)"
 		}
-		return &usageError{fmt.Sprintf("--%s is %q%s; give %s%s", flag.Name, invalid.GetValue(), large, valuesOf(flag), help)}
+		return &usageError{fmt.Sprintf("invalid --%s %q%s: use %s%s", flag.Name, invalid.GetValue(), large, valuesOf(flag), help)}
 	}
 	if missing, ok := errors.AsType[*pflag.ValueRequiredError](err); ok {
 		flag := missing.GetFlag()
 		if strings.HasPrefix(flag.Value.Type(), "string") {
 			return &usageError{fmt.Sprintf("--%s needs a value: %s%s", flag.Name, flag.Usage, help)}
 		}
-		return &usageError{fmt.Sprintf("--%s needs a value; give %s%s", flag.Name, valuesOf(flag), help)}
+		return &usageError{fmt.Sprintf("--%s needs a value; use %s%s", flag.Name, valuesOf(flag), help)}
 	}
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		name := "--" + unknown.GetSpecifiedName()
@@ -38,9 +38,9 @@ func flagError(command *cobra.Command, err error) *usageError {
 			}
 		}
 		if near := flagsLike(command, unknown.GetSpecifiedName()); len(near) > 0 && unknown.GetSpecifiedShortnames() == "" {
-			return &usageError{fmt.Sprintf("there is no flag %s; did you mean %s? See '%s --help'", name, strings.Join(near, " or "), command.CommandPath())}
+			return &usageError{fmt.Sprintf("unknown flag %s; did you mean %s? See '%s --help'", name, strings.Join(near, " or "), command.CommandPath())}
 		}
-		return &usageError{fmt.Sprintf("there is no flag %s; put -- before a name that begins with a dash%s", name, help)}
+		return &usageError{fmt.Sprintf("unknown flag %s; put -- before a name that begins with a dash%s", name, help)}
 	}
 	return &usageError{fmt.Sprintf("%v%s", err, help)}
 }
@@ -73,17 +73,17 @@ func flagsLike(command *cobra.Command, name string) []string {
 func valuesOf(flag *pflag.Flag) string {
 	switch flag.Value.Type() {
 	case "int32Slice":
-		return "whole numbers, such as 2,3"
+		return "integers, such as 2,3"
 	case "int", "int32", "int64":
-		return "a whole number"
+		return "an integer"
 	case "float64":
 		return "a number"
 	case "duration":
-		return "a number with its unit, such as 500ms, 30s or 5m"
+		return "a duration with a unit, such as 500ms, 30s or 5m"
 	case "bool":
 		return "true or false, or no value for true"
 	case "stringSlice":
-		return "one or more values, such as a,b, with quotes in pairs"
+		return "comma-separated values, such as a,b, with balanced quotes"
 	}
-	return "a value after it"
+	return "a valid value"
 }

@@ -14,26 +14,27 @@ func newGroupCoordinatorCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "coordinator GROUP...",
 		Short: "Show which broker coordinates each group, and why",
-		Long: `Show which broker coordinates each group: the hash of its name, the partition of
-__consumer_offsets that follows from it, the leader of that partition, and the broker
-that the cluster names. AGREES says whether these two are the same, on all brokers.
+		Long: `Show which broker coordinates each group. The group id's HASH selects a PARTITION of
+__consumer_offsets, and that partition's LEADER should be the COORDINATOR that the cluster
+reports. AGREES is yes if they match and all brokers report the same coordinator.
 
-OF is the partition count with which the brokers hash names. If partitions were added to
-the topic while they ran, it is the former count, and a warning says so.
+OF is the partition count that the brokers hash with. If partitions were added to the topic
+after the brokers started, it is the old count, and a warning says so. To detect this,
+groupctl sends FindCoordinator for made-up names, which brokers can log as ACL denials.
 
-With --transactional-id the names are transactional ids, which are placed in
-__transaction_state. With --share they are partitions of share groups, as
-GROUP:TOPIC:PARTITION with the topic's name or id, in __share_group_state.
+With --transactional-id, the arguments are transactional ids, and the topic is
+__transaction_state. With --share, they are share partitions (GROUP:TOPIC:PARTITION, with a
+topic name or id), and the topic is __share_group_state.
 
-Every name has a coordinator, even if there is no such group. If the topic does not exist
-yet, only the hash is shown, because the question for the coordinator would create the
-topic; --create-internal-topic allows that.
+Every name has a coordinator, even if the group does not exist. If the internal topic does
+not exist yet, only the hash is shown, because FindCoordinator would create the topic. Pass
+--create-internal-topic to allow that.
 
-The exit code is 5 if a coordinator cannot work: it does not respond, or its partition has
+The exit code is 5 if a coordinator is unavailable: it does not respond, or its partition has
 no leader or fewer in-sync replicas than min.insync.replicas.
 
-Needs DESCRIBE on each group or transactional id, or CLUSTER_ACTION on the cluster
-with --share, and DESCRIBE on the topic. Without DESCRIBE_CONFIGS on the topic,
+Needs DESCRIBE on the internal topic and on each group or transactional id. --share needs
+CLUSTER_ACTION on the cluster instead of the latter. Without DESCRIBE_CONFIGS on the topic,
 min.insync.replicas is not checked.`,
 		Example: `  groupctl -b localhost:9092 group coordinator orders billing
   groupctl -b localhost:9092 group coordinator --transactional-id payments-writer-1
@@ -43,12 +44,12 @@ min.insync.replicas is not checked.`,
 		Args:        needArguments("group"),
 	}
 	flags := command.Flags()
-	flags.BoolVar(&transactional, "transactional-id", false, "the names are transactional ids")
-	flags.BoolVar(&share, "share", false, "the names are partitions of share groups: GROUP:TOPIC:PARTITION")
+	flags.BoolVar(&transactional, "transactional-id", false, "treat the arguments as transactional ids")
+	flags.BoolVar(&share, "share", false, "treat the arguments as share partitions: GROUP:TOPIC:PARTITION")
 	flags.BoolVar(&create, "create-internal-topic", false, "allow the brokers to create the internal topic if it does not exist yet")
 	command.RunE = func(command *cobra.Command, names []string) error {
 		if transactional && share {
-			return &usageError{"give --transactional-id or --share, not both"}
+			return &usageError{"use --transactional-id or --share, not both"}
 		}
 		q := question[[]inspect.Coordinator]{
 			options: []inspect.Option{inspect.CheckLiveness()},

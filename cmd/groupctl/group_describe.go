@@ -19,44 +19,43 @@ func newGroupDescribeCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "describe GROUP...",
 		Short: "Show groups with their leader, members and lag",
-		Long: `Show each group by its real type (classic, consumer, share, streams): its state,
-assignor and coordinator, its generation and since when that lasts, how many records it is
-behind, and its members with what they are assigned. The leader and the generation of a
-classic group are read from __consumer_offsets. For the other types the generation is the
-group's epoch, and no member leads; if members have not reached their target yet, those
-that hold up the others are shown.
+		Long: `Show each group's type (classic, consumer, share or streams), state, assignor, coordinator,
+generation, consumer lag, members and assignments. SINCE is when the generation began, in UTC.
 
-In an election of groupkit (member.Elect) it shows who is ELECTED, the BALLOT, which is the
-number of the term, and the PAYLOAD by which the others find the elected. Kafka's leader of
-such a group only counts the votes: -o wide shows it under COUNTS. In JSON it is .leader,
-and the elected is .elected.member.
+For a classic group, the leader and generation are read from __consumer_offsets. The other
+types have no leader, and GENERATION is the group epoch. While such a group is reconciling,
+HELD-UP-BY lists the members that others are waiting for.
 
-Tables show the beginning of members' ids, their client if the id does not begin with it,
-and their subscription if it differs from what they are assigned; -o wide and -o json have
-all of it. SINCE is in UTC.
+For a groupkit election (member.Elect), ELECTED is the winner, BALLOT is its fencing token,
+and PAYLOAD is the data that it published, such as its address. Kafka's group leader only
+counts the votes, and is shown under COUNTS with -o wide. In JSON, the winner is
+.elected.member and the group leader is .leader.
 
-The lag of a partition counts from what the group committed, or from the start of the log
-if that is later, to the high watermark. These columns appear if they are not 0:
+Tables shorten member ids. They show the client id only if the member id does not start with
+it, and the subscription only if it differs from the assignment. -o wide and -o json show
+everything.
 
-  AGE          how long ago the oldest record was written that the group has not handled,
-               or was due if it waited in a retry topic; a plus means that some partitions
-               are not known
-  DUE-IN       with --partitions: how soon that record is due, if it waits in a retry topic
-  LOST-IN      how soon retention may delete that record
-  UNCOMMITTED  partitions without a commit. They have no lag, because where a consumer
-               begins depends on its auto.offset.reset
-  UNKNOWN      partitions whose lag could not be found out; sums then end in a plus
-  LOST         records that were deleted before the group read them
+Lag is the high watermark minus the committed offset, or minus the log start offset if that
+is higher. These columns appear only when they have a value:
 
---partitions shows each partition, with what was committed (none, or - if that is not
-known) and where its log begins and ends. STABLE is how far members get that read
-committed records only.
+  AGE          age of the oldest unprocessed record, counted from its due time in a retry
+               topic; a trailing + means that it is unknown for some partitions
+  DUE-IN       with --partitions: time until that record is due, in a retry topic
+  LOST-IN      time until retention can delete that record
+  UNCOMMITTED  partitions without a committed offset; they have no lag, because the start
+               position depends on the consumer's auto.offset.reset
+  UNKNOWN      partitions whose lag could not be read; totals then end in +
+  LOST         records that were deleted before the group consumed them
+
+--partitions shows each partition's committed offset ("none", or - if unknown), and its log
+start and end offsets. STABLE is the last stable offset, the limit for read_committed
+consumers.
 
 ` + limitsHelp + `
 
-Needs DESCRIBE on each group and on the topics that it consumes; for a precise AGE also
-READ on them, for LOST-IN DESCRIBE_CONFIGS, and for the leader and the generation of
-classic groups DESCRIBE and READ on the topic __consumer_offsets.`,
+Needs DESCRIBE on each group and its topics. A precise AGE also needs READ on the topics, and
+LOST-IN needs DESCRIBE_CONFIGS. The leader and generation of a classic group need DESCRIBE
+and READ on __consumer_offsets.`,
 		Example: `  groupctl -b localhost:9092 group describe orders
   groupctl -b localhost:9092 group describe orders --partitions
   groupctl -b localhost:9092 group describe orders --max-lag 10000 --max-age 5m
@@ -66,7 +65,7 @@ classic groups DESCRIBE and READ on the topic __consumer_offsets.`,
 		Annotations: map[string]string{schemaAnnotation: "group-describe"},
 		Args:        needArguments("group"),
 	}
-	command.Flags().BoolVar(&partitions, "partitions", false, "show each partition instead of each topic (JSON always has them)")
+	command.Flags().BoolVar(&partitions, "partitions", false, "show lag per partition instead of per topic (JSON always includes partitions)")
 	limits.addTo(command)
 	command.RunE = func(command *cobra.Command, groups []string) error {
 		if err := limits.check(); err != nil {

@@ -73,7 +73,7 @@ func verdictText(before, now *inspect.Elected, who func(string) string) string {
 	if before == nil || before.Ballot != now.Ballot || nameOr(before.Member) != nameOr(now.Member) || !bytes.Equal(before.Payload, now.Payload) {
 		return electedText(now, who)
 	}
-	text := "elected as before"
+	text := "same member elected"
 	if now.Member == nil {
 		text = "nobody elected, as before"
 	}

@@ -105,8 +105,8 @@ func TestElectionsInWords(t *testing.T) {
 		want        string
 	}{
 		{nil, elected(7, "10.0.0.7:8080"), "elected web-12345678, ballot 7, payload 10.0.0.7:8080"},
-		{elected(7, "x"), elected(7, "x"), "elected as before"},
-		{elected(7, "x"), asked, "elected as before, asked to hand over"},
+		{elected(7, "x"), elected(7, "x"), "same member elected"},
+		{elected(7, "x"), asked, "same member elected, asked to hand over"},
 		{elected(7, "x"), elected(7, "y"), "elected web-12345678, ballot 7, payload y"},
 		{elected(7, ""), nobody, "nobody elected"},
 		{nobody, nobody, "nobody elected, as before"},

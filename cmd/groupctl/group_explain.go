@@ -25,27 +25,26 @@ func newGroupExplainCommand(s *session) *cobra.Command {
 	var events []string
 	command := &cobra.Command{
 		Use:   "explain GROUP",
-		Short: "Say why a group keeps rebalancing, and what to change",
-		Long: `Say why a group keeps rebalancing: verdicts, most likely first, each with its evidence
-and with what to change.
+		Short: "Diagnose why a group keeps rebalancing",
+		Long: `Diagnose why a group keeps rebalancing. The verdicts are listed most likely first, each with
+evidence and a recommended fix.
 
-It reads the last hour (--since) of the group from __consumer_offsets, and asks the
-coordinator for five seconds (--for). If you may not read that topic, or if no rebalance
-completes, it has only what the coordinator answers meanwhile: give it more time, such as
---for 2m. After Ctrl-C it judges what it has seen so far; a second Ctrl-C ends it.
+The command reads the group's last hour (--since) from __consumer_offsets, and polls the
+coordinator for five seconds (--for). If that topic is not readable, or if no rebalance
+completes, polling is the only source, so poll longer, such as --for 2m. Ctrl-C stops polling
+and prints the diagnosis so far. A second Ctrl-C exits immediately.
 
---events FILE adds what members log: the log of groupkit's members, written with slog's
-JSON handler, or a JSON object a line such as {"time": "2026-01-02T15:04:05Z",
-"member": "...", "kind": "lost", "error": "..."}. The fields have to be in the line itself,
-so give members no logger in a slog group. Repeat --events for each file. Only these logs
-show a client that the group refuses.
+--events FILE adds a member's log, and can be repeated. Only these logs reveal a client that
+the coordinator rejects. The file is the output of a groupkit member with slog's JSON handler,
+or has one JSON object per line, such as {"time": "2026-01-02T15:04:05Z", "member": "...",
+"kind": "lost", "error": "..."}. These fields must be at the top level, so do not put the
+member's logger in a slog group.
 
---html FILE also writes a page for people who look into it together: the verdicts, and the
-members over time. It is one file that loads nothing, and names groups, clients and hosts. A
-file that exists is replaced once the page is whole.
+--html FILE also writes a self-contained HTML report with the verdicts and a timeline of the
+members. It contains group ids, client ids and hosts. An existing file is replaced atomically.
 
-Needs DESCRIBE on the group and its topics, and for the log DESCRIBE and READ on the
-topic __consumer_offsets.`,
+Needs DESCRIBE on the group and its topics. The history needs DESCRIBE and READ on
+__consumer_offsets.`,
 		Example: `  groupctl -b localhost:9092 group explain orders
   groupctl -b localhost:9092 group explain orders --events pod-1.jsonl --events pod-2.jsonl
   groupctl -b localhost:9092 group explain orders --since 2026-01-31T12:00:00Z
@@ -54,13 +53,13 @@ topic __consumer_offsets.`,
 		Annotations: map[string]string{schemaAnnotation: "group-explain"},
 		Args:        oneGroup,
 	}
-	command.Flags().DurationVar(&lasts, "for", 5*time.Second, "how long to ask the coordinator, such as 2m")
-	command.Flags().StringVar(&since, "since", "1h", "how far to go back in the log and in --events, such as 30m, or a time such as 2026-01-31T12:00:00Z")
-	command.Flags().StringArrayVar(&events, "events", nil, "a file of what members logged, a JSON object a line; repeatable")
-	command.Flags().StringVar(&html, "html", "", "also write a page with the members over time to this file")
+	command.Flags().DurationVar(&lasts, "for", 5*time.Second, "how long to poll the coordinator, such as 2m")
+	command.Flags().StringVar(&since, "since", "1h", "start of the history and of --events: a duration such as 30m, or a time such as 2026-01-31T12:00:00Z")
+	command.Flags().StringArrayVar(&events, "events", nil, "a member's log file, with one JSON object per line; repeatable")
+	command.Flags().StringVar(&html, "html", "", "also write an HTML report with a member timeline to this file")
 	command.RunE = func(command *cobra.Command, args []string) error {
 		if lasts <= 0 {
-			return &usageError{"--for has to be more than 0; give something like --for 2m"}
+			return &usageError{"--for must be positive, such as --for 2m"}
 		}
 		now := time.Now()
 		from, err := sinceFlag(since, now)
@@ -156,7 +155,7 @@ func (f *eventFiles) read(ctx context.Context, group string, since time.Time) (a
 			f.warnings = append(f.warnings, inspect.Problem{Code: inspect.CodeEventsSkipped, Target: group, Message: fmt.Sprintf("--events %s: %s", path, text)})
 		}
 		if heard.Skipped > 0 {
-			warn(fmt.Sprintf("%d of its %s skipped: no JSON object, without a time, or longer than 1 MiB", heard.Skipped, wereLines(heard.Lines)))
+			warn(fmt.Sprintf("%d of its %s skipped: not a JSON object, without a time, or longer than 1 MiB", heard.Skipped, wereLines(heard.Lines)))
 		}
 		if why := heard.Without(group); why != "" && failed == nil {
 			warn(why)
@@ -273,13 +272,13 @@ func accounts(t *table, d explain.Diagnosis) {
 	for _, a := range d.Accounts {
 		switch {
 		case a.Cause == explain.Fine:
-			line(a.Rebalances, "members came, went or asked for it: nothing is wrong with that")
+			line(a.Rebalances, "normal: members joined, left or requested a rebalance")
 		case a.Verdict != nil:
 			line(a.Rebalances, fmt.Sprintf("verdict %d, %s", *a.Verdict+1, words(a.Cause)))
 		}
 	}
 	if d.Unseen > 0 {
-		line(d.Unseen, "more, known only by the numbers of the generations")
+		line(d.Unseen, "more, inferred from gaps in the generation numbers")
 	}
 }
 

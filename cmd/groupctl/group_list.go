@@ -27,21 +27,20 @@ func newGroupListCommand(s *session) *cobra.Command {
 	limits := limits{ofAll: true}
 	command := &cobra.Command{
 		Use:   "list",
-		Short: "List the groups of all types",
-		Long: `List all groups with their real type (classic, consumer, share, streams), state,
-assignor, number of members and coordinator. --type and --state select some of them.
---topic selects those that read a topic: they have committed offsets of it, or members
-that are assigned it.
+		Short: "List groups of all types",
+		Long: `List all groups with their type (classic, consumer, share or streams), state, assignor, member
+count and coordinator. Filter with --type, --state and --topic. --topic matches groups that
+have committed offsets or assigned partitions in that topic.
 
---lag adds how many records each group is behind. If any is behind, it also shows the AGE of
-the oldest record that a group has not handled, and how soon retention may delete it:
-LOST-IN. A plus means that some partitions are not known.
+--lag adds consumer lag in records. If any group has lag, it also shows the AGE of the oldest
+unprocessed record, and the time until retention can delete that record (LOST-IN). A trailing
++ means that the value is unknown for some partitions.
 
 ` + limitsHelp + `
 
-Brokers leave out the groups that you may not see, which takes DESCRIBE on them or on
-the cluster. --lag, the limits and --topic also need DESCRIBE on the topics that they
-consume, and LOST-IN DESCRIBE_CONFIGS. Without READ on them, AGE is less precise.`,
+Needs DESCRIBE on the groups or on the cluster; brokers silently omit unauthorized groups.
+--lag, --max-lag, --max-age and --topic also need DESCRIBE on the groups' topics. A precise
+AGE needs READ on those topics, and LOST-IN needs DESCRIBE_CONFIGS.`,
 		Example: `  groupctl -b localhost:9092 group list
   groupctl -b localhost:9092 group list --type consumer,share --state Empty
   groupctl -b localhost:9092 group list --topic orders
@@ -52,22 +51,22 @@ consume, and LOST-IN DESCRIBE_CONFIGS. Without READ on them, AGE is less precise
 	}
 	command.Flags().StringSliceVar(&types, "type", nil, "only groups of these types: classic, consumer, share, streams")
 	command.Flags().StringSliceVar(&states, "state", nil, "only groups in these states, such as Stable or Empty")
-	command.Flags().StringVar(&topic, "topic", "", "only groups that read this topic")
-	command.Flags().BoolVar(&lag, "lag", false, "show how many records each group is behind, and how old they are")
+	command.Flags().StringVar(&topic, "topic", "", "only groups that consume this topic")
+	command.Flags().BoolVar(&lag, "lag", false, "show consumer lag, in records and as the age of the oldest record")
 	limits.addTo(command)
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		for _, t := range types {
 			if !oneOf(&t, groupTypes) {
-				return &usageError{fmt.Sprintf("there is no type of group %q; give one or more of %s", t, strings.Join(groupTypes, ", "))}
+				return &usageError{fmt.Sprintf("unknown group type %q; use one or more of %s", t, strings.Join(groupTypes, ", "))}
 			}
 		}
 		for _, state := range states {
 			if !oneOf(&state, groupStates) {
-				return &usageError{fmt.Sprintf("groups have no state %q; give one or more of %s", state, strings.Join(groupStates, ", "))}
+				return &usageError{fmt.Sprintf("unknown group state %q; use one or more of %s", state, strings.Join(groupStates, ", "))}
 			}
 		}
 		if topic == "" && command.Flags().Changed("topic") {
-			return &usageError{"--topic is empty; give the name of a topic, or leave it out"}
+			return &usageError{"--topic is empty; pass a topic name, or omit the flag"}
 		}
 		if err := limits.check(); err != nil {
 			return err
@@ -89,9 +88,9 @@ consume, and LOST-IN DESCRIBE_CONFIGS. Without READ on them, AGE is less precise
 				switch {
 				case len(groups) > 0:
 				case len(types)+len(states)+len(topic) > 0:
-					s.say("no such group was found; brokers leave out those that you may not see")
+					s.say("no matching group was found; brokers omit groups that you are not authorized to describe")
 				default:
-					s.say("no group was found; brokers leave out those that you may not see, and all of them for a moment after a start")
+					s.say("no group was found; brokers omit groups that you are not authorized to describe, and list none briefly after a restart")
 				}
 				groupListTable(t, groups, lag)
 			},

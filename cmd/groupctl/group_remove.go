@@ -18,15 +18,14 @@ func newGroupDeleteCommand(s *session) *cobra.Command {
 	var execute bool
 	command := &cobra.Command{
 		Use:   "delete GROUP",
-		Short: "Delete a group with its offsets: show them, or do it with --execute",
-		Long: `Show a group and the committed offsets that would be deleted with it. With --execute,
-delete it. This cannot be undone: members that come back begin where their
-auto.offset.reset says.
+		Short: "Delete a group and its offsets (dry run without --execute)",
+		Long: `Show a group and the committed offsets that would be deleted with it. Add --execute to delete
+it. This cannot be undone: consumers that rejoin start from their auto.offset.reset position.
 
-A group with members is not deleted. The error names them. Stop them first, and remove
-static members that have stopped with 'group remove-member'.
+The group must be empty; otherwise the error lists its members. Stop them first, and remove
+stopped static members with 'group remove-member'.
 
-Needs DESCRIBE on the group and its topics, and with --execute DELETE on the group.`,
+Needs DESCRIBE on the group and its topics. --execute also needs DELETE on the group.`,
 		Example: `  groupctl -b localhost:9092 group delete orders
   groupctl -b localhost:9092 group delete orders --execute`,
 		Annotations: map[string]string{schemaAnnotation: "group-delete"},
@@ -42,7 +41,7 @@ Needs DESCRIBE on the group and its topics, and with --execute DELETE on the gro
 				return a.DeleteGroup(ctx, args[0])
 			},
 			hasData: func(*act.Removal) bool { return true },
-			how:     "--execute deletes the group",
+			how:     "add --execute to delete the group",
 			did: func(r *act.Removal) string {
 				return fmt.Sprintf("deleted the group %q with %d committed offsets", r.Group, len(r.Offsets))
 			},
@@ -56,26 +55,27 @@ func newGroupDeleteOffsetsCommand(s *session) *cobra.Command {
 	var topics []string
 	command := &cobra.Command{
 		Use:   "delete-offsets GROUP --topic TOPIC[:PARTITION,...]",
-		Short: "Delete a group's committed offsets in a topic: show them, or do it with --execute",
-		Long: `Show what a group has committed in a topic, or in some of its partitions. With --execute,
-delete these offsets. The group is then no longer behind there, and members that read the
-topic again begin where their auto.offset.reset says.
+		Short: "Delete a group's offsets for a topic (dry run without --execute)",
+		Long: `Show a group's committed offsets for a topic, or for some of its partitions. Add --execute to
+delete them. The group then has no lag on those partitions, and consumers that subscribe again
+start from their auto.offset.reset position.
 
-Offsets are not deleted while members subscribe to the topic. The error names them.
+No member may be subscribed to the topic; otherwise the error lists those members. The exit
+code is 3 if there are no such offsets.
 
-The exit code is 3 if the group has committed nothing there. Needs DESCRIBE on the group
-and its topics, and with --execute DELETE on the group and READ on the topic.`,
+Needs DESCRIBE on the group and its topics. --execute also needs DELETE on the group and READ
+on the topic.`,
 		Example: `  groupctl -b localhost:9092 group delete-offsets orders --topic returns
   groupctl -b localhost:9092 group delete-offsets orders --topic returns:0,3 --execute`,
 		Annotations: map[string]string{schemaAnnotation: "group-delete-offsets"},
 		Args:        oneGroup,
 	}
 	executeFlag(command, &execute, "delete the offsets")
-	command.Flags().StringArrayVar(&topics, "topic", nil, "the topic, or some partitions of it as TOPIC:0,3; repeat it for more topics")
+	command.Flags().StringArrayVar(&topics, "topic", nil, "the topic, or some of its partitions as TOPIC:0,3; repeatable")
 	onlyByHand(command, "topic")
 	command.RunE = func(command *cobra.Command, args []string) error {
 		if len(topics) == 0 {
-			return &usageError{"name the topic whose offsets to delete by --topic; 'group delete' deletes all offsets with the group"}
+			return &usageError{"--topic is required; to delete the group with all its offsets, use 'group delete'"}
 		}
 		partitions, err := parsePartitions(topics)
 		if err != nil {
@@ -89,7 +89,7 @@ and its topics, and with --execute DELETE on the group and READ on the topic.`,
 				return a.DeleteOffsets(ctx, args[0], partitions...)
 			},
 			hasData: func(r *act.Removal) bool { return len(r.Offsets) > 0 },
-			how:     "--execute deletes these offsets",
+			how:     "add --execute to delete these offsets",
 			did: func(r *act.Removal) string {
 				done := 0
 				for _, o := range r.Offsets {
@@ -109,24 +109,25 @@ func newGroupRemoveMemberCommand(s *session) *cobra.Command {
 	var instances, members []string
 	command := &cobra.Command{
 		Use:   "remove-member GROUP --instance INSTANCE | --member ID",
-		Short: "Remove members that keep their place: show them, or do it with --execute",
-		Long: `Show members of a group by their instance (group.instance.id) or their id. With
---execute, remove them, so that their partitions go to the others at once.
+		Short: "Remove stopped members from a group (dry run without --execute)",
+		Long: `Show the members with the given instance ids (group.instance.id) or member ids. Add --execute
+to remove them, so that their partitions are reassigned immediately.
 
-This is for members that have stopped and keep their place until their session times out,
-as static members do. Stop a member first: one that still runs joins again.
+Use this for stopped members, such as static members, that would keep their partitions until
+their session times out. Stop the member first, because a running member rejoins.
 
-'group describe -o wide' shows instances and whole ids. The exit code is 3 if the group has
-no such member. It works for classic and consumer groups. Needs DESCRIBE on the group and
-its topics, and with --execute READ on the group.`,
+'group describe -o wide' shows instance ids and full member ids. Classic and consumer groups
+are supported. The exit code is 3 if the group has no such member.
+
+Needs DESCRIBE on the group and its topics. --execute also needs READ on the group.`,
 		Example: `  groupctl -b localhost:9092 group remove-member orders --instance web-3
   groupctl -b localhost:9092 group remove-member orders --instance web-3 --execute`,
 		Annotations: map[string]string{schemaAnnotation: "group-remove-member"},
 		Args:        oneGroup,
 	}
 	executeFlag(command, &execute, "remove the members")
-	command.Flags().StringArrayVar(&instances, "instance", nil, "the group.instance.id of a static member; repeat it for more")
-	command.Flags().StringArrayVar(&members, "member", nil, "the whole id of a member; repeat it for more")
+	command.Flags().StringArrayVar(&instances, "instance", nil, "the group.instance.id of a static member; repeatable")
+	command.Flags().StringArrayVar(&members, "member", nil, "a full member id; repeatable")
 	onlyByHand(command, "instance", "member")
 	command.RunE = func(command *cobra.Command, args []string) error {
 		var named []act.MemberName
@@ -137,7 +138,7 @@ its topics, and with --execute READ on the group.`,
 			named = append(named, act.MemberID(id))
 		}
 		if len(named) == 0 || slices.Contains(append(instances, members...), "") {
-			return &usageError{"name the member to remove by --instance or --member; 'group describe -o wide' shows both"}
+			return &usageError{"--instance or --member is required; 'group describe -o wide' shows both"}
 		}
 		return remove(command, s, execute, removal{
 			preview: func(ctx context.Context, a *act.Actor) (inspect.Answer[*act.Removal], error) {
@@ -147,7 +148,7 @@ its topics, and with --execute READ on the group.`,
 				return a.RemoveMembers(ctx, args[0], named...)
 			},
 			hasData: func(r *act.Removal) bool { return len(r.Members) > 0 },
-			how:     "--execute removes these members",
+			how:     "add --execute to remove these members",
 			did: func(r *act.Removal) string {
 				var done []string
 				for _, m := range r.Members {

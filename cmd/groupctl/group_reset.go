@@ -27,45 +27,46 @@ func newGroupResetCommand(s *session) *cobra.Command {
 	var flags resetFlags
 	command := &cobra.Command{
 		Use:   "reset GROUP (--to | --by | --from-group | --from-file | --plan | --undo) VALUE",
-		Short: "Move a group to other offsets: show what that means, or do it with --execute",
-		Long: `Show where a group would go on, and how many records it would handle again or skip in
-each partition. With --execute, commit these offsets and read them back.
+		Short: "Reset a group's offsets (dry run without --execute)",
+		Long: `Preview an offset reset, with the number of records that each partition would reprocess
+(AGAIN) or skip (SKIPPED). Add --execute to commit the new offsets and verify them.
 
-  --to start, --to end       the first record that there is; behind the last one
-  --to 2026-01-31T12:00:00Z  the first record at or after a time, or the end
-  --to 2h                    the same, two hours ago
-  --to 1500                  an offset
-  --by -100, --by 100        so many offsets before or after what is committed
-  --from-group billing       where another group goes on
-  --from-file offsets.csv    lines of the form topic,partition,offset, such as orders,0,1500;
-                             Kafka's own tool writes and reads the same
+  --to start, --to end       the log start offset or the log end offset
+  --to 2026-01-31T12:00:00Z  the first record at or after that time, or else the log end
+  --to 2h                    the same, for two hours ago
+  --to 1500                  that offset
+  --by -100, --by 100        relative to the committed offset
+  --from-group billing       the committed offsets of another group
+  --from-file offsets.csv    lines of topic,partition,offset, such as orders,0,1500; this is
+                             the format of kafka-consumer-groups.sh
 
-Without --topic it is about all partitions that the other group or the file has, and
-otherwise about all in which the group has committed. An offset that a partition does not
-have is replaced by the nearest one. AGAIN and SKIPPED count offsets, which may be more than
-there are records.
+Without --topic, the reset covers every partition in the source group or file, or else every
+partition that the group has committed. An out-of-range offset is clamped to the log. AGAIN
+and SKIPPED count offsets, which can exceed the number of records.
 
---save-plan FILE saves the plan that is shown, and --plan FILE --execute carries it out later
-with the same offsets: two hours ago does not move. If the group has committed meanwhile, or a
-partition no longer has an offset of the plan, nothing changes unless you add --anyway.
+The group must be empty; otherwise nothing changes, and the error lists its members. Stop
+them first, and remove stopped static members with 'group remove-member'. --wait 5m waits for
+them to leave.
 
-The group must have no members. The error names those in the way: stop them first, and
-remove static members that have stopped with 'group remove-member'. --wait 5m waits until
-they have gone. If anything is in the way, nothing changes.
+--live resets a running group. groupctl joins the group and pauses it for a few seconds:
+members finish their in-flight records, and then resume from the new offsets. Every member
+must be a groupkit member.Member that supports this, and the group must not use KIP-848.
+Otherwise nothing changes, and the error says why.
 
-With --live members go on running. groupctl joins the group for some seconds, in which they
-finish what they have begun and nobody gets a record; then they go on from the new offsets.
-All members must be a groupkit member.Member that can do that, and the group must not be on
-KIP-848. Otherwise the error says why, and nothing changes.
+--save-plan FILE saves the preview, and --plan FILE --execute later commits exactly those
+offsets. It fails if the group has committed since, or if an offset is now out of range,
+unless you add --anyway.
 
-Before it changes anything, --execute saves what is committed in a file (--save), and prints
-its name. --undo FILE commits that again, and with --topic only a part of it, such as all but a
-topic that was deleted since. Offsets alone do not rewind programs that keep a state of
-their own, such as Kafka Streams and Flink; a warning says so if the group looks like one.
+--execute first saves the current offsets to a file (--save) and prints its name. --undo FILE
+restores them. Add --topic to restore only some, for example if a topic was deleted since.
 
-The exit code is 5 if an offset is not where the plan put it. Needs DESCRIBE on the group and
-its topics, and with --execute READ on both. To undo the first commit in a partition, it needs
-DELETE on the group.`,
+A reset does not rewind the state of applications such as Kafka Streams and Flink. groupctl
+warns if it recognizes one.
+
+The exit code is 5 if some offsets were not reset.
+
+Needs DESCRIBE on the group and its topics. --execute also needs READ on both. Undoing a
+partition's first commit needs DELETE on the group.`,
 		Example: `  groupctl -b localhost:9092 group reset orders --to 2h
   groupctl -b localhost:9092 group reset orders --to start --topic orders:0,3 --execute
   groupctl -b localhost:9092 group reset orders --to 2h --save-plan plan.json
@@ -75,19 +76,19 @@ DELETE on the group.`,
 		Annotations: map[string]string{schemaAnnotation: "group-reset"},
 		Args:        oneGroup,
 	}
-	executeFlag(command, &flags.execute, "commit these offsets")
-	command.Flags().StringVar(&flags.to, "to", "", "start, end, an offset, a time, or a duration before now such as 2h")
-	command.Flags().StringVar(&flags.by, "by", "", "how many offsets to go on, or back, such as -100")
-	command.Flags().StringVar(&flags.fromGroup, "from-group", "", "go on where this other group does")
-	command.Flags().StringVar(&flags.fromFile, "from-file", "", "go on at the offsets in this file: topic,partition,offset on each line")
-	command.Flags().StringVar(&flags.plan, "plan", "", "go on at the offsets of the plan in this file, which --save-plan or -o json wrote")
-	command.Flags().BoolVar(&flags.anyway, "anyway", false, "with --plan, also if the group has committed since")
-	command.Flags().StringVar(&flags.savePlan, "save-plan", "", "save the plan in this new file, for --plan")
-	command.Flags().DurationVar(&flags.wait, "wait", 0, "wait so long for members to leave, such as 5m; with --live, for their handlers (default 1m)")
-	command.Flags().BoolVar(&flags.whileItRuns, "live", false, "while the members of the group run, which pause for some seconds")
-	command.Flags().StringVar(&flags.undo, "undo", "", "commit again what a reset saved in this file")
-	command.Flags().StringVar(&flags.save, "save", "", "save what is committed in this new file (default: GROUP-TIME.json in this folder)")
-	command.Flags().StringArrayVar(&flags.topics, "topic", nil, "only this topic, or some partitions of it as TOPIC:0,3; repeat it for more topics")
+	executeFlag(command, &flags.execute, "commit the new offsets")
+	command.Flags().StringVar(&flags.to, "to", "", "reset to start, end, an offset, a time, or a duration ago such as 2h")
+	command.Flags().StringVar(&flags.by, "by", "", "shift the committed offsets by this number, such as -100")
+	command.Flags().StringVar(&flags.fromGroup, "from-group", "", "copy the committed offsets of this group")
+	command.Flags().StringVar(&flags.fromFile, "from-file", "", "read the offsets from this file, with topic,partition,offset on each line")
+	command.Flags().StringVar(&flags.plan, "plan", "", "read the offsets from a plan saved by --save-plan or -o json")
+	command.Flags().BoolVar(&flags.anyway, "anyway", false, "with --plan, proceed even if the group has committed since")
+	command.Flags().StringVar(&flags.savePlan, "save-plan", "", "save the plan to this new file, for --plan")
+	command.Flags().DurationVar(&flags.wait, "wait", 0, "how long to wait for members to leave, such as 5m; with --live, for their handlers to finish (default 1m)")
+	command.Flags().BoolVar(&flags.whileItRuns, "live", false, "reset a running group, pausing its members for a few seconds")
+	command.Flags().StringVar(&flags.undo, "undo", "", "restore the offsets that an earlier reset saved in this file")
+	command.Flags().StringVar(&flags.save, "save", "", "save the current offsets to this new file (default: ./GROUP-TIME.json)")
+	command.Flags().StringArrayVar(&flags.topics, "topic", nil, "only this topic, or some of its partitions as TOPIC:0,3; repeatable")
 	onlyByHand(command, "to", "by", "from-group", "from-file", "plan", "anyway", "save-plan", "wait", "live", "undo", "save", "topic")
 	command.RunE = func(command *cobra.Command, args []string) error { return reset(command, s, flags, args[0]) }
 	return command
@@ -125,7 +126,7 @@ func reset(command *cobra.Command, s *session, flags resetFlags, group string) e
 			reply, err = flags.carryOut(ctx, command, actor, reply, func(before act.SavedOffsets) error {
 				path, err := saveOffsets(flags.save, before)
 				if err == nil {
-					s.say("saved what is committed now; to restore it: " + s.command("reset", group, flags.executing("--undo", path)...))
+					s.say("saved the current offsets; to restore them: " + s.command("reset", group, flags.executing("--undo", path)...))
 					acted = fmt.Sprintf("tried to reset the group %q", group)
 				}
 				return err
@@ -152,7 +153,7 @@ func reset(command *cobra.Command, s *session, flags resetFlags, group string) e
 	case err == nil && flags.savePlan != "":
 		s.say("no plan was saved, because of the errors")
 	case err == nil && planned && s.exit == exitFound:
-		s.say("nothing was changed; --execute commits these offsets")
+		s.say("nothing was changed; add --execute to commit these offsets")
 	}
 	return err
 }
@@ -197,13 +198,13 @@ func (f resetFlags) planner(group string, now time.Time) (resetPlanner, error) {
 	}
 	switch {
 	case given != 1:
-		return nil, &usageError{"say where the group should go on by one of --to, --by, --from-group, --from-file, --plan and --undo; see 'groupctl group reset --help'"}
+		return nil, &usageError{"use exactly one of --to, --by, --from-group, --from-file, --plan and --undo; see 'groupctl group reset --help'"}
 	case f.anyway && f.plan == "":
-		return nil, &usageError{"--anyway is for --plan; leave it out"}
+		return nil, &usageError{"--anyway needs --plan; add --plan or remove --anyway"}
 	case f.savePlan != "" && f.execute:
-		return nil, &usageError{"--save-plan is for a plan that is executed later; leave out --execute"}
+		return nil, &usageError{"--save-plan saves a plan to execute later; remove --execute"}
 	case f.wait < 0:
-		return nil, &usageError{"--wait is less than 0; give a duration such as 5m"}
+		return nil, &usageError{"--wait cannot be negative; use a duration such as 5m"}
 	}
 	partitions, err := parsePartitions(f.topics)
 	if err != nil {
@@ -221,7 +222,7 @@ func (f resetFlags) planner(group string, now time.Time) (resetPlanner, error) {
 	if f.plan != "" {
 		plan, err := readPlan(f.plan, group)
 		if err == nil && len(partitions) > 0 {
-			err = &usageError{"--plan is carried out as it is; leave out --topic, or make a plan for these partitions"}
+			err = &usageError{"--plan cannot be limited to some partitions; remove --topic, or save a new plan for them"}
 		}
 		return func(ctx context.Context, a *act.Actor) (inspect.Answer[*act.Reset], error) {
 			return a.PlanAgain(ctx, plan, f.anyway || f.whileItRuns) // such a group always commits
@@ -243,7 +244,7 @@ func (f resetFlags) position(group string, now time.Time) (act.Position, error) 
 	if f.by != "" {
 		n, err := strconv.ParseInt(f.by, 10, 64)
 		if err != nil {
-			return act.Position{}, &usageError{fmt.Sprintf("--by is %q; give a whole number, such as -100", f.by)}
+			return act.Position{}, &usageError{fmt.Sprintf("invalid --by %q: use an integer, such as -100", f.by)}
 		}
 		return act.ShiftBy(n), nil
 	}
@@ -258,7 +259,7 @@ func (f resetFlags) position(group string, now time.Time) (act.Position, error) 
 	}
 	at, err := sinceFlag(f.to, now)
 	if err != nil {
-		return act.Position{}, &usageError{fmt.Sprintf("--to is %q; give start, end, an offset such as 1500, a time such as 2026-01-31T12:00:00Z, or a duration before now such as 2h; --by goes back or forth", f.to)}
+		return act.Position{}, &usageError{fmt.Sprintf("invalid --to %q: use start, end, an offset such as 1500, a time such as 2026-01-31T12:00:00Z, or a duration such as 2h; for a relative offset, use --by", f.to)}
 	}
 	return act.ToTime(at), nil
 }

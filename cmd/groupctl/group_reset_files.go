@@ -27,7 +27,7 @@ func saveOffsets(path string, before act.SavedOffsets) (string, error) {
 		return path, err
 	}
 	if err = writeNewFile(path, append(text, '\n')); errors.Is(err, fs.ErrExist) {
-		err = fmt.Errorf("%w; name a new file by --save", err)
+		err = fmt.Errorf("%w; choose a new file with --save", err)
 	}
 	return path, err
 }
@@ -48,7 +48,7 @@ func readOffsets(path, group string) (act.SavedOffsets, error) {
 		return before, err
 	}
 	if before.Group == "" || len(before.Offsets) == 0 {
-		return before, &usageError{fmt.Sprintf("%s has no saved offsets; give a file that 'group reset --execute' wrote", path)}
+		return before, &usageError{fmt.Sprintf("%s has no saved offsets; use a file written by 'group reset --execute'", path)}
 	}
 	seen := partitionsOfFile{}
 	for _, o := range before.Offsets {
@@ -57,7 +57,7 @@ func readOffsets(path, group string) (act.SavedOffsets, error) {
 		}
 	}
 	if before.Group != group {
-		return before, &usageError{fmt.Sprintf("%s has the offsets of the group %q, not of %q; name that group", path, before.Group, group)}
+		return before, &usageError{fmt.Sprintf("%s has the offsets of the group %q, not of %q; pass that group", path, before.Group, group)}
 	}
 	return before, nil
 }
@@ -75,7 +75,7 @@ func readSaved(flag, path string, into any) error {
 		return &usageError{fmt.Sprintf("cannot read %s: %v", flag, err)}
 	}
 	if err != nil {
-		return &usageError{fmt.Sprintf("%s has no JSON that %s can use (%v); give a file as groupctl wrote it", path, flag, err)}
+		return &usageError{fmt.Sprintf("%s is not valid JSON for %s (%v); use an unmodified file written by groupctl", path, flag, err)}
 	}
 	return nil
 }
@@ -85,7 +85,7 @@ type partitionsOfFile map[predict.TopicPartition]bool
 
 func (seen partitionsOfFile) add(path string, at predict.TopicPartition, commit *act.Commit) error {
 	if at.Topic == "" || at.Partition < 0 || seen[at] || commit != nil && commit.Offset < 0 {
-		return &usageError{fmt.Sprintf("%s was changed: what it has for %q, partition %d, makes no sense; restore the file as it was written", path, at.Topic, at.Partition)}
+		return &usageError{fmt.Sprintf("%s was modified: the entry for %q, partition %d, is invalid or a duplicate; restore the original file", path, at.Topic, at.Partition)}
 	}
 	seen[at] = true
 	return nil
@@ -106,7 +106,7 @@ func pickOffsets(saved []act.SavedOffset, partitions []predict.TopicPartition) (
 			if asked.Partition != predict.AllPartitions {
 				where += ":" + strconv.Itoa(int(asked.Partition))
 			}
-			return nil, &usageError{fmt.Sprintf("the file of --undo has nothing for --topic %s; name partitions that it has", where)}
+			return nil, &usageError{fmt.Sprintf("the --undo file has no offsets for --topic %s; choose partitions that are in the file", where)}
 		}
 	}
 	return slices.DeleteFunc(saved, func(o act.SavedOffset) bool { return !picked[o.TopicPartition] }), nil
@@ -138,7 +138,7 @@ func savePlan(path, schema string, plan inspect.Answer[*act.Reset]) (bool, error
 		return false, err
 	}
 	if err := writeNewFile(path, text.Bytes()); err != nil {
-		return false, inspect.Problem{Code: act.CodeNotSaved, Target: plan.Data.Group, Cause: err, Message: fmt.Sprintf("the plan cannot be saved: %v; name a new file by --save-plan", err)}
+		return false, inspect.Problem{Code: act.CodeNotSaved, Target: plan.Data.Group, Cause: err, Message: fmt.Sprintf("cannot save the plan: %v; choose a new file with --save-plan", err)}
 	}
 	return true, nil
 }
@@ -150,10 +150,10 @@ func readPlan(path, group string) (inspect.Answer[*act.Reset], error) {
 		return plan, err
 	}
 	if plan.Data == nil || plan.Data.Group == "" || len(plan.Data.Partitions) == 0 {
-		return plan, &usageError{fmt.Sprintf("%s has no plan; give a file that 'group reset --save-plan' wrote", path)}
+		return plan, &usageError{fmt.Sprintf("%s has no plan; use a file written by 'group reset --save-plan'", path)}
 	}
 	if of := plan.Data.Group; of != group {
-		return plan, &usageError{fmt.Sprintf("%s has a plan for the group %q, not for %q; name that group", path, of, group)}
+		return plan, &usageError{fmt.Sprintf("%s has a plan for the group %q, not for %q; pass that group", path, of, group)}
 	}
 	seen := partitionsOfFile{}
 	for _, p := range plan.Data.Partitions {

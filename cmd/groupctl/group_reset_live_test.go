@@ -43,7 +43,7 @@ func TestResetLive(t *testing.T) {
 			stdout, stderr string
 		}{
 			{"running --to 2", exitPartial, "5          2   3      0", "members of groupkit may run on: add --live"},
-			{"running --to 2 --live", exitFound, "5          2   3      0", "nothing was changed; --execute"},
+			{"running --to 2 --live", exitFound, "5          2   3      0", "nothing was changed; add --execute"},
 			{"running --to 2 --live --execute --save " + file, exitFound, "5          2   3      0        yes", "group reset running --undo " + file + " --live --execute"},
 			{"workers --to end --topic orders --live", exitPartial, "orders", "have not said that they can pause"},
 			{"workers --to end --topic orders --live --execute", exitFailed, "", "have not said that they can pause"},

@@ -14,38 +14,37 @@ func newImpactCommand(s *session) *cobra.Command {
 	var crash bool
 	command := &cobra.Command{
 		Use:   "impact",
-		Short: "Predict what happens if brokers go down or come back",
-		Long: `Predict what happens if brokers go down or come back: which partitions get another
-leader and by which rule, which go offline, which fall below min.insync.replicas so that
-producers with acks=all are refused, which groups get another coordinator, and whether
-the controllers keep their majority. Nothing is changed.
+		Short: "Predict the effect of broker failures and restarts",
+		Long: `Predict the effect of brokers going down or coming back, without changing anything. The result
+shows new partition leaders, offline partitions, partitions below min.insync.replicas (which
+reject acks=all writes), coordinator moves, and whether the controller quorum survives.
 
-By default the brokers crash, all at once. With --clean they are stopped, as by SIGTERM,
-and hand over before they end. --brokers-back and --racks-back name who returns after
-that, or who is down now and returns.
+By default, the brokers crash at the same time. --clean models a controlled shutdown
+(SIGTERM), in which brokers hand over leadership first. --brokers-back and --racks-back name
+the brokers that come back afterwards, including brokers that are down now.
 
-With --one-by-one the cluster comes to rest before the next goes: brokers in the order
-given, then racks, each with all of its brokers at once. They return in the same way. All
-that went stay down until then.
+With --one-by-one, the cluster settles after each step: first the brokers in the order given,
+then each rack as a whole. They all stay down until the last is down, and then come back in
+the same way.
 
-With --rolling, for a rolling restart, each is back and has caught up before the next
-goes. A table shows each round while its brokers are down, and the changes are those that
-are left when all are back.
+--rolling models a rolling restart: each broker or rack is back and in sync before the next
+goes down. One table shows the cluster during each round, and the others show the changes that
+remain at the end.
 
-  REASON             THE NEW LEADER IS
-  in-sync            the first of the replicas, in their order, that is in sync
-  elr                if nobody is in sync, the first that is eligible (KIP-966)
-  last-known-leader  if nobody is eligible, who led last
-  unclean            the first that is up, if the topic allows it: records are lost
-  no-leader          nobody: the partition is offline
-  no-quorum          nobody: without a majority of controllers nothing is elected
+  REASON             NEW LEADER
+  in-sync            the first in-sync replica, in replica order
+  elr                if the ISR is empty, the first eligible leader replica (KIP-966)
+  last-known-leader  if the ELR is empty too, the previous leader
+  unclean            the first live replica, if the topic allows it; records are lost
+  no-leader          none; the partition is offline
+  no-quorum          none; the controllers have no majority
 
-If brokers go or come at once, the order in which the controller notices may decide. OR
-names the other leaders that are possible (-1 for none).
+The outcome of simultaneous changes can depend on the order in which the controller sees them.
+The OR column lists the other possible leaders (-1 for none).
 
-The rules are those of KRaft in Kafka 4.4. Internal topics are included. Needs
-DESCRIBE on the cluster, the topics and the groups, and DESCRIBE_CONFIGS on the
-topics.`,
+The prediction follows the KRaft controller of Kafka 4.4, and includes internal topics.
+
+Needs DESCRIBE on the cluster, the topics and the groups, and DESCRIBE_CONFIGS on the topics.`,
 		Example: `  groupctl -b localhost:9092 impact --brokers-down 2,3
   groupctl -b localhost:9092 impact --brokers-down 1,2,3 --clean --one-by-one
   groupctl -b localhost:9092 impact --racks-down zone-a,zone-b,zone-c --clean --rolling
@@ -54,23 +53,23 @@ topics.`,
 		Args:        noArguments,
 	}
 	flags := command.Flags()
-	flags.Int32SliceVar(&h.down, "brokers-down", nil, "the `ids` of nodes that go down, such as 2,3; a broker that is also a controller is lost as both")
-	flags.StringSliceVar(&h.racksDown, "racks-down", nil, "racks that go down with all of their brokers")
-	flags.Int32SliceVar(&h.back, "brokers-back", nil, "the `ids` of nodes that come back after that")
-	flags.StringSliceVar(&h.racksBack, "racks-back", nil, "racks that come back after that, with all of their brokers")
+	flags.Int32SliceVar(&h.down, "brokers-down", nil, "the `ids` of nodes that go down, such as 2,3; a combined broker and controller loses both roles")
+	flags.StringSliceVar(&h.racksDown, "racks-down", nil, "racks whose brokers all go down")
+	flags.Int32SliceVar(&h.back, "brokers-back", nil, "the `ids` of nodes that come back afterwards")
+	flags.StringSliceVar(&h.racksBack, "racks-back", nil, "racks whose brokers all come back afterwards")
 	flags.BoolVar(&crash, "crash", false, "the brokers crash (the default)")
-	flags.BoolVar(&h.clean, "clean", false, "the brokers are stopped cleanly")
+	flags.BoolVar(&h.clean, "clean", false, "the brokers do a controlled shutdown")
 	flags.BoolVar(&h.oneByOne, "one-by-one", false, "the brokers go down, and come back, one after another")
-	flags.BoolVar(&h.rolling, "rolling", false, "each broker or rack is back before the next goes down")
+	flags.BoolVar(&h.rolling, "rolling", false, "rolling restart: each broker or rack is back before the next goes down")
 	command.RunE = func(command *cobra.Command, _ []string) error {
 		if len(h.down)+len(h.racksDown)+len(h.back)+len(h.racksBack) == 0 {
-			return &usageError{"'groupctl impact' needs a broker that goes down or comes back; give --brokers-down, --racks-down, --brokers-back or --racks-back"}
+			return &usageError{"'groupctl impact' needs a broker that goes down or comes back; use --brokers-down, --racks-down, --brokers-back or --racks-back"}
 		}
 		if crash && h.clean {
-			return &usageError{"give --crash or --clean, not both"}
+			return &usageError{"use --crash or --clean, not both"}
 		}
 		if h.rolling && (h.oneByOne || len(h.back)+len(h.racksBack) > 0) {
-			return &usageError{"with --rolling each broker is back before the next goes; leave out --one-by-one, --brokers-back and --racks-back"}
+			return &usageError{"--rolling already restarts one broker at a time; remove --one-by-one, --brokers-back and --racks-back"}
 		}
 		steps := h.steps()
 		return answer(command, s, question[*predict.Rolling]{

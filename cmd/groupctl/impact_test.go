@@ -14,13 +14,13 @@ import (
 
 func TestImpactUsage(t *testing.T) {
 	for args, says := range map[string]string{
-		"-b x impact":                                             "give --brokers-down",
+		"-b x impact":                                             "use --brokers-down",
 		"-b x impact --brokers-down one":                          "one",
 		"-b x impact --brokers-down 1 2":                          `"2"`,
 		"-b x impact --brokers-down 1 --crash --clean":            "--crash or --clean, not both",
-		"-b x impact --brokers-down 1 --rolling --one-by-one":     "leave out --one-by-one",
-		"-b x impact --brokers-down 1 --rolling --brokers-back 1": "leave out --one-by-one",
-		"-b x impact --rolling":                                   "give --brokers-down",
+		"-b x impact --brokers-down 1 --rolling --one-by-one":     "remove --one-by-one",
+		"-b x impact --brokers-down 1 --rolling --brokers-back 1": "remove --one-by-one",
+		"-b x impact --rolling":                                   "use --brokers-down",
 		"impact --brokers-down 1":                                 bootstrapVariable,
 		"-b x impact --brokers-down 1 --brokers-back 1,,2":        "brokers-back",
 	} {

@@ -21,14 +21,13 @@ type limits struct {
 	exceeded bool
 }
 
-const limitsHelp = `With --max-lag or --max-age the exit code is 4 if a group is more than that many records
-or that long behind, and otherwise 5 if that could not be found out, and 3 if there is no
-group.`
+const limitsHelp = `With --max-lag or --max-age, the exit code is 4 if any group exceeds a limit. Otherwise it is
+5 if a limit could not be checked, and 3 if no group was found.`
 
 func (l *limits) addTo(command *cobra.Command) {
 	l.command = command
-	command.Flags().Int64Var(&l.lag, "max-lag", 0, "exit with 4 if a group is more than this many records behind")
-	command.Flags().DurationVar(&l.age, "max-age", 0, "exit with 4 if a group has not handled a record that is older, such as 5m")
+	command.Flags().Int64Var(&l.lag, "max-lag", 0, "exit with 4 if a group's lag exceeds this many records")
+	command.Flags().DurationVar(&l.age, "max-age", 0, "exit with 4 if a group has an unprocessed record older than this, such as 5m")
 }
 
 // given is whether there is any limit. 0 is one.
@@ -38,10 +37,10 @@ func (l *limits) hasAge() bool { return l.command.Flags().Changed("max-age") }
 
 func (l *limits) check() error {
 	if l.lag < 0 {
-		return &usageError{fmt.Sprintf("--max-lag is %d; give 0 or more records", l.lag)}
+		return &usageError{fmt.Sprintf("invalid --max-lag %d: use 0 or more records", l.lag)}
 	}
 	if l.age < 0 {
-		return &usageError{fmt.Sprintf("--max-age is %v; give 0 or more, such as 5m", l.age)}
+		return &usageError{fmt.Sprintf("invalid --max-age %v: use 0 or more, such as 5m", l.age)}
 	}
 	return nil
 }
@@ -54,7 +53,7 @@ func (l *limits) judge(answer *inspect.Answer[[]inspect.Group]) {
 	if len(answer.Data)+len(answer.Errors) == 0 {
 		answer.Errors = append(answer.Errors, inspect.Problem{
 			Code: inspect.CodeGroupNotFound, Target: "cluster",
-			Message: "there is no such group to hold to a limit; brokers leave out those that you may not see",
+			Message: "no group was found to check against the limit; brokers omit groups that you are not authorized to describe",
 		})
 	}
 	for _, g := range answer.Data {
@@ -65,7 +64,7 @@ func (l *limits) judge(answer *inspect.Answer[[]inspect.Group]) {
 			l.hold(answer, g, g.Lag.Exceeds(l.lag), "is more than "+counted(int(l.lag), "record")+" behind", groupLag(g), whyLagUnknown(g.Lag))
 		}
 		if l.hasAge() {
-			l.hold(answer, g, g.Lag.Older(l.age), fmt.Sprintf("has not handled records that are older than %v", l.age), groupAge(g), whyAgeUnknown(g.Lag))
+			l.hold(answer, g, g.Lag.Older(l.age), fmt.Sprintf("has unprocessed records older than %v", l.age), groupAge(g), whyAgeUnknown(g.Lag))
 		}
 	}
 }
@@ -76,7 +75,7 @@ func (l *limits) hold(answer *inspect.Answer[[]inspect.Group], g inspect.Group, 
 	case exceeds == nil:
 		answer.Errors = append(answer.Errors, inspect.Problem{
 			Code: "LIMIT_UNKNOWN", Target: g.Group,
-			Message: fmt.Sprintf("it is not known whether the group %q %s: %s", g.Group, beyond, why),
+			Message: fmt.Sprintf("cannot determine whether the group %q %s: %s", g.Group, beyond, why),
 		})
 	case *exceeds:
 		l.exceeded = true
@@ -94,9 +93,9 @@ func whyLagUnknown(lag *inspect.GroupLag) string {
 	case lag.Unknown > 0:
 		return fmt.Sprintf("the lag of %d partitions could not be read", lag.Unknown)
 	case lag.Uncommitted > 0:
-		return fmt.Sprintf("it committed nothing in %d partitions", lag.Uncommitted)
+		return "it has no committed offset for " + counted(lag.Uncommitted, "partition")
 	}
-	return "it committed beyond the end of a partition"
+	return "a committed offset is past the log end offset"
 }
 
 func whyAgeUnknown(lag *inspect.GroupLag) string {
@@ -114,9 +113,9 @@ func whyAgeUnknown(lag *inspect.GroupLag) string {
 		}
 	}
 	if unread > 0 {
-		return fmt.Sprintf("the next record of %d partitions could not be read, which takes READ on their topics", unread)
+		return fmt.Sprintf("the next record of %d partitions could not be read, which needs READ on their topics", unread)
 	}
-	return fmt.Sprintf("it committed nothing in %d partitions", uncommitted)
+	return "it has no committed offset for " + counted(uncommitted, "partition")
 }
 
 // conclude sets the exit code if groups were found and one is beyond a limit.

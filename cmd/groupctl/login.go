@@ -26,11 +26,11 @@ type tokenFlags struct {
 }
 
 func (f *tokenFlags) addTo(flags *pflag.FlagSet) {
-	flags.StringVar(&f.url, "token-url", "", "with --sasl oauthbearer: the endpoint that issues tokens; --user is the client's id and --password-file its secret")
-	flags.StringVar(&f.file, "token-file", "", "with --sasl oauthbearer: a file that holds the token; it is read at each login")
-	flags.StringVar(&f.command, "token-command", "", "with --sasl oauthbearer: a command that prints a token, or the JSON of a token endpoint")
-	flags.StringVar(&f.scope, "token-scope", "", "the scope to ask --token-url for")
-	flags.StringVar(&f.extensions, "sasl-extensions", "", "with --sasl oauthbearer: what the brokers want beside the token, as name=value with commas between")
+	flags.StringVar(&f.url, "token-url", "", "with --sasl oauthbearer: the token endpoint; --user is the client id and --password-file has the client secret")
+	flags.StringVar(&f.file, "token-file", "", "with --sasl oauthbearer: a file with the token, read again for each authentication")
+	flags.StringVar(&f.command, "token-command", "", "with --sasl oauthbearer: a command that prints a token, or a token endpoint's JSON response")
+	flags.StringVar(&f.scope, "token-scope", "", "the scope to request from --token-url")
+	flags.StringVar(&f.extensions, "sasl-extensions", "", "with --sasl oauthbearer: SASL extensions, as name=value,name=value")
 }
 
 // over puts the flags in the place of what the client configuration says.
@@ -46,7 +46,7 @@ func (f *tokenFlags) over(o *clientfile.OAuth) error {
 	case 1:
 		o.Endpoint, o.File, o.Command = f.url, f.file, f.command
 	default:
-		return &usageError{"give one of --token-url, --token-file and --token-command"}
+		return &usageError{"use only one of --token-url, --token-file and --token-command"}
 	}
 	o.Scope = cmp.Or(f.scope, o.Scope)
 	if f.extensions == "" {
@@ -56,7 +56,7 @@ func (f *tokenFlags) over(o *clientfile.OAuth) error {
 	for _, extension := range strings.Split(f.extensions, ",") {
 		name, value, found := strings.Cut(extension, "=")
 		if !found {
-			return &usageError{"--sasl-extensions is not of the form name=value,name=value"}
+			return &usageError{"invalid --sasl-extensions: use name=value,name=value"}
 		}
 		o.Extensions[strings.TrimSpace(name)] = strings.TrimSpace(value)
 	}
@@ -70,7 +70,7 @@ func (s *session) login(c *clientfile.Config) error {
 	case f.mechanism == "" && f.user == "" && f.passwordFile == "" && f.token == (tokenFlags{}):
 		return nil
 	case f.mechanism == "" && c.Mechanism == "":
-		return &usageError{"--user, --password-file and --token-… need --sasl; give --sasl " + mechanisms()}
+		return &usageError{"--user, --password-file and --token-… need --sasl; add --sasl " + mechanisms()}
 	}
 	c.AsKafkaReads = nil
 	if f.mechanism != "" {
@@ -89,26 +89,26 @@ func (s *session) login(c *clientfile.Config) error {
 	case c.Mechanism == "AWS_MSK_IAM" && f.user == "" && f.passwordFile == "":
 		return nil
 	case c.Mechanism == "AWS_MSK_IAM":
-		return &usageError{"AWS says who logs in with --sasl aws_msk_iam; leave out --user and --password-file, and set AWS_PROFILE"}
+		return &usageError{"--sasl aws_msk_iam uses your AWS credentials; remove --user and --password-file, and set AWS_PROFILE"}
 	}
 	if f.user != "" {
 		c.Credentials = clientfile.Credentials{User: f.user}
 	}
 	if c.User == "" {
-		return &usageError{"there is no user to log in as; give --user"}
+		return &usageError{"no user to authenticate as; pass --user"}
 	}
 	switch {
 	case f.passwordFile != "":
 		text, err := textfile.Read(f.passwordFile)
 		if err != nil {
-			return &usageError{fmt.Sprintf("cannot read --password-file: %v; name a file that holds the password and nothing else", err)}
+			return &usageError{fmt.Sprintf("cannot read --password-file: %v; use a file that contains only the password", err)}
 		}
 		c.Password = strings.TrimRight(text, "\n")
 	case c.Password == "":
 		c.Password = s.getenv(passwordVariable)
 	}
 	if c.Password == "" {
-		return &usageError{fmt.Sprintf("no password for %q; set %s or give --password-file", c.User, passwordVariable)}
+		return &usageError{fmt.Sprintf("no password for %q; set %s or pass --password-file", c.User, passwordVariable)}
 	}
 	return nil
 }
@@ -140,7 +140,7 @@ func saslMechanism(ctx context.Context, c clientfile.Config, broker string) (sas
 }
 
 func unsupported(mechanism string) error {
-	return &usageError{fmt.Sprintf("the SASL mechanism %q is not supported; give %s", mechanism, mechanisms())}
+	return &usageError{fmt.Sprintf("the SASL mechanism %q is not supported; use %s", mechanism, mechanisms())}
 }
 
 // bearer logs in with tokens. A client that runs for long gets new ones.
@@ -152,7 +152,7 @@ func bearer(c clientfile.Config) (sasl.Mechanism, error) {
 	case c.OAuth.Command != "":
 		source = token.FromCommand(c.OAuth.Command)
 	case c.OAuth.Endpoint == "":
-		return nil, &usageError{"OAUTHBEARER needs a token; give --token-url, --token-file or --token-command, or sasl.oauthbearer.token.endpoint.url in the client configuration"}
+		return nil, &usageError{"OAUTHBEARER needs a token; pass --token-url, --token-file or --token-command, or set sasl.oauthbearer.token.endpoint.url in the client configuration"}
 	default:
 		client := token.Client{URL: c.OAuth.Endpoint, ID: c.User, Secret: c.Password, Scope: c.OAuth.Scope, CA: append(c.OAuth.CA, c.CA...)}
 		if err := client.Check(); err != nil {
@@ -169,7 +169,7 @@ func bearer(c clientfile.Config) (sasl.Mechanism, error) {
 // loginError is that there is nothing to log in with, such as a token.
 type loginError struct{ cause error }
 
-func (e *loginError) Error() string { return "cannot log in: " + e.cause.Error() }
+func (e *loginError) Error() string { return "cannot authenticate: " + e.cause.Error() }
 func (e *loginError) Unwrap() error { return e.cause }
 
 // mechanism returns how to log in. What is fetched for that is fetched here once: if a token

@@ -1,24 +1,23 @@
-// Command groupctl shows who decides in a Kafka cluster (coordinators, the controller,
-// partition leaders and group leaders), why that moved, and who is next: it watches,
-// explains and predicts elections and rebalances, and holds elections if told to. It can
-// also plan assignments, and play a demo of a group at work.
+// Command groupctl inspects the leaders of a Kafka cluster: the controller, partition leaders,
+// group coordinators and group leaders. It also watches, diagnoses and predicts elections and
+// rebalances, previews assignments, resets offsets, replays dead-letter topics, and exports
+// consumer lag to Prometheus. Run groupctl --help for the commands.
 //
-// It prints data on stdout, as a table, as one JSON object, or for what has no end as one
-// object a line, and everything else on stderr. It exits with
+// Data goes to stdout as a table, one JSON object, or one JSON object per event. Everything else
+// goes to stderr. The exit codes are:
 //
-//	0  all that was asked for was found, or done
-//	1  Kafka or this machine failed, such as when no broker answers
-//	2  the command line makes no sense; nothing was sent
-//	3  nothing of what was asked for exists
-//	4  a group is further behind than --max-lag or --max-age allows
-//	5  a part of it was found, and a part is missing
+//	0  success
+//	1  Kafka or local failure, for example no broker responds
+//	2  invalid usage; nothing was sent
+//	3  nothing that was requested exists
+//	4  a group exceeds --max-lag or --max-age
+//	5  partial result, or an unhealthy cluster
 //
-// It connects in plaintext, with TLS, and with SASL (PLAIN, SCRAM, OAUTHBEARER and
-// AWS_MSK_IAM), by flags or by the client configuration of Kafka's own tools.
+// It supports plaintext, TLS and SASL (PLAIN, SCRAM, OAUTHBEARER and AWS_MSK_IAM), configured by
+// flags or by the client properties file of Kafka's tools.
 //
-// All that it knows comes from this module's packages; here are only flags,
-// printing and exit codes. The demo (internal/demo) is a user of them like any
-// other.
+// The command only handles flags, output and exit codes. The same data is available in Go from
+// this module's packages, starting with inspect.
 package main
 
 import (

@@ -14,13 +14,13 @@ import (
 func newManCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:     "man FOLDER",
-		Short:   "Write the man pages of all commands into a folder",
-		Long:    `Write a man page for each command into a folder, such as groupctl-group-describe.1.`,
+		Short:   "Write the man pages to a directory",
+		Long:    `Write one man page per command, such as groupctl-group-describe.1, to a directory.`,
 		Hidden:  true, // who installs an archive has the pages already
 		Example: `  groupctl man /usr/local/share/man/man1`,
 		Args: func(command *cobra.Command, args []string) error {
 			if len(args) != 1 || args[0] == "" {
-				return &usageError{"'groupctl man' needs one folder; see 'groupctl man --help'"}
+				return &usageError{"'groupctl man' needs one directory; see 'groupctl man --help'"}
 			}
 			return nil
 		},
@@ -75,7 +75,7 @@ func manPage(w io.Writer, command *cobra.Command) {
 	fmt.Fprint(w, ".SH OPTIONS\n")
 	command.LocalFlags().VisitAll(func(flag *pflag.Flag) { manFlag(w, flag) })
 	if command.HasParent() {
-		fmt.Fprint(w, ".PP\ngroupctl(1) has the options of all commands.\n")
+		fmt.Fprint(w, ".PP\nSee groupctl(1) for the global options.\n")
 	}
 	if command.Example != "" {
 		fmt.Fprintf(w, ".SH EXAMPLES\n.nf\n%s\n.fi\n", roff(command.Example))

@@ -37,7 +37,7 @@ func TestEachCommandHasAManPage(t *testing.T) {
 
 func TestManNeedsAFolder(t *testing.T) {
 	for _, args := range [][]string{{"man"}, {"man", ""}, {"man", "a", "b"}} {
-		if result := runArgs(t, args...); result.code != exitUsage || !strings.Contains(result.stderr, "needs one folder") {
+		if result := runArgs(t, args...); result.code != exitUsage || !strings.Contains(result.stderr, "needs one directory") {
 			t.Errorf("%q: %+v", args, result)
 		}
 	}

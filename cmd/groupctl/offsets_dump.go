@@ -29,17 +29,19 @@ func newOffsetsDumpCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "dump GROUP",
 		Short: "Show the history of a group from __consumer_offsets",
-		Long: `Show what coordinators wrote about a group to __consumer_offsets, the oldest first:
-the generations of a classic group, with who led, joined and left, and in an election of
-groupkit who was elected; the epochs, members, targets and current assignments of a
-consumer, share or streams group; commits, with the outcome of their transaction; and what
-was deleted. Records of types that Kafka 4.4 does not have are counted.
+		Long: `Show a group's records in __consumer_offsets, oldest first:
 
-The log is read backwards from its end: up to --limit entries, as far back as --since,
-and through --records records of all groups at most. Kafka compacts the log, so of older
-times only the newest record of each key is left.
+  - classic groups: each generation, with its leader, the members that joined and left, and
+    the winner of a groupkit election
+  - consumer, share and streams groups: epochs, members, and target and current assignments
+  - all groups: offset commits with their transaction outcome, and deletions
 
-The kinds for --kind:
+Record types that are unknown to Kafka 4.4 are only counted.
+
+The log is read backwards from its end until --limit, --since or --records is reached. Kafka
+compacts the topic, so older history has only the latest record for each key.
+
+Values for --kind:
 ` + kindsInHelp() + `
 
 Needs DESCRIBE and READ on the topic __consumer_offsets.`,
@@ -50,11 +52,11 @@ Needs DESCRIBE and READ on the topic __consumer_offsets.`,
 		Args:        oneGroup,
 	}
 	flags := command.Flags()
-	flags.IntVar(&within.Limit, "limit", 100, "how many entries to show, the newest; 0 for 10000")
-	flags.StringVar(&since, "since", "", "how far to go back, such as 30m, or a time such as 2026-01-31T12:00:00Z")
-	flags.Int64Var(&within.From, "from", 0, "leave out entries before this offset")
+	flags.IntVar(&within.Limit, "limit", 100, "show this many of the newest entries; 0 means 10000")
+	flags.StringVar(&since, "since", "", "start of the history: a duration such as 30m, or a time such as 2026-01-31T12:00:00Z")
+	flags.Int64Var(&within.From, "from", 0, "skip entries before this offset")
 	flags.StringSliceVar(&kinds, "kind", nil, "only entries of these kinds, such as generation,member")
-	flags.Int64Var(&records, "records", 0, "how many records of all groups to read at most (default 500000)")
+	flags.Int64Var(&records, "records", 0, "maximum number of records to read, including those of other groups (default 500000)")
 	command.RunE = func(command *cobra.Command, args []string) error {
 		var err error
 		now := time.Now()
@@ -69,7 +71,7 @@ Needs DESCRIBE and READ on the topic __consumer_offsets.`,
 		}
 		for _, kind := range kinds {
 			if !slices.Contains(logKinds, inspect.LogKind(kind)) {
-				return &usageError{fmt.Sprintf("there is no kind of entry %q; give one or more of %s", kind, kindNames())}
+				return &usageError{fmt.Sprintf("unknown --kind %q; use one or more of %s", kind, kindNames())}
 			}
 			within.Kinds = append(within.Kinds, inspect.LogKind(kind))
 		}
@@ -111,13 +113,13 @@ func sinceFlag(text string, now time.Time) (time.Time, error) {
 	}
 	at, err := time.Parse(time.RFC3339, text)
 	if err != nil {
-		return time.Time{}, &usageError{fmt.Sprintf("--since is %q; give a duration such as 30m or a time such as 2026-01-31T12:00:00Z", text)}
+		return time.Time{}, &usageError{fmt.Sprintf("invalid --since %q: use a duration such as 30m or a time such as 2026-01-31T12:00:00Z", text)}
 	}
 	return at, nil
 }
 
 func notPast(since string) error {
-	return &usageError{fmt.Sprintf("--since %q is not in the past; give a duration such as 30m or a time such as 2026-01-31T12:00:00Z", since)}
+	return &usageError{fmt.Sprintf("--since %q is not in the past; use a duration such as 30m or a time such as 2026-01-31T12:00:00Z", since)}
 }
 
 func historyTable(t *table, h *inspect.OffsetsHistory) {
@@ -191,13 +193,13 @@ func (w historyWords) entry(e *inspect.LogEntry) string {
 	case e.Kind == inspect.LogMember && e.Deleted:
 		return about + "left"
 	case e.Kind == inspect.LogEpoch && e.Deleted, e.Kind == inspect.LogGeneration && e.Deleted:
-		return "deleted, or of another type from here on"
+		return "deleted, or converted to another group type"
 	case e.Deleted:
 		return about + "removed"
 	case e.Generation != nil:
 		return w.generation(e.Generation)
 	case e.Kind == inspect.LogTransactionEnd:
-		return fmt.Sprintf("%s, of producer %d", e.Transaction.Outcome, e.Transaction.ProducerID)
+		return fmt.Sprintf("%s, producer %d", e.Transaction.Outcome, e.Transaction.ProducerID)
 	case e.Details != nil:
 		return about + memberText(e.Details)
 	case e.Assignment != nil:
@@ -208,7 +210,7 @@ func (w historyWords) entry(e *inspect.LogEntry) string {
 			text = name(*e.Topics.Pattern) + " matches " + text
 		}
 		if e.Epoch != nil {
-			text = fmt.Sprintf("epoch %d reads %s", *e.Epoch, text)
+			text = fmt.Sprintf("epoch %d subscribes to %s", *e.Epoch, text)
 		}
 		return text
 	case e.ShareState != nil:
@@ -267,16 +269,16 @@ func (w historyWords) generation(g *inspect.LoggedGeneration) string {
 func shareStateText(s *inspect.LoggedShareState) string {
 	var parts []string
 	if len(s.Initialized) > 0 {
-		parts = append(parts, "kept of "+assignment(s.Initialized))
+		parts = append(parts, "initialized "+assignment(s.Initialized))
 	}
 	if len(s.Initializing) > 0 {
-		parts = append(parts, "beginning with "+assignment(s.Initializing))
+		parts = append(parts, "initializing "+assignment(s.Initializing))
 	}
 	if len(s.Deleting) > 0 {
-		parts = append(parts, "ending of "+names(s.Deleting))
+		parts = append(parts, "deleting "+names(s.Deleting))
 	}
 	if len(parts) == 0 {
-		return "kept of nothing"
+		return "no partitions initialized"
 	}
 	return strings.Join(parts, ", ")
 }
@@ -287,16 +289,16 @@ func memberText(m *inspect.LoggedMember) string {
 		text += ", instance " + name(*m.Instance)
 	}
 	if m.Rack != nil {
-		text += ", in " + name(*m.Rack)
+		text += ", rack " + name(*m.Rack)
 	}
 	if m.Topics != nil {
-		text += ", reads " + names(m.Topics)
+		text += ", subscribes to " + names(m.Topics)
 	}
 	if m.Pattern != nil {
-		text += ", reads what matches " + name(*m.Pattern)
+		text += ", subscribes to pattern " + name(*m.Pattern)
 	}
 	if m.Classic {
-		text += ", speaks the classic protocol"
+		text += ", uses the classic protocol"
 	}
 	return text
 }
@@ -312,11 +314,11 @@ func assignmentText(a *inspect.LoggedAssignment) string {
 			text += ", warmup " + assignment(a.Tasks.Warmup)
 		}
 		if len(a.Tasks.Revoking) > 0 {
-			text += ", to give up " + assignment(a.Tasks.Revoking)
+			text += ", revoking " + assignment(a.Tasks.Revoking)
 		}
 	}
 	if len(a.Revoking) > 0 {
-		text += ", to give up " + assignment(a.Revoking)
+		text += ", revoking " + assignment(a.Revoking)
 	}
 	if a.Epoch != nil {
 		text = fmt.Sprintf("at epoch %d, %s: %s", *a.Epoch, strings.ToLower(*a.State), text)

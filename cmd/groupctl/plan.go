@@ -37,28 +37,28 @@ func newPlanCommand(s *session) *cobra.Command {
 	var flags planFlags
 	command := &cobra.Command{
 		Use:   "plan GROUP | --input FILE",
-		Short: "Show what assignors would make of a group, live or from a file",
-		Long: `Show which member would get which partition, what would move, and how even that would
-be. Nothing is changed.
+		Short: "Preview a partition assignment, for a live group or from a file",
+		Long: `Preview a partition assignment: which member would own each partition, which partitions would
+move, and how balanced the result is. Nothing is changed.
 
-With a GROUP it plans for that group as it is now: its members, what they subscribe to
-and own, their racks and those of the replicas. The group may be of the classic type or of
-KIP-848. --add-members and --remove change it on paper, --weights lag makes partitions as
-heavy as they lag, and --svg draws members as columns of partitions, before and after.
+With a GROUP, the input is the live group: its members, subscriptions, current assignment, and
+the racks of members and replicas. Classic and KIP-848 groups are supported. --add-members and
+--remove simulate membership changes, --weights lag weights each partition by its consumer
+lag, and --svg draws the assignment before and after.
 
-With --input it reads problems as JSON Lines, one a line, and writes one result a line, in
-their order; docs/groupctl/plan.md has the format. There is no envelope, not with -o json
-either. A line that is wrong gets an "error", the rest goes on, and the exit code is 1.
+With --input, the command reads one problem per line (JSON Lines) and writes one result per
+line, in the same order and without the -o json envelope. docs/groupctl/plan.md describes the
+format. An invalid line produces a result with an "error" field; processing continues, and the
+exit code is 1.
 
---pin says which members may have the partitions of a topic, or some of them: the member
-of an instance, or those with a label. For example --pin orders=label:tier=gold keeps all
-of orders on members labelled tier=gold, and --pin orders:0,2-5=instance:worker-a keeps
-these five on worker-a.
+--pin restricts partitions to a static member, or to members with a label. For example,
+--pin orders=label:tier=gold keeps all of orders on members labeled tier=gold, and
+--pin orders:0,2-5=instance:worker-a keeps those five partitions on worker-a.
 
 Assignors:
 ` + strings.Join(offline.Assignors(), ", ") + `.
 --per-topic, --racks, --follower-fetching, --tolerance, --max-moves, --co-partition and
---pin are for balanced.
+--pin apply only to balanced.
 
 Needs DESCRIBE on the group and on the topics.`,
 		Example: `  groupctl -b localhost:9092 plan orders --add-members 2
@@ -70,19 +70,19 @@ Needs DESCRIBE on the group and on the topics.`,
 	}
 	set := command.Flags()
 	set.StringVar(&flags.input, "input", "", "read problems as JSON Lines from this file, or from standard input with -")
-	set.BoolVar(&flags.settle, "settle", false, "also show what a cooperative group has in the end, and after how many rebalances")
-	set.StringArrayVar(&flags.assignors, "assignor", []string{"balanced"}, "an assignor to ask; repeatable")
-	set.StringVar(&flags.weights, "weights", "", "what partitions weigh: lag, in records (default: all the same)")
-	set.IntVar(&flags.addMembers, "add-members", 0, "plan as if so many members had joined, subscribed to all topics of the group")
-	set.StringArrayVar(&flags.remove, "remove", nil, "plan as if this member had left: its id, as tables show it or in full, or its instance; repeatable")
-	set.StringVar(&flags.svg, "svg", "", "draw before and after into this file")
-	set.BoolVar(&flags.perTopic, "per-topic", true, "even each topic by itself")
+	set.BoolVar(&flags.settle, "settle", false, "also show a cooperative group's final assignment, and how many rebalances it takes")
+	set.StringArrayVar(&flags.assignors, "assignor", []string{"balanced"}, "the assignor to run; repeatable")
+	set.StringVar(&flags.weights, "weights", "", "partition weights: lag, in records (default: equal weights)")
+	set.IntVar(&flags.addMembers, "add-members", 0, "simulate this many new members, subscribed to all of the group's topics")
+	set.StringArrayVar(&flags.remove, "remove", nil, "simulate this member leaving, by full or shortened member id or by instance id; repeatable")
+	set.StringVar(&flags.svg, "svg", "", "write an SVG of the assignment before and after to this file")
+	set.BoolVar(&flags.perTopic, "per-topic", true, "also balance each topic separately")
 	set.BoolVar(&flags.racks, "racks", true, "prefer partitions whose leader is in the member's rack")
 	set.BoolVar(&flags.followers, "follower-fetching", false, "members fetch from any replica in their rack (KIP-392)")
-	set.Float64Var(&flags.tolerance, "tolerance", assign.DefaultTolerance, "how far a load may be from its fair share, as a fraction of it, before partitions move; 0 is exact")
-	set.IntVar(&flags.maxMoves, "max-moves", 0, "how many partitions may leave their owner (default: any number)")
-	set.StringArrayVar(&flags.coPartition, "co-partition", nil, "topics whose partitions of one number go to one member, such as orders,payments; repeatable")
-	set.StringArrayVar(&flags.pins, "pin", nil, "keep partitions to some members, such as orders:0,2-5=instance:worker-a or orders=label:tier=gold; repeatable")
+	set.Float64Var(&flags.tolerance, "tolerance", assign.DefaultTolerance, "how far a member's load may deviate from its fair share before partitions move, as a fraction; 0 is exact")
+	set.IntVar(&flags.maxMoves, "max-moves", 0, "maximum number of partitions to move (default: unlimited)")
+	set.StringArrayVar(&flags.coPartition, "co-partition", nil, "topics whose same-numbered partitions go to the same member, such as orders,payments; repeatable")
+	set.StringArrayVar(&flags.pins, "pin", nil, "restrict partitions to some members, such as orders:0,2-5=instance:worker-a or orders=label:tier=gold; repeatable")
 	command.RunE = func(command *cobra.Command, args []string) error {
 		if command.Flags().Changed("input") {
 			if err := onlyOffline(command, args); err != nil {
@@ -108,14 +108,14 @@ Needs DESCRIBE on the group and on the topics.`,
 // onlyOffline refuses what makes no sense where problems come from a file.
 func onlyOffline(command *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return &usageError{fmt.Sprintf("give a group or --input, not both; %q was given", args[0])}
+		return &usageError{fmt.Sprintf("use a group or --input, not both; got the group %q", args[0])}
 	}
 	for _, name := range []string{
 		"assignor", "weights", "add-members", "remove", "svg", "per-topic", "racks", "follower-fetching",
 		"tolerance", "max-moves", "co-partition", "pin",
 	} {
 		if command.Flags().Changed(name) {
-			return &usageError{fmt.Sprintf("--%s is for a live group; with --input put it into each line", name)}
+			return &usageError{fmt.Sprintf("--%s is for a live group; with --input, set it in each input line", name)}
 		}
 	}
 	return nil
@@ -123,16 +123,16 @@ func onlyOffline(command *cobra.Command, args []string) error {
 
 func (f planFlags) check(command *cobra.Command) error {
 	if f.weights != "" && f.weights != "lag" {
-		return &usageError{fmt.Sprintf("there are no weights %q; give --weights lag, or leave it out", f.weights)}
+		return &usageError{fmt.Sprintf("invalid --weights %q: use --weights lag, or omit it", f.weights)}
 	}
 	if f.addMembers < 0 || f.addMembers > mostAdded {
-		return &usageError{fmt.Sprintf("--add-members is %d; give a number from 0 to %d", f.addMembers, mostAdded)}
+		return &usageError{fmt.Sprintf("invalid --add-members %d: use a number from 0 to %d", f.addMembers, mostAdded)}
 	}
 	if command.Flags().Changed("max-moves") && f.maxMoves < 1 {
-		return &usageError{fmt.Sprintf("--max-moves is %d; give 1 or more, or leave it out for no cap", f.maxMoves)}
+		return &usageError{fmt.Sprintf("invalid --max-moves %d: use 1 or more, or omit it for no limit", f.maxMoves)}
 	}
 	if command.Flags().Changed("svg") && f.svg == "" {
-		return &usageError{"--svg names no file; give one"}
+		return &usageError{"--svg is empty; pass a file name"}
 	}
 	return nil
 }
@@ -146,14 +146,14 @@ func (f planFlags) options() (offline.Options, error) {
 	for _, group := range f.coPartition {
 		topics := strings.Split(group, ",")
 		if len(topics) < 2 || slices.Contains(topics, "") {
-			return o, &usageError{fmt.Sprintf("--co-partition %q needs two topics or more; give them as in orders,payments", group)}
+			return o, &usageError{fmt.Sprintf("--co-partition %q needs two topics or more, such as orders,payments", group)}
 		}
 		o.CoPartition = append(o.CoPartition, topics)
 	}
 	for _, text := range f.pins {
 		pin, ok := parsePin(text)
 		if !ok {
-			return o, &usageError{fmt.Sprintf("--pin is %q; give TOPIC=instance:NAME or TOPIC=label:KEY=VALUE, and TOPIC:0,2-5 for some partitions", text)}
+			return o, &usageError{fmt.Sprintf("invalid --pin %q: use TOPIC=instance:NAME or TOPIC=label:KEY=VALUE, with TOPIC:0,2-5 for some partitions", text)}
 		}
 		o.Pins = append(o.Pins, pin)
 	}

@@ -22,7 +22,7 @@ func (r *planner) change(g *live.Group, flags planFlags) (changed assign.Group, 
 		case several:
 			r.errors = append(r.errors, inspect.Problem{
 				Code: codeMemberNotFound, Target: who,
-				Message: fmt.Sprintf("several members of the group %[2]q have an id that begins with %[1]q; give one in full: %[3]s", who, g.Seen.Group, someMembers(changed)),
+				Message: fmt.Sprintf("several members of the group %[2]q have an id that begins with %[1]q; use a full id: %[3]s", who, g.Seen.Group, someMembers(changed)),
 			})
 			return changed, false
 		default:

@@ -78,7 +78,7 @@ func (s *session) planLive(command *cobra.Command, id string, flags planFlags, o
 	s.note("warning", reply.Warnings)
 	s.note("error", reply.Errors)
 	if err != nil {
-		return fmt.Errorf("cannot write the answer: %w", err)
+		return fmt.Errorf("cannot write the output: %w", err)
 	}
 	if plan != nil && flags.svg != "" {
 		if err := drawPlan(flags.svg, plan); err != nil {
@@ -106,7 +106,7 @@ func (r *planner) plan(ctx context.Context, in *inspect.Inspector, id string, fl
 	problem := offline.Problem{ID: id, Group: changed, Assignors: flags.assignors, Options: options}
 	results, err := offline.Solver{Settle: flags.settle}.Solve(problem)
 	if err != nil {
-		r.errors = append(r.errors, inspect.Problem{Code: live.CodeNotPlannable, Target: id, Message: fmt.Sprintf("no plan was made for the group %q: %v", id, err), Cause: err})
+		r.errors = append(r.errors, inspect.Problem{Code: live.CodeNotPlannable, Target: id, Message: fmt.Sprintf("cannot compute an assignment for the group %q: %v", id, err), Cause: err})
 		return answer, nil
 	}
 	return answer, &livePlan{
@@ -138,7 +138,7 @@ func (r *planner) warnOfStrangers(g assign.Group, options offline.Options) {
 			if t.Name == pin.Topic && t.Partitions > 0 && slices.ContainsFunc(pin.Partitions, beyond) {
 				r.warnings = append(r.warnings, inspect.Problem{
 					Code: codeNoPartition, Target: t.Name,
-					Message: fmt.Sprintf("--pin names partition %d of the topic %q, whose last one is %d; check the numbers", slices.Max(pin.Partitions), t.Name, t.Partitions-1),
+					Message: fmt.Sprintf("--pin names partition %d of the topic %q, but its last partition is %d; check the numbers", slices.Max(pin.Partitions), t.Name, t.Partitions-1),
 				})
 			}
 		}
@@ -156,7 +156,7 @@ func drawPlan(path string, plan *livePlan) error {
 		return fmt.Errorf("cannot draw the plan: %w", err)
 	}
 	if err := os.WriteFile(path, b.Bytes(), 0o644); err != nil {
-		return errors.New(printable(fmt.Sprintf("cannot write the picture: %v; give a file in a directory that exists", err)))
+		return errors.New(printable(fmt.Sprintf("cannot write --svg: %v; use a path in an existing directory", err)))
 	}
 	return nil
 }

@@ -14,13 +14,13 @@ import (
 // says.
 func (s *session) planOffline(ctx context.Context, flags planFlags) error {
 	if s.output != outputTable && s.output != outputJSON && s.output != outputJSONLines {
-		return &usageError{fmt.Sprintf("there is no output %q; with --input it is always JSON Lines, so leave out -o", s.output)}
+		return &usageError{fmt.Sprintf("unsupported output format %q; --input always writes JSON Lines, so remove -o", s.output)}
 	}
 	var in io.Reader = os.Stdin
 	if flags.input != "-" {
 		file, err := os.Open(flags.input)
 		if err != nil {
-			return &usageError{fmt.Sprintf("cannot read --input: %v; name a file that exists, or - for standard input", err)}
+			return &usageError{fmt.Sprintf("cannot read --input: %v; use an existing file, or - for standard input", err)}
 		}
 		defer file.Close()
 		in = file
@@ -45,7 +45,7 @@ func (s *session) planOffline(ctx context.Context, flags planFlags) error {
 			return e.err
 		}
 		if e.counts.Failed > 0 {
-			fmt.Fprintf(s.stderr, "groupctl: %d of %d problems have no plan; each of their lines has an \"error\"\n", e.counts.Failed, e.counts.Problems)
+			fmt.Fprintf(s.stderr, "groupctl: %d of %d problems failed; see the \"error\" field of their results\n", e.counts.Failed, e.counts.Problems)
 			return nil
 		}
 		s.exit = exitFound

@@ -242,9 +242,9 @@ func (p *livePlan) picture() planview.Picture {
 		partitions += int(p.current.Topics[i].Partitions)
 		pic.Topics = append(pic.Topics, p.current.Topics[i].Name)
 	}
-	pic.Subtitle = fmt.Sprintf("%d partitions of %d topics, weighed by %s", partitions, len(p.current.Topics), p.unit())
+	pic.Subtitle = fmt.Sprintf("%d partitions of %d topics, weighted by %s", partitions, len(p.current.Topics), p.unit())
 	if !p.weighed {
-		pic.Subtitle = fmt.Sprintf("%d partitions of %d topics, all of one weight", partitions, len(p.current.Topics))
+		pic.Subtitle = fmt.Sprintf("%d partitions of %d topics, equally weighted", partitions, len(p.current.Topics))
 	}
 	slices.Sort(pic.Topics)
 	for _, c := range p.columns() {

@@ -31,7 +31,7 @@ func TestPlanReadsProblems(t *testing.T) {
 	}{
 		{"", exitFound, nil, ""},
 		{good, exitFound, []string{`"id":"a","results"`}, ""},
-		{good + "\nnonsense\n\n" + good + "\n", exitFailed, []string{`"id":"a","results"`, `{"id":null,"error":`, `"id":"a","results"`}, "1 of 3 problems have no plan"},
+		{good + "\nnonsense\n\n" + good + "\n", exitFailed, []string{`"id":"a","results"`, `{"id":null,"error":`, `"id":"a","results"`}, "1 of 3 problems failed"},
 	} {
 		file := filepath.Join(t.TempDir(), "problems.jsonl")
 		if err := os.WriteFile(file, []byte(test.in), 0o600); err != nil {
@@ -55,7 +55,7 @@ func TestPlanReadsProblems(t *testing.T) {
 		}
 	}
 	got := runArgs(t, "plan", "--input", filepath.Join(t.TempDir(), "no\nfile"))
-	if got.code != exitUsage || strings.Count(got.stderr, "\n") != 1 || !strings.Contains(got.stderr, "name a file that exists") {
+	if got.code != exitUsage || strings.Count(got.stderr, "\n") != 1 || !strings.Contains(got.stderr, "use an existing file") {
 		t.Errorf("%+v", got)
 	}
 }
@@ -68,20 +68,20 @@ func TestPlanUsage(t *testing.T) {
 		{"plan --input f --assignor range", "--assignor is for a live group"},
 		{"plan --input f --pin x", "--pin is for a live group"},
 		{"plan --input f -o yaml", `"yaml"`},
-		{"plan -b x:1 g --weights size", `no weights "size"`},
+		{"plan -b x:1 g --weights size", `invalid --weights "size"`},
 		{"plan -b x:1 g --assignor best", `unknown assignor "best": use one of balanced`},
-		{"plan -b x:1 g --max-moves 0", "--max-moves is 0"},
-		{"plan -b x:1 g --max-moves -1", "--max-moves is -1"},
+		{"plan -b x:1 g --max-moves 0", "invalid --max-moves 0"},
+		{"plan -b x:1 g --max-moves -1", "invalid --max-moves -1"},
 		{"plan -b x:1 g --tolerance -1", "the tolerance is -1"},
 		{"plan -b x:1 g --tolerance NaN", "the tolerance is NaN"},
-		{"plan -b x:1 g --add-members -1", "--add-members is -1"},
+		{"plan -b x:1 g --add-members -1", "invalid --add-members -1"},
 		{"plan -b x:1 g --co-partition t", "needs two topics"},
-		{"plan -b x:1 g --svg=", "--svg names no file"},
-		{"plan -b x:1 g --pin t", `--pin is "t"`},
-		{"plan -b x:1 g --pin t=i", "give TOPIC=instance:NAME"},
-		{"plan -b x:1 g --pin t:3-1=instance:i", "give TOPIC=instance:NAME"},
-		{"plan -b x:1 g --pin t:0-2147483646=instance:i", "give TOPIC=instance:NAME"},
-		{"plan -b x:1 g --pin t=label:gold", "give TOPIC=instance:NAME"},
+		{"plan -b x:1 g --svg=", "--svg is empty"},
+		{"plan -b x:1 g --pin t", `invalid --pin "t"`},
+		{"plan -b x:1 g --pin t=i", "use TOPIC=instance:NAME"},
+		{"plan -b x:1 g --pin t:3-1=instance:i", "use TOPIC=instance:NAME"},
+		{"plan -b x:1 g --pin t:0-2147483646=instance:i", "use TOPIC=instance:NAME"},
+		{"plan -b x:1 g --pin t=label:gold", "use TOPIC=instance:NAME"},
 		{"plan g", bootstrapVariable},
 	} {
 		got := runArgs(t, strings.Fields(test.args)...)
@@ -254,7 +254,7 @@ func TestPlanOfALiveGroup(t *testing.T) {
 			if err != nil || !bytes.Contains(svg, []byte("After balanced: 1 partition moves")) || !bytes.Contains(svg, []byte("After failover: nothing moves")) {
 				t.Errorf("%v, %.200s", err, svg)
 			}
-			if got := fake.run(t, "plan", "workers", "--svg", filepath.Join(file, "x")); got.code != exitFailed || !strings.Contains(got.stderr, "cannot write the picture") {
+			if got := fake.run(t, "plan", "workers", "--svg", filepath.Join(file, "x")); got.code != exitFailed || !strings.Contains(got.stderr, "cannot write --svg") {
 				t.Errorf("%+v", got)
 			}
 		})

@@ -67,7 +67,7 @@ func run(ctx context.Context, args []string, env environment) int {
 	root.SetArgs(args)
 	command, err := root.ExecuteContextC(ctx)
 	if err == nil && help.err != nil {
-		err = fmt.Errorf("cannot write: %w", help.err)
+		err = fmt.Errorf("cannot write the output: %w", help.err)
 	}
 	if err == nil {
 		return s.exit
@@ -146,52 +146,56 @@ func strict(s *session, root *cobra.Command) {
 func helpOn(command *cobra.Command, args []string) error {
 	about, rest, err := command.Root().Find(args)
 	if err != nil || len(rest) > 0 {
-		return &usageError{fmt.Sprintf("there is no command %q; see '%s --help'", strings.Join(args, " "), command.Root().Name())}
+		return &usageError{fmt.Sprintf("unknown command %q; see '%s --help'", strings.Join(args, " "), command.Root().Name())}
 	}
 	about.InitDefaultHelpFlag()
 	return about.Help()
 }
 
 func newRootCommand(s *session) *cobra.Command {
-	root := newParentCommand("groupctl", "Show who decides in a Kafka cluster, why that changed, and who is next")
-	root.Long = `groupctl shows who decides in a Kafka cluster, why that changed, and who is next:
+	root := newParentCommand("groupctl", "Inspect the leaders, elections and consumer groups of a Kafka cluster")
+	root.Long = `groupctl inspects the leaders, elections and consumer groups of a Kafka cluster:
 
-  cluster, topic  the controller and its quorum, the brokers, who leads which partition
-  group, offsets  who coordinates and who leads a group, its members, lag and history;
-                  'group explain' says why it keeps rebalancing
-  dead-letters    records that groups could not handle: count them, send them back
-  watch           elections and rebalances as they happen, with their causes
-  exporter        metrics of groups for Prometheus
-  impact, elect   what happens if brokers go down, and elections by hand
-  plan            which member would get what, in a live group or in a file
-  demo            elections to watch and to provoke, as text or on a page
+  cluster, topic  show the controller quorum, the brokers and the partition leaders
+  group, offsets  show a group's coordinator, leader, members, lag and history; reset its
+                  offsets; diagnose its rebalances with 'group explain'
+  dead-letters    inspect and replay dead-letter topics
+  watch           stream elections and rebalances, with their causes
+  exporter        serve consumer group metrics for Prometheus
+  impact, elect   predict the effect of broker failures, and run leader elections
+  plan            preview a partition assignment, for a live group or from a file
+  demo            run a custom assignor and a leader hook, and trigger each kind of election
 
-It changes nothing, except 'elect', 'group' and 'dead-letters replay' with --execute, 'group
-coordinator' with --create-internal-topic, and 'demo' with --brokers, which removes what it makes.
+groupctl is read-only, except for commands run with --execute, 'group coordinator' with
+--create-internal-topic, and 'demo' on a real cluster, which cleans up after itself.
 
-Data goes to stdout, everything else to stderr. Exit codes: 0 found, or done; 1 Kafka
-or this machine failed; 2 wrong usage; 3 nothing that you asked for exists; 4 a group is
-further behind than --max-lag or --max-age allows; 5 a part is missing. Times are UTC.
+Data goes to stdout and everything else to stderr. Times are UTC. Tables show - for unknown
+or inapplicable values, omit empty columns, and shorten member ids and partition lists.
+Use -o wide to see everything, and -o json in scripts.
 
-Tables show - for what is unknown or does not apply. They leave out empty columns, and
-shorten the ids of members and long lists of partitions. -o wide shows everything, and
--o json is for programs.
+Exit codes:
+  0  success
+  1  Kafka or local failure
+  2  invalid usage
+  3  nothing that was requested exists
+  4  a group exceeds --max-lag or --max-age
+  5  partial result, or an unhealthy cluster
 
-It connects in plaintext by default, with TLS (--tls) and with SASL (--sasl). Instead of
-flags, --config takes the file that Kafka's own tools take with --command-config. Give a
-password in a file or in the environment; there is no flag for it.
+Connections are plaintext unless you pass --tls. Use --sasl to authenticate, or --config to
+reuse the properties file that Kafka's tools take as --command-config. Passwords come from
+a file or the environment, never from a flag.
 
-The environment can set each flag, such as --timeout by GROUPCTL_TIMEOUT, and so can a
-profile (--profile).
+Flags can also be set in the environment (GROUPCTL_TIMEOUT for --timeout) or in a profile
+(--profile).
 
-'groupctl completion bash' (or zsh, fish, powershell) prints a script with which your
-shell completes commands, flags, and the names of groups and topics.`
+'groupctl completion bash' (or zsh, fish, powershell) prints a shell completion script for
+commands, flags, groups and topics.`
 	root.Example = `  groupctl -b localhost:9092 group describe orders
   groupctl -b localhost:9092 -o json cluster controller
   groupctl -b broker:9093 --tls-ca ca.pem --tls --sasl scram-sha-512 --user ops --password-file secret topic leaders
   groupctl --config client.properties cluster brokers`
 	root.Version = versionLine(debug.ReadBuildInfo())
-	root.Flags().Bool("version", false, "print the version, its commit, and the version of Go")
+	root.Flags().Bool("version", false, "print the version, commit and Go version")
 	root.SetVersionTemplate("{{.Name}} {{.Version}}\n")
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.CompletionOptions.HiddenDefaultCmd = true
@@ -201,11 +205,11 @@ shell completes commands, flags, and the names of groups and topics.`
 		return flagError(command, err)
 	})
 	flags := root.PersistentFlags()
-	flags.StringVarP(&s.bootstrap, "bootstrap-server", "b", "", "brokers to connect to first: host:port,host:port (default: the environment variable "+bootstrapVariable+")")
-	flags.StringVarP(&s.output, "output", "o", outputTable, "table, wide (all columns, nothing shortened) or json; with watch, table or jsonl")
-	flags.DurationVar(&s.timeout, "timeout", defaultTimeout, "how long to wait for answers, such as 8s")
-	flags.StringVar(&s.profile, "profile", "", "take the flags that are left out from this profile, such as prod")
-	flags.BoolVar(&s.readOnly, "read-only", false, "refuse whatever would change the cluster")
+	flags.StringVarP(&s.bootstrap, "bootstrap-server", "b", "", "bootstrap brokers: host:port,host:port (default: the environment variable "+bootstrapVariable+")")
+	flags.StringVarP(&s.output, "output", "o", outputTable, "output format: table, wide or json; for watch, table or jsonl")
+	flags.DurationVar(&s.timeout, "timeout", defaultTimeout, "how long to wait for the cluster, such as 8s")
+	flags.StringVar(&s.profile, "profile", "", "read default flag values from this profile, such as prod")
+	flags.BoolVar(&s.readOnly, "read-only", false, "reject commands that would change the cluster")
 	s.security.addTo(root)
 	root.PersistentPreRunE = func(command *cobra.Command, _ []string) error {
 		if name := command.Name(); name == "help" || name == "man" || strings.HasPrefix(name, cobra.ShellCompRequestCmd) || command.Parent() != nil && command.Parent().Name() == "completion" {
@@ -219,7 +223,7 @@ shell completes commands, flags, and the names of groups and topics.`
 
 	root.AddCommand(
 		newDemoCommand(s),
-		newParentCommand("group", "Show consumer groups, and change their offsets and members",
+		newParentCommand("group", "Inspect consumer groups, and change their offsets and members",
 			newGroupCoordinatorCommand(s),
 			newGroupDescribeCommand(s),
 			newGroupListCommand(s),
@@ -229,19 +233,19 @@ shell completes commands, flags, and the names of groups and topics.`
 			newGroupDeleteOffsetsCommand(s),
 			newGroupRemoveMemberCommand(s),
 		),
-		newParentCommand("dead-letters", "Show records that groups could not handle, and send them back",
+		newParentCommand("dead-letters", "Inspect and replay dead-letter topics",
 			newDeadLettersListCommand(s),
 			newDeadLettersShowCommand(s),
 			newDeadLettersReplayCommand(s),
 		),
-		newParentCommand("cluster", "Show the cluster itself",
+		newParentCommand("cluster", "Show brokers and the controller",
 			newClusterBrokersCommand(s),
 			newClusterControllerCommand(s),
 		),
-		newParentCommand("topic", "Show topics",
+		newParentCommand("topic", "Show partition leaders and replicas",
 			newTopicLeadersCommand(s),
 		),
-		newParentCommand("offsets", "Show what __consumer_offsets holds",
+		newParentCommand("offsets", "Read the __consumer_offsets log",
 			newOffsetsDumpCommand(s),
 		),
 		newImpactCommand(s),
@@ -313,7 +317,7 @@ func needOne(what string, command *cobra.Command, args []string) error {
 	}
 	more := ""
 	if len(args) > 1 {
-		more = fmt.Sprintf(", so leave out %q", strings.Join(args[1:], " "))
+		more = fmt.Sprintf("; remove %q", strings.Join(args[1:], " "))
 	}
 	return &usageError{fmt.Sprintf("'%s' needs one %s%s; see '%s --help'", command.CommandPath(), what, more, command.CommandPath())}
 }
@@ -321,7 +325,7 @@ func needOne(what string, command *cobra.Command, args []string) error {
 // noArguments refuses a command line that names anything.
 func noArguments(command *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return &usageError{fmt.Sprintf("'%s' takes no arguments, so leave out %q; see '%s --help'", command.CommandPath(), args[0], command.CommandPath())}
+		return &usageError{fmt.Sprintf("'%s' takes no arguments; remove %q; see '%s --help'", command.CommandPath(), args[0], command.CommandPath())}
 	}
 	return nil
 }

@@ -29,14 +29,14 @@ type securityFlags struct {
 
 func (f *securityFlags) addTo(command *cobra.Command) {
 	flags := command.PersistentFlags()
-	flags.StringVar(&f.config, "config", "", "a file with the client configuration of Kafka's own tools, their --command-config (default: the environment variable "+configVariable+")")
+	flags.StringVar(&f.config, "config", "", "client properties file, as for --command-config in Kafka's tools (default: the environment variable "+configVariable+")")
 	flags.BoolVar(&f.tls, "tls", false, "connect with TLS")
-	flags.StringVar(&f.ca, "tls-ca", "", "a PEM file with the authorities to trust, with --tls (default: those of this machine)")
-	flags.StringVar(&f.cert, "tls-cert", "", "a PEM file with this client's certificate, with --tls and --tls-key")
-	flags.StringVar(&f.key, "tls-key", "", "a PEM file with the key of --tls-cert")
-	flags.StringVar(&f.mechanism, "sasl", "", "log in with SASL: "+mechanisms()+"; PLAIN and SCRAM need --user")
-	flags.StringVar(&f.user, "user", "", "the user to log in as, with --sasl or --zookeeper")
-	flags.StringVar(&f.passwordFile, "password-file", "", "a file that holds the password (default: the environment variable "+passwordVariable+")")
+	flags.StringVar(&f.ca, "tls-ca", "", "with --tls: PEM file of trusted CA certificates (default: the system's)")
+	flags.StringVar(&f.cert, "tls-cert", "", "with --tls and --tls-key: PEM file of the client certificate")
+	flags.StringVar(&f.key, "tls-key", "", "PEM file of the private key for --tls-cert")
+	flags.StringVar(&f.mechanism, "sasl", "", "SASL mechanism: "+mechanisms()+"; PLAIN and SCRAM need --user")
+	flags.StringVar(&f.user, "user", "", "the user name, with --sasl or --zookeeper")
+	flags.StringVar(&f.passwordFile, "password-file", "", "file that contains the password (default: the environment variable "+passwordVariable+")")
 	f.token.addTo(flags)
 }
 
@@ -48,7 +48,7 @@ func (s *session) clientConfig() (clientfile.Config, error) {
 	if path := f.config; path != "" {
 		var err error
 		if c, err = clientfile.Read(path, s.getenv); err != nil {
-			return c, &usageError{fmt.Sprintf("the client configuration cannot be used: %v", err)}
+			return c, &usageError{fmt.Sprintf("invalid client configuration: %v", err)}
 		}
 		for _, warning := range c.Warnings {
 			s.warn(path + ": " + warning)
@@ -64,11 +64,11 @@ func (s *session) clientConfig() (clientfile.Config, error) {
 func (f *securityFlags) addTLS(c *clientfile.Config) error {
 	if f.ca != "" || f.cert != "" || f.key != "" {
 		if !f.tls && !c.TLS {
-			return &usageError{"--tls-ca, --tls-cert and --tls-key need --tls; give it too"}
+			return &usageError{"--tls-ca, --tls-cert and --tls-key need --tls; add it"}
 		}
 	}
 	if (f.cert == "") != (f.key == "") {
-		return &usageError{"--tls-cert and --tls-key need each other; give both or neither"}
+		return &usageError{"--tls-cert and --tls-key must be used together; pass both or neither"}
 	}
 	c.TLS = c.TLS || f.tls
 	for _, given := range []struct {
@@ -80,7 +80,7 @@ func (f *securityFlags) addTLS(c *clientfile.Config) error {
 		}
 		text, err := textfile.Read(given.file)
 		if err != nil {
-			return &usageError{fmt.Sprintf("cannot read %s: %v; name a PEM file", given.flag, err)}
+			return &usageError{fmt.Sprintf("cannot read %s: %v; use a PEM file", given.flag, err)}
 		}
 		*given.into = clientfile.NormalPEM(text)
 	}
@@ -92,13 +92,13 @@ func tlsConfig(c clientfile.Config) (*tls.Config, error) {
 	if len(c.CA) > 0 {
 		config.RootCAs = x509.NewCertPool()
 		if !config.RootCAs.AppendCertsFromPEM(c.CA) {
-			return nil, errors.New("the authorities to trust hold no certificate in PEM; check --tls-ca, or ssl.truststore in the client configuration")
+			return nil, errors.New("the CA file has no PEM certificate; check --tls-ca, or ssl.truststore in the client configuration")
 		}
 	}
 	if len(c.Certificate) > 0 {
 		pair, err := tls.X509KeyPair(c.Certificate, c.Key)
 		if err != nil {
-			return nil, fmt.Errorf("the client's certificate and key cannot be used: %w", err)
+			return nil, fmt.Errorf("invalid client certificate or key: %w", err)
 		}
 		config.Certificates = []tls.Certificate{pair}
 	}

@@ -65,7 +65,7 @@ func conclude[T any](command *cobra.Command, s *session, q question[T], reply in
 	s.note("warning", reply.Warnings)
 	s.note("error", reply.Errors)
 	if err != nil {
-		return fmt.Errorf("cannot write the answer: %w", err)
+		return fmt.Errorf("cannot write the output: %w", err)
 	}
 	return nil
 }
@@ -78,7 +78,7 @@ func (s *session) note(kind string, problems []inspect.Problem) {
 		if i == most {
 			all := "; -o json shows all"
 			if s.output == outputJSON {
-				all = ", which the JSON has"
+				all = " in the JSON output"
 			}
 			fmt.Fprintf(s.stderr, "groupctl: and %d more%s\n", len(problems)-most, all)
 			return
@@ -107,10 +107,10 @@ func (s *session) check() error {
 	switch s.output {
 	case outputTable, outputWide, outputJSON:
 	default:
-		return &usageError{fmt.Sprintf("there is no output %q; give -o table, -o wide or -o json", s.output)}
+		return &usageError{fmt.Sprintf("unknown output format %q; use -o table, -o wide or -o json", s.output)}
 	}
 	if s.timeout <= 0 {
-		return &usageError{fmt.Sprintf("--timeout is %v and has to be more than 0; give something like --timeout 8s", s.timeout)}
+		return &usageError{fmt.Sprintf("invalid --timeout %v: use a positive duration, such as 8s", s.timeout)}
 	}
 	return nil
 }

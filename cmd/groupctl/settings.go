@@ -84,7 +84,7 @@ func (s *session) fill(command *cobra.Command) error {
 		default:
 			s.sources[name] = from
 			if err := command.Flags().Set(name, value); err != nil {
-				return &usageError{fmt.Sprintf("%s is no value for --%s; give %s", where, name, valuesOf(flag))}
+				return &usageError{fmt.Sprintf("%s is not a valid value for --%s; use %s", where, name, valuesOf(flag))}
 			}
 		}
 		if name == "profile" && s.profile != "" {
@@ -93,7 +93,7 @@ func (s *session) fill(command *cobra.Command) error {
 				return err
 			}
 			if profile = profiles[s.profile]; profile == nil {
-				return &usageError{fmt.Sprintf("there is no profile %q; there are: %s", s.profile, strings.Join(slices.Sorted(maps.Keys(profiles)), ", "))}
+				return &usageError{fmt.Sprintf("unknown profile %q; available profiles: %s", s.profile, strings.Join(slices.Sorted(maps.Keys(profiles)), ", "))}
 			}
 		}
 	}
@@ -131,7 +131,7 @@ func (s *session) forbid(command *cobra.Command) error {
 		return nil
 	}
 	by := map[source]string{fromCommandLine: "--read-only", fromEnvironment: variableOf("read-only"), fromProfile: "the profile " + s.profile}
-	return &usageError{fmt.Sprintf("this would change the cluster, and %s forbids that; leave it out, or give --read-only=false", by[s.sources["read-only"]])}
+	return &usageError{fmt.Sprintf("this command would change the cluster, but %s forbids that; to allow it, pass --read-only=false", by[s.sources["read-only"]])}
 }
 
 // profilesPath is the file with the profiles.
@@ -147,11 +147,11 @@ func (s *session) profilesPath() (string, error) {
 func (s *session) readProfiles(root *cobra.Command) (map[string]map[string]string, error) {
 	path, err := s.profilesPath()
 	if err != nil {
-		return nil, &usageError{fmt.Sprintf("there is no folder for profiles (%v); name the file by %s", err, profilesVariable)}
+		return nil, &usageError{fmt.Sprintf("cannot locate the profiles file (%v); set %s to its path", err, profilesVariable)}
 	}
 	text, err := textfile.Read(path)
 	if err != nil {
-		return nil, &usageError{fmt.Sprintf("cannot read the profiles: %v; write them there, or name another file by %s", err, profilesVariable)}
+		return nil, &usageError{fmt.Sprintf("cannot read the profiles: %v; create that file, or set %s to another path", err, profilesVariable)}
 	}
 	profiles, err := parseProfiles(text, settings(root))
 	if err != nil {
@@ -198,7 +198,7 @@ func parseProfiles(text string, known []string) (map[string]map[string]string, e
 		if inside, ok := strings.CutPrefix(line, "["); ok {
 			name, ok := strings.CutSuffix(inside, "]")
 			if name = strings.TrimSpace(name); !ok || name == "" || profiles[name] != nil {
-				return nil, fmt.Errorf("line %d is not the name of one more profile, such as [prod]", i+1)
+				return nil, fmt.Errorf("line %d is an invalid or duplicate profile header; use a unique name, such as [prod]", i+1)
 			}
 			profile = map[string]string{}
 			profiles[name] = profile
@@ -211,13 +211,13 @@ func parseProfiles(text string, known []string) (map[string]map[string]string, e
 		}
 		switch {
 		case !found || profile == nil:
-			return nil, fmt.Errorf("line %d is not of the form name = value below a [profile]", i+1)
+			return nil, fmt.Errorf("line %d is not of the form name = value under a [profile] header", i+1)
 		case strings.Contains(name, "password") && !slices.Contains(known, name):
-			return nil, fmt.Errorf("line %d holds a password, and profiles hold no secrets; name a file by password-file", i+1)
+			return nil, fmt.Errorf("line %d contains a password, and profiles must not contain secrets; use password-file", i+1)
 		case !slices.Contains(known, name):
-			return nil, fmt.Errorf("line %d names no flag that a profile may have; write bootstrap-server for --bootstrap-server, and watch-rate for --rate of watch", i+1)
+			return nil, fmt.Errorf("line %d has an unknown setting; write bootstrap-server for --bootstrap-server, and watch-rate for the --rate of watch", i+1)
 		case profile[name] != "":
-			return nil, fmt.Errorf("line %d gives %s for the second time", i+1, name)
+			return nil, fmt.Errorf("line %d sets %s a second time", i+1, name)
 		}
 		profile[name] = value
 	}

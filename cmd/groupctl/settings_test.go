@@ -71,13 +71,13 @@ func TestSettingsOfACommand(t *testing.T) {
 		environment map[string]string
 		says        string
 	}{
-		{"topic leaders", map[string]string{"GROUPCTL_TIMEOUT": "-1s"}, "--timeout is -1s"},
-		{"topic leaders", map[string]string{"GROUPCTL_TIMEOUT": "soon"}, "GROUPCTL_TIMEOUT is no value for --timeout; give a number with its unit"},
-		{"topic leaders --profile p", nil, "--timeout is -2s"},
+		{"topic leaders", map[string]string{"GROUPCTL_TIMEOUT": "-1s"}, "invalid --timeout -1s"},
+		{"topic leaders", map[string]string{"GROUPCTL_TIMEOUT": "soon"}, "GROUPCTL_TIMEOUT is not a valid value for --timeout; use a duration with a unit"},
+		{"topic leaders --profile p", nil, "invalid --timeout -2s"},
 		{"group list --profile p --timeout 1s", nil, `"profiled"`},
 		{"group list --profile p --timeout 1s", map[string]string{"GROUPCTL_GROUP_LIST_TYPE": "exported"}, `"exported"`},
 		{"group list --profile p --timeout 1s --type typed", map[string]string{"GROUPCTL_GROUP_LIST_TYPE": "exported"}, `"typed"`},
-		{"topic leaders --profile q", nil, `there is no profile "q"; there are: p`},
+		{"topic leaders --profile q", nil, `unknown profile "q"; available profiles: p`},
 	} {
 		getenv := func(name string) string {
 			if name == profilesVariable {
@@ -121,7 +121,7 @@ func TestReadOnlyForbidsWhateverActs(t *testing.T) {
 	} {
 		for _, by := range []string{"--profile prod", "--read-only"} {
 			result := runIn(t, environment{getenv: getenv}, strings.Fields(by+" "+args)...)
-			if result.code != exitUsage || !strings.Contains(result.stderr, "this would change the cluster") {
+			if result.code != exitUsage || !strings.Contains(result.stderr, "this command would change the cluster") {
 				t.Errorf("%s %s: %+v", by, args, result)
 			}
 		}
@@ -181,16 +181,16 @@ func TestEachFlagHasAVariableOfItsOwn(t *testing.T) {
 
 func TestProfilesThatCannotBeRead(t *testing.T) {
 	for text, says := range map[string]string{
-		"[prod]\npassword=hunter2":             "line 2 holds a password, and profiles hold no secrets",
-		"[prod]\nhunter2=x":                    "line 2 names no flag",
-		"[prod]\nexecute=true":                 "line 2 names no flag",
-		"[prod]\nelect-preferred-execute=true": "line 2 names no flag",
-		"[prod]\nprofile=other":                "line 2 names no flag",
-		"timeout=8s":                           "line 1 is not of the form name = value below a [profile]",
+		"[prod]\npassword=hunter2":             "line 2 contains a password, and profiles must not contain secrets",
+		"[prod]\nhunter2=x":                    "line 2 has an unknown setting",
+		"[prod]\nexecute=true":                 "line 2 has an unknown setting",
+		"[prod]\nelect-preferred-execute=true": "line 2 has an unknown setting",
+		"[prod]\nprofile=other":                "line 2 has an unknown setting",
+		"timeout=8s":                           "line 1 is not of the form name = value under a [profile]",
 		"[prod]\nhunter2":                      "line 2 is not of the form",
-		"[prod\n":                              "line 1 is not the name of one more profile",
-		"[prod]\n[prod]":                       "line 2 is not the name of one more profile",
-		"[prod]\ntimeout=1s\ntimeout=hunter2":  "line 3 gives timeout for the second time",
+		"[prod\n":                              "line 1 is an invalid or duplicate profile header",
+		"[prod]\n[prod]":                       "line 2 is an invalid or duplicate profile header",
+		"[prod]\ntimeout=1s\ntimeout=hunter2":  "line 3 sets timeout a second time",
 	} {
 		if got, err := parseProfiles(text, settings(newRootCommand(&session{}))); err == nil || !strings.Contains(err.Error(), says) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%q: %v, %v", text, got, err)

@@ -117,7 +117,7 @@ func TestJSONHasNothingThatATerminalActsUpon(t *testing.T) {
 
 func TestManyProblemsAreCutShort(t *testing.T) {
 	problems := make([]inspect.Problem, 25)
-	for output, want := range map[string]string{outputTable: "and 5 more; -o json shows all", outputJSON: "and 5 more, which the JSON has"} {
+	for output, want := range map[string]string{outputTable: "and 5 more; -o json shows all", outputJSON: "and 5 more in the JSON output"} {
 		var stderr bytes.Buffer
 		s := &session{environment: environment{stderr: &stderr}, output: output}
 		s.note("error", problems)

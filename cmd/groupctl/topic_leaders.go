@@ -27,24 +27,25 @@ func newTopicLeadersCommand(s *session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "leaders [TOPIC...]",
 		Short: "Show which broker leads each partition",
-		Long: `Show for each partition the broker that leads it, the broker that a preferred
-election would make its leader, the replicas in the order in which an election tries
-them, those that are in sync, and those that are eligible besides (ELR). If none is in
-sync or eligible, LAST-ELR lists those that were last: such a replica leads as soon as
-it is back, if it is the only one.
+		Long: `Show each partition's leader, preferred leader, replicas in election order, in-sync replicas
+(ISR) and eligible leader replicas (ELR). If the ISR and ELR are both empty, LAST-ELR lists the
+last known eligible replicas; if there is only one, it becomes the leader when it returns.
 
-STATE is the worst that is true of a partition: offline (no leader),
-under-min-isr (too few in sync for producers with acks=all), under-replicated;
-and not-preferred if it is led, but not by its first replica. A partition is
-reassigning while replicas are being added; they do not make it under-replicated.
+STATE shows the worst of the first three conditions, and the last two if they apply:
 
-Without a topic it shows all but the internal ones; name an internal topic to see it.
-The flags below select partitions, of internal topics too; with several of them, those
-for which any is true. No match is no error. It never creates a topic.
+  offline           the partition has no leader
+  under-min-isr     too few replicas are in sync for producers with acks=all
+  under-replicated  a replica is out of sync, not counting replicas that are being added
+  reassigning       a reassignment is adding replicas
+  not-preferred     the leader is not the first replica
 
-Brokers serve this data from a cache, so the command also checks that each leader responds
-and that the cluster has a controller. If a check fails, the data may be stale: that is a
-warning, or with any of the flags below an error and exit code 5.
+Without arguments, all topics except internal ones are shown. The filter flags also cover
+internal topics, and a partition is shown if it matches any of them. An empty result is not an
+error. The command never creates a topic.
+
+Brokers serve this data from a cache, so the command also checks that each leader responds and
+that the cluster has a controller. If a check fails, the data may be stale. That is a warning,
+or with a filter flag an error with exit code 5.
 
 Needs DESCRIBE on each topic, and DESCRIBE_CONFIGS on it for min.insync.replicas. Without
 DESCRIBE on the cluster, the controller and reassignments are not checked.`,
@@ -55,9 +56,9 @@ DESCRIBE on the cluster, the controller and reassignments are not checked.`,
 		Args:        cobra.ArbitraryArgs,
 	}
 	flags := command.Flags()
-	flags.BoolVar(&filter.notPreferred, "not-preferred", false, "show partitions that are not led by their first replica")
-	flags.BoolVar(&filter.underReplicated, "under-replicated", false, "show partitions with a replica that is not in sync")
-	flags.BoolVar(&filter.underMinISR, "under-min-isr", false, "show partitions with fewer replicas in sync than min.insync.replicas")
+	flags.BoolVar(&filter.notPreferred, "not-preferred", false, "show partitions that are not led by their preferred replica")
+	flags.BoolVar(&filter.underReplicated, "under-replicated", false, "show partitions with an out-of-sync replica")
+	flags.BoolVar(&filter.underMinISR, "under-min-isr", false, "show partitions with fewer in-sync replicas than min.insync.replicas")
 	flags.BoolVar(&filter.offline, "offline", false, "show partitions without a leader")
 	command.RunE = func(command *cobra.Command, topics []string) error {
 		found, complete := false, false
@@ -116,7 +117,7 @@ func (f leaderFilter) apply(answer *inspect.Answer[[]inspect.Partition]) {
 	if unknown > 0 {
 		answer.Errors = append(answer.Errors, inspect.Problem{
 			Code: codeMinISRUnknown, Target: "cluster",
-			Message: fmt.Sprintf("%d partitions are left out, because their min.insync.replicas is not known; the warnings say why", unknown),
+			Message: fmt.Sprintf("%d partitions are omitted because their min.insync.replicas is unknown; see the warnings", unknown),
 		})
 	}
 }

@@ -9,7 +9,7 @@ import (
 // that it was built from, and the version of Go.
 func versionLine(info *debug.BuildInfo, ok bool) string {
 	if !ok {
-		return "of an unknown version: it was built without build information"
+		return "(unknown version: built without build information)"
 	}
 	settings := map[string]string{}
 	for _, s := range info.Settings {
@@ -17,7 +17,7 @@ func versionLine(info *debug.BuildInfo, ok bool) string {
 	}
 	version := info.Main.Version
 	if version == "" || version == "(devel)" {
-		version = "of no released version"
+		version = "(development build)"
 	}
 	parts := []string{version}
 	if commit := settings["vcs.revision"]; commit != "" {
@@ -26,7 +26,7 @@ func versionLine(info *debug.BuildInfo, ok bool) string {
 			text += " of " + at
 		}
 		if settings["vcs.modified"] == "true" {
-			text += ", with changes"
+			text += ", modified"
 		}
 		parts = append(parts, text)
 	}

@@ -34,31 +34,33 @@ func newWatchCommand(s *session) *cobra.Command {
 	var flags watchFlags
 	command := &cobra.Command{
 		Use:   "watch [elections [TOPIC...] | groups [GROUP...]]",
-		Short: "Show what changes, as it does: elections and rebalances, with causes",
-		Long: `Show what is there, and then each change on a line of its own: another controller,
-brokers that come and go, elections of partitions with their cause, replicas that
-leave or join those in sync, groups that get another coordinator or rebalance (who
-joined and left, who leads or is elected, how many partitions moved, how long it took),
-and partitions in which a group makes no progress.
+		Short: "Stream elections and rebalances, with their causes",
+		Long: `Print a snapshot of the cluster, and then one line per change:
 
-'watch elections' leaves out the groups, and 'watch groups' shows only groups and their
-coordinators. Names after them select topics or groups; it waits for a group that does
-not exist yet.
+  - controller changes, and brokers that start or stop
+  - partition leader elections with their cause, and ISR changes
+  - coordinator moves
+  - rebalances: joins, leaves, the leader or elected member, partitions moved, and duration
+  - partitions on which a group makes no progress
 
-Changes are shown within about two seconds, at no more than two requests a second to
-each broker. On a cluster of one broker that can be five seconds; raise --rate there.
-Another controller takes some ten seconds if the host of the one before died, because
-brokers hold the question back. With --controllers the controllers are asked instead, at
-the listener that they have for each other. A cause is shown if what was seen leaves no
-other.
+'watch elections' omits groups, and 'watch groups' shows only groups and their coordinators.
+Further arguments select topics or groups. A named group does not have to exist yet.
 
-It goes on until you interrupt it, or for --for. --timeout is how long it waits for a
-first answer of any broker before it fails. If brokers do not answer later, it says so and
-goes on. With -o jsonl each event is one JSON object.
+Changes appear within about two seconds, at the default --rate of two requests per second to
+each broker. On a single-broker cluster it can take five seconds, so raise --rate. A cause is
+shown only if the evidence rules out all others.
 
-Needs DESCRIBE on the topics, on each group, and on the cluster for the controller.
-Generations and leaders of classic groups also need READ on __consumer_offsets, and are
-shown as ? without it, and until the first rebalance.`,
+If the controller's host dies, its successor appears after about ten seconds, because brokers
+keep forwarding requests to the dead host. To avoid that delay, pass the controllers' own
+listeners with --controllers.
+
+The command runs until interrupted, or for the duration of --for. --timeout applies only to
+the first response; later outages are reported, and the watch continues. -o jsonl prints one
+JSON object per event.
+
+Needs DESCRIBE on the topics, the groups and, for the controller, the cluster. The generation
+and leader of a classic group need READ on __consumer_offsets. They are shown as ? without it,
+and until the group's first rebalance.`,
 		Example: `  groupctl -b localhost:9092 watch
   groupctl -b localhost:9092 watch groups orders billing
   groupctl -b localhost:9092 watch elections --controllers kafka-1:9093,kafka-2:9093,kafka-3:9093
@@ -67,9 +69,9 @@ shown as ? without it, and until the first rebalance.`,
 		Args:        cobra.ArbitraryArgs,
 	}
 	command.Flags().DurationVar(&flags.lasts, "for", 0, "how long to watch, such as 10m (default: until interrupted)")
-	command.Flags().Float64Var(&flags.rate, "rate", 2, "how many requests a second to send to each broker at most")
-	command.Flags().DurationVar(&flags.stallAfter, "stall-after", time.Minute, "how long a committed offset may stand still, with records left, before that is shown")
-	command.Flags().StringVar(&flags.controllers, "controllers", "", "ask the controllers at these addresses for their leader, and not brokers: host:port,host:port")
+	command.Flags().Float64Var(&flags.rate, "rate", 2, "maximum requests per second to each broker")
+	command.Flags().DurationVar(&flags.stallAfter, "stall-after", time.Minute, "report a partition as stalled if it has lag and its committed offset has not moved for this long")
+	command.Flags().StringVar(&flags.controllers, "controllers", "", "query these controller listeners for the quorum leader, instead of the brokers: host:port,host:port")
 	command.RunE = func(command *cobra.Command, args []string) error {
 		what, err := flags.watched(args)
 		if err != nil {
@@ -91,16 +93,16 @@ func (f watchFlags) watched(args []string) (inspect.Watched, error) {
 	what := inspect.Watched{Rate: f.rate, StallAfter: f.stallAfter}
 	switch {
 	case !(f.rate > 0) || math.IsInf(f.rate, 1) || f.stallAfter <= 0 || f.lasts < 0:
-		return what, &usageError{"--rate and --stall-after have to be more than 0, and --for 0 or more; see 'groupctl watch --help'"}
+		return what, &usageError{"--rate and --stall-after must be positive, and --for cannot be negative; see 'groupctl watch --help'"}
 	case len(args) == 0:
 	case args[0] == "elections":
 		what.Elections, what.Topics = true, args[1:]
 	case args[0] == "groups" && f.controllers != "":
-		return what, &usageError{"'groupctl watch groups' does not show the controller; leave out --controllers, or groups"}
+		return what, &usageError{"'groupctl watch groups' does not show the controller; remove --controllers, or use 'groupctl watch'"}
 	case args[0] == "groups":
 		what.Groups, what.GroupNames = true, args[1:]
 	default:
-		return what, &usageError{fmt.Sprintf("'groupctl watch' has no %q; give elections or groups, and names after that, such as 'groupctl watch groups %s'", args[0], args[0])}
+		return what, &usageError{fmt.Sprintf("unknown argument %q for 'groupctl watch'; use elections or groups before any names, such as 'groupctl watch groups %s'", args[0], args[0])}
 	}
 	return what, nil
 }
@@ -129,7 +131,7 @@ func (s *session) watch(command *cobra.Command, what inspect.Watched, lasts time
 		case !anyAnswered(client):
 			cancel(nobodyAnswered(client, s.timeout, why.Load()))
 		case !shown.Load():
-			fmt.Fprintln(s.stderr, "groupctl: the brokers answer, and there is nothing to show yet")
+			fmt.Fprintln(s.stderr, "groupctl: connected; there is nothing to show yet")
 		}
 	})
 	defer func() {
@@ -177,7 +179,7 @@ func nobodyAnswered(client *kgo.Client, within time.Duration, why *string) error
 		return errors.New(*why)
 	}
 	seeds, _ := client.OptValue(kgo.SeedBrokers).([]string)
-	return fmt.Errorf("no broker answered at %s within %v; check the address, and that a Kafka broker listens there", strings.Join(seeds, ", "), within)
+	return fmt.Errorf("no broker responded at %s within %v; check the address, and that a Kafka broker is listening on it", strings.Join(seeds, ", "), within)
 }
 
 // endless tells whether a command that prints until it is interrupted is to print
@@ -187,12 +189,12 @@ func (s *session) endless() (asLines bool, err error) {
 	case outputTable:
 		return false, nil
 	case outputJSON:
-		return false, &usageError{"a watch has no end and cannot be one JSON object; give -o jsonl for an object a line"}
+		return false, &usageError{"a watch is a stream, not one JSON object; use -o jsonl for one object per line"}
 	case outputJSONLines:
 		s.output = outputTable // for check, which knows of the others alone
 		return true, nil
 	}
-	return false, &usageError{fmt.Sprintf("there is no output %q; give -o table or -o jsonl", s.output)}
+	return false, &usageError{fmt.Sprintf("unknown output format %q; use -o table or -o jsonl", s.output)}
 }
 
 // writeEventLine prints an event, which is an object with fields, with its schema before

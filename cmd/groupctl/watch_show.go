@@ -50,7 +50,7 @@ func watchLines(e watch.Event) []watchLine {
 	case watch.KindBroker:
 		switch b := e.Broker; {
 		case b.WasAt != "":
-			return one("%d is up at %s, and was at %s", b.Node, printable(b.Address), printable(b.WasAt))
+			return one("%d is up at %s, previously at %s", b.Node, printable(b.Address), printable(b.WasAt))
 		case b.Up:
 			return one("%d is up", b.Node)
 		}
@@ -72,7 +72,7 @@ func watchLines(e watch.Event) []watchLine {
 		if e.ISR.WereReplicas != nil {
 			parts = append(parts, "the replicas were "+numbers(e.ISR.WereReplicas))
 		}
-		return one("%s: %s; in sync are %s of %s", partitionName(e.ISR.Topic, e.ISR.Partition), strings.Join(parts, ", "), numbers(e.ISR.ISR), numbers(e.ISR.Replicas))
+		return one("%s: %s; ISR %s, replicas %s", partitionName(e.ISR.Topic, e.ISR.Partition), strings.Join(parts, ", "), numbers(e.ISR.ISR), numbers(e.ISR.Replicas))
 	case watch.KindTopic:
 		return one("%s", topicText(e.Topic))
 	case watch.KindCoordinator:
@@ -122,7 +122,7 @@ func snapshotLines(s *watch.Snapshot) []watchLine {
 		}
 		add("partitions", "%s", text)
 		for _, absent := range s.AbsentTopics {
-			add("topic", "%s: does not exist, or may not be seen", name(absent))
+			add("topic", "%s: does not exist, or you are not authorized to describe it", name(absent))
 		}
 	}
 	if s.Controller != nil {
@@ -204,7 +204,7 @@ func rebalanceText(g *watch.GenerationChange) string {
 		parts = append(parts, verdictText(g.FromElected, g.ToElected, shortName))
 	case g.ToLeader == nil && g.Source == watch.SourcePoll:
 	case g.FromLeader != nil && g.ToLeader != nil && *g.FromLeader == *g.ToLeader:
-		parts = append(parts, "led as before")
+		parts = append(parts, "same leader")
 	case g.ToLeader != nil:
 		parts = append(parts, "led by "+shortName(*g.ToLeader))
 	}
@@ -236,16 +236,16 @@ func lagText(l *watch.LagChange) string {
 	}
 	where := fmt.Sprintf("%s: %s", name(l.Group), partitionName(l.Topic, l.Partition))
 	if !l.Stalled {
-		return fmt.Sprintf("%s goes on after %s, %s behind%s", where, howLong(&l.For), counted(int(l.Lag), "record"), owner)
+		return fmt.Sprintf("%s resumed after %s, %s behind%s", where, howLong(&l.For), counted(int(l.Lag), "record"), owner)
 	}
 	age := ""
 	if l.Age != nil {
 		age = ", the oldest " + howLong(l.Age) + " old"
 	}
 	if l.LostIn != nil {
-		age += " and lost in " + howLong(l.LostIn)
+		age += " and deleted by retention in " + howLong(l.LostIn)
 	}
-	return fmt.Sprintf("%s stands at %d for %s, %s behind%s%s", where, l.Committed, howLong(&l.For), counted(int(l.Lag), "record"), age, owner)
+	return fmt.Sprintf("%s stalled at offset %d for %s, %s behind%s%s", where, l.Committed, howLong(&l.For), counted(int(l.Lag), "record"), age, owner)
 }
 
 func sightText(s *watch.SightChange) string {
@@ -254,9 +254,9 @@ func sightText(s *watch.SightChange) string {
 		what += fmt.Sprintf(" of broker %d", *s.Node)
 	}
 	if !s.Lost {
-		return fmt.Sprintf("%s can be looked at again, after %v", what, s.For.Duration().Round(100*time.Millisecond))
+		return fmt.Sprintf("can read %s again, after %v", what, s.For.Duration().Round(100*time.Millisecond))
 	}
-	return fmt.Sprintf("%s cannot be looked at: %s", what, printable(s.Message))
+	return fmt.Sprintf("cannot read %s: %s", what, printable(s.Message))
 }
 
 func because(cause watch.Cause, evidence []string) string {

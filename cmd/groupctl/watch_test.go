@@ -89,7 +89,7 @@ func TestWatchAsksTheControllersThatAreNamed(t *testing.T) {
 			t.Errorf("%+v", result)
 		}
 		for _, named := range []string{"kafka:port", " , "} {
-			if result := fake.run(t, "watch", "--controllers", named); result.code != exitUsage || !strings.Contains(result.stderr, "give host:port") {
+			if result := fake.run(t, "watch", "--controllers", named); result.code != exitUsage || !strings.Contains(result.stderr, "use host:port") {
 				t.Errorf("%q: %+v", named, result)
 			}
 		}
@@ -99,15 +99,15 @@ func TestWatchAsksTheControllersThatAreNamed(t *testing.T) {
 func TestWatchFailsWhereNobodyAnswers(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		result := runArgs(t, "-b", "127.0.0.1:1", "--timeout", "500ms", "watch")
-		if result.code != exitFailed || !strings.Contains(result.stderr, "no broker answered at 127.0.0.1:1 within 500ms") {
+		if result.code != exitFailed || !strings.Contains(result.stderr, "no broker responded at 127.0.0.1:1 within 500ms") {
 			t.Errorf("%+v", result)
 		}
 		result = runArgs(t, "-b", "127.0.0.1:1", "watch", "--for", "500ms")
-		if result.code != exitFailed || !strings.Contains(result.stderr, "no broker answered at 127.0.0.1:1 within 500ms") {
+		if result.code != exitFailed || !strings.Contains(result.stderr, "no broker responded at 127.0.0.1:1 within 500ms") {
 			t.Errorf("%+v", result)
 		}
 		result = runArgs(t, "-b", "127.0.0.1:1", "-o", "json", "watch")
-		if result.code != exitUsage || !strings.Contains(result.stderr, "give -o jsonl") {
+		if result.code != exitUsage || !strings.Contains(result.stderr, "use -o jsonl") {
 			t.Errorf("%+v", result)
 		}
 	})
@@ -117,7 +117,7 @@ func TestWatchTellsOfNamesThatAreNotThere(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
 		result := fake.run(t, "watch", "elections", "orders", "no-such", "--for", "2s")
-		if result.code != exitFound || !strings.Contains(result.stdout, "topic        no-such: does not exist, or may not be seen\n") || strings.Contains(result.stdout, "topic        orders") {
+		if result.code != exitFound || !strings.Contains(result.stdout, "topic        no-such: does not exist, or you are not authorized to describe it\n") || strings.Contains(result.stdout, "topic        orders") {
 			t.Errorf("%+v", result)
 		}
 		result = fake.run(t, "-o", "jsonl", "watch", "elections", "no-such", "--for", "2s")
@@ -179,7 +179,7 @@ func TestEventsOfZooKeeperOnALine(t *testing.T) {
 	n := func(n int32) *int32 { return &n }
 	event := zk.Event{Kind: zk.ControllerChanged, At: time.Date(2026, 1, 2, 17, 4, 5, 123e6, time.FixedZone("", 2*3600)), From: n(1), To: n(3), Missed: 1}
 	event.Controller.Epoch, event.Controller.Mode = n(7), new("zookeeper")
-	if got, want := eventLine(event), "15:04:05.123Z  controller 1 → 3, epoch 7, held by zookeeper; not seen: 1 election in between"; got != want {
+	if got, want := eventLine(event), "15:04:05.123Z  controller 1 → 3, epoch 7, held by zookeeper; missed 1 election in between"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 	var out strings.Builder
@@ -217,7 +217,7 @@ func TestEventsOnALine(t *testing.T) {
 		{watch.Event{Kind: watch.KindBroker, Broker: &watch.BrokerChange{Node: 2}}, "broker       2 is gone"},
 		{watch.Event{Kind: watch.KindController, Controller: &watch.ControllerChange{From: n(1), To: n(3), FromEpoch: n(4), ToEpoch: n(6), Unseen: 1}}, "controller   1 → 3, epoch 4 → 6"},
 		{watch.Event{Kind: watch.KindLeader, Leader: &watch.LeaderChange{Topic: "orders", Partition: 3, From: n(2), FromEpoch: n(7), ToEpoch: n(8), Cause: watch.CauseBrokerGone, Evidence: []string{"a", "b"}}}, "leader       orders-3: 2 → none, epoch 7 → 8, broker gone: a; b"},
-		{watch.Event{Kind: watch.KindISR, ISR: &watch.ISRChange{Topic: "orders", Partition: 3, Left: []int32{2}, ISR: []int32{1, 3}, Replicas: []int32{1, 2, 3}}}, "isr          orders-3: 2 left; in sync are 1,3 of 1,2,3"},
+		{watch.Event{Kind: watch.KindISR, ISR: &watch.ISRChange{Topic: "orders", Partition: 3, Left: []int32{2}, ISR: []int32{1, 3}, Replicas: []int32{1, 2, 3}}}, "isr          orders-3: 2 left; ISR 1,3, replicas 1,2,3"},
 		{watch.Event{Kind: watch.KindGroup, Group: &watch.GroupChange{Group: "g\x1b", From: s("Stable"), To: s("PreparingRebalance")}}, `group        g\x1b: Stable → PreparingRebalance`},
 		{watch.Event{Kind: watch.KindGeneration, Generation: &watch.GenerationChange{
 			Group: "g", From: n(3), To: n(5), Unseen: n(1), Members: 2, Source: watch.SourceLog,
@@ -225,9 +225,9 @@ func TestEventsOnALine(t *testing.T) {
 			FromLeader: s("b-1"), ToLeader: s("a-1"), NotStable: watch.Span{AtMost: watch.Millis(1500 * time.Millisecond)},
 		}}, "generation   g: generation 3 → 5 (1 not seen), not stable for at most 1.5s, +a-1@10.0.0.7, -inst@10.0.0.8, 2 members, led by a-1"},
 		{watch.Event{Kind: watch.KindGeneration, Generation: &watch.GenerationChange{Group: "g", Source: watch.SourcePoll, Members: 1}}, "generation   g: rebalanced, generation ?, not stable for 0s, 1 member"},
-		{watch.Event{Kind: watch.KindLag, Lag: &watch.LagChange{Group: "g", Topic: "orders", Partition: 1, Stalled: true, Committed: 5, End: 8, Lag: 3, For: watch.Millis(time.Minute)}}, "lag          g: orders-1 stands at 5 for 1m, 3 records behind"},
-		{watch.Event{Kind: watch.KindLag, Lag: &watch.LagChange{Group: "g", Topic: "orders", Partition: 1, Stalled: true, Committed: 5, End: 8, Lag: 3, For: watch.Millis(time.Minute), Age: new(watch.Millis(3 * time.Hour)), LostIn: new(watch.Millis(50 * time.Hour))}}, "lag          g: orders-1 stands at 5 for 1m, 3 records behind, the oldest 3h old and lost in 2d2h"},
-		{watch.Event{Kind: watch.KindSight, Sight: &watch.SightChange{Part: "groups", Node: n(2), Lost: true, Message: "no answer"}}, "sight        groups of broker 2 cannot be looked at: no answer"},
+		{watch.Event{Kind: watch.KindLag, Lag: &watch.LagChange{Group: "g", Topic: "orders", Partition: 1, Stalled: true, Committed: 5, End: 8, Lag: 3, For: watch.Millis(time.Minute)}}, "lag          g: orders-1 stalled at offset 5 for 1m, 3 records behind"},
+		{watch.Event{Kind: watch.KindLag, Lag: &watch.LagChange{Group: "g", Topic: "orders", Partition: 1, Stalled: true, Committed: 5, End: 8, Lag: 3, For: watch.Millis(time.Minute), Age: new(watch.Millis(3 * time.Hour)), LostIn: new(watch.Millis(50 * time.Hour))}}, "lag          g: orders-1 stalled at offset 5 for 1m, 3 records behind, the oldest 3h old and deleted by retention in 2d2h"},
+		{watch.Event{Kind: watch.KindSight, Sight: &watch.SightChange{Part: "groups", Node: n(2), Lost: true, Message: "no answer"}}, "sight        cannot read groups of broker 2: no answer"},
 	} {
 		test.event.At = at
 		var out strings.Builder

@@ -1,12 +1,12 @@
-// Package clientfile reads the client configuration that Kafka's own tools take by
-// --command-config, so that one file serves those tools and groupctl.
+// Package clientfile reads the client properties file that Kafka's tools take as
+// --command-config, so that groupctl can use the same file.
 //
-// It reads the file as they do: as java.util.Properties, with blanks around values cut off
-// and config.providers resolved. What changes nothing for a connection from here is passed
-// over; what matters and cannot be done is an error that says what to do instead.
+// It parses the file as they do: as java.util.Properties, with values trimmed and config.providers
+// resolved. Properties that do not affect the connection are ignored. An unsupported property that
+// does affect it is an error with a remedy.
 //
-// No error or warning shows a value of the file. They name the property and its line:
-// after a backslash too many, a password stands in the value of another property.
+// Errors and warnings name the property and its line, but never a value: a stray backslash can
+// make a password part of another property's value.
 package clientfile
 
 import (
@@ -20,7 +20,7 @@ import (
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/textfile"
 )
 
-// Config is how to reach a cluster.
+// Config has the connection settings for a cluster.
 type Config struct {
 	// Brokers is bootstrap.servers, empty if it is not given.
 	Brokers string
@@ -50,7 +50,7 @@ type Config struct {
 	Warnings []string
 }
 
-// Read reads a file. getenv is for config.providers.
+// Read parses a properties file. getenv resolves the variables of config.providers.
 func Read(path string, getenv func(string) string) (Config, error) {
 	content, err := textfile.ReadBytes(path)
 	if err != nil {
@@ -109,7 +109,7 @@ func (r *reader) config(folder string) (Config, error) {
 	case "SASL_PLAINTEXT":
 		login = true
 	default:
-		return c, fmt.Errorf("%s is none of PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL", r.where("security.protocol"))
+		return c, fmt.Errorf("%s must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL", r.where("security.protocol"))
 	}
 	if c.TLS {
 		c.Warnings = append(c.Warnings, r.overlooked("ssl")...)
@@ -129,7 +129,7 @@ func (r *reader) config(folder string) (Config, error) {
 func (r *reader) withoutProtocol() []string {
 	for _, key := range []string{"sasl.jaas.config", "sasl.mechanism", "ssl.truststore.location", "ssl.truststore.certificates", "ssl.keystore.location", "ssl.keystore.key"} {
 		if r.has(key) {
-			return []string{r.where(key) + " has no effect without security.protocol: groupctl connects in plaintext and without a login, as Kafka's tools do"}
+			return []string{r.where(key) + " has no effect without security.protocol: like Kafka's tools, groupctl connects in plaintext and does not authenticate"}
 		}
 	}
 	return nil
@@ -137,7 +137,7 @@ func (r *reader) withoutProtocol() []string {
 
 // secure reads what there is on TLS.
 func (c *Config) secure(r *reader, folder string) error {
-	if err := r.otherClass("ssl.engine.factory.class", "use a copy of the file without it, if the certificates are in order"); err != nil {
+	if err := r.otherClass("ssl.engine.factory.class", "use a copy of the file without it, if the certificates work without that class"); err != nil {
 		return err
 	}
 	if err := c.stores(r, folder); err != nil {
@@ -145,7 +145,7 @@ func (c *Config) secure(r *reader, folder string) error {
 	}
 	algorithm := r.get("ssl.endpoint.identification.algorithm")
 	if algorithm != "" && !strings.EqualFold(algorithm, "https") {
-		return fmt.Errorf("%s is not known; give https, or leave it empty for a certificate of any host", r.where("ssl.endpoint.identification.algorithm"))
+		return fmt.Errorf("%s is invalid; use https, or leave it empty to disable hostname verification", r.where("ssl.endpoint.identification.algorithm"))
 	}
 	c.AnyHost = r.has("ssl.endpoint.identification.algorithm") && algorithm == ""
 	return c.versions(r)
@@ -160,7 +160,7 @@ func (c *Config) versions(r *reader) error {
 		older, newer := slices.Contains(protocols, "TLSv1.2"), slices.Contains(protocols, "TLSv1.3")
 		switch {
 		case !older && !newer:
-			return fmt.Errorf("%s allows neither TLSv1.2 nor TLSv1.3, and groupctl speaks no other; add one", r.where("ssl.enabled.protocols"))
+			return fmt.Errorf("%s allows neither TLSv1.2 nor TLSv1.3, the only versions that groupctl supports; add one", r.where("ssl.enabled.protocols"))
 		case !older:
 			c.MinTLS = tls.VersionTLS13
 		case !newer:
@@ -183,7 +183,7 @@ func (c *Config) versions(r *reader) error {
 	}
 	switch {
 	case !newest && c.CipherSuites == nil, newest && c.MaxTLS != 0 && c.CipherSuites == nil:
-		return fmt.Errorf("%s allows no cipher that groupctl has; add TLS_AES_128_GCM_SHA256, or leave the property out", r.where("ssl.cipher.suites"))
+		return fmt.Errorf("%s allows no cipher suite that groupctl supports; add TLS_AES_128_GCM_SHA256, or remove the property", r.where("ssl.cipher.suites"))
 	case !newest:
 		c.MaxTLS = tls.VersionTLS12
 	case c.CipherSuites == nil:

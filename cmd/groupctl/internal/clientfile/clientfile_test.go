@@ -65,9 +65,9 @@ func TestNoSecurityIsDroppedInSilence(t *testing.T) {
 	for text, says := range map[string]string{
 		loginLines:                       "sasl.jaas.config (line 2) has no effect without security.protocol",
 		"ssl.truststore.location=ca.pem": "ssl.truststore.location (line 1) has no effect without security.protocol",
-		"security_protocol=SSL":          "security_protocol (line 1) is not a property that Kafka's clients have, and has no effect; write security.protocol",
-		"security.protocol=SSL\nssl.trutstore.location=x":       "ssl.trutstore.location (line 2) is not a property",
-		"security.protocol=SSL\nssl.hunter2\\ hunter2=x":        "a property (line 2) is not a property",
+		"security_protocol=SSL":          "security_protocol (line 1) is not a known Kafka client property, and has no effect; write security.protocol",
+		"security.protocol=SSL\nssl.trutstore.location=x":       "ssl.trutstore.location (line 2) is not a known Kafka client property",
+		"security.protocol=SSL\nssl.hunter2\\ hunter2=x":        "a property (line 2) is not a known Kafka client property",
 		"security.protocol=SSL\nSSL.Keystore.Location=me.pem\n": "write ssl.keystore.location",
 	} {
 		if got := mustParse(t, text).Warnings; len(got) != 1 || !strings.Contains(got[0], says) || strings.Contains(got[0], "hunter2") {
@@ -94,20 +94,20 @@ func TestFilesThatCannotBeUsed(t *testing.T) {
 	const login = "\nsasl.jaas.config=x.PlainLoginModule required username=u password=secret;"
 	const secured = "security.protocol=SSL\n"
 	for text, says := range map[string]string{
-		"security.protocol=SASL_PLAINTEXT" + login:                                                                        "log in by Kerberos, which groupctl does not support",
+		"security.protocol=SASL_PLAINTEXT" + login:                                                                        "(Kerberos, the default), which groupctl does not support",
 		"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN":                                                          "sasl.jaas.config is missing",
-		"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=u\nsasl.password=secret":                   "sasl.username (line 3) is a property of librdkafka",
-		"security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.jaas.config=x.Y required;":                                "(line 3) is not of PlainLoginModule",
+		"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=u\nsasl.password=secret":                   "sasl.username (line 3) is a librdkafka property",
+		"security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.jaas.config=x.Y required;":                                "(line 3) must use PlainLoginModule",
 		"security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.jaas.config=x.PlainLoginModule required username=secret;": "no username or no password",
-		"security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.client.callback.handler.class=com.secret.Handler" + login: "names a class of Java",
-		"security.protocol=TLS":                                                                   "security.protocol (line 1) is none of PLAINTEXT",
+		"security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.client.callback.handler.class=com.secret.Handler" + login: "names a Java class",
+		"security.protocol=TLS":                                                                   "security.protocol (line 1) must be PLAINTEXT",
 		secured + "ssl.keystore.location=x.jks":                                                   "ssl.keystore.location (line 2) names a file that cannot be read: no such file",
 		secured + "ssl.truststore.type=PEM\nssl.truststore.location=secret":                       "ssl.truststore.location (line 3) names a file that cannot be read",
-		secured + "ssl.endpoint.identification.algorithm=none":                                    "give https",
+		secured + "ssl.endpoint.identification.algorithm=none":                                    "use https",
 		secured + "ssl.enabled.protocols=TLSv1,SSLv3":                                             "allows neither TLSv1.2 nor TLSv1.3",
 		secured + "ssl.cipher.suites=TLS_NONE":                                                    "allows no cipher",
-		secured + "ssl.engine.factory.class=com.secret.Insecure":                                  "names a class of Java",
-		"client.id=a \\\nsecurity.protocol=SSL":                                                   "security.protocol is part of another value, because a line before it ends in a backslash; take that backslash away (lines 1 to 2)",
+		secured + "ssl.engine.factory.class=com.secret.Insecure":                                  "names a Java class",
+		"client.id=a \\\nsecurity.protocol=SSL":                                                   "security.protocol is part of another value, because an earlier line ends in a backslash; remove that backslash (lines 1 to 2)",
 		"bootstrap.servers=a:1,\\" + login + "\nsasl.mechanism=PLAIN\nsecurity.protocol=SASL_SSL": "sasl.jaas.config is part of another value",
 		"a=secret\\u": "line 1: \\u is not followed by",
 	} {
@@ -161,14 +161,14 @@ func TestValuesComeFromConfigProviders(t *testing.T) {
 		}
 	}
 	for password, says := range map[string]string{
-		"${f:@/secrets.properties:other}": "a file that has no such key",
+		"${f:@/secrets.properties:other}": "a key that is not in the file",
 		"${f:@/missing:password}":         "a file that cannot be read: no such file",
-		"${d:@:../password}":              "a folder, but what stands last in ${…} is not the name of a file",
-		"${e:OTHER}":                      "a variable of the environment that is not set",
-		"${vault:secret/kafka:password}":  "a provider of config.providers that groupctl does not have",
+		"${d:@:../password}":              "a directory, but the last part of the ${…} reference is not a file name",
+		"${e:OTHER}":                      "an environment variable that is not set",
+		"${vault:secret/kafka:password}":  "an unsupported provider in config.providers",
 	} {
 		_, err := parse([]byte(file(password)), folder, getenv)
-		if err == nil || !strings.HasPrefix(err.Error(), "sasl.jaas.config (line 9) takes a value from "+says) {
+		if err == nil || !strings.HasPrefix(err.Error(), "sasl.jaas.config (line 9) refers to "+says) {
 			t.Errorf("%s: %v", password, err)
 		}
 	}

@@ -53,7 +53,7 @@ func (r *reader) overlooked(about ...string) (warnings []string) {
 		if strings.Trim(plain, "abcdefghijklmnopqrstuvwxyz.") != "" || len(plain) > 60 {
 			name = "a property" // it may be a password that slipped into this place
 		}
-		warnings = append(warnings, fmt.Sprintf("%s is not a property that Kafka's clients have, and has no effect%s", r.properties[key].where(name), instead))
+		warnings = append(warnings, fmt.Sprintf("%s is not a known Kafka client property, and has no effect%s", r.properties[key].where(name), instead))
 	}
 	return warnings
 }
@@ -76,7 +76,7 @@ func (r *reader) joined() error {
 			_, after, found := strings.Cut(p.value, lost)
 			after = strings.TrimLeft(after, " \t\f")
 			if found && !r.has(lost) && (strings.HasPrefix(after, "=") || strings.HasPrefix(after, ":")) {
-				return fmt.Errorf("%s is part of another value, because a line before it ends in a backslash; take that backslash away (lines %d to %d)", lost, p.first, p.last)
+				return fmt.Errorf("%s is part of another value, because an earlier line ends in a backslash; remove that backslash (lines %d to %d)", lost, p.first, p.last)
 			}
 		}
 	}
@@ -97,7 +97,7 @@ func (r *reader) otherClass(key, instead string) error {
 	if class == "" || slices.Contains(classes[key], class[strings.LastIndexByte(class, '.')+1:]) {
 		return nil
 	}
-	return fmt.Errorf("%s names a class of Java, which groupctl cannot run; %s", r.where(key), instead)
+	return fmt.Errorf("%s names a Java class, which groupctl cannot run; %s", r.where(key), instead)
 }
 
 func (r *reader) otherClasses() error {
@@ -105,9 +105,9 @@ func (r *reader) otherClasses() error {
 		if !strings.HasPrefix(key, "sasl.") {
 			continue
 		}
-		instead := "use a copy of the file without it, if the brokers let clients in without"
+		instead := "use a copy of the file without it, if the brokers accept clients without that class"
 		if key == "sasl.login.callback.handler.class" {
-			instead = "use a copy of the file without it, and say by --token-url, --token-file or --token-command where tokens come from; Amazon MSK also takes --sasl aws_msk_iam"
+			instead = "use a copy of the file without it, and pass --token-url, --token-file or --token-command; Amazon MSK also accepts --sasl aws_msk_iam"
 		}
 		if err := r.otherClass(key, instead); err != nil {
 			return err

@@ -16,7 +16,7 @@ type login struct {
 var (
 	errNoEntry = errors.New(`it is not of the form 'CLASS required username="…" password="…";'`)
 	errOption  = errors.New(`an option is not of the form name="value"`)
-	errEntries = errors.New("it names several login modules; name one")
+	errEntries = errors.New("it has several login modules; keep only one")
 )
 
 // parseJAAS reads what sasl.jaas.config holds, as Kafka's JaasConfig does:

@@ -7,14 +7,14 @@ import (
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/msk"
 )
 
-// Credentials are a user and what proves it.
+// Credentials are a user name and its secret.
 type Credentials struct {
 	User, Password string
 	// Token is whether these are the id and the HMAC of a delegation token.
 	Token bool
 }
 
-// Mechanisms are those of SASL that groupctl has, as --sasl takes them.
+// Mechanisms are the supported SASL mechanisms, spelled as for --sasl.
 var Mechanisms = []string{"plain", "scram-sha-256", "scram-sha-512", "oauthbearer", "aws_msk_iam"}
 
 // modules are the login modules of each mechanism.
@@ -29,9 +29,9 @@ func (c *Config) login(r *reader) error {
 	switch module := modules[c.Mechanism]; {
 	case module != "":
 	case c.Mechanism == "", c.Mechanism == "GSSAPI":
-		return fmt.Errorf("without another sasl.mechanism Kafka's clients log in by Kerberos, which groupctl does not support; use a listener with one of %s", strings.ToUpper(strings.Join(Mechanisms, ", ")))
+		return fmt.Errorf("sasl.mechanism is GSSAPI (Kerberos, the default), which groupctl does not support; use a listener with one of %s", strings.ToUpper(strings.Join(Mechanisms, ", ")))
 	default:
-		return fmt.Errorf("%s is none that groupctl supports; it has %s", r.where("sasl.mechanism"), strings.ToUpper(strings.Join(Mechanisms, ", ")))
+		return fmt.Errorf("%s is not supported by groupctl; use one of %s", r.where("sasl.mechanism"), strings.ToUpper(strings.Join(Mechanisms, ", ")))
 	}
 	if err := r.otherClasses(); err != nil {
 		return err
@@ -57,16 +57,16 @@ func (r *reader) entry(mechanism string) (login, error) {
 	switch {
 	case r.has(key):
 	case r.has("sasl.username"):
-		return login{}, fmt.Errorf("%s is a property of librdkafka; Kafka's tools and groupctl take the user and the password from %s", r.where("sasl.username"), key)
+		return login{}, fmt.Errorf("%s is a librdkafka property; Kafka's tools and groupctl read the user and password from %s", r.where("sasl.username"), key)
 	default:
-		return login{}, fmt.Errorf("%s is missing; a file that java.security.auth.login.config names is not read, so put its entry here", key)
+		return login{}, fmt.Errorf("%s is missing; groupctl does not read the java.security.auth.login.config file, so copy its entry into this property", key)
 	}
 	entry, err := parseJAAS(r.get(key))
 	if err != nil {
 		return entry, fmt.Errorf("%s cannot be read: %w", r.where(key), err)
 	}
 	if entry.module != modules[mechanism] {
-		return entry, fmt.Errorf("%s is not of %s, which this sasl.mechanism takes", r.where(key), modules[mechanism])
+		return entry, fmt.Errorf("%s must use %s for this sasl.mechanism", r.where(key), modules[mechanism])
 	}
 	return entry, nil
 }

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// OAuth is where the tokens of OAUTHBEARER come from: one of Endpoint, File and Command. The
-// endpoint knows the user and the password as the id and the secret of a client.
+// OAuth is the token source for OAUTHBEARER: one of Endpoint, File and Command. With Endpoint, the
+// user and password are the client id and client secret.
 type OAuth struct {
 	Endpoint, File string
 	Command        string // of the shell; Kafka's files have none
@@ -37,7 +37,7 @@ func (c *Config) tokens(r *reader, entry login) error {
 	case !r.has(endpoint):
 		return nil // flags may name another place
 	case err != nil:
-		return fmt.Errorf("%s is not an address", r.where(endpoint))
+		return fmt.Errorf("%s is not a valid URL", r.where(endpoint))
 	case address.Scheme == "file":
 		c.OAuth.File = address.Path
 		return nil

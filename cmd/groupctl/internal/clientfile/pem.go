@@ -10,8 +10,8 @@ import (
 // pemBlock finds what Kafka's DefaultSslEngineFactory finds: any blanks end the lines.
 const pemBlock = `-----BEGIN ([A-Z0-9 ]+)-----([A-Za-z0-9+/=\s]*)-----END [A-Z0-9 ]+-----`
 
-// NormalPEM writes the blocks of a text as Go reads them, with line ends: the value of a
-// property often has blanks for them.
+// NormalPEM restores the line breaks that Go requires in PEM blocks. Property values often have
+// spaces instead.
 func NormalPEM(text string) []byte {
 	blocks := regexp.MustCompile(pemBlock)
 	return []byte(blocks.ReplaceAllStringFunc(text, func(block string) string {

@@ -64,34 +64,34 @@ func (r *reader) provide(provider, path, key string) (string, error) {
 	case "FileConfigProvider":
 		text, err := textfile.Read(path)
 		if err != nil {
-			return "", fmt.Errorf("takes a value from a file that cannot be read: %w", withoutPath(err))
+			return "", fmt.Errorf("refers to a file that cannot be read: %w", withoutPath(err))
 		}
 		properties, err := parseProperties(text)
 		if err != nil {
-			return "", fmt.Errorf("takes a value from a file that cannot be read: %w", err)
+			return "", fmt.Errorf("refers to a file that cannot be read: %w", err)
 		}
 		found, ok := properties[key]
 		if !ok {
-			return "", errors.New("takes a value from a file that has no such key; check what stands in ${…}")
+			return "", errors.New("refers to a key that is not in the file; check the ${…} reference")
 		}
 		return found.value, nil
 	case "DirectoryConfigProvider":
 		if key != filepath.Base(key) {
-			return "", errors.New("takes a value from a folder, but what stands last in ${…} is not the name of a file")
+			return "", errors.New("refers to a directory, but the last part of the ${…} reference is not a file name")
 		}
 		text, err := textfile.Read(filepath.Join(path, key))
 		if err != nil {
-			return "", fmt.Errorf("takes a value from a file that cannot be read: %w", withoutPath(err))
+			return "", fmt.Errorf("refers to a file that cannot be read: %w", withoutPath(err))
 		}
 		return strings.TrimRight(text, "\n"), nil
 	case "EnvVarConfigProvider":
 		found := r.getenv(key)
 		if found == "" {
-			return "", errors.New("takes a value from a variable of the environment that is not set; check what stands in ${…}")
+			return "", errors.New("refers to an environment variable that is not set; check the ${…} reference")
 		}
 		return found, nil
 	}
-	return "", errors.New("takes a value from a provider of config.providers that groupctl does not have; it has FileConfigProvider, DirectoryConfigProvider and EnvVarConfigProvider")
+	return "", errors.New("refers to an unsupported provider in config.providers; groupctl supports FileConfigProvider, DirectoryConfigProvider and EnvVarConfigProvider")
 }
 
 // withoutPath takes the path out of an error: where it stands in a file, a slip of the pen may

@@ -21,7 +21,7 @@ import (
 // store is what a truststore or keystore holds, in PEM.
 type store struct{ authorities, chain, key []byte }
 
-var errStorePassword = errors.New("its password is missing or wrong; keytool -list shows whether a password opens it")
+var errStorePassword = errors.New("its password is missing or wrong; test the password with keytool -list")
 
 // stores reads the certificates. They are in the file itself, or in stores of any of
 // Kafka's types, which are told apart by what they hold.
@@ -41,7 +41,7 @@ func (c *Config) stores(r *reader, folder string) error {
 		own.chain, own.key = NormalPEM(r.get("ssl.keystore.certificate.chain")), NormalPEM(r.get("ssl.keystore.key"))
 	}
 	if own.key, err = decrypted(own.key, r.get("ssl.key.password")); err != nil {
-		return fmt.Errorf("the client's key cannot be read with %s: %w", r.where("ssl.key.password"), err)
+		return fmt.Errorf("cannot decrypt the client key with %s: %w", r.where("ssl.key.password"), err)
 	}
 	c.Certificate, c.Key = own.chain, own.key
 	return nil
@@ -82,9 +82,9 @@ func (r *reader) store(kind, folder string) (store, error) {
 	case err != nil:
 	// Without these two, it would be taken for a store that is not given.
 	case kind == "truststore" && !holds(s.authorities, "CERTIFICATE"):
-		err = errors.New("it holds no certificate to trust")
+		err = errors.New("it contains no trusted certificate")
 	case kind == "keystore" && !holds(s.key, "PRIVATE KEY"):
-		err = errors.New("it holds no key that ssl.key.password or ssl.keystore.password opens")
+		err = errors.New("it contains no private key that ssl.key.password or ssl.keystore.password can decrypt")
 	}
 	if err != nil {
 		return s, fmt.Errorf("%s names a store that cannot be used: %w", r.where(key), err)

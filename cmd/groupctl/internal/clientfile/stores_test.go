@@ -47,10 +47,10 @@ func TestStoresOfJavaAreRead(t *testing.T) {
 		{trusted + "trusted.p12\nssl.truststore.password=hunter2", false, false, "ssl.truststore.location (line 2) names a store that cannot be used: its password"},
 		{trusted + "trusted.jks\nssl.truststore.password=hunter2", false, false, "its password is missing or wrong"},
 		{own + "own.p12", false, false, "its password is missing or wrong"},
-		{own + "own.jks" + ownPassword, false, false, "no key that ssl.key.password"},
-		{own + "trusted.p12" + ownPassword, false, false, "no key that ssl.key.password"},
+		{own + "own.jks" + ownPassword, false, false, "no private key that ssl.key.password"},
+		{own + "trusted.p12" + ownPassword, false, false, "no private key that ssl.key.password"},
 		{own + "own.pem", false, false, "its password is missing or wrong"},
-		{trusted + "Properties.java", false, false, "it holds no certificate to trust"},
+		{trusted + "Properties.java", false, false, "it contains no trusted certificate"},
 	} {
 		c, err := parse([]byte(test.text), "testdata/java", noEnvironment)
 		if test.refused != "" {

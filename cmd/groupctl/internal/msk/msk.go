@@ -1,8 +1,8 @@
-// Package msk logs in to Amazon MSK with an identity of AWS (AWS_MSK_IAM).
+// Package msk authenticates to Amazon MSK with an AWS identity (AWS_MSK_IAM).
 //
-// The credentials are those that AWS's own tools would use: keys in the environment, a
-// profile, a role that a profile names, a web identity (IRSA), the container's (EKS Pod
-// Identity, ECS) or the instance's. They are renewed before they expire.
+// It uses the standard AWS credential chain: environment variables, a profile or the role that it
+// assumes, a web identity (IRSA), container credentials (EKS Pod Identity, ECS) or the instance
+// role. Credentials are refreshed before they expire.
 package msk
 
 import (
@@ -25,7 +25,7 @@ import (
 	msk "github.com/twmb/franz-go/pkg/sasl/aws"
 )
 
-// Identity is who logs in. Its zero value leaves all to the environment.
+// Identity selects the AWS credentials. The zero value uses the default credential chain.
 type Identity struct {
 	Profile string
 	// Role is the ARN of a role to assume, with the identity that there is without it.
@@ -39,7 +39,7 @@ type Identity struct {
 // valid for 15 minutes at most, and for no longer than they are.
 const renewal = 5 * time.Minute
 
-// Mechanism returns what logs in as an identity. broker is the address of one.
+// Mechanism returns the SASL mechanism for an identity. broker is the address of any broker.
 func Mechanism(ctx context.Context, as Identity, broker string) (sasl.Mechanism, error) {
 	window := func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = renewal }
 	options := []func(*config.LoadOptions) error{
@@ -51,10 +51,10 @@ func Mechanism(ctx context.Context, as Identity, broker string) (sasl.Mechanism,
 	}
 	found, err := config.LoadDefaultConfig(ctx, options...)
 	if unknown := (config.SharedConfigProfileNotExistError{}); errors.As(err, &unknown) {
-		return nil, fmt.Errorf("the configuration of AWS has no profile %q; name one of those that 'aws configure list-profiles' shows", unknown.Profile)
+		return nil, fmt.Errorf("the AWS configuration has no profile %q; choose one from 'aws configure list-profiles'", unknown.Profile)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the configuration of AWS: %w", err)
+		return nil, fmt.Errorf("cannot read the AWS configuration: %w", err)
 	}
 	identity := found.Credentials
 	if as.Role != "" {
@@ -75,7 +75,7 @@ func Mechanism(ctx context.Context, as Identity, broker string) (sasl.Mechanism,
 	return msk.ManagedStreamingIAM(func(ctx context.Context) (msk.Auth, error) {
 		keys, err := identity.Retrieve(ctx)
 		if err != nil {
-			return msk.Auth{}, fmt.Errorf("there are no credentials of AWS; check with 'aws sts get-caller-identity' (%w)", err)
+			return msk.Auth{}, fmt.Errorf("no AWS credentials found; check with 'aws sts get-caller-identity' (%w)", err)
 		}
 		return msk.Auth{AccessKey: keys.AccessKeyID, SecretKey: keys.SecretAccessKey, SessionToken: keys.SessionToken, UserAgent: "groupctl"}, nil
 	}), nil

@@ -230,7 +230,7 @@ func TestBrokersWithNamesOfYourOwn(t *testing.T) {
 
 func TestNobodyToLogInAs(t *testing.T) {
 	alone(t, nobody)
-	if got, err := firstMessage(t, Identity{}, broker); err == nil || !strings.Contains(err.Error(), "there are no credentials of AWS") {
+	if got, err := firstMessage(t, Identity{}, broker); err == nil || !strings.Contains(err.Error(), "no AWS credentials found") {
 		t.Errorf("%v, %v", got, err)
 	}
 	if got, err := firstMessage(t, Identity{Profile: "missing"}, broker); err == nil || !strings.Contains(err.Error(), "missing") {
@@ -240,7 +240,7 @@ func TestNobodyToLogInAs(t *testing.T) {
 
 func TestAProfileThatAWSDoesNotKnowIsNamed(t *testing.T) {
 	alone(t, nobody)
-	if _, err := Mechanism(t.Context(), Identity{Profile: "prod"}, broker); err == nil || !strings.Contains(err.Error(), `no profile "prod"; name one`) {
+	if _, err := Mechanism(t.Context(), Identity{Profile: "prod"}, broker); err == nil || !strings.Contains(err.Error(), `no profile "prod"; choose one`) {
 		t.Error(err)
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Bar draws value on a scale on which most fills width cells, in eighths of a cell. What
-// is more than zero is never drawn as nothing.
+// Bar draws value as a text bar, in eighths of a cell, scaled so that most fills width cells. A
+// positive value is always visible.
 func Bar(value, most float64, width int) string {
 	if !(value > 0) || !(most > 0) {
 		return ""
@@ -20,7 +20,7 @@ func Bar(value, most float64, width int) string {
 	return bar
 }
 
-// Number shortens n for people: 12, 0.5, 1.2k, 34M.
+// Number abbreviates n for display: 12, 0.5, 1.2k, 34M.
 func Number(n float64) string {
 	units := []string{"", "k", "M", "G", "T", "P", "E"}
 	unit := 0

@@ -49,8 +49,8 @@ type drawing struct {
 	width, left   float64 // of the page, and where the columns begin
 }
 
-// SVG writes the picture: panels one above the other on one scale, members as columns,
-// partitions as blocks as high as they are heavy.
+// SVG writes the picture as stacked panels on one scale. Members are columns, and partitions are
+// blocks whose height is their weight.
 func (p Picture) SVG(w io.Writer) error {
 	d := &drawing{Picture: p}
 	d.measure()

@@ -1,4 +1,4 @@
-// Package planview shows plans to people: bars in text, and columns of partitions in SVG.
+// Package planview renders assignments as text bars and as SVG.
 package planview
 
 import (
@@ -46,12 +46,12 @@ type Block struct {
 	Moves     bool // it has another member in the first panel, or in one of the others
 }
 
-// Before is a panel of what is owned. moves are what leaves, by any plan shown.
+// Before adds a panel for the current assignment, and marks the partitions that any plan moves.
 func (p *Picture) Before(title, note string, g assign.Group, owned assign.Assignment, moves ...[]assign.Move) {
 	p.add(title, note, g, owned, moves, func(m assign.Move) string { return m.From })
 }
 
-// After is a panel of a plan that moves so much.
+// After adds a panel for a proposed assignment, and marks the partitions that it moves.
 func (p *Picture) After(title, note string, g assign.Group, plan assign.Assignment, moves []assign.Move) {
 	p.add(title, note, g, plan, [][]assign.Move{moves}, func(m assign.Move) string { return m.To })
 }
@@ -110,8 +110,8 @@ func (p *Picture) add(title, note string, g assign.Group, a assign.Assignment, m
 // mostWeight is what any number of partitions can weigh without their sum being infinite.
 const mostWeight = 1e290
 
-// Weights returns the weights that assignors go by: where all are zero, 1 for every
-// partition.
+// Weights returns the partition weights that assignors use. If all are zero, each partition has
+// weight 1.
 func Weights(g assign.Group) map[string][]float64 {
 	weights := make(map[string][]float64, len(g.Topics))
 	any := false
@@ -133,8 +133,8 @@ func Weights(g assign.Group) map[string][]float64 {
 	return weights
 }
 
-// Short keeps the beginning and the end of a name of more than most characters; member
-// ids differ at their end.
+// Short removes the middle of a name that is longer than most characters, because member ids differ
+// at the end.
 func Short(name string, most int) string {
 	if utf8.RuneCountInString(name) <= most {
 		return name

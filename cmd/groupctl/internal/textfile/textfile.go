@@ -1,15 +1,14 @@
-// Package textfile reads text as editors and systems save it. All text that groupctl reads
-// comes through here: client configurations, passwords, certificates, plan input, events.
+// Package textfile normalizes the encoding of all text that groupctl reads: client
+// configurations, passwords, certificates, plan input and member logs.
 //
-// Whatever a file is saved in, its reader gets UTF-8 without a byte-order mark, with "\n" at
-// the end of each line:
+// The result is UTF-8 without a byte-order mark, with "\n" line endings. The input can be:
 //
 //	UTF-8, with or without a mark
-//	UTF-16 of either order, with or without a mark, as PowerShell 5 and Notepad save it
-//	ISO-8859-1 (Latin-1): bytes that are not UTF-8 are taken for it
+//	UTF-16 in either byte order, with or without a mark, as PowerShell 5 and Notepad save it
+//	ISO-8859-1 (Latin-1), assumed for bytes that are not valid UTF-8
 //	lines that end in LF, CR LF or CR
 //
-// UTF-32 is refused by its name.
+// UTF-32 is rejected with a specific error.
 package textfile
 
 import (
@@ -25,8 +24,8 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// MostBytes is how large a file may be that is read as a whole: far more than a
-// configuration or a store of certificates has.
+// MostBytes is the size limit for files that are read whole. It is far above the size of any
+// configuration or key store.
 const MostBytes = 4 << 20
 
 // Read reads a whole text file of at most [MostBytes].
@@ -38,7 +37,7 @@ func Read(path string) (string, error) {
 	return Decode(content)
 }
 
-// ReadBytes reads a whole file of at most [MostBytes] as it is.
+// ReadBytes reads a whole file of at most [MostBytes], without decoding it.
 func ReadBytes(path string) ([]byte, error) {
 	if _, err := os.Stat(path); err != nil {
 		return nil, err
@@ -50,19 +49,19 @@ func ReadBytes(path string) ([]byte, error) {
 	defer file.Close()
 	content, err := io.ReadAll(io.LimitReader(file, MostBytes+1)) // a pipe has no size
 	if err == nil && len(content) > MostBytes {
-		err = fmt.Errorf("%s has more than %d bytes, which is too much for what it is to hold", path, MostBytes)
+		err = fmt.Errorf("%s is too large: the limit is %d bytes", path, MostBytes)
 	}
 	return content, err
 }
 
-// Decode is [NewReader] for a text that is there as a whole.
+// Decode is [NewReader] for text that is already in memory.
 func Decode(content []byte) (string, error) {
 	text, err := io.ReadAll(NewReader(bytes.NewReader(content)))
 	return string(text), err
 }
 
-// Latin1 returns a text as java.util.Properties reads it: each byte is a letter of ISO-8859-1,
-// also in a file that was saved in UTF-8.
+// Latin1 decodes text as java.util.Properties does: each byte is an ISO-8859-1 character, even if
+// the file was saved in UTF-8.
 func Latin1(content []byte) string {
 	letters := make([]rune, len(content))
 	for i, b := range content {
@@ -72,8 +71,8 @@ func Latin1(content []byte) string {
 	return text
 }
 
-// NewReader returns a reader of the text of r. It reads no further ahead than it has to, so
-// that lines of a pipe arrive as they are written.
+// NewReader returns a reader that decodes r. It reads ahead as little as possible, so lines from a
+// pipe arrive as they are written.
 func NewReader(r io.Reader) io.Reader { return &reader{source: bufio.NewReader(r)} }
 
 type reader struct {
@@ -92,7 +91,7 @@ func (r *reader) Read(p []byte) (int, error) {
 	return r.text.Read(p)
 }
 
-var errUTF32 = errors.New("the text is in UTF-32, which groupctl does not read; save it in UTF-8")
+var errUTF32 = errors.New("the text is in UTF-32, which groupctl does not support; save it in UTF-8")
 
 // decoded finds out how a text is encoded, from its first bytes.
 func decoded(source *bufio.Reader) (io.Reader, error) {

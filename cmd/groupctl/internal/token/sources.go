@@ -22,23 +22,23 @@ import (
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/textfile"
 )
 
-// FromFile reads a file at each login, so that it may be replaced at any time.
+// FromFile reads the token from a file for each authentication, so the file can be rotated.
 func FromFile(path string) Source {
 	return func(context.Context) (string, error) {
 		text, err := textfile.Read(path)
 		if err != nil {
-			return "", fmt.Errorf("cannot read the file of the token: %w", err)
+			return "", fmt.Errorf("cannot read the token file: %w", err)
 		}
 		token, err := issued{text: text}.checked()
 		if err != nil {
-			return "", fmt.Errorf("cannot use the file of the token: %w", err)
+			return "", fmt.Errorf("invalid token file: %w", err)
 		}
 		return token.text, nil
 	}
 }
 
-// FromCommand runs a command of the shell. It prints a token, or JSON as a token endpoint
-// answers with, and is run again before the token expires.
+// FromCommand runs a shell command that prints a token, or a token endpoint's JSON response. The
+// command runs again before the token expires.
 func FromCommand(command string) Source {
 	return cached(func(ctx context.Context) (issued, error) {
 		shell := []string{"sh", "-c"}
@@ -53,7 +53,7 @@ func FromCommand(command string) Source {
 			if ctx.Err() != nil {
 				err = ctx.Err()
 			}
-			return issued{}, fmt.Errorf("the command that prints the token failed: %w%s", err, lastLine(complaints.String()))
+			return issued{}, fmt.Errorf("the token command failed: %w%s", err, lastLine(complaints.String()))
 		}
 		text, err := textfile.Decode(out.Bytes())
 		if err != nil {
@@ -71,7 +71,7 @@ func FromCommand(command string) Source {
 			}
 		}
 		if _, err := token.checked(); err != nil {
-			return issued{}, fmt.Errorf("the command that prints the token printed something else: %w", err)
+			return issued{}, fmt.Errorf("invalid output from the token command: %w", err)
 		}
 		return token, nil
 	})
@@ -87,7 +87,7 @@ func lastLine(complaints string) string {
 	return " (" + string(line[:min(len(line), 200)]) + ")"
 }
 
-// Client is one that a token endpoint knows (OAuth 2.0, client credentials).
+// Client has the settings for the OAuth 2.0 client credentials grant.
 type Client struct {
 	URL        string // https, or http for tests
 	ID, Secret string
@@ -96,20 +96,20 @@ type Client struct {
 	CA []byte
 }
 
-// Check returns an error if the URL is none. The error does not show it: it may hold a
-// password.
+// Check returns an error if the URL is invalid or the credentials are missing. The error omits the
+// URL, which can contain a password.
 func (c Client) Check() error {
 	endpoint, err := url.Parse(c.URL)
 	switch {
 	case err != nil, endpoint.Host == "", endpoint.Scheme != "https" && endpoint.Scheme != "http", strings.ContainsFunc(c.URL, unicode.IsSpace):
-		return errors.New("the address of the token endpoint is not of the form https://host/path")
+		return errors.New("the token endpoint URL is not of the form https://host/path")
 	case c.ID == "" || c.Secret == "":
-		return errors.New("the token endpoint wants the id and the secret of a client")
+		return errors.New("the token endpoint needs a client id and a client secret")
 	}
 	return nil
 }
 
-// Source asks the endpoint for tokens.
+// Source returns a source that requests tokens from the endpoint.
 func (c Client) Source() Source {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	if len(c.CA) > 0 {
@@ -142,10 +142,10 @@ func (c Client) explain(err error) error {
 		if refusal.ErrorCode != "" {
 			why = strings.TrimSpace(refusal.ErrorCode + " " + refusal.ErrorDescription)
 		}
-		return fmt.Errorf("%s refused: %s; check the id and the secret of the client, and the scope", host, why)
+		return fmt.Errorf("%s rejected the request: %s; check the client id, client secret and scope", host, why)
 	}
 	if failed, ok := errors.AsType[*url.Error](err); ok {
 		return fmt.Errorf("%s cannot be reached: %w", host, failed.Err)
 	}
-	return fmt.Errorf("%s gave an answer that holds no token", host)
+	return fmt.Errorf("%s returned a response without a token", host)
 }

@@ -1,5 +1,4 @@
-// Package token gets the tokens that clients of OAUTHBEARER log in with. No error shows a
-// token or a secret.
+// Package token obtains tokens for SASL OAUTHBEARER. Errors never contain a token or a secret.
 package token
 
 import (
@@ -11,7 +10,7 @@ import (
 	"time"
 )
 
-// Source returns a token for one login. Goroutines may share it.
+// Source returns a token for one authentication. It is safe for concurrent use.
 type Source func(context.Context) (string, error)
 
 // issued is a token, and when it expires; zero if that is not known.
@@ -59,8 +58,8 @@ func cached(fetch func(context.Context) (issued, error)) Source {
 }
 
 var (
-	errEmpty   = errors.New("there is no token in it")
-	errNoToken = errors.New("it holds more than a token; a token has no blanks and no line ends")
+	errEmpty   = errors.New("it contains no token")
+	errNoToken = errors.New("it contains more than a token; a token has no spaces or line breaks")
 )
 
 // checked refuses what cannot be a token, and looks up when a JWT expires.

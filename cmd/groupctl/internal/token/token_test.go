@@ -96,8 +96,8 @@ func TestATokenFromACommand(t *testing.T) {
 	}
 	for command, says := range map[string]string{
 		"echo hunter2 >/dev/null; echo log in first >&2; exit 3": "exit status 3 (log in first)",
-		"true":                "there is no token in it",
-		"echo hunter2 hunter": "it holds more than a token",
+		"true":                "it contains no token",
+		"echo hunter2 hunter": "it contains more than a token",
 	} {
 		if got, err := FromCommand(command)(t.Context()); err == nil || !strings.Contains(err.Error(), says) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%s: %q, %v", command, got, err)
@@ -140,7 +140,7 @@ func TestATokenFromAnEndpoint(t *testing.T) {
 		client Client
 		says   string
 	}{
-		{refused, "refused: invalid_client; check"},
+		{refused, "rejected the request: invalid_client; check"},
 		{stranger, "cannot be reached: tls: failed to verify certificate"},
 		{gone, "the token endpoint at 127.0.0.1:1 cannot be reached"},
 	} {

@@ -1,4 +1,4 @@
-// Package web is `groupctl demo --web`: the page of Kafka's elections, and the playground behind it.
+// Package web is `groupctl demo --web`: it serves the elections page and connects it to the playground.
 package web
 
 import (
@@ -26,9 +26,8 @@ var types = map[string]string{".html": "text/html; charset=utf-8", ".css": "text
 // port is where the page is if nobody else listens there, so that links to its steps work.
 const port = 4092
 
-// Handler serves the page and what it asks for, at the address given, such as 127.0.0.1:8080.
-// Requests for another host are refused, so that no name that somebody else points to this machine
-// leads here, and so are those that come from other pages.
+// Handler serves the page and its API at address, such as 127.0.0.1:8080. It rejects cross-origin
+// requests, and requests for any other host to prevent DNS rebinding.
 func Handler(e *playground.Engine, address string) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{file...}", func(w http.ResponseWriter, r *http.Request) {

@@ -1,7 +1,7 @@
 //go:build js && wasm
 
-// Command wasm is the engine of the page as WebAssembly, which runs in a worker of the browser; see
-// `make playground`. It speaks with engine.js in this folder.
+// Command wasm is the page's engine compiled to WebAssembly, which runs in a web worker; see
+// `make playground`. It exchanges messages with engine.js in this directory.
 package main
 
 import (
