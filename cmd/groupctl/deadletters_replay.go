@@ -34,7 +34,7 @@ original topics instead, and lists the other groups that will receive the record
 
 ` + letterFlagsHelp + `
 
-Progress is stored as the offsets of a group named TOPIC.replay-... Run the same command
+Progress is stored as the offsets of a group with the prefix "TOPIC.replay-". Run the same command
 again to resume, or to send records that were dead-lettered since. A killed replay resends at
 most one batch of 500 records. Records that have failed --max-replays replays are skipped.
 
@@ -42,7 +42,7 @@ The exit code is 5 if some records were not sent.
 
 Needs DESCRIBE and READ on the dead-letter topic, and DESCRIBE on the groups and the target
 topics. --execute also needs WRITE on the target topics, and READ on groups with the prefix
-TOPIC.replay-.`,
+"TOPIC.replay-".`,
 		Example: `  groupctl -b localhost:9092 dead-letters replay orders.dead --error timeout
   groupctl -b localhost:9092 dead-letters replay orders.dead --group billing --rate 100 --execute`,
 		Annotations: map[string]string{schemaAnnotation: "dead-letters-replay"},
