@@ -141,8 +141,8 @@ type Config struct {
 	//
 	// Each of Topics has a retry topic for each delay, called as the topic, the group and the delay in
 	// milliseconds: "orders-billing-retry-10000". The member consumes them beside Topics, and creates
-	// those that are missing, with as many partitions and replicas as the topic. If it may not,
-	// EventRetryTopic reports that at the start. Names and headers are those of Spring Kafka.
+	// them whenever they are missing, with the topic's partitions, replicas and durability configs. If it
+	// may not, EventRetryTopic reports that. Names and headers are those of Spring Kafka.
 	//
 	// The handler gets these records with the topic and timestamp that they had first, and with a
 	// negative Partition, as those of ReplayTopic. Delays are whole milliseconds, up to 30 days. They do
@@ -194,6 +194,7 @@ type Config struct {
 	// client, and that of kgo.RebalanceTimeout is the session timeout plus 45 s, at least a minute.
 	// If there is a kgo.RecordPartitioner, dead letters and records for retry topics come to
 	// it with the Partition that they had first, modulo the number of partitions of their new topic.
+	// These records always use acks=all, and ignore the default topic and kgo.ManualFlushing.
 	Client []kgo.Opt
 }
 

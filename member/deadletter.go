@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/sideclient"
 )
 
 // ErrDeadLetter is in the Err of a [Failure] if OnFailure chose [DeadLetter] and the records could
@@ -32,7 +34,7 @@ func (r *run) setAside(l *lane, f *Failure) (Decision, *Failure, bool) {
 			}
 			attempt++
 			f.Attempts++
-			ended, err := r.write(l, f, func(ctx context.Context) []*kgo.Record { return r.m.deadLetters(ctx, f, handled) })
+			ended, err := r.writeDeadLetters(l, f, handled)
 			if ended || err == nil {
 				return DeadLetter, f, !ended
 			}
@@ -50,10 +52,27 @@ func (r *run) setAside(l *lane, f *Failure) (Decision, *Failure, bool) {
 	}
 }
 
+// writeDeadLetters makes one attempt to write the failure's records. The added headers can push a record
+// that its source topic accepted over the same limit, so it drops the error text, and then all added
+// headers, rather than block the partition.
+func (r *run) writeDeadLetters(l *lane, f *Failure, attempts int) (ended bool, err error) {
+	bare := false
+	ended, err = r.write(l, f,
+		func(ctx context.Context) []*kgo.Record { return r.m.deadLetters(ctx, f, attempts, errorText(f.Err)) },
+		func(ctx context.Context) []*kgo.Record { return r.m.deadLetters(ctx, f, attempts, "") },
+		func(ctx context.Context) []*kgo.Record { bare = true; return r.m.bareDeadLetters(ctx, f) },
+	)
+	if bare && !ended && err == nil {
+		r.m.cfg.Logger.Warn("a record was dead-lettered without dead-letter headers, so groupctl cannot replay it; raise max.message.bytes of the dead-letter topic",
+			"group", r.m.cfg.Group, "topic", f.Topic, "partition", f.Partition, "offset", f.Records[0].Offset, "deadLetterTopic", r.m.cfg.DeadLetterTopic)
+	}
+	return ended, err
+}
+
 // letterAdvice says what to do about dead letters that are refused.
 func letterAdvice(err error) string {
 	switch {
-	case errors.Is(err, kerr.UnknownTopicOrPartition):
+	case sideclient.IsUnknownTopic(err):
 		return "create it"
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
 		return "allow the member's user to write to it"
@@ -66,7 +85,7 @@ func letterAdvice(err error) string {
 // isTooLarge reports whether records are refused for what they are, so that trying again does
 // not help.
 func isTooLarge(err error) bool {
-	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge) || errors.Is(err, kerr.InvalidRecord)
+	return sideclient.IsTooLarge(err) || errors.Is(err, kerr.InvalidRecord)
 }
 
 // checkDeadLetterTopic looks at the start whether dead letters can be written, and reports it

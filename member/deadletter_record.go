@@ -33,8 +33,7 @@ const maxErrorHeader = 1 << 10
 // deadLetters returns copies of the records to write as dead letters, after so many attempts to
 // handle them. If a record has a context, that of its copy has the same values, so that it stays in
 // the trace, and ends with ctx.
-func (m *Member) deadLetters(ctx context.Context, f *Failure, attempts int) []*kgo.Record {
-	text := errorText(f.Err)
+func (m *Member) deadLetters(ctx context.Context, f *Failure, attempts int, text string) []*kgo.Record {
 	letters := make([]*kgo.Record, len(f.Records))
 	_, records := f.monitoring.lend(ctx, f.Records)
 	for i, r := range records {
@@ -54,6 +53,15 @@ func (m *Member) deadLetters(ctx context.Context, f *Failure, attempts int) []*k
 			kgo.RecordHeader{Key: DeadLetterTimeHeader, Value: strconv.AppendInt(nil, r.Timestamp.UnixMilli(), 10)},
 		)
 		letters[i] = &kgo.Record{Topic: m.cfg.DeadLetterTopic, Key: r.Key, Value: r.Value, Headers: headers, Context: r.Context}
+	}
+	return letters
+}
+
+// bareDeadLetters is deadLetters without the dead-letter headers.
+func (m *Member) bareDeadLetters(ctx context.Context, f *Failure) []*kgo.Record {
+	letters := m.deadLetters(ctx, f, 0, "")
+	for _, letter := range letters {
+		letter.Headers = slices.DeleteFunc(letter.Headers, func(h kgo.RecordHeader) bool { return memberbytes.IsOfLetter(h.Key) })
 	}
 	return letters
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/sideclient"
 )
 
 // A Member consumes topics as a member of a group, at least once: it commits offsets only after the
@@ -77,7 +78,8 @@ type Member struct {
 	giveUp        bool  // by Leave
 	fatal         error // why Run cannot go on
 
-	retryProblems atomic.Pointer[map[string]error] // by retry topic, see keepRetryTopics
+	writer      *sideclient.Writer // of dead-letter and retry records
+	retryTopics retryTopicStatus
 
 	background sync.WaitGroup // see inBackground
 	life       context.Context
@@ -208,6 +210,7 @@ func (m *Member) attach(client *kgo.Client) error {
 	m.life, m.quit = context.WithCancel(context.Background())
 	m.inBackground(func(ctx context.Context) { m.session.keep(ctx, m.heartbeat) })
 	m.inBackground(m.reportObstacles)
+	m.startWriter()
 	if m.beginsAtEnd() {
 		m.inBackground(func(ctx context.Context) { m.topics.know(ctx, m) })
 	}
@@ -215,6 +218,7 @@ func (m *Member) attach(client *kgo.Client) error {
 		m.inBackground(m.checkDeadLetterTopic)
 	}
 	if len(m.cfg.RetryDelays) > 0 {
+		m.retryTopics.check = make(chan struct{}, 1)
 		m.inBackground(m.keepRetryTopics)
 	}
 	if m.cfg.GroupProtocol == ConsumerProtocol {

@@ -26,7 +26,7 @@ var errNotPostponed = errors.New("a record for a retry topic is not acknowledged
 // errNotDue is why the worker of a retry topic's partition waits.
 var errNotDue = errors.New("the record is not due")
 
-// maxRetryDelay is far below the retention of retry topics, see createRetryTopics.
+// maxRetryDelay is the longest of Config.RetryDelays.
 const maxRetryDelay = 30 * 24 * time.Hour
 
 // maxTopicName is Kafka's limit.
@@ -296,7 +296,7 @@ func (r *run) postpone(l *lane, f *Failure) (written, ok bool) {
 	l.setUnwritten(errNotPostponed)
 	for attempt := 1; ; attempt++ {
 		topic, times, _ := r.m.laterTopic(f.Records[0])
-		if err := r.m.retryProblem(topic.name); err != nil { // to try all the same would hold up the partition for minutes
+		if err := r.m.retryTopics.problem(topic.name); err != nil { // to try all the same would hold up the partition for minutes
 			f.Err = fmt.Errorf("%w: %w; the handler had failed: %w", ErrRetryTopic, err, f.Err)
 			return false, true
 		}

@@ -4,61 +4,74 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
-	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// retryRetention is how long after its delay a record may wait in a retry topic for a member to handle it.
-const retryRetention = 7 * 24 * time.Hour
+// retryTopicInterval is how often the member checks that its retry topics still exist and are usable.
+const retryTopicInterval = time.Minute
 
-// keepRetryTopics creates the retry topics that are missing, and reports those that cannot be created
-// or used until they can.
-func (m *Member) keepRetryTopics(ctx context.Context) {
-	told := make(map[string]string)
-	looked := false
-	for attempt := 1; ; attempt++ {
-		pause := time.Minute
-		if !looked {
-			looked = m.consumeFormerRetries(ctx)
-		}
-		created, problems, err := m.createRetryTopics(ctx)
-		if err == nil {
-			m.retryProblems.Store(&problems)
-		}
-		switch {
-		case ctx.Err() != nil:
-			return
-		case err != nil || created || !looked: // EventWaiting reports that no broker answers
-			pause = backoff(attempt)
-		default:
-			m.client.ForceMetadataRefresh() // or the member would find new topics minutes later
-			if len(problems) == 0 {
-				return
-			}
-		}
-		for topic, err := range problems {
-			if text := err.Error(); told[topic] != text {
-				told[topic] = text
-				m.emit(Event{Kind: EventRetryTopic, Topic: topic, Err: err})
-			}
-		}
-		if !sleep(ctx, pause) {
-			return
-		}
-	}
+// retryTopicStatus connects keepRetryTopics with the writes to retry topics.
+type retryTopicStatus struct {
+	problems atomic.Pointer[map[string]error] // by topic
+	check    chan struct{}                    // capacity 1
 }
 
-// retryProblem returns why records cannot wait in a retry topic, nil if they can as far as is known.
-func (m *Member) retryProblem(topic string) error {
-	if problems := m.retryProblems.Load(); problems != nil {
+// problem returns why a retry topic is unusable, or nil if no problem is known.
+func (s *retryTopicStatus) problem(topic string) error {
+	if problems := s.problems.Load(); problems != nil {
 		return (*problems)[topic]
 	}
 	return nil
+}
+
+// checkNow requests a check, because a retry topic is missing.
+func (s *retryTopicStatus) checkNow() { signal(s.check) }
+
+// keepRetryTopics creates retry topics whenever they are missing, and reports each new problem with them.
+func (m *Member) keepRetryTopics(ctx context.Context) {
+	var reported map[string]error
+	var usable map[string][16]byte
+	listed, attempt := false, 0
+	for {
+		listed = listed || m.consumeFormerRetries(ctx)
+		found, err := m.createRetryTopics(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		if err == nil { // otherwise EventWaiting reports that no broker responds
+			m.retryTopics.problems.Store(&found.problems)
+			for _, topic := range slices.Sorted(maps.Keys(found.problems)) {
+				if err := found.problems[topic]; reported[topic] == nil || reported[topic].Error() != err.Error() {
+					m.emit(Event{Kind: EventRetryTopic, Topic: topic, Err: err})
+				}
+			}
+			reported = found.problems
+		}
+		pause := retryTopicInterval
+		if err != nil || found.pending || !listed {
+			attempt++
+			pause = backoff(attempt)
+		} else if attempt = 0; !maps.Equal(usable, found.usable) {
+			usable = found.usable
+			m.client.ForceMetadataRefresh() // or the member would consume new topics minutes later
+		}
+		if !sleep(ctx, min(pause, topicInterval)) { // limits the rate of checkNow
+			return
+		}
+		select {
+		case <-time.After(pause - topicInterval):
+		case <-m.retryTopics.check:
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // consumeFormerRetries consumes the retry topics of delays that are not in RetryDelays any more, so that
@@ -82,11 +95,18 @@ func (m *Member) consumeFormerRetries(ctx context.Context) bool {
 	return true
 }
 
-// createRetryTopics creates the retry topics that are missing. created says that there were any that
-// are to be looked at again. problems are by topic.
-func (m *Member) createRetryTopics(ctx context.Context) (created bool, problems map[string]error, err error) {
+// A retryTopicCheck is the result of createRetryTopics.
+type retryTopicCheck struct {
+	usable   map[string][16]byte // topic IDs by name
+	problems map[string]error    // by name
+	pending  bool                // some were just created, and have to be checked again
+}
+
+// createRetryTopics checks the retry topics, and creates the missing ones.
+func (m *Member) createRetryTopics(ctx context.Context) (retryTopicCheck, error) {
 	ctx, cancel := context.WithTimeout(ctx, m.settings.session)
 	defer cancel()
+	found := retryTopicCheck{usable: make(map[string][16]byte), problems: make(map[string]error)}
 	retries := m.cfg.retryTopics()
 	var names []string
 	for _, topic := range retries {
@@ -96,7 +116,7 @@ func (m *Member) createRetryTopics(ctx context.Context) (created bool, problems 
 	ask.IncludeTopicAuthorizedOperations, ask.Topics = true, askedTopics(names)
 	known, err := ask.RequestWith(ctx, m.client)
 	if err != nil {
-		return false, nil, err
+		return found, err
 	}
 	topics := make(map[string]*kmsg.MetadataResponseTopic)
 	for i := range known.Topics {
@@ -104,69 +124,38 @@ func (m *Member) createRetryTopics(ctx context.Context) (created bool, problems 
 			topics[*t.Topic] = t
 		}
 	}
-	problems = make(map[string]error)
-	create := kmsg.NewPtrCreateTopicsRequest()
-	create.TimeoutMillis = int32(m.settings.session.Milliseconds())
 	for _, retry := range retries {
 		topic, origin := topics[retry.name], topics[retry.origin]
 		if topic == nil || origin == nil {
-			return false, nil, errors.New("the brokers left out a topic")
+			return found, errors.New("the metadata response omits a topic")
 		}
 		why := kerr.ErrorForCode(topic.ErrorCode)
 		if why == nil {
 			why = mayUse(topic)
 		}
-		if !errors.Is(why, kerr.UnknownTopicOrPartition) {
-			switch {
-			case kerr.IsRetriable(why): // it has just been created
-				created = true
-			case why != nil:
-				problems[retry.name] = fmt.Errorf("records cannot wait in retry topic %q; %s: %w", retry.name, retryAdvice(why), why)
+		missing := errors.Is(why, kerr.UnknownTopicOrPartition)
+		switch {
+		case why == nil:
+			found.usable[retry.name] = topic.TopicID
+		case missing && origin.ErrorCode != 0:
+			found.problems[retry.name] = fmt.Errorf("retry topic %q is created as soon as topic %q can be described: %w", retry.name, retry.origin, kerr.ErrorForCode(origin.ErrorCode))
+		case missing:
+			refused, err := m.createRetryTopic(ctx, retry, origin)
+			if err != nil {
+				return found, err
 			}
-			continue
-		}
-		if err := kerr.ErrorForCode(origin.ErrorCode); err != nil {
-			problems[retry.name] = fmt.Errorf("retry topic %q is created as soon as topic %q can be described: %w", retry.name, retry.origin, err)
-			continue
-		}
-		create.Topics = append(create.Topics, retry.like(origin))
-	}
-	if len(create.Topics) == 0 {
-		return created, problems, nil
-	}
-	made, err := create.RequestWith(ctx, m.client)
-	if err != nil {
-		return false, problems, err
-	}
-	for _, t := range made.Topics {
-		switch err := kerr.ErrorForCode(t.ErrorCode); {
-		case err == nil || errors.Is(err, kerr.TopicAlreadyExists): // by another member
-			created = true
+			if refused == nil {
+				found.pending = true
+				continue
+			}
+			found.problems[retry.name] = fmt.Errorf("retry topic %q does not exist and cannot be created; create it with as many partitions as topic %q, or allow the member's user to create it: %w", retry.name, retry.origin, refused)
+		case kerr.IsRetriable(why): // it has just been created
+			found.pending = true
 		default:
-			if t.ErrorMessage != nil && *t.ErrorMessage != "" {
-				err = fmt.Errorf("%w (%s)", err, *t.ErrorMessage)
-			}
-			problems[t.Topic] = fmt.Errorf("retry topic %q does not exist and cannot be created; create it with as many partitions as the topic that it is for, or allow the member's user to create it: %w", t.Topic, err)
+			found.problems[retry.name] = fmt.Errorf("records cannot wait in retry topic %q; %s: %w", retry.name, retryAdvice(why), why)
 		}
 	}
-	return created, problems, nil
-}
-
-// like returns the request to create the retry topic with the partitions and replicas of its origin.
-func (t *retryTopic) like(origin *kmsg.MetadataResponseTopic) kmsg.CreateTopicsRequestTopic {
-	create := kmsg.NewCreateTopicsRequestTopic()
-	create.Topic = t.name
-	create.NumPartitions = int32(len(origin.Partitions))
-	for _, p := range origin.Partitions {
-		create.ReplicationFactor = max(create.ReplicationFactor, int16(len(p.Replicas)))
-	}
-	// The brokers' defaults may delete records before they are due, or all but the last of a key.
-	for name, value := range map[string]string{"cleanup.policy": "delete", "retention.ms": strconv.FormatInt((t.delay + retryRetention).Milliseconds(), 10)} {
-		config := kmsg.NewCreateTopicsRequestTopicConfig()
-		config.Name, config.Value = name, &value
-		create.Configs = append(create.Configs, config)
-	}
-	return create
+	return found, nil
 }
 
 // mayUse returns an error if the member's user may not read and write the topic, as far as the brokers say.

@@ -3,7 +3,7 @@ package member
 import (
 	"context"
 	"errors"
-	"slices"
+	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -24,9 +24,10 @@ const (
 	topicAge = time.Minute
 )
 
-// write writes copies of the failure's records to one topic, once, in a slot of a handler. ended says that
-// the partition was given up, or the run ended, before that.
-func (r *run) write(l *lane, f *Failure, copies func(context.Context) []*kgo.Record) (ended bool, err error) {
+// write writes copies of the failure's records to one topic, in a handler slot. ended reports that the
+// partition was revoked, or the run ended, first. Each version of the copies is written only if the
+// previous one is too large for the topic.
+func (r *run) write(l *lane, f *Failure, versions ...func(context.Context) []*kgo.Record) (ended bool, err error) {
 	c := r.begin(l, f.Records)
 	if c == nil {
 		return true, nil
@@ -34,49 +35,66 @@ func (r *run) write(l *lane, f *Failure, copies func(context.Context) []*kgo.Rec
 	defer r.end(c)
 	ctx, cancel := context.WithTimeout(c, writeTimeout)
 	defer cancel()
-	records := copies(ctx)
-	topic, ended, err := r.awaitTopic(ctx, l, records[0].Topic)
+	for _, copies := range versions {
+		records := copies(ctx)
+		ended, err = r.writeTo(ctx, l, f, records, topicAge)
+		if sideclient.IsUnknownTopic(err) && !errors.Is(err, errNoTopic) { // deleted or recreated since the last write
+			ended, err = r.writeTo(ctx, l, f, records, time.Nanosecond)
+		}
+		if !sideclient.IsTooLarge(err) {
+			break
+		}
+	}
+	return ended || err != nil && c.Err() != nil, err
+}
+
+// writeTo writes the copies once their topic exists according to metadata of at most the given age.
+func (r *run) writeTo(ctx context.Context, l *lane, f *Failure, copies []*kgo.Record, age time.Duration) (ended bool, err error) {
+	partitions, ended, err := r.awaitTopic(ctx, l, copies[0].Topic, age)
 	if ended || err != nil {
-		return ended || c.Err() != nil, err
+		return ended, err
 	}
-	r.m.place(records, f.Records, len(topic.Partitions))
-	err = sideclient.Write(ctx, r.m.client, records...)
-	return err != nil && c.Err() != nil, err
+	for i, record := range f.Records { // for partitioners such as kgo.ManualPartitioner
+		_, partition, _ := Origin(record)
+		copies[i].Partition = max(partition, 0) % max(partitions, 1)
+	}
+	_, err = r.m.writer.Write(ctx, copies...)
+	return false, err
 }
 
-// awaitTopic returns what is known of a topic. It waits for one that does not exist, because the client would
-// do so regardless of who waits for the partition, and would fail all records for the topic if one was
-// given up. ended is that of write.
-func (r *run) awaitTopic(ctx context.Context, l *lane, name string) (topic kmsg.MetadataResponseTopic, ended bool, err error) {
-	ask := kmsg.NewPtrMetadataRequest()
-	ask.Topics = askedTopics([]string{name})
-	began := time.Now()
-	for age := topicAge; ; age = topicInterval {
-		known, err := r.m.client.RequestCachedMetadata(ctx, ask, age)
-		if err != nil || len(known.Topics) != 1 {
-			return topic, false, nil // the client finds out why
+// errNoTopic reports that a topic is still missing after awaitTopic waited for it.
+var errNoTopic = fmt.Errorf("%w", kerr.UnknownTopicOrPartition)
+
+// awaitTopic returns a topic's partition count, or 0 if it is unknown. It waits for a missing topic
+// itself, because kgo's wait would delay a rebalance, and canceling one record fails all for that topic.
+func (r *run) awaitTopic(ctx context.Context, l *lane, name string, age time.Duration) (partitions int32, ended bool, err error) {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = askedTopics([]string{name})
+	for began := time.Now(); ; age = min(age, topicInterval) {
+		resp, err := r.m.client.RequestCachedMetadata(ctx, req, age)
+		if err != nil || len(resp.Topics) != 1 {
+			return 0, false, nil // the write reports why
 		}
-		topic, err = known.Topics[0], kerr.ErrorForCode(known.Topics[0].ErrorCode)
-		if !errors.Is(err, kerr.UnknownTopicOrPartition) {
-			return topic, false, nil
+		if topic := resp.Topics[0]; topic.ErrorCode != kerr.UnknownTopicOrPartition.Code {
+			return int32(len(topic.Partitions)), false, nil
 		}
-		if time.Since(began) >= topicPatience {
-			return topic, false, err
+		if r.m.cfg.asRetryTopic(name) != nil {
+			r.m.retryTopics.checkNow()
 		}
-		if age == topicInterval && !r.sleep(l, topicInterval) {
-			return topic, true, nil
+		if time.Since(began) >= topicPatience || r.m.retryTopics.problem(name) != nil {
+			return 0, false, errNoTopic
+		}
+		if age <= topicInterval && !r.sleep(l, topicInterval) {
+			return 0, true, nil
 		}
 	}
 }
 
-// place gives the copies the partitions that the records had first, if the client has a partitioner that
-// may ask for them, as kgo.ManualPartitioner does. If there are fewer, they are counted round.
-func (m *Member) place(copies, records []*kgo.Record, partitions int) {
-	if partitions == 0 || !slices.ContainsFunc(m.cfg.Client, func(opt kgo.Opt) bool { return optionName(opt) == "RecordPartitioner" }) {
-		return
-	}
-	for i, r := range records {
-		_, partition, _ := Origin(r)
-		copies[i].Partition = max(partition, 0) % int32(partitions)
-	}
+// startWriter creates the writer of dead-letter and retry records, which connects at its first write.
+func (m *Member) startWriter() {
+	m.writer = sideclient.NewWriter(m.client, sideclient.ProduceHooks(m.client))
+	m.inBackground(func(ctx context.Context) {
+		<-ctx.Done()
+		m.writer.Close()
+	})
 }

@@ -1,6 +1,7 @@
 package deadletters
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -52,16 +53,16 @@ func (t *Topic) Replay(ctx context.Context, plan inspect.Answer[*Replay], rate f
 	answer.Data, data.done = &data, maps.Clone(data.done)
 	// A broker may die with letters of which nobody knows whether it took them. They fail in time, and
 	// may be sent again.
-	writer, err := sideclient.New(t.client, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.AllowIdempotentProduceCancellation())
-	if err != nil {
-		return answer, err
-	}
+	writer := sideclient.NewWriter(t.client, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.AllowIdempotentProduceCancellation())
 	defer writer.Close()
 	s := &sender{t: t, plan: &data, writer: writer, rate: rate, run: noted{rand.Text(), &data.request.Filter, data.request.MaxReplays}.String(), next: time.Now(), matches: data.request.Filter.matcher()}
 	for _, part := range data.log.spans {
 		if err := s.send(ctx, part); err != nil {
 			p := problem.From(err, t.name, fmt.Sprintf("send back all letters of %q", t.name), fmt.Sprintf("WRITE on the topics to which they go, and READ on %q and on the group %q", t.name, data.Progress))
+			refused, isRefused := errors.AsType[*tooLargeError](err)
 			switch {
+			case isRefused:
+				p.Message = refused.Error()
 			case errors.Is(err, errTaken):
 				p.Message = fmt.Sprintf("another replay of the same letters of %q goes on, and this one has stopped", t.name)
 			case ctx.Err() != nil:
@@ -88,7 +89,7 @@ func (t *Topic) Replay(ctx context.Context, plan inspect.Answer[*Replay], rate f
 type sender struct {
 	t       *Topic
 	plan    *Replay
-	writer  *kgo.Client
+	writer  *sideclient.Writer
 	rate    float64
 	run     string    // as noted, which tells this replay from others of the same request
 	next    time.Time // when the next batch may go
@@ -105,10 +106,10 @@ func (s *sender) send(ctx context.Context, part span) error {
 		most = min(max(int(s.rate/10), 1), replayBatch)
 	}
 	err := s.plan.log.reader.Read(ctx, ask.PartitionID{Topic: s.t.name, Partition: part.partition}, part.from, part.to, func(records []*kgo.Record, next int64) error {
-		var batch []*kgo.Record
+		var batch []Letter
 		for i, r := range records {
 			if letter := Read(r); s.matches(letter) && letter.Origin != nil && letter.Replays < s.plan.request.MaxReplays {
-				batch = append(batch, s.plan.record(letter))
+				batch = append(batch, letter)
 			}
 			if len(batch) == most || len(batch) > 0 && i == len(records)-1 {
 				if err := s.write(ctx, batch, part.partition, r.Offset+1); err != nil {
@@ -126,7 +127,7 @@ func (s *sender) send(ctx context.Context, part span) error {
 }
 
 // write sends a batch when its time has come, and notes that everything before next is done.
-func (s *sender) write(ctx context.Context, batch []*kgo.Record, partition int32, next int64) error {
+func (s *sender) write(ctx context.Context, batch []Letter, partition int32, next int64) error {
 	if !ask.Pause(ctx, time.Until(s.next)) || ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -135,13 +136,47 @@ func (s *sender) write(ctx context.Context, batch []*kgo.Record, partition int32
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), replayPatience)
 	defer cancel()
-	if err := sideclient.Write(ctx, s.writer, batch...); err != nil {
+	records := make([]*kgo.Record, len(batch))
+	for i, letter := range batch {
+		records[i] = s.plan.record(letter)
+	}
+	// The first record goes alone. If an earlier replay stopped at it, its successors are not sent again.
+	first := 0
+	if s.plan.Sent == 0 {
+		first = 1
+	}
+	sent, err := s.writer.Write(ctx, records[:first]...)
+	if err == nil {
+		sent, err = s.writer.Write(ctx, records[first:]...)
+		sent += first
+	}
+	if err != nil {
+		next = batch[sent].Offset
+	}
+	if sideclient.IsTooLarge(err) {
+		err = &tooLargeError{partition, next, records[sent].Topic, err}
+	}
+	if sent == 0 {
 		return err
 	}
-	s.plan.Sent += int64(len(batch))
+	s.plan.Sent += int64(sent)
 	s.t.progress(s.plan.Sent, s.plan.Letters)
-	return s.note(ctx, partition, next)
+	return cmp.Or(err, s.note(ctx, partition, next))
 }
+
+// A tooLargeError reports a dead-letter record that its destination topic rejects.
+type tooLargeError struct {
+	partition int32
+	offset    int64
+	to        string
+	cause     error
+}
+
+func (e *tooLargeError) Error() string {
+	return fmt.Sprintf("the dead-letter record at %d:%d is too large for topic %q; raise the topic's max.message.bytes (%v)", e.partition, e.offset, e.to, e.cause)
+}
+
+func (e *tooLargeError) Unwrap() error { return e.cause }
 
 // record returns what is sent of a letter. It keeps to the partition that the record came from, so that
 // the order of each key stays.

@@ -48,7 +48,10 @@ type (
 	dialFunc  = func(context.Context, string, string) (net.Conn, error)
 	offsets   = map[string]map[int32]kgo.Offset
 	offsetsFn = func(context.Context, offsets) (offsets, error)
-	marker    struct{ kgo.Decompressor }
+	marker    struct {
+		kgo.Compressor
+		kgo.Decompressor
+	}
 )
 
 func (marker) OnClientClosed(*kgo.Client) {}
@@ -67,6 +70,7 @@ func options() map[string]option {
 		"AlwaysRetryEOF":            is(kgo.AlwaysRetryEOF(), "bool", true),
 		"BrokerMaxWriteBytes":       is(kgo.BrokerMaxWriteBytes(7<<20), "int32", int32(7<<20)),
 		"ClientID":                  is(kgo.ClientID("c"), "string", "c"),
+		"ConsumeExcludeTopics":      is(kgo.ConsumeExcludeTopics("t"), "[]string", []string{"t"}, kgo.ConsumeRegex()),
 		"ConsumeRegex":              is(kgo.ConsumeRegex(), "bool", true),
 		"ConsumeResetOffset":        is(kgo.ConsumeResetOffset(at), "kgo.Offset", at),
 		"ConsumeStartOffset":        is(kgo.ConsumeStartOffset(at), "kgo.Offset", at),
@@ -94,6 +98,7 @@ func options() map[string]option {
 		"SessionTimeout":            is(kgo.SessionTimeout(d), "time.Duration", d),
 		"ShareGroup":                is(kgo.ShareGroup("s"), "string", "s"),
 		"TransactionalID":           is(kgo.TransactionalID("t"), "string", "t"),
+		"WithCompressor":            is[kgo.Compressor](kgo.WithCompressor(marker{}), "kgo.Compressor", marker{}),
 		"WithContext":               is(kgo.WithContext(ctx), "context.Context", ctx),
 		"WithDecompressor":          is[kgo.Decompressor](kgo.WithDecompressor(marker{}), "kgo.Decompressor", marker{}),
 		"WithHooks":                 is(kgo.WithHooks(marker{}), "[]kgo.Hook", []kgo.Hook{marker{}}),
@@ -109,7 +114,6 @@ func options() map[string]option {
 		"AutoCommitInterval":                 {opt: kgo.AutoCommitInterval(d)},
 		"AutoCommitMarks":                    {opt: kgo.AutoCommitMarks()},
 		"BlockRebalanceOnPoll":               {opt: kgo.BlockRebalanceOnPoll()},
-		"ConsumeExcludeTopics":               {opt: kgo.ConsumeExcludeTopics("t")},
 		"ConsumePartitions":                  {opt: kgo.ConsumePartitions(nil)},
 		"ConsumeTopics":                      {opt: kgo.ConsumeTopics("t")},
 		"DisableAutoCommit":                  {opt: kgo.DisableAutoCommit()},
@@ -126,7 +130,6 @@ func options() map[string]option {
 		"RecordDeliveryTimeout":              {opt: kgo.RecordDeliveryTimeout(d)},
 		"RecordPartitioner":                  {opt: kgo.RecordPartitioner(nil)},
 		"RecordRetries":                      {opt: kgo.RecordRetries(1)},
-		"WithCompressor":                     {opt: kgo.WithCompressor(nil)},
 	}
 }
 

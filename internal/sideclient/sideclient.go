@@ -1,64 +1,48 @@
-// Package sideclient makes clients beside one that belongs to the user, with the same brokers, login
-// and settings for producing, for packages member and deadletters.
+// Package sideclient creates kgo clients with the brokers and credentials of a client that belongs to
+// the user, and writes records with them.
 package sideclient
 
 import (
-	"context"
-	"errors"
-	"fmt"
 	"reflect"
 	"runtime"
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
 )
 
-// notShared are options that only one client may have.
-var notShared = []string{"WithHooks", "TransactionalID"}
+// inherited are the producer options that a side client keeps. The others can redirect a record, delay
+// it indefinitely, or report it as written before it is replicated.
+var inherited = []string{
+	"RecordPartitioner", "RackAwarePartitioning",
+	"ProducerBatchCompression", "WithCompressor", "ProducerBatchMaxBytesFn",
+	"DisableIdempotentWrite", "AllowIdempotentProduceCancellation", "ProducerOnDataLossDetected",
+	"ProduceRequestTimeout", "RecordRetries", "RecordDeliveryTimeout",
+}
 
-// New returns a client like the one given, with more options, that consumes nothing and calls no
-// hooks. The caller closes it.
+// New returns a client like the given one, with more options, that consumes nothing and calls none of
+// its hooks. The caller closes it.
 func New(client *kgo.Client, more ...kgo.Opt) (*kgo.Client, error) {
 	opts := slices.DeleteFunc(slices.Clone(client.Opts()), func(opt kgo.Opt) bool {
-		_, consumes := opt.(kgo.ConsumerOpt)
-		_, joins := opt.(kgo.GroupOpt)
-		return consumes || joins || slices.Contains(notShared, OptionName(opt))
+		switch name := OptionName(opt); opt.(type) {
+		case kgo.ConsumerOpt, kgo.GroupOpt:
+			return true
+		case kgo.ProducerOpt:
+			return !slices.Contains(inherited, name)
+		default:
+			return name == "WithHooks" || name == "SASL"
+		}
 	})
+	mechanisms, _ := client.OptValue(kgo.SASL).([]sasl.Mechanism)
+	for _, mechanism := range mechanisms {
+		opts = append(opts, kgo.SASL(borrowed{mechanism}))
+	}
 	return kgo.NewClient(append(append(opts, more...), kgo.DisableClientMetrics())...)
 }
 
-// Write writes records, and those alone that are too large for a batch of the client: Kafka may have
-// taken them all the same, because it counts what is left of them when they are compressed. It
-// returns when all are acknowledged, or with the first error.
-func Write(ctx context.Context, client *kgo.Client, records ...*kgo.Record) error {
-	var large []*kgo.Record
-	for _, written := range client.ProduceSync(ctx, records...) {
-		switch {
-		case errors.Is(written.Err, kerr.MessageTooLarge):
-			large = append(large, written.Record)
-		case written.Err != nil:
-			return written.Err
-		}
-	}
-	if len(large) == 0 {
-		return nil
-	}
-	most, _ := client.OptValue(kgo.BrokerMaxWriteBytes).(int32)
-	writer, err := New(client, kgo.ProducerBatchMaxBytes(most)) // for each use, which is rare
-	if err != nil {
-		return fmt.Errorf("no client for large records can be made: %w", err)
-	}
-	defer writer.Close()
-	for _, r := range large {
-		again := &kgo.Record{Topic: r.Topic, Partition: r.Partition, Key: r.Key, Value: r.Value, Headers: r.Headers}
-		if err := writer.ProduceSync(ctx, again).FirstErr(); err != nil {
-			return err
-		}
-	}
-	return nil
-}
+// borrowed hides a mechanism's Close method, which kgo would call while the user's client still needs it.
+type borrowed struct{ sasl.Mechanism }
 
 // OptionName returns the name of the kgo function that made the option, or "". An
 // option is a struct around a function literal, and the runtime knows in which function

@@ -1,0 +1,73 @@
+package integration
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/member"
+)
+
+// TestFailedRecordsSurviveADeletedRetryTopic fails records that fit their topic only with zstd, in a member
+// whose producer options are meant for results.
+func TestFailedRecordsSurviveADeletedRetryTopic(t *testing.T) {
+	t.Parallel()
+	c := cluster.Shared(t)
+	configs := map[string]string{"max.message.bytes": "100000", "unclean.leader.election.enable": "true"}
+	topic, dead, group := newTopicWith(t, c, 1, configs), newTopicWith(t, c, 1, configs), unique(t, "group")
+	retries := topic + "-later-100"
+	producer := newClient(t, c, kgo.ProducerBatchCompression(kgo.ZstdCompression()))
+	admin := kadm.NewClient(producer)
+	t.Cleanup(func() { _, _ = admin.DeleteTopic(context.Background(), retries) })
+	b := newBook()
+	b.first = func(context.Context, *kgo.Record) error { return errors.New("not now") }
+	r := startRunner(t, c, group, topic, b, func(cfg *member.Config) {
+		cfg.RetryDelays, cfg.RetrySuffix, cfg.DeadLetterTopic = []time.Duration{100 * time.Millisecond}, "-later", dead
+		cfg.OnFailure = func(context.Context, member.Failure) member.Decision { return member.DeadLetter }
+		cfg.Client = append(cfg.Client, kgo.DefaultProduceTopic(topic), kgo.DefaultProduceTopicAlways(), kgo.ManualFlushing())
+	})
+	block := make([]byte, 50_000) // repeats beyond gzip's window
+	_, _ = rand.NewChaCha8([32]byte{}).Read(block)
+	for i := range block {
+		block[i] = 'a' + block[i]%4
+	}
+	value := bytes.Repeat(block, 16)
+	fail := func(want int) {
+		if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: value}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, fmt.Sprintf("%d records are retried and dead-lettered", want), func() (bool, string) {
+			retried, lettered := len(r.all(member.EventRetryLater)), len(r.all(member.EventDeadLettered))
+			return retried == want && lettered == want, fmt.Sprint(retried, lettered)
+		})
+	}
+	fail(1)
+	if _, err := admin.DeleteTopic(t.Context(), retries); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the member notices the deletion", func() (bool, string) { return len(r.all(member.EventRecreated)) > 0, "" })
+	fail(2)
+	r.close(t)
+
+	described, err := admin.DescribeTopicConfigs(t.Context(), retries)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := map[string]string{}
+	for _, config := range described[0].Configs {
+		got[config.Key] = config.MaybeValue()
+	}
+	for name, want := range map[string]string{"max.message.bytes": "104096", "unclean.leader.election.enable": "true"} {
+		if got[name] != want {
+			t.Errorf("%s of the retry topic is %q, want %q", name, got[name], want)
+		}
+	}
+}

@@ -1,0 +1,224 @@
+package sideclient
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	// maxBatchBytes is the largest batch that kgo can be configured to send, before compression.
+	maxBatchBytes = 1 << 30
+	// metadataMinAge and unknownTopicRetries make a write to a deleted topic fail within seconds.
+	metadataMinAge      = 250 * time.Millisecond
+	unknownTopicRetries = 2
+)
+
+// A Writer writes records to the topics that they name, with acks=all, whatever the producer options
+// of the user's client are. It connects at its first write. Its methods may be called from any goroutine.
+type Writer struct {
+	user *kgo.Client
+	more []kgo.Opt
+
+	alone      chan struct{} // capacity 1: held during a write in a batch of its own
+	compressor *compressor   // for such writes
+
+	mu      sync.Mutex
+	current map[mode]*producer // nil after Close
+	open    map[*producer]bool // includes replaced producers that are still in use
+}
+
+// A mode is how a producer batches records.
+type mode int
+
+const (
+	batched mode = iota
+	single       // one record at a time, of any size
+)
+
+type producer struct {
+	*kgo.Client
+	writes int // in flight
+}
+
+// NewWriter returns a writer whose clients are like the user's, with more options. The caller closes it.
+func NewWriter(user *kgo.Client, more ...kgo.Opt) *Writer {
+	theirs, _ := user.OptValue(kgo.WithCompressor).(kgo.Compressor)
+	return &Writer{
+		user: user, more: more, alone: make(chan struct{}, 1), compressor: newCompressor(theirs),
+		current: make(map[mode]*producer), open: make(map[*producer]bool),
+	}
+}
+
+// IsTooLarge reports whether a record was rejected for its size.
+func IsTooLarge(err error) bool {
+	return errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge)
+}
+
+// IsUnknownTopic reports whether a write failed because its topic is missing or was recreated. The next
+// write reaches a recreated topic.
+func IsUnknownTopic(err error) bool {
+	return errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID)
+}
+
+// Write writes copies of the records, in order within each partition. It returns how many leading records
+// were acknowledged, and the error of the next one. Later records may have been written too.
+//
+// Only the brokers limit a record's size: Kafka counts it after compression, and kgo before.
+func (w *Writer) Write(ctx context.Context, records ...*kgo.Record) (written int, err error) {
+	for written < len(records) {
+		rest := records[written:]
+		errs := []error{kerr.MessageTooLarge}
+		if large := slices.IndexFunc(rest, w.exceedsBatch); large < 0 {
+			errs = w.produce(ctx, batched, rest)
+		} else if large > 0 {
+			errs = w.produce(ctx, batched, rest[:large])
+		}
+		for i, err := range errs {
+			if IsTooLarge(err) { // kgo also fails the records that were queued with it
+				err = w.writeAlone(ctx, rest[i])
+			}
+			if err != nil {
+				return written, err
+			}
+			written++
+		}
+	}
+	return written, nil
+}
+
+// exceedsBatch reports whether kgo may reject the record without sending it.
+func (w *Writer) exceedsBatch(r *kgo.Record) bool {
+	const batchOverhead, headerOverhead = 128, 10
+	size := batchOverhead + len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		size += headerOverhead + len(h.Key) + len(h.Value)
+	}
+	limit, ok := w.user.OptValue(kgo.ProducerBatchMaxBytesFn).(func(string) int32)
+	return ok && size > int(limit(r.Topic))
+}
+
+// writeAlone writes a record in a batch of its own: with the user's compression, or else with the weakest
+// one that fits.
+func (w *Writer) writeAlone(ctx context.Context, r *kgo.Record) (err error) {
+	select {
+	case w.alone <- struct{}{}:
+		defer func() { <-w.alone }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	for s := usual; s <= bestZstd; s++ {
+		w.compressor.strength.Store(int32(s))
+		if err = w.produce(ctx, single, []*kgo.Record{r})[0]; !IsTooLarge(err) {
+			break
+		}
+	}
+	return err
+}
+
+// produce writes copies of the records, because kgo and hooks modify them, and returns the error of each.
+func (w *Writer) produce(ctx context.Context, m mode, records []*kgo.Record) []error {
+	p, err := w.acquire(m)
+	if err != nil {
+		return slices.Repeat([]error{err}, len(records))
+	}
+	errs := make([]error, len(records))
+	copies, index := make([]*kgo.Record, len(records)), make(map[*kgo.Record]int, len(records))
+	for i, r := range records {
+		copies[i] = &kgo.Record{Topic: r.Topic, Partition: r.Partition, Key: r.Key, Value: r.Value, Headers: slices.Clone(r.Headers), Context: r.Context}
+		index[copies[i]] = i
+	}
+	results := p.ProduceSync(ctx, copies...)
+	for _, result := range results {
+		errs[index[result.Record]] = result.Err
+	}
+	if err := results.FirstErr(); err != nil && !IsTooLarge(err) {
+		p.ForceMetadataRefresh() // the topic may have more partitions by now
+	}
+	w.release(p, slices.ContainsFunc(errs, IsUnknownTopic))
+	return errs
+}
+
+// acquire returns the current producer of a mode, which the caller releases.
+func (w *Writer) acquire(m mode) (*producer, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.current == nil {
+		return nil, kgo.ErrClientClosed
+	}
+	if w.current[m] == nil {
+		client, err := w.newClient(m)
+		if err != nil {
+			return nil, fmt.Errorf("cannot create a producer: %w", err)
+		}
+		w.current[m] = &producer{Client: client}
+		w.open[w.current[m]] = true
+	}
+	w.current[m].writes++
+	return w.current[m], nil
+}
+
+func (w *Writer) newClient(m mode) (*kgo.Client, error) {
+	minAge, _ := w.user.OptValue(kgo.MetadataMinAge).(time.Duration)
+	opts := append(slices.Clone(w.more), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.ProducerLinger(0),
+		kgo.MetadataMinAge(min(minAge, metadataMinAge)), kgo.UnknownTopicRetries(unknownTopicRetries))
+	if m == single {
+		opts = append(opts, kgo.BrokerMaxWriteBytes(maxBatchBytes), kgo.ProducerBatchMaxBytes(maxBatchBytes), kgo.WithCompressor(w.compressor))
+	}
+	client, err := New(w.user, opts...)
+	if err != nil {
+		return nil, err
+	}
+	redirects, _ := client.OptValue(kgo.DefaultProduceTopicAlways).(bool)
+	holds, _ := client.OptValue(kgo.ManualFlushing).(bool)
+	if redirects || holds {
+		client.Close()
+		return nil, errors.New("kgo.DefaultProduceTopicAlways or kgo.ManualFlushing is wrapped in another type; pass it to the client directly")
+	}
+	return client, nil
+}
+
+// release ends a write. stale replaces the producers, because kgo never adopts the ID of a recreated topic.
+// Purging the topic instead would reuse sequence numbers, and if the topic was not recreated after all,
+// the broker would acknowledge new records as duplicates without storing them.
+func (w *Writer) release(p *producer, stale bool) {
+	w.mu.Lock()
+	p.writes--
+	if stale && w.isCurrentLocked(p) {
+		clear(w.current)
+	}
+	w.closeUnusedAndUnlock()
+}
+
+func (w *Writer) isCurrentLocked(p *producer) bool {
+	return w.current[batched] == p || w.current[single] == p
+}
+
+func (w *Writer) closeUnusedAndUnlock() {
+	var unused []*producer
+	maps.DeleteFunc(w.open, func(p *producer, _ bool) bool {
+		closes := w.current == nil || p.writes == 0 && !w.isCurrentLocked(p)
+		if closes {
+			unused = append(unused, p)
+		}
+		return closes
+	})
+	w.mu.Unlock()
+	for _, p := range unused {
+		p.Close()
+	}
+}
+
+// Close closes the writer's clients. Writes in flight, and later ones, fail with kgo.ErrClientClosed.
+func (w *Writer) Close() {
+	w.mu.Lock()
+	w.current = nil
+	w.closeUnusedAndUnlock()
+}
