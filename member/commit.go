@@ -48,6 +48,7 @@ func (r *run) commits() {
 		m.mu.Unlock()
 		if began.Sub(lookedForStrays) >= strayLook {
 			m.findStrays(m.stopping().commit, parts)
+			m.renewOffsets(m.stopping().commit, parts, renewInterval)
 			lookedForStrays = time.Now()
 		}
 		if !slices.ContainsFunc(parts, func(p *partition) bool { _, dirty := p.toCommit(); return dirty }) {
@@ -81,6 +82,11 @@ func (r *run) commits() {
 // commit sends one commit of what was handled of the partitions and not committed, and
 // returns the first error that the brokers answered, or could not.
 func (m *Member) commit(ctx context.Context, parts []*partition) error {
+	return m.commitPositions(ctx, parts, (*partition).toCommit)
+}
+
+// commitPositions is commit for the positions that pick selects.
+func (m *Member) commitPositions(ctx context.Context, parts []*partition, pick func(*partition) (kgo.EpochOffset, bool)) error {
 	// One at a time, and none of a partition that is gone: kgo commits with the
 	// member id and generation at the time of sending, in which the partition may
 	// be another member's.
@@ -95,8 +101,8 @@ func (m *Member) commit(ctx context.Context, parts []*partition) error {
 	offsets := make(map[string]map[int32]kgo.EpochOffset)
 	of := make(map[topicPartition]*partition)
 	for _, p := range parts {
-		position, dirty := p.toCommit()
-		if !dirty {
+		position, picked := pick(p)
+		if !picked {
 			continue
 		}
 		if offsets[p.topic] == nil {
@@ -175,7 +181,7 @@ func (p *partition) committedTo(position kgo.EpochOffset, err error) error {
 	defer p.mu.Unlock()
 	switch {
 	case err == nil:
-		p.committed = position
+		p.committed, p.committedAt = position, time.Now()
 	case errors.Is(err, kerr.UnknownTopicID), errors.Is(err, kerr.UnknownTopicOrPartition):
 		p.forgotten = true
 	}
@@ -203,6 +209,7 @@ func (m *Member) commitFinally(ctx context.Context, parts []*partition) {
 			err = m.commit(ctx, parts)
 		}
 		if err == nil {
+			m.renewFinally(ctx, parts)
 			return
 		}
 		m.emit(Event{Kind: EventCommitFailed, Attempt: attempt, Err: err})

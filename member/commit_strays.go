@@ -22,6 +22,18 @@ func (m *Member) findStrays(ctx context.Context, parts []*partition) (found bool
 	if last := m.lastStray.Load(); last == nil || time.Since(*last) > strayLife || len(parts) == 0 {
 		return false
 	}
+	m.eachStored(ctx, parts, func(p *partition, stored kmsg.OffsetFetchResponseGroupTopicPartition) {
+		id, _ := m.client.GroupMetadata()
+		if by, _ := parseMark(stored.Metadata); by == id && p.correctCommitted(stored) {
+			found = true
+		}
+	})
+	return found
+}
+
+// eachStored calls f with the offset that the coordinator has for each partition, while no commit is in
+// flight. It does nothing if the coordinator does not respond.
+func (m *Member) eachStored(ctx context.Context, parts []*partition, f func(*partition, kmsg.OffsetFetchResponseGroupTopicPartition)) {
 	m.committing.Lock()
 	defer m.committing.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, m.settings.session/3)
@@ -37,18 +49,15 @@ func (m *Member) findStrays(ctx context.Context, parts []*partition) (found bool
 	}
 	offsets, err := fetchMarks(ctx, m.client, m.cfg.Group, offsetFetchTopics(byTopic))
 	if err != nil {
-		return false
+		return
 	}
-	id, _ := m.client.GroupMetadata()
 	for _, topic := range offsets {
 		for _, stored := range topic.Partitions {
-			p := of[topicPartition{topic.Topic, stored.Partition}]
-			if by, _ := parseMark(stored.Metadata); p != nil && by == id && p.correctCommitted(stored) {
-				found = true
+			if p := of[topicPartition{topic.Topic, stored.Partition}]; p != nil {
+				f(p, stored)
 			}
 		}
 	}
-	return found
 }
 
 // correctCommitted takes over the offset that the coordinator has, and reports whether it is another

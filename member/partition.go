@@ -75,6 +75,8 @@ type partition struct {
 
 	called, each atomic.Bool // whether the handler was called, and was made by Each then; see Monitor
 
+	committedAt time.Time // of the last successful commit by this member; see renewOffsets
+
 	markers   bool            // the handler gets the markers of transactions too
 	position  kgo.EpochOffset // behind what was handled; -1 before that
 	committed kgo.EpochOffset // the last position that a commit was answered for
