@@ -21,11 +21,12 @@ func (m *Member) begin(ctx context.Context, offsets map[string]map[int32]kgo.Off
 			return offsets, err
 		}
 	}
+	starts := m.ofPartitions(offsets)
+	if err := m.startRetryPartitions(ctx, starts); err != nil {
+		return offsets, err
+	}
 	var begins []*beginning
-	for p, offset := range m.ofPartitions(offsets) {
-		if p.retries != nil && offset == m.startOffset {
-			offset = kgo.NewOffset().AtStart() // what waits there is the group's, also if it begins at the end of its topics
-		}
+	for p, offset := range starts {
 		b := &beginning{partition: p, offset: offset, committed: kgo.EpochOffset{Epoch: -1, Offset: -1}}
 		if was, ok := fetched[p]; ok && was != m.startOffset {
 			b.committed = was.EpochOffset()

@@ -2,6 +2,7 @@ package deadletters
 
 import (
 	"encoding/binary"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -45,39 +46,52 @@ type Origin struct {
 // The headers of Spring Kafka's DeadLetterPublishingRecoverer (KafkaHeaders). Numbers are big-endian:
 // partitions of 4 bytes, offsets and timestamps of 8. The others are text.
 const (
-	springTopic      = "kafka_dlt-original-topic"
-	springPartition  = "kafka_dlt-original-partition"
-	springOffset     = "kafka_dlt-original-offset"
-	springTime       = "kafka_dlt-original-timestamp"
-	springGroup      = "kafka_dlt-original-consumer-group"
-	springClass      = "kafka_dlt-exception-fqcn"
-	springCause      = "kafka_dlt-exception-cause-fqcn"
-	springMessage    = "kafka_dlt-exception-message"
-	springKeyClass   = "kafka_dlt-key-exception-fqcn"
-	springKeyMessage = "kafka_dlt-key-exception-message"
+	springGroup = "kafka_dlt-original-consumer-group"
+
+	// The other names begin with springPrefix, or with retryablePrefix if @RetryableTopic wrote the record.
+	springPrefix     = "kafka_dlt-"
+	retryablePrefix  = "kafka_"
+	springTopic      = "original-topic"
+	springPartition  = "original-partition"
+	springOffset     = "original-offset"
+	springTime       = "original-timestamp"
+	springClass      = "exception-fqcn"
+	springCause      = "exception-cause-fqcn"
+	springMessage    = "exception-message"
+	springKeyClass   = "key-exception-fqcn"
+	springKeyMessage = "key-exception-message"
 )
+
+// springPrefixOf returns the prefix of the headers if Spring Kafka dead-lettered the record last, or "".
+func springPrefixOf(r *kgo.Record) string {
+	for _, h := range slices.Backward(r.Headers) {
+		switch h.Key {
+		case memberbytes.LetterTopic:
+			return ""
+		case springPrefix + springTopic, retryablePrefix + springTopic:
+			return strings.TrimSuffix(h.Key, springTopic)
+		}
+	}
+	return ""
+}
 
 // Read returns what the headers of a dead letter say. It reads those of groupkit and of Spring Kafka.
 // A record that became a dead letter several times is that of the last time.
 func Read(r *kgo.Record) Letter {
 	letter := Letter{Partition: r.Partition, Offset: r.Offset, Written: usable(r.Timestamp.UnixMilli()), Record: r}
 	last := map[string][]byte{}
-	spring := false
 	for _, h := range r.Headers {
 		if h.Key == memberbytes.LetterTopic { // the first that a Member adds
 			for _, older := range []string{memberbytes.LetterGroup, memberbytes.LetterAttempts, memberbytes.LetterTime} {
 				delete(last, older)
 			}
 		}
-		if h.Key == memberbytes.LetterTopic || h.Key == springTopic {
-			spring = h.Key == springTopic
-		}
-		if memberbytes.IsOfLetter(h.Key) {
+		if memberbytes.IsOfLetter(h.Key) || strings.HasPrefix(h.Key, retryablePrefix) {
 			last[h.Key] = h.Value
 		}
 	}
-	if spring {
-		letter.readSpring(last)
+	if prefix := springPrefixOf(r); prefix != "" {
+		letter.readSpring(last, prefix)
 	} else {
 		letter.readOwn(last)
 	}
@@ -128,15 +142,15 @@ func (l *Letter) readOwn(h headers) {
 	l.Group, l.Attempts, l.Error = h.text(memberbytes.LetterGroup), h.decimal(memberbytes.LetterAttempts), h.text(memberbytes.LetterError)
 }
 
-func (l *Letter) readSpring(h headers) {
-	l.Origin = originOf(*h.text(springTopic), h.binary(springPartition, 4), h.binary(springOffset, 8), h.binary(springTime, 8))
+func (l *Letter) readSpring(h headers, prefix string) {
+	l.Origin = originOf(*h.text(prefix + springTopic), h.binary(prefix+springPartition, 4), h.binary(prefix+springOffset, 8), h.binary(prefix+springTime, 8))
 	l.Group = h.text(springGroup)
-	class, message := h.text(springCause), h.text(springMessage)
+	class, message := h.text(prefix+springCause), h.text(prefix+springMessage)
 	if class == nil { // the class alone is that of Spring's own wrapper
-		class = h.text(springClass)
+		class = h.text(prefix + springClass)
 	}
 	if class == nil && message == nil {
-		class, message = h.text(springKeyClass), h.text(springKeyMessage)
+		class, message = h.text(prefix+springKeyClass), h.text(prefix+springKeyMessage)
 	}
 	switch {
 	case class != nil && message != nil:
@@ -205,6 +219,9 @@ func (l *Letter) Headers() []kgo.RecordHeader {
 		if !memberbytes.IsOfLetter(h.Key) {
 			own = append(own, h)
 		}
+	}
+	if springPrefixOf(l.Record) == retryablePrefix { // or Spring would count the attempts as used up
+		return memberbytes.WithoutRetry(own)
 	}
 	return own
 }

@@ -3,6 +3,7 @@ package deadletters_test
 import (
 	"encoding/binary"
 	"encoding/json"
+	"strings"
 	"testing"
 	"time"
 
@@ -42,6 +43,24 @@ var springLetter = []string{
 	"kafka_dlt-original-topic", "orders", "kafka_dlt-original-partition", big(3, 4), "kafka_dlt-original-offset", big(1500, 8),
 	"kafka_dlt-original-timestamp", big(1_700_000_000_123, 8), "kafka_dlt-original-timestamp-type", "CreateTime",
 	"kafka_dlt-original-consumer-group", "billing",
+}
+
+func TestReadADeadLetterOfRetryableTopic(t *testing.T) {
+	headers := []string{"own", "1", "retry_topic-attempts", big(4, 4), "retry_topic-backoff-timestamp", big(1, 1)}
+	for _, text := range springLetter {
+		if text != "kafka_dlt-original-consumer-group" {
+			text = strings.Replace(text, "kafka_dlt-", "kafka_", 1)
+		}
+		headers = append(headers, text)
+	}
+	letter := deadletters.Read(letterWith(headers...))
+	got, _ := json.Marshal(letter)
+	if want, _ := json.Marshal(deadletters.Read(letterWith(springLetter...))); string(got) != string(want) {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	if own := letter.Headers(); len(own) != 1 || own[0].Key != "own" {
+		t.Errorf("got the original headers %v, want only own", own)
+	}
 }
 
 func TestRead(t *testing.T) {

@@ -1,0 +1,101 @@
+package integration
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/inspect/deadletters"
+	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/member"
+)
+
+// TestTakeOverFromSpringKafka follows docs/start/migrating.md after a real Spring Kafka application has
+// finished some retries, dead-lettered one record, and left another in a retry topic.
+func TestTakeOverFromSpringKafka(t *testing.T) {
+	cluster.Full(t)
+	t.Parallel()
+	if out, err := exec.CommandContext(t.Context(), "mvn", "-q", "-B", "-f", "spring/pom.xml", "process-classes").CombinedOutput(); err != nil {
+		t.Fatalf("cannot build the Spring application, which needs Maven and JDK 17 or later: %v\n%s", err, out)
+	}
+	c := cluster.Shared(t)
+	topic, replay, group := newTopic(t, c, 1), newTopic(t, c, 1), unique(t, "billing")
+	client := newClient(t, c)
+	t.Cleanup(func() {
+		_, _ = kadm.NewClient(client).DeleteTopics(context.Background(), topic+"-retry-1000", topic+"-retry-2000", topic+"-dlt")
+	})
+	// spring produces the values, and runs the application until its three groups are at these offsets.
+	spring := func(retries string, offsets [3]int64, values ...string) {
+		for _, value := range values {
+			if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: []byte(value)}).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		defer startSpring(t, "-Dbrokers="+strings.Join(c.Seeds(), ","), "-Dtopic="+topic, "-Dgroup="+group, "-Dretries="+retries)()
+		eventually(t, fmt.Sprint("Spring's groups are at ", offsets), func() (bool, string) {
+			got := [3]int64{committed(t, c, group), committed(t, c, group+"-retry-1000"), committed(t, c, group+"-retry-2000")}
+			return got == offsets, fmt.Sprint(got)
+		})
+	}
+	spring("running", [3]int64{3, 3, 3}, "finished 1", "bad", "finished 2")
+	spring("paused", [3]int64{4, 4, 3}, "waiting")
+
+	b := newBook()
+	r := startRunner(t, c, group, topic, b, func(cfg *member.Config) {
+		cfg.RetryDelays, cfg.RetrySuffix, cfg.ReplayTopic = []time.Duration{time.Second, 2 * time.Second}, "-retry", replay
+	})
+	expect := func(offsets int64, want map[string]int) {
+		t.Helper()
+		eventually(t, "the member has committed everything", func() (bool, string) {
+			sum := committed(t, c, group)
+			return sum == offsets, fmt.Sprint(sum)
+		})
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		if !maps.Equal(b.handled, want) {
+			t.Errorf("the member handled %v, want %v", b.handled, want)
+		}
+	}
+	expect(3*4, map[string]int{"waiting": 1})
+
+	letters := deadletters.In(client, topic+"-dlt")
+	plan, err := letters.PlanReplay(t.Context(), deadletters.Request{Filter: deadletters.Filter{Group: group, Error: "cannot bill"}, ReplayTopic: replay})
+	if err == nil {
+		plan, err = letters.Replay(t.Context(), plan, 0)
+	}
+	if err != nil || plan.Data == nil || plan.Data.Sent != 1 {
+		t.Fatalf("the replay is %+v with errors %v and %v, want 1 record sent", plan.Data, plan.Errors, err)
+	}
+	expect(3*4+1, map[string]int{"waiting": 1, "bad": 1})
+	r.close(t)
+}
+
+// startSpring starts the application in spring/. stop shuts it down gracefully.
+func startSpring(t *testing.T, properties ...string) (stop func()) {
+	t.Helper()
+	const output = "../.cache/spring/"
+	command := exec.Command("java", append(properties, "-Xmx200m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", output+"classes:"+output+"libs/*", "Billing")...)
+	var out strings.Builder
+	command.Stdout, command.Stderr = &out, &out
+	stdin, err := command.StdinPipe()
+	if err == nil {
+		err = command.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return func() {
+		stdin.Close()
+		defer time.AfterFunc(patience, func() { _ = command.Process.Kill() }).Stop()
+		if err := command.Wait(); err != nil || t.Failed() {
+			t.Errorf("the Spring application exited with error %v:\n%s", err, lastLines(out.String(), 30))
+		}
+	}
+}
