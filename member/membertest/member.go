@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/member"
 )
@@ -111,8 +113,9 @@ func (m *Member) Events() []member.Event {
 const patience = time.Hour
 
 // WaitCommitted waits until the group has committed every record of the member's topics,
-// whichever of its members handled it, or until this member's RunUntil has returned. It fails the
-// test after an hour of virtual time.
+// whichever of its members handled it, or until this member's RunUntil has returned. With
+// kgo.ConsumeRegex, all matching topics count, even if the member has not discovered them yet. It fails
+// the test after an hour of virtual time.
 func (m *Member) WaitCommitted() {
 	m.kafka.t.Helper()
 	for began := time.Now(); ; {
@@ -131,10 +134,35 @@ func (m *Member) WaitCommitted() {
 	}
 }
 
-// uncommitted lists the partitions of the member's topics with records that are not
-// committed. Topics given as patterns count from when the member has partitions of them.
+// subscribed returns the member's topics, with patterns replaced by the topics that match them now.
+func (m *Member) subscribed() ([]string, error) {
+	client := m.Client()
+	if patterns, _ := client.OptValue(kgo.ConsumeRegex).(bool); !patterns {
+		return slices.Clone(m.cfg.Topics), nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	all, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, client)
+	if err != nil {
+		return nil, err
+	}
+	excluded, _ := client.OptValue(kgo.ConsumeExcludeTopics).([]string)
+	var topics []string
+	for _, topic := range all.Topics {
+		matches := func(pattern string) bool { return regexp.MustCompile(pattern).MatchString(*topic.Topic) } // kgo has validated it
+		if topic.Topic != nil && !topic.IsInternal && slices.ContainsFunc(m.cfg.Topics, matches) && !slices.ContainsFunc(excluded, matches) {
+			topics = append(topics, *topic.Topic)
+		}
+	}
+	return topics, nil
+}
+
+// uncommitted lists the partitions of the member's topics that have uncommitted records.
 func (m *Member) uncommitted() (missing []string) {
-	topics := slices.Clone(m.cfg.Topics)
+	topics, err := m.subscribed()
+	if err != nil {
+		return []string{fmt.Sprintf("the topics cannot be listed (%v)", err)}
+	}
 	for _, p := range m.Partitions() {
 		if !slices.Contains(topics, p.Topic) {
 			topics = append(topics, p.Topic)

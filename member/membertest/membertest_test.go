@@ -160,3 +160,23 @@ func TestMembersShareATopic(t *testing.T) {
 		}
 	})
 }
+
+func TestWaitCommittedWaitsForTopicsThatMatchAPattern(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		for _, topic := range []string{"a.first", "a.excluded", "b"} {
+			kafka.CreateTopic(topic, 1)
+			kafka.Produce(topic, "1", "2")
+		}
+		m := kafka.Start(member.Config{Group: "g", Topics: []string{`^a\.`}, Client: []kgo.Opt{kgo.ConsumeRegex(), kgo.ConsumeExcludeTopics("excluded$")}}, new(sum).handle)
+		m.WaitCommitted()
+		if got := len(m.Handled()); got != 2 {
+			t.Errorf("handled %d records, want 2", got)
+		}
+		kafka.CreateTopic("a.later", 1)
+		kafka.Produce("a.later", "3")
+		m.WaitCommitted()
+		if got := len(m.Handled()); got != 3 {
+			t.Errorf("handled %d records after a topic was added, want 3", got)
+		}
+	})
+}
