@@ -55,6 +55,9 @@ func run() error {
 		member.Dialer(nil), // keeps the membership when the coordinator restarts
 		kgo.ConsumerGroup(*group), kgo.ConsumeTopics(*from),
 		kgo.TransactionalID(*id), kgo.DefaultProduceTopic(*to),
+		// An open transaction waits for a rebalance, which waits for a crashed member. With the defaults
+		// (45 s for the member, 40 s for the transaction), one crash would fence the healthy processes.
+		kgo.SessionTimeout(20*time.Second), kgo.RebalanceTimeout(20*time.Second), kgo.TransactionTimeout(time.Minute),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.FetchMaxWait(500*time.Millisecond), // bounds the delay for newly assigned partitions
 	)...)
