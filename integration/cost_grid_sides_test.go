@@ -36,7 +36,7 @@ func memberFetchSettings(b *testing.B, seeds []string, topic string) gridFetch {
 	defer m.Close(b.Context())
 	return gridFetch{
 		MaxWait:           m.Client().OptValue(kgo.FetchMaxWait).(time.Duration),
-		MaxBytes:          m.Client().OptValue(kgo.FetchMaxBytes).(int32),
+		MaxBytes:          32 << 20, // to which a Member raises it while its handlers keep up
 		MaxPartitionBytes: m.Client().OptValue(kgo.FetchMaxPartitionBytes).(int32),
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // A buffer keeps the memory of a member's queues near Config.BufferBytes. It has three tools:
@@ -21,11 +20,10 @@ import (
 //
 // All methods may be called from any goroutine.
 type buffer struct {
-	size    int64
-	share   atomic.Int64 // of each partition
-	queued  atomic.Int64 // in all partitions
-	pinned  atomic.Int64 // responses that queued records point into
-	fetched atomic.Int64 // bytes read since the last poll
+	size   int64
+	share  atomic.Int64 // of each partition
+	queued atomic.Int64 // in all partitions
+	pinned atomic.Int64 // responses that queued records point into
 
 	refetch chan struct{} // capacity 1: a trimmed partition has room again
 }
@@ -57,13 +55,6 @@ func (b *buffer) limit(blocked bool) int64 {
 	return max(b.share.Load(), b.size-b.queued.Load())
 }
 
-// OnBrokerRead implements kgo.HookBrokerRead.
-func (b *buffer) OnBrokerRead(_ kgo.BrokerMetadata, key int16, bytes int, _, _ time.Duration, _ error) {
-	if key == int16(kmsg.Fetch) {
-		b.fetched.Add(int64(bytes))
-	}
-}
-
 // A response is the memory of one poll. It is freed when no queued record points into it.
 type response struct {
 	buffer  *buffer
@@ -90,11 +81,14 @@ func (r *response) mayOvershoot(blocked bool) bool {
 	return r.queued <= max(most, minTrimBytes)
 }
 
-func (r *response) done() {
-	// The response also holds what kgo dropped, such as aborted records.
-	r.bytes = max(r.bytes, r.buffer.fetched.Swap(0))
-	r.buffer.pinned.Add(r.bytes)
+// done takes the bytes that were read for the response, which also holds what kgo dropped.
+func (r *response) done(read int64) fetchLoad {
+	b := r.buffer
+	load := fetchLoad{buffer: b.size, share: b.share.Load(), queued: r.queued, read: read, decoded: r.bytes}
+	r.bytes = max(r.bytes, read)
+	b.pinned.Add(r.bytes)
 	r.release()
+	return load
 }
 
 func (r *response) release() {
@@ -172,58 +166,6 @@ func copyRecords(records []*kgo.Record) []*kgo.Record {
 		pointers[i] = c
 	}
 	return pointers
-}
-
-// fetchSizes are the limits of a fetch request, in bytes.
-type fetchSizes struct {
-	total, partition int32
-	scales           bool  // the user did not set partition
-	requested        int32 // of each partition now; only the polling goroutine uses it
-}
-
-const (
-	// maxFetchBytes arrive within the timeout of a fetch on any link on which kgo's 50 MiB do
-	// within kgo's timeout, which is longer by the difference in FetchMaxWait.
-	maxFetchBytes = 32 << 20
-	// partitionFetchBytes is kgo's default.
-	partitionFetchBytes    = 1 << 20
-	minPartitionFetchBytes = 16 << 10
-)
-
-// defaultFetchBytes leaves room for a response that is being queued and another that kgo is reading,
-// both of which grow when they are decoded.
-func (b *buffer) defaultFetchBytes(opts []kgo.Opt) int32 {
-	total := int32(min(max(b.size/8, partitionFetchBytes), maxFetchBytes))
-	for _, opt := range opts {
-		if optionName(opt) == "FetchMaxPartitionBytes" { // kgo would lower it to the total
-			total = max(total, valueOf[int32](opt, kgo.FetchMaxPartitionBytes))
-		}
-	}
-	return total
-}
-
-func fetchSizesOf(client *kgo.Client, opts []kgo.Opt) fetchSizes {
-	partition := optValue[int32](client, kgo.FetchMaxPartitionBytes)
-	return fetchSizes{
-		total: optValue[int32](client, kgo.FetchMaxBytes), partition: partition, requested: partition,
-		scales: !slices.ContainsFunc(opts, func(opt kgo.Opt) bool { return optionName(opt) == "FetchMaxPartitionBytes" }),
-	}
-}
-
-// scaleFetches requests less of each partition while the buffer is full. Otherwise it requests the
-// usual amount, because a broker returns only one batch per fetch that exceeds the partition limit.
-func (b *buffer) scaleFetches(client *kgo.Client, sizes *fetchSizes) {
-	if !sizes.scales {
-		return
-	}
-	partition := int64(sizes.partition)
-	if b.queued.Load() > b.size {
-		partition = min(partition, max(b.share.Load()/2, minPartitionFetchBytes))
-	}
-	if int32(partition) != sizes.requested {
-		sizes.requested = int32(partition)
-		client.UpdateFetchMaxBytes(sizes.total, sizes.requested)
-	}
 }
 
 // refetchInterval is the least time between two rewinds, each of which cancels kgo's fetches.

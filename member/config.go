@@ -68,8 +68,8 @@ type Config struct {
 	//
 	// With fetches in flight the live heap stays below four times BufferBytes for one broker and
 	// uncompressed records. Each further broker adds a fetch, and compression multiplies its size.
-	// Unless Client sets them, kgo.FetchMaxBytes is an eighth of BufferBytes (1 to 32 MiB), and
-	// kgo.FetchMaxPartitionBytes shrinks while the buffer is full.
+	// Unless Client sets them, kgo.FetchMaxBytes starts at an eighth of BufferBytes and grows up to
+	// 32 MiB while there is room, and kgo.FetchMaxPartitionBytes shrinks while handlers are behind.
 	BufferBytes int64
 
 	// CommitInterval is the least time between two commits, unless one fails. The default is a

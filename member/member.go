@@ -52,7 +52,7 @@ type Member struct {
 	fetching fetching
 	polls    pollGate
 	buffer   *buffer
-	sizes    fetchSizes
+	sizes    fetchSizer
 
 	responses fetchResponses
 	limits    progressLimits
@@ -105,7 +105,7 @@ func New(cfg Config) (*Member, error) {
 	m.handing.over = make(chan struct{}, 1)
 	m.buffer = newBuffer(cfg.BufferBytes)
 
-	opts := append([]kgo.Opt{kgo.FetchMaxWait(fetchMaxWait), kgo.FetchMaxBytes(m.buffer.defaultFetchBytes(cfg.Client))}, cfg.Client...)
+	opts := slices.Concat([]kgo.Opt{kgo.FetchMaxWait(fetchMaxWait)}, m.sizes.options(cfg.BufferBytes, cfg.Client), cfg.Client)
 	if timeout := cfg.rebalanceTimeout(); timeout > 0 {
 		opts = slices.Insert(opts, 0, kgo.Opt(kgo.RebalanceTimeout(timeout)))
 	}
@@ -158,7 +158,7 @@ func New(cfg Config) (*Member, error) {
 		kgo.OnPartitionsAssigned(callback(m.assigned)),
 		kgo.OnPartitionsRevoked(callback(m.revoked)),
 		kgo.OnPartitionsLost(callback(m.lost)),
-		kgo.WithHooks(&ownRequests{m: m}, memberHook{m}, m.buffer, &m.responses),
+		kgo.WithHooks(&ownRequests{m: m}, memberHook{m}, &m.responses),
 	)
 	opts, m.endRequests = withContext(opts)
 	opts = withDialer(opts, m.hooks.coordinator.forMember(func() bool {
@@ -203,8 +203,9 @@ func (m *Member) attach(client *kgo.Client) error {
 	} else {
 		m.hooks.observe(client, m.settings)
 	}
-	m.client, m.sizes = client, fetchSizesOf(client, m.cfg.Client)
-	m.responses.maxBytes.Store(m.sizes.total)
+	m.client = client
+	m.sizes.attach(client)
+	m.responses.maxBytes.Store(m.sizes.initial.total)
 	m.limits = progressLimits{stallTimeout: m.cfg.StallTimeout, fetchWait: optValue[time.Duration](client, kgo.FetchMaxWait)}
 	m.startOffset = optValue[kgo.Offset](client, kgo.ConsumeStartOffset)
 	m.life, m.quit = context.WithCancel(context.Background())

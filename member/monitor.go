@@ -103,7 +103,7 @@ func (r *run) batching(p *partition) batching {
 	if len(cfg.Monitors) > 0 && !p.called.Load() {
 		return batching{records: 1} // whether Each made the handler is not known, and makes no difference for one
 	}
-	return batching{records: cfg.MaxBatch, bytes: int64(r.m.sizes.partition), wait: cfg.BatchWait}
+	return batching{records: cfg.MaxBatch, bytes: int64(r.m.sizes.initial.partition), wait: cfg.BatchWait}
 }
 
 // begin informs the monitors of a call, and returns what to call the handler with.

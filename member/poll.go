@@ -83,8 +83,7 @@ func (r *run) dispatch(fetches kgo.Fetches, queued func()) {
 		m.client.PauseFetchPartitions(full)
 	}
 	m.mu.Unlock()
-	response.done()
-	m.buffer.scaleFetches(m.client, &m.sizes)
+	m.sizes.resize(m.client, response.done(m.sizes.read.Swap(0)))
 	queued()
 	for _, e := range news {
 		m.emit(e)

@@ -23,26 +23,13 @@ type results struct {
 	broken atomic.Bool // failed is set
 
 	mu       sync.Mutex
-	open     int           // records that are not acknowledged
-	returned bool          // the handler has
-	over     bool          // the call has ended, and nobody waits for more
-	settled  chan struct{} // closed when none is open
-	known    error         // of the first that failed before the handler returned, which could deal with it
-	failed   error         // of the first that failed after that
-}
-
-// add counts a record that is produced. It returns false if nobody waits for it any more.
-func (s *results) add() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.over {
-		return false
-	}
-	if s.open == 0 {
-		s.settled = make(chan struct{})
-	}
-	s.open++
-	return true
+	spare    []resultContext // allocated in chunks, for the next records
+	open     int             // records that are not acknowledged
+	returned bool            // the handler has
+	over     bool            // the call has ended, and nobody waits for more
+	settled  chan struct{}   // closed when none is open
+	known    error           // of the first that failed before the handler returned, which could deal with it
+	failed   error           // of the first that failed after that
 }
 
 // done records the outcome of a result. late says that the function of Each that produced it has returned.
@@ -109,19 +96,20 @@ func (c *resultContext) Value(key any) any {
 // context.Background, so that a record is not given up with the call.
 func (h memberHook) OnProduceRecordBuffered(r *kgo.Record) {
 	c, _ := r.Context.Value(callKey{}).(*call)
-	if c == nil || !c.countResult() {
-		before := c // a record that is produced again has its context from the first time
-		if c = h.m.callHere(); c == nil && before != nil {
-			c = before.lane.underWay()
-		}
-		if c == nil || !c.countResult() {
-			return
-		}
-		if before != nil && r.Context.Err() != nil {
-			r.Context = c // else kgo gives the record up
-		}
+	if c != nil && c.trackResult(r, r.Context) {
+		return
 	}
-	r.Context = &resultContext{Context: r.Context, record: r, of: c, input: c.Handled.Load()}
+	before := c // a record that is produced again has its context from the first time
+	if c = h.m.callHere(); c == nil && before != nil {
+		c = before.lane.underWay()
+	}
+	switch {
+	case c == nil:
+	case before != nil && r.Context.Err() != nil:
+		c.trackResult(r, c) // else kgo gives the record up
+	default:
+		c.trackResult(r, r.Context)
+	}
 }
 
 // OnProduceRecordUnbuffered implements kgo.HookProduceRecordUnbuffered.
@@ -137,11 +125,31 @@ func (h memberHook) OnProduceRecordUnbuffered(r *kgo.Record, err error) {
 	}
 }
 
-// countResult counts a record that the handler produces, and returns false if the call is over.
-func (c *call) countResult() bool {
-	c.results.any.Store(true)
-	c.acknowledged() // takes note of what is, before this one is open
-	return c.results.add()
+// trackResult counts a record that the handler produces, and gives it a context that wraps ctx. It
+// returns false if the call is over.
+func (c *call) trackResult(r *kgo.Record, ctx context.Context) bool {
+	s := &c.results
+	if !s.any.Load() {
+		s.any.Store(true)
+	}
+	handled := c.Handled.Load()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.over {
+		return false
+	}
+	if s.open == 0 {
+		if s.settled = make(chan struct{}); s.failed == nil {
+			c.safe = handled
+		}
+	}
+	if s.open++; len(s.spare) == 0 {
+		s.spare = make([]resultContext, min(s.open, 128))
+	}
+	result := &s.spare[0]
+	*result, s.spare = resultContext{Context: ctx, record: r, of: c, input: handled}, s.spare[1:]
+	r.Context = result
+	return true
 }
 
 // callHere returns the call of a handler that runs on this goroutine; nil if none does.
