@@ -72,6 +72,17 @@ func TestCheckLivenessReportsStaleMetadata(t *testing.T) {
 	}
 }
 
+func TestCheckLivenessChecksTheControllerIfNoTopicIsVisible(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newFake(t)
+		kafkatest.ServeQuorum(t, fake, quorumAnswer(func(_ *kmsg.DescribeQuorumResponse, p *kmsg.DescribeQuorumResponseTopicPartition) { p.LeaderID = -1 }))
+		answer, err := inspect.New(newClient(t, fake), inspect.CheckLiveness()).Partitions(testContext(t))
+		if got := codes(answer.Errors); err != nil || !slices.Equal(got, []inspect.Code{inspect.CodeNoController}) {
+			t.Errorf("errors %v, %v; want %s", answer.Errors, err, inspect.CodeNoController)
+		}
+	})
+}
+
 func TestCheckLivenessReportsAFrozenCoordinator(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(50, offsetsTopic))

@@ -114,7 +114,7 @@ func (in *Inspector) Partitions(ctx context.Context, topics ...string) (Answer[[
 		answer.warn(in.addMinISR(ctx, found.rows)...)
 	}
 	in.addReassignments(ctx, found.rows)
-	if len(found.rows) > 0 {
+	if len(found.rows) > 0 || len(topics) == 0 { // an empty listing can be stale too
 		answer.missing(in.staleMetadata(ctx, brokers, leadersOf(found.rows), "a partition leader")...)
 	}
 	answer.Data = found.rows

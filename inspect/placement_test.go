@@ -25,6 +25,7 @@ type hashing struct {
 	configured int32   // 0 if DescribeConfigs of brokers is denied
 	denyProbes bool
 	restarted  bool // since the last partition was created
+	zooKeeper  bool
 }
 
 func (h hashing) leader(partition int32) int32 {
@@ -65,6 +66,9 @@ func (h hashing) start(t *testing.T) *kafkatest.Cluster {
 		}
 		resource := kmsg.NewDescribeConfigsResponseResource()
 		resource.Configs = []kmsg.DescribeConfigsResponseResourceConfig{{Name: asked.ConfigNames[0], Value: new(strconv.Itoa(int(h.configured)))}}
+		if h.zooKeeper {
+			resource.Configs = append(resource.Configs, kmsg.DescribeConfigsResponseResourceConfig{Name: "zookeeper.connect", Value: new("localhost:2181")})
+		}
 		if h.configured == 0 {
 			resource.ErrorCode = kerr.ClusterAuthorizationFailed.Code
 		}
@@ -97,6 +101,7 @@ func TestCoordinatorsFollowTheModulusOfTheBrokers(t *testing.T) {
 		"one broker, resized":                 {hashing{partitions: 61, moduli: []int32{50}, configured: 50}, 50},
 		"one broker, resized, probes denied":  {hashing{partitions: 61, moduli: []int32{50}, configured: 50, denyProbes: true}, 50},
 		"one broker, resized and restarted":   {hashing{partitions: 61, moduli: []int32{61}, configured: 50, restarted: true}, 61},
+		"one broker, restart keeps the epoch": {hashing{partitions: 61, moduli: []int32{61}, configured: 50, zooKeeper: true}, 61},
 		"one broker, configuration is denied": {hashing{partitions: 61, moduli: []int32{61}}, 61},
 	} {
 		for _, topic := range []string{offsetsTopic, "__transaction_state"} {

@@ -181,13 +181,12 @@ func (cluster *Cluster) modulusOf(ctx context.Context, node int32, t *StateTopic
 			return 0, err
 		}
 	}
-	return t.inferModulus(count, named, func() int32 { return cluster.configuredCount(ctx, node, t.Kind) }), nil
+	return t.inferModulus(count, named, func() brokerConfig { return cluster.brokerConfig(ctx, node, t.Kind) }), nil
 }
 
 // inferModulus returns the modulus of a broker that named these coordinators, or count if nothing
-// shows another. configured returns the partition count of the broker's configuration, 0 if it is
-// not known; it is called only if the coordinators are not conclusive.
-func (t *StateTopic) inferModulus(count int32, named map[string]int32, configured func() int32) int32 {
+// shows another. configured is called only if the coordinators are not conclusive.
+func (t *StateTopic) inferModulus(count int32, named map[string]int32, configured func() brokerConfig) int32 {
 	var matching []int32
 	for modulus := int32(1); modulus <= count && len(named) > 0; modulus++ {
 		if t.explains(modulus, named) {
@@ -197,12 +196,14 @@ func (t *StateTopic) inferModulus(count int32, named map[string]int32, configure
 	if slices.Equal(matching, []int32{count}) {
 		return count
 	}
-	original := configured()
+	config := configured()
+	original := config.count
 	originalMatches := original > 0 && t.explains(original, named)
 	if t.explains(count, named) {
 		// One broker leads all partitions, the leaders repeat, or an ACL is missing. A partition
-		// in its first leader epoch was created after its leader started.
-		if last, ok := t.Partitions[count-1]; originalMatches && ok && last.LeaderEpoch == 0 {
+		// in its first leader epoch was created after its leader started, except in ZooKeeper mode,
+		// where a single broker restarts together with the controller and keeps its epochs.
+		if last, ok := t.Partitions[count-1]; originalMatches && ok && last.LeaderEpoch == 0 && !config.zooKeeper {
 			return original
 		}
 		return count
@@ -317,22 +318,28 @@ func (cluster *Cluster) Disagreements(ctx context.Context, t *StateTopic, names 
 	return disputed
 }
 
-// configuredCount returns with how many partitions a broker would create the topic, 0 if it does
-// not tell. It needs DESCRIBE_CONFIGS on the cluster.
-func (cluster *Cluster) configuredCount(ctx context.Context, node int32, kind CoordinatorKind) int32 {
+// brokerConfig has the settings of a broker that help to infer its modulus.
+type brokerConfig struct {
+	count     int32 // of partitions with which it would create the topic, 0 if not known
+	zooKeeper bool
+}
+
+// brokerConfig returns the zero value on any error. It needs DESCRIBE_CONFIGS on the cluster.
+func (cluster *Cluster) brokerConfig(ctx context.Context, node int32, kind CoordinatorKind) brokerConfig {
+	const zooKeeperConnect = "zookeeper.connect"
 	resource := kmsg.NewDescribeConfigsRequestResource()
 	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(node))
-	resource.ConfigNames = []string{kind.countConfig}
+	resource.ConfigNames = []string{kind.countConfig, zooKeeperConnect}
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	req.Resources = append(req.Resources, resource)
 	resp, err := One[*kmsg.DescribeConfigsResponse](ctx, cluster, node, req)
 	if err != nil || len(resp.Resources) == 0 {
-		return 0
+		return brokerConfig{}
 	}
 	values, _ := TopicConfigs{names: resource.ConfigNames}.from(&resp.Resources[0])
 	count, err := strconv.ParseInt(values[kind.countConfig], 10, 32)
 	if err != nil {
-		return 0
+		return brokerConfig{}
 	}
-	return int32(count)
+	return brokerConfig{count: int32(count), zooKeeper: values[zooKeeperConnect] != ""}
 }
