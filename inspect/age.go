@@ -73,7 +73,7 @@ func (in *Inspector) addAges(ctx context.Context, groups map[string]*Group, topi
 		return nil
 	}
 	first := slices.SortedFunc(maps.Keys(failed), ask.ComparePartitions)[0]
-	return []Problem{problem.From(failed[first], first.Topic, fmt.Sprintf("read how old the records are that groups have not handled in %d partitions, such as %s-%d", len(failed), first.Topic, first.Partition),
+	return []Problem{problem.From(failed[first], first.Topic, fmt.Sprintf("read the age of the oldest unprocessed record in %d partitions, such as %s-%d", len(failed), first.Topic, first.Partition),
 		fmt.Sprintf("READ on the topic %q", first.Topic))}
 }
 
@@ -99,8 +99,8 @@ func sumAges(groups map[string]*Group) {
 	}
 }
 
-// Older reports whether a record that the group has not handled is older than that, and nil if
-// that is not known. Lag may be nil, and takes [GroupDetails].Age.
+// Older reports whether the group has an unprocessed record older than the given age, or returns
+// nil if that is unknown. It requires [GroupDetails].Age. The receiver may be nil.
 func (l *GroupLag) Older(than time.Duration) *bool {
 	if l == nil {
 		return nil

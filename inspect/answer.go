@@ -8,26 +8,24 @@ import (
 	"unicode/utf8"
 )
 
-// Answer is what could be found out, and what could not.
+// Answer is a result that may be partial, with the reasons for anything that is missing.
 type Answer[T any] struct {
-	// ClusterID is the cluster's own identifier, nil if the broker that answered did not send
-	// it.
+	// ClusterID is the cluster ID, or nil if the broker did not send it.
 	ClusterID *string `json:"clusterId"`
-	// ObservedAt is this machine's time, in UTC, when the call began. Nothing in the answer is
-	// older.
+	// ObservedAt is when the call began, in UTC by the local clock. No data in the answer is older.
 	ObservedAt time.Time `json:"observedAt"`
-	// Data has the result. If nothing is known it is T's zero value: a nil slice, or a struct
-	// of nils.
+	// Data is the result. If nothing could be read, it is T's zero value: a nil slice, or a struct
+	// of nil fields.
 	Data T `json:"data"`
-	// Warnings are details that are missing, or reasons to doubt Data. Everything that was
-	// asked for is there nevertheless. Never nil.
+	// Warnings report missing details and reasons to doubt Data. They do not mean that a requested
+	// item is missing. Never nil.
 	Warnings []Problem `json:"warnings"`
-	// Errors are what was asked for and is missing from Data, each with the reason. Never nil.
+	// Errors report each requested item that is missing from Data, and why. Never nil.
 	Errors []Problem `json:"errors"`
 }
 
-// Err joins all Errors, or returns nil if there are none. It is for callers that cannot use a
-// partial answer.
+// Err joins all Errors, or returns nil if there are none. Use it if you cannot accept a partial
+// result.
 func (a Answer[T]) Err() error {
 	all := make([]error, 0, len(a.Errors))
 	for _, p := range a.Errors {
@@ -63,17 +61,17 @@ func uniqueNames(kind string, names []string) ([]string, *Problem) {
 		if !utf8.ValidString(name) {
 			return nil, &Problem{
 				Code: CodeInvalidName, Target: fmt.Sprintf("%+q", name),
-				Message: fmt.Sprintf("%+q is not valid UTF-8, so it cannot be the name of a %s", name, kind),
+				Message: fmt.Sprintf("%+q is not a valid %s name: it is not valid UTF-8", name, kind),
 			}
 		}
 		if name == "" && kind == "topic" { // brokers refuse it with all others
-			return nil, &Problem{Code: CodeInvalidName, Target: `""`, Message: "a topic's name is not empty, and one given is"}
+			return nil, &Problem{Code: CodeInvalidName, Target: `""`, Message: "a topic name must not be empty"}
 		}
 		// Strings have a signed 16-bit length in the protocol.
 		if len(name) > math.MaxInt16 {
 			return nil, &Problem{
 				Code: CodeInvalidName, Target: name[:16],
-				Message: fmt.Sprintf("the name of a %s is at most %d bytes long, and one given has %d", kind, math.MaxInt16, len(name)),
+				Message: fmt.Sprintf("a %s name must be at most %d bytes long, got %d", kind, math.MaxInt16, len(name)),
 			}
 		}
 		if !seen[name] {

@@ -1,10 +1,12 @@
 package inspect
 
-// Exceeds reports whether the group is more than so many records behind, and nil if that is not
-// known. Partitions of unknown lag count as any number of records, and so do those in which it
-// committed beyond the end: the topic was made anew, or lost records. Those without a commit count as
-// none up to all that their logs hold, because auto.offset.reset decides where members begin. Lag may
-// be nil.
+// Exceeds reports whether the group's lag is greater than the given number of records, or returns
+// nil if that cannot be determined. The receiver may be nil.
+//
+// A partition may have any lag if its lag is unknown, or if its committed offset is past the log
+// end offset because the topic was recreated or lost records. A partition without a committed
+// offset may have any lag from zero to the size of its log, because auto.offset.reset decides where
+// members start.
 func (l *GroupLag) Exceeds(records int64) *bool {
 	if l == nil {
 		return nil

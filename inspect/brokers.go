@@ -9,46 +9,46 @@ import (
 	"github.com/groupkit/groupkit/inspect/problem"
 )
 
-// Broker is one broker of the cluster, and what it leads.
+// Broker describes one broker and its partition load.
 type Broker struct {
 	ID int32 `json:"id"`
-	// Up is whether the other brokers list this one as alive. It is false if the broker is
-	// down or fenced by the controller (KIP-631). Without a controller nobody is fenced, and
-	// Up stays as it was; [CheckLiveness] detects that.
+	// Up reports whether the cluster metadata lists the broker as alive. It is false if the broker
+	// is down or fenced by the controller (KIP-631). Without a controller no broker is fenced, so
+	// Up can be stale; [CheckLiveness] detects that.
 	Up bool `json:"up"`
-	// Host and Port are the address for clients, at the listener in use. Nil if the broker is
-	// down and nobody knows them.
+	// Host and Port are the broker's advertised address on the listener in use. Nil if the broker
+	// is down and its address is unknown.
 	Host *string `json:"host"`
 	Port *int32  `json:"port"`
-	// Rack is the broker's rack, nil if it has none, or is down and nobody knows it.
+	// Rack is the broker's rack. Nil if it has none, or if the broker is down and its rack is
+	// unknown.
 	Rack *string `json:"rack"`
 	BrokerLoad
 }
 
-// BrokerLoad is a broker's part of the partitions. All fields are nil if the partitions could
-// not be read.
+// BrokerLoad counts a broker's partitions. All fields are nil if the partitions could not be read.
 type BrokerLoad struct {
 	// Leads is how many partitions the broker leads.
 	Leads *int `json:"leads"`
 	// Preferred is how many partitions have the broker as their first replica, so that it
 	// would lead them after a preferred election.
 	Preferred *int `json:"preferred"`
-	// Replicas is how many partitions the broker has, including those that it leads.
+	// Replicas is the number of replicas on the broker, including leaders.
 	Replicas *int `json:"replicas"`
-	// Skew is how far Leads is from an even share among the brokers that are up, as a fraction
-	// of that share: 0 is even, 0.5 is half as many again, -1 is none. Nil if the broker is
-	// down, or no partition has a leader.
+	// Skew is the relative deviation of Leads from the average of the brokers that are up: 0 is
+	// average, 0.5 is 50% above it, and -1 means that the broker leads nothing. Nil if the broker
+	// is down, or if no partition has a leader.
 	Skew *float64 `json:"skew"`
 }
 
-// Brokers returns the brokers of the cluster, by ID, with what each leads of all partitions,
-// including internal ones.
+// Brokers returns the brokers of the cluster, sorted by ID, with their partition load. Internal
+// topics are included in the counts.
 //
-// DescribeCluster v2 (KIP-1073, Kafka 4.0) returns brokers that are down, with address and
-// rack. Without it, a broker that is down appears only if a partition has a replica on it.
+// With DescribeCluster v2 (KIP-1073, Kafka 4.0), brokers that are down are returned with their
+// address and rack. On older clusters, such a broker appears only if it hosts a replica.
 //
-// It takes DESCRIBE on each topic: brokers silently leave out topics that may not be seen. The
-// brokers themselves take no ACL.
+// The counts require DESCRIBE on each topic; unauthorized topics are silently omitted. Listing the
+// brokers requires no ACL.
 func (in *Inspector) Brokers(ctx context.Context) (Answer[[]Broker], error) {
 	answer := newAnswer[[]Broker]()
 	metadata, err := in.cluster.Metadata(ctx, []string{})
@@ -64,7 +64,7 @@ func (in *Inspector) Brokers(ctx context.Context) (Answer[[]Broker], error) {
 	fenced, err := in.cluster.FencedBrokers(fencedCtx)
 	cancel()
 	if err != nil {
-		answer.warn(problem.From(err, problem.Cluster, "find out the brokers that are down by DescribeCluster", "DESCRIBE on the cluster"))
+		answer.warn(problem.From(err, problem.Cluster, "list the fenced brokers with DescribeCluster", "DESCRIBE on the cluster"))
 	}
 	for _, b := range fenced {
 		if rows[b.NodeID] == nil {
@@ -74,7 +74,7 @@ func (in *Inspector) Brokers(ctx context.Context) (Answer[[]Broker], error) {
 
 	table, err := in.partitions(ctx, racksOf(metadata.Brokers), nil)
 	if err != nil {
-		answer.missing(problem.From(err, problem.Cluster, "read what the brokers lead", "DESCRIBE on the topics"))
+		answer.missing(problem.From(err, problem.Cluster, "read the partition leaders", "DESCRIBE on the topics"))
 	} else {
 		answer.missing(table.errors...)
 		var up []int32
@@ -98,8 +98,8 @@ func (in *Inspector) Brokers(ctx context.Context) (Answer[[]Broker], error) {
 	return answer, nil
 }
 
-// LoadOf counts what each broker leads and has of the given partitions. up are the brokers
-// that are up. They get a row even if they have nothing, and only they have a skew.
+// LoadOf counts the leaders and replicas of the given partitions on each broker. up lists the
+// brokers that are up. They get an entry even if they host nothing, and only they have a Skew.
 func LoadOf(up []int32, partitions []Partition) map[int32]BrokerLoad {
 	type count struct{ leads, preferred, replicas int }
 	counts := map[int32]*count{}

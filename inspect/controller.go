@@ -14,59 +14,57 @@ import (
 	"github.com/groupkit/groupkit/inspect/problem"
 )
 
-// What elects the controller of a cluster.
+// Values of [Controller].Mode.
 const (
 	ModeKRaft     = "kraft"
 	ModeZooKeeper = "zookeeper"
 )
 
-// Controller is the node that decides for the cluster, and how well the nodes that could take
-// over keep up with it.
+// Controller describes the active controller and the replication state of the metadata quorum.
 type Controller struct {
-	// Mode is what elects the controller, "kraft" or "zookeeper", nil if not known. During a
-	// migration it is the one that is in force.
+	// Mode is "kraft" or "zookeeper", or nil if unknown. During a migration it is the mode of the
+	// active controller.
 	Mode *string `json:"mode"`
 	// Node is the active controller, nil if there is none or it is not known.
 	Node *int32 `json:"node"`
-	// Epoch counts the controller's elections, nil if not known.
+	// Epoch is the controller epoch, which increases with each election. Nil if unknown.
 	Epoch *int32 `json:"epoch"`
-	// Source is where Node comes from: the request "DescribeQuorum", or ZooKeeper's node
-	// "/controller". Nil if neither answered.
+	// Source is where Node was read from: the "DescribeQuorum" API or the "/controller" znode. Nil
+	// if neither was available.
 	Source *string `json:"source"`
-	// Dynamic is whether voters can be added and removed while the cluster runs (KIP-853,
-	// kraft.version 1). Otherwise they are in every node's configuration. Nil if not known,
-	// and with ZooKeeper.
+	// Dynamic reports whether voters can be added and removed at runtime (KIP-853, kraft.version 1)
+	// rather than being configured statically on every node. Nil if unknown, and in ZooKeeper mode.
 	Dynamic *bool `json:"dynamic"`
-	// HighWatermark is one past the last record of the metadata log that a majority has. Nil
-	// if not known, and with ZooKeeper.
+	// HighWatermark is the high watermark of the metadata log. Nil if unknown, and in ZooKeeper
+	// mode.
 	HighWatermark *int64 `json:"highWatermark"`
-	// Voters are the controllers, which elect one of them, by node. Nil if not known, and with
-	// ZooKeeper.
+	// Voters are the controllers in the quorum, sorted by node ID. Nil if unknown, and in ZooKeeper
+	// mode.
 	Voters []QuorumNode `json:"voters"`
-	// Observers are the nodes that follow the metadata log without a vote: brokers that are
-	// not controllers, and controllers that are to become voters. By node. Nil if not known,
-	// and with ZooKeeper.
+	// Observers are the nodes that replicate the metadata log but do not vote: brokers, and
+	// controllers that are not yet voters. Sorted by node ID. Nil if unknown, and in ZooKeeper
+	// mode.
 	Observers []QuorumNode `json:"observers"`
-	// ZooKeeper has what only ZooKeeper knows. Nil if it was not asked.
+	// ZooKeeper is the state read from ZooKeeper. Nil if ZooKeeper was not queried.
 	ZooKeeper *ZooKeeper `json:"zookeeper"`
 }
 
-// QuorumNode is how far one node is with the metadata log.
+// QuorumNode is one node's progress in replicating the metadata log.
 type QuorumNode struct {
 	Node int32 `json:"node"`
-	// Directory is the ID of the directory with the node's log (KIP-853), as Kafka writes it.
-	// A node whose disk was replaced is another voter with the same number. Nil if not known,
-	// as for static voters.
+	// Directory is the ID of the node's log directory (KIP-853), in Kafka's format. A node whose
+	// disk was replaced counts as a different voter with the same node ID. Nil if unknown, as for
+	// static voters.
 	Directory *string `json:"directory"`
-	// LogEndOffset is one past the last record that the node has, as far as the active
-	// controller knows. Nil if the node has not contacted it since it became active.
+	// LogEndOffset is the node's log end offset as known to the active controller. Nil if the node
+	// has not fetched since that controller became active.
 	LogEndOffset *int64 `json:"logEndOffset"`
-	// Lag is how many records the node is behind the active controller, 0 for the controller
-	// itself. Nil if either end is not known.
+	// Lag is the number of records by which the node trails the active controller, and 0 for the
+	// controller itself. Nil if either log end offset is unknown.
 	Lag *int64 `json:"lag"`
-	// LastFetch is when the node last asked for records, and LastCaughtUp is when it last had
-	// all of them, by the clock of the active controller. Nil if not known: brokers before 3.3
-	// do not send them, nor do some versions for the controller itself.
+	// LastFetch is when the node last fetched, and LastCaughtUp is when it was last caught up, by
+	// the active controller's clock. Nil if unknown: brokers before 3.3 do not send them, and some
+	// versions omit them for the controller itself.
 	LastFetch    *time.Time `json:"lastFetch"`
 	LastCaughtUp *time.Time `json:"lastCaughtUp"`
 	// Endpoints are the voter's addresses for other nodes (KIP-853). Nil if not known, and for
@@ -81,76 +79,77 @@ type Endpoint struct {
 	Port     int32  `json:"port"`
 }
 
-// ZooKeeper is what ZooKeeper's nodes say about a cluster that runs with it, or did. Package
+// ZooKeeper is the state in ZooKeeper of a cluster that runs or once ran in ZooKeeper mode. Package
 // inspect/zk reads it.
 type ZooKeeper struct {
 	// Since is when the controller was elected, by ZooKeeper's clock. Nil without a
 	// controller.
 	Since *time.Time `json:"since"`
-	// KRaftEpoch is the epoch of the KRaft controller that claimed /controller during a
-	// migration. Nil if a broker has it.
+	// KRaftEpoch is the epoch of the KRaft controller that claimed /controller during a migration.
+	// Nil if the controller is a broker.
 	KRaftEpoch *int32 `json:"kraftEpoch"`
-	// Brokers are the brokers with a ZooKeeper session, by ID. Each may become the controller
-	// when there is none, unless a KRaft controller has claimed it.
+	// Brokers are the brokers with a ZooKeeper session, sorted by ID. Any of them can become the
+	// next controller, unless a KRaft controller has claimed the role.
 	Brokers []int32 `json:"brokers"`
-	// Migration is the state of the migration to KRaft, from the node /migration. Nil if there
-	// is none.
+	// Migration is the state of the KRaft migration, from the /migration znode. Nil if there is
+	// none.
 	Migration *Migration `json:"migration"`
 }
 
-// How far a migration to KRaft is, by what ZooKeeper holds.
+// Stages of a KRaft migration, as inferred from ZooKeeper.
 const (
-	// MigrationBegun: KRaft controllers wait for all brokers to know of them; a broker is
-	// the controller.
+	// MigrationBegun: the KRaft controllers are waiting for all brokers to register. A broker is
+	// still the controller.
 	MigrationBegun = "begun"
-	// MigrationCopies: a KRaft controller has claimed /controller, and copies what
-	// ZooKeeper holds.
+	// MigrationCopies: a KRaft controller has claimed /controller and is copying the metadata from
+	// ZooKeeper.
 	MigrationCopies = "copies"
-	// MigrationWritesBoth: brokers may run in either mode, and what the KRaft controller
-	// decides is written to ZooKeeper as well.
+	// MigrationWritesBoth: the dual-write phase. Brokers may run in either mode, and the KRaft
+	// controller also writes metadata changes to ZooKeeper.
 	MigrationWritesBoth = "writes-both"
-	// MigrationSilent: the KRaft controller has not written to ZooKeeper for half a
-	// minute. The migration is over, which nobody notes there, or the controller is down.
+	// MigrationSilent: the KRaft controller has not written to ZooKeeper for 30 seconds. Either the
+	// migration was finalized, which ZooKeeper does not record, or the controller is down.
 	MigrationSilent = "silent"
-	// MigrationUndone: a broker has /controller again, after KRaft had it.
+	// MigrationUndone: the migration was rolled back, and a broker holds /controller again.
 	MigrationUndone = "undone"
 )
 
-// Migration is what a KRaft controller writes to ZooKeeper about its migration (KIP-866).
+// Migration is the migration state that a KRaft controller stores in ZooKeeper (KIP-866).
 type Migration struct {
-	// Stage is one of the constants above.
+	// Stage is one of the Migration constants, such as [MigrationBegun].
 	Stage string `json:"stage"`
-	// Controller and ControllerEpoch are the KRaft controller that wrote last.
+	// Controller and ControllerEpoch identify the KRaft controller that last wrote the state.
 	Controller      *int32 `json:"controller"`
 	ControllerEpoch *int32 `json:"controllerEpoch"`
-	// MetadataOffset and MetadataEpoch are how far KRaft's metadata was written back to
-	// ZooKeeper. Nil before the metadata was copied.
+	// MetadataOffset and MetadataEpoch are the position in the metadata log up to which changes
+	// were written back to ZooKeeper. Nil until the metadata has been copied.
 	MetadataOffset *int64 `json:"metadataOffset"`
 	MetadataEpoch  *int32 `json:"metadataEpoch"`
-	// Written is when the node was last written, by ZooKeeper's clock. While both are written,
-	// that is about twice a second, because the metadata log gets a record at least that often
+	// Written is when the znode was last modified, by ZooKeeper's clock. In the dual-write phase
+	// that happens about twice a second, because the metadata log gets a record at least that often
 	// (metadata.max.idle.interval.ms).
 	Written *time.Time `json:"written"`
 }
 
-// Controller returns the active controller of a KRaft cluster, from DescribeQuorum (KIP-595,
-// KIP-836) of __cluster_metadata-0.
+// Controller returns the active controller of a KRaft cluster, using DescribeQuorum (KIP-595,
+// KIP-836) on __cluster_metadata-0. It ignores the controller ID in Metadata responses, which KRaft
+// brokers set to a random live broker to spread admin requests (getRandomAliveBrokerId in
+// KafkaApis).
 //
-// The controller ID of a Metadata response is not used. KRaft brokers put a random live broker
-// there, to spread admin requests (KafkaApis, getRandomAliveBrokerId of the metadata cache).
+// The request goes to up to five brokers concurrently. Each forwards it to the controller that it
+// knows, and the response with the highest epoch wins. If the quorum has no leader, Node is nil and
+// the answer reports [CodeNoLeader]. Directories and endpoints require DescribeQuorum v2 (Kafka
+// 3.9). Dynamic comes from the finalized features in ApiVersions (KIP-584).
 //
-// Up to five brokers are asked at once. Each forwards the question to the controller that it
-// knows, and the answer of the newest epoch counts. If a controller's machine has just died,
-// that takes about ten seconds (socket.connection.setup.timeout.ms), even if another was
-// elected long before. It takes up to thirty with brokers that had something to forward while
-// it died (socket.connection.setup.timeout.max.ms). If there is less time, the answer is
-// [CodeTimeout] without Node. A quorum without a leader gives an answer without Node, with
-// [CodeNoLeader]. Directories and endpoints come with version 2 of the request (Kafka 3.9),
-// and Dynamic with the finalized features of ApiVersions (KIP-584).
+// Just after the controller's host has died, the call takes about 10 seconds
+// (socket.connection.setup.timeout.ms), even if a new controller is already active. It takes up to
+// 30 seconds on brokers that were forwarding a request at the time
+// (socket.connection.setup.timeout.max.ms). If the deadline comes first, Node is nil and the answer
+// reports [CodeTimeout].
 //
-// Brokers that do not know DescribeQuorum (Kafka with ZooKeeper or before 3.0, and some that
-// are not Kafka) give an answer with only the cluster's ID, and [CodeUnsupported]. It takes
-// DESCRIBE on the cluster. Without it the answer is the same with [CodeNotAuthorized].
+// If the brokers do not support DescribeQuorum (ZooKeeper mode, Kafka before 3.0, and some other
+// servers), the answer has only the cluster ID and [CodeUnsupported]. Controller requires DESCRIBE
+// on the cluster. Without it, the answer has only the cluster ID and [CodeNotAuthorized].
 func (in *Inspector) Controller(ctx context.Context) (Answer[Controller], error) {
 	answer := newAnswer[Controller]()
 	brokers, err := in.cluster.Metadata(ctx, []string{})
@@ -169,7 +168,7 @@ func (in *Inspector) Controller(ctx context.Context) (Answer[Controller], error)
 	if answer.Data.Node == nil {
 		answer.missing(Problem{
 			Code: CodeNoLeader, Target: problem.Cluster,
-			Message: "the controllers have no leader at present: an election is under way, or fewer than half of the voters are up",
+			Message: "the controller quorum has no leader: an election is in progress, or a majority of the voters is not up",
 		})
 	}
 	return answer, nil

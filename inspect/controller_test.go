@@ -126,7 +126,7 @@ func TestControllerWhereTheQuorumDoesNotAnswer(t *testing.T) {
 		}, inspect.CodeUnsupported, "KRaft", false},
 		{"left out", func(_ *kmsg.DescribeQuorumResponse, p *kmsg.DescribeQuorumResponseTopicPartition) {
 			p.Partition = 1
-		}, inspect.CodeRequestFailed, "leaves out", false},
+		}, inspect.CodeRequestFailed, "omits", false},
 		{"no leader", func(_ *kmsg.DescribeQuorumResponse, p *kmsg.DescribeQuorumResponseTopicPartition) {
 			p.LeaderID = -1
 		}, inspect.CodeNoLeader, "no leader", true},
@@ -184,7 +184,7 @@ func TestControllerWhereNoControllerAnswers(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 		defer cancel()
 		answer, err := inspect.New(newClient(t, fake)).Controller(ctx)
-		if err != nil || len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeTimeout || !strings.Contains(answer.Errors[0].Message, "fewer than half of the voters") || answer.Data.Node != nil {
+		if err != nil || len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeTimeout || !strings.Contains(answer.Errors[0].Message, "a majority of the voters is not up") || answer.Data.Node != nil {
 			t.Errorf("%v: %+v", err, answer)
 		}
 	})

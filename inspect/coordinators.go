@@ -15,99 +15,101 @@ import (
 	"github.com/groupkit/groupkit/inspect/problem"
 )
 
-// Coordinator is the broker that coordinates a group, a transactional id or a partition of a
-// share group. It is found in two ways that should agree: computed from the name, and asked of
-// the brokers.
+// Coordinator is the coordinator of a group, a transactional ID or a share partition. It is
+// determined in two ways that should agree: from the hash of the name, and with FindCoordinator.
 type Coordinator struct {
 	// Kind is "group", "transaction" or "share".
 	Kind string `json:"kind"`
-	// Name is the group, the transactional id, or the key of a share group's
-	// partition as [ShareKey] writes it.
+	// Name is the group ID, the transactional ID, or the share partition key in the format of
+	// [ShareKey].
 	Name string `json:"name"`
 	// Topic is the internal topic in which the coordinators store their state.
 	Topic string `json:"topic"`
 	// Hash is [Hash] of the name.
 	Hash int32 `json:"hash"`
-	// Partition is [OffsetsPartition] of the name, with Modulus partitions; nil if that
-	// number is not known.
+	// Partition is [OffsetsPartition] of the name with Modulus partitions, or nil if Modulus is
+	// unknown.
 	Partition *int32 `json:"partition"`
-	// PartitionCount is how many partitions Topic has, as read from the cluster.
+	// PartitionCount is the current partition count of Topic.
 	PartitionCount *int32 `json:"partitionCount"`
 	// Modulus is the partition count with which the brokers hash names. It differs from
 	// PartitionCount if partitions were added since they started. Nil if not known.
 	Modulus *int32 `json:"modulus"`
-	// Leader is the broker that leads Partition, nil if none does or it is not known.
+	// Leader is the leader of Partition, or nil if there is none or it is unknown.
 	Leader *int32 `json:"leader"`
-	// LeaderEpoch counts the elections of Partition, nil if not known.
+	// LeaderEpoch is the leader epoch of Partition, or nil if unknown.
 	LeaderEpoch *int32 `json:"leaderEpoch"`
 	// ISR are the in-sync replicas of Partition, which can take over. Nil if not known.
 	ISR []int32 `json:"isr"`
-	// MinISR and UnderMinISR are those of [Partition]. A coordinator that is under the minimum
+	// MinISR and UnderMinISR are as in [Partition]. A coordinator whose partition is under min ISR
 	// cannot write. Nil if min.insync.replicas could not be read.
 	MinISR      *int32 `json:"minIsr"`
 	UnderMinISR *bool  `json:"underMinIsr"`
-	// Coordinator is the answer to FindCoordinator, nil if it names no broker.
+	// Coordinator is the broker that FindCoordinator returned, or nil if it returned none.
 	Coordinator *int32 `json:"coordinator"`
-	// Agrees is whether Leader is Coordinator and all brokers name the same coordinator. Nil if
-	// Leader or Coordinator is not known.
+	// Agrees reports whether Leader equals Coordinator and all brokers return the same coordinator.
+	// Nil if Leader or Coordinator is unknown.
 	Agrees *bool `json:"agrees"`
 }
 
-// Coordinators returns the coordinator of each named group, in their order. Every name has
-// one, whether or not the group exists. Many thousand names are fine: they take about as many
-// requests as there are brokers (FindCoordinator v4, KIP-699), but one each with brokers
-// before 3.0.
+// Coordinators returns the coordinator of each named group, in argument order. Every name maps to a
+// coordinator, whether or not the group exists. Lookups are batched (FindCoordinator v4, KIP-699),
+// so thousands of names need about one request per broker. Brokers before 3.0 need one request per
+// name.
 //
-// It first reads the partitions of __consumer_offsets. If that topic does not exist,
-// FindCoordinator would create it. So it is not sent without [CreateInternalTopics], and the
-// rows have only the hash, with [CodeOffsetsTopicAbsent]. The same applies if the topic is
-// hidden because DESCRIBE on it is missing, with [CodeNotAuthorized], since it may not exist
-// either. If brokers do not show the topic but list groups, the code is
-// [CodeOffsetsTopicConcealed].
+// FindCoordinator would create __consumer_offsets, so Coordinators first checks that the topic
+// exists. Unless [CreateInternalTopics] is set, the rows have only the hash in these cases:
 //
-// If the two ways give different brokers, the brokers are asked again after a moment, because
-// an election may be spreading. A difference that stays is returned as it is, with the warning
-// [CodeCoordinatorMismatch]. Servers other than Kafka may place groups differently; Redpanda
-// does. The same warning is returned if brokers disagree with each other, which is checked for
-// the first 1,000 names.
+//   - The topic does not exist: [CodeOffsetsTopicAbsent].
+//   - DESCRIBE on the topic is denied, so it may not exist: [CodeNotAuthorized].
+//   - The brokers do not show the topic, but list groups: [CodeOffsetsTopicConcealed].
+//
+// If the partition leader and the FindCoordinator result differ, both are read again after a short
+// pause, because a leader change may still be propagating. A remaining difference is returned with
+// the warning [CodeCoordinatorMismatch]. Other Kafka-compatible servers, such as Redpanda, may
+// place groups differently. The same warning is returned if brokers disagree with each other, which
+// is checked for the first 1,000 names.
 //
 // Brokers hash names with the partition count that the topic had when they started. If partitions
 // were added since, Partition follows the brokers, with the warning [CodeStateTopicResized]. To
-// detect that, each broker is asked for the coordinators of some made-up names, which creates no
-// groups, and if necessary for its configuration. It goes undetected if the ACLs allow neither.
+// detect this, Coordinators looks up synthetic names on each broker, which creates no groups, and
+// if necessary reads the broker's configuration. A resize goes undetected if the ACLs allow
+// neither.
 //
 // A group whose partition has no leader ([CodeNoLeader]) or too few in-sync replicas
-// ([CodeUnderMinISR]) is among the Errors: it can neither commit nor rebalance. The latter is
-// checked only with DESCRIBE_CONFIGS on the topic.
+// ([CodeUnderMinISR]) can neither commit nor rebalance, and is reported in Errors. The ISR check
+// requires DESCRIBE_CONFIGS on the topic.
 //
-// Brokers know only what the controller last told them. While there is no controller (see
-// [Inspector.Controller]), a dead coordinator stays in the answer; [CheckLiveness] detects that.
+// Brokers serve cached metadata. While there is no controller (see [Inspector.Controller]), a dead
+// broker is still returned as the coordinator; [CheckLiveness] detects that.
 //
-// It takes DESCRIBE on each group, and on the topic __consumer_offsets. The rule is that of
-// GroupCoordinatorService.partitionFor.
+// Coordinators requires DESCRIBE on each group and on __consumer_offsets. The hashing follows
+// Kafka's GroupCoordinatorService.partitionFor.
 func (in *Inspector) Coordinators(ctx context.Context, groups ...string) (Answer[[]Coordinator], error) {
 	return in.coordinators(ctx, ask.OfGroups, groups)
 }
 
-// TransactionCoordinators does what [Inspector.Coordinators] does, for transactional ids.
-// Their topic is __transaction_state. If it does not exist, it is not created without
-// [CreateInternalTopics], and the answer has [CodeStateTopicAbsent].
+// TransactionCoordinators is like [Inspector.Coordinators] for transactional IDs, whose topic is
+// __transaction_state. If that topic does not exist, the answer reports [CodeStateTopicAbsent],
+// unless [CreateInternalTopics] is set.
 //
-// It takes DESCRIBE on each transactional id, and on the topic. The rule is that of
+// It requires DESCRIBE on each transactional ID and on the topic. The hashing follows Kafka's
 // TransactionStateManager.partitionFor.
 func (in *Inspector) TransactionCoordinators(ctx context.Context, ids ...string) (Answer[[]Coordinator], error) {
 	return in.coordinators(ctx, ask.OfTransactions, ids)
 }
 
-// ShareCoordinators does the same for the partitions of share groups (KIP-932), whose topic is
-// __share_group_state. Each key is GROUP:TOPIC:PARTITION. The topic is a name, which is looked
-// up, or an ID as Kafka writes it. If a name looks like an ID, the name counts. Rows have the
-// ID.
+// ShareCoordinators is like [Inspector.Coordinators] for share partitions (KIP-932), whose topic is
+// __share_group_state. Each key has the form GROUP:TOPIC:PARTITION, where TOPIC is a topic name or
+// a topic ID in Kafka's format. If TOPIC could be either, an existing topic of that name takes
+// precedence. Rows contain the ID.
 //
-// A key of another form is an error with [CodeInvalidName]. A key whose topic does not exist
-// is left out, with [CodeTopicNotFound]. It takes CLUSTER_ACTION on the cluster, because
-// brokers use this request among themselves, and DESCRIBE on the topic __share_group_state and
-// on each named topic. The rule is that of ShareCoordinatorService.partitionFor.
+// A malformed key is an error with [CodeInvalidName]. A key whose topic does not exist is omitted,
+// with [CodeTopicNotFound].
+//
+// It requires CLUSTER_ACTION on the cluster, because this lookup is an inter-broker request, and
+// DESCRIBE on __share_group_state and on each named topic. The hashing follows Kafka's
+// ShareCoordinatorService.partitionFor.
 func (in *Inspector) ShareCoordinators(ctx context.Context, keys ...string) (Answer[[]Coordinator], error) {
 	return in.shareCoordinators(ctx, keys)
 }
@@ -158,16 +160,16 @@ func (in *Inspector) coordinators(ctx context.Context, kind ask.CoordinatorKind,
 		p := *topic.Problem
 		switch {
 		case named == nil && topic.Hidden:
-			p.Message += "; without it the brokers are not asked for a coordinator, because that could create the topic; get that ACL, or allow the topic to be created (CreateInternalTopics, --create-internal-topic)"
+			p.Message += "; FindCoordinator was not sent, because it could create the topic; grant that ACL, or allow the topic to be created (CreateInternalTopics, --create-internal-topic)"
 			answer.missing(p)
 		case named == nil && kind.Topic == ask.OfShares.Topic && !in.cluster.Knows(ctx, (&kmsg.ShareGroupDescribeRequest{}).Key()):
-			p.Code, p.Message = CodeUnsupported, "the brokers have no share groups (KIP-932, since Kafka 4.0), so nobody coordinates them"
+			p.Code, p.Message = CodeUnsupported, "the brokers do not support share groups (KIP-932, since Kafka 4.0), so there is no share coordinator"
 			answer.missing(p)
 		case named == nil && topic.Concealed:
-			p.Message += "; the brokers are not asked for a coordinator, because that could create the topic; get that ACL, or allow the topic to be created (CreateInternalTopics, --create-internal-topic)"
+			p.Message += "; FindCoordinator was not sent, because it could create the topic; grant that ACL, or allow the topic to be created (CreateInternalTopics, --create-internal-topic)"
 			answer.missing(p)
 		case named == nil:
-			p.Message += "; to see who would coordinate, allow it to be created (CreateInternalTopics, --create-internal-topic)"
+			p.Message += "; to find the coordinator now, allow the topic to be created (CreateInternalTopics, --create-internal-topic)"
 			answer.missing(p)
 		case !topic.Absent:
 			answer.missing(p)
@@ -218,12 +220,12 @@ func unavailable(kind ask.CoordinatorKind, row Coordinator) []Problem {
 	case row.Partition != nil && row.Leader == nil:
 		return []Problem{{
 			Code: CodeNoLeader, Target: row.Name,
-			Message: fmt.Sprintf("%s %q cannot work at present: %s-%d has no leader, so nobody coordinates it", kind.The, row.Name, kind.Topic, *row.Partition),
+			Message: fmt.Sprintf("%s %q has no coordinator: %s-%d has no leader", kind.The, row.Name, kind.Topic, *row.Partition),
 		}}
 	case row.UnderMinISR != nil && *row.UnderMinISR:
 		return []Problem{{
 			Code: CodeUnderMinISR, Target: row.Name,
-			Message: fmt.Sprintf("%s %q cannot work at present: its coordinator cannot write to %s-%d, which has %d of the %d in-sync replicas that min.insync.replicas requires; restore the replicas, or lower that setting",
+			Message: fmt.Sprintf("%s %q is unavailable: its coordinator cannot write to %s-%d, which has %d of the %d in-sync replicas that min.insync.replicas requires; restore the replicas, or lower that setting",
 				kind.The, row.Name, kind.Topic, *row.Partition, len(row.ISR), *row.MinISR),
 		}}
 	}
@@ -243,7 +245,7 @@ func mismatch(kind ask.CoordinatorKind, row Coordinator, namers map[int32][]int3
 		p.Message = fmt.Sprintf("the brokers disagree on the coordinator of %q: %s; a broker has stale metadata, or only some have restarted since %s was resized",
 			row.Name, strings.Join(views, ", but "), kind.Topic)
 	case row.Agrees != nil && !*row.Agrees:
-		p.Message = fmt.Sprintf("the brokers name broker %d as coordinator of %q, and %s-%d is led by broker %d: an election is spreading, the topic was resized while the brokers ran, or these servers do not place %ss as Kafka does",
+		p.Message = fmt.Sprintf("FindCoordinator returns broker %d for %q, but the leader of %s-%d is broker %d: a leader change is propagating, the topic was resized while the brokers were running, or these servers place %ss differently from Kafka",
 			*row.Coordinator, row.Name, kind.Topic, *row.Partition, *row.Leader, kind.What)
 	default:
 		return nil
@@ -307,13 +309,13 @@ func anyDisagrees(rows []Coordinator) bool {
 	return false
 }
 
-// Hash returns the number from which Kafka derives a group's partition of
-// __consumer_offsets, as [offsetslog.Hash] explains.
+// Hash returns the hash from which Kafka derives a group's partition of __consumer_offsets. See
+// [offsetslog.Hash].
 func Hash(group string) int32 { return offsetslog.Hash(group) }
 
-// OffsetsPartition returns the partition of __consumer_offsets whose leader coordinates a
-// group. partitions is how many partitions that topic had when the brokers started, 50 by
-// default. It panics if that is not positive. See [offsetslog.Partition].
+// OffsetsPartition returns the partition of __consumer_offsets whose leader coordinates a group.
+// partitions is the topic's partition count when the brokers started, 50 by default. It panics if
+// partitions is not positive. See [offsetslog.Partition].
 func OffsetsPartition(group string, partitions int32) int32 {
 	return offsetslog.Partition(group, partitions)
 }

@@ -123,7 +123,7 @@ func classicGroup(g kmsg.DescribeGroupsResponseGroup, coordinator int32) describ
 			if err != nil {
 				d.warnings = append(d.warnings, Problem{
 					Code: CodeMemberUnreadable, Target: g.Group, Cause: err,
-					Message: fmt.Sprintf("the member %q of the group %q sent, or was given, what does not decode: %v", m.MemberID, g.Group, err),
+					Message: fmt.Sprintf("cannot decode the metadata or assignment of member %q of the group %q: %v", m.MemberID, g.Group, err),
 				})
 			}
 		}
@@ -179,7 +179,7 @@ func consumerGroup(g kmsg.ConsumerGroupDescribeResponseGroup, coordinator int32)
 		if pattern := m.SubscribedTopicRegex; pattern != nil && *pattern != "" {
 			warnings = append(warnings, Problem{
 				Code: CodeSubscribedByPattern, Target: g.Group,
-				Message: fmt.Sprintf("the member %q of the group %q subscribes by the pattern %q, which the broker resolves without telling the topics", m.MemberID, g.Group, *pattern),
+				Message: fmt.Sprintf("member %q of the group %q subscribes with the pattern %q; the broker does not report the matching topics", m.MemberID, g.Group, *pattern),
 			})
 		} else {
 			member.Topics = wire.SortedTopics(m.SubscribedTopics)

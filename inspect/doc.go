@@ -1,52 +1,45 @@
-// Package inspect answers who decides in a Kafka cluster: which broker
-// coordinates a group, which node is the controller, which brokers lead which
-// partitions, and which member leads a group.
-//
-// It only reads. Nothing here creates a topic, moves a leader or touches a
-// group, with one exception that has to be asked for: [CreateInternalTopics].
+// Package inspect reports the leaders in a Kafka cluster: group coordinators, the controller,
+// partition leaders and group leaders. It also describes groups and their consumer lag.
 //
 //	in := inspect.New(client)
 //	answer, err := in.Coordinators(ctx, "orders", "billing")
 //
-// # What an answer promises
+// The package is read-only. It never creates a topic, moves a leader or changes a group, unless you
+// opt in with [CreateInternalTopics].
 //
-// Every method returns an [Answer] and an error. The error is set only when
-// nothing at all could be found out: no broker answered, the context ended
-// before the first answer, or an argument cannot name anything. It is then a
-// [Problem], and the Answer holds that same Problem first in its Errors.
+// # Partial results
 //
-// Otherwise the error is nil and the Answer holds what is known, next to what
-// is missing and why: Errors for what was asked for and is not there, Warnings
-// for what a reader should know before trusting the rest. A field that is not
-// known is nil, and null in JSON, never -1 and never a guess. A slice that is
-// empty is known to be empty; a slice that is nil is not known.
+// Methods return an [Answer] and an error. The error is non-nil only if there is no result at all:
+// no broker responded, the context was done before the first response, or an argument is not a
+// valid name. The error is then a [Problem], and is also the first of the Answer's Errors.
 //
-// Rows come in the order of the arguments, each name once, or sorted by name
-// when there were no arguments.
+// Otherwise the Answer holds whatever could be read. Errors lists the requested data that is
+// missing, and Warnings lists caveats about the data that is present. An unknown field is nil (null
+// in JSON), never -1 or a guess. A nil slice is unknown, and an empty slice is known to be empty.
 //
-// # Time
+// Rows follow the order of the arguments, without duplicates. Without arguments they are sorted by
+// name.
 //
-// No method outlives its context by more than a moment. (A request that the client
-// itself does not give up by then, such as a greeting that a broker does not
-// answer, is left to the client's own timeouts and its result is dropped.) Where
-// one answer needs several requests, each step takes at most a share of the time
-// that is left, so that one broker that hangs costs a part of the answer and not
-// the whole. Give contexts a deadline: without one, each step is bounded on its
-// own, at half a minute with all of its attempts.
+// # Timeouts
+//
+// Methods return promptly when their context is done. A request that the client cannot cancel, such
+// as a handshake with an unresponsive broker, is left to the client's own timeouts, and its result
+// is discarded.
+//
+// If a method needs several requests, each step gets a share of the remaining time, so a broker
+// that hangs costs only part of the result. Set a deadline on the context. Without one, each step
+// times out after 30 seconds, including its retries.
 //
 // # Freshness
 //
-// Leaders are read with requests of their own, past the client's metadata
-// cache, so a leader that changed a moment ago does not look stale. Two brokers
-// may still disagree while an election spreads.
+// Leaders are read with direct requests that bypass the client's metadata cache, so a recent leader
+// change is visible at once. Brokers can still disagree while the result of an election propagates.
 //
-// # What is trusted
+// # Untrusted input
 //
-// Nothing that a broker or another member sent: names, member metadata and log
-// records are bounded, decoded one at a time, and never make a method panic or
-// lose its other rows. The client (its TLS, its credentials, its limits on the
-// size of a response) belongs to the caller.
+// All data from brokers and group members is untrusted. Names, member metadata and log records are
+// bounded and decoded one at a time, so malformed data causes no panic and does not affect other
+// rows. The caller configures the client, including TLS, credentials and response size limits.
 //
-// An Inspector holds no state between calls and may be used by many goroutines
-// at once.
+// An Inspector is safe for concurrent use.
 package inspect

@@ -39,9 +39,9 @@ func TestWhoIsElectedIsReadFromWhatMembersWereGiven(t *testing.T) {
 		"a payload that is binary": {stateStable, [][]byte{binary}, "b", nil, ""},
 		"one was told nothing":     {stateStable, [][]byte{told, nil}, "b", []Code{CodeMemberUnreadable}, "told this member nothing"},
 		"one was given garbage":    {stateStable, [][]byte{{1, 2, 3}, told}, "b", []Code{CodeMemberUnreadable}, "no JSON object"},
-		"two may lead":             {stateStable, [][]byte{told, other}, "-", []Code{CodeElectionUnclear}, "different things"},
+		"two may lead":             {stateStable, [][]byte{told, other}, "-", []Code{CodeElectionUnclear}, "different results"},
 		"all garbage":              {stateStable, [][]byte{{1}}, "-", []Code{CodeMemberUnreadable, CodeElectionUnclear}, "no JSON object"},
-		"in a round":               {"PreparingRebalance", [][]byte{nil}, "-", []Code{CodeRebalancing}, "ask again"},
+		"in a round":               {"PreparingRebalance", [][]byte{nil}, "-", []Code{CodeRebalancing}, "try again"},
 		"empty":                    {stateEmpty, nil, "-", nil, ""},
 	} {
 		described := kmsg.NewDescribeGroupsResponseGroup()

@@ -23,36 +23,33 @@ const (
 	mostReplicas = 1000
 )
 
-// ElectionState reads everything that elections depend on, for [predict.Run]: brokers,
-// including those that are down, the quorum, every partition with its topic's configuration,
-// and the names of all groups. To predict several things, read once.
+// ElectionState reads the input for [predict.Run]: the brokers, including those that are down, the
+// quorum, every partition with its topic configuration, and all group names. Call it once to run
+// several predictions. It returns an error if the partitions cannot be read.
 //
-// It takes DESCRIBE on the cluster for the quorum, on each topic and on each group, and
-// DESCRIBE_CONFIGS on each topic. Without the latter, predictions assume that
-// min.insync.replicas is 1 and that unclean elections are off, with a warning. Brokers
-// silently leave out topics and groups that may not be seen. If the quorum is not known,
-// predictions assume that it keeps its majority.
+// It requires DESCRIBE on the cluster (for the quorum), on each topic and on each group, and
+// DESCRIBE_CONFIGS on each topic. Without DESCRIBE_CONFIGS, predictions assume
+// min.insync.replicas=1 and no unclean elections, with a warning. Brokers silently omit
+// unauthorized topics and groups. If the quorum cannot be read, predictions assume that it keeps
+// its majority.
 //
-// Partitions that are being reassigned get the warning [CodeReassigning], because predictions
-// do not include the end of a reassignment.
+// Reassignments in progress cause the warning [CodeReassigning], because predictions do not model
+// their completion.
 //
-// With ZooKeeper there is no quorum. That is an error with [CodeUnsupported], and predictions
-// leave the controller out. They include the leaders of partitions, which such brokers elect
-// by the same rules, without eligible leaders (PartitionLeaderElectionAlgorithms).
+// In ZooKeeper mode there is no quorum. Errors then has [CodeUnsupported], and predictions omit the
+// controller. They still cover partition leaders, which are elected by the same rules, without
+// eligible leader replicas (PartitionLeaderElectionAlgorithms).
 //
-// Three things are not in the metadata:
+// The metadata lacks three facts, so ElectionState makes assumptions:
 //
-//   - whether a broker that is down stopped cleanly. It counts as crashed.
-//   - whether a voter is up. It counts as down if it has not fetched for 10 s. A fenced broker
-//     is down, but its node may vote, for example while it starts. Such a voter is watched for
-//     up to 2 s, and counts as up if it fetches.
-//   - the controller's own configuration. It is assumed to equal that of the broker that
-//     answers.
+//   - A broker that is down is assumed to have crashed rather than shut down cleanly.
+//   - A voter is considered down if it has not fetched for 10 s. The node of a fenced broker may
+//     still vote, for example during startup. Such a voter is observed for up to 2 s, and is
+//     considered up if it fetches.
+//   - The controller is assumed to have the same configuration as the responding broker.
 //
-// KRaft before Kafka 3.9 ignores unclean.leader.election.enable. Unclean elections are then off
-// in the result, with the warning [CodeUnsupported].
-//
-// The error is set if the partitions cannot be read.
+// KRaft before Kafka 3.9 ignores unclean.leader.election.enable. The result then has unclean
+// elections disabled, with the warning [CodeUnsupported].
 func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster], error) {
 	answer := newAnswer[predict.Cluster]()
 	metadata, err := in.cluster.Metadata(ctx, []string{ask.OffsetsTopicName})
@@ -98,31 +95,31 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 	}
 	answer.missing(table.errors...)
 	answer.warn(table.warnings...)
-	answer.warn(configs.Problems("so predictions take min.insync.replicas for 1 and unclean election for not allowed there")...)
+	answer.warn(configs.Problems("so predictions assume min.insync.replicas=1 and no unclean elections there")...)
 	if quorumErr != nil {
 		p := in.quorumProblem(ctx, quorumErr)
 		if p.Code == CodeUnsupported {
-			p.Message += "; predictions tell of the partitions and coordinators, and leave the controller out"
+			p.Message += "; predictions cover partitions and coordinators, but not the controller"
 		} else {
-			p.Message += "; predictions take the majority of the controllers for granted"
+			p.Message += "; predictions assume that the controller quorum keeps its majority"
 		}
 		answer.missing(p)
 	}
 	if fencedErr != nil {
-		answer.warn(problem.From(fencedErr, problem.Cluster, "find out the brokers that are down by DescribeCluster", "DESCRIBE on the cluster"))
+		answer.warn(problem.From(fencedErr, problem.Cluster, "list the fenced brokers with DescribeCluster", "DESCRIBE on the cluster"))
 	}
 	if featureErr != nil {
-		answer.warn(problem.From(featureErr, problem.Cluster, "find out whether eligible leader replicas (KIP-966) are on; predictions take them to be if a partition has any", "none"))
+		answer.warn(problem.From(featureErr, problem.Cluster, "determine whether eligible leader replicas (KIP-966) are enabled (predictions assume so if any partition has one)", "none"))
 	}
 	for _, p := range groups.Problems {
 		if p.Code == CodeUnreachable || p.Code == CodeTimeout {
-			p.Message += "; predictions take it for up, as the controller does so far"
+			p.Message += "; predictions assume that it is up, as the controller still does"
 		}
 		answer.missing(p)
 	}
 	switch {
 	case movingErr != nil:
-		answer.warn(problem.From(movingErr, problem.Cluster, "find out whether partitions are being reassigned", "DESCRIBE on the cluster"))
+		answer.warn(problem.From(movingErr, problem.Cluster, "list partition reassignments", "DESCRIBE on the cluster"))
 	case len(moving) > 0:
 		var names []string
 		for p := range moving {
@@ -131,7 +128,7 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 		slices.Sort(names)
 		answer.warn(Problem{
 			Code: CodeReassigning, Target: problem.Cluster,
-			Message: fmt.Sprintf("partitions are being reassigned: %s; predictions take their replicas as they are at present", problem.FewOf(names)),
+			Message: fmt.Sprintf("partitions are being reassigned: %s; predictions use their current replicas", problem.FewOf(names)),
 		})
 	}
 
@@ -145,7 +142,7 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 	for _, row := range table.rows {
 		if len(row.Replicas) > mostReplicas || len(row.ISR) > mostReplicas || len(row.ELR) > mostReplicas {
 			target := fmt.Sprintf("%s-%d", row.Topic, row.Partition)
-			answer.missing(Problem{Code: CodeRequestFailed, Target: target, Message: fmt.Sprintf("the broker tells of more than %d replicas of %s, so it is left out of predictions", mostReplicas, target)})
+			answer.missing(Problem{Code: CodeRequestFailed, Target: target, Message: fmt.Sprintf("the broker reports more than %d replicas for %s, so predictions omit it", mostReplicas, target)})
 			continue
 		}
 		c.Partitions = append(c.Partitions, electionRow(row, configs, up))
@@ -187,7 +184,7 @@ func (in *Inspector) ignoredUnclean(ctx context.Context, partitions []predict.Pa
 	}
 	return []Problem{{
 		Code: CodeUnsupported, Target: problem.Cluster,
-		Message: "the controllers ignore unclean.leader.election.enable, as KRaft does before Kafka 3.9: a partition without a replica in sync has no leader until one is back, or until an unclean election is requested",
+		Message: "KRaft before Kafka 3.9 ignores unclean.leader.election.enable: a partition without in-sync replicas stays offline until one returns, or until an unclean election is requested",
 	}}
 }
 

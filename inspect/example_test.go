@@ -107,7 +107,7 @@ func ExampleInspector_Groups() {
 	}
 	fmt.Println(len(answer.Data), "groups;", answer.Err())
 	// Output:
-	// 0 groups; the group "nobody" does not exist on this cluster; check its name, and that a member has joined it or an offset was committed to it
+	// 0 groups; the group "nobody" does not exist on this cluster; check its name, and that a member has joined it or committed an offset
 }
 
 func ExampleInspector_Partitions() {

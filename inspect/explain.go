@@ -13,28 +13,29 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// Explaining says what [Inspector.Explain] looks at. Its zero value is ready to use.
+// Explaining configures [Inspector.Explain]. The zero value is ready to use.
 type Explaining struct {
-	// For is how long to record the answers of the group's coordinator. 0 means five seconds,
-	// enough to see the group's state. Record for a minute or more to see what happens in it.
+	// For is how long to poll the group's coordinator. 0 means 5 seconds, which is enough to see
+	// the current state. Use a minute or more to observe rebalances as they happen.
 	For time.Duration
-	// Stop ends the recording when it is closed. The verdicts then follow from what was
-	// recorded and from the log. If it is closed before the coordinator was asked, Explain
-	// returns. Nil records for [Explaining.For]. If the context ends instead, everything ends:
-	// an error says that the log was not read, and no verdict is certain that all is well.
+	// Stop, when closed, ends polling early. The verdicts are then based on the polls so far and on
+	// the log. If Stop is closed before the first poll, Explain returns immediately. Nil polls for
+	// [Explaining.For].
+	//
+	// Canceling the context instead also aborts reading the log. An error then reports that, and no
+	// verdict declares the group healthy with certainty.
 	Stop <-chan struct{}
-	// Since is how far back the log and the members' own events are read. 0 means an hour.
+	// Since is how far back to read the log and the members' event logs. 0 means one hour.
 	Since time.Duration
-	// Said returns the events that members logged since a time, as [explain.ReadSaid] reads
-	// them. It is called once, after the recording. Observations that it returns with an error
-	// are used. Nil means that there are none.
+	// Said returns the events that members have logged since the given time, as parsed by
+	// [explain.ReadSaid]. It is called once, after polling. Observations that it returns together
+	// with an error are still used. Nil means no member events.
 	Said func(ctx context.Context, since time.Time) ([]explain.Observation, error)
 	// NoLog skips __consumer_offsets.
 	NoLog bool
 	// Limits are the thresholds for verdicts.
 	Limits explain.Limits
-	// Timeline asks for [explain.Diagnosis.Timeline], from which package explain/webpage draws a
-	// page.
+	// Timeline enables [explain.Diagnosis.Timeline], which package explain/webpage renders as HTML.
 	Timeline bool
 }
 
@@ -43,27 +44,27 @@ const (
 	defaultLookback  = time.Hour
 )
 
-// Explain answers why a group keeps rebalancing. It returns verdicts with their evidence, the
-// most likely first, each with what to change. See package explain for how it judges.
+// Explain diagnoses why a group keeps rebalancing. It returns verdicts with evidence and a remedy,
+// the most likely first. Package explain describes the analysis.
 //
-// It reads the group's generations, members and commits from its partition of
-// __consumer_offsets. It also asks the coordinator twice a second for [Explaining.For], which
-// shows how long the coordinator waits for members, and rebalances that never complete and so
-// are in no log. If the log may not be read, a warning says so and only those answers are
-// left. Record for a minute or more then. The log has the coordinator's times. They are
-// compared with this machine's to within about two seconds.
+// It reads the group's generations, members and commits from its partition of __consumer_offsets.
+// It also polls the coordinator twice a second for [Explaining.For]. Polling shows how long the
+// coordinator waits for members, and reveals rebalances that never complete and so never reach the
+// log. If access to the log is denied, Explain warns and relies on polling alone; poll for a minute
+// or more in that case. Log timestamps come from the coordinator's clock, and are compared with the
+// local clock with a tolerance of about two seconds.
 //
-// Explain reads at most the newest 50,000 entries of rebalances and as many commits, within
-// [LogBudget]. The recording ends at 200,000 observations. If that is less than was asked for,
-// or if some looks failed, a warning names the time of which nothing is known.
+// Explain reads at most the latest 50,000 rebalance entries and 50,000 commits, within [LogBudget].
+// Polling stops at 200,000 observations. If a limit is reached or some polls fail, a warning gives
+// the period that is not covered.
 //
-// It creates no topic. If __consumer_offsets is hidden, every broker is asked for the group.
-// FindCoordinator is sent then only with [CreateInternalTopics].
+// It creates no topic. If __consumer_offsets is hidden, Explain looks for the group on every
+// broker, and sends FindCoordinator only with [CreateInternalTopics].
 //
-// A group that does not exist is [CodeGroupNotFound] among the Errors, with a diagnosis that
-// says so. It takes DESCRIBE on the group and its topics; for the log also DESCRIBE and READ
-// on the topic __consumer_offsets. It runs for [Explaining.For] and the time to read the log,
-// and sends about five requests a second.
+// If the group does not exist, Errors has [CodeGroupNotFound] and the diagnosis says so. Explain
+// requires DESCRIBE on the group and its topics, and for the log DESCRIBE and READ on
+// __consumer_offsets. It takes [Explaining.For] plus the time to read the log, and sends about five
+// requests per second.
 func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) (Answer[explain.Diagnosis], error) {
 	answer := newAnswer[explain.Diagnosis]()
 	if _, invalid := uniqueNames("group", []string{group}); invalid != nil {
@@ -108,7 +109,7 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 		if interrupted = errors.Is(ctx.Err(), context.Canceled); interrupted {
 			answer.missing(Problem{
 				Code: CodeRequestFailed, Target: group, Cause: ctx.Err(),
-				Message: "interrupted: what the group did before is not known, as the log was not read, or not all of it; ask again, and let it finish",
+				Message: "interrupted before the log was fully read, so the group's history is incomplete; run it again and let it finish",
 			})
 		} else {
 			answer.warn(problems...)
@@ -118,14 +119,14 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 		since := began.Add(-how.Since)
 		said, err := how.Said(ctx, since)
 		if err != nil {
-			answer.missing(Problem{Code: CodeRequestFailed, Target: group, Message: fmt.Sprintf("cannot read what members said: %v", err), Cause: err})
+			answer.missing(Problem{Code: CodeRequestFailed, Target: group, Message: fmt.Sprintf("cannot read the member events: %v", err), Cause: err})
 		}
 		observed = append(observed, slices.DeleteFunc(said, func(o explain.Observation) bool { return o.At.Before(since) })...)
 	}
 	if recorder.Absent && len(recorder.Seen) == 1 {
 		answer.missing(Problem{
 			Code: CodeGroupNotFound, Target: group,
-			Message: fmt.Sprintf("the group %q does not exist on this cluster; check its name, and that a member has joined it or an offset was committed to it", group),
+			Message: fmt.Sprintf("the group %q does not exist on this cluster; check its name, and that a member has joined it or committed an offset", group),
 		})
 	}
 	if how.Timeline {
@@ -134,7 +135,7 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 		answer.Data = explain.Diagnose(group, observed, how.Limits)
 	}
 	if interrupted {
-		answer.Data.Unknown = append(answer.Data.Unknown, "what the log tells: it was interrupted")
+		answer.Data.Unknown = append(answer.Data.Unknown, "the history in __consumer_offsets: reading was interrupted")
 		for i := range answer.Data.Verdicts {
 			if v := &answer.Data.Verdicts[i]; v.Cause == explain.Fine {
 				v.Sure = explain.Possible
@@ -152,7 +153,7 @@ const explainedEntries = 50_000
 // now is the group as its coordinator describes it, nil if it does not. from is the time from
 // which on every rebalance was read, zero if there is none.
 func (in *Inspector) logged(ctx context.Context, group string, since time.Time, now *watch.Group) (all []explain.Observation, from time.Time, problems []Problem) {
-	const notKnown = " before is not known, or not all of it: "
+	const notKnown = " is missing or incomplete: "
 	causes := map[string]int{} // why something is not known → its place in problems
 	warn := func(p Problem) {
 		p.Target = group
@@ -174,7 +175,7 @@ func (in *Inspector) logged(ctx context.Context, group string, since time.Time, 
 				continue
 			}
 			if i, known := causes[p.Message]; known {
-				problems[i].Message = "what the group did and committed" + notKnown + p.Message
+				problems[i].Message = "the group's rebalance and commit history" + notKnown + p.Message
 				continue
 			}
 			causes[p.Message] = len(problems)
@@ -187,12 +188,12 @@ func (in *Inspector) logged(ctx context.Context, group string, since time.Time, 
 		if cut := !h.Complete && len(h.Entries) >= within.Limit; cut && !told && !reaches {
 			warn(Problem{
 				Code:    CodeLogTruncated,
-				Message: fmt.Sprintf("%s before %s is not known: only the newest %d entries of the log are read", what, h.Entries[0].Timestamp.UTC().Format(time.DateTime+"Z"), within.Limit),
+				Message: fmt.Sprintf("%s before %s is missing: only the latest %d log entries are read", what, h.Entries[0].Timestamp.UTC().Format(time.DateTime+"Z"), within.Limit),
 			})
 		}
 		return h.Entries, h.Complete
 	}
-	entries, whole := read("what the group did", LogRange{Kinds: []LogKind{LogGeneration, LogEpoch, LogMember, LogTarget}})
+	entries, whole := read("the group's rebalance history", LogRange{Kinds: []LogKind{LogGeneration, LogEpoch, LogMember, LogTarget}})
 	switch {
 	case len(entries) == 0: // some servers keep groups elsewhere
 	case whole || entries[0].Timestamp.Before(since):
@@ -207,7 +208,7 @@ func (in *Inspector) logged(ctx context.Context, group string, since time.Time, 
 			from = time.Time{}
 			warn(Problem{
 				Code:    CodeLogTruncated,
-				Message: "what the log tells of the group's epochs is left out: it was not read back to its beginning, and the coordinator does not show the group, so who was a member is not known",
+				Message: "the group's epochs in the log are ignored: its membership is unknown, because the log was not read back to the group's creation and the coordinator does not describe the group",
 			})
 		}
 	}
@@ -219,7 +220,7 @@ func (in *Inspector) logged(ctx context.Context, group string, since time.Time, 
 		}
 	}
 	all = slices.Clone(all[min(first, len(all)):])
-	entries, _ = read("what the group committed", LogRange{Since: since, Kinds: []LogKind{LogCommit}})
+	entries, _ = read("the group's commit history", LogRange{Since: since, Kinds: []LogKind{LogCommit}})
 	for _, entry := range entries {
 		if c := entry.Commit; c != nil && c.Offset != nil {
 			all = append(all, explain.Observation{

@@ -87,7 +87,7 @@ func TestExplainCreatesNoTopic(t *testing.T) {
 		refuseGroups(fake)
 		sent := countFindCoordinator(fake)
 		answer := explained(t, inspect.New(newClient(t, fake)), "workers", 600*time.Millisecond)
-		if !slices.Contains(codes(answer.Errors), inspect.CodeNotAuthorized) || !strings.Contains(answer.Err().Error(), "cannot tell whether the group") {
+		if !slices.Contains(codes(answer.Errors), inspect.CodeNotAuthorized) || !strings.Contains(answer.Err().Error(), "cannot determine whether the group") {
 			t.Errorf("errors %+v", answer.Errors)
 		}
 		if n := sent.Load(); n != 0 {
@@ -209,7 +209,7 @@ func TestExplainSaysWhichLooksFailed(t *testing.T) {
 		if err != nil || len(answer.Errors) > 0 || answer.Data.Members == nil {
 			t.Errorf("the last looks succeeded: %+v", answer)
 		}
-		for _, want := range []string{"to be seen of the group is not known, or not all of it: ", `DESCRIBE on the group "workers"`} {
+		for _, want := range []string{"observations of the group are missing or incomplete: ", `DESCRIBE on the group "workers"`} {
 			if !slices.ContainsFunc(answer.Warnings, func(p inspect.Problem) bool { return strings.Contains(p.Message, want) }) {
 				t.Errorf("no warning says %q: %+v", want, answer.Warnings)
 			}

@@ -17,26 +17,25 @@ import (
 	"github.com/groupkit/groupkit/inspect/problem"
 )
 
-// GroupDetails are what [Inspector.DescribeGroups] finds out beyond the coordinators'
-// descriptions. Each takes requests of its own.
+// GroupDetails selects the optional data that [Inspector.DescribeGroups] reads. Each option costs
+// additional requests.
 type GroupDetails struct {
-	// Log reads __consumer_offsets for what no request returns: the leader and generation of
-	// classic groups, when the generation began, and which partitions members of consumer
-	// groups still have to give up.
+	// Log reads __consumer_offsets for data that no API returns: the leader and generation of
+	// classic groups, the start time of the generation, and the partitions that members of consumer
+	// groups have yet to revoke.
 	Log bool
-	// Lag computes how far groups and members are behind.
+	// Lag computes the consumer lag of groups and members.
 	Lag bool
-	// Age adds to the lag how old the oldest record is that a group has not handled. It reads
-	// one record for each partition in which a group is behind, which takes READ on the topic.
-	// Without that it searches by time, see [PartitionLag]. An
-	// Inspector that is used again remembers them. With DESCRIBE_CONFIGS on the topic, it adds how
-	// soon retention may delete that record.
+	// Age adds the age of the oldest unprocessed record to the lag. It fetches one record from each
+	// partition with lag, which requires READ on the topic. Without READ it searches by timestamp;
+	// see [PartitionLag]. The Inspector caches the results across calls. With DESCRIBE_CONFIGS on
+	// the topic, Age also reports how soon retention may delete the record.
 	Age bool
-	// Topic leaves out the groups that do not read this topic. A group reads it if it has
-	// committed offsets of it, or a member that is assigned it. Empty for all groups.
+	// Topic restricts the result to groups that consume this topic: those with committed offsets
+	// for it, or with a member assigned to it. Empty selects all groups.
 	//
-	// If that cannot be found out of a group, it is left out, and the Errors say so. They have
-	// [CodeTopicNotFound] if there is no such topic.
+	// A group for which this cannot be determined is omitted and reported in Errors. If the topic
+	// does not exist, Errors has [CodeTopicNotFound].
 	Topic string
 }
 
@@ -46,46 +45,47 @@ func (in *Inspector) Groups(ctx context.Context, groups ...string) (Answer[[]Gro
 	return in.DescribeGroups(ctx, GroupDetails{Log: true}, groups...)
 }
 
-// DescribeGroups returns the named groups in their order, or all groups by name if none is
-// named.
+// DescribeGroups returns the named groups in argument order, or all groups sorted by name if none
+// is named.
 //
-// It asks every broker for its groups and their types (ListGroups, KIP-848), and describes
-// each group as what it is. So a consumer, share or streams group does not appear as a dead
-// classic one. A group that does not exist is left out, with [CodeGroupNotFound] among the
-// Errors, and one that may not be seen with [CodeNotAuthorized]. If no group is named, brokers
-// silently leave out those that may not be seen. A group that is listed but cannot be
-// described keeps its row, with nil for what is missing.
+// It lists the groups and their types on every broker (ListGroups, KIP-848), and describes each
+// group with the API for its type, so a consumer, share or streams group never appears as a dead
+// classic group. A named group is omitted and reported in Errors if it does not exist
+// ([CodeGroupNotFound]) or access is denied ([CodeNotAuthorized]). If no group is named, brokers
+// silently omit unauthorized groups. A group that is listed but cannot be described keeps its row,
+// with nil for the missing fields.
 //
-// A named group that no broker lists is tried as every type, because its coordinator may be
-// moving or may not have answered. If __consumer_offsets is hidden, or the brokers do not list
-// groups, every broker is asked for it. No topic is created.
+// A named group that no broker lists is tried as every type, because its coordinator may be moving
+// or may not have responded. If __consumer_offsets is hidden, or the brokers do not list groups,
+// the request goes to every broker. No topic is created.
 //
-// # The log
+// # Data from __consumer_offsets
 //
-// No request returns the leader and the generation of a classic group. They are read from the
-// group's record in __consumer_offsets, backwards from the end of its partition and within
-// [LogBudget]. A newer tombstone hides an older record. The brokers write the record when a
-// rebalance completes, so during one the answer has the generation before, with the warning
-// [CodeRebalancing]. If the topic cannot be read, both are nil, with a warning that says why.
-// For the other types, the log has only Since, the partitions that members of a consumer group
-// have to give up, and the epoch of a group that its coordinator does not describe.
+// No API returns the leader and generation of a classic group. They come from the group's record in
+// __consumer_offsets, which is read backwards from the end of the partition within [LogBudget]. A
+// newer tombstone hides an older record. Brokers write the record when a rebalance completes, so
+// during a rebalance the answer has the previous generation and the warning [CodeRebalancing]. If
+// the topic cannot be read, both fields are nil, and a warning gives the reason.
+//
+// For the other group types, the log provides only Since, the partitions that members of a consumer
+// group must revoke, and the epoch of a group that its coordinator does not describe.
 //
 // # Lag
 //
-// Coordinators are asked for the committed offsets, in batches. Leaders of partitions are
-// asked for the start, the last stable offset and the high watermark, with one request for
-// each leader and kind. See [PartitionLag] for how lag follows from them. What is not known is
-// among the Errors, next to the rest. A committed offset outside the log has a warning,
-// [CodeCommittedBeforeStart] or [CodeCommittedBeyondEnd].
+// Committed offsets are fetched from the coordinators in batches. The log start offset, last stable
+// offset and high watermark come from the partition leaders, with one request per leader for each
+// of the three. [PartitionLag] defines how lag is computed from them. Offsets that cannot be read
+// are reported in Errors, and the rest is still returned. A committed offset outside the log causes
+// the warning [CodeCommittedBeforeStart] or [CodeCommittedBeyondEnd].
 //
-// # ACLs and time
+// # ACLs and timeouts
 //
-// It takes DESCRIBE on each group, and for groups that are not classic also on their topics,
-// because coordinators do not describe them otherwise. The log takes DESCRIBE and READ on the
-// topic __consumer_offsets. Lag takes DESCRIBE on the consumed topics.
+// DescribeGroups requires DESCRIBE on each group. For groups that are not classic, coordinators
+// also require DESCRIBE on the group's topics. Log requires DESCRIBE and READ on
+// __consumer_offsets, and Lag requires DESCRIBE on the consumed topics.
 //
-// Listing may take half of the time left, and the descriptions half of the rest. The log and
-// the lag share the remainder, at the same time.
+// Listing may use half of the remaining time, and describing half of the rest. The log and the lag
+// are then read concurrently.
 func (in *Inspector) DescribeGroups(ctx context.Context, details GroupDetails, groups ...string) (Answer[[]Group], error) {
 	answer := newAnswer[[]Group]()
 	groups, invalid := uniqueNames("group", groups)
@@ -202,7 +202,7 @@ func (d *descriptions) missing(p Problem) { d.errors = append(d.errors, p) }
 func (d *descriptions) notFound(group string) {
 	d.missing(Problem{
 		Code: CodeGroupNotFound, Target: group,
-		Message: fmt.Sprintf("the group %q does not exist on this cluster; check its name, and that a member has joined it or an offset was committed to it", group),
+		Message: fmt.Sprintf("the group %q does not exist on this cluster; check its name, and that a member has joined it or committed an offset", group),
 	})
 }
 
@@ -229,7 +229,7 @@ func (in *Inspector) describe(ctx context.Context, groups []string, brokers []km
 			d.groups[group] = listedRow(group, listed)
 			d.missing(Problem{
 				Code: CodeUnsupported, Target: group,
-				Message: fmt.Sprintf("cannot describe the group %q: it is of the type %q, which this program does not know; look for a newer one", group, listed.GroupType),
+				Message: fmt.Sprintf("cannot describe the group %q: unknown group type %q; upgrade groupkit", group, listed.GroupType),
 			})
 		default:
 			byType[listed.GroupType] = append(byType[listed.GroupType], group)

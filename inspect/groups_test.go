@@ -76,7 +76,7 @@ func TestGroupsWithoutALogSayWhyTheLeaderIsUnknown(t *testing.T) {
 			t.Errorf("group %+v", group)
 		}
 		if len(answer.Warnings) != 1 || answer.Warnings[0].Code != inspect.CodeOffsetsTopicConcealed || answer.Warnings[0].Target != "workers" ||
-			!strings.Contains(answer.Warnings[0].Message, "leader and the generation") {
+			!strings.Contains(answer.Warnings[0].Message, "leader and generation") {
 			t.Errorf("warnings %+v", answer.Warnings)
 		}
 		if answer.Err() != nil {

@@ -14,18 +14,18 @@ import (
 	"github.com/groupkit/groupkit/inspect/problem"
 )
 
-// LogRange limits the history that [Inspector.OffsetsLog] returns. Its zero value asks for the
-// newest 10,000 entries of all kinds.
+// LogRange limits the history that [Inspector.OffsetsLog] returns. The zero value selects the
+// latest 10,000 entries of all kinds.
 type LogRange struct {
-	// Since leaves out older entries. Zero means no limit.
+	// Since excludes entries before this time. Zero means no limit.
 	Since time.Time
-	// From leaves out entries before that offset, such as the End of a history
-	// that was read before.
+	// From excludes entries before this offset. To continue from an earlier history, use its End.
 	From int64
-	// Kinds are the wanted kinds of entries, nil for all. A group commits far more often than
-	// it rebalances, so the limits reach further back without LogCommit.
+	// Kinds selects the kinds of entries, and nil selects all. Groups commit far more often than
+	// they rebalance, so omitting LogCommit extends the history that fits within the limits.
 	Kinds []LogKind
-	// Limit is the most entries to return, the newest ones. If not positive, it is 10,000.
+	// Limit is the maximum number of entries; the latest are kept. If it is not positive, it is
+	// 10,000.
 	Limit int
 }
 
@@ -36,70 +36,69 @@ const (
 )
 
 // errRoom is that all of historyBytes are taken.
-var errRoom = fmt.Errorf("%w: a history has room for 8 MiB of records", ask.ErrBudget)
+var errRoom = fmt.Errorf("%w: a history is limited to 8 MiB of records", ask.ErrBudget)
 
-// OffsetsHistory is what one partition of __consumer_offsets has about a group.
+// OffsetsHistory is a group's history in its partition of __consumer_offsets.
 type OffsetsHistory struct {
 	Group string `json:"group"`
-	// Partition is the partition of __consumer_offsets that has the group.
+	// Partition is the partition of __consumer_offsets that stores the group.
 	Partition int32 `json:"partition"`
-	// Start and End are the offsets at which the partition's log began and ended.
+	// Start and End are the partition's log start and end offsets at the time of reading.
 	Start int64 `json:"start"`
 	End   int64 `json:"end"`
-	// From is an offset. Entries has everything that was asked for between it and End.
+	// From is the offset from which Entries has every matching entry up to End.
 	From int64 `json:"from"`
-	// Complete is whether From is as far back as was asked for, or the start of the log.
-	// Otherwise the Limit, the [LogBudget], the room for records or an error ended the
-	// reading.
+	// Complete reports whether reading reached the start of the requested range or of the log. It
+	// is false if Limit, [LogBudget], the 8 MiB size limit or an error stopped it earlier.
 	//
-	// Kafka compacts the log: its older segments keep only the newest record of each key.
-	// Generations in between may be missing, and nothing in the log shows that.
+	// The topic is compacted, so older segments keep only the latest record for each key.
+	// Intermediate generations may be missing, and the log gives no indication of that.
 	Complete bool `json:"complete"`
-	// Entries are in the order of the log, the oldest first.
+	// Entries are in log order, oldest first.
 	Entries []LogEntry `json:"entries"`
-	// Records is how many records were read, of all groups. Others is how many of them are
-	// about other groups or of kinds not wanted.
+	// Records is the number of records read, for all groups. Others is the number of those that
+	// belong to other groups or to kinds that were not selected.
 	Records int64 `json:"records"`
 	Others  int64 `json:"others"`
-	// Unknown are records that may be about any group, by type. They count in Records, and not
-	// in Others.
+	// Unknown summarizes, by type, the records that cannot be attributed to a group. They count
+	// toward Records but not Others.
 	Unknown []UnknownRecords `json:"unknown"`
 }
 
-// UnknownRecords are records of an unknown type, as a newer Kafka may write them, or with a
-// key that does not decode.
+// UnknownRecords counts records whose key cannot be decoded or whose type is unknown, such as those
+// from a newer Kafka version.
 type UnknownRecords struct {
-	// Type is the number at the beginning of their key, nil if the key is too short for one.
+	// Type is the record type at the start of the key, or nil if the key is too short.
 	Type *int16 `json:"type"`
-	// Known is whether the type is known, so that only the rest of the key does not decode.
+	// Known reports whether the type is known, in which case the rest of the key is malformed.
 	Known bool  `json:"known"`
 	Count int64 `json:"count"`
-	// Newest is the offset of the last of them.
+	// Newest is the offset of the latest such record.
 	Newest int64 `json:"newest"`
 }
 
-// OffsetsLog returns the history of a group as its coordinators wrote it. For a classic group
-// these are its generations, with leaders, members and assignments. For a consumer, share or
-// streams group these are its epochs, members and targets, and what each member has. For all
-// types there are commits, with the outcome of transactions, and deletions. It decodes every
-// type of record of Kafka 4.4, and counts unknown ones.
+// OffsetsLog returns a group's history from __consumer_offsets. For a classic group that is its
+// generations, with leaders, members and assignments. For a consumer, share or streams group it is
+// the epochs, members, and target and current assignments. Every type also has offset commits, with
+// their transaction outcomes, and deletions. All record types of Kafka 4.4 are decoded, and unknown
+// types are counted.
 //
-// It reads the group's partition backwards from the end, within the range, [LogBudget] and 8
-// MiB of the group's records. If one of the last two ends first, the history is shorter, with
-// the warning [CodeLogTruncated]. If a request fails halfway, its problem is among the Errors,
-// and what was read by then is returned.
+// The group's partition is read backwards from its end, within the given range, [LogBudget] and a
+// limit of 8 MiB of the group's records. If the budget or the size limit is reached first, the
+// history is truncated, with the warning [CodeLogTruncated]. If a request fails partway, the
+// entries read so far are returned, and the failure is in Errors.
 //
-// If the whole log has no record of the group, the Errors have [CodeGroupNotFound], or
-// [CodeRecordNotFound] if a broker lists it or not all brokers answer. They also
-// say if the topic does not exist or may not be read. If the brokers do not show the topic,
-// they are asked for groups as well, because any group proves that there is one
-// ([CodeOffsetsTopicConcealed]).
+// If the whole log has no record of the group, Errors has [CodeGroupNotFound], or
+// [CodeRecordNotFound] if a broker lists the group or some brokers do not respond. Errors also
+// reports a topic that does not exist or cannot be read. If the brokers do not show the topic but
+// list groups, the code is [CodeOffsetsTopicConcealed].
 //
-// It takes DESCRIBE and READ on the topic __consumer_offsets, and DESCRIBE on topics that
-// records of consumer and share groups have by ID. Without it, the ID stands for the name.
+// OffsetsLog requires DESCRIBE and READ on __consumer_offsets. Records of consumer and share groups
+// refer to topics by ID, and resolving those requires DESCRIBE on the topics. Without it, the ID
+// replaces the name.
 //
-// It uses memory for its result (at most 8 MiB of records before they are decoded), for one
-// answer to a fetch, and 40 bytes for each transaction that ended in what was read.
+// Memory use is the result (at most 8 MiB of records before decoding), one fetch response, and 40
+// bytes for each transaction that ended in the range read.
 func (in *Inspector) OffsetsLog(ctx context.Context, group string, within LogRange) (Answer[*OffsetsHistory], error) {
 	answer := newAnswer[*OffsetsHistory]()
 	if _, invalid := uniqueNames("group", []string{group}); invalid != nil {
@@ -149,9 +148,9 @@ func (in *Inspector) noRecordProblem(ctx context.Context, group string, partitio
 	listing := in.cluster.Groups(ctx, brokers, []string{group})
 	switch _, listed := listing.Groups[group]; {
 	case listed:
-		p.Message = place + ", although there is such a group: it has not completed a rebalance yet, or these servers keep groups elsewhere, as Redpanda does"
+		p.Message = place + ", although the group exists: it has not completed a rebalance yet, or these servers store groups elsewhere, as Redpanda does"
 	case len(listing.Problems) > 0:
-		p.Message = fmt.Sprintf("%s, and whether it exists is not known: %s", place, listing.Problems[0].Message)
+		p.Message = fmt.Sprintf("%s, and it is unknown whether the group exists: %s", place, listing.Problems[0].Message)
 		p.Cause = listing.Problems[0].Cause
 	default:
 		p.Code, p.Message = CodeGroupNotFound, place+": it does not exist; check its name"
@@ -199,14 +198,14 @@ func (in *Inspector) historyProblem(err error, partition int32, history *Offsets
 	if errors.Is(err, errRoom) {
 		return Problem{
 			Code: CodeLogTruncated, Target: fmt.Sprintf("%s-%d", ask.OffsetsTopicName, partition), Cause: err,
-			Message: fmt.Sprintf("the history begins at offset %d of %s-%d: there is room for 8 MiB of the group's records, and what lies before has none; ask for a shorter time or fewer kinds",
+			Message: fmt.Sprintf("the history is truncated at offset %d of %s-%d: it reached the limit of 8 MiB of the group's records; request a shorter period or fewer kinds",
 				history.From, ask.OffsetsTopicName, partition),
 		}
 	}
 	if errors.Is(err, ask.ErrBudget) {
 		return Problem{
 			Code: CodeLogTruncated, Target: fmt.Sprintf("%s-%d", ask.OffsetsTopicName, partition), Cause: err,
-			Message: fmt.Sprintf("the history begins at offset %d of %s-%d, after %d records were read: what lies before is not within the budget; allow more, or ask for a shorter time or fewer kinds",
+			Message: fmt.Sprintf("the history is truncated at offset %d of %s-%d: the read limit was reached after %d records; raise the limit, or request a shorter period or fewer kinds",
 				history.From, ask.OffsetsTopicName, partition, history.Records),
 		}
 	}
@@ -220,11 +219,11 @@ func unknownRecordsProblem(u UnknownRecords, partition int32) Problem {
 	p := Problem{Code: CodeRecordUnreadable, Target: target}
 	switch {
 	case u.Type == nil:
-		p.Message = fmt.Sprintf("%d records of %s have no type, the last of them at offset %d: they may be about the group, and are not shown", u.Count, target, u.Newest)
+		p.Message = fmt.Sprintf("skipped %d records of %s that have no type, the last at offset %d; they may belong to the group", u.Count, target, u.Newest)
 	case u.Known:
-		p.Message = fmt.Sprintf("%d records of %s, of type %d, have keys that do not decode, the last of them at offset %d: they may be about the group, and are not shown", u.Count, target, *u.Type, u.Newest)
+		p.Message = fmt.Sprintf("skipped %d records of %s with type %d whose keys cannot be decoded, the last at offset %d; they may belong to the group", u.Count, target, *u.Type, u.Newest)
 	default:
-		p.Message = fmt.Sprintf("%d records of %s are of type %d, which this program does not know, the last of them at offset %d: they may be about the group, and are not shown; look for a newer program", u.Count, target, *u.Type, u.Newest)
+		p.Message = fmt.Sprintf("skipped %d records of %s with unknown type %d, the last at offset %d; they may belong to the group; upgrade groupkit", u.Count, target, *u.Type, u.Newest)
 	}
 	return p
 }
@@ -239,31 +238,32 @@ func nameTopics(entries []LogEntry, names map[string]string) {
 	}
 }
 
-// What a history consists of. The fields are explained in package offsetslog.
+// The parts of a history. Their fields are documented in package offsetslog.
 type (
-	// LogKind says what a [LogEntry] is about.
+	// LogKind is the kind of a [LogEntry].
 	LogKind = offsetslog.Kind
-	// LogEntry is one record of __consumer_offsets that is about the group asked for.
+	// LogEntry is one record of __consumer_offsets that belongs to the requested group.
 	LogEntry = offsetslog.Entry
 	// LoggedGeneration is the state of a classic group.
 	LoggedGeneration = offsetslog.Generation
-	// LoggedMember is a member as the log has it.
+	// LoggedMember is a member as recorded in the log.
 	LoggedMember = offsetslog.Member
-	// LoggedCommit is an offset that was committed.
+	// LoggedCommit is a committed offset.
 	LoggedCommit = offsetslog.Commit
-	// Transaction is the producer whose transaction a commit belongs to, and what became of it.
+	// Transaction is the producer and the outcome of a transactional offset commit.
 	Transaction = offsetslog.Transaction
-	// LoggedAssignment is what a member of a consumer, share or streams group has, or should have.
+	// LoggedAssignment is the current or target assignment of a member of a consumer, share or
+	// streams group.
 	LoggedAssignment = offsetslog.Assignment
 	// LoggedTasks are the tasks of a member of a streams group.
 	LoggedTasks = offsetslog.Tasks
 	// LoggedTopics are topics that a group subscribes to.
 	LoggedTopics = offsetslog.Topics
-	// LoggedShareState is of which partitions a share group keeps state.
+	// LoggedShareState lists the partitions for which a share group keeps state.
 	LoggedShareState = offsetslog.ShareState
 )
 
-// The kinds of entries. Each is explained in package offsetslog.
+// Entry kinds, documented in package offsetslog.
 const (
 	LogGeneration     = offsetslog.KindGeneration
 	LogCommit         = offsetslog.KindCommit

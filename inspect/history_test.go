@@ -171,7 +171,7 @@ func TestAHistoryHasRoomForTheNewest(t *testing.T) {
 		if held > 8<<20 || held < 7<<20 || h.From+int64(len(h.Entries)) != h.End || h.Complete || h.Records != 600 {
 			t.Errorf("%d bytes in %d entries from %d of %d, complete %v", held, len(h.Entries), h.From, h.End, h.Complete)
 		}
-		if !slices.Equal(codes(answer.Warnings), []inspect.Code{inspect.CodeLogTruncated}) || !strings.Contains(answer.Warnings[0].Message, "room for 8 MiB") || answer.Err() != nil {
+		if !slices.Equal(codes(answer.Warnings), []inspect.Code{inspect.CodeLogTruncated}) || !strings.Contains(answer.Warnings[0].Message, "limit of 8 MiB") || answer.Err() != nil {
 			t.Errorf("%+v", answer)
 		}
 	})

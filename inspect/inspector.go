@@ -10,8 +10,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/oldest"
 )
 
-// Inspector reads a cluster through a client that belongs to the caller. Create one with
-// [New].
+// Inspector reads a cluster through a client that the caller owns. Create one with [New].
 type Inspector struct {
 	client               *kgo.Client
 	cluster              *ask.Cluster
@@ -27,11 +26,11 @@ type Inspector struct {
 	oldest *oldest.Finder
 }
 
-// Option changes what an [Inspector] may do, or how far it looks.
+// Option configures an [Inspector].
 type Option func(*Inspector)
 
-// New returns an Inspector that reads through client. It sends nothing. The caller closes the
-// client, and may use it for other work meanwhile.
+// New returns an Inspector that uses client. It sends no requests. The caller must close the
+// client, and may use it for other work in the meantime.
 func New(client *kgo.Client, options ...Option) *Inspector {
 	in := &Inspector{client: client, cluster: ask.New(client), log: ask.DefaultLogBudget, inflater: sync.OnceValues(ask.NewInflater)}
 	in.oldest = oldest.New(in.inflater)
@@ -41,13 +40,13 @@ func New(client *kgo.Client, options ...Option) *Inspector {
 	return in
 }
 
-// CreateInternalTopics allows [Inspector.Coordinators] to create __consumer_offsets if it does
-// not exist, and its siblings __transaction_state and __share_group_state. Without this option
-// such a cluster is left as it is, and the answer has [CodeOffsetsTopicAbsent] or
-// [CodeStateTopicAbsent].
+// CreateInternalTopics allows [Inspector.Coordinators] to create __consumer_offsets if it does not
+// exist, and likewise allows the transaction and share lookups to create __transaction_state and
+// __share_group_state. By default the cluster is left unchanged, and the answer reports
+// [CodeOffsetsTopicAbsent] or [CodeStateTopicAbsent].
 //
-// The brokers create these topics when somebody first asks them for a coordinator, as every
-// consumer does when it starts.
+// Brokers create these topics on the first FindCoordinator request, which every consumer sends at
+// startup.
 func CreateInternalTopics() Option {
 	return func(in *Inspector) { in.createInternalTopics = true }
 }
@@ -57,24 +56,24 @@ func InternalTopics() Option {
 	return func(in *Inspector) { in.internalTopics = true }
 }
 
-// SkipMinISR makes [Inspector.Partitions] and [Inspector.Coordinators] leave min.insync.replicas
-// unread. That saves a request for every 1,000 topics and the ACL DESCRIBE_CONFIGS. MinISR and
-// UnderMinISR are then nil, without a warning.
+// SkipMinISR stops [Inspector.Partitions] and [Inspector.Coordinators] from reading
+// min.insync.replicas. That saves one request per 1,000 topics, and removes the need for the
+// DESCRIBE_CONFIGS ACL. MinISR and UnderMinISR are then nil, without a warning.
 func SkipMinISR() Option {
 	return func(in *Inspector) { in.skipMinISR = true }
 }
 
-// SkipGroups makes [Inspector.ElectionState] and [Inspector.Predict] leave groups out, and
-// saves their requests.
+// SkipGroups makes [Inspector.ElectionState] and [Inspector.Predict] omit groups, which saves the
+// requests that list them.
 func SkipGroups() Option {
 	return func(in *Inspector) { in.skipGroups = true }
 }
 
-// Rate spaces the requests that all calls of an [Inspector] send to each broker: at most so
-// many a second. Without this option, or if rate is not positive, they are sent at once. A call
-// then takes longer, so give its context more time. Requests for a group's coordinator, and what
-// the client sends by itself, come on top. [Inspector.Watch] has a rate of its own
-// ([Watched].Rate).
+// Rate limits an [Inspector] to rate requests per second to each broker, across all calls. By
+// default, or if rate is not positive, there is no limit. Rate-limited calls take longer, so allow
+// for that in their deadlines. The limit excludes requests that are routed to a group's
+// coordinator, and the client's own requests. [Inspector.Watch] has a separate limit,
+// [Watched].Rate.
 func Rate(rate float64) Option {
 	return func(in *Inspector) {
 		if rate > 0 {
@@ -83,14 +82,15 @@ func Rate(rate float64) Option {
 	}
 }
 
-// LogBudget bounds how much of one partition of __consumer_offsets [Inspector.Groups] reads to
-// find the leader and the generation of classic groups. It reads backwards from the end: at
-// most so many records, so many bytes (as received, and again as decompressed), and for so
-// long. A value that is not positive keeps its default: 500,000 records, 64 MiB, 3 seconds.
+// LogBudget limits how much of each __consumer_offsets partition [Inspector.Groups] reads to find
+// the leader and generation of classic groups. The partition is read backwards from its end until
+// one of the limits on records, bytes or time is reached. The byte limit applies separately to the
+// received and the decompressed size. A value that is not positive keeps the default: 500,000
+// records, 64 MiB, 3 seconds.
 //
-// If the last rebalance of a group lies further back, its leader and generation are nil, with
-// the warning [CodeRecordNotFound]. If a batch on the way decompresses to more than 16 MiB,
-// the warning is [CodeRecordUnreadable].
+// If a group's last rebalance is not found within the limits, its leader and generation are nil,
+// with the warning [CodeRecordNotFound]. If a batch decompresses to more than 16 MiB, the warning
+// is [CodeRecordUnreadable].
 func LogBudget(records, bytes int64, wait time.Duration) Option {
 	return func(in *Inspector) {
 		if records > 0 {

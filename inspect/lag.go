@@ -16,24 +16,25 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// GroupLag is how far a group is behind, in the partitions that its members subscribe to or
-// are assigned, and in those where it committed offsets.
+// GroupLag is a group's consumer lag. It covers the partitions that its members subscribe to or are
+// assigned, and those with a committed offset.
 //
-// Lag counts offsets, which may be more than there are records: the ends of transactions take
-// one each, and compaction leaves gaps.
+// Lag is measured in offsets, so it can exceed the number of records: transaction markers use one
+// offset each, and compaction leaves gaps.
 type GroupLag struct {
 	// Records is the sum of the known Lag of all partitions.
 	Records int64 `json:"records"`
 	// StableRecords is the sum of their StableLag.
 	StableRecords int64 `json:"stableRecords"`
-	// Uncommitted counts the partitions in which the group has committed nothing. They have no
-	// lag, because auto.offset.reset of each member decides where it begins.
+	// Uncommitted is the number of partitions without a committed offset. They have no lag, because
+	// each member's auto.offset.reset decides where it starts.
 	Uncommitted int `json:"uncommitted"`
-	// Unknown counts the partitions whose lag is not known for another reason.
+	// Unknown is the number of partitions whose lag is unknown for any other reason.
 	Unknown int `json:"unknown"`
-	// Lost is how many records the group missed, summed over the partitions.
+	// Lost is the number of records that were deleted before the group consumed them, over all
+	// partitions.
 	Lost int64 `json:"lost"`
-	// Age is the largest Age of a partition. Nil if that of any is not known.
+	// Age is the largest Age of any partition. Nil if the Age of any partition is unknown.
 	Age *watch.Millis `json:"ageMs"`
 	// LostIn is the smallest LostIn of a partition, nil if none has one.
 	LostIn *watch.Millis `json:"lostInMs"`
@@ -41,60 +42,57 @@ type GroupLag struct {
 	Partitions []PartitionLag `json:"partitions"`
 }
 
-// PartitionLag is how far a group is behind in one partition. Offsets that are not known are
-// nil.
+// PartitionLag is a group's lag in one partition. Unknown offsets are nil.
 type PartitionLag struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
-	// Member is the ID of the member that has the partition. It is nil if nobody has it, and
-	// for share groups.
+	// Member is the ID of the member that owns the partition. Nil if it has no owner, and for share
+	// groups.
 	Member *string `json:"member"`
-	// Committed is the offset of the next record to consume, as last committed. It is nil if
-	// nothing was committed or it is not known. For a share group it is the start of its share
-	// of the partition: everything before is done.
+	// Committed is the committed offset, which is the next offset to consume. Nil if there is none
+	// or it is unknown. For a share group it is the share-partition start offset, before which all
+	// records are done.
 	Committed *int64 `json:"committed"`
-	// Uncommitted is whether the group is known to have committed nothing here.
+	// Uncommitted reports whether the group is known to have no committed offset for the partition.
 	Uncommitted bool `json:"uncommitted"`
-	// Start is the earliest offset that can still be read.
+	// Start is the log start offset.
 	Start *int64 `json:"start"`
-	// Stable is the last stable offset: consumers that read only committed records stop there.
-	// It is less than End while a transaction is open.
+	// Stable is the last stable offset, where read_committed consumers stop. It is less than End
+	// while a transaction is open.
 	Stable *int64 `json:"stable"`
-	// End is the high watermark: consumers that also read records of open transactions, as is
-	// Kafka's default, stop there.
+	// End is the high watermark, where read_uncommitted consumers (Kafka's default) stop.
 	End *int64 `json:"end"`
-	// Lag is End minus Committed, or minus Start if that is greater, because records before
-	// Start are gone. It is never negative. It is nil if nothing was committed or an offset is
-	// not known.
+	// Lag is End minus the greater of Committed and Start. It is never negative. Nil if there is no
+	// committed offset or an offset is unknown.
 	//
-	// For a share group it is the broker's own count, which leaves out records that were
-	// already delivered. Brokers before 4.2 send none, and then it is End minus Committed.
+	// For a share group it is the lag that the broker reports, which excludes records that were
+	// already delivered. Brokers before 4.2 report none, so it is then End minus Committed.
 	Lag *int64 `json:"lag"`
-	// StableLag is the same up to Stable, for members that read only committed records.
+	// StableLag is like Lag but measured to Stable, for read_committed consumers.
 	StableLag *int64 `json:"stableLag"`
-	// Lost is how many records between Committed and Start were deleted before the group
-	// consumed them. It is 0 if there are none or it is not known.
+	// Lost is the number of records between Committed and Start, which were deleted before the
+	// group consumed them. It is 0 if there are none or the number is unknown.
 	Lost int64 `json:"lost"`
-	// Age is how long ago the oldest record was written that the group has not handled, by the
-	// record's timestamp and this machine's clock. It is 0 if the group has handled all. The
-	// ends of transactions and the records of aborted ones do not count, and those of open ones
-	// do. It is nil unless asked for ([GroupDetails]), if nothing was committed although there
-	// are records, and if the record could not be read.
+	// Age is the age of the oldest unprocessed record, from its timestamp and the local clock. It
+	// is 0 if the group is caught up. Transaction markers and aborted records are ignored, and
+	// records of open transactions count. Age is nil unless requested with [GroupDetails], if the
+	// partition has records but no committed offset, or if the record could not be read.
 	//
-	// In a retry topic it is how long ago that record was due, 0 while it waits. This is in its headers,
-	// as groupkit and Spring Kafka write them. Without READ on the topic it is the delay that the
-	// topic's name ends with, as in "orders-retry-10000".
+	// In a retry topic, Age is how long the record is overdue, and 0 until it is due. The due time
+	// comes from the headers that groupkit and Spring Kafka write. Without READ on the topic, it
+	// comes from the delay at the end of the topic name, as in "orders-retry-10000".
 	//
-	// Without READ on the topic it is found by ListOffsets, to within a second if records were
-	// written in the order of their timestamps. Ends of transactions count as records then, and it
-	// is nil if a single offset is left, which may be one.
+	// Without READ on the topic, the timestamp is found with ListOffsets, accurate to one second if
+	// records were written in timestamp order. Transaction markers then count as records, and Age
+	// is nil if only one offset remains, because it may be a marker.
 	Age *watch.Millis `json:"ageMs"`
-	// DueIn is how soon that record is due, if it waits in a retry topic. It is nil for all others.
+	// DueIn is the time until the oldest unprocessed record of a retry topic is due. Nil unless
+	// such a record is waiting.
 	DueIn *watch.Millis `json:"dueInMs"`
-	// LostIn is how soon retention (retention.ms) may delete that record, 0 for at any moment.
-	// Brokers delete whole segments, so it may take longer. It is nil without such a record, for
-	// topics that do not delete records by their age, if retention.bytes may delete them sooner,
-	// and without DESCRIBE_CONFIGS on the topic.
+	// LostIn is the time until retention (retention.ms) may delete the oldest unprocessed record; 0
+	// means at any moment. Brokers delete whole segments, so the deletion may come later. Nil if
+	// there is no such record, if the topic has no time-based deletion, if retention.bytes may
+	// delete the record sooner, or without DESCRIBE_CONFIGS on the topic.
 	LostIn *watch.Millis `json:"lostInMs"`
 }
 
@@ -161,14 +159,14 @@ func lagWarnings(group string, lag *GroupLag) []Problem {
 	if lostIn != nil {
 		warnings = append(warnings, Problem{
 			Code: CodeCommittedBeforeStart, Target: group,
-			Message: fmt.Sprintf("the group %q committed offsets in %d partitions whose records were deleted since: most in %s-%d, where it committed %d and the log begins at %d; its members go on from where auto.offset.reset sends them",
+			Message: fmt.Sprintf("the group %q has committed offsets before the log start offset in %d partitions, so records were deleted unconsumed: most in %s-%d (committed %d, log start %d); its members resume according to auto.offset.reset",
 				group, lost, lostIn.Topic, lostIn.Partition, *lostIn.Committed, *lostIn.Start),
 		})
 	}
 	if beyondIn != nil {
 		warnings = append(warnings, Problem{
 			Code: CodeCommittedBeyondEnd, Target: group,
-			Message: fmt.Sprintf("the group %q committed offsets beyond the end of the log in %d partitions, such as %d in %s-%d, which ends at %d: the topic was made anew, or records were lost in an unclean election",
+			Message: fmt.Sprintf("the group %q has committed offsets past the log end offset in %d partitions, such as %d in %s-%d, which ends at %d: the topic was recreated, or records were lost in an unclean election",
 				group, beyond, *beyondIn.Committed, beyondIn.Topic, beyondIn.Partition, *beyondIn.End),
 		})
 	}
@@ -197,7 +195,7 @@ func (in *Inspector) addLags(ctx context.Context, groups map[string]*Group, ages
 	found := in.cluster.Leaders(once, names, ids)
 	cancel()
 	if found.Err != nil {
-		l.errors = append(l.errors, problem.From(found.Err, problem.Cluster, "read which brokers lead the groups' topics", "DESCRIBE on the topics"))
+		l.errors = append(l.errors, problem.From(found.Err, problem.Cluster, "read the partition leaders of the groups' topics", "DESCRIBE on the topics"))
 	}
 	l.nameTopics(found)
 
@@ -259,7 +257,7 @@ func (l *lagOf) readCommits(ctx context.Context) {
 			if errors.Is(err, kerr.TopicAuthorizationFailed) {
 				acl = fmt.Sprintf("DESCRIBE on the topics of the group %q", name)
 			}
-			l.errors = append(l.errors, problem.From(err, name, fmt.Sprintf("read what the group %q committed", name), acl))
+			l.errors = append(l.errors, problem.From(err, name, fmt.Sprintf("read the committed offsets of the group %q", name), acl))
 		}
 	}
 }
@@ -389,7 +387,7 @@ func (l *lagOf) addLag(group *Group, topics map[string]*ask.LeadersOfTopic, ends
 		}
 	})
 	if len(untold) > 0 && !failed {
-		l.errors = append(l.errors, problem.From(why, group.Group, fmt.Sprintf("read what the group %q committed in %d partitions, %s", group.Group, len(untold), problem.FewOf(untold)),
+		l.errors = append(l.errors, problem.From(why, group.Group, fmt.Sprintf("read the committed offsets of the group %q in %d partitions, %s", group.Group, len(untold), problem.FewOf(untold)),
 			fmt.Sprintf("DESCRIBE on the topics of the group %q", group.Group)))
 	}
 	if group.Members == nil && (failed || len(lag.Partitions) == 0) {

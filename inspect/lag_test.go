@@ -254,7 +254,7 @@ func TestLagTellsOfOffsetsThatTheCoordinatorDoesNot(t *testing.T) {
 		if lag := answer.Data[0].Lag; lag.Unknown != 1 || lag.Uncommitted != 0 || lag.Partitions[0].Lag == nil || lag.Partitions[1].Uncommitted {
 			t.Errorf("%+v", lag)
 		}
-		if len(answer.Errors) != 1 || answer.Errors[0].Code != "UNSTABLE_OFFSET_COMMIT" || !strings.Contains(answer.Errors[0].Message, `committed in 1 partitions, "orders-1"`) {
+		if len(answer.Errors) != 1 || answer.Errors[0].Code != "UNSTABLE_OFFSET_COMMIT" || !strings.Contains(answer.Errors[0].Message, `committed offsets of the group "workers" in 1 partitions, "orders-1"`) {
 			t.Errorf("%+v", answer.Errors)
 		}
 	})

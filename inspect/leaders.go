@@ -129,7 +129,7 @@ func (in *Inspector) applyFound(group *Group, result readRecords, partition int3
 	case found.err != nil:
 		return []Problem{leaderUnknown(Problem{
 			Code: CodeRecordUnreadable, Cause: found.err,
-			Message: fmt.Sprintf("its record in %s-%d does not decode: %v", ask.OffsetsTopicName, partition, found.err),
+			Message: fmt.Sprintf("its record in %s-%d cannot be decoded: %v", ask.OffsetsTopicName, partition, found.err),
 		}, group.Group)}
 	}
 	return applyRecord(group, found.record)
@@ -183,24 +183,24 @@ func applyRecord(group *Group, record offsetslog.Head) []Problem {
 	case record.Leader == nil && stable:
 		return []Problem{{
 			Code: CodeRecordStale, Target: group.Group,
-			Message: fmt.Sprintf("the leader of the group %q is not known: its newest record names none, although it has members; ask again", group.Group),
+			Message: fmt.Sprintf("the leader of the group %q is unknown: its latest record names no leader, although the group has members; try again", group.Group),
 		}}
 	case record.Leader == nil:
 		return []Problem{{
 			Code: CodeRebalancing, Target: group.Group,
-			Message: fmt.Sprintf("the group %q is rebalancing: it has no leader that is recorded yet; ask again when the rebalance has completed", group.Group),
+			Message: fmt.Sprintf("the group %q is rebalancing and has no recorded leader yet; try again after the rebalance", group.Group),
 		}}
 	case !isMember(group, *record.Leader):
 		return []Problem{{
 			Code: CodeRecordStale, Target: group.Group,
-			Message: fmt.Sprintf("the leader of the group %q is not known: the one that its newest record names is no longer a member; ask again when the next rebalance has completed", group.Group),
+			Message: fmt.Sprintf("the leader of the group %q is unknown: the leader in its latest record is no longer a member; try again after the next rebalance", group.Group),
 		}}
 	}
 	group.Leader = record.Leader
 	if !stable {
 		return []Problem{{
 			Code: CodeRebalancing, Target: group.Group,
-			Message: fmt.Sprintf("the group %q is rebalancing: its leader and generation are those of the last rebalance that completed", group.Group),
+			Message: fmt.Sprintf("the group %q is rebalancing: the leader and generation are from the last completed rebalance", group.Group),
 		}}
 	}
 	return nil
@@ -219,14 +219,14 @@ func isMember(group *Group, id string) bool {
 // rest.
 func sinceUnknown(why Problem, group string) Problem {
 	why.Target = group
-	why.Message = fmt.Sprintf("since when the group %q is as it is, and what its members have been told to give up, is not known: %s", group, why.Message)
+	why.Message = fmt.Sprintf("the epoch start time and the pending revocations of the group %q are unknown: %s", group, why.Message)
 	return why
 }
 
 // leaderUnknown is the warning for a classic group.
 func leaderUnknown(why Problem, group string) Problem {
 	why.Target = group
-	why.Message = fmt.Sprintf("the leader and the generation of the group %q are not known: %s", group, why.Message)
+	why.Message = fmt.Sprintf("the leader and generation of the group %q are unknown: %s", group, why.Message)
 	return why
 }
 
@@ -236,7 +236,7 @@ func (in *Inspector) logProblem(err error, partition int32) Problem {
 	case errors.Is(err, ask.ErrLogStart):
 		return Problem{
 			Code: CodeRecordNotFound, Cause: err,
-			Message: fmt.Sprintf("%s holds no record of a rebalance of it", name),
+			Message: fmt.Sprintf("%s has no rebalance record for it", name),
 		}
 	case errors.Is(err, ask.ErrBudget):
 		return Problem{
@@ -246,7 +246,7 @@ func (in *Inspector) logProblem(err error, partition int32) Problem {
 	case errors.Is(err, kgo.ErrMaxDecompress):
 		return Problem{
 			Code: CodeRecordUnreadable, Cause: err,
-			Message: fmt.Sprintf("a batch in %s decompresses to more than %d MiB, and is not read", name, ask.InflatedBytes>>20),
+			Message: fmt.Sprintf("a batch in %s exceeds the limit of %d MiB after decompression", name, ask.InflatedBytes>>20),
 		}
 	case errors.Is(err, kerr.LeaderNotAvailable):
 		return Problem{Code: CodeNoLeader, Cause: err, Message: name + " has no leader"}

@@ -17,12 +17,12 @@ import (
 // fences it, and indefinitely if there is no controller.
 //
 // [Inspector.Partitions] then sends a request to each leader, [Inspector.Brokers] to each broker
-// that is listed as up, and [Inspector.Coordinators] and its siblings to each coordinator. A
-// broker that does not respond is among the Errors, with [CodeNotResponding]. Partitions and
-// Brokers also report a missing controller, with [CodeNoController]. That check needs DESCRIBE on
-// the cluster, and is skipped without it.
+// that is listed as up, and the coordinator lookups, such as [Inspector.Coordinators], to each
+// coordinator. A broker that does not respond is reported in Errors with [CodeNotResponding].
+// Partitions and Brokers also report a missing controller, with [CodeNoController]. That check
+// requires DESCRIBE on the cluster, and is skipped without it.
 //
-// In an unhealthy cluster the checks can use most of the time that the context has left.
+// In an unhealthy cluster the checks can use most of the time until the context's deadline.
 func CheckLiveness() Option {
 	return func(in *Inspector) { in.checkLiveness = true }
 }

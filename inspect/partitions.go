@@ -14,35 +14,33 @@ import (
 	"github.com/groupkit/groupkit/inspect/problem"
 )
 
-// Partition is who leads one partition of a topic, and who could.
+// Partition describes the leader and the replicas of one partition.
 type Partition struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
-	// Leader is the broker that leads, nil if none does.
+	// Leader is the partition leader, or nil if there is none.
 	Leader *int32 `json:"leader"`
-	// LeaderEpoch counts the partition's elections, nil if not known.
+	// LeaderEpoch is the leader epoch, or nil if unknown.
 	LeaderEpoch *int32 `json:"leaderEpoch"`
 	// Preferred is the first replica, which a preferred election makes the leader. Nil if no
 	// replica is known.
 	Preferred *int32 `json:"preferred"`
-	// Replicas are the brokers that have the partition, in the order in which an election
-	// tries them.
+	// Replicas are the brokers that host the partition, in order of election preference.
 	Replicas []int32 `json:"replicas"`
-	// Racks are the racks of Replicas, in their order. An element is nil if the broker has no
-	// rack, or is down, so that its rack is not known.
+	// Racks are the racks of Replicas, in the same order. An element is nil if the broker has no
+	// rack, or is down so that its rack is unknown.
 	Racks []*string `json:"racks"`
 	// ISR are the in-sync replicas, in the broker's order.
 	ISR []int32 `json:"isr"`
 	// ELR are the eligible leader replicas (KIP-966). They left the ISR while it was below
-	// min.insync.replicas, and have every acknowledged record, so they may be elected when the
-	// ISR is empty. Nil if the brokers do not send them; empty if the feature is off in the
-	// cluster.
+	// min.insync.replicas and have every acknowledged record, so they can be elected when the ISR
+	// is empty. Nil if the brokers do not report them, and empty if the feature is disabled.
 	ELR []int32 `json:"elr"`
-	// LastKnownELR are the last eligible replicas, kept when ISR and ELR are both empty. If
-	// there is only one, it is elected when it is back. Nil and empty as for ELR.
+	// LastKnownELR are the last eligible replicas, kept when the ISR and the ELR are both empty. If
+	// there is only one, it is elected when it returns. Nil or empty as for ELR.
 	LastKnownELR []int32 `json:"lastKnownElr"`
-	// Offline is whether the partition has no leader, so that nobody can
-	// produce to it or consume from it.
+	// Offline reports whether the partition has no leader, and so cannot be produced to or consumed
+	// from.
 	Offline bool `json:"offline"`
 	// OfflineReplicas are the replicas whose broker is down, or whose disk
 	// failed.
@@ -50,46 +48,46 @@ type Partition struct {
 	// AddingReplicas are the replicas that a reassignment is adding. Nil if there are none, or
 	// if the reassignments were not read.
 	AddingReplicas []int32 `json:"addingReplicas"`
-	// UnderReplicated is whether fewer replicas are in sync than there are, not counting
+	// UnderReplicated reports whether the ISR is smaller than the replica set, not counting
 	// AddingReplicas (KIP-352).
 	UnderReplicated bool `json:"underReplicated"`
-	// MinISR is the topic's min.insync.replicas, as the broker that answered has it in force.
-	// Nil if it could not be read.
+	// MinISR is the topic's effective min.insync.replicas on the responding broker. Nil if it could
+	// not be read.
 	MinISR *int32 `json:"minIsr"`
-	// UnderMinISR is whether too few replicas are in sync, so that the leader refuses records
-	// produced with acks=all. A MinISR greater than the number of replicas counts as that
-	// number if the leader runs Kafka 3.7 or later. Nil if MinISR is.
+	// UnderMinISR reports whether the ISR is so small that the leader rejects writes with acks=all.
+	// If the leader runs Kafka 3.7 or later, MinISR is capped at the number of replicas. Nil if
+	// MinISR is nil.
 	UnderMinISR *bool `json:"underMinIsr"`
 }
 
-// NotPreferred reports whether the leader is not the preferred one, or there is none.
+// NotPreferred reports whether the partition is offline or led by a replica other than the
+// preferred one.
 func (p Partition) NotPreferred() bool {
 	return p.Preferred != nil && (p.Leader == nil || *p.Leader != *p.Preferred)
 }
 
-// Partitions returns the partitions of the named topics. If none is named, it returns those of
-// all topics that are not internal; to see an internal topic, such as __consumer_offsets, name
-// it. Rows are in the order of the arguments, or by name, and within a topic by number.
+// Partitions returns the partitions of the named topics, or of all non-internal topics if none is
+// named. To see an internal topic such as __consumer_offsets, name it. Topics are in argument
+// order, or sorted by name, and partitions are sorted by number.
 //
-// A topic that does not exist is left out, with [CodeTopicNotFound] among the Errors. Asking
-// never creates a topic, except on brokers before 0.11, which cannot be told not to.
+// A topic that does not exist is omitted, with [CodeTopicNotFound] in Errors. Partitions never
+// creates a topic, except on brokers before 0.11, where a request cannot disable auto-creation.
 //
-// It takes DESCRIBE on each topic, and DESCRIBE_CONFIGS for MinISR. A named topic that may not
-// be seen is left out with [CodeNotAuthorized]. If none is named, brokers silently leave out
-// topics that may not be seen. If only configurations may not be read, MinISR and UnderMinISR
-// are nil, with one warning for all such topics. Reassignments are read only if a replica is out
-// of sync, and need DESCRIBE on the cluster. Without it, a partition that is being moved counts as
-// under-replicated.
+// It requires DESCRIBE on each topic. An unauthorized topic is omitted: with [CodeNotAuthorized] if
+// it was named, and otherwise silently. MinISR and UnderMinISR require DESCRIBE_CONFIGS. Without it
+// they are nil, with one warning for all affected topics. Reassignments are read only if a replica
+// is out of sync, and require DESCRIBE on the cluster. Without it, a partition that is being
+// reassigned counts as under-replicated.
 //
-// DescribeTopicPartitions (KIP-966) returns 2,000 partitions at a time, so 100,000 of them are
-// never in memory twice. Brokers that do not know it (before Kafka 3.8, with ZooKeeper, or not
-// Kafka) are asked by Metadata for all at once. ELR and LastKnownELR are then nil, with the
-// warning [CodeUnsupported]. If a page fails, the rows before it stay, and an error names the
-// missing topics.
+// Partitions are read with DescribeTopicPartitions (KIP-966) in pages of 2,000, which avoids
+// holding a second copy of a large cluster in memory. If a page fails, the earlier rows are
+// returned, and an error names the missing topics. Brokers without that API (before Kafka 3.8, in
+// ZooKeeper mode, or other servers) get a single Metadata request instead. ELR and LastKnownELR are
+// then nil, with the warning [CodeUnsupported].
 //
-// Leaders are as the controller last told the broker that answers. While there is no
-// controller (see [Inspector.Controller]) they stay as they were, even if the leader died;
-// [CheckLiveness] detects that. The order of election is that of Kafka's PartitionChangeBuilder.
+// Leaders come from the responding broker's metadata cache. While there is no controller (see
+// [Inspector.Controller]), a dead broker is still shown as the leader; [CheckLiveness] detects
+// that. The election order follows Kafka's PartitionChangeBuilder.
 func (in *Inspector) Partitions(ctx context.Context, topics ...string) (Answer[[]Partition], error) {
 	answer := newAnswer[[]Partition]()
 	topics, invalid := uniqueNames("topic", topics)
@@ -147,7 +145,7 @@ func (in *Inspector) partitions(ctx context.Context, racks map[int32]*string, to
 	if in.cluster.LacksRequest(ctx, (&kmsg.DescribeTopicPartitionsRequest{}).Key(), err) {
 		table.warnings = append(table.warnings, Problem{
 			Code: CodeUnsupported, Target: problem.Cluster, Cause: err,
-			Message: "the brokers do not tell eligible leader replicas: they, or some of them, do not know DescribeTopicPartitions, as brokers before Kafka 3.8 and those with ZooKeeper do not",
+			Message: "eligible leader replicas are not available: at least one broker does not support DescribeTopicPartitions, which requires Kafka 3.8 or later with KRaft",
 		})
 		err = in.metadataOfPartitions(ctx, table, topics)
 	}
@@ -229,7 +227,7 @@ func (t *partitionTable) finish(topics []string, err error) {
 		default:
 			t.errors = append(t.errors, Problem{
 				Code: CodeRequestFailed, Target: topic,
-				Message: fmt.Sprintf("the broker's answer leaves out the topic %q", topic),
+				Message: fmt.Sprintf("the broker's response omits the topic %q", topic),
 			})
 		}
 	}

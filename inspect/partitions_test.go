@@ -149,7 +149,7 @@ func TestPartitionsOfABrokerWhosePagesDoNotEnd(t *testing.T) {
 			resp.NextCursor = &kmsg.DescribeTopicPartitionsResponseNextCursor{Topic: fmt.Sprintf("topic-%09d", pages)}
 		})
 		answer, err := inspect.New(newClient(t, fake)).Partitions(testContext(t))
-		if err != nil || len(answer.Errors) != 1 || !strings.Contains(answer.Errors[0].Message, "do not end: 10000 were read") || pages != 10_000 {
+		if err != nil || len(answer.Errors) != 1 || !strings.Contains(answer.Errors[0].Message, "does not end: read 10000 pages") || pages != 10_000 {
 			t.Errorf("%v, %+v after %d pages", err, answer.Errors, pages)
 		}
 	})
@@ -298,7 +298,7 @@ func TestPartitionsOfPagesThatDoNotAdvance(t *testing.T) {
 				if err != nil || len(answer.Data) != 1 || answer.Data[0].Partition != 8 {
 					t.Fatalf("%v: what was read is lost: %+v", err, answer)
 				}
-				if len(answer.Errors) != 1 || answer.Errors[0].Target != "payments" || !strings.Contains(answer.Errors[0].Message, "do not advance") {
+				if len(answer.Errors) != 1 || answer.Errors[0].Target != "payments" || !strings.Contains(answer.Errors[0].Message, "does not advance") {
 					t.Errorf("errors %+v", answer.Errors)
 				}
 			})

@@ -8,17 +8,17 @@ import (
 	"github.com/groupkit/groupkit/inspect/problem"
 )
 
-// Predict returns what the steps would do to the cluster: who would lead each partition and by
-// which rule, what would be offline, which groups would get another coordinator, and whether
-// the controllers would keep their majority. It changes nothing.
+// Predict simulates the steps without changing the cluster. It reports each partition's new leader
+// and the rule that elects it, the partitions that would go offline, the groups whose coordinator
+// would move, and whether the controller quorum would keep its majority.
 //
 //	in.Predict(ctx, predict.Crash(2, 3))
 //	in.Predict(ctx, predict.Stop(2), predict.Return(2), predict.ElectPreferred())
 //
-// It combines [Inspector.ElectionState] and [predict.Run], with their promises and limits. If
-// a step names a broker or a rack that the cluster does not have, there is no prediction, and
-// [CodeNodeNotFound] is among the Errors. A step that stops a node that is down, or returns
-// one that is up, gets the warning [CodeNoEffect].
+// It calls [Inspector.ElectionState] and then [predict.Run]; see those for guarantees and limits.
+// If a step names an unknown broker or rack, there is no prediction, and Errors has
+// [CodeNodeNotFound]. Stopping a node that is already down, or restarting one that is already up,
+// causes the warning [CodeNoEffect].
 func (in *Inspector) Predict(ctx context.Context, steps ...predict.Step) (Answer[predict.Outcome], error) {
 	return predicted(ctx, in, func(c predict.Cluster) (predict.Outcome, []predict.Idle, error) {
 		outcome, err := predict.Run(c, steps...)
@@ -26,8 +26,8 @@ func (in *Inspector) Predict(ctx context.Context, steps ...predict.Step) (Answer
 	})
 }
 
-// PredictRolling is [Inspector.Predict] for a rolling restart, by [predict.Roll]. Each step
-// takes nodes down, and they are back before the next.
+// PredictRolling is like [Inspector.Predict] for a rolling restart; see [predict.Roll]. The nodes
+// that a step takes down return before the next step.
 //
 //	in.PredictRolling(ctx, predict.StopRacks("a"), predict.StopRacks("b"))
 func (in *Inspector) PredictRolling(ctx context.Context, steps ...predict.Step) (Answer[predict.Rolling], error) {
@@ -59,9 +59,9 @@ func predicted[T any](ctx context.Context, in *Inspector, run func(predict.Clust
 
 func idleProblem(idle predict.Idle) Problem {
 	p := Problem{Code: CodeNoEffect, Target: fmt.Sprintf("node %d", idle.Node)}
-	p.Message = fmt.Sprintf("node %d is up: its return changes nothing", idle.Node)
+	p.Message = fmt.Sprintf("node %d is already up, so its return has no effect", idle.Node)
 	if idle.Down {
-		p.Message = fmt.Sprintf("node %d is down already: its end changes nothing", idle.Node)
+		p.Message = fmt.Sprintf("node %d is already down, so stopping it has no effect", idle.Node)
 	}
 	return p
 }

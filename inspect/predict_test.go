@@ -265,7 +265,7 @@ func TestPredictRunsTheStepsOnWhatIsRead(t *testing.T) {
 
 		answer, err = inspect.New(newClient(t, fake)).Predict(testContext(t), predict.Crash(7), predict.Return(1))
 		if err != nil || answer.Err() != nil || len(answer.Warnings) != 2 || answer.Warnings[0].Code != inspect.CodeNoEffect ||
-			answer.Warnings[0].Message != "node 7 is down already: its end changes nothing" || answer.Warnings[1].Message != "node 1 is up: its return changes nothing" {
+			answer.Warnings[0].Message != "node 7 is already down, so stopping it has no effect" || answer.Warnings[1].Message != "node 1 is already up, so its return has no effect" {
 			t.Errorf("steps without effect: %v, %+v", err, answer)
 		}
 	})
@@ -278,7 +278,7 @@ func TestPredictRolling(t *testing.T) {
 		if err != nil || answer.Err() != nil || len(answer.Data.Rounds) != 3 || len(answer.Data.Rounds[0].Partitions) != 4 || len(answer.Data.Rounds[1].Nodes) != 0 {
 			t.Fatalf("%v, %+v", err, answer)
 		}
-		if len(answer.Warnings) != 1 || answer.Warnings[0].Message != "node 7 is down already: its end changes nothing" {
+		if len(answer.Warnings) != 1 || answer.Warnings[0].Message != "node 7 is already down, so stopping it has no effect" {
 			t.Errorf("%+v", answer.Warnings)
 		}
 		answer, err = inspect.New(newClient(t, fake)).PredictRolling(testContext(t), predict.Stop(0), predict.Stop(4))
@@ -384,10 +384,10 @@ func TestPredictTellsWhatItTakesForGranted(t *testing.T) {
 		if err != nil || len(answer.Data.Partitions) != 4 || answer.Data.Controller.Quorum.Kept != nil {
 			t.Fatal(err, answer)
 		}
-		if got := codes(answer.Errors); !slices.Equal(got, []inspect.Code{inspect.CodeNotAuthorized}) || !strings.Contains(answer.Errors[0].Message, "majority of the controllers for granted") {
+		if got := codes(answer.Errors); !slices.Equal(got, []inspect.Code{inspect.CodeNotAuthorized}) || !strings.Contains(answer.Errors[0].Message, "assume that the controller quorum keeps its majority") {
 			t.Errorf("errors %+v", answer.Errors)
 		}
-		if got := codes(answer.Warnings); !slices.Equal(got, []inspect.Code{inspect.CodeNotAuthorized}) || !strings.Contains(answer.Warnings[0].Message, "unclean election for not allowed") {
+		if got := codes(answer.Warnings); !slices.Equal(got, []inspect.Code{inspect.CodeNotAuthorized}) || !strings.Contains(answer.Warnings[0].Message, "and no unclean elections") {
 			t.Errorf("warnings %+v", answer.Warnings)
 		}
 	})

@@ -2,14 +2,14 @@ package inspect
 
 import "github.com/groupkit/groupkit/inspect/problem"
 
-// Problem is one thing that could not be found out, or that makes an answer
-// doubtful. It is an error, so errors.AsType[inspect.Problem] finds it.
+// Problem is an error or warning in an [Answer]. It implements error, so
+// errors.AsType[inspect.Problem] matches it.
 type Problem = problem.Problem
 
-// Code says what kind of [Problem] it is, for programs.
+// Code is the machine-readable kind of a [Problem].
 type Code = problem.Code
 
-// The codes. Each is explained in package problem.
+// Problem codes, documented in package problem.
 const (
 	CodeUnreachable           = problem.Unreachable
 	CodeTimeout               = problem.Timeout

@@ -46,7 +46,7 @@ func (in *Inspector) keepReaders(ctx context.Context, topic string, groups map[s
 		if consumes && slices.ContainsFunc(group.Members, func(m Member) bool { return m.Assigned == nil }) {
 			l.errors = append(l.errors, Problem{
 				Code: CodeRebalancing, Target: name,
-				Message: fmt.Sprintf("it is not known whether the group %q reads the topic %q: its coordinator does not say now what members are assigned; ask again when the rebalance has completed", name, topic),
+				Message: fmt.Sprintf("cannot determine whether the group %q consumes the topic %q: its coordinator reports no assignments during a rebalance; try again after the rebalance", name, topic),
 			})
 		}
 	}

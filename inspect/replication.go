@@ -40,7 +40,7 @@ func (in *Inspector) addMinISR(ctx context.Context, rows []Partition) []Problem 
 		}
 		row.UnderMinISR = new(len(row.ISR) < required)
 	}
-	return configs.Problems("so whether too few replicas are in sync is not known")
+	return configs.Problems("so under-min-ISR partitions cannot be detected")
 }
 
 // addReassignments corrects the rows that seem under-replicated only because replicas are being

@@ -14,8 +14,8 @@ import (
 	"github.com/groupkit/groupkit/inspect/problem"
 )
 
-// ShareKey returns the name by which Kafka places the coordinator of one partition of a share
-// group: "group:topicId:partition". The ID is in base64, as Kafka writes UUIDs
+// ShareKey returns the key that Kafka hashes to find the coordinator of a share partition:
+// "group:topicId:partition". The topic ID is in Kafka's base64 UUID format
 // (SharePartitionKey.asCoordinatorKey).
 func ShareKey(group string, topicID [16]byte, partition int32) string {
 	return fmt.Sprintf("%s:%s:%d", group, base64.RawURLEncoding.EncodeToString(topicID[:]), partition)
@@ -39,7 +39,7 @@ func parseShareKey(text string) (shareKey, *Problem) {
 	key := shareKey{given: text}
 	bad := &Problem{
 		Code: CodeInvalidName, Target: text,
-		Message: fmt.Sprintf("%q is no key of a share group's partition; give GROUP:TOPIC:PARTITION, with the topic's name or id, and a group that is not blank and has no colon", text),
+		Message: fmt.Sprintf("invalid share key %q: use GROUP:TOPIC:PARTITION, with a topic name or ID, and a group that is not blank and contains no colon", text),
 	}
 	parts := strings.Split(text, ":")
 	if len(parts) != 3 || strings.Trim(parts[0], blanks) == "" || parts[1] == "" {

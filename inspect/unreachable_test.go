@@ -108,7 +108,7 @@ func TestAListenerThatWantsTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	if _, err := inspect.New(client).Partitions(testContext(t)); err == nil || !strings.Contains(err.Error(), "wants TLS, and this client connects without; turn TLS on") {
+	if _, err := inspect.New(client).Partitions(testContext(t)); err == nil || !strings.Contains(err.Error(), "requires TLS, but the client is not using it; enable TLS") {
 		t.Errorf("%v", err)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// Watched says what to watch, and how often to look. Its zero value watches everything.
+// Watched configures [Inspector.Watch]. The zero value watches everything.
 type Watched struct {
 	// Elections watches the controller, the brokers, and the leaders and ISR of partitions.
 	// Groups watches groups. If neither is set, both are watched.
@@ -22,22 +22,22 @@ type Watched struct {
 	// GroupNames are the groups to watch, whether or not they exist. None means all. Naming a
 	// group also sets Groups.
 	GroupNames []string
-	// Rate is how many requests a second each broker gets at most. 0 means 2. If that is too
-	// few to look at everything each second, looks are further apart.
+	// Rate is the maximum number of requests per second to each broker. 0 means 2. If that is too
+	// low to poll everything once a second, polls are less frequent.
 	Rate float64
-	// Controllers is a client whose seeds are the controllers' own listeners
-	// (bootstrap.controllers, KIP-919), which clients can often not reach. Every second, all
-	// seeds are asked who leads. Brokers are asked only while no controller answers, which is
-	// reported by an event of watch.KindSight. Nil asks brokers only. It takes DESCRIBE on the
-	// cluster, as at brokers. It is not used unless Elections are watched.
+	// Controllers is an optional client whose seeds are the controller listeners
+	// (bootstrap.controllers, KIP-919), which are often unreachable for clients. Watch then polls
+	// every seed once a second for the active controller. While no controller responds, it falls
+	// back to the brokers and emits a watch.KindSight event. Nil uses only the brokers. It requires
+	// DESCRIBE on the cluster, and is ignored unless Elections are watched.
 	Controllers *kgo.Client
-	// StallAfter is how long a committed offset may stay the same, behind the end of the log
-	// and with an owner, before that is reported. 0 means a minute.
+	// StallAfter is how long the committed offset of an assigned partition with lag may stay
+	// unchanged before a stall is reported. 0 means one minute.
 	StallAfter time.Duration
 }
 
-// Watch polls a cluster and yields what changed: first snapshots of what is there, then
-// events, each once. See package watch for their meaning.
+// Watch polls a cluster and yields a snapshot of its state, followed by one event for each change.
+// Package watch documents the events.
 //
 //	for event, err := range in.Watch(ctx, inspect.Watched{GroupNames: []string{"orders"}}) {
 //		if err != nil {
@@ -46,70 +46,69 @@ type Watched struct {
 //		…
 //	}
 //
-// It runs until ctx ends or the loop is left. It survives brokers that do not answer: an event
-// reports what cannot be seen for more than two seconds, another reports when it is visible
-// again, and the changes in between follow. The only error is a [Problem] with an invalid name
-// in the arguments. Nothing comes after it.
+// Watch runs until ctx is done or the loop exits. It tolerates unresponsive brokers: one event
+// reports that data has been unavailable for more than two seconds, another reports the recovery,
+// and the changes in between follow. The only error is a [Problem] for an invalid name in the
+// arguments, which ends the sequence.
 //
-// # Delay and load
+// # Latency and load
 //
-// Watch looks at partitions and groups about once a second, and reports a change at the next
-// look. Each broker gets at most [Watched.Rate] requests a second, whatever the number of
-// groups: one request has up to a thousand groups of a coordinator. The client's own requests
-// come on top: to connect, to learn the brokers' versions, and to find a broker while none
-// answers for metadata. Metadata comes from one broker for as long as it answers and the
-// others consider it live.
+// Watch polls partitions and groups about once a second, and reports a change at the next poll.
+// Each broker gets at most [Watched.Rate] requests per second, regardless of the number of groups;
+// one request covers up to 1,000 groups of a coordinator. The limit excludes the client's own
+// requests to connect, to negotiate API versions, and to find a broker while none serves metadata.
+// Metadata is read from one broker for as long as it responds and the others consider it live.
 //
-// Changes of metadata are reported within two seconds after brokers show them. A new
-// controller is reported later: brokers forward that question to the controller, and hold it
-// back until their connection to a dead one has failed. If its host died too, that takes ten
-// seconds (socket.connection.setup.timeout.ms), and up to thirty for brokers that were waiting
-// for an answer (request.timeout.ms). The controllers themselves answer at once: see
-// [Watched.Controllers].
+// Metadata changes are reported within two seconds of becoming visible on the brokers. A new
+// controller takes longer, because brokers forward DescribeQuorum to the controller and hold it
+// until their connection to the dead one fails. If its host died too, that takes 10 seconds
+// (socket.connection.setup.timeout.ms), and up to 30 on brokers that had a request in flight
+// (request.timeout.ms). To avoid this delay, set [Watched.Controllers].
 //
-// # ACLs, and the log
+// # ACLs and __consumer_offsets
 //
-// It takes the ACLs of [Inspector.Groups], [Inspector.Partitions] and [Inspector.Controller]:
-// DESCRIBE on each group, on each topic, and on the cluster. If one is missing, an event of
-// watch.KindSight says so. If no groups or topics are named, brokers silently leave out those
-// that may not be seen.
+// Watch requires the same ACLs as [Inspector.Groups], [Inspector.Partitions] and
+// [Inspector.Controller]: DESCRIBE on each group, on each topic and on the cluster. A missing ACL
+// is reported by a watch.KindSight event. If no groups or topics are named, brokers silently omit
+// unauthorized ones.
 //
-// With READ on __consumer_offsets, Watch also reads new records of the log. They show each
-// generation of a classic group, its leader, and rebalances that are too fast for polling
-// (watch.SourceLog). A group is first reported when the log was read before and after a look
-// at it and had no record of it in between. So no later event is missing or reported twice.
+// With READ on __consumer_offsets, Watch also tails that log. It shows every generation of a
+// classic group with its leader, including rebalances that are too fast for polling
+// (watch.SourceLog). A group is first reported once the log has been read before and after a poll
+// of the group, with no record for it in between. This ensures that no later event is missed or
+// duplicated.
 //
-// Polling reports the changes instead (watch.SourcePoll), in these cases:
+// Watch falls back to polling (watch.SourcePoll) in these cases:
 //
-//   - The log cannot be read. An event of watch.KindSight reports that.
-//   - Part of the log was skipped, because it was more than 100,000 records behind or
-//     some records do not decode. This lasts until the log is read again.
-//   - More is written to a group's partition than is read, which is 4 MiB about once a
-//     second.
-//   - A group's records came at each look for 12 seconds.
-//   - The log was read to its end twice and lacks what polling shows, as with servers that
+//   - The log cannot be read, which a watch.KindSight event reports.
+//   - Part of the log was skipped, because Watch was more than 100,000 records behind or some
+//     records could not be decoded. The fallback lasts until the log is read again.
+//   - A group's partition grows faster than Watch reads it, which is 4 MiB about once a second.
+//   - Every poll for 12 seconds found new records for a group.
+//   - The log was read to its end twice and lacks a change that polling shows, as on servers that
 //     do not write it.
 //
-// Without READ on the log, generations come from the coordinators' answers: who joined and
-// left, and which partitions moved. The generation and leader of a classic group are then nil.
-// The winner of an election of package member is still reported. That is not the leader of its
-// group. Lag is read every ten seconds, but not for share groups, whose partitions have no
-// owners. If a topic of a group may not be seen, an event says that its lag is not known.
+// Without READ on the log, generations are inferred from the coordinators' responses: which members
+// joined and left, and which partitions moved. The generation and leader of a classic group are
+// then nil. The winner of a member.Elect election, which is distinct from the group leader, is
+// still reported.
 //
-// Watch creates no topic. Without __consumer_offsets every group is absent. If that topic is
-// hidden, groups are looked for at the brokers that list them, and an event of watch.KindSight
-// says that the log is not read. FindCoordinator is sent only if the topic is visible and the
-// leader of a group's partition says that it is not the coordinator.
+// Lag is read every 10 seconds, except for share groups, whose partitions have no owners. If access
+// to one of a group's topics is denied, an event reports that its lag is unknown.
 //
-// Give Watch a client of its own. If the client also consumes, its fetches wait for records
-// for up to five seconds, and those of Watch wait behind them.
+// Watch creates no topic. If __consumer_offsets does not exist, every group is reported as absent.
+// If the topic is hidden, Watch polls each group on the broker that lists it, and a watch.KindSight
+// event reports that the log is not read. FindCoordinator is sent only if the topic is visible and
+// the leader of a group's partition denies being the coordinator.
+//
+// Give Watch a dedicated client. If the client also consumes, its fetches can wait up to five
+// seconds for records, and block the fetches of Watch.
 //
 // # Goroutines
 //
-// The loop's body runs on the goroutine that ranges. Watch polls on other goroutines. They end
-// with the loop, except requests that the client itself does not give up. A slow consumer
-// builds up no backlog: polling waits for it, and all changes between two looks become one
-// event.
+// The loop body runs on the calling goroutine. Watch polls on background goroutines, which exit
+// with the loop, except for requests that the client cannot cancel. A slow loop body causes no
+// backlog: polling waits for it, and all changes between two polls are merged into one event.
 func (in *Inspector) Watch(ctx context.Context, what Watched) iter.Seq2[watch.Event, error] {
 	return func(yield func(watch.Event, error) bool) {
 		groups, invalid := uniqueNames("group", what.GroupNames)

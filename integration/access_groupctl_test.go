@@ -45,7 +45,7 @@ func groupctlIsLetIn(t *testing.T, c *cluster.Cluster, authority *kafkatest.Auth
 		{"BOTH", "--tls --tls-ca @ca --sasl scram-sha-512 --user full --password-file @wrong", leaders, 1, "SASL_AUTHENTICATION_FAILED"},
 		{"BOTH", "--tls --sasl scram-sha-512 --user full --password-file @password", leaders, 1, "does not trust"},
 		{"BOTH", "--sasl scram-sha-512 --user full --password-file @password", leaders, 1, "TLS"},
-		{"TLS", "--tls --tls-ca @ca", leaders, 1, "the client's own certificate"},
+		{"TLS", "--tls --tls-ca @ca", leaders, 1, "check the client certificate"},
 		{"LOGIN", "", leaders, 1, "SASL"},
 	}
 	const byTLS, bySCRAM, byPlain = "--tls --tls-ca @ca --tls-cert @cert --tls-key @key", "--tls --tls-ca @ca --sasl scram-sha-512 --user full --password-file @password", "--tls --tls-ca @ca --sasl plain --user full --password-file @password"

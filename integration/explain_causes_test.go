@@ -73,7 +73,7 @@ func causes() []causeCase {
 				pauseFor(ctx, 10*time.Second)
 				g.everybody[0].once.Do(g.everybody[0].leave)
 			},
-			cause: explain.Fine, says: "not back when the record ends",
+			cause: explain.Fine, says: "not back by the end of the observed period",
 		},
 		{
 			// Members commit only what they handle.
@@ -193,7 +193,7 @@ func causes() []causeCase {
 				pauseFor(ctx, 4*time.Second)
 				g.everybody[0].client.AddConsumeTopics(other)
 			},
-			cause: explain.SubscriptionChanged, says: "subscribes to",
+			cause: explain.SubscriptionChanged, says: "changed its subscription",
 		},
 		{
 			name: "partitions that are added", set: three,
@@ -203,7 +203,7 @@ func causes() []causeCase {
 					g.t.Error(err)
 				}
 			},
-			cause: explain.PartitionsChanged, says: "another number of partitions",
+			cause: explain.PartitionsChanged, says: "partition count of a subscribed topic changed",
 		},
 		{
 			name: "metadata that a plain leader cannot decode", set: func(g *trouble) {
@@ -233,7 +233,7 @@ func causes() []causeCase {
 				g.startPlain("modern", kgo.ServerSideBalancer())
 			},
 			bring: func(context.Context, *trouble) {},
-			cause: explain.BetweenTypes, says: "between types",
+			cause: explain.BetweenTypes, says: "partly migrated",
 		},
 		{
 			name: "a member of KIP-848 that is busy for long between polls",
@@ -281,7 +281,7 @@ func causes() []causeCase {
 				pauseFor(ctx, 14*time.Second)
 				g.everybody[0].once.Do(g.everybody[0].leave)
 			},
-			cause: explain.Fine, found: map[source]explain.Cause{fromEvents: explain.Fine}, says: "not back when the record ends",
+			cause: explain.Fine, found: map[source]explain.Cause{fromEvents: explain.Fine}, says: "not back by the end of the observed period",
 		},
 		{
 			name: "a leader that is slow to plan",
@@ -297,7 +297,7 @@ func causes() []causeCase {
 				g.startPondering("d")
 			},
 			byDefault: true,
-			cause:     explain.SlowPlan, says: "to plan",
+			cause:     explain.SlowPlan, says: "to compute the assignment",
 		},
 		{
 			name: "members that do not prefer the same assignor",
@@ -317,7 +317,7 @@ func causes() []causeCase {
 					w.once.Do(w.leave)
 				}
 			},
-			cause: explain.ProtocolMismatch, says: "do not prefer the same",
+			cause: explain.ProtocolMismatch, says: "prefer different assignors",
 		},
 		{
 			name: "two causes at once",

@@ -197,7 +197,7 @@ func TestAClusterMigratesFromZooKeeperToKRaft(t *testing.T) {
 	if err := c.Kill(t.Context(), m.kraft); err != nil {
 		t.Fatal(err)
 	}
-	if a := m.run(t, 1, nil, "--timeout", "8s", "cluster", "controller"); a.Errors[0].Code != inspect.CodeTimeout || !strings.Contains(a.Errors[0].Message, "fewer than half of the voters are up") {
+	if a := m.run(t, 1, nil, "--timeout", "8s", "cluster", "controller"); a.Errors[0].Code != inspect.CodeTimeout || !strings.Contains(a.Errors[0].Message, "a majority of the voters is not up") {
 		t.Errorf("without a controller: %v", a.Errors)
 	}
 	if c := m.zooKeeper(t, "silent", stage(inspect.MigrationSilent)); *c.Node != m.kraft || *c.Mode != inspect.ModeKRaft {

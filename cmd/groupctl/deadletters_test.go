@@ -116,15 +116,15 @@ func TestAnOrdinaryTopicHasNoDeadLetters(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		const right = "give the topic to which the group writes"
+		const right = "name the group's dead-letter topic"
 		for _, test := range []struct {
 			args, stdout, stderr string
 			advises              bool
 		}{
 			{"list orders", "no dead letters\n", `"orders" has 2 ordinary records`, true},
-			{"list dead", "1        orders  billing", `"dead" has 1 ordinary record:`, false},
+			{"list dead", "1        orders  billing", `"dead" has 1 ordinary record without the dead-letter headers`, false},
 			{"show orders", "0:1  00:00:00Z", `"orders" has ordinary records`, true},
-			{"replay orders --to-origin", "no dead letters to send\n", "2 records do not name the topic", false},
+			{"replay orders --to-origin", "no dead letters to send\n", "2 records do not name their origin topic", false},
 		} {
 			result := fake.run(t, append([]string{"dead-letters"}, strings.Fields(test.args)...)...)
 			if result.code != exitFound || !strings.Contains(result.stdout, test.stdout) || !strings.Contains(result.stderr, test.stderr) || strings.Contains(result.stderr, right) != test.advises {
@@ -188,7 +188,7 @@ func TestDeadLettersAreSentBack(t *testing.T) {
 			{"replay dead --to-origin --error a#b --execute", exitFound, "no dead letters to send", ""},
 			{"replay dead --to-origin --at 0:0 --at 0:2 --execute", exitFound, "workers  orders  orders  2", "replayed 2 of 2 dead letters with: dead-letters replay dead --at 0:0 --at 0:2 --execute --to-origin, requested by"},
 			{"replay dead --to-origin --at 0:0 --at 0:2 --execute", exitFound, "no dead letters to send", ""},
-			{"replay dead --to-origin", exitFound, "orders  3", "groupctl: warning: 2 of these letters were sent before"},
+			{"replay dead --to-origin", exitFound, "orders  3", "groupctl: warning: 2 of these records were already sent"},
 		} {
 			result := fake.run(t, append([]string{"dead-letters"}, strings.Fields(test.args)...)...)
 			if result.code != test.code || !strings.Contains(result.stdout, test.stdout) || !strings.Contains(result.stderr, test.stderr) {
@@ -197,8 +197,8 @@ func TestDeadLettersAreSentBack(t *testing.T) {
 		}
 		// What cannot be taken back is said once, and before it is done.
 		result := fake.run(t, "dead-letters", "replay", "dead", "--to-origin", "--rate", "0.5", "--execute")
-		warned, sending := strings.Index(result.stderr, "were sent before"), strings.Index(result.stderr, "sent 2 of 3 records")
-		if warned < 0 || sending < warned || strings.Count(result.stderr, "were sent before") != 1 {
+		warned, sending := strings.Index(result.stderr, "were already sent"), strings.Index(result.stderr, "sent 2 of 3 records")
+		if warned < 0 || sending < warned || strings.Count(result.stderr, "were already sent") != 1 {
 			t.Errorf("%+v", result)
 		}
 		result = fake.run(t, "-o", "json", "dead-letters", "replay", "dead", "--to-origin", "--error", "a", "--execute")

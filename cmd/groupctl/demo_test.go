@@ -114,7 +114,7 @@ func TestDemoWithoutBrokers(t *testing.T) {
 		} {
 			began := time.Now()
 			got := runArgs(t, args...)
-			if got.code != exitFailed || strings.Count(got.stderr, "\n") != 1 || !strings.Contains(got.stderr, "no broker answered at 127.0.0.1:1") {
+			if got.code != exitFailed || strings.Count(got.stderr, "\n") != 1 || !strings.Contains(got.stderr, "no broker responded at 127.0.0.1:1") {
 				t.Errorf("%q: exit %d, stderr %q", args, got.code, got.stderr)
 			}
 			if took := time.Since(began); took > defaultTimeout {

@@ -127,7 +127,7 @@ func TestElectPreferredShowsAndActs(t *testing.T) {
 		if result := fake.run(t, "elect", "preferred", "orders:0"); result.code != exitFound || !strings.Contains(result.stdout, "ELECTION_NOT_NEEDED") {
 			t.Errorf("%+v", result)
 		}
-		for args, says := range map[string]string{"nothing:0": "there is no partition nothing-0", "nothing": `the topic "nothing" does not exist`} {
+		for args, says := range map[string]string{"nothing:0": "partition nothing-0 does not exist", "nothing": `the topic "nothing" does not exist`} {
 			if result := fake.run(t, "elect", "preferred", args); result.code != exitNotFound || !strings.Contains(result.stderr, says) {
 				t.Errorf("%+v", result)
 			}
@@ -145,7 +145,7 @@ func TestElectTellsWhatTheControllerDidNot(t *testing.T) {
 		fake := newUnbalancedCluster(t, false)
 		result := fake.run(t, "elect", "preferred", "orders:0", "--execute")
 		if result.code != exitPartial || strings.Contains(result.stdout, "ELECTED") || !strings.Contains(result.stdout, "orders  0          1     1      preferred  UNKNOWN") ||
-			!strings.Contains(result.stderr, "leaves out the preferred election of orders-0") {
+			!strings.Contains(result.stderr, "omits the preferred election of orders-0") {
 			t.Errorf("%+v", result)
 		}
 	})

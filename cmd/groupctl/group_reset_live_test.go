@@ -42,11 +42,11 @@ func TestResetLive(t *testing.T) {
 			code           int
 			stdout, stderr string
 		}{
-			{"running --to 2", exitPartial, "5          2   3      0", "members of groupkit may run on: add --live"},
+			{"running --to 2", exitPartial, "5          2   3      0", "to reset running groupkit members, add --live"},
 			{"running --to 2 --live", exitFound, "5          2   3      0", "nothing was changed; add --execute"},
 			{"running --to 2 --live --execute --save " + file, exitFound, "5          2   3      0        yes", "group reset running --undo " + file + " --live --execute"},
-			{"workers --to end --topic orders --live", exitPartial, "orders", "have not said that they can pause"},
-			{"workers --to end --topic orders --live --execute", exitFailed, "", "have not said that they can pause"},
+			{"workers --to end --topic orders --live", exitPartial, "orders", "do not support pausing"},
+			{"workers --to end --topic orders --live --execute", exitFailed, "", "do not support pausing"},
 		} {
 			result := fake.run(t, append([]string{"group", "reset"}, strings.Fields(test.args)...)...)
 			if result.code != test.code || !strings.Contains(result.stdout, test.stdout) || !strings.Contains(result.stderr, test.stderr) {

@@ -96,7 +96,7 @@ func TestResetShowsActsAndUndoes(t *testing.T) {
 			{"workers --to end --topic orders --execute --wait 2s", exitFailed, "", "waiting for 1 member to leave"},
 			{"old --to end --topic nothing", exitNotFound, "", "no such topic"},
 			{"old --from-group nobody", exitNotFound, "", `"nobody" does not exist`},
-			{"old --from-group workers --execute", exitNotFound, "", `"workers" has committed nothing`},
+			{"old --from-group workers --execute", exitNotFound, "", `"workers" has no committed offsets`},
 			{"workers --to end --topic orders", exitPartial, "orders  0", "groupctl -b " + fake.address() + " group remove-member workers --instance one --execute"},
 			{"workers --to end --topic orders --execute --save " + file + "3", exitFailed, "", "--instance one"},
 		} {

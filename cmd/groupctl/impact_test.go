@@ -49,7 +49,7 @@ func TestImpactOfABroker(t *testing.T) {
 		for table := range strings.SplitSeq(strings.TrimSuffix(result.stdout, "\n"), "\n\n") {
 			aligned(t, table)
 		}
-		if result := fake.run(t, "impact", "--brokers-back", id); result.code != exitFound || !strings.Contains(result.stderr, "warning: node "+id+" is up: its return changes nothing") {
+		if result := fake.run(t, "impact", "--brokers-back", id); result.code != exitFound || !strings.Contains(result.stderr, "warning: node "+id+" is already up, so its return has no effect") {
 			t.Errorf("%+v", result)
 		}
 		if result := fake.run(t, "impact", "--brokers-down", "77"); result.code != exitNotFound || !strings.Contains(result.stderr, "no such node as 77; choose from 0, 1, 2") {

@@ -44,10 +44,10 @@ func TestNoPlanWithoutTheTopics(t *testing.T) {
 		code   string
 		says   string
 	}{
-		"no answer":   {func(*kmsg.DescribeTopicPartitionsRequest) (kmsg.Response, error) { return nil, errors.New("gone") }, "", `the topic "orders" has: `},
-		"no leader":   {topicRefused(kerr.LeaderNotAvailable.Code), "LEADER_NOT_AVAILABLE", `the topic "orders" has: cannot read the leaders`},
+		"no answer":   {func(*kmsg.DescribeTopicPartitionsRequest) (kmsg.Response, error) { return nil, errors.New("gone") }, "", `partition count of the topic "orders": `},
+		"no leader":   {topicRefused(kerr.LeaderNotAvailable.Code), "LEADER_NOT_AVAILABLE", `partition count of the topic "orders": cannot read the leaders`},
 		"may not":     {topicRefused(kerr.TopicAuthorizationFailed.Code), "NOT_AUTHORIZED", `the ACL DESCRIBE on the topic "orders"`},
-		"not a topic": {topicRefused(0), "REQUEST_FAILED", "the broker told of none"},
+		"not a topic": {topicRefused(0), "REQUEST_FAILED", "the broker reported no partitions"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -67,7 +67,7 @@ func TestNoPlanWithoutTheTopics(t *testing.T) {
 			fake := newCluster(t)
 			partitionsOf(fake, "orders", topicRefused(kerr.UnknownTopicOrPartition.Code))
 			got := fake.run(t, "plan", "workers")
-			if got.code != exitFound || !strings.Contains(got.stderr, "though members own 2 partitions of it") {
+			if got.code != exitFound || !strings.Contains(got.stderr, "although members own 2 of its partitions") {
 				t.Errorf("%+v", got)
 			}
 		})
@@ -85,9 +85,9 @@ func TestLagOfWhatIsAnswered(t *testing.T) {
 
 		_, problem, _ := planJSON(t, fake, "workers", "--weights", "lag")
 		if got := problem.Group.Topics[0].Weights; got != nil {
-			t.Errorf("it lags nowhere and weighs %v", got)
+			t.Errorf("it has no lag and weighs %v", got)
 		}
-		if got := fake.run(t, plan...); !strings.Contains(got.stdout, `"maxLoad": 2`) || !strings.Contains(got.stderr, "lags nowhere") {
+		if got := fake.run(t, plan...); !strings.Contains(got.stdout, `"maxLoad": 2`) || !strings.Contains(got.stderr, "has no lag") {
 			t.Errorf("%+v", got)
 		}
 
@@ -107,7 +107,7 @@ func TestLagOfWhatIsAnswered(t *testing.T) {
 			return nil, nil, false
 		})
 		got := fake.run(t, plan...)
-		if got.code != exitFound || !strings.Contains(got.stderr, `the lag in 1 partitions of the topic "orders" is not known`) || strings.Contains(got.stderr, "shard") {
+		if got.code != exitFound || !strings.Contains(got.stderr, `the lag is unknown in 1 partitions of the topic "orders"`) || strings.Contains(got.stderr, "shard") {
 			t.Errorf("%+v", got)
 		}
 	})

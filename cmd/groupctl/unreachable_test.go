@@ -43,7 +43,7 @@ func TestBrokersThatDoNotAnswer(t *testing.T) {
 				return client, nil
 			}
 			result := runIn(t, environment{dial: hangUp}, "-b", address, "--timeout", "6s", "watch")
-			if result.code != exitFailed || !strings.Contains(result.stderr, "wants TLS or SASL") || strings.Count(result.stderr, "\n") != 1 {
+			if result.code != exitFailed || !strings.Contains(result.stderr, "requires TLS or SASL") || strings.Count(result.stderr, "\n") != 1 {
 				t.Errorf("%+v", result)
 			}
 		})
@@ -67,7 +67,7 @@ func TestBrokersThatDoNotAnswer(t *testing.T) {
 	t.Run("with all the time of the world", func(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			result := runArgs(t, "-b", address, "--timeout", "1000h", "topic", "leaders")
-			if result.code != exitFailed || !strings.Contains(result.stderr, "no broker answered at "+address) {
+			if result.code != exitFailed || !strings.Contains(result.stderr, "no broker responded at "+address) {
 				t.Errorf("%+v", result)
 			}
 		})
@@ -114,7 +114,7 @@ func TestInterruptedWhileNobodyAnswers(t *testing.T) {
 				if took := time.Since(start); took != interrupted {
 					t.Errorf("it took %v", took)
 				}
-				want, says := exitFailed, "canceled before a broker answered at "+address
+				want, says := exitFailed, "canceled before a broker responded at "+address
 				if command == "watch" {
 					want, says = exitFound, "" // it is how it ends
 				}

@@ -28,7 +28,7 @@ func TestUsage(t *testing.T) {
 		{"-b x group coordinator --share y", "GROUP:TOPIC:PARTITION"},
 		{"cluster controller --watch -b x", "--watch needs --zookeeper"},
 		{"cluster controller -b x --zookeeper y", "not both"},
-		{"cluster controller --zookeeper :1", "is not the address of a ZooKeeper server"},
+		{"cluster controller --zookeeper :1", "is not a valid ZooKeeper address"},
 		{"cluster controller --watch --zookeeper ,", "names no ZooKeeper server"},
 		{"cluster controller --zookeeper x --config y", "--config is for the brokers"},
 		{"cluster controller --zookeeper x --sasl plain --user y", "SASL with ZooKeeper is not supported"},
@@ -301,7 +301,7 @@ func TestEveryCommandTellsWhatItDoesAndItsExamplesMakeSense(t *testing.T) {
 func TestAnEmptyNameOfATopic(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
-		if result := fake.run(t, "topic", "leaders", "orders", ""); result.code != exitUsage || !strings.Contains(result.stderr, "not empty") {
+		if result := fake.run(t, "topic", "leaders", "orders", ""); result.code != exitUsage || !strings.Contains(result.stderr, "must not be empty") {
 			t.Errorf("%+v", result)
 		}
 	})

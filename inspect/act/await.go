@@ -10,14 +10,14 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/ask"
 )
 
-// AwaitEmpty waits until a group has no members, looking once a second. It calls waiting, if not
-// nil, with the members that are left: at first, and whenever they change.
+// AwaitEmpty waits until a group has no members, polling once a second. If waiting is not nil, it
+// is called with the remaining members, initially and whenever they change. A stopped static member
+// remains until its session times out or it is removed.
 //
-// It returns an error with [CodeGroupNotEmpty] that names the members if ctx ends before. A static
-// member that has stopped is one until its session times out, or until it is removed. If the group
-// cannot be looked at until ctx ends, the error says why.
+// If ctx is done first, AwaitEmpty returns an error with [CodeGroupNotEmpty] that names the
+// members, or the reason why the group could not be described.
 //
-// It takes DESCRIBE on the group and its topics.
+// It requires DESCRIBE on the group and its topics.
 func (a *Actor) AwaitEmpty(ctx context.Context, group string, waiting func([]inspect.Member)) error {
 	var left []inspect.Member
 	var last inspect.Group

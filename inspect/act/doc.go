@@ -1,28 +1,28 @@
-// Package act changes a cluster, and shows beforehand what each change will do: elections of
-// partition leaders, and the offsets and members of groups. Package inspect only reads.
+// Package act changes a cluster: it elects partition leaders, resets and deletes offsets, deletes
+// groups and removes members. Every change can be previewed. For read-only access, use package
+// inspect.
 //
 //	actor := act.New(client)
 //	preview, err := actor.Preview(ctx, act.Preferred())
 //	…
 //	result, err := actor.Elect(ctx, act.Preferred())
 //
-// A preferred election gives each partition back to its first replica, where that is
-// in sync and up. Nothing is lost by it; clients of the partition ask for the new
-// leader and go on.
+// A preferred election moves each partition's leadership back to its first replica, if that replica
+// is up and in sync. No data is lost; clients refresh their metadata and continue.
 //
-// An unclean election gives a leader to a partition that has none, in sync or not.
-// Every record that the new leader does not have is lost for good, and consumers may be
-// ahead of the log. It takes an explicit word: [RecordsMayBeLost].
+// An unclean election gives an offline partition a leader that may be out of sync. Records that the
+// new leader lacks are lost permanently, and consumer offsets may end up past the log end. It
+// requires explicit consent: [RecordsMayBeLost].
 //
-// Groups and their offsets are deleted, and members removed, in the same way:
+// Deleting groups and offsets, and removing members, follow the same pattern:
 //
 //	preview, err := actor.PreviewDeleteGroup(ctx, "orders")
 //	…
 //	result, err := actor.DeleteGroup(ctx, "orders")
 //
-// A reset moves a group to other offsets, exactly as its plan says:
+// An offset reset is planned first, and then applied exactly as planned:
 //
 //	plan, err := actor.PlanReset(ctx, "orders", act.ToTime(twoHoursAgo))
 //	…
-//	result, err := actor.Reset(ctx, plan, saveWhatWasThere)
+//	result, err := actor.Reset(ctx, plan, saveCurrentOffsets)
 package act

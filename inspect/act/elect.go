@@ -19,7 +19,7 @@ import (
 	"github.com/groupkit/groupkit/internal/shell"
 )
 
-// Kind is the kind of an election: [Preferred] or [Unclean].
+// Kind is the type of a leader election: [Preferred] or [Unclean].
 type Kind struct {
 	unclean bool
 	consent Consent
@@ -28,9 +28,8 @@ type Kind struct {
 // Preferred is the election that makes the first replica of a partition its leader.
 func Preferred() Kind { return Kind{} }
 
-// Unclean is the election that gives a leader to a partition without one, in sync or
-// not. consent is [RecordsMayBeLost], without which [Actor.Elect] refuses;
-// [Actor.Preview] takes any.
+// Unclean is the election that gives an offline partition a leader, even one that is out of sync.
+// [Actor.Elect] requires consent to be [RecordsMayBeLost]; [Actor.Preview] ignores it.
 func Unclean(consent Consent) Kind { return Kind{unclean: true, consent: consent} }
 
 // String returns "preferred" or "unclean".
@@ -41,64 +40,61 @@ func (k Kind) String() string {
 	return "preferred"
 }
 
-// Consent is the word that an unclean election takes.
+// Consent is the confirmation that an unclean election requires.
 type Consent string
 
-// RecordsMayBeLost says that the caller knows what an unclean election costs.
+// RecordsMayBeLost confirms that the caller accepts the data loss of an unclean election.
 const RecordsMayBeLost Consent = "records may be lost"
 
 // ErrConsent is the cause of the error of [Actor.Elect] for an unclean election
 // without [RecordsMayBeLost].
-var ErrConsent = errors.New("an unclean election loses the records that the new leader does not have; it takes the consent act.RecordsMayBeLost")
+var ErrConsent = errors.New("an unclean election loses any records that the new leader lacks; pass act.RecordsMayBeLost to confirm")
 
-// CodeConsent says that an unclean election was asked for without consent.
+// CodeConsent means that an unclean election was requested without consent.
 const CodeConsent inspect.Code = "CONSENT_NEEDED"
 
-// CodeNotAsPredicted says that another broker leads after an election than the one
-// that was predicted: the cluster changed meanwhile.
+// CodeNotAsPredicted means that the elected leader differs from the prediction, because the cluster
+// changed in the meantime.
 const CodeNotAsPredicted inspect.Code = "LEADER_NOT_AS_PREDICTED"
 
-// ResultUnknown is the result of an election that was asked for and of which the
-// controller told nothing: the request failed or was refused as a whole, or its answer
-// leaves the partition out.
+// ResultUnknown is the result of an election whose outcome the controller did not report: the whole
+// request failed or was rejected, or the response omitted the partition.
 const ResultUnknown predict.ElectionResult = "UNKNOWN"
 
-// Election is what an election does, or did, to one partition.
+// Election is the predicted or actual outcome of an election for one partition.
 type Election struct {
 	predict.TopicPartition
-	// From is the leader before, nil if there was none.
+	// From is the previous leader, or nil if there was none.
 	From *int32 `json:"from"`
-	// Predicted is the leader afterwards by package predict, nil for none.
+	// Predicted is the new leader according to package predict, or nil for none.
 	Predicted *int32 `json:"predicted"`
-	// Reason is the rule by which Predicted leads, empty where the leader stays.
+	// Reason is the rule that selects Predicted. It is empty if the leader does not change.
 	Reason predict.Rule `json:"reason"`
-	// To is the leader that was seen afterwards, nil for none, or if nobody looked.
+	// To is the leader observed after the election. Nil if there is none or it was not checked.
 	To *int32 `json:"to"`
-	// Result is the controller's answer: [predict.ElectionDone], or the name of Kafka's
-	// error. Of a preview, and of a partition that needs no election and so is not asked
-	// for, it is the one predicted. It is [ResultUnknown] where the controller was asked
-	// and told nothing.
+	// Result is the controller's result: [predict.ElectionDone], a Kafka error name, or
+	// [ResultUnknown]. It is the predicted result in a preview, and for a partition that was not
+	// sent because it needs no election.
 	Result predict.ElectionResult `json:"result"`
-	// Done is whether the controller answered, so that Result and To were seen.
+	// Done reports whether the controller responded, so that Result and To are observed values.
 	Done bool `json:"done"`
 }
 
-// Actor changes a cluster through a client that belongs to the caller. It holds no
-// state and may be used by many goroutines at once.
+// Actor changes a cluster through a client that the caller owns. It is safe for concurrent use.
 type Actor struct {
 	client   *kgo.Client
 	in       *inspect.Inspector
 	groupctl []string
 }
 
-// New returns an Actor. It sends nothing.
+// New returns an Actor. It sends no requests.
 func New(client *kgo.Client) *Actor {
 	return &Actor{client: client, in: inspect.New(client, inspect.SkipMinISR(), inspect.SkipGroups()), groupctl: []string{"groupctl"}}
 }
 
-// WithCommands returns an Actor whose messages advise commands that begin with these words, such as
-// "groupctl", "-b", "kafka:9092", and not only with "groupctl". They are shown, so they must hold no
-// secret.
+// WithCommands returns an Actor whose messages suggest commands with the given prefix, such as
+// "groupctl", "-b", "kafka:9092". The default is "groupctl". The words appear in messages, so they
+// must not contain secrets.
 func (a *Actor) WithCommands(words ...string) *Actor {
 	return &Actor{client: a.client, in: a.in, groupctl: slices.Clone(words)}
 }
@@ -119,14 +115,14 @@ const (
 	longest = 30 * time.Second
 )
 
-// Preview says what the election would do to the partitions, or to all partitions if
-// none is named; [predict.AllPartitions] stands for all of a topic. Each partition that
-// is named has a row, in the order given; otherwise only those that need an election
-// have. It changes nothing.
+// Preview predicts the election for the given partitions, or for all partitions if none is given,
+// without changing anything. [predict.AllPartitions] selects all partitions of a topic. Each
+// explicitly named partition gets a row, in argument order. Other partitions get a row only if they
+// need an election.
 //
-// A partition that does not exist is among the Errors, and so are one of a topic that may
-// not be seen, with [inspect.CodeNotAuthorized], and one whose election will be refused. What is read, and which ACLs that takes, is as in
-// [inspect.Inspector.ElectionState].
+// Errors reports partitions that do not exist, partitions of unauthorized topics
+// ([inspect.CodeNotAuthorized]), and elections that would be rejected. The requests and ACLs are
+// those of [inspect.Inspector.ElectionState].
 func (a *Actor) Preview(ctx context.Context, kind Kind, partitions ...predict.TopicPartition) (inspect.Answer[[]Election], error) {
 	state, err := a.in.ElectionState(ctx)
 	answer := inspect.Answer[[]Election]{
@@ -204,19 +200,20 @@ func inOrder(rows []Election, named []predict.TopicPartition) {
 	slices.SortStableFunc(rows, func(a, b Election) int { return cmp.Compare(place(a), place(b)) })
 }
 
-// Elect holds the election, after a [Actor.Preview] of its own: only partitions that
-// need it are asked for. It waits until the brokers tell of the new leaders, so that To
-// is what was seen, within the context's deadline.
+// Elect runs the election. It first calls [Actor.Preview], and requests elections only for the
+// partitions that need one. It then waits, up to the context's deadline, until the brokers report
+// the new leaders, and records them in To.
 //
-// A partition whose election was refused is among the Errors, one that another broker
-// leads than was predicted among the Warnings, with [CodeNotAsPredicted]. Partitions are
-// asked for 1,000 at a time; where some of these requests fail, or an answer leaves out
-// partitions, an error tells of each request, and its rows have [ResultUnknown]. The error
-// is set if nothing was done: no broker answered, the controller refused it all, or an
-// unclean election lacks its consent, with [CodeConsent], or the brokers hold only preferred
-// ones (before Kafka 2.4), with [inspect.CodeUnsupported].
+// Rejected elections are reported in Errors. A leader that differs from the prediction causes the
+// warning [CodeNotAsPredicted]. Partitions are sent in batches of 1,000. If a request fails or its
+// response omits partitions, Errors has one entry for that request, and the affected rows have
+// [ResultUnknown].
 //
-// It takes ALTER on the cluster, and what Preview takes.
+// Elect returns an error if nothing was done: no broker responded, the controller rejected the
+// whole request, an unclean election lacks consent ([CodeConsent]), or the brokers are older than
+// Kafka 2.4 and support only preferred elections ([inspect.CodeUnsupported]).
+//
+// It requires ALTER on the cluster, and the ACLs of Preview.
 func (a *Actor) Elect(ctx context.Context, kind Kind, partitions ...predict.TopicPartition) (inspect.Answer[[]Election], error) {
 	if kind.unclean && kind.consent != RecordsMayBeLost {
 		p := inspect.Problem{Code: CodeConsent, Target: "cluster", Message: ErrConsent.Error(), Cause: ErrConsent}
@@ -239,7 +236,7 @@ func (a *Actor) Elect(ctx context.Context, kind Kind, partitions ...predict.Topi
 	if kind.unclean && len(asked) > 0 && a.onlyPreferred(ctx) {
 		p := inspect.Problem{
 			Code: inspect.CodeUnsupported, Target: "cluster",
-			Message: fmt.Sprintf("cannot hold the unclean election of %s: these brokers hold only preferred ones; unclean ones take Kafka 2.4", fewOf(asked)),
+			Message: fmt.Sprintf("cannot run the unclean election of %s: these brokers support only preferred elections; unclean elections require Kafka 2.4", fewOf(asked)),
 		}
 		answer.Errors = append(answer.Errors, p)
 		return answer, p
@@ -250,7 +247,7 @@ func (a *Actor) Elect(ctx context.Context, kind Kind, partitions ...predict.Topi
 			row.Result = ResultUnknown
 		}
 		if err := a.request(ctx, kind, rows); err != nil {
-			p := problemOf(err, fmt.Sprintf("hold the %v election of %s", kind, fewOf(rows)))
+			p := problemOf(err, fmt.Sprintf("run the %v election of %s", kind, fewOf(rows)))
 			answer.Errors = append(answer.Errors, p)
 			if !answered {
 				return answer, p
@@ -376,7 +373,7 @@ func (a *Actor) differences(rows []*Election, answer *inspect.Answer[[]Election]
 		if row.Done && row.Result == predict.ElectionDone && !same(row.To, row.Predicted) {
 			answer.Warnings = append(answer.Warnings, inspect.Problem{
 				Code: CodeNotAsPredicted, Target: row.String(),
-				Message: fmt.Sprintf("%s is led by %s after the election, and %s was predicted: the cluster changed meanwhile, or the brokers have not heard of it yet", row, whom(row.To), whom(row.Predicted)),
+				Message: fmt.Sprintf("%s is led by %s after the election, but %s was predicted: the cluster changed in the meantime, or the brokers' metadata is not up to date yet", row, whom(row.To), whom(row.Predicted)),
 			})
 		}
 	}

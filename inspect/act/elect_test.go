@@ -210,7 +210,7 @@ func TestALeaderThatWasNotPredicted(t *testing.T) {
 			t.Fatalf("%v, %+v", err, answer)
 		}
 		last := answer.Warnings[len(answer.Warnings)-1]
-		if last.Code != act.CodeNotAsPredicted || !strings.Contains(last.Message, "led by broker 1 after the election, and broker 0 was predicted") {
+		if last.Code != act.CodeNotAsPredicted || !strings.Contains(last.Message, "led by broker 1 after the election, but broker 0 was predicted") {
 			t.Errorf("%+v", last)
 		}
 		if took := time.Since(began); took > 2*time.Second {
@@ -226,7 +226,7 @@ func TestWhatTheControllerDoesNotTell(t *testing.T) {
 		actor, elected := newCluster(t, func(*kmsg.ElectLeadersRequest, *kmsg.ElectLeadersResponse) {})
 		elected.Store(-1) // nothing is elected
 		answer, err := actor.Elect(within(t, 10*time.Second), act.Preferred(), orders(0, 1)...)
-		if err != nil || len(answer.Data) != 2 || len(answer.Errors) != 1 || answer.Errors[0].Target != "orders-0" || !strings.Contains(answer.Errors[0].Message, "leaves out the preferred election of orders-0") {
+		if err != nil || len(answer.Data) != 2 || len(answer.Errors) != 1 || answer.Errors[0].Target != "orders-0" || !strings.Contains(answer.Errors[0].Message, "omits the preferred election of orders-0") {
 			t.Fatalf("%v, %+v", err, answer)
 		}
 		if row := answer.Data[0]; row.Done || row.Result != act.ResultUnknown || row.To == nil || *row.To != 1 {
@@ -284,7 +284,7 @@ func TestElectionThatTheClientDoesNotSend(t *testing.T) {
 		versions.SetMaxKeyVersion(int16(kmsg.ElectLeaders), -1)
 		_, err := act.New(fake.NewClient(t, kgo.MaxVersions(versions))).Elect(t.Context(), act.Preferred(), orders(0)...)
 		problem, ok := errors.AsType[inspect.Problem](err)
-		if !ok || problem.Code != inspect.CodeRequestFailed || strings.Contains(problem.Message, "cannot be read") || !strings.Contains(problem.Message, "whether it was done is not known") {
+		if !ok || problem.Code != inspect.CodeRequestFailed || strings.Contains(problem.Message, "is malformed") || !strings.Contains(problem.Message, "the outcome is unknown") {
 			t.Errorf("%v", err)
 		}
 		if n := elected.Load(); n > 0 {

@@ -28,5 +28,5 @@ func ExampleActor_Elect() {
 	_, err = act.New(client).Elect(context.Background(), act.Unclean(""), predict.TopicPartition{Topic: "orders"})
 	fmt.Println(err)
 	// Output:
-	// an unclean election loses the records that the new leader does not have; it takes the consent act.RecordsMayBeLost
+	// an unclean election loses any records that the new leader lacks; pass act.RecordsMayBeLost to confirm
 }

@@ -50,7 +50,7 @@ func TestElectionsAtBrokersThatMisbehave(t *testing.T) {
 					}
 					t.Log(problem.Code, problem.Message)
 					if key == kmsg.ElectLeaders {
-						if len(answer.Data) != 1 || answer.Data[0].Done || answer.Data[0].Result != act.ResultUnknown || !strings.Contains(problem.Message, "may have been done all the same") && !strings.Contains(problem.Message, "whether it was done is not known") {
+						if len(answer.Data) != 1 || answer.Data[0].Done || answer.Data[0].Result != act.ResultUnknown || !strings.Contains(problem.Message, "the election may still have run") && !strings.Contains(problem.Message, "the outcome is unknown") {
 							t.Errorf("%s, %+v", problem.Message, answer.Data)
 						}
 					} else if n := elected.Load(); n > 0 {

@@ -18,31 +18,32 @@ import (
 )
 
 const (
-	// CodeGroupNotEmpty says that members of a group are in the way of a change.
+	// CodeGroupNotEmpty means that the operation requires an empty group, but the group has
+	// members.
 	CodeGroupNotEmpty inspect.Code = "NON_EMPTY_GROUP"
-	// CodeSubscribed says that members subscribe to a topic whose offsets are to be deleted.
+	// CodeSubscribed means that offsets cannot be deleted because members subscribe to the topic.
 	CodeSubscribed inspect.Code = "GROUP_SUBSCRIBED_TO_TOPIC"
-	// CodeMemberNotFound says that a group has no such member.
+	// CodeMemberNotFound means that the group has no such member.
 	CodeMemberNotFound inspect.Code = "MEMBER_NOT_FOUND"
-	// CodeNotCommitted says that a group has no committed offset in a partition or topic.
+	// CodeNotCommitted means that the group has no committed offset for a partition or topic.
 	CodeNotCommitted inspect.Code = "NOTHING_COMMITTED"
 )
 
-// Removal is what is, or was, removed from a group: all of it, committed offsets or members.
+// Removal is the preview or result of deleting a group, deleting offsets or removing members.
 type Removal struct {
 	Group string `json:"group"`
-	// Type and State are those of [inspect.Group], from before the removal.
+	// Type and State are as in [inspect.Group], before the removal.
 	Type  *string `json:"type"`
 	State *string `json:"state"`
 	// Offsets are the committed offsets that are removed, by topic and partition.
 	Offsets []CommittedOffset `json:"offsets"`
 	// Members are the members that are removed.
 	Members []RemovedMember `json:"members"`
-	// Done is whether the coordinator removed all of it. It is false in a preview.
+	// Done reports whether the coordinator removed everything. It is false in a preview.
 	Done bool `json:"done"`
 }
 
-// CommittedOffset is the offset of the next record that a group handles in a partition.
+// CommittedOffset is a group's committed offset in one partition.
 type CommittedOffset struct {
 	predict.TopicPartition
 	Offset int64 `json:"offset"`
@@ -50,7 +51,7 @@ type CommittedOffset struct {
 	Done bool `json:"done"`
 }
 
-// RemovedMember is one member that is, or was, removed from its group.
+// RemovedMember is a member in a [Removal].
 type RemovedMember struct {
 	ID string `json:"id"`
 	// Instance is the group.instance.id of a static member, nil for a dynamic one.
@@ -63,11 +64,11 @@ type RemovedMember struct {
 	classic bool // it speaks the classic protocol, perhaps in a consumer group
 }
 
-// PreviewDeleteGroup returns what [Actor.DeleteGroup] would delete. Members in the way are
-// among the Errors, with [CodeGroupNotEmpty]. Data is nil if the group does not exist. It returns
-// an error if the committed offsets cannot be read.
+// PreviewDeleteGroup returns what [Actor.DeleteGroup] would delete. If the group has members,
+// Errors has [CodeGroupNotEmpty]. Data is nil if the group does not exist. It returns an error if
+// the committed offsets cannot be read.
 //
-// It takes DESCRIBE on the group and its topics.
+// It requires DESCRIBE on the group and its topics.
 func (a *Actor) PreviewDeleteGroup(ctx context.Context, group string) (inspect.Answer[*Removal], error) {
 	answer, found, err := a.describe(ctx, group)
 	if found == nil {
@@ -79,11 +80,11 @@ func (a *Actor) PreviewDeleteGroup(ctx context.Context, group string) (inspect.A
 	return a.listOffsets(ctx, answer, nil)
 }
 
-// DeleteGroup deletes a group and all of its committed offsets, which cannot be undone.
-// If the group has members, it changes nothing and returns an error with [CodeGroupNotEmpty]. It
-// also changes nothing if it cannot read the offsets.
+// DeleteGroup permanently deletes a group and all of its committed offsets. If the group has
+// members, it changes nothing and returns an error with [CodeGroupNotEmpty]. It also changes
+// nothing if it cannot read the offsets.
 //
-// It takes DELETE on the group, and what PreviewDeleteGroup takes.
+// It requires DELETE on the group, and the ACLs of PreviewDeleteGroup.
 func (a *Actor) DeleteGroup(ctx context.Context, group string) (inspect.Answer[*Removal], error) {
 	answer, err := a.PreviewDeleteGroup(ctx, group)
 	if refused := blocked(answer.Errors); refused != nil {
@@ -107,12 +108,11 @@ func (a *Actor) DeleteGroup(ctx context.Context, group string) (inspect.Answer[*
 }
 
 // PreviewDeleteOffsets returns the committed offsets that [Actor.DeleteOffsets] would delete.
-// [predict.AllPartitions] stands for all partitions of a topic. Members that subscribe to one
-// of the topics are among the Errors, with [CodeSubscribed], and partitions without a
-// committed offset with [CodeNotCommitted]. It returns an error if the committed offsets cannot be
-// read.
+// [predict.AllPartitions] selects all partitions of a topic. Errors reports members that subscribe
+// to one of the topics ([CodeSubscribed]), and partitions without a committed offset
+// ([CodeNotCommitted]). It returns an error if the committed offsets cannot be read.
 //
-// It takes DESCRIBE on the group and its topics.
+// It requires DESCRIBE on the group and its topics.
 func (a *Actor) PreviewDeleteOffsets(ctx context.Context, group string, partitions ...predict.TopicPartition) (inspect.Answer[*Removal], error) {
 	answer, found, err := a.describe(ctx, group)
 	if found == nil {
@@ -148,12 +148,11 @@ func (a *Actor) PreviewDeleteOffsets(ctx context.Context, group string, partitio
 	return answer, nil
 }
 
-// DeleteOffsets deletes committed offsets, so that the group begins in these partitions where
-// auto.offset.reset of its members says. If members subscribe to one of the topics, it changes
-// nothing and returns an error with [CodeSubscribed]. An offset that the coordinator did not
-// delete is among the Errors.
+// DeleteOffsets deletes committed offsets, so that members start these partitions according to
+// auto.offset.reset. If members subscribe to one of the topics, it changes nothing and returns an
+// error with [CodeSubscribed]. Offsets that the coordinator did not delete are reported in Errors.
 //
-// It takes DELETE on the group and READ on the topics, and what PreviewDeleteOffsets takes.
+// It requires DELETE on the group, READ on the topics, and the ACLs of PreviewDeleteOffsets.
 func (a *Actor) DeleteOffsets(ctx context.Context, group string, partitions ...predict.TopicPartition) (inspect.Answer[*Removal], error) {
 	answer, err := a.PreviewDeleteOffsets(ctx, group, partitions...)
 	if refused := blocked(answer.Errors); refused != nil {
@@ -181,7 +180,7 @@ func (a *Actor) DeleteOffsets(ctx context.Context, group string, partitions ...p
 		o := &answer.Data.Offsets[i]
 		err, told := deleted[o.Topic][o.Partition]
 		if !told {
-			err = errors.New("the answer leaves it out")
+			err = errors.New("it is missing from the response")
 		}
 		if o.Done = err == nil; !o.Done {
 			answer.Data.Done = false
@@ -212,7 +211,7 @@ func (a *Actor) listOffsets(ctx context.Context, answer inspect.Answer[*Removal]
 	}
 	committed, err := read(ctx, group)
 	if err != nil {
-		return refuse(answer, problem.From(err, group, fmt.Sprintf("read the offsets of the group %q, without which none is deleted", group), "DESCRIBE on the group and its topics"))
+		return refuse(answer, problem.From(err, group, fmt.Sprintf("read the offsets of the group %q, so nothing was deleted", group), "DESCRIBE on the group and its topics"))
 	}
 	for at, commit := range committed {
 		if len(partitions) == 0 || slices.ContainsFunc(partitions, func(asked predict.TopicPartition) bool { return covers(asked, at) }) {
@@ -278,7 +277,7 @@ func (a *Actor) inTheWay(group inspect.Group, doing string, members []inspect.Me
 	}
 	message := fmt.Sprintf("cannot %s: the group %q has members: %s; stop them and try again", doing, group.Group, strings.Join(names, ", "))
 	if static != "" {
-		message += fmt.Sprintf("; a static member that has stopped keeps its place until its session times out, or until it is removed by: %s", a.command("remove-member", group.Group, "--instance", static, "--execute"))
+		message += fmt.Sprintf("; a stopped static member remains until its session times out, or until you remove it with: %s", a.command("remove-member", group.Group, "--instance", static, "--execute"))
 	}
 	return inspect.Problem{Code: CodeGroupNotEmpty, Target: group.Group, Message: message, Cause: kerr.NonEmptyGroup}
 }
@@ -311,7 +310,7 @@ func refuse[Plan any](answer inspect.Answer[*Plan], p inspect.Problem) (inspect.
 func changeFailed(err error, target, doing, acl string) inspect.Problem {
 	p := problem.From(err, target, doing, acl)
 	if _, refused := errors.AsType[*kerr.Error](err); !refused {
-		p.Message += "; it may have been done all the same: see 'group describe'"
+		p.Message += "; the change may still have been applied: check with 'group describe'"
 	}
 	return p
 }

@@ -19,17 +19,18 @@ import (
 	"github.com/groupkit/groupkit/internal/sideclient"
 )
 
-// CodeCannotPause says that a group cannot be reset while its members run.
+// CodeCannotPause means that a group cannot be reset while its members are running.
 const CodeCannotPause inspect.Code = "CANNOT_PAUSE"
 
-// PlanLive returns a plan of [Actor.PlanReset], [Actor.PlanAgain] or [Actor.PlanUndo] for
-// [Actor.ResetLive]: members are not in its way. If the group cannot be paused, the Errors say why,
-// with [CodeCannotPause]. It changes nothing.
+// PlanLive converts a plan from [Actor.PlanReset], [Actor.PlanAgain] or [Actor.PlanUndo] for use
+// with [Actor.ResetLive], so that active members are no longer an error. If the group cannot be
+// paused, Errors has [CodeCannotPause] with the reason. It changes nothing.
 //
-// A group can be paused if it uses the classic protocol, and all its members are a member.Member of
-// this version or a later one. A group without members needs no pause.
+// A group can be paused if it uses the classic protocol and every member is a member.Member of this
+// version or later. An empty group needs no pause.
 //
-// It takes DESCRIBE on the group. If a round is going on, it waits for its end until ctx ends.
+// It requires DESCRIBE on the group. If the group is rebalancing, it waits until the rebalance
+// completes or ctx is done.
 func (a *Actor) PlanLive(ctx context.Context, plan inspect.Answer[*Reset]) (inspect.Answer[*Reset], error) {
 	if plan.Data == nil {
 		return plan, nil
@@ -41,21 +42,21 @@ func (a *Actor) PlanLive(ctx context.Context, plan inspect.Answer[*Reset]) (insp
 	plan.Errors = others
 	_, why, err := a.pausable(ctx, plan.Data.Group)
 	if err != nil {
-		return refuse(plan, problem.From(err, plan.Data.Group, fmt.Sprintf("find out whether the group %q can be paused", plan.Data.Group), "DESCRIBE on the group"))
+		return refuse(plan, problem.From(err, plan.Data.Group, fmt.Sprintf("determine whether the group %q can be paused", plan.Data.Group), "DESCRIBE on the group"))
 	}
 	if why != "" {
 		plan.Errors = append(plan.Errors, cannotPause(plan.Data.Group, why))
 	}
 	for _, row := range plan.Data.Partitions {
 		if row.To == nil && row.From != nil {
-			plan.Errors = append(plan.Errors, cannotPause(plan.Data.Group, fmt.Sprintf("the plan deletes the offset of %s, which no coordinator does while members subscribe to the topic; leave that partition out, or stop the members", nameOf(row.TopicPartition))))
+			plan.Errors = append(plan.Errors, cannotPause(plan.Data.Group, fmt.Sprintf("the plan deletes the offset of %s, which the coordinator rejects while members subscribe to the topic; exclude that partition, or stop the members", nameOf(row.TopicPartition))))
 		}
 	}
 	return plan, nil
 }
 
 func cannotPause(group, why string) inspect.Problem {
-	return inspect.Problem{Code: CodeCannotPause, Target: group, Message: fmt.Sprintf("cannot reset the group %q while it runs: %s", group, why)}
+	return inspect.Problem{Code: CodeCannotPause, Target: group, Message: fmt.Sprintf("cannot reset the group %q while it is running: %s", group, why)}
 }
 
 // pausable returns a pauser for a group, or says why the group cannot be paused. Both are empty if it
@@ -66,7 +67,7 @@ func (a *Actor) pausable(ctx context.Context, group string) (p *pauser, why stri
 		return nil, "", err
 	}
 	if len(described.Data) > 0 && described.Data[0].Type != nil && *described.Data[0].Type != "classic" {
-		return nil, "brokers assign its partitions (KIP-848), and no member can pause the others; stop the members first", nil
+		return nil, "it uses server-side assignment (KIP-848), so no member can pause the others; stop the members first", nil
 	}
 	for {
 		groups, err := exchange.Await(ctx, func() (kadm.DescribedGroups, error) { return kadm.NewClient(a.client).DescribeGroups(ctx, group) })
@@ -102,7 +103,7 @@ func whyNotPaused(group kadm.DescribedGroup) string {
 	case len(unable) == 0:
 		return ""
 	case group.Protocol == "sticky":
-		return `its protocol "sticky" leaves members no room to say that they can pause; stop the members first, or have them offer another protocol`
+		return `its protocol "sticky" has no field in which members can announce support for pausing; stop the members first, or have them offer another protocol`
 	}
 	return notPausedBy(unable)
 }
@@ -121,27 +122,28 @@ func notPausedBy(unable []string) string {
 	if len(unable) > most {
 		names += fmt.Sprintf(" and %d more", len(unable)-most)
 	}
-	return "these members have not said that they can pause: " + names + "; update them to this version of groupkit's member.Member, or stop the members first"
+	return "these members do not support pausing: " + names + "; update them to this version of groupkit's member.Member, or stop the members first"
 }
 
-// ResetLive carries out a plan of [Actor.PlanLive] while the members of the group go on running. It
-// joins the group for a moment. Members give up their partitions as in any rebalance: handlers finish
-// what they have begun, and it is committed. Once nobody has a partition, it calls save with what is
-// committed, commits the offsets of the plan, reads them back and leaves. Members then get their
-// partitions back and go on from there. If save is nil, the reset cannot be undone.
+// ResetLive applies a plan from [Actor.PlanLive] while the group's members keep running. It briefly
+// joins the group, and the members revoke their partitions as in any rebalance: in-flight handlers
+// finish, and their offsets are committed. Once no member owns a partition, ResetLive calls save
+// with the current offsets, commits the planned offsets, reads them back and leaves. The members
+// then get their partitions back and resume from the new offsets. If save is nil, the reset cannot
+// be undone.
 //
-// The offsets are those of the plan. From, Again and Skipped are those of the moment when the group
-// had paused. A group without members is reset by [Actor.Reset].
+// The target offsets are those of the plan. From, Again and Skipped are recomputed when the group
+// has paused. An empty group is reset with [Actor.Reset].
 //
-// It joins through a second client with the options of the actor's, except for hooks. So the actor's
-// client may belong to a member of the group.
+// It joins through a second client with the same options as the actor's, except for hooks, so the
+// actor's client may belong to a member of the group.
 //
-// If a member, the leader or the coordinator fails meanwhile, it tries again until ctx ends. If this
-// process dies, the group goes on after 10 s, from the old offsets or from those of the plan. An
-// error with [CodeCannotPause] says that nothing was changed. Each offset that is not where the plan
-// put it is among the Errors, with [CodeNotReset].
+// If a member, the leader or the coordinator fails, ResetLive retries until ctx is done. If this
+// process dies, the group resumes after 10 s, from either the old or the planned offsets. An error
+// with [CodeCannotPause] means that nothing was changed. Each offset that does not have its planned
+// value is reported in Errors with [CodeNotReset].
 //
-// It takes READ on the group and the topics, and what PlanReset takes.
+// It requires READ on the group and the topics, and the ACLs of PlanReset.
 func (a *Actor) ResetLive(ctx context.Context, plan inspect.Answer[*Reset], save func(SavedOffsets) error) (inspect.Answer[*Reset], error) {
 	if len(plan.Errors) > 0 {
 		return plan, plan.Errors[0]
@@ -176,9 +178,9 @@ func (a *Actor) ResetLive(ctx context.Context, plan inspect.Answer[*Reset], save
 	}
 	after := "nothing was changed"
 	if r.sent {
-		after = "its offsets were sent, and may have been committed: see 'group describe --partitions'"
+		after = "its offsets were sent, and may have been committed: check with 'group describe --partitions'"
 	}
-	failed := problem.From(err, group, fmt.Sprintf("reset the group %q while it runs", group), "READ on the group and its topics")
+	failed := problem.From(err, group, fmt.Sprintf("reset the group %q while it is running", group), "READ on the group and its topics")
 	if errors.Is(err, errNotPaused) {
 		failed = cannotPause(group, err.Error())
 	}
@@ -230,7 +232,7 @@ func (r *liveReset) move(ctx context.Context) error {
 		if err := before.keep(r.save); err != nil {
 			return inspect.Problem{
 				Code: CodeNotSaved, Target: reset.Group, Cause: err,
-				Message: fmt.Sprintf("cannot reset the group %q: its offsets of now cannot be saved: %v; nothing was changed", reset.Group, err),
+				Message: fmt.Sprintf("cannot reset the group %q: its current offsets cannot be saved: %v; nothing was changed", reset.Group, err),
 			}
 		}
 		r.saved = true
@@ -260,13 +262,13 @@ func (r *liveReset) move(ctx context.Context) error {
 }
 
 func (r *liveReset) notReset(row PartitionReset, is *Commit, err error) inspect.Problem {
-	why := "something else committed there"
+	why := "another client committed there"
 	if err != nil {
 		why = err.Error()
 	}
 	return inspect.Problem{
 		Code: CodeNotReset, Target: nameOf(row.TopicPartition), Cause: err,
-		Message: fmt.Sprintf("%s is at %s and not at %s, where the plan put it: %s; move it alone by: %s", nameOf(row.TopicPartition), is, row.To, why,
+		Message: fmt.Sprintf("%s is at %s instead of the planned %s: %s; reset this partition with: %s", nameOf(row.TopicPartition), is, row.To, why,
 			r.actor.command("reset", r.answer.Data.Group, "--to", row.To.String(), "--topic", fmt.Sprintf("%s:%d", row.Topic, row.Partition), "--live", "--execute")),
 	}
 }

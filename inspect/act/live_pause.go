@@ -26,11 +26,11 @@ const (
 )
 
 // errNotPaused: the time was up before all members had given up their partitions.
-var errNotPaused = errors.New("its members have not given up their partitions within the time given; give them more, or look for a handler that takes long")
+var errNotPaused = errors.New("its members did not release their partitions before the timeout; increase the timeout, or look for a slow handler")
 
 // errAgain: the generation is over, or the coordinator does not know the member any more. Joining
 // again helps.
-var errAgain = errors.New("the group has begun another round")
+var errAgain = errors.New("the group started another rebalance")
 
 // A pauser is a member of a classic group that subscribes to nothing and asks the leader to pause the
 // group for as long as it is there. See [memberbytes.PauseNote].

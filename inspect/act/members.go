@@ -12,15 +12,15 @@ import (
 	"github.com/groupkit/groupkit/internal/exchange"
 )
 
-// MemberName names a member by its ID, or a static member by its instance.
+// MemberName identifies a member by its member ID, or a static member by its instance ID.
 type MemberName struct {
 	id, instance string
 }
 
-// MemberID names a member by the ID that the coordinator gave it.
+// MemberID identifies a member by the ID that the coordinator assigned.
 func MemberID(id string) MemberName { return MemberName{id: id} }
 
-// Instance names a static member by its group.instance.id.
+// Instance identifies a static member by its group.instance.id.
 func Instance(id string) MemberName { return MemberName{instance: id} }
 
 // String returns the name for messages, such as: instance "a".
@@ -38,10 +38,10 @@ func (n MemberName) isOf(m inspect.Member) bool {
 	return m.ID == n.id
 }
 
-// PreviewRemoveMembers returns the members that [Actor.RemoveMembers] would remove. One that
-// the group does not have is among the Errors, with [CodeMemberNotFound].
+// PreviewRemoveMembers returns the members that [Actor.RemoveMembers] would remove. Unknown members
+// are reported in Errors with [CodeMemberNotFound].
 //
-// It takes DESCRIBE on the group and its topics.
+// It requires DESCRIBE on the group and its topics.
 func (a *Actor) PreviewRemoveMembers(ctx context.Context, group string, members ...MemberName) (inspect.Answer[*Removal], error) {
 	answer, found, err := a.describe(ctx, group)
 	if found == nil {
@@ -67,11 +67,11 @@ func (a *Actor) PreviewRemoveMembers(ctx context.Context, group string, members 
 	return answer, nil
 }
 
-// RemoveMembers removes members from a classic or consumer group, whose partitions go to the
-// others. It is for members that have stopped and keep their place, because one that still runs
-// joins again. A member that the coordinator did not remove is among the Errors.
+// RemoveMembers removes members from a classic or consumer group, so that their partitions are
+// reassigned. Use it for stopped members whose sessions have not expired; a running member simply
+// rejoins. Members that the coordinator did not remove are reported in Errors.
 //
-// It takes READ on the group, and what PreviewRemoveMembers takes.
+// It requires READ on the group, and the ACLs of PreviewRemoveMembers.
 func (a *Actor) RemoveMembers(ctx context.Context, group string, members ...MemberName) (inspect.Answer[*Removal], error) {
 	answer, err := a.PreviewRemoveMembers(ctx, group, members...)
 	if err != nil || answer.Data == nil || len(answer.Data.Members) == 0 {
@@ -80,7 +80,7 @@ func (a *Actor) RemoveMembers(ctx context.Context, group string, members ...Memb
 	if t := answer.Data.Type; t != nil && *t != "classic" && *t != "consumer" {
 		return refuse(answer, inspect.Problem{
 			Code: inspect.CodeUnsupported, Target: group,
-			Message: fmt.Sprintf("cannot remove members of the %s group %q: this works for classic and consumer groups; stop the member and wait until its session times out", *t, group),
+			Message: fmt.Sprintf("cannot remove members of the %s group %q: only classic and consumer groups support it; stop the member and wait until its session times out", *t, group),
 		})
 	}
 	answer.Data.Done = true

@@ -22,22 +22,22 @@ func (e Election) problem(kind Kind) (inspect.Problem, bool) {
 		return p, false
 	case predict.ElectionUnknownPartition:
 		p.Code = inspect.CodeTopicNotFound
-		p.Message = fmt.Sprintf("there is no partition %s, or it may not be seen, which takes DESCRIBE on the topic; check the name of the topic and the number", e)
+		p.Message = fmt.Sprintf("partition %s does not exist, or DESCRIBE on the topic is denied; check the topic name and the partition number", e)
 		if e.Partition == predict.AllPartitions {
 			p.Target = e.Topic
-			p.Message = fmt.Sprintf("the topic %q does not exist on this cluster, or may not be seen, which takes DESCRIBE on it; check its name", e.Topic)
+			p.Message = fmt.Sprintf("the topic %q does not exist on this cluster, or DESCRIBE on it is denied; check its name", e.Topic)
 		}
 	case predict.ElectionPreferredUnavailable:
-		p.Message = fmt.Sprintf("%s stays with %s: its first replica is down or not in sync", e, whom(e.From))
+		p.Message = fmt.Sprintf("%s stays with %s: its preferred replica is down or out of sync", e, whom(e.From))
 		if e.From == nil {
-			p.Message = fmt.Sprintf("%s stays without a leader: no replica that is in sync or eligible is up", e)
+			p.Message = fmt.Sprintf("%s stays without a leader: no in-sync or eligible replica is up", e)
 		}
 	case predict.ElectionNobodyEligible:
 		p.Message = fmt.Sprintf("%s stays without a leader: all of its replicas are down", e)
 	case predict.ElectionNoController:
-		p.Message = fmt.Sprintf("no leader can be elected for %s: the controllers have no majority", e)
+		p.Message = fmt.Sprintf("no leader can be elected for %s: the controller quorum has no majority", e)
 	default:
-		p.Message = fmt.Sprintf("the controller refused the %v election of %s: %s", kind, e, e.Result)
+		p.Message = fmt.Sprintf("the controller rejected the %v election of %s: %s", kind, e, e.Result)
 	}
 	return p, true
 }
@@ -64,7 +64,7 @@ func fewOf(rows []*Election) string {
 func leftOut(kind Kind, rows []*Election) inspect.Problem {
 	return inspect.Problem{
 		Code: inspect.CodeRequestFailed, Target: rows[0].String(),
-		Message: fmt.Sprintf("the controller's answer leaves out the %v election of %s: whether it was held is not known; see who leads", kind, fewOf(rows)),
+		Message: fmt.Sprintf("the controller's response omits the %v election of %s, so its outcome is unknown; check the partition leaders", kind, fewOf(rows)),
 	}
 }
 
@@ -76,23 +76,23 @@ func problemOf(err error, doing string) inspect.Problem {
 	switch {
 	case errors.Is(err, kerr.ClusterAuthorizationFailed):
 		p.Code = inspect.CodeNotAuthorized
-		p.Message = fmt.Sprintf("cannot %s: not authorized; it takes the ACL ALTER on the cluster", doing)
+		p.Message = fmt.Sprintf("cannot %s: not authorized; requires the ACL ALTER on the cluster", doing)
 	case isKafka:
 		p.Code = inspect.Code(kafka.Message)
 		p.Message = fmt.Sprintf("cannot %s: %s (%s)", doing, kafka.Message, kafka.Description)
 	case errors.Is(err, context.Canceled):
 		p.Code = inspect.CodeCanceled
-		p.Message = fmt.Sprintf("cannot %s: canceled; it may have been done all the same", doing)
+		p.Message = fmt.Sprintf("cannot %s: canceled; the election may still have run", doing)
 	case errors.Is(err, context.DeadlineExceeded):
 		p.Code = inspect.CodeTimeout
-		p.Message = fmt.Sprintf("cannot %s: the controller did not answer within the time given; it may have been done all the same", doing)
+		p.Message = fmt.Sprintf("cannot %s: the controller did not respond before the timeout; the election may still have run", doing)
 	case errors.As(err, &network), kgo.IsRetryableBrokerErr(err):
 		p.Code = inspect.CodeUnreachable
-		p.Message = fmt.Sprintf("cannot %s: the controller, or the broker that hands the request on, cannot be reached, or was lost before it answered; it may have been done all the same: see who leads (%v)", doing, err)
+		p.Message = fmt.Sprintf("cannot %s: the controller, or the broker that forwards the request, cannot be reached or disconnected before responding; the election may still have run: check the partition leaders (%v)", doing, err)
 	case exchange.IsUnreadable(err):
-		p.Message = fmt.Sprintf("cannot %s: the answer cannot be read; it may have been done all the same: see who leads (%v)", doing, err)
+		p.Message = fmt.Sprintf("cannot %s: the response is malformed; the election may still have run: check the partition leaders (%v)", doing, err)
 	default:
-		p.Message = fmt.Sprintf("cannot %s: %v; whether it was done is not known: see who leads", doing, err)
+		p.Message = fmt.Sprintf("cannot %s: %v; the outcome is unknown: check the partition leaders", doing, err)
 	}
 	return p
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
-// Position is where a reset puts a group in each partition.
+// Position is the target of an offset reset in each partition.
 type Position struct {
 	kind positionKind
 	n    int64 // an offset, a distance or milliseconds
@@ -39,51 +39,51 @@ const (
 	toOthers // offsets that differ by partition
 )
 
-// ToStart is the first record that the partition still has.
+// ToStart resets to the log start offset.
 func ToStart() Position { return Position{kind: toStart} }
 
-// ToEnd is behind the last record.
+// ToEnd resets to the end of the log.
 func ToEnd() Position { return Position{kind: toEnd} }
 
-// ToTime is the first record at or after a time, by the records' timestamps in milliseconds. It
-// is the end if there is none.
+// ToTime resets to the first record whose timestamp is at or after the given time, in millisecond
+// precision, or to the end of the log if there is none.
 func ToTime(at time.Time) Position { return Position{kind: toTime, n: max(at.UnixMilli(), 0)} }
 
-// ToOffset is an offset, or the nearest that the partition has.
+// ToOffset resets to the given offset, clamped to the partition's offset range.
 func ToOffset(offset int64) Position { return Position{kind: toOffset, n: offset} }
 
-// ShiftBy is so many offsets after what is committed, or before it if n is negative, within
-// what the partition has.
+// ShiftBy moves the committed offset forward by n, or backward if n is negative, clamped to the
+// partition's offset range.
 func ShiftBy(n int64) Position { return Position{kind: shiftBy, n: n} }
 
-// Reset is what a reset does, or did, to the committed offsets of a group.
+// Reset is the plan or the result of an offset reset.
 type Reset struct {
 	Group string `json:"group"`
 	// Partitions are sorted by topic and partition.
 	Partitions []PartitionReset `json:"partitions"`
-	// Done is whether all offsets were read back where the plan put them.
+	// Done reports whether all offsets were read back with their planned values.
 	Done bool `json:"done"`
 }
 
-// PartitionReset is what a reset does in one partition.
+// PartitionReset is the reset of one partition.
 type PartitionReset struct {
 	predict.TopicPartition
-	// From is what is committed before, nil for nothing.
+	// From is the committed offset before the reset, or nil if there is none.
 	From *Commit `json:"from"`
-	// To is what is to be committed. Nil deletes the committed offset.
+	// To is the offset to commit. Nil deletes the committed offset.
 	To *Commit `json:"to"`
-	// Start and End are the first offset that the partition has, and the high watermark.
+	// Start and End are the log start offset and the high watermark.
 	Start int64 `json:"start"`
 	End   int64 `json:"end"`
-	// Again is how many offsets the group will handle again, and Skipped how many it will not
-	// handle. Both are nil without From or To, because auto.offset.reset decides then.
+	// Again is the number of offsets that the group will reprocess, and Skipped is the number that
+	// it will skip. Both are nil if From or To is nil, because auto.offset.reset then applies.
 	Again   *int64 `json:"again"`
 	Skipped *int64 `json:"skipped"`
 	// Done is whether the offset was read back as To.
 	Done bool `json:"done"`
 }
 
-// Commit is one committed offset with all that was committed with it.
+// Commit is a committed offset with its leader epoch and metadata.
 type Commit struct {
 	Offset int64 `json:"offset"`
 	// LeaderEpoch is -1 if none was committed.
@@ -91,19 +91,20 @@ type Commit struct {
 	Metadata    string `json:"metadata"`
 }
 
-// PlanReset returns what a reset to a position would do, and changes nothing. Without
-// partitions it is about all that [ToOffsets] or [ToGroup] has, and otherwise about all in which
-// the group has committed; [predict.AllPartitions] stands for all of a topic. The group need not
-// exist if these are known without it.
+// PlanReset plans an offset reset without changing anything. [predict.AllPartitions] selects all
+// partitions of a topic. If no partitions are given, the plan covers those of [ToOffsets] or
+// [ToGroup], or else all partitions in which the group has committed. The group need not exist if
+// the partitions can be determined without it.
 //
-// The positions are those of Kafka's ConsumerGroupCommand. An offset that the partition does
-// not have is replaced by the nearest one, with a warning. Members in the way are among the
-// Errors, with [CodeGroupNotEmpty], and so is each partition for which there is no plan;
-// [Actor.Reset] refuses such a plan. A warning with [CodeKeepsState] says that offsets alone do
-// not rewind the program, because it seems to be Kafka Streams or Flink; one with
-// [CodeRewindsCopies] that retries or replays are repeated.
+// Positions behave as in Kafka's ConsumerGroupCommand. An out-of-range offset is replaced by the
+// nearest valid one, with a warning. Errors reports active members ([CodeGroupNotEmpty]) and each
+// partition that could not be planned; [Actor.Reset] rejects such a plan.
 //
-// It takes DESCRIBE on the group and the topics.
+// The warning [CodeKeepsState] means that the application appears to be Kafka Streams or Flink,
+// which offsets alone do not rewind. [CodeRewindsCopies] means that retries or replays would be
+// repeated.
+//
+// It requires DESCRIBE on the group and the topics.
 func (a *Actor) PlanReset(ctx context.Context, group string, position Position, partitions ...predict.TopicPartition) (inspect.Answer[*Reset], error) {
 	named := len(partitions) > 0 || position.from != nil
 	answer, committed, err := a.begin(ctx, group, named)
@@ -134,7 +135,7 @@ func (a *Actor) PlanReset(ctx context.Context, group string, position Position, 
 	}
 	logs, err := a.logs(ctx, partitions, position)
 	if err != nil {
-		return refuse(answer, problem.From(err, problem.Cluster, "read where the partitions begin and end", "DESCRIBE on the topics"))
+		return refuse(answer, problem.From(err, problem.Cluster, "read the partitions' start and end offsets", "DESCRIBE on the topics"))
 	}
 	for _, at := range logs.expand(partitions) {
 		row := PartitionReset{TopicPartition: at}
@@ -150,7 +151,7 @@ func (a *Actor) PlanReset(ctx context.Context, group string, position Position, 
 			nearest := min(max(to, row.Start), row.End)
 			answer.Warnings = append(answer.Warnings, inspect.Problem{
 				Code: CodeOutOfRange, Target: nameOf(at),
-				Message: fmt.Sprintf("%s has no offset %d; the plan takes %d, the nearest", nameOf(at), to, nearest),
+				Message: fmt.Sprintf("%s has no offset %d; the plan uses the nearest offset, %d", nameOf(at), to, nearest),
 			})
 			to = nearest
 		}
@@ -288,7 +289,7 @@ func (l logs) find(row *PartitionReset, position Position) (int64, error) {
 
 var (
 	errNoPartition    = errors.New("there is no such topic or partition")
-	errNothingToShift = errors.New("the group has committed nothing there that could be shifted")
+	errNothingToShift = errors.New("the group has no committed offset to shift")
 )
 
 func noPlan(at predict.TopicPartition, err error) inspect.Problem {

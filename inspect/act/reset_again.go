@@ -10,10 +10,10 @@ import (
 	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
-// PlanUndo returns what it would do to commit again what was there before a reset, as
-// [Actor.Reset] gave it to save. Offsets are committed as they were, also if the partition has
-// them no more, and deleted if there were none. Only the fence that a groupkit Member noted with
-// them stays as high as it is now. See [Actor.PlanReset] for the rest.
+// PlanUndo plans a reset to the offsets that [Actor.Reset] saved. Offsets are restored exactly,
+// even if they are now out of range, and are deleted where there was none. Only the fencing token
+// that a groupkit Member stored in the commit metadata keeps its current value. Otherwise it
+// behaves like [Actor.PlanReset].
 func (a *Actor) PlanUndo(ctx context.Context, before SavedOffsets) (inspect.Answer[*Reset], error) {
 	wanted := make([]PartitionReset, 0, len(before.Offsets))
 	for _, saved := range before.Offsets {
@@ -22,14 +22,15 @@ func (a *Actor) PlanUndo(ctx context.Context, before SavedOffsets) (inspect.Answ
 	return a.planCommits(ctx, before.ClusterID, before.Group, wanted, func(*PartitionReset, PartitionReset) *inspect.Problem { return nil })
 }
 
-// PlanAgain returns a plan that was made before, perhaps by another process, as it is now: its
-// offsets are the same, and what they mean is counted anew. A plan survives encoding/json.
+// PlanAgain revalidates an earlier plan, possibly from another process, against the current state.
+// The target offsets stay the same, and their effect is recomputed. Plans can be stored with
+// encoding/json.
 //
-// If the group has committed since in a partition, or the partition no longer has the offset, that
-// is among the Errors, with [CodeOffsetsMoved] and [CodeOutOfRange], and [Actor.Reset] refuses the
-// plan. With anyway they are Warnings, and the nearest offset takes the place of one that is gone.
-// Errors that the plan had are those of the answer too, except for members that were in the way.
-// See [Actor.PlanReset] for the rest.
+// Errors reports partitions in which the group has committed since ([CodeOffsetsMoved]) or whose
+// target is now out of range ([CodeOutOfRange]), and [Actor.Reset] rejects such a plan. If anyway
+// is true, these are Warnings, and an out-of-range offset is replaced by the nearest valid one. The
+// original plan's errors carry over, except those about active members. Otherwise it behaves like
+// [Actor.PlanReset].
 func (a *Actor) PlanAgain(ctx context.Context, plan inspect.Answer[*Reset], anyway bool) (inspect.Answer[*Reset], error) {
 	if plan.Data == nil {
 		return plan, nil
@@ -39,7 +40,7 @@ func (a *Actor) PlanAgain(ctx context.Context, plan inspect.Answer[*Reset], anyw
 		p := now.differsFrom(was)
 		if p == nil || !anyway {
 			if p != nil {
-				p.Message += "; make a new plan, or allow that (--anyway)"
+				p.Message += "; make a new plan, or apply this one regardless (--anyway)"
 			}
 			return p
 		}
@@ -65,7 +66,7 @@ func (p *PartitionReset) differsFrom(was PartitionReset) *inspect.Problem {
 	case p.To != nil && had(p.To.Offset, &was) && !had(p.To.Offset, p):
 		return &inspect.Problem{
 			Code: CodeOutOfRange, Target: nameOf(p.TopicPartition),
-			Message: fmt.Sprintf("%s no longer has the offset %v of the plan: it goes from %d to %d now", nameOf(p.TopicPartition), p.To, p.Start, p.End),
+			Message: fmt.Sprintf("%s no longer has the planned offset %v: its offsets now range from %d to %d", nameOf(p.TopicPartition), p.To, p.Start, p.End),
 		}
 	case p.From.String() != was.From.String():
 		return &inspect.Problem{
@@ -86,7 +87,7 @@ func (a *Actor) planCommits(ctx context.Context, cluster *string, group string, 
 	if cluster != nil && answer.ClusterID != nil && *cluster != *answer.ClusterID {
 		return refuse(answer, inspect.Problem{
 			Code: CodeOtherCluster, Target: problem.Cluster,
-			Message: fmt.Sprintf("the offsets were saved on the cluster %s, and this is %s; connect to the other one", *cluster, *answer.ClusterID),
+			Message: fmt.Sprintf("the offsets were saved on cluster %s, but this is cluster %s; connect to the original cluster", *cluster, *answer.ClusterID),
 		})
 	}
 	var partitions []predict.TopicPartition
@@ -95,7 +96,7 @@ func (a *Actor) planCommits(ctx context.Context, cluster *string, group string, 
 	}
 	logs, err := a.logs(ctx, partitions, ToEnd())
 	if err != nil {
-		return refuse(answer, problem.From(err, problem.Cluster, "read where the partitions begin and end", "DESCRIBE on the topics"))
+		return refuse(answer, problem.From(err, problem.Cluster, "read the partitions' start and end offsets", "DESCRIBE on the topics"))
 	}
 	var fence int64 // the highest of the group, which must not fall
 	for _, now := range committed {

@@ -16,15 +16,15 @@ import (
 )
 
 const (
-	// CodeOutOfRange says that a partition does not have the offset that was asked for.
+	// CodeOutOfRange means that the requested offset is outside the partition's offset range.
 	CodeOutOfRange inspect.Code = "OFFSET_OUT_OF_RANGE"
-	// CodeOtherCluster says that offsets were saved on another cluster.
+	// CodeOtherCluster means that the offsets were saved on another cluster.
 	CodeOtherCluster inspect.Code = "OTHER_CLUSTER"
-	// CodeNotSaved says that nothing was reset because the offsets before could not be saved.
+	// CodeNotSaved means that nothing was reset, because the current offsets could not be saved.
 	CodeNotSaved inspect.Code = "NOT_SAVED"
-	// CodeOffsetsMoved says that the group committed since the plan was made.
+	// CodeOffsetsMoved means that the group has committed since the plan was made.
 	CodeOffsetsMoved inspect.Code = "OFFSETS_MOVED"
-	// CodeNotReset says that an offset is not where the plan put it.
+	// CodeNotReset means that an offset does not have its planned value after the reset.
 	CodeNotReset inspect.Code = "NOT_RESET"
 )
 
@@ -44,22 +44,23 @@ func (s SavedOffsets) keep(save func(SavedOffsets) error) error {
 	return save(s)
 }
 
-// SavedOffset is what was committed in one partition. Commit is nil for nothing.
+// SavedOffset is the saved commit of one partition. Commit is nil if there was none.
 type SavedOffset struct {
 	predict.TopicPartition
 	Commit *Commit `json:"commit"`
 }
 
-// Reset carries out a plan of [Actor.PlanReset] or [Actor.PlanUndo] as it is. First it calls
-// save with what is committed now; if that fails, nothing is changed. If save is nil, the reset
-// cannot be undone. Afterwards it reads all offsets back: each that is not where the plan put it
-// is among the Errors, with [CodeNotReset].
+// Reset applies a plan from [Actor.PlanReset] or [Actor.PlanUndo] unchanged. It first calls save
+// with the current offsets, and changes nothing if save fails. If save is nil, the reset cannot be
+// undone. Afterwards it reads all offsets back, and reports each mismatch in Errors with
+// [CodeNotReset].
 //
-// It returns an error and changes nothing if the plan has errors, if the group has members,
-// with [CodeGroupNotEmpty], or if it committed since, with [CodeOffsetsMoved].
+// It returns an error and changes nothing if the plan has errors, if the group has members
+// ([CodeGroupNotEmpty]), or if the group has committed since the plan was made
+// ([CodeOffsetsMoved]).
 //
-// It takes READ on the group and the topics, and what PlanReset takes. To delete offsets that
-// were not there before, it takes DELETE on the group.
+// It requires READ on the group and the topics, and the ACLs of PlanReset. A plan that deletes
+// offsets also requires DELETE on the group.
 func (a *Actor) Reset(ctx context.Context, plan inspect.Answer[*Reset], save func(SavedOffsets) error) (inspect.Answer[*Reset], error) {
 	if len(plan.Errors) > 0 {
 		return plan, plan.Errors[0]
@@ -88,7 +89,7 @@ func (a *Actor) Reset(ctx context.Context, plan inspect.Answer[*Reset], save fun
 		if now := offsetIn(committed, row.TopicPartition); !isCommitted(committed, row.TopicPartition, row.From) || now != nil && now.Metadata != row.From.Metadata {
 			return refuse(answer, inspect.Problem{
 				Code: CodeOffsetsMoved, Target: nameOf(row.TopicPartition),
-				Message: fmt.Sprintf("cannot %s: it committed in %s since the plan was made; nothing was changed; stop what commits there and make a new plan", doing, nameOf(row.TopicPartition)),
+				Message: fmt.Sprintf("cannot %s: it committed in %s since the plan was made; nothing was changed; stop the committing client and make a new plan", doing, nameOf(row.TopicPartition)),
 			})
 		}
 		before.Offsets = append(before.Offsets, SavedOffset{TopicPartition: row.TopicPartition, Commit: row.From})
@@ -96,14 +97,14 @@ func (a *Actor) Reset(ctx context.Context, plan inspect.Answer[*Reset], save fun
 	if err := before.keep(save); err != nil {
 		return refuse(answer, inspect.Problem{
 			Code: CodeNotSaved, Target: group, Cause: err,
-			Message: fmt.Sprintf("cannot %s: its offsets of now cannot be saved: %v; nothing was changed", doing, err),
+			Message: fmt.Sprintf("cannot %s: its current offsets cannot be saved: %v; nothing was changed", doing, err),
 		})
 	}
 	failures := a.commit(ctx, answer.Data)
 	if committed, err = a.commits(ctx, group); err != nil {
 		return refuse(answer, inspect.Problem{
 			Code: CodeNotReset, Target: group, Cause: errors.Join(err, failures[predict.TopicPartition{}]),
-			Message: fmt.Sprintf("the offsets of the group %q were sent and could not be read back (%v); see 'group describe --partitions' for where it is", group, err),
+			Message: fmt.Sprintf("the offsets of the group %q were sent but could not be read back (%v); check them with 'group describe --partitions'", group, err),
 		})
 	}
 	answer.Data.Done = true
@@ -113,13 +114,13 @@ func (a *Actor) Reset(ctx context.Context, plan inspect.Answer[*Reset], save fun
 			continue
 		}
 		answer.Data.Done = false
-		why := "something else committed there"
+		why := "another client committed there"
 		if err := errors.Join(failures[predict.TopicPartition{}], failures[row.TopicPartition]); err != nil {
 			why = err.Error()
 		}
 		answer.Errors = append(answer.Errors, inspect.Problem{
 			Code: CodeNotReset, Target: nameOf(row.TopicPartition), Cause: failures[row.TopicPartition],
-			Message: fmt.Sprintf("%s is at %s and not at %s, where the plan put it: %s; see that no member runs, and then move it alone by: %s", nameOf(row.TopicPartition), offsetIn(committed, row.TopicPartition), row.To, why, a.again(group, *row)),
+			Message: fmt.Sprintf("%s is at %s instead of the planned %s: %s; make sure that no member is running, then reset this partition with: %s", nameOf(row.TopicPartition), offsetIn(committed, row.TopicPartition), row.To, why, a.again(group, *row)),
 		})
 	}
 	return answer, nil
@@ -226,7 +227,7 @@ func (a *Actor) resettable(ctx context.Context, group string, mayBeNew bool) (in
 		p := a.inTheWay(found, "reset the group", found.Members)
 		sticky := found.Assignor != nil && *found.Assignor == "sticky" // see whyNotPaused
 		if found.Type != nil && *found.Type == "classic" && !sticky {
-			p.Message += "; members of groupkit may run on: add --live"
+			p.Message += "; to reset running groupkit members, add --live"
 		}
 		answer.Errors = append(answer.Errors, p)
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 )
 
-// CodeRewindsCopies says that a reset also rewinds a retry topic or the replay topic of the group, whose
-// records are copies of others.
+// CodeRewindsCopies means that a reset also rewinds the group's retry topics or replay topic, which
+// contain copies of other records.
 const CodeRewindsCopies inspect.Code = "REWINDS_COPIES"
 
 // rewoundCopies warns of each such topic of a plan. It goes by the names that they have by default, in
@@ -30,7 +30,7 @@ func rewoundCopies(plan *Reset) (warnings []inspect.Problem) {
 		if retries || topic == plan.Group+".replay" {
 			warnings = append(warnings, inspect.Problem{
 				Code: CodeRewindsCopies, Target: topic,
-				Message: fmt.Sprintf("the plan also rewinds %q, which seems to hold copies of records that failed, so these are handled again too; to leave it as it is, name the topics to reset", topic),
+				Message: fmt.Sprintf("the plan also rewinds %q, which appears to contain copies of failed records, so those are reprocessed too; to exclude it, name the topics to reset", topic),
 			})
 		}
 	}

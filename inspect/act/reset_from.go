@@ -16,14 +16,14 @@ import (
 	"github.com/groupkit/groupkit/inspect/problem"
 )
 
-// ToOffsets is an offset for each partition, or the nearest that the partition has. A reset to it
-// leaves other partitions as they are.
+// ToOffsets resets each given partition to its offset, clamped to the partition's offset range.
+// Other partitions are unchanged.
 func ToOffsets(offsets map[predict.TopicPartition]int64) Position {
 	return Position{kind: toOthers, from: &offsetsFrom{offsets: maps.Clone(offsets)}}
 }
 
-// ToGroup is where another group goes on, of any type. A reset to it leaves partitions as they are
-// in which the other group has committed nothing.
+// ToGroup resets to the committed offsets of another group of any type. Partitions in which that
+// group has no committed offset are unchanged.
 func ToGroup(group string) Position {
 	return Position{kind: toOthers, from: &offsetsFrom{group: group}}
 }
@@ -37,9 +37,9 @@ type offsetsFrom struct {
 // offsetsFrom returns the offsets in the partitions asked for, or all if none is. A partition
 // that has none is among the problems, and so is why there are no offsets at all.
 func (a *Actor) offsetsFrom(ctx context.Context, from *offsetsFrom, asked []predict.TopicPartition) (map[predict.TopicPartition]int64, []inspect.Problem) {
-	offsets, whose := from.offsets, "the offsets given have none"
+	offsets, whose := from.offsets, "there are no given offsets"
 	if from.group != "" {
-		whose = fmt.Sprintf("the group %q has committed nothing", from.group)
+		whose = fmt.Sprintf("the group %q has no committed offsets", from.group)
 		answer, _, err := a.describe(ctx, from.group)
 		if err == nil && answer.Data != nil {
 			answer, err = a.listOffsets(ctx, answer, nil)
@@ -53,7 +53,7 @@ func (a *Actor) offsetsFrom(ctx context.Context, from *offsetsFrom, asked []pred
 		}
 	}
 	if len(offsets) == 0 {
-		return nil, []inspect.Problem{{Code: CodeNotCommitted, Target: from.group, Message: whose + "; check where they are from"}}
+		return nil, []inspect.Problem{{Code: CodeNotCommitted, Target: from.group, Message: whose + "; check the source of the offsets"}}
 	}
 	if len(asked) == 0 {
 		return offsets, nil
@@ -67,7 +67,7 @@ func (a *Actor) offsetsFrom(ctx context.Context, from *offsetsFrom, asked []pred
 			}
 		}
 		if !found {
-			problems = append(problems, inspect.Problem{Code: CodeNotCommitted, Target: nameOf(wanted), Message: fmt.Sprintf("%s in %s; name only partitions that it has", whose, nameOf(wanted))})
+			problems = append(problems, inspect.Problem{Code: CodeNotCommitted, Target: nameOf(wanted), Message: fmt.Sprintf("%s in %s; name only partitions that have a source offset", whose, nameOf(wanted))})
 		}
 	}
 	return picked, problems
@@ -86,19 +86,19 @@ func leftAlone(group, other string, committed map[predict.TopicPartition]Commit,
 	}
 	return []inspect.Problem{{
 		Code: CodeNotCommitted, Target: other,
-		Message: fmt.Sprintf("the group %q has committed nothing in %d partitions of the group %q, %s: they stay as they are", other, len(names), group, problem.FewOf(names)),
+		Message: fmt.Sprintf("the group %q has no committed offsets in %d partitions of the group %q, %s: they are left unchanged", other, len(names), group, problem.FewOf(names)),
 	}}
 }
 
-// ReadOffsets reads offsets for [ToOffsets] from a text with a partition on each line, of the form
+// ReadOffsets parses offsets for [ToOffsets], one partition per line:
 //
 //	topic,partition,offset
 //
-// or with blanks instead of commas. That is also what kafka-consumer-groups.sh writes by --export
-// and reads by --from-file. If a file of it is about several groups, each line begins with a group,
-// and those of others are left out. Empty lines and those that begin with # do not count.
+// Whitespace may replace the commas. This is the format of --export and --from-file in
+// kafka-consumer-groups.sh. In a file for several groups, each line starts with the group, and
+// lines of other groups are skipped. Empty lines and lines that start with # are ignored.
 //
-// An error names the line that is wrong.
+// Errors include the line number.
 func ReadOffsets(text io.Reader, group string) (map[predict.TopicPartition]int64, error) {
 	offsets := map[predict.TopicPartition]int64{}
 	lines, others := bufio.NewScanner(text), ""
@@ -122,20 +122,20 @@ func ReadOffsets(text io.Reader, group string) (map[predict.TopicPartition]int64
 			cells = cells[1:]
 		}
 		if len(cells) != 3 {
-			return nil, fmt.Errorf("line %d has %d values; write topic,partition,offset", number, len(cells))
+			return nil, fmt.Errorf("line %d has %d values; use topic,partition,offset", number, len(cells))
 		}
 		topic := strings.TrimSpace(cells[0])
 		partition, err := strconv.ParseUint(strings.TrimSpace(cells[1]), 10, 31)
 		if err != nil || topic == "" {
-			return nil, fmt.Errorf("line %d names no partition; write topic,partition,offset, such as orders,0,1500", number)
+			return nil, fmt.Errorf("line %d has no valid partition; use topic,partition,offset, such as orders,0,1500", number)
 		}
 		offset, err := strconv.ParseUint(strings.TrimSpace(cells[2]), 10, 63)
 		if err != nil {
-			return nil, fmt.Errorf("line %d has the offset %q; write a whole number from 0 on", number, cells[2])
+			return nil, fmt.Errorf("line %d has the invalid offset %q; use a non-negative integer", number, cells[2])
 		}
 		at := predict.TopicPartition{Topic: topic, Partition: int32(partition)}
 		if _, twice := offsets[at]; twice {
-			return nil, fmt.Errorf("line %d gives %s for the second time", number, nameOf(at))
+			return nil, fmt.Errorf("line %d repeats %s", number, nameOf(at))
 		}
 		offsets[at] = int64(offset)
 	}
@@ -143,9 +143,9 @@ func ReadOffsets(text io.Reader, group string) (map[predict.TopicPartition]int64
 	case lines.Err() != nil:
 		return nil, lines.Err()
 	case len(offsets) == 0 && others != "":
-		return nil, fmt.Errorf("there are offsets of other groups, such as %q, and none of %q", others, group)
+		return nil, fmt.Errorf("there are offsets for other groups, such as %q, but none for %q", others, group)
 	case len(offsets) == 0:
-		return nil, fmt.Errorf("there are no offsets; write topic,partition,offset on each line")
+		return nil, fmt.Errorf("there are no offsets; use one topic,partition,offset per line")
 	}
 	return offsets, nil
 }

@@ -33,14 +33,14 @@ func TestReadOffsets(t *testing.T) {
 		"by hand":             {"# after the incident\n\norders 0 7\n orders\t1  0 \n", map[predict.TopicPartition]int64{inOrders(0): 7, inOrders(1): 0}, ""},
 		"as Kafka exports it": {"\"orders\",0,7\norders,1,8\n", map[predict.TopicPartition]int64{inOrders(0): 7, inOrders(1): 8}, ""},
 		"of several groups":   {"others,orders,0,1\nworkers,orders,0,7\n", map[predict.TopicPartition]int64{inOrders(0): 7}, ""},
-		"of other groups":     {"others,orders,0,1\n", nil, `none of "workers"`},
+		"of other groups":     {"others,orders,0,1\n", nil, `none for "workers"`},
 		"nothing":             {"# later\n", nil, "there are no offsets"},
 		"a word":              {"orders,0,7\norders,1\n", nil, "line 2 has 2 values"},
-		"no partition":        {"topic,partition,offset\n", nil, "line 1 names no partition"},
-		"no offset":           {"orders,0,-1\n", nil, `line 1 has the offset "-1"`},
+		"no partition":        {"topic,partition,offset\n", nil, "line 1 has no valid partition"},
+		"no offset":           {"orders,0,-1\n", nil, `line 1 has the invalid offset "-1"`},
 		"an open quote":       {"\"orders,0,7\n", nil, "line 1 is not CSV"},
-		"twice":               {"orders,0,7\norders,0,8\n", nil, "line 2 gives orders-0 for the second time"},
-		"too large":           {"orders,0,9223372036854775808\n", nil, "line 1 has the offset"},
+		"twice":               {"orders,0,7\norders,0,8\n", nil, "line 2 repeats orders-0"},
+		"too large":           {"orders,0,9223372036854775808\n", nil, "line 1 has the invalid offset"},
 	} {
 		got, err := act.ReadOffsets(strings.NewReader(test.text), "workers")
 		if test.err != "" && (err == nil || !strings.Contains(err.Error(), test.err)) || test.err == "" && err != nil {
@@ -262,7 +262,7 @@ func TestAwaitEmpty(t *testing.T) {
 		if !ok || problem.Code != act.CodeGroupNotEmpty {
 			t.Errorf("with a member it returns %v", err)
 		}
-		if advice := "by: groupctl -b kafka:9092 group remove-member workers --instance web-1 --execute"; !strings.Contains(problem.Message, advice) {
+		if advice := "with: groupctl -b kafka:9092 group remove-member workers --instance web-1 --execute"; !strings.Contains(problem.Message, advice) {
 			t.Errorf("%s\nlacks %s", problem.Message, advice)
 		}
 		if !slices.Equal(seen, []int{1}) {

@@ -186,7 +186,7 @@ func TestARefusedResetChangesNothing(t *testing.T) {
 		},
 		"a member joins at the last moment": {
 			save: func(t *testing.T, fake *kafkatest.Cluster) error { join(t, fake, "orders"); return nil },
-			code: act.CodeNotReset, says: "orders-0 is at 3 and not at 10", after: before,
+			code: act.CodeNotReset, says: "orders-0 is at 3 instead of the planned 10", after: before,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -14,7 +14,8 @@ import (
 	"github.com/groupkit/groupkit/internal/exchange"
 )
 
-// CodeKeepsState says that a program keeps a state of its own, which offsets do not rewind.
+// CodeKeepsState means that the application has its own state, which an offset reset does not
+// rewind.
 const CodeKeepsState inspect.Code = "KEEPS_STATE"
 
 // otherTool says what to use for a group whose offsets are not all that a reset takes, and returns
@@ -23,7 +24,7 @@ func otherTool(group inspect.Group) string {
 	switch {
 	case group.Type == nil:
 	case *group.Type == "share":
-		return "its coordinator keeps what was delivered, and not one offset for each partition; use kafka-share-groups.sh --reset-offsets"
+		return "its coordinator tracks the delivery of each record instead of one offset per partition; use kafka-share-groups.sh --reset-offsets"
 	case *group.Type == "streams":
 		return "offsets alone do not rewind its state stores; use kafka-streams-groups.sh --reset-offsets, which deletes their topics too"
 	}
@@ -37,11 +38,11 @@ func (a *Actor) stateKept(ctx context.Context, group inspect.Group, committed ma
 		return []inspect.Problem{{Code: CodeKeepsState, Target: group.Group, Message: fmt.Sprintf(format, args...)}}
 	}
 	if sign := a.signOfStreams(ctx, group, committed); sign != "" {
-		return warn("the group %q seems to be a Kafka Streams application, by %s: offsets alone do not rewind its state stores; use kafka-streams-application-reset.sh, and delete the local state of each instance", group.Group, sign)
+		return warn("the group %q appears to be a Kafka Streams application, judging by %s: offsets alone do not rewind its state stores; use kafka-streams-application-reset.sh, and delete the local state of each instance", group.Group, sign)
 	}
 	// A coordinator knows the protocol of a group once a member has joined.
 	if group.Type != nil && *group.Type == "classic" && group.ProtocolType == nil && len(group.Members) == 0 && len(committed) > 0 {
-		return warn("no member has ever joined the group %q, so what commits there may assign partitions to itself, as Flink does: a running program is not seen, and Flink goes on from its checkpoint and not from these offsets; stop it first, and start it without its state", group.Group)
+		return warn("no member has ever joined the group %q, so its client may assign partitions manually, as Flink does: a running client cannot be detected, and Flink resumes from its checkpoint instead of these offsets; stop it first, and restart it without its state", group.Group)
 	}
 	return nil
 }

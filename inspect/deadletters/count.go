@@ -8,45 +8,45 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 )
 
-// Counts are how many dead letters there are, by kind.
+// Counts summarizes the records of a dead-letter topic by kind.
 type Counts struct {
 	Topic string `json:"topic"`
-	// Letters is how many there are in all.
+	// Letters is the total number of dead-letter records.
 	Letters int64 `json:"letters"`
-	// Ordinary is how many records are no dead letters: their headers do not say where they came from.
+	// Ordinary is the number of other records, which have no origin headers.
 	Ordinary int64 `json:"ordinary"`
-	// Kinds are sorted by number, the most first. There are 1,000 at most.
+	// Kinds are sorted by descending count, and limited to 1,000.
 	Kinds []Kind `json:"kinds"`
-	// Others is how many letters are of none of these kinds.
+	// Others is the number of dead-letter records that belong to none of these kinds.
 	Others int64 `json:"others"`
 }
 
-// Kind are the dead letters with the same error from the same topic and group.
+// Kind counts the dead-letter records with the same error, origin topic and group.
 type Kind struct {
-	// Topic and Group are where the records came from and who could not handle them, nil if the
-	// headers do not say.
+	// Topic and Group are the origin topic and the group that failed, or nil if not in the headers.
 	Topic *string `json:"topic"`
 	Group *string `json:"group"`
-	// Error is why, with # in the place of ids. Nil if the headers do not say.
+	// Error is the error message with IDs replaced by #, or nil if not in the headers.
 	Error   *string `json:"error"`
 	Letters int64   `json:"letters"`
-	// Replayed is how many of them had been sent back before, and came back.
+	// Replayed is the number of these records that were replayed before and failed again.
 	Replayed int64 `json:"replayed"`
-	// First and Last are when the first and the last of them became dead letters, nil if no
-	// timestamp is usable.
+	// First and Last are when the first and the last record were dead-lettered, or nil if there is
+	// no usable timestamp.
 	First *time.Time `json:"first"`
 	Last  *time.Time `json:"last"`
-	// Example is the place of the newest in the dead letter topic.
+	// Example is the position of the latest record in the dead-letter topic.
 	Example Place `json:"example"`
 }
 
-// Count counts the letters that a filter chooses. It reads the topic up to the end that it has now,
-// without records of open and aborted transactions.
+// Count counts the dead-letter records that match a filter. It reads the topic up to its current
+// end, skips records of open and aborted transactions, and holds at most one fetch in memory.
 //
-// If ctx ends before everything is read, the answer has what was counted, with
-// [inspect.CodeLogTruncated] among the Errors. If there is no such topic, Data is nil. Records that are
-// no dead letters are a warning, [CodeOriginUnknown]. It holds no more than a fetch in memory. It takes
-// DESCRIBE and READ on the topic.
+// If ctx is done first, the answer has the partial counts, and Errors has
+// [inspect.CodeLogTruncated]. If the topic does not exist, Data is nil. Records without dead-letter
+// headers cause the warning [CodeOriginUnknown].
+//
+// It requires DESCRIBE and READ on the topic.
 func (t *Topic) Count(ctx context.Context, filter Filter) (inspect.Answer[*Counts], error) {
 	var answer inspect.Answer[*Counts]
 	l, err := find(ctx, t, &filter, &answer)
@@ -76,7 +76,7 @@ func (t *Topic) Count(ctx context.Context, filter Filter) (inspect.Answer[*Count
 	if counts.Others > 0 {
 		answer.Warnings = append(answer.Warnings, inspect.Problem{
 			Code: CodeManyKinds, Target: t.name,
-			Message: fmt.Sprintf("%d letters are of other kinds than the %d counted; filter by error, topic or group to see them", counts.Others, mostKinds),
+			Message: fmt.Sprintf("%d records do not belong to the %d kinds that were counted; filter by error, topic or group to see them", counts.Others, mostKinds),
 		})
 	}
 	return answer, nil
@@ -85,12 +85,12 @@ func (t *Topic) Count(ctx context.Context, filter Filter) (inspect.Answer[*Count
 // ordinaryRecords is a warning of records that are no dead letters, with what the topic has of them and
 // whether it has letters too.
 func (t *Topic) ordinaryRecords(has string, letters bool) inspect.Problem {
-	message := fmt.Sprintf("%q has %s: no dead letters of groupkit or Spring Kafka", t.name, has)
+	message := fmt.Sprintf("%q has %s without the dead-letter headers of groupkit or Spring Kafka", t.name, has)
 	if !letters {
-		message += "; give the topic to which the group writes its dead letters"
+		message += "; name the group's dead-letter topic"
 	}
 	return inspect.Problem{Code: CodeOriginUnknown, Target: t.name, Message: message}
 }
 
-// CodeManyKinds says that there are more kinds of dead letters than are counted apart.
+// CodeManyKinds means that there are more kinds of dead-letter records than the limit allows.
 const CodeManyKinds inspect.Code = "MANY_KINDS"

@@ -1,13 +1,14 @@
-// Package deadletters reads topics with dead letters: copies of records that a group could not
-// handle, as package member writes them (member.DeadLetter) and Spring Kafka does.
+// Package deadletters reads and replays dead-letter topics (DLQs), which hold copies of records
+// that a group failed to process. It understands the headers of package member (member.DeadLetter)
+// and of Spring Kafka.
 //
 //	letters := deadletters.In(client, "orders.dead")
 //	counts, err := letters.Count(ctx, deadletters.Filter{})               // by error, topic and group
-//	some, err := letters.Find(ctx, deadletters.Filter{Error: "503"}, 20) // one by one
+//	some, err := letters.Find(ctx, deadletters.Filter{Error: "503"}, 20) // individual records
 //
-// It also sends them back to the group that failed, and shows beforehand what that means:
+// A replay sends records back to the group that failed. Plan it first to preview its effect:
 //
 //	plan, err := letters.PlanReplay(ctx, deadletters.Request{Filter: deadletters.Filter{Error: "503"}})
 //	…
-//	result, err := letters.Replay(ctx, plan, 100) // letters a second
+//	result, err := letters.Replay(ctx, plan, 100) // records per second
 package deadletters

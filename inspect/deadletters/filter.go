@@ -4,27 +4,28 @@ import (
 	"time"
 )
 
-// Filter chooses dead letters. Its zero value chooses all, and each field that is set leaves some out.
+// Filter selects dead-letter records. A record must match every field that is set, so the zero
+// value matches all.
 type Filter struct {
-	// Error is a part of the error, in upper or lower case. # fits any number or word, so that the
-	// Error of a [Kind] chooses all letters that it counts.
+	// Error is a case-insensitive substring of the error. # matches any number or word, so the
+	// Error of a [Kind] matches all records of that kind.
 	Error string `json:"error,omitempty"`
-	// Topic is where the records came from, and Partition and Offset where in it, if not nil.
+	// Topic is the origin topic. Partition and Offset, if not nil, are the position in it.
 	Topic     string `json:"topic,omitempty"`
 	Partition *int32 `json:"partition,omitempty"`
 	Offset    *int64 `json:"offset,omitempty"`
-	// Group is the group that could not handle them.
+	// Group is the group that failed to process the record.
 	Group string `json:"group,omitempty"`
-	// Since and Until bound when they became dead letters. Until itself is not part of it.
+	// Since (inclusive) and Until (exclusive) bound the time at which the record was dead-lettered.
 	Since time.Time `json:"since,omitzero"`
 	Until time.Time `json:"until,omitzero"`
-	// At are places in the dead letter topic. Without any all are chosen.
+	// At lists positions in the dead-letter topic. Empty matches all.
 	At []Place `json:"at,omitempty"`
-	// MinReplays is how often they have been sent back, at least.
+	// MinReplays is the minimum number of previous replays.
 	MinReplays int64 `json:"minReplays,omitempty"`
 }
 
-// Place is an offset of a partition of the dead letter topic, or all of the partition if Offset is nil.
+// Place is a position in the dead-letter topic, or a whole partition if Offset is nil.
 type Place struct {
 	Partition int32  `json:"partition"`
 	Offset    *int64 `json:"offset,omitempty"`

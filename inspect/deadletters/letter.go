@@ -12,30 +12,30 @@ import (
 	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
-// Letter is a dead letter: a copy of a record that a group could not handle.
+// Letter is a dead-letter record: a copy of a record that a group failed to process.
 type Letter struct {
-	// Partition and Offset are its own, in the dead letter topic.
+	// Partition and Offset are its position in the dead-letter topic.
 	Partition int32 `json:"partition"`
 	Offset    int64 `json:"offset"`
-	// Written is when it became a dead letter, nil if it has no usable timestamp.
+	// Written is when it was dead-lettered, or nil if it has no usable timestamp.
 	Written *time.Time `json:"written"`
-	// Origin is where the record came from, nil if its headers do not say.
+	// Origin is the position of the original record, or nil if not in the headers.
 	Origin *Origin `json:"origin"`
-	// Group is the group that could not handle it, nil if its headers do not say.
+	// Group is the group that failed to process it, or nil if not in the headers.
 	Group *string `json:"group"`
-	// Attempts is how often that was tried, nil if its headers do not say.
+	// Attempts is the number of processing attempts, or nil if not in the headers.
 	Attempts *int64 `json:"attempts"`
-	// Error is why it could not be handled, nil if its headers do not say. From Spring Kafka it
-	// begins with the class of the exception.
+	// Error is the processing error, or nil if not in the headers. With Spring Kafka it starts with
+	// the exception class.
 	Error *string `json:"error"`
-	// Replays is how often it was sent back before, and came back.
+	// Replays is the number of times that it was replayed and failed again.
 	Replays int64 `json:"replays"`
-	// Record is the letter as it was read.
+	// Record is the dead-letter record as fetched.
 	Record *kgo.Record `json:"-"`
 }
 
-// Origin is the place of a record. Partition and Offset are nil if they are not known, as is Time,
-// the record's timestamp.
+// Origin is the position of an original record. Partition, Offset and Time, the record's timestamp,
+// are nil if unknown.
 type Origin struct {
 	Topic     string     `json:"topic"`
 	Partition *int32     `json:"partition"`
@@ -75,8 +75,8 @@ func springPrefixOf(r *kgo.Record) string {
 	return ""
 }
 
-// Read returns what the headers of a dead letter say. It reads those of groupkit and of Spring Kafka.
-// A record that became a dead letter several times is that of the last time.
+// Read parses the groupkit or Spring Kafka headers of a dead-letter record. If the record was
+// dead-lettered several times, the latest headers apply.
 func Read(r *kgo.Record) Letter {
 	letter := Letter{Partition: r.Partition, Offset: r.Offset, Written: usable(r.Timestamp.UnixMilli()), Record: r}
 	last := map[string][]byte{}
@@ -212,7 +212,7 @@ func usable(millis int64) *time.Time {
 	return &at
 }
 
-// Headers returns the headers that the record had before it became a dead letter.
+// Headers returns the headers that the record had before it was dead-lettered.
 func (l *Letter) Headers() []kgo.RecordHeader {
 	var own []kgo.RecordHeader
 	for _, h := range l.Record.Headers {

@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	// CodeNotSent says that a replay ended before all letters were sent.
+	// CodeNotSent means that a replay stopped before all records were sent.
 	CodeNotSent inspect.Code = "NOT_SENT"
 	// replayBatch is how many letters are sent before the progress is noted.
 	replayBatch = 500
@@ -31,17 +31,17 @@ const (
 	replayPatience = 30 * time.Second
 )
 
-// Replay carries out a plan of [Topic.PlanReplay] as it is, with so many letters a second, or as fast as
-// the brokers take them if rate is 0. Each letter is sent with the key, value and headers of its record,
-// and with headers that say where it came from and how often it was sent back.
+// Replay applies a plan from [Topic.PlanReplay] unchanged. It sends rate records per second, or as
+// fast as possible if rate is 0. Each record keeps its original key, value and headers, and gets
+// headers with its origin and replay count.
 //
-// After each batch, of 500 letters at most, it commits how far it is. If it is killed, the next replay of
-// the same [Request] sends no more than a batch for the second time. If ctx ends, it finishes its batch.
-// It stops if another replay of the same request goes on. The Errors say how far it came, with
-// [CodeNotSent].
+// Progress is committed after each batch of at most 500 records, so if the process is killed, the
+// next replay of the same [Request] duplicates at most one batch. If ctx is canceled, Replay
+// finishes the current batch. It also stops if another replay of the same request is running.
+// Errors then reports the progress, with [CodeNotSent].
 //
-// It takes WRITE on the topics to send to, READ on the group that has the progress, and what PlanReplay
-// takes.
+// It requires WRITE on the destination topics, READ on the progress group, and the ACLs of
+// PlanReplay.
 func (t *Topic) Replay(ctx context.Context, plan inspect.Answer[*Replay], rate float64) (inspect.Answer[*Replay], error) {
 	if len(plan.Errors) > 0 {
 		return plan, plan.Errors[0]
@@ -58,18 +58,18 @@ func (t *Topic) Replay(ctx context.Context, plan inspect.Answer[*Replay], rate f
 	s := &sender{t: t, plan: &data, writer: writer, rate: rate, run: noted{rand.Text(), &data.request.Filter, data.request.MaxReplays}.String(), next: time.Now(), matches: data.request.Filter.matcher()}
 	for _, part := range data.log.spans {
 		if err := s.send(ctx, part); err != nil {
-			p := problem.From(err, t.name, fmt.Sprintf("send back all letters of %q", t.name), fmt.Sprintf("WRITE on the topics to which they go, and READ on %q and on the group %q", t.name, data.Progress))
+			p := problem.From(err, t.name, fmt.Sprintf("replay all records of %q", t.name), fmt.Sprintf("WRITE on the destination topics, and READ on %q and on the group %q", t.name, data.Progress))
 			refused, isRefused := errors.AsType[*tooLargeError](err)
 			switch {
 			case isRefused:
 				p.Message = refused.Error()
 			case errors.Is(err, errTaken):
-				p.Message = fmt.Sprintf("another replay of the same letters of %q goes on, and this one has stopped", t.name)
+				p.Message = fmt.Sprintf("stopped, because another replay of the same records of %q is running", t.name)
 			case ctx.Err() != nil:
 				p.Message = fmt.Sprintf("the replay of %q was interrupted", t.name)
 			}
 			p.Code = CodeNotSent
-			p.Message += fmt.Sprintf("; %d of %d letters were sent, and the same replay goes on from there", data.Sent, data.Letters)
+			p.Message += fmt.Sprintf("; %d of %d records were sent; repeat the same replay to resume", data.Sent, data.Letters)
 			answer.Errors = append(answer.Errors, p)
 			return answer, nil
 		}
@@ -77,7 +77,7 @@ func (t *Topic) Replay(ctx context.Context, plan inspect.Answer[*Replay], rate f
 	if gone := data.Letters - data.Sent; gone > 0 {
 		answer.Errors = append(answer.Errors, inspect.Problem{
 			Code: CodeNotSent, Target: t.name,
-			Message: fmt.Sprintf("%d of %d letters were deleted from %q before they were sent; to have them sent in time, use a higher rate or a longer retention", gone, data.Letters, t.name),
+			Message: fmt.Sprintf("%d of %d records were deleted from %q before they were sent; use a higher rate or a longer retention", gone, data.Letters, t.name),
 		})
 		return answer, nil
 	}
@@ -207,7 +207,7 @@ type progress struct {
 }
 
 // errTaken says that another replay has gone on.
-var errTaken = errors.New("another replay goes on")
+var errTaken = errors.New("another replay is running")
 
 // note commits how far the replay is in a partition, unless another one has done so since.
 func (s *sender) note(ctx context.Context, partition int32, next int64) error {

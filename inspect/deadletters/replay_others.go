@@ -14,7 +14,7 @@ import (
 	"github.com/groupkit/groupkit/internal/exchange"
 )
 
-// CodeSentBefore says that another replay has sent letters that this one sends too.
+// CodeSentBefore means that another replay has already sent some of the same records.
 const CodeSentBefore inspect.Code = "SENT_BEFORE"
 
 // mostNoted bounds what is noted of a request, in bytes. Brokers take 4096 by default.
@@ -82,8 +82,9 @@ func progressOf(group string) string {
 	return ""
 }
 
-// IsProgress reports whether a group only has the progress of a replay ([Replay].Progress). It is
-// behind when there are new letters, and that is nothing to worry about.
+// IsProgress reports whether a group exists only to store the progress of a replay
+// ([Replay].Progress). Such a group shows lag whenever there are new dead-letter records, which is
+// harmless.
 func IsProgress(group inspect.Group) bool {
 	topic := progressOf(group.Group)
 	return topic != "" && len(group.Members) == 0 &&

@@ -16,49 +16,51 @@ import (
 )
 
 const (
-	// CodeGroupUnknown says that letters do not name the group that they are to go back to.
+	// CodeGroupUnknown means that records do not name the group to replay them to.
 	CodeGroupUnknown inspect.Code = "GROUP_UNKNOWN"
-	// CodeOriginUnknown says that letters do not name the topic that they came from.
+	// CodeOriginUnknown means that records do not name their origin topic.
 	CodeOriginUnknown inspect.Code = "ORIGIN_UNKNOWN"
-	// CodeNotRead says that a group does not read the topic to which its letters would be sent.
+	// CodeNotRead means that a group does not consume the topic to which its records would be
+	// replayed.
 	CodeNotRead inspect.Code = "NOT_READ"
-	// CodeOtherReaders says that other groups would get the letters too.
+	// CodeOtherReaders means that other groups would also receive the records.
 	CodeOtherReaders inspect.Code = "OTHER_READERS"
-	// CodeCameBack says that letters came back too often to be sent again.
+	// CodeCameBack means that records have reached the replay limit.
 	CodeCameBack inspect.Code = "CAME_BACK"
 )
 
-// DefaultReplays is how often a letter is sent back at most, unless [Request] says otherwise.
+// DefaultReplays is the default for MaxReplays in [Request].
 const DefaultReplays = 3
 
-// Request says which letters to send back, and where to.
+// Request selects the records to replay and their destination.
 //
-// By default they go to a topic that only the group reads that could not handle them: its own name
-// and ".replay", which is Config.ReplayTopic of its members.
+// By default a record goes to the replay topic of the group that failed, which only that group
+// consumes. Its name is the group name plus ".replay", and the members set it as
+// Config.ReplayTopic.
 type Request struct {
 	Filter Filter `json:"filter"`
-	// ReplayTopic is another name for the groups' own topic.
+	// ReplayTopic overrides the name of the replay topic.
 	ReplayTopic string `json:"replayTopic,omitempty"`
-	// ToOrigin sends letters to the topics that they came from, where all groups get them.
+	// ToOrigin sends records to their origin topics, where every subscribed group receives them.
 	ToOrigin bool `json:"toOrigin,omitempty"`
-	// Group is that of letters that do not name theirs.
+	// Group is the group for records that do not name one.
 	Group string `json:"group,omitempty"`
-	// MaxReplays is how often a letter is sent back at most. The default is [DefaultReplays].
+	// MaxReplays limits how often a record is replayed. The default is [DefaultReplays].
 	MaxReplays int64 `json:"-"`
 }
 
-// Replay is what a replay does, or did.
+// Replay is the plan or the result of a replay.
 type Replay struct {
 	Topic string `json:"topic"`
-	// Progress is the group in whose committed offsets the replay notes how far it is. The same
-	// request goes on there.
+	// Progress is the group whose committed offsets store the replay's progress. Repeating the same
+	// request resumes from them.
 	Progress string `json:"progress"`
 	// Routes are sorted by group and topic.
 	Routes []Route `json:"routes"`
-	// Letters is how many there are to be sent, and Sent how many of them were.
+	// Letters is the number of records to send, and Sent is the number sent.
 	Letters int64 `json:"letters"`
 	Sent    int64 `json:"sent"`
-	// CameBack is how many are left because they came back too often.
+	// CameBack is the number of records skipped because they reached the replay limit.
 	CameBack int64 `json:"cameBack"`
 	// Done is whether all were sent.
 	Done bool `json:"done"`
@@ -70,11 +72,11 @@ type Replay struct {
 	partitions map[string]int32
 }
 
-// Route are letters that go the same way.
+// Route counts the records with the same group, origin and destination.
 type Route struct {
-	// Group is the group that could not handle them, nil if that is not known.
+	// Group is the group that failed to process them, or nil if unknown.
 	Group *string `json:"group"`
-	// From is the topic that they came from, and To the one to which they are sent.
+	// From is the origin topic, and To is the destination topic.
 	From    string `json:"from"`
 	To      string `json:"to"`
 	Letters int64  `json:"letters"`
@@ -85,16 +87,16 @@ type Route struct {
 // mostRoutes bounds how many ways letters go.
 const mostRoutes = 1000
 
-// PlanReplay returns what a replay would do, and sends nothing. It begins where the same request ended
-// or was interrupted, and ends with the letters that there are now.
+// PlanReplay plans a replay without sending anything. The plan starts where the same request last
+// finished or was interrupted, and ends at the current end of the topic.
 //
-// What is in the way is among the Errors, and [Topic.Replay] refuses such a plan: [CodeGroupUnknown],
-// and [CodeNotRead] if a group does not read the topic to which its letters would go. Other groups
-// that would get letters are a warning, [CodeOtherReaders], and so are letters that a replay of another
-// request has sent, [CodeSentBefore].
+// Errors has [CodeGroupUnknown] if records name no group, and [CodeNotRead] if a group does not
+// consume its destination topic. [Topic.Replay] rejects a plan with errors. Warnings has
+// [CodeOtherReaders] if other groups would receive the records, and [CodeSentBefore] if a different
+// request has already replayed some.
 //
-// It takes DESCRIBE and READ on the topic, and DESCRIBE on the topics to send to, the groups and the
-// group that has the progress.
+// It requires DESCRIBE and READ on the topic, and DESCRIBE on the destination topics, the groups
+// and the progress group.
 func (t *Topic) PlanReplay(ctx context.Context, request Request) (inspect.Answer[*Replay], error) {
 	var answer inspect.Answer[*Replay]
 	l, err := find(ctx, t, &request.Filter, &answer)
@@ -110,7 +112,7 @@ func (t *Topic) PlanReplay(ctx context.Context, request Request) (inspect.Answer
 	}
 	plan.done, err = t.readProgress(ctx, plan.Progress)
 	if err != nil {
-		return refuse(problem.From(err, plan.Progress, fmt.Sprintf("read how far the replay is, from the offsets of the group %q", plan.Progress), "DESCRIBE on that group"))
+		return refuse(problem.From(err, plan.Progress, fmt.Sprintf("read the replay's progress from the offsets of the group %q", plan.Progress), "DESCRIBE on that group"))
 	}
 	for i := range l.spans {
 		s := &l.spans[i]
@@ -118,7 +120,7 @@ func (t *Topic) PlanReplay(ctx context.Context, request Request) (inspect.Answer
 	}
 	wasSent, err := t.otherReplays(ctx, plan.Progress)
 	if err != nil {
-		answer.Warnings = append(answer.Warnings, problem.From(err, t.name, fmt.Sprintf("find out whether other replays of %q have sent the same letters", t.name), fmt.Sprintf("DESCRIBE on the groups %s.replay-*", t.name)))
+		answer.Warnings = append(answer.Warnings, problem.From(err, t.name, fmt.Sprintf("determine whether other replays of %q have sent the same records", t.name), fmt.Sprintf("DESCRIBE on the groups %s.replay-*", t.name)))
 	}
 	unnamed, unplaced, again := int64(0), int64(0), int64(0)
 	routes := map[string]*Route{}
@@ -157,30 +159,30 @@ func (t *Topic) PlanReplay(ctx context.Context, request Request) (inspect.Answer
 		return cmp.Or(cmp.Compare(known(a.Group), known(b.Group)), cmp.Compare(a.From, b.From))
 	})
 	if len(routes) == mostRoutes {
-		return refuse(inspect.Problem{Code: CodeManyKinds, Target: t.name, Message: fmt.Sprintf("letters of %d groups and topics are too many for one replay; choose some by group or origin", mostRoutes)})
+		return refuse(inspect.Problem{Code: CodeManyKinds, Target: t.name, Message: fmt.Sprintf("records from %d groups and topics are too many for one replay; filter by group or origin", mostRoutes)})
 	}
 	if unnamed > 0 {
 		answer.Errors = append(answer.Errors, inspect.Problem{
 			Code: CodeGroupUnknown, Target: t.name,
-			Message: fmt.Sprintf("%d letters do not name the group that could not handle them, as those of the first release; name it by --unnamed-to, or leave them out by --group", unnamed),
+			Message: fmt.Sprintf("%d records do not name the group that failed, as is the case for those from the first release; name it with --unnamed-to, or exclude them with --group", unnamed),
 		})
 	}
 	if again > 0 {
 		answer.Warnings = append(answer.Warnings, inspect.Problem{
 			Code: CodeSentBefore, Target: t.name,
-			Message: fmt.Sprintf("%d of these letters were sent before, by a replay of %q with other filters or to another topic, and would be sent again; choose others, or repeat the command of that time to go on with it", again, t.name),
+			Message: fmt.Sprintf("%d of these records were already sent by a replay of %q with other filters or another destination, and would be sent again; select other records, or repeat the earlier command to resume it", again, t.name),
 		})
 	}
 	if unplaced > 0 {
 		answer.Warnings = append(answer.Warnings, inspect.Problem{
 			Code: CodeOriginUnknown, Target: t.name,
-			Message: fmt.Sprintf("%d records do not name the topic that they came from, and are left", unplaced),
+			Message: fmt.Sprintf("%d records do not name their origin topic, and are skipped", unplaced),
 		})
 	}
 	if plan.CameBack > 0 {
 		answer.Warnings = append(answer.Warnings, inspect.Problem{
 			Code: CodeCameBack, Target: t.name,
-			Message: fmt.Sprintf("%d letters came back %d times or more, and are left; see them by: %s", plan.CameBack, request.MaxReplays,
+			Message: fmt.Sprintf("%d records were already replayed %d times or more, and are skipped; list them with: %s", plan.CameBack, request.MaxReplays,
 				"groupctl "+shell.Join("dead-letters", "show", t.name, "--replayed", fmt.Sprint(request.MaxReplays))),
 		})
 	}
@@ -230,7 +232,7 @@ func (t *Topic) findReaders(ctx context.Context, answer *inspect.Answer[*Replay]
 		if found.Err != nil {
 			p := ask.TopicProblem(topic, found.Err)
 			if p.Code == inspect.CodeTopicNotFound && !plan.request.ToOrigin {
-				p.Message = fmt.Sprintf("there is no topic %q, by which letters would go back; create it, and set it as ReplayTopic of the group's members, or have others subscribe to it; --to-origin sends them to the topics that they came from", topic)
+				p.Message = fmt.Sprintf("the replay topic %q does not exist; create it, and set it as ReplayTopic of the group's members or subscribe other clients to it; or use --to-origin to send records to their origin topics", topic)
 			}
 			answer.Errors = append(answer.Errors, p)
 			continue
@@ -267,14 +269,14 @@ func (t *Topic) findReaders(ctx context.Context, answer *inspect.Answer[*Replay]
 		if route.Group != nil && !reads {
 			message := fmt.Sprintf("the group %q does not read the topic %q", *route.Group, route.To)
 			if !plan.request.ToOrigin {
-				message += "; set it as ReplayTopic of its members, or have others subscribe to it (if the topic is new, they find it within 5 minutes); --to-origin sends letters to the topics that they came from"
+				message += "; set it as ReplayTopic of its members, or subscribe other clients to it (they discover a new topic within 5 minutes); or use --to-origin to send records to their origin topics"
 			}
 			answer.Errors = append(answer.Errors, inspect.Problem{Code: CodeNotRead, Target: *route.Group, Message: message})
 		}
 		if len(route.Others) > 0 {
 			answer.Warnings = append(answer.Warnings, inspect.Problem{
 				Code: CodeOtherReaders, Target: route.To,
-				Message: fmt.Sprintf("these groups read %q and get the letters too: %s", route.To, few(route.Others)),
+				Message: fmt.Sprintf("these groups also read %q and will receive the records: %s", route.To, few(route.Others)),
 			})
 		}
 	}

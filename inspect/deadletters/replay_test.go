@@ -325,12 +325,12 @@ func TestAPlanSaysWhatOtherReplaysHaveSent(t *testing.T) {
 			t.Errorf("no other letter was sent: %v", plan.Warnings)
 		}
 		all := b.plan(t, deadletters.Request{})
-		if !slices.Equal(codes(all.Warnings), []string{"SENT_BEFORE"}) || !strings.HasPrefix(all.Warnings[0].Message, "1 of these letters") || len(all.Errors) > 0 {
+		if !slices.Equal(codes(all.Warnings), []string{"SENT_BEFORE"}) || !strings.HasPrefix(all.Warnings[0].Message, "1 of these records") || len(all.Errors) > 0 {
 			t.Errorf("%v, %v", all.Warnings, all.Errors)
 		}
 		// What was too long to be noted may have been any letter.
 		b.replay(t, deadletters.Request{Filter: deadletters.Filter{Error: "order 9", Topic: "orders", At: slices.Repeat([]deadletters.Place{{Partition: 0}, {Partition: 1}}, 500)}})
-		if all = b.plan(t, deadletters.Request{}); !strings.HasPrefix(all.Warnings[0].Message, "20 of these letters") {
+		if all = b.plan(t, deadletters.Request{}); !strings.HasPrefix(all.Warnings[0].Message, "20 of these records") {
 			t.Errorf("%v", all.Warnings)
 		}
 		if rest := b.plan(t, one); len(rest.Warnings)+len(rest.Errors) > 0 || rest.Data.Letters != 0 {

@@ -7,17 +7,17 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 )
 
-// Letters are some dead letters of a topic.
+// Letters is a list of dead-letter records.
 type Letters struct {
 	Topic string `json:"topic"`
 	// Letters are sorted by partition and offset.
 	Letters []Letter `json:"letters"`
-	// More is whether there are more that the filter chooses.
+	// More reports whether more records match the filter.
 	More bool `json:"more"`
 }
 
-// Find returns the first letters that a filter chooses, at most so many. Records that are no dead
-// letters are among them, with a warning. See [Topic.Count] for the rest.
+// Find returns the first records that match a filter, up to the given limit. Records without
+// dead-letter headers are included, with a warning. Otherwise it behaves like [Topic.Count].
 func (t *Topic) Find(ctx context.Context, filter Filter, most int) (inspect.Answer[*Letters], error) {
 	var answer inspect.Answer[*Letters]
 	l, err := find(ctx, t, &filter, &answer)

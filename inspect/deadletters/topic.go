@@ -16,8 +16,8 @@ import (
 	"github.com/groupkit/groupkit/internal/exchange"
 )
 
-// Topic is a topic with dead letters, read through a client that belongs to the caller. Its methods
-// may be called by many goroutines at once.
+// Topic is a dead-letter topic, read through a client that the caller owns. It is safe for
+// concurrent use.
 type Topic struct {
 	client   *kgo.Client
 	name     string
@@ -27,13 +27,13 @@ type Topic struct {
 // Option changes how a [Topic] is read.
 type Option func(*Topic)
 
-// OnProgress has a function called while a topic is read, by the goroutine that reads, with how many
-// offsets were read and how many there are. It is called after each fetch.
+// OnProgress sets a function that is called after each fetch, on the reading goroutine, with the
+// number of offsets read and the total.
 func OnProgress(progress func(read, all int64)) Option {
 	return func(t *Topic) { t.progress = progress }
 }
 
-// In returns the topic with that name. It sends nothing.
+// In returns the dead-letter topic with the given name. It sends no requests.
 func In(client *kgo.Client, topic string, options ...Option) *Topic {
 	t := &Topic{client: client, name: topic, progress: func(int64, int64) {}}
 	for _, option := range options {
@@ -64,7 +64,7 @@ func find[T any](ctx context.Context, t *Topic, filter *Filter, answer *inspect.
 	}
 	cluster := ask.New(t.client)
 	if !ask.CanBeTopic(t.name) {
-		return fail(inspect.Problem{Code: inspect.CodeInvalidName, Target: t.name, Message: fmt.Sprintf("no topic can be called %q; check the name", t.name)})
+		return fail(inspect.Problem{Code: inspect.CodeInvalidName, Target: t.name, Message: fmt.Sprintf("invalid topic name %q; check the name", t.name)})
 	}
 	metadata, err := cluster.Metadata(ctx, []string{t.name})
 	if err != nil {
@@ -100,7 +100,7 @@ func find[T any](ctx context.Context, t *Topic, filter *Filter, answer *inspect.
 			return kadm.NewClient(t.client).ListOffsetsAfterMilli(ctx, filter.Since.UnixMilli(), t.name)
 		})
 		if err != nil {
-			return fail(problem.From(err, t.name, fmt.Sprintf("find the first dead letter of that time in %q", t.name), "DESCRIBE on the topic"))
+			return fail(problem.From(err, t.name, fmt.Sprintf("find the first dead-letter record at that time in %q", t.name), "DESCRIBE on the topic"))
 		}
 	}
 	l := &log{reader: reader}
@@ -145,10 +145,10 @@ func (t *Topic) visit(ctx context.Context, l *log, filter *Filter, each func(Let
 		case ctx.Err() != nil:
 			return append(unread, inspect.Problem{
 				Code: inspect.CodeLogTruncated, Target: t.name, Cause: ctx.Err(),
-				Message: fmt.Sprintf("the time was over when %d of %d offsets of %q had been read; give more time, or read less of it", read, all, t.name),
+				Message: fmt.Sprintf("timed out after reading %d of %d offsets of %q; increase the timeout, or read a smaller range", read, all, t.name),
 			})
 		case err != nil:
-			unread = append(unread, problem.From(err, fmt.Sprintf("%s-%d", t.name, s.partition), fmt.Sprintf("read %s-%d from offset %d on", t.name, s.partition, at), "READ on the topic"))
+			unread = append(unread, problem.From(err, fmt.Sprintf("%s-%d", t.name, s.partition), fmt.Sprintf("read %s-%d from offset %d", t.name, s.partition, at), "READ on the topic"))
 		}
 	}
 	return unread

@@ -33,15 +33,15 @@ func (h *history) unreadable() []*finding {
 		suspects := w.newcomers()
 		v.Members = sortedRefs(suspects)
 		if turns == 0 {
-			v.quote(w.from, SourcePoll, fmt.Sprintf("all members have joined since then, but no plan came for at least %s; a leader that planned for that long would be removed, because it sends no heartbeats", about.Duration(w.completing())))
+			v.quote(w.from, SourcePoll, fmt.Sprintf("all members had joined by then, but no assignment arrived for at least %s; a leader whose assignor ran that long would be evicted for missing heartbeats", about.Duration(w.completing())))
 		} else {
-			v.quote(w.from, SourcePoll, fmt.Sprintf("since then the group went from CompletingRebalance back to PreparingRebalance %s without becoming stable: members join, and the leader's plan fails", times(w.turns())))
+			v.quote(w.from, SourcePoll, fmt.Sprintf("since then the group went from CompletingRebalance back to PreparingRebalance %s without becoming stable: members join, but the leader's assignor fails", times(w.turns())))
 		}
 		if w.before != nil && len(suspects) > 0 {
 			v.quote(w.from, SourcePoll, fmt.Sprintf("it began when %s joined", namedAll(v.Members)))
-			v.Says = fmt.Sprintf("The leader's plan has failed since %s joined: most likely it cannot read the metadata of %s.", namedAll(v.Members), plural(len(v.Members), "that member", "those members"))
+			v.Says = fmt.Sprintf("The leader's assignor has been failing since %s joined: most likely it cannot decode the metadata of %s.", namedAll(v.Members), plural(len(v.Members), "that member", "those members"))
 		} else {
-			v.Says = "The leader's plan fails again and again: most likely it cannot read the metadata of a member."
+			v.Says = "The leader's assignor keeps failing: most likely it cannot decode a member's metadata."
 		}
 		return []*finding{v}
 	}
@@ -130,20 +130,20 @@ func (h *history) mixedTypes() []*finding {
 	}
 	hosted := h.saidHosted()
 	for _, o := range hosted {
-		v.quote(o.At, SourceMember, fmt.Sprintf("%s, which uses the classic protocol, reported that the broker assigns its partitions: a member of KIP-848 had joined", named(saidBy(*o.Said))))
+		v.quote(o.At, SourceMember, fmt.Sprintf("%s, which uses the classic protocol, reported server-side assignment: a KIP-848 member had joined", named(saidBy(*o.Said))))
 	}
 	if mixed == nil && len(h.looks) == 0 && len(hosted) > 0 {
 		for _, o := range hosted {
 			v.Members = append(v.Members, saidBy(*o.Said))
 		}
-		v.Says = fmt.Sprintf("The group is between types: %s still %s the classic protocol, and others use KIP-848.", namedAll(v.Members), plural(len(v.Members), "uses", "use"))
+		v.Says = fmt.Sprintf("The group is partly migrated: %s still %s the classic protocol, and others use KIP-848.", namedAll(v.Members), plural(len(v.Members), "uses", "use"))
 		return []*finding{v}
 	}
 	if mixed != nil {
 		classic, modern := sorts(*mixed.Look)
 		v.Members = classic
 		v.quote(mixed.At, mixed.Source, fmt.Sprintf("%d of %d members use the classic protocol: %s", len(classic), len(classic)+len(modern), namedAll(classic)))
-		v.Says = fmt.Sprintf("The group is between types: %s still %s the classic protocol, and the others use KIP-848.", namedAll(classic), plural(len(classic), "uses", "use"))
+		v.Says = fmt.Sprintf("The group is partly migrated: %s still %s the classic protocol, and the others use KIP-848.", namedAll(classic), plural(len(classic), "uses", "use"))
 		return []*finding{v}
 	}
 	var refused time.Time
@@ -153,13 +153,13 @@ func (h *history) mixedTypes() []*finding {
 			refused = o.At
 			ref := saidBy(*o.Said)
 			who[cmp.Or(ref.ID, ref.ClientID)] = ref
-			v.quote(o.At, o.Source, fmt.Sprintf("%s was refused: %s", named(saidBy(*o.Said)), o.Said.Error))
+			v.quote(o.At, o.Source, fmt.Sprintf("%s was rejected: %s", named(saidBy(*o.Said)), o.Said.Error))
 		}
 	}
 	if len(who) > 0 {
 		v.Sure, v.Do = h.stillRefused(refused), doAllowMigration
 		v.Members = sortedRefs(who)
-		v.Says = fmt.Sprintf("The group does not accept members of KIP-848: %s, which %s it, %s refused.", namedAll(v.Members), plural(len(v.Members), "uses", "use"), plural(len(v.Members), "was", "were"))
+		v.Says = fmt.Sprintf("The group does not accept KIP-848 members: %s, which %s that protocol, %s rejected.", namedAll(v.Members), plural(len(v.Members), "uses", "use"), plural(len(v.Members), "was", "were"))
 		return []*finding{v}
 	}
 	if flips >= 2 {
@@ -232,7 +232,7 @@ func (h *history) protocols() []*finding {
 			ref := saidBy(*o.Said)
 			refused[ref.ID+ref.ClientID] = ref
 			fromElection, fromOthers = fromElection || o.Said.inElection(), fromOthers || !o.Said.inElection()
-			v.quote(o.At, o.Source, fmt.Sprintf("%s was refused: %s", named(ref), o.Said.Error))
+			v.quote(o.At, o.Source, fmt.Sprintf("%s was rejected: %s", named(ref), o.Said.Error))
 		}
 	}
 	if len(refused) > 0 {
@@ -250,9 +250,9 @@ func (h *history) protocols() []*finding {
 		if v.Sure = h.stillRefused(last); v.Sure == Possible {
 			is, are = "was", "were"
 		}
-		v.Says = upperFirst(fmt.Sprintf("%s %s refused: %s no protocol in common with the group.", namedAll(v.Members), plural(len(v.Members), is, are), plural(len(v.Members), "it has", "they have")))
+		v.Says = upperFirst(fmt.Sprintf("%s %s rejected: %s no protocol in common with the group.", namedAll(v.Members), plural(len(v.Members), is, are), plural(len(v.Members), "it has", "they have")))
 		if fromElection && !fromOthers {
-			v.Says = upperFirst(fmt.Sprintf("%s %s refused: the group with this name is not an election.", namedAll(v.Members), plural(len(v.Members), is, are)))
+			v.Says = upperFirst(fmt.Sprintf("%s %s rejected: the group with this name is not an election.", namedAll(v.Members), plural(len(v.Members), is, are)))
 		}
 		verdicts = append(verdicts, v)
 	}
@@ -267,7 +267,7 @@ func (h *history) protocols() []*finding {
 		switched.quote(r.at, r.source, fmt.Sprintf("%s: the assignor changed from %q to %q; %s", generationOf(r), *r.before.Assignor, *r.after.Assignor, changes(r)))
 	}
 	if switches > 0 {
-		switched.Says = fmt.Sprintf("The group changed its assignor %s: its members do not prefer the same.", times(switches))
+		switched.Says = fmt.Sprintf("The group changed its assignor %s: its members prefer different assignors.", times(switches))
 		if switches == 1 {
 			switched.Sure = Possible
 		}

@@ -63,7 +63,7 @@ func chanceCases() []chanceCase {
 			"most members hear late of a rebalance", [][]Observation{
 				rounds(0, 1, 1, 1, "a-1", "b-1", "c-1"), {joining(10, "a-1"), joining(18, "b-1"), joining(18.1, "c-1")},
 				{assigned(18.3, "a-1", 2), assigned(18.3, "b-1", 2), assigned(18.3, "c-1", 2)},
-			}, SlowToRejoin, Possible, "which one was not seen",
+			}, SlowToRejoin, Possible, "the member could not be identified",
 		},
 		{
 			"generations whose plan fails come to be in quick succession", [][]Observation{
@@ -75,7 +75,7 @@ func chanceCases() []chanceCase {
 				{polled(0, "Stable", a, b, slow), polled(9.5, "Stable", a, b, slow), polled(10, "PreparingRebalance", a, b, slow), polled(17, "PreparingRebalance", a, b, slow)},
 				{polled(17.5, "Stable", a, b, slow), logged(0, 1, a, b, slow), logged(17.1, 2, a, b, slow)},
 				{joining(10.1, "b-1"), joining(10.2, "a-1"), assigned(17.15, "b-1", 2), assigned(17.15, "a-1", 2), joining(17.6, "b-1")},
-			}, SlowToRejoin, Possible, "which one was not seen",
+			}, SlowToRejoin, Possible, "the member could not be identified",
 		},
 		{
 			"a member dies while another joins, and its session ends long before it is dropped", [][]Observation{
@@ -87,12 +87,12 @@ func chanceCases() []chanceCase {
 		{
 			"a client was refused an hour ago", [][]Observation{
 				{refused("INCONSISTENT_GROUP_PROTOCOL"), polled(3600, "Stable", a, b), polled(3605, "Stable", a, b)},
-			}, ProtocolMismatch, Possible, "was refused",
+			}, ProtocolMismatch, Possible, "was rejected",
 		},
 		{
 			"a client was refused by the group's type an hour ago", [][]Observation{
 				{refused("the group has custom assignors: a custom assignor cannot be migrated"), polled(3600, "Stable", a, b), polled(3605, "Stable", a, b)},
-			}, BetweenTypes, Possible, "was refused",
+			}, BetweenTypes, Possible, "was rejected",
 		},
 		{
 			"the log of a member that left ends before it says so", [][]Observation{

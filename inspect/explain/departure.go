@@ -136,7 +136,7 @@ func (h *history) findHow(d *departure) {
 	}
 	if said := h.saidOf(d.member, r.waitedOr(r.at).Add(-10*time.Second), r.at.Add(2*time.Minute), "lost"); said != nil && strings.Contains(said.Said.Error, "UNKNOWN_MEMBER_ID") {
 		d.how, d.sure = howExpired, Certain
-		d.quote(said.At, SourceMember, fmt.Sprintf("%s reported that it had lost its place: %s", named(d.member.MemberRef), said.Said.Error))
+		d.quote(said.At, SourceMember, fmt.Sprintf("%s reported that it had lost its membership: %s", named(d.member.MemberRef), said.Said.Error))
 		return
 	}
 	if h.saidItIsOut(d) || h.wasPlanning(d) || h.fellSilent(d) {
@@ -144,7 +144,7 @@ func (h *history) findHow(d *departure) {
 	}
 	if d.successor != nil && !h.outlived(d) {
 		d.how, d.sure = howExpired, Likely
-		d.quote(r.at, r.source, fmt.Sprintf("%s went away after a member of the same name had joined: it did not leave, its session ended", named(d.member.MemberRef)))
+		d.quote(r.at, r.source, fmt.Sprintf("%s went away after a member of the same name had joined: it did not leave, so its session expired", named(d.member.MemberRef)))
 		return
 	}
 	if h.handedOver(d) || h.wentEarly(d) {
@@ -152,7 +152,7 @@ func (h *history) findHow(d *departure) {
 	}
 	if d.member.Instance != nil {
 		d.how, d.sure = howExpired, Likely
-		d.quote(r.at, r.source, fmt.Sprintf("%s is a static member, which stays in the group when it stops, until its session ends", named(d.member.MemberRef)))
+		d.quote(r.at, r.source, fmt.Sprintf("%s is a static member, so after stopping it stays in the group until its session expires", named(d.member.MemberRef)))
 		return
 	}
 	h.saidNothing(d)
@@ -186,7 +186,7 @@ func (h *history) handedOver(d *departure) bool {
 	}
 	last.handedOver = &d.member
 	d.how, d.sure = howLeft, Likely
-	d.quote(d.round.at, d.round.source, fmt.Sprintf("%s had handed its partitions over to others before it went away: it left", named(d.member.MemberRef)))
+	d.quote(d.round.at, d.round.source, fmt.Sprintf("%s handed its partitions over before it went away, so it left gracefully", named(d.member.MemberRef)))
 	return true
 }
 
@@ -203,7 +203,7 @@ func (h *history) wentEarly(d *departure) bool {
 		return false
 	}
 	d.how, d.sure = howLeft, Likely
-	d.quote(r.at, r.source, fmt.Sprintf("%s went away %s after a rebalance, which is less than its session timeout of %s: it left, or was removed", named(d.member.MemberRef), about.Duration(max(stayed, 0)), about.Duration(session)))
+	d.quote(r.at, r.source, fmt.Sprintf("%s went away %s after a rebalance, sooner than its session timeout of %s: it left, or was removed", named(d.member.MemberRef), about.Duration(max(stayed, 0)), about.Duration(session)))
 	return true
 }
 
@@ -268,7 +268,7 @@ func (h *history) wasDropped(d *departure) bool {
 			return false
 		}
 		d.how, d.sure = howExpired, Likely
-		d.quote(r.waitedSince, r.waitSource, fmt.Sprintf("the group waited for %s for at least %s and continued without it, before the rebalance timeout of %s was over; its session timeout is %s", named(d.member.MemberRef), about.Duration(r.waited), about.Duration(longest), about.Duration(session)))
+		d.quote(r.waitedSince, r.waitSource, fmt.Sprintf("the group waited for %s for at least %s and continued without it, before the rebalance timeout of %s expired; its session timeout is %s", named(d.member.MemberRef), about.Duration(r.waited), about.Duration(longest), about.Duration(session)))
 		return true
 	}
 	d.how, d.sure = howDropped, Likely
@@ -362,7 +362,7 @@ func (h *history) fellSilent(d *departure) bool {
 		return true
 	case session > 0 && sinceLast < session/2 && silent <= 2*every:
 		d.how, d.sure = howLeft, Likely
-		d.quote(last, h.commitSource(), fmt.Sprintf("%s committed until %s before it went away, which is less than its session timeout of %s: it left", named(d.member.MemberRef), about.Duration(max(sinceLast, 0)), about.Duration(session)))
+		d.quote(last, h.commitSource(), fmt.Sprintf("%s last committed %s before it went away, within its session timeout of %s, so it left the group", named(d.member.MemberRef), about.Duration(max(sinceLast, 0)), about.Duration(session)))
 		return true
 	}
 	return false

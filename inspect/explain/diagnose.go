@@ -10,8 +10,8 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// Diagnose draws verdicts from observations of a group, which may be in any order. It is pure:
-// the same observations give the same diagnosis.
+// Diagnose derives verdicts from observations of a group, which may be in any order. It is a pure
+// function.
 func Diagnose(group string, observations []Observation, limits Limits) Diagnosis {
 	d, _ := newHistory(group, observations, limits).diagnose()
 	return d
@@ -168,11 +168,11 @@ func (h *history) unexplained() *finding {
 		}
 		v.Explains++
 		if words := r.toldInWords(); words != "" && r.isQuiet() {
-			v.quote(r.at, SourceMember, fmt.Sprintf("%s: the same members joined again; the leader's reason: %s", generationOf(r), words))
+			v.quote(r.at, SourceMember, fmt.Sprintf("%s: the same members rejoined; the leader's reason: %s", generationOf(r), words))
 		} else if r.partly {
-			v.quote(r.at, r.source, generationOf(r)+": no member whose log was given joined or left at that time")
+			v.quote(r.at, r.source, generationOf(r)+": none of the given member logs shows a join or leave at that time")
 		} else if r.isQuiet() {
-			v.quote(r.at, r.source, generationOf(r)+": the same members joined again, with the same subscriptions")
+			v.quote(r.at, r.source, generationOf(r)+": the same members rejoined with the same subscriptions")
 		} else {
 			v.quote(r.at, r.source, fmt.Sprintf("%s: %d joined, %d went away", generationOf(r), len(r.joined), len(r.left)))
 		}
@@ -266,7 +266,7 @@ func changes(r *round) string {
 			return "the same members; the leader's reason: " + words
 		}
 		if r.handedOver != nil {
-			return fmt.Sprintf("the same members; %s gave its partitions to others, and left soon after", named(r.handedOver.MemberRef))
+			return fmt.Sprintf("the same members; %s handed its partitions over, and left soon after", named(r.handedOver.MemberRef))
 		}
 		if r.restarted != nil {
 			return fmt.Sprintf("the same members; %s, a static member, had restarted just before", named(r.restarted.MemberRef))
@@ -277,7 +277,7 @@ func changes(r *round) string {
 		case connect:
 			return "the same workers, as when a connector or its tasks change"
 		case streams:
-			return "the same instances, as when Kafka Streams checks whether they have copied state"
+			return "the same instances, as in a probing rebalance of Kafka Streams"
 		}
 		return "the same members"
 	}
@@ -298,24 +298,24 @@ func (h *history) unknown() []string {
 	// Connect and Streams log nothing that --events reads.
 	hasEvents, orLogs := h.software == consumers || h.software == candidates, ""
 	if hasEvents {
-		orLogs = ", or pass the logs of its members (--events)"
+		orLogs = ", or pass its members' logs (--events)"
 	}
 	if !h.isLogged && !h.isTold {
-		why := "allow READ on the topic __consumer_offsets, if that is missing" + orLogs
+		why := "grant READ on the topic __consumer_offsets, if that is missing" + orLogs
 		if h.isRead {
 			why = "__consumer_offsets has no record of them"
 		}
-		missing = append(missing, "what the group did before, its generations, leader and timeouts: "+why)
+		missing = append(missing, "the group's earlier generations, leaders and timeouts: "+why)
 	}
 	if n := h.waitsNotSeen(); n > 0 {
-		missing = append(missing, fmt.Sprintf("how long the group waited for its members in %d of %s: record the group while it rebalances (--for 2m)%s", n, many(len(h.rounds), "rebalance"), orLogs))
+		missing = append(missing, fmt.Sprintf("how long the group waited for its members in %d of %s: observe the group while it rebalances (--for 2m)%s", n, many(len(h.rounds), "rebalance"), orLogs))
 	}
 	switch {
 	case len(h.said) > 0:
 	case hasEvents:
-		missing = append(missing, "refused clients: only their own logs show them (--events)")
+		missing = append(missing, "rejected clients: they appear only in their own logs (--events)")
 	default:
-		missing = append(missing, "refused clients: only their own logs show them")
+		missing = append(missing, "rejected clients: they appear only in their own logs")
 	}
 	return missing
 }

@@ -1,25 +1,25 @@
-// Package explain finds out why a group keeps rebalancing. It draws verdicts, with their
-// evidence, from observations of the group over some time.
+// Package explain diagnoses why a group keeps rebalancing. It derives verdicts, with evidence, from
+// observations of the group over time.
 //
-// It does no I/O. An [Observation] is a record of the group's log in __consumer_offsets, an
-// answer of its coordinator, a commit, the size of a topic, or an event that a member logged.
-// Package inspect makes observations. [ReadSaid] reads members' events from a file of JSON
-// Lines.
+// It does no I/O. An [Observation] is a record from __consumer_offsets, a coordinator response, a
+// commit, a topic's partition count, or an event that a member logged. Package inspect collects
+// observations, and [ReadSaid] reads member events from a JSON Lines file.
 //
-// # How it judges
+// # Analysis
 //
-// It turns the observations into rounds: rebalances that completed, each with the members
-// before and after it. It then attributes each round to what differs between the two, and finds
-// out how each member that is gone left the group. A verdict gathers the rounds with one cause.
-// Each round counts for one verdict only, so [Diagnosis.Accounts] add up to all rounds. What
-// made a round long is a question of its own, apart from why the round began.
+// The observations are first reduced to completed rebalances, each with its members before and
+// after. Each rebalance is attributed to the difference between the two, and each departure is
+// classified by how the member left. A verdict collects the rebalances that share a cause. Every
+// rebalance counts toward only one verdict, so [Diagnosis.Accounts] add up to the total. Why a
+// rebalance was slow is analyzed separately from why it started.
 //
-// Restarts of several members are judged first, because a deployment makes every member leave.
-// Only a client that leaves more often than the others, at least three times, leaves
-// repeatedly.
+// Rolling restarts are identified first, because a deployment makes every member leave. A client is
+// reported as leaving repeatedly only if it leaves at least three times, and more often than the
+// others.
 //
-// A verdict is [Certain] if the observations leave no other cause, [Likely] if another cause
-// would be a coincidence, and otherwise [Possible]. Verdicts are sorted by that, and then by
-// how many rounds they explain. Rounds without a known cause are counted in [Unexplained]. If
-// members only joined, left or restarted, or if nothing happened at all, the group is [Fine].
+// A verdict is [Certain] if the observations rule out every other cause, [Likely] if another cause
+// would be a coincidence, and otherwise [Possible]. Verdicts are sorted by confidence, and then by
+// the number of rebalances that they explain. Rebalances without a known cause count as
+// [Unexplained]. If members only joined, left or restarted, or if nothing happened, the verdict is
+// [Fine].
 package explain

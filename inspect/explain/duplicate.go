@@ -27,7 +27,7 @@ func (h *history) duplicates() []*finding {
 		ref := saidBy(*o.Said)
 		what := "was fenced"
 		if isFenced = isFenced || out; !out {
-			what = "was refused"
+			what = "was rejected"
 		}
 		last, fenced[cmp.Or(ref.ID, ref.ClientID)] = o.At, ref
 		instances[o.Said.Instance] = true
@@ -42,7 +42,7 @@ func (h *history) duplicates() []*finding {
 	}
 	or := "."
 	if !isFenced {
-		or = ", or a process died and its session has not ended yet."
+		or = ", or a process died and its session has not expired yet."
 	}
 	v.Members = sortedRefs(fenced)
 	var says []string

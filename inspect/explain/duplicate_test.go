@@ -27,8 +27,8 @@ func TestAMemberOfKIP848ThatIsRefused(t *testing.T) {
 		sure  Sureness
 		says  string
 	}{
-		{"UNRELEASED_INSTANCE_ID: The instance ID is still used by another member.", DuplicateInstance, Likely, `Two processes use the instance id "inst-a" (client id "a"), or a process died and its session has not ended yet.`},
-		{"GROUP_ID_NOT_FOUND: The group id does not exist.", BetweenTypes, Certain, `The group does not accept members of KIP-848: "inst-a", which uses it, was refused.`},
+		{"UNRELEASED_INSTANCE_ID: The instance ID is still used by another member.", DuplicateInstance, Likely, `Two processes use the instance id "inst-a" (client id "a"), or a process died and its session has not expired yet.`},
+		{"GROUP_ID_NOT_FOUND: The group id does not exist.", BetweenTypes, Certain, `The group does not accept KIP-848 members: "inst-a", which uses that protocol, was rejected.`},
 	} {
 		d := Diagnose("g", []Observation{
 			polled(0, "Stable", member("a-1", 0, 1)), polled(9, "Stable", member("a-1", 0, 1)),

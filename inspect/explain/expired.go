@@ -38,8 +38,8 @@ func (h *history) expired(departures []*departure) []*finding {
 	if len(names) == 1 {
 		called = calledWho(v.Members[0])
 	}
-	v.Says = fmt.Sprintf("The coordinator heard nothing from %s for the session timeout, and removed %s, %s.", called, plural(len(names), "it", "them"), rhythm(at))
-	ordinary := "a process was killed on purpose, or a machine slept or was restarted"
+	v.Says = fmt.Sprintf("The coordinator removed %s after a session timeout, %s.", called, rhythm(at))
+	ordinary := "a process was killed on purpose, or a host was suspended or rebooted"
 	do := doKeepSession
 	switch {
 	case static:

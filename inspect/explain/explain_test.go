@@ -103,17 +103,17 @@ func verdictCases() []verdictCase {
 	slowPlan.Record.Entered = at(14)
 
 	return []verdictCase{
-		{"nothing", nil, []Cause{Unexplained}, Possible, "Nothing was seen", ""},
+		{"nothing", nil, []Cause{Unexplained}, Possible, "There are no observations", ""},
 		{"quiet and busy", slices.Concat([]Observation{logged(0, 1, a, b, c), polled(9, "Stable", a, b, c)}, commits(0, 60, 1, 0, 1, 2, 3, 4, 5)), []Cause{Fine}, Certain, "did not rebalance", "366 commits"},
-		{"scaled", []Observation{logged(0, 1, a), logged(10, 2, a, b), logged(20, 3, b, c), logged(30, 4, a, c)}, []Cause{Fine}, Possible, "rebalanced 3 times: 2 members joined; 1 member went away and was back 10s later; 1 member went away as the record ends.", `"a-1" was back 10s later`},
-		{"scaled down, and the record goes on", []Observation{logged(0, 1, a, b, c), logged(10, 2, a, b), logged(20, 3, a), polled(65, "Stable", a)}, []Cause{Fine}, Likely, "2 members went away and are not back when the record ends, 45s after the last one.", `"c-1" went away; it is not back when the record ends, 55s later`},
-		{"scaled down long ago", []Observation{logged(0, 1, a, b), polled(9, "Stable", a, b), polled(9.8, "Stable", a, b), logged(10, 2, a), polled(1000, "Stable", a)}, []Cause{Fine}, Certain, "not back when the record ends, 16m30s later", ""},
+		{"scaled", []Observation{logged(0, 1, a), logged(10, 2, a, b), logged(20, 3, b, c), logged(30, 4, a, c)}, []Cause{Fine}, Possible, "rebalanced 3 times: 2 members joined; 1 member went away and was back 10s later; 1 member went away at the end of the observed period.", `"a-1" was back 10s later`},
+		{"scaled down, and the record goes on", []Observation{logged(0, 1, a, b, c), logged(10, 2, a, b), logged(20, 3, a), polled(65, "Stable", a)}, []Cause{Fine}, Likely, "2 members went away and were not back by the end of the observed period, 45s after the last one.", `"c-1" went away; it is not back at the end of the observed period, 55s later`},
+		{"scaled down long ago", []Observation{logged(0, 1, a, b), polled(9, "Stable", a, b), polled(9.8, "Stable", a, b), logged(10, 2, a), polled(1000, "Stable", a)}, []Cause{Fine}, Certain, "not back by the end of the observed period, 16m30s later", ""},
 		{"gone, and back after the log of the group had ended", []Observation{logged(0, 1, a, b), logged(10, 2, a), {At: at(20), Source: SourceLog, Record: &watch.GroupRecord{Tombstone: true}}, logged(40, 1, a, member("b-2"))}, []Cause{Fine}, Possible, "was back 30s later", ""},
 		{"the last one left in order", []Observation{logged(0, 1, a, b), logged(60, 2, a), logged(90, 3), polled(800, "Empty")}, []Cause{Empty}, Certain, `has had no members for 11m50s: the last one, "a-1", went away.`, `generation 3: "a-1" went away`},
 		{"the last one left in order, and before that one crashed", []Observation{
 			logged(0, 1, a, b), logged(80, 2, a), said(80, Said{Member: "b-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"}), said(1599, Said{Member: "a-1", Kind: "left"}), logged(1600, 3), polled(2400, "Empty"),
 		}, []Cause{Empty, SessionExpired}, Certain, `"a-1", went away.`, "reported that it left"},
-		{"the last one crashed", slices.Concat([]Observation{logged(0, 1, a), logged(80, 2), polled(90, "Empty")}, commits(1, 60, 1, 0, 1), []Observation{said(80, Said{Member: "a-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"})}), []Cause{SessionExpired}, Certain, "heard nothing", ""},
+		{"the last one crashed", slices.Concat([]Observation{logged(0, 1, a), logged(80, 2), polled(90, "Empty")}, commits(1, 60, 1, 0, 1), []Observation{said(80, Said{Member: "a-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"})}), []Cause{SessionExpired}, Certain, "after a session timeout", ""},
 		{"no members", []Observation{polled(0, "Empty"), polled(9, "Empty")}, []Cause{Empty}, Certain, "no members", ""},
 		{"no group", []Observation{{At: at(0), Source: SourcePoll, Absent: true}}, []Cause{Empty}, Certain, "does not exist", ""},
 		{
@@ -140,7 +140,7 @@ func verdictCases() []verdictCase {
 			"killed and replaced, one after the other", []Observation{
 				logged(0, 1, a, b, c), logged(10, 2, a, b, c, member("a-2")), logged(20, 3, b, c, member("a-2")),
 				logged(30, 4, b, c, member("a-2"), member("b-2")), logged(40, 5, c, member("a-2"), member("b-2")),
-			}, []Cause{RollingRestart}, Likely, "2 members", "another member of the same name had joined before",
+			}, []Cause{RollingRestart}, Likely, "2 members", "another member of the same name had already joined",
 		},
 		{
 			"silent for the session", slices.Concat(
@@ -167,9 +167,9 @@ func verdictCases() []verdictCase {
 		{
 			"left while it worked", slices.Concat(
 				[]Observation{logged(0, 1, a, b), logged(40, 2, a)}, commits(1, 39, 1, 0, 1), commits(1, 39, 1, 2, 3),
-			), []Cause{Fine}, Likely, "went away as the record ends", "the record ends there",
+			), []Cause{Fine}, Likely, "went away at the end of the observed period", "the observed period ends there",
 		},
-		{"a static member away", []Observation{logged(0, 1, static(a), static(b)), logged(20, 2, static(a)), logged(30, 3, static(a), static(member("b-2")))}, []Cause{SessionExpired}, Likely, `"inst-b"`, "stays in the group when it stops"},
+		{"a static member away", []Observation{logged(0, 1, static(a), static(b)), logged(20, 2, static(a)), logged(30, 3, static(a), static(member("b-2")))}, []Cause{SessionExpired}, Likely, `"inst-b"`, "after stopping it stays in the group"},
 		{
 			"a static member that hands over, and is replaced", []Observation{
 				with("cooperative-sticky", logged(0, 1, static(a), static(b))), with("cooperative-sticky", logged(20, 2, static(a), static(member("b-1")))),
@@ -177,7 +177,7 @@ func verdictCases() []verdictCase {
 			}, []Cause{Fine}, Likely, "rebalanced 3 times", "",
 		},
 		{"a static member replaced in its place", []Observation{logged(0, 1, static(a), static(b)), logged(20, 1, static(a), static(member("b-2", 2, 3))), polled(25, "Stable", static(a), static(member("b-2", 2, 3)))}, []Cause{Fine}, Certain, "", ""},
-		{"said that its session ended", []Observation{logged(0, 1, a, b), logged(20, 2, a), said(21, Said{Member: "b-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"})}, []Cause{SessionExpired}, Certain, `"b"`, "reported that it had lost its place"},
+		{"said that its session ended", []Observation{logged(0, 1, a, b), logged(20, 2, a), said(21, Said{Member: "b-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"})}, []Cause{SessionExpired}, Certain, `"b"`, "reported that it had lost its membership"},
 		{
 			"frozen, and out by its own words", []Observation{
 				polled(0, "Stable", a, b), polled(1, "PreparingRebalance", a, b, member("d-1")), polled(11, "PreparingRebalance", a, b, member("d-1")),
@@ -201,27 +201,27 @@ func verdictCases() []verdictCase {
 			"waited for, and dropped", []Observation{
 				polled(0, "Stable", a, b), polled(1, "PreparingRebalance", a, b, member("d-1")), polled(60.5, "PreparingRebalance", a, b, member("d-1")),
 				polled(61.5, "CompletingRebalance", a, member("d-1")), polled(62, "Stable", a, member("d-1", 2)),
-			}, []Cause{SlowToRejoin}, Certain, `for "b-1" to join again`, "the members' rebalance timeout is 1m",
+			}, []Cause{SlowToRejoin}, Certain, `for "b-1" to rejoin`, "the members' rebalance timeout is 1m",
 		},
 		{
 			"waited for, and who is said", []Observation{
 				polled(0, "Stable", a, b), polled(1, "PreparingRebalance", a, b, c), polled(7, "PreparingRebalance", a, b, c), polled(9, "Stable", a, b, c),
 				said(1.5, Said{Member: "a-1", Kind: "joining"}), said(8, Said{Member: "b-1", Kind: "joining"}),
-			}, []Cause{SlowToRejoin}, Certain, `for "b-1" to join again`, "as the last one",
+			}, []Cause{SlowToRejoin}, Certain, `for "b-1" to rejoin`, "was the last to report joining",
 		},
 		{
 			"waited for, from the log of an eager group", slices.Concat(
 				[]Observation{logged(0, 1, a, b), logged(30, 2, a, b, c)}, commits(1, 20, 0.5, 0, 1), commits(1, 29, 0.5, 2, 3), commits(30.5, 33, 0.5, 0, 1),
 			), []Cause{SlowToRejoin}, Likely, `for "b-1"`, "continued to commit for 9s",
 		},
-		{"a slow plan", []Observation{logged(0, 1, a, b), slowPlan}, []Cause{SlowPlan}, Certain, "up to 6s to plan", `the plan of "a-1" came`},
-		{"a slow plan that had begun before the first look", []Observation{polled(0, "CompletingRebalance", a, b), polled(6, "CompletingRebalance", a, b), polled(6.5, "Stable", a, b)}, []Cause{SlowPlan}, Likely, "up to 6s to plan", "waited for its leader's plan"},
-		{"a quick rebalance that had begun before the first look", []Observation{polled(0, "CompletingRebalance", a, b), polled(1, "Stable", a, b)}, []Cause{Fine}, Certain, "was rebalancing at the beginning", ""},
-		{"another subscription", []Observation{logged(0, 1, a, b), logged(9, 2, other, b)}, []Cause{SubscriptionChanged}, Certain, `"a-1" changed what it subscribes to`, "subscribes to orders, payments, and subscribed to orders before"},
-		{"more partitions", []Observation{logged(0, 1, member("a-1", 0, 1), member("b-1", 2, 3)), logged(9, 2, member("a-1", 0, 1, 4), member("b-1", 2, 3, 5))}, []Cause{PartitionsChanged}, Likely, "another number of partitions", "6 partitions of orders are assigned; there were 4 before"},
+		{"a slow plan", []Observation{logged(0, 1, a, b), slowPlan}, []Cause{SlowPlan}, Certain, "up to 6s to compute the assignment", `the assignment from "a-1" arrived`},
+		{"a slow plan that had begun before the first look", []Observation{polled(0, "CompletingRebalance", a, b), polled(6, "CompletingRebalance", a, b), polled(6.5, "Stable", a, b)}, []Cause{SlowPlan}, Likely, "up to 6s to compute the assignment", "waited for the leader's assignment"},
+		{"a quick rebalance that had begun before the first look", []Observation{polled(0, "CompletingRebalance", a, b), polled(1, "Stable", a, b)}, []Cause{Fine}, Certain, "completed a rebalance that was already in progress", ""},
+		{"another subscription", []Observation{logged(0, 1, a, b), logged(9, 2, other, b)}, []Cause{SubscriptionChanged}, Certain, `"a-1" changed its subscription`, "now subscribes to orders, payments instead of orders"},
+		{"more partitions", []Observation{logged(0, 1, member("a-1", 0, 1), member("b-1", 2, 3)), logged(9, 2, member("a-1", 0, 1, 4), member("b-1", 2, 3, 5))}, []Cause{PartitionsChanged}, Likely, "partition count of a subscribed topic changed", "6 partitions of orders are assigned; there were 4 before"},
 		{"metadata that does not decode", []Observation{polled(0, "Stable", a, unreadable)}, []Cause{UnreadableMetadata}, Certain, `The metadata of "x-1"`, "does not decode"},
 		{"metadata that did not decode, of one that is gone", []Observation{logged(0, 1, a), logged(10, 2, a, unreadable), logged(70, 3, a), polled(3000, "Stable", a)}, []Cause{Fine, UnreadableMetadata}, Likely, "Nothing else is wrong", ""},
-		{"metadata that did not decode, and the topics changed since", []Observation{logged(0, 1, a), logged(10, 2, a, unreadable), logged(70, 3, a), logged(80, 4, other)}, []Cause{SubscriptionChanged, UnreadableMetadata}, Certain, "changed what it subscribes to", ""},
+		{"metadata that did not decode, and the topics changed since", []Observation{logged(0, 1, a), logged(10, 2, a, unreadable), logged(70, 3, a), logged(80, 4, other)}, []Cause{SubscriptionChanged, UnreadableMetadata}, Certain, "changed its subscription", ""},
 		{
 			"a plan that fails", []Observation{
 				polled(0, "Stable", a, b), polled(1, "CompletingRebalance", a, b, c), polled(3, "CompletingRebalance", a, b, c), polled(4, "PreparingRebalance", a, b, c),
@@ -233,25 +233,25 @@ func verdictCases() []verdictCase {
 			"waits for its members since before the first look", []Observation{
 				polled(0, "PreparingRebalance", a, b), polled(3, "PreparingRebalance", a, b, member("x-1")), polled(6, "PreparingRebalance", a, b),
 				polled(8, "PreparingRebalance", a, b, member("x-2")), polled(11, "PreparingRebalance", a, b), polled(13, "PreparingRebalance", a, b, member("x-3")),
-			}, []Cause{SlowToRejoin}, Possible, "which one was not seen", "for at least 13s",
+			}, []Cause{SlowToRejoin}, Possible, "the member could not be identified", "for at least 13s",
 		},
 		{
 			"a generation between two looks ends a wait", []Observation{
 				logged(0, 1, a, b), polled(1, "PreparingRebalance", a, b), polled(14, "PreparingRebalance", a, b),
 				logged(8, 2, a, b), logged(14.1, 3, a, b), polled(14.5, "Stable", a, b),
-			}, []Cause{SlowToRejoin, Unexplained}, Possible, "up to 7s for a member to join again, twice", "before generation 3 the group waited for its members for at least 5.6s",
+			}, []Cause{SlowToRejoin, Unexplained}, Possible, "up to 7s for a member to rejoin, twice", "before generation 3 the group waited for its members for at least 5.6s",
 		},
 		{
 			"what was not looked at after a generation is no wait", []Observation{
 				with("cooperative-sticky", logged(0, 1, a, b)), polled(1, "PreparingRebalance", a, b), polled(2, "PreparingRebalance", a, b),
 				with("cooperative-sticky", logged(2.1, 2, a, b)), polled(30, "PreparingRebalance", a, b, c), polled(31, "PreparingRebalance", a, b, c),
 				with("cooperative-sticky", logged(31.1, 3, a, b, c)), polled(31.5, "Stable", a, b, c),
-			}, []Cause{Fine}, Certain, "rebalanced twice: 1 member joined; 1 rebalance followed from another", "",
+			}, []Cause{Fine}, Certain, "rebalanced twice: 1 member joined; 1 rebalance followed from an earlier one", "",
 		},
 		{"not stable, and no more is seen", []Observation{polled(0, "CompletingRebalance", a), polled(9, "PreparingRebalance", a, b)}, []Cause{Unexplained}, Possible, "not been stable for at least 9s", ""},
-		{"refused", []Observation{polled(0, "Stable", a), said(3, Said{ClientID: "new", Kind: "lost", Error: "INCONSISTENT_GROUP_PROTOCOL: no"})}, []Cause{ProtocolMismatch}, Certain, `"new"`, "was refused"},
+		{"refused", []Observation{polled(0, "Stable", a), said(3, Said{ClientID: "new", Kind: "lost", Error: "INCONSISTENT_GROUP_PROTOCOL: no"})}, []Cause{ProtocolMismatch}, Certain, `"new"`, "was rejected"},
 		{"between types", []Observation{mixed}, []Cause{BetweenTypes}, Certain, `"k-1" still uses the classic protocol`, "1 of 2 members"},
-		{"the same again, for no reason seen", []Observation{logged(0, 1, a, b), logged(60, 2, a, b), logged(120, 3, a, b)}, []Cause{Unexplained}, Possible, "2 of 2 rebalances", "the same members joined again"},
+		{"the same again, for no reason seen", []Observation{logged(0, 1, a, b), logged(60, 2, a, b), logged(120, 3, a, b)}, []Cause{Unexplained}, Possible, "2 of 2 rebalances", "the same members rejoined"},
 		{
 			"one leaves again and again, and a subscription changed", []Observation{
 				logged(0, 1, a, b), logged(10, 2, a, b, member("x-1")), logged(20, 3, a, b), logged(30, 4, a, b, member("x-2")), logged(40, 5, a, b),

@@ -73,19 +73,19 @@ func (f fates) changes(r *round) string {
 		switch {
 		case one.how == howReplaced:
 		case one.successor != nil:
-			parts = append(parts, fmt.Sprintf("another member named like %s had joined before", name))
+			parts = append(parts, fmt.Sprintf("another member with the same name as %s had already joined", name))
 		case one.back.IsZero():
 			gone = append(gone, one.member.MemberRef)
 		case one.shared:
-			parts = append(parts, fmt.Sprintf("a member named like %s joined %s later", name, about.Duration(one.away())))
+			parts = append(parts, fmt.Sprintf("a member with the same name as %s joined %s later", name, about.Duration(one.away())))
 		case one.away() > 0:
 			parts = append(parts, fmt.Sprintf("%s was back %s later", name, about.Duration(one.away())))
 		}
 	}
 	if left := f.end.Sub(r.at); len(gone) > 0 && left >= time.Second {
-		parts = append(parts, fmt.Sprintf("%s not back when the record ends, %s later", plural(len(gone), "it is", "they are"), about.Duration(left)))
+		parts = append(parts, fmt.Sprintf("%s not back at the end of the observed period, %s later", plural(len(gone), "it is", "they are"), about.Duration(left)))
 	} else if len(gone) > 0 {
-		parts = append(parts, "the record ends there")
+		parts = append(parts, "the observed period ends there")
 	}
 	return few(parts, "; ")
 }
@@ -149,19 +149,19 @@ func (n tally) in() []string {
 		parts = append(parts, many(n.restarted, "static member")+" restarted")
 	}
 	if n.replaced > 0 {
-		parts = append(parts, many(n.replaced, "member")+" went away after another one of the same name had joined")
+		parts = append(parts, many(n.replaced, "member")+" went away after another of the same name had joined")
 	}
 	switch {
 	case n.gone == 0:
 	case n.left < time.Second:
-		parts = append(parts, fmt.Sprintf("%s went away, the last one as the record ends", many(n.gone, "member")))
+		parts = append(parts, fmt.Sprintf("%s went away, the last one at the end of the observed period", many(n.gone, "member")))
 		if n.gone == 1 {
-			parts[len(parts)-1] = "1 member went away as the record ends"
+			parts[len(parts)-1] = "1 member went away at the end of the observed period"
 		}
 	case n.gone == 1:
-		parts = append(parts, fmt.Sprintf("1 member went away and is not back when the record ends, %s later", about.Duration(n.left)))
+		parts = append(parts, fmt.Sprintf("1 member went away and was not back by the end of the observed period, %s later", about.Duration(n.left)))
 	default:
-		parts = append(parts, fmt.Sprintf("%d members went away and are not back when the record ends, %s after the last one", n.gone, about.Duration(n.left)))
+		parts = append(parts, fmt.Sprintf("%d members went away and were not back by the end of the observed period, %s after the last one", n.gone, about.Duration(n.left)))
 	}
 	return parts
 }
@@ -178,12 +178,12 @@ func (h *history) summarize(f fates, v *finding) {
 	switch {
 	case f.asked == 0:
 	case v.Explains == 1 && (h.software == consumers || h.software == candidates):
-		parts = append(parts, "a member asked for it")
+		parts = append(parts, "a member requested it")
 	default:
 		parts = append(parts, h.askedFor(f.asked))
 	}
 	if followed := v.Explains - len(f.rounds); followed > 0 && len(parts) > 0 {
-		what := many(followed, "rebalance") + " followed from another"
+		what := many(followed, "rebalance") + " followed from an earlier one"
 		if f.rounds[0].after.Type == "classic" {
 			what += ", because cooperative groups rebalance twice"
 		}
@@ -193,7 +193,7 @@ func (h *history) summarize(f fates, v *finding) {
 	case v.Explains == 0:
 		v.Says = "Nothing else is wrong with the group."
 	case len(parts) == 0:
-		v.Says = fmt.Sprintf("The group rebalanced %s, and its members stayed.", times(v.Explains))
+		v.Says = fmt.Sprintf("The group rebalanced %s without a change of members.", times(v.Explains))
 	default:
 		v.Says = fmt.Sprintf("The group rebalanced %s: %s.", times(v.Explains), strings.Join(parts, "; "))
 	}
@@ -227,11 +227,11 @@ func (h *history) askedFor(n int) string {
 	rebalances := many(n, "rebalance")
 	switch h.software {
 	case connect:
-		return rebalances + " came without a change of workers, as when connectors or their tasks change"
+		return rebalances + " happened without a change of workers, as when connectors or their tasks change"
 	case streams:
-		return rebalances + " came without a change of instances, as while they copy state"
+		return rebalances + " happened without a change of instances, as when they restore state"
 	}
-	return fmt.Sprintf("%s %s asked for by a member", rebalances, plural(n, "was", "were"))
+	return fmt.Sprintf("%s %s requested by a member", rebalances, plural(n, "was", "were"))
 }
 
 // areMany reports whether ordinary rounds come so often that something should change.

@@ -36,12 +36,12 @@ func (h *history) fine(ordinary []*round, departures []*departure) {
 		w := h.waits[n-1]
 		v.Sure = Possible
 		if w.completing() == 0 && w.preparing() > 0 && w.still < h.limits.Slow && len(w.members) > 1 {
-			v.Says = "Members are joining one after the other, and the group waits for them."
+			v.Says = "Members are joining one after another, and the group is waiting for them."
 			v.Do = doAwaitDeployment
 			return
 		}
 		v.Cause = Unexplained
-		v.Says = fmt.Sprintf("The group has not been stable for at least %s. The reason was not seen.", about.Duration(w.to.Sub(w.from)))
+		v.Says = fmt.Sprintf("The group has not been stable for at least %s, for an unknown reason.", about.Duration(w.to.Sub(w.from)))
 		v.Do = h.advise(doWatchAndHear)
 		return
 	}
@@ -61,13 +61,13 @@ func (h *history) fine(ordinary []*round, departures []*departure) {
 		v.Do = doStartMembers
 	case len(h.rounds) == 0 && len(h.looks)+len(h.commits) == 0 && !h.isLogged && !h.isTold:
 		v.Cause, v.Sure = Unexplained, Possible
-		v.Says = "Nothing was seen of the group."
+		v.Says = "There are no observations of the group."
 		v.Do = doAllowLog
 	case len(h.rounds) == 0 && len(h.waits) > 0:
-		v.Says = "The group was rebalancing at the beginning, and completed that."
+		v.Says = "The group completed a rebalance that was already in progress."
 	case len(h.rounds) == 0 && !h.isLogged && !h.isTold && looked < betweenLooks:
 		v.Sure = Possible
-		v.Says = "The group was looked at only once, so it is not known whether it rebalances."
+		v.Says = "The group was polled only once, so it is unknown whether it rebalances."
 		v.Do = doAllowLog
 	case len(h.rounds) == 0:
 		if h.isLogged || h.isTold {

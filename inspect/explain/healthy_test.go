@@ -96,7 +96,7 @@ func TestWhoHoldsUpAGroupOfKIP848(t *testing.T) {
 		sure   Sureness
 		quotes string
 	}{
-		{"told what to give up", told, Certain, `"a-1" had to give up orders-2, orders-3, and had not done so after 8s`},
+		{"told what to give up", told, Certain, `"a-1" had to revoke orders-2, orders-3, and had not done so after 8s`},
 		{"never seen to hear of it", deaf, Likely, `"a-1" stayed at epoch 3, behind its group, for at least 11s`},
 	} {
 		d := Diagnose("g", test.seen, Limits{})

@@ -20,22 +20,21 @@ const (
 	mostOthers = 100
 )
 
-// Heard is what a file has about one group.
+// Heard is the result of reading a member event log for one group.
 type Heard struct {
 	// Said has the members' events, in the order of the file.
 	Said []Observation
-	// Lines is how many lines were read. Skipped is how many of them are not a JSON object,
-	// have no time or are longer than 1 MiB. Early is how many are about the group, but too
-	// old.
+	// Lines is the number of lines read. Skipped counts the lines that are not a JSON object, have
+	// no time, or exceed 1 MiB. Early counts the lines about the group that are too old.
 	Lines, Skipped, Early int
-	// Others is how many lines are about each other group, for the first hundred groups.
-	// MoreOthers is how many lines are about further groups.
+	// Others counts the lines about each other group, for the first 100 groups. MoreOthers counts
+	// the lines about any further groups.
 	Others     map[string]int
 	MoreOthers int
 }
 
-// Without returns one sentence on why there is nothing about the group, or "" if there is
-// something.
+// Without explains in one sentence why the log has no events for the group, or returns "" if it has
+// some.
 func (h Heard) Without(group string) string {
 	const most = 5
 	lines := many(h.Lines, "line")
@@ -47,7 +46,7 @@ func (h Heard) Without(group string) string {
 	case h.Early > 0:
 		return fmt.Sprintf("%d of its %s %s about group %q, and none is recent enough; read further back (--since)", h.Early, lines, plural(h.Early, "is", "are"), group)
 	case len(h.Others) == 0:
-		return fmt.Sprintf("none of its %s is about membership of group %q; give what its members log, with slog's JSON handler", lines, group)
+		return fmt.Sprintf("none of its %s is about membership of group %q; pass its members' logs, as written by slog's JSON handler", lines, group)
 	}
 	names := slices.SortedFunc(maps.Keys(h.Others), func(a, b string) int {
 		return cmp.Or(cmp.Compare(h.Others[b], h.Others[a]), cmp.Compare(a, b))
@@ -69,18 +68,17 @@ func (h Heard) Without(group string) string {
 	return fmt.Sprintf("none of its %s is about group %q; %d %s about %s", lines, group, of+h.MoreOthers, plural(of+h.MoreOthers, "is", "are"), listed(quoted))
 }
 
-// ReadSaid reads the events that members of a group logged, one JSON object a line. A line has
-// the fields of [Said], with "time" in RFC 3339, the kind in "kind" or "event", and the error
-// in "error" or "err". Package member's logger writes such lines with slog's JSON handler, with
-// "group member" or "election" and the kind as the message. The fields must be those of the
-// line itself, not of an object in it.
+// ReadSaid reads the events that a group's members logged, one JSON object per line. A line has the
+// fields of [Said] at the top level, with "time" in RFC 3339 format, the kind in "kind" or "event",
+// and the error in "error" or "err". Package member logs such lines through slog's JSON handler,
+// with the message "group member" or "election" followed by the kind.
 //
-// A service's whole log may be given. ReadSaid ignores and counts lines about other groups, if
-// they name their "group", lines from before since, and lines that are not about membership. It
-// skips lines that are not a JSON object, have no time or are longer than 1 MiB.
+// You can pass a service's entire log. ReadSaid counts and ignores lines whose "group" is another
+// group, lines from before since, and lines that are not about membership. It skips lines that are
+// not a JSON object, have no time, or exceed 1 MiB.
 //
-// ReadSaid returns an error if r fails, or if there are more than a million events, together
-// with what it has read until then.
+// If r fails or there are more than a million events, ReadSaid returns an error together with the
+// events read so far.
 func ReadSaid(r io.Reader, group string, since time.Time) (heard Heard, err error) {
 	lines := bufio.NewReaderSize(r, mostLine)
 	for {
@@ -89,7 +87,7 @@ func ReadSaid(r io.Reader, group string, since time.Time) (heard Heard, err erro
 			return heard, nil
 		}
 		if err != nil {
-			return heard, fmt.Errorf("cannot read members' events after %d of them: %w", len(heard.Said), err)
+			return heard, fmt.Errorf("reading member events failed after %d events: %w", len(heard.Said), err)
 		}
 		heard.Lines++
 		var line struct {
@@ -121,7 +119,7 @@ func ReadSaid(r io.Reader, group string, since time.Time) (heard Heard, err erro
 		case line.Time.Before(since):
 			heard.Early++
 		case len(heard.Said) == mostSaid:
-			return heard, fmt.Errorf("members tell of more than %d events; ask for those of a shorter time", mostSaid)
+			return heard, fmt.Errorf("the log has more than %d member events; select a shorter period", mostSaid)
 		default:
 			heard.Said = append(heard.Said, Observation{At: line.Time, Source: SourceMember, Said: &said})
 		}

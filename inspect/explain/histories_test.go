@@ -149,7 +149,7 @@ func historyCases() []historyCase {
 		{
 			"a member stops for its garbage collection", join([]Observation{logged(0, 1, a, b, c), logged(70, 2, a, c), logged(80, 3, a, c, member("b-2", 2, 3))},
 				commits(1, 58, 1, 2, 3), commits(70.5, 75, 1, 2, 3), commits(1, 69, 1, 0, 1, 4, 5)),
-			SessionExpired, Likely, "heard nothing from the client \"b\"", "session.timeout.ms", []Cause{LeavesRepeatedly},
+			SessionExpired, Likely, "removed the client \"b\" at 10.0.0.1 after a session timeout", "session.timeout.ms", []Cause{LeavesRepeatedly},
 		},
 		{
 			"the leader dies in the middle of a round", join([]Observation{
@@ -169,12 +169,12 @@ func historyCases() []historyCase {
 				logged(0, 7, a, b, c), polled(100, "Stable", a, b, c), polled(140, "Stable", a, b, c),
 			}, Fine, Certain, "did not rebalance", "Nothing", nil,
 		},
-		{"a topic comes every minute that matches a pattern", topicsEachMinute, SubscriptionChanged, Certain, "changed what they subscribe to", "pattern", nil},
+		{"a topic comes every minute that matches a pattern", topicsEachMinute, SubscriptionChanged, Certain, "changed their subscriptions", "pattern", nil},
 		{
 			"cooperative members rebalance twice for each that joins", []Observation{
 				with("cooperative-sticky", logged(0, 1, a)), with("cooperative-sticky", logged(100, 2, a, b)), with("cooperative-sticky", logged(101, 3, a, b)),
 				with("cooperative-sticky", logged(200, 4, a, b, c)), with("cooperative-sticky", logged(201, 5, a, b, c)),
-			}, Fine, Likely, "4 times: 2 members joined; 2 rebalances followed from another", "Nothing", nil,
+			}, Fine, Likely, "4 times: 2 members joined; 2 rebalances followed from an earlier one", "Nothing", nil,
 		},
 		{"a KIP-848 member never acknowledges, and others come", epochs, SlowToRejoin, Likely, `"a-1"`, "max.poll.interval.ms", []Cause{Fine}},
 		{"a client crash-loops under new IDs", crashing, LeavesRepeatedly, Likely, `The client "x" at 10.0.0.1 goes away and comes back, every 30s`, "crash loop", nil},
@@ -193,7 +193,7 @@ func historyCases() []historyCase {
 				logged(410, 40, a, b)),
 			LeavesRepeatedly, Likely, `The client "x"`, "crash loop", nil,
 		},
-		{"members behind one address are scaled down", []Observation{logged(0, 1, shared(1, 2, 3, 4)...), logged(50, 2, shared(1, 2, 3)...), logged(60, 3, shared(1, 2)...)}, Fine, Likely, "2 members went away, the last one as the record ends", "Nothing", []Cause{LeavesRepeatedly}},
+		{"members behind one address are scaled down", []Observation{logged(0, 1, shared(1, 2, 3, 4)...), logged(50, 2, shared(1, 2, 3)...), logged(60, 3, shared(1, 2)...)}, Fine, Likely, "2 members went away, the last one at the end of the observed period", "Nothing", []Cause{LeavesRepeatedly}},
 		{
 			"two members restart, days apart", []Observation{logged(0, 1, a, b, c), logged(10, 2, a, c), logged(40, 3, a, b2, c), logged(3*day, 4, a, b2), logged(3*day+30, 5, a, b2, c2)},
 			Fine, Possible, "members went away twice, and were back", "planned restart", []Cause{RollingRestart},
@@ -212,7 +212,7 @@ func historyCases() []historyCase {
 			"two are killed and started anew, days apart", []Observation{
 				logged(0, 1, ofKIP848(a), ofKIP848(b)), logged(10, 2, ofKIP848(a), ofKIP848(b), ofKIP848(member("a-2"))), logged(55, 3, ofKIP848(b), ofKIP848(member("a-2"))),
 				logged(3*day, 4, ofKIP848(b), ofKIP848(member("a-2")), ofKIP848(b2)), logged(3*day+45, 5, ofKIP848(member("a-2")), ofKIP848(b2)),
-			}, SessionExpired, Likely, "heard nothing", "consumer.session.timeout.ms", []Cause{RollingRestart},
+			}, SessionExpired, Likely, "after a session timeout", "consumer.session.timeout.ms", []Cause{RollingRestart},
 		},
 		{
 			"static members leave, and are back", []Observation{

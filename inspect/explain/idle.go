@@ -51,7 +51,7 @@ func (h *history) whyNotIdle(m watch.Member, r *round, last time.Time, silent ti
 	}
 	switch {
 	case most >= 2:
-		return "it usually commits even if it got no records"
+		return "it usually commits even without new records"
 	case expected > 0 && waited >= expected:
 		return fmt.Sprintf("%d offsets of its partitions were committed right after that", int64(waited))
 	}

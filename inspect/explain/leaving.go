@@ -76,7 +76,7 @@ func (h *history) saidNothing(d *departure) {
 		d.quote(o.At, SourceMember, fmt.Sprintf("%s reported that it was out of the group: %s", named(d.member.MemberRef), o.Said.Error))
 	} else {
 		d.sure = Possible
-		d.quote(last.At, SourceMember, fmt.Sprintf("%s did not report that it left, or its log ends before that: its last event is %q; its session timeout is %s", named(d.member.MemberRef), last.Said.Kind, about.Duration(session)))
+		d.quote(last.At, SourceMember, fmt.Sprintf("%s did not report leaving, or its log ends earlier: its last event is %q; its session timeout is %s", named(d.member.MemberRef), last.Said.Kind, about.Duration(session)))
 	}
 }
 

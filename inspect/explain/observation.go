@@ -6,20 +6,19 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// Source is where an observation comes from.
+// Source is the origin of an observation.
 type Source string
 
 const (
-	// SourceLog is __consumer_offsets. Times are the coordinator's.
+	// SourceLog is __consumer_offsets. Times are by the coordinator's clock.
 	SourceLog Source = "log"
-	// SourcePoll is the coordinator's answers. Times are those of the machine that asked.
+	// SourcePoll is polling of the coordinator. Times are by the polling host's clock.
 	SourcePoll Source = "poll"
-	// SourceMember is what members logged. Times are the member's.
+	// SourceMember is a member's log. Times are by the member's clock.
 	SourceMember Source = "member"
 )
 
-// Observation is one thing that was seen of a group. Exactly one of its fields after Source is
-// set.
+// Observation is one observed fact about a group. Exactly one of the fields after Source is set.
 type Observation struct {
 	At     time.Time
 	Source Source
@@ -30,8 +29,8 @@ type Observation struct {
 	Absent bool
 	// Record is a generation or an epoch in the log, from SourceLog.
 	Record *watch.GroupRecord
-	// Commit is a committed offset. With SourcePoll, it was committed between the previous look
-	// and At.
+	// Commit is a committed offset. With SourcePoll, it was committed between the previous poll and
+	// At.
 	Commit *Commit
 	// Topic is the number of partitions of a topic.
 	Topic *TopicSize
@@ -52,12 +51,13 @@ type TopicSize struct {
 	Partitions int
 }
 
-// Limits say what is slow. The zero value is ready to use.
+// Limits are the thresholds above which a rebalance counts as slow. The zero value is ready to use.
 type Limits struct {
-	// Slow is how long a group may wait for its members. 0 means 5 seconds: members learn of a
-	// rebalance by their heartbeats, by default every 3 seconds.
+	// Slow is the threshold for the time that a group waits for its members. 0 means 5 seconds,
+	// because members learn of a rebalance from their heartbeats, by default every 3 seconds.
 	Slow time.Duration
-	// SlowPlan is how long the leader may take to plan. 0 means 3 seconds.
+	// SlowPlan is the threshold for the time that the leader takes to compute the assignment. 0
+	// means 3 seconds.
 	SlowPlan time.Duration
 }
 

@@ -67,7 +67,7 @@ func (h *history) wasPlanning(d *departure) bool {
 		return false
 	}
 	d.how, d.sure = howExpired, Likely
-	d.quote(w.from, SourcePoll, fmt.Sprintf("all members had joined; the group waited for the plan of its leader, %s, for at least %s and continued without it; its session timeout is %s", named(d.member.MemberRef), about.Duration(w.completing()), about.Duration(session)))
+	d.quote(w.from, SourcePoll, fmt.Sprintf("all members had joined; the group waited for the assignment from its leader, %s, for at least %s and continued without it; its session timeout is %s", named(d.member.MemberRef), about.Duration(w.completing()), about.Duration(session)))
 	return true
 }
 
@@ -92,7 +92,7 @@ func (h *history) slowPlans() []*finding {
 				leader = named(m.MemberRef)
 			}
 		}
-		v.quote(r.at, r.source, fmt.Sprintf("%s: the plan of %[3]s came %[2]s after all members had joined", generationOf(r), about.Duration(r.planned), leader))
+		v.quote(r.at, r.source, fmt.Sprintf("%s: the assignment from %[3]s arrived %[2]s after all members had joined", generationOf(r), about.Duration(r.planned), leader))
 	}
 	for _, p := range h.plannings {
 		if slices.ContainsFunc(h.rounds, func(r *round) bool {
@@ -105,7 +105,7 @@ func (h *history) slowPlans() []*finding {
 		h.late = append(h.late, lateness{p.member, Span{p.from, p.to}})
 		longest = max(longest, p.to.Sub(p.from))
 		plans++
-		v.quote(p.from, SourceMember, fmt.Sprintf("%s took %[3]s for the plan of generation %[2]d, by its own log", named(ref), p.generation, about.Duration(p.to.Sub(p.from))))
+		v.quote(p.from, SourceMember, fmt.Sprintf("%s took %[3]s to compute the assignment of generation %[2]d, according to its log", named(ref), p.generation, about.Duration(p.to.Sub(p.from))))
 	}
 	if !slices.ContainsFunc(h.waits, wait.planFails) {
 		for _, w := range h.waits {
@@ -118,13 +118,13 @@ func (h *history) slowPlans() []*finding {
 			longest = max(longest, w.completing())
 			plans++
 			v.Sure = Likely
-			v.quote(w.from, SourcePoll, fmt.Sprintf("all members have joined, and the group has waited for its leader's plan for at least %s", about.Duration(w.completing())))
+			v.quote(w.from, SourcePoll, fmt.Sprintf("all members have joined, and the group has waited for the leader's assignment for at least %s", about.Duration(w.completing())))
 		}
 	}
 	if plans == 0 {
 		return nil
 	}
 	v.Members, v.Do = sortedRefs(who), unlessOften(plans >= fewestRepeated, "this is rare", h.advise(doPlanFaster))
-	v.Says = fmt.Sprintf("The leader took up to %s to plan, %s.", about.Duration(longest), times(plans))
+	v.Says = fmt.Sprintf("The leader took up to %s to compute the assignment, %s.", about.Duration(longest), times(plans))
 	return []*finding{v}
 }

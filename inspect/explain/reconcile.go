@@ -123,7 +123,7 @@ func (h *history) slowReconciliation(departures []*departure) []*finding {
 			continue
 		}
 		v.Sure = Certain
-		v.quote(u.told, SourcePoll, fmt.Sprintf("%s had to give up %s, and had not done so after %s", named(u.member.MemberRef), few(u.what, ", "), about.Duration(lasted)))
+		v.quote(u.told, SourcePoll, fmt.Sprintf("%s had to revoke %s, and had not done so after %s", named(u.member.MemberRef), few(u.what, ", "), about.Duration(lasted)))
 	}
 	if len(who) == 0 {
 		return nil
@@ -131,10 +131,10 @@ func (h *history) slowReconciliation(departures []*departure) []*finding {
 	// A member that is removed at its rebalance timeout went away for this.
 	h.alsoDropped(departures, who, v)
 	if last := h.looks[len(h.looks)-1]; last.Look.Settled() {
-		v.Do = unlessOften(waits >= fewestRepeated, "a batch that takes that long is rare", v.Do)
+		v.Do = unlessOften(waits >= fewestRepeated, "such slow batches are rare", v.Do)
 	}
 	v.Members, v.Prolongs = sortedRefs(who), len(prolonged)
-	v.Says = fmt.Sprintf("The group waited up to %s for %s to give up partitions, %s.", about.Duration(longest), calledAll(v.Members), times(waits))
+	v.Says = fmt.Sprintf("The group waited up to %s for %s to revoke partitions, %s.", about.Duration(longest), calledAll(v.Members), times(waits))
 	return []*finding{v}
 }
 

@@ -62,7 +62,7 @@ func (h *history) replacedByOthers(departures []*departure) *finding {
 		v.takes(r)
 	}
 	v.Members = sortedRefs(members)
-	v.Says = fmt.Sprintf("%s were replaced by members with other names, %s, with %s: most likely a deployment, or a machine that was drained.", many(len(at), "member"), within(at), many(v.Explains, "rebalance"))
+	v.Says = fmt.Sprintf("%s were replaced by members with other names, %s, with %s: most likely a deployment, or a drained node.", many(len(at), "member"), within(at), many(v.Explains, "rebalance"))
 	return v
 }
 

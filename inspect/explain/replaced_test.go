@@ -45,7 +45,7 @@ func replacedCases() []replacedCase {
 		{
 			"a static leader of package member restarts, and asks for a rebalance", []Observation{
 				logged(0, 5, b, a), logged(100, 5, b2, a), logged(100.5, 6, b2, a),
-			}, Fine, "rebalanced once: a member asked for it", 1,
+			}, Fine, "rebalanced once: a member requested it", 1,
 		},
 		{
 			"a static member restarts, and the record of the generation itself is compacted away", []Observation{
@@ -65,37 +65,37 @@ func replacedCases() []replacedCase {
 		{
 			"the plan of a group with static members is slow", []Observation{
 				logged(0, 5, a, b), entered(logged(20, 6, a, b, member("c-1", 4)), 13),
-			}, SlowPlan, "up to 7s to plan", 1,
+			}, SlowPlan, "up to 7s to compute the assignment", 1,
 		},
 		{
 			"scaled up, and down again 40 minutes later, under one name", slices.Concat([]Observation{
 				logged(0, 1, member("n-1", 0, 1)), logged(300, 2, first, second), logged(2700, 3, member("n-2", 0, 1)),
-			}, commits(2600, 2699, 1, 0, 1)), Fine, "1 member joined; 1 member went away as the record ends", 2,
+			}, commits(2600, 2699, 1, 0, 1)), Fine, "1 member joined; 1 member went away at the end of the observed period", 2,
 		},
 		{
 			"the same where nothing is committed", []Observation{
 				logged(0, 1, member("n-1", 0, 1)), logged(300, 2, first, second), logged(2700, 3, member("n-2", 0, 1)),
-			}, Fine, "1 member joined; 1 member went away as the record ends", 2,
+			}, Fine, "1 member joined; 1 member went away at the end of the observed period", 2,
 		},
 		{
 			"a successor joins a classic group, and then the old one goes", []Observation{
 				logged(0, 1, member("n-1", 0, 1)), logged(10, 2, first, second), logged(20, 3, member("n-2", 0, 1)),
-			}, Fine, "went away after another one of the same name had joined", 2,
+			}, Fine, "went away after another of the same name had joined", 2,
 		},
 		{
 			"killed and started anew in a group of KIP-848", []Observation{
 				logged(0, 1, modern), logged(10, 2, modern, successor), logged(55, 3, successor),
-			}, SessionExpired, "heard nothing", 2,
+			}, SessionExpired, "after a session timeout", 2,
 		},
 		{
 			"a group of KIP-848 is scaled up, and down again", []Observation{
 				logged(0, 1, modern), logged(10, 2, modern, successor), logged(2700, 3, successor),
-			}, Fine, "1 member joined; 1 member went away as the record ends", 2,
+			}, Fine, "1 member joined; 1 member went away at the end of the observed period", 2,
 		},
 		{
 			"the same within a minute, and it worked until it went", slices.Concat([]Observation{
 				logged(0, 1, modern), logged(10, 2, modern, successor), logged(55, 3, successor),
-			}, commits(1, 54.5, 0.5, 0, 1)), Fine, "went away after another one of the same name had joined", 2,
+			}, commits(1, 54.5, 0.5, 0, 1)), Fine, "went away after another of the same name had joined", 2,
 		},
 		{
 			"scaled down at night, and up in the morning, on two hosts", []Observation{

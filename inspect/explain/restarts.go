@@ -122,10 +122,10 @@ func (h *history) rolling(departures []*departure, loops [][]*departure) []*find
 				killed++
 				v.Evidence = append(v.Evidence, d.why...)
 			}
-			back := "another member of the same name had joined before"
+			back := "another member of the same name had already joined"
 			switch {
 			case d.returned == d.round:
-				back = "a member of the same name had taken its place"
+				back = "a member of the same name had replaced it"
 			case d.returned != nil:
 				back = "a member of the same name joined in " + generationOf(d.returned)
 			}
@@ -199,7 +199,7 @@ func (h *history) repeated(loops [][]*departure) []*finding {
 	for _, all := range open {
 		clients, most = append(clients, all[0].member.MemberRef), max(most, len(all))
 	}
-	v.Says = fmt.Sprintf("%s leave the group and come back again and again, each up to %s.", many(len(clients), "client"), times(most))
+	v.Says = fmt.Sprintf("%s repeatedly leave the group and come back, each up to %s.", many(len(clients), "client"), times(most))
 	v.Do += " If that began with a deployment, roll it back."
 	return []*finding{v}
 }

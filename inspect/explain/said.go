@@ -10,25 +10,25 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// Said is an event that a member logged, or a client that is not a member yet. Its JSON is a
-// line for [ReadSaid].
+// Said is an event logged by a member, or by a client that has not joined yet. Its JSON encoding is
+// a valid line for [ReadSaid].
 type Said struct {
 	// Member is the member's ID, empty if it has none yet.
 	Member string `json:"member,omitempty"`
-	// Instance, ClientID and Host also name the member.
+	// Instance, ClientID and Host further identify the member.
 	Instance string `json:"instance,omitempty"`
 	ClientID string `json:"clientId,omitempty"`
 	Host     string `json:"host,omitempty"`
-	// Kind is what happened, like the kinds of events in package member. These have an effect:
-	// "joining", "syncing", "elected", "planned", "assigned", "isolated", "fenced",
-	// "acknowledged", "lost", "leaderless", "led", "closed" and "left".
+	// Kind is the event kind, as in package member. The analysis uses "joining", "syncing",
+	// "elected", "planned", "assigned", "isolated", "fenced", "acknowledged", "lost", "leaderless",
+	// "led", "closed" and "left".
 	Kind string `json:"kind"`
 	// Subject is the member that the event is about, if it is another one.
 	Subject string `json:"subject,omitempty"`
 	// Generation is the generation of the event, 0 if it is not known.
 	Generation int32 `json:"generation,omitempty"`
-	// Error is the text of the error, or empty. Kafka's error names in it, such as
-	// UNKNOWN_MEMBER_ID, have an effect.
+	// Error is the error message, or empty. The analysis recognizes Kafka error names in it, such
+	// as UNKNOWN_MEMBER_ID.
 	Error string `json:"error,omitempty"`
 	// Protocol is the name of the assignor. Topics are what the member subscribes to.
 	Protocol string   `json:"protocol,omitempty"`
@@ -36,15 +36,15 @@ type Said struct {
 	// State is the member's new state, if the event changed it. "leaderless" means that the
 	// broker assigns partitions (KIP-848).
 	State string `json:"state,omitempty"`
-	// SessionTimeout and RebalanceTimeout are what the member joins with, 0 if they are not
-	// known.
+	// SessionTimeout and RebalanceTimeout are the timeouts that the member joins with, or 0 if
+	// unknown.
 	SessionTimeout   watch.Millis `json:"sessionTimeoutMs,omitempty"`
 	RebalanceTimeout watch.Millis `json:"rebalanceTimeoutMs,omitempty"`
-	// Causes are why a round happened, by its leader.
+	// Causes are the reasons for a rebalance, according to the leader.
 	Causes []SaidCause `json:"causes,omitempty"`
 }
 
-// SaidCause is one reason for a round, like member.Cause.
+// SaidCause is one reason for a rebalance, like member.Cause.
 type SaidCause struct {
 	Kind   string `json:"kind"`
 	Member string `json:"member,omitempty"`

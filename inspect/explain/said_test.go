@@ -95,7 +95,7 @@ func TestWhyAFileHasNothingOfAGroup(t *testing.T) {
 		{"", "it is empty"},
 		{of("billing") + of("mailer") + of("billing") + line(2, `"msg":"an order was handled"`), `none of its 4 lines is about group "g"; 3 are about "billing" and "mailer"`},
 		{line(-5, `"kind":"left","member":"a-1"`) + line(1, `"msg":"x"`), `1 of its 2 lines is about group "g", and none is recent enough; read further back (--since)`},
-		{line(1, `"msg":"an order was handled"`), `none of its 1 line is about membership of group "g"; give what its members log, with slog's JSON handler`},
+		{line(1, `"msg":"an order was handled"`), `none of its 1 line is about membership of group "g"; pass its members' logs, as written by slog's JSON handler`},
 		{hundreds.String(), `none of its 205 lines is about group "g"; 205 are about "g-000", "g-001", "g-002", "g-003", "g-004" and 96 or more other groups`},
 	} {
 		heard, err := ReadSaid(strings.NewReader(test.lines), "g", start)
@@ -114,7 +114,7 @@ func TestElectionsAreTold(t *testing.T) {
 		t.Fatalf("%v, %+v", err, heard)
 	}
 	v := Diagnose("g", append(heard.Said, polled(2, "Stable", member("a-1", 0))), Limits{}).Verdicts[0]
-	if v.Cause != ProtocolMismatch || v.Says != "A client of unknown id is refused: the group with this name is not an election." || !strings.Contains(v.Do, "the first argument of member.Elect") || strings.Contains(v.Do, "assignor") {
+	if v.Cause != ProtocolMismatch || v.Says != "An unidentified client is rejected: the group with this name is not an election." || !strings.Contains(v.Do, "the first argument of member.Elect") || strings.Contains(v.Do, "assignor") {
 		t.Errorf("%+v", v)
 	}
 
@@ -122,13 +122,13 @@ func TestElectionsAreTold(t *testing.T) {
 	assignor := "groupkit-election-v1"
 	election.Look.Assignor = &assignor
 	v = Diagnose("g", []Observation{election, said(1, Said{ClientID: "app", Kind: "lost", Error: "INCONSISTENT_GROUP_PROTOCOL"})}, Limits{}).Verdicts[0]
-	if v.Cause != ProtocolMismatch || !strings.Contains(v.Do, "accepts no consumers") {
+	if v.Cause != ProtocolMismatch || !strings.Contains(v.Do, "Consumers cannot join an election") {
 		t.Errorf("%+v", v)
 	}
 
 	// A term that is taken over takes two rounds of the same candidates.
 	again := []Observation{with(assignor, logged(0, 1, member("a-1"), member("b-1"))), with(assignor, logged(20, 2, member("a-1"), member("b-1"))), with(assignor, logged(21, 3, member("a-1"), member("b-1")))}
-	if v := Diagnose("g", again, Limits{}).Verdicts[0]; v.Cause != Fine || !strings.Contains(v.Says, "asked for") {
+	if v := Diagnose("g", again, Limits{}).Verdicts[0]; v.Cause != Fine || !strings.Contains(v.Says, "requested by a member") {
 		t.Errorf("%+v", v)
 	}
 }

@@ -66,13 +66,13 @@ func (h *history) slow(departures []*departure) []*finding {
 	}
 	v.Members, v.Do = sortedRefs(who), h.advise(doRejoinSooner)
 	if !isDropped && h.waiting() == nil {
-		v.Do = unlessOften(waits >= fewestRepeated, "a batch that takes that long is rare", v.Do)
+		v.Do = unlessOften(waits >= fewestRepeated, "such slow batches are rare", v.Do)
 	}
 	if len(who) > 0 {
-		v.Says = fmt.Sprintf("The group waited up to %s for %s to join again, %s.", about.Duration(longest), namedAll(v.Members), times(waits))
+		v.Says = fmt.Sprintf("The group waited up to %s for %s to rejoin, %s.", about.Duration(longest), namedAll(v.Members), times(waits))
 	} else {
 		v.Sure = Possible
-		v.Says = fmt.Sprintf("The group waited up to %s for a member to join again, %s; which one was not seen.", about.Duration(longest), times(waits))
+		v.Says = fmt.Sprintf("The group waited up to %s for a member to rejoin, %s; the member could not be identified.", about.Duration(longest), times(waits))
 	}
 	return []*finding{v}
 }
@@ -95,7 +95,7 @@ func (h *history) alsoDropped(departures []*departure, dropped map[string]watch.
 
 func (h *history) bound(g watch.Group) string {
 	if longest := h.longestRebalance(g); longest > 0 {
-		return fmt.Sprintf("; it waits for %s at most, the longest rebalance timeout", about.Duration(longest))
+		return fmt.Sprintf("; it waits up to %s, the longest rebalance timeout", about.Duration(longest))
 	}
 	return ""
 }
@@ -144,7 +144,7 @@ func (h *history) lateBySigns(r *round, who map[string]watch.MemberRef, v *findi
 		who[last.Said.Member] = members[last.Said.Member].MemberRef
 		h.late = append(h.late, lateness{last.Said.Member, Span{r.waitedSince, last.At}})
 		v.Sure = Certain
-		v.quote(last.At, SourceMember, fmt.Sprintf("%s reported that it joins %s after the group began to wait, as the last one", named(members[last.Said.Member].MemberRef), about.Duration(last.At.Sub(r.waitedSince))))
+		v.quote(last.At, SourceMember, fmt.Sprintf("%s was the last to report joining, %s after the group began to wait", named(members[last.Said.Member].MemberRef), about.Duration(last.At.Sub(r.waitedSince))))
 		return
 	}
 	if r.waitedSince.IsZero() {
@@ -187,7 +187,7 @@ func (h *history) lateByCommits(r *round, who map[string]watch.MemberRef, v *fin
 		for _, m := range r.before.Members {
 			if gap := longest[m.ID]; gap >= h.limits.Slow*2/3 && gap >= 4*others {
 				busy = append(busy, m)
-				texts[m.ID] = fmt.Sprintf("%s committed nothing for up to %s at a time, while most others committed every %s: it takes long between two polls", named(m.MemberRef), about.Duration(gap), about.Duration(others))
+				texts[m.ID] = fmt.Sprintf("%s committed nothing for up to %s at a time, while most others committed every %s: it is slow between polls", named(m.MemberRef), about.Duration(gap), about.Duration(others))
 			}
 		}
 		late = busy

@@ -16,7 +16,7 @@ func named(m watch.MemberRef) string {
 	case m.Instance != nil:
 		return fmt.Sprintf("%q", *m.Instance)
 	case m.ID == "" && m.ClientID == "":
-		return "a client of unknown id"
+		return "an unidentified client"
 	case m.ID == "":
 		return fmt.Sprintf("a client %q", m.ClientID)
 	}

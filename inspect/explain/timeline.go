@@ -7,50 +7,50 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// Timeline is what became of a group's members over time, for a drawing. [Replay] makes it.
-// All times are UTC, and lie between From and To.
+// Timeline is the history of a group's members, for visualization. [Replay] builds it. All times
+// are in UTC and between From and To.
 type Timeline struct {
 	Span
-	// Clients are the members over all their stays, in order of appearance. A client that was
-	// restarted and has another member ID is still the same one.
+	// Clients are the members in order of first appearance. A client that restarts with a new
+	// member ID keeps its entry.
 	Clients []Client
-	// Rebalances are those that were seen to complete, in order.
+	// Rebalances are the observed completed rebalances, in order.
 	Rebalances []Rebalance
-	// Unowned are the times in which partitions had no owner, in order. They do not overlap.
+	// Unowned are the periods in which partitions had no owner, in order and without overlap.
 	Unowned []Unowned
-	// Unseen are the times of which nothing is known, in order. They do not overlap.
+	// Unseen are the periods without observations, in order and without overlap.
 	Unseen []Span
 }
 
-// Span is a time from From to To.
+// Span is the period from From to To.
 type Span struct{ From, To time.Time }
 
-// Client is one member of the group, or one that tried to become a member.
+// Client is a member of the group, or a client that tried to join.
 type Client struct {
-	// MemberRef has the client's names, and the last ID that it had.
+	// MemberRef identifies the client, with its latest member ID.
 	watch.MemberRef
 	// Verdicts are the verdicts about the client, as indices in [Diagnosis.Verdicts].
 	Verdicts []int
-	// Had is which partitions it had, in order. There is nothing for times in which it was not
-	// in the group.
+	// Had lists the client's assignments in time order. It has no entries for periods when the
+	// client was not a member.
 	Had []Had
-	// Events are in order of their beginning.
+	// Events are sorted by start time.
 	Events []ClientEvent
 }
 
-// Had is a time in which a member had the same partitions.
+// Had is a period in which a member's assignment did not change.
 type Had struct {
 	Span
-	// Member is the ID that the client had.
+	// Member is the client's member ID in that period.
 	Member string
-	// Partitions are sorted. They are empty if it had none, and nil if that is not known.
+	// Partitions are sorted. Empty if the member had none, and nil if unknown.
 	Partitions []watch.TopicPartitions
 }
 
 // ClientEvent is something that a client did, or that happened to it.
 type ClientEvent struct {
-	// Span is the time that it took. From and To are equal if it was a moment, or if only its
-	// end is known.
+	// Span is the event's duration. From equals To if it was instantaneous, or if only its end is
+	// known.
 	Span
 	Kind EventKind
 	// Error is what the client logged, for [ClientRefused].
@@ -61,63 +61,61 @@ type ClientEvent struct {
 type EventKind string
 
 const (
-	// ClientJoined: it is a new member.
+	// ClientJoined: the client joined as a new member.
 	ClientJoined EventKind = "joined"
-	// ClientLeft: it left the group.
+	// ClientLeft: the client left the group.
 	ClientLeft EventKind = "left"
-	// ClientWent: it went away. Whether it left or was silent is not known.
+	// ClientWent: the client is gone, and it is unknown whether it left or timed out.
 	ClientWent EventKind = "went"
-	// ClientSilent: the coordinator heard nothing from it for its session timeout, and then
-	// removed it. It crashed, was paused or was cut off. The event begins when it was last
-	// heard from, as far as that is known.
+	// ClientSilent: the client's session expired, because it crashed, paused or was disconnected.
+	// The event starts at its last known activity.
 	ClientSilent EventKind = "silent"
-	// ClientDropped: it did not join a rebalance in time, and the group went on without it.
+	// ClientDropped: the client did not rejoin in time, and the rebalance completed without it.
 	ClientDropped EventKind = "dropped"
-	// ClientSlow: the group waited for it.
+	// ClientSlow: the group waited for the client.
 	ClientSlow EventKind = "slow"
-	// ClientRestarted: a static member took its place again.
+	// ClientRestarted: a static member restarted and rejoined.
 	ClientRestarted EventKind = "restarted"
-	// ClientRefused: it logged that it was out of the group, or not let in.
+	// ClientRefused: the client logged that it was evicted or rejected.
 	ClientRefused EventKind = "refused"
 )
 
 // Rebalance is a rebalance that completed.
 type Rebalance struct {
-	// Span ends when the rebalance completed. It begins when the coordinator was seen to wait
-	// for members. If that was not seen, From and To are equal.
+	// Span runs from when the coordinator was first observed waiting for members until the
+	// rebalance completed. From equals To if the wait was not observed.
 	Span
 	// Generation is the new generation, or the new epoch if IsEpoch. It is nil if it is not
 	// known.
 	Generation *int32
 	IsEpoch    bool
-	// Members is how many members the group had then.
+	// Members is the number of members after the rebalance.
 	Members int
-	// Unseen is how many rebalances since the one before are known only by the numbers of the
-	// generations.
+	// Unseen is the number of rebalances since the previous one that are known only from a gap in
+	// the generations.
 	Unseen int
 	// Verdict is the verdict that accounts for it, as an index in [Diagnosis.Verdicts], or nil
 	// for an ordinary rebalance.
 	Verdict *int
 }
 
-// Unowned is a time in which partitions had no owner that was alive.
+// Unowned is a period in which partitions had no live owner.
 type Unowned struct {
 	Span
-	// Partitions is how many had none. Of is how many the group had to give out.
+	// Partitions is the number of partitions without an owner, and Of is the group's total.
 	Partitions, Of int
 }
 
-// Period is the time for which [Replay] is asked.
+// Period selects the time range for [Replay].
 type Period struct {
-	// Span is that time. A zero From stands for the first observation, and a zero To for the
-	// last one.
+	// Span is the range. A zero From means the first observation, and a zero To means the last.
 	Span
-	// Seen are the times of which every rebalance is known. Nil stands for all of the time
-	// between the first and the last observation.
+	// Seen lists the periods in which every rebalance was observed. Nil means the whole time from
+	// the first to the last observation.
 	Seen []Span
 }
 
-// Replay is [Diagnose] with a [Timeline] of a period. It is pure as well.
+// Replay is like [Diagnose], and also builds a [Timeline] of the period. It is a pure function.
 func Replay(group string, observations []Observation, limits Limits, period Period) Diagnosis {
 	h := newHistory(group, observations, limits)
 	d, all := h.diagnose()

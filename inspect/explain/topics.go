@@ -23,7 +23,7 @@ func (h *history) subscriptions() []*finding {
 			v.takes(r)
 			who[m.ID] = m.MemberRef
 			seen[m.ID] = true
-			v.quote(r.at, r.source, fmt.Sprintf("%s: %s subscribes to %s, and subscribed to %s before", generationOf(r), named(m.MemberRef), topics(m.Topics), topics(was.Topics)))
+			v.quote(r.at, r.source, fmt.Sprintf("%s: %s now subscribes to %s instead of %s", generationOf(r), named(m.MemberRef), topics(m.Topics), topics(was.Topics)))
 		}
 		for _, c := range r.toldOf("subscription") {
 			if seen[c.Member] {
@@ -32,14 +32,14 @@ func (h *history) subscriptions() []*finding {
 			v.takes(r)
 			ref := refIn(r.after, c.Member)
 			who[c.Member] = ref
-			v.quote(r.at, SourceMember, fmt.Sprintf("%s: the leader reports that %s subscribes to other topics", generationOf(r), named(ref)))
+			v.quote(r.at, SourceMember, fmt.Sprintf("%s: the leader reports that %s changed its subscription", generationOf(r), named(ref)))
 		}
 	}
 	if len(who) == 0 {
 		return nil
 	}
 	v.Members = sortedRefs(who)
-	v.Says = fmt.Sprintf("%s changed what %s to.", namedAll(v.Members), plural(len(who), "it subscribes", "they subscribe"))
+	v.Says = fmt.Sprintf("%s changed %s.", namedAll(v.Members), plural(len(who), "its subscription", "their subscriptions"))
 	return []*finding{v}
 }
 
@@ -69,7 +69,7 @@ func (h *history) partitions() []*finding {
 				// late.
 				if r.at.After(sizes[i-1].At) && r.by == nil && r.isQuiet() {
 					v.takes(r)
-					v.quote(r.at, r.source, generationOf(r)+" came after that")
+					v.quote(r.at, r.source, generationOf(r)+" followed that change")
 					break
 				}
 			}
@@ -112,10 +112,10 @@ func (h *history) partitions() []*finding {
 	if len(v.Evidence) == 0 {
 		return nil
 	}
-	v.Says = "A topic that the group consumes has another number of partitions."
+	v.Says = "The partition count of a subscribed topic changed."
 	if v.Explains == 0 {
 		v.Sure = Possible
-		v.Says = "A topic that the group consumes has another number of partitions. No rebalance was seen for it."
+		v.Says = "The partition count of a subscribed topic changed, but no rebalance followed in the observed period."
 	}
 	return []*finding{v}
 }

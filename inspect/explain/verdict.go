@@ -12,27 +12,27 @@ type Cause string
 const (
 	// LeavesRepeatedly: a client leaves the group and comes back at least three times.
 	LeavesRepeatedly Cause = "leaves-repeatedly"
-	// SlowToRejoin: the group waits long for members to join again.
+	// SlowToRejoin: the group waits a long time for members to rejoin.
 	SlowToRejoin Cause = "slow-to-rejoin"
-	// SlowPlan: the group waits long for its leader's plan.
+	// SlowPlan: the group waits a long time for the leader's assignment.
 	SlowPlan Cause = "slow-plan"
 	// RollingRestart: members were restarted one after the other.
 	RollingRestart Cause = "rolling-restart"
-	// SessionExpired: the coordinator heard nothing from members for their session timeout.
+	// SessionExpired: members missed their heartbeats for a whole session timeout.
 	SessionExpired Cause = "session-expired"
 	// DuplicateInstance: two processes use the same instance id.
 	DuplicateInstance Cause = "duplicate-instance"
-	// ProtocolMismatch: a member is refused, or the group alternates between assignors, because
-	// members have different protocols.
+	// ProtocolMismatch: members have different protocols, so one is rejected or the group
+	// alternates between assignors.
 	ProtocolMismatch Cause = "protocol-mismatch"
-	// SubscriptionChanged: members subscribe to other topics than before.
+	// SubscriptionChanged: members changed their subscriptions.
 	SubscriptionChanged Cause = "subscription-changed"
-	// PartitionsChanged: topics have another number of partitions.
+	// PartitionsChanged: the partition count of a topic changed.
 	PartitionsChanged Cause = "partitions-changed"
-	// UnreadableMetadata: the leader cannot read the metadata of a member, so its plan fails.
+	// UnreadableMetadata: the leader cannot decode a member's metadata, so its assignor fails.
 	UnreadableMetadata Cause = "unreadable-metadata"
-	// BetweenTypes: members of the classic protocol and of KIP-848 are mixed, or those of one
-	// protocol are refused.
+	// BetweenTypes: the group mixes classic and KIP-848 members, or rejects the members of one
+	// protocol.
 	BetweenTypes Cause = "between-types"
 	// Unexplained: rebalances without a known cause.
 	Unexplained Cause = "unexplained"
@@ -42,11 +42,11 @@ const (
 	Fine Cause = "fine"
 )
 
-// Sureness is how sure a verdict is.
+// Sureness is the confidence of a verdict.
 type Sureness string
 
 const (
-	// Certain: the observations leave no other cause.
+	// Certain: the observations rule out every other cause.
 	Certain Sureness = "certain"
 	// Likely: any other cause would be a coincidence.
 	Likely Sureness = "likely"
@@ -72,38 +72,37 @@ type Diagnosis struct {
 	To   time.Time `json:"to"`
 	// Sources are the sources of the observations.
 	Sources []Source `json:"sources"`
-	// Rebalances is how many rebalances were seen to complete. Unseen is how many more there
-	// were, according to the numbers of the generations.
+	// Rebalances is the number of observed completed rebalances. Unseen is the number of additional
+	// ones, inferred from gaps in the generations.
 	Rebalances int `json:"rebalances"`
 	Unseen     int `json:"unseen"`
-	// Accounts divide Rebalances by cause. Each rebalance counts once, so the accounts add up
-	// to Rebalances. They are in the order of Verdicts, then ordinary rebalances, and then
-	// those without a known cause. Accounts is empty if there was no rebalance.
+	// Accounts break Rebalances down by cause. Each rebalance counts once, so they add up to
+	// Rebalances. They follow the order of Verdicts, with ordinary and then unexplained rebalances
+	// last. Accounts is empty if there was no rebalance.
 	Accounts []Account `json:"accounts"`
-	// NotStable is how long the group was seen not to be stable, in all.
+	// NotStable is the total time for which the group was observed not to be stable.
 	NotStable watch.Millis `json:"notStableMs"`
-	// State and Members are those of the last look. They are empty and nil if there was none.
+	// State and Members are from the last poll. They are empty and nil if there was none.
 	State   string `json:"state"`
 	Members *int   `json:"members"`
 	// Verdicts are sorted, the most likely first. There is at least one.
 	Verdicts []Verdict `json:"verdicts"`
-	// Unknown lists what could not be seen, and how to make it visible.
+	// Unknown lists what could not be observed, and how to observe it.
 	Unknown []string `json:"unknown"`
-	// Timeline is what became of the members, nil unless [Replay] made the diagnosis. The JSON
-	// does not have it.
+	// Timeline is the members' history. It is set only by [Replay], and is not included in JSON.
 	Timeline *Timeline `json:"-"`
 }
 
-// Account is the part of the rebalances that has one cause.
+// Account counts the rebalances that share one cause.
 type Account struct {
-	// Cause is that of the verdict. It is [Fine] for ordinary rebalances, in which members
-	// came, went or asked for one, and [Unexplained] for those without a known cause.
+	// Cause is the verdict's cause. It is [Fine] for ordinary rebalances, in which members joined,
+	// left or requested one, and [Unexplained] for those without a known cause.
 	Cause Cause `json:"cause"`
 	// Verdict is the index in [Diagnosis.Verdicts]. It is nil for ordinary rebalances if there
 	// are other verdicts, unless they left the group [Empty].
 	Verdict *int `json:"verdict"`
-	// Rebalances is how many there are, and At is when they completed. If there are more than
-	// 20, At has the first ten and the last ten.
+	// Rebalances is the count, and At lists their completion times. Above 20 rebalances, At has the
+	// first ten and the last ten.
 	Rebalances int         `json:"rebalances"`
 	At         []time.Time `json:"at"`
 }
@@ -116,18 +115,18 @@ type Verdict struct {
 	Members []watch.MemberRef `json:"members"`
 	// Says is one sentence that describes the problem.
 	Says string `json:"says"`
-	// Do says what to change.
+	// Do is the recommended action.
 	Do string `json:"do"`
-	// Evidence is what was seen, in order of time.
+	// Evidence lists the supporting observations in time order.
 	Evidence []Evidence `json:"evidence"`
-	// Explains is how many rebalances began for this cause. No other verdict counts them.
+	// Explains is the number of rebalances that this cause triggered. No other verdict counts them.
 	Explains int `json:"explains"`
-	// Prolongs is how many rebalances this made long, whatever they began for. It is 0 except
-	// for [SlowToRejoin] and [SlowPlan].
+	// Prolongs is the number of rebalances that this cause slowed down, whatever triggered them. It
+	// is 0 except for [SlowToRejoin] and [SlowPlan].
 	Prolongs int `json:"prolongs"`
 }
 
-// Evidence is one thing that was seen.
+// Evidence is one observation that supports a verdict.
 type Evidence struct {
 	At     time.Time `json:"at"`
 	Source Source    `json:"source"`

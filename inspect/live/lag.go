@@ -59,12 +59,12 @@ func (r *reader) lag(ctx context.Context, g *Group) bool {
 			for _, p := range unknown {
 				lags[p] = median
 			}
-			r.warn(inspect.CodeNoLeader, t.Name, "the lag in %d partitions of the topic %q is not known, such as in %d, which has no leader or of which the brokers did not tell; they are planned for with the median of the topic", len(unknown), t.Name, unknown[0])
+			r.warn(inspect.CodeNoLeader, t.Name, "the lag is unknown in %d partitions of the topic %q, such as %d, which has no leader or was not reported by the brokers; they are weighted with the topic's median", len(unknown), t.Name, unknown[0])
 		}
 		t.Weights = lags
 	}
 	if allZero(g.Problem) {
-		r.warn(CodeNotPlannable, g.Seen.Group, "the group %q lags nowhere, so partitions are counted instead of weighed", g.Seen.Group)
+		r.warn(CodeNotPlannable, g.Seen.Group, "the group %q has no lag, so all partitions have equal weight", g.Seen.Group)
 		for i := range g.Problem.Topics {
 			g.Problem.Topics[i].Weights = nil
 		}

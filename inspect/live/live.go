@@ -1,5 +1,5 @@
-// Package live reads a group of a cluster as a problem that package assign can solve:
-// who would get what by another assignor, with other members, or by weight.
+// Package live reads a running group as an input for package assign. Use it to preview the
+// assignment with another assignor, other members, or weighted partitions.
 //
 //	answer, err := live.Read(ctx, inspect.New(client), "orders", live.Options{})
 //	if err != nil {
@@ -21,25 +21,25 @@ import (
 )
 
 const (
-	// CodeNoMembers: the group has no members, so nobody says what it subscribes to.
+	// CodeNoMembers: the group has no members, so its subscriptions are unknown.
 	CodeNoMembers inspect.Code = "NO_MEMBERS"
-	// CodeNotPlannable: the group, or a part of it, is not what package assign plans
-	// for. The message says what it is, and what is planned for in its place if anything.
+	// CodeNotPlannable: package assign cannot model the group, or a part of it. The message says
+	// why, and what is used instead, if anything.
 	CodeNotPlannable inspect.Code = "NOT_PLANNABLE"
 )
 
-// Options are what to read beside members, topics and racks.
+// Options selects what to read in addition to members, topics and racks.
 type Options struct {
-	// WeighLag makes each partition as heavy as the group lags in it, in records; where
-	// the group lags nowhere, partitions have no weights.
+	// WeighLag sets each partition's weight to the group's lag in it, in records. If the group has
+	// no lag, partitions have no weights.
 	WeighLag bool
 }
 
 // Group is a live group in two forms.
 type Group struct {
-	// Seen is the group as [inspect.Inspector.Groups] shows it.
+	// Seen is the group as returned by [inspect.Inspector.Groups].
 	Seen inspect.Group
-	// Problem is the same as package assign takes it. It is valid: Check returns nil.
+	// Problem is the group as an input for package assign. It always passes Check.
 	Problem assign.Group
 }
 
@@ -54,17 +54,17 @@ func (r *reader) warn(code inspect.Code, target, format string, args ...any) {
 	r.warnings = append(r.warnings, inspect.Problem{Code: code, Target: target, Message: fmt.Sprintf(format, args...)})
 }
 
-// Read reads a group of the classic type or of KIP-848: its members, what they subscribe
-// to and own, their racks and traits, and the partitions of the topics with the racks of
-// their replicas. A member whose subscription is not told counts as subscribed to what it
-// is assigned, with a warning. A classic group that rebalances is asked again until it is
-// stable, as long as ctx leaves time; without a deadline, until ctx ends.
+// Read reads a classic or consumer (KIP-848) group: its members with their subscriptions, owned
+// partitions, racks and traits, and the topics' partitions with the racks of their replicas. A
+// member with an unknown subscription is assumed to subscribe to its assigned topics, with a
+// warning. If a classic group is rebalancing, Read retries until it is stable or ctx runs out of
+// time.
 //
-// Where something is not known without which a plan would take partitions from those who
-// own them, Data is nil and the error is all of Errors joined. What else is missing is
-// among Errors and Warnings, with Data and without an error.
+// If missing data would make a plan take partitions from their owners, Data is nil and the error
+// joins all Errors. Other missing data is reported in Errors and Warnings, with Data set and a nil
+// error.
 //
-// It needs DESCRIBE on the group and on its topics.
+// It requires DESCRIBE on the group and its topics.
 func Read(ctx context.Context, in *inspect.Inspector, group string, options Options) (inspect.Answer[*Group], error) {
 	r := &reader{in: in}
 	seen, g := r.read(ctx, group)
@@ -81,7 +81,7 @@ func Read(ctx context.Context, in *inspect.Inspector, group string, options Opti
 	if len(answer.Errors) == 0 {
 		answer.Errors = append(answer.Errors, inspect.Problem{
 			Code: inspect.CodeRequestFailed, Target: group,
-			Message: fmt.Sprintf("the brokers tell too little of the group %q to plan for it; try again", group),
+			Message: fmt.Sprintf("the brokers returned too little about the group %q to compute a plan; try again", group),
 		})
 	}
 	return answer, answer.Err()
@@ -111,7 +111,7 @@ func (r *reader) read(ctx context.Context, id string) (answer inspect.Answer[[]i
 		return answer, nil
 	}
 	if err := g.Problem.Check(); err != nil {
-		r.errors = append(r.errors, inspect.Problem{Code: CodeNotPlannable, Target: id, Message: fmt.Sprintf("the group %q is no problem to solve: %v", id, err)})
+		r.errors = append(r.errors, inspect.Problem{Code: CodeNotPlannable, Target: id, Message: fmt.Sprintf("the group %q is not a valid assignor input: %v", id, err)})
 		return answer, nil
 	}
 	return answer, g
@@ -175,15 +175,15 @@ func cannotPlan(g inspect.Group) *inspect.Problem {
 	}
 	switch {
 	case g.Type != nil && *g.Type != "classic" && *g.Type != "consumer":
-		return because(CodeNotPlannable, "is of type %s, whose partitions no plan of members assigns; name a classic or consumer group", *g.Type)
+		return because(CodeNotPlannable, "is a %s group, to which assignors do not apply; name a classic or consumer group", *g.Type)
 	case g.ProtocolType != nil && *g.ProtocolType == "connect":
-		return because(CodeNotPlannable, "is of Kafka Connect, whose workers share tasks and not partitions; name a group of consumers")
+		return because(CodeNotPlannable, "is a Kafka Connect group, which distributes tasks rather than partitions; name a group of consumers")
 	case g.ProtocolType != nil && *g.ProtocolType == memberbytes.ElectionProtocolType:
-		return because(CodeNotPlannable, "is an election, whose members share no partitions; name a group of consumers")
+		return because(CodeNotPlannable, "is an election, which has no partitions; name a group of consumers")
 	case rebalancing(g):
-		return because(inspect.CodeRebalancing, "is rebalancing, and what its members subscribe to is told afterwards; try again, or allow more time")
+		return because(inspect.CodeRebalancing, "is rebalancing, so its subscriptions are not available; try again, or allow more time")
 	case len(g.Members) == 0:
-		return because(CodeNoMembers, "has no members, so nobody says what it subscribes to; start one")
+		return because(CodeNoMembers, "has no members, so its subscriptions are unknown; start a member")
 	case !slices.ContainsFunc(g.Members, func(m inspect.Member) bool { return len(m.Topics)+len(m.Assigned) > 0 }):
 		return because(CodeNotPlannable, "has no member whose subscription can be read")
 	}
@@ -214,7 +214,7 @@ func (r *reader) member(g inspect.Group, m inspect.Member) assign.Member {
 		for _, tp := range m.Assigned {
 			member.Topics = append(member.Topics, tp.Topic)
 		}
-		r.warn(CodeNotPlannable, g.Group, "the subscription of member %q is not known; it is planned for as if it subscribed to the %d topics that it is assigned", m.ID, len(m.Assigned))
+		r.warn(CodeNotPlannable, g.Group, "the subscription of member %q is unknown; the plan assumes that it subscribes to its %d assigned topics", m.ID, len(m.Assigned))
 	}
 	return member
 }

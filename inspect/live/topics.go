@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -43,7 +42,7 @@ func noTopics(group string, topics []string, err error) inspect.Problem {
 	why := ""
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		p.Code, why = inspect.CodeTimeout, "the time was over before a broker told it; allow more time, or check that all brokers are up"
+		p.Code, why = inspect.CodeTimeout, "no broker responded before the timeout; allow more time, or check that all brokers are up"
 	case errors.Is(err, context.Canceled):
 		p.Code, why = inspect.CodeCanceled, "canceled"
 	default:
@@ -53,12 +52,9 @@ func noTopics(group string, topics []string, err error) inspect.Problem {
 				err = problem.Cause
 			}
 		}
-		why = fmt.Sprintf("the request for it failed (%s); try again", inWords(err))
+		why = fmt.Sprintf("the request failed (%s); try again", inWords(err))
 	}
-	p.Message = fmt.Sprintf("no plan is made for the group %q, as it is not known how many partitions %s has: %s", group, which, why)
-	if len(topics) > 1 {
-		p.Message = strings.Replace(p.Message, " has: ", " have: ", 1)
-	}
+	p.Message = fmt.Sprintf("cannot compute a plan for the group %q without the partition count of %s: %s", group, which, why)
 	return p
 }
 
@@ -98,12 +94,12 @@ func (r *reader) topics(g *Group, names []string, answer inspect.Answer[[]inspec
 		case p.Code == inspect.CodeTopicNotFound:
 			absent[p.Target] = true
 			if n := ownedOf(g.Problem, p.Target); n > 0 {
-				p.Message = fmt.Sprintf("the topic %q does not exist any more, or may not be seen, though members own %d partitions of it; they are in no plan", p.Target, n)
+				p.Message = fmt.Sprintf("the topic %q no longer exists or access to it is denied, although members own %d of its partitions; the plan omits them", p.Target, n)
 			}
 			r.warnings = append(r.warnings, p)
 		case slices.Contains(names, p.Target) && byName[p.Target] == nil:
 			absent[p.Target], known = true, false
-			p.Message = fmt.Sprintf("no plan is made for the group %q, as it is not known how many partitions the topic %q has: %s", g.Seen.Group, p.Target, p.Message)
+			p.Message = fmt.Sprintf("cannot compute a plan for the group %q without the partition count of the topic %q: %s", g.Seen.Group, p.Target, p.Message)
 			r.errors = append(r.errors, p)
 		default:
 			r.errors = append(r.errors, p)
@@ -120,7 +116,7 @@ func (r *reader) topics(g *Group, names []string, answer inspect.Answer[[]inspec
 			known = false
 			r.errors = append(r.errors, inspect.Problem{
 				Code: inspect.CodeRequestFailed, Target: name,
-				Message: fmt.Sprintf("no plan is made for the group %q, as it is not known how many partitions the topic %q has: the broker told of none; try again", g.Seen.Group, name),
+				Message: fmt.Sprintf("cannot compute a plan for the group %q without the partition count of the topic %q: the broker reported no partitions; try again", g.Seen.Group, name),
 			})
 		}
 	}

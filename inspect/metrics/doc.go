@@ -1,22 +1,22 @@
-// Package metrics serves Prometheus metrics of the groups of a cluster: how far they are behind,
-// who joined and left, and what is wrong.
+// Package metrics exports Prometheus metrics for a cluster's groups: consumer lag, membership
+// changes and problems.
 //
 //	exporter := metrics.New(client, metrics.Options{})
 //	go exporter.Run(ctx)
 //	http.Handle("/metrics", exporter)
 //
-// It looks at the cluster at a bounded rate, whoever scrapes it. A scrape gets what was seen last
-// and asks no broker.
+// The exporter polls the cluster at a bounded rate, independent of scrapes. A scrape returns the
+// latest results and sends no request to a broker.
 //
-// # What fails
+// # Failures
 //
-// If something could not be looked at, its metrics keep the values that were known last, and
-// groupkit_group_look_failed and groupkit_look_problems say so, with the class of the reason: a
-// Code of package inspect/problem. groupkit_group_look_timestamp_seconds has the time of the last
-// good look. So a broker that is down never shows as a lag of 0, nor as no lag.
+// If a poll fails, the affected metrics keep their last known values, so a broker outage never
+// appears as zero or absent lag. groupkit_group_look_failed and groupkit_look_problems report the
+// failure, labeled with a Code from package inspect/problem. groupkit_group_look_timestamp_seconds
+// is the time of the last successful poll.
 //
-// A group without members keeps its lag, which grows. A group that was deleted has no series.
-// Counters begin at 0 with the process, and when a group is created again.
+// An empty group still reports its lag, which grows. A deleted group has no series. Counters start
+// at 0 when the process starts, and when a group is recreated.
 //
-// Package plugin/prom has metrics of one member, from the inside.
+// For client-side metrics of one member, see package plugin/prom.
 package metrics

@@ -17,26 +17,25 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// Options are what an [Exporter] looks at, and how often. The zero value is ready to use.
+// Options configures an [Exporter]. The zero value is ready to use.
 type Options struct {
-	// Groups are the groups to look at, whether or not they exist. None means all.
+	// Groups are the groups to monitor, whether or not they exist. Empty means all.
 	Groups []string
-	// Rate is how many requests a second each broker gets at most. 0 means 2.
+	// Rate is the maximum number of requests per second to each broker. 0 means 2.
 	Rate float64
-	// Every is the time from one look at lag to the next. 0 means 30 seconds. With many groups a
-	// look may take longer, because of Rate.
+	// Every is the interval between lag polls. 0 means 30 seconds. With many groups, Rate can make
+	// a poll take longer.
 	Every time.Duration
-	// MaxSeries bounds the series of a scrape. 0 means 50,000. If there are more, groups without
-	// members and lag are left out first, then those with the least lag, and of partitions the same.
+	// MaxSeries limits the number of series per scrape. 0 means 50,000. Above the limit, groups
+	// with neither members nor lag are dropped first, then those with the least lag. Partitions are
+	// dropped in the same order.
 	MaxSeries int
-	// NoAge leaves out how old records are, for which one record is read in each partition that
-	// has lag.
+	// NoAge disables the record age metrics, which fetch one record from each partition with lag.
 	NoAge bool
-	// StallAfter is how long a committed offset may stand still, with records left and an owner,
-	// until the partition counts as stalled. 0 means a minute.
+	// StallAfter is how long the committed offset of an assigned partition with lag may stay
+	// unchanged before the partition counts as stalled. 0 means one minute.
 	StallAfter time.Duration
-	// Logger gets a line if something cannot be looked at, and if it can be again. Nil logs
-	// nothing.
+	// Logger receives a message when polling fails and when it recovers. Nil disables logging.
 	Logger *slog.Logger
 }
 
@@ -53,8 +52,8 @@ const (
 	hangsAfter = 5 * time.Minute
 )
 
-// Exporter looks at groups, and serves what it saw last. Create one with [New]. All methods may
-// be called from any goroutine.
+// Exporter polls groups and serves the latest results. Create one with [New]. It is safe for
+// concurrent use.
 type Exporter struct {
 	options Options
 	named   map[string]bool // options.Groups
@@ -72,8 +71,9 @@ type Exporter struct {
 	goodAt, endedAt time.Time
 }
 
-// New returns an exporter that asks through client. It sends nothing before [Exporter.Run]. The
-// caller closes the client, which must not consume: its fetches would hold up the requests.
+// New returns an exporter that uses client. It sends no requests until [Exporter.Run]. The caller
+// must close the client, and must not consume with it, because its fetches would delay the
+// exporter's requests.
 func New(client *kgo.Client, options Options) *Exporter {
 	if !(options.Rate > 0) { // NaN too
 		options.Rate = defaultRate
@@ -100,8 +100,8 @@ func New(client *kgo.Client, options Options) *Exporter {
 	}
 }
 
-// Run looks at the groups until ctx ends, and then returns nil. It survives brokers that do not
-// answer. The only error is an [inspect.Problem] with the name of a group that cannot be one.
+// Run polls the groups until ctx is canceled, and then returns nil. It tolerates unresponsive
+// brokers. The only error is an [inspect.Problem] for an invalid group name.
 func (e *Exporter) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -195,22 +195,22 @@ func (e *Exporter) lookForMissing(ctx context.Context, names []string) {
 	}
 }
 
-// Healthy returns nil while the exporter works, whether or not brokers answer. A restart helps
-// only if it returns an error.
+// Healthy returns nil while the exporter is working, whether or not brokers respond. Use it as a
+// liveness check: a restart helps only if it returns an error.
 func (e *Exporter) Healthy() error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if time.Since(e.endedAt) > max(hangsAfter, 5*e.options.Every) {
-		return errors.New("no look at the cluster has ended for minutes; restart the exporter")
+		return errors.New("no poll of the cluster has finished for several minutes; restart the exporter")
 	}
 	return nil
 }
 
-// ServeHTTP writes the metrics in Prometheus's text format. It asks no broker.
+// ServeHTTP writes the metrics in the Prometheus text format. It sends no request to a broker.
 func (e *Exporter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		w.Header().Set("Allow", "GET, HEAD")
-		http.Error(w, "metrics are read with GET", http.StatusMethodNotAllowed)
+		http.Error(w, "use GET to read metrics", http.StatusMethodNotAllowed)
 		return
 	}
 	w.Header().Set("Content-Type", ContentType)

@@ -30,10 +30,10 @@ func (e *Exporter) logLook(problems []inspect.Problem) {
 		now[key] = true
 	}
 	if fresh > mostLogged {
-		e.options.Logger.Warn("more could not be looked at; groupkit_group_look_failed names the groups", "problems", fresh-mostLogged)
+		e.options.Logger.Warn("more polls failed; see groupkit_group_look_failed for the affected groups", "problems", fresh-mostLogged)
 	}
 	if len(e.logged) > 0 && len(now) == 0 {
-		e.options.Logger.Info("all groups can be looked at again")
+		e.options.Logger.Info("polling recovered for all groups")
 	}
 	e.logged = now
 }
@@ -48,5 +48,5 @@ func (e *Exporter) logSight(sight *watch.SightChange) {
 		e.options.Logger.Warn(sight.Message, append(about, "reason", sight.Code)...)
 		return
 	}
-	e.options.Logger.Info("can be looked at again", append(about, slog.Duration("after", sight.For.Duration()))...)
+	e.options.Logger.Info("polling recovered", append(about, slog.Duration("after", sight.For.Duration()))...)
 }

@@ -112,7 +112,7 @@ func (e *Exporter) rows() ([]groupRow, []partitionRow, leftOut) {
 
 // renderLooks writes how well the exporter sees.
 func (e *Exporter) renderLooks(t *text, left leftOut) {
-	t.metric("groupkit_look_timestamp_seconds", gauge, "When the last look at the groups began that the cluster answered. 0 before the first.")
+	t.metric("groupkit_look_timestamp_seconds", gauge, "Start time of the last poll of the groups to which the cluster responded. 0 before the first.")
 	t.sample(seconds(e.goodAt))
 
 	problems := maps.Clone(e.problems)
@@ -120,14 +120,14 @@ func (e *Exporter) renderLooks(t *text, left leftOut) {
 		part, _, _ := strings.Cut(key.part, " ") // without the name of a topic or group
 		problems[problemKey{part, code}]++
 	}
-	t.metric("groupkit_look_problems", gauge, "What cannot be looked at now, by part of the cluster and class of the reason.")
+	t.metric("groupkit_look_problems", gauge, "Current poll failures, by part of the cluster and error code.")
 	for _, key := range slices.SortedFunc(maps.Keys(problems), func(a, b problemKey) int {
 		return cmp.Or(strings.Compare(a.part, b.part), cmp.Compare(a.reason, b.reason))
 	}) {
 		t.sample(float64(problems[key]), "part", key.part, "reason", string(key.reason))
 	}
 
-	t.metric("groupkit_left_out", gauge, "Groups and partitions without series of their own, because there would be too many or Prometheus cannot hold their names.")
+	t.metric("groupkit_left_out", gauge, "Groups and partitions that have no series, because of the series limit or because their names are not valid in Prometheus.")
 	t.sample(float64(left.groups), "what", "groups")
 	t.sample(float64(left.partitions), "what", "partitions")
 	t.sample(float64(left.names), "what", "names")
@@ -140,78 +140,78 @@ func (e *Exporter) renderGroups(t *text, groups []groupRow, now time.Time) {
 			sample(g)
 		}
 	}
-	each("groupkit_group_look_timestamp_seconds", gauge, "When the last look began that found out everything about the group. 0 if none did.", func(g groupRow) {
+	each("groupkit_group_look_timestamp_seconds", gauge, "Start time of the last fully successful poll of the group. 0 if there was none.", func(g groupRow) {
 		t.sample(seconds(g.goodAt), "group", g.name)
 	})
-	each("groupkit_group_look_failed", gauge, "1 if the last look did not find out everything about the group, by the class of the reason. What is known from before stays.", func(g groupRow) {
+	each("groupkit_group_look_failed", gauge, "1 if the last poll of the group was incomplete, by error code. The other metrics keep their last known values.", func(g groupRow) {
 		if g.failed != "" {
 			t.sample(1, "group", g.name, "reason", string(g.failed))
 		}
 	})
-	each("groupkit_group_members", gauge, "Members of the group.", func(g groupRow) {
+	each("groupkit_group_members", gauge, "Number of members in the group.", func(g groupRow) {
 		if g.described.Members != nil {
 			t.sample(float64(len(g.described.Members)), "group", g.name)
 		}
 	})
-	each("groupkit_group_state", gauge, "1 for the state that the group is in, in the coordinator's words.", func(g groupRow) {
+	each("groupkit_group_state", gauge, "1 for the group's current state, as reported by the coordinator.", func(g groupRow) {
 		if g.described.State != nil && canBeLabel(*g.described.State) {
 			t.sample(1, "group", g.name, "state", *g.described.State)
 		}
 	})
-	each("groupkit_group_generation", gauge, "Generation of the group, or its epoch if brokers assign its partitions.", func(g groupRow) {
+	each("groupkit_group_generation", gauge, "Generation of the group, or its group epoch with server-side assignment.", func(g groupRow) {
 		if g.generation != nil {
 			t.sample(float64(*g.generation), "group", g.name)
 		}
 	})
-	each("groupkit_group_lag", gauge, "Offsets between what the group committed and the ends of the logs, in all partitions. Of those that are known if some are not, and absent instead of 0.", func(g groupRow) {
+	each("groupkit_group_lag", gauge, "Consumer lag in offsets, summed over all partitions. If some partitions are unknown, the sum of the known ones, and absent if that is 0.", func(g groupRow) {
 		if g.lag != nil {
 			t.sample(float64(*g.lag), "group", g.name)
 		}
 	})
-	each("groupkit_group_stable_lag", gauge, "The same up to the first open transaction of each partition.", func(g groupRow) {
+	each("groupkit_group_stable_lag", gauge, "Like groupkit_group_lag, but measured to the last stable offset.", func(g groupRow) {
 		if g.stable != nil {
 			t.sample(float64(*g.stable), "group", g.name)
 		}
 	})
-	each("groupkit_group_age_seconds", gauge, "Age of the oldest record that the group has not handled. 0 if it has handled all. At least that if some partitions are not known, and absent instead of 0.", func(g groupRow) {
+	each("groupkit_group_age_seconds", gauge, "Age of the oldest unprocessed record. 0 if the group is caught up. If some partitions are unknown, a lower bound, and absent if that is 0.", func(g groupRow) {
 		if g.age != nil {
 			t.sample(g.age.Seconds(), "group", g.name)
 		}
 	})
-	each("groupkit_group_lost_in_seconds", gauge, "How soon retention may delete a record that the group has not handled. Absent if there is none.", func(g groupRow) {
+	each("groupkit_group_lost_in_seconds", gauge, "Time until retention may delete an unprocessed record. Absent if there is none.", func(g groupRow) {
 		if g.lostIn != nil {
 			t.sample(g.lostIn.Seconds(), "group", g.name)
 		}
 	})
-	each("groupkit_group_lost_records", gauge, "Records that were deleted before the group handled them, and that it has not passed yet.", func(g groupRow) {
+	each("groupkit_group_lost_records", gauge, "Records that were deleted before the group processed them, and that it has not committed past yet.", func(g groupRow) {
 		if g.hasLag() {
 			t.sample(float64(g.lost), "group", g.name)
 		}
 	})
-	each("groupkit_group_stalled_partitions", gauge, "Partitions in which the committed offset stands still, with records left and a member that has them.", func(g groupRow) {
+	each("groupkit_group_stalled_partitions", gauge, "Assigned partitions with lag whose committed offset is not advancing.", func(g groupRow) {
 		if g.hasLag() {
 			t.sample(float64(len(g.stalled)), "group", g.name)
 		}
 	})
-	each("groupkit_group_unknown_partitions", gauge, "Partitions whose lag is not known: the group committed nothing, or beyond the end of the log, or the last look failed.", func(g groupRow) {
+	each("groupkit_group_unknown_partitions", gauge, "Partitions with unknown lag: there is no committed offset, it is past the log end offset, or the last poll failed.", func(g groupRow) {
 		if g.counted {
 			t.sample(float64(g.uncommitted), "group", g.name, "reason", "uncommitted")
 			t.sample(float64(g.unknown), "group", g.name, "reason", "failed")
 		}
 	})
-	each("groupkit_group_rebalances_total", counter, "Rebalances that completed.", func(g groupRow) {
+	each("groupkit_group_rebalances_total", counter, "Completed rebalances.", func(g groupRow) {
 		t.sample(float64(g.rebalances), "group", g.name)
 	})
 	each("groupkit_group_members_joined_total", counter, "Members that joined.", func(g groupRow) {
 		t.sample(float64(g.joined), "group", g.name)
 	})
-	each("groupkit_group_members_left_total", counter, "Members that went away, for whatever reason.", func(g groupRow) {
+	each("groupkit_group_members_left_total", counter, "Members that left, for any reason.", func(g groupRow) {
 		t.sample(float64(g.left), "group", g.name)
 	})
-	each("groupkit_group_members_timed_out_total", counter, "Members from which the coordinator heard nothing for their session timeout, as far as the log shows it.", func(g groupRow) {
+	each("groupkit_group_members_timed_out_total", counter, "Members whose session timed out, as far as __consumer_offsets shows.", func(g groupRow) {
 		t.sample(float64(g.timedOut), "group", g.name)
 	})
-	each("groupkit_group_verdict", gauge, "1 for the most likely reason why the group rebalanced in the last 15 minutes, in the words of 'groupctl group explain'.", func(g groupRow) {
+	each("groupkit_group_verdict", gauge, "1 for the most likely cause of the group's rebalances in the last 15 minutes, as named by 'groupctl group explain'.", func(g groupRow) {
 		t.sample(1, "group", g.name, "verdict", e.verdictOf(g.group, now))
 	})
 }
@@ -228,16 +228,16 @@ func renderPartitions(t *text, partitions []partitionRow, now time.Time) {
 			}
 		}
 	}
-	each("groupkit_partition_lag", "Offsets between what the group committed and the end of the partition's log.", func(p partitionRow) (float64, bool) {
+	each("groupkit_partition_lag", "Consumer lag of the partition in offsets.", func(p partitionRow) (float64, bool) {
 		return float64(p.lag), true
 	})
-	each("groupkit_partition_age_seconds", "Age of the oldest record of the partition that the group has not handled. 0 if it has handled all.", func(p partitionRow) (float64, bool) {
+	each("groupkit_partition_age_seconds", "Age of the partition's oldest unprocessed record. 0 if the group is caught up.", func(p partitionRow) (float64, bool) {
 		if p.age == nil {
 			return 0, false
 		}
 		return p.age.Seconds(), true
 	})
-	each("groupkit_partition_stalled_seconds", "For how long the committed offset stands still, with records left and a member that has them. Absent while it moves.", func(p partitionRow) (float64, bool) {
+	each("groupkit_partition_stalled_seconds", "Time for which the committed offset of an assigned partition with lag has not advanced. Absent while it advances.", func(p partitionRow) (float64, bool) {
 		return now.Sub(p.stalled).Seconds(), !p.stalled.IsZero()
 	})
 }

@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-// ContentType is that of Prometheus's text format.
+// ContentType is the content type of the Prometheus text format.
 const ContentType = "text/plain; version=0.0.4; charset=utf-8"
 
 // Kinds of metrics.

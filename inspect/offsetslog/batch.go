@@ -15,9 +15,8 @@ const (
 	batchRecords = 57
 )
 
-// Batches cuts an answer into its batches, so that no more than one is
-// decompressed at a time. What is left when no whole batch follows comes last;
-// whoever decodes it sees that it is cut off.
+// Batches splits fetched data into record batches, so that only one is decompressed at a time. An
+// incomplete trailing batch is yielded last, and fails to decode as truncated.
 func Batches(raw []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for len(raw) > 0 {
@@ -36,8 +35,8 @@ func Batches(raw []byte) iter.Seq[[]byte] {
 	}
 }
 
-// RecordsIn returns how many records a batch says that it holds, and 0 if it does
-// not say so: in formats before the present one, or where it is cut off.
+// RecordsIn returns the record count in a batch's header, or 0 for an older message format or a
+// truncated header.
 func RecordsIn(batch []byte) int32 {
 	if len(batch) < batchRecords+4 || batch[batchMagic] < 2 {
 		return 0

@@ -10,7 +10,7 @@ import (
 	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
-// Protocol types whose members write bytes of a known format.
+// Protocol types whose member metadata has a known format.
 const (
 	ProtocolConsumer = "consumer"
 	ProtocolConnect  = "connect"
@@ -18,8 +18,8 @@ const (
 	protocolSticky = "sticky"
 )
 
-// ClassicMember is what a member of a classic group sent when it joined, and what its leader
-// gave it. What is not known is nil.
+// ClassicMember is the decoded subscription and assignment of a member of a classic group. Unknown
+// fields are nil.
 type ClassicMember struct {
 	Topics   []string
 	Owned    []watch.TopicPartitions
@@ -29,19 +29,19 @@ type ClassicMember struct {
 	// JoinedWith is the generation that the member had when it joined, nil if it did not send
 	// it.
 	JoinedWith *int32
-	// UserData is whether the leader gave it data beside partitions.
+	// UserData reports whether the assignment includes user data.
 	UserData bool
-	// Candidacy is what a member of an election sent. Such members have no partitions.
+	// Candidacy is the metadata of an election participant. Such members have no partitions.
 	Candidacy *Candidacy
 }
 
-// ReadMember decodes the subscription and the assignment of a member of a classic group. Other
-// members wrote both, so they may be anything. What does not decode is left out.
+// ReadMember decodes the subscription and the assignment of a member of a classic group. Clients
+// write both, so they are untrusted, and parts that cannot be decoded are omitted.
 //
-// A group with its own protocol type may use the consumer format too. Its bytes count as that
-// only if encoding the result gives exactly the same bytes. Otherwise the result is empty,
-// without an error. Connect has another format, without partitions. The assignment of an
-// election is for [VerdictReader].
+// A custom protocol type may also use the consumer format. Its bytes are accepted only if
+// re-encoding the result reproduces them exactly. Otherwise the result is empty, without an error.
+// Kafka Connect uses a different format, without partitions. Use [VerdictReader] for the assignment
+// of an election.
 func ReadMember(protocolType, assignor string, subscription, assignment []byte) (ClassicMember, error) {
 	if protocolType == ProtocolConnect {
 		return ClassicMember{}, nil
@@ -109,7 +109,7 @@ func (m *ClassicMember) readAssignment(raw []byte, exactly bool) error {
 	}
 	assignment, err := memberbytes.Assignment(raw)
 	if err != nil {
-		return fmt.Errorf("what it is given: %w", err)
+		return fmt.Errorf("its assignment: %w", err)
 	}
 	if exactly && !bytes.Equal(assignment.AppendTo(nil), raw) {
 		return errNotExact

@@ -17,15 +17,15 @@ func valueReader(value []byte, newest, firstFlexible int16) (recordReader, error
 	reader := recordReader{Reader: kbin.Reader{Src: value}}
 	reader.version = reader.Int16()
 	if !reader.Ok() || reader.version < 0 || reader.version > newest {
-		return reader, fmt.Errorf("its version is %d, and only 0 to %d are known", reader.version, newest)
+		return reader, fmt.Errorf("unsupported version %d: versions 0 to %d are supported", reader.version, newest)
 	}
 	reader.flexible = reader.version >= firstFlexible
 	return reader, nil
 }
 
-// Read decodes a record, whose key was read before: a reader passes by most records of
-// a partition for their keys. ids collects the IDs of topics that stand for their names, and
-// may be nil for a record of a classic group.
+// Read decodes a record whose key was already parsed, so that callers can skip most records by key
+// alone. ids collects the topic IDs that are used in place of names, and may be nil for a record of
+// a classic group.
 func Read(r *kgo.Record, key Key, ids map[[16]byte]bool) Entry {
 	entry := Entry{
 		Offset: r.Offset, Timestamp: wire.TimeOrZero(r.Timestamp.UnixMilli()), Kind: key.Kind,

@@ -1,10 +1,9 @@
-// Package offsetslog decodes what group coordinators write to __consumer_offsets: bytes in,
-// entries out. It sends nothing and reads no clock.
+// Package offsetslog decodes the records that group coordinators write to __consumer_offsets. It
+// supports every record type of Kafka 4.4, does no I/O and reads no clock.
 //
-// [ParseKey] reads the key of a record, which says what the record is about, and [Read]
-// makes an [Entry] of the record. What members of classic groups wrote about themselves is
-// in those records, and in answers of DescribeGroups: [ReadMember] and [VerdictReader] read
-// both. Every type of record of Kafka 4.4 is known.
+// [ParseKey] parses a record's key, which identifies its type and group, and [Read] decodes the
+// record into an [Entry]. [ReadMember] and [VerdictReader] decode the metadata of classic group
+// members, both from these records and from DescribeGroups responses.
 //
-// Nothing that it reads is trusted: lengths are checked before anything is allocated.
+// All input is untrusted: lengths are checked before anything is allocated.
 package offsetslog

@@ -11,22 +11,21 @@ import (
 	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
-// Candidacy is what a member of an election said of itself when it joined the last round
-// that completed.
+// Candidacy is the metadata that an election participant sent in the last completed rebalance.
 type Candidacy struct {
-	// Candidate is whether it wants to lead; one that has resigned does not.
+	// Candidate reports whether the member is running for leader. It is false after it resigns.
 	Candidate bool `json:"candidate"`
-	// Priority is the member's: the highest is elected.
+	// Priority is the member's priority. The highest is elected.
 	Priority int32 `json:"priority"`
-	// TakesOver is whether it wants to lead in place of a leader of lower priority.
+	// TakesOver reports whether the member preempts a leader of lower priority.
 	TakesOver bool `json:"takesOver"`
-	// Payload is what it would tell all as the leader, 1 KiB at most; nil if nothing.
-	// PayloadText is the payload where that is text, nil where it is not UTF-8.
+	// Payload is the data that the member would publish as leader: at most 1 KiB, and nil if there
+	// is none. PayloadText is Payload as a string, or nil if it is not valid UTF-8.
 	Payload     []byte  `json:"payload"`
 	PayloadText *string `json:"payloadText"`
 }
 
-// IsElection says whether a group is an election of package member.
+// IsElection reports whether a group is a member.Elect election.
 func IsElection(protocolType string) bool { return protocolType == memberbytes.ElectionProtocolType }
 
 // readCandidacy reads what a member of an election sent.
@@ -41,15 +40,15 @@ func readCandidacy(raw []byte) (*Candidacy, error) {
 	}, nil
 }
 
-// VerdictReader reads what the members of an election were given: the same, by one of
-// them.
+// VerdictReader determines the winner of an election from its members' assignments, which should
+// all hold the same result.
 type VerdictReader struct {
 	raw     []byte // what was read first
 	verdict memberbytes.Verdict
 	differ  bool
 }
 
-// Read takes what one member was given. The error says why that tells nothing.
+// Read adds one member's assignment. It returns an error if the assignment cannot be decoded.
 func (r *VerdictReader) Read(raw []byte) error {
 	if len(raw) > 0 && bytes.Equal(raw, r.raw) {
 		return nil
@@ -66,8 +65,8 @@ func (r *VerdictReader) Read(raw []byte) error {
 	return nil
 }
 
-// Elected returns what all members were told, nil if they were told nothing that can be
-// read, or not the same.
+// Elected returns the result on which all assignments agree, or nil if none could be decoded or
+// they differ.
 func (r *VerdictReader) Elected() *watch.Elected {
 	if r.raw == nil || r.differ {
 		return nil
@@ -87,23 +86,23 @@ func asText(raw []byte) *string {
 	return new(string(raw))
 }
 
-// Problem tells why it is not known who is elected, nil where it is.
+// Problem returns the reason why the winner is unknown, or nil if it is known.
 func (r *VerdictReader) Problem(group string, stable bool) *problem.Problem {
 	switch {
 	case !stable:
 		return &problem.Problem{
 			Code: problem.Rebalancing, Target: group,
-			Message: fmt.Sprintf("the election %q is in a round: who leads it is told when that has completed; ask again", group),
+			Message: fmt.Sprintf("the election %q is rebalancing, so its leader is not known yet; try again when it is stable", group),
 		}
 	case r.differ:
 		return &problem.Problem{
 			Code: problem.ElectionUnclear, Target: group,
-			Message: fmt.Sprintf("who is elected in %q is not known: its members were told different things, so two of them may lead; run the same version in all members, and look at what else writes to this group", group),
+			Message: fmt.Sprintf("the leader of the election %q is unknown: its members received different results, so two of them may lead; run the same version on all members, and check for other clients in this group", group),
 		}
 	case r.raw == nil:
 		return &problem.Problem{
 			Code: problem.ElectionUnclear, Target: group,
-			Message: fmt.Sprintf("who is elected in %q is not known: no member was told anything that can be read; run the same version in all members", group),
+			Message: fmt.Sprintf("the leader of the election %q is unknown: no member's assignment can be decoded; run the same version on all members", group),
 		}
 	}
 	return nil

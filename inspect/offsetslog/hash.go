@@ -21,12 +21,12 @@ func Hash(group string) int32 {
 	return hash
 }
 
-// Partition returns the partition of __consumer_offsets whose leader coordinates a group:
-// abs(hash) % partitions, like Utils.abs and GroupMetadataManager.partitionFor. partitions is
-// how many partitions the topic has, 50 by default.
+// Partition returns the partition of __consumer_offsets whose leader coordinates a group: abs(hash)
+// % partitions, like Utils.abs and GroupMetadataManager.partitionFor. partitions is the topic's
+// partition count, 50 by default.
 //
-// abs(MinInt32) is 0, as in Kafka, because that number has no positive twin. Masking the sign
-// bit instead, as is often advised, gives a wrong partition for every negative hash.
+// abs(MinInt32) is 0, as in Kafka, because it has no positive counterpart. Masking the sign bit
+// instead, as is often advised, gives the wrong partition for every negative hash.
 //
 // It panics if partitions is not positive.
 func Partition(group string, partitions int32) int32 {

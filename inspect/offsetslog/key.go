@@ -8,8 +8,8 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 )
 
-// Types of the records of __consumer_offsets, by the number that their key begins
-// with (CoordinatorRecordType in Kafka 4.4). 9 and 18 were never released.
+// Record types of __consumer_offsets, identified by the number at the start of the key
+// (CoordinatorRecordType in Kafka 4.4). Types 9 and 18 were never released.
 const (
 	recordLegacyCommit     = 0
 	recordCommit           = 1
@@ -35,10 +35,10 @@ const (
 	recordStreamsTopology  = 23
 )
 
-// RecordType is what the records of one type are.
+// RecordType describes one record type.
 type RecordType struct {
 	Kind Kind
-	// GroupType is the type of group, "" for those that several have.
+	// GroupType is the group type, or "" if several types share the record type.
 	GroupType string
 	// rest is what follows the group in the key.
 	rest keyRest
@@ -102,8 +102,7 @@ func recordTypeOf(number int16) (RecordType, bool) {
 	return RecordType{}, false
 }
 
-// Key is the key of a record. The strings lie in the record, and are to be
-// cloned by whoever keeps them.
+// Key is a parsed record key. Its strings alias the record's bytes, so clone them to retain them.
 type Key struct {
 	Number int16
 	RecordType
@@ -113,15 +112,15 @@ type Key struct {
 	Name      string // restMember, restPattern
 }
 
-// Why a key is not read.
+// Errors returned by [ParseKey].
 var (
-	ErrUnknownType = errors.New("a record of a type that is not known")
-	ErrBrokenKey   = errors.New("a key that does not decode")
+	ErrUnknownType = errors.New("unknown record type")
+	ErrBrokenKey   = errors.New("malformed record key")
 )
 
-// ParseKey reads a key without allocating: most records of a partition are
-// about other groups. It fails with ErrUnknownType or ErrBrokenKey; the number
-// is set where the key has one.
+// ParseKey parses a key without allocating, so that records of other groups are cheap to skip. It
+// returns ErrUnknownType or ErrBrokenKey on failure. The type number is set even then, if the key
+// has one.
 func ParseKey(raw []byte) (Key, error) {
 	reader := kbin.Reader{Src: raw}
 	key := Key{Number: reader.Int16()}

@@ -157,12 +157,11 @@ func memberState(state int8) string {
 	return "Unknown"
 }
 
-// Head is what the record of a group says before its members.
+// Head is the part of a classic group's record that precedes its members.
 type Head struct {
 	Generation int32
 	Leader     *string
-	// Since is when the group came into its state, in milliseconds, negative if
-	// not told.
+	// Since is when the group entered its state, in milliseconds, or negative if not recorded.
 	Since        int64
 	protocolType string
 	assignor     *string
@@ -170,9 +169,8 @@ type Head struct {
 	Tombstone bool
 }
 
-// DecodeHead reads the head of a GroupMetadataValue. The members that
-// follow it are left alone: they are not needed, and they are where bytes made
-// up by somebody could claim many of.
+// DecodeHead decodes the head of a GroupMetadataValue. It skips the members that follow, whose
+// count a malformed record could inflate.
 func DecodeHead(value []byte) (Head, error) {
 	if len(value) == 0 {
 		return Head{Tombstone: true, Since: -1}, nil

@@ -9,7 +9,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-var errRecordEnds = errors.New("it ends too early, or a length in it is more than the bytes that follow")
+var errRecordEnds = errors.New("it is truncated, or a length field exceeds the remaining bytes")
 
 // recordReader reads a key or a value of __consumer_offsets. Its strings and
 // lists are compact, and its structs end in tags, in the versions that Kafka calls

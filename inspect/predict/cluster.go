@@ -2,31 +2,30 @@ package predict
 
 import "slices"
 
-// NoLeader stands for the leader of a partition that has none.
+// NoLeader is the leader of an offline partition.
 const NoLeader int32 = -1
 
 // Cluster is the metadata on which elections depend. [Run] only reads it.
 type Cluster struct {
-	// Brokers are all that are registered, up or not. A replica on a broker that is
-	// not listed here counts as down for ever.
+	// Brokers are all registered brokers, up or down. A replica on an unlisted broker counts as
+	// permanently down.
 	Brokers []Broker
-	// Voters are the nodes that vote for the controller. Nil if not known; then
-	// their majority is taken for granted.
+	// Voters are the members of the controller quorum. If nil, the quorum is assumed to keep its
+	// majority.
 	Voters []Voter
-	// Observers are controllers that do not vote (KIP-853). They decide nothing: steps
-	// may name them, and nothing follows.
+	// Observers are controllers that do not vote (KIP-853). Steps may name them, with no effect.
 	Observers []int32
 	// Controller is the node that is the active controller, nil if not known.
 	Controller *int32
-	// ELR is whether eligible leader replicas are on (the feature
-	// eligible.leader.replicas.version of KIP-966 at 1 or more).
+	// ELR reports whether eligible leader replicas are enabled (KIP-966,
+	// eligible.leader.replicas.version 1 or later).
 	ELR bool
 	// StrictMinISR is whether leaders require MinISR in-sync replicas even of a partition that
 	// has fewer replicas, as they do before Kafka 3.7.
 	StrictMinISR bool
-	// Partitions in any order; the outcome keeps it.
+	// Partitions may be in any order, which the outcome preserves.
 	Partitions []Partition
-	// Groups in any order; the outcome keeps it.
+	// Groups may be in any order, which the outcome preserves.
 	Groups []Group
 }
 
@@ -34,16 +33,16 @@ type Cluster struct {
 type Broker struct {
 	ID   int32
 	Rack string // empty if it has none
-	// Fenced is whether the controller took it out of service.
+	// Fenced reports whether the controller has fenced the broker.
 	Fenced bool
-	// Down is whether it does not run. A broker that is down and not fenced is one
-	// whose end no controller has noticed.
+	// Down reports whether the broker is not running. If it is down but not fenced, no controller
+	// has noticed yet.
 	Down bool
-	// Stale is whether it runs again, but went down while there was no controller to
-	// notice, so that the metadata shows it as it was. It does not serve.
+	// Stale reports that the broker went down and restarted while there was no controller, so the
+	// metadata still shows its old state. It does not serve requests.
 	Stale bool
-	// Clean is whether it stopped cleanly when it last went down. It matters when
-	// the broker returns. Metadata does not tell; false is the careful guess.
+	// Clean reports whether the broker's last shutdown was clean, which matters when it returns.
+	// Metadata does not include this; false is the conservative choice.
 	Clean bool
 }
 
@@ -57,17 +56,17 @@ type Voter struct {
 type Partition struct {
 	Topic     string
 	Partition int32
-	// Replicas in the order in which elections try them.
+	// Replicas are in order of election preference.
 	Replicas []int32
 	// Leader is a broker or [NoLeader].
 	Leader int32
-	// ISR are the replicas in sync.
+	// ISR are the in-sync replicas.
 	ISR []int32
-	// ELR are the replicas that are as good as those in sync although they left
-	// the ISR, once that is empty.
+	// ELR are the eligible leader replicas, which left the ISR but can be elected safely once it is
+	// empty.
 	ELR []int32
-	// LastKnownELR is what the metadata has under that name: with the brokers of
-	// 4.x at most the leader before the partition lost its leader.
+	// LastKnownELR is the metadata field of that name. In Kafka 4.x it holds at most the last
+	// leader of an offline partition.
 	LastKnownELR []int32
 	// MinISR is min.insync.replicas as configured for the topic. Leaders cap it at the number of
 	// replicas, unless [Cluster.StrictMinISR] is set. The controller, where it decides who is

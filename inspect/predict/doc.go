@@ -1,59 +1,57 @@
-// Package predict says what a Kafka cluster will do when brokers go down or come
-// back, and when leaders are elected on request: who leads each partition then, by
-// which rule, what goes offline, which coordinators move, and whether the
-// controllers keep their majority.
+// Package predict simulates how a Kafka cluster reacts to broker failures, restarts and manual
+// leader elections. It reports each partition's new leader and the rule that elects it, the
+// partitions that go offline, the coordinators that move, and whether the controller quorum keeps
+// its majority.
 //
 //	outcome, err := predict.Run(cluster, predict.Crash(2, 3), predict.Return(2))
 //
-// [Run] takes steps in turn; [Roll] is a rolling restart, round by round.
+// [Run] applies steps in sequence, and [Roll] simulates a rolling restart.
 //
-// It is a model: metadata in, metadata out. There is no I/O here, no clock and no
-// randomness; the same arguments give the same outcome. inspect.Inspector.Predict
-// reads a live cluster and calls it.
+// The model is a pure function of the metadata, with no I/O, clock or randomness.
+// inspect.Inspector.Predict runs it on a live cluster.
 //
-// # The rules
+// # Election rules
 //
-// They are those of the KRaft controller of Kafka 4.4 (PartitionChangeBuilder,
-// ReplicationControlManager, ClusterControlManager, BrokerHeartbeatManager). A
-// leader that is in sync and alive stays. Otherwise the first of these decides:
+// The rules are those of the KRaft controller in Kafka 4.4 (PartitionChangeBuilder,
+// ReplicationControlManager, ClusterControlManager, BrokerHeartbeatManager). A leader that is alive
+// and in sync stays. Otherwise the first matching rule applies, with replicas tried in their listed
+// order:
 //
-//	in-sync            the first of the replicas, in their order, that is in the ISR and alive
-//	elr                with the ISR empty: the first of the replicas in the ELR and alive (KIP-966)
-//	last-known-leader  with ISR and ELR empty: the one that led last, once it is alive (KIP-966)
-//	unclean            where the topic allows it: the first of the replicas that is alive
-//	no-leader          none of them: the partition is offline
+//	in-sync            the first live replica in the ISR
+//	elr                if the ISR is empty: the first live replica in the ELR (KIP-966)
+//	last-known-leader  if the ISR and ELR are empty: the last leader, once it is alive (KIP-966)
+//	unclean            if the topic allows it: the first live replica
+//	no-leader          no rule matches: the partition is offline
 //
-// A preferred election tries the first replica before all others (preferred). An
-// unclean election may use the unclean rule whatever the topic allows. Without a
-// majority of the controllers nothing is decided at all (no-quorum): partitions
-// stay with the leaders that they had, dead or alive.
+// A preferred election tries the first replica before all others (preferred). A manual unclean
+// election may use the unclean rule regardless of the topic's setting. Without a controller
+// majority there are no elections (no-quorum), and partitions keep their leaders, dead or alive.
 //
-// Brokers that run with ZooKeeper, up to Kafka 3.9, elect by the same rules but those of
-// KIP-966 (PartitionLeaderElectionAlgorithms); ELR is false then, and Voters are not known.
+// In ZooKeeper mode, up to Kafka 3.9, the same rules apply except those of KIP-966
+// (PartitionLeaderElectionAlgorithms). ELR is then false, and Voters is nil.
 //
-// # What each step does
+// # Steps
 //
-//	Crash    each broker is fenced: it leaves every ISR, and joins the ELR where
-//	         the ISR falls below the minimum
-//	Stop     the same, but by a controlled shutdown: leaders move while the broker
-//	         still serves, and it keeps its place in the ELR when it returns
-//	Return   the broker registers. One that crashed loses its place in ISR and ELR.
-//	         It is unfenced, partitions without a leader elect, and it catches up:
-//	         it joins the ISR of each of its partitions that has a leader
+//	Crash    The broker is fenced. It leaves every ISR, and joins the ELR where
+//	         the ISR falls below the minimum.
+//	Stop     Like Crash, but with a controlled shutdown: leaders move while the broker
+//	         still serves, and it keeps its place in the ELR when it returns.
+//	Return   The broker registers, and loses its place in the ISR and ELR if it crashed.
+//	         It is unfenced, offline partitions elect a leader, and it catches up and
+//	         joins the ISR of each of its partitions that has a leader.
 //
-// After each step the cluster comes to rest: the replicas of a partition that got a
-// new leader, and those of brokers that returned, are taken to be in sync again. A
-// replica that lagged before, under a leader that stays, is taken to lag on.
+// The cluster settles after each step. The replicas of a partition with a new leader, and those on
+// returned brokers, are assumed to catch up. A replica that was already lagging under an unchanged
+// leader is assumed to keep lagging.
 //
-// A step with several nodes is one in which they go or come at once. The controller
-// still takes them one by one, in an order that nobody can know; where that decides
-// who leads, the change names the alternatives.
+// The nodes of one step go down or return simultaneously. The controller still handles them one at
+// a time, in an unpredictable order. If that order decides the leader, the change lists the
+// alternatives.
 //
-// # What it cannot know
+// # Limits
 //
-// Replicas that fall out of sync meanwhile, disks that fail, operators who do
-// something else; the periodic preferred election
-// (auto.leader.rebalance.enable, every 5 minutes), which is a step of its own here;
-// and who among the controllers that are up will be elected, which is left to
-// chance: they are all named.
+// The model does not cover replicas that fall out of sync in the meantime, disk failures or other
+// operator actions. The periodic preferred election (auto.leader.rebalance.enable, every 5 minutes)
+// happens only as an explicit step. Any live voter can become the next controller, so all are
+// listed.
 package predict

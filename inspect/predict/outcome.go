@@ -2,41 +2,39 @@ package predict
 
 import "slices"
 
-// Outcome is what becomes of the cluster.
+// Outcome is the predicted result of the steps. Its slices are never nil unless stated otherwise.
 type Outcome struct {
-	// Partitions are those whose leader is another than before, in the order of the
-	// cluster. Never nil, like the other slices here, if not said otherwise.
+	// Partitions lists the partitions whose leader changes, in the order of the input.
 	Partitions []Change `json:"partitions"`
-	// Coordinators are the groups whose coordinator is another than before.
+	// Coordinators lists the groups whose coordinator changes.
 	Coordinators []CoordinatorChange `json:"coordinators"`
-	// Controller is what becomes of the active controller.
+	// Controller is the effect on the active controller.
 	Controller Controller `json:"controller"`
-	// Offline are all partitions that nobody leads afterwards.
+	// Offline lists all partitions that have no leader afterwards.
 	Offline []OfflinePartition `json:"offline"`
-	// UnderMinISR are all partitions of which fewer replicas than min.insync.replicas
-	// are in sync afterwards, the offline ones among them: producers that wait for
-	// all replicas (acks=all) are refused.
+	// UnderMinISR lists all partitions with fewer in-sync replicas than min.insync.replicas
+	// afterwards, including offline ones. They reject writes with acks=all.
 	UnderMinISR []UnderMinISR `json:"underMinIsr"`
-	// Elections are the answers to the steps [ElectPreferred] and [ElectUnclean]: one
-	// for each partition named; where none was, one for each that needed an election.
+	// Elections are the results of [ElectPreferred] and [ElectUnclean] steps: one for each named
+	// partition or, if none was named, for each partition that needed an election.
 	Elections []Election `json:"-"`
-	// Idle are the nodes that a step found as it would have made them: down before a
-	// [Crash] or [Stop], up before a [Return].
+	// Idle lists the nodes on which a step had no effect: already down for [Crash] or [Stop], or
+	// already up for [Return].
 	Idle []Idle `json:"-"`
-	// After is the cluster as it is then, from which a further Run may start.
+	// After is the resulting cluster, which can be passed to another Run.
 	After Cluster `json:"-"`
 }
 
 // Idle is a node on which a step has no effect.
 type Idle struct {
-	// Step is which of the steps, from 1.
+	// Step is the number of the step, starting at 1.
 	Step int
 	Node int32
-	// Down is whether the node is down already, and not up already.
+	// Down is true if the node was already down, and false if it was already up.
 	Down bool
 }
 
-// Change is a partition that gets another leader, or loses its leader.
+// Change is a partition whose leader changes or is lost.
 type Change struct {
 	TopicPartition
 	// From is the leader before, nil if there was none.
@@ -44,85 +42,84 @@ type Change struct {
 	// To is the leader afterwards, nil if the partition is offline.
 	To     *int32 `json:"to"`
 	Reason Rule   `json:"reason"`
-	// Alternatives are the other brokers that lead instead of To, -1 standing for
-	// none, where several nodes go or come at once and it depends on which of them
-	// the controller notices first.
+	// Alternatives lists other possible leaders, with -1 for none. It is set if several nodes
+	// change at once and the result depends on the order in which the controller notices them.
 	Alternatives []int32 `json:"alternatives"`
 }
 
-// CoordinatorChange is a group that another broker coordinates afterwards.
+// CoordinatorChange is a group whose coordinator changes.
 type CoordinatorChange struct {
 	Group string `json:"group"`
 	// Partition of __consumer_offsets, whose leader coordinates the group.
 	Partition int32  `json:"partition"`
 	From      *int32 `json:"from"`
-	// To is nil if nobody does: members cannot join, and offsets cannot be committed.
+	// To is nil if the group has no coordinator, so that members can neither join nor commit.
 	To *int32 `json:"to"`
 	// Alternatives are those of the partition; see [Change].
 	Alternatives []int32 `json:"alternatives"`
 }
 
-// Controller is what becomes of the active controller.
+// Controller is the effect of the steps on the active controller.
 type Controller struct {
-	// From is the one before, nil if not known.
+	// From is the previous controller, or nil if unknown.
 	From *int32 `json:"from"`
-	// Candidates may be the active controller afterwards: the one before if it stays
-	// up, and otherwise every voter that is up; who of them wins is left to chance
-	// (KIP-595). Empty without a majority, nil if the voters are not known.
+	// Candidates lists the possible active controllers afterwards: the previous one if it stays up,
+	// and otherwise every live voter, since the winner is unpredictable (KIP-595). Empty without a
+	// majority, and nil if the voters are unknown.
 	Candidates []int32 `json:"candidates"`
 	Quorum     Quorum  `json:"quorum"`
 }
 
-// Quorum is who votes for the controller.
+// Quorum is the state of the controller quorum.
 type Quorum struct {
-	// Voters and those of them that are up afterwards; nil if not known.
+	// Voters lists all voters, and Up those that are up afterwards. Nil if unknown.
 	Voters []int32 `json:"voters"`
 	Up     []int32 `json:"up"`
-	// Majority is how many it takes, nil if the voters are not known.
+	// Majority is the number of voters required, or nil if the voters are unknown.
 	Majority *int `json:"majority"`
-	// Kept is whether so many are up. Without them nothing is elected. Nil if the
-	// voters are not known, and then it is taken for granted.
+	// Kept reports whether a majority is up. Without one there are no elections. Nil if the voters
+	// are unknown, in which case a majority is assumed.
 	Kept *bool `json:"kept"`
 }
 
 // OfflinePartition is a partition without a leader.
 type OfflinePartition struct {
 	TopicPartition
-	// Already is whether it was so before.
+	// Already reports whether it was offline before the steps.
 	Already bool `json:"already"`
 }
 
-// UnderMinISR is a partition that lacks replicas in sync.
+// UnderMinISR is a partition with too few in-sync replicas.
 type UnderMinISR struct {
 	TopicPartition
-	// InSync is how many replicas are in sync and up, and MinISR how many it takes.
+	// InSync is the number of live in-sync replicas, and MinISR is the number required.
 	InSync int `json:"inSync"`
 	MinISR int `json:"minIsr"`
 	// Already is whether it was below MinISR before.
 	Already bool `json:"already"`
 }
 
-// Election is what an election asked for does to one partition.
+// Election is the result of a manual election for one partition.
 type Election struct {
 	TopicPartition
 	From   *int32         `json:"from"`
 	To     *int32         `json:"to"`
-	Reason Rule           `json:"reason"` // empty where the leader stays
+	Reason Rule           `json:"reason"` // empty if the leader does not change
 	Result ElectionResult `json:"result"`
 }
 
-// ElectionResult is what the controller answers, by Kafka's own names but for
-// [ElectionDone].
+// ElectionResult is the controller's result for an election. Except for [ElectionDone], the values
+// are Kafka's error names.
 type ElectionResult string
 
 const (
-	// ElectionDone is NONE among Kafka's names, which says that there is no error.
+	// ElectionDone means success, which Kafka calls NONE.
 	ElectionDone                 ElectionResult = "ELECTED"
 	ElectionNotNeeded            ElectionResult = "ELECTION_NOT_NEEDED"
 	ElectionPreferredUnavailable ElectionResult = "PREFERRED_LEADER_NOT_AVAILABLE"
 	ElectionNobodyEligible       ElectionResult = "ELIGIBLE_LEADERS_NOT_AVAILABLE"
 	ElectionUnknownPartition     ElectionResult = "UNKNOWN_TOPIC_OR_PARTITION"
-	// ElectionNoController: there is no majority, so the request is not answered.
+	// ElectionNoController: the quorum has no majority, so the request gets no response.
 	ElectionNoController ElectionResult = "NOT_CONTROLLER"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Rolling is what becomes of a cluster in a rolling restart. The outcome is that of all
-// rounds together, when everybody is back.
+// Rolling is the predicted result of a rolling restart. Its outcome is the combined effect of all
+// rounds, after every node has returned.
 type Rolling struct {
 	Outcome
 	// Rounds are in the order of the steps.
@@ -17,16 +17,15 @@ type Rolling struct {
 type Round struct {
 	// Nodes are those that go down in this round.
 	Nodes []int32 `json:"nodes"`
-	// Outcome is what the cluster is like while they are down, against what it was
-	// like before the round.
+	// Outcome is the state while those nodes are down, compared with the state before the round.
 	Outcome
 }
 
-// Roll says what a rolling restart does. Each step takes nodes down, by [Stop], [Crash],
-// [StopRacks] or [CrashRacks]; they come back, and the cluster is at rest, before the next.
-// Nodes that are down before their round stay down, and are among Idle.
+// Roll simulates a rolling restart. Each step takes nodes down with [Stop], [Crash], [StopRacks] or
+// [CrashRacks]. They return, and the cluster settles, before the next step. Nodes that are already
+// down stay down, and are listed in Idle.
 //
-// It panics for steps of other kinds; errors are those of [Run].
+// It panics on any other kind of step, and returns the same errors as [Run].
 func Roll(c Cluster, steps ...Step) (Rolling, error) {
 	r := Rolling{Rounds: []Round{}}
 	var all []Step
@@ -34,7 +33,7 @@ func Roll(c Cluster, steps ...Step) (Rolling, error) {
 	now := c
 	for i, step := range steps {
 		if step.kind != crash && step.kind != stop {
-			panic("predict: in a rolling restart nodes go down")
+			panic("predict: every step of a rolling restart must stop or crash nodes")
 		}
 		step, err := newSimulation(now).resolve(step)
 		if err != nil {

@@ -1,29 +1,27 @@
 package predict
 
-// Rule is what decided who leads a partition. The zero value stands for nothing
-// having been decided.
+// Rule is the election rule that selected a partition's leader. The zero value means that there was
+// no election.
 type Rule string
 
 // The rules, in the order in which the controller tries them.
 const (
 	// RulePreferred: a preferred election made the first replica the leader.
 	RulePreferred Rule = "preferred"
-	// RuleInSync: the first of the replicas, in their order, that is in the ISR
-	// and alive.
+	// RuleInSync: the first live replica in the ISR, in replica order.
 	RuleInSync Rule = "in-sync"
-	// RuleELR: the ISR is empty, and this is the first of the replicas that is in
-	// the ELR and alive (KIP-966).
+	// RuleELR: the ISR is empty, and this is the first live replica in the ELR (KIP-966).
 	RuleELR Rule = "elr"
-	// RuleLastKnownLeader: ISR and ELR are empty, and this replica led before the
-	// partition lost its leader (KIP-966). Its log may be incomplete.
+	// RuleLastKnownLeader: the ISR and ELR are empty, and this replica was the last leader
+	// (KIP-966). Its log may be incomplete.
 	RuleLastKnownLeader Rule = "last-known-leader"
-	// RuleUnclean: unclean election is allowed or was asked for, and this is the
-	// first of the replicas that is alive. Records may be lost.
+	// RuleUnclean: an unclean election is enabled or was requested, and this is the first live
+	// replica. Records may be lost.
 	RuleUnclean Rule = "unclean"
-	// RuleNoLeader: no replica may lead, so the partition is offline.
+	// RuleNoLeader: no replica can be elected, so the partition is offline.
 	RuleNoLeader Rule = "no-leader"
-	// RuleNoQuorum: there is no majority of the controllers, so nothing is elected,
-	// and the leader that the metadata has is down.
+	// RuleNoQuorum: the leader in the metadata is down, and the controller quorum has no majority
+	// to elect another.
 	RuleNoQuorum Rule = "no-quorum"
 )
 

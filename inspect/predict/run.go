@@ -8,23 +8,21 @@ import (
 	"strings"
 )
 
-// ErrUnknownNode is in the error of [Run] for a step that names a node which is
-// neither a broker nor a voter.
+// ErrUnknownNode is wrapped by the error of [Run] if a step names a node that is neither a broker
+// nor a voter.
 var ErrUnknownNode = errors.New("no such node")
 
-// ErrUnknownRack is in the error of [Run] for a step that names a rack in which there
-// is no broker.
+// ErrUnknownRack is wrapped by the error of [Run] if a step names a rack without brokers.
 var ErrUnknownRack = errors.New("no such rack")
 
 // mostNamed is how many nodes or racks an error names.
 const mostNamed = 20
 
-// Run says what the steps, one after another, do to the cluster. The cluster given is
-// left as it is.
+// Run applies the steps in order and returns the outcome. It does not modify its input.
 //
-// The error says that a step names a node or a rack that the cluster does not have; it
-// wraps [ErrUnknownNode] or [ErrUnknownRack]. The time it takes is in proportion to
-// partitions times steps: some tenths of a second for 100,000 partitions.
+// If a step names an unknown node or rack, the error wraps [ErrUnknownNode] or [ErrUnknownRack].
+// The running time is proportional to partitions times steps: a few hundred milliseconds for
+// 100,000 partitions.
 func Run(c Cluster, steps ...Step) (Outcome, error) {
 	s := newSimulation(c)
 	for i, step := range steps {
@@ -48,7 +46,7 @@ func (s *simulation) resolve(step Step) (Step, error) {
 	for _, rack := range step.racks {
 		brokers := s.before.InRack(rack)
 		if racks := s.before.racks(); len(brokers) == 0 && len(racks) == 0 {
-			return step, fmt.Errorf("%w as %q; no broker tells a rack (broker.rack)", ErrUnknownRack, rack)
+			return step, fmt.Errorf("%w as %q; no broker has a rack (broker.rack)", ErrUnknownRack, rack)
 		} else if len(brokers) == 0 {
 			return step, fmt.Errorf("%w as %q; choose from %s", ErrUnknownRack, rack, list(racks, "%q"))
 		}

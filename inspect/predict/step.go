@@ -2,9 +2,8 @@ package predict
 
 import "slices"
 
-// Step is one thing that happens to the cluster. After each, the cluster comes to
-// rest before the next. Make one with [Crash], [Stop], [Return], [ElectPreferred] or
-// [ElectUnclean].
+// Step is one event in a simulation. The cluster settles after each step. Create one with [Crash],
+// [Stop], [Return], [ElectPreferred] or [ElectUnclean].
 type Step struct {
 	kind       stepKind
 	nodes      []int32
@@ -29,33 +28,30 @@ type TopicPartition struct {
 	Partition int32  `json:"partition"`
 }
 
-// AllPartitions, as the number of a partition, stands for all partitions of its topic.
+// AllPartitions, used as a partition number, selects all partitions of the topic.
 const AllPartitions int32 = -1
 
-// Crash ends nodes at once and without notice: SIGKILL, a machine or a network that
-// is lost. It takes until the end of the broker's session (9 s by default) before
-// anything is elected. A node that is broker and voter is lost as both. Nodes that
-// are down already stay so.
+// Crash kills nodes simultaneously and without notice, as with SIGKILL or the loss of a host or
+// network. Elections start only when the broker's session expires (9 s by default). A combined
+// broker and controller loses both roles. Nodes that are already down stay down.
 func Crash(nodes ...int32) Step { return Step{kind: crash, nodes: nodes} }
 
-// Stop stops nodes cleanly, as SIGTERM does: brokers hand over what they lead before
-// they end, and voters leave after that. Without a majority of the controllers a broker
-// waits for one, for up to five minutes, which most supervisors do not grant: then it is
-// taken to be killed.
+// Stop shuts nodes down gracefully, as SIGTERM does: brokers hand over their leaderships, and then
+// voters leave. Without a controller majority, a broker waits up to five minutes for one. Most
+// supervisors allow less, so the model then treats the broker as killed.
 func Stop(nodes ...int32) Step { return Step{kind: stop, nodes: nodes} }
 
-// CrashRacks is [Crash] for all brokers of the racks, such as an availability zone
-// that is lost.
+// CrashRacks is [Crash] for all brokers in the racks, as when an availability zone fails.
 func CrashRacks(racks ...string) Step { return Step{kind: crash, racks: racks} }
 
 // StopRacks is [Stop] for all brokers of the racks, at once.
 func StopRacks(racks ...string) Step { return Step{kind: stop, racks: racks} }
 
-// Both is two steps of the same kind at once, such as nodes and racks that crash. It
-// panics if the kinds differ.
+// Both combines two steps of the same kind into one simultaneous step, such as a crash of nodes and
+// of racks. It panics if the kinds differ.
 func Both(a, b Step) Step {
 	if a.kind != b.kind {
-		panic("predict: steps of two kinds do not happen at once")
+		panic("predict: cannot combine steps of different kinds")
 	}
 	a.nodes = append(slices.Clone(a.nodes), b.nodes...)
 	a.racks = append(slices.Clone(a.racks), b.racks...)
@@ -64,25 +60,24 @@ func Both(a, b Step) Step {
 	return a
 }
 
-// Return brings nodes back that are down, and lets them catch up.
+// Return restarts nodes that are down, and lets them catch up.
 func Return(nodes ...int32) Step { return Step{kind: comeBack, nodes: nodes} }
 
 // ReturnRacks is [Return] for all brokers of the racks, at once.
 func ReturnRacks(racks ...string) Step { return Step{kind: comeBack, racks: racks} }
 
-// ElectPreferred asks the controller to make the first replica of each partition its
-// leader, where it is in sync and alive. Without partitions it asks for all, as the
-// controller does by itself from time to time (auto.leader.rebalance.enable).
+// ElectPreferred makes each partition's first replica its leader, if that replica is alive and in
+// sync. Without arguments it covers all partitions, like the controller's periodic election
+// (auto.leader.rebalance.enable).
 func ElectPreferred(partitions ...TopicPartition) Step {
 	return Step{kind: electPreferred, partitions: partitions, all: len(partitions) == 0}
 }
 
-// ElectUnclean asks the controller to give a leader to each of the partitions that
-// have none, in sync or not. Records that only others have are lost. Without
-// partitions it asks for all.
+// ElectUnclean elects a leader for each given offline partition, even one that is out of sync.
+// Records that the new leader lacks are lost. Without arguments it covers all partitions.
 //
-// [AllPartitions] may stand for the partitions of a topic. Those asked for by it, or by
-// naming none, are left out of the outcome's Elections where no election is needed.
+// [AllPartitions] selects all partitions of a topic. Partitions that were not named individually
+// appear in the outcome's Elections only if they need an election.
 func ElectUnclean(partitions ...TopicPartition) Step {
 	return Step{kind: electUnclean, partitions: partitions, all: len(partitions) == 0}
 }

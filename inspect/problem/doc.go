@@ -1,7 +1,6 @@
-// Package problem says what could not be found out, and why: a [Problem] has a [Code] for
-// programs and a sentence for people. [From] is the one place that decides which error of
-// a broker, the client or the network is which Problem.
+// Package problem defines the errors and warnings of package inspect. A [Problem] has a
+// machine-readable [Code] and a human-readable message. [From] converts a broker, client or network
+// error into a Problem.
 //
-// Package inspect has the same types and codes under its own names, such as
-// inspect.Problem and inspect.CodeTimeout.
+// Package inspect re-exports the types and codes, such as inspect.Problem and inspect.CodeTimeout.
 package problem

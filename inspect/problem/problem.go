@@ -18,50 +18,47 @@ import (
 	"github.com/groupkit/groupkit/internal/exchange"
 )
 
-// Code says what kind of [Problem] it is, for programs. A Kafka error that has
-// no code below is given under Kafka's own name, such as
-// "COORDINATOR_LOAD_IN_PROGRESS".
+// Code is the machine-readable kind of a [Problem]. A Kafka error without a constant here uses
+// Kafka's error name, such as "COORDINATOR_LOAD_IN_PROGRESS".
 type Code string
 
 const (
-	// Unreachable: no broker, or not the broker needed, could be talked to.
+	// Unreachable: the cluster, or a required broker, could not be reached.
 	Unreachable Code = "BROKER_UNREACHABLE"
-	// Timeout: the time given, or a step's share of it, was over.
+	// Timeout: the deadline passed, or one step used up its share of the time.
 	Timeout Code = "TIMEOUT"
 	// Canceled: the context was canceled.
 	Canceled Code = "CANCELED"
-	// RequestFailed: the exchange failed in another way, such as an answer
-	// that does not parse.
+	// RequestFailed: a request failed for another reason, such as a malformed response.
 	RequestFailed Code = "REQUEST_FAILED"
 	// NotAuthorized: an ACL is missing; the message names it.
 	NotAuthorized Code = "NOT_AUTHORIZED"
-	// Unsupported: the brokers do not know the request that it takes.
+	// Unsupported: the brokers do not support a required API.
 	Unsupported Code = "UNSUPPORTED"
-	// InvalidName: an argument cannot be the name of anything in Kafka.
+	// InvalidName: an argument is not a valid Kafka name.
 	InvalidName Code = "INVALID_NAME"
 	// GroupNotFound: there is no such group.
 	GroupNotFound Code = "GROUP_NOT_FOUND"
-	// TopicNotFound: there is no such topic, or its existence is hidden
-	// because DESCRIBE on it is missing and the broker chose to hide it.
+	// TopicNotFound: there is no such topic, or the broker hides it because DESCRIBE on it is
+	// denied.
 	TopicNotFound Code = "TOPIC_NOT_FOUND"
 	// NodeNotFound: there is no such broker, voter or rack.
 	NodeNotFound Code = "NODE_NOT_FOUND"
 	// Reassigning: replicas of partitions are being added or removed.
 	Reassigning Code = "REASSIGNING"
-	// NoEffect: a node is to go down and is down, or to come back and is up.
+	// NoEffect: a step stops a node that is already down, or restarts one that is already up.
 	NoEffect Code = "NO_EFFECT"
-	// OffsetsTopicAbsent: __consumer_offsets does not exist yet, so no
-	// group has a coordinator so far.
+	// OffsetsTopicAbsent: __consumer_offsets does not exist yet, so no group has a coordinator.
 	OffsetsTopicAbsent Code = "OFFSETS_TOPIC_ABSENT"
-	// OffsetsTopicConcealed: the brokers show no __consumer_offsets, but it may exist:
-	// they list groups, or refuse to. A service hides it, or keeps groups elsewhere.
+	// OffsetsTopicConcealed: the brokers do not show __consumer_offsets, but it may exist, because
+	// they list groups or reject ListGroups. The service hides the topic or stores groups
+	// elsewhere.
 	OffsetsTopicConcealed Code = "OFFSETS_TOPIC_CONCEALED"
-	// StateTopicAbsent: __transaction_state or __share_group_state does not
-	// exist yet, so no transactional id, or no share group, has a coordinator so
-	// far.
+	// StateTopicAbsent: __transaction_state or __share_group_state does not exist yet, so there is
+	// no transaction or share coordinator.
 	StateTopicAbsent Code = "STATE_TOPIC_ABSENT"
-	// CoordinatorMismatch: the brokers name another coordinator than the
-	// leader of the group's offsets partition, or disagree with each other.
+	// CoordinatorMismatch: FindCoordinator returns a broker other than the leader of the group's
+	// offsets partition, or the brokers disagree with each other.
 	CoordinatorMismatch Code = "COORDINATOR_MISMATCH"
 	// StateTopicResized: partitions were added to __consumer_offsets, __transaction_state or
 	// __share_group_state, and brokers still hash names with the former partition count.
@@ -74,53 +71,47 @@ const (
 	NoController Code = "NO_CONTROLLER"
 	// NotResponding: metadata lists a broker as alive, but it does not respond.
 	NotResponding Code = "BROKER_NOT_RESPONDING"
-	// NoLeader: there is no leader at present.
+	// NoLeader: the partition or the quorum currently has no leader.
 	NoLeader Code = "LEADER_NOT_AVAILABLE"
-	// Migrating: the cluster migrates, or migrated, from ZooKeeper to KRaft.
+	// Migrating: the cluster is migrating, or has migrated, from ZooKeeper to KRaft.
 	Migrating Code = "MIGRATING_TO_KRAFT"
-	// Rebalancing: the group is between two generations.
+	// Rebalancing: the group is rebalancing.
 	Rebalancing Code = "GROUP_REBALANCING"
-	// RecordNotFound: the group's record was not found in as much of
-	// __consumer_offsets as may be read.
+	// RecordNotFound: the group's record was not found in __consumer_offsets within the read
+	// limits.
 	RecordNotFound Code = "GROUP_RECORD_NOT_FOUND"
-	// RecordUnreadable: the group's record, or the log around it, does not
-	// decode.
+	// RecordUnreadable: the group's record, or the log around it, cannot be decoded.
 	RecordUnreadable Code = "GROUP_RECORD_UNREADABLE"
-	// RecordStale: the group's record tells of a leader who is no longer
-	// a member.
+	// RecordStale: the leader in the group's record is no longer a member.
 	RecordStale Code = "GROUP_RECORD_STALE"
-	// LogTruncated: the budget ended before all was read that was asked for.
+	// LogTruncated: a read limit was reached before the requested range was read.
 	LogTruncated Code = "LOG_TRUNCATED"
 	// CommittedBeforeStart: records were deleted before the group consumed
 	// them.
 	CommittedBeforeStart Code = "COMMITTED_BEFORE_START"
-	// CommittedBeyondEnd: the group committed an offset that the log has not
-	// reached.
+	// CommittedBeyondEnd: a committed offset is past the log end offset.
 	CommittedBeyondEnd Code = "COMMITTED_BEYOND_END"
-	// MemberUnreadable: what a member sent about itself does not decode.
+	// MemberUnreadable: a member's metadata cannot be decoded.
 	MemberUnreadable Code = "MEMBER_UNREADABLE"
-	// ElectionUnclear: what the members of an election were told does not say who
-	// leads it.
+	// ElectionUnclear: the assignments of an election's members do not identify a winner.
 	ElectionUnclear Code = "ELECTION_UNCLEAR"
-	// SubscribedByPattern: a member subscribes by a regular expression
-	// that the broker resolves, so its topics are not told.
+	// SubscribedByPattern: a member subscribes with a regular expression that the broker resolves,
+	// so its topics are unknown.
 	SubscribedByPattern Code = "SUBSCRIBED_BY_PATTERN"
-	// EventsSkipped: a file of what members say has lines that cannot be read, or none
-	// about the group.
+	// EventsSkipped: a member event log has unreadable lines, or no lines about the group.
 	EventsSkipped Code = "EVENTS_SKIPPED"
 )
 
-// Problem is one thing that could not be found out, or that makes an answer
-// doubtful. It is an error, so errors.AsType[inspect.Problem] finds it.
+// Problem describes missing data, or a reason to doubt a result. It implements error, so
+// errors.AsType[inspect.Problem] matches it.
 type Problem struct {
 	Code Code `json:"code"`
-	// Target is what it is about: the name of a group or topic, a partition as
-	// "topic-3", a broker as "broker 3", or "cluster".
+	// Target is the affected resource: a group or topic name, a partition ("topic-3"), a broker
+	// ("broker 3"), or "cluster".
 	Target string `json:"target"`
-	// Message is one sentence that names what is wrong and, where there is
-	// something to do, what.
+	// Message says in one sentence what is wrong and, if possible, how to fix it.
 	Message string `json:"message"`
-	// Cause is the error behind it, nil if there is none.
+	// Cause is the underlying error, or nil.
 	Cause error `json:"-"`
 }
 
@@ -130,27 +121,27 @@ func (p Problem) Error() string { return p.Message }
 // Unwrap returns the cause, such as a *kerr.Error or a network error.
 func (p Problem) Unwrap() error { return p.Cause }
 
-// Cluster is the Target of a problem that is about the cluster as a whole.
+// Cluster is the Target of a problem that affects the whole cluster.
 const Cluster = "cluster"
 
 // ErrControllerListener is the cause of an [Unreachable] problem if the seed addresses belong to
 // KRaft controllers instead of brokers.
 var ErrControllerListener = errors.New("the address is a KRaft controller's listener")
 
-// BrokerError is why one broker did not answer.
+// BrokerError is the error of a request to one broker.
 type BrokerError struct {
 	Node int32
 	Err  error
 }
 
-// Error names the broker before the error.
+// Error returns the error message, prefixed with the broker ID.
 func (e BrokerError) Error() string { return fmt.Sprintf("broker %d: %v", e.Node, e.Err) }
 
-// Unwrap returns the error behind it.
+// Unwrap returns the underlying error.
 func (e BrokerError) Unwrap() error { return e.Err }
 
-// From names the kind of a failed request. doing completes "cannot …";
-// acl is what that takes, such as "DESCRIBE on the group".
+// From converts the error of a failed request into a Problem. doing completes the phrase "cannot
+// …", and acl is the ACL that the request requires, such as "DESCRIBE on the group".
 func From(err error, target, doing, acl string) Problem {
 	p := Problem{Target: target, Cause: err}
 	who := "the broker"
@@ -164,37 +155,37 @@ func From(err error, target, doing, acl string) Problem {
 	switch {
 	case isKafka && isAuthorization(kafka):
 		p.Code = NotAuthorized
-		p.Message = fmt.Sprintf("cannot %s: not authorized; it takes the ACL %s", doing, acl)
+		p.Message = fmt.Sprintf("cannot %s: not authorized; requires the ACL %s", doing, acl)
 	case isKafka && kafka == kerr.UnsupportedVersion:
 		p.Code = Unsupported
 		p.Message = fmt.Sprintf("cannot %s: the broker does not support that request", doing)
 	case isKafka:
 		p.Code = Code(kafka.Message)
-		p.Message = fmt.Sprintf("cannot %s: the broker answered %s (%s)", doing, kafka.Message, strings.TrimSuffix(kafka.Description, "."))
+		p.Message = fmt.Sprintf("cannot %s: the broker returned %s (%s)", doing, kafka.Message, strings.TrimSuffix(kafka.Description, "."))
 		if kafka.Retriable {
 			p.Message += "; try again"
 		}
 	case isLate:
 		p.Code = Timeout
-		p.Message = fmt.Sprintf("cannot %s: %s could not be reached within the time given; check that it is up, and that its advertised address works from here (%v)", doing, who, late.Last)
+		p.Message = fmt.Sprintf("cannot %s: %s could not be reached before the timeout; check that it is up, and that its advertised address is reachable from here (%v)", doing, who, late.Last)
 	case errors.Is(err, context.DeadlineExceeded):
 		p.Code = Timeout
-		p.Message = fmt.Sprintf("cannot %s: no answer within the time given; give more time, or check that %s is up", doing, who)
+		p.Message = fmt.Sprintf("cannot %s: no response before the timeout; increase the timeout, or check that %s is up", doing, who)
 	case errors.Is(err, context.Canceled):
 		p.Code = Canceled
 		p.Message = fmt.Sprintf("cannot %s: canceled", doing)
 	case isReadTimeout(err):
 		p.Code = Timeout
-		p.Message = fmt.Sprintf("cannot %s: %s took the request and did not answer in time; check that it is up and not overloaded", doing, who)
+		p.Message = fmt.Sprintf("cannot %s: %s accepted the request but did not respond in time; check that it is up and not overloaded", doing, who)
 	case isFirstRead:
 		p.Code = Unreachable
-		p.Message = fmt.Sprintf("cannot %s: %s closed the connection at once; check that it is up, and whether its advertised listener wants TLS or SASL", doing, who)
+		p.Message = fmt.Sprintf("cannot %s: %s closed the connection immediately; check that it is up, and whether its advertised listener requires TLS or SASL", doing, who)
 	case errors.As(err, &network), kgo.IsRetryableBrokerErr(err):
 		p.Code = Unreachable
-		p.Message = fmt.Sprintf("cannot %s: %s cannot be reached; check that it is up, and that its advertised address works from here (%v)", doing, who, err)
+		p.Message = fmt.Sprintf("cannot %s: %s cannot be reached; check that it is up, and that its advertised address is reachable from here (%v)", doing, who, err)
 	case exchange.IsUnreadable(err):
 		p.Code = RequestFailed
-		p.Message = fmt.Sprintf("cannot %s: the answer of %s cannot be read (%v); check that it is a Kafka broker, and what is between", doing, who, err)
+		p.Message = fmt.Sprintf("cannot %s: the response from %s is malformed (%v); check that it is a Kafka broker, and check any proxy in between", doing, who, err)
 	default:
 		p.Code = RequestFailed
 		p.Message = fmt.Sprintf("cannot %s: %v", doing, err)
@@ -216,7 +207,7 @@ func isAuthorization(err *kerr.Error) bool {
 	return false
 }
 
-// UnreachableCluster is the Problem of a cluster of which no broker answered.
+// UnreachableCluster returns the Problem for a cluster in which no broker responded.
 func UnreachableCluster(client *kgo.Client, err error) Problem {
 	seeds, _ := client.OptValue(kgo.SeedBrokers).([]string)
 	where := strings.Join(seeds, ", ")
@@ -232,40 +223,40 @@ func UnreachableCluster(client *kgo.Client, err error) Problem {
 	switch {
 	case errors.Is(err, context.Canceled):
 		p.Code = Canceled
-		p.Message = fmt.Sprintf("canceled before a broker answered at %s", where)
+		p.Message = fmt.Sprintf("canceled before a broker responded at %s", where)
 	case errors.Is(err, ErrControllerListener):
 		p.Message = fmt.Sprintf("the listener at %s belongs to a KRaft controller, which does not serve clients; use the address of a broker (advertised.listeners) instead", where)
 	case isLate:
-		p.Message = fmt.Sprintf("no broker could be reached within the time given, although %s may answer; check the addresses that the brokers advertise (%v)", where, late.Last)
+		p.Message = fmt.Sprintf("no broker could be reached before the timeout, although %s may be reachable; check the brokers' advertised addresses (%v)", where, late.Last)
 	case errors.Is(err, context.DeadlineExceeded):
-		p.Message = fmt.Sprintf("no broker answered at %s within the time given; check the address, and whether the listener there wants TLS or SASL (%s)", where, speaks(client))
+		p.Message = fmt.Sprintf("no broker responded at %s before the timeout; check the address, and whether the listener requires TLS or SASL (%s)", where, speaks(client))
 	case isKafka:
 		p.Code = Code(kafka.Message)
-		p.Message = fmt.Sprintf("the broker at %s refused: %s (%s)", where, kafka.Message, strings.TrimSuffix(kafka.Description, "."))
+		p.Message = fmt.Sprintf("the broker at %s rejected the connection: %s (%s)", where, kafka.Message, strings.TrimSuffix(kafka.Description, "."))
 		switch kafka {
 		case kerr.SaslAuthenticationFailed:
-			p.Message += "; check the user and the password, or what else the client logs in with"
+			p.Message += "; check the user and password, or the client's other credentials"
 		case kerr.UnsupportedSaslMechanism:
-			p.Message += "; log in with a mechanism that this listener has"
+			p.Message += "; use a SASL mechanism that this listener supports"
 		case kerr.IllegalSaslState:
-			p.Message += "; this listener seems to take no login, so connect without SASL or to another port"
+			p.Message += "; this listener does not appear to use SASL, so connect without SASL or to another port"
 		}
 	case wantsTLS(err):
-		p.Message = fmt.Sprintf("the listener at %s wants TLS, and this client connects without; turn TLS on (--tls, or security.protocol in a client configuration)", where)
+		p.Message = fmt.Sprintf("the listener at %s requires TLS, but the client is not using it; enable TLS (--tls, or security.protocol in a client configuration)", where)
 	case hasOnlyCommonName(err):
-		p.Message = fmt.Sprintf("the broker at %s has a certificate that names its host only as the Common Name, which Java accepts and this client does not; give it a certificate with a subject alternative name, or turn off the check of names (in a client configuration: ssl.endpoint.identification.algorithm=)", where)
+		p.Message = fmt.Sprintf("the certificate of the broker at %s has its host name only in the Common Name, which Java accepts but this client does not; issue a certificate with a subject alternative name, or disable hostname verification (in a client configuration: ssl.endpoint.identification.algorithm=)", where)
 	case isCertificate(err):
-		p.Message = fmt.Sprintf("the broker at %s has a certificate that this client does not trust; check which authorities the client is told to trust, and that the address is one that the certificate is for (%v)", where, err)
+		p.Message = fmt.Sprintf("the broker at %s has a certificate that this client does not trust; check the client's trusted CAs, and that the certificate is valid for this address (%v)", where, err)
 	case isTLSAlert(err):
-		p.Message = fmt.Sprintf("the broker at %s refused the TLS handshake; check the client's own certificate (%v)", where, err)
+		p.Message = fmt.Sprintf("the broker at %s rejected the TLS handshake; check the client certificate (%v)", where, err)
 	case isFirstRead, errors.Is(err, syscall.ECONNRESET):
-		p.Message = fmt.Sprintf("the broker at %s closed the connection at once; check whether its listener wants TLS or SASL (%s; %v)", where, speaks(client), why)
+		p.Message = fmt.Sprintf("the broker at %s closed the connection immediately; check whether its listener requires TLS or SASL (%s; %v)", where, speaks(client), why)
 	case errors.Is(err, io.EOF) && logsIn(client):
-		p.Message = fmt.Sprintf("the broker at %s closed the connection while the client logged in; check user, password and SASL mechanism (%v)", where, err)
+		p.Message = fmt.Sprintf("the broker at %s closed the connection during authentication; check the user, password and SASL mechanism (%v)", where, err)
 	case isAdvertised && of.Node >= 0: // the client's own addresses have negative numbers
-		p.Message = fmt.Sprintf("broker %d cannot be reached; check that it is up, and that its advertised address works from here (%v)", of.Node, of.Err)
+		p.Message = fmt.Sprintf("broker %d cannot be reached; check that it is up, and that its advertised address is reachable from here (%v)", of.Node, of.Err)
 	default:
-		p.Message = fmt.Sprintf("no broker answered at %s; check the address, and that a Kafka broker listens there (%v)", where, err)
+		p.Message = fmt.Sprintf("no broker responded at %s; check the address, and that a Kafka broker listens there (%v)", where, err)
 	}
 	return p
 }

@@ -29,7 +29,7 @@ func TestACertificateThatNamesItsHostOnlyAsTheCommonName(t *testing.T) {
 		hosts  []string
 		says   string
 	}{
-		"only the Common Name": {"kafka.local", nil, "only as the Common Name"},
+		"only the Common Name": {"kafka.local", nil, "only in the Common Name"},
 		"another host":         {"broker", []string{"other.local"}, "does not trust"},
 		"another Common Name":  {"other.local", nil, "does not trust"},
 	} {
@@ -62,8 +62,8 @@ func TestWhichAddressDoesNotAnswer(t *testing.T) {
 	defer client.Close()
 	refused := &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
 	for node, says := range map[int32]string{
-		1:             "broker 1 cannot be reached; check that it is up, and that its advertised address works from here",
-		math.MinInt32: "no broker answered at seed:9092",
+		1:             "broker 1 cannot be reached; check that it is up, and that its advertised address is reachable from here",
+		math.MinInt32: "no broker responded at seed:9092",
 	} {
 		p := problem.UnreachableCluster(client, problem.BrokerError{Node: node, Err: refused})
 		if !strings.Contains(p.Message, says) {
@@ -79,8 +79,8 @@ func TestWhatToDoIfALoginIsRefused(t *testing.T) {
 	}
 	defer client.Close()
 	for refusal, says := range map[*kerr.Error]string{
-		kerr.SaslAuthenticationFailed: "check the user and the password",
-		kerr.UnsupportedSaslMechanism: "log in with a mechanism that this listener has",
+		kerr.SaslAuthenticationFailed: "check the user and password",
+		kerr.UnsupportedSaslMechanism: "use a SASL mechanism that this listener supports",
 		kerr.IllegalSaslState:         "connect without SASL",
 	} {
 		if p := problem.UnreachableCluster(client, refusal); !strings.Contains(p.Message, says) {

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Reasons gathers what failed alike for many names, so that one missing ACL does not
-// fill a page.
+// Reasons groups names by the error that they failed with, so that one missing ACL causes one
+// problem rather than one per name.
 type Reasons struct {
 	order []string
 	names map[string][]string
@@ -18,7 +18,7 @@ func NewReasons() *Reasons {
 	return &Reasons{names: map[string][]string{}, errs: map[string]error{}}
 }
 
-// Add notes why name failed.
+// Add records the error for name.
 func (r *Reasons) Add(name string, err error) {
 	reason := err.Error()
 	if r.errs[reason] == nil {
@@ -28,8 +28,8 @@ func (r *Reasons) Add(name string, err error) {
 	r.names[reason] = append(r.names[reason], name)
 }
 
-// Problems makes one problem of each reason. which names what it concerns, for a
-// sentence; target is the name if there is just one, and "cluster" otherwise.
+// Problems returns one problem per distinct error, built by the callback. which lists the affected
+// names for use in a message. target is the name if there is only one, and otherwise "cluster".
 func (r *Reasons) Problems(problem func(err error, which, target string) Problem) []Problem {
 	var all []Problem
 	for _, reason := range r.order {
@@ -42,7 +42,7 @@ func (r *Reasons) Problems(problem func(err error, which, target string) Problem
 	return all
 }
 
-// FewOf names some, and counts the rest.
+// FewOf formats the first three names, and counts the rest.
 func FewOf(names []string) string {
 	const most = 3
 	var quoted []string

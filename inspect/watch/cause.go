@@ -45,12 +45,12 @@ func (e election) cause() (Cause, []string) {
 	if e.unseen > 0 {
 		seen.note("the epoch went from %d to %d: %s", *before.LeaderEpoch, *after.LeaderEpoch, passed(e.unseen))
 		if left := slices.DeleteFunc(without(before.ISR, after.ISR), func(n int32) bool { return before.Leader != nil && n == *before.Leader }); len(left) > 0 {
-			seen.note("or fewer: with ZooKeeper, and before Kafka 3.6, the epoch also rises when a follower leaves the ISR, as brokers %s did", list(left))
+			seen.note("or fewer: with ZooKeeper, and before Kafka 3.6, the epoch also increases when a follower leaves the ISR, as brokers %s did", list(left))
 		}
 	}
 	moved := !slices.Equal(before.Replicas, after.Replicas)
 	if moved {
-		seen.note("the replicas were %s and are %s", list(before.Replicas), list(after.Replicas))
+		seen.note("the replicas changed from %s to %s", list(before.Replicas), list(after.Replicas))
 	}
 
 	if before.Leader == nil {
@@ -60,13 +60,13 @@ func (e election) cause() (Cause, []string) {
 	live, inSync := slices.Contains(e.areLive, from), slices.Contains(after.ISR, from)
 	switch {
 	case moved && !slices.Contains(after.Replicas, from):
-		seen.note("broker %d is not a replica any more", from)
+		seen.note("broker %d is no longer a replica", from)
 		return CauseReassignment, seen
 	case equal(before.Leader, after.Leader):
 		if moved {
 			return CauseReassignment, seen
 		}
-		seen.note("broker %d leads as before, after an election", from)
+		seen.note("broker %d is still the leader after an election", from)
 		if left := without(before.ISR, after.ISR); len(left) > 0 {
 			seen.note("brokers %s left the ISR", list(left))
 		}
@@ -74,17 +74,17 @@ func (e election) cause() (Cause, []string) {
 	case !live:
 		seen.note("broker %d is not among the live brokers %s", from, list(e.areLive))
 	case slices.Contains(after.Offline, from):
-		seen.note("broker %d is live, and its replica is offline, as when its disk fails", from)
+		seen.note("broker %d is live but its replica is offline, as after a disk failure", from)
 	case !inSync:
-		seen.note("broker %d is among the live brokers and left the ISR with the election, as when it shuts down or was fenced for a moment", from)
+		seen.note("broker %d is live but left the ISR with the election, as in a controlled shutdown or after being fenced briefly", from)
 	default:
 		return e.fromLive(moved, &seen)
 	}
 	if after.Leader == nil {
 		if able := e.able(); len(able) > 0 {
-			seen.note("brokers %s are live and in sync, and none of them is elected yet", list(able))
+			seen.note("brokers %s are live and in sync, but none has been elected yet", list(able))
 		} else {
-			seen.note("no replica in sync could take over")
+			seen.note("no in-sync replica could take over")
 		}
 		return CauseBrokerGone, seen
 	}
@@ -105,11 +105,11 @@ func (e election) fromLive(moved bool, seen *evidence) (Cause, []string) {
 	before, after := e.before, e.after
 	seen.note("broker %d is live and in sync", *before.Leader)
 	if e.gap > longestGap {
-		seen.note("nothing was seen for %v, in which it may have gone and come back", e.gap.Round(time.Second))
+		seen.note("there was no successful poll for %v, so it may have failed and recovered", e.gap.Round(time.Second))
 		return CauseUnknown, *seen
 	}
 	if after.Leader != nil && len(after.Replicas) > 0 && *after.Leader == after.Replicas[0] && e.unseen == 0 && !moved {
-		seen.note("broker %d is the first replica", *after.Leader)
+		seen.note("broker %d is the preferred replica", *after.Leader)
 		return CausePreferred, *seen
 	}
 	return CauseUnknown, *seen
@@ -119,9 +119,9 @@ func (e election) fromLive(moved bool, seen *evidence) (Cause, []string) {
 func (e election) fromNone(seen *evidence) (Cause, []string) {
 	before, after := e.before, e.after
 	if after.Leader == nil {
-		seen.note("it had no leader before, and has none after")
+		seen.note("the partition had no leader before or after")
 		if e.lost != nil && slices.Contains(before.ISR, e.lost.node) && !slices.Contains(after.ISR, e.lost.node) {
-			seen.note("broker %d, which led last, left the ISR", e.lost.node)
+			seen.note("broker %d, the last leader, left the ISR", e.lost.node)
 			return CauseBrokerGone, *seen
 		}
 		return CauseUnknown, *seen
@@ -132,21 +132,21 @@ func (e election) fromNone(seen *evidence) (Cause, []string) {
 	case slices.Contains(before.ISR, to):
 		seen.note("broker %d was in the ISR %s", to, list(before.ISR))
 	case slices.Contains(before.ELR, to):
-		seen.note("broker %d may lead although it was not in sync: it was in the ELR %s", to, list(before.ELR))
+		seen.note("broker %d was not in the ISR but was eligible: it was in the ELR %s", to, list(before.ELR))
 	case len(before.ISR)+len(before.ELR) == 0 && before.ELR != nil && len(before.LastKnownELR) == 1 && before.LastKnownELR[0] == to:
-		seen.note("no replica was in the ISR or the ELR, and broker %d is the last leader known", to)
+		seen.note("the ISR and the ELR were empty, and broker %d is the last known leader", to)
 	default:
 		return e.mayBeUnclean(CauseUnknown, seen)
 	}
 	if wasLive && e.lost != nil && e.lost.node != to && !slices.Contains(e.areLive, e.lost.node) {
-		seen.note("broker %d, which led last%s, is not among the live brokers %s", e.lost.node, inEpoch(e.lost.epoch), list(e.areLive))
+		seen.note("broker %d, the last leader%s, is not among the live brokers %s", e.lost.node, inEpoch(e.lost.epoch), list(e.areLive))
 		return CauseBrokerGone, *seen
 	}
 	if wasLive {
-		seen.note("broker %d was among the live brokers before", to)
+		seen.note("broker %d was already live", to)
 		return CauseUnknown, *seen
 	}
-	seen.note("broker %d was not among the live brokers before, and is", to)
+	seen.note("broker %d was down and is live again", to)
 	return CauseBrokerBack, *seen
 }
 
@@ -159,13 +159,13 @@ func (e election) mayBeUnclean(otherwise Cause, seen *evidence) (Cause, []string
 	case slices.Contains(before.ISR, to), slices.Contains(before.ELR, to):
 		return otherwise, *seen
 	case !slices.Equal(after.ISR, []int32{to}):
-		seen.note("broker %d was not in the ISR %s when that was last seen, and has joined it since", to, list(before.ISR))
+		seen.note("broker %d was not in the last observed ISR %s, and has joined it since", to, list(before.ISR))
 		return otherwise, *seen
 	case before.ELR == nil:
-		seen.note("broker %d was not in the ISR %s when that was last seen: the election was unclean, unless it was in the ELR, which is not known", to, list(before.ISR))
+		seen.note("broker %d was not in the last observed ISR %s: the election was unclean unless it was in the ELR, which is unknown", to, list(before.ISR))
 		return CauseUnknown, *seen
 	}
-	seen.note("broker %d was neither in the ISR %s nor in the ELR %s, and is alone in sync: records may be lost", to, list(before.ISR), list(before.ELR))
+	seen.note("broker %d was neither in the ISR %s nor in the ELR %s, and is now the only in-sync replica: records may be lost", to, list(before.ISR), list(before.ELR))
 	return CauseUnclean, *seen
 }
 
@@ -173,14 +173,14 @@ func inEpoch(epoch *int32) string {
 	if epoch == nil {
 		return ""
 	}
-	return fmt.Sprintf(", in epoch %d", *epoch)
+	return fmt.Sprintf(" (epoch %d)", *epoch)
 }
 
 func passed(unseen int32) string {
 	if unseen == 1 {
-		return "one election between was not seen"
+		return "one intermediate election was not observed"
 	}
-	return fmt.Sprintf("%d elections between were not seen", unseen)
+	return fmt.Sprintf("%d intermediate elections were not observed", unseen)
 }
 
 func list(nodes []int32) string {

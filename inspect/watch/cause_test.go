@@ -42,17 +42,17 @@ func TestCauses(t *testing.T) {
 		{"killed, the ISR still old", part(1, 5, 1, 2, 3), part(2, 6, 2, 3), all, []int32{2, 3}, time.Minute, CauseBrokerGone, "not among the live"},
 		{"shutting down", part(1, 5, 1, 2, 3), part(2, 6, 2, 3), all, all, 0, CauseBrokerGone, "left the ISR with the election"},
 		{"disk failed", part(1, 5, 1, 2, 3), with(part(2, 6, 2, 3), func(p *Partition) { p.Offline = []int32{1} }), all, all, 0, CauseBrokerGone, "its replica is offline"},
-		{"nobody can take over", part(1, 5, 1), part(-1, 6, 1), all, []int32{2, 3}, 0, CauseBrokerGone, "no replica in sync"},
-		{"preferred", part(2, 6, 1, 2, 3), part(1, 7, 1, 2, 3), all, all, 0, CausePreferred, "broker 1 is the first replica"},
-		{"preferred, or gone and back unseen", part(2, 6, 1, 2, 3), part(1, 7, 1, 2, 3), all, all, time.Minute, CauseUnknown, "nothing was seen for 1m0s"},
-		{"preferred, after others", part(2, 6, 1, 2, 3), part(1, 9, 1, 2, 3), all, all, 0, CauseUnknown, "2 elections between were not seen"},
+		{"nobody can take over", part(1, 5, 1), part(-1, 6, 1), all, []int32{2, 3}, 0, CauseBrokerGone, "no in-sync replica"},
+		{"preferred", part(2, 6, 1, 2, 3), part(1, 7, 1, 2, 3), all, all, 0, CausePreferred, "broker 1 is the preferred replica"},
+		{"preferred, or gone and back unseen", part(2, 6, 1, 2, 3), part(1, 7, 1, 2, 3), all, all, time.Minute, CauseUnknown, "no successful poll for 1m0s"},
+		{"preferred, after others", part(2, 6, 1, 2, 3), part(1, 9, 1, 2, 3), all, all, 0, CauseUnknown, "2 intermediate elections were not observed"},
 		{"not the first, for no reason", part(1, 6, 1, 2, 3), part(3, 7, 1, 2, 3), all, all, 0, CauseUnknown, "live and in sync"},
-		{"moved away", part(1, 6, 1, 2, 3), with(part(4, 7, 2, 3, 4), func(p *Partition) { p.Replicas = []int32{4, 2, 3} }), all, all, 0, CauseReassignment, "broker 1 is not a replica any more"},
-		{"moved, the same leader", part(1, 6, 1, 2, 3), with(part(1, 7, 1, 2), func(p *Partition) { p.Replicas = []int32{1, 2} }), all, all, 0, CauseReassignment, "the replicas were [1,2,3] and are [1,2]"},
-		{"the same leader again", part(1, 6, 1, 2, 3), part(1, 8, 1, 2, 3), all, all, 0, CauseUnknown, "broker 1 leads as before"},
-		{"back", part(-1, 6, 1), part(1, 7, 1), []int32{2, 3}, all, 0, CauseBrokerBack, "was not among the live brokers before"},
+		{"moved away", part(1, 6, 1, 2, 3), with(part(4, 7, 2, 3, 4), func(p *Partition) { p.Replicas = []int32{4, 2, 3} }), all, all, 0, CauseReassignment, "broker 1 is no longer a replica"},
+		{"moved, the same leader", part(1, 6, 1, 2, 3), with(part(1, 7, 1, 2), func(p *Partition) { p.Replicas = []int32{1, 2} }), all, all, 0, CauseReassignment, "the replicas changed from [1,2,3] to [1,2]"},
+		{"the same leader again", part(1, 6, 1, 2, 3), part(1, 8, 1, 2, 3), all, all, 0, CauseUnknown, "broker 1 is still the leader"},
+		{"back", part(-1, 6, 1), part(1, 7, 1), []int32{2, 3}, all, 0, CauseBrokerBack, "was down and is live again"},
 		{"back by the ELR", with(part(-1, 6), elr(2)), part(2, 7, 2), []int32{3}, []int32{2, 3}, 0, CauseBrokerBack, "in the ELR [2]"},
-		{"back as the last leader known", with(part(-1, 6), func(p *Partition) { p.ELR, p.LastKnownELR = []int32{}, []int32{3} }), part(3, 7, 3), []int32{1}, []int32{1, 3}, 0, CauseBrokerBack, "last leader known"},
+		{"back as the last leader known", with(part(-1, 6), func(p *Partition) { p.ELR, p.LastKnownELR = []int32{}, []int32{3} }), part(3, 7, 3), []int32{1}, []int32{1, 3}, 0, CauseBrokerBack, "last known leader"},
 		{"unclean at once", with(part(1, 6, 1), elr()), part(2, 7, 2), all, []int32{2, 3}, 0, CauseUnclean, "records may be lost"},
 		{"unclean on demand", with(part(-1, 6, 1), elr()), part(2, 7, 2), []int32{2, 3}, []int32{2, 3}, 0, CauseUnclean, "records may be lost"},
 		{"alone, and the ELR is not known", part(1, 6, 1), part(2, 7, 2), all, []int32{2, 3}, 0, CauseUnknown, "unless it was in the ELR"},
@@ -84,19 +84,19 @@ func TestAnElectionThatFollowsLateHasItsCause(t *testing.T) {
 		says    string
 	}
 	gone := []int32{2, 3}
-	same := look{gone, part(-1, 5, 1, 2, 3), CauseBrokerGone, "brokers [2,3] are live and in sync, and none of them is elected yet"}
-	next := look{gone, part(-1, 6, 2, 3), CauseBrokerGone, "none of them is elected yet"}
+	same := look{gone, part(-1, 5, 1, 2, 3), CauseBrokerGone, "brokers [2,3] are live and in sync, but none has been elected yet"}
+	next := look{gone, part(-1, 6, 2, 3), CauseBrokerGone, "none has been elected yet"}
 	for _, test := range []struct {
 		name  string
 		looks []look
 	}{
-		{"then another is elected", []look{same, {gone, part(2, 6, 2, 3), CauseBrokerGone, "broker 1, which led last, in epoch 5, is not among the live brokers [2,3]"}}},
-		{"two epochs on", []look{same, {gone, part(2, 7, 2, 3), CauseBrokerGone, "one election between was not seen"}}},
-		{"in the next epoch", []look{next, {gone, part(2, 7, 2, 3), CauseBrokerGone, "broker 1, which led last, in epoch 5"}}},
-		{"in both", []look{same, {gone, part(-1, 6, 2, 3), CauseBrokerGone, "broker 1, which led last, left the ISR"}, {gone, part(2, 7, 2, 3), CauseBrokerGone, "in epoch 5"}}},
-		{"nobody can lead meanwhile", []look{same, {[]int32{3}, part(-1, 6, 2), CauseBrokerGone, "broker 1, which led last, left the ISR"}, {gone, part(2, 7, 2), CauseBrokerBack, "broker 2 was not among the live brokers before, and is"}}},
-		{"it is back before", []look{same, {[]int32{1, 2, 3}, part(1, 5, 1, 2, 3), CauseBrokerBack, "broker 1 was not among the live brokers before, and is"}}},
-		{"it is back, and another leads", []look{same, {[]int32{1, 2, 3}, part(2, 6, 1, 2, 3), CauseUnknown, "broker 2 was among the live brokers before"}}},
+		{"then another is elected", []look{same, {gone, part(2, 6, 2, 3), CauseBrokerGone, "broker 1, the last leader (epoch 5), is not among the live brokers [2,3]"}}},
+		{"two epochs on", []look{same, {gone, part(2, 7, 2, 3), CauseBrokerGone, "one intermediate election was not observed"}}},
+		{"in the next epoch", []look{next, {gone, part(2, 7, 2, 3), CauseBrokerGone, "broker 1, the last leader (epoch 5)"}}},
+		{"in both", []look{same, {gone, part(-1, 6, 2, 3), CauseBrokerGone, "broker 1, the last leader, left the ISR"}, {gone, part(2, 7, 2, 3), CauseBrokerGone, "(epoch 5)"}}},
+		{"nobody can lead meanwhile", []look{same, {[]int32{3}, part(-1, 6, 2), CauseBrokerGone, "broker 1, the last leader, left the ISR"}, {gone, part(2, 7, 2), CauseBrokerBack, "broker 2 was down and is live again"}}},
+		{"it is back before", []look{same, {[]int32{1, 2, 3}, part(1, 5, 1, 2, 3), CauseBrokerBack, "broker 1 was down and is live again"}}},
+		{"it is back, and another leads", []look{same, {[]int32{1, 2, 3}, part(2, 6, 1, 2, 3), CauseUnknown, "broker 2 was already live"}}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			d := NewDiffer(Config{})

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Differ turns looks into events. Its zero value is not ready; use [NewDiffer]. It is
-// for one goroutine: looks are given one after the other, in the order of their times.
+// Differ turns poll results into events. Create one with [NewDiffer]; the zero value is not usable.
+// It is not safe for concurrent use, and results must be passed in time order.
 type Differ struct {
 	config Config
 	named  map[string]bool // config.Topics
@@ -29,30 +29,30 @@ type Differ struct {
 	blind  map[sightKey]*blindness
 }
 
-// Config says what to make events of. Its zero value is ready.
+// Config configures a [Differ]. The zero value is ready to use.
 type Config struct {
-	// Topics are those whose leaders and ISR make events; nil for all of them. Those of
-	// __consumer_offsets are needed in looks for coordinators, whether or not it is
-	// among these.
+	// Topics selects the topics whose leader and ISR changes produce events; nil selects all. To
+	// get coordinator events, poll results must include __consumer_offsets, even if it is not
+	// selected.
 	Topics []string
-	// OnlyCoordinators leaves out events of partitions and brokers altogether.
+	// OnlyCoordinators suppresses all partition and broker events.
 	OnlyCoordinators bool
-	// StallAfter is how long a committed offset may stand still behind the end of the
-	// log until that is told. 0 means a minute.
+	// StallAfter is how long the committed offset of a partition with lag may stay unchanged before
+	// a stall is reported. 0 means one minute.
 	StallAfter time.Duration
-	// Patience is how long looks may fail until that is told. 0 means two seconds.
+	// Patience is how long polls may fail before that is reported. 0 means two seconds.
 	Patience time.Duration
 }
 
 const (
-	// DefaultStallAfter is what StallAfter of [Config] is if it is 0.
+	// DefaultStallAfter is the default for StallAfter in [Config].
 	DefaultStallAfter = time.Minute
 	defaultPatience   = 2 * time.Second
 
 	offsetsTopic = "__consumer_offsets"
 )
 
-// NewDiffer returns a Differ that has seen nothing.
+// NewDiffer returns a Differ with no previous state.
 func NewDiffer(config Config) *Differ {
 	config.StallAfter = cmp.Or(config.StallAfter, DefaultStallAfter)
 	config.Patience = cmp.Or(config.Patience, defaultPatience)
@@ -65,7 +65,7 @@ func NewDiffer(config Config) *Differ {
 	}
 }
 
-// Controller takes a look at the controller.
+// Controller processes a poll of the controller, and returns the resulting events.
 func (d *Differ) Controller(look ControllerLook) []Event {
 	before, after := d.controller, d.controllerAt
 	if before != nil && look.Epoch < before.Epoch {

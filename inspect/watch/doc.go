@@ -1,22 +1,21 @@
-// Package watch turns looks at a cluster into events: what changed between one
-// look and the next, and why, as far as the looks tell.
+// Package watch turns successive polls of a cluster into events that say what changed and, where
+// possible, why.
 //
-// It does no I/O and reads no clock. [Differ] is fed with looks, each of a part of
-// the cluster (partitions, controller, groups, offsets), and returns the events that
-// each look adds. Package inspect does the looking; whoever has the same answers
-// from elsewhere can feed them here.
+// It does no I/O and reads no clock. A [Differ] takes poll results, called looks in this API, each
+// covering one part of the cluster: partitions, the controller, groups or offsets. It returns the
+// events that each result implies. Package inspect does the polling, but you can feed a Differ from
+// another source.
 //
-// # What a look can and cannot tell
+// # Limits of polling
 //
-// A look shows a state, not how it came about. So an event carries two times: After,
-// when the state before was last seen, and At, when the new one was. Between two
-// looks things may happen twice; where a counter (a leader's epoch, a group's
-// generation) says so, Unseen counts what passed without being seen, and the change
-// is not shown as a single one.
+// A poll shows a state, not the transitions that led to it. An event therefore has two times:
+// After, when the old state was last observed, and At, when the new state was first observed.
+// Several changes can happen between two polls. If a counter such as a leader epoch or a group
+// generation reveals that, Unseen gives the number of missed changes.
 //
-// A cause is named only where the looks leave no other, and Evidence says what was
-// seen. Else it is [CauseUnknown], and Evidence says what is missing.
+// An event names a cause only if the observations rule out all others, and Evidence lists those
+// observations. Otherwise the cause is [CauseUnknown], and Evidence says what is missing.
 //
-// What is told once is not told again: a look that is older than what is known, such
-// as metadata of a broker that lags behind, changes nothing.
+// No change is reported twice. A result that is older than the known state, such as metadata from a
+// lagging broker, is ignored.
 package watch

@@ -2,21 +2,20 @@ package watch
 
 import "bytes"
 
-// Elected is whom an election of package member (member.Elect) elected, as its members
-// were told when the last round of their group completed. That is another thing than the
-// leader of the group, in the sense of Kafka's protocol, who only counts the votes there.
+// Elected is the winner of a member.Elect election, as announced to the members in the group's last
+// completed rebalance. Kafka's group leader only counts the votes, and may be another member.
 type Elected struct {
-	// Member is the ID of the member that leads the election, nil if nobody does.
+	// Member is the winner's member ID, or nil if there is no leader.
 	Member *string `json:"member"`
-	// Ballot numbers its term, or the last one if nobody leads: it rises from term to term
-	// and is what the fence of the term holds. Mostly it is the time of the vote, in
-	// milliseconds. 0 before the first term.
+	// Ballot numbers the current term, or the last one if there is no leader. It increases with
+	// every term and is the value in the term's fencing token. It is usually the time of the vote
+	// in milliseconds, and is 0 before the first term.
 	Ballot int64 `json:"ballot"`
-	// HandsOver is whether the member was asked to end its term: it resigned, or another
-	// of higher priority takes over. It leads until it has said that it did.
+	// HandsOver reports whether the leader was asked to end its term, because it resigned or a
+	// candidate with a higher priority is taking over. It remains the leader until it confirms.
 	HandsOver bool `json:"handsOver"`
-	// Priority and Payload are what the member says of itself, 1 KiB at most; nil if
-	// nothing. PayloadText is the payload where that is text, nil where it is not UTF-8.
+	// Priority and Payload are the values that the winner published. Payload is at most 1 KiB, and
+	// nil if there is none. PayloadText is Payload as a string, or nil if it is not valid UTF-8.
 	Priority    int32   `json:"priority"`
 	Payload     []byte  `json:"payload"`
 	PayloadText *string `json:"payloadText"`

@@ -2,9 +2,9 @@ package watch
 
 import "slices"
 
-// Eligible fills in which replicas may lead without being in sync, of partitions that
-// are known with the same leader epoch and ISR. It is a look of its own, for it takes
-// another request, and is needed only for partitions that are [Partition.Degraded].
+// Eligible adds the eligible leader replicas to known partitions whose leader epoch and ISR match.
+// It is a separate poll because it needs another request, and only for partitions that are
+// [Partition.Degraded].
 func (d *Differ) Eligible(partitions []Partition) {
 	for _, p := range partitions {
 		topic := d.topics[p.Topic]

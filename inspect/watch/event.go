@@ -6,41 +6,41 @@ import (
 	"time"
 )
 
-// Kind says what an [Event] is about, and which of its details is set.
+// Kind is the type of an [Event], and determines which of its detail fields is set.
 type Kind string
 
 const (
-	// KindSnapshot: a part of the cluster was seen for the first time.
+	// KindSnapshot: the initial state of one part of the cluster.
 	KindSnapshot Kind = "snapshot"
-	// KindBroker: a broker came up or went away.
+	// KindBroker: a broker came up or went down.
 	KindBroker Kind = "broker"
-	// KindController: another node is the controller, or there is none.
+	// KindController: the controller changed, or there is none.
 	KindController Kind = "controller"
 	// KindLeader: a partition had an election.
 	KindLeader Kind = "leader"
-	// KindTopic: a topic was created or deleted, or got more partitions.
+	// KindTopic: a topic was created, deleted or given more partitions.
 	KindTopic Kind = "topic"
-	// KindISR: replicas of a partition left or joined those in sync, or were moved.
+	// KindISR: a partition's ISR or replica set changed.
 	KindISR Kind = "isr"
-	// KindCoordinator: another broker coordinates a group.
+	// KindCoordinator: a group's coordinator changed.
 	KindCoordinator Kind = "coordinator"
-	// KindGroup: a group appeared, vanished, changed its type, or began to rebalance.
+	// KindGroup: a group appeared, disappeared, changed its type, or started to rebalance.
 	KindGroup Kind = "group"
 	// KindGeneration: a rebalance of a group completed.
 	KindGeneration Kind = "generation"
-	// KindLag: a group does not get on with a partition, or does again.
+	// KindLag: a group stalled on a partition, or resumed.
 	KindLag Kind = "lag"
-	// KindSight: something could not be looked at, or can be again.
+	// KindSight: polling a part of the cluster failed, or recovered.
 	KindSight Kind = "sight"
 )
 
 // Event is one change. Exactly one of the pointers is set, the one that Kind names.
 type Event struct {
 	Kind Kind `json:"kind"`
-	// At is when the change was seen. Package inspect gives times in UTC.
+	// At is when the change was observed. Package inspect reports times in UTC.
 	At time.Time `json:"at"`
-	// After is when the state before it was last seen: the change lies between After
-	// and At. Zero, and left out in JSON, where nothing was seen before.
+	// After is when the previous state was last observed, so the change happened between After and
+	// At. It is zero, and omitted from JSON, if there is no previous observation.
 	After time.Time `json:"after,omitzero"`
 
 	Snapshot    *Snapshot          `json:"snapshot,omitempty"`
@@ -56,66 +56,65 @@ type Event struct {
 	Sight       *SightChange       `json:"sight,omitempty"`
 }
 
-// Snapshot is what was there at the first look at one part of the cluster. The
-// slices of the other parts are nil.
+// Snapshot is the initial state of one part of the cluster. The fields for the other parts are nil.
 type Snapshot struct {
-	// Brokers and Partitions come together: the live brokers, and the partitions
-	// watched, by topic and number.
+	// Brokers and Partitions are set together: the live brokers, and the watched partitions sorted
+	// by topic and number.
 	Brokers    []int32     `json:"brokers,omitempty"`
 	Partitions []Partition `json:"partitions,omitempty"`
 	// Controller is the active controller.
 	Controller *Controller `json:"controller,omitempty"`
-	// Groups are those of one coordinator, by name. Of one that has none there is no
-	// snapshot.
+	// Groups are the groups of one coordinator, sorted by name. A coordinator without groups
+	// produces no snapshot.
 	Groups []Group `json:"groups,omitempty"`
 	// Absent are groups that are watched by name and do not exist.
 	Absent []string `json:"absent,omitempty"`
-	// AbsentTopics are topics that are watched by name and do not exist, or may not be
-	// seen. They come with Brokers and Partitions.
+	// AbsentTopics are topics that are watched by name but do not exist or are not authorized. It
+	// is set together with Brokers and Partitions.
 	AbsentTopics []string `json:"absentTopics,omitempty"`
 }
 
-// BrokerChange is a broker that is among the live ones, or is no longer. One that is up
-// before and after, at another address, was replaced or moved between two looks.
+// BrokerChange reports that a broker joined or left the set of live brokers. A broker that is up in
+// both polls but has a new address was replaced or moved in between.
 type BrokerChange struct {
 	Node int32 `json:"node"`
 	Up   bool  `json:"up"`
-	// Address is the one that clients are told, and WasAt the one before where it differs;
-	// empty if not told.
+	// Address is the advertised address, and WasAt is the previous one if it differs. Empty if not
+	// reported.
 	Address string `json:"address,omitempty"`
 	WasAt   string `json:"wasAt,omitempty"`
 }
 
-// ControllerChange is an election of the quorum.
+// ControllerChange reports a controller election.
 type ControllerChange struct {
-	// From and To are nodes, nil for none or not known.
+	// From and To are node IDs, or nil if there is no controller or it is unknown.
 	From *int32 `json:"from"`
 	To   *int32 `json:"to"`
-	// FromEpoch and ToEpoch count the elections.
+	// FromEpoch and ToEpoch are the controller epochs.
 	FromEpoch *int32 `json:"fromEpoch"`
 	ToEpoch   *int32 `json:"toEpoch"`
-	// Unseen is how many epochs lie between the two. An epoch need not have had a
-	// controller: a candidate that was not elected takes one too.
+	// Unseen is the number of epochs between the two. Not every epoch has a controller, because a
+	// failed candidacy also uses one.
 	Unseen int32 `json:"unseen"`
 }
 
-// Cause is why a partition has another leader.
+// Cause is the reason for a partition leader change.
 type Cause string
 
 const (
-	// CauseBrokerGone: the leader before was lost to the cluster, killed, fenced or
-	// shutting down, and a replica in sync took over, or none could.
+	// CauseBrokerGone: the previous leader was killed, fenced or shut down. An in-sync replica took
+	// over, or none could.
 	CauseBrokerGone Cause = "broker-gone"
-	// CauseBrokerBack: there was no leader, and a replica that may lead came back.
+	// CauseBrokerBack: the partition was offline, and an electable replica returned.
 	CauseBrokerBack Cause = "broker-back"
-	// CausePreferred: a preferred election, asked for or by the controller's own
-	// balancing, gave the partition back to its first replica.
+	// CausePreferred: a manual or automatic preferred election moved leadership back to the first
+	// replica.
 	CausePreferred Cause = "preferred-election"
-	// CauseReassignment: the replicas were moved.
+	// CauseReassignment: the partition was reassigned.
 	CauseReassignment Cause = "reassignment"
 	// CauseUnclean: the new leader was not in sync, and records may be lost.
 	CauseUnclean Cause = "unclean-election"
-	// CauseUnknown: what was seen does not tell.
+	// CauseUnknown: the observations do not determine the cause.
 	CauseUnknown Cause = "unknown"
 )
 
@@ -123,53 +122,51 @@ const (
 type LeaderChange struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
-	// From and To are brokers, nil for no leader. They are the same if the epoch shows that
-	// there were elections and the same broker leads again.
+	// From and To are broker IDs, or nil for no leader. They are equal if the epoch shows that
+	// elections took place and the same broker leads again.
 	From *int32 `json:"from"`
 	To   *int32 `json:"to"`
-	// FromEpoch and ToEpoch are the leader epochs, nil if not told.
+	// FromEpoch and ToEpoch are the leader epochs, or nil if not reported.
 	FromEpoch *int32 `json:"fromEpoch"`
 	ToEpoch   *int32 `json:"toEpoch"`
-	// Unseen is how many epochs lie between the two: elections that were not seen, or, with
-	// ZooKeeper and before Kafka 3.6, followers that left the ISR.
+	// Unseen is the number of epochs between the two. Each is a missed election or, with ZooKeeper
+	// and before Kafka 3.6, possibly a follower that left the ISR.
 	Unseen int32 `json:"unseen"`
-	// Cause is that of the last election, and Evidence what was seen of it.
+	// Cause is the cause of the last election, and Evidence lists the observations behind it.
 	Cause    Cause    `json:"cause"`
 	Evidence []string `json:"evidence"`
 }
 
-// TopicChange is a topic that came or went, or that has more partitions. Where topics may
-// not be seen any more, they are gone to whoever looks.
+// TopicChange reports that a topic was created, deleted or given more partitions. Losing access to
+// a topic is reported as a deletion.
 type TopicChange struct {
 	Topic string `json:"topic"`
-	// From and To are how many partitions it had and has; From is nil for a topic that was
-	// created, To for one that was deleted.
+	// From and To are the old and new partition counts. From is nil for a created topic, and To is
+	// nil for a deleted one.
 	From *int `json:"from"`
 	To   *int `json:"to"`
-	// Anew: the topic was deleted and another one of its name was created between two
-	// looks. From is of the one before, of which all is gone.
+	// Anew reports that the topic was deleted and recreated between two polls. From then refers to
+	// the deleted topic, none of whose data remains.
 	Anew bool `json:"anew"`
-	// Partitions are those that are new, by number, as they were when they were first
-	// seen.
+	// Partitions are the new partitions as first observed, sorted by number.
 	Partitions []Partition `json:"partitions"`
 }
 
-// ISRChange is a change of the replicas in sync, or of the replicas.
+// ISRChange reports a change of a partition's ISR or replica set.
 type ISRChange struct {
 	Topic     string  `json:"topic"`
 	Partition int32   `json:"partition"`
 	Left      []int32 `json:"left"`
 	Joined    []int32 `json:"joined"`
-	// ISR are those in sync afterwards, of Replicas.
+	// ISR is the new ISR, a subset of Replicas.
 	ISR      []int32 `json:"isr"`
 	Replicas []int32 `json:"replicas"`
-	// WereReplicas are the replicas before, where these are others, or in another order;
-	// then Left and Joined may both be empty.
+	// WereReplicas is the previous replica list, if its members or order changed. Left and Joined
+	// may then both be empty.
 	WereReplicas []int32 `json:"wereReplicas,omitempty"`
 }
 
-// CoordinatorChange is a group whose partition of __consumer_offsets has another
-// leader.
+// CoordinatorChange reports that a group's partition of __consumer_offsets has a new leader.
 type CoordinatorChange struct {
 	Group     string `json:"group"`
 	Partition int32  `json:"partition"`
@@ -181,24 +178,24 @@ type CoordinatorChange struct {
 	Evidence []string `json:"evidence"`
 }
 
-// GroupChange is a group that changed without completing a rebalance.
+// GroupChange reports a change to a group other than a completed rebalance.
 type GroupChange struct {
 	Group string `json:"group"`
-	// From and To are states; From is nil for a group that appeared, To for one that
-	// vanished.
+	// From and To are group states. From is nil for a new group, and To is nil for a group that
+	// disappeared.
 	From *string `json:"from"`
 	To   *string `json:"to"`
-	// FromType and ToType are types; where they differ the group was converted.
+	// FromType and ToType are group types. They differ if the group was converted.
 	FromType *string `json:"fromType"`
 	ToType   *string `json:"toType"`
-	// Members are how many it has, nil if not known.
+	// Members is the number of members, or nil if unknown.
 	Members *int `json:"members"`
-	// Joined are the members of a group that appeared, where no event of
-	// [KindGeneration] follows that tells of them.
+	// Joined lists the members of a new group, unless a following [KindGeneration] event reports
+	// them.
 	Joined []MemberRef `json:"joined,omitempty"`
 }
 
-// MemberRef names a member so that a person knows it.
+// MemberRef identifies a member in human-readable terms.
 type MemberRef struct {
 	ID       string  `json:"id"`
 	Instance *string `json:"instance"`
@@ -206,54 +203,51 @@ type MemberRef struct {
 	Host     string  `json:"host"`
 }
 
-// Source is where something is known from.
+// Source is the origin of an observation.
 type Source string
 
 const (
 	// SourceLog: from __consumer_offsets.
 	SourceLog Source = "log"
-	// SourcePoll: from what the coordinator answers.
+	// SourcePoll: from polling the coordinator.
 	SourcePoll Source = "poll"
 )
 
-// GenerationChange is a rebalance that completed, or several of which the last one
-// did.
+// GenerationChange reports a completed rebalance, or the last of several.
 type GenerationChange struct {
 	Group string `json:"group"`
-	// From and To are generations, group epochs where the broker assigns. Nil if not
-	// known: of a classic group only the log tells, which needs READ on
-	// __consumer_offsets. They are the same where a static member was replaced.
+	// From and To are generations, or group epochs with server-side assignment. Nil if unknown: for
+	// a classic group they require READ on __consumer_offsets. They are equal if a static member
+	// was replaced.
 	From *int32 `json:"from"`
 	To   *int32 `json:"to"`
-	// Unseen is how many generations lie between the two, nil if not known.
+	// Unseen is the number of generations between the two, or nil if unknown.
 	Unseen *int32 `json:"unseen"`
-	// Joined and Left are members that are new and that are gone. A static member
-	// that was replaced is in both.
+	// Joined and Left list the members that joined and left. A replaced static member is in both.
 	Joined []MemberRef `json:"joined"`
 	Left   []MemberRef `json:"left"`
-	// Members are how many there are.
+	// Members is the number of members.
 	Members int `json:"members"`
-	// FromLeader and ToLeader are the ids of the members that led the group, in the sense
-	// of Kafka's protocol, nil if not known. In an election of package member they only
-	// count the votes.
+	// FromLeader and ToLeader are the member IDs of the old and new group leader, or nil if
+	// unknown. In a member.Elect election the group leader only counts the votes.
 	FromLeader *string `json:"fromLeader"`
 	ToLeader   *string `json:"toLeader"`
-	// FromElected and ToElected are whom an election of package member elected before and
-	// after. Nil, and left out in JSON, for other groups and where that is not known.
+	// FromElected and ToElected are the old and new winner of a member.Elect election. Nil, and
+	// omitted from JSON, for other groups or if unknown.
 	FromElected *Elected `json:"fromElected,omitempty"`
 	ToElected   *Elected `json:"toElected,omitempty"`
-	// Assignor is what decided, nil if not known.
+	// Assignor is the assignor in use, or nil if unknown.
 	Assignor *string `json:"assignor"`
-	// Moved is how many partitions have another owner, nil if not known.
+	// Moved is the number of partitions that changed owner, or nil if unknown.
 	Moved *int `json:"moved"`
-	// NotStable is how long the group was not stable. The log tells of a static member
-	// that was replaced without a rebalance, and then it is zero.
+	// NotStable is how long the group was not stable. It is zero if the log shows that a static
+	// member was replaced without a rebalance.
 	NotStable Span `json:"notStable"`
-	// Source says who told of it.
+	// Source is the origin of this event.
 	Source Source `json:"source"`
 }
 
-// Span is a time that is known within bounds, since looks lie apart.
+// Span is a duration for which polling gives only a lower and an upper bound.
 type Span struct {
 	AtLeast Millis `json:"atLeastMs"`
 	AtMost  Millis `json:"atMostMs"`
@@ -262,7 +256,7 @@ type Span struct {
 // Millis is a duration that is a whole number of milliseconds in JSON.
 type Millis time.Duration
 
-// Duration returns it as what it is.
+// Duration returns the value as a time.Duration.
 func (m Millis) Duration() time.Duration { return time.Duration(m) }
 
 // String returns it as a duration, rounded to milliseconds.
@@ -277,52 +271,48 @@ func (m Millis) MarshalJSON() ([]byte, error) {
 func (m *Millis) UnmarshalJSON(raw []byte) error {
 	n, err := strconv.ParseInt(string(raw), 10, 64)
 	if err != nil {
-		return fmt.Errorf("a duration in JSON is a number of milliseconds, and not %s: %w", raw, err)
+		return fmt.Errorf("invalid duration %s: use a number of milliseconds: %w", raw, err)
 	}
 	*m = Millis(time.Duration(n) * time.Millisecond)
 	return nil
 }
 
-// LagChange is a partition that a group does not get on with, although it has an
-// owner that is told to, or does again.
+// LagChange reports that a group stopped making progress on an assigned partition, or resumed.
 type LagChange struct {
 	Group     string `json:"group"`
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
-	// Stalled is true when it stalled and false when commits go on.
+	// Stalled is true when the partition stalls, and false when commits resume.
 	Stalled bool `json:"stalled"`
-	// Committed is the offset committed, and End the end of the log.
+	// Committed is the committed offset, and End is the log end offset.
 	Committed int64 `json:"committed"`
 	End       int64 `json:"end"`
 	Lag       int64 `json:"lag"`
-	// For is how long the committed offset has not moved, and the record behind it was due.
+	// For is how long the committed offset has been unchanged while the next record was due.
 	For Millis `json:"forMs"`
-	// Age is how long ago the oldest record was written that the group has not handled, or was due if it
-	// waited in a retry topic. It is nil when commits go on, if the record may not be read, and if it is
-	// not known.
+	// Age is the age of the oldest unprocessed record or, in a retry topic, how long it is overdue.
+	// Nil when commits resume, if the record cannot be read, or if the age is unknown.
 	Age *Millis `json:"ageMs"`
-	// LostIn is how soon retention may delete that record, nil if that is not known.
+	// LostIn is the time until retention may delete that record, or nil if unknown.
 	LostIn *Millis `json:"lostInMs"`
-	// Owner is the member that has the partition, nil if none or not known.
+	// Owner is the member that owns the partition, or nil if there is none or it is unknown.
 	Owner *MemberRef `json:"owner"`
 }
 
-// SightChange tells that a part could not be looked at, or can be again. What
-// changed meanwhile is told by the events that follow, with After at the time of
-// the last look.
+// SightChange reports that polling a part of the cluster failed or recovered. Changes during the
+// outage are reported by the events that follow, with After set to the last successful poll.
 type SightChange struct {
-	// Part is what was looked at: "partitions", "elr" (the eligible leader replicas of
-	// partitions out of sync, which tell causes), "controller", "controllers" (at their own
-	// listeners), "groups", "offsets", "log", or one topic or group: "topic
-	// NAME", "group NAME".
+	// Part is what was polled: "partitions", "elr" (the eligible leader replicas of
+	// under-replicated partitions, used to determine causes), "controller", "controllers" (through
+	// the controller listeners), "groups", "offsets", "log", "topic NAME" or "group NAME".
 	Part string `json:"part"`
-	// Node is the broker that was asked, nil where any would do.
+	// Node is the broker that was polled, or nil if any broker could serve the request.
 	Node *int32 `json:"node"`
-	// Lost is true when looking failed, and false when it works again.
+	// Lost is true on failure, and false on recovery.
 	Lost bool `json:"lost"`
-	// For is how long it did not work, when it works again.
+	// For is the duration of the outage, set on recovery.
 	For Millis `json:"forMs,omitempty"`
-	// Code and Message say why it failed, as in package inspect.
+	// Code and Message describe the failure, as in inspect.Problem.
 	Code    string `json:"code,omitempty"`
 	Message string `json:"message,omitempty"`
 }

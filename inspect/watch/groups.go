@@ -69,7 +69,7 @@ const (
 	mostPassed = 2
 )
 
-// Groups takes what one coordinator says of its groups.
+// Groups processes a poll of one coordinator's groups, and returns the resulting events.
 func (d *Differ) Groups(look GroupsLook) []Event {
 	if look.Answered.IsZero() {
 		look.Answered = look.At

@@ -21,11 +21,10 @@ type lagState struct {
 	event     *LagChange
 }
 
-// Offsets takes how far one group is. A partition stalls when something is left to
-// read of it, it has had the same owner, and its committed offset has not moved for
-// [Config.StallAfter], while the group was settled; it goes on when the offset moves or
-// nothing is left. A partition without an owner never stalls, nor does one whose next record waits for
-// its time in a retry topic.
+// Offsets processes a poll of one group's offsets, and returns the resulting events. A partition
+// stalls if, for [Config.StallAfter], it has lag, the same owner and the same committed offset
+// while the group is not rebalancing. It resumes when the offset moves or the lag reaches zero. A
+// partition never stalls without an owner, or while its next record is waiting in a retry topic.
 func (d *Differ) Offsets(look OffsetsLook) []Event {
 	var events []Event
 	state, known := d.groups.known[look.Group]

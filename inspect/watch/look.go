@@ -5,37 +5,35 @@ import (
 	"time"
 )
 
-// PartitionsLook is one answer about brokers and partitions, all of one moment.
+// PartitionsLook is a consistent snapshot of brokers and partitions from one response.
 type PartitionsLook struct {
 	At time.Time
-	// Brokers are the live ones.
+	// Brokers are the live brokers.
 	Brokers []int32
-	// Addresses are where clients reach them, host:port; those that are not told are left
-	// out.
+	// Addresses are the brokers' advertised addresses as host:port. Unknown addresses are omitted.
 	Addresses map[int32]string
-	// Partitions are those of the topics that were asked for.
+	// Partitions are the partitions of the requested topics.
 	Partitions []Partition
-	// Unanswered are topics that the answer says nothing of, for an error of their
-	// own: what is known of them stays.
+	// Unanswered lists the topics for which the response had an error. Their previous state is
+	// kept.
 	Unanswered []string
 }
 
-// Partition is one partition as a look shows it.
+// Partition is the polled state of one partition.
 type Partition struct {
 	Topic string `json:"topic"`
-	// TopicID tells a topic from another that had its name before; zero if not told.
+	// TopicID distinguishes a topic from an earlier one of the same name. Zero if not reported.
 	TopicID   [16]byte `json:"-"`
 	Partition int32    `json:"partition"`
-	// Leader is the broker that leads, nil if none does.
+	// Leader is the partition leader, or nil if there is none.
 	Leader *int32 `json:"leader"`
-	// LeaderEpoch counts the elections, nil if not told.
+	// LeaderEpoch is the leader epoch, or nil if not reported.
 	LeaderEpoch *int32  `json:"leaderEpoch"`
 	Replicas    []int32 `json:"replicas"`
 	ISR         []int32 `json:"isr"`
-	// ELR are replicas that are not in sync and may lead nevertheless (KIP-966), nil
-	// if not known.
+	// ELR are the eligible leader replicas (KIP-966), or nil if unknown.
 	ELR []int32 `json:"elr,omitempty"`
-	// LastKnownELR are those that were in sync last, nil if not known.
+	// LastKnownELR are the last known eligible leader replicas, or nil if unknown.
 	LastKnownELR []int32 `json:"lastKnownElr,omitempty"`
 	// Offline are replicas whose broker or disk is down.
 	Offline []int32 `json:"offline,omitempty"`
@@ -46,10 +44,10 @@ type partitionKey struct {
 	partition int32
 }
 
-// Degraded says that not all replicas are in sync: what else may lead matters then.
+// Degraded reports whether some replicas are out of sync, in which case the ELR matters.
 func (p Partition) Degraded() bool { return len(p.ISR) < len(p.Replicas) }
 
-// ControllerLook is one answer about the controller.
+// ControllerLook is the result of one poll of the controller.
 type ControllerLook struct {
 	At time.Time
 	Controller
@@ -59,30 +57,29 @@ type ControllerLook struct {
 type Controller struct {
 	// Node is nil if there is none.
 	Node *int32 `json:"node"`
-	// Epoch counts the elections.
+	// Epoch is the controller epoch.
 	Epoch int32 `json:"epoch"`
 }
 
-// GroupsLook is what one coordinator says of its groups.
+// GroupsLook is the result of one poll of a coordinator's groups.
 type GroupsLook struct {
 	At time.Time
-	// Answered is when the answer was there, At if zero.
+	// Answered is when the response arrived. Zero means At.
 	Answered time.Time
-	// Node is the coordinator that answered.
+	// Node is the coordinator that responded.
 	Node int32
-	// Groups are those that it described.
+	// Groups are the groups that it described.
 	Groups []Group
-	// Absent are groups that were asked for and do not exist.
+	// Absent lists the requested groups that do not exist.
 	Absent []string
-	// Forgotten are those of Absent that are not asked for any more, unless they appear
-	// again.
+	// Forgotten lists the groups in Absent that are no longer polled, unless they reappear.
 	Forgotten []string
-	// Appeared are those of Groups that were not there at an earlier list of groups. A
-	// group that is seen for the first time and is not among them is part of a snapshot.
+	// Appeared lists the groups in Groups that an earlier listing did not have. Any other group
+	// that is observed for the first time becomes part of a snapshot.
 	Appeared []string
 }
 
-// Group is one group as a look shows it.
+// Group is the polled state of one group.
 type Group struct {
 	Group string `json:"group"`
 	// Type is "classic", "consumer", "share" or "streams".
@@ -90,13 +87,13 @@ type Group struct {
 	State        string  `json:"state"`
 	ProtocolType string  `json:"protocolType,omitempty"`
 	Assignor     *string `json:"assignor"`
-	// Generation is the group epoch where the broker assigns, and what the log told
-	// last of a classic group; nil if not known.
+	// Generation is the group epoch with server-side assignment, or a classic group's latest
+	// generation in the log. Nil if unknown.
 	Generation *int32 `json:"generation"`
-	// Leader is what the log told last, nil if not known.
+	// Leader is the latest group leader in the log, or nil if unknown.
 	Leader *string `json:"leader"`
-	// Elected is whom an election of package member elected. Nil, and left out in JSON, for
-	// other groups and where that is not known, as during a rebalance.
+	// Elected is the winner of a member.Elect election. Nil, and omitted from JSON, for other
+	// groups or if unknown, as during a rebalance.
 	Elected *Elected `json:"elected,omitempty"`
 	// OffsetsPartition is the partition of __consumer_offsets that holds the group,
 	// nil if not known.
@@ -104,35 +101,36 @@ type Group struct {
 	Members          []Member `json:"members"`
 }
 
-// Settled says that no rebalance is under way.
+// Settled reports whether no rebalance is in progress.
 func (g Group) Settled() bool { return g.State == "Stable" || g.State == "Empty" }
 
-// Member is one member of a group as a look shows it.
+// Member is the polled state of one group member.
 type Member struct {
 	MemberRef
-	// Topics are the topics subscribed to, sorted, nil if not told, as between two
-	// generations of a classic group.
+	// Topics are the subscribed topics, sorted. Nil if not reported, as while a classic group
+	// rebalances.
 	Topics []string `json:"topics"`
-	// Assigned is what it may consume, sorted, nil if not told.
+	// Assigned is the member's assignment, sorted. Nil if not reported.
 	Assigned []TopicPartitions `json:"assigned"`
-	// Owned is what it still has, where it differs from Assigned; nil if not told.
+	// Owned lists the partitions that the member still owns, if they differ from Assigned. Nil if
+	// not reported.
 	Owned []TopicPartitions `json:"owned,omitempty"`
-	// JoinedWith is the generation that a classic member had when it joined the
-	// present one, nil if it does not tell or had none.
+	// JoinedWith is the previous generation that a classic member reported when it joined the
+	// current one. Nil if it reported none or had none.
 	JoinedWith *int32 `json:"joinedWith,omitempty"`
 	// Epoch is the group epoch that a KIP-848 member has reached.
 	Epoch *int32 `json:"epoch,omitempty"`
-	// Classic is whether a member of a consumer group speaks the classic protocol,
-	// nil if not told.
+	// Classic reports whether a member of a consumer group uses the classic protocol. Nil if not
+	// reported.
 	Classic *bool `json:"classic,omitempty"`
-	// Unreadable says why the member's subscription does not decode, empty if it
-	// does or is not told.
+	// Unreadable is the reason why the member's subscription cannot be decoded. Empty if it was
+	// decoded or not reported.
 	Unreadable string `json:"unreadable,omitempty"`
-	// SessionTimeout and RebalanceTimeout are what a classic member asked for, 0 if not
-	// known: the log alone tells.
+	// SessionTimeout and RebalanceTimeout are a classic member's timeouts, or 0 if unknown. They
+	// are available only from the log.
 	SessionTimeout   Millis `json:"sessionTimeoutMs,omitempty"`
 	RebalanceTimeout Millis `json:"rebalanceTimeoutMs,omitempty"`
-	// UserData is whether the leader gave the member more than partitions.
+	// UserData reports whether the member's assignment includes user data.
 	UserData bool `json:"userData,omitempty"`
 }
 
@@ -142,29 +140,29 @@ type TopicPartitions struct {
 	Partitions []int32 `json:"partitions"`
 }
 
-// RecordsLook is what was read of __consumer_offsets: the records of classic groups
-// in their order.
+// RecordsLook is the result of one read of __consumer_offsets: records of classic groups, in log
+// order.
 type RecordsLook struct {
 	At time.Time
-	// Answered is when the answer was there, At if zero.
+	// Answered is when the response arrived. Zero means At.
 	Answered time.Time
 	Records  []GroupRecord
-	// Begun are partitions that are read from now on.
+	// Begun lists the partitions that are tailed from now on.
 	Begun []int32
-	// Partitions are those that were read to their ends, as these were at At or later.
+	// Partitions lists the partitions that were read up to their end as of At or later.
 	Partitions []int32
-	// Gaps are those of which a part was left out, because more was written than may
-	// be read, or the log cannot be read any more.
+	// Gaps lists the partitions in which records were skipped, because they grew faster than the
+	// read limit or can no longer be read.
 	Gaps []int32
 }
 
 // GroupRecord is one record of a classic group in __consumer_offsets.
 type GroupRecord struct {
 	Group string
-	// Written is the record's own time: when the leader's plan came.
+	// Written is the record's timestamp, which is when the leader's assignment arrived.
 	Written time.Time
-	// Entered is when the coordinator entered the state that it was in when it wrote:
-	// for a rebalance, when all had joined. Zero if not told.
+	// Entered is when the group entered the recorded state. For a rebalance, that is when all
+	// members had joined. Zero if not recorded.
 	Entered    time.Time
 	Generation int32
 	Leader     *string
@@ -175,34 +173,34 @@ type GroupRecord struct {
 	Tombstone bool
 }
 
-// OffsetsLook is how far a group is with the partitions that its members own.
+// OffsetsLook is the result of one poll of a group's offsets in its assigned partitions.
 type OffsetsLook struct {
 	At      time.Time
 	Group   string
 	Offsets []Offset
 }
 
-// Offset is how far a group is with one partition.
+// Offset is a group's position in one partition.
 type Offset struct {
 	Topic     string
 	Partition int32
 	// Committed is -1 if nothing is committed.
 	Committed int64
 	End       int64
-	// Due is when the record at Committed is to be handled, if it waits in a retry topic. It is zero
-	// for all others.
+	// Due is when the record at Committed is due, if it is waiting in a retry topic. Otherwise it
+	// is zero.
 	Due time.Time
 }
 
-// FailedLook is a look that failed.
+// FailedLook is a failed poll.
 type FailedLook struct {
-	// Began is when the look was begun, At if zero, and At when it failed.
+	// Began is when the poll started, and At is when it failed. A zero Began means At.
 	Began, At time.Time
 	// Part and Node are as in [SightChange].
 	Part string
 	Node *int32
-	// Of tells looks apart that a part takes several of: it can be looked at when all of
-	// them succeed. It is not told.
+	// Of distinguishes the polls of a part that needs several. The part recovers when all of them
+	// succeed. Of does not appear in events.
 	Of            string
 	Code, Message string
 }

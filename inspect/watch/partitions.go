@@ -33,8 +33,8 @@ func (t *topicState) isAnother(seen []Partition) bool {
 	return t.id != seen[0].TopicID
 }
 
-// Partitions takes a look at brokers and partitions. Topics are told as they come and go,
-// and elections of partitions that were there before.
+// Partitions processes a poll of brokers and partitions, and returns the resulting events. These
+// include created and deleted topics, and elections in previously known partitions.
 func (d *Differ) Partitions(look PartitionsLook) []Event {
 	first := d.topics == nil
 	if first {

@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// Records takes what was read of __consumer_offsets. A group's generations are told
-// from there once it is known which of its records come after it was looked at: when
-// the log was read to its end before and after the look, and had none of the group
-// between. Until then, and from a gap on, looks tell.
+// Records processes records from __consumer_offsets, and returns the resulting events. A group's
+// generations come from the log once its records can be ordered relative to a poll: the log was
+// read to its end before and after the poll, with no record of the group in between. Until then,
+// and after a gap, they come from polling.
 func (d *Differ) Records(look RecordsLook) []Event {
 	if look.Answered.IsZero() {
 		look.Answered = look.At

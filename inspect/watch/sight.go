@@ -28,8 +28,8 @@ func keyOf(part string, node *int32) sightKey {
 	return sightKey{part, *node}
 }
 
-// Failed takes a look that failed. It is told when looks at the same have failed for
-// [Config.Patience]: once. A look that took as long to fail is told at once.
+// Failed processes a failed poll. It returns one event once polls of the same part have been
+// failing for [Config.Patience], or immediately if this poll alone took that long.
 func (d *Differ) Failed(look FailedLook) []Event {
 	if look.Began.IsZero() {
 		look.Began = look.At
@@ -54,9 +54,8 @@ func (d *Differ) Failed(look FailedLook) []Event {
 	}}}
 }
 
-// Saw takes note that a look at a part of a node succeeded, that [FailedLook.Of] of it.
-// Give it before the look itself, so that the events tell first that it can be looked at
-// again.
+// Saw records a successful poll of a part on a node, identified as in [FailedLook.Of]. Call it
+// before passing the poll's result, so that the recovery event comes first.
 func (d *Differ) Saw(part string, node *int32, of string, at time.Time) []Event {
 	key := keyOf(part, node)
 	blind, ok := d.blind[key]
@@ -79,9 +78,9 @@ func (d *Differ) isBlind(part string, node int32) bool {
 	return blind != nil && blind.told
 }
 
-// Gone forgets what could not be looked at at brokers that are gone, which their own
-// events tell. Where those are left out, with [Config.OnlyCoordinators], it is told that
-// it is over.
+// Gone discards the poll failures of brokers that went down, because broker events already report
+// those. With [Config.OnlyCoordinators], which suppresses broker events, it returns recovery events
+// instead.
 func (d *Differ) Gone(nodes []int32, at time.Time) []Event {
 	var over []sightKey
 	for key, blind := range d.blind {

@@ -18,7 +18,7 @@ func parseConnect(connect string) (servers []string, chroot string, err error) {
 		chroot = "/" + path
 		parts := strings.Split(path, "/")
 		if slices.Contains(parts, "") || slices.Contains(parts, ".") || slices.Contains(parts, "..") || strings.ContainsAny(path, "\x00 ,") {
-			return nil, "", fmt.Errorf("%q is no path in ZooKeeper", chroot)
+			return nil, "", fmt.Errorf("%q is not a valid ZooKeeper path", chroot)
 		}
 	}
 	for host := range strings.SplitSeq(hosts, ",") {
@@ -31,12 +31,12 @@ func parseConnect(connect string) (servers []string, chroot string, err error) {
 		}
 		name, port, err := net.SplitHostPort(host)
 		if err != nil || name == "" || port == "" || strings.ContainsAny(name, " @") {
-			return nil, "", fmt.Errorf("%q is not the address of a ZooKeeper server; give host:port", host)
+			return nil, "", fmt.Errorf("%q is not a valid ZooKeeper address; use host:port", host)
 		}
 		servers = append(servers, host)
 	}
 	if len(servers) == 0 {
-		return nil, "", fmt.Errorf("%q names no ZooKeeper server; give host:port, with commas between, and the chroot after the last", connect)
+		return nil, "", fmt.Errorf("%q names no ZooKeeper server; use host:port[,host:port...][/chroot]", connect)
 	}
 	return servers, chroot, nil
 }

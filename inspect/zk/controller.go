@@ -16,19 +16,20 @@ const (
 	consistencyReads = 3
 )
 
-// Controller returns the active controller of a Kafka cluster with ZooKeeper, and the
-// brokers that could take its place. connect is as in Kafka's zookeeper.connect:
-// "host:port,host:port/chroot"; the port is 2181 if it is left out.
+// Controller returns the active controller of a Kafka cluster in ZooKeeper mode, and the brokers
+// that could replace it. connect has the format of zookeeper.connect, "host:port,host:port/chroot".
+// The default port is 2181.
 //
-// The answer has ZooKeeper set, and no quorum. Epoch is that of /controller_epoch, which
-// is counted up in the transaction that makes /controller; both are read of the same
-// election. While a cluster migrates to KRaft, Mode is the one that holds, and the
-// warning [inspect.CodeMigrating] says so in words.
+// The answer has ZooKeeper set, and no quorum. Epoch comes from /controller_epoch, which is
+// incremented in the transaction that creates /controller; both values belong to the same election.
+// During a KRaft migration, Mode is the mode of the active controller, and the warning
+// [inspect.CodeMigrating] describes the stage.
 //
-// If nobody holds /controller the error [inspect.CodeNoLeader] says so. The error that is
-// returned is set only if ZooKeeper did not answer, and is an [inspect.Problem]. It takes
-// READ on the nodes, which Kafka gives to everybody. No call outlives its context by more
-// than a moment; without a deadline each server gets 5 seconds to open the session.
+// If /controller does not exist, Errors has [inspect.CodeNoLeader]. The returned error is non-nil
+// only if ZooKeeper did not respond, and is an [inspect.Problem].
+//
+// Controller requires READ on the znodes, which Kafka grants to everyone. It returns promptly when
+// the context is done. Without a deadline, each server gets 5 seconds to open the session.
 func Controller(ctx context.Context, connect string, options ...Option) (inspect.Answer[inspect.Controller], error) {
 	observedAt := time.Now().UTC()
 	fail := func(err error) (inspect.Answer[inspect.Controller], error) {

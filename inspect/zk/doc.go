@@ -1,29 +1,27 @@
-// Package zk reads who is the controller of a Kafka cluster that runs with ZooKeeper
-// (Kafka before 4.0), and follows its elections.
+// Package zk reads and watches the controller of a Kafka cluster in ZooKeeper mode (Kafka before
+// 4.0).
 //
 //	answer, err := zk.Controller(ctx, "zk1:2181,zk2:2181/kafka")
 //	for event, err := range zk.Watch(ctx, "zk1:2181") { … }
 //
-// # How the controller is elected with ZooKeeper
+// # Controller election in ZooKeeper mode
 //
-// Each broker tries to make the node /controller; the one that can is the controller. The
-// node is ephemeral: it lives as long as the broker's session, and when it goes, all
-// brokers try again. With the node, in one transaction, /controller_epoch is counted up,
-// by which brokers know requests of a controller that was replaced (KafkaZkClient,
-// registerControllerAndIncrementControllerEpoch).
+// Every broker tries to create the ephemeral znode /controller, and the one that succeeds is the
+// controller. When its session ends, the znode disappears and all brokers try again. The same
+// transaction increments /controller_epoch, which lets brokers reject requests from a former
+// controller (KafkaZkClient.registerControllerAndIncrementControllerEpoch).
 //
-// While a cluster migrates to KRaft (KIP-866), the KRaft controller claims /controller by
-// a node that is not ephemeral and holds its epoch as kraftControllerEpoch, so that no
-// broker can take it, and notes in /migration how far it is. [inspect.Controller].Mode
-// says which of the two holds, and [inspect.Migration].Stage how far the migration is.
-// ZooKeeper is not written any more once the migration is over: then the brokers' own
-// answer, by [inspect.Inspector.Controller], is the one that counts. It is right as soon
-// as one broker runs with KRaft.
+// During a KRaft migration (KIP-866), the KRaft controller claims /controller with a persistent
+// znode that holds its epoch as kraftControllerEpoch, so that no broker can take over. It records
+// its progress in /migration. [inspect.Controller].Mode is the mode of the active controller, and
+// [inspect.Migration].Stage is the stage of the migration. ZooKeeper is no longer updated after the
+// migration, so use [inspect.Inspector.Controller] then. That method is accurate as soon as one
+// broker runs in KRaft mode.
 //
-// # What is sent
+// # Access
 //
-// Nothing here writes. A session is opened, nodes are read and watched, and the session
-// is closed. Kafka lets everybody read these nodes, also where it protects others
-// (zookeeper.set.acl). Connections are in plaintext, unless [TLS] is given; [Digest] logs in
-// by ZooKeeper's scheme of that name. SASL is not supported: Kafka's nodes are read without.
+// The package is read-only: it opens a session, reads and watches znodes, and closes the session.
+// Kafka keeps these znodes world-readable even with zookeeper.set.acl. Connections are plaintext
+// unless [TLS] is given, and [Digest] authenticates with ZooKeeper's digest scheme. SASL is not
+// supported, and is not needed to read these znodes.
 package zk

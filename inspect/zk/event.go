@@ -7,46 +7,45 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 )
 
-// Kind says what an [Event] is about.
+// Kind is the type of an [Event].
 type Kind string
 
 const (
-	// Snapshot is the first event: what holds when the watch begins.
+	// Snapshot is the first event, with the state at the start of the watch.
 	Snapshot Kind = "snapshot"
-	// ControllerChanged: /controller changed hands, or was given up.
+	// ControllerChanged: /controller has a new owner, or none.
 	ControllerChanged Kind = "controllerChanged"
 	// BrokersChanged: brokers' sessions began or ended.
 	BrokersChanged Kind = "brokersChanged"
-	// MigrationChanged: the migration to KRaft began, came to another stage or another
-	// KRaft controller, or was undone. Its end is not told, as nobody notes it in
-	// ZooKeeper.
+	// MigrationChanged: the KRaft migration started, reached another stage, moved to another KRaft
+	// controller, or was rolled back. Its end is not reported, because ZooKeeper does not record
+	// it.
 	MigrationChanged Kind = "migrationChanged"
-	// Disconnected: no ZooKeeper server answers. What changes meanwhile is told
-	// after Reconnected.
+	// Disconnected: no ZooKeeper server responds. Changes in the meantime are reported after
+	// Reconnected.
 	Disconnected Kind = "disconnected"
-	// Reconnected: ZooKeeper answers again.
+	// Reconnected: ZooKeeper responds again.
 	Reconnected Kind = "reconnected"
 )
 
-// Event is one thing that was seen in ZooKeeper.
+// Event is a change observed in ZooKeeper.
 type Event struct {
 	Kind Kind `json:"kind"`
-	// At is this machine's time, in UTC, when it was seen.
+	// At is when the change was observed, in UTC by the local clock.
 	At time.Time `json:"at"`
-	// From and To are the controllers before and after, for ControllerChanged; To is
-	// nil while nobody holds /controller, and From if nobody held it before.
+	// From and To are the old and new controller, for ControllerChanged. Nil means that /controller
+	// had no owner.
 	From *int32 `json:"from"`
 	To   *int32 `json:"to"`
-	// Missed is how many elections there were between the two that nobody was told
-	// of, as the epoch tells.
+	// Missed is the number of unobserved elections between the two, according to the epoch.
 	Missed int `json:"missed"`
 	// Up and Down are the brokers whose sessions began and ended, for BrokersChanged.
 	Up   []int32 `json:"up"`
 	Down []int32 `json:"down"`
-	// Controller is all that is known after the event, as [Controller] returns it.
+	// Controller is the full state after the event, as [Controller] returns it.
 	Controller inspect.Controller `json:"controller"`
-	// Problem is why, for Disconnected, and what is doubtful in Controller otherwise;
-	// nil if there is none.
+	// Problem is the reason for Disconnected, or otherwise a warning about Controller. Nil if there
+	// is none.
 	Problem *inspect.Problem `json:"problem"`
 }
 

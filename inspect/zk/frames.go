@@ -59,7 +59,7 @@ func (f *frames) Read(p []byte) (int, error) {
 			}
 			length := binary.BigEndian.Uint32(f.head)
 			if length > mostFrame || length < leastFrame {
-				return 0, fmt.Errorf("this is no ZooKeeper server: it sends a frame of %d bytes", length)
+				return 0, fmt.Errorf("not a ZooKeeper server: it sent a frame of %d bytes", length)
 			}
 			f.left = int(length)
 		default:
@@ -89,7 +89,7 @@ func (f *frames) greeting() error {
 	timeout := time.Duration(int32(binary.BigEndian.Uint32(f.head[8:]))) * time.Millisecond
 	refused := binary.BigEndian.Uint64(f.head[12:]) == 0
 	if !refused && (timeout < leastSession || timeout > mostSession) {
-		return fmt.Errorf("this is no ZooKeeper server: it sets a session timeout of %v", timeout)
+		return fmt.Errorf("not a ZooKeeper server: it set a session timeout of %v", timeout)
 	}
 	return nil
 }

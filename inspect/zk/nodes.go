@@ -51,7 +51,7 @@ func answerFrom(n nodes, observedAt time.Time) inspect.Answer[inspect.Controller
 		answer.Errors = append(answer.Errors, inspect.Problem{Code: code, Target: path, Message: message})
 	}
 	unreadable := func(path string, err error) {
-		missing(inspect.CodeRequestFailed, path, fmt.Sprintf("what ZooKeeper holds in %s cannot be read: %v", path, err))
+		missing(inspect.CodeRequestFailed, path, fmt.Sprintf("cannot decode the znode %s: %v", path, err))
 	}
 
 	if n.clusterID.content != nil {
@@ -62,7 +62,7 @@ func answerFrom(n nodes, observedAt time.Time) inspect.Answer[inspect.Controller
 		answer.ClusterID = id.ID
 	}
 	if n.controller.content == nil && n.epoch.content == nil && n.brokers == nil {
-		missing(inspect.CodeUnsupported, controllerPath, "ZooKeeper holds nothing of Kafka there; check the chroot, the path after the last server, as in zookeeper.connect")
+		missing(inspect.CodeUnsupported, controllerPath, "ZooKeeper has no Kafka data at this path; check the chroot, the path after the last server, as in zookeeper.connect")
 		return answer
 	}
 	answer.Data.Mode, answer.Data.Source = &mode, &source
@@ -87,7 +87,7 @@ func answerFrom(n nodes, observedAt time.Time) inspect.Answer[inspect.Controller
 	}
 	slices.Sort(zk.Brokers)
 	if n.controller.content == nil {
-		missing(inspect.CodeNoLeader, controllerPath, "no broker is the controller at present: /controller is free, until one of the brokers takes it")
+		missing(inspect.CodeNoLeader, controllerPath, "there is currently no controller: no broker has claimed /controller yet")
 	} else if err := readController(n.controller, &answer.Data); err != nil {
 		unreadable(controllerPath, err)
 	}
@@ -171,17 +171,17 @@ func migrationWarning(c inspect.Controller) []inspect.Problem {
 	claimed := c.ZooKeeper.KRaftEpoch != nil
 	switch {
 	case claimed && m != nil && m.Stage == inspect.MigrationSilent:
-		p.Message = fmt.Sprintf("KRaft holds: node %d, a KRaft controller, claimed %s, and has not written to ZooKeeper since %s. The migration is over, and the brokers tell who is the controller, or the KRaft controllers are down", *c.Node, controllerPath, m.Written.Format(time.RFC3339))
+		p.Message = fmt.Sprintf("KRaft is in control: KRaft controller %d claimed %s, and has not written to ZooKeeper since %s. Either the migration is complete, so query the brokers for the controller, or the KRaft controllers are down", *c.Node, controllerPath, m.Written.Format(time.RFC3339))
 	case claimed && m != nil && m.Stage == inspect.MigrationWritesBoth:
-		p.Message = fmt.Sprintf("KRaft holds: node %d, a KRaft controller, has claimed %s, and writes to ZooKeeper what it decides; brokers that are not listed run with KRaft, or are down", *c.Node, controllerPath)
+		p.Message = fmt.Sprintf("KRaft is in control: KRaft controller %d has claimed %s, and also writes metadata changes to ZooKeeper; unlisted brokers run in KRaft mode, or are down", *c.Node, controllerPath)
 	case claimed:
-		p.Message = fmt.Sprintf("KRaft holds: node %d, a KRaft controller, has claimed %s, and copies what ZooKeeper holds", *c.Node, controllerPath)
+		p.Message = fmt.Sprintf("KRaft is in control: KRaft controller %d has claimed %s, and is copying the metadata from ZooKeeper", *c.Node, controllerPath)
 	case c.Node != nil && m.Stage == inspect.MigrationUndone:
-		p.Message = fmt.Sprintf("ZooKeeper holds: broker %d has %s, which a KRaft controller had before; the migration was undone", *c.Node, controllerPath)
+		p.Message = fmt.Sprintf("ZooKeeper is in control: broker %d holds %s, which a KRaft controller held before; the migration was rolled back", *c.Node, controllerPath)
 	case c.Node != nil:
-		p.Message = fmt.Sprintf("ZooKeeper holds: broker %d has %s, and KRaft controllers wait for all brokers to be ready for the migration", *c.Node, controllerPath)
+		p.Message = fmt.Sprintf("ZooKeeper is in control: broker %d holds %s, and the KRaft controllers are waiting for all brokers to be ready for the migration", *c.Node, controllerPath)
 	default:
-		p.Message = fmt.Sprintf("neither holds at present: %s is free, and KRaft controllers began to migrate the cluster", controllerPath)
+		p.Message = fmt.Sprintf("there is currently no controller: %s has no owner, and the KRaft controllers have started to migrate the cluster", controllerPath)
 	}
 	return []inspect.Problem{p}
 }

@@ -43,16 +43,16 @@ func TestWhoHolds(t *testing.T) {
 	}{
 		"a broker":                           {heldByBroker, "", 0, "zookeeper", 1, "", ""},
 		"a broker of an old version":         {beforeKIP866, "", 0, "zookeeper", 2, "", ""},
-		"a broker, before KRaft has claimed": {heldByBroker, begun, time.Hour, "zookeeper", 1, "begun", "ZooKeeper holds: broker 1"},
-		"KRaft, before it copies":            {heldByKRaft, begun, 0, "kraft", 3000, "copies", "KRaft holds: node 3000"},
-		"KRaft, copying":                     {heldByKRaft, copying, 0, "kraft", 3000, "copies", "KRaft holds: node 3000"},
-		"KRaft, writing to both":             {heldByKRaft, copied, time.Second, "kraft", 3000, "writes-both", "writes to ZooKeeper what it decides"},
+		"a broker, before KRaft has claimed": {heldByBroker, begun, time.Hour, "zookeeper", 1, "begun", "ZooKeeper is in control: broker 1"},
+		"KRaft, before it copies":            {heldByKRaft, begun, 0, "kraft", 3000, "copies", "KRaft is in control: KRaft controller 3000"},
+		"KRaft, copying":                     {heldByKRaft, copying, 0, "kraft", 3000, "copies", "KRaft is in control: KRaft controller 3000"},
+		"KRaft, writing to both":             {heldByKRaft, copied, time.Second, "kraft", 3000, "writes-both", "also writes metadata changes to ZooKeeper"},
 		"KRaft, alone":                       {heldByKRaft, copied, time.Minute, "kraft", 3000, "silent", "has not written to ZooKeeper since 2025-11-24T09:53:20Z"},
-		"KRaft, by a clock that is ahead":    {heldByKRaft, copied, -time.Hour, "kraft", 3000, "writes-both", "KRaft holds: node 3000"},
-		"KRaft, and no node of a migration":  {heldByKRaft, "", 0, "kraft", 3000, "", "KRaft holds: node 3000"},
-		"a broker, after it was undone":      {heldByBroker, copied, 0, "zookeeper", 1, "undone", "the migration was undone"},
+		"KRaft, by a clock that is ahead":    {heldByKRaft, copied, -time.Hour, "kraft", 3000, "writes-both", "KRaft is in control: KRaft controller 3000"},
+		"KRaft, and no node of a migration":  {heldByKRaft, "", 0, "kraft", 3000, "", "KRaft is in control: KRaft controller 3000"},
+		"a broker, after it was undone":      {heldByBroker, copied, 0, "zookeeper", 1, "undone", "the migration was rolled back"},
 		"nobody":                             {"", "", 0, "zookeeper", -1, "", ""},
-		"nobody, while migrating":            {"", copied, 0, "zookeeper", -1, "begun", "neither holds"},
+		"nobody, while migrating":            {"", copied, 0, "zookeeper", -1, "begun", "there is currently no controller"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			answer := answerFrom(recorded(test.controller, "42", test.migration), made.Add(test.after))

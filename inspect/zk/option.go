@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// Option says how to speak to ZooKeeper. Without any, connections are in plaintext and
-// nobody logs in.
+// Option configures the ZooKeeper connection. The default is plaintext without authentication.
 type Option func(*options)
 
 type options struct {
@@ -24,10 +23,10 @@ func optionsFrom(given []Option) options {
 	return o
 }
 
-// TLS connects with TLS, to ZooKeeper's secureClientPort, as brokers do by
-// zookeeper.ssl.client.enable. Servers ask for the client's certificate unless they are
-// told otherwise (ssl.clientAuth). Where config has no ServerName, the certificate has to
-// name the host that is dialed. A nil config is that of [tls.Config] without anything set.
+// TLS connects to ZooKeeper's secureClientPort with TLS, as brokers do with
+// zookeeper.ssl.client.enable. Servers require a client certificate by default (ssl.clientAuth). If
+// config has no ServerName, the server's certificate must match the dialed host. A nil config is
+// the same as an empty [tls.Config].
 func TLS(config *tls.Config) Option {
 	if config == nil {
 		config = &tls.Config{}
@@ -35,10 +34,9 @@ func TLS(config *tls.Config) Option {
 	return func(o *options) { o.tls = config.Clone() }
 }
 
-// Digest gives a user and a password to ZooKeeper's scheme "digest", for servers that want
-// it before they let anybody read (enforce.auth.schemes, or ACLs that others have set). The
-// password crosses the network as it is: give [TLS] too. ZooKeeper knows no users: it takes
-// any password, and a wrong one only shows where a node may not be read.
+// Digest authenticates with ZooKeeper's "digest" scheme, for servers that require it for reads
+// (enforce.auth.schemes, or custom ACLs). The password is sent in cleartext, so use [TLS] too.
+// ZooKeeper accepts any credentials, so a wrong password shows only as a denied read.
 func Digest(user, password string) Option {
 	return func(o *options) { o.digest = []byte(user + ":" + password) }
 }

@@ -122,17 +122,17 @@ func (s *session) problem(ctx context.Context, err error) inspect.Problem {
 	switch {
 	case errors.Is(ctx.Err(), context.Canceled):
 		p.Code, p.Cause = inspect.CodeCanceled, ctx.Err()
-		p.Message = fmt.Sprintf("canceled before ZooKeeper answered at %s", s.connect)
+		p.Message = fmt.Sprintf("canceled before ZooKeeper responded at %s", s.connect)
 	case ctx.Err() != nil:
-		p.Message = fmt.Sprintf("no ZooKeeper server answered at %s within the time given; check the address, and that ZooKeeper listens there %s", s.connect, s.options.transport())
+		p.Message = fmt.Sprintf("no ZooKeeper server responded at %s before the timeout; check the address, and that ZooKeeper listens there %s", s.connect, s.options.transport())
 	case errors.Is(err, zk.ErrAuthFailed):
 		p.Code = inspect.CodeNotAuthorized
-		p.Message = "ZooKeeper does not take the user and the password by its scheme digest"
+		p.Message = "ZooKeeper rejected the user and password for the digest scheme"
 	case errors.Is(err, zk.ErrNoAuth):
 		p.Code = inspect.CodeNotAuthorized
-		p.Message = "ZooKeeper does not let this client read; it takes READ in the ACLs of the nodes /controller, /controller_epoch, /brokers/ids and /migration, which Kafka gives to everybody"
+		p.Message = "ZooKeeper denied read access; requires READ on the znodes /controller, /controller_epoch, /brokers/ids and /migration, which Kafka grants to everyone"
 	default:
-		p.Message = fmt.Sprintf("no ZooKeeper server answered at %s; check the address, and that ZooKeeper listens there %s (%v)", s.connect, s.options.transport(), err)
+		p.Message = fmt.Sprintf("no ZooKeeper server responded at %s; check the address, and that ZooKeeper listens there %s (%v)", s.connect, s.options.transport(), err)
 	}
 	return p
 }

@@ -14,18 +14,17 @@ import (
 // retryPause is the time between two attempts to read, where ZooKeeper does not answer.
 const retryPause = time.Second
 
-// Watch follows the elections of the controller: first a Snapshot, then an event for each
-// change, in the order in which they were seen. connect is as for [Controller].
+// Watch follows controller elections. It yields a Snapshot, and then one event per change in the
+// order observed. connect is as for [Controller].
 //
-// ZooKeeper tells of a change as it happens, by a watch on /controller, on /brokers/ids
-// and on /migration; nothing is polled. Of changes that follow each other faster than they
-// can be read the last is told, with how many were missed. A broker that dies is noticed
-// when its session ends: after zookeeper.session.timeout.ms, 18 s by default.
+// It uses ZooKeeper watches on /controller, /brokers/ids and /migration, and does not poll. If
+// changes happen faster than they can be read, it reports the last one and the number missed. A
+// dead broker is detected when its session expires, after zookeeper.session.timeout.ms (18 s by
+// default).
 //
-// The sequence goes on through lost connections and sessions, and ends with ctx. It
-// yields an error, an [inspect.Problem], only if there was no first answer, and then
-// nothing else.
-// Events are yielded in the caller's goroutine; while it handles one, changes wait.
+// The sequence survives lost connections and sessions, and ends when ctx is done. It yields an
+// error, an [inspect.Problem], only if the initial read fails, and then ends. Events are yielded on
+// the caller's goroutine, and further changes wait while it handles one.
 func Watch(ctx context.Context, connect string, options ...Option) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)

@@ -88,7 +88,7 @@ func draw(c Content) *drawing {
 	for _, out := range s.leftOut() {
 		why := "nothing changed"
 		if out.isUnseen {
-			why = "nothing is known"
+			why = "not observed"
 		}
 		d.LeftOut = append(d.LeftOut, fmt.Sprintf("%s to %s (%s): %s", clock(out.From, t.From, t.To), clock(out.To, t.From, t.To), about.Duration(out.To.Sub(out.From)), why))
 		d.Breaks = append(d.Breaks, gap{box{percent(out.x), percent(out.width)}, out.isUnseen})
@@ -146,7 +146,7 @@ func (d *drawing) drawUnowned(t *explain.Timeline, s scale) {
 	d.Unowned, d.Sizes, d.Still = shade.String(), sizes.String(), still.String()
 	switch {
 	case most == 0:
-		d.Without = "none seen"
+		d.Without = "none observed"
 	case all == lasted:
 		d.Without = fmt.Sprintf("all %s, for %s", thousands(of), about.Duration(lasted))
 	case all > 0:
@@ -222,14 +222,14 @@ func (d *drawing) writeLog(t *explain.Timeline, all []row) {
 			text += fmt.Sprintf("; it took at least %s", about.Duration(took))
 		}
 		if r.Unseen > 0 {
-			text += fmt.Sprintf("; %s before it not seen", counted(r.Unseen, "rebalance"))
+			text += fmt.Sprintf("; %s before it not observed", counted(r.Unseen, "rebalance"))
 		}
 		d.Log = append(d.Log, entry{clock(r.To, t.From, t.To), name, text})
 	}
 	if rest := take(func(happened) bool { return true }); len(rest) > 0 {
 		name := "Since then"
 		if len(t.Rebalances) == 0 {
-			name = "No rebalance ended"
+			name = "No rebalance completed"
 		}
 		d.Log = append(d.Log, entry{clock(rest[0].To, t.From, t.To), name, describe(rest)})
 	}

@@ -52,11 +52,11 @@ func did(kind explain.EventKind, n int) string {
 	}
 	switch kind {
 	case explain.ClientSilent:
-		return "fell silent and " + was + " removed"
+		return "timed out and " + was + " removed"
 	case explain.ClientDropped:
-		return "did not join in time and " + was + " dropped"
+		return "did not rejoin in time and " + was + " dropped"
 	case explain.ClientRefused:
-		return was + " refused"
+		return was + " rejected"
 	case explain.ClientSlow:
 		return was + " slow"
 	case explain.ClientWent:
@@ -106,7 +106,7 @@ func nameOf(c explain.Client) string {
 	if c.Instance != nil {
 		instance = *c.Instance
 	}
-	name := cmp.Or(instance, c.ClientID, c.ID, "a client of unknown name")
+	name := cmp.Or(instance, c.ClientID, c.ID, "an unidentified client")
 	if strings.TrimSpace(name) != name {
 		name = strconv.Quote(name) // so that its end can be seen
 	}
@@ -231,7 +231,7 @@ func (r *row) history(t *explain.Timeline) []line {
 		if took := e.To.Sub(e.From); took > 0 {
 			switch e.Kind {
 			case explain.ClientSilent:
-				text = "was removed, after a silence of " + about.Duration(took)
+				text = "was removed after missing heartbeats for " + about.Duration(took)
 			case explain.ClientDropped, explain.ClientSlow:
 				text += "; the group waited for " + about.Duration(took)
 			default:
@@ -322,9 +322,9 @@ func groupsOf(all []row) []rows {
 	}
 	groups := []rows{{Rows: shown}}
 	for _, fold := range []rows{
-		{counted(len(more), "more member") + " that had a part in it", more},
-		{counted(len(by[onTheMove]), "member") + " that came or went as usual", by[onTheMove]},
-		{counted(len(by[calm]), "member") + " to which nothing happened", by[calm]},
+		{counted(len(more), "more member") + " involved", more},
+		{counted(len(by[onTheMove]), "member") + " that joined or left normally", by[onTheMove]},
+		{counted(len(by[calm]), "member") + " without events", by[calm]},
 	} {
 		if len(fold.Rows) > 0 {
 			groups = append(groups, fold)

@@ -63,7 +63,7 @@ func newView(c Content) view {
 			unseen += u.To.Sub(u.From)
 		}
 		if unseen > 0 {
-			v.Summary = append(v.Summary, about.Duration(unseen)+" of that not seen")
+			v.Summary = append(v.Summary, about.Duration(unseen)+" of that not observed")
 		}
 	}
 	for _, d := range c.Verdicts {
@@ -82,7 +82,7 @@ func newView(c Content) view {
 		case explain.SourceLog:
 			sources = append(sources, "the group's log (__consumer_offsets)")
 		case explain.SourcePoll:
-			sources = append(sources, "the coordinator's answers")
+			sources = append(sources, "coordinator polls")
 		case explain.SourceMember:
 			sources = append(sources, "members' logs")
 		}

@@ -1,13 +1,13 @@
-// Package webpage writes the diagnosis of a group as one HTML page that people can send around:
-// verdicts with what to do, and the group's members over time.
+// Package webpage renders a group's diagnosis as a self-contained HTML report, with the verdicts,
+// their remedies, and a timeline of the members.
 //
-// A page is one file. It has no script and loads nothing, and its Content-Security-Policy
-// forbids both. Names of groups, clients and topics are text in it, never markup, and characters
-// that would not show or would reorder text are escaped. It has the hosts and client IDs that
-// the diagnosis names, and no records.
+// The report is a single file with no scripts or external resources, and its
+// Content-Security-Policy forbids both. Group, client and topic names are escaped, including
+// invisible and bidirectional control characters. It contains the hosts and client IDs from the
+// diagnosis, but no record data.
 //
-// Diagnoses of [explain.Replay], and of package inspect with Explaining.Timeline, have the
-// members over time. A page of another diagnosis says that they are missing.
+// The timeline requires a diagnosis from [explain.Replay], or from package inspect with
+// Explaining.Timeline set. Otherwise the report says that it is missing.
 package webpage
 
 import (
@@ -27,8 +27,8 @@ type Content struct {
 	explain.Diagnosis
 	// ClusterID names the cluster, empty if it is not known.
 	ClusterID string
-	// Missing are sentences on what could not be found out, such as the warnings and errors of
-	// an inspect.Answer. The page shows them beside [explain.Diagnosis.Unknown].
+	// Missing lists sentences about unavailable data, such as the warnings and errors of an
+	// inspect.Answer. The page shows them together with [explain.Diagnosis.Unknown].
 	Missing []string
 }
 
@@ -48,11 +48,11 @@ func hashOf(text string) string {
 	return base64.StdEncoding.EncodeToString(sum[:])
 }
 
-// Write writes the page to w, all at once. It returns the error of w.
+// Write renders the page and writes it to w in a single call. It returns any error from w.
 func Write(w io.Writer, c Content) error {
 	var whole bytes.Buffer
 	if err := document.Execute(&whole, newView(c)); err != nil {
-		return fmt.Errorf("cannot make the page: %w", err)
+		return fmt.Errorf("cannot render the page: %w", err)
 	}
 	_, err := w.Write(whole.Bytes())
 	return err

@@ -183,10 +183,10 @@ func TestUnseenTimeIsNotCalm(t *testing.T) {
 	if len(d.Unseen) != 1 || d.Unseen[0].X != 0 {
 		t.Fatalf("drawn as not seen: %+v", d.Unseen)
 	}
-	if summary := newView(hidden()).Summary; !slices.Contains(summary, "1h of that not seen") {
+	if summary := newView(hidden()).Summary; !slices.Contains(summary, "1h of that not observed") {
 		t.Errorf("the page begins with %q", summary)
 	}
-	if len(d.LeftOut) != 1 || !strings.HasSuffix(d.LeftOut[0], "nothing is known") {
+	if len(d.LeftOut) != 1 || !strings.HasSuffix(d.LeftOut[0], "not observed") {
 		t.Errorf("left out: %q", d.LeftOut)
 	}
 }
@@ -202,12 +202,12 @@ func TestNoteSaysWhoIsThere(t *testing.T) {
 		return explain.ClientEvent{Span: explain.Span{From: at(from), To: at(to)}, Kind: kind}
 	}
 	for want, client := range map[string]explain.Client{
-		"2 partitions at the end":                                                {Had: []explain.Had{had(0, 60)}},
-		"left at 12:00:30; gone at the end":                                      {Had: []explain.Had{had(0, 30)}, Events: []explain.ClientEvent{event(explain.ClientLeft, 30, 30)}},
-		"went away at 12:01:00; gone at the end":                                 {Had: []explain.Had{had(0, 60)}, Events: []explain.ClientEvent{event(explain.ClientWent, 60, 60)}},
-		"did not join in time and was dropped at 12:01:00; gone at the end":      {Had: []explain.Had{had(0, 60)}, Events: []explain.ClientEvent{event(explain.ClientDropped, 40, 60)}},
-		"fell silent and was removed at 12:00:50; back, 2 partitions at the end": {Had: []explain.Had{had(0, 5), had(10, 60)}, Events: []explain.ClientEvent{event(explain.ClientSilent, 5, 50), event(explain.ClientJoined, 10, 10)}},
-		"was slow twice, by up to 20s; 2 partitions at the end":                  {Had: []explain.Had{had(0, 60)}, Events: []explain.ClientEvent{event(explain.ClientSlow, 5, 10), event(explain.ClientSlow, 20, 40)}},
+		"2 partitions at the end":                                              {Had: []explain.Had{had(0, 60)}},
+		"left at 12:00:30; gone at the end":                                    {Had: []explain.Had{had(0, 30)}, Events: []explain.ClientEvent{event(explain.ClientLeft, 30, 30)}},
+		"went away at 12:01:00; gone at the end":                               {Had: []explain.Had{had(0, 60)}, Events: []explain.ClientEvent{event(explain.ClientWent, 60, 60)}},
+		"did not rejoin in time and was dropped at 12:01:00; gone at the end":  {Had: []explain.Had{had(0, 60)}, Events: []explain.ClientEvent{event(explain.ClientDropped, 40, 60)}},
+		"timed out and was removed at 12:00:50; back, 2 partitions at the end": {Had: []explain.Had{had(0, 5), had(10, 60)}, Events: []explain.ClientEvent{event(explain.ClientSilent, 5, 50), event(explain.ClientJoined, 10, 10)}},
+		"was slow twice, by up to 20s; 2 partitions at the end":                {Had: []explain.Had{had(0, 60)}, Events: []explain.ClientEvent{event(explain.ClientSlow, 5, 10), event(explain.ClientSlow, 20, 40)}},
 	} {
 		if got := newRow(client, line, newScale(line), noon).Note; got != want {
 			t.Errorf("got %q, want %q", got, want)

@@ -12,7 +12,7 @@ import (
 	"github.com/groupkit/groupkit/internal/exchange"
 )
 
-var errAnotherKind = errors.New("the answer is of another kind")
+var errAnotherKind = errors.New("unexpected response type")
 
 // attempts calls ask up to three times until an answer comes, each time with a share of the
 // time left. The client chooses another broker each time, so one that hangs does not take all

@@ -44,7 +44,7 @@ func (cluster *Cluster) FencedBrokers(ctx context.Context) ([]kmsg.DescribeClust
 	return slices.DeleteFunc(resp.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool { return !b.IsFenced }), nil
 }
 
-var errNoFeatures = errors.New("the broker's answer to ApiVersions has no features")
+var errNoFeatures = errors.New("the ApiVersions response has no features")
 
 // HasFeature reports whether a feature of the cluster (KIP-584) is at level 1 or higher.
 func (cluster *Cluster) HasFeature(ctx context.Context, name string) (bool, error) {

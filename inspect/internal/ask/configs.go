@@ -80,7 +80,7 @@ func (c TopicConfigs) from(resource *kmsg.DescribeConfigsResponseResource) (map[
 				continue
 			}
 			if _, err := strconv.ParseInt(*config.Value, 10, 32); err != nil && name == MinISRName {
-				return nil, fmt.Errorf("the broker gives it as %.20q", *config.Value)
+				return nil, fmt.Errorf("the broker returned the invalid value %.20q", *config.Value)
 			}
 			values[name] = *config.Value
 		}

@@ -290,7 +290,7 @@ const (
 )
 
 // ErrLeftOut is the error of a row that the broker's answer should have and has not.
-var ErrLeftOut = errors.New("the broker's answer leaves it out")
+var ErrLeftOut = errors.New("it is missing from the broker's response")
 
 // OfGroup is a coordinator's answer for one group.
 type OfGroup[T any] struct {

@@ -267,9 +267,9 @@ func (r *endsReader) problems() []problem.Problem {
 	for _, key := range wire.SortedKeys(groups) {
 		g := groups[key]
 		example := fmt.Sprintf("%s-%d", g.example.Topic, g.example.Partition)
-		doing := fmt.Sprintf("read where the log of %s begins and ends", example)
+		doing := fmt.Sprintf("read the start and end offsets of %s", example)
 		if g.count > 1 {
-			doing = fmt.Sprintf("read where the logs of %d partitions begin and end, such as %s", g.count, example)
+			doing = fmt.Sprintf("read the start and end offsets of %d partitions, such as %s", g.count, example)
 		}
 		target := example
 		if g.why.broker != nil {
@@ -279,9 +279,9 @@ func (r *endsReader) problems() []problem.Problem {
 		p := problem.From(g.why.err, target, doing, fmt.Sprintf("DESCRIBE on the topic %q", g.example.Topic))
 		switch g.why.err {
 		case kerr.LeaderNotAvailable:
-			p.Code, p.Message = problem.NoLeader, fmt.Sprintf("cannot %s: no broker leads it", doing)
+			p.Code, p.Message = problem.NoLeader, fmt.Sprintf("cannot %s: the partition has no leader", doing)
 		case kerr.UnknownTopicOrPartition:
-			p.Code, p.Message = problem.TopicNotFound, fmt.Sprintf("cannot %s: it does not exist any more, or may not be seen", doing)
+			p.Code, p.Message = problem.TopicNotFound, fmt.Sprintf("cannot %s: the topic no longer exists, or access to it is denied", doing)
 		}
 		problems = append(problems, p)
 	}

@@ -172,7 +172,7 @@ func UndescribedGroup(err error, group string) problem.Problem {
 func ListedOnly(group string) problem.Problem {
 	return problem.Problem{
 		Code: problem.Unsupported, Target: group,
-		Message: fmt.Sprintf("cannot describe the group %q: the brokers list it and describe no such group, as Kafka 3.7 does with consumer groups (KIP-848), which Kafka 3.8 can describe", group),
+		Message: fmt.Sprintf("cannot describe the group %q: the brokers list it but do not describe it, as Kafka 3.7 does with consumer groups (KIP-848); Kafka 3.8 can describe them", group),
 	}
 }
 
@@ -181,7 +181,7 @@ func ListedOnly(group string) problem.Problem {
 func HiddenGroup(group string, cause error) problem.Problem {
 	return problem.Problem{
 		Code: problem.NotAuthorized, Target: group, Cause: cause,
-		Message: fmt.Sprintf("cannot tell whether the group %q exists: no broker lists or describes it, and asking further could create %s, which is hidden; it takes the ACL DESCRIBE on the group %q or on the topic %s",
+		Message: fmt.Sprintf("cannot determine whether the group %q exists: no broker lists or describes it, and FindCoordinator could create %s, which is hidden; requires the ACL DESCRIBE on the group %q or on the topic %s",
 			group, OffsetsTopicName, group, OffsetsTopicName),
 	}
 }

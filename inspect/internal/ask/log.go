@@ -37,9 +37,9 @@ const (
 )
 
 var (
-	ErrBudget   = errors.New("the budget is used up")
-	ErrLogStart = errors.New("the log begins here")
-	ErrNoOffset = errors.New("no record is that new")
+	ErrBudget   = errors.New("the read limit was reached")
+	ErrLogStart = errors.New("reached the start of the log")
+	ErrNoOffset = errors.New("no record at or after that time")
 )
 
 // LogReader reads one partition of __consumer_offsets from its leader.
@@ -104,7 +104,7 @@ func (l *LogReader) scan(ctx context.Context, low, end int64, visit func(*kgo.Re
 		case next > at:
 			at = next
 		case len(fetched.RecordBatches) > 0:
-			return fmt.Errorf("reading %s-%d at offset %d: the broker's answer does not go on", OffsetsTopicName, l.Partition, at)
+			return fmt.Errorf("reading %s-%d at offset %d: the fetch response makes no progress", OffsetsTopicName, l.Partition, at)
 		case throttled > 0:
 			// A quota is used up, and the broker answers with nothing.
 			if !Pause(ctx, throttled) {
@@ -208,12 +208,12 @@ func (l *LogReader) ListOffset(ctx context.Context, timestamp int64) (int64, err
 				return 0, ErrNoOffset
 			}
 			if p.Offset < 0 {
-				return 0, fmt.Errorf("the broker gives %d as an offset of %s-%d", p.Offset, OffsetsTopicName, l.Partition)
+				return 0, fmt.Errorf("the broker returned the invalid offset %d for %s-%d", p.Offset, OffsetsTopicName, l.Partition)
 			}
 			return p.Offset, nil
 		}
 	}
-	return 0, fmt.Errorf("the broker's answer leaves out %s-%d", OffsetsTopicName, l.Partition)
+	return 0, fmt.Errorf("the broker's response omits %s-%d", OffsetsTopicName, l.Partition)
 }
 
 // LogOffset is the offset from which to read a partition of __consumer_offsets.
@@ -280,7 +280,7 @@ func (l *LogReader) fetch(ctx context.Context, at int64) (*kmsg.FetchResponseTop
 			return &t.Partitions[i], time.Duration(resp.ThrottleMillis) * time.Millisecond, nil
 		}
 	}
-	return nil, 0, fmt.Errorf("the broker's answer leaves out %s-%d", OffsetsTopicName, l.Partition)
+	return nil, 0, fmt.Errorf("the broker's response omits %s-%d", OffsetsTopicName, l.Partition)
 }
 
 // BoundedInflater decompresses at most Left bytes in all.

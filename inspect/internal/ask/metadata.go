@@ -37,7 +37,7 @@ const mostBrokers = 10_000
 // TooManyBrokers returns an error if the answer has more brokers than a cluster can have.
 func TooManyBrokers(resp *kmsg.MetadataResponse) error {
 	if n := len(resp.Brokers); n > mostBrokers {
-		return fmt.Errorf("the answer tells of %d brokers, more than a cluster can have", n)
+		return fmt.Errorf("the response lists %d brokers, more than a cluster can have", n)
 	}
 	return nil
 }
@@ -237,7 +237,7 @@ func TopicProblem(name string, err error) problem.Problem {
 	case kerr.InvalidTopicException:
 		return problem.Problem{
 			Code: problem.TopicNotFound, Target: name, Cause: err,
-			Message: fmt.Sprintf("the topic %q does not exist: a topic's name is 1 to 249 letters, digits, dots, underscores and dashes", name),
+			Message: fmt.Sprintf("the topic %q does not exist: a topic name consists of 1 to 249 letters, digits, dots, underscores and dashes", name),
 		}
 	}
 	return problem.From(err, name, fmt.Sprintf("read the leaders of the topic %q", name), fmt.Sprintf("DESCRIBE on the topic %q", name))
@@ -254,7 +254,7 @@ func TopicIDs(resp *kmsg.MetadataResponse) (ids map[string][16]byte, refused map
 		case topic.TopicID == [16]byte{}:
 			refused[*topic.Topic] = problem.Problem{
 				Code: problem.Unsupported, Target: *topic.Topic,
-				Message: fmt.Sprintf("the brokers tell no id of the topic %q, so they are too old for share groups", *topic.Topic),
+				Message: fmt.Sprintf("the brokers report no ID for the topic %q, so they are too old for share groups", *topic.Topic),
 			}
 		default:
 			ids[*topic.Topic] = topic.TopicID

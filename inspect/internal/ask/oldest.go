@@ -99,7 +99,7 @@ func (cluster *Cluster) firstRecords(ctx context.Context, leader int32, from Rec
 		case found.Err != nil:
 			return nil, false, found.Err
 		case len(answer.RecordBatches) > 0:
-			return nil, false, errors.New("the broker's answer does not go on")
+			return nil, false, errors.New("the fetch response makes no progress")
 		case throttled > 0: // a quota is used up, and the broker answers with nothing
 			if !Pause(ctx, throttled) {
 				return nil, false, ctx.Err()

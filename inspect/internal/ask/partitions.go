@@ -18,8 +18,8 @@ const partitionPage = 2000
 const mostPages = 10_000
 
 var (
-	errCursorStuck = errors.New("the broker's pages do not advance")
-	errNoLastPage  = fmt.Errorf("the broker's pages do not end: %d were read", mostPages)
+	errCursorStuck = errors.New("the broker's pagination cursor does not advance")
+	errNoLastPage  = fmt.Errorf("the broker's pagination does not end: read %d pages", mostPages)
 )
 
 // Place is the partition at which a page begins.
@@ -59,7 +59,7 @@ func (cluster *Cluster) Partitions(ctx context.Context, topics []string, each fu
 		next := &Place{resp.NextCursor.Topic, resp.NextCursor.Partition}
 		_, listed := slices.BinarySearch(sorted, next.Topic)
 		if from != nil && !next.after(*from) || len(topics) > 0 && !listed || len(resp.Topics) == 0 {
-			return fmt.Errorf("%w: the one after %v begins at %v", errCursorStuck, from, *next)
+			return fmt.Errorf("%w: the page after %v begins at %v", errCursorStuck, from, *next)
 		}
 		from = next
 	}

@@ -158,7 +158,7 @@ func QuorumFrom(resp *kmsg.DescribeQuorumResponse) (*QuorumPartition, error) {
 			return &QuorumPartition{topic.Partitions[i], resp.Nodes}, nil
 		}
 	}
-	return nil, errors.New("the answer leaves out " + MetadataLogName + "-0")
+	return nil, errors.New("the response omits " + MetadataLogName + "-0")
 }
 
 // DynamicQuorum reports whether voters can change while the cluster runs, nil if the brokers
@@ -189,22 +189,22 @@ func QuorumProblem(err error, unknown bool) problem.Problem {
 	if unknown {
 		return problem.Problem{
 			Code: problem.Unsupported, Target: problem.Cluster, Cause: err,
-			Message: "cannot find out the controller: the brokers do not support DescribeQuorum, so they do not run KRaft; with ZooKeeper, the controller is in its node /controller, which the package inspect/zk and --zookeeper read",
+			Message: "cannot determine the controller: the brokers do not support DescribeQuorum, so they do not run KRaft; in ZooKeeper mode, read the /controller znode with --zookeeper or package inspect/zk",
 		}
 	}
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return problem.Problem{
 			Code: problem.Unsupported, Target: problem.Cluster, Cause: err,
-			Message: fmt.Sprintf("cannot find out the controller: the brokers have no %s-0, so they do not run KRaft", MetadataLogName),
+			Message: fmt.Sprintf("cannot determine the controller: the brokers have no %s-0, so they do not run KRaft", MetadataLogName),
 		}
 	}
 	if noAnswer(err) {
 		return problem.Problem{
 			Code: problem.Timeout, Target: problem.Cluster, Cause: err,
-			Message: "cannot find out the controller: the brokers that were asked got no answer from one within the time given; fewer than half of the voters are up, or the controller has just died, which brokers may hold on to for 10 to 30 seconds: ask again, or give more time",
+			Message: "cannot determine the controller: the brokers got no response from a controller before the timeout; either a majority of the voters is not up, or the controller has just died, which brokers can take 10 to 30 seconds to notice; try again, or increase the timeout",
 		}
 	}
-	return problem.From(err, problem.Cluster, "find out the controller by DescribeQuorum", "DESCRIBE on the cluster")
+	return problem.From(err, problem.Cluster, "determine the controller with DescribeQuorum", "DESCRIBE on the cluster")
 }
 
 // IgnoresUnclean reports whether the controllers ignore unclean.leader.election.enable, as KRaft

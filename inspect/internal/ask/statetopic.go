@@ -64,7 +64,7 @@ func (t *StateTopic) LeaderOf(partition int32) *int32 {
 
 // ErrConcealed is why __consumer_offsets cannot be read although the brokers say that it does
 // not exist.
-var ErrConcealed = errors.New("the brokers show no such topic although they have groups; the service hides it, or keeps groups elsewhere")
+var ErrConcealed = errors.New("the brokers do not show this topic although they have groups; the service hides it, or stores groups elsewhere")
 
 // TellConcealed marks t as concealed if it seems absent but may exist. listing must have been
 // read after t.
@@ -87,10 +87,10 @@ func (cluster *Cluster) TellConcealed(ctx context.Context, t *StateTopic, listin
 	t.Concealed = true
 	t.Problem = &problem.Problem{
 		Code: problem.OffsetsTopicConcealed, Target: t.Kind.Topic, Cause: t.Problem.Cause,
-		Message: fmt.Sprintf("the brokers show no topic %s; allow DESCRIBE on it, unless they hide it or have none", t.Kind.Topic),
+		Message: fmt.Sprintf("the brokers do not show the topic %s; grant DESCRIBE on it, unless the service hides it or has no such topic", t.Kind.Topic),
 	}
 	if len(listing.Groups) == 0 {
-		t.Problem.Message = fmt.Sprintf("cannot tell whether the topic %s exists: the brokers show none, as some services do that hide it, and whether there are groups is not known (%s)", t.Kind.Topic, listing.Problems[0].Message)
+		t.Problem.Message = fmt.Sprintf("cannot determine whether the topic %s exists: the brokers do not show it, some services hide it, and the groups could not be listed (%s)", t.Kind.Topic, listing.Problems[0].Message)
 	}
 }
 
@@ -154,7 +154,7 @@ func stateTopicFrom(resp *kmsg.MetadataResponse, kind CoordinatorKind) *StateTop
 		topic.Absent = true
 		topic.Problem = &problem.Problem{
 			Code: kind.absent, Target: kind.Topic, Cause: err,
-			Message: fmt.Sprintf("the topic %s does not exist yet; the brokers create it when %s asks for its coordinator", kind.Topic, kind.first),
+			Message: fmt.Sprintf("the topic %s does not exist yet; the brokers create it when %s looks up its coordinator", kind.Topic, kind.first),
 		}
 	case err != nil:
 		p := problem.From(err, kind.Topic, "read how many partitions "+kind.Topic+" has", "DESCRIBE on the topic "+kind.Topic)

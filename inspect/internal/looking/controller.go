@@ -45,7 +45,7 @@ func (w *watcher) watchController(ctx context.Context) {
 				continue // the brokers hold nothing back: it is their rate
 			}
 			w.failed(ctx, sight{part: partController}, time.Now(), problem.Problem{
-				Code: problem.Timeout, Message: "cannot find out the controller: all brokers hold the question back, as they do while there is none; check that more than half of the voters are up",
+				Code: problem.Timeout, Message: "cannot determine the controller: no broker responds to DescribeQuorum, as happens while there is no controller; check that a majority of the voters is up",
 			})
 			continue
 		}
@@ -171,7 +171,7 @@ func (w *watcher) askController(ctx context.Context, seed *kgo.Broker) {
 func (w *watcher) controllersProblem(err error) problem.Problem {
 	seeds, _ := w.what.Controllers.OptValue(kgo.SeedBrokers).([]string)
 	p := problem.From(err, problem.Cluster, "", "")
-	p.Message = fmt.Sprintf("none of the controllers at %s says who leads them, so brokers are asked; check that controllers listen there, whether they want TLS or SASL, and that DESCRIBE on the cluster is granted (%v)", strings.Join(seeds, ", "), err)
+	p.Message = fmt.Sprintf("no controller at %s reports the quorum leader, so the brokers are polled instead; check that these are controller listeners, whether they require TLS or SASL, and that DESCRIBE on the cluster is granted (%v)", strings.Join(seeds, ", "), err)
 	return p
 }
 

@@ -62,7 +62,7 @@ func (c *coordinatorWatch) search(ctx context.Context) {
 func (c *coordinatorWatch) searchFor(ctx context.Context, names []string) bool {
 	resp, at, err := askInTurn[*kmsg.DescribeGroupsResponse](ctx, c.watcher, c.node, false, lookTimeout, ask.DescribeRequest(wire.TypeClassic, names))
 	if err != nil {
-		c.fail(ctx, ofSearch, at, problem.From(err, "", fmt.Sprintf("find out which groups broker %d coordinates", c.node), "DESCRIBE on each group"))
+		c.fail(ctx, ofSearch, at, problem.From(err, "", fmt.Sprintf("determine which groups broker %d coordinates", c.node), "DESCRIBE on each group"))
 		return false
 	}
 	c.mu.Lock()
@@ -142,7 +142,7 @@ func (c *coordinatorWatch) findRefused(ctx context.Context) {
 	req.CoordinatorKey = groups[0] // what a broker before v4 (Kafka 3.0) reads; it answers for that one
 	resp, at, err := askInTurn[*kmsg.FindCoordinatorResponse](ctx, c.watcher, c.node, false, lookTimeout, req)
 	if err != nil {
-		c.fail(ctx, ofCoordinators, at, problem.From(err, "", fmt.Sprintf("find the coordinators of groups that broker %d refuses", c.node), "DESCRIBE on each group"))
+		c.fail(ctx, ofCoordinators, at, problem.From(err, "", fmt.Sprintf("find the coordinators of groups that broker %d rejects", c.node), "DESCRIBE on each group"))
 		return
 	}
 	c.settle(ctx, ofCoordinators)

@@ -128,7 +128,7 @@ func (e *elrAsker) ask(ctx context.Context, node int32, wanted map[ask.Partition
 		resp, began, err := askInTurn[*kmsg.DescribeTopicPartitionsResponse](ctx, e.watcher, node, true, metadataTimeout, req)
 		if err != nil {
 			err = e.lacks(ctx, node, req.Key(), err)
-			p := problem.From(err, "", "find out which replicas may lead without being in sync, so causes of elections may stay unknown", "DESCRIBE on each topic")
+			p := problem.From(err, "", "read the eligible leader replicas, so the causes of elections may be unknown", "DESCRIBE on each topic")
 			if errors.Is(err, kerr.UnsupportedVersion) {
 				e.unsupportedAt = &node
 			} else {

@@ -51,14 +51,14 @@ func (r *Recorder) Warnings() []problem.Problem {
 		}
 		p := m.problem
 		p.Target = r.Group
-		p.Message = fmt.Sprintf("what was to be seen of %s is not known, or not all of it: %s failed between %s and %s: %s",
+		p.Message = fmt.Sprintf("the observations of %s are missing or incomplete: %s failed between %s and %s: %s",
 			part, manyLooks(m.n), m.first.UTC().Format(time.TimeOnly+"Z"), m.last.UTC().Format(time.TimeOnly+"Z"), p.Message)
 		all = append(all, p)
 	}
 	if r.full {
 		all = append(all, problem.Problem{
 			Code: problem.LogTruncated, Target: r.Group,
-			Message: fmt.Sprintf("the recording ended at %s, when it held %d observations, most of them commits: what came later is not known; record for a shorter time", r.Seen[len(r.Seen)-1].At.UTC().Format(time.TimeOnly+"Z"), len(r.Seen)),
+			Message: fmt.Sprintf("the recording stopped at %s at its limit of %d observations, mostly commits, so later activity is unknown; record for a shorter time", r.Seen[len(r.Seen)-1].At.UTC().Format(time.TimeOnly+"Z"), len(r.Seen)),
 		})
 	}
 	return all
@@ -66,7 +66,7 @@ func (r *Recorder) Warnings() []problem.Problem {
 
 func manyLooks(n int) string {
 	if n == 1 {
-		return "1 look"
+		return "1 poll"
 	}
-	return fmt.Sprintf("%d looks", n)
+	return fmt.Sprintf("%d polls", n)
 }

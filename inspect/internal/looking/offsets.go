@@ -128,7 +128,7 @@ func (l *offsetsLook) readCommitted(ctx context.Context, node int32) {
 			if err != nil {
 				lost = true
 				l.leftOut()
-				l.fail(node, at, err, fmt.Sprintf("read the offsets committed at broker %d", node), "DESCRIBE on each group")
+				l.fail(node, at, err, fmt.Sprintf("read the committed offsets on broker %d", node), "DESCRIBE on each group")
 				return
 			}
 			answered := map[string]ask.OfGroup[*ask.GroupCommits]{}
@@ -147,7 +147,7 @@ func (l *offsetsLook) takeCommitted(node int32, at time.Time, group string, comm
 			l.leftOut()
 		}
 		if !ask.CoordinatorMoved(err) && !errors.Is(err, kerr.GroupIDNotFound) {
-			l.fail(node, at, err, fmt.Sprintf("read the offsets committed by the group %q", group), fmt.Sprintf("DESCRIBE on the group %q", group))
+			l.fail(node, at, err, fmt.Sprintf("read the committed offsets of the group %q", group), fmt.Sprintf("DESCRIBE on the group %q", group))
 		}
 		return
 	}
@@ -218,7 +218,7 @@ func (l *offsetsLook) readEnds(ctx context.Context, known layout) {
 	eachNode(wire.SortedKeys(leaders), func(node int32) {
 		resp, at, err := askInTurn[*kmsg.ListOffsetsResponse](ctx, l.watcher, node, false, lookTimeout, ask.EndsRequest(ask.EndStable, leaders[node]))
 		if err != nil {
-			l.fail(node, at, err, fmt.Sprintf("read where the logs end that broker %d leads", node), "DESCRIBE on their topics")
+			l.fail(node, at, err, fmt.Sprintf("read the log end offsets on broker %d", node), "DESCRIBE on their topics")
 			return
 		}
 		for _, topic := range resp.Topics {
@@ -230,7 +230,7 @@ func (l *offsetsLook) readEnds(ctx context.Context, known layout) {
 					l.found.Unlock()
 				case err == nil, kerr.IsRetriable(err): // the leader has moved, and is found at the next look
 				default:
-					l.fail(node, at, err, fmt.Sprintf("read where the log of %s-%d ends", topic.Topic, p.Partition), fmt.Sprintf("DESCRIBE on the topic %q", topic.Topic))
+					l.fail(node, at, err, fmt.Sprintf("read the log end offset of %s-%d", topic.Topic, p.Partition), fmt.Sprintf("DESCRIBE on the topic %q", topic.Topic))
 				}
 			}
 		}
@@ -265,7 +265,7 @@ func (l *offsetsLook) leadersOf(ctx context.Context, known layout, partitions []
 	}
 	resp, at, err := askInTurn[*kmsg.MetadataResponse](ctx, l.watcher, *node, false, lookTimeout, ask.MetadataRequest(names))
 	if err != nil {
-		l.fail(*node, at, err, "find the leaders of the partitions that groups committed in", "DESCRIBE on their topics")
+		l.fail(*node, at, err, "find the leaders of the partitions with committed offsets", "DESCRIBE on their topics")
 		return nil
 	}
 	found := ask.LeadersFound{ByName: map[string]*ask.LeadersOfTopic{}, Names: map[[16]byte]string{}}
@@ -299,7 +299,7 @@ func topicsSeen(d *watch.Differ, names []string, topics map[string]*ask.LeadersO
 			events = append(events, d.Saw(part, nil, partOffsets, at)...)
 			continue
 		}
-		p := problem.From(topic.Err, name, fmt.Sprintf("read how far groups are with the topic %q", name), fmt.Sprintf("DESCRIBE on the topic %q", name))
+		p := problem.From(topic.Err, name, fmt.Sprintf("read the lag of groups on the topic %q", name), fmt.Sprintf("DESCRIBE on the topic %q", name))
 		events = append(events, d.Failed(watch.FailedLook{At: at, Part: part, Of: partOffsets, Code: string(p.Code), Message: p.Message})...)
 	}
 	return events

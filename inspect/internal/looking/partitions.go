@@ -149,7 +149,7 @@ func (a *metadataAsker) ask(ctx context.Context, topics []string) (*kmsg.Metadat
 // may answer before it knows any broker, itself included, or any topic.
 func knowsBrokers(resp *kmsg.MetadataResponse) error {
 	if len(resp.Brokers) == 0 {
-		return errors.New("the broker that answered knows of no brokers yet")
+		return errors.New("the responding broker knows no brokers yet")
 	}
 	return ask.TooManyBrokers(resp)
 }

@@ -137,7 +137,7 @@ func loggedMember(m offsetslog.Member, protocolType string) watch.Member {
 		SessionTimeout: millis(m.SessionTimeout), RebalanceTimeout: millis(m.RebalanceTimeout),
 	}
 	if m.Topics == nil && protocolType == offsetslog.ProtocolConsumer {
-		member.Unreadable = "its subscription does not decode"
+		member.Unreadable = "its subscription cannot be decoded"
 	}
 	return member
 }

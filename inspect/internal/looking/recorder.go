@@ -256,7 +256,7 @@ func (r *Recorder) lookAtCommits(ctx context.Context) {
 		err = ask.ErrLeftOut
 	}
 	if err != nil {
-		r.miss(recordedCommits, problem.From(err, r.Group, fmt.Sprintf("read what the group %q committed", r.Group), fmt.Sprintf("DESCRIBE on the group %q", r.Group)))
+		r.miss(recordedCommits, problem.From(err, r.Group, fmt.Sprintf("read the committed offsets of the group %q", r.Group), fmt.Sprintf("DESCRIBE on the group %q", r.Group)))
 		return
 	}
 	first := r.committed == nil
@@ -303,7 +303,7 @@ func (r *Recorder) lookAtTopics(ctx context.Context) {
 	defer cancel()
 	resp, err := r.Cluster.Metadata(ctx, wire.SortedKeys(wanted))
 	if err != nil {
-		r.miss(recordedTopics, problem.From(err, r.Group, fmt.Sprintf("read how many partitions the topics of the group %q have", r.Group), "DESCRIBE on its topics"))
+		r.miss(recordedTopics, problem.From(err, r.Group, fmt.Sprintf("read the partition counts of the topics of the group %q", r.Group), "DESCRIBE on its topics"))
 		return
 	}
 	if r.sizes == nil {
@@ -326,7 +326,7 @@ func (r *Recorder) lookAtTopics(ctx context.Context) {
 	if len(hidden) > 0 {
 		// What is committed in them is left out by the coordinator.
 		slices.Sort(hidden)
-		doing := fmt.Sprintf("see %s, nor what the group committed there", problem.FewOf(hidden))
+		doing := fmt.Sprintf("describe %s or read the group's committed offsets there", problem.FewOf(hidden))
 		r.miss(recordedTopics, problem.From(kerr.TopicAuthorizationFailed, r.Group, doing, "DESCRIBE on the topics "+problem.FewOf(hidden)))
 	}
 }
