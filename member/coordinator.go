@@ -2,7 +2,6 @@ package member
 
 import (
 	"context"
-	"errors"
 	"net"
 	"slices"
 	"strconv"
@@ -92,7 +91,8 @@ func (w *coordinatorWatch) finished(resp groupResponse) {
 		return
 	}
 	w.status, w.statusAt = requestAnswered, time.Now()
-	if errors.Is(resp.refusal, kerr.CoordinatorLoadInProgress) || errors.Is(resp.refusal, kerr.NotCoordinator) {
+	switch resp.refusal {
+	case kerr.CoordinatorLoadInProgress, kerr.NotCoordinator, kerr.CoordinatorNotAvailable:
 		w.movedAt = time.Now()
 	}
 }
@@ -107,8 +107,8 @@ func (w *coordinatorWatch) unreachable(broker int32) {
 }
 
 // lastMove returns when a group request last went to another broker, failed as it does when the
-// broker restarts, or found that the broker was loading the group or no longer had it. A coordinator
-// restarts all sessions when it loads the group.
+// broker restarts, or got a coordinator error. A coordinator restarts all sessions when it loads the
+// group, and cannot expire one while its writes time out.
 func (w *coordinatorWatch) lastMove() time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()

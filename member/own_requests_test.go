@@ -115,9 +115,9 @@ func TestOnKIP848AnUnreadableSessionTimeoutIsAssumedLow(t *testing.T) {
 }
 
 // A coordinator that loads the group again restarts the session of a dead process with the instance id,
-// even if it is the same broker and no connection fails.
-func TestAReloadOfTheGroupRestartsTheWaitForAnInstanceID(t *testing.T) {
-	for _, reload := range []*kerr.Error{kerr.CoordinatorLoadInProgress, kerr.NotCoordinator} {
+// even if it is the same broker and no connection fails. One whose writes time out cannot expire it.
+func TestACoordinatorErrorRestartsTheWaitForAnInstanceID(t *testing.T) {
+	for _, reload := range []*kerr.Error{kerr.CoordinatorLoadInProgress, kerr.NotCoordinator, kerr.CoordinatorNotAvailable} {
 		t.Run(reload.Message, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
 				cluster := defaultCluster(t)
