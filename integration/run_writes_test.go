@@ -39,7 +39,7 @@ func TestFailedRecordsSurviveADeletedRetryTopic(t *testing.T) {
 	for i := range block {
 		block[i] = 'a' + block[i]%4
 	}
-	value := bytes.Repeat(block, 16)
+	value := bytes.Repeat(block, 8)
 	fail := func(want int) {
 		if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: value}).FirstErr(); err != nil {
 			t.Fatal(err)
