@@ -56,7 +56,7 @@ func TestElectTellsAllWhereTheLeaderIs(t *testing.T) {
 	eventually(t, "the follower knows where the leader is", func() bool { _, ok := follower.says("^the leader is at " + at[leader]); return ok })
 	high := start(t, cluster, "elect", "-address", "high:1", "-priority", "5")
 	eventually(t, "the higher one leads", func() bool { _, ok := high.says("^leading"); return ok })
-	if _, ok := leader.says("^no longer leading: .*a candidate of higher priority takes over"); !ok {
+	if _, ok := leader.says("^no longer leading: .*a candidate with a higher priority is taking over"); !ok {
 		t.Error("the leader was not told why")
 	}
 	eventually(t, "all know", func() bool {

@@ -11,9 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// ErrAbandoned: a handler has not returned although its context ended half of Config.DrainTimeout
-// ago. It goes on, and may overlap with another member's.
-var ErrAbandoned = errors.New("the handler did not return when its context ended")
+// ErrAbandoned means that a handler was still running half of
+// Config.DrainTimeout after its context was canceled. The handler keeps
+// running, and may overlap with the partition's next owner.
+var ErrAbandoned = errors.New("the handler did not return after its context was canceled")
 
 // assigned is kgo's OnPartitionsAssigned: records of these partitions are polled when
 // it has returned. It and the other two run on goroutines of kgo, one at a time.
@@ -51,7 +52,7 @@ func (m *Member) assigned(_ context.Context, _ *kgo.Client, added map[string][]i
 	if m.cfg.GroupProtocol == ConsumerProtocol {
 		m.hooks.observed(m.speaksKIP848.Load())
 		if !was {
-			m.emit(Event{Kind: EventSyncing, Reason: "the coordinator has taken the member in"})
+			m.emit(Event{Kind: EventSyncing, Reason: "the coordinator admitted the member"})
 		}
 		m.emit(Event{Kind: EventAssigned, Assigned: m.owned()})
 	}
@@ -211,7 +212,7 @@ func (m *Member) drain(parts []*partition, why error) error {
 				}
 				c.leave() // others need not wait for it either
 			}
-			e.Err = fmt.Errorf("%s[%d] was given up %s after its handler was told to stop: %w", p.topic, p.partition, time.Since(since).Round(time.Millisecond), ErrAbandoned)
+			e.Err = fmt.Errorf("%s[%d] was released %s after its handler was told to stop: %w", p.topic, p.partition, time.Since(since).Round(time.Millisecond), ErrAbandoned)
 			m.emit(e)
 			errs = append(errs, e.Err)
 		}

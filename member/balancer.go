@@ -259,7 +259,7 @@ func (h *Hooks) synced(protocol string, assigned map[string][]int32, from announ
 	h.hosting.unled = h.hosting.unled && from.foreign
 	if from.leftOver {
 		h.hosting.drops++
-		h.callRoundLocked(h.settings.interval, "the assignment may be left over from when the broker hosted the group")
+		h.callRoundLocked(h.settings.interval, "the assignment may be left over from server-side assignment")
 	} else {
 		h.hosting.drops = 0
 	}
@@ -284,7 +284,7 @@ func (h *Hooks) synced(protocol string, assigned map[string][]int32, from announ
 		if h.static.rebalancing && len(owned) == 0 && !h.lastRound.eager {
 			// The rebalance in which the previous process handed over its partitions may have
 			// completed just before this one joined.
-			h.callRoundLocked(h.settings.interval, "a static member came back, and has nothing")
+			h.callRoundLocked(h.settings.interval, "a static member restarted and has no partitions")
 		}
 	case !r.adopted(owned) || h.doubtLocked(r):
 		// The coordinator kept the plan it had: a static leader came back
@@ -292,7 +292,7 @@ func (h *Hooks) synced(protocol string, assigned map[string][]int32, from announ
 		// brought about before this member leads.
 		h.adopted = nil
 		h.dueAgainLocked(r)
-		h.reasonLocked("a static leader may have come back, and the group may follow another plan")
+		h.reasonLocked("a static leader may have restarted, so the group may have a different assignment")
 		replan = true
 	default:
 		h.adopted = r
@@ -313,13 +313,13 @@ func (h *Hooks) synced(protocol string, assigned map[string][]int32, from announ
 			// It waits a heartbeat interval: a member that is slow with its
 			// SyncGroup would be turned away by the next round, and never
 			// learn that it has to give up what it holds.
-			h.callRoundLocked(h.settings.interval, "partitions that were withheld because of members that cannot be read are given out")
+			h.callRoundLocked(h.settings.interval, "assigning partitions that were withheld for members with unreadable metadata")
 		}
 		if r.unrevoked && len(r.sent.Withheld) > 0 {
-			h.callRoundLocked(h.settings.interval, "partitions that members may still have held when the group became eager are given out")
+			h.callRoundLocked(h.settings.interval, "assigning partitions that were withheld during the switch to eager rebalancing")
 		}
 		if end, any := r.nextEnd(); any {
-			h.callRoundLocked(max(0, time.Until(end)), "a place is not held any more")
+			h.callRoundLocked(max(0, time.Until(end)), "the hold on a departed member's partitions expired")
 		}
 		if len(r.unconfirmed) > 0 && h.ctx.Err() == nil {
 			h.hosting.asking.Go(func() { h.recheckCounts(r) })

@@ -11,23 +11,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// An Order says which records of a partition are handled one after the other.
+// An Order selects which records of a partition are handled sequentially.
 type Order int
 
 const (
-	// ByPartition handles all records of a partition in the order of their offsets.
+	// ByPartition handles all records of a partition in offset order.
 	ByPartition Order = iota
-	// ByKey handles records with the same key in the order of their offsets, and others at the same
-	// time. The handler is called with one record at a time. Records without a key have no order
-	// among them. Config.Concurrency limits how many handlers run, and Config.MaxAhead how far they
-	// get ahead of the oldest record that is not handled.
+	// ByKey handles records with the same key in offset order, and other
+	// records concurrently. Each handler call gets one record. Records without
+	// a key are unordered. Config.Concurrency limits the number of concurrent
+	// calls, and Config.MaxAhead limits how far they get ahead of the oldest
+	// unhandled record.
 	ByKey
 )
 
 // One of these is in the Err of an EventHeldUp.
 var (
-	errHeldUp = errors.New("as many records were begun as MaxAhead allows")
-	errFull   = errors.New("no more are fetched, because what was polled with it takes the memory that BufferBytes allows")
+	errHeldUp = errors.New("the MaxAhead limit is reached")
+	errFull   = errors.New("fetching is paused because the records polled with it fill BufferBytes")
 )
 
 // heldUpPatience is how long one record may hold up a partition before that is reported.
@@ -203,7 +204,7 @@ func (p *partition) heldUp() (e Event, again time.Duration) {
 	w.reported = now
 	oldest, ahead := w.entries[0].record[0].Offset, len(w.entries)-w.open
 	return Event{Kind: EventHeldUp, Topic: p.topic, Partition: p.partition, Offset: oldest, Records: ahead,
-		Err: fmt.Errorf("%s[%d] waits for the record at offset %d, with %d handled behind it: %w", p.topic, p.partition, oldest, ahead, why)}, reminderInterval
+		Err: fmt.Errorf("%s[%d] is waiting for the record at offset %d, with %d later records handled: %w", p.topic, p.partition, oldest, ahead, why)}, reminderInterval
 }
 
 // take gives the oldest record that may be handled to the lane, or to one without a record if it is

@@ -368,10 +368,10 @@ func TestSeekByKey(t *testing.T) {
 
 func TestOrdersThatMakeNoSense(t *testing.T) {
 	for want, cfg := range map[string]member.Config{
-		"which is no Order":      {Order: 7},
-		"leave it out":           {Order: member.ByKey, MaxBatch: 10},
-		"set Config.Order":       {MaxAhead: 10},
-		"MaxAhead is -1; give 0": {Order: member.ByKey, MaxAhead: -1},
+		"invalid Config.Order 7":             {Order: 7},
+		"remove MaxBatch":                    {Order: member.ByKey, MaxBatch: 10},
+		"set Config.Order":                   {MaxAhead: 10},
+		"MaxAhead -1: use a positive number": {Order: member.ByKey, MaxAhead: -1},
 	} {
 		cfg.Group, cfg.Topics = "g", []string{"t"}
 		if _, err := member.New(cfg); err == nil || !strings.Contains(err.Error(), want) {

@@ -17,42 +17,47 @@ import (
 	"github.com/groupkit/groupkit/internal/sideclient"
 )
 
-// Config configures a [Member]. Group and Topics are required. Everything else may be zero.
+// Config configures a [Member]. Group and Topics are required; for all other
+// fields, the zero value selects the default.
 type Config struct {
-	// Group is the id of the consumer group, UTF-8 of 16,382 bytes at most. Topics are the topics
-	// to subscribe to, or patterns if Client has kgo.ConsumeRegex.
+	// Group is the consumer group ID: valid UTF-8, at most 16,382 bytes. Topics
+	// are the topics to subscribe to, or regular expressions if Client includes
+	// kgo.ConsumeRegex.
 	Group  string
 	Topics []string
 
-	// HooksConfig holds the assignors and hooks. Without Protocols the member
-	// offers assign.CooperativeSticky, which members of other clients speak too, and with RetryDelays
-	// it prefers assign.Balanced, so that each member gets its share of Topics.
+	// HooksConfig holds the assignors and hooks. If Protocols is empty, the
+	// member offers assign.CooperativeSticky, which other Kafka clients also
+	// support. With RetryDelays it offers assign.Balanced first, so that Topics
+	// are balanced separately from their retry topics.
 	HooksConfig
 
-	// GroupProtocol is the protocol between members and coordinator. The default is
-	// [ClassicProtocol]. [ConsumerProtocol] has no leader, so New refuses it together with anything
-	// that concerns one: of HooksConfig all but OnEvent and Logger (Protocols, Traits, Classes,
-	// Weights, OnPlan, Lead, TakeoverDelay, Announce, Hold, ReplanOnLoad, ReplanInterval and
-	// PlanTimeout), and [StallRelease].
+	// GroupProtocol selects the rebalance protocol. The default is
+	// [ClassicProtocol]. [ConsumerProtocol] has no group leader, so New rejects
+	// it in combination with [StallRelease] or any HooksConfig field other than
+	// OnEvent and Logger.
 	GroupProtocol GroupProtocol
 
-	// Order is which records of a partition are handled one after the other: all of them, the
-	// default, or with [ByKey] those with the same key.
+	// Order selects the ordering guarantee: per partition (the default), or per
+	// key with [ByKey].
 	Order Order
 
-	// Concurrency limits how many handlers run at the same time. The default is one for each
-	// partition that the member has, and 100 with ByKey. Abandoned handlers do not count, see DrainTimeout, nor do
-	// those whose context ended half of DrainTimeout ago because their partition was lost.
+	// Concurrency limits the number of concurrent handler calls. The default is
+	// one per assigned partition, or 100 with ByKey. Abandoned handlers (see
+	// DrainTimeout) do not count. The handler of a lost partition stops
+	// counting half of DrainTimeout after its context is canceled.
 	Concurrency int
 
-	// MaxAhead limits, with ByKey, how many records of a partition are begun from the oldest one on
-	// that is not handled, which holds up commits. So many at most are handled again after a crash.
-	// The default is 10,000. EventHeldUp reports that the limit was reached.
+	// MaxAhead limits how many records per partition ByKey starts, counting
+	// from the oldest unhandled record. Commits cannot pass that record, so at
+	// most MaxAhead records per partition are redelivered after a crash. The
+	// default is 10,000. EventHeldUp reports that the limit was reached.
 	MaxAhead int
 
-	// MaxBatch limits how many records a handler is called with. A call gets the records that are
-	// queued for its partition, up to this number. By default it gets as many as one fetch can hold
-	// (kgo.FetchMaxPartitionBytes, 1 MiB). With ByKey it always gets one.
+	// MaxBatch limits the number of records per handler call. A call gets the
+	// records queued for its partition, up to this limit. The default is as
+	// many as one fetch can hold (kgo.FetchMaxPartitionBytes, 1 MiB). With
+	// ByKey, a call always gets one record.
 	MaxBatch int
 
 	// BatchWait is how long to wait for a full batch, counted from when the oldest record was queued.
@@ -72,96 +77,116 @@ type Config struct {
 	// 32 MiB while there is room, and kgo.FetchMaxPartitionBytes shrinks while handlers are behind.
 	BufferBytes int64
 
-	// CommitInterval is the least time between two commits, unless one fails. The default is a
-	// second. Partitions that are given up are committed at once, as is everything at the end of
-	// Run.
+	// CommitInterval is the minimum time between commits, except for retries of
+	// a failed commit. The default is 1 s. The member also commits immediately
+	// when a partition is revoked and when Run returns.
 	CommitInterval time.Duration
 
-	// DrainTimeout is how long handlers may go on when their partition has to be given up or the
-	// member closes. Then their contexts end, and they have half of DrainTimeout more to return.
-	// After that the partition is given up regardless, with an EventAbandoned. The commit has the
-	// rest of twice DrainTimeout. With ByKey, this time is also used to handle the records below the
-	// newest handled one, so that nothing is redelivered.
+	// DrainTimeout is how long in-flight handlers may continue when their
+	// partition is revoked or the member closes. Their contexts are then
+	// canceled. At 1.5 × DrainTimeout, the member abandons handlers that are
+	// still running, emits EventAbandoned and releases the partition. The final
+	// commit must complete within 2 × DrainTimeout. With ByKey, DrainTimeout is
+	// also used to handle the records below the newest handled record, so that
+	// nothing is redelivered.
 	//
-	// The default is 15 s, or a quarter of kgo.RebalanceTimeout if Client sets that. It may be a third
-	// of the rebalance timeout at most, because the coordinator evicts a member that takes longer.
+	// The default is 15 s, or a quarter of kgo.RebalanceTimeout if Client sets
+	// that. The maximum is a third of the rebalance timeout, because the
+	// coordinator evicts a member that does not rejoin in time.
 	DrainTimeout time.Duration
 
-	// StopTimeout limits how long the member takes to stop, whatever handlers and brokers do: from
-	// the end of the context of [Member.RunUntil], or the call of Close or Leave, until the client
-	// is closed. Handlers have three fifths of it at most, even if DrainTimeout is longer, and
-	// another fifth to return after their contexts ended. The rest is for commits and for leaving
-	// the group. Close and Leave also wait for Lead, which does not count.
+	// StopTimeout limits the duration of a graceful shutdown, even if handlers
+	// or brokers hang. It runs from the cancellation of the context of
+	// [Member.RunUntil], or the call to Close or Leave, until the client is
+	// closed. Handlers get at most 60% of it, even if DrainTimeout is longer,
+	// and another 20% to return after their contexts are canceled. The rest is
+	// for committing and leaving the group. Close and Leave also wait for Lead,
+	// without a time limit.
 	//
-	// The default is 25 s, because Kubernetes kills a process 30 s after SIGTERM. If DrainTimeout
-	// is set to more than 15 s the default is five thirds of that. A longer kgo.RebalanceTimeout
-	// alone does not raise it.
+	// The default is 25 s, because Kubernetes kills a process 30 s after
+	// SIGTERM. Setting DrainTimeout above 15 s raises the default to 5/3 of
+	// DrainTimeout; a longer kgo.RebalanceTimeout does not.
 	StopTimeout time.Duration
 
-	// HandOver has [Member.RunUntil] hand the member's partitions over before it stops: the others take
-	// them while handlers go on, and each waits only from its last record here until its first there.
-	// They have two fifths of StopTimeout for that; what is left then is given up as usual. A static
-	// member then leaves the group, as by [Member.Leave]. The default is to give everything up at once.
+	// HandOver makes [Member.RunUntil] move the member's partitions to other
+	// members before it shuts down. Handlers keep running meanwhile, so each
+	// partition pauses only between its last record here and its first on the
+	// new owner. The handover can use 40% of StopTimeout; any remaining
+	// partitions are then revoked as usual. A static member then leaves the
+	// group, as with [Member.Leave]. By default, all partitions are revoked at
+	// once.
 	//
-	// The leader has to be a member of this package, with an assignor that heeds draining, as the
-	// default does, and a cooperative protocol.
+	// HandOver requires a cooperative protocol, and a leader that uses this
+	// package with an assignor that supports draining, as the default does.
 	HandOver bool
 
-	// Attempts is how often a handler is called with the same records before OnFailure decides. The
-	// default is 5, and 1 with RetryDelays, so that nothing waits for a record that fails. An error that
-	// is [Permanent] ends them early. Dead letters are tried as often, and 5 times at least with RetryDelays.
+	// Attempts is how many times the handler is called with the same records
+	// before OnFailure decides. A [Permanent] error skips the remaining
+	// attempts. The default is 5, or 1 with RetryDelays, so that a failing
+	// record does not block its partition. Dead-letter writes get the same
+	// number of attempts, and at least 5 with RetryDelays.
 	Attempts int
 
-	// Backoff returns the pause after failed attempt n, which counts from 1 and begins again after
-	// each decision. It is also called after the last attempt if OnFailure chose [Retry]. It runs
-	// on the goroutine of the partition's handler. The default doubles from 100 ms to 10 s, with up
-	// to a fifth more or less, and is used if Backoff panics.
+	// Backoff returns the delay after a failed attempt. Attempts count from 1,
+	// and restart after each OnFailure decision. Backoff is also called after
+	// the last attempt if OnFailure returns [Retry]. It runs on the handler's
+	// goroutine. The default doubles from 100 ms to 10 s with ±20% jitter, and
+	// is also used if Backoff panics.
 	Backoff func(attempt int) time.Duration
 
-	// OnFailure decides what to do with records after the handler failed on them Attempts times, and
-	// RetryDelays, if there are any, are over; at once if the error is [Permanent]. It runs on the
-	// goroutine of the partition's handler, whose next records wait. The default is [StopMember], also if
-	// OnFailure panics.
+	// OnFailure decides what happens to records that still fail after all
+	// Attempts and RetryDelays. It is called immediately for a [Permanent]
+	// error. It runs on the handler's goroutine, so later records wait for it.
+	// If OnFailure is nil or panics, the decision is [StopMember].
 	OnFailure func(ctx context.Context, failure Failure) Decision
 
-	// DeadLetterTopic is where [DeadLetter] writes records. It is required for that decision and
-	// has no other effect. The member does not create the topic. If it does not exist or may not be
-	// written, EventDeadLetterTopic reports that at the start.
+	// DeadLetterTopic is the topic (DLQ) that the [DeadLetter] decision writes
+	// to. That decision requires it, and it has no other effect. The member
+	// does not create the topic. EventDeadLetterTopic reports a missing or
+	// unwritable topic at startup.
 	//
-	// It must not be one of Topics, nor match one that is a pattern, unless Client has
-	// kgo.ConsumeExcludeTopics. Otherwise the member would handle its own dead letters and fail on
-	// them again.
+	// It must not be in Topics, or match a pattern in Topics unless Client
+	// includes kgo.ConsumeExcludeTopics. Otherwise the member would consume its
+	// own dead-letter records and fail on them again.
 	DeadLetterTopic string
 
-	// RetryDelays has a record that fails tried again after the first of these delays, then after the
-	// second, and so on, while the records behind it are handled. Meanwhile it waits in a retry topic,
-	// and counts as handled in its own place once the brokers have acknowledged it there, with an
-	// EventRetryLater. If it fails after the last delay, or with an error that is [Permanent], or cannot
-	// be written, OnFailure decides. Records with the same key pass it. The default is none.
+	// RetryDelays enables retry topics. A failed record is redelivered after
+	// each delay in turn, while later records continue, including those with
+	// the same key. The original offset can be committed once the retry topic
+	// has acknowledged the record, which emits EventRetryLater. OnFailure
+	// decides if the record fails after the last delay, fails with a
+	// [Permanent] error, or cannot be written to the retry topic. The default
+	// is no retry topics.
 	//
-	// Each of Topics has a retry topic for each delay, called as the topic, the group and the delay in
-	// milliseconds: "orders-billing-retry-10000". The member consumes them beside Topics, and creates
-	// them whenever they are missing, with the topic's partitions, replicas and durability configs. If it
-	// may not, EventRetryTopic reports that. Names and headers are those of Spring Kafka.
+	// There is one retry topic per topic and delay, named after the topic, the
+	// group and the delay in milliseconds: "orders-billing-retry-10000". The
+	// member consumes them along with Topics, and creates them whenever they are
+	// missing, with the partition count, replica count and durability configs
+	// of the source topic. If it cannot, it emits EventRetryTopic. Names
+	// and headers follow Spring Kafka.
 	//
-	// The handler gets these records with the topic and timestamp that they had first, and with a
-	// negative Partition, as those of ReplayTopic. Delays are whole milliseconds, up to 30 days. They do
-	// not work with kgo.ConsumeRegex.
+	// The handler receives retried records with their original topic and
+	// timestamp, and a negative Partition, as for ReplayTopic. Delays must be
+	// whole milliseconds, up to 30 days. RetryDelays cannot be used with
+	// kgo.ConsumeRegex.
 	RetryDelays []time.Duration
 
-	// RetrySuffix replaces what the names of retry topics have between the topic and the delay. The
-	// default is "-GROUP-retry". "-retry" takes over the retry topics of Spring Kafka. Another one is
-	// needed if the group's id has characters that topics may not have.
+	// RetrySuffix is the part of a retry topic's name between the topic and the
+	// delay. The default is "-GROUP-retry". Use "-retry" to take over the retry
+	// topics of Spring Kafka. It must be set if the group ID contains
+	// characters that topic names do not allow.
 	RetrySuffix string
 
-	// ReplayTopic is a topic of the group's own to which dead letters are sent back, by 'groupctl
-	// dead-letters replay'. That looks for it under the name of the group and ".replay". The member
-	// consumes it beside Topics, and does not create it.
+	// ReplayTopic is the topic to which 'groupctl dead-letters replay' writes
+	// dead-letter records for this group only. That command expects the name
+	// "GROUP.replay". The member consumes the topic along with Topics, but does
+	// not create it.
 	//
-	// The handler gets these records with the topic and timestamp that they had first, and with a
-	// negative Partition, so that topic, partition and offset differ from those of all other
-	// records. [Origin] returns where they were first. [Member.Pause], Resume and Seek take the topic
-	// and partition of such a record for its partition of ReplayTopic.
+	// The handler receives replayed records with their original topic and
+	// timestamp, and a negative Partition, so that topic, partition and offset
+	// still identify a record uniquely. [Origin] returns the original position.
+	// Passing such a record's topic and partition to [Member.Pause], Resume or
+	// Seek addresses its partition of ReplayTopic.
 	ReplayTopic string
 
 	// StallTimeout is how long a partition may have work without making progress before the member
@@ -172,29 +197,37 @@ type Config struct {
 	// and time in which the coordinator does not acknowledge the member, do not count toward that.
 	StallTimeout time.Duration
 
-	// OnStall is what happens, beside an EventStalled, if a running handler stalls. All but
-	// [StallReport], the default, require StallTimeout.
+	// OnStall selects the action to take, in addition to emitting EventStalled,
+	// when a running handler stalls. The default is [StallReport]; the other
+	// actions require StallTimeout.
 	OnStall StallAction
 
-	// OnOutOfRange is what happens if records were deleted before the group handled them, or if the
-	// group's offset lies behind the end of the log. By default the member goes on.
+	// OnOutOfRange selects the action to take when records were deleted before
+	// the group handled them, or the committed offset is past the log end
+	// offset. The default, [OutOfRangeReset], continues consuming.
 	OnOutOfRange OutOfRangeAction
 
-	// OnRecreated is what happens if a topic was deleted, and perhaps created again.
+	// OnRecreated selects the action to take when a topic is deleted, and
+	// possibly recreated. The default is [RecreatedResubscribe].
 	OnRecreated RecreatedAction
 
-	// Monitors follow records through the handler, for traces and metrics, as those of plugin/otel
-	// and plugin/prom do. If there are several, each gets the context that the one before it
-	// returned.
+	// Monitors observe handler calls for tracing and metrics; plugin/otel and
+	// plugin/prom each provide one. They are called in order, each with the
+	// context that the previous monitor returned.
 	Monitors []Monitor
 
-	// Client are further options for the kgo client: seed brokers, TLS, instance id, rack,
-	// timeouts. New refuses options for what the member sets itself: group, topics, balancers,
-	// callbacks and commits. The default of kgo.FetchMaxWait is 500 ms here, as in Kafka's Java
-	// client, and that of kgo.RebalanceTimeout is the session timeout plus 45 s, at least a minute.
-	// If there is a kgo.RecordPartitioner, dead letters and records for retry topics come to
-	// it with the Partition that they had first, modulo the number of partitions of their new topic.
-	// These records always use acks=all, and ignore the default topic and kgo.ManualFlushing.
+	// Client holds additional kgo options, such as seed brokers, TLS, instance
+	// ID, rack and timeouts. New rejects options that the member manages
+	// itself: group, topics, balancers, partition callbacks and commits.
+	//
+	// Two defaults differ from kgo's. kgo.FetchMaxWait is 500 ms, as in Kafka's
+	// Java client. kgo.RebalanceTimeout is the session timeout plus 45 s, and
+	// at least a minute.
+	//
+	// A custom kgo.RecordPartitioner receives dead-letter and retry records
+	// with Partition set to the original partition modulo the partition count
+	// of the destination topic. These records always use acks=all, and ignore
+	// the default produce topic and kgo.ManualFlushing.
 	Client []kgo.Opt
 }
 
@@ -214,16 +247,16 @@ func (cfg *Config) check() error {
 	var errs []error
 	wrong := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	if cfg.Group == "" {
-		wrong("the member's config has no group; set Config.Group")
+		wrong("no consumer group: set Config.Group")
 	}
 	if err := checkGroupID(cfg.Group); err != nil {
-		wrong("the member's config has an invalid group id: %w", err)
+		wrong("invalid Config.Group: %w", err)
 	}
 	if len(cfg.Topics) == 0 {
-		wrong("the member's config has no topic; set Config.Topics")
+		wrong("no topics to consume: set Config.Topics")
 	}
 	if slices.Contains(cfg.Topics, "") {
-		wrong("the member's config has a topic without a name; leave it out of Config.Topics")
+		wrong("Config.Topics contains an empty name: remove it")
 	}
 	for _, number := range []struct {
 		name  string
@@ -233,7 +266,7 @@ func (cfg *Config) check() error {
 		{"BufferBytes", cfg.BufferBytes}, {"Attempts", int64(cfg.Attempts)},
 	} {
 		if number.value < 0 {
-			wrong("the member's %s is %d; give 0 for the default, or more", number.name, number.value)
+			wrong("invalid Config.%s %d: use a positive number, or 0 for the default", number.name, number.value)
 		}
 	}
 	for _, number := range []struct {
@@ -243,40 +276,40 @@ func (cfg *Config) check() error {
 		{"BatchWait", cfg.BatchWait}, {"CommitInterval", cfg.CommitInterval}, {"DrainTimeout", cfg.DrainTimeout}, {"StopTimeout", cfg.StopTimeout}, {"StallTimeout", cfg.StallTimeout},
 	} {
 		if number.value < 0 {
-			wrong("the member's %s is %s; give 0 for the default, or more", number.name, number.value)
+			wrong("invalid Config.%s %s: use a positive duration, or 0 for the default", number.name, number.value)
 		}
 	}
 	switch {
 	case cfg.Order < ByPartition || cfg.Order > ByKey:
-		wrong("the member's Order is %d, which is no Order; use one of the constants", cfg.Order)
+		wrong("invalid Config.Order %d: use ByPartition or ByKey", cfg.Order)
 	case cfg.Order == ByKey && cfg.MaxBatch > 1:
-		wrong("the member's MaxBatch is %d, and by key records are handled one at a time; leave it out", cfg.MaxBatch)
+		wrong("invalid Config.MaxBatch %d: ByKey handles one record per call; remove MaxBatch or use ByPartition", cfg.MaxBatch)
 	case cfg.Order == ByKey && cfg.BatchWait > 0:
 		wrong("invalid Config.BatchWait %s: ByKey handles one record per call; remove BatchWait or use ByPartition", cfg.BatchWait)
 	case cfg.Order != ByKey && cfg.MaxAhead > 0:
-		wrong("the member's MaxAhead is set and has no effect without order by key; set Config.Order to ByKey")
+		wrong("Config.MaxAhead has no effect with ByPartition: set Config.Order to ByKey")
 	}
 	if cfg.OnStall < StallReport || cfg.OnStall > StallLeave {
-		wrong("the member's OnStall is %d, which is no StallAction; use one of the constants", cfg.OnStall)
+		wrong("invalid Config.OnStall %d: use StallReport, StallRelease or StallLeave", cfg.OnStall)
 	}
 	if cfg.OnStall > StallReport && cfg.OnStall <= StallLeave && cfg.StallTimeout == 0 {
-		wrong("the member's OnStall is set without StallTimeout, and nothing counts as stalled; set Config.StallTimeout")
+		wrong("Config.OnStall has no effect without stall detection: set Config.StallTimeout")
 	}
 	if cfg.ReplayTopic != "" && cfg.ReplayTopic == cfg.DeadLetterTopic {
-		wrong("the member's ReplayTopic is its DeadLetterTopic %q, and it would handle its own dead letters; give another topic", cfg.ReplayTopic)
+		wrong("Config.ReplayTopic and Config.DeadLetterTopic are both %q, so the member would consume its own dead-letter records: use different topics", cfg.ReplayTopic)
 	}
 	if from, consumes := cfg.consumesDeadLetters(); consumes {
-		wrong("the member's DeadLetterTopic %q is consumed by the member itself, as %q of Config.Topics; give another topic", cfg.DeadLetterTopic, from)
+		wrong("invalid Config.DeadLetterTopic %q: it matches %q in Config.Topics; use a topic that the member does not consume", cfg.DeadLetterTopic, from)
 	}
 	if cfg.OnOutOfRange < OutOfRangeReset || cfg.OnOutOfRange > OutOfRangeStop {
-		wrong("the member's OnOutOfRange is %d, which is no OutOfRangeAction; use one of the constants", cfg.OnOutOfRange)
+		wrong("invalid Config.OnOutOfRange %d: use OutOfRangeReset or OutOfRangeStop", cfg.OnOutOfRange)
 	}
 	if cfg.OnRecreated < RecreatedResubscribe || cfg.OnRecreated > RecreatedStop {
-		wrong("the member's OnRecreated is %d, which is no RecreatedAction; use one of the constants", cfg.OnRecreated)
+		wrong("invalid Config.OnRecreated %d: use RecreatedResubscribe or RecreatedStop", cfg.OnRecreated)
 	}
 	for i, monitor := range cfg.Monitors {
 		if monitor == nil {
-			wrong("monitor %d of the member's Monitors is nil; leave it out", i)
+			wrong("Config.Monitors[%d] is nil: remove it", i)
 		}
 	}
 	errs = append(errs, cfg.checkRetries()...)
@@ -376,7 +409,7 @@ func (cfg *Config) rebalanceTimeout() time.Duration {
 func (cfg *Config) drainTimeout(rebalance time.Duration) (time.Duration, error) {
 	switch {
 	case cfg.DrainTimeout > rebalance/3:
-		return 0, fmt.Errorf("the member's DrainTimeout of %s is more than a third of the client's rebalance timeout of %s; lower DrainTimeout or raise kgo.RebalanceTimeout", cfg.DrainTimeout, rebalance)
+		return 0, fmt.Errorf("Config.DrainTimeout of %s is more than a third of the rebalance timeout of %s: lower DrainTimeout or raise kgo.RebalanceTimeout", cfg.DrainTimeout, rebalance)
 	case cfg.DrainTimeout > 0:
 		return cfg.DrainTimeout, nil
 	case rebalance == cfg.rebalanceTimeout():
@@ -397,23 +430,23 @@ func backoff(attempt int) time.Duration {
 // ownedOptions are the kgo options that a Member sets itself, and what to do instead.
 var ownedOptions = map[string]string{
 	"ConsumerGroup":               "set Config.Group",
-	"ShareGroup":                  "use a client of your own for share groups",
-	"GroupProtocol":               "use Hooks or Elect for groups of another protocol type",
+	"ShareGroup":                  "use your own kgo client for share groups",
+	"GroupProtocol":               "use Hooks or Elect for other protocol types",
 	"ConsumeTopics":               "set Config.Topics",
-	"ConsumePartitions":           "set Config.Topics; the group's leader or broker decides about partitions",
+	"ConsumePartitions":           "set Config.Topics; partitions are assigned by the group",
 	"Balancers":                   "set Config.Protocols",
 	"ServerSideBalancer":          "set Config.GroupProtocol to ConsumerProtocol",
 	"OnPartitionsAssigned":        "use Config.OnEvent",
 	"OnPartitionsRevoked":         "use Config.OnEvent",
 	"OnPartitionsLost":            "use Config.OnEvent",
-	"OnPartitionsCallbackBlocked": "leave it out, for polls block no rebalance",
-	"BlockRebalanceOnPoll":        "leave it out, for handlers are drained before their partition is given up",
-	"DisableAutoCommit":           "leave it out, for the member commits what was handled",
-	"AutoCommitMarks":             "leave it out, for the member commits what was handled",
+	"OnPartitionsCallbackBlocked": "remove it; polling never blocks a rebalance",
+	"BlockRebalanceOnPoll":        "remove it; the member drains handlers before it releases their partitions",
+	"DisableAutoCommit":           "remove it; the member commits handled records itself",
+	"AutoCommitMarks":             "remove it; the member commits handled records itself",
 	"AutoCommitInterval":          "set Config.CommitInterval",
 	"AutoCommitCallback":          "use Config.OnEvent",
-	"GreedyAutoCommit":            "leave it out, for the member commits what was handled",
-	"TransactionalID":             "use Hooks with a kgo.GroupTransactSession of your own",
+	"GreedyAutoCommit":            "remove it; the member commits handled records itself",
+	"TransactionalID":             "use Hooks with your own kgo.GroupTransactSession",
 }
 
 // checkNoneNil refuses options of Client that are nil, on which kgo panics. whose is the
@@ -422,7 +455,7 @@ func checkNoneNil(whose string, opts []kgo.Opt) error {
 	var errs []error
 	for i, opt := range opts {
 		if opt == nil {
-			errs = append(errs, fmt.Errorf("option %d of the %s's Client is nil; leave it out", i, whose))
+			errs = append(errs, fmt.Errorf("option %d of the %s's Client is nil: remove it", i, whose))
 		}
 	}
 	return errors.Join(errs...)
@@ -440,7 +473,7 @@ func checkOptions(opts []kgo.Opt) error {
 		}
 		name := optionName(opt)
 		if instead, owned := ownedOptions[name]; owned {
-			errs = append(errs, fmt.Errorf("the member's Client has kgo.%s, which is the member's own; %s", name, instead))
+			errs = append(errs, fmt.Errorf("kgo.%s is not allowed in Config.Client: %s", name, instead))
 		}
 	}
 	return errors.Join(errs...)

@@ -21,20 +21,20 @@ func TestMistakesInTheConfigAreToldInSentences(t *testing.T) {
 		cfg  member.Config
 		says []string
 	}{
-		"nothing":         {member.Config{}, []string{"has no group", "has no topic"}},
-		"long group":      {member.Config{Group: strings.Repeat("g", 1<<15), Topics: []string{"t"}}, []string{"invalid group id: it takes 32768 bytes, and Kafka's protocol has room for 32767"}},
-		"group not UTF-8": {member.Config{Group: "g\xff", Topics: []string{"t"}}, []string{"invalid group id: it is not UTF-8"}},
+		"nothing":         {member.Config{}, []string{"no consumer group: set Config.Group", "no topics to consume: set Config.Topics"}},
+		"long group":      {member.Config{Group: strings.Repeat("g", 1<<15), Topics: []string{"t"}}, []string{"invalid Config.Group: it is 32768 bytes, above Kafka's limit of 32767"}},
+		"group not UTF-8": {member.Config{Group: "g\xff", Topics: []string{"t"}}, []string{"invalid Config.Group: it is not UTF-8"}},
 		"negative": {member.Config{Group: "g", Topics: []string{"t"}, Concurrency: -1, MaxBatch: -2, BufferBytes: -3, Attempts: -4,
 			CommitInterval: -time.Second, DrainTimeout: -time.Minute, StallTimeout: -1, OnStall: 9, OnRecreated: -1, GroupProtocol: 7},
-			[]string{"Concurrency is -1", "MaxBatch is -2", "BufferBytes is -3", "Attempts is -4", "CommitInterval is -1s", "DrainTimeout is -1m0s", "StallTimeout is -1ns", "OnStall is 9", "OnRecreated is -1", "GroupProtocol is 7"}},
+			[]string{"Config.Concurrency -1", "Config.MaxBatch -2", "Config.BufferBytes -3", "Config.Attempts -4", "Config.CommitInterval -1s", "Config.DrainTimeout -1m0s", "Config.StallTimeout -1ns", "Config.OnStall 9", "Config.OnRecreated -1", "GroupProtocol is 7"}},
 		"slow drains": {member.Config{Group: "g", Topics: []string{"t"}, DrainTimeout: 31 * time.Second},
-			[]string{"DrainTimeout of 31s is more than a third of the client's rebalance timeout of 1m30s"}},
+			[]string{"DrainTimeout of 31s is more than a third of the rebalance timeout of 1m30s"}},
 		"stalls that nothing finds": {member.Config{Group: "g", Topics: []string{"t"}, OnStall: member.StallLeave},
-			[]string{"OnStall is set without StallTimeout"}},
+			[]string{"OnStall has no effect without stall detection: set Config.StallTimeout"}},
 		"its own dead letters": {member.Config{Group: "g", Topics: []string{"t", "dead"}, DeadLetterTopic: "dead"},
-			[]string{`DeadLetterTopic "dead" is consumed by the member itself, as "dead" of Config.Topics`}},
+			[]string{`DeadLetterTopic "dead": it matches "dead" in Config.Topics`}},
 		"its own dead letters by a pattern": {member.Config{Group: "g", Topics: []string{"orders"}, DeadLetterTopic: "orders-dead", Client: []kgo.Opt{kgo.ConsumeRegex()}},
-			[]string{`DeadLetterTopic "orders-dead" is consumed by the member itself, as "orders" of Config.Topics`}},
+			[]string{`DeadLetterTopic "orders-dead": it matches "orders" in Config.Topics`}},
 		"retry topics that Kafka does not allow": {member.Config{Group: "the group", Topics: []string{"t"}, RetryDelays: []time.Duration{time.Second}},
 			[]string{`would be called "t-the group-retry-1000", which Kafka does not allow; set Config.RetrySuffix`}},
 		"a delay that no topic can have": {member.Config{Group: "g", Topics: []string{"t"}, RetryDelays: []time.Duration{time.Second, time.Microsecond}},
@@ -46,7 +46,7 @@ func TestMistakesInTheConfigAreToldInSentences(t *testing.T) {
 		"dead letters that are retried": {member.Config{Group: "g", Topics: []string{"t"}, RetryDelays: []time.Duration{time.Second}, DeadLetterTopic: "t-g-retry-1000"},
 			[]string{`"t-g-retry-1000" would be a retry topic too`}},
 		"dead letters that come back at once": {member.Config{Group: "g", Topics: []string{"t"}, DeadLetterTopic: "dead", ReplayTopic: "dead"},
-			[]string{`ReplayTopic is its DeadLetterTopic "dead"`}},
+			[]string{`ReplayTopic and Config.DeadLetterTopic are both "dead"`}},
 		"leading in KIP-848": {member.Config{Group: "g", Topics: []string{"t"}, GroupProtocol: member.ConsumerProtocol, StallTimeout: time.Minute, OnStall: member.StallRelease, HooksConfig: member.HooksConfig{
 			Protocols: balanced, Traits: member.Traits{Capacity: 1}, PlanTimeout: 1, Announce: true,
 			Lead: func(context.Context, member.Term) error { return nil },
@@ -54,20 +54,20 @@ func TestMistakesInTheConfigAreToldInSentences(t *testing.T) {
 		"names": {member.Config{Group: "g", Topics: []string{""}, HooksConfig: member.HooksConfig{Protocols: []member.Protocol{
 			{}, {Assignor: assign.New("", nil)}, {Assignor: assign.Range()}, {Assignor: assign.Balanced{}, Name: "range"},
 			{Assignor: assign.CooperativeSticky(), Eager: true},
-		}}}, []string{"topic without a name", "protocol 0 of the member's config has no assignor", "protocol 1 of the member's config has no name", `protocol "range" is in the member's config twice`, `"cooperative-sticky" of the member's config is eager`}},
+		}}}, []string{"Topics contains an empty name", "Protocols[0] has no assignor", "Protocols[1] has no name", `protocol "range" is listed twice`, `"cooperative-sticky" cannot be eager`}},
 		"numbers": {member.Config{Group: "g", Topics: []string{"t"}, HooksConfig: member.HooksConfig{
 			Protocols: balanced, PlanTimeout: -1, Traits: member.Traits{Capacity: math.NaN()},
-		}}, []string{"capacity is NaN", "PlanTimeout is -1ns"}},
+		}}, []string{"capacity is NaN", "invalid PlanTimeout -1ns"}},
 		"too many labels": {member.Config{Group: "g", Topics: []string{"t"}, HooksConfig: member.HooksConfig{
 			Protocols: balanced, Traits: member.Traits{Labels: map[string]string{"a": strings.Repeat("x", 20_000)}},
-		}}, []string{"traits take 20"}},
+		}}, []string{"Traits are 20"}},
 		"slow plans": {member.Config{Group: "g", Topics: []string{"t"}, HooksConfig: member.HooksConfig{
 			Protocols: balanced, PlanTimeout: 45 * time.Second,
-		}}, []string{"PlanTimeout of 45s is not below the client's session timeout of 45s"}},
+		}}, []string{"PlanTimeout of 45s is not below the session timeout of 45s"}},
 		"KIP-848": {member.Config{Group: "g", Topics: []string{"t"}, HooksConfig: member.HooksConfig{Protocols: balanced},
-			Client: []kgo.Opt{kgo.ServerSideBalancer()}}, []string{"has kgo.ServerSideBalancer, which is the member's own; set Config.GroupProtocol"}},
+			Client: []kgo.Opt{kgo.ServerSideBalancer()}}, []string{"kgo.ServerSideBalancer is not allowed in Config.Client: set Config.GroupProtocol"}},
 		"client": {member.Config{Group: "g", Topics: []string{"t"}, Client: []kgo.Opt{kgo.HeartbeatInterval(time.Hour)}},
-			[]string{`the client of group "g" cannot be made: heartbeat interval 1h0m0s is erroneously larger`}},
+			[]string{`cannot create the client for group "g": heartbeat interval 1h0m0s is erroneously larger`}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m, err := member.New(c.cfg)
@@ -85,11 +85,11 @@ func TestMistakesInTheConfigAreToldInSentences(t *testing.T) {
 				}
 			}
 			for _, line := range lines {
-				if strings.HasPrefix(line, "the client of") {
+				if strings.HasPrefix(line, "cannot create the client") || strings.HasPrefix(line, "cannot use the client") {
 					line = line[strings.Index(line, ": ")+2:]
 				}
-				if !regexp.MustCompile(`^(the|protocol|heartbeat)\b.*[^.]$`).MatchString(line) {
-					t.Errorf("%q is no sentence of the house", line)
+				if !regexp.MustCompile(`^(invalid|no|the|protocol|heartbeat|Config|Protocols|PlanTimeout|kgo)\b.*[^.]$`).MatchString(line) {
+					t.Errorf("got %q, want an error that starts with the field or the problem, and has no final period", line)
 				}
 			}
 		})
@@ -131,13 +131,13 @@ func TestOptionsThatTheMemberOwnsAreRefusedByName(t *testing.T) {
 		t.Errorf("%d sentences for %d options: %v", len(lines), len(owned), err)
 	}
 	for name := range owned {
-		if !strings.Contains(err.Error(), "has kgo."+name+", which is the member's own; ") {
+		if !strings.Contains(err.Error(), "kgo."+name+" is not allowed in Config.Client: ") {
 			t.Errorf("kgo.%s is not named: %v", name, err)
 		}
 	}
 	t.Run("by a function literal", func(t *testing.T) { // in which the runtime names what is inlined in another way
 		_, err := member.New(member.Config{Group: "g", Topics: []string{"t"}, Client: []kgo.Opt{kgo.BlockRebalanceOnPoll()}})
-		if err == nil || !strings.Contains(err.Error(), "has kgo.BlockRebalanceOnPoll") {
+		if err == nil || !strings.Contains(err.Error(), "kgo.BlockRebalanceOnPoll is not allowed") {
 			t.Errorf("an option that is the member's is taken: %v", err)
 		}
 	})
@@ -161,7 +161,7 @@ func TestAttachRefusesClientsThatItCannotServe(t *testing.T) {
 	seeds := kgo.SeedBrokers("127.0.0.1:1") // no connection is made
 	group := []kgo.Opt{seeds, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t")}
 	h, attached := newHooks(), newHooks()
-	if err := h.Attach(nil); err == nil || !strings.Contains(err.Error(), "attached to no client") {
+	if err := h.Attach(nil); err == nil || !strings.Contains(err.Error(), "cannot attach a nil client") {
 		t.Errorf("no client: got %v", err)
 	}
 	for name, c := range map[string]struct {
@@ -169,12 +169,12 @@ func TestAttachRefusesClientsThatItCannotServe(t *testing.T) {
 		opts  []kgo.Opt
 		says  string
 	}{
-		"no Opts":         {h, group, "was not made with these hooks"},
-		"others' Opts":    {h, append(newHooks().Opts(), group...), "was not made with these hooks"},
-		"other balancers": {h, append(append(h.Opts(), group...), kgo.Balancers(kgo.RangeBalancer())), "was not made with these hooks"},
-		"KIP-848":         {h, append(append(h.Opts(), group...), kgo.ServerSideBalancer()), "asks for KIP-848, in which brokers assign partitions and no member leads; leave out kgo.ServerSideBalancer"},
-		"no group":        {h, append(h.Opts(), seeds), "is in no consumer group"},
-		"group not UTF-8": {h, append(h.Opts(), seeds, kgo.ConsumerGroup("g\xff"), kgo.ConsumeTopics("t")), "group id is invalid: it is not UTF-8"},
+		"no Opts":         {h, group, "was not created with these hooks"},
+		"others' Opts":    {h, append(newHooks().Opts(), group...), "was not created with these hooks"},
+		"other balancers": {h, append(append(h.Opts(), group...), kgo.Balancers(kgo.RangeBalancer())), "was not created with these hooks"},
+		"KIP-848":         {h, append(append(h.Opts(), group...), kgo.ServerSideBalancer()), "uses server-side assignment (KIP-848), which has no group leader: remove kgo.ServerSideBalancer"},
+		"no group":        {h, append(h.Opts(), seeds), "has no consumer group"},
+		"group not UTF-8": {h, append(h.Opts(), seeds, kgo.ConsumerGroup("g\xff"), kgo.ConsumeTopics("t")), "group ID is invalid: it is not UTF-8"},
 		"a second client": {attached, append(attached.Opts(), group...), "are attached to another client"},
 	} {
 		t.Run(name, func(t *testing.T) {

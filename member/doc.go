@@ -1,134 +1,158 @@
-// Package member runs a member of a Kafka consumer group, which decides for the whole group if
-// Kafka elects it.
+// Package member runs Kafka consumer group members on franz-go (kgo), with
+// custom assignors, a leader hook and at-least-once record processing.
 //
-// It has three layers, each useful alone:
+// It has three layers, and each can be used alone:
 //
-//   - [Hooks] bring assignors of package assign, the leader hooks and events to a kgo client of
-//     yours, whose poll loop you keep.
-//   - [Elect] finds a leader among processes that consume nothing, in a group without topics, with
-//     the same terms, leases and fences.
-//   - [Member] is a client that runs handlers and commits. It uses the hooks, or KIP-848, in which
-//     the brokers plan and nobody leads ([ConsumerProtocol]).
+//   - [Member] is a complete consumer: it polls, calls your handler and
+//     commits. It supports the classic protocol and server-side assignment
+//     (KIP-848, see [ConsumerProtocol]).
+//   - [Hooks] add the assignors of package assign, the leader hook and events
+//     to your own kgo client. You keep the poll loop.
+//   - [Elect] elects a leader among processes that do not consume. It uses a
+//     group without topics, and provides the same terms, leases and fencing
+//     tokens.
 //
-// # What happens in a round
+// # Consuming records
 //
-// The group's coordinator starts a round whenever members come, go or change their subscription.
-// These are the requests of the classic protocol, and what this package does at each:
+// [Member.RunUntil] consumes until its context is canceled, then shuts down
+// gracefully and closes the member. [Member.Run] leaves the member open, and
+// can be called again.
 //
-//	JoinGroup ─► each member sends its topics, what it owns, capacity and labels
-//	            the coordinator elects a member: the first to join
-//	 elected:   Assignor.Assign ─► OnPlan ─► validate ─► withhold what still moves
-//	SyncGroup ─► every member gets its part of the plan: the group has adopted it
-//	 elected:   Lead runs, from the first adopted plan until leadership is lost
+// Both handle partitions concurrently, and each partition's records in offset
+// order, one call at a time. With [ByKey], only records with the same key stay
+// in order. Buffering is bounded: a partition whose queue is full stops
+// fetching.
 //
-// The same member is elected in later rounds too, as long as it is in the group. If it leaves, dies
-// or does not join in time, the coordinator elects another.
+// A partition goes through these states:
 //
-// # What cannot happen
+//	assigned ─► open ── revoked, the handler may finish ─► draining ── committed ─► released
+//	              │                                                                    ▲
+//	              └──── lost: the handler is canceled, nothing is committed ───────────┘
 //
-// The code of one process, or the bytes of one member, must not stop the group:
+// A Member guarantees the following:
 //
-//   - A member whose metadata cannot be decoded is isolated: it is given nothing, an event names it,
-//     and the round goes on for the others. In a cooperative group it may still hold partitions. If
-//     this leader has made no plan yet, or could read the member in its last one, it withholds
-//     partitions that no other member claims for one round, and starts the next. That is enough if
-//     the member follows its assignment. One that never reads it may go on consuming.
-//   - Impossible topic names are removed from subscriptions.
-//   - If an assignor or hook panics, fails, takes too long or returns an invalid plan, assign.Keep
-//     plans this round: members keep what they own, and partitions without an owner go to the member
-//     with the fewest. An event gives the reason.
+//   - Delivery is at least once. An offset is committed only after all earlier
+//     records were handled. A failed commit is retried for as long as the
+//     member owns the partition.
+//   - When a partition is revoked, its in-flight handler may finish, and the
+//     handled records are committed. After [Config].DrainTimeout the handler's
+//     context is canceled, and later the member stops waiting for it.
+//   - Handlers run under a lease, on followers as well as on the leader, so a
+//     handler's context is canceled before another member can own its
+//     partition. If the coordinator acknowledges the member again before
+//     reassigning its partitions, the handler is called again.
+//   - A handler that fails or panics is retried, and then [Config].OnFailure
+//     decides.
+//   - Shutdown takes at most [Config].StopTimeout, even if handlers or brokers
+//     hang.
+//   - A handler that makes no progress for [Config].StallTimeout is reported,
+//     and the member can release the partition or leave the group.
+//   - A partition that has work but makes no progress is reported with its
+//     [Blocker], and its lag stays current.
 //
-// # What leadership means
+// The limits of leases, described below, apply to handlers too.
 //
-// [HooksConfig].Lead runs in one member at a time. Its context ends as soon as the client learns that
-// it no longer leads, and at the latest when its lease runs out. The coordinator may elect another
-// member if it has not acknowledged the leader for the session timeout, or if the leader could not
-// take part in a round for the rebalance timeout. The lease ends before that, by a tenth of the
-// shorter of the two. To renew it, the package sends heartbeats of its own during a term. If the
-// process was stopped or its machine suspended, Err of the context returns an error at the first
-// call afterwards, and Done is closed a moment later.
+// # Rebalances
 //
-// No client can guarantee all of this, and this package does not guarantee
+// The group coordinator starts a rebalance when a member joins, leaves or
+// changes its subscription. In the classic protocol, it has these steps:
 //
-//   - that work stops if it does not look at its context;
-//   - that a virtual machine notices that it was paused or restored, if its clocks stood still;
-//   - that nothing overlaps if an administrator removes the member, or a second process joins with
-//     the same instance id: the successor may lead before the coordinator can inform this member;
-//   - the same if the client is closed, or leaves the group, before Hooks.Close: the term ends when
-//     LeaveGroup is written, which is not before the coordinator reads it. For this case and the one
-//     above, [HooksConfig].TakeoverDelay makes the successor wait;
-//   - that a broker does not acknowledge heartbeats if it is cut off from its cluster and does not
-//     know that the group has another coordinator.
+//	JoinGroup ─► each member sends its topics, owned partitions, capacity and labels
+//	             the coordinator picks the leader: the first member to join
+//	  leader:    Assignor.Assign ─► OnPlan ─► validate ─► withhold moving partitions
+//	SyncGroup ─► each member receives its assignment: the group has adopted the plan
+//	  leader:    Lead runs, from the first adopted plan until leadership is lost
 //
-// Work that must not overlap even then needs a fence where it takes effect: [Term.Fence] orders
-// terms, and [Term.Check] asks the coordinator.
+// The leader stays the same across rebalances. The coordinator picks another if
+// it leaves, crashes or does not rejoin in time.
 //
-// If Lead returns or panics during its term it is called again, after longer and longer pauses. If
-// its work is done it returns [ErrTermDone], and does not run again before the next term.
+// A faulty assignor, hook or member cannot block the group:
 //
-// # Elected, leading, fenced
+//   - If an assignor or hook fails, panics, times out or returns an invalid
+//     plan, the leader falls back to assign.Keep: members keep their
+//     partitions, and unowned partitions go to the subscriber with the fewest.
+//     [EventFallback] gives the reason.
+//   - Invalid topic names are removed from subscriptions.
+//   - A member whose metadata cannot be decoded is isolated: it gets no
+//     partitions, [EventIsolated] names it, and the rebalance continues for the
+//     others.
 //
-// A member is elected if the coordinator chose it to plan a round. It leads from the time at which
-// the group has adopted its first plan.
+// In a cooperative group, an isolated member may still own partitions. If the
+// leader has not assigned before, or could decode that member in its last
+// rebalance, it withholds all unclaimed partitions for one rebalance and then
+// triggers another. This is safe if the member follows its assignment; a member
+// that never reads its assignment may keep consuming.
 //
-// A member is fenced if others may have its place, so that nothing of it may run. [StateFenced] says
-// that it is out of the group, [EventFenced] that the coordinator has not acknowledged it in time, and
-// [ErrFenced] that another process has its instance id. [HealthFenced] stands for the last two. A
-// [Fence] is how a store outside of Kafka refuses writes of a fenced leader.
+// # Leadership and leases
+//
+// A member is elected when the coordinator picks it to compute the assignment.
+// Its term as leader starts when the group adopts its first plan.
+// [HooksConfig].Lead runs during the term, on one member at a time. If Lead
+// returns or panics during the term, it is restarted with backoff, unless it
+// returns [ErrTermDone].
+//
+// Lead's context is canceled as soon as the client learns that it is no longer
+// the leader, and at the latest when its lease expires. The coordinator can
+// replace a leader that it has not acknowledged for the session timeout, or
+// that fails to rejoin within the rebalance timeout. The lease expires earlier
+// than that, by a tenth of the shorter timeout. During a term, the package
+// sends its own heartbeats to renew the lease. If the process or its machine
+// was suspended past the expiry, the first call to ctx.Err afterwards returns
+// an error, and Done is closed shortly after.
+//
+// No client can prevent two leaders from overlapping in these cases:
+//
+//   - The code ignores its context.
+//   - A virtual machine is paused or restored with its clocks stopped.
+//   - An administrator removes the member, or a second process joins with the
+//     same instance ID. The successor can start before the coordinator informs
+//     this member. [HooksConfig].TakeoverDelay makes the successor wait.
+//   - The client is closed, or leaves the group, before Hooks.Close. The term
+//     ends when LeaveGroup is written, which leaves Lead no time to return.
+//     TakeoverDelay covers this case too.
+//   - A broker that is partitioned from its cluster keeps acknowledging
+//     heartbeats after the group has moved to another coordinator.
+//
+// If work must never overlap, pass the fencing token from [Term.Fence] to the
+// store that it writes to. [Term.Check] confirms leadership with the
+// coordinator.
 //
 // # States
 //
-// A member is in one of the states below. An [Event] reports each change.
+// A member is always in one of these states. An [Event] reports each
+// transition.
 //
-//	    ┌────────◄─ a round begins ◄────────────┐
+//	    ┌───────◄─ a rebalance starts ◄─────────┐
 //	    ▼                                       │
-//	joining ──► syncing ──► following ──► leading ──► resigning ──► following, or
-//	    ▲          │   plan adopted   term begins  term ends        where it is by then
-//	    │          └──► leaderless: the broker assigns (KIP-848)
-//	 fenced: out of the group          closed: for good
+//	joining ──► syncing ──► following ──► leading ──► resigning ──► following, or its
+//	    ▲          │   plan adopted   term starts  term ends        state by then
+//	    │          └──► leaderless: server-side assignment (KIP-848)
+//	 fenced: out of the group          closed: final
 //
-// # What Run promises
+// A member is fenced when another member may have taken over its work, so that
+// its handlers and Lead must not run. The API distinguishes three cases:
 //
-// [Member.RunUntil] is for programs that end by a signal: it runs, stops in order and closes the
-// member. [Member.Run] does not close it, and can be called again. Both call the handler with the
-// records of each partition in order, one call at a time, and for several partitions at the same
-// time. With [ByKey] only records of the same key are in order, and others of the partition are
-// handled at the same time. Memory for waiting records is limited: a partition that has its share is not fetched.
+//   - [StateFenced]: the member is out of the group.
+//   - [EventFenced]: the coordinator did not acknowledge the member in time.
+//   - [ErrFenced]: another process has the member's instance ID.
 //
-//	assigned ─► open ── revoked, the handler may finish ─► draining ── committed ─► gone
-//	              │                                                                 ▲
-//	              └──── lost: the handler's context ends, nothing is committed ─────┘
-//
-// In words:
-//
-//   - At least once: an offset is committed only after everything below it was handled. If a commit
-//     fails it is tried again for as long as the member has the partition.
-//   - Before a partition is given up its handler may finish, and what was handled is committed. If
-//     the handler takes too long its context ends, and later the member stops waiting for it:
-//     [Config].DrainTimeout.
-//   - The context of a handler ends before another member can have its partition, because handlers
-//     run under a lease as Lead does, in followers too. If the coordinator acknowledges the member
-//     again before it gave the partitions to others, the handler is called again.
-//   - If a handler fails or panics it is called again, and then [Config].OnFailure decides.
-//   - A member stops within [Config].StopTimeout, whatever handlers and brokers do.
-//   - If a handler makes no progress for [Config].StallTimeout that is reported, and the member can
-//     release the partition or leave the group.
-//   - A partition that has work and makes no progress is reported with its [Blocker], and its lag
-//     stays current.
-//
-// What no client can guarantee for Lead, it cannot guarantee for handlers either.
+// [HealthFenced] covers the last two.
 //
 // # Goroutines
 //
-// Each callback says on which goroutine it runs. Hooks start goroutines for each term of this member,
-// one that asks whether a broker assigns the group's partitions (after each round in which another
-// member was elected, and before each round that a leader joins), and one for each call of an assignor
-// or hook that has a deadline. Hooks.Close waits for all but the last. Those end with their call. The
-// client's Close waits for a call that is part of a round, until its deadline.
+// The documentation of each callback says which goroutine calls it.
 //
-// A Member has a goroutine that keeps the lease, and one that looks for the reason until it is in the
-// group. During Run it has one for each partition, on which the handler is called, one that commits,
-// one that tracks end offsets and progress, and the watchdog. With ByKey there is another for each record
-// that is being handled. Run and Close wait for all of them, except for abandoned
-// handlers.
+// Hooks start goroutines for each term of this member, and to check whether the
+// group uses server-side assignment (after each rebalance as a follower, and
+// before each as the leader). Hooks.Close waits for these. Each assignor or
+// hook call with a deadline also has its own goroutine, which ends with the
+// call. Hooks.Close does not wait for such a call; during a rebalance, the
+// client's Close waits for it until its deadline.
+//
+// A Member has a goroutine that renews the lease and, until it has joined,
+// another that diagnoses why it cannot join. Run adds a goroutine per
+// partition, which calls the handler, and one each for commits, for tracking
+// end offsets and progress, and for detecting stalls. With ByKey, each
+// in-flight record also has a goroutine. Run and Close wait for all of them,
+// except abandoned handlers.
 package member

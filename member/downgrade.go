@@ -94,7 +94,7 @@ func describeClassic(ctx context.Context, client *kgo.Client, group string) (*km
 		return nil, err
 	}
 	if len(resp.Groups) != 1 {
-		return nil, fmt.Errorf("the coordinator described %d groups in place of %q", len(resp.Groups), group)
+		return nil, fmt.Errorf("the coordinator described %d groups instead of group %q alone", len(resp.Groups), group)
 	}
 	return &resp.Groups[0], kerr.ErrorForCode(resp.Groups[0].ErrorCode)
 }

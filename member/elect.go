@@ -18,65 +18,75 @@ import (
 
 // ElectionConfig configures an [Election]. Only Client is required.
 type ElectionConfig struct {
-	// Client are the options of the client that Elect makes: kgo.SeedBrokers, and what TLS and SASL
-	// need. Options for consuming are refused. The election has a client of its own because a
-	// JoinGroup that waits for other members holds up all requests to the same coordinator.
+	// Client holds the options for the kgo client that Elect creates:
+	// kgo.SeedBrokers, TLS and SASL. Consumer options are rejected. An election
+	// needs its own client because a pending JoinGroup blocks all other
+	// requests to the same coordinator.
 	Client []kgo.Opt
 
-	// Lead, if set, runs while this process leads, as [HooksConfig.Lead] does: until ctx ends,
-	// never twice at the same time, and not in two processes. If it returns earlier it is called
-	// again, unless it returns [ErrTermDone]. That does not end the term; use Resign to do so.
+	// Lead, if set, runs while this process is the leader, like
+	// [HooksConfig.Lead]. It should run until ctx is canceled. It runs in one
+	// process at a time, and never concurrently with itself. If it returns
+	// early it is restarted, unless it returns [ErrTermDone]. Returning does
+	// not end the term; Resign does.
 	//
-	// If the term ends by Resign or Close, or because another candidate takes over, the next term
-	// begins after Lead has returned. If the coordinator was not heard of in time, Lead has a tenth
-	// of the session timeout to return, or of the rebalance timeout if that is shorter.
+	// After Resign, Close or a takeover by another candidate, the next term
+	// starts once Lead has returned. If the lease expires, Lead has a tenth of
+	// SessionTimeout to return, or of RebalanceTimeout if that is shorter.
 	Lead func(ctx context.Context, term Term) error
 
-	// Priority decides who leads: the candidate with the highest, and any of several with the same.
-	// If a candidate has a higher priority than the leader it takes over: the leader's term ends,
-	// and after its Lead has returned the candidate's begins. Candidates of the same priority never
-	// displace each other.
+	// Priority selects the leader: the candidate with the highest priority
+	// wins, and ties are broken arbitrarily. A candidate with a higher priority
+	// than the current leader takes over: the leader's term ends, and the new
+	// term starts once its Lead has returned. Candidates with equal priority
+	// never displace each other.
 	Priority int32
 
-	// NoTakeover makes this candidate wait until nobody leads, whatever its priority.
+	// NoTakeover prevents this candidate from displacing a current leader,
+	// whatever its priority.
 	NoTakeover bool
 
-	// Observer makes this process learn who leads without being a candidate, until Stand.
+	// Observer makes this process follow the election without being a
+	// candidate, until Stand is called.
 	Observer bool
 
-	// Payload is sent to all processes while this one leads, for example an address. It may take 1
-	// KiB, which leaves room for 300 candidates (max.message.bytes of __consumer_offsets). With
-	// payloads as short as an address there is room for thousands.
+	// Payload is published to all participants while this process is the
+	// leader, for example its address. The limit is 1 KiB. At that size,
+	// max.message.bytes of __consumer_offsets allows 300 candidates; with a
+	// payload as short as an address, it allows thousands.
 	Payload []byte
 
-	// OnEvent, if set, is called for each event, one at a time, on a goroutine of the election.
-	// EventElected means that this process counts the votes of a round, not that it leads.
-	// EventAssigned has the leader's id in LeaderID. OnEvent must not block, and must call neither
-	// Close nor Resign. A panic in it is caught and logged.
+	// OnEvent, if set, is called for one event at a time, on one of the
+	// election's goroutines. EventElected means that this process is Kafka's
+	// group leader and computes the election result, not that it won.
+	// EventAssigned has the winner's member ID in LeaderID. OnEvent must not
+	// block, or call Close or Resign. Panics are recovered and logged.
 	OnEvent func(Event)
 
-	// SessionTimeout is how long the coordinator waits for a heartbeat before it puts the process
-	// out and the others get another leader. The default is 10 s, the most 45 min. By default,
-	// brokers accept 6 s to 30 min (group.min.session.timeout.ms, group.max.session.timeout.ms).
+	// SessionTimeout is how long the coordinator waits for a heartbeat before
+	// it evicts the process, and so the failover time after a crash. The
+	// default is 10 s and the maximum 45 min. By default, brokers accept 6 s to
+	// 30 min (group.min.session.timeout.ms, group.max.session.timeout.ms).
 	SessionTimeout time.Duration
 
-	// RebalanceTimeout is how long a round waits for a member that sends heartbeats and does not
-	// join. The default is three times SessionTimeout. A leader gives up its term if a round has
-	// not ended after this time.
+	// RebalanceTimeout is how long a rebalance waits for a member that sends
+	// heartbeats but does not rejoin. The default is 3 × SessionTimeout. A
+	// leader's term ends if a rebalance does not complete within this time.
 	RebalanceTimeout time.Duration
 
-	// HeartbeatInterval is the time between two heartbeats, and the longest time until this process
-	// learns that the leader resigned. The default is a tenth of SessionTimeout, and 500 ms at
-	// most.
+	// HeartbeatInterval is the time between heartbeats, and so the longest that
+	// this process takes to learn of a resignation. The default is a tenth of
+	// SessionTimeout, capped at 500 ms.
 	HeartbeatInterval time.Duration
 
-	// TakeoverDelay, if set, is how long a new leader waits before its term begins: 0, the default,
-	// or at least SessionTimeout. It does not wait if the former leader has said that its term was
-	// over. The delay covers the one succession that a lease cannot foresee: an administrator
-	// removes the leader from the group.
+	// TakeoverDelay is how long a new leader waits before its term starts. It
+	// must be 0 (the default) or at least SessionTimeout. There is no wait if
+	// the previous leader announced the end of its term. The delay covers the
+	// one case that a lease cannot: an administrator removing the leader from
+	// the group.
 	TakeoverDelay time.Duration
 
-	// Logger gets each event in words. The default is none.
+	// Logger logs each event. The default is no logging.
 	Logger *slog.Logger
 }
 
@@ -84,23 +94,23 @@ type ElectionConfig struct {
 // kgo.RequestTimeoutOverhead, of at most 15 min.
 const maxElectionSession = 45 * time.Minute
 
-// ErrResigned ends a term, as context.Cause of the context of Lead, if this process called
-// Election.Resign.
+// ErrResigned is the context.Cause of Lead's context after Election.Resign.
 var ErrResigned = errors.New("the leader resigned")
 
-// A Leader is the process that leads an election.
+// A Leader identifies the winner of an election.
 type Leader struct {
-	Member   string // its id in the group
+	Member   string // member ID
 	Priority int32
 	Payload  []byte // ElectionConfig.Payload
-	Fence    Fence  // of its term
+	Fence    Fence  // fencing token of its term
 }
 
-// An Election is one process's part in the election of a leader. It needs a Kafka cluster, but no
-// topic and no consumer. All processes that call [Elect] with the same name take part.
+// An Election is one process's participation in a leader election. It needs a
+// Kafka cluster, but no topic or consumer. All processes that call [Elect] with
+// the same name participate.
 //
-// All methods may be called from any goroutine. But OnEvent and Lead must not call Close or Resign,
-// which wait for them.
+// All methods are safe for concurrent use. OnEvent and Lead must not call Close
+// or Resign, which wait for them.
 type Election struct {
 	cfg      ElectionConfig
 	settings settings
@@ -132,9 +142,9 @@ type Election struct {
 	term       *term         // the last one of this process, whether or not it is over
 }
 
-// Elect takes part in the election of the given name until [Election.Close], and returns at once.
-// The name is the id of a group, UTF-8 of 32,767 bytes at most. Choose one that no consumer group
-// has. The principal needs READ on the group.
+// Elect joins the named election in the background, and participates until
+// [Election.Close]. The name is a group ID (valid UTF-8, at most 32,767 bytes)
+// that no consumer group may use. The principal needs READ on the group.
 //
 //	election, err := member.Elect("billing-reports", member.ElectionConfig{
 //		Client: []kgo.Opt{kgo.SeedBrokers("localhost:9092")},
@@ -143,8 +153,9 @@ type Election struct {
 //		},
 //	})
 //
-// It returns an error if the config is invalid. If the cluster cannot be reached or the process may
-// not join, Elect tries again, and EventLost and [Election.WaitLeader] report why.
+// Elect returns an error if the config is invalid. If the cluster is
+// unreachable or rejects the process, the election keeps retrying, and
+// EventLost and [Election.WaitLeader] report the cause.
 func Elect(name string, cfg ElectionConfig) (*Election, error) {
 	if err := cfg.complete(name); err != nil {
 		return nil, err
@@ -159,7 +170,7 @@ func Elect(name string, cfg ElectionConfig) (*Election, error) {
 		kgo.WithHooks(coordinator),
 	}, cfg.Client), coordinator.connections.track)...)
 	if err != nil {
-		return nil, fmt.Errorf("the client of election %q cannot be made: %w", name, err)
+		return nil, fmt.Errorf("cannot create the client for election %q: %w", name, err)
 	}
 	if err := checkElectionClient(client); err != nil {
 		client.Close()
@@ -190,10 +201,10 @@ func Elect(name string, cfg ElectionConfig) (*Election, error) {
 func (cfg *ElectionConfig) complete(name string) error {
 	var errs []error
 	if name == "" {
-		errs = append(errs, errors.New("the election has no name; give it one that no consumer group has"))
+		errs = append(errs, errors.New("the election has no name: choose one that no consumer group uses"))
 	}
 	if err := checkGroupID(name); err != nil {
-		errs = append(errs, fmt.Errorf("the election's name is no valid group id: %w", err))
+		errs = append(errs, fmt.Errorf("the election name is not a valid group ID: %w", err))
 	}
 	for _, d := range []struct {
 		name  string
@@ -203,7 +214,7 @@ func (cfg *ElectionConfig) complete(name string) error {
 		{"HeartbeatInterval", &cfg.HeartbeatInterval}, {"TakeoverDelay", &cfg.TakeoverDelay},
 	} {
 		if *d.value < 0 {
-			errs = append(errs, fmt.Errorf("the election's %s is %s; give 0 for the default, or more", d.name, *d.value))
+			errs = append(errs, fmt.Errorf("invalid ElectionConfig.%s %s: use a positive duration, or 0 for the default", d.name, *d.value))
 			*d.value = 0
 		}
 	}
@@ -211,7 +222,7 @@ func (cfg *ElectionConfig) complete(name string) error {
 		cfg.SessionTimeout = 10 * time.Second
 	}
 	if cfg.SessionTimeout > maxElectionSession {
-		errs = append(errs, fmt.Errorf("the election's SessionTimeout is %s; give %s or less", cfg.SessionTimeout, maxElectionSession))
+		errs = append(errs, fmt.Errorf("invalid ElectionConfig.SessionTimeout %s: use %s or less", cfg.SessionTimeout, maxElectionSession))
 	}
 	if cfg.RebalanceTimeout == 0 {
 		cfg.RebalanceTimeout = 3 * cfg.SessionTimeout
@@ -220,10 +231,10 @@ func (cfg *ElectionConfig) complete(name string) error {
 		cfg.HeartbeatInterval = min(cfg.SessionTimeout/10, 500*time.Millisecond)
 	}
 	if cfg.HeartbeatInterval > cfg.SessionTimeout/3 {
-		errs = append(errs, fmt.Errorf("the election's HeartbeatInterval of %s is more than a third of its SessionTimeout of %s; lower it", cfg.HeartbeatInterval, cfg.SessionTimeout))
+		errs = append(errs, fmt.Errorf("ElectionConfig.HeartbeatInterval of %s is more than a third of SessionTimeout of %s: lower it", cfg.HeartbeatInterval, cfg.SessionTimeout))
 	}
 	if cfg.TakeoverDelay > 0 && cfg.TakeoverDelay < cfg.SessionTimeout {
-		errs = append(errs, fmt.Errorf("the election's TakeoverDelay of %s is below its SessionTimeout of %s; raise it to that or more, or leave it out", cfg.TakeoverDelay, cfg.SessionTimeout))
+		errs = append(errs, fmt.Errorf("ElectionConfig.TakeoverDelay of %s is below SessionTimeout of %s: use at least that, or 0 for no delay", cfg.TakeoverDelay, cfg.SessionTimeout))
 	}
 	if err := memberbytes.CheckElectionPayload(cfg.Payload); err != nil {
 		errs = append(errs, fmt.Errorf("the election's payload is too large: %w", err))
@@ -239,7 +250,7 @@ func (cfg *ElectionConfig) complete(name string) error {
 
 // checkElectionClient refuses a client that would consume, or be a static member.
 func checkElectionClient(client *kgo.Client) error {
-	const consumes = "an election consumes nothing; leave it out, and consume with another client"
+	const consumes = "an election does not consume; remove it, and consume with another client"
 	for _, option := range []struct {
 		name string
 		set  bool
@@ -248,19 +259,19 @@ func checkElectionClient(client *kgo.Client) error {
 		{"kgo.ConsumerGroup", optValue[string](client, kgo.ConsumerGroup) != "", consumes},
 		{"kgo.ShareGroup", optValue[string](client, kgo.ShareGroup) != "", consumes},
 		{"kgo.ConsumeTopics", len(client.GetConsumeTopics()) > 0, consumes},
-		{"kgo.InstanceID", optValue[string](client, kgo.InstanceID) != "", "an election has no static members; leave it out"},
+		{"kgo.InstanceID", optValue[string](client, kgo.InstanceID) != "", "an election has no static members; remove it"},
 	} {
 		if option.set {
-			return fmt.Errorf("the election's client is given %s, and %s", option.name, option.but)
+			return fmt.Errorf("%s is not allowed in ElectionConfig.Client: %s", option.name, option.but)
 		}
 	}
 	return nil
 }
 
-// Leader returns who leads, as of the last round in which this process took part. It returns false
-// if nobody does, or if the coordinator was not heard of for so long that another process may lead.
-// Other processes may learn of a change earlier or later. If something must not be done under a
-// former leader, use Fence.
+// Leader returns the leader as of this process's last rebalance. It returns
+// false if there is none, or if the coordinator has been unresponsive for so
+// long that the leader may have changed. Processes learn of a change at
+// different times, so use the fencing token to reject work by a former leader.
 func (e *Election) Leader() (Leader, bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -276,9 +287,9 @@ func (e *Election) leaderLocked() (Leader, bool) {
 	return l, true
 }
 
-// Leaders yields the current leader, and then each change, until ctx ends or the election is
-// closed. A Leader without Member means that nobody leads, or that it is not known who does. If
-// changes come faster than they are read, only the newest is yielded.
+// Leaders yields the current leader and then each change, until ctx is canceled
+// or the election is closed. An empty Leader.Member means that there is no
+// known leader. A slow reader skips to the latest change.
 //
 //	for leader := range election.Leaders(ctx) {
 //		connect(string(leader.Payload))
@@ -306,8 +317,9 @@ func (e *Election) Leaders(ctx context.Context) iter.Seq[Leader] {
 	}
 }
 
-// WaitLeader returns the leader, and waits until there is one. If ctx ends first, the error says
-// so, and also why this process is not in the group, if it is not.
+// WaitLeader blocks until there is a leader, and returns it. If ctx is canceled
+// first, the error wraps its cause and, if this process is not in the group,
+// the reason for that.
 func (e *Election) WaitLeader(ctx context.Context) (Leader, error) {
 	for leader := range e.Leaders(ctx) {
 		if leader.Member != "" {
@@ -321,29 +333,30 @@ func (e *Election) WaitLeader(ctx context.Context) (Leader, error) {
 	failure := e.failure
 	e.mu.Unlock()
 	if failure != nil {
-		return Leader{}, fmt.Errorf("no leader of election %q is known: %w, while %w", e.settings.group, context.Cause(ctx), failure)
+		return Leader{}, fmt.Errorf("election %q has no known leader: %w; last error: %w", e.settings.group, context.Cause(ctx), failure)
 	}
-	return Leader{}, fmt.Errorf("no leader of election %q is known: %w", e.settings.group, context.Cause(ctx))
+	return Leader{}, fmt.Errorf("election %q has no known leader: %w", e.settings.group, context.Cause(ctx))
 }
 
-// Leading reports whether this process leads.
+// Leading reports whether this process is the leader.
 func (e *Election) Leading() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.term != nil && e.term.begun && e.term.over() == nil
 }
 
-// State returns where this process stands in the election.
+// State returns this process's current state in the election.
 func (e *Election) State() State {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.machine.state()
 }
 
-// Resign ends the term, if this process leads, and stops it from being a candidate until
-// [Election.Stand]. Another candidate leads within a heartbeat interval and two round trips.
-// Without one nobody leads. Resign returns when Lead has returned. If ctx ends first, it returns an
-// error and resigning goes on.
+// Resign ends the term, if this process is the leader, and withdraws its
+// candidacy until [Election.Stand]. Another candidate, if there is one, takes
+// over within a heartbeat interval plus two round trips. Resign waits for Lead
+// to return. If ctx is canceled first, Resign returns an error and the
+// resignation continues in the background.
 func (e *Election) Resign(ctx context.Context) error {
 	e.mu.Lock()
 	e.me.wants = false
@@ -356,7 +369,8 @@ func (e *Election) Resign(ctx context.Context) error {
 	return term.returned(ctx)
 }
 
-// Stand makes this process a candidate, after Resign or if it is an Observer.
+// Stand makes this process a candidate, after Resign or if it started as an
+// Observer.
 func (e *Election) Stand() {
 	e.mu.Lock()
 	e.me.wants = true
@@ -384,17 +398,18 @@ func (e *Election) SetPayload(payload []byte) error {
 	return nil
 }
 
-// Close ends the term, if this process leads, waits until Lead has returned, and leaves the group,
-// so that another process leads at once. If ctx ends first, Close returns an error and goes on in
-// the background: until Lead has returned, this process stays in the group and nobody else leads.
-// Close may be called repeatedly.
+// Close ends the term, if this process is the leader, waits for Lead to return,
+// and leaves the group, so that another candidate takes over immediately. If
+// ctx is canceled first, Close returns an error and continues in the
+// background; the process stays in the group, and no other candidate leads,
+// until Lead has returned. Close may be called more than once.
 func (e *Election) Close(ctx context.Context) error {
 	e.cancel(ErrClosed)
 	select {
 	case <-e.stopped:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("election %q is not closed yet, and goes on closing: %w", e.settings.group, context.Cause(ctx))
+		return fmt.Errorf("election %q is still closing in the background: %w", e.settings.group, context.Cause(ctx))
 	}
 }
 

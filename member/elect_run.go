@@ -72,7 +72,7 @@ func (e *Election) turnsDown() bool {
 }
 
 // errAgain: the coordinator asks to join again, which is no failure.
-var errAgain = errors.New("the coordinator asks to join again")
+var errAgain = errors.New("the coordinator requires a rejoin")
 
 // round takes part in one round, or in several if rounds cut each other short: it
 // returns nil once a verdict was adopted.
@@ -102,7 +102,7 @@ func (e *Election) tryRound(ctx context.Context) error {
 		e.emit(Event{Kind: EventElected})
 		req.GroupAssignment = e.decide(joined.Members)
 	} else {
-		e.emit(Event{Kind: EventSyncing, Reason: "another process counts the votes"})
+		e.emit(Event{Kind: EventSyncing, Reason: "another process computes the election result"})
 	}
 	sent := time.Now()
 	late := false // Redpanda refuses heartbeats, and renews no session, before the leader's SyncGroup
@@ -114,7 +114,7 @@ func (e *Election) tryRound(ctx context.Context) error {
 	}
 	resp, err := req.RequestWith(ctx, e.client)
 	if err != nil {
-		return fmt.Errorf("the coordinator of election %q did not answer SyncGroup: %w", e.settings.group, err)
+		return fmt.Errorf("the coordinator of election %q did not respond to SyncGroup: %w", e.settings.group, err)
 	}
 	if err := e.sorted(resp.ErrorCode, "SyncGroup"); err != nil {
 		return err
@@ -162,7 +162,7 @@ func (e *Election) join(ctx context.Context) (*kmsg.JoinGroupResponse, error) {
 		resp, err := req.RequestWith(call, e.client)
 		cancel()
 		if err != nil {
-			return nil, fmt.Errorf("the coordinator of election %q did not answer JoinGroup: %w", e.settings.group, err)
+			return nil, fmt.Errorf("the coordinator of election %q did not respond to JoinGroup: %w", e.settings.group, err)
 		}
 		if errors.Is(kerr.ErrorForCode(resp.ErrorCode), kerr.MemberIDRequired) && resp.MemberID != "" {
 			e.mu.Lock()
@@ -174,7 +174,7 @@ func (e *Election) join(ctx context.Context) (*kmsg.JoinGroupResponse, error) {
 			return nil, err
 		}
 		if len(resp.MemberID) > memberbytes.MaxElectionMemberID {
-			return nil, fmt.Errorf("the member id from the coordinator takes %d bytes, and an election allows %d; choose a shorter kgo.ClientID", len(resp.MemberID), memberbytes.MaxElectionMemberID)
+			return nil, fmt.Errorf("the member ID from the coordinator is %d bytes, above the election limit of %d: choose a shorter kgo.ClientID", len(resp.MemberID), memberbytes.MaxElectionMemberID)
 		}
 		e.mu.Lock()
 		e.me.id = resp.MemberID
@@ -192,7 +192,7 @@ func (e *Election) renewSession(ctx context.Context, joined *kmsg.JoinGroupRespo
 	req.Group, req.MemberID, req.Generation = e.settings.group, joined.MemberID, joined.Generation
 	resp, err := req.RequestWith(ctx, e.client)
 	if err != nil {
-		return fmt.Errorf("the coordinator of election %q did not answer Heartbeat: %w", e.settings.group, err)
+		return fmt.Errorf("the coordinator of election %q did not respond to Heartbeat: %w", e.settings.group, err)
 	}
 	return e.sorted(resp.ErrorCode, "Heartbeat")
 }
@@ -217,13 +217,13 @@ func (e *Election) sorted(code int16, request string) error {
 		}
 		return err
 	case errors.Is(err, kerr.InconsistentGroupProtocol):
-		return fmt.Errorf("group %q is no election, but a group of another kind; give the election a name that no other group has: %w", e.settings.group, err)
+		return fmt.Errorf("group %q exists and is not an election; choose an election name that no other group uses: %w", e.settings.group, err)
 	case errors.Is(err, kerr.InvalidSessionTimeout):
-		return fmt.Errorf("the brokers do not accept the SessionTimeout of %s of election %q; see group.min.session.timeout.ms and group.max.session.timeout.ms there: %w", e.settings.session, e.settings.group, err)
+		return fmt.Errorf("the brokers rejected the SessionTimeout of %s for election %q; check their group.min.session.timeout.ms and group.max.session.timeout.ms: %w", e.settings.session, e.settings.group, err)
 	case errors.Is(err, kerr.GroupAuthorizationFailed):
-		return fmt.Errorf("the principal may not take part in election %q; allow it READ on the group of that name: %w", e.settings.group, err)
+		return fmt.Errorf("not authorized to join election %q; grant the principal READ on the group of that name: %w", e.settings.group, err)
 	}
-	return fmt.Errorf("%s of election %q failed: %w", request, e.settings.group, err)
+	return fmt.Errorf("%s failed for election %q: %w", request, e.settings.group, err)
 }
 
 // forgetLocked: the coordinator does not know the member of that id any more. What it
@@ -245,7 +245,7 @@ func (e *Election) decide(members []kmsg.JoinGroupResponseMember) []kmsg.SyncGro
 		}
 		c, err := memberbytes.ParseCandidacy(m.ProtocolMetadata)
 		if len(m.MemberID) > memberbytes.MaxElectionMemberID {
-			err = fmt.Errorf("the member's id takes %d bytes and may take %d", len(m.MemberID), memberbytes.MaxElectionMemberID)
+			err = fmt.Errorf("the member ID is %d bytes, above the limit of %d", len(m.MemberID), memberbytes.MaxElectionMemberID)
 		}
 		if err != nil {
 			e.emit(Event{Kind: EventIsolated, Subject: m.MemberID, Err: err})
@@ -319,7 +319,7 @@ func (e *Election) adopt(sent time.Time, id string, generation int32, told *verd
 	case s == end:
 		current.cancel(ErrSucceeded)
 	case s == yield:
-		current.cancel(fmt.Errorf("%w: a candidate of higher priority takes over", ErrSucceeded))
+		current.cancel(fmt.Errorf("%w: a candidate with a higher priority is taking over", ErrSucceeded))
 	}
 	return nil
 }

@@ -70,7 +70,7 @@ func (t *term) returned(ctx context.Context) error {
 	case <-t.done:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("the Lead of the term in group %q has not returned yet; let it return when its context ends: %w", t.Group, context.Cause(ctx))
+		return fmt.Errorf("the Lead function of group %q has not returned yet; it must return when its context is canceled: %w", t.Group, context.Cause(ctx))
 	}
 }
 
@@ -182,7 +182,7 @@ func (e *Election) heartbeat(ctx context.Context, m *membership, to kmsg.Request
 		// A round ended in which this member was counted though it did not join: an
 		// old JoinGroup of it was sent again, and spoke for it.
 		if t := e.term; t != nil && t.lease == m.lease {
-			t.cancel(fmt.Errorf("%w: a round ended without it", ErrLost))
+			t.cancel(fmt.Errorf("%w: a rebalance completed without it", ErrLost))
 		}
 		fallthrough
 	case errors.Is(err, errRebalancing):

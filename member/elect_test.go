@@ -325,16 +325,16 @@ func TestMistakesInAnElectionsConfigAreToldInSentences(t *testing.T) {
 		cfg      member.ElectionConfig
 		says     []string
 	}{
-		"long name":      {strings.Repeat("e", 1<<15), member.ElectionConfig{Client: seeds}, []string{"no valid group id: it takes 32768 bytes"}},
-		"name not UTF-8": {"e\xff", member.ElectionConfig{Client: seeds}, []string{"no valid group id: it is not UTF-8"}},
+		"long name":      {strings.Repeat("e", 1<<15), member.ElectionConfig{Client: seeds}, []string{"not a valid group ID: it is 32768 bytes"}},
+		"name not UTF-8": {"e\xff", member.ElectionConfig{Client: seeds}, []string{"not a valid group ID: it is not UTF-8"}},
 		"no name":        {"", member.ElectionConfig{Client: seeds}, []string{"has no name"}},
 		"numbers": {"e", member.ElectionConfig{Client: seeds, SessionTimeout: -1, HeartbeatInterval: time.Minute, TakeoverDelay: time.Second, Payload: make([]byte, 5000)},
-			[]string{"SessionTimeout is -1ns", "HeartbeatInterval of 1m0s is more than a third", "TakeoverDelay of 1s is below", "takes 5000 bytes"}},
-		"a group":      {"e", member.ElectionConfig{Client: append(seeds, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"))}, []string{"is given kgo.ConsumerGroup"}},
+			[]string{"invalid ElectionConfig.SessionTimeout -1ns", "HeartbeatInterval of 1m0s is more than a third", "TakeoverDelay of 1s is below", "takes 5000 bytes"}},
+		"a group":      {"e", member.ElectionConfig{Client: append(seeds, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"))}, []string{"kgo.ConsumerGroup is not allowed"}},
 		"no option":    {"e", member.ElectionConfig{Client: append([]kgo.Opt{nil}, append(seeds, nil)...)}, []string{"option 0 of the election's Client is nil", "option 2 of the election's Client is nil"}},
-		"an instance":  {"e", member.ElectionConfig{Client: append(seeds, kgo.InstanceID("i"))}, []string{"is given kgo.InstanceID, and an election has no static members"}},
-		"long session": {"e", member.ElectionConfig{Client: seeds, SessionTimeout: time.Hour}, []string{"SessionTimeout is 1h0m0s; give 45m0s or less"}},
-		"topics":       {"e", member.ElectionConfig{Client: append(seeds, kgo.ConsumeTopics("t"))}, []string{"is given kgo.ConsumeTopics"}},
+		"an instance":  {"e", member.ElectionConfig{Client: append(seeds, kgo.InstanceID("i"))}, []string{"kgo.InstanceID is not allowed in ElectionConfig.Client: an election has no static members"}},
+		"long session": {"e", member.ElectionConfig{Client: seeds, SessionTimeout: time.Hour}, []string{"SessionTimeout 1h0m0s: use 45m0s or less"}},
+		"topics":       {"e", member.ElectionConfig{Client: append(seeds, kgo.ConsumeTopics("t"))}, []string{"kgo.ConsumeTopics is not allowed"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			e, err := member.Elect(c.election, c.cfg)

@@ -103,7 +103,7 @@ func TestAnElectionWithoutBrokersTellsAndCanBeClosed(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
 			_, err := e.WaitLeader(ctx)
-			return err != nil && strings.Contains(err.Error(), `the coordinator of election "e" did not answer JoinGroup`)
+			return err != nil && strings.Contains(err.Error(), `the coordinator of election "e" did not respond to JoinGroup`)
 		})
 		if err := e.Close(t.Context()); err != nil {
 			t.Error(err)
@@ -125,7 +125,7 @@ func TestWhyAnElectionCannotBeJoinedIsTold(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 			defer cancel()
 			_, err := e.WaitLeader(ctx)
-			return errors.Is(err, kerr.InconsistentGroupProtocol) && strings.Contains(err.Error(), `group "g" is no election`)
+			return errors.Is(err, kerr.InconsistentGroupProtocol) && strings.Contains(err.Error(), `group "g" exists and is not an election`)
 		})
 	})
 }

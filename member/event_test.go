@@ -227,9 +227,9 @@ func TestPanicsAreLoggedWithTheirStacks(t *testing.T) {
 			}
 		}
 		for message, in := range map[string]string{
-			"group member handler-failed":    "panicInTheHandler",
-			"group member partition-stopped": "panicInTheHandler",
-			"the pause is the default's":     "panicInBackoff",
+			"group member handler-failed":               "panicInTheHandler",
+			"group member partition-stopped":            "panicInTheHandler",
+			"Backoff failed; using the default backoff": "panicInBackoff",
 		} {
 			if !strings.Contains(stacks[message], in) {
 				t.Errorf("%q is logged with the stack %q, want %s in it", message, stacks[message], in)

@@ -16,44 +16,54 @@ import (
 	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
-// A Fence is a token that orders terms. With it a store outside of Kafka can refuse late writes of
-// a former leader: it keeps the highest fence that it has seen, and refuses a write whose fence is
-// lower. In a database, keep Number in a column of 64 bits:
+// A Fence is a fencing token: a number that increases with each term. It lets
+// an external store reject late writes from a former leader. The store keeps
+// the highest token that it has seen, and rejects writes with a lower one. In a
+// database, store Number in a 64-bit column:
 //
 //	UPDATE job SET state = $1, fence = $2 WHERE id = $3 AND fence <= $2
 //
-// Each term begins with a round of its own, and the coordinator counts rounds. So the later of two
-// terms of a group has the higher generation, whichever member leads. Under [Hooks] the generation
-// is the number.
+// In a consumer group, the token is based on the generation in which the term
+// started. Each term starts in a new generation, so a later term has a higher
+// token, whichever member leads. With [Hooks], Number is the generation itself.
 //
-// If all members leave and the next one speaks the other group protocol (KIP-848 after the classic
-// one, or the other way round), generations begin again at 1. Numbers go on above the old ones,
-// because a [Member] notes the highest in the metadata of each offset that it commits, and does so
-// before its term begins. But numbers do begin again at 1
+// Generations restart at 1 when an empty group switches between the classic
+// protocol and KIP-848. A [Member] keeps tokens increasing across the switch by
+// storing the highest token in the metadata of its committed offsets, and does
+// so before its term starts. Tokens can still restart at 1 in these cases:
 //
-//   - if nothing was committed, or only by clients that are no Member: [Hooks] on a client of your own, other clients, Members of versions that do not note it. Their commits also erase what is noted for their partitions;
-//   - if a former leader never had a partition, for its own numbers;
-//   - if the group was deleted with its offsets. An administrator can do that. The coordinator does it if the group has no member and no committed offset is retained any more (offsets.retention.minutes). If the group never commits, that is at the next check (offsets.retention.check.interval.ms, ten minutes by default).
+//   - Nothing was committed, or only by clients that do not store the token:
+//     [Hooks] on your own client, other Kafka clients, and older versions of
+//     Member. Their commits also erase the stored token for their partitions.
+//   - A former leader never owned a partition, so its tokens were not stored.
+//   - The group was deleted with its offsets, by an administrator or by the
+//     coordinator. The coordinator deletes an empty group once its offsets have
+//     expired (offsets.retention.minutes). If the group never committed, that
+//     happens at the next check (offsets.retention.check.interval.ms, ten
+//     minutes by default).
 //
-// If that can happen to your group, add a number of your own that rises with each deployment, or
-// keep the store's fence with an id that is new for each group.
+// If this can happen to your group, combine the token with a number that
+// increases with each deployment, or store it under an ID that is unique to
+// each incarnation of the group.
 //
-// In an [Election] the number is the time at which the term was given, in milliseconds since 1970
-// by the clock of the process that counted the votes, and always higher than all numbers that the
-// candidates had seen. So it rises even if the group was deleted meanwhile, unless that clock was
-// ahead by more than the time in which no candidate ran.
+// In an [Election], Number is the time at which the term was granted, in Unix
+// milliseconds on the clock of the process that computed the result. It is
+// always higher than every token that the candidates have seen. It therefore
+// increases even if the group was deleted, unless that clock was ahead by more
+// than the time during which no candidate ran.
 type Fence struct {
 	Group  string `json:"group"`
-	Member string `json:"member"` // the leader's id, unique to one run of a client
-	Number int64  `json:"number"` // higher for each later term
+	Member string `json:"member"` // the leader's member ID, unique to one run of a client
+	Number int64  `json:"number"` // increases with each term
 }
 
-// Compare returns -1 if f is of an earlier term than other, 0 if both are of the same, and 1 if f
-// is of a later one. Only fences of the same group can be compared. Two members never lead under
-// the same number. If a store sees that, the group was deleted in between.
+// Compare returns -1 if f belongs to an earlier term than other, 0 for the same
+// term, and 1 for a later term. Only tokens of the same group are comparable.
+// Two members never lead with the same number, unless the group was deleted in
+// between.
 func (f Fence) Compare(other Fence) int { return cmp.Compare(f.Number, other.Number) }
 
-// String returns the fence in one line, for logs.
+// String formats the token for logs.
 func (f Fence) String() string { return fmt.Sprintf("%s@%d by %s", f.Group, f.Number, f.Member) }
 
 // A group that is emptied and then joined by the other protocol is replaced by a new one, whose

@@ -9,14 +9,14 @@ import (
 	"time"
 )
 
-// A PanicError is a panic that was caught in code that was given to this package.
+// A PanicError is a panic recovered from a user-supplied function.
 type PanicError struct {
-	In    string // the code that panicked, by the name that it is set by: "OnPlan", "Backoff"; "the assignor", "the handler"
-	Value any    // what it panicked with
+	In    string // the function that panicked, such as "OnPlan", "Backoff", "the assignor" or "the handler"
+	Value any    // the value passed to panic
 	Stack []byte
 }
 
-// Error leaves out the stack, which is meant for logs.
+// Error describes the panic without the stack trace, which is meant for logs.
 func (e *PanicError) Error() string { return fmt.Sprintf("%s panicked: %v", e.In, e.Value) }
 
 // A guard calls one piece of the user's code, in one call at a time.
@@ -37,10 +37,10 @@ func guarded[T any](g *guard, limit time.Duration, f func(context.Context) (T, e
 func guardedIn[T any](parent context.Context, g *guard, limit time.Duration, f func(context.Context) (T, error)) (T, error) {
 	var zero T
 	if limit <= 0 {
-		return zero, fmt.Errorf("%s was not called, because no time was left in this round; make the steps before it faster or raise PlanTimeout", g.what)
+		return zero, fmt.Errorf("%s was skipped because no time was left in this rebalance; speed up the earlier steps or raise PlanTimeout", g.what)
 	}
 	if !g.busy.CompareAndSwap(false, true) {
-		return zero, fmt.Errorf("%s has not returned from an earlier round; make it return, because nothing else can end it", g.what)
+		return zero, fmt.Errorf("%s has not returned from an earlier rebalance; it cannot be interrupted, so make sure that it returns", g.what)
 	}
 	ctx, cancel := context.WithTimeout(parent, limit)
 	defer cancel()
@@ -77,7 +77,7 @@ const (
 	lastRestart  = 30 * time.Second
 )
 
-var errGoexit = errors.New("the call ended its goroutine instead of returning; leave out runtime.Goexit and testing's FailNow")
+var errGoexit = errors.New("the call exited its goroutine instead of returning; do not call runtime.Goexit or testing's FailNow")
 
 // restarting calls work until it returns nil or ctx ends. It reports each failure
 // while ctx lasts, and how long it waits before the next call.

@@ -53,7 +53,7 @@ func TestGuardDoesNotWaitForOverdueCallsNorRepeatThem(t *testing.T) {
 		}
 		start = time.Now()
 		_, err = guarded(g, 5*time.Second, func(context.Context) (int, error) { panic("not called") })
-		if time.Since(start) != 0 || err == nil || !strings.Contains(err.Error(), "has not returned from an earlier round") {
+		if time.Since(start) != 0 || err == nil || !strings.Contains(err.Error(), "has not returned from an earlier rebalance") {
 			t.Errorf("after %s: %v", time.Since(start), err)
 		}
 		close(release)

@@ -15,32 +15,39 @@ import (
 	"github.com/groupkit/groupkit/internal/handling"
 )
 
-// A Handler processes records of one partition, in the order of their offsets. If it returns nil
-// they are handled, and are committed once the results that it produced by [Member.Client] are
-// acknowledged. If it returns an error or panics, it is called again with the records that it had
-// not reported by [Progress], see [Config].Attempts, unless the error is [Permanent]. If it had
-// reported all of them, EventHandlerFailed is emitted and nothing else happens.
+// A Handler processes a batch of records from one partition, in offset order.
+// It must not modify the records or the slice.
 //
-// Each partition has its own goroutine, on which its handler is called, one call at a time.
-// Handlers of different partitions run at the same time. With [ByKey] each call has one record, and
-// those for different keys run at the same time. The records and their slice must not be changed.
+// Returning nil marks all records as handled. They are committed once the
+// brokers have acknowledged any output that the handler produced with
+// [Member.Client]. If the handler returns an error or panics, it is retried
+// with the records that it has not marked with [Progress]; see
+// [Config].Attempts and [Permanent]. If it had marked all of them, the error
+// only emits EventHandlerFailed.
 //
-// ctx ends when the partition was lost, when the member has to stop, and in any case before another
-// member can have the partition, see the package comment. Once Done is closed, context.Cause
-// returns the reason. In a process that was stopped, Err of ctx may return an error a moment before
-// Done is closed, because it looks at the clock. A context derived from ctx does not.
+// Each partition has its own goroutine, which makes one call at a time, so
+// calls for different partitions run concurrently. With [ByKey], each call gets
+// one record, and calls for different keys run concurrently.
 //
-// If hooks of the client gave a record a context, as tracing does, record.Context keeps its values
-// and is otherwise like ctx: it ends at the same time, for the same reason, and [Progress] and
-// [Halting] take it too. Such a record is a copy that is made for the call.
+// ctx is canceled when the partition is lost or the member must stop, and
+// always before another member can own the partition; see the package
+// documentation. Once Done is closed, context.Cause returns the reason. ctx.Err
+// reads the clock, so after the process was suspended it can return an error
+// slightly before Done is closed. Contexts derived from ctx do not read the
+// clock.
+//
+// If a client hook set record.Context, as tracing hooks do, the handler gets a
+// copy of the record. Its Context keeps those values and otherwise behaves like
+// ctx: it is canceled at the same time and with the same cause, and works with
+// [Progress] and [Halting].
 type Handler func(ctx context.Context, records []*kgo.Record) error
 
-// Each returns a Handler that calls handle for one record after the other and reports [Progress].
-// So an error concerns one record only, and a partition that has to be given up is given up after
-// the current record.
+// Each returns a Handler that calls handle for one record at a time, and
+// reports [Progress] after each. An error therefore affects only one record,
+// and a revoked partition is released after the current record.
 //
-// If other partitions wait for a slot of Config.Concurrency, the partition yields its slot after the
-// current record, unless the Handler is wrapped in another.
+// If other partitions are waiting for a Config.Concurrency slot, the partition
+// yields its slot between records, unless the Handler is wrapped in another.
 func Each(handle func(ctx context.Context, record *kgo.Record) error) Handler {
 	return recordHandler(handle).each
 }
@@ -99,33 +106,37 @@ func (c *call) yields() bool {
 	return c.yielded
 }
 
-// Progress reports, within a [Handler], that the first n of its records are handled. They may be
-// committed from then on, and are not handled again if the handler fails on the others. Each call
-// counts as progress for Config.StallTimeout, even with the same n. n never decreases. Progress may
-// be called from any goroutine until the handler returns. Outside of a handler it does nothing.
+// Progress marks the first n records of the current [Handler] call as handled.
+// They can then be committed, and are not redelivered if the handler fails on
+// later records. The count never decreases. Every call counts as progress for
+// Config.StallTimeout, even with the same n.
+//
+// Progress may be called from any goroutine until the handler returns. Outside
+// a handler, it does nothing.
 func Progress(ctx context.Context, n int) {
 	if c := handling.Of(ctx); c != nil {
 		c.Progress(n)
 	}
 }
 
-// Halting reports, within a [Handler], whether it should finish what it has begun and return,
-// because its partition is to be given up, paused or moved ([Member.Pause], [Member.Seek]), or the
-// member closes. Return [ErrHalted] then: what was reported by [Progress] is committed, except after
-// Seek. Returning nil means that all records are handled. Outside of a handler it reports whether ctx
-// has ended.
+// Halting reports whether the current [Handler] call should stop early, because
+// its partition is being revoked, [Member.Pause] or [Member.Seek] was called,
+// or the member is closing. The handler should then finish its in-flight work
+// and return [ErrHalted]; the records marked with [Progress] are committed,
+// except after Seek. Returning nil instead marks all records as handled.
+// Outside a handler, Halting reports whether ctx is canceled.
 //
-// Halting stays false in the calls that a revoked or closing partition still needs: those below the
-// newest handled record with [ByKey], and the last batch of Config.BatchWait. Their contexts are
-// canceled after Config.DrainTimeout.
+// Halting stays false in the calls that a revoked or closing partition still
+// needs: those below the newest handled record with [ByKey], and the last batch
+// of Config.BatchWait. Their contexts are canceled after Config.DrainTimeout.
 func Halting(ctx context.Context) bool {
 	c := handling.Of(ctx)
 	return ctx.Err() != nil || c != nil && c.Halting.Load()
 }
 
-// ErrHalted is what a handler may return when it stops because of [Halting]. It does not count as a
-// failure.
-var ErrHalted = errors.New("the handler stopped because it was asked to")
+// ErrHalted is returned by a handler that stops early because of [Halting]. It
+// does not count as a failure.
+var ErrHalted = errors.New("the handler stopped early on request")
 
 // A call is one call of a handler, and the context that it gets.
 type call struct {
@@ -235,24 +246,25 @@ func (c *call) invoke(handle Handler) (err error) {
 	return handle(c, handling.Lend(c, c.records))
 }
 
-// A Failure is what Config.OnFailure decides about: records on which the handler failed
-// Config.Attempts times, or with an error that is [Permanent].
+// A Failure describes records on which the handler failed Config.Attempts
+// times, or with a [Permanent] error. It is passed to Config.OnFailure.
 type Failure struct {
 	Topic     string
 	Partition int32
 
-	// Records are the records to decide about, at least one. If the handler was made by [Each] it
-	// is the one that failed. Otherwise they are all that were not reported by [Progress], and most
-	// of them may be sound, see Skip.
+	// Records are the affected records, at least one. With [Each], this is the
+	// record that failed. For a batch handler, it is every record not marked
+	// with [Progress], and most of them may be valid; see [Skip].
 	Records []*kgo.Record
 
-	Attempts int   // how often they were tried since the last decision
-	Err      error // of the last attempt; a *PanicError if the handler panicked
+	Attempts int   // the number of attempts since the last decision
+	Err      error // the error of the last attempt; a *PanicError if the handler panicked
 
 	monitoring *monitoring
 }
 
-// Error implements error: Run returns the Failure if [StopMember] was chosen.
+// Error implements error. Run returns the Failure after a [StopMember]
+// decision.
 func (f *Failure) Error() string {
 	first, last := f.Records[0].Offset, f.Records[len(f.Records)-1].Offset
 	offsets := fmt.Sprintf("offset %d", first)
@@ -269,33 +281,36 @@ func (f *Failure) Error() string {
 // Unwrap returns the handler's error.
 func (f *Failure) Unwrap() error { return f.Err }
 
-// A Decision is what to do with records that cannot be handled.
+// A Decision tells the member what to do with the records of a [Failure].
 type Decision int
 
 const (
-	// StopMember ends Run with the *Failure. The records are not committed.
+	// StopMember makes Run return the *Failure. The records are not committed.
 	StopMember Decision = iota
-	// Retry calls the handler Config.Attempts times more, after the pause that Config.Backoff
-	// returns.
+	// Retry waits for Config.Backoff, and then makes up to Config.Attempts more
+	// calls.
 	Retry
-	// Skip counts the record as handled, with an EventSkipped. A handler of batches cannot say on
-	// which record it failed. So if the Failure has several, each is first handled alone, in order,
-	// with Config.Attempts of its own, and only those that fail alone are skipped. OnFailure is not
-	// called again for them.
+	// Skip treats the record as handled, and emits EventSkipped. If the Failure
+	// has several records, the member first redelivers each record alone, in
+	// order and with its own Config.Attempts, and skips only those that still
+	// fail. OnFailure is not called again for them.
 	Skip
-	// DeadLetter writes the record to Config.DeadLetterTopic, with headers that say where it came
-	// from and why it failed, see [DeadLetterTopicHeader]. Several records are first handled alone, as for Skip, and only
-	// those that fail alone are written.
+	// DeadLetter writes the record to Config.DeadLetterTopic, with headers for
+	// its origin and the error; see [DeadLetterTopicHeader]. As with Skip,
+	// several records are first redelivered one by one, and only those that
+	// still fail are written.
 	//
-	// The records count as handled once the brokers have acknowledged their dead letters, with an
-	// EventDeadLettered. Until then writing is tried again with Config.Backoff. After
-	// Config.Attempts, or at once if a record is too large for the topic, OnFailure is called
-	// again, with an Err that is [ErrDeadLetter]: choose Skip or StopPartition then, or DeadLetter
-	// to go on trying. A dead letter may be written twice.
+	// A record counts as handled once the brokers acknowledge the write, which
+	// emits EventDeadLettered. Failed writes are retried with Config.Backoff,
+	// so a record can be written twice. After Config.Attempts, or immediately
+	// if the record is too large for the topic, OnFailure is called again with
+	// an Err that wraps [ErrDeadLetter]. Return Skip or StopPartition then, or
+	// DeadLetter to keep trying.
 	DeadLetter
-	// StopPartition keeps the partition, but handles and fetches nothing more of it until
-	// [Member.Resume] is called or the partition is assigned again, with an EventPartitionStopped.
-	// Meanwhile [Member.Health] is stalled.
+	// StopPartition keeps the partition but stops fetching and handling it,
+	// until [Member.Resume] is called or the partition is reassigned. It emits
+	// EventPartitionStopped, and [Member.Health] reports the member as stalled
+	// meanwhile.
 	StopPartition
 )
 
@@ -307,7 +322,7 @@ func (m *Member) backoff(attempt int) (pause time.Duration) {
 	defer func() {
 		if p := recover(); p != nil {
 			err := &PanicError{"Backoff", p, debug.Stack()}
-			m.cfg.Logger.LogAttrs(context.Background(), slog.LevelError, "the pause is the default's", append(errAttrs(err), slog.String("group", m.cfg.Group))...)
+			m.cfg.Logger.LogAttrs(context.Background(), slog.LevelError, "Backoff failed; using the default backoff", append(errAttrs(err), slog.String("group", m.cfg.Group))...)
 			pause = backoff(attempt)
 		}
 	}()
@@ -330,10 +345,10 @@ func (m *Member) ask(ctx context.Context, f *Failure) (decision Decision) {
 	decision = m.cfg.OnFailure(ctx, asked)
 	switch {
 	case decision < StopMember || decision > StopPartition:
-		f.Err = errors.Join(f.Err, fmt.Errorf("OnFailure returned %d, which is no Decision; return one of its constants", decision))
+		f.Err = errors.Join(f.Err, fmt.Errorf("OnFailure returned invalid Decision %d: return one of the Decision constants", decision))
 		return StopMember
 	case decision == DeadLetter && m.cfg.DeadLetterTopic == "":
-		f.Err = errors.Join(f.Err, errors.New("OnFailure chose DeadLetter and the member's config names no topic for it; set Config.DeadLetterTopic"))
+		f.Err = errors.Join(f.Err, errors.New("OnFailure returned DeadLetter, but there is no dead-letter topic: set Config.DeadLetterTopic"))
 		return StopMember
 	}
 	return decision

@@ -9,35 +9,38 @@ import (
 	"github.com/groupkit/groupkit/assign"
 )
 
-// Hold keeps the place of a member that vanished for a while, for rolling restarts. Nobody gets its
-// partitions until it is back or the time is over, and meanwhile all members keep what they own, so
-// that one restart moves nothing. Only members that can be recognised are held: static ones, and
-// those with the label. While a place is held, no records of its partitions are consumed.
+// Hold reserves a departed member's partitions for a limited time, so that a
+// rolling restart moves nothing. Until the member returns or the time expires,
+// its partitions are unassigned and not consumed, and all other members keep
+// their own. Hold applies only to members that can be identified across
+// restarts: static members, and members with the configured label.
 //
-// The leader cannot distinguish a member that left for good from one that crashed, so places are
-// held after Close, Leave and StallLeave too. A member that drains is not held. One that goes for
-// good therefore has Config.HandOver, or calls SetTraits with Draining first, and closes when its
-// partitions are gone, as examples/drain does.
+// The leader cannot tell a permanent departure from a crash, so partitions are
+// also reserved after Close, Leave and StallLeave. They are not reserved for a
+// draining member. To remove a member permanently, set Config.HandOver, or call
+// SetTraits with Draining and close the member once it has no partitions, as
+// examples/drain does.
 //
-// The leader's config decides. A new leader does not know members that left before it led, so the
-// partitions of a leader that restarts do move.
+// The leader's configuration applies. A new leader does not know about members
+// that left before its term, so restarting the leader does move its partitions.
 type Hold struct {
-	// For is how long a place is held. 0, the default, disables Hold. The time counts from the
-	// round in which the member was missing, which for a crashed member is a session timeout after
-	// its end.
+	// For is how long partitions are reserved. The default, 0, disables Hold.
+	// The time starts at the first rebalance without the member, which is one
+	// session timeout after a crash.
 	For time.Duration
 
-	// Label is the name of a label whose value identifies a member across restarts, for example the
-	// pod of a StatefulSet. Leave it empty to hold static members only.
+	// Label is the name of a label whose value identifies a member across
+	// restarts, such as the pod name in a StatefulSet. If it is empty, Hold
+	// applies only to static members.
 	Label string
 }
 
 func (h Hold) check() error {
 	switch {
 	case h.For < 0:
-		return fmt.Errorf("the member's Hold is for %s; give 0 for none, or more", h.For)
+		return fmt.Errorf("invalid Hold.For %s: use a positive duration, or 0 to disable Hold", h.For)
 	case h.For == 0 && h.Label != "":
-		return errors.New("the member's Hold has a label and no time; set Hold.For too")
+		return errors.New("Hold.Label has no effect without a duration: set Hold.For")
 	}
 	return nil
 }
@@ -181,7 +184,7 @@ func (r *round) withholdHeld() {
 			for _, p := range tp.Partitions {
 				r.sent.Withheld = append(r.sent.Withheld, assign.Withheld{
 					Topic: tp.Topic, Partition: p, Member: id,
-					Reason: fmt.Sprintf("%s is gone, and its place is held until %s", r.hooks.cfg.Hold.identity(&h.member), h.until.Format(time.TimeOnly)),
+					Reason: fmt.Sprintf("reserved for departed %s until %s", r.hooks.cfg.Hold.identity(&h.member), h.until.Format(time.TimeOnly)),
 				})
 			}
 		}

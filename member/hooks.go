@@ -17,17 +17,17 @@ import (
 // defaultSessionTimeout is kgo's, for rounds before Attach.
 const defaultSessionTimeout = 45 * time.Second
 
-// Hooks bring assignors, the leader hooks and events to one kgo client:
+// Hooks add assignors, the leader hooks and events to one kgo client:
 //
 //	hooks, err := member.NewHooks(member.HooksConfig{…})
 //	client, err := kgo.NewClient(append(hooks.Opts(), kgo.ConsumerGroup("orders"), …)...)
 //	err = hooks.Attach(client)
 //	…
-//	hooks.Close() // ends Lead, and waits for it
+//	hooks.Close() // cancels Lead and waits for it
 //	client.Close()
 //
-// All methods may be called from any goroutine, but Attach and Close not by OnEvent,
-// and Close not by Lead.
+// All methods are safe for concurrent use. OnEvent must not call Attach or
+// Close, and Lead must not call Close.
 type Hooks struct {
 	cfg HooksConfig
 
@@ -135,18 +135,18 @@ type settings struct {
 	session, rebalance, interval time.Duration
 }
 
-// NewHooks checks cfg and returns hooks for one client.
+// NewHooks validates cfg and returns hooks for one client.
 func NewHooks(cfg HooksConfig) (*Hooks, error) {
 	traits, traitsErr := cfg.Traits.encode()
 	var timeoutErr, delayErr error
 	if cfg.PlanTimeout < 0 {
-		timeoutErr = fmt.Errorf("the member's PlanTimeout is %s; give 0 for the default, or more", cfg.PlanTimeout)
+		timeoutErr = fmt.Errorf("invalid PlanTimeout %s: use a positive duration, or 0 for the default", cfg.PlanTimeout)
 	}
 	if cfg.TakeoverDelay < 0 {
-		delayErr = fmt.Errorf("the member's TakeoverDelay is %s; give 0 for none, or the session timeout or more", cfg.TakeoverDelay)
+		delayErr = fmt.Errorf("invalid TakeoverDelay %s: use at least the session timeout, or 0 for no delay", cfg.TakeoverDelay)
 	}
 	if cfg.ReplanInterval < 0 {
-		delayErr = errors.Join(delayErr, fmt.Errorf("the member's ReplanInterval is %s; give 0 for the default, or more", cfg.ReplanInterval))
+		delayErr = errors.Join(delayErr, fmt.Errorf("invalid ReplanInterval %s: use a positive duration, or 0 for the default", cfg.ReplanInterval))
 	}
 	if err := errors.Join(checkProtocols(cfg.Protocols), traitsErr, timeoutErr, delayErr, cfg.Hold.check(), cfg.ReplanOnLoad.check()); err != nil {
 		return nil, err
@@ -165,22 +165,25 @@ func NewHooks(cfg HooksConfig) (*Hooks, error) {
 	return h, nil
 }
 
-// Opts returns the options for kgo.NewClient, to be used beside your own. They include
-// kgo.Balancers, which you must not set again, and a kgo.Hook. Use them for one client only.
+// Opts returns options to pass to kgo.NewClient along with your own. They
+// include a kgo.Hook and kgo.Balancers, which you must not override. Use them
+// for one client only.
 //
-// Set kgo.FetchMaxWait to about half a second. With kgo's default of 5 s, the first records of a
-// newly assigned partition may wait that long for another fetch from the same broker. A [Member]
-// does this by itself.
+// These additional options are recommended:
 //
-// Set kgo.RebalanceTimeout well above the session timeout, such as 90 s. A rebalance that waits for
-// crashed members can otherwise last long enough to end the leader's lease.
+//   - kgo.FetchMaxWait of about 500 ms, the default for a [Member]. With kgo's
+//     default of 5 s, a newly assigned partition can wait that long for an
+//     in-flight fetch to the same broker.
+//   - [Dialer]. Without it, a broker restart can make kgo drop its membership,
+//     which ends the term.
+//   - kgo.RebalanceTimeout well above the session timeout, such as 90 s.
+//     Otherwise a rebalance that waits for crashed members can outlast the
+//     leader's lease.
 //
-// Add [Dialer] too. Without it kgo may give up the membership, and with it the term, when a broker
-// restarts.
-//
-// You may add kgo.GroupProtocol, with the same value in all members. If the group's protocol type
-// is not "consumer", the broker never takes the group over, because it refuses members that speak
-// KIP-848. It refuses standard consumers too. Commits, lag and DescribeGroups work as usual, but
+// You can also set kgo.GroupProtocol, to the same value on all members. With a
+// protocol type other than "consumer", the coordinator rejects KIP-848 members,
+// so the group never switches to server-side assignment. It also rejects
+// standard consumers. Commits, lag and DescribeGroups still work, but
 // kafka-consumer-groups.sh does not list the group.
 func (h *Hooks) Opts() []kgo.Opt {
 	balancers := make([]kgo.GroupBalancer, len(h.cfg.Protocols))
@@ -190,19 +193,22 @@ func (h *Hooks) Opts() []kgo.Opt {
 	return []kgo.Opt{kgo.Balancers(balancers...), kgo.WithHooks(clientHook{h}, &h.coordinator)}
 }
 
-// Attach connects h to the client that was made with Opts. Call it as soon as kgo.NewClient has
-// returned. Before that, rounds are planned with the assignors and OnPlan, but Lead does not start.
-// Nor does this member start a round: after SetTraits, Replan or ReplanOnLoad, when a Hold ends, or
-// to give out what was withheld because of a member that cannot be read. If a client takes part in
-// a round and is not attached within 3 s, EventUnattached is emitted and a warning is logged. The
-// client stays in its group.
+// Attach connects h to the client that was created with Opts. Call it as soon
+// as kgo.NewClient returns.
 //
-// Attach returns an error if the client was not made with Opts, is in no group or in one with an
-// invalid id, uses KIP-848, or is the second client of h. The client's session timeout must be
-// longer than PlanTimeout, and not longer than TakeoverDelay, if that is set.
+// Until then, the assignors and OnPlan work, but Lead does not start and this
+// member cannot trigger rebalances: for SetTraits, Replan, ReplanOnLoad, an
+// expired Hold, or partitions withheld because of an isolated member. If Attach
+// is not called within 3 s of a rebalance, the hooks emit EventUnattached and
+// log a warning. The client stays in its group.
+//
+// Attach returns an error if the client was not created with Opts, has no group
+// or an invalid group ID, or uses KIP-848, or if h is already attached to
+// another client. It also fails unless the client's session timeout is longer
+// than PlanTimeout and, if TakeoverDelay is set, no longer than TakeoverDelay.
 func (h *Hooks) Attach(client *kgo.Client) error {
 	if client == nil {
-		return errors.New("the hooks are attached to no client; pass the one that kgo.NewClient made with Hooks.Opts")
+		return errors.New("cannot attach a nil client: pass the client that kgo.NewClient created with Hooks.Opts")
 	}
 	balancers, _ := client.OptValue(kgo.Balancers).([]kgo.GroupBalancer)
 	ours := len(balancers) > 0
@@ -211,7 +217,7 @@ func (h *Hooks) Attach(client *kgo.Client) error {
 		ours = ours && ok && own.hooks == h
 	}
 	if !ours {
-		return errors.New("the client was not made with these hooks; pass Hooks.Opts to kgo.NewClient, and no kgo.Balancers of your own")
+		return errors.New("the client was not created with these hooks: pass Hooks.Opts to kgo.NewClient, and do not set kgo.Balancers")
 	}
 	s := settings{
 		session:   optValue[time.Duration](client, kgo.SessionTimeout),
@@ -222,24 +228,24 @@ func (h *Hooks) Attach(client *kgo.Client) error {
 		clientID:  optValue[string](client, kgo.ClientID),
 	}
 	if s.group == "" {
-		return errors.New("the client is in no consumer group; pass kgo.ConsumerGroup to kgo.NewClient")
+		return errors.New("the client has no consumer group: pass kgo.ConsumerGroup to kgo.NewClient")
 	}
 	if err := checkGroupID(s.group); err != nil {
-		return fmt.Errorf("the client's group id is invalid: %w", err)
+		return fmt.Errorf("the client's group ID is invalid: %w", err)
 	}
 	if optValue[bool](client, kgo.ServerSideBalancer) {
-		return errors.New("the client asks for KIP-848, in which brokers assign partitions and no member leads; leave out kgo.ServerSideBalancer to use assignors and leader hooks")
+		return errors.New("the client uses server-side assignment (KIP-848), which has no group leader: remove kgo.ServerSideBalancer to use assignors and leader hooks")
 	}
 	if h.cfg.PlanTimeout >= s.session {
-		return fmt.Errorf("the member's PlanTimeout of %s is not below the client's session timeout of %s; lower PlanTimeout or raise kgo.SessionTimeout", h.cfg.PlanTimeout, s.session)
+		return fmt.Errorf("PlanTimeout of %s is not below the session timeout of %s: lower PlanTimeout or raise kgo.SessionTimeout", h.cfg.PlanTimeout, s.session)
 	}
 	if delay := h.cfg.TakeoverDelay; delay > 0 && delay < s.session {
-		return fmt.Errorf("the member's TakeoverDelay of %s is below the client's session timeout of %s; raise it to that or more, or leave it out", delay, s.session)
+		return fmt.Errorf("TakeoverDelay of %s is below the session timeout of %s: use at least that, or 0 for no delay", delay, s.session)
 	}
 	h.mu.Lock()
 	if h.client != nil && h.client != client {
 		h.mu.Unlock()
-		return errors.New("the hooks are attached to another client; make hooks of their own for each client")
+		return errors.New("the hooks are attached to another client: create separate Hooks for each client")
 	}
 	if h.client == nil {
 		go h.coordinator.run(client, s)
@@ -274,10 +280,11 @@ func optValue[T any](client *kgo.Client, opt any) T {
 	return v
 }
 
-// Close ends the term, if this member leads, and returns when Lead has returned. The client stays
-// in the group and still plans if it is elected, but Lead does not run again. Call Close before you
-// close the client, so that no other member can lead while Lead still runs. Close may be called
-// repeatedly.
+// Close ends the term, if this member is the leader, and waits for Lead to
+// return. The client stays in the group and still computes assignments if
+// elected, but Lead does not run again. Call Close before closing the client,
+// so that no other member can lead while Lead is still running. Close may be
+// called more than once.
 func (h *Hooks) Close() {
 	h.endLead()
 	h.closed(ErrClosed)
@@ -340,10 +347,10 @@ func (h *Hooks) stepDown(why error) (returned <-chan struct{}) {
 	return over
 }
 
-// SetTraits replaces what this member tells the leader about itself, and starts a round so that the
-// leader learns it. Use it to begin to drain, for example. Give capacity and labels again, because
-// nothing is kept of the former traits. It returns an error if a value is out of range or if the
-// traits are too large to send.
+// SetTraits replaces this member's traits, for example to start draining, and
+// triggers a rebalance to send them to the leader. All fields are replaced, so
+// include capacity and labels again. It returns an error if a value is out of
+// range or the encoded traits are too large.
 func (h *Hooks) SetTraits(traits Traits) error {
 	encoded, err := traits.encode()
 	if err != nil {
@@ -367,8 +374,8 @@ func (h *Hooks) encodedTraits() []byte {
 	return h.traits
 }
 
-// Leading reports whether this member leads: it was elected, the group adopted its plan, and its
-// lease has not run out.
+// Leading reports whether this member is the leader: it was elected, the group
+// adopted its plan, and its lease has not expired.
 func (h *Hooks) Leading() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -385,7 +392,7 @@ func (h *Hooks) forceRebalance() {
 	}
 }
 
-// State returns where the member stands in its group.
+// State returns the member's current state in its group.
 func (h *Hooks) State() State {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -423,7 +430,7 @@ func (h *Hooks) emit(e Event) {
 // before a warning says that it was not. Most often that is done before the balance.
 const attachPatience = 3 * time.Second
 
-var errUnattached = errors.New("Hooks.Attach was not called: Lead does not run, and this member starts no round; call it as soon as kgo.NewClient has returned the client")
+var errUnattached = errors.New("Hooks.Attach was not called, so Lead does not run and this member cannot trigger rebalances: call it as soon as kgo.NewClient returns")
 
 // expectAttachLocked: SyncGroup was answered. It is no error to be without Attach then: the
 // plans are made all the same, and to fail here would cost the member its partitions. The

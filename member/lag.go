@@ -52,7 +52,7 @@ func (h *Hooks) lag(ctx context.Context, topics []assign.Topic) (map[string][]fl
 	commits, err := fetchMarks(ctx, client, group, asked)
 	all.Wait()
 	if err != nil {
-		return nil, fmt.Errorf("the offsets of group %q cannot be read: %w", group, err)
+		return nil, fmt.Errorf("cannot fetch the offsets of group %q: %w", group, err)
 	}
 	for _, tp := range parts {
 		start, known := starts[tp]
@@ -82,7 +82,7 @@ func (h *Hooks) lag(ctx context.Context, topics []assign.Topic) (map[string][]fl
 		}
 	}
 	if len(logs) == 0 {
-		return nil, errors.New("the lag is not known of any partition, because brokers did not answer or refused; look at their logs")
+		return nil, errors.New("the lag of every partition is unknown, because the brokers did not respond or rejected the request; check their logs")
 	}
 	return weighLag(topics, logs), nil
 }
@@ -167,7 +167,7 @@ func (h *Hooks) attached(ctx context.Context) (*kgo.Client, string, error) {
 			return client, group, nil
 		}
 		if !sleep(ctx, 10*time.Millisecond) {
-			return nil, "", errors.New("the hooks have no client; call Attach once it is made")
+			return nil, "", errors.New("the hooks have no client; call Attach after creating it")
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 // errRebalancing is what a heartbeat can say beside nil, a loss, and a failure to reach
 // the coordinator.
-var errRebalancing = errors.New("a round is on")
+var errRebalancing = errors.New("a rebalance is in progress")
 
 // rebalancingIn is errRebalancing for a heartbeat that the coordinator accepted in this generation.
 type rebalancingIn int32

@@ -47,7 +47,7 @@ func (m *Member) readMarks(ctx context.Context, parts map[topicPartition]*partit
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("what is committed already could not be read: %w", err)
+		return fmt.Errorf("cannot fetch the committed offsets: %w", err)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -17,11 +17,12 @@ import (
 	"github.com/groupkit/groupkit/internal/sideclient"
 )
 
-// A Member consumes topics as a member of a group, at least once: it commits offsets only after the
-// handler has processed the records. The package comment says what it promises.
+// A Member is a consumer group member with at-least-once delivery: it commits
+// offsets only after the handler has processed the records. The package
+// documentation lists its guarantees.
 //
-// All methods may be called from any goroutine. But the handler, Lead, OnEvent and OnFailure must
-// not call Close or Leave, which wait for them.
+// All methods are safe for concurrent use. The handler, Lead, OnEvent and
+// OnFailure must not call Close or Leave, which wait for them.
 type Member struct {
 	cfg          Config
 	drainTimeout time.Duration
@@ -90,9 +91,9 @@ type Member struct {
 	finished   chan struct{}
 }
 
-// New creates a member and its client, which joins the group at once. Call Run to consume, and
-// Close even if you never called Run. If cfg is invalid the error lists everything that is wrong
-// with it.
+// New creates a member and its kgo client, which starts joining the group
+// immediately. Call Run or RunUntil to consume. Close the member even if it
+// never ran. If cfg is invalid, the error lists all problems.
 func New(cfg Config) (*Member, error) {
 	problems := cfg.check()
 	cfg = cfg.withDefaults()
@@ -166,17 +167,17 @@ func New(cfg Config) (*Member, error) {
 		return in
 	}))
 	if err := kgo.ValidateOpts(opts...); err != nil {
-		return nil, fmt.Errorf("the client of group %q cannot be made: %w", cfg.Group, err)
+		return nil, fmt.Errorf("cannot create the client for group %q: %w", cfg.Group, err)
 	}
 	client, err := kgo.NewClient(opts...)
 	if err != nil {
-		return nil, fmt.Errorf("the client of group %q cannot be made: %w", cfg.Group, err)
+		return nil, fmt.Errorf("cannot create the client for group %q: %w", cfg.Group, err)
 	}
 	err = m.attach(client)
 	close(m.ready)
 	if err != nil {
 		client.Close()
-		return nil, fmt.Errorf("the client of group %q cannot be used: %w", cfg.Group, err)
+		return nil, fmt.Errorf("cannot use the client for group %q: %w", cfg.Group, err)
 	}
 	return m, nil
 }
@@ -238,34 +239,37 @@ func (m *Member) inBackground(f func(ctx context.Context)) {
 	}
 }
 
-// Client returns the kgo client, for producing and for requests of your own. Leave polling,
-// commits, pausing and subscriptions to the member. Close closes the client. If anything else
-// closes it, the member cannot go on, and Run returns kgo.ErrClientClosed. Do not join a group through
-// it: kgo sends all JoinGroup requests to a broker over one connection, so they wait for each other.
+// Client returns the member's kgo client, for producing and for your own
+// requests. Do not use it to poll, commit, pause or change subscriptions.
+// [Member.Close] closes the client; if anything else closes it, Run returns
+// kgo.ErrClientClosed. Do not use it to join another group: kgo sends all
+// JoinGroup requests to a broker over one connection, so they block each other.
 //
-// A handler need not wait for what it produces. Its records are committed once the brokers have
-// acknowledged the results. If a result fails after the handler returned, the handler has failed. If
-// one fails before, kgo tells the handler, by ProduceSync or the promise of Produce, and what it
-// returns counts: after nil its records are committed, with an EventProduceFailed.
+// A handler can produce without waiting for the result: its input is committed
+// only after the brokers acknowledge its output. A write that fails after the
+// handler returned counts as a handler failure. If it fails earlier, kgo
+// reports the error to the handler, through ProduceSync or the Produce promise,
+// and the handler's return value decides. After nil, the input is committed and
+// EventProduceFailed is emitted.
 //
-// A result belongs to the handler if it is produced on the goroutine on which the handler was
-// called, or on any goroutine with the handler's context or one derived from it. Commits do not
-// wait for what others produce. Close writes everything that is left.
+// Commits wait for records produced on the handler's goroutine, or on any
+// goroutine with the handler's context or one derived from it. They do not wait
+// for other records, which Close flushes.
 func (m *Member) Client() *kgo.Client { return m.client }
 
-// Leading reports whether this member leads the group now, see Hooks.Leading. On KIP-848 no member
-// does.
+// Leading reports whether this member is the group leader; see [Hooks.Leading].
+// With KIP-848 it is always false.
 func (m *Member) Leading() bool { return m.hooks.Leading() }
 
-// State returns where this member stands in its group; see Hooks.State.
+// State returns the member's current state in its group.
 func (m *Member) State() State { return m.hooks.State() }
 
-// SetTraits replaces what this member tells the leader about itself, see Hooks.SetTraits. On
-// KIP-848 there is no leader, and it returns an error. A member that hands over (Config.HandOver) goes
-// on draining.
+// SetTraits replaces this member's traits; see [Hooks.SetTraits]. It returns an
+// error with KIP-848, which has no leader. During a handover (Config.HandOver),
+// the member keeps draining regardless of the new traits.
 func (m *Member) SetTraits(traits Traits) error {
 	if m.cfg.GroupProtocol == ConsumerProtocol {
-		return errors.New("traits have no effect on KIP-848, because the brokers assign partitions and no member leads; use ClassicProtocol")
+		return errors.New("traits have no effect with KIP-848, which has no group leader: use ClassicProtocol")
 	}
 	if _, err := traits.encode(); err != nil {
 		return err
@@ -277,14 +281,15 @@ func (m *Member) SetTraits(traits Traits) error {
 	return m.sendRefused(true)
 }
 
-// Replan makes the leader plan anew, see Hooks.Replan. On KIP-848 it does nothing.
+// Replan triggers a rebalance that recomputes the assignment; see
+// [Hooks.Replan]. With KIP-848 it does nothing.
 func (m *Member) Replan(reason string) {
 	if m.cfg.GroupProtocol == ClassicProtocol {
 		m.hooks.Replan(reason)
 	}
 }
 
-// SetAnnounce changes whether this member announces itself when it leads, see Hooks.SetAnnounce. On
+// SetAnnounce changes HooksConfig.Announce; see [Hooks.SetAnnounce]. With
 // KIP-848 it does nothing.
 func (m *Member) SetAnnounce(on bool) {
 	if m.cfg.GroupProtocol == ClassicProtocol {
@@ -343,7 +348,7 @@ func (m *Member) fail(err error) {
 
 // errClientClosed is why Run cannot go on after a Close of the client that is not the
 // member's.
-var errClientClosed = fmt.Errorf("the member's client was closed; close the member and make another one: %w", kgo.ErrClientClosed)
+var errClientClosed = fmt.Errorf("the member's client was closed; close the member and create a new one: %w", kgo.ErrClientClosed)
 
 // clientClosed: the client was closed. It returns what Run does then.
 func (m *Member) clientClosed() error {
@@ -373,7 +378,7 @@ func (m *Member) leaveGroup() {
 		}
 	}
 	if err != nil {
-		m.cfg.Logger.Warn("the member could not leave the group, which keeps it until its session ends", "group", m.cfg.Group, "member", id, "instance", m.settings.instance, "err", err)
+		m.cfg.Logger.Warn("could not leave the group; the member remains until its session expires", "group", m.cfg.Group, "member", id, "instance", m.settings.instance, "err", err)
 	}
 }
 
@@ -407,20 +412,24 @@ func (m *Member) leaveInstance848(ctx context.Context, id string) error {
 	return kerr.ErrorForCode(resp.ErrorCode)
 }
 
-// Close ends Run and Lead, waits for both, commits what was handled, leaves the group and closes
-// the client. Other members get the partitions at once. Handlers may go on for Config.DrainTimeout.
-// All of it takes Config.StopTimeout at most, whatever brokers do, unless Lead takes longer.
+// Close shuts the member down gracefully. It stops Run and Lead, waits for
+// both, commits the handled records, leaves the group and closes the client.
+// The group then reassigns its partitions immediately. In-flight handlers get
+// Config.DrainTimeout to finish. Close takes at most Config.StopTimeout, even
+// if brokers hang, unless Lead takes longer to return.
 //
-// A static member (kgo.InstanceID) keeps its place in the group until its session ends, so that a
-// restart moves nothing. It leaves the group only if it has just given up partitions that others
-// wait for, or by [Member.Leave]. If the leader has a [Hold], it keeps the place of every member
-// that it recognises by the label.
+// A static member (kgo.InstanceID) stays in the group until its session
+// expires, so that a restart moves nothing. It leaves only through
+// [Member.Leave], or if it has just revoked partitions that other members are
+// waiting for. A leader with [Hold] also reserves the partitions of members
+// that it identifies by label.
 //
-// If ctx ends first, Close returns its error and goes on in the background. The member stays in the
-// group until Lead has returned, so exit the process if Lead may hang. Close may be called
-// repeatedly.
+// If ctx is canceled first, Close returns its error and continues in the
+// background. The member stays in the group until Lead has returned, so exit
+// the process if Lead may hang. Close may be called more than once.
 func (m *Member) Close(ctx context.Context) error { return m.close(ctx, false) }
 
-// Leave is Close, but a static member also gives up its place, and others get its partitions at
-// once, unless the leader has a [Hold]. After Close it has no effect.
+// Leave is like Close, but a static member also leaves the group, so its
+// partitions are reassigned immediately unless the leader uses [Hold]. After
+// Close, Leave has no effect.
 func (m *Member) Leave(ctx context.Context) error { return m.close(ctx, true) }

@@ -167,24 +167,25 @@ func toTopicPartitions(from map[string][]int32) []assign.TopicPartitions {
 	return list
 }
 
-// Traits describe a member to the leader, beyond its topics. They travel in the user data of its
-// subscription and may take 16 KiB there, encoded.
+// Traits describe a member to the group leader. They are sent in the user data
+// of its subscription, and are limited to 16 KiB when encoded.
 type Traits struct {
-	// Capacity is how much load the member takes in relation to the others;
-	// 0 means 1. See assign.Member.
+	// Capacity is how much load the member can take, relative to the other
+	// members; 0 means 1. See assign.Member.
 	Capacity float64 `json:"capacity,omitempty"`
 
-	// MaxPartitions and MaxWeight limit what the member takes: the number of partitions, and their
-	// weight in the leader's plan. 0 means no limit. See assign.Member. Leaders that do not know
-	// these fields ignore them.
+	// MaxPartitions caps the number of partitions assigned to the member, and
+	// MaxWeight caps their total weight; 0 means no cap. See assign.Member.
+	// Leaders that do not support these fields ignore them.
 	MaxPartitions int32   `json:"maxPartitions,omitempty"`
 	MaxWeight     float64 `json:"maxWeight,omitempty"`
 
-	// Labels are facts about the member for assignors and hooks. The label "groupkit.refused" is
-	// reserved: a [Member] uses it for StallRelease, if there is room for it beside the rest.
+	// Labels are user-defined key-value pairs for assignors and hooks. The
+	// label "groupkit.refused" is reserved: a [Member] sets it for
+	// StallRelease, if it fits within the size limit.
 	Labels map[string]string `json:"labels,omitempty"`
 
-	// Draining asks the leader to give this member nothing more.
+	// Draining asks the leader to assign this member no partitions.
 	Draining bool `json:"draining,omitempty"`
 }
 
@@ -192,7 +193,7 @@ func (t Traits) zero() bool {
 	return t.Capacity == 0 && t.MaxPartitions == 0 && t.MaxWeight == 0 && len(t.Labels) == 0 && !t.Draining
 }
 
-// Apply writes the traits into m, the form that assignors use.
+// Apply copies the traits into m, the representation that assignors use.
 func (t Traits) Apply(m *assign.Member) {
 	m.Capacity, m.MaxPartitions, m.MaxWeight = t.Capacity, t.MaxPartitions, t.MaxWeight
 	m.Labels, m.Draining = t.Labels, t.Draining
@@ -209,17 +210,18 @@ func (t Traits) encode() ([]byte, error) {
 	}
 	body, err := json.Marshal(t)
 	if err != nil {
-		return nil, fmt.Errorf("the member's traits cannot be encoded: %w", err)
+		return nil, fmt.Errorf("cannot encode Traits: %w", err)
 	}
 	data := append(bytes.Clone(memberbytes.TraitsPrefix), body...)
 	if len(data) > memberbytes.MaxTraits {
-		return nil, fmt.Errorf("the member's traits take %d bytes and may take %d; use fewer or shorter labels", len(data), memberbytes.MaxTraits)
+		return nil, fmt.Errorf("the encoded Traits are %d bytes, above the limit of %d: use fewer or shorter labels", len(data), memberbytes.MaxTraits)
 	}
 	return data, nil
 }
 
-// ParseTraits reads the traits from the user data of a member's subscription, as a leader does.
-// Data of other clients, and data that cannot be read, give no traits.
+// ParseTraits decodes the traits in the user data of a member's subscription,
+// as a leader does. It returns zero Traits for malformed data and for data from
+// other clients.
 func ParseTraits(data []byte) Traits {
 	t, _ := memberbytes.ParseTraits(data)
 	return Traits(t)
@@ -267,9 +269,10 @@ func parseAnnouncement(data []byte) (a announcement) {
 	return a
 }
 
-// SetAnnounce changes HooksConfig.Announce. If this member leads, it starts a round, which sends
-// assignments with or without the announcement. In other members the change takes effect when they
-// lead. To let members that speak KIP-848 join, call it with false in every member.
+// SetAnnounce changes HooksConfig.Announce. On the leader, it triggers a
+// rebalance to resend the assignments. On a follower, it takes effect when that
+// member becomes the leader. To let KIP-848 members join, call
+// SetAnnounce(false) on every member.
 func (h *Hooks) SetAnnounce(on bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -278,7 +281,7 @@ func (h *Hooks) SetAnnounce(on bool) {
 	}
 	h.announce = on
 	if h.adopted != nil || h.round != nil { // the plan that is adopted next may be on its way
-		h.reasonLocked("announcements were switched")
+		h.reasonLocked("Announce changed")
 		h.callRoundLocked(0, "")
 	}
 }

@@ -424,7 +424,7 @@ func TestALeaderAnnouncesItselfOnlyWhereAsked(t *testing.T) {
 		t.Errorf("%q is announced, and nobody asked", got)
 	}
 	l.hooks.SetAnnounce(true)
-	if got := userData(); parseAnnouncement(got) != (announcement{Leader: "me", Reason: "forced: announcements were switched; first"}) {
+	if got := userData(); parseAnnouncement(got) != (announcement{Leader: "me", Reason: "forced: Announce changed; first"}) {
 		t.Errorf("got %q", got)
 	}
 	if told := follower.of(EventAssigned); told[0].LeaderID != "" || told[1].LeaderID != "me" || !strings.Contains(told[1].Reason, "first") {

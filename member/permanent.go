@@ -2,16 +2,18 @@ package member
 
 import "errors"
 
-// ErrPermanent is in errors that [Permanent] returns, and so in the Err of a [Failure] about them.
-var ErrPermanent = errors.New("trying again is useless")
+// ErrPermanent is wrapped by every error that [Permanent] returns, so errors.Is
+// finds it in Failure.Err.
+var ErrPermanent = errors.New("permanent error")
 
-// Permanent returns err as one that trying again cannot mend, such as that a record cannot be parsed.
-// If a [Handler] returns it, neither the rest of Config.Attempts nor Config.RetryDelays come first:
-// OnFailure decides at once. Its text is that of err. It is nil if err is.
+// Permanent marks err as an error that a retry cannot fix, such as a parse
+// error. When a [Handler] returns it, the member skips the remaining
+// Config.Attempts and Config.RetryDelays, and calls OnFailure immediately. The
+// result has the same message as err, and is nil if err is nil.
 //
-// A handler of batches may return it too. With RetryDelays, or if OnFailure chooses [Skip] or
-// [DeadLetter], each record is then handled alone, and only an error about that record says what
-// becomes of it.
+// A batch handler can return it too. With RetryDelays, or if OnFailure returns
+// [Skip] or [DeadLetter], each record is then redelivered alone, and its own
+// result decides what happens to it.
 func Permanent(err error) error {
 	if err == nil {
 		return nil

@@ -9,21 +9,24 @@ import (
 	"github.com/groupkit/groupkit/assign"
 )
 
-// A Protocol is one way of assigning partitions that a member offers when it joins. The coordinator
-// picks one that all members offer, by their preferences, and the leader plans with its Assignor.
+// A Protocol is an assignment strategy that a member offers when it joins. The
+// coordinator selects the most preferred protocol that all members offer, and
+// the leader runs its Assignor.
 type Protocol struct {
-	// Assignor computes the plan when this member leads. Required.
+	// Assignor computes the assignment when this member is the leader. It is
+	// required.
 	Assignor assign.Assignor
 
-	// Name is the protocol name on the wire; the default is the assignor's.
-	// Under a standard name, such as "cooperative-sticky", the assignor plans
-	// for a group that also has members of other clients.
+	// Name is the protocol name sent in JoinGroup. The default is the
+	// assignor's name. Use a standard name, such as "cooperative-sticky", to
+	// share a group with other Kafka clients.
 	Name string
 
-	// Eager makes members give up all they own before each round. The default is cooperative
-	// (KIP-429): members keep what does not move. The standard names "range", "roundrobin" and
-	// "sticky" are always eager and "cooperative-sticky" never is, because other clients expect
-	// that.
+	// Eager makes members revoke all their partitions before each rebalance.
+	// The default is cooperative rebalancing (KIP-429), in which they revoke
+	// only the partitions that move. For compatibility with other clients,
+	// "range", "roundrobin" and "sticky" are always eager, and
+	// "cooperative-sticky" never is.
 	Eager bool
 }
 
@@ -54,24 +57,24 @@ func (p Protocol) standard() bool {
 
 func checkProtocols(protocols []Protocol) error {
 	if len(protocols) == 0 {
-		return errors.New("the config of a member lists no protocol; give at least one, with an assignor")
+		return errors.New("no protocol is configured: add at least one assignor to Protocols")
 	}
 	names := make(map[string]bool, len(protocols))
 	var errs []error
 	for i, p := range protocols {
 		if p.Assignor == nil {
-			errs = append(errs, fmt.Errorf("protocol %d of the member's config has no assignor; set Protocol.Assignor", i))
+			errs = append(errs, fmt.Errorf("Protocols[%d] has no assignor: set Protocol.Assignor", i))
 			continue
 		}
 		name := p.name()
 		if name == "" {
-			errs = append(errs, fmt.Errorf("protocol %d of the member's config has no name; set Protocol.Name or let the assignor return one", i))
+			errs = append(errs, fmt.Errorf("Protocols[%d] has no name: set Protocol.Name or use an assignor with a name", i))
 		}
 		if name == cooperativeStickyName && p.Eager {
-			errs = append(errs, fmt.Errorf("protocol %q of the member's config is eager, and other clients take it to be cooperative; leave out Protocol.Eager or give another name", name))
+			errs = append(errs, fmt.Errorf("protocol %q cannot be eager, because other clients treat it as cooperative: remove Protocol.Eager or use another name", name))
 		}
 		if names[name] {
-			errs = append(errs, fmt.Errorf("protocol %q is in the member's config twice; give each protocol a name of its own", name))
+			errs = append(errs, fmt.Errorf("protocol %q is listed twice: use a unique name for each protocol", name))
 		}
 		names[name] = true
 	}

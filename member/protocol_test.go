@@ -82,7 +82,7 @@ func TestWhatAMemberHoldsThatMissedTheRoundOfTheChangeDoesNotMove(t *testing.T) 
 func TestWhatALeaderDoesNotKnowIsNotTold(t *testing.T) {
 	l := newLeader(t, HooksConfig{Protocols: []Protocol{{Assignor: assign.Range(), Name: "ranged", Eager: true}}})
 	l.round(4, joined("me", l.says(2, 3)), joined("you", l.says(0, 1)))
-	if want := []string{"partitions that members may still have held when the group became eager are given out"}; !slices.Equal(l.hooks.due.reasons, want) {
+	if want := []string{"assigning partitions that were withheld during the switch to eager rebalancing"}; !slices.Equal(l.hooks.due.reasons, want) {
 		t.Errorf("the next round is for %q", l.hooks.due.reasons)
 	}
 	if w := l.of(EventPlanned)[0].Plan.Withheld; len(w) != 4 || w[0].Reason != "you may still hold it" {

@@ -41,7 +41,7 @@ func (m *Member) unrelease(p *partition) {
 
 func (m *Member) warnUnsent(err error) {
 	if err != nil {
-		m.cfg.Logger.Warn("the leader does not know which partitions the member refuses", "group", m.cfg.Group, "err", err)
+		m.cfg.Logger.Warn("cannot tell the leader which stalled partitions to reassign", "group", m.cfg.Group, "err", err)
 	}
 }
 
@@ -161,7 +161,7 @@ func moveRefused(g assign.Group, plan *assign.Plan, refused []refusal) {
 		to := receiver(g, a, r.topicPartition)
 		if to == "" {
 			plan.Unmet = append(plan.Unmet, assign.Unmet{Topic: r.topic, Partition: r.partition, Constraint: assign.ConstraintRefused,
-				Reason: "no other subscriber has room for it and accepts it"})
+				Reason: "every other subscriber is full or refuses it"})
 			continue
 		}
 		if take(a, r.member.ID, r.topicPartition) {

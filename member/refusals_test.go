@@ -91,7 +91,7 @@ func TestAReleasedPartitionMovesWithinTheConstraints(t *testing.T) {
 		"a ceiling, custom": {assignor: assign.New("custom", custom), change: func(m []assign.Member) { m[2].MaxPartitions, m[1].MaxPartitions = 1, 2 }, to: map[string]string{"t": "c"}, most: map[string]int{"c": 1}},
 		"nobody has room, custom": {
 			assignor: assign.New("custom", custom), change: func(m []assign.Member) { m[1].MaxPartitions, m[2].Topics = 2, nil },
-			to: map[string]string{"t": "a"}, unmet: "[{t 0 refused no other subscriber has room for it and accepts it}]",
+			to: map[string]string{"t": "a"}, unmet: "[{t 0 refused every other subscriber is full or refuses it}]",
 		},
 		"co-partitioned topics": {
 			assignor: assign.Balanced{CoPartition: [][]string{{"t", "u"}}}, topics: []string{"t", "u"},

@@ -155,11 +155,11 @@ func askCoordinator(ctx context.Context, client *kgo.Client, group string) (id i
 	req.Groups = append(req.Groups, one)
 	shards := client.RequestSharded(ctx, req)
 	if len(shards) != 1 {
-		return 0, false, fmt.Errorf("cannot find out the type of group %q: %d brokers answered", group, len(shards))
+		return 0, false, fmt.Errorf("cannot determine the type of group %q: %d brokers responded", group, len(shards))
 	}
 	id = shards[0].Meta.NodeID
 	if err := shards[0].Err; err != nil {
-		return id, false, fmt.Errorf("cannot find out the type of group %q: %w", group, err)
+		return id, false, fmt.Errorf("cannot determine the type of group %q: %w", group, err)
 	}
 	resp := shards[0].Resp.(*kmsg.OffsetFetchResponse)
 	code := resp.ErrorCode
@@ -172,7 +172,7 @@ func askCoordinator(ctx context.Context, client *kgo.Client, group string) (id i
 	case errors.Is(err, kerr.UnknownMemberID), errors.Is(err, kerr.StaleMemberEpoch):
 		return id, true, nil
 	default:
-		return id, false, fmt.Errorf("cannot find out the type of group %q: %w", group, err)
+		return id, false, fmt.Errorf("cannot determine the type of group %q: %w", group, err)
 	}
 }
 
@@ -212,7 +212,7 @@ func (h *Hooks) findOutHosted() <-chan struct{} {
 		unled := h.hosting.unled
 		h.mu.Unlock()
 		if unled {
-			h.callUnled(asked, "the broker does not host the group any more, and named no leader")
+			h.callUnled(asked, "the group returned to the classic protocol without a leader")
 		}
 	})
 	return done
@@ -240,7 +240,7 @@ func (h *Hooks) askHosted(client *kgo.Client, s settings, asked int) bool {
 		h.endTerm(ErrLeaderless)
 		h.emit(Event{Kind: EventLeaderless, Err: ErrLeaderless})
 	default:
-		h.emit(Event{Kind: EventLed, Reason: "the broker does not host the group any more"})
+		h.emit(Event{Kind: EventLed, Reason: "the group returned to the classic protocol"})
 	}
 	return is
 }
@@ -281,7 +281,7 @@ func (h *Hooks) findLeader(client *kgo.Client, planned announcement) {
 		if err != nil || hosts || !planned.foreign && namesLeaders(ctx, client, coordinator) {
 			return
 		}
-		h.callUnled(asked, "a static member came back, and may have been the leader")
+		h.callUnled(asked, "a static member restarted and may have been the leader")
 	})
 }
 
@@ -311,7 +311,7 @@ func namesLeaders(ctx context.Context, client *kgo.Client, broker int32) bool {
 // so. The client goes on with partitions that others have had since, and would commit what it
 // handled long ago. Groups of the classic protocol answer UNKNOWN_MEMBER_ID.
 
-var errTakenInAgain = errors.New("the broker hosts the group, and may have put the member out before it took it in again")
+var errTakenInAgain = errors.New("the group uses server-side assignment, and the coordinator may have evicted and readmitted the member")
 
 // errPutOut holds a member that such a group may have put out.
 var errPutOut = fmt.Errorf("%w: %w", ErrLost, errTakenInAgain)

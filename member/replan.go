@@ -15,16 +15,18 @@ const defaultReplanInterval = 10 * time.Second
 // maxReasons bounds how many reasons are kept for a round that is due.
 const maxReasons = 16
 
-// Replan makes the leader plan anew, even if the next round would only have completed the former
-// plan. Call it in the leader when something that its assignor or hooks depend on has changed. The
-// reason, in a few words, becomes one of the causes of the round.
+// Replan triggers a rebalance that recomputes the assignment, even if the next
+// rebalance would otherwise only complete the previous plan. Call it on the
+// leader when an input to its assignor or hooks has changed. reason is a short
+// description that appears among the causes of the rebalance.
 //
-// Rounds cost a group time, so Replan starts at most one in each ReplanInterval. If the last one
-// was more recent, one round follows at the end of the interval for all calls until then. A round
-// that happens for another reason replaces it.
+// Replan triggers at most one rebalance per ReplanInterval. Further calls
+// within the interval are coalesced into one rebalance at its end, unless
+// another rebalance happens first.
 //
-// In a member that does not lead, Replan starts a round too. But the leader does not learn the
-// reason, and only completes a plan that is not in place yet.
+// On a follower, Replan also triggers a rebalance. The leader does not learn
+// the reason, however, and if its previous plan is still incomplete, it only
+// completes that plan.
 func (h *Hooks) Replan(reason string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -93,28 +95,32 @@ func (h *Hooks) cancelCallLocked() {
 	}
 }
 
-// LoadPolicy makes the leader check the load from time to time, and plan anew if it has become uneven
-// and stays so. Without it a plan fits the load at the time when it was made, and lasts until the
-// group changes. If the load cannot be found out, EventLoadUnknown is emitted and the next check is
-// made as usual.
+// LoadPolicy makes the leader check the load periodically, and trigger a
+// rebalance if it stays uneven. Without it, an assignment reflects the load at
+// the time of the last rebalance, and lasts until the group changes. If the
+// load cannot be determined, the leader emits EventLoadUnknown and tries again
+// at the next check.
 //
-// The load is what [HooksConfig].Weights returns. Without Weights it is the group's lag, for these
-// checks and for plans: a partition weighs as many records as have waited in it for more than 30 s,
-// by their timestamps, plus as many as the average partition got in the last 30 s, at least 10. So
-// partitions of a group that keeps up weigh the same, and small differences move nothing. Records in
-// retry topics (Config.RetryDelays) count from when they are due.
+// The load comes from [HooksConfig].Weights. If Weights is not set, both checks
+// and assignments use consumer lag. A partition's weight is then its number of
+// unconsumed records with timestamps older than 30 s, plus a baseline: the
+// number of records that the average partition received in the last 30 s, at
+// least 10. All partitions therefore weigh the same while the group keeps up,
+// and small differences move nothing. The age of a record in a retry topic
+// (Config.RetryDelays) counts from its due time.
 type LoadPolicy struct {
-	// Every is the time between two checks. 0, the default, disables them.
+	// Every is the interval between checks. The default, 0, disables them.
 	Every time.Duration
 
-	// Imbalance is the limit above which the load is uneven: the load of the most loaded member
-	// divided by the least that any plan could reach (assign.Stats, MaxLoad and LowerBound). 1 is
-	// perfectly even. The default is 1.25.
+	// Imbalance is the threshold above which the load counts as uneven. It
+	// applies to the highest member load divided by the lower bound for any
+	// plan (MaxLoad / LowerBound in assign.Stats), so 1 is perfectly even. The
+	// default is 1.25.
 	Imbalance float64
 
-	// Looks is how many checks in a row have to find the load uneven. The default is 3. If a plan
-	// that was made for this reason changed nothing, the number doubles each time, up to 32 times
-	// Looks.
+	// Looks is how many consecutive checks must find the load uneven. The
+	// default is 3. Each time that the resulting rebalance changes nothing, the
+	// number doubles, up to 32 × Looks.
 	Looks int
 }
 
@@ -126,7 +132,7 @@ const (
 
 func (p LoadPolicy) check() error {
 	if p.Every < 0 || p.Looks < 0 || p.Imbalance != 0 && !(p.Imbalance >= 1) {
-		return fmt.Errorf("the member's ReplanOnLoad is %+v; give times and numbers of 0 or more, and an imbalance of 1 or more", p)
+		return fmt.Errorf("invalid ReplanOnLoad %+v: Every and Looks must not be negative, and Imbalance must be at least 1, or 0 for the default", p)
 	}
 	return nil
 }
@@ -203,11 +209,11 @@ func (h *Hooks) watchLoad(t *term) {
 			return
 		}
 		if err != nil {
-			h.emit(Event{Kind: EventLoadUnknown, Member: t.Member, Protocol: t.Protocol, Err: fmt.Errorf("the load is not known: %w", err)})
+			h.emit(Event{Kind: EventLoadUnknown, Member: t.Member, Protocol: t.Protocol, Err: fmt.Errorf("cannot determine the load: %w", err)})
 			continue
 		}
 		if is := imbalance(group, adopted.sent); watch.look(is, adopted.sent.Assignment) {
-			h.Replan(fmt.Sprintf("the most loaded member has %.2f times what it could", is))
+			h.Replan(fmt.Sprintf("the highest member load is %.2f times the lower bound", is))
 		}
 	}
 }

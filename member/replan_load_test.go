@@ -131,7 +131,7 @@ func TestALeaderLooksAtTheLoadWhileItsTermLasts(t *testing.T) {
 			return round.Proposed, nil
 		}
 		evened := l.round(4, joined("me", l.says(given["me"]...)), joined("you", l.says(given["you"]...)))
-		if len(causes) != 1 || causes[0].Kind != CauseForced || causes[0].Detail != "the most loaded member has 2.00 times what it could" {
+		if len(causes) != 1 || causes[0].Kind != CauseForced || causes[0].Detail != "the highest member load is 2.00 times the lower bound" {
 			t.Errorf("got %v", causes)
 		}
 		if len(evened["me"]) != 1 {

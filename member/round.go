@@ -14,38 +14,40 @@ import (
 	"github.com/groupkit/groupkit/assign"
 )
 
-// A Round is what OnPlan knows about the group and the proposed plan.
+// A Round describes a rebalance to OnPlan: the group and the proposed plan.
 type Round struct {
-	Group      string // the group's id
+	Group      string // the group ID
 	Generation int32  // the generation that the plan is for
-	Leader     string // this member's id
+	Leader     string // this member's ID
 	Protocol   string // the protocol that the coordinator chose
 
-	// Cooperative is true if partitions that move are withheld until their owners have given them
-	// up.
+	// Cooperative is true if moving partitions are withheld until their owners
+	// have revoked them.
 	Cooperative bool
 
-	// Problem holds the members and topics. It must not be changed.
+	// Problem is the assignor's input: the members and topics. It must not be
+	// modified.
 	Problem assign.Group
 
-	// Held are the ids of members in Problem that are gone and whose place is kept, see Hold. What
-	// a plan gives them is given to nobody.
+	// Held lists the IDs of departed members that are in Problem because of
+	// [Hold]. Partitions assigned to them stay unowned.
 	Held []string
 
-	// Causes are the known reasons for the round.
+	// Causes are the known reasons for the rebalance.
 	Causes []Cause
 
-	// Isolated are the ids of members whose metadata cannot be read. They are not in Problem and
-	// cannot be given anything.
+	// Isolated lists the IDs of members with unreadable metadata. They are not
+	// in Problem, and cannot be assigned partitions.
 	Isolated []string
 
-	// Proposed is the assignor's target, and Stats its cost. OnPlan may change Proposed in place
-	// and return it.
+	// Proposed is the assignor's target, and Stats measures it. OnPlan may
+	// modify Proposed in place and return it.
 	Proposed assign.Plan
 	Stats    assign.Stats
 
-	// Previous is the last plan of this term that the group adopted, and PreviousMembers the
-	// members that it was for. Both are nil in the first round.
+	// Previous is the last assignment that the group adopted in this term, and
+	// PreviousMembers are its members. Both are nil in the first rebalance of a
+	// term.
 	Previous        assign.Assignment
 	PreviousMembers []assign.Member
 }
@@ -312,7 +314,7 @@ func (r *round) withholdForIsolated() {
 				r.withheldForIsolated = true
 				r.sent.Withheld = append(r.sent.Withheld, assign.Withheld{
 					Topic: tp.Topic, Partition: p, Member: id,
-					Reason: fmt.Sprintf("%s cannot be read and may still hold it; the next round gives it out", suspect),
+					Reason: fmt.Sprintf("%s has unreadable metadata and may still hold it; the next rebalance assigns it", suspect),
 				})
 			}
 			if len(sure) > 0 {

@@ -10,42 +10,49 @@ import (
 	"github.com/groupkit/groupkit/assign"
 )
 
-// A CauseKind is one kind of reason for a round.
+// A CauseKind classifies the reason for a rebalance.
 type CauseKind string
 
-// The kinds of causes. The leader finds all but CauseFirst, CauseForced and CauseUnknown by comparing
-// the round with the last one whose plan the group adopted from it.
+// The kinds of causes. Except for CauseFirst, CauseForced and CauseUnknown, the
+// leader derives them by comparing the group with the last rebalance in which
+// its plan was adopted.
 const (
-	// CauseFirst: this leader has made no plan before, so the cause is not known.
+	// CauseFirst means that this is the leader's first rebalance, so it has
+	// nothing to compare with.
 	CauseFirst CauseKind = "first"
-	// CauseJoined: Member is new in the group.
+	// CauseJoined means that Cause.Member joined the group.
 	CauseJoined CauseKind = "joined"
-	// CauseLeft: Member left, or was removed.
+	// CauseLeft means that Cause.Member left or was evicted.
 	CauseLeft CauseKind = "left"
-	// CauseRestarted: a static member, or one with the label of Hold, came back with the id Member.
+	// CauseRestarted means that a static member, or a member with the Hold
+	// label, rejoined with the ID Cause.Member.
 	CauseRestarted CauseKind = "restarted"
-	// CauseSubscription: Member subscribes to other topics.
+	// CauseSubscription means that Cause.Member changed its subscription.
 	CauseSubscription CauseKind = "subscription"
-	// CauseTraits: Member has another capacity, other limits (MaxPartitions, MaxWeight), other
-	// labels or another rack, or began or stopped to drain.
+	// CauseTraits means that Cause.Member changed its capacity, caps
+	// (MaxPartitions, MaxWeight), labels, rack or draining flag.
 	CauseTraits CauseKind = "traits"
-	// CauseTopic: Topic was created or deleted, or has another number of partitions.
+	// CauseTopic means that Cause.Topic was created or deleted, or its
+	// partition count changed.
 	CauseTopic CauseKind = "topic"
-	// CauseRevoked: members gave up partitions that the former plan moves to others, which now get
-	// them.
+	// CauseRevoked marks the second step of a cooperative rebalance: members
+	// revoked the partitions that the previous plan moves, and their new owners
+	// now receive them.
 	CauseRevoked CauseKind = "revoked"
-	// CauseForced: this member started the round. Detail says why.
+	// CauseForced means that this member triggered the rebalance. Cause.Detail
+	// gives the reason.
 	CauseForced CauseKind = "forced"
-	// CausePaused: Member has paused the group to change its offsets, as groupctl does. Nobody gets a
-	// partition until it has left.
+	// CausePaused means that Cause.Member paused the group to change its
+	// offsets, as groupctl does. No partitions are assigned until it leaves.
 	CausePaused CauseKind = "paused"
-	// CauseResumed: the group was paused, and members get their partitions back.
+	// CauseResumed means that a pause ended, and members get their partitions
+	// back.
 	CauseResumed CauseKind = "resumed"
-	// CauseUnknown: none of the above.
+	// CauseUnknown means that no other cause applies.
 	CauseUnknown CauseKind = "unknown"
 )
 
-// A Cause is one reason for a round. A round may have several.
+// A Cause is one reason for a rebalance. A rebalance can have several.
 type Cause struct {
 	Kind   CauseKind `json:"kind"`
 	Member string    `json:"member,omitempty"`
@@ -53,7 +60,7 @@ type Cause struct {
 	Detail string    `json:"detail,omitempty"`
 }
 
-// String returns the cause in a few words.
+// String returns a short description of the cause.
 func (c Cause) String() string {
 	s := string(c.Kind)
 	if subject := cmp.Or(c.Member, c.Topic); subject != "" {
@@ -136,7 +143,7 @@ func (r *round) memberCauses(before *round) (causes []Cause) {
 			causes = append(causes, Cause{Kind: CauseJoined, Member: m.ID})
 		case !known:
 		case old.ID != m.ID:
-			causes = append(causes, Cause{Kind: CauseRestarted, Member: m.ID, Detail: "before as " + old.ID})
+			causes = append(causes, Cause{Kind: CauseRestarted, Member: m.ID, Detail: "previously " + old.ID})
 		}
 		if !known {
 			continue
@@ -152,7 +159,7 @@ func (r *round) memberCauses(before *round) (causes []Cause) {
 		if old, known := was["member "+m.id]; known {
 			delete(was, "member "+old.ID)
 		} else if !unreadable[m.id] {
-			causes = append(causes, Cause{Kind: CauseJoined, Member: m.id, Detail: "cannot be read"})
+			causes = append(causes, Cause{Kind: CauseJoined, Member: m.id, Detail: "unreadable metadata"})
 		}
 		delete(unreadable, m.id)
 	}
@@ -197,15 +204,15 @@ func sameTraits(a, b *assign.Member) bool {
 func traitsInWords(old, m *assign.Member) string {
 	switch {
 	case m.Draining && !old.Draining:
-		return "drains"
+		return "started draining"
 	case !m.Draining && old.Draining:
-		return "does not drain any more"
+		return "stopped draining"
 	case old.Capacity != m.Capacity:
 		return fmt.Sprintf("capacity %v instead of %v", m.EffectiveCapacity(), old.EffectiveCapacity())
 	case old.MaxPartitions != m.MaxPartitions:
-		return "ceiling of partitions " + inPlaceOf(m.MaxPartitions, old.MaxPartitions)
+		return "MaxPartitions " + inPlaceOf(m.MaxPartitions, old.MaxPartitions)
 	case old.MaxWeight != m.MaxWeight:
-		return "ceiling of weight " + inPlaceOf(m.MaxWeight, old.MaxWeight)
+		return "MaxWeight " + inPlaceOf(m.MaxWeight, old.MaxWeight)
 	case old.Rack != m.Rack:
 		return fmt.Sprintf("rack %q instead of %q", m.Rack, old.Rack)
 	}

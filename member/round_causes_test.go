@@ -49,10 +49,10 @@ func TestARoundTellsWhyItHappened(t *testing.T) {
 		{"unknown", []*kmsg.JoinGroupResponseMember{joined("me", l.says(0, 1, 2, 3))}},
 		{"joined you; joined one", []*kmsg.JoinGroupResponseMember{joined("me", l.says(0, 1, 2, 3)), joined("you", l.says()), static("one", l.says())}},
 		{"revoked", []*kmsg.JoinGroupResponseMember{joined("me", l.says(0, 1)), joined("you", l.says()), static("one", l.says())}},
-		{"restarted two: before as one", []*kmsg.JoinGroupResponseMember{joined("me", l.says(0, 1)), joined("you", l.says(2)), static("two", l.says(3))}},
-		{"traits you: drains", []*kmsg.JoinGroupResponseMember{joined("me", l.says(0, 1)), joined("you", l.saysOf(t4, drained, 2)), static("two", l.says(3))}},
+		{"restarted two: previously one", []*kmsg.JoinGroupResponseMember{joined("me", l.says(0, 1)), joined("you", l.says(2)), static("two", l.says(3))}},
+		{"traits you: started draining", []*kmsg.JoinGroupResponseMember{joined("me", l.says(0, 1)), joined("you", l.saysOf(t4, drained, 2)), static("two", l.says(3))}},
 		{"left you", []*kmsg.JoinGroupResponseMember{joined("me", l.says(0, 1)), static("two", l.says(3))}},
-		{"joined bad: cannot be read", []*kmsg.JoinGroupResponseMember{joined("me", l.says(0, 1)), static("two", l.says(2, 3)), joined("bad", garbled)}},
+		{"joined bad: unreadable metadata", []*kmsg.JoinGroupResponseMember{joined("me", l.says(0, 1)), static("two", l.says(2, 3)), joined("bad", garbled)}},
 		{"left bad; left two", []*kmsg.JoinGroupResponseMember{joined("me", l.says(0, 1))}},
 	} {
 		if got := l.caused(4, step.members...); got != step.want {
@@ -80,12 +80,12 @@ func TestEachTraitThatChangesIsACause(t *testing.T) {
 		traits Traits
 	}{
 		{"capacity 2 instead of 1", Traits{Capacity: 2}},
-		{"ceiling of partitions 1 instead of none", Traits{Capacity: 2, MaxPartitions: 1}},
-		{"ceiling of weight 2.5 instead of none", Traits{Capacity: 2, MaxPartitions: 1, MaxWeight: 2.5}},
-		{"ceiling of partitions none instead of 1", Traits{Capacity: 2, MaxWeight: 2.5}},
+		{"MaxPartitions 1 instead of none", Traits{Capacity: 2, MaxPartitions: 1}},
+		{"MaxWeight 2.5 instead of none", Traits{Capacity: 2, MaxPartitions: 1, MaxWeight: 2.5}},
+		{"MaxPartitions none instead of 1", Traits{Capacity: 2, MaxWeight: 2.5}},
 		{"labels", Traits{Capacity: 2, MaxWeight: 2.5, Labels: map[string]string{"a": "b"}}},
-		{"drains", Traits{Capacity: 2, MaxWeight: 2.5, Labels: map[string]string{"a": "b"}, Draining: true}},
-		{"does not drain any more", Traits{}},
+		{"started draining", Traits{Capacity: 2, MaxWeight: 2.5, Labels: map[string]string{"a": "b"}, Draining: true}},
+		{"stopped draining", Traits{}},
 	} {
 		if got := l.caused(4, joined("me", l.says()), joined("you", l.saysOf([]string{"t"}, step.traits))); got != "traits you: "+step.want {
 			t.Errorf("got %q, want %q", got, step.want)

@@ -23,7 +23,7 @@ func TestIsolatedMembersHoldPartitionsBackForOneRound(t *testing.T) {
 	if got := l.of(EventIsolated); len(got) != 1 || got[0].Subject != "bad" || got[0].Err == nil {
 		t.Errorf("got %+v", got)
 	}
-	if got := l.of(EventPlanned); len(got) != 1 || len(got[0].Plan.Withheld) != 4 || !strings.Contains(got[0].Plan.Withheld[0].Reason, "bad cannot be read") {
+	if got := l.of(EventPlanned); len(got) != 1 || len(got[0].Plan.Withheld) != 4 || !strings.Contains(got[0].Plan.Withheld[0].Reason, "bad has unreadable metadata") {
 		t.Errorf("got %+v", got)
 	}
 	for range 3 {

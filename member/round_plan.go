@@ -33,7 +33,7 @@ func (r *round) decide() assign.Plan {
 			r.group = group
 		} else {
 			r.forThisRound = true
-			r.fallback(fmt.Errorf("the round goes on without weights: %w", err))
+			r.fallback(fmt.Errorf("assigning without weights: %w", err))
 		}
 	}
 
@@ -54,7 +54,7 @@ func (r *round) decide() assign.Plan {
 	case errors.Is(err, ErrVeto):
 		r.emit(Event{Kind: EventVetoed, Err: err})
 	case err != nil:
-		r.fallback(fmt.Errorf("members keep what they own, because OnPlan failed: %w", err))
+		r.fallback(fmt.Errorf("members keep their partitions because OnPlan failed: %w", err))
 	default:
 		decided = decided.Clone() // what the user keeps of it is the user's
 		decided.Assignment.Sort()
@@ -91,7 +91,7 @@ func (r *round) propose(limit time.Duration) assign.Plan {
 	}
 	r.review = nil // a call that lingers has it
 	r.forThisRound = true
-	r.fallback(fmt.Errorf("members keep what they own, because assignor %q failed: %w", r.protocol.Assignor.Name(), err))
+	r.fallback(fmt.Errorf("members keep their partitions because assignor %q failed: %w", r.protocol.Assignor.Name(), err))
 	return r.keep()
 }
 
@@ -154,7 +154,7 @@ func (r *round) validate(target assign.Plan) error {
 // and what it knows nothing of it would never give out.
 func withholdsNothing(target assign.Plan) error {
 	if len(target.Withheld) > 0 {
-		return fmt.Errorf("%w: it withholds %d partitions; return only where they should end up, because the member itself withholds what has to wait for its owner",
+		return fmt.Errorf("%w: it withholds %d partitions; return only the target assignment, because the leader withholds moving partitions itself",
 			assign.ErrInvalidPlan, len(target.Withheld))
 	}
 	return nil

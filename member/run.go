@@ -36,25 +36,29 @@ type run struct {
 	halt bool
 }
 
-// Run handles records until ctx ends or the member is closed, and then returns nil. Otherwise it
-// returns
+// Run handles records until ctx is canceled or the member is closed, and then
+// returns nil. It returns early with:
 //
-//   - a *[Failure], if the handler failed and [StopMember] was chosen;
-//   - [ErrFenced], if another process took the member's instance id;
+//   - a *[Failure], if the handler failed and the decision was [StopMember];
+//   - [ErrFenced], if another process took the member's instance ID;
 //   - [ErrStalled], if a handler stalled and Config.OnStall is [StallLeave];
-//   - kgo.ErrClientClosed, if the client was closed, and not the member.
+//   - kgo.ErrClientClosed, if the client was closed directly instead of through
+//     the member.
 //
-// After all but the first of these, later calls of Run return the same error. After Close, Run
-// returns [ErrClosed]. Only one call may be under way at a time.
+// Except for a Failure, these errors are final: later calls return the same
+// error. Run also returns [ErrOutOfRange] with [OutOfRangeStop], and
+// [ErrRecreated] with [RecreatedStop]. After Close, it returns [ErrClosed].
+// Only one call may be active at a time.
 //
-// The contexts of handlers end with ctx, which interrupts their work: programs that end by a signal
-// should use [Member.RunUntil]. When the member is closed, handlers may first go on for
-// Config.DrainTimeout. Run waits for them as long as for a partition that is given up, within
-// Config.StopTimeout, and returns [ErrAbandoned] if one has not returned by then.
+// Canceling ctx cancels in-flight handlers immediately; use [Member.RunUntil]
+// for a graceful shutdown. If the member is closed instead, handlers get
+// Config.DrainTimeout to finish. Run waits for handlers as it does for a
+// revoked partition, within Config.StopTimeout, and returns [ErrAbandoned] if
+// one is still running.
 //
-// What was handled is committed when Run returns. Records that were polled and not handled are left
-// to the next Run, or to the next owner of the partition. The member stays in the group until
-// Close.
+// Handled records are committed before Run returns. Records that were fetched
+// but not handled go to the next Run, or to the partition's next owner. The
+// member stays in the group until Close.
 func (m *Member) Run(ctx context.Context, handle Handler) error {
 	return m.consume(ctx, ctx, nil, handle)
 }
@@ -63,7 +67,7 @@ func (m *Member) Run(ctx context.Context, handle Handler) error {
 // ended is called when that ends, and may be nil.
 func (m *Member) consume(ctx, until context.Context, ended func(), handle Handler) error {
 	if handle == nil {
-		return errors.New("the member has no handler; pass one to Run")
+		return errors.New("the handler is nil: pass a Handler to Run")
 	}
 	r := &run{
 		m: m, handle: handle, each: isEach(handle), given: ctx,
@@ -169,7 +173,7 @@ func (r *run) finish() error {
 	r.helpers.Wait()
 	m.commitFinally(ctx, parts)
 	if n := r.brokeOff.Load(); n > 0 {
-		m.cfg.Logger.Warn("the end of Run's context interrupted handlers; use RunUntil to let them finish", "group", m.cfg.Group, "handlers", n)
+		m.cfg.Logger.Warn("canceling Run's context interrupted handlers; use RunUntil to let them finish", "group", m.cfg.Group, "handlers", n)
 	}
 	m.mu.Lock()
 	m.run = nil

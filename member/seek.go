@@ -8,22 +8,25 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// ErrNotAssigned: the member does not have the partition, or is about to give it up.
+// ErrNotAssigned means that the member does not own the partition, or is
+// revoking it.
 var ErrNotAssigned = errors.New("the partition is not assigned to this member")
 
-// Pause stops handing out records of a partition until [Member.Resume] is called. It reports whether
-// the member has the partition, and does nothing if not. The member stays in the group, keeps the
-// partition and its lease, and commits what was handled. Records are fetched until the queue is
-// full, see Config.BufferBytes.
+// Pause stops delivering a partition's records until [Member.Resume] is called.
+// It returns false, and does nothing, if the member does not own the partition.
+// The member stays in the group, keeps the partition and its lease, and commits
+// handled records. Fetching continues until the partition's queue is full; see
+// Config.BufferBytes.
 //
-// Pause does not wait for the handler that runs, and the handler may call it. [Halting] returns true
-// there: a handler made by [Each] finishes the current record. What it does not finish, or fails on,
-// comes again after Resume.
+// Pause does not wait for an in-flight handler, so handlers can call it.
+// [Halting] becomes true for that handler, and [Each] stops after the current
+// record. Records that the handler leaves unfinished or fails on are
+// redelivered after Resume.
 //
-// A pause lasts through rebalances that leave the partition here or give it back at once. It ends
-// when the partition goes to another member, whose handler is not paused, and when somebody changes
-// the offsets of the running group ('groupctl group reset --live'). It is no stall, and
-// [Member.Health] stays ready.
+// A pause survives rebalances in which the partition stays or comes straight
+// back. It ends when the partition moves to another member, or when 'groupctl
+// group reset --live' changes the group's offsets. A paused partition is not
+// stalled, and [Member.Health] stays ready.
 func (m *Member) Pause(topic string, number int32) bool {
 	tp := m.placeOf(topic, number)
 	m.mu.Lock()
@@ -44,8 +47,9 @@ func (m *Member) Pause(topic string, number int32) bool {
 	return true
 }
 
-// Resume continues a partition that [Member.Pause] or StopPartition had stopped, beginning with the
-// first record that was not handled. It reports whether the partition was stopped or paused.
+// Resume restarts a partition that was paused by [Member.Pause] or stopped by
+// [StopPartition], at the first unhandled record. It reports whether the
+// partition was paused or stopped.
 func (m *Member) Resume(topic string, number int32) bool {
 	tp := m.placeOf(topic, number)
 	m.mu.Lock()
@@ -74,22 +78,24 @@ func (m *Member) Resume(topic string, number int32) bool {
 	return stopped || was
 }
 
-// Seek moves a partition of this member to an offset, back or forth. The next record that the handler
-// gets is the first one from there on, and the offset is committed at once, also below the old one.
-// Records that were fetched before are dropped. A partition that is paused or stopped stays so.
+// Seek sets the position of an owned partition, forward or backward. The
+// handler next receives the first record at or after offset, and buffered
+// records are dropped. The offset is committed immediately, even if it is lower
+// than the committed offset. A paused or stopped partition stays paused or
+// stopped.
 //
-// Seek does not wait for the handler that runs, so the handler may call it, as consumers of Java and
-// kgo do between two polls. [Halting] returns true there, its context does not end, and it returns
-// before it is called again. Nothing that it has handled by then is committed, or tried again if it
-// fails.
+// Seek does not wait for an in-flight handler, so handlers can call it.
+// [Halting] becomes true for that handler, but its context is not canceled, and
+// the next call waits for it to return. Its remaining work is neither committed
+// nor retried.
 //
-// If the offset is not in the log, the member goes on as Config.OnOutOfRange says. Seek returns
-// [ErrNotAssigned] if the member does not have the partition. Afterwards the partition may move to
-// another member at any time, which goes on from the offset. To begin elsewhere whenever a partition
-// is assigned use kgo.AdjustFetchOffsetsFn.
+// Seek returns [ErrNotAssigned] if the member does not own the partition. If
+// offset is out of range, Config.OnOutOfRange applies. If the partition moves
+// afterwards, its next owner starts at the new offset. To choose the start
+// offset on every assignment, use kgo.AdjustFetchOffsetsFn.
 func (m *Member) Seek(topic string, number int32, offset int64) error {
 	if offset < 0 {
-		return fmt.Errorf("%s[%d] cannot be moved to offset %d; give 0 or more", topic, number, offset)
+		return fmt.Errorf("cannot seek %s[%d] to offset %d: use 0 or more", topic, number, offset)
 	}
 	var p *partition
 	tp := m.placeOf(topic, number)
@@ -104,7 +110,7 @@ func (m *Member) Seek(topic string, number int32, offset int64) error {
 		m.client.SetOffsets(map[string]map[int32]kgo.EpochOffset{tp.topic: {tp.partition: {Epoch: -1, Offset: offset}}})
 	})
 	if p == nil {
-		return fmt.Errorf("%s[%d] cannot be moved to offset %d: %w", topic, number, offset, ErrNotAssigned)
+		return fmt.Errorf("cannot seek %s[%d] to offset %d: %w", topic, number, offset, ErrNotAssigned)
 	}
 	m.resumeFetching(p)
 	m.mu.Lock()

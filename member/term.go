@@ -13,11 +13,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A Term is one member's time as leader. It begins with the first plan that the group adopted from
-// this member, and lasts through any number of rounds until leadership is lost.
+// A Term is one uninterrupted period of leadership. It starts when the group
+// adopts the member's first plan, and lasts through rebalances until leadership
+// is lost.
 type Term struct {
 	Group      string
-	Member     string // this member's id
+	Member     string // this member's ID
 	Generation int32  // the generation in which the term began
 	Protocol   string
 
@@ -26,28 +27,30 @@ type Term struct {
 	check func(context.Context) error // asks the coordinator; see Check
 }
 
-// Fence returns the token that orders this term among those of its group, for writes to stores
-// outside of Kafka. It stays the same for the whole term.
+// Fence returns the term's fencing token, to include in writes to external
+// stores. It is constant for the whole term.
 func (t Term) Fence() Fence {
 	return Fence{Group: t.Group, Member: t.Member, Number: cmp.Or(t.number, int64(t.Generation))}
 }
 
-// Check asks the coordinator whether the member still leads. It returns nil if that was so when the
-// answer was made, and the lease has not run out. It takes three round trips to the coordinator, and
-// also renews the lease. While a coordinator loads the group, for example after a restart of its
-// broker, Check waits for it.
+// Check confirms with the coordinator that the member is still the leader. It
+// returns nil if that was true when the coordinator responded and the lease has
+// not expired. It takes three round trips, and also renews the lease. If the
+// coordinator is loading the group, for example after a broker restart, Check
+// waits.
 //
-// After the term it returns the same error as context.Cause for the context of Lead, which wraps
-// ErrLost, ErrLeaseExpired, ErrLeaderless, ErrSucceeded, ErrLeft, ErrClosed or, in an [Election],
-// ErrResigned. Any other error means that the coordinator could not be asked before ctx ended. The
-// term may still be on then, so work may go on for as long as its context does. ctx may be the
-// context of Lead or a shorter one.
+// After the term has ended, Check returns the context.Cause of Lead's context,
+// which wraps ErrLost, ErrLeaseExpired, ErrLeaderless, ErrSucceeded, ErrLeft,
+// ErrClosed or, in an [Election], ErrResigned. Any other error means that the
+// coordinator could not be reached before ctx was canceled. The term may then
+// still be valid, and work can continue until Lead's context is canceled. ctx
+// can be Lead's context, or one with an earlier deadline.
 //
-// Check may be called from any goroutine, but not by OnEvent: if it finds that the term is lost, it
-// ends it, which emits an event.
+// Check is safe for concurrent use, but OnEvent must not call it: if the term
+// is lost, Check ends it, which emits an event.
 func (t Term) Check(ctx context.Context) error {
 	if t.check == nil {
-		return errors.New("the term was not made by this package, so no coordinator can be asked about it; use the one that Lead was called with")
+		return errors.New("cannot check a Term that this package did not create; use the Term passed to Lead")
 	}
 	return t.check(ctx)
 }
@@ -156,7 +159,7 @@ func (t *term) ask(ctx context.Context, pause time.Duration, heartbeat func(cont
 		case t.over() != nil:
 			return t.over()
 		case !errors.Is(err, kerr.IllegalGeneration):
-			return fmt.Errorf("the coordinator of group %q could not be asked whether member %q still leads: %w", t.Group, t.Member, err)
+			return fmt.Errorf("cannot confirm with the coordinator of group %q that member %q still leads: %w", t.Group, t.Member, err)
 		}
 		// The answer to JoinGroup, with the new generation, is on its way.
 		wait := time.NewTimer(pause)
@@ -166,7 +169,7 @@ func (t *term) ask(ctx context.Context, pause time.Duration, heartbeat func(cont
 			wait.Stop()
 		case <-ctx.Done():
 			wait.Stop()
-			return fmt.Errorf("the coordinator of group %q did not answer in time whether member %q still leads: %w", t.Group, t.Member, context.Cause(ctx))
+			return fmt.Errorf("the coordinator of group %q did not confirm in time that member %q still leads: %w", t.Group, t.Member, context.Cause(ctx))
 		}
 	}
 }
@@ -310,15 +313,16 @@ func (h *Hooks) end(t *term, why error) bool {
 	return current
 }
 
-// ErrTermDone is what Lead returns, alone or wrapped, if its work is done for this term. An
-// EventLeadDone follows, and Lead is not called again before the next term. The term goes on: this
-// member stays the leader, and no other member's Lead runs. In the next term the work begins anew,
-// in this member or another.
+// ErrTermDone is returned by Lead, possibly wrapped, when its work for this
+// term is finished. The member emits EventLeadDone, and does not call Lead
+// again in this term. It remains the leader, so Lead does not run on any other
+// member either. Lead runs again in the next term, on whichever member leads
+// then.
 var ErrTermDone = errors.New("the work is done for this term")
 
 // errTermStillOn is what is wrong with a Lead that returns nil while its term is on. It
 // may be work that ended by mistake, of which nobody would hear if nil were taken for done.
-var errTermStillOn = errors.New("the call of Lead returned nil during its term; let it run until its context ends, or return member.ErrTermDone if its work is done")
+var errTermStillOn = errors.New("the Lead function returned nil during its term; run until its context is canceled, or return member.ErrTermDone if its work is done")
 
 // work calls lead, again whenever it returns, until the term ends or lead says that it is
 // done for it. What it returns is reported, but for the return that the end of the term
@@ -337,7 +341,7 @@ func (t *term) work(lead func(context.Context, Term) error, tell func(Event)) {
 		}
 		return err
 	}, func(err error, wait time.Duration) {
-		tell(Event{Kind: EventLeadFailed, Err: err, Reason: fmt.Sprintf("it is called again in %s", wait)})
+		tell(Event{Kind: EventLeadFailed, Err: err, Reason: fmt.Sprintf("restarting Lead in %s", wait)})
 	})
 	if done != nil && ctx.Err() == nil {
 		tell(Event{Kind: EventLeadDone, Err: done})

@@ -133,21 +133,24 @@ func (m *Member) isNew(ctx context.Context, tp topicPartition) bool {
 	return tp.partition >= m.topics.partitions[tp.topic]
 }
 
-// A RecreatedAction is what happens if a topic was deleted, and perhaps created again under its name.
-// Its committed offsets are gone, and so are records that were not handled.
+// A RecreatedAction selects what happens when a topic is deleted, and possibly
+// recreated with the same name. Deletion removes its committed offsets and any
+// unhandled records.
 type RecreatedAction int
 
 const (
-	// RecreatedResubscribe gives up the partitions of the old topic and subscribes to the new one as
-	// soon as it exists, from its first record, or from kgo.ConsumeStartOffset if that is not the end.
-	// EventRecreated reports it.
+	// RecreatedResubscribe releases the deleted topic's partitions, emits
+	// EventRecreated, and subscribes to the new topic as soon as it exists. It
+	// starts at the earliest record, or at a kgo.ConsumeStartOffset other than
+	// the end.
 	RecreatedResubscribe RecreatedAction = iota
-	// RecreatedStop ends Run with [ErrRecreated].
+	// RecreatedStop makes Run return [ErrRecreated].
 	RecreatedStop
 )
 
-// ErrRecreated: a topic was deleted. It may have been created again by now.
-var ErrRecreated = errors.New("the topic was deleted, and may have been created again")
+// ErrRecreated means that a topic was deleted. It may have been recreated
+// since.
+var ErrRecreated = errors.New("the topic was deleted, and may have been recreated")
 
 // recreated does what was chosen, once for each time that it happens.
 func (r *run) recreated(topic string) {

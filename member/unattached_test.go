@@ -65,7 +65,7 @@ func TestAClientThatIsNotAttachedIsToldOf(t *testing.T) {
 					t.Fatalf("told %v, want it %d times", told, c.told)
 				}
 				for _, e := range told {
-					if !strings.Contains(e.Err.Error(), "Hooks.Attach was not called: Lead does not run") {
+					if !strings.Contains(e.Err.Error(), "Hooks.Attach was not called, so Lead does not run") {
 						t.Errorf("told %v", e.Err)
 					}
 				}

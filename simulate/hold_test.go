@@ -60,7 +60,7 @@ func TestAPlaceThatNobodyComesBackToIsGivenAway(t *testing.T) {
 		if held := time.Since(left); held < time.Minute {
 			t.Errorf("the place was held for %s only", held)
 		}
-		if why := lastOf(leader, member.EventPlanned).Reason; why != "forced: a place is not held any more" {
+		if why := lastOf(leader, member.EventPlanned).Reason; why != "forced: the hold on a departed member's partitions expired" {
 			t.Errorf("the round happened because of %q", why)
 		}
 	})

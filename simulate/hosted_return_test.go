@@ -36,7 +36,7 @@ func TestAMemberThatAHostedGroupPutOut(t *testing.T) {
 		joinsLate.Store(true)
 		c.Host("b").Join(cfg, Work(100*time.Millisecond)) // for which a has to join again
 		time.Sleep(time.Minute)
-		if lost := m.Events(member.EventLost); len(lost) != 1 || !strings.Contains(lost[0].Err.Error(), "may have put the member out") || m.State() != member.StateLeaderless {
+		if lost := m.Events(member.EventLost); len(lost) != 1 || !strings.Contains(lost[0].Err.Error(), "may have evicted and readmitted the member") || m.State() != member.StateLeaderless {
 			t.Errorf("a should have been lost once, and be back: it is %s after %v", m.State(), lost)
 		}
 		if left.Load() {

@@ -188,7 +188,7 @@ func TestALoadThatStaysUnevenBringsANewPlan(t *testing.T) {
 		if its := owned(other); len(its) != 2 || slices.Contains(its, both[0]) == slices.Contains(its, both[1]) {
 			t.Errorf("each should have one of the heavy partitions %v: %v and %v", both, owned(leader), its)
 		}
-		if planned := leader.Events(member.EventPlanned)[rounds:]; len(planned) == 0 || !strings.Contains(planned[0].Reason, "forced: the most loaded member has") {
+		if planned := leader.Events(member.EventPlanned)[rounds:]; len(planned) == 0 || !strings.Contains(planned[0].Reason, "forced: the highest member load is") {
 			t.Errorf("the rounds of it are %+v", planned)
 		}
 	})
