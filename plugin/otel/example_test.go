@@ -15,7 +15,7 @@ import (
 	"github.com/groupkit/groupkit/plugin/otel"
 )
 
-// A program whose handlers are in the traces of their producers.
+// Continue the producers' traces in the handler.
 func ExampleInstrument() {
 	var exporter sdktrace.SpanExporter // for example otlptracegrpc.New(ctx)
 	provider := sdktrace.NewTracerProvider(sdktrace.WithBatcher(exporter))
@@ -34,7 +34,7 @@ func ExampleInstrument() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
 	err = m.RunUntil(ctx, member.Each(func(ctx context.Context, record *kgo.Record) error {
-		trace.SpanFromContext(ctx).AddEvent("booked") // whatever uses ctx is in the trace
+		trace.SpanFromContext(ctx).AddEvent("booked") // ctx carries the record's span
 		return nil
 	}))
 	if err != nil {

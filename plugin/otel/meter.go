@@ -30,8 +30,8 @@ func newMeter(provider metric.MeterProvider, group attribute.KeyValue) *meter {
 	m := &meter{group: group}
 	var errs [4]error
 	m.duration, errs[0] = messagingconv.NewProcessDuration(made, metric.WithExplicitBucketBoundaries(buckets...))
-	m.records, errs[1] = made.Int64Counter("groupkit.handler.records", metric.WithUnit("{record}"), metric.WithDescription("Records that the member is done with, by what became of them."))
-	m.retries, errs[2] = made.Int64Counter("groupkit.handler.retries", metric.WithUnit("{record}"), metric.WithDescription("Records that the handler got once more."))
+	m.records, errs[1] = made.Int64Counter("groupkit.handler.records", metric.WithUnit("{record}"), metric.WithDescription("Records that the member finished processing, by outcome."))
+	m.retries, errs[2] = made.Int64Counter("groupkit.handler.retries", metric.WithUnit("{record}"), metric.WithDescription("Records that were passed to the handler again."))
 	m.consumed, errs[3] = messagingconv.NewClientConsumedMessages(made)
 	for _, err := range errs {
 		if err != nil {

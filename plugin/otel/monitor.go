@@ -27,9 +27,9 @@ const (
 	attemptKey = attribute.Key("groupkit.attempt") // the number of the call that failed
 )
 
-// Monitor returns a monitor for member.Config.Monitors of a member of the group. It makes the spans
-// and metrics of handlers alone; [Instrument] adds those of the client. Records are known to belong
-// to a trace by their headers.
+// Monitor returns a monitor to append to member.Config.Monitors, for a member
+// of the given group. It records only handler spans and metrics; [Instrument]
+// also instruments the client. Trace context is read from record headers.
 func Monitor(group string, options ...Option) member.Monitor {
 	s := newSettings(options)
 	t := &tracer{

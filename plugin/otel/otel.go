@@ -1,49 +1,50 @@
-// Package otel shows handlers of a group member in traces, and measures them, with OpenTelemetry.
-// It is a module of its own, so that only those who import it depend on OpenTelemetry.
+// Package otel provides OpenTelemetry traces and metrics for the handlers of a
+// group member. It is a separate module, so the core library does not depend on
+// OpenTelemetry.
 //
 //	otel.Instrument(&config)
 //	m, err := member.New(config)
 //
 // # Traces
 //
-// Each record that the handler gets has a span "process TOPIC", which continues the trace of its
-// producer and links to the producer's span. It is in the handler's context and in record.Context,
-// and both are still canceled when the partition is lost. Records that the handler produces with
-// Member.Client continue the trace. A retried or replayed record is identified by its original topic,
-// partition and offset.
+// Each handled record gets a "process TOPIC" span, which continues the
+// producer's trace and links to the producer's span. The span is in the
+// handler's context and in record.Context, and both are still canceled when the
+// partition is lost. Records that the handler produces with Member.Client
+// continue the trace. A retried or replayed record is identified by its
+// original topic, partition and offset.
 //
-// If the handler takes several records at once, they have one span in a trace of its own, with a link
-// to the producer of each. The SDK keeps 128 links of a span by default
+// A batch of several records gets one span in a new trace, with a link to each
+// record's producer. By default, the SDK keeps 128 links per span
 // (OTEL_SPAN_LINK_COUNT_LIMIT).
 //
-// A record has one span for all its attempts, until it is handled or Config.OnFailure has decided.
-// Events say what happened, with the words of member.Outcome:
+// One span covers all attempts for a record, until it is handled or
+// Config.OnFailure has decided. Its status is that of the last attempt. Its
+// events are named after member.Outcome:
 //
 //	exception      the handler returned an error or panicked
-//	retried        it is called again
-//	skipped        OnFailure chose Skip
-//	dead-lettered  OnFailure chose DeadLetter, and the record was written; its dead letter is in the
-//	               same trace
-//	stopped        OnFailure chose StopPartition or StopMember
-//	interrupted    the partition was given up first, and who has it next handles the record
+//	retried        the handler is called again
+//	skipped        OnFailure returned Skip
+//	dead-lettered  OnFailure returned DeadLetter; the write succeeded, and is in the same trace
+//	stopped        OnFailure returned StopPartition or StopMember
+//	interrupted    the partition was released first, so its next owner handles the record
 //
-// The status is that of the last attempt.
-//
-// The client's own spans are those of kotel of franz-go: "TOPIC receive" for the time in which a
-// record was fetched and not polled, "TOPIC publish" for one that is produced.
+// Client spans come from franz-go's kotel: "TOPIC receive" covers the time from
+// fetch to poll, and "TOPIC publish" covers a produced record.
 //
 // # Metrics
 //
 //	messaging.client.consumed.messages  counter    records passed to the handler; attempts within one
 //	                                               span count once
-//	messaging.process.duration          histogram  seconds that a call of the handler took, with
-//	                                               member.Each for each record, by groupkit.outcome
+//	messaging.process.duration          histogram  seconds per handler call (per record with
+//	                                               member.Each), by groupkit.outcome
 //	groupkit.handler.records            counter    finished records, by groupkit.outcome: handled,
 //	                                               skipped or dead-lettered
 //	groupkit.handler.retries            counter    records that were passed to the handler again
 //
-// All have messaging.destination.name, which is the topic, and messaging.consumer.group.name. [Watch]
-// adds health and lag. The client's own metrics are kotel's.
+// All have the attributes messaging.destination.name (the topic) and
+// messaging.consumer.group.name. [Watch] adds health and lag. Client metrics
+// come from kotel.
 package otel
 
 import (
@@ -59,10 +60,12 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// Instrument has the member of this config traced and measured: its handler by [Monitor], and its
-// client by kotel. Call it once, before member.New, with Config.Group set.
+// Instrument adds tracing and metrics to config: [Monitor] for the handler, and
+// kotel for the client. Call it once, after setting Config.Group and before
+// member.New.
 //
-// If Config.Client has hooks of kotel already, append Monitor to Config.Monitors instead.
+// If Config.Client already has kotel hooks, append Monitor to Config.Monitors
+// instead.
 func Instrument(config *member.Config, options ...Option) {
 	s := newSettings(options)
 	config.Client = append(config.Client[:len(config.Client):len(config.Client)], kgo.WithHooks(kotel.NewKotel(
@@ -72,22 +75,24 @@ func Instrument(config *member.Config, options ...Option) {
 	config.Monitors = append(config.Monitors[:len(config.Monitors):len(config.Monitors)], Monitor(config.Group, options...))
 }
 
-// An Option changes where spans and metrics go. Without options that is what the global functions of
-// OpenTelemetry return: GetTracerProvider, GetMeterProvider and GetTextMapPropagator.
+// An Option overrides a provider or the propagator. The defaults are
+// OpenTelemetry's globals: GetTracerProvider, GetMeterProvider and
+// GetTextMapPropagator.
 type Option func(*settings)
 
-// WithTracerProvider sets where spans go.
+// WithTracerProvider sets the provider for spans.
 func WithTracerProvider(provider trace.TracerProvider) Option {
 	return func(s *settings) { s.traces = provider }
 }
 
-// WithMeterProvider sets where metrics go.
+// WithMeterProvider sets the provider for metrics.
 func WithMeterProvider(provider metric.MeterProvider) Option {
 	return func(s *settings) { s.metrics = provider }
 }
 
-// WithPropagator sets how traces are written to, and read from, the headers of records. If neither
-// this nor a global propagator is set, that is as W3C Trace Context and Baggage say.
+// WithPropagator sets how trace context is injected into, and extracted from,
+// record headers. Without this option or a global propagator, W3C Trace Context
+// and Baggage are used.
 func WithPropagator(propagator propagation.TextMapPropagator) Option {
 	return func(s *settings) { s.propagator = propagator }
 }

@@ -1,6 +1,6 @@
-// Package prom has Prometheus metrics of a group member: leadership, rounds, plans, the lease
-// and how far handlers are behind. It is a module of its own, so that only those who
-// import it depend on Prometheus.
+// Package prom exports Prometheus metrics for a group member: leadership,
+// rebalances, the lease, handler latency and consumer lag. It is a separate
+// module, so the core library does not depend on Prometheus.
 //
 //	metrics := prom.New("orders")
 //	config.OnEvent = metrics.Observe
@@ -10,42 +10,42 @@
 //	metrics.Watch(m)
 //	prometheus.MustRegister(metrics)
 //
-// Metrics of the client itself, such as bytes, connections and errors by broker, are those of
-// kprom of franz-go. It goes into member.Config.Client, and needs the same registry, because by
-// default it makes one of its own.
+// For client metrics, such as bytes, connections and errors per broker, add
+// franz-go's kprom to member.Config.Client. Pass it the same registry, because
+// it creates its own by default:
 //
 //	clientMetrics := kprom.NewMetrics("kafka", kprom.Registerer(prometheus.DefaultRegisterer))
 //	config.Client = append(config.Client, kgo.WithHooks(clientMetrics))
 //
-// All metrics of this package have the label "group".
+// All metrics in this package have the label "group".
 //
-//	groupkit_leader                      gauge      1 while a term of this member is on, else 0
-//	groupkit_term                        gauge      generation in which that term began, else 0
-//	groupkit_terms_total                 counter    terms that began
+//	groupkit_leader                      gauge      1 while this member is the leader, else 0
+//	groupkit_term                        gauge      generation in which its current term started, else 0
+//	groupkit_terms_total                 counter    terms started
 //	groupkit_generation                  gauge      generation (member epoch) of the last assignment
-//	groupkit_state                       gauge      1 for the state that the label "state" names
-//	groupkit_health                      gauge      1 for the health that the label "health" names
-//	groupkit_partitions_owned            gauge
-//	groupkit_rebalances_total            counter    by "cause": of rounds this member led the
-//	                                                kinds of member.Cause, of others "follower"
-//	groupkit_plan_duration_seconds       histogram  from the members' metadata to the plan
-//	groupkit_plan_moves_total            counter    partitions that plans moved
-//	groupkit_fallbacks_total             counter    failures of assignors and hooks for which something safe stood in
-//	groupkit_lease_remaining_seconds     gauge      0 where handlers may not run
-//	groupkit_handler_lag                 gauge      by "topic" and "partition": offsets behind the end
-//	groupkit_handler_queued_records      gauge      by "topic" and "partition": fetched, not handled
-//	groupkit_handler_seconds             gauge      by "topic" and "partition": age of the call under way
+//	groupkit_state                       gauge      by "state": 1 for the current state
+//	groupkit_health                      gauge      by "health": 1 for the current health state
+//	groupkit_partitions_owned            gauge      partitions owned
+//	groupkit_rebalances_total            counter    by "cause": a member.CauseKind if this member was
+//	                                                the leader, else "follower"
+//	groupkit_plan_duration_seconds       histogram  time from receiving the members' metadata to the plan
+//	groupkit_plan_moves_total            counter    partitions moved by this member's plans
+//	groupkit_fallbacks_total             counter    assignor and hook failures that caused a fallback
+//	groupkit_lease_remaining_seconds     gauge      time until the lease expires; 0 if handlers may not run
+//	groupkit_handler_lag                 gauge      by "topic" and "partition": lag in offsets
+//	groupkit_handler_queued_records      gauge      by "topic" and "partition": fetched but unhandled records
+//	groupkit_handler_seconds             gauge      by "topic" and "partition": age of the in-flight call
 //	groupkit_handler_paused              gauge      by "topic" and "partition": 1 from Pause to Resume
 //	groupkit_handler_blocked_seconds     gauge      by "topic", "partition" and "cause", a member.Blocker: time
 //	                                                without progress; present only while the partition is blocked
-//	groupkit_handler_duration_seconds    histogram  by "topic" and "outcome": calls of the handler, with Each
-//	                                                for each record; the outcomes are those of member.Outcome
-//	groupkit_handler_records_total       counter    by "topic" and "outcome": records that are done with, because
-//	                                                they were "handled", "skipped" or "dead-lettered"
-//	groupkit_handler_retries_total       counter    by "topic": records that the handler got once more
-//	groupkit_missed_records_total        counter    records that were deleted before the group handled them, or
-//	                                                that the log lacks before the group's offset
-//	groupkit_events_total                counter    by "kind": events of every kind
+//	groupkit_handler_duration_seconds    histogram  by "topic" and "outcome", a member.Outcome: time per handler
+//	                                                call (per record with Each)
+//	groupkit_handler_records_total       counter    by "topic" and "outcome": finished records, which were
+//	                                                "handled", "skipped" or "dead-lettered"
+//	groupkit_handler_retries_total       counter    by "topic": records passed to the handler again
+//	groupkit_missed_records_total        counter    records deleted before the group handled them, or missing
+//	                                                between the log end and the group's offset
+//	groupkit_events_total                counter    by "kind": all events
 package prom
 
 import (
@@ -60,8 +60,8 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// Metrics are the metrics of one member. It is a prometheus.Collector: register it once.
-// All methods may be called from any goroutine.
+// Metrics holds the metrics of one member. It is a prometheus.Collector;
+// register it once. All methods are safe for concurrent use.
 type Metrics struct {
 	rebalances *prometheus.CounterVec
 	events     *prometheus.CounterVec
@@ -86,8 +86,8 @@ type Metrics struct {
 	partitions int
 }
 
-// New returns the metrics of a member of the group. The group is the label of all, so
-// that several members can be registered in one registry as long as their groups differ.
+// New returns the metrics for a member of the given group. Every metric has the
+// group as a label, so members of different groups can share a registry.
 func New(group string) *Metrics {
 	constant := prometheus.Labels{"group": group}
 	counter := func(name, help string) prometheus.CounterOpts {
@@ -97,33 +97,33 @@ func New(group string) *Metrics {
 		return prometheus.NewDesc("groupkit_"+name, help, labels, constant)
 	}
 	m := &Metrics{
-		rebalances: prometheus.NewCounterVec(counter("rebalances_total", "Rounds that gave this member an assignment, by their causes."), []string{"cause"}),
-		events:     prometheus.NewCounterVec(counter("events_total", "Events of the member, by kind."), []string{"kind"}),
-		terms:      prometheus.NewCounter(counter("terms_total", "Terms of this member as leader that began.")),
-		missed:     prometheus.NewCounter(counter("missed_records_total", "Records that the group has yet to handle and that are not in the log any more.")),
-		fallbacks:  prometheus.NewCounter(counter("fallbacks_total", "Times that an assignor or hook failed and something safe stood in for what it would have returned.")),
-		moves:      prometheus.NewCounter(counter("plan_moves_total", "Partitions that the plans of this member moved.")),
+		rebalances: prometheus.NewCounterVec(counter("rebalances_total", "Rebalances in which this member received an assignment, by cause."), []string{"cause"}),
+		events:     prometheus.NewCounterVec(counter("events_total", "Member events, by kind."), []string{"kind"}),
+		terms:      prometheus.NewCounter(counter("terms_total", "Leader terms that this member started.")),
+		missed:     prometheus.NewCounter(counter("missed_records_total", "Records that the group missed because they are no longer in the log.")),
+		fallbacks:  prometheus.NewCounter(counter("fallbacks_total", "Assignor and hook failures that caused a fallback.")),
+		moves:      prometheus.NewCounter(counter("plan_moves_total", "Partitions moved by the assignments that this member computed.")),
 		plans: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Namespace: "groupkit", Name: "plan_duration_seconds", Help: "How long this member planned as leader.", ConstLabels: constant,
+			Namespace: "groupkit", Name: "plan_duration_seconds", Help: "Time that this member took to compute an assignment as leader.", ConstLabels: constant,
 			Buckets: prometheus.ExponentialBuckets(0.0005, 4, 9), // to 33 s, about the longest plan that a session allows
 		}),
 		handled: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Namespace: "groupkit", Name: "handler_duration_seconds", Help: "How long calls of the handler took, by what became of their records.", ConstLabels: constant,
+			Namespace: "groupkit", Name: "handler_duration_seconds", Help: "Duration of handler calls, by outcome.", ConstLabels: constant,
 			Buckets: []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300},
 		}, []string{"topic", "outcome"}),
-		records: prometheus.NewCounterVec(counter("handler_records_total", "Records that the member is done with, by what became of them."), []string{"topic", "outcome"}),
-		retries: prometheus.NewCounterVec(counter("handler_retries_total", "Records that the handler got once more."), []string{"topic"}),
+		records: prometheus.NewCounterVec(counter("handler_records_total", "Records that the member finished processing, by outcome."), []string{"topic", "outcome"}),
+		retries: prometheus.NewCounterVec(counter("handler_retries_total", "Records that were passed to the handler again."), []string{"topic"}),
 
-		leader:     gauge("leader", "Whether a term of this member as leader is on."),
-		term:       gauge("term", "The generation in which the term that is on began, 0 while none is."),
+		leader:     gauge("leader", "Whether this member is the group leader."),
+		term:       gauge("term", "Generation in which this member's current term started, or 0 if it is not the leader."),
 		generation: gauge("generation", "The generation of the group at the last assignment."),
-		owned:      gauge("partitions_owned", "Partitions that this member has."),
-		leaseLeft:  gauge("lease_remaining_seconds", "For how long the coordinator's last acknowledgement lets handlers go on."),
-		state:      gauge("state", "Where the member stands in its group.", "state"),
-		health:     gauge("health", "How the member is.", "health"),
-		lag:        gauge("handler_lag", "Offsets between what was handled and the end of the partition.", "topic", "partition"),
-		queued:     gauge("handler_queued_records", "Records that were fetched and not handled.", "topic", "partition"),
-		calls:      gauge("handler_seconds", "For how long the call of the handler that is under way has run, 0 where none is.", "topic", "partition"),
+		owned:      gauge("partitions_owned", "Partitions that this member owns."),
+		leaseLeft:  gauge("lease_remaining_seconds", "Time until the member's lease expires, unless it is renewed."),
+		state:      gauge("state", "The member's state in its group.", "state"),
+		health:     gauge("health", "The member's health state.", "health"),
+		lag:        gauge("handler_lag", "Offsets between the position and the end of the partition.", "topic", "partition"),
+		queued:     gauge("handler_queued_records", "Records that were fetched but not yet handled.", "topic", "partition"),
+		calls:      gauge("handler_seconds", "Age of the in-flight handler call, or 0 if there is none.", "topic", "partition"),
 		paused:     gauge("handler_paused", "Whether the application has paused the partition.", "topic", "partition"),
 		blocked:    gauge("handler_blocked_seconds", "How long the partition has had work without making progress.", "topic", "partition", "cause"),
 		current:    member.StateJoining,
@@ -132,9 +132,9 @@ func New(group string) *Metrics {
 	return m
 }
 
-// Observe takes note of an event; it is for member.HooksConfig.OnEvent. With Hooks on a
-// client of your own it is all there is, and the metrics of handlers, health and lease
-// are left out.
+// Observe records an event; use it as member.HooksConfig.OnEvent. With Hooks on
+// your own client it is the only source of metrics, so the handler, health and
+// lease metrics are absent.
 func (m *Metrics) Observe(e member.Event) {
 	m.events.WithLabelValues(string(e.Kind)).Inc()
 	m.mu.Lock()
@@ -189,7 +189,7 @@ func causesOf(causes []member.Cause) []string {
 	return found
 }
 
-// Monitor takes note of a call of the handler; it is for member.Config.Monitors.
+// Monitor records a handler call; append it to member.Config.Monitors.
 func (m *Metrics) Monitor(_ context.Context, records []*kgo.Record) (context.Context, func(member.HandlerCall)) {
 	topic := records[0].Topic
 	m.topicAtZero(topic)
@@ -207,7 +207,7 @@ func (m *Metrics) Monitor(_ context.Context, records []*kgo.Record) (context.Con
 	}
 }
 
-// Watch adds the metrics that are read from the member when Prometheus asks.
+// Watch adds the metrics that are read from the member on each scrape.
 func (m *Metrics) Watch(watched *member.Member) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
