@@ -25,7 +25,7 @@ func printPlan(plan assign.Plan) {
 	}
 }
 
-// Partition 0 of orders carries as much as the three others together.
+// Partition 0 of orders has as much load as the other three combined.
 func ExampleBalanced() {
 	g := assign.Group{
 		Members: []assign.Member{
@@ -48,7 +48,7 @@ func ExampleBalanced() {
 	// highest load 900 where no plan has less than 900
 }
 
-// A member of twice the capacity gets twice the load, one that is about to leave
+// A member with twice the capacity gets twice the load, and a draining member
 // gets nothing.
 func ExampleMember() {
 	g := assign.Group{
@@ -121,8 +121,8 @@ func ExampleNew() {
 	// valid: true
 }
 
-// A second member joins a cooperative group: what it is to get from the first one
-// waits until that has given it up.
+// A second member joins a cooperative group. Its partition is withheld until the
+// first member has revoked it.
 func ExampleWithhold() {
 	g := assign.Group{
 		Members: []assign.Member{
@@ -138,15 +138,15 @@ func ExampleWithhold() {
 		return
 	}
 	now := assign.Withhold(g, target)
-	fmt.Println("first round:", len(now.Assignment["a"][0].Partitions), "for a,", len(now.Assignment["b"]), "for b,", len(now.Withheld), "withheld")
+	fmt.Println("first rebalance:", len(now.Assignment["a"][0].Partitions), "for a,", len(now.Assignment["b"]), "for b,", len(now.Withheld), "withheld")
 
-	// a has given it up and joined again.
+	// a has revoked the partition and rejoined.
 	g.Members[0].Owned, g.Members[0].Generation = now.Assignment["a"], 8
 	now = assign.Withhold(g, target)
-	fmt.Println("second round:", len(now.Assignment["b"][0].Partitions), "for b,", len(now.Withheld), "withheld")
+	fmt.Println("second rebalance:", len(now.Assignment["b"][0].Partitions), "for b,", len(now.Withheld), "withheld")
 	// Output:
-	// first round: 1 for a, 0 for b, 1 withheld
-	// second round: 1 for b, 0 withheld
+	// first rebalance: 1 for a, 0 for b, 1 withheld
+	// second rebalance: 1 for b, 0 withheld
 }
 
 func ExampleValidate() {
@@ -167,7 +167,7 @@ func ExampleValidate() {
 	// complete orders 1 - orders[1] is unassigned
 }
 
-// The newer of two claims holds, and one for a topic that does not exist is dropped.
+// The claim with the later generation wins, and a claim on a missing topic is dropped.
 func ExampleGroup_Ownership() {
 	g := assign.Group{
 		Members: []assign.Member{

@@ -60,10 +60,10 @@ func membersTellWhatKeepsThemOut(t *testing.T, c *cluster.Cluster) {
 		says     string
 	}{
 		"wrong password":        {"LOGIN", []kgo.Opt{login("full", "wrong")}, "SASL_AUTHENTICATION_FAILED"},
-		"no login":              {"LOGIN", nil, "no broker answers"},
-		"no TLS":                {"BOTH", []kgo.Opt{login("full", secret)}, "no broker answers"},
+		"no login":              {"LOGIN", nil, "no broker responds"},
+		"no TLS":                {"BOTH", []kgo.Opt{login("full", secret)}, "no broker responds"},
 		"unknown authority":     {"BOTH", []kgo.Opt{login("full", secret), kgo.DialTLSConfig(&tls.Config{MinVersion: tls.VersionTLS12})}, "certificate signed by unknown authority"},
-		"TLS without need":      {"LOGIN", []kgo.Opt{login("full", secret), kgo.DialTLSConfig(&tls.Config{MinVersion: tls.VersionTLS12})}, "no broker answers"},
+		"TLS without need":      {"LOGIN", []kgo.Opt{login("full", secret), kgo.DialTLSConfig(&tls.Config{MinVersion: tls.VersionTLS12})}, "no broker responds"},
 		"topic not to describe": {"LOGIN", []kgo.Opt{login("topic", secret)}, `topic "orders" cannot be consumed: TOPIC_AUTHORIZATION_FAILED`},
 	}
 	for name, test := range unreachable {

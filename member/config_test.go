@@ -26,7 +26,7 @@ func TestMistakesInTheConfigAreToldInSentences(t *testing.T) {
 		"group not UTF-8": {member.Config{Group: "g\xff", Topics: []string{"t"}}, []string{"invalid Config.Group: it is not UTF-8"}},
 		"negative": {member.Config{Group: "g", Topics: []string{"t"}, Concurrency: -1, MaxBatch: -2, BufferBytes: -3, Attempts: -4,
 			CommitInterval: -time.Second, DrainTimeout: -time.Minute, StallTimeout: -1, OnStall: 9, OnRecreated: -1, GroupProtocol: 7},
-			[]string{"Config.Concurrency -1", "Config.MaxBatch -2", "Config.BufferBytes -3", "Config.Attempts -4", "Config.CommitInterval -1s", "Config.DrainTimeout -1m0s", "Config.StallTimeout -1ns", "Config.OnStall 9", "Config.OnRecreated -1", "GroupProtocol is 7"}},
+			[]string{"Config.Concurrency -1", "Config.MaxBatch -2", "Config.BufferBytes -3", "Config.Attempts -4", "Config.CommitInterval -1s", "Config.DrainTimeout -1m0s", "Config.StallTimeout -1ns", "Config.OnStall 9", "Config.OnRecreated -1", "Config.GroupProtocol 7"}},
 		"slow drains": {member.Config{Group: "g", Topics: []string{"t"}, DrainTimeout: 31 * time.Second},
 			[]string{"DrainTimeout of 31s is more than a third of the rebalance timeout of 1m30s"}},
 		"stalls that nothing finds": {member.Config{Group: "g", Topics: []string{"t"}, OnStall: member.StallLeave},

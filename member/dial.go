@@ -17,15 +17,20 @@ const dialTimeout = 10 * time.Second
 // A dialFunc connects to a broker, as [net.Dialer.DialContext] does.
 type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
 
-// Dialer returns a kgo.Dialer for clients with [Hooks]. Without it kgo gives up a membership of the
-// classic protocol, and Lead ends, as soon as two connections in a row are refused while it looks
-// for the group's coordinator. If one of three brokers restarts, that happens to about one member
-// in six. With this dialer kgo tries again for the session timeout. A [Member] does so by itself.
-// Behind a TCP proxy, which accepts and closes connections instead, add kgo.AlwaysRetryEOF too.
+// Dialer returns a kgo.Dialer option that keeps a client with [Hooks] in its
+// group during a broker restart. A [Member] does this automatically.
 //
-// dial makes the connections. If it is nil, a net.Dialer with a timeout of 10 s does, as in kgo.
-// kgo does not accept kgo.DialTLSConfig beside a dialer: use the DialContext of a tls.Dialer with
-// that config.
+// Without it, kgo drops its classic group membership, which cancels Lead, after
+// two consecutive refused connections while it looks for the coordinator. When
+// one of three brokers restarts, that affects about one member in six. With
+// this dialer, kgo keeps retrying for the session timeout.
+//
+// dial opens the connections. If it is nil, a net.Dialer with a 10 s timeout is
+// used, as in kgo. kgo rejects kgo.DialTLSConfig together with a dialer, so for
+// TLS pass the DialContext method of a tls.Dialer.
+//
+// Behind a TCP proxy, which accepts and then closes connections instead of
+// refusing them, also set kgo.AlwaysRetryEOF.
 func Dialer(dial func(ctx context.Context, network, address string) (net.Conn, error)) kgo.Opt {
 	if dial == nil {
 		dial = (&net.Dialer{Timeout: dialTimeout}).DialContext

@@ -12,7 +12,7 @@ import (
 )
 
 func ExampleElect() {
-	cluster, err := kfake.NewCluster() // in place of a real one
+	cluster, err := kfake.NewCluster() // stands in for a real cluster
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -24,7 +24,7 @@ func ExampleElect() {
 			Client:  []kgo.Opt{kgo.SeedBrokers(cluster.ListenAddrs()...)},
 			Payload: []byte(address),
 			Lead: func(ctx context.Context, term member.Term) error {
-				<-ctx.Done() // do here what only one process may do
+				<-ctx.Done() // do the singleton work here
 				return nil
 			},
 		})
@@ -46,7 +46,7 @@ func ExampleElect() {
 	}
 	fmt.Printf("b follows %s\n", leader.Payload)
 
-	if err := a.Close(ctx); err != nil { // Lead of a has returned, then b leads
+	if err := a.Close(ctx); err != nil { // b takes over after a's Lead has returned
 		log.Fatal(err)
 	}
 	for leader := range b.Leaders(ctx) {
@@ -65,10 +65,10 @@ func ExampleElect() {
 	// b leads
 }
 
-// Work that comes to an end says so. What it returns otherwise while its term is on, nil
-// too, has it called again.
+// Lead returns ErrTermDone when its work is finished. Any other result during the term,
+// including nil, restarts it.
 func ExampleErrTermDone() {
-	cluster, err := kfake.NewCluster() // in place of a real one
+	cluster, err := kfake.NewCluster() // stands in for a real cluster
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -82,7 +82,7 @@ func ExampleErrTermDone() {
 			if err := fillCache(ctx); err != nil {
 				return err // called again in this term
 			}
-			return member.ErrTermDone // called again in the next one
+			return member.ErrTermDone // called again in the next term
 		},
 		OnEvent: func(e member.Event) {
 			if e.Kind == member.EventLeadDone {

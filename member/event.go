@@ -13,171 +13,195 @@ import (
 	"github.com/groupkit/groupkit/assign"
 )
 
-// An EventKind names what happened to a member.
+// An EventKind identifies the type of an [Event].
 type EventKind string
 
-// The kinds of events, in the order in which a round brings them.
+// Group events, in the order in which they occur in a rebalance.
 const (
-	// EventJoining: the member sends JoinGroup. When it first joins it does so twice, and the first
-	// request only brings its id (KIP-394). That is logged at debug level.
+	// EventJoining: the member is sending JoinGroup. The first join takes two
+	// requests, because the first only obtains a member ID (KIP-394); that
+	// request is logged at debug level.
 	EventJoining EventKind = "joining"
-	// EventSyncing: the member joined, does not lead the round, and sends SyncGroup.
+	// EventSyncing: the member joined as a follower, and is sending SyncGroup.
 	EventSyncing EventKind = "syncing"
-	// EventElected: the coordinator elected this member, which now plans the round. Its term begins
-	// later, with EventLeading. In an [Election] the elected process counts the votes, and another
-	// one may lead.
+	// EventElected: the coordinator chose this member to compute the
+	// assignment. Its term starts later, with EventLeading. In an [Election],
+	// this process computes the election result, and another process may win.
 	EventElected EventKind = "elected"
-	// EventIsolated: the metadata of member Subject cannot be read, for the reason in Err, and it
-	// is given nothing.
+	// EventIsolated: the member named in Subject has unreadable metadata, and
+	// gets no partitions. Err is the cause.
 	EventIsolated EventKind = "isolated"
-	// EventVetoed: OnPlan vetoed the proposed plan; what is owned stays.
+	// EventVetoed: OnPlan vetoed the proposed plan, so members keep their
+	// partitions.
 	EventVetoed EventKind = "vetoed"
-	// EventFallback: an assignor or hook failed with Err. Members keep what they own in this round,
-	// or, if Weights failed or the lag is not known, all partitions weigh the same.
+	// EventFallback: an assignor or hook failed with Err, so members keep their
+	// partitions in this rebalance. If only Weights or the lag request failed,
+	// the assignor runs with equal weights instead.
 	EventFallback EventKind = "fallback"
-	// EventPlanned: the leader sends Plan. Stats holds its cost.
+	// EventPlanned: the leader is sending Plan. Stats measures it.
 	EventPlanned EventKind = "planned"
-	// EventAssigned: SyncGroup was answered, and Assigned is what this member has from now on. If
-	// this member leads, the group has adopted its plan.
+	// EventAssigned: the member received the SyncGroup response, and Assigned
+	// is its complete new assignment. On the leader, this means that the group
+	// has adopted its plan.
 	EventAssigned EventKind = "assigned"
-	// EventLeading: a term of this member begins.
+	// EventLeading: this member's term started.
 	EventLeading EventKind = "leading"
-	// EventLeadFailed: Lead panicked, or returned during its term something else than ErrTermDone.
-	// It is called again after the pause in Reason.
+	// EventLeadFailed: Lead panicked, or returned during its term with anything
+	// other than ErrTermDone. It is restarted after the delay given in Reason.
 	EventLeadFailed EventKind = "lead-failed"
-	// EventLeadDone: Lead returned ErrTermDone, which Err is or wraps, and does not run again in
-	// this term.
+	// EventLeadDone: Lead returned ErrTermDone, and does not run again in this
+	// term. Err is the returned error.
 	EventLeadDone EventKind = "lead-done"
-	// EventLoadUnknown: Weights, or the request for the group's lag, failed with Err when
-	// ReplanOnLoad checked the load. The next check is made as usual.
+	// EventLoadUnknown: a ReplanOnLoad check failed, because Weights or the lag
+	// request failed with Err. The next check runs on schedule.
 	EventLoadUnknown EventKind = "load-unknown"
-	// EventResigned: the term ended, for the reason in Err. Lead may still be running.
+	// EventResigned: the term ended; Err is the cause. Lead may still be
+	// running.
 	EventResigned EventKind = "resigned"
-	// EventLeadReturned: Lead and everything else of the term that ended has returned.
+	// EventLeadReturned: after the term ended, Lead and the term's other
+	// goroutines have returned.
 	EventLeadReturned EventKind = "lead-returned"
-	// EventLeaderless: the broker assigns partitions in this group, because a member that speaks
-	// KIP-848 joined it. No member leads.
+	// EventLeaderless: a KIP-848 member joined, so the group uses server-side
+	// assignment and has no leader.
 	EventLeaderless EventKind = "leaderless"
-	// EventLed: after EventLeaderless, another member leads the group.
+	// EventLed: after EventLeaderless, another member is now the leader.
 	EventLed EventKind = "led"
-	// EventLost: the member lost its membership and all its partitions, or the group did not take
-	// it in, for the reason in Err. It joins again. If the group goes on refusing it, that is
-	// reported every five minutes, and when the reason changes.
+	// EventLost: the member lost its membership and all its partitions, or the
+	// group rejected its join; Err is the cause. The member rejoins. Repeated
+	// rejections are reported every five minutes, and when the cause changes.
 	EventLost EventKind = "lost"
-	// EventUnattached: the client is in its group, and Hooks.Attach was not called within 3 s after
-	// its first round. Err says what does not work without it. Emitted once.
+	// EventUnattached: Hooks.Attach was not called within 3 s of the client's
+	// first rebalance. Err lists the features that do not work without it. It
+	// is emitted once.
 	EventUnattached EventKind = "unattached"
-	// EventClosed: Hooks, the client or the Member were closed. It is the last event of a Member.
+	// EventClosed: the Hooks, the client or the Member was closed. It is a
+	// Member's last event.
 	EventClosed EventKind = "closed"
 )
 
-// The kinds of events of a [Member] beside those of its Hooks. Topic and Partition name
-// the partition that it is about.
+// Consumer events, which a [Member] emits in addition to the group events.
+// Topic and Partition identify the affected partition.
 const (
-	// EventWaiting: the member cannot ask the group to take it in, for the reason in Err: no broker
-	// can be reached, a topic does not exist, or no topic matches the patterns. This is checked once
-	// in each heartbeat interval until the member is in the group, and reported again when the reason
-	// changes.
+	// EventWaiting: the member cannot try to join, because no broker is
+	// reachable, a topic does not exist, or no topic matches the patterns. Err
+	// is the cause. It is checked every heartbeat interval until the member has
+	// joined, and reported again when the cause changes.
 	EventWaiting EventKind = "waiting"
-	// EventRevoked: the partitions in Assigned were drained, committed and given up.
+	// EventRevoked: the partitions in Assigned were drained, committed and
+	// released.
 	EventRevoked EventKind = "revoked"
-	// EventAbandoned: a handler did not return in time when its partition was given up or the
-	// member closed, see Config.DrainTimeout. Its Records records from Offset on, which it has
-	// not reported by Progress, are not committed, and another member may handle them at the
-	// same time.
+	// EventAbandoned: a handler did not return in time when its partition was
+	// revoked or the member closed; see Config.DrainTimeout. Offset and Records
+	// identify the records that it has not marked with Progress. They are not
+	// committed, and another member may handle them concurrently.
 	EventAbandoned EventKind = "abandoned"
-	// EventHandlerFailed: the handler failed with Err on Records records from Offset on, for the
-	// Attempt-th time. Records is 0 if it had reported all of them by Progress. It is also emitted
-	// if dead letters, or a record for a retry topic, were not acknowledged.
+	// EventHandlerFailed: attempt number Attempt failed with Err, for the
+	// records identified by Offset and Records. Records is 0 if the handler had
+	// marked all of them with Progress. The event is also emitted when a write
+	// to the dead-letter topic or a retry topic is not acknowledged.
 	EventHandlerFailed EventKind = "handler-failed"
-	// EventProduceFailed: a result could not be written, see Err, before the handler that produced it
-	// by [Member.Client] was done with Records records from Offset on. They are committed without it.
+	// EventProduceFailed: a record that the handler produced with
+	// [Member.Client] failed with Err before the handler finished its input,
+	// which Offset and Records identify. The input is committed without that
+	// output.
 	EventProduceFailed EventKind = "produce-failed"
-	// EventSkipped: OnFailure chose Skip for Records records from Offset on.
+	// EventSkipped: OnFailure returned Skip for the records identified by
+	// Offset and Records.
 	EventSkipped EventKind = "skipped"
-	// EventRetryLater: the record at Offset, on which the handler failed with Err, was written to a retry
-	// topic, and is tried again when the next of Config.RetryDelays is over.
+	// EventRetryLater: the handler failed with Err on the record at Offset,
+	// which was written to a retry topic. It is redelivered after the next
+	// delay in Config.RetryDelays.
 	EventRetryLater EventKind = "retry-later"
-	// EventRetryTopic: the retry topic in Topic cannot be created or used, see Err. This is checked at
-	// the start, and every minute until it is mended.
+	// EventRetryTopic: the retry topic named in Topic cannot be created or
+	// used; Err is the cause. It is checked at startup, and then every minute
+	// until it is fixed.
 	EventRetryTopic EventKind = "retry-topic"
-	// EventDeadLettered: OnFailure chose DeadLetter for Records records from Offset
-	// on, and the brokers acknowledged them.
+	// EventDeadLettered: OnFailure returned DeadLetter for the records
+	// identified by Offset and Records, and the brokers acknowledged the write.
 	EventDeadLettered EventKind = "dead-lettered"
-	// EventDeadLetterTopic: Config.DeadLetterTopic, in Topic, does not exist or may not be written,
-	// see Err. This is checked at the start, and every minute until it is mended.
+	// EventDeadLetterTopic: Config.DeadLetterTopic, named in Topic, is missing
+	// or not writable; Err is the cause. It is checked at startup, and then
+	// every minute until it is fixed.
 	EventDeadLetterTopic EventKind = "dead-letter-topic"
-	// EventPartitionStopped: OnFailure chose StopPartition for Records records from Offset on. Err
-	// is the *Failure.
+	// EventPartitionStopped: OnFailure returned StopPartition for the records
+	// identified by Offset and Records. Err is the *Failure.
 	EventPartitionStopped EventKind = "partition-stopped"
-	// EventStalled: Records records from Offset on wait and the handler makes no progress, see
-	// Config.StallTimeout. It is also emitted, and Config.OnStall is not followed, if the handler
-	// cannot be called: because an abandoned handler of the partition has not returned, because
-	// the handlers of others take all of Config.Concurrency and make no progress either, or
-	// because dead letters or results have not been acknowledged for as long.
+	// EventStalled: the handler has made no progress for Config.StallTimeout on
+	// the records identified by Offset and Records. The event is also emitted,
+	// without applying Config.OnStall, if the handler cannot be called for that
+	// long: an abandoned handler of the partition is still running, stalled
+	// handlers of other partitions occupy all of Config.Concurrency, or
+	// dead-letter records or handler output are unacknowledged.
 	EventStalled EventKind = "stalled"
-	// EventBlocked: the partition has made no progress for a minute, or for Config.StallTimeout if that
-	// is shorter. Reason is the [Blocker], and Err has the details. Config.OnStall is not followed.
-	// Conditions that have their own event, such as a stalled handler, are not reported again.
+	// EventBlocked: the partition has made no progress for a minute, or for
+	// Config.StallTimeout if that is shorter. Reason is the [Blocker], and Err
+	// has the details. Config.OnStall does not apply. Conditions that have
+	// their own event, such as a stalled handler, are not reported again.
 	EventBlocked EventKind = "blocked"
-	// EventHeldUp: with [ByKey], the record at Offset is not handled, Records behind it are, and
-	// Config.MaxAhead or BufferBytes has let no further ones begin for a second. It is reported every
-	// five minutes at most.
+	// EventHeldUp: with [ByKey], the unhandled record at Offset has blocked
+	// further records for a second, because Config.MaxAhead or BufferBytes was
+	// reached. Records is the number of later records already handled. It is
+	// reported at most every five minutes.
 	EventHeldUp EventKind = "held-up"
 	// EventRecovered: a partition is no longer stalled or blocked, or can be fetched again.
 	EventRecovered EventKind = "recovered"
-	// EventFenced: the coordinator has not acknowledged the member in time, or refuses it, see Err,
-	// so that another member may have its partitions. The contexts of all handlers have ended. The
-	// member has not left its group, so that its State stays the same.
+	// EventFenced: the coordinator did not acknowledge the member in time, or
+	// rejected it, so another member may own its partitions. Err is the cause.
+	// All handler contexts are canceled. The member has not left the group, so
+	// its State is unchanged.
 	EventFenced EventKind = "fenced"
-	// EventAcknowledged: after EventFenced, the coordinator acknowledges the member again and
-	// handlers resume.
+	// EventAcknowledged: after EventFenced, the coordinator acknowledged the
+	// member again, and handlers resume.
 	EventAcknowledged EventKind = "acknowledged"
-	// EventCommitFailed: offsets could not be committed, for the Attempt-th time in a row. The
-	// commit is tried again.
+	// EventCommitFailed: an offset commit failed, and will be retried. Attempt
+	// counts consecutive failures.
 	EventCommitFailed EventKind = "commit-failed"
-	// EventFetchFailed: records could not be fetched, for the Attempt-th time in a row. That is
-	// tried again after 5 s at most. An error that stays is reported once, and then every five
-	// minutes. A Partition of -1 stands for the whole topic. On KIP-848 an event without Topic says
-	// that heartbeats have failed for long.
+	// EventFetchFailed: a fetch failed, and will be retried within 5 s. Attempt
+	// counts consecutive failures. A persistent error is reported once, and
+	// then every five minutes. A Partition of -1 means the whole topic. With
+	// KIP-848, an empty Topic means that heartbeats keep failing.
 	EventFetchFailed EventKind = "fetch-failed"
-	// EventOutOfRange: Records records from Offset on were deleted before the group handled them,
-	// or the group's offset lies that far behind the end of the log, which is at Offset. Err says
-	// which, and where the member goes on. See Config.OnOutOfRange.
+	// EventOutOfRange: the group's offset is outside the log. Either records
+	// were deleted before the group handled them: Offset is the first, and
+	// Records their number. Or the group's offset is past the log end: Offset
+	// is the log end offset, and Records the distance. Err says which, and
+	// where the member continues. See Config.OnOutOfRange.
 	EventOutOfRange EventKind = "out-of-range"
-	// EventRecreated: Topic was deleted, and perhaps created again, see Config.OnRecreated.
+	// EventRecreated: Topic was deleted, and possibly recreated; see
+	// Config.OnRecreated.
 	EventRecreated EventKind = "recreated"
 )
 
-// An Event is something that happened to a member. Fields that do not belong to the
-// kind, and those whose value is not known, are zero.
+// An Event reports something that happened to a member. Fields that do not
+// apply to its Kind, or whose value is unknown, are zero.
 type Event struct {
 	Kind       EventKind
 	Time       time.Time
 	Group      string
-	Member     string // this member's id
-	Generation int32  // 0 when not known
+	Member     string // this member's ID
+	Generation int32  // 0 if unknown
 	Protocol   string
 
-	// From and State are the member's states before and after the event. They are equal unless the
-	// event changes the state.
+	// From and State are the member's states before and after the event. They
+	// differ only if the event changed the state.
 	From, State State
 
-	// Reason says in words why it happened, if that is known and is no error.
+	// Reason is a human-readable cause, if one is known and it is not an error.
 	Reason string
 
-	Topics   []string                 // EventJoining: what it subscribes to; empty on KIP-848
-	Subject  string                   // EventIsolated: the other member's id
+	Topics   []string                 // EventJoining: the subscribed topics; empty with KIP-848
+	Subject  string                   // EventIsolated: the isolated member's ID
 	Plan     *assign.Plan             // EventPlanned
 	Stats    *assign.Stats            // EventPlanned
-	Causes   []Cause                  // EventPlanned: why the round happened
-	Took     time.Duration            // EventPlanned: how long planning took
+	Causes   []Cause                  // EventPlanned: the causes of the rebalance
+	Took     time.Duration            // EventPlanned: the time taken to compute the plan
 	Assigned []assign.TopicPartitions // EventAssigned, EventRevoked
-	Leader   bool                     // EventAssigned: this member leads
-	LeaderID string                   // EventAssigned: who leads, if that is this member or one with Announce; always set in an Election
+	Leader   bool                     // EventAssigned: this member is the leader
+	LeaderID string                   // EventAssigned: the leader's ID, if it is this member or uses Announce; always set in an Election
 	Err      error
 
-	// Of the events of a Member.
+	// These fields are set in the consumer events of a Member. Offset and
+	// Records give the first offset and the number of the affected records.
 	Topic     string
 	Partition int32
 	Offset    int64

@@ -13,9 +13,9 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// Hooks on a client of your own, whose poll loop stays yours.
+// Add hooks to your own kgo client, and keep your poll loop.
 func ExampleHooks() {
-	cluster, err := kfake.NewCluster(kfake.SeedTopics(4, "orders")) // in place of a real one
+	cluster, err := kfake.NewCluster(kfake.SeedTopics(4, "orders")) // stands in for a real cluster
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -31,7 +31,7 @@ func ExampleHooks() {
 		Lead: func(ctx context.Context, term member.Term) error {
 			fmt.Println("leading", term.Group)
 			close(leading)
-			<-ctx.Done() // do here what only one member may do
+			<-ctx.Done() // do the singleton work here
 			fmt.Println("stopped:", context.Cause(ctx))
 			return nil
 		},
@@ -51,7 +51,7 @@ func ExampleHooks() {
 	if err := hooks.Attach(client); err != nil {
 		log.Fatal(err)
 	}
-	defer hooks.Close() // before the client: Lead has returned when the group learns
+	defer hooks.Close() // runs before client.Close, so Lead returns before the member leaves
 
 	<-leading // poll here
 
@@ -62,13 +62,13 @@ func ExampleHooks() {
 }
 
 func ExampleMember() {
-	cluster, err := kfake.NewCluster(kfake.SeedTopics(1, "orders")) // in place of a real one
+	cluster, err := kfake.NewCluster(kfake.SeedTopics(1, "orders")) // stands in for a real cluster
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer cluster.Close()
 
-	ctx, cancel := context.WithCancel(context.Background()) // in place of signal.NotifyContext
+	ctx, cancel := context.WithCancel(context.Background()) // use signal.NotifyContext in a real program
 	defer cancel()
 	m, err := member.New(member.Config{
 		Group:  "billing",
@@ -100,15 +100,15 @@ func ExampleMember() {
 	// done: <nil>
 }
 
-// What is done with records that cannot be handled is decided one by one.
+// With Each, OnFailure decides about each failed record individually.
 func ExampleEach() {
-	cluster, err := kfake.NewCluster(kfake.SeedTopics(1, "orders")) // in place of a real one
+	cluster, err := kfake.NewCluster(kfake.SeedTopics(1, "orders")) // stands in for a real cluster
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer cluster.Close()
 
-	ctx, cancel := context.WithCancel(context.Background()) // in place of signal.NotifyContext
+	ctx, cancel := context.WithCancel(context.Background()) // use signal.NotifyContext in a real program
 	defer cancel()
 	m, err := member.New(member.Config{
 		Group:    "billing",
@@ -148,15 +148,15 @@ func ExampleEach() {
 	// done: <nil>
 }
 
-// A program handles the records of the last hours again, say because it had a bug.
+// Rewind a partition to reprocess its records, for example after fixing a bug.
 func ExampleMember_Seek() {
-	cluster, err := kfake.NewCluster(kfake.SeedTopics(1, "orders")) // in place of a real one
+	cluster, err := kfake.NewCluster(kfake.SeedTopics(1, "orders")) // stands in for a real cluster
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer cluster.Close()
 
-	ctx, cancel := context.WithCancel(context.Background()) // in place of signal.NotifyContext
+	ctx, cancel := context.WithCancel(context.Background()) // use signal.NotifyContext in a real program
 	defer cancel()
 	m, err := member.New(member.Config{Group: "billing", Topics: []string{"orders"}, Client: []kgo.Opt{kgo.SeedBrokers(cluster.ListenAddrs()...)}})
 	if err != nil {

@@ -348,7 +348,7 @@ func TestDeadLettersThatAreNotTakenAreToldAndNothingElse(t *testing.T) {
 					cfg.Attempts, cfg.DeadLetterTopic, cfg.StallTimeout, cfg.OnStall = 1, "dead", stall, member.StallLeave
 					cfg.OnFailure = func(context.Context, member.Failure) member.Decision { return member.DeadLetter }
 				}, handle)
-				const says = "dead letters are not acknowledged"
+				const says = "dead-letter records are not acknowledged"
 				if e := r.await(t, member.EventStalled); errors.Is(e.Err, member.ErrStalled) || !strings.Contains(e.Err.Error(), says) || e.Offset != 1 {
 					t.Errorf("got %+v", e)
 				}

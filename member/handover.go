@@ -37,7 +37,7 @@ func (m *Member) handOver(ctx context.Context) {
 			return
 		}
 	} else if err := m.drainAll(); err != nil {
-		m.cfg.Logger.Warn("the leader cannot be asked to hand the member's partitions over", "group", m.cfg.Group, "err", err)
+		m.cfg.Logger.Warn("cannot request a partition handover from the leader", "group", m.cfg.Group, "err", err)
 		return
 	}
 	limit := time.NewTimer(part(m.stopTimeout, handOverShare))

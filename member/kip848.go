@@ -9,21 +9,26 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A GroupProtocol is the protocol between members and coordinator, Kafka's group.protocol.
+// A GroupProtocol selects the rebalance protocol, like Kafka's group.protocol
+// setting.
 type GroupProtocol int
 
 const (
-	// ClassicProtocol: the coordinator elects a member that plans with an assignor.
+	// ClassicProtocol uses client-side assignment: the coordinator picks a
+	// member as leader, which runs the assignor.
 	ClassicProtocol GroupProtocol = iota
-	// ConsumerProtocol is KIP-848 (Kafka 4.0 and later; franz-go recommends 4.3): the brokers plan
-	// with their uniform assignor, or with range if Config.RetryDelays is set, and no member leads.
-	// They also set the session timeout. On older
-	// brokers the client falls back to the classic protocol with franz-go's cooperative-sticky. The
-	// state is then StateFollowing in all members, and Lead never runs.
+	// ConsumerProtocol uses server-side assignment (KIP-848), so the group has
+	// no leader. It needs Kafka 4.0 or later; franz-go recommends 4.3. The
+	// brokers set the session timeout, and use their uniform assignor, or range
+	// if Config.RetryDelays is set.
+	//
+	// With older brokers, the client falls back to the classic protocol with
+	// franz-go's cooperative-sticky assignor. All members are then in
+	// StateFollowing, and Lead never runs.
 	ConsumerProtocol
 )
 
-// String returns Kafka's name of the protocol.
+// String returns Kafka's name for the protocol.
 func (p GroupProtocol) String() string {
 	switch p {
 	case ClassicProtocol:
@@ -41,7 +46,7 @@ func (cfg *Config) checkGroupProtocol() error {
 		return nil
 	case ConsumerProtocol:
 	default:
-		return fmt.Errorf("the member's GroupProtocol is %d; use ClassicProtocol or ConsumerProtocol", cfg.GroupProtocol)
+		return fmt.Errorf("invalid Config.GroupProtocol %d: use ClassicProtocol or ConsumerProtocol", cfg.GroupProtocol)
 	}
 	var errs []error
 	for _, field := range []struct {
@@ -54,11 +59,11 @@ func (cfg *Config) checkGroupProtocol() error {
 		{"Announce", cfg.Announce}, {"HandOver", cfg.HandOver},
 	} {
 		if field.set {
-			errs = append(errs, fmt.Errorf("the member's config has both ConsumerProtocol and %s, but in that protocol (KIP-848) the brokers assign partitions and no member leads; leave out %s, or use ClassicProtocol", field.name, field.name))
+			errs = append(errs, fmt.Errorf("the config has both ConsumerProtocol and %s, but KIP-848 has no group leader: remove %s, or use ClassicProtocol", field.name, field.name))
 		}
 	}
 	if cfg.OnStall == StallRelease {
-		errs = append(errs, errors.New("the member's config has both ConsumerProtocol and StallRelease, but in that protocol (KIP-848) a member cannot ask the brokers to move one partition; use StallLeave, or ClassicProtocol"))
+		errs = append(errs, errors.New("the config has both ConsumerProtocol and StallRelease, but a KIP-848 member cannot release a single partition: use StallLeave or ClassicProtocol"))
 	}
 	return errors.Join(errs...)
 }

@@ -57,7 +57,7 @@ func (s *session) followSession(ctx context.Context) {
 			s.broker.unreadable = true
 			session, _ := s.timeoutBoundsLocked()
 			s.mu.Unlock()
-			s.m.cfg.Logger.Warn("the group's session timeout cannot be read from the brokers, and the last known one stays in use", "group", s.m.cfg.Group, "session", session, "again in", wait, "err", err)
+			s.m.cfg.Logger.Warn("cannot read the group's session timeout from the brokers; using the last known value", "group", s.m.cfg.Group, "session", session, "again in", wait, "err", err)
 			s.warnOfShortTimeout()
 		})
 	}

@@ -13,62 +13,68 @@ import (
 	"github.com/groupkit/groupkit/internal/handling"
 )
 
-// A Monitor follows records through the handler, for traces and metrics. The packages plugin/otel
-// and plugin/prom have one each.
+// A Monitor observes handler calls, for tracing and metrics. The packages
+// plugin/otel and plugin/prom each provide one.
 //
-// It is called before each call of the handler with its records. If the handler was made by [Each],
-// that is before each record, with this one. Until the member knows that, which takes one call for
-// each partition, it calls the handler with one record at a time.
+// It is called before each handler call, with the records of that call. With
+// [Each], it is called once per record. Because the member detects Each only
+// during a partition's first call, that call gets a single record.
 //
-// The context that it returns may be nil. Its values are those of the handler's context from then
-// on, and of record.Context if there is one record: these end as without a Monitor, and [Progress]
-// and [Halting] take them. A dead letter is written with these values too.
+// ctx carries the values of record.Context if the call has one record, and is
+// never canceled. For a retry after Config.Backoff, ctx is the context that the
+// Monitor returned for the previous attempt.
 //
-// The argument ctx has the values of the record's context if there is one record. If a call is
-// repeated after Config.Backoff, it is the context that the Monitor returned before. It never ends.
+// The returned context, if not nil, supplies the values of the handler's
+// context, of record.Context if the call has one record, and of any dead-letter
+// write. It does not affect cancellation, [Progress] or [Halting].
 //
-// done may be nil. It is called once for each call, as soon as the member knows what becomes of the
-// records: if they are tried again, just before that.
+// done, if not nil, is called once per handler call, as soon as the outcome is
+// known. For a retry, that is just before the next attempt.
 //
-// Both are called on the goroutine of the partition's handler, and must neither block nor change
-// the records. A panic is caught and logged.
+// Both functions run on the handler's goroutine, and must not block or modify
+// the records. Panics are recovered and logged.
 type Monitor func(ctx context.Context, records []*kgo.Record) (values context.Context, done func(HandlerCall))
 
-// A HandlerCall is what a [Monitor] learns of a call of the handler that has returned.
+// A HandlerCall describes a completed handler call to a [Monitor].
 type HandlerCall struct {
-	// Outcome is what became of the records that the call did not handle, or OutcomeHandled.
+	// Outcome is what happened to the unhandled records, or OutcomeHandled if
+	// there were none.
 	Outcome Outcome
 
-	// Continued says that the next call is for the records that are left, with the context that the
-	// Monitor returned. Otherwise this was the last call with that context.
+	// Continued is true if another call follows for the remaining records, with
+	// the context that the Monitor returned. Otherwise this was the last call
+	// with that context.
 	Continued bool
 
-	Handled int           // how many records the call handled, from the first on
-	Left    int           // how many it did not
-	Attempt int           // counts calls with the same first record, from 1, and begins again after OnFailure decided
-	Took    time.Duration // without the time in which results were acknowledged, or OnFailure decided
+	Handled int           // the number of leading records that were handled
+	Left    int           // the number of unhandled records
+	Attempt int           // counts calls with the same first record from 1; restarts after each OnFailure decision
+	Took    time.Duration // excludes waiting for produce acknowledgements and for OnFailure
 	Err     error         // nil if the handler returned nil; a *PanicError if it panicked
 }
 
-// An Outcome is what became of records after a call of the handler.
+// An Outcome is what happened to records after a handler call.
 type Outcome string
 
 const (
-	// OutcomeHandled: all records are handled. The handler may have returned an error after it had
-	// reported them by Progress.
+	// OutcomeHandled: all records were handled. The handler may still have
+	// returned an error after marking them with Progress.
 	OutcomeHandled Outcome = "handled"
-	// OutcomeRetried: the handler is called again with the records that are left: one by one if
-	// OnFailure chose Skip or DeadLetter for several, and later if Config.RetryDelays is set.
+	// OutcomeRetried: the remaining records are retried. They are retried one
+	// by one if OnFailure returned Skip or DeadLetter for a batch, and through
+	// a retry topic if Config.RetryDelays is set.
 	OutcomeRetried Outcome = "retried"
-	// OutcomeSkipped: OnFailure chose Skip.
+	// OutcomeSkipped: OnFailure returned Skip.
 	OutcomeSkipped Outcome = "skipped"
-	// OutcomeDeadLettered: OnFailure chose DeadLetter, and the brokers acknowledged the record.
+	// OutcomeDeadLettered: OnFailure returned DeadLetter, and the brokers
+	// acknowledged the write.
 	OutcomeDeadLettered Outcome = "dead-lettered"
-	// OutcomeStopped: OnFailure chose StopPartition or StopMember.
+	// OutcomeStopped: OnFailure returned StopPartition or StopMember.
 	OutcomeStopped Outcome = "stopped"
-	// OutcomeInterrupted: the partition was given up, paused or moved by Seek, or the member stopped,
-	// before the records were handled. They come again to this member or the next one, except after a
-	// Seek past them.
+	// OutcomeInterrupted: the partition was revoked, lost, paused or
+	// repositioned by Seek, or the member stopped, before the records were
+	// handled. They are redelivered to this member or the next owner, unless
+	// Seek skipped them.
 	OutcomeInterrupted Outcome = "interrupted"
 )
 
@@ -228,7 +234,7 @@ func (w *monitoring) guard(call func()) {
 	defer func() {
 		if p := recover(); p != nil {
 			err := &PanicError{"a Monitor", p, debug.Stack()}
-			w.m.cfg.Logger.LogAttrs(context.Background(), slog.LevelError, "the records are handled all the same", append(errAttrs(err), slog.String("group", w.m.cfg.Group))...)
+			w.m.cfg.Logger.LogAttrs(context.Background(), slog.LevelError, "a Monitor failed; record processing continues", append(errAttrs(err), slog.String("group", w.m.cfg.Group))...)
 		}
 	}()
 	call()

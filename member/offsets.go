@@ -157,26 +157,32 @@ func requestOffsets(ctx context.Context, client *kgo.Client, parts []topicPartit
 	return offsets
 }
 
-// An OutOfRangeAction is what happens if the group's next offset is not in the log: because
-// retention deleted records before they were handled, or because the offset lies behind the end,
-// after offsets or the topic were restored from elsewhere. EventOutOfRange reports it in any case.
+// An OutOfRangeAction selects what happens when the group's next offset is
+// outside the log. Either retention deleted records before they were handled,
+// or the offset is past the log end offset, for example after offsets or the
+// topic were restored from a backup. EventOutOfRange is emitted with either
+// action.
 type OutOfRangeAction int
 
 const (
-	// OutOfRangeReset goes on with the first record that is left. If the member has not consumed
-	// the partition yet, kgo.ConsumeResetOffset decides where, which by default is the same.
+	// OutOfRangeReset continues at the earliest available record. If the member
+	// has not consumed the partition yet, it continues at
+	// kgo.ConsumeResetOffset, which defaults to the same.
 	OutOfRangeReset OutOfRangeAction = iota
-	// OutOfRangeStop ends Run with [ErrOutOfRange] before anything behind the gap is handled. The
-	// committed offset stays, so that the next Run and the next owner of the partition stop as
-	// well, until you set the group's offset to one that is in the log.
+	// OutOfRangeStop makes Run return [ErrOutOfRange] before any record past
+	// the gap is handled. The committed offset is unchanged, so the next Run
+	// and the partition's next owner also stop, until you reset the group's
+	// offset to one within the log.
 	//
-	// Markers of transactions count as records, because a log does not say what was deleted. If
-	// another client committed the offset before such a marker, and retention emptied the log, Run
-	// ends although no record is missing.
+	// Transaction markers count as missed records, because Kafka does not
+	// report what was deleted. If another client committed the offset just
+	// before a marker, and retention then emptied the log, Run stops even
+	// though no record was missed.
 	OutOfRangeStop
 )
 
-// ErrOutOfRange: the group's next offset is not in the log, see [OutOfRangeAction].
+// ErrOutOfRange means that the group's next offset is outside the log; see
+// [OutOfRangeAction].
 var ErrOutOfRange = errors.New("the offset is out of range")
 
 // A gap is what of a partition is not in its log.
@@ -202,16 +208,16 @@ func (g gap) event(tp topicPartition, action OutOfRangeAction) Event {
 	switch {
 	case why != nil:
 	case g.deleted:
-		why = fmt.Errorf("%d records from offset %d on were deleted before the group handled them", g.records, g.from)
+		why = fmt.Errorf("%d records starting at offset %d were deleted before the group handled them", g.records, g.from)
 	default:
-		why = fmt.Errorf("the log ends at offset %d, %d before the offset of the group", g.from, g.records)
+		why = fmt.Errorf("the log ends at offset %d, %d before the group's offset", g.from, g.records)
 	}
 	then := ""
 	switch {
 	case action == OutOfRangeStop:
-		then = "; set the group's offset to one that is there, or Config.OnOutOfRange to OutOfRangeReset"
+		then = "; reset the group's offset to one within the log, or set Config.OnOutOfRange to OutOfRangeReset"
 	case g.next >= 0:
-		then = fmt.Sprintf("; it goes on at offset %d", g.next)
+		then = fmt.Sprintf("; continuing at offset %d", g.next)
 	}
 	return Event{Kind: EventOutOfRange, Topic: tp.topic, Partition: tp.partition, Offset: g.from, Records: int(g.records),
 		Err: fmt.Errorf("%s[%d]: %w: %w%s", tp.topic, tp.partition, ErrOutOfRange, why, then)}

@@ -92,7 +92,7 @@ func (o *ownRequests) written(r *groupRequest, err error) {
 		}
 		if id := m.lostAs.Swap(nil); id != nil {
 			m.emit(Event{Kind: EventLost, Member: *id, Err: ErrLost})
-			m.emit(Event{Kind: EventJoining, Reason: "it was put out of the group"})
+			m.emit(Event{Kind: EventJoining, Reason: "removed from the group by the coordinator"})
 		}
 	}
 }

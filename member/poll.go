@@ -197,7 +197,7 @@ func (g *pollGate) pass() { g.between(func() {}) }
 const fetchPatience = 15 * time.Second
 
 // errDropped stands for an error that was forgotten meanwhile.
-var errDropped = errors.New("the partition was given up")
+var errDropped = errors.New("the partition was released")
 
 // fetching knows which partitions cannot be fetched. A partition of -1 stands for the
 // whole topic.
@@ -404,11 +404,11 @@ func (p *partition) lacksOffset() (unread, uncommitted bool) {
 func fetchAdvice(err error) string {
 	switch {
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
-		return "allow the member's user to read the topic"
+		return "grant the principal READ on the topic"
 	case errors.Is(err, kerr.OffsetOutOfRange):
-		return "the committed offset is gone: set the group's offset, or leave out kgo.NoResetOffset"
+		return "the committed offset is out of range: reset the group's offset, or remove kgo.NoResetOffset"
 	}
-	return "look at the broker's log, or set the group's offset behind what cannot be read"
+	return "check the broker's log, or reset the group's offset past the unreadable records"
 }
 
 // isNotice reports whether kgo goes on after the error by itself.

@@ -10,9 +10,11 @@ import (
 	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
-// Origin returns where a record was first. That is its own place, unless it waited in a retry topic
-// (Config.RetryDelays), or was sent back after it had been a dead letter (Config.ReplayTopic). Use it
-// as the idempotency key for other services: it is the same each time that the record is handled.
+// Origin returns a record's original topic, partition and offset. These differ
+// from the record's own fields if it came through a retry topic
+// (Config.RetryDelays), or was replayed from the dead-letter topic
+// (Config.ReplayTopic). The result is the same for every delivery, so it can
+// serve as an idempotency key.
 func Origin(record *kgo.Record) (topic string, partition int32, offset int64) {
 	if isRetryPlace(record.Partition) {
 		if retry, ok := memberbytes.ReadRetry(record.Headers); ok && retry.Partition >= 0 && retry.Offset >= 0 {

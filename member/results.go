@@ -15,7 +15,7 @@ import (
 	"github.com/groupkit/groupkit/internal/handling"
 )
 
-var errUnacknowledged = errors.New("what the handler produced is not acknowledged")
+var errUnacknowledged = errors.New("the handler's output is not acknowledged")
 
 // results are records that one call of a handler produced through [Member.Client].
 type results struct {

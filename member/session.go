@@ -14,12 +14,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ErrRevoked ends the context of a handler that took longer than Config.DrainTimeout although its
-// partition has to be given up.
-var ErrRevoked = errors.New("the partition has to be given up")
+// ErrRevoked is the context.Cause of a handler that is still running
+// Config.DrainTimeout after its partition was revoked.
+var ErrRevoked = errors.New("the partition was revoked")
 
-// ErrFenced: another process has the member's instance id. On the classic protocol the older
-// process gets this error, on KIP-848 the newer one.
+// ErrFenced means that another process has the member's instance ID. With the
+// classic protocol the older process gets this error; with KIP-848, the newer
+// process does.
 var ErrFenced = errors.New("another process has this member's instance id")
 
 // errUnconfirmed holds the handlers of a member that was just taken in: its lease begins with a
@@ -346,8 +347,8 @@ func (h memberHook) OnGroupManageError(err error) {
 	case h.m.session.isDuplicate(err, id, h.m.hooks.coordinator.lastMove()):
 		h.m.fenced(err)
 	case wasIn:
-		h.m.emit(Event{Kind: EventJoining, Reason: "it was put out of the group"})
+		h.m.emit(Event{Kind: EventJoining, Reason: "removed from the group by the coordinator"})
 	case reports:
-		h.m.emit(Event{Kind: EventJoining, Reason: "the coordinator did not take it in"})
+		h.m.emit(Event{Kind: EventJoining, Reason: "the coordinator rejected the join"})
 	}
 }

@@ -2,34 +2,38 @@ package member
 
 import "slices"
 
-// A State is where a member stands in its group. Each change is reported by an Event whose From and
-// State differ.
+// A State is a member's status in its group. Each transition is reported by an
+// Event whose From and State differ.
 //
-// While a term lasts, the state is StateLeading, also during rounds. After the term it is
-// StateResigning until Lead has returned, whatever the member does meanwhile.
+// The state is StateLeading for the whole term, including rebalances. It is
+// then StateResigning until Lead has returned, even if the member rejoins
+// meanwhile.
 type State string
 
-// The states. A member begins in StateJoining.
+// The member states. The initial state is StateJoining.
 const (
-	// StateJoining: the member is about to join, or waits for the answer to JoinGroup.
+	// StateJoining: the member is about to join, or is waiting for the
+	// JoinGroup response.
 	StateJoining State = "joining"
-	// StateSyncing: the member has joined and waits for the plan, or makes it.
+	// StateSyncing: the member has joined, and is computing or waiting for the
+	// assignment.
 	StateSyncing State = "syncing"
-	// StateFollowing: the member has its part of the plan and does not lead. Its own term may be
-	// about to begin, after Attach, TakeoverDelay or the return of Lead from the former term.
+	// StateFollowing: the member has its assignment and is not leading. Its
+	// term may be pending: waiting for Attach, for TakeoverDelay, or for the
+	// previous term's Lead to return.
 	StateFollowing State = "following"
-	// StateLeading: a term of this member is on.
+	// StateLeading: this member's term is in progress.
 	StateLeading State = "leading"
 	// StateResigning: the term has ended, and Lead has not returned yet.
 	StateResigning State = "resigning"
-	// StateLeaderless: the group has no leader, because a member that speaks KIP-848 joined it and
-	// the broker assigns partitions. No member can lead until the last of those has left.
+	// StateLeaderless: a KIP-848 member joined, so the group uses server-side
+	// assignment. No member can lead until the last KIP-848 member has left.
 	StateLeaderless State = "leaderless"
-	// StateFenced: the coordinator put the member out of the group, or the client gave up its
-	// membership. It owns nothing until it has joined again.
+	// StateFenced: the coordinator evicted the member, or the client dropped
+	// its membership. The member owns no partitions until it has rejoined.
 	StateFenced State = "fenced"
-	// StateClosed: Hooks or the client were closed. This state is final, even if the client goes on
-	// in its group.
+	// StateClosed: the Hooks or the client were closed. This state is final,
+	// even if the client stays in its group.
 	StateClosed State = "closed"
 )
 

@@ -98,24 +98,27 @@ func (m *Member) timeLeft(until, least float64) time.Duration {
 }
 
 // errRunsAlready is returned by a second Run.
-var errRunsAlready = errors.New("the member runs already; call Run once at a time")
+var errRunsAlready = errors.New("the member is already running; make only one call to Run at a time")
 
-// RunUntil handles records until ctx ends, and then stops in order: handlers finish what they have
-// begun, what was handled is committed, and the member is closed as by [Member.Close], or with
-// Config.HandOver as by [Member.Leave]. Use it in programs that are stopped by a signal:
+// RunUntil handles records until ctx is canceled, and then shuts down
+// gracefully: in-flight handlers finish, handled records are committed, and the
+// member is closed as by [Member.Close], or by [Member.Leave] with
+// Config.HandOver. Use it in programs that stop on a signal:
 //
 //	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 //	defer stop()
 //	return m.RunUntil(ctx, handle)
 //
-// After the end of ctx it returns within Config.StopTimeout, 25 s by default, whatever handlers and
-// brokers do. The contexts of handlers have the values of ctx. They end only if the handler takes
-// too long, see Config.DrainTimeout.
+// After ctx is canceled, RunUntil returns within Config.StopTimeout (25 s by
+// default), even if handlers or brokers hang. Handler contexts inherit the
+// values of ctx but not its cancellation; the shutdown cancels them only after
+// Config.DrainTimeout.
 //
-// It returns nil if ctx ended or the member was closed, and all handlers have returned. Otherwise
-// it returns what [Member.Run] does. The member is closed then, unless another Run is under way. If
-// Lead has not returned, the error says so: exit the process, because the member stays in the group
-// until then.
+// RunUntil returns nil if ctx was canceled or the member was closed, and all
+// handlers have returned. Otherwise it returns the same errors as [Member.Run].
+// It always closes the member, unless it fails because another Run is active.
+// If the error says that Lead has not returned, exit the process: the member
+// stays in the group until Lead returns.
 func (m *Member) RunUntil(ctx context.Context, handle Handler) error {
 	returned, end := context.WithCancel(context.Background())
 	defer end()
@@ -180,9 +183,9 @@ func (m *Member) close(ctx context.Context, giveUp bool) error {
 	case <-m.finished:
 		return nil
 	case <-ctx.Done():
-		what := "the member is not closed yet, and goes on closing"
+		what := "the member is still closing in the background"
 		if m.hooks.leadRuns() {
-			what = "Lead has not returned, and the member stays in the group until it does; end the process"
+			what = "Lead has not returned, and the member stays in the group until it does; exit the process"
 		}
 		return fmt.Errorf("%s: %w", what, ctx.Err())
 	}

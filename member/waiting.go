@@ -87,9 +87,9 @@ func (m *Member) findCoordinator(ctx context.Context) error {
 	}
 	switch err := kerr.ErrorForCode(code); {
 	case errors.Is(err, kerr.CoordinatorNotAvailable):
-		return fmt.Errorf("group %q has no coordinator yet, because __consumer_offsets is being created or not available; if that lasts, check offsets.topic.replication.factor and which brokers are up: %w", m.cfg.Group, err)
+		return fmt.Errorf("group %q has no coordinator yet, because __consumer_offsets is being created or is unavailable; if this persists, check offsets.topic.replication.factor and which brokers are up: %w", m.cfg.Group, err)
 	case errors.Is(err, kerr.GroupAuthorizationFailed):
-		return fmt.Errorf("the member's user may not join group %q; allow it READ on the group: %w", m.cfg.Group, err)
+		return fmt.Errorf("not authorized to join group %q; grant the principal READ on the group: %w", m.cfg.Group, err)
 	}
 	return nil
 }
@@ -107,7 +107,7 @@ func (m *Member) describe(ctx context.Context, topics ...string) error {
 		if refused := m.refusedConnection.Load(); refused != nil {
 			err = *refused // and not that ctx ended while it was tried again
 		}
-		return fmt.Errorf("no broker answers; check the seed brokers, TLS and SASL in Config.Client: %w", err)
+		return fmt.Errorf("no broker responds; check the seed brokers, TLS and SASL in Config.Client: %w", err)
 	}
 	var errs []error
 	for _, topic := range resp.Topics {
@@ -117,7 +117,7 @@ func (m *Member) describe(ctx context.Context, topics ...string) error {
 		}
 		switch err := kerr.ErrorForCode(topic.ErrorCode); {
 		case errors.Is(err, kerr.UnknownTopicOrPartition):
-			errs = append(errs, fmt.Errorf("topic %q does not exist, or may not be described; create it, or correct Config.Topics: %w", name, err))
+			errs = append(errs, fmt.Errorf("topic %q does not exist, or the principal lacks DESCRIBE on it; create it, or correct Config.Topics: %w", name, err))
 		case err != nil && !kerr.IsRetriable(err):
 			errs = append(errs, fmt.Errorf("topic %q cannot be consumed: %w", name, err))
 		}
@@ -182,8 +182,8 @@ func (h *Hooks) explain(err error) error {
 	if r == nil || !r.planned || !errors.Is(err, kerr.UnknownServerError) {
 		return err
 	}
-	return fmt.Errorf("the coordinator refused the plan of generation %d: %w. The record of the group takes about %d bytes, the metadata of member %s %d of them; "+
-		"if that is more than max.message.bytes of __consumer_offsets (1 MiB by default), have members send less or raise it",
+	return fmt.Errorf("the coordinator rejected the assignment for generation %d: %w. The group's metadata record is about %d bytes, of which the metadata of member %s takes %d; "+
+		"if the record exceeds max.message.bytes of __consumer_offsets (1 MiB by default), use fewer topics or shorter labels, or raise the limit",
 		r.info.Generation, err, r.size.bytes, r.size.largest, r.size.largestBytes)
 }
 
@@ -202,13 +202,13 @@ func (h *Hooks) explainProtocols(err error) error {
 		defer cancel()
 		if group, failed := describeClassic(ctx, client, s.group); failed == nil {
 			if ours := optValue[string](client, kgo.GroupProtocol); group.ProtocolType != "" && group.ProtocolType != ours {
-				return fmt.Errorf("group %q has members of type %q, and this one is of type %q; give it a group of its own: %w", s.group, group.ProtocolType, ours, err)
+				return fmt.Errorf("group %q has members of type %q, but this member has type %q; use a separate group: %w", s.group, group.ProtocolType, ours, err)
 			}
 			if group.Protocol != "" {
 				theirs = fmt.Sprintf("; they use %q", group.Protocol)
 			}
 		}
 	}
-	return fmt.Errorf("the other members of group %q do not offer %s%s; offer their protocol, by another assignor or by Protocol.Name, see docs/concepts/rebalance-protocols.md: %w",
+	return fmt.Errorf("the other members of group %q do not offer %s%s; offer their protocol with another assignor or with Protocol.Name, see docs/concepts/rebalance-protocols.md: %w",
 		s.group, strings.Join(offered, " and "), theirs, err)
 }

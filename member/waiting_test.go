@@ -74,7 +74,7 @@ func TestAMemberTellsThatNoBrokerAnswersAndJoinsWhenOneDoes(t *testing.T) {
 					return cluster.Dial(ctx, network, address)
 				}
 				r := startRun(t, cluster, func(cfg *member.Config) { cfg.GroupProtocol, cfg.Protocols = protocol, nil }, ignore, kgo.Dialer(dial), kgo.MetadataMinAge(10*time.Millisecond))
-				waits := awaitsJoin(t, r, "no broker answers; check the seed brokers", func() { up.Store(true) })
+				waits := awaitsJoin(t, r, "no broker responds; check the seed brokers", func() { up.Store(true) })
 				if !errors.Is(waits, syscall.ECONNREFUSED) {
 					t.Errorf("got %v", waits)
 				}
@@ -162,7 +162,7 @@ func TestALeaderWhosePlanIsRefusedTellsWhatItTakes(t *testing.T) {
 		// has its id then.
 		lost, id := m.all(member.EventLost), m.all(member.EventElected)[0].Member
 		if len(lost) != 1 || !errors.Is(lost[0].Err, kerr.UnknownServerError) || !strings.Contains(lost[0].Err.Error(), "max.message.bytes") ||
-			!strings.Contains(lost[0].Err.Error(), "member "+id+" 100") {
+			!strings.Contains(lost[0].Err.Error(), "member "+id+" takes 100") {
 			t.Errorf("got %+v", lost)
 		}
 	})

@@ -6,38 +6,44 @@ import (
 	"time"
 )
 
-// A StallAction is what happens if a handler makes no progress for Config.StallTimeout.
+// A StallAction selects what happens when a handler makes no progress for
+// Config.StallTimeout.
 type StallAction int
 
 const (
-	// StallReport reports the stall, by EventStalled and [Member.Health], and does nothing else.
+	// StallReport only reports the stall, through EventStalled and
+	// [Member.Health].
 	StallReport StallAction = iota
-	// StallRelease ends the handler's context and asks the leader to give the partition to another
-	// member until the handler has returned.
+	// StallRelease cancels the handler's context, and asks the leader to assign
+	// the partition to another member until the handler has returned.
 	//
-	// The partition stays if the leader is no [Member], if the protocol is "sticky", which has no
-	// room for the request, or if no other member subscribes to the topic. assign.Balanced keeps
-	// its constraints: what CoPartition keeps together moves together, and a partition that only
-	// this member may have because of Pins stays, see Plan.Unmet. OnPlan finds the request in
-	// assign.Member.Refused, and may ignore it.
+	// The partition does not move if the leader is not a [Member], if the
+	// protocol is "sticky" (whose user data has no room for the request), or if
+	// no other member subscribes to the topic. The constraints of
+	// assign.Balanced still apply: co-partitioned partitions move together, and
+	// a partition that is pinned to this member alone stays and is listed in
+	// Plan.Unmet. OnPlan sees the request in assign.Member.Refused, and may
+	// ignore it.
 	StallRelease
-	// StallLeave ends the handler's context, makes the member leave the group with all its
-	// partitions, and ends Run with [ErrStalled]. Other handlers may go on for Config.DrainTimeout.
-	// If the member leads, Lead has a tenth of the session timeout to return first. Exit the
-	// process then, because its handler hangs. If the leader has a [Hold] and recognises the
-	// member, its partitions wait for it to come back.
+	// StallLeave cancels the handler's context, leaves the group, and makes Run
+	// return [ErrStalled]. Exit the process then, because the handler is hung.
+	//
+	// Before the member leaves, the other handlers get Config.DrainTimeout to
+	// finish, and Lead, if it is running, gets a tenth of the session timeout
+	// to return. A leader with [Hold] that can identify the member reserves its
+	// partitions until it returns.
 	StallLeave
 )
 
-// ErrStalled: a handler made no progress for Config.StallTimeout.
+// ErrStalled means that a handler made no progress for Config.StallTimeout.
 var ErrStalled = errors.New("a handler made no progress")
 
 // What is reported like ErrStalled, and nothing else is done: there is no handler to end, or
 // another member would fare no better.
 var (
-	errBehind     = fmt.Errorf("an earlier handler of the partition, which was given up, has not returned: %w", ErrStalled)
-	errNoSlot     = fmt.Errorf("as many handlers run as Concurrency allows: %w", ErrStalled)
-	errNotWritten = errors.New("the dead letters are not acknowledged")
+	errBehind     = fmt.Errorf("an abandoned handler of the partition has not returned: %w", ErrStalled)
+	errNoSlot     = fmt.Errorf("all Concurrency slots are in use: %w", ErrStalled)
+	errNotWritten = errors.New("the dead-letter records are not acknowledged")
 )
 
 // watch looks after the handlers until the run ends.

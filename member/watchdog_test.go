@@ -327,7 +327,7 @@ func TestAPartitionThatWaitsForAnAbandonedHandlerStalls(t *testing.T) {
 		_ = b.wait(t)
 		shut(t, b.Member)
 		eventually(t, "it is told when it is back", func() bool { return len(a.all(member.EventStalled)) == 2 })
-		if e := a.all(member.EventStalled)[1]; !errors.Is(e.Err, member.ErrStalled) || !strings.Contains(e.Err.Error(), "an earlier handler") || e.Offset != 0 {
+		if e := a.all(member.EventStalled)[1]; !errors.Is(e.Err, member.ErrStalled) || !strings.Contains(e.Err.Error(), "an abandoned handler") || e.Offset != 0 {
 			t.Errorf("got %+v", e)
 		}
 		if h := a.Health(); h.State != member.HealthStalled || h.Ready() || h.Owned != 1 {

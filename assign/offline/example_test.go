@@ -10,7 +10,7 @@ import (
 	"github.com/groupkit/groupkit/assign/offline"
 )
 
-// The second line is wrong, and the third is solved all the same.
+// Each invalid line produces an error result, and processing continues.
 func ExampleSolver_Run() {
 	problems := `{"id":"1","topics":[{"name":"t","partitions":2}],"members":[{"id":"a","topics":["t"]}],"assignors":["best"]}
 {"id":"2","topics":[{"name":"t","partitions":"2"}]}

@@ -10,17 +10,19 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// A Call is one call of a handler that has returned.
+// A Call describes one completed handler call.
 type Call struct {
-	// Records are those that the handler was called with.
+	// Records are the records passed to the handler.
 	Records []*kgo.Record
 
-	// Handled is how many of them, from the first on, the handler has handled: all if it
-	// returned nil, otherwise those that it reported by member.Progress or, with
-	// member.Each, those for which the function returned nil.
+	// Handled is the number of leading records that were handled: all of them
+	// if the handler returned nil, otherwise those marked with member.Progress.
+	// With member.Each, these are the records for which the function returned
+	// nil.
 	Handled int
 
-	// Err is what the handler returned. If it panicked, Err is nil and Panicked is true.
+	// Err is the handler's return value. After a panic, Err is nil and Panicked
+	// is true.
 	Err      error
 	Panicked bool
 
@@ -28,10 +30,10 @@ type Call struct {
 	Took  time.Duration
 }
 
-// Handle calls a handler once with records, as a member does, and returns the call.
-// The context is that of the caller; member.Halting is false until it ends. Handle neither
-// retries nor commits, and needs neither Kafka nor virtual time. A panic of the handler goes
-// on to the caller.
+// Handle calls a handler once with records, as a member would, and returns the
+// result. The handler's context derives from ctx, and member.Halting is false
+// until ctx is canceled. Handle does not retry or commit, and needs neither
+// Kafka nor virtual time. A panic in the handler propagates to the caller.
 func Handle(ctx context.Context, handle member.Handler, records ...*kgo.Record) Call {
 	var call Call
 	reported := &handling.Call{Records: len(records)}

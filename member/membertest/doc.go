@@ -1,11 +1,13 @@
-// Package membertest tests handlers of package member without a broker and without waiting.
+// Package membertest tests handlers for package member without a broker and
+// without sleeping.
 //
-// [Handle] makes one call of a handler and returns what it reported. [Test] runs whole
-// members, with retries, dead letters, rebalances and shutdown, against a Kafka in memory
-// and in virtual time: the clock of the test goes on as soon as everybody waits, so an hour of
-// backoff takes milliseconds, and a busy machine changes nothing.
+// [Handle] makes a single handler call and returns the result. [Test] runs
+// complete members, with retries, dead-lettering, rebalances and shutdown,
+// against an in-memory Kafka in virtual time. The clock advances whenever all
+// goroutines are blocked, so an hour of backoff takes milliseconds, and results
+// do not depend on machine load.
 //
-//	func TestARecordThatFailsIsSetAside(t *testing.T) {
+//	func TestInvalidOrderIsDeadLettered(t *testing.T) {
 //		membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 //			kafka.CreateTopic("orders", 1)
 //			kafka.CreateTopic("orders.dead", 1)
@@ -18,20 +20,22 @@
 //				t.Errorf("%d orders were handled, want 2", len(handled))
 //			}
 //			if dead := kafka.Records("orders.dead"); len(dead) != 1 {
-//				t.Errorf("%d orders were set aside, want 1", len(dead))
+//				t.Errorf("%d orders were dead-lettered, want 1", len(dead))
 //			}
 //		})
 //	}
 //
-// Run such tests with the tag synctests, by which franz-go lets the clock go on:
+// Run these tests with the synctests build tag, which franz-go needs for
+// virtual time:
 //
 //	go test -tags synctests ./...
 //
-// # What virtual time asks of a test
+// # Restrictions of virtual time
 //
-// All goroutines of the test share the clock of [testing/synctest], which says what makes it
-// go on: time.Sleep, timers, channels, sync.WaitGroup and sync.Cond do; a real connection,
-// and a sync.Mutex that is held while its holder waits for something, do not. Give the
-// handler a store in memory instead of a database. t.Run and t.Parallel belong outside of
-// [Test].
+// All goroutines of the test share a [testing/synctest] clock. It advances
+// while they block on time.Sleep, timers, channels, sync.WaitGroup or
+// sync.Cond. It does not advance while one blocks on a real network connection
+// or on a sync.Mutex, so do not hold a mutex while waiting, and give the
+// handler an in-memory store instead of a database. Call t.Run and t.Parallel
+// outside [Test].
 package membertest

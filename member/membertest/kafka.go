@@ -12,9 +12,9 @@ import (
 	"github.com/groupkit/groupkit/internal/virtualtime"
 )
 
-// Test runs f in virtual time with a Kafka in memory, see the package comment. It fails at
-// once if the test was built without the tag synctests. When f returns, members that it
-// started are closed.
+// Test runs f in virtual time with an in-memory Kafka; see the package
+// documentation. It fails immediately if the test was built without the
+// synctests tag. Members that f started are closed when it returns.
 func Test(t *testing.T, f func(t *testing.T, kafka *Kafka)) {
 	t.Helper()
 	virtualtime.Test(t, "`go test -tags synctests`", func(t *testing.T) {
@@ -22,8 +22,8 @@ func Test(t *testing.T, f func(t *testing.T, kafka *Kafka)) {
 	})
 }
 
-// Kafka is a cluster of one broker in memory, franz-go's kfake. Its methods fail the test
-// if something goes wrong, and are for the goroutine of the test.
+// Kafka is an in-memory cluster with one broker, based on franz-go's kfake. Its
+// methods fail the test on error, and must be called from the test's goroutine.
 type Kafka struct {
 	t       *testing.T
 	cluster *kafkatest.Cluster
@@ -38,30 +38,31 @@ type topic struct {
 	partitions int
 }
 
-// Fake returns the cluster itself, to inject faults, move partitions or read what a group
-// has; AddNode gives it more brokers. kfake has no stable releases: what you do with it may
-// need a change when you update it.
+// Fake returns the underlying kfake cluster, for injecting faults, moving
+// partitions, inspecting groups or adding brokers (AddNode). kfake has no
+// stable releases, so code that uses it may need changes when you upgrade.
 func (k *Kafka) Fake() *kfake.Cluster { return k.cluster.Cluster }
 
-// Client returns the options by which a client connects to this Kafka. Clients that the test
-// makes have to be closed before it ends.
+// Client returns the kgo options for connecting to this cluster. Close any
+// client that you create before the test ends.
 func (k *Kafka) Client() []kgo.Opt { return k.cluster.Client() }
 
-// Hang has the broker take connections and requests and answer nothing, until Recover: as when its
-// process is stopped, or the network loses its answers.
+// Hang makes the broker accept connections and requests without responding,
+// until Recover. It simulates a frozen broker or lost responses.
 func (k *Kafka) Hang() { k.cluster.Hang() }
 
-// Refuse closes all connections and refuses new ones, until Recover: as when the broker restarts.
+// Refuse closes all connections and refuses new ones, until Recover. It
+// simulates a broker restart.
 func (k *Kafka) Refuse() { k.cluster.Refuse() }
 
-// Recover ends what Hang and Refuse began.
+// Recover undoes Hang and Refuse.
 func (k *Kafka) Recover() { k.cluster.Recover() }
 
 // CreateTopic creates a topic.
 func (k *Kafka) CreateTopic(topic string, partitions int) {
 	k.t.Helper()
 	if err := k.cluster.CreateTopic(topic, int32(partitions), nil); err != nil {
-		k.t.Fatalf("topic %q cannot be created: %v", topic, err)
+		k.t.Fatalf("cannot create topic %q: %v", topic, err)
 	}
 }
 
@@ -75,8 +76,8 @@ func (k *Kafka) Produce(topic string, values ...string) {
 	k.ProduceRecords(records...)
 }
 
-// ProduceRecords writes records, each to the topic and partition that it names. They have
-// been written when it returns.
+// ProduceRecords writes each record to its Topic and Partition, and waits until
+// all are written.
 func (k *Kafka) ProduceRecords(records ...*kgo.Record) {
 	k.t.Helper()
 	if k.client == nil {
@@ -95,12 +96,12 @@ func (k *Kafka) ProduceRecords(records ...*kgo.Record) {
 		}
 	}
 	if err := k.client.ProduceSync(context.Background(), records...).FirstErr(); err != nil {
-		k.t.Fatalf("the records cannot be written: %v", err)
+		k.t.Fatalf("cannot produce the records: %v", err)
 	}
 }
 
-// Records returns what a topic holds, sorted by partition and offset; nil if it does not
-// exist. Transactions that were aborted are left out.
+// Records returns a topic's records, sorted by partition and offset, or nil if
+// the topic does not exist. Records from aborted transactions are omitted.
 func (k *Kafka) Records(topic string) []*kgo.Record {
 	k.t.Helper()
 	var all []*kgo.Record
@@ -114,7 +115,7 @@ func (k *Kafka) Records(topic string) []*kgo.Record {
 		for next := partition.LogStartOffset; next < partition.LastStableOffset; {
 			fetches := reader.PollFetches(ctx)
 			if err := fetches.Err(); err != nil {
-				k.t.Fatalf("topic %q cannot be read: %v", topic, err)
+				k.t.Fatalf("cannot read topic %q: %v", topic, err)
 			}
 			fetches.EachRecord(func(r *kgo.Record) {
 				if next = r.Offset + 1; !r.Attrs.IsControl() {
@@ -128,8 +129,9 @@ func (k *Kafka) Records(topic string) []*kgo.Record {
 	return all
 }
 
-// Committed returns the offsets that a group has committed in a topic, by partition: each is
-// that of the next record to handle. Partitions without a commit are left out.
+// Committed returns a group's committed offsets for a topic, by partition. Each
+// is the offset of the next record to handle. Partitions without a commit are
+// omitted.
 func (k *Kafka) Committed(group, topic string) map[int32]int64 {
 	offsets := make(map[int32]int64)
 	if info := k.cluster.GroupInfo(group); info != nil {
