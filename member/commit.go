@@ -115,7 +115,7 @@ func (m *Member) commitPositions(ctx context.Context, parts []*partition, pick f
 		return nil
 	}
 	if err := m.readMarks(ctx, of); err != nil {
-		return fmt.Errorf("offsets could not be committed: %w", err)
+		return fmt.Errorf("cannot commit offsets: %w", err)
 	}
 	ctx = m.beforeCommit(ctx, slices.Collect(maps.Values(of))...)
 	var failed error
@@ -146,12 +146,12 @@ func (m *Member) commitPositions(ctx context.Context, parts []*partition, pick f
 		}
 		for _, p := range of {
 			if failed == nil {
-				failed = fmt.Errorf("%s[%d]: the coordinator left it out of its answer", p.topic, p.partition)
+				failed = fmt.Errorf("%s[%d]: missing from the coordinator's response", p.topic, p.partition)
 			}
 		}
 	})
 	if failed != nil {
-		return fmt.Errorf("offsets could not be committed: %w", failed)
+		return fmt.Errorf("cannot commit offsets: %w", failed)
 	}
 	return nil
 }

@@ -14,10 +14,11 @@ import (
 	"github.com/groupkit/groupkit/internal/sideclient"
 )
 
-// ErrDeadLetter is in the Err of a [Failure] if OnFailure chose [DeadLetter] and the records could
-// not be written to Config.DeadLetterTopic. OnFailure is called again, and should choose something
-// else if the partition must not wait for the topic.
-var ErrDeadLetter = errors.New("the dead letters were not acknowledged")
+// ErrDeadLetter is wrapped by Failure.Err when OnFailure returned [DeadLetter]
+// but the records could not be written to Config.DeadLetterTopic. OnFailure is
+// then called again, and should return a different decision if the partition
+// must not wait for that topic.
+var ErrDeadLetter = errors.New("the dead-letter records were not acknowledged")
 
 // setAside writes the records as dead letters. If they cannot be written it asks what becomes
 // of them, with another failure, until they are written or something else is chosen. It returns
@@ -42,7 +43,7 @@ func (r *run) setAside(l *lane, f *Failure) (Decision, *Failure, bool) {
 			err = fmt.Errorf("%w by topic %q; %s: %w", ErrDeadLetter, r.m.cfg.DeadLetterTopic, letterAdvice(err), err)
 			r.m.emit(Event{Kind: EventHandlerFailed, Topic: f.Topic, Partition: f.Partition, Offset: f.Records[0].Offset, Records: len(f.Records), Attempt: attempt, Err: err})
 			if f.Attempts == r.m.cfg.writeAttempts() || isTooLarge(err) {
-				f.Err = fmt.Errorf("%w; the handler had failed: %w", err, cause)
+				f.Err = fmt.Errorf("%w; handler error: %w", err, cause)
 				break
 			}
 		}
@@ -75,11 +76,11 @@ func letterAdvice(err error) string {
 	case sideclient.IsUnknownTopic(err):
 		return "create it"
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
-		return "allow the member's user to write to it"
+		return "grant the principal WRITE on it"
 	case isTooLarge(err):
-		return "raise its max.message.bytes, or have OnFailure choose otherwise"
+		return "raise its max.message.bytes, or return another decision from OnFailure"
 	}
-	return "look at its brokers"
+	return "check its brokers"
 }
 
 // isTooLarge reports whether records are refused for what they are, so that trying again does
@@ -131,7 +132,7 @@ func (m *Member) mayWriteLetters(ctx context.Context) error {
 			}
 			if err == nil || !kerr.IsRetriable(err) || errors.Is(err, kerr.UnknownTopicOrPartition) {
 				if err != nil {
-					err = fmt.Errorf("dead letters cannot be written to topic %q; %s: %w", m.cfg.DeadLetterTopic, letterAdvice(err), err)
+					err = fmt.Errorf("cannot write dead-letter records to topic %q; %s: %w", m.cfg.DeadLetterTopic, letterAdvice(err), err)
 				}
 				return err
 			}

@@ -11,19 +11,22 @@ import (
 	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
-// Headers of dead letters; their values are text. They stand behind the headers that the record had.
+// Headers added to dead-letter records, after the original headers. Their
+// values are text.
 const (
 	DeadLetterTopicHeader     = memberbytes.LetterTopic
 	DeadLetterPartitionHeader = memberbytes.LetterPartition
 	DeadLetterOffsetHeader    = memberbytes.LetterOffset
 	DeadLetterErrorHeader     = memberbytes.LetterError
-	// DeadLetterGroupHeader has the group that could not handle the record.
+	// DeadLetterGroupHeader holds the ID of the group that failed to handle the
+	// record.
 	DeadLetterGroupHeader = memberbytes.LetterGroup
-	// DeadLetterAttemptsHeader has how often the handler was called with the record, as in
+	// DeadLetterAttemptsHeader holds the number of handler attempts, as in
 	// [Failure].
 	DeadLetterAttemptsHeader = memberbytes.LetterAttempts
-	// DeadLetterTimeHeader has the record's timestamp, in milliseconds since 1970. The timestamp of
-	// the dead letter is when it was written.
+	// DeadLetterTimeHeader holds the original timestamp in Unix milliseconds.
+	// The dead-letter record's own timestamp is the time at which it was
+	// written.
 	DeadLetterTimeHeader = memberbytes.LetterTime
 )
 

@@ -9,54 +9,58 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A HealthState sums up how a member is, see [Member.Health].
+// A HealthState summarizes a member's condition; see [Member.Health].
 type HealthState string
 
 const (
-	// HealthJoining: the member is not in the group yet, or was put out and joins again.
+	// HealthJoining: the member has not joined the group yet, or was evicted
+	// and is rejoining.
 	HealthJoining HealthState = "joining"
-	// HealthIdle: the member is in the group and has nothing to do.
+	// HealthIdle: the member is in the group and has no records to handle.
 	HealthIdle HealthState = "idle"
-	// HealthWorking: handlers run, or records wait for them. Health.Err is set if a partition is
-	// blocked.
+	// HealthWorking: handlers are running, or records are queued. Health.Err is
+	// set if a partition is blocked.
 	HealthWorking HealthState = "working"
 	// HealthStalled: a partition has made no progress for Config.StallTimeout, was stopped, or keeps
 	// getting fetch errors; or its dead-letter or retry records are rejected.
 	HealthStalled HealthState = "stalled"
-	// HealthFenced: no handler may run, because the coordinator does not acknowledge the member or
-	// another process has its instance id.
+	// HealthFenced: no handler may run, because the coordinator is not
+	// acknowledging the member, or another process has its instance ID.
 	HealthFenced HealthState = "fenced"
 	// HealthClosed: Close was called, or the client was closed.
 	HealthClosed HealthState = "closed"
 )
 
-// Health is how a member is.
+// Health is a snapshot of a member's condition.
 type Health struct {
 	State HealthState
-	Owned int  // partitions that the member has
-	Runs  bool // a call of Run is under way
+	Owned int  // the number of owned partitions
+	Runs  bool // whether Run is active
 
-	// Lease is how long handlers may go on without a further acknowledgement by the coordinator. It
-	// is 0 if none may run, and before the member is in the group.
+	// Lease is how much longer handlers may run without another acknowledgement
+	// from the coordinator. It is 0 if no handler may run, and before the
+	// member has joined.
 	Lease time.Duration
 
-	// Stalled are the partitions that make no progress, see Config.StallTimeout, that StopPartition
-	// stopped, or that cannot be fetched.
+	// Stalled lists the partitions that have made no progress for
+	// Config.StallTimeout, were stopped by StopPartition, or cannot be fetched.
 	Stalled []PartitionStatus
 
-	// Err is why the member is stalled, fenced, joining again or unable to join, as in
-	// EventWaiting; or why it is closed, unless Close was called. A ready member has an Err if a
-	// partition is blocked and Config.StallTimeout has not passed, see PartitionStatus.Blocked.
+	// Err explains why the member is stalled, fenced, rejoining or unable to
+	// join (as in EventWaiting), or why it closed without a call to Close. It
+	// is also set on a ready member if a partition is blocked and
+	// Config.StallTimeout has not passed; see PartitionStatus.Blocked.
 	Err error
 }
 
-// Ready is for readiness probes. It reports whether the member is in the group and handles
-// everything that it has. With partitions and without a call of Run it is false.
+// Ready reports whether the member is in the group and consuming all its
+// partitions. Use it for readiness probes. It is false if the member owns
+// partitions while Run is not active.
 func (h Health) Ready() bool {
 	return (h.State == HealthIdle || h.State == HealthWorking) && (h.Runs || h.Owned == 0)
 }
 
-// String returns the health in one line, for people.
+// String returns a one-line summary.
 func (h Health) String() string {
 	if h.Err != nil {
 		return fmt.Sprintf("%s, %d partitions: %v", h.State, h.Owned, h.Err)
@@ -64,7 +68,8 @@ func (h Health) String() string {
 	return fmt.Sprintf("%s, %d partitions", h.State, h.Owned)
 }
 
-// Health returns how the member is. It sends no request and may be called from any goroutine.
+// Health returns the member's current health. It sends no requests, and is safe
+// for concurrent use.
 func (m *Member) Health() Health {
 	in, out, held := m.session.state()
 	status := m.Partitions()
@@ -115,13 +120,14 @@ func (m *Member) Health() Health {
 	return h
 }
 
-// A PartitionStatus is how far a member is with one of its partitions.
+// A PartitionStatus describes a member's progress on one partition.
 type PartitionStatus struct {
 	Topic     string
 	Partition int32
 
-	// Position is the offset of the next record to handle, and Committed the offset that the group
-	// has committed, as far as this member knows. Both are -1 until they are known.
+	// Position is the offset of the next record to handle, and Committed is the
+	// group's last committed offset known to this member. Each is -1 until it
+	// is known.
 	Position, Committed int64
 
 	// HighWatermark is the end of the partition, and -1 until it is known. Lag is the number of offsets
@@ -129,12 +135,13 @@ type PartitionStatus struct {
 	// leader responds, they are at most about 15 s old, also if the partition is paused or blocked.
 	HighWatermark, Lag int64
 
-	// Queued is the number of records that wait, including those that the handler is working on.
+	// Queued is the number of buffered records, including those in flight.
 	Queued int
 
-	// Ahead is how many records behind Position are handled already, which only [ByKey] does. They
-	// are handled again if the member crashes. HeldUp is true while Config.MaxAhead or
-	// BufferBytes keeps further records from being handled, see EventHeldUp.
+	// Ahead is the number of records past Position that are already handled,
+	// which happens only with [ByKey]. They are redelivered after a crash.
+	// HeldUp is true while Config.MaxAhead or BufferBytes blocks further
+	// records; see EventHeldUp.
 	Ahead  int
 	HeldUp bool
 
@@ -151,20 +158,22 @@ type PartitionStatus struct {
 	BlockedSince time.Time
 	Err          error
 
-	// Stopped is why nothing of the partition is handled: the *Failure for which OnFailure chose
-	// StopPartition, or an ErrOutOfRange, see OutOfRangeStop.
+	// Stopped is the reason why the partition was stopped: the *Failure for
+	// which OnFailure returned StopPartition, or ErrOutOfRange with
+	// OutOfRangeStop.
 	Stopped error
 
-	// Paused is true from [Member.Pause] to Resume.
+	// Paused is true between [Member.Pause] and Resume.
 	Paused bool
 
-	// FetchErr is why the partition cannot be fetched, if that failed more than once. Fetching is
-	// tried again. After its last occurrence the error stays for up to 15 s, unless records come.
+	// FetchErr is the fetch error, if fetching has failed more than once.
+	// Fetches are retried. The error is cleared when records arrive, or within
+	// 15 s of its last occurrence.
 	FetchErr error
 }
 
-// Partitions returns the progress of each partition that the member has, sorted by topic and
-// partition.
+// Partitions returns the status of each partition that the member owns, sorted
+// by topic and partition.
 func (m *Member) Partitions() []PartitionStatus {
 	m.mu.Lock()
 	parts, running := m.list(), m.run != nil

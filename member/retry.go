@@ -16,8 +16,8 @@ import (
 	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
-// ErrRetryTopic is in the Err of a [Failure] if the record could not be written to the retry topic in
-// which it should have waited, see Config.RetryDelays.
+// ErrRetryTopic is wrapped by Failure.Err when the record could not be written
+// to its retry topic; see Config.RetryDelays.
 var ErrRetryTopic = errors.New("the record was not acknowledged")
 
 // errNotPostponed is why a lane waits, for the watchdog.
@@ -109,34 +109,34 @@ func (cfg *Config) checkRetries() (errs []error) {
 	wrong := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	if len(cfg.RetryDelays) == 0 {
 		if cfg.RetrySuffix != "" {
-			wrong("the member's RetrySuffix is set and has no effect without retry topics; set Config.RetryDelays")
+			wrong("Config.RetrySuffix has no effect without retry topics: set Config.RetryDelays")
 		}
 		return errs
 	}
 	places := make(map[int32]time.Duration)
 	for _, delay := range cfg.RetryDelays {
 		if delay < time.Millisecond || delay > maxRetryDelay || delay%time.Millisecond != 0 {
-			wrong("the member's RetryDelays have %s; give whole milliseconds, up to %s", delay, maxRetryDelay)
+			wrong("invalid delay %s in Config.RetryDelays: use whole milliseconds, up to %s", delay, maxRetryDelay)
 			return errs
 		}
 		topic := cfg.retryTopicOf("", delay)
 		place := topic.place(0)
 		if other, taken := places[place]; taken && other != delay {
-			wrong("the member's RetryDelays %s and %s cannot be told apart in the partitions of records; change one by a millisecond", other, delay)
+			wrong("Config.RetryDelays %s and %s map to the same record partition numbers: change one by a millisecond", other, delay)
 		}
 		places[place] = delay
 	}
 	if slices.ContainsFunc(cfg.Client, func(opt kgo.Opt) bool { return optionName(opt) == "ConsumeRegex" }) {
-		wrong("the member has RetryDelays, which do not work with kgo.ConsumeRegex, because each topic has retry topics of its own; name the topics in Config.Topics")
+		wrong("Config.RetryDelays cannot be used with kgo.ConsumeRegex, because each topic needs its own retry topics: list the topics in Config.Topics")
 		return errs
 	}
 	for _, topic := range cfg.retryTopics() {
 		if len(topic.name) > maxTopicName || topicName.MatchString(topic.origin) && !topicName.MatchString(topic.name) {
-			wrong("the member's retry topic would be called %q, which Kafka does not allow; set Config.RetrySuffix to letters, digits, '.', '_' and '-', in all %d at most", topic.name, maxTopicName)
+			wrong("invalid retry topic name %q: set Config.RetrySuffix so that the name has only letters, digits, '.', '_' and '-', and at most %d characters", topic.name, maxTopicName)
 			break
 		}
 		if topic.name == cfg.DeadLetterTopic || topic.name == cfg.ReplayTopic {
-			wrong("the member's topic %q would be a retry topic too; give another name", topic.name)
+			wrong("the topic %q is also the name of a retry topic: use another name", topic.name)
 		}
 	}
 	return errs
@@ -297,7 +297,7 @@ func (r *run) postpone(l *lane, f *Failure) (written, ok bool) {
 	for attempt := 1; ; attempt++ {
 		topic, times, _ := r.m.laterTopic(f.Records[0])
 		if err := r.m.retryTopics.problem(topic.name); err != nil { // to try all the same would hold up the partition for minutes
-			f.Err = fmt.Errorf("%w: %w; the handler had failed: %w", ErrRetryTopic, err, f.Err)
+			f.Err = fmt.Errorf("%w: %w; handler error: %w", ErrRetryTopic, err, f.Err)
 			return false, true
 		}
 		ended, err := r.write(l, f, func(ctx context.Context) []*kgo.Record { return r.m.retries(ctx, f, topic, times) })
@@ -308,7 +308,7 @@ func (r *run) postpone(l *lane, f *Failure) (written, ok bool) {
 		err = fmt.Errorf("%w by retry topic %q; %s: %w", ErrRetryTopic, topic.name, letterAdvice(err), err)
 		r.m.emit(Event{Kind: EventHandlerFailed, Topic: f.Topic, Partition: f.Partition, Offset: f.Records[0].Offset, Records: 1, Attempt: attempt, Err: err})
 		if attempt >= r.m.cfg.writeAttempts() || isTooLarge(err) {
-			f.Err = fmt.Errorf("%w; the handler had failed: %w", err, f.Err)
+			f.Err = fmt.Errorf("%w; handler error: %w", err, f.Err)
 			return false, true
 		}
 		if !r.sleep(l, r.m.backoff(attempt)) {

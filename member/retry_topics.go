@@ -138,7 +138,7 @@ func (m *Member) createRetryTopics(ctx context.Context) (retryTopicCheck, error)
 		case why == nil:
 			found.usable[retry.name] = topic.TopicID
 		case missing && origin.ErrorCode != 0:
-			found.problems[retry.name] = fmt.Errorf("retry topic %q is created as soon as topic %q can be described: %w", retry.name, retry.origin, kerr.ErrorForCode(origin.ErrorCode))
+			found.problems[retry.name] = fmt.Errorf("retry topic %q will be created once topic %q can be described: %w", retry.name, retry.origin, kerr.ErrorForCode(origin.ErrorCode))
 		case missing:
 			refused, err := m.createRetryTopic(ctx, retry, origin)
 			if err != nil {
@@ -148,11 +148,11 @@ func (m *Member) createRetryTopics(ctx context.Context) (retryTopicCheck, error)
 				found.pending = true
 				continue
 			}
-			found.problems[retry.name] = fmt.Errorf("retry topic %q does not exist and cannot be created; create it with as many partitions as topic %q, or allow the member's user to create it: %w", retry.name, retry.origin, refused)
+			found.problems[retry.name] = fmt.Errorf("retry topic %q does not exist and cannot be created; create it with as many partitions as topic %q, or grant the principal CREATE on it: %w", retry.name, retry.origin, refused)
 		case kerr.IsRetriable(why): // it has just been created
 			found.pending = true
 		default:
-			found.problems[retry.name] = fmt.Errorf("records cannot wait in retry topic %q; %s: %w", retry.name, retryAdvice(why), why)
+			found.problems[retry.name] = fmt.Errorf("cannot use retry topic %q; %s: %w", retry.name, retryAdvice(why), why)
 		}
 	}
 	return found, nil
@@ -170,7 +170,7 @@ func mayUse(topic *kmsg.MetadataResponseTopic) error {
 // retryAdvice says what to do about a retry topic that cannot be used.
 func retryAdvice(err error) string {
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {
-		return "allow the member's user to describe, read and write it"
+		return "grant the principal DESCRIBE, READ and WRITE on it"
 	}
-	return "look at its brokers"
+	return "check its brokers"
 }

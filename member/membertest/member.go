@@ -16,8 +16,9 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// A Member is a member that runs a handler, and what it has done so far. Its methods may be
-// called from any goroutine of the test; those that wait not by the handler.
+// A Member is a running member that records its handler calls and events. Its
+// methods may be called from any goroutine of the test, but the handler must
+// not call those that wait.
 type Member struct {
 	*member.Member
 
@@ -32,9 +33,10 @@ type Member struct {
 	events []member.Event
 }
 
-// Start makes a member and has it run handle, by RunUntil. Config.Client may hold further
-// options; the brokers are those of this Kafka. Without a Logger, the member logs to the output
-// of the test. Start several members of one group to test what happens when they share it.
+// Start creates a member that is connected to this cluster, and runs handle
+// with RunUntil. Config.Client may hold additional options. Without a Logger,
+// the member logs to the test output. Start several members with the same group
+// to test rebalances.
 func (k *Kafka) Start(cfg member.Config, handle member.Handler) *Member {
 	k.t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
@@ -69,31 +71,32 @@ func (k *Kafka) Start(cfg member.Config, handle member.Handler) *Member {
 	return m
 }
 
-// Stop ends the context of RunUntil, as the signal does by which a program is told to end:
-// handlers finish what they have begun, within Config.DrainTimeout. It returns what RunUntil
-// returned; the member is closed then.
+// Stop shuts the member down gracefully by canceling the context of RunUntil,
+// as a termination signal would. In-flight handlers get Config.DrainTimeout to
+// finish. Stop returns the result of RunUntil, after which the member is
+// closed.
 func (m *Member) Stop() error {
 	m.stop()
 	return m.Wait()
 }
 
-// Wait waits until RunUntil returns, for instance because a record cannot be handled, and returns
-// its error.
+// Wait blocks until RunUntil returns, for example because a record cannot be
+// handled, and returns its error.
 func (m *Member) Wait() error {
 	<-m.done
 	return m.err
 }
 
-// Calls returns all calls of the handler that have returned, in that order.
+// Calls returns the completed handler calls, in order of completion.
 func (m *Member) Calls() []Call {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.Clone(m.calls)
 }
 
-// Handled returns the records that the handler has handled, in the order in which its calls
-// returned. Records that were skipped or set aside are not among them; a record that was
-// handled twice is there twice.
+// Handled returns the handled records, in the order in which their calls
+// completed. Skipped and dead-lettered records are omitted. A record that was
+// handled twice appears twice.
 func (m *Member) Handled() []*kgo.Record {
 	var handled []*kgo.Record
 	for _, c := range m.Calls() {
@@ -112,10 +115,11 @@ func (m *Member) Events() []member.Event {
 // patience is how long WaitCommitted waits in virtual time.
 const patience = time.Hour
 
-// WaitCommitted waits until the group has committed every record of the member's topics,
-// whichever of its members handled it, or until this member's RunUntil has returned. With
-// kgo.ConsumeRegex, all matching topics count, even if the member has not discovered them yet. It fails
-// the test after an hour of virtual time.
+// WaitCommitted blocks until the group has committed every record in the
+// member's topics, whichever member handled it, or until this member's RunUntil
+// has returned. With kgo.ConsumeRegex, all matching topics count, even if the
+// member has not discovered them yet. It fails the test after an hour of
+// virtual time.
 func (m *Member) WaitCommitted() {
 	m.kafka.t.Helper()
 	for began := time.Now(); ; {
