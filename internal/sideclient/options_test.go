@@ -68,6 +68,7 @@ func options() map[string]option {
 			func(f offsetsFn) bool { _, err := f(ctx, nil); return err == errMarker }),
 		"AllowAutoTopicCreation":    is(kgo.AllowAutoTopicCreation(), "bool", true),
 		"AlwaysRetryEOF":            is(kgo.AlwaysRetryEOF(), "bool", true),
+		"BrokerMaxReadBytes":        is(kgo.BrokerMaxReadBytes(70<<20), "int32", int32(70<<20)),
 		"BrokerMaxWriteBytes":       is(kgo.BrokerMaxWriteBytes(7<<20), "int32", int32(7<<20)),
 		"ClientID":                  is(kgo.ClientID("c"), "string", "c"),
 		"ConsumeExcludeTopics":      is(kgo.ConsumeExcludeTopics("t"), "[]string", []string{"t"}, kgo.ConsumeRegex()),
