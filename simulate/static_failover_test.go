@@ -47,6 +47,24 @@ func TestARestartedInstanceOutwaitsFailoversOnKIP848(t *testing.T) {
 	})
 }
 
+// The session of the crashed process expires while replication is slow. The join of its successor times
+// out but is stored, and Kafka then refuses the instance id for another session, although the member id is
+// the same.
+func TestARestartedInstanceOutwaitsItsOwnJoinOnKIP848(t *testing.T) {
+	simulate(t, Setup{}, func(t *T, c *Cluster) {
+		crashed := c.Host("before")
+		crashed.Join(asInstance("pod-0", member.ConsumerProtocol), nil)
+		time.Sleep(time.Minute)
+		crashed.Kill()
+		restarted := c.Host("after").Join(asInstance("pod-0", member.ConsumerProtocol), nil)
+		time.Sleep(35 * time.Second)
+		c.SlowReplication(6 * time.Second)
+		time.Sleep(18 * time.Second)
+		c.SlowReplication(0)
+		wantConsuming(t, restarted)
+	})
+}
+
 func TestADuplicateInstanceIsFencedDespiteAFailoverOnKIP848(t *testing.T) {
 	simulate(t, Setup{Brokers: 2}, func(t *T, c *Cluster) {
 		first := c.Host("first").Join(asInstance("pod-0", member.ConsumerProtocol), nil)
