@@ -37,9 +37,9 @@ func (r *run) write(l *lane, f *Failure, versions ...func(context.Context) []*kg
 	defer cancel()
 	for _, copies := range versions {
 		records := copies(ctx)
-		ended, err = r.writeTo(ctx, l, f, records, topicAge)
+		ended, err = r.writeTo(ctx, c, f, records, topicAge)
 		if sideclient.IsUnknownTopic(err) && !errors.Is(err, errNoTopic) { // deleted or recreated since the last write
-			ended, err = r.writeTo(ctx, l, f, records, time.Nanosecond)
+			ended, err = r.writeTo(ctx, c, f, records, time.Nanosecond)
 		}
 		if !sideclient.IsTooLarge(err) {
 			break
@@ -49,8 +49,8 @@ func (r *run) write(l *lane, f *Failure, versions ...func(context.Context) []*kg
 }
 
 // writeTo writes the copies once their topic exists according to metadata of at most the given age.
-func (r *run) writeTo(ctx context.Context, l *lane, f *Failure, copies []*kgo.Record, age time.Duration) (ended bool, err error) {
-	partitions, ended, err := r.awaitTopic(ctx, l, copies[0].Topic, age)
+func (r *run) writeTo(ctx context.Context, c *call, f *Failure, copies []*kgo.Record, age time.Duration) (ended bool, err error) {
+	partitions, ended, err := r.awaitTopic(ctx, c.lane, copies[0].Topic, age)
 	if ended || err != nil {
 		return ended, err
 	}
@@ -58,7 +58,8 @@ func (r *run) writeTo(ctx context.Context, l *lane, f *Failure, copies []*kgo.Re
 		_, partition, _ := Origin(record)
 		copies[i].Partition = max(partition, 0) % max(partitions, 1)
 	}
-	_, err = r.m.writer.Write(ctx, copies...)
+	// kgo ignores ctx once a record is in flight. Waiting for it avoids a duplicate, but must end with the call.
+	_, err = prompt(c, func(context.Context) (int, error) { return r.m.writer.Write(ctx, copies...) })
 	return false, err
 }
 
@@ -71,7 +72,9 @@ func (r *run) awaitTopic(ctx context.Context, l *lane, name string, age time.Dur
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = askedTopics([]string{name})
 	for began := time.Now(); ; age = min(age, topicInterval) {
-		resp, err := r.m.client.RequestCachedMetadata(ctx, req, age)
+		resp, err := prompt(ctx, func(ctx context.Context) (*kmsg.MetadataResponse, error) {
+			return r.m.client.RequestCachedMetadata(ctx, req, age)
+		})
 		if err != nil || len(resp.Topics) != 1 {
 			return 0, false, nil // the write reports why
 		}
