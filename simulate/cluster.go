@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -37,6 +38,9 @@ type Cluster struct {
 	topics       map[[16]byte]string
 	versions     map[int16][]byte        // kfake's responses to requests for them
 	fences       map[string]member.Fence // of the newest term of each group
+	converted    []time.Time             // see conversions
+
+	produced atomic.Int64 // records, by Produce
 
 	terms    exclusive     // who leads each group
 	handling exclusive     // who handles each partition
@@ -44,7 +48,9 @@ type Cluster struct {
 	ledger   *commitLedger // nil unless commits are checked
 	keys     *keyLedger    // nil unless the order by key is
 
-	onAnswer func(exchange) // may be set before members start
+	// These may be set before any client starts.
+	onAnswer func(exchange)
+	onStored func(*kgo.Record)
 }
 
 const firstPort = 9092 // broker 0's; the others follow
@@ -101,14 +107,18 @@ func (c *Cluster) close() {
 func (c *Cluster) ask(what byte, token int32, body []byte) (wrote bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	next, wrote, err := c.jvm.ask(what, token, body, func(token int32, response []byte) {
+	did, err := c.jvm.ask(what, token, body, func(token int32, response []byte) {
 		c.waiting[token] <- response
 		delete(c.waiting, token)
 	})
 	select {
 	case <-c.closed:
-		return wrote
+		return did.wrote
 	default:
+	}
+	if did.converted {
+		c.converted = append(c.converted, time.Now())
+		c.t.Logf("the group is converted to KIP-848")
 	}
 	switch {
 	case err != nil:
@@ -117,10 +127,20 @@ func (c *Cluster) ask(what byte, token int32, body []byte) (wrote bool) {
 			done <- nil // which ends the connection
 			delete(c.waiting, token)
 		}
-	case next >= 0:
-		c.timer.Reset(time.Until(time.UnixMilli(next)))
+	case did.next >= 0:
+		c.timer.Reset(time.Until(time.UnixMilli(did.next)))
 	}
-	return wrote
+	return did.wrote
+}
+
+// conversions returns how often a classic group with members was converted to KIP-848, and when last.
+func (c *Cluster) conversions() (count int, last time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if count = len(c.converted); count > 0 {
+		last = c.converted[count-1]
+	}
+	return count, last
 }
 
 // coordinate has a broker's coordinator handle a request of a host, and returns its response, or

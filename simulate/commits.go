@@ -3,6 +3,7 @@ package simulate
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 
@@ -15,17 +16,21 @@ import (
 const resetter = "groupctl"
 
 // A commitLedger checks the commits of members that have to handle each record: none is
-// committed that was not handled, and nobody sets back what another member committed, but for a
-// resetter.
+// committed that was not handled, and nobody sets back what another member committed, except for a
+// resetter or after Seek.
 type commitLedger struct {
 	t *T
 
 	// allowed reports whether somebody may set back what another one committed, never if nil.
 	allowed func(who, other string) bool
 
+	// onCommit, if set, is called for each offset that a member commits.
+	onCommit func(host, topic string, partition int32, offset int64)
+
 	mu         sync.Mutex
 	partitions map[string]*handledPartition
 	resets     int // offsets that a resetter committed
+	excused    int // commits that were allowed
 }
 
 type handledPartition struct {
@@ -33,6 +38,7 @@ type handledPartition struct {
 	below     int64          // all before it were handled
 	committed int64
 	by        string
+	seekers   []string // hosts that called Seek, and may therefore go back, until another host commits
 }
 
 // CheckCommits has the scenario fail if a record is lost. It is for handlers whose records
@@ -71,6 +77,14 @@ func (l *commitLedger) handled(group string, records []*kgo.Record) {
 	}
 }
 
+// seek notes that a host has called Seek.
+func (l *commitLedger) seek(group, topic string, partition int32, host string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p := l.partition(group, topic, partition)
+	p.seekers = append(p.seekers, host)
+}
+
 // written looks at a request of a host that had the coordinator write: was it a commit? It counts
 // whatever the answer will be, because one that times out is in the log all the same.
 func (l *commitLedger) written(c *Cluster, host string, request []byte) {
@@ -81,30 +95,48 @@ func (l *commitLedger) written(c *Cluster, host string, request []byte) {
 	if err := readRequest(request, req); err != nil {
 		l.t.Fatalf("%s: %v", host, err)
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
 	for _, topic := range req.Topics {
 		name := topic.Topic
 		if name == "" {
 			name = c.topicName(topic.TopicID)
 		}
 		for _, partition := range topic.Partitions {
-			p := l.partition(req.Group, name, partition.Partition)
 			if strings.HasPrefix(host, resetter) {
-				*p = handledPartition{handled: map[int64]bool{}, below: partition.Offset, committed: partition.Offset, by: host}
-				l.resets++
+				l.reset(host, req.Group, name, partition.Partition, partition.Offset)
 				c.keys.startOver()
 				continue
 			}
-			if partition.Offset > p.below {
-				l.t.Errorf("%s committed %d of %s-%d, and the record at %d was not handled", host, partition.Offset, name, partition.Partition, p.below)
+			l.commit(host, req.Group, name, partition.Partition, partition.Offset)
+			if l.onCommit != nil {
+				l.onCommit(host, name, partition.Partition, partition.Offset)
 			}
-			if partition.Offset < p.committed && host != p.by && (l.allowed == nil || !l.allowed(host, p.by)) {
-				l.t.Errorf("%s committed %d of %s-%d over the %d of %s", host, partition.Offset, name, partition.Partition, p.committed, p.by)
-			}
-			p.committed, p.by = partition.Offset, host
 		}
 	}
+}
+
+func (l *commitLedger) reset(host, group, topic string, partition int32, offset int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	*l.partition(group, topic, partition) = handledPartition{handled: map[int64]bool{}, below: offset, committed: offset, by: host}
+	l.resets++
+}
+
+func (l *commitLedger) commit(host, group, topic string, partition int32, offset int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	p := l.partition(group, topic, partition)
+	if offset > p.below {
+		l.t.Errorf("%s committed %d of %s-%d, and the record at %d was not handled", host, offset, topic, partition, p.below)
+	}
+	switch {
+	case offset >= p.committed || host == p.by || slices.Contains(p.seekers, host):
+	case l.allowed != nil && l.allowed(host, p.by):
+		l.excused++
+	default:
+		l.t.Errorf("%s committed %d of %s-%d over the %d of %s", host, offset, topic, partition, p.committed, p.by)
+	}
+	p.committed, p.by = offset, host
+	p.seekers = slices.DeleteFunc(p.seekers, func(seeker string) bool { return seeker != host })
 }
 
 // committed returns how many records of a partition were committed last.

@@ -45,49 +45,74 @@
 //     hooks, log their events, keep them for Events, and close them at the end.
 //     [Host.Client] is a kgo client for anything else, such as what an administrator does.
 //   - [Host.Cut], [Host.Clog], Up.Hold and Down.Hold hold up what a host sends and is sent.
-//     [Host.Kill] crashes its processes.
+//     [Host.RejectWrites] fails its Produce requests, and [Host.Kill] crashes its processes.
 //   - [Cluster.Move], [Cluster.Freeze], [Cluster.SlowReplication], [Cluster.SetPartitions]
 //     and [Cluster.SetGroupConfig] do something to the cluster.
 //   - [Cluster.Produce] gives members something to handle, [Work] takes its time for it.
 //
 // In each scenario it is checked that no two members lead a group at the same time, and that
 // no two handle a partition. Every second member has a [member.Monitor], to which the outcome of each
-// call of the handler has to be reported once.
-//
-// A scenario that shows a fault which is not mended yet has its name as Setup.KnownFault. It
-// passes as long as t.Error is called, and fails after that, so that the mark is removed with
-// the fault. t.Fatal fails it in any case.
+// call of the handler has to be reported once. These checks also pass if nobody does any work, so a scenario
+// needs an assertion of its own, such as c.handling.wantTakeover.
 //
 // # Random walks
 //
-// A walk starts and ends candidates of [member.Elect], members with Run or clients with Hooks at random
-// (five of seven seeds use Run), and injects the faults that the head of walks.sh lists. Only members with
-// Run consume. Every instance id belongs to one live process. At all times:
+// A walk starts and ends members with Run (five of every seven seeds), clients with Hooks, or candidates of
+// [member.Elect] at random, and injects the faults that the head of walks.sh lists. Only members with Run
+// consume. Every instance id belongs to one live process.
+//
+// The seed also selects the workload, which the walk's output line names:
+//
+//	Hold         the leader holds the partitions of a static member for two sessions
+//	ByKey        five keys per partition, and one call in 20 fails
+//	tuned        members differ in Each, BatchWait, MaxBatch, Concurrency, BufferBytes and StallTimeout
+//	DeadLetter   one record in 40 always fails and is dead-lettered, and one call in 20 fails
+//	RetryDelays  failed records pass through two retry topics first, unless the error is permanent
+//	forward      handlers produce a result for each record, without waiting for it
+//	Pause, Seek  are called for random partitions; Seek goes back and forward, also from handlers
+//
+// At all times:
 //
 //   - Run returns only when its process is stopped, and then without an error;
 //   - terms never overlap, and each has a higher fence than those before;
 //   - no partition is handled by two members;
-//   - nobody commits a record that was not handled, or over what another member committed;
-//   - with ByKey, records of one key are handled in order, one at a time.
+//   - a record is committed only after it was handled and a broker has stored its result, or a broker has
+//     stored it in a retry or dead-letter topic, or Seek has skipped it;
+//   - no member commits below another member's offset, except after its own Seek;
+//   - with ByKey, records of one key are handled in order, one at a time;
+//   - no call exceeds MaxBatch or begins while its partition is paused, and the first call after Seek
+//     begins at the new offset.
+//
+// There is one exception. For two sessions after the coordinator has converted a classic group to KIP-848,
+// a classic member from before the conversion may overlap with another member, by a session and one
+// handler call at most, and either may commit last. The output counts the conversions, and the overlaps
+// and backward commits ("rewinds") that they excused.
 //
 // With "reset" in FAULTS the offsets of groups with Run are changed now and then while they run. Each
-// record from there on has to be handled again before it is committed.
+// record from there on has to be handled again before it is committed. Such walks have no failing records,
+// results, Pause or Seek.
 //
 // # Liveness
 //
-// Every few minutes the faults stop: the network heals and the coordinator finishes loading. A frozen
-// broker stays frozen, but is fenced. From then on the group has two session timeouts and three rebalance
-// timeouts to recover: 110 s with the short timeouts, 270 s with the usual ones (495 s in an election,
-// whose rebalance timeout is three sessions). It has recovered when the following holds for a session:
+// Every few minutes the faults stop: the network heals, pauses end and the coordinator finishes loading. A
+// frozen broker stays frozen, but is fenced. From then on the group has two session timeouts and three
+// rebalance timeouts to recover, plus Hold.For: 110 s with the short timeouts, 360 s with the usual ones
+// (495 s in an election, whose rebalance timeout is three sessions). It has recovered when the following
+// holds for a session:
 //
 //   - exactly one process leads, or none if all are observers or a member uses KIP-848;
 //   - every subscribed partition has one owner, which subscribes to it and keeps to its MaxPartitions;
-//   - with Run, a record that is written to each of these partitions in that time is handled.
+//   - with Run, a record that is written to each of these partitions in that time is handled, and so are
+//     the records that were in retry topics.
+//
+// Meanwhile no member may be ready while one of its partitions has records and makes no progress for three
+// sessions and 20 s.
 //
 // A new partition is exempt until it is first assigned, for kgo.MetadataMaxAge (5 min) at most. If Kafka
 // has kept a dead member whose JoinGroup timed out, the walk removes it, as an operator has to, counts it,
 // and waits again. Every 120 sessions the pause is longer: rebalances have to end within 2 min (5 min with
-// the usual timeouts), and all records have to be committed.
+// the usual timeouts), all records have to be committed and either handled or dead-lettered, and every member
+// has to be ready, with no error and no lag.
 //
 // A healthy, reachable leader keeps its term, whatever happens to other processes. A leader is healthy if
 // the walk is not stopping it. It is reachable if no fault has affected its network or the cluster for a
@@ -113,5 +138,6 @@
 // scenario starts has to end with it.
 //
 // Not simulated: authorization, quotas, transactions that commit offsets, topics that are
-// deleted, and a client process that is stopped. Holding up its network is as near as it gets.
+// deleted, and a client process that is stopped. Holding up its network is as near as it gets. Walks do not
+// cover ReplayTopic, Hold.Label, the creation of retry topics, or records large enough to trim the buffer.
 package simulate

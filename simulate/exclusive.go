@@ -15,10 +15,16 @@ type exclusive struct {
 	// allowed is how long one may go on after another began, 0 if nil.
 	allowed func(who, successor string) time.Duration
 
-	mu     sync.Mutex
-	active map[string][]*turn // by what it is done to
-	failed map[string]bool    // what two did it to, of which the first time is reported
+	mu        sync.Mutex
+	active    map[string][]*turn     // by what it is done to
+	failed    map[string]bool        // what two did it to, of which the first time is reported
+	excused   int                    // overlaps that were allowed
+	last      map[string]string      // who began last, by what it is done to
+	takeovers map[takeover]time.Time // when each last happened
 }
+
+// A takeover is that one host begins what another did before it.
+type takeover struct{ from, to string }
 
 // A turn is the time in which one does the thing: until its context ends.
 type turn struct {
@@ -33,6 +39,10 @@ func (e *exclusive) begin(ctx context.Context, on, who string) {
 	defer e.mu.Unlock()
 	if e.active == nil {
 		e.active, e.failed = map[string][]*turn{}, map[string]bool{}
+		e.last, e.takeovers = map[string]string{}, map[takeover]time.Time{}
+	}
+	if from := e.last[on]; from != who {
+		e.last[on], e.takeovers[takeover{from, who}] = who, time.Now()
 	}
 	for _, other := range e.active[on] {
 		if other.who != who && other.successor == "" {
@@ -44,6 +54,17 @@ func (e *exclusive) begin(ctx context.Context, on, who string) {
 	context.AfterFunc(ctx, func() { e.end(on, now) })
 }
 
+// wantTakeover fails the scenario unless one host has taken over from another since the given time. A
+// scenario in which nobody does any work has no overlap either.
+func (e *exclusive) wantTakeover(from, to string, since time.Time) {
+	e.mu.Lock()
+	at, happened := e.takeovers[takeover{from, to}]
+	e.mu.Unlock()
+	if !happened || at.Before(since) {
+		e.t.Errorf("%s has not taken over %s from %s in the last %s, want a takeover", to, e.what, from, time.Since(since))
+	}
+}
+
 func (e *exclusive) end(on string, ended *turn) {
 	e.mu.Lock()
 	i := slices.Index(e.active[on], ended)
@@ -51,8 +72,10 @@ func (e *exclusive) end(on string, ended *turn) {
 	over := time.Since(ended.succeeded)
 	// Contexts that end in the same moment are noticed one after another.
 	allowed := time.Duration(0)
-	if e.allowed != nil {
-		allowed = e.allowed(ended.who, ended.successor)
+	if e.allowed != nil && ended.successor != "" && over > 0 {
+		if allowed = e.allowed(ended.who, ended.successor); over <= allowed {
+			e.excused++
+		}
 	}
 	overlapped := ended.successor != "" && over > allowed && !e.failed[on]
 	if overlapped {

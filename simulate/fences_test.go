@@ -29,6 +29,8 @@ func TestFencesOfAGroupThatBeginsAnewAgainAndAgain(t *testing.T) {
 			time.Sleep(time.Minute)
 			shut(t, third)
 			shut(t, start(member.ConsumerProtocol))
+			c.terms.wantTakeover(first.host.Name, second.host.Name, t.began)
+			c.terms.wantTakeover(second.host.Name, third.host.Name, t.began)
 		}
 	})
 }

@@ -87,32 +87,37 @@ func (j *java) close() error {
 	return j.cmd.Wait()
 }
 
-// ask sends a message and hands on the responses that are complete by now. It returns
-// when the coordinators want to be called again, in ms since 1970, or -1 for never, and whether the
-// message had them write to __consumer_offsets.
+// An effect is what a message did to the coordinators.
+type effect struct {
+	next      int64 // when they want to be called again, in ms since 1970, or -1 for never
+	wrote     bool  // to __consumer_offsets
+	converted bool  // a classic group with members became a KIP-848 group
+}
+
+// ask sends a message and hands on the responses that are complete by now.
 //
 // The goroutine that waits here for the process is not durably blocked, as synctest calls
 // it: the bubble's clock stands still until Java has answered.
-func (j *jvm) ask(what byte, token int32, body []byte, respond func(token int32, response []byte)) (next int64, wrote bool, err error) {
+func (j *jvm) ask(what byte, token int32, body []byte, respond func(token int32, response []byte)) (effect, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	message := binary.BigEndian.AppendUint32(make([]byte, 0, 17+len(body)), uint32(13+len(body)))
 	message = binary.BigEndian.AppendUint64(append(message, what), uint64(time.Now().UnixMilli()))
 	message = append(binary.BigEndian.AppendUint32(message, uint32(token)), body...)
 	if _, err := j.in.Write(message); err != nil {
-		return 0, false, fmt.Errorf("the process of the coordinators has ended; its output says why: %w", err)
+		return effect{}, fmt.Errorf("the process of the coordinators has ended; its output says why: %w", err)
 	}
 	answer, err := readFrame(j.out)
 	if err != nil {
-		return 0, false, fmt.Errorf("the process of the coordinators has ended; its output says why: %w", err)
+		return effect{}, fmt.Errorf("the process of the coordinators has ended; its output says why: %w", err)
 	}
-	next, wrote, answer = int64(binary.BigEndian.Uint64(answer)), answer[8] != 0, answer[9:]
-	for len(answer) > 0 {
+	did := effect{next: int64(binary.BigEndian.Uint64(answer)), wrote: answer[8] != 0, converted: answer[9] != 0}
+	for answer = answer[10:]; len(answer) > 0; {
 		end := 8 + binary.BigEndian.Uint32(answer[4:])
 		respond(int32(binary.BigEndian.Uint32(answer)), answer[8:end])
 		answer = answer[end:]
 	}
-	return next, wrote, nil
+	return did, nil
 }
 
 // A pipe blocks without the knowledge of Go's scheduler. With GOMAXPROCS=1 no other

@@ -41,6 +41,27 @@ func (l *keyLedger) startOver() {
 	}
 }
 
+// key returns the entry for the key of a record, and its name; l.mu is held.
+func (l *keyLedger) key(group string, r *kgo.Record) (string, *handledKey) {
+	name := fmt.Sprintf("key %s of %s-%d in group %s", r.Key, r.Topic, r.Partition, group)
+	if l.keys[name] == nil {
+		l.keys[name] = &handledKey{busy: map[string]int64{}, newest: -1, handled: map[int64]bool{}}
+	}
+	return name, l.keys[name]
+}
+
+// pass lets later records overtake one that was not handled: it was written to a retry or dead-letter
+// topic, or skipped by Seek.
+func (l *keyLedger) pass(group string, r *kgo.Record) {
+	if l == nil {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_, k := l.key(group, r)
+	k.handled[r.Offset] = true
+}
+
 // begin notes that a host handles a record until end is called.
 func (l *keyLedger) begin(host, group string, r *kgo.Record) (end func(handled bool)) {
 	if l == nil || r.Key == nil {
@@ -48,12 +69,7 @@ func (l *keyLedger) begin(host, group string, r *kgo.Record) (end func(handled b
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	name := fmt.Sprintf("key %s of %s-%d in group %s", r.Key, r.Topic, r.Partition, group)
-	k := l.keys[name]
-	if k == nil {
-		k = &handledKey{busy: map[string]int64{}, newest: -1, handled: map[int64]bool{}}
-		l.keys[name] = k
-	}
+	name, k := l.key(group, r)
 	if other, busy := k.busy[host]; busy {
 		l.t.Errorf("%s handles the records at %d and %d at the same time: %s", host, other, r.Offset, name)
 	}

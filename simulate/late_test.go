@@ -32,6 +32,7 @@ func TestAnElectedLeaderWhoseJoinGroupWasLate(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		c.Host("c").Elect("e", member.ElectionConfig{})
 		time.Sleep(30 * time.Second)
+		c.terms.wantTakeover("b", "c", t.began)
 	})
 }
 
@@ -56,6 +57,7 @@ func TestAFollowerWhoseJoinGroupWasLate(t *testing.T) {
 			return ctx.Err()
 		})
 		time.Sleep(time.Minute)
+		c.handling.wantTakeover("b", "a", t.began)
 	})
 }
 

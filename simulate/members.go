@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -61,14 +62,26 @@ type Hooked struct {
 // consumes "t", without a handler it has one that takes no time. The scenario closes it.
 func (h *Host) Join(cfg member.Config, handler member.Handler) *Member {
 	h.c.t.Helper()
-	if cfg.Group == "" {
-		cfg.Group = "g"
-	}
-	if cfg.Topics == nil {
-		cfg.Topics = []string{"t"}
-	}
 	if handler == nil {
 		handler = func(context.Context, []*kgo.Record) error { return nil }
+	}
+	cfg.Group = cmp.Or(cfg.Group, "g")
+	return h.join(cfg, h.handles(cfg.Group, handler))
+}
+
+// JoinEach is Join with [member.Each] around the checks, so that the member recognizes it. The handler
+// gets one record at a time.
+func (h *Host) JoinEach(cfg member.Config, handler member.Handler) *Member {
+	h.c.t.Helper()
+	cfg.Group = cmp.Or(cfg.Group, "g")
+	checked := h.handles(cfg.Group, handler)
+	return h.join(cfg, member.Each(func(ctx context.Context, r *kgo.Record) error { return checked(ctx, []*kgo.Record{r}) }))
+}
+
+func (h *Host) join(cfg member.Config, handler member.Handler) *Member {
+	h.c.t.Helper()
+	if cfg.Topics == nil {
+		cfg.Topics = []string{"t"}
 	}
 	cfg.Client = slices.Concat(h.Opts(), cfg.Client)
 	if h.c.calls.joins() {
@@ -88,7 +101,7 @@ func (h *Host) Join(cfg member.Config, handler member.Handler) *Member {
 		run = m.RunUntil
 	}
 	go func() {
-		m.err = run(until, h.handles(cfg.Group, handler))
+		m.err = run(until, handler)
 		close(m.returned)
 		m.closed <- m.err
 	}()

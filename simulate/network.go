@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"context"
+	"encoding/binary"
 	"net"
 	"slices"
 	"strconv"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // latency is how long anything takes on the network, one way.
@@ -20,6 +22,7 @@ const latency = time.Millisecond
 type Host struct {
 	Name     string
 	Up, Down Way
+	rejected Way // see RejectWrites
 	c        *Cluster
 	alive    context.Context // canceled by Kill
 	kill     context.CancelFunc
@@ -72,6 +75,7 @@ func (h *Host) Clog(d time.Duration) {
 func (h *Host) Heal() {
 	h.Up.release()
 	h.Down.release()
+	h.rejected.release()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, c := range h.connections {
@@ -139,6 +143,12 @@ func (w *Way) Hold(d time.Duration) {
 	if until := time.Now().Add(d); until.After(w.until) {
 		w.until = until
 	}
+}
+
+func (w *Way) holds() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return time.Now().Before(w.until)
 }
 
 func (w *Way) release() {
@@ -229,9 +239,12 @@ func (c *connection) serve() {
 			return
 		}
 		var response []byte
-		if isCoordinated(p.frame) {
+		switch {
+		case isCoordinated(p.frame):
 			response = c.h.c.coordinate(c.h.Name, c.id, p.frame)
-		} else {
+		case kmsg.Key(binary.BigEndian.Uint16(p.frame)) == kmsg.Produce:
+			response = c.h.produce(kfake, p.frame)
+		default:
 			response = kfake.request(p.frame)
 		}
 		if response == nil || !c.h.c.awaitRunning(c.id, c.broken) {

@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"context"
+	"strconv"
 	"sync"
 	"time"
 
@@ -11,7 +12,7 @@ import (
 )
 
 // Produce gives each partition of a topic a record, again after each interval, until stop
-// is called or the scenario ends. If there are keys, it is a record for each.
+// is called or the scenario ends. If there are keys, it is a record for each. Values are unique.
 func (c *Cluster) Produce(topic string, interval time.Duration, keys ...string) (stop func()) {
 	host, opts := c.Host("producer"), []kgo.Opt{kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner())}
 	client := host.Client(opts...)
@@ -34,6 +35,9 @@ func (c *Cluster) Produce(topic string, interval time.Duration, keys ...string) 
 				for _, key := range keys {
 					records = append(records, &kgo.Record{Partition: p.Partition, Key: []byte(key)})
 				}
+			}
+			for _, r := range records {
+				r.Value = strconv.AppendInt(nil, c.produced.Add(1), 10)
 			}
 			if err := client.ProduceSync(ctx, records...).FirstErr(); err != nil && ctx.Err() == nil {
 				c.t.T.Errorf("a record of %s cannot be produced: %v", topic, err)

@@ -23,10 +23,6 @@ type Setup struct {
 	Config  map[string]string // of the brokers, such as group.max.size
 	Seed    uint64
 
-	// KnownFault names a fault that the scenario shows. The test passes as long as the
-	// scenario fails by t.Error, and fails once it does not: remove the mark then.
-	KnownFault string
-
 	// Last is how many lines of the log a failure prints. Without it every line is logged
 	// as it comes.
 	Last int
@@ -49,10 +45,9 @@ func simulate(t *testing.T, setup Setup, scenario func(t *T, c *Cluster)) {
 	cryptotest.SetGlobalRandom(t, setup.Seed) // for the ids of topics and of KIP-848 members
 	virtualtime.Test(t, "`make simulate`, or `simulate/test.sh -run NAME`", func(real *testing.T) {
 		seedChance(setup.Seed)
-		t := &T{T: real, all: fnv.New64a(), began: time.Now(), fault: setup.KnownFault, last: setup.Last}
+		t := &T{T: real, all: fnv.New64a(), began: time.Now(), last: setup.Last}
 		c := newCluster(t, coordinators, setup)
 		real.Cleanup(func() {
-			t.checkFault()
 			virtual, took := time.Since(t.began), realTime()-from
 			t.Logf("%s took %s, a %.0fth of it", virtual.Round(time.Second), took.Round(time.Millisecond), virtual.Seconds()/took.Seconds())
 		})
@@ -62,13 +57,10 @@ func simulate(t *testing.T, setup Setup, scenario func(t *T, c *Cluster)) {
 	})
 }
 
-// A T is the testing.T of a scenario: its log begins with the virtual time, and Error of
-// a scenario that shows a known fault does not fail the test.
+// A T is the testing.T of a scenario: its log begins with the virtual time.
 type T struct {
 	*testing.T
 	began time.Time
-
-	fault string
 	last  int
 
 	mu     sync.Mutex
@@ -102,31 +94,14 @@ func (t *T) Errorf(format string, args ...any) {
 		io.WriteString(t.Output(), strings.Join(t.lines[max(0, len(t.lines)-t.last):], ""))
 	}
 	t.mu.Unlock()
-	if t.fault != "" {
-		t.Logf("KNOWN FAULT: "+format, args...)
-		return
-	}
 	t.Fail()
 	if t.last == 0 || !before {
 		fmt.Fprintf(t.Output(), "%10s  WRONG: %s\n", time.Since(t.began).Round(time.Millisecond), fmt.Sprintf(format, args...))
 	}
 }
 
-// Failed reports whether Errorf was called, also for a known fault.
-func (t *T) Failed() bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.failed || t.T.Failed()
-}
-
 // Error is Errorf with the operands of Println.
 func (t *T) Error(args ...any) {
 	line := fmt.Sprintln(args...)
 	t.Errorf("%s", line[:len(line)-1])
-}
-
-func (t *T) checkFault() {
-	if t.fault != "" && !t.Failed() {
-		t.T.Errorf("the fault %q is mended: remove the mark KnownFault from this scenario", t.fault)
-	}
 }

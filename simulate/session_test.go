@@ -22,10 +22,12 @@ func TestALoadingCoordinatorAcknowledgesAnybody(t *testing.T) {
 		b := c.Host("b")
 		b.Join(cfg, Work(time.Second))
 		time.Sleep(10 * time.Second)
+		cut := time.Now()
 		b.Cut(7500 * time.Millisecond)
 		time.Sleep(7400 * time.Millisecond)
 		c.Move(0, 15*time.Second)
 		time.Sleep(time.Minute)
+		c.handling.wantTakeover("b", "a", cut)
 	})
 }
 
@@ -41,8 +43,10 @@ func TestTheSessionTimeoutIsLowered(t *testing.T) {
 		time.Sleep(time.Minute)
 		c.SetGroupConfig("g", map[string]string{"consumer.session.timeout.ms": "45000"})
 		time.Sleep(time.Hour)
+		cut := time.Now()
 		b.Cut(5 * time.Minute)
 		time.Sleep(5 * time.Minute)
+		c.handling.wantTakeover("b", "a", cut)
 	})
 }
 
@@ -61,8 +65,10 @@ func TestTheSessionTimeoutOfAMemberThatFellBack(t *testing.T) {
 		b := c.Host("b")
 		b.Join(cfg, Work(time.Hour))
 		time.Sleep(10 * time.Second)
+		cut := time.Now()
 		b.Cut(time.Minute)
 		time.Sleep(time.Minute)
+		c.handling.wantTakeover("b", "a", cut)
 	})
 }
 

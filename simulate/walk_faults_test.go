@@ -10,14 +10,15 @@ import (
 )
 
 // defaultFaults is FAULTS if it is not set. The head of walks.sh describes each name.
-const defaultFaults = "cut,early,late,load,lost,move,slow,mixed,freeze,grow,reconfigure,followers,crashloop"
+const defaultFaults = "cut,early,late,load,lost,reject,move,slow,mixed,freeze,grow,reconfigure,followers,crashloop"
 
 // hostFaults hit the network of one process for d.
 var hostFaults = map[string]func(h *Host, d time.Duration){
-	"cut":   (*Host).Cut,
-	"late":  func(h *Host, d time.Duration) { h.Down.Hold(d) }, // responses
-	"early": func(h *Host, d time.Duration) { h.Up.Hold(d) },   // requests
-	"lost":  func(h *Host, _ time.Duration) { h.Break() },      // both
+	"cut":    (*Host).Cut,
+	"late":   func(h *Host, d time.Duration) { h.Down.Hold(d) }, // responses
+	"early":  func(h *Host, d time.Duration) { h.Up.Hold(d) },   // requests
+	"lost":   func(h *Host, _ time.Duration) { h.Break() },      // both
+	"reject": (*Host).RejectWrites,
 }
 
 // clusterFaults hit all processes.
@@ -48,6 +49,10 @@ func selectFaults(names string, seed uint64, load workload) (selection, error) {
 			s.mixed = seed%2 == 0 // the other walks have more rebalances
 		case "reset":
 			s.resets = load.kind == "Run"
+		case "reject":
+			if load.deadLetters || load.forwards {
+				s.faults = append(s.faults, name)
+			}
 		case "static":
 			s.static = true
 		case "reconfigure":

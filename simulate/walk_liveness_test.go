@@ -14,21 +14,22 @@ const metadataMaxAge = 5 * time.Minute
 
 // recovery is the time that a group has to become live after the last fault: one session for requests
 // in flight to time out, one for dead members to expire, and one rebalance timeout each for the rebalance
-// in progress and for the two of a cooperative reassignment.
-func (p pace) recovery() time.Duration { return 2*p.session + 3*p.rebalance }
+// in progress and for the two of a cooperative reassignment. Hold adds its time.
+func (w *walk) recovery() time.Duration { return 2*w.session + 3*w.rebalance + w.holdFor() }
 
 // A logEnd is a partition and its high watermark at some time.
 type logEnd struct {
-	topic     string
-	partition int32
-	offset    int64
+	place
+	offset int64
+	input  string // the subscribed topic, which differs for a retry topic
 }
 
 // stopFaults heals the network and waits for the coordinator. A broker that is frozen stays so: once it is
 // fenced, the cluster is healthy without it.
 func (w *walk) stopFaults() {
 	w.t.Logf("nothing goes wrong from now on")
-	w.calm = true
+	w.calm, w.still = true, nil
+	w.resumeAll()
 	w.c.heal()
 	w.slowReplication(0)
 	time.Sleep(time.Until(w.health.clusterReady()))
@@ -61,6 +62,7 @@ func (w *walk) awaitLive() (took time.Duration, problem string) {
 	var since time.Time
 	var written []logEnd
 	for ; ; time.Sleep(w.session / 10) {
+		w.checkProgress()
 		ends := w.logEnds(all)
 		if problem = cmp.Or(w.leaderProblem(), w.ownerProblem(ends)); problem != "" {
 			if since = (time.Time{}); time.Since(stopped) >= w.recovery() {
@@ -91,8 +93,11 @@ func (w *walk) logEnds(all bool) (ends []logEnd) {
 		w.mu.Unlock()
 		for _, p := range w.c.PartitionInfos(topic) {
 			if all || p.Partition < noticed {
-				ends = append(ends, logEnd{topic, p.Partition, p.HighWatermark})
+				ends = append(ends, logEnd{place{topic, p.Partition}, p.HighWatermark, topic})
 			}
+		}
+		for _, retry := range w.retryTopics(topic) {
+			ends = append(ends, logEnd{place{retry, 0}, w.c.PartitionInfo(retry, 0).HighWatermark, topic})
 		}
 	}
 	return ends
@@ -123,7 +128,7 @@ func (w *walk) ownerProblem(partitions []logEnd) string {
 	for _, end := range partitions {
 		owners := 0
 		for _, p := range w.processes {
-			if !slices.Contains(p.topics, end.topic) || !p.owns(end.topic, end.partition) {
+			if !slices.Contains(p.topics, end.input) || !p.owns(end.topic, end.partition) {
 				continue
 			}
 			owners++
@@ -139,13 +144,18 @@ func (w *walk) ownerProblem(partitions []logEnd) string {
 }
 
 // handlerProblem requires that the first record written after each log end was handled, if the walk consumes.
+// A retry topic may get no new record, so it only has to be handled up to its end.
 func (w *walk) handlerProblem(ends []logEnd) string {
 	if w.kind != "Run" {
 		return ""
 	}
 	for _, end := range ends {
-		if handled := w.c.ledger.handledBelow("g", end.topic, end.partition); handled <= end.offset {
-			return fmt.Sprintf("%d records of %s-%d are handled, want more than %d", handled, end.topic, end.partition, end.offset)
+		want := end.offset
+		if end.topic == end.input {
+			want++
+		}
+		if handled := w.c.ledger.handledBelow("g", end.topic, end.partition); handled < want {
+			return fmt.Sprintf("%d records of %s are handled, want at least %d", handled, end.place, want)
 		}
 	}
 	return ""

@@ -4,7 +4,6 @@ package simulate
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -42,6 +41,8 @@ type walking struct {
 	processConfig
 	host     *Host
 	client   *kgo.Client // nil in an election
+	member   *Member     // with Run
+	controls *controls
 	leading  func() bool
 	owns     func(topic string, partition int32) bool
 	close    func(context.Context) error
@@ -97,7 +98,7 @@ func (w *walk) leader() *walking {
 // start starts a process on a new host.
 func (w *walk) start(config processConfig) *walking {
 	w.started++
-	p := &walking{processConfig: config, host: w.c.Host(fmt.Sprint("p", w.started))}
+	p := &walking{processConfig: config, host: w.c.Host(fmt.Sprint("p", w.started)), controls: newControls()}
 	w.t.Logf("%s starts: %s", p.host.Name, config)
 	w.health.started(p)
 	map[string]func(*walking){"Elect": w.elect, "Run": w.run, "Hooks": w.hook}[w.kind](p)
@@ -166,6 +167,9 @@ func (w *walk) options(p *walking) []kgo.Opt {
 
 func (w *walk) hooksConfig(p *walking) member.HooksConfig {
 	cfg := member.HooksConfig{Traits: p.traits, OnEvent: func(e member.Event) { w.event(p, e) }}
+	if !p.kip848 {
+		cfg.Hold.For = w.holdFor()
+	}
 	if w.traits {
 		cfg.Protocols = []member.Protocol{{Assignor: assign.Balanced{}}}
 	}
@@ -187,71 +191,6 @@ func (w *walk) hook(p *walking) {
 			return a.Topic == topic && slices.Contains(a.Partitions, partition)
 		})
 	}
-}
-
-func (w *walk) run(p *walking) {
-	cfg := member.Config{
-		Topics: p.topics, HandOver: p.handOver, Client: w.options(p), HooksConfig: w.hooksConfig(p),
-		BatchWait: p.tuning.BatchWait, MaxBatch: p.tuning.MaxBatch, Concurrency: p.tuning.Concurrency, BufferBytes: p.tuning.BufferBytes,
-	}
-	if p.kip848 {
-		cfg.GroupProtocol = member.ConsumerProtocol
-		w.kip848.Store(p.host.Name, true)
-	}
-	if w.byKey {
-		cfg.Order, cfg.MaxAhead = member.ByKey, 10
-	}
-	m := p.host.Join(cfg, func(ctx context.Context, records []*kgo.Record) error { return w.work(ctx, p, records) })
-	p.client, p.leading, p.close = m.Client(), m.Leading, m.Close
-	if cfg.HandOver {
-		p.close = m.Stop
-	}
-	p.owns = func(topic string, partition int32) bool {
-		return slices.ContainsFunc(m.Partitions(), func(s member.PartitionStatus) bool { return s.Topic == topic && s.Partition == partition })
-	}
-	go func() {
-		switch err := m.Wait(); {
-		case p.host.killed():
-		case !p.stopping.Load():
-			w.t.Errorf("Run of %s returned %v, want it to run until the process is stopped", p.host.Name, err)
-		case err != nil && !errors.Is(err, member.ErrClosed): // closed before Run began
-			w.t.Errorf("Run of %s returned %v at its shutdown, want nil", p.host.Name, err)
-		}
-	}()
-}
-
-// work is the handler of a process.
-func (w *walk) work(ctx context.Context, p *walking, records []*kgo.Record) error {
-	if most := p.tuning.MaxBatch; most > 0 && len(records) > most {
-		w.t.Errorf("the handler of %s got %d records, want at most MaxBatch %d", p.host.Name, len(records), most)
-	}
-	if err := Work(w.workTime(p))(ctx, records); err != nil {
-		return err
-	}
-	if w.byKey && w.roll(20) == 0 {
-		return errors.New("this record fails now and then")
-	}
-	return nil
-}
-
-// drain is how long two members may handle a partition at once. When the first KIP-848 member joins,
-// Kafka gives away what the last plan took from a cooperative member, which may still drain it, or not
-// have heard of that plan (ConsumerGroup.fromClassicGroup goes by what members were assigned, not by
-// what they say that they own). Such a member is told within its session, or loses it. Until then it may
-// also begin another record, and looks like the successor of whom the partition was given to.
-func (w *walk) drain(who, successor string) time.Duration {
-	w.mu.Lock()
-	converted, assigned := w.converted, w.assigned[successor]
-	w.mu.Unlock()
-	if converted.IsZero() || time.Since(converted) >= 2*w.session {
-		return 0
-	}
-	_, kip848 := w.kip848.Load(who)
-	_, succeeds := w.kip848.Load(successor)
-	if !kip848 || !succeeds && !assigned.IsZero() && assigned.Before(converted) {
-		return w.session + longestWork
-	}
-	return 0
 }
 
 // keepGroup commits an offset for clients that consume nothing. Kafka deletes a group that has neither

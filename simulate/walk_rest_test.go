@@ -21,15 +21,15 @@ func (w *walk) checkRest(stopProducing func()) {
 	stopped := time.Now()
 	w.checkLiveness()
 	if wait := metadataMaxAge - time.Since(w.grown); wait > 0 { // a new partition may still cause a rebalance
-		time.Sleep(wait)
+		w.watch(wait)
 		stopped = time.Now()
 		w.checkLiveness()
 	}
 	w.thawBroker()
 	stopProducing()
-	time.Sleep(w.rest - time.Since(stopped))
+	w.watch(w.rest - time.Since(stopped))
 	if w.removeDead() {
-		time.Sleep(w.rest)
+		w.watch(w.rest)
 	}
 	w.mu.Lock()
 	joins := w.joins
@@ -38,7 +38,7 @@ func (w *walk) checkRest(stopProducing func()) {
 		if problem := w.leaderProblem(); problem != "" {
 			w.t.Errorf("%s after the last fault %s", w.rest, problem)
 		}
-		time.Sleep(time.Minute)
+		w.watch(time.Minute)
 	}
 	w.mu.Lock()
 	joins = w.joins - joins
@@ -57,6 +57,10 @@ func (w *walk) checkRest(stopProducing func()) {
 				w.t.Errorf("%d of the %d records of %s-%d are committed at rest%s", committed, end.offset, end.topic, end.partition, w.describeGroup())
 			}
 		}
+		if !w.resets {
+			w.outcomes.checkFinished(w.subscribed())
+		}
+		w.checkHealthy()
 	}
 	w.calm = false
 }

@@ -3,6 +3,7 @@
 package simulate
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -68,28 +69,31 @@ type walk struct {
 	started   int
 	last      *walking // whom something happened to last
 	leaving   sync.WaitGroup
-	reset     int           // how many resets have begun
-	calm      bool          // nothing goes wrong
-	spared    *walking      // if set, no fault hits this process or the cluster
-	thaw      func()        // of the frozen broker, or nil
-	grown     time.Time     // when a topic last grew
-	removed   int           // by removeDead
-	checks    int           // of liveness
-	slowest   time.Duration // recovery in these checks
+	reset     int                      // how many resets have begun
+	calm      bool                     // nothing goes wrong
+	spared    *walking                 // if set, no fault hits this process or the cluster
+	thaw      func()                   // of the frozen broker, or nil
+	grown     time.Time                // when a topic last grew
+	removed   int                      // by removeDead
+	checks    int                      // of liveness
+	slowest   time.Duration            // recovery in these checks
+	paused    int                      // calls of Pause
+	resumes   []func()                 // end the pauses
+	still     map[standstill]time.Time // since when; see checkProgress
 
-	kip848 sync.Map // the names of hosts whose members speak KIP-848
-	health *leaderHealth
+	health      *leaderHealth
+	conversions *conversions
+	outcomes    *outcomeLedger // with Run
 
 	mu     sync.Mutex
 	random *rand.Rand
 	joins  int
 	rounds int
 	faulty int // how many times something went wrong
+	sought int // calls of Seek
 
-	elected   *walking             // the group leader of the last rebalance
-	noticed   map[string]int32     // by topic, the highest partition that was ever assigned, plus one
-	converted time.Time            // when a KIP-848 member was last taken into the group
-	assigned  map[string]time.Time // when each host was last told its partitions
+	elected *walking         // the group leader of the last rebalance
+	noticed map[string]int32 // by topic, the highest partition that was ever assigned, plus one
 
 	exchanges []exchange      // those to be printed
 	timedOut  map[string]bool // hosts with a JoinGroup that timed out, and none that succeeded since
@@ -105,6 +109,9 @@ func TestWalk(t *testing.T) {
 	selected, err := selectFaults(*faults, *seed, load)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if selected.resets { // a reset skips records and ends pauses, which the checks of these features do not expect
+		load.deadLetters, load.retries, load.forwards, load.pauses, load.seeks = false, false, false, false, false
 	}
 	if load.kind == "Elect" {
 		pace.rebalance = 3 * pace.session // the default of ElectionConfig
@@ -129,7 +136,8 @@ func TestWalk(t *testing.T) {
 		w = &walk{
 			pace: pace, t: t, c: c, workload: load, selection: selected, health: newLeaderHealth(t, pace),
 			random:  rand.New(rand.NewPCG(*seed, 0)),
-			noticed: map[string]int32{}, assigned: map[string]time.Time{}, timedOut: map[string]bool{},
+			noticed: map[string]int32{}, timedOut: map[string]bool{},
+			conversions: &conversions{c: c, session: pace.session, classic: map[string]assignments{}},
 		}
 		c.onAnswer = w.answered
 		w.walk()
@@ -151,13 +159,22 @@ func (w *walk) report(took time.Duration) {
 		fmt.Sprintf("%d recoveries within %.0f s", w.checks, w.slowest.Seconds()),
 		w.health.summary(),
 	}
+	if w.deadLetters || w.forwards {
+		parts = append(parts, w.outcomes.summary())
+	}
+	if w.pauses || w.seeks {
+		parts = append(parts, fmt.Sprintf("%d pauses, %d seeks", w.paused, w.sought))
+	}
+	if converted, _ := w.c.conversions(); converted > 0 {
+		parts = append(parts, fmt.Sprintf("%d conversions excused %d overlaps and %d rewinds", converted, w.c.handling.excused, w.c.ledger.excused))
+	}
 	if w.resets {
 		parts = append(parts, fmt.Sprintf("%d resets that moved %d offsets", w.reset, w.c.ledger.resets))
 	}
 	if w.removed > 0 {
 		parts = append(parts, fmt.Sprintf("%d dead members removed", w.removed))
 	}
-	fmt.Printf("walk %d: %s in %.0f s, log %x\n", *seed, strings.Join(parts, ", "), took.Seconds(), w.t.all.Sum(nil))
+	fmt.Printf("walk %d: %s in %.1f s, log %x\n", *seed, strings.Join(parts, ", "), took.Seconds(), w.t.all.Sum(nil))
 	if w.t.Failed() {
 		fmt.Printf("This repeats it exactly: make simulate SEED=%d HOURS=%g TIMEOUTS=%s FAULTS=%s\n", *seed, *hours, *timeouts, *faults)
 	}
@@ -165,16 +182,10 @@ func (w *walk) report(took time.Duration) {
 
 func (w *walk) walk() {
 	if w.kind == "Run" {
-		w.c.CheckCommits()
-		w.c.handling.allowed = w.drain
-		// Whichever of the two commits last.
-		w.c.ledger.allowed = func(who, other string) bool { return w.drain(who, other) > 0 || w.drain(other, who) > 0 }
+		w.prepareConsumers()
 	}
 	if w.kind == "Hooks" {
 		w.keepGroup()
-	}
-	if w.byKey {
-		w.c.CheckKeys()
 	}
 	stop := w.produce("t")
 	troubled := 120 * w.session // between two rests
@@ -211,6 +222,12 @@ func (w *walk) step() {
 	if w.thaw != nil && w.roll(8) == 0 {
 		w.thawBroker()
 	}
+	if w.roll(4) == 0 {
+		w.resumeAll()
+	}
+	if (w.pauses || w.seeks) && len(w.processes) > 0 && w.roll(3) == 0 {
+		w.control()
+	}
 	switch {
 	case w.resets && w.roll(20) == 0:
 		w.resetOffsets()
@@ -243,6 +260,10 @@ func (w *walk) roll(n int) int {
 // event is the OnEvent of all. Much that goes wrong does so right after something happened.
 func (w *walk) event(p *walking, e member.Event) {
 	w.health.event(p, e)
+	p.controls.event(e)
+	if panicked, ok := errors.AsType[*member.PanicError](e.Err); ok { // which the member survives
+		w.t.Errorf("%s: %v\n%s", p.host.Name, panicked, panicked.Stack)
+	}
 	w.mu.Lock()
 	switch e.Kind {
 	case member.EventJoining:
@@ -251,7 +272,9 @@ func (w *walk) event(p *walking, e member.Event) {
 		w.rounds++
 		w.elected = p
 	case member.EventAssigned:
-		w.assigned[p.host.Name], p.assigned = time.Now(), e.Assigned
+		if p.assigned = e.Assigned; !p.kip848 {
+			w.conversions.assigned(p.host.Name)
+		}
 		for _, topic := range e.Assigned {
 			for _, partition := range topic.Partitions {
 				w.noticed[topic.Topic] = max(w.noticed[topic.Topic], partition+1)
@@ -259,10 +282,6 @@ func (w *walk) event(p *walking, e member.Event) {
 		}
 	case member.EventLost:
 		p.assigned = nil
-	case member.EventSyncing:
-		if p.kip848 {
-			w.converted = time.Now()
-		}
 	}
 	w.mu.Unlock()
 	if !p.host.killed() && w.roll(5) == 0 {

@@ -11,8 +11,16 @@ import (
 // A workload is the application that a run simulates. The seed selects it, and all processes share it.
 type workload struct {
 	kind  string // Run, Hooks or Elect
-	byKey bool
-	tuned bool // each process draws a tuning
+	holds bool   // the leader holds the partitions of static members while they restart
+
+	// With Run only.
+	byKey       bool
+	tuned       bool // each process draws a tuning
+	deadLetters bool // some records always fail, and are dead-lettered
+	retries     bool // they pass through two retry topics first
+	forwards    bool // handlers produce a result for each record
+	pauses      bool
+	seeks       bool
 }
 
 func drawWorkload(seed uint64) workload {
@@ -20,8 +28,11 @@ func drawWorkload(seed uint64) workload {
 	oneIn := func(n int) bool { return random.IntN(n) == 0 }
 	// Any seven consecutive seeds cover all three APIs.
 	l := workload{kind: []string{"Run", "Run", "Hooks", "Elect", "Run", "Run", "Run"}[seed%7]}
+	l.holds = l.kind != "Elect" && oneIn(3)
 	if l.kind == "Run" {
-		l.byKey, l.tuned = oneIn(4), !oneIn(4)
+		l.byKey, l.tuned, l.deadLetters = oneIn(4), !oneIn(4), oneIn(2)
+		l.retries = l.deadLetters && !oneIn(3)
+		l.forwards, l.pauses, l.seeks = oneIn(3), oneIn(3), oneIn(3)
 	}
 	return l
 }
@@ -31,7 +42,10 @@ func (l workload) String() string {
 	for _, feature := range []struct {
 		name string
 		on   bool
-	}{{"ByKey", l.byKey}, {"tuned", l.tuned}} {
+	}{
+		{"Hold", l.holds}, {"ByKey", l.byKey}, {"tuned", l.tuned}, {"DeadLetter", l.deadLetters},
+		{"RetryDelays", l.retries}, {"forward", l.forwards}, {"Pause", l.pauses}, {"Seek", l.seeks},
+	} {
 		if feature.on {
 			names = append(names, feature.name)
 		}
@@ -39,18 +53,29 @@ func (l workload) String() string {
 	return strings.Join(names, "+")
 }
 
-// A tuning holds the options of member.Config in which the processes of a group may differ.
+// holdFor returns Hold.For.
+func (w *walk) holdFor() time.Duration {
+	if !w.holds {
+		return 0
+	}
+	return 2 * w.session
+}
+
+// A tuning holds the options in which the members of a group may differ.
 type tuning struct {
-	BatchWait   time.Duration
-	MaxBatch    int
-	Concurrency int
-	BufferBytes int64
+	Each         bool // the handler is made by member.Each
+	BatchWait    time.Duration
+	MaxBatch     int
+	Concurrency  int
+	BufferBytes  int64
+	StallTimeout time.Duration
 }
 
 func (w *walk) drawTuning() (t tuning) {
 	if !w.tuned {
 		return t
 	}
+	t.Each = w.roll(3) == 0
 	if !w.byKey && w.roll(2) == 0 {
 		t.BatchWait = w.session / 10 * time.Duration(1+w.roll(15)) // up to three records per partition
 	}
@@ -63,17 +88,8 @@ func (w *walk) drawTuning() (t tuning) {
 	if w.roll(3) == 0 {
 		t.BufferBytes = 256 << w.roll(5) // 1 to 20 records
 	}
-	return t
-}
-
-// workTime returns how long a handler call takes. Long calls expose overlaps. A throttled member could not
-// keep up with them, so it builds a backlog during faults and speeds up afterwards.
-func (w *walk) workTime(p *walking) time.Duration {
-	switch throttled := p.tuning.MaxBatch > 0 || p.tuning.Concurrency > 0 || p.tuning.BufferBytes > 0; {
-	case throttled && w.calm:
-		return 10 * time.Millisecond
-	case w.byKey:
-		return time.Duration(w.roll(int(longestWork / 2)))
+	if w.roll(3) == 0 {
+		t.StallTimeout = 2 * w.session
 	}
-	return longestWork
+	return t
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs random walks, each in a process of its own, so that its seed alone decides all that
-# happens in it. By the environment:
+# happens in it, including the workload (see doc.go). By the environment:
 #
 #   SEED     the first seed (1, or the first that RESULTS has not)
 #   WALKS    how many walks: 7, or 1 if SEED is set
@@ -9,6 +9,7 @@
 #   FAULTS   what goes wrong, separated by commas (all but reset):
 #              cut, early, late  a process's traffic, its requests or its responses are delayed
 #              lost              its connections break
+#              reject            brokers reject its results, retry records and dead-letter records
 #              move, load        the coordinator moves, and loads the groups at once or slowly
 #              slow              __consumer_offsets replicates slowly
 #              freeze            the coordinator's broker freezes; its roles move 8 to 12 s later
@@ -116,11 +117,17 @@ awk -v seconds=$(($(date +%s) - began)) '
     walks++; failed += /FAILED$/; dead += number("dead members")
     hours += number("virtual hours"); rounds += number("rounds"); faults += number("faults"); records += number("records")
     recoveries += number("recoveries"); tests += number("tests of a healthy leader")
+    conversions += number("conversions"); overlaps += number("overlaps"); rewinds += number("rewinds")
+    consuming += /: Run/; retried += number("retried"); letters += number("dead-lettered"); forwarded += number("results")
+    pauses += number("pauses"); seeks += number("seeks")
   }
   END {
     printf "%d walks, %d of them failed: %.0f virtual hours, %d rounds, %d faults and %d records; %d s for the last run\n",
       walks, failed, hours, rounds, faults, records, seconds
     printf "liveness: %d recoveries checked; %d faults of other processes while a leader was healthy\n", recoveries, tests
+    printf "workload: %d walks consumed; %d records retried, %d dead-lettered, %d results, %d pauses, %d seeks\n",
+      consuming, retried, letters, forwarded, pauses, seeks
+    printf "overlap allowance: %d conversions to KIP-848 excused %d overlaps and %d commits that went back\n", conversions, overlaps, rewinds
     if (dead) printf "dead members that Kafka kept, and that were removed as docs/concepts/rebalance-protocols.md says: %d\n", dead
   }' "$results"
 exit $code

@@ -17,6 +17,8 @@ import org.apache.kafka.coordinator.common.runtime.CoordinatorLoader;
 import org.apache.kafka.coordinator.common.runtime.CoordinatorPlayback;
 import org.apache.kafka.coordinator.common.runtime.CoordinatorRecord;
 import org.apache.kafka.coordinator.common.runtime.PartitionWriter;
+import org.apache.kafka.coordinator.group.generated.ConsumerGroupMemberMetadataValue;
+import org.apache.kafka.coordinator.group.generated.CoordinatorRecordType;
 import org.apache.kafka.storage.internals.log.LogConfig;
 import org.apache.kafka.storage.internals.log.VerificationGuard;
 
@@ -38,6 +40,7 @@ final class OffsetsLog {
     private long replicated;
     private int leader;
     private int loadingMs;
+    int conversions; // of classic groups with members to KIP-848
     int replicationDelay; // ms from a write until it is replicated
 
     OffsetsLog(VirtualClock clock, VirtualTimer timers) {
@@ -52,6 +55,21 @@ final class OffsetsLog {
             if (record.value != null) cleaned.put(record.key, record);
         }
         active.clear();
+    }
+
+    /** Reports whether one write deletes a classic group and adds its members to a KIP-848 group. */
+    private static boolean isConversion(List<Written> records) {
+        boolean deleted = false;
+        for (var record : records) {
+            short type = record.key.getShort(record.key.position());
+            if (record.value == null) {
+                deleted |= type == CoordinatorRecordType.GROUP_METADATA.id();
+            } else if (deleted && type == CoordinatorRecordType.CONSUMER_GROUP_MEMBER_METADATA.id()) {
+                var value = new GroupCoordinatorRecordSerde().deserialize(record.key.duplicate(), record.value.duplicate()).value();
+                if (((ConsumerGroupMemberMetadataValue) value.message()).classicMemberMetadata() != null) return true;
+            }
+        }
+        return false;
     }
 
     /** Returns how many records were ever written. */
@@ -114,8 +132,10 @@ final class OffsetsLog {
             if (broker != leader) throw new NotLeaderOrFollowerException();
             // The coordinator uses the buffer again.
             var copy = ByteBuffer.allocate(records.sizeInBytes()).put(records.buffer().duplicate()).flip();
+            int first = active.size();
             for (var record : MemoryRecords.readableRecords(copy).records())
                 active.add(new Written(end++, record.key(), record.value()));
+            if (isConversion(active.subList(first, active.size()))) conversions++;
             if (active.size() >= SEGMENT) clean();
             long written = end;
             if (replicationDelay > 0) timers.after(replicationDelay, () -> replicateTo(written));

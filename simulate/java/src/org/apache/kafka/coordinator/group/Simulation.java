@@ -28,7 +28,8 @@ import org.apache.kafka.common.Uuid;
  * <pre>
  * message: int32 size, byte what, int64 now (ms), int32 token, body
  * answer:  int32 size, int64 when the next timer fires (ms, -1: none), byte whether the message
- *          wrote to the log, [int32 token, int32 size, response]...
+ *          wrote to the log, byte whether it converted a classic group to KIP-848,
+ *          [int32 token, int32 size, response]...
  * </pre>
  *
  * An answer holds the responses to all requests that were completed meanwhile, by their tokens.
@@ -67,13 +68,15 @@ public final class Simulation {
             }
             simulation.advance(now);
             long end = simulation.log.end();
+            int conversions = simulation.log.conversions;
             simulation.take(what, token, message);
             boolean wrote = simulation.log.end() > end;
             simulation.log.replicate();
 
-            out.writeInt(9 + simulation.responses.size());
+            out.writeInt(10 + simulation.responses.size());
             out.writeLong(simulation.timers.next());
             out.writeBoolean(wrote);
+            out.writeBoolean(simulation.log.conversions > conversions);
             simulation.responses.writeTo(out);
             simulation.responses.reset();
             out.flush();

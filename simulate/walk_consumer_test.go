@@ -1,0 +1,180 @@
+//go:build seeded
+
+package simulate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member"
+)
+
+// maxAhead is Config.MaxAhead with ByKey.
+const maxAhead = 10
+
+var (
+	errFlaky  = errors.New("this call fails now and then")
+	errPoison = errors.New("this record always fails")
+)
+
+// prepareConsumers creates the topics that members write to, and enables the checks of records.
+func (w *walk) prepareConsumers() {
+	w.c.CheckCommits()
+	w.c.handling.allowed = w.conversions.overlap
+	w.c.ledger.allowed = w.conversions.rewind
+	if w.byKey {
+		w.c.CheckKeys()
+	}
+	w.outcomes = newOutcomeLedger(w.c, w.forwards)
+	if !w.resets { // which may skip records
+		w.c.onStored, w.c.ledger.onCommit = w.outcomes.stored, w.outcomes.committed
+	}
+	if w.forwards {
+		w.c.SetPartitions(resultTopic, 2)
+	}
+	if w.deadLetters {
+		w.c.SetPartitions(deadLetterTopic, 1)
+	}
+	for _, topic := range walkTopics {
+		for i, name := range w.retryTopics(topic) {
+			w.c.SetPartitions(name, 1) // the coordinators do not learn of topics that members create
+			w.outcomes.stages[name] = i + 1
+		}
+	}
+}
+
+func (w *walk) retryDelays() []time.Duration {
+	if !w.retries {
+		return nil
+	}
+	return []time.Duration{w.session / 5, w.session}
+}
+
+func (w *walk) retryTopics(topic string) (names []string) {
+	for _, delay := range w.retryDelays() {
+		names = append(names, fmt.Sprintf("%s-g-retry-%d", topic, delay.Milliseconds()))
+	}
+	return names
+}
+
+func (w *walk) memberConfig(p *walking) member.Config {
+	cfg := member.Config{
+		Topics: p.topics, HandOver: p.handOver, Client: w.options(p), HooksConfig: w.hooksConfig(p),
+		BatchWait: p.tuning.BatchWait, MaxBatch: p.tuning.MaxBatch, Concurrency: p.tuning.Concurrency,
+		BufferBytes: p.tuning.BufferBytes, StallTimeout: p.tuning.StallTimeout, RetryDelays: w.retryDelays(),
+	}
+	if p.kip848 {
+		cfg.GroupProtocol = member.ConsumerProtocol
+	}
+	if w.byKey {
+		cfg.Order, cfg.MaxAhead = member.ByKey, maxAhead
+	}
+	decision := member.Retry
+	if w.deadLetters {
+		decision, cfg.DeadLetterTopic = member.DeadLetter, deadLetterTopic
+	}
+	if w.deadLetters && !w.retries {
+		cfg.Attempts = 2
+	}
+	cfg.OnFailure = func(context.Context, member.Failure) member.Decision { return decision }
+	return cfg
+}
+
+// run starts a process that consumes with Member.Run.
+func (w *walk) run(p *walking) {
+	join := p.host.Join
+	if p.tuning.Each {
+		join = p.host.JoinEach
+	}
+	m := join(w.memberConfig(p), func(ctx context.Context, records []*kgo.Record) error {
+		err := w.handle(ctx, p, records)
+		w.outcomes.returned(records, err)
+		return err
+	})
+	p.member, p.client, p.leading, p.close = m, m.Client(), m.Leading, m.Close
+	if p.handOver {
+		p.close = m.Stop
+	}
+	p.owns = func(topic string, partition int32) bool {
+		return slices.ContainsFunc(m.Partitions(), func(s member.PartitionStatus) bool { return s.Topic == topic && s.Partition == partition })
+	}
+	go func() {
+		switch err := m.Wait(); {
+		case p.host.killed():
+		case !p.stopping.Load():
+			w.t.Errorf("Run of %s returned %v, want it to run until the process is stopped", p.host.Name, err)
+		case err != nil && !errors.Is(err, member.ErrClosed): // closed before Run began
+			w.t.Errorf("Run of %s returned %v at its shutdown, want nil", p.host.Name, err)
+		}
+	}()
+}
+
+// handle is the handler of a process.
+func (w *walk) handle(ctx context.Context, p *walking, records []*kgo.Record) error {
+	if most := p.tuning.MaxBatch; most > 0 && len(records) > most {
+		w.t.Errorf("the handler of %s got %d records, want at most MaxBatch %d", p.host.Name, len(records), most)
+	}
+	if problem := p.controls.called(records[0], w.byKey); problem != "" {
+		w.t.Errorf("the handler of %s %s", p.host.Name, problem)
+	}
+	if w.seeks && !w.calm && records[0].Partition >= 0 && w.roll(200) == 0 {
+		w.seek(p, place{records[0].Topic, records[0].Partition})
+	}
+	if err := w.poison(records); err != nil {
+		return err
+	}
+	if err := Work(w.workTime(p))(ctx, records); err != nil {
+		return err
+	}
+	if (w.byKey || w.deadLetters) && w.roll(20) == 0 {
+		return errFlaky
+	}
+	if w.forwards {
+		w.forward(ctx, p, records)
+	}
+	return nil
+}
+
+// poison returns an error for one record in 40, which is permanent for half of them.
+func (w *walk) poison(records []*kgo.Record) error {
+	if !w.deadLetters {
+		return nil
+	}
+	for _, r := range records {
+		switch crc32.ChecksumIEEE(r.Value) % 80 {
+		case 0:
+			return errPoison
+		case 1:
+			return member.Permanent(errPoison)
+		}
+	}
+	return nil
+}
+
+// forward produces a result for each record, and leaves it to the member to wait for them.
+func (w *walk) forward(ctx context.Context, p *walking, records []*kgo.Record) {
+	// The member recognizes a handler by the values of its context or by its goroutine.
+	ctx = []context.Context{context.WithoutCancel(ctx), context.Background()}[w.roll(2)]
+	for _, r := range records {
+		p.client.Produce(ctx, &kgo.Record{Topic: resultTopic, Value: r.Value}, nil)
+	}
+}
+
+// workTime returns how long a handler call takes. Long calls expose overlaps. A throttled member cannot
+// keep up with them, so it builds a backlog during faults and speeds up afterwards.
+func (w *walk) workTime(p *walking) time.Duration {
+	t := p.tuning
+	switch throttled := t.Each || t.MaxBatch > 0 || t.Concurrency > 0 || t.BufferBytes > 0 || w.deadLetters; {
+	case throttled && w.calm:
+		return 10 * time.Millisecond
+	case w.byKey:
+		return time.Duration(w.roll(int(longestWork / 2)))
+	}
+	return longestWork
+}

@@ -1,0 +1,67 @@
+//go:build seeded
+
+package simulate
+
+import "time"
+
+// patience is how long a ready member may leave a record waiting once faults have stopped. It covers a
+// request that times out, or a retry delay followed by BatchWait.
+func (p pace) patience() time.Duration { return 3*p.session + 20*time.Second }
+
+// A standstill is a position of a ready member in a partition that has more records.
+type standstill struct {
+	process *walking
+	place
+	position int64
+}
+
+// checkProgress takes a sample of all members, and fails the run if one is ready while a partition stands
+// still. The end of each partition is the broker's, not the one that the member reports.
+func (w *walk) checkProgress() {
+	still := map[standstill]time.Time{}
+	for _, p := range w.processes {
+		if p.member == nil || !p.member.Health().Ready() {
+			continue
+		}
+		for _, status := range p.member.Partitions() {
+			s := standstill{p, place{status.Topic, status.Partition}, status.Position}
+			if s.position < 0 {
+				s.position = w.c.ledger.committed("g", s.topic, s.partition)
+			}
+			end := w.c.PartitionInfo(s.topic, s.partition).HighWatermark
+			if s.position >= end {
+				continue
+			}
+			if still[s] = w.still[s]; still[s].IsZero() {
+				still[s] = time.Now()
+			}
+			if waited := time.Since(still[s]); waited > w.patience() {
+				w.t.Errorf("%s is ready (%s), but has been at offset %d of %d in %s for %s without faults, want progress: %+v",
+					p.host.Name, p.member.Health(), s.position, end, s.place, waited, status)
+			}
+		}
+	}
+	w.still = still
+}
+
+// watch sleeps for d and checks progress meanwhile.
+func (w *walk) watch(d time.Duration) {
+	for end := time.Now().Add(d); time.Now().Before(end); {
+		time.Sleep(min(w.session, time.Until(end)))
+		w.checkProgress()
+	}
+}
+
+// checkHealthy requires of a group at rest that every member is ready, with no error and no lag.
+func (w *walk) checkHealthy() {
+	for _, p := range w.processes {
+		if health := p.member.Health(); !health.Ready() || health.Err != nil {
+			w.t.Errorf("the health of %s at rest is %q, want ready without an error", p.host.Name, health)
+		}
+		for _, status := range p.member.Partitions() {
+			if status.Lag != 0 {
+				w.t.Errorf("%s reports a lag of %d for %s-%d at rest, want 0", p.host.Name, status.Lag, status.Topic, status.Partition)
+			}
+		}
+	}
+}
