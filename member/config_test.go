@@ -54,7 +54,7 @@ func TestMistakesInTheConfigAreToldInSentences(t *testing.T) {
 		"names": {member.Config{Group: "g", Topics: []string{""}, HooksConfig: member.HooksConfig{Protocols: []member.Protocol{
 			{}, {Assignor: assign.New("", nil)}, {Assignor: assign.Range()}, {Assignor: assign.Balanced{}, Name: "range"},
 			{Assignor: assign.CooperativeSticky(), Eager: true},
-		}}}, []string{"Topics contains an empty name", "Protocols[0] has no assignor", "Protocols[1] has no name", `protocol "range" is listed twice`, `"cooperative-sticky" cannot be eager`}},
+		}}}, []string{"Topics contains an empty name", "Protocols[0]: no assignor", "Protocols[1]: no name", `protocol "range" is listed twice`, `"cooperative-sticky" cannot be eager`}},
 		"numbers": {member.Config{Group: "g", Topics: []string{"t"}, HooksConfig: member.HooksConfig{
 			Protocols: balanced, PlanTimeout: -1, Traits: member.Traits{Capacity: math.NaN()},
 		}}, []string{"capacity is NaN", "invalid PlanTimeout -1ns"}},
@@ -88,7 +88,7 @@ func TestMistakesInTheConfigAreToldInSentences(t *testing.T) {
 				if strings.HasPrefix(line, "cannot create the client") || strings.HasPrefix(line, "cannot use the client") {
 					line = line[strings.Index(line, ": ")+2:]
 				}
-				if !regexp.MustCompile(`^(invalid|no|the|protocol|heartbeat|Config|Protocols|PlanTimeout|kgo)\b.*[^.]$`).MatchString(line) {
+				if !regexp.MustCompile(`^(invalid|no|the|protocol|heartbeat|Config|PlanTimeout|kgo)\b.*[^.]$`).MatchString(line) {
 					t.Errorf("got %q, want an error that starts with the field or the problem, and has no final period", line)
 				}
 			}

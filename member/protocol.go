@@ -63,12 +63,12 @@ func checkProtocols(protocols []Protocol) error {
 	var errs []error
 	for i, p := range protocols {
 		if p.Assignor == nil {
-			errs = append(errs, fmt.Errorf("Protocols[%d] has no assignor: set Protocol.Assignor", i))
+			errs = append(errs, fmt.Errorf("invalid Protocols[%d]: no assignor; set Protocol.Assignor", i))
 			continue
 		}
 		name := p.name()
 		if name == "" {
-			errs = append(errs, fmt.Errorf("Protocols[%d] has no name: set Protocol.Name or use an assignor with a name", i))
+			errs = append(errs, fmt.Errorf("invalid Protocols[%d]: no name; set Protocol.Name or use an assignor with a name", i))
 		}
 		if name == cooperativeStickyName && p.Eager {
 			errs = append(errs, fmt.Errorf("protocol %q cannot be eager, because other clients treat it as cooperative: remove Protocol.Eager or use another name", name))
