@@ -26,10 +26,18 @@ type retryTopicStatus struct {
 // problem returns why a retry topic is unusable, or nil if no problem is known.
 func (s *retryTopicStatus) problem(topic string) error {
 	if problems := s.problems.Load(); problems != nil {
-		return (*problems)[topic]
+		if _, outdated := (*problems)[topic].(noSourceError); !outdated {
+			return (*problems)[topic]
+		}
 	}
 	return nil
 }
+
+// A noSourceError reports that a retry topic waits for its source topic. It does not prevent a write,
+// because the record to write proves that the source exists by now.
+type noSourceError struct{ error }
+
+func (e noSourceError) Unwrap() error { return e.error }
 
 // checkNow requests a check, because a retry topic is missing.
 func (s *retryTopicStatus) checkNow() { signal(s.check) }
@@ -138,7 +146,7 @@ func (m *Member) createRetryTopics(ctx context.Context) (retryTopicCheck, error)
 		case why == nil:
 			found.usable[retry.name] = topic.TopicID
 		case missing && origin.ErrorCode != 0:
-			found.problems[retry.name] = fmt.Errorf("retry topic %q will be created once topic %q can be described: %w", retry.name, retry.origin, kerr.ErrorForCode(origin.ErrorCode))
+			found.problems[retry.name] = noSourceError{fmt.Errorf("retry topic %q will be created once topic %q can be described: %w", retry.name, retry.origin, kerr.ErrorForCode(origin.ErrorCode))}
 		case missing:
 			refused, err := m.createRetryTopic(ctx, retry, origin)
 			if err != nil {

@@ -311,3 +311,16 @@ func TestRetryTopicsAreAsDurableAsTheirSource(t *testing.T) {
 		})
 	}
 }
+
+func TestRetriesWorkAsSoonAsTheSourceTopicExists(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("dead", 1)
+		var failures []member.Failure
+		kafka.Start(postponing(&failures), rejectX)
+		time.Sleep(2 * time.Second)
+		kafka.CreateTopic("t", 1)
+		kafka.Produce("t", "x")
+		time.Sleep(time.Minute)
+		expectCounts(t, kafka, map[string]int{firstRetryTopic: 1, "dead": 0})
+	})
+}
