@@ -183,7 +183,7 @@ func (b *beginning) expect(offset int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.seeks == b.partition.seeks {
-		b.expected = offset
+		b.expected, b.partition.committed = offset, b.committed
 	}
 }
 

@@ -1,11 +1,15 @@
 package member_test
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
@@ -59,6 +63,32 @@ func TestRenewalGivesARecreatedTopicNoOldOffset(t *testing.T) {
 		}
 		if got := kafka.Committed("g", "t")[0]; got != 0 {
 			t.Errorf("the new topic has the offset %d, want none or 0", got)
+		}
+	})
+}
+
+func TestAnOffsetIsRenewedIfTheLeaderWasUnavailableAtAssignment(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 1)
+		kafka.Produce("t", "1")
+		cfg := member.Config{Group: "g", Topics: []string{"t"}, GroupProtocol: member.ConsumerProtocol}
+		first := kafka.Start(cfg, ignore)
+		first.WaitCommitted()
+		if err := first.Stop(); err != nil {
+			t.Fatal(err)
+		}
+		var commits atomic.Int32
+		kafka.Fake().ControlKey(int16(kmsg.OffsetCommit), func(kmsg.Request) (kmsg.Response, error, bool) {
+			commits.Add(1)
+			return nil, nil, false
+		})
+		fault := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "t", Err: kerr.LeaderNotAvailable, Count: -1})
+		kafka.Start(cfg, ignore)
+		time.Sleep(8 * time.Second)
+		fault.Remove()
+		time.Sleep(time.Minute)
+		if got := commits.Load(); got != 1 {
+			t.Errorf("got %d commits, want 1", got)
 		}
 	})
 }
