@@ -14,7 +14,10 @@ import (
 // Produce gives each partition of a topic a record, again after each interval, until stop
 // is called or the scenario ends. If there are keys, it is a record for each. Values are unique.
 func (c *Cluster) Produce(topic string, interval time.Duration, keys ...string) (stop func()) {
-	host, opts := c.Host("producer"), []kgo.Opt{kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner())}
+	host, opts := c.Host("producer"), []kgo.Opt{
+		kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.AlwaysRetryEOF(), // a broker may restart during the first handshake
+	}
 	client := host.Client(opts...)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
