@@ -25,7 +25,7 @@ kafka: ## a real three-broker Kafka on localhost:9092 until Ctrl-C; PORT= picks 
 # Where the page is built; the folder is replaced.
 PLAYGROUND ?= playground
 
-playground: ## the page of `groupctl demo --web` without groupctl: a folder for any web server
+playground: ## build the `groupctl demo --web` page as a static site
 	rm -rf $(PLAYGROUND) && mkdir -p $(PLAYGROUND)
 	GOOS=js GOARCH=wasm go build -trimpath -ldflags='-s -w' -o $(PLAYGROUND)/engine.bin ./cmd/groupctl/internal/web/wasm
 	gzip -9n $(PLAYGROUND)/engine.bin && mv $(PLAYGROUND)/engine.bin.gz $(PLAYGROUND)/engine.bin
@@ -67,17 +67,17 @@ unit-modules:
 	for plugin in $(PLUGINS); do ( cd $$plugin && ../../scripts/gotest.sh $(RACE) $(TAGS) ./... ) || exit 1; done
 	cd tools && ../scripts/gotest.sh ./...
 
-simulate: ## members with Kafka's own coordinator, in virtual time; with SEED, WALKS or HOURS random walks only
+simulate: ## members against Kafka's coordinator in virtual time; SEED, WALKS or HOURS select only the random runs
 	$(if $(SEED)$(WALKS)$(HOURS),,simulate/test.sh)
 	@SEED=$(SEED) WALKS=$(WALKS) HOURS=$(HOURS) TIMEOUTS=$(TIMEOUTS) FAULTS=$(FAULTS) EVENTS=$(EVENTS) REQUESTS=$(REQUESTS) RESULTS=$(RESULTS) simulate/walks.sh
 
-fuzz: ## each random test and each fuzz target on new cases, FUZZTIME=10s each; SEED= begins there
+fuzz: ## random tests and fuzz targets with new inputs, FUZZTIME=10s each; SEED= sets the first seed
 	FUZZTIME='$(FUZZTIME)' SEED='$(SEED)' scripts/fuzz.sh
 
 integration: ## tests on a real Kafka in containers
 	integration/engine.sh run -- integration/test.sh
 
-full: ## these and all others on a real Kafka: older versions, ZooKeeper, other clients, soaks (half an hour); and in a browser
+full: ## all tests on a real Kafka, including older versions, ZooKeeper and other clients, and browser tests (30 minutes)
 	scripts/debian-packages.sh chromium=chromium
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run InABrowser ./inspect/explain/webpage ./cmd/groupctl/internal/web
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run TestWatchGoesOnWhereBrokersMisbehave ./inspect
@@ -85,14 +85,14 @@ full: ## these and all others on a real Kafka: older versions, ZooKeeper, other 
 	GROUPKIT_FULL=1 simulate/test.sh -run TestALargeGroup
 	GROUPKIT_FULL=1 integration/engine.sh run -- integration/test.sh
 
-predict: ## predictions for every broker and every pair of five, against what Kafka does (20 minutes)
+predict: ## compare predictions with Kafka for each broker and each pair of five brokers (20 minutes)
 	GROUPKIT_FULL=1 GROUPKIT_PREDICT_EVERY=1 integration/engine.sh run -- integration/test.sh -v -timeout 60m -parallel 2 -run TestPredictionsComeTrue .
 
 # How often each cause makes the leader change in the soak, and which parts of it run.
 SOAK ?= 22
 SOAK_RUN ?= TestSoak
 
-soak: ## over 300 changes of leaders, then 1,000 rebalances and 5 million records under random faults, on a real Kafka (25 minutes)
+soak: ## over 300 leader failovers, then 1,000 rebalances and 5 million records under random faults, on a real Kafka (25 minutes)
 	GROUPKIT_FULL=1 GROUPKIT_FIGURES=1 GROUPKIT_SOAK=$(SOAK) integration/engine.sh run -- integration/test.sh -timeout 90m -parallel 8 -v -run '$(SOAK_RUN)' .
 
 release-snapshot: ## archives, images and checksums of groupctl for this commit, into dist/
@@ -123,21 +123,21 @@ else ifdef CELLS
 else
 	scripts/debian-packages.sh mvn=maven 'javac=openjdk-17-jdk-headless|openjdk-21-jdk-headless'
 	go test -run NONE -bench BenchmarkAdapter -benchtime 30x ./member
-	integration/engine.sh run -- integration/test.sh $(COST) -bench 'BenchmarkGrid|BenchmarkRebalance|BenchmarkByKey' .
+	integration/engine.sh run -- integration/test.sh $(COST) -bench 'BenchmarkGrid|BenchmarkHeap|BenchmarkRebalance|BenchmarkByKey' .
 endif
 
 # Setups to measure alone, such as "groupkit,kgo".
 SETUPS ?=
 
-bench-deploy: ## what a deploy costs beside kgo, Java and sarama, on real brokers (25 minutes); SETUPS=groupkit,kgo measures these
+bench-deploy: ## deploy downtime compared with kgo, Java and sarama (25 minutes); SETUPS=groupkit,kgo selects setups
 	scripts/debian-packages.sh mvn=maven 'javac=openjdk-17-jdk-headless|openjdk-21-jdk-headless'
 	go -C integration build -o $(BIN)/deploy ./deploy
 	cd integration && ./engine.sh run -- $(BIN)/deploy -setups '$(SETUPS)'
 
-bench: ## Kafka's, kgo's and sarama's assignors beside ours, into bench/RESULTS.md
+bench: ## Kafka's, kgo's and sarama's assignors compared with ours, into bench/RESULTS.md
 	$(MAKE) -C bench full
 
-bench-inspect: ## the figures of docs/reference/benchmarks.md, beside kadm and Kafka's own tool
+bench-inspect: ## the inspector's benchmarks, compared with kadm and Kafka's own tool
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -v -run 'TestMemoryOf|TestWatchKeepsToItsRate' ./inspect
 	GROUPKIT_FULL=1 GROUPKIT_FIGURES=1 integration/engine.sh run -- integration/test.sh -v -timeout 15m \
 	  -run 'TestLagOfAllGroups|TestTheLeaderIsFound|TestWatchOfAThousand|TestWatchTells(Every|Elections)' .
