@@ -2,6 +2,7 @@ package member
 
 import (
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -24,8 +25,10 @@ const (
 // buffer has room, because large ones cost the broker least. Once handlers fall behind, less of each
 // partition is requested, so that the buffer feeds more partitions in parallel.
 //
-// It is a hook of the client. Only the polling goroutine calls resize.
+// It is a hook of the client.
 type fetchSizer struct {
+	mu                       sync.Mutex
+	update                   func(total, partition int32)
 	initial, current         fetchSizes
 	setsTotal, setsPartition bool
 	wasLarge                 bool // the previous response
@@ -52,6 +55,9 @@ func (s *fetchSizer) options(bufferBytes int64, user []kgo.Opt) []kgo.Opt {
 }
 
 func (s *fetchSizer) attach(client *kgo.Client) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.update = client.UpdateFetchMaxBytes
 	s.initial = fetchSizes{optValue[int32](client, kgo.FetchMaxBytes), optValue[int32](client, kgo.FetchMaxPartitionBytes)}
 	s.current = s.initial
 	// kgo checks this limit only against the initial size.
@@ -59,10 +65,16 @@ func (s *fetchSizer) attach(client *kgo.Client) {
 }
 
 // OnBrokerRead implements kgo.HookBrokerRead.
-func (s *fetchSizer) OnBrokerRead(_ kgo.BrokerMetadata, key int16, bytes int, _, took time.Duration, _ error) {
-	if key == int16(kmsg.Fetch) {
-		s.read.Add(int64(bytes))
-		s.slow.Store(took >= slowFetch)
+func (s *fetchSizer) OnBrokerRead(_ kgo.BrokerMetadata, key int16, bytes int, _, took time.Duration, err error) {
+	if key != int16(kmsg.Fetch) {
+		return
+	}
+	s.read.Add(int64(bytes))
+	s.slow.Store(took >= slowFetch)
+	if err != nil && took >= slowFetch { // no poll follows a fetch that times out
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.applyLocked(s.initial)
 	}
 }
 
@@ -83,14 +95,20 @@ type fetchLoad struct {
 }
 
 // resize sets the limits of the next fetches.
-func (s *fetchSizer) resize(client *kgo.Client, load fetchLoad) {
+func (s *fetchSizer) resize(load fetchLoad) {
 	if load.decoded == 0 {
 		return
 	}
 	load.largestBatch, load.slow = s.largestBatch.Swap(0), s.slow.Load()
-	if next := s.next(load); next != s.current {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.applyLocked(s.next(load))
+}
+
+func (s *fetchSizer) applyLocked(next fetchSizes) {
+	if next != s.current {
 		s.current = next
-		client.UpdateFetchMaxBytes(next.total, next.partition)
+		s.update(next.total, next.partition)
 	}
 }
 

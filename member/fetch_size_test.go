@@ -1,6 +1,13 @@
 package member
 
-import "testing"
+import (
+	"os"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
 
 func TestFetchSizesFollowTheLoad(t *testing.T) {
 	const KiB, MiB = 1 << 10, 1 << 20
@@ -27,5 +34,14 @@ func TestFetchSizesFollowTheLoad(t *testing.T) {
 		if got := s.next(c.load); got != c.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
 		}
+	}
+}
+
+func TestAFetchThatTimesOutResetsTheSizes(t *testing.T) {
+	var got fetchSizes
+	s := fetchSizer{initial: fetchSizes{8, 1}, current: fetchSizes{32, 1}, update: func(total, partition int32) { got = fetchSizes{total, partition} }}
+	s.OnBrokerRead(kgo.BrokerMetadata{}, int16(kmsg.Fetch), 20, 0, 10*time.Second, os.ErrDeadlineExceeded)
+	if got != s.initial {
+		t.Errorf("got the sizes %+v, want %+v", got, s.initial)
 	}
 }

@@ -83,7 +83,7 @@ func (r *run) dispatch(fetches kgo.Fetches, queued func()) {
 		m.client.PauseFetchPartitions(full)
 	}
 	m.mu.Unlock()
-	m.sizes.resize(m.client, response.done(m.sizes.read.Swap(0)))
+	m.sizes.resize(response.done(m.sizes.read.Swap(0)))
 	queued()
 	for _, e := range news {
 		m.emit(e)
