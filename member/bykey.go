@@ -357,7 +357,7 @@ func (r *run) workOn(l *lane) {
 	}()
 	for {
 		gap := l.isOwed()
-		if !r.process(l, l.record(), undecided) {
+		if !r.process(l, l.record(), nil) {
 			if gap {
 				l.stopFilling()
 			}

@@ -293,12 +293,15 @@ const (
 	// Skip treats the record as handled, and emits EventSkipped. If the Failure
 	// has several records, the member first redelivers each record alone, in
 	// order and with its own Config.Attempts, and skips only those that still
-	// fail. OnFailure is not called again for them.
+	// fail. OnFailure is called again for such a record only if the batch's
+	// error was [Permanent] and the record's error is not, as when an outage
+	// begins during the redelivery.
 	Skip
 	// DeadLetter writes the record to Config.DeadLetterTopic, with headers for
 	// its origin and the error; see [DeadLetterTopicHeader]. As with Skip,
 	// several records are first redelivered one by one, and only those that
-	// still fail are written.
+	// still fail are written. If the batch's error was [Permanent] and a
+	// record's error is not, OnFailure is called again for that record.
 	//
 	// A record counts as handled once the brokers acknowledge the write, which
 	// emits EventDeadLettered. Failed writes are retried with Config.Backoff,

@@ -27,3 +27,18 @@ type permanent struct{ error }
 func (p *permanent) Unwrap() []error { return []error{p.error, ErrPermanent} }
 
 func isPermanent(err error) bool { return errors.Is(err, ErrPermanent) }
+
+// A batchDecision is the Skip or DeadLetter that OnFailure returned for several records.
+type batchDecision struct {
+	decision  Decision
+	permanent bool // whether the batch's error was permanent
+}
+
+// decisionFor returns the decision for a record of the batch that failed alone with err, or undecided if
+// OnFailure has to be called. A decision about a bad record does not cover an outage that began since.
+func (b *batchDecision) decisionFor(err error) Decision {
+	if b == nil || b.permanent && !isPermanent(err) {
+		return undecided
+	}
+	return b.decision
+}

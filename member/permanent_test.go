@@ -159,3 +159,51 @@ func TestAPermanentErrorWithoutADeadLetterTopic(t *testing.T) {
 		})
 	}
 }
+
+func TestAnOutageDuringTheRedeliveryOfABatchDiscardsNoHealthyRecords(t *testing.T) {
+	for name, test := range map[string]struct {
+		decision member.Decision
+		batchErr error
+		handled  []string
+		dead     []string
+	}{
+		"dead letter":             {member.DeadLetter, member.Permanent(errBad), []string{"0", "1", "2"}, []string{"x"}},
+		"skip":                    {member.Skip, member.Permanent(errBad), []string{"0", "1", "2"}, nil},
+		"batch was not permanent": {member.DeadLetter, errBad, []string{"0"}, []string{"1", "x", "2"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+				kafka.CreateTopic("t", 1)
+				kafka.CreateTopic("dead", 1)
+				var downUntil time.Time
+				cfg := member.Config{Group: "g", Topics: []string{"t"}, DeadLetterTopic: "dead", BatchWait: time.Second}
+				cfg.OnFailure = func(_ context.Context, f member.Failure) member.Decision {
+					if len(f.Records) > 1 {
+						downUntil = time.Now().Add(time.Minute)
+					}
+					if errors.Is(f.Err, errBad) {
+						return test.decision
+					}
+					return member.Retry
+				}
+				kafka.Produce("t", "0")
+				m := kafka.Start(cfg, func(_ context.Context, records []*kgo.Record) error {
+					switch {
+					case time.Now().Before(downUntil):
+						return errors.New("the database is down")
+					case slices.Contains(values(records), "x"):
+						return test.batchErr
+					}
+					return nil
+				})
+				m.WaitCommitted()
+				kafka.Produce("t", "1", "x", "2")
+				time.Sleep(2 * time.Minute)
+				m.WaitCommitted()
+				if handled, dead := values(m.Handled()), values(kafka.Records("dead")); !slices.Equal(handled, test.handled) || !slices.Equal(dead, test.dead) {
+					t.Errorf("got %q handled and %q dead-lettered, want %q and %q", handled, dead, test.handled, test.dead)
+				}
+			})
+		})
+	}
+}

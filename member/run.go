@@ -236,7 +236,7 @@ func (r *run) handleNext(p *partition) bool {
 		}
 		p.hasSlot = true
 	}
-	if r.process(&p.lane, records, undecided) || p.wasMoved() {
+	if r.process(&p.lane, records, nil) || p.wasMoved() {
 		return true
 	}
 	p.stopFilling()
@@ -245,9 +245,9 @@ func (r *run) handleNext(p *partition) bool {
 
 // process has the records handled, and tries again and decides as configured. It
 // returns false when it stopped before all of them were, and should not go on before
-// the partition's worker is woken. What fails for good becomes what was decided; if nothing
-// was, OnFailure is asked.
-func (r *run) process(l *lane, records []*kgo.Record, decided Decision) bool {
+// the partition's worker is woken. batch is the decision for the batch that the records came
+// from, or nil.
+func (r *run) process(l *lane, records []*kgo.Record, batch *batchDecision) bool {
 	p, attempts := l.of, 0
 	w := r.monitoring(p)
 	defer w.end(OutcomeInterrupted, false) // if nothing else became of the records
@@ -284,7 +284,7 @@ func (r *run) process(l *lane, records []*kgo.Record, decided Decision) bool {
 			continue
 		}
 		attempts = 0
-		n, ok := r.decide(l, f, decided)
+		n, ok := r.decide(l, f, batch.decisionFor(err))
 		if !ok {
 			return false
 		}
@@ -452,7 +452,7 @@ func (r *run) decide(l *lane, f *Failure, decision Decision) (n int, ok bool) {
 	if decision == undecided && r.m.isPostponed(f) {
 		if len(f.Records) > 1 {
 			f.decided(OutcomeRetried)
-			return len(f.Records), r.handleAlone(l, f.Records, undecided)
+			return len(f.Records), r.handleAlone(l, f.Records, nil)
 		}
 		written, ok := r.postpone(l, f)
 		if !ok {
@@ -475,7 +475,7 @@ func (r *run) decide(l *lane, f *Failure, decision Decision) (n int, ok bool) {
 		}
 		if len(f.Records) > 1 && (decision == Skip || decision == DeadLetter) {
 			f.decided(OutcomeRetried)
-			return len(f.Records), r.handleAlone(l, f.Records, decision)
+			return len(f.Records), r.handleAlone(l, f.Records, &batchDecision{decision, isPermanent(f.Err)})
 		}
 	}
 	if decision == DeadLetter {
@@ -509,11 +509,10 @@ func (r *run) decide(l *lane, f *Failure, decision Decision) (n int, ok bool) {
 	return len(f.Records), true
 }
 
-// handleAlone has each of the records handled alone, because the handler may have failed on
-// one of them only: what was decided is for those that fail alone too.
-func (r *run) handleAlone(l *lane, records []*kgo.Record, decided Decision) bool {
+// handleAlone redelivers each record of a failed batch alone, because only some of them may be bad.
+func (r *run) handleAlone(l *lane, records []*kgo.Record, batch *batchDecision) bool {
 	for i := range records {
-		if !r.process(l, records[i:i+1], decided) {
+		if !r.process(l, records[i:i+1], batch) {
 			return false
 		}
 	}
