@@ -24,29 +24,32 @@ var healthStates = []member.HealthState{member.HealthJoining, member.HealthIdle,
 // Watch registers gauges that are read from the member whenever metrics are collected:
 //
 //	groupkit.health           1 for the member's state and 0 for the others, by groupkit.health
+//	groupkit.ready            1 while member.Health.Ready is true, else 0
 //	groupkit.handler.lag      offsets between the position and the end of the partition
 //	groupkit.handler.paused   1 from Pause to Resume
 //	groupkit.handler.blocked  seconds without progress, by groupkit.cause, a member.Blocker; present
 //	                          only while the partition is blocked
 //
-// All have messaging.consumer.group.name, and all but the first messaging.destination.name and
+// All have messaging.consumer.group.name, and the handler gauges also messaging.destination.name and
 // messaging.destination.partition.id. Unregister the result if the process outlives the member. Watch
 // returns an error if the meter provider rejects an instrument.
 func Watch(m *member.Member, options ...Option) (metric.Registration, error) {
 	meter := newSettings(options).metrics.Meter(instrumentation, metric.WithSchemaURL(semconv.SchemaURL))
 	health, healthErr := meter.Int64ObservableGauge("groupkit.health", metric.WithDescription("The member's health state."))
+	ready, readyErr := meter.Int64ObservableGauge("groupkit.ready", metric.WithDescription("Whether the member is in the group and consuming all its partitions."))
 	lag, lagErr := meter.Int64ObservableGauge("groupkit.handler.lag", metric.WithUnit("{record}"), metric.WithDescription("Offsets between the position and the end of the partition."))
 	paused, pausedErr := meter.Int64ObservableGauge("groupkit.handler.paused", metric.WithDescription("Whether the application has paused the partition."))
 	blocked, blockedErr := meter.Float64ObservableGauge("groupkit.handler.blocked", metric.WithUnit("s"), metric.WithDescription("How long the partition has had work without making progress."))
-	if err := errors.Join(healthErr, lagErr, pausedErr, blockedErr); err != nil {
+	if err := errors.Join(healthErr, readyErr, lagErr, pausedErr, blockedErr); err != nil {
 		return nil, fmt.Errorf("creating the member's gauges: %w", err)
 	}
 	name, _ := m.Client().OptValue(kgo.ConsumerGroup).(string)
 	group := semconv.MessagingConsumerGroupName(name)
 	return meter.RegisterCallback(func(_ context.Context, to metric.Observer) error {
-		current := m.Health().State
+		current := m.Health()
+		to.ObserveInt64(ready, number(current.Ready()), metric.WithAttributes(group))
 		for _, state := range healthStates {
-			to.ObserveInt64(health, number(state == current), metric.WithAttributes(group, healthKey.String(string(state))))
+			to.ObserveInt64(health, number(state == current.State), metric.WithAttributes(group, healthKey.String(string(state))))
 		}
 		for _, p := range m.Partitions() {
 			where := metric.WithAttributes(group, semconv.MessagingDestinationName(p.Topic), partitionAttr(p.Partition))
@@ -57,7 +60,7 @@ func Watch(m *member.Member, options ...Option) (metric.Registration, error) {
 			}
 		}
 		return nil
-	}, health, lag, paused, blocked)
+	}, health, ready, lag, paused, blocked)
 }
 
 func number(is bool) int64 {

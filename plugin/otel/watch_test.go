@@ -63,12 +63,18 @@ func TestWatchShowsBlockedAndPausedPartitions(t *testing.T) {
 				t.Errorf("got gauges\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 			}
 		}
-		const lag, working = "groupkit.handler.lag billing orders 0 = 2", "groupkit.health working billing = 1"
+		const lag, working, ready = "groupkit.handler.lag billing orders 0 = 2", "groupkit.health working billing = 1", "groupkit.ready billing = 1"
 		<-called
 		time.Sleep(time.Minute)
-		check("groupkit.handler.blocked handler-failing billing orders 0 = 60", lag, working)
+		check("groupkit.handler.blocked handler-failing billing orders 0 = 60", lag, working, ready)
 		m.Pause("orders", 0)
-		check(lag, "groupkit.handler.paused billing orders 0 = 1", working)
+		check(lag, "groupkit.handler.paused billing orders 0 = 1", working, ready)
+		if err := m.Stop(); err != nil {
+			t.Fatal(err)
+		}
+		if got := l.gauges(); slices.Contains(got, ready) {
+			t.Errorf("got gauges %q after the member stopped, want groupkit.ready to be 0", got)
+		}
 		if err := registration.Unregister(); err != nil {
 			t.Fatal(err)
 		}

@@ -5,12 +5,12 @@ groups:
     rules:
       # Summed, so that alternating between these states does not restart the five minutes.
       - alert: MemberNotReady
-        expr: sum without (health) (groupkit_health{health=~"joining|stalled|fenced"}) > 0
+        expr: groupkit_ready == 0
         for: 5m
         labels:
           severity: page
         annotations:
-          summary: A member of group {{ $labels.group }} is not ready. Its log and Health().Err give the cause.
+          summary: A member of group {{ $labels.group }} is not ready. Its log, Health().Err or the error from Run gives the cause.
 
       - alert: MemberPartitionBlocked
         expr: groupkit_handler_blocked_seconds > 300

@@ -171,6 +171,15 @@ func TestAlertsFireForStuckMembersOnly(t *testing.T) {
 			s.cfg.StallTimeout = time.Minute
 			s.handle = func(ctx context.Context, _ *kgo.Record) error { <-ctx.Done(); return ctx.Err() }
 		}, []string{blocked(member.BlockedByStall), notReady}},
+		{"Run has returned", func(s *scene) {
+			s.failAndDecide(member.StopMember)
+			s.started = func(m *membertest.Member) {
+				s.Produce("t", "fails")
+				if err := m.Wait(); err == nil {
+					s.t.Error("got no error from Run, want the failure")
+				}
+			}
+		}, []string{notReady}},
 		{"records are skipped", func(s *scene) { s.failAndDecide(member.Skip) }, []string{notHandled}},
 		{"fetches time out", func(s *scene) {
 			s.Fake().ControlKey(int16(kmsg.Fetch), func(kmsg.Request) (kmsg.Response, error, bool) {

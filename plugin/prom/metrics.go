@@ -25,6 +25,7 @@
 //	groupkit_generation                  gauge      generation (member epoch) of the last assignment
 //	groupkit_state                       gauge      by "state": 1 for the current state
 //	groupkit_health                      gauge      by "health": 1 for the current health state
+//	groupkit_ready                       gauge      1 while member.Health.Ready is true, else 0
 //	groupkit_partitions_owned            gauge      partitions owned
 //	groupkit_rebalances_total            counter    by "cause": a member.CauseKind if this member was
 //	                                                the leader, else "follower"
@@ -76,7 +77,7 @@ type Metrics struct {
 	retries *prometheus.CounterVec
 	topics  sync.Map // of which records were handled
 
-	leader, term, generation, owned, leaseLeft, state, health, lag, queued, calls, paused, blocked *prometheus.Desc
+	leader, term, generation, owned, leaseLeft, state, health, ready, lag, queued, calls, paused, blocked *prometheus.Desc
 
 	mu         sync.Mutex
 	member     *member.Member // nil before Watch
@@ -121,6 +122,7 @@ func New(group string) *Metrics {
 		leaseLeft:  gauge("lease_remaining_seconds", "Time until the member's lease expires, unless it is renewed."),
 		state:      gauge("state", "The member's state in its group.", "state"),
 		health:     gauge("health", "The member's health state.", "health"),
+		ready:      gauge("ready", "Whether the member is in the group and consuming all its partitions."),
 		lag:        gauge("handler_lag", "Offsets between the position and the end of the partition.", "topic", "partition"),
 		queued:     gauge("handler_queued_records", "Records that were fetched but not yet handled.", "topic", "partition"),
 		calls:      gauge("handler_seconds", "Age of the in-flight handler call, or 0 if there is none.", "topic", "partition"),
@@ -219,7 +221,7 @@ func (m *Metrics) Describe(to chan<- *prometheus.Desc) {
 	for _, c := range m.counters() {
 		c.Describe(to)
 	}
-	for _, d := range []*prometheus.Desc{m.leader, m.term, m.generation, m.owned, m.leaseLeft, m.state, m.health, m.lag, m.queued, m.calls, m.paused, m.blocked} {
+	for _, d := range []*prometheus.Desc{m.leader, m.term, m.generation, m.owned, m.leaseLeft, m.state, m.health, m.ready, m.lag, m.queued, m.calls, m.paused, m.blocked} {
 		to <- d
 	}
 }
@@ -259,6 +261,7 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 	}
 	health := watched.Health()
 	tell(m.owned, float64(health.Owned))
+	tell(m.ready, number(health.Ready()))
 	tell(m.leaseLeft, health.Lease.Seconds())
 	for _, s := range []member.HealthState{member.HealthJoining, member.HealthIdle, member.HealthWorking, member.HealthStalled, member.HealthFenced, member.HealthClosed} {
 		tell(m.health, number(s == health.State), string(s))
