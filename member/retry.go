@@ -300,7 +300,11 @@ func (r *run) postpone(l *lane, f *Failure) (written, ok bool) {
 			f.Err = fmt.Errorf("%w: %w; handler error: %w", ErrRetryTopic, err, f.Err)
 			return false, true
 		}
-		ended, err := r.write(l, f, func(ctx context.Context) []*kgo.Record { return r.m.retries(ctx, f, topic, times) })
+		// The error text is the only added header that a retry can do without, if the record is too large.
+		ended, err := r.write(l, f,
+			func(ctx context.Context) []*kgo.Record { return r.m.retries(ctx, f, topic, times, errorText(f.Err)) },
+			func(ctx context.Context) []*kgo.Record { return r.m.retries(ctx, f, topic, times, "") },
+		)
 		if ended || err == nil {
 			return !ended, !ended
 		}
@@ -326,13 +330,13 @@ func (cfg *Config) writeAttempts() int {
 }
 
 // retries returns a copy of the failure's record for its retry topic.
-func (m *Member) retries(ctx context.Context, f *Failure, to retryTopic, times int) []*kgo.Record {
+func (m *Member) retries(ctx context.Context, f *Failure, to retryTopic, times int, errText string) []*kgo.Record {
 	_, records := f.monitoring.lend(ctx, f.Records)
 	r := records[0]
 	topic, partition, offset := Origin(r)
 	retry := memberbytes.Retry{
 		Attempts: int32(times) + 2, Due: time.Now().Add(to.delay + time.Millisecond - 1).UnixMilli(), Time: r.Timestamp.UnixMilli(),
-		Topic: topic, Partition: partition, Offset: offset, Group: m.cfg.Group, Error: errorText(f.Err),
+		Topic: topic, Partition: partition, Offset: offset, Group: m.cfg.Group, Error: errText,
 	}
 	return []*kgo.Record{{Topic: to.name, Key: r.Key, Value: r.Value, Headers: append(memberbytes.WithoutRetry(r.Headers), retry.Headers()...), Context: r.Context}}
 }

@@ -3,6 +3,8 @@ package member_test
 import (
 	"bytes"
 	"context"
+	"encoding/base64"
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -88,4 +90,31 @@ func TestAMissingDeadLetterTopicHoldsUpNeitherAStopNorAMove(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestARetryRecordNearTheSizeLimitIsWrittenWithoutTheErrorText(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		const limit, batchOverhead, headroom = 10_000, 72, 300 + len("t") + len("g")
+		for _, topic := range []string{"t", firstRetryTopic} {
+			createWithConfigs(t, kafka, topic, map[string]string{"max.message.bytes": fmt.Sprint(limit)})
+		}
+		value := noise(limit - batchOverhead - headroom)
+		kafka.ProduceRecords(&kgo.Record{Topic: "t", Value: value})
+		m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}, RetryDelays: []time.Duration{10 * time.Second}},
+			member.Each(func(_ context.Context, r *kgo.Record) error {
+				if r.Partition >= 0 {
+					return errors.New(base64.StdEncoding.EncodeToString(noise(1000)))
+				}
+				return nil
+			}))
+		time.Sleep(time.Minute)
+		if handled := m.Handled(); len(handled) != 1 || !bytes.Equal(handled[0].Value, value) {
+			t.Fatalf("got %d handled records, want the retried one", len(handled))
+		}
+		for _, h := range kafka.Records(firstRetryTopic)[0].Headers {
+			if h.Key == "kafka_exception-message" && len(h.Value) > 0 {
+				t.Errorf("got an error text of %d bytes, want none", len(h.Value))
+			}
+		}
+	})
 }
