@@ -32,6 +32,7 @@ type handlerFailure struct {
 	offset int64
 	number int64 // in the window, with ByKey
 	seeks  int
+	last   time.Time // the partition's latest failure, also of another key
 }
 
 // watchProgress keeps end offsets current and reports blocked partitions, until the run ends.
@@ -113,6 +114,7 @@ func (p *partition) judgeLocked(now time.Time, f progressFacts, limits progressL
 	f.paused, f.stopped, f.stage = p.suspended, cmp.Or(p.stopped, p.outOfRange), w.stage
 	f.next, f.end, f.queued = p.expected, p.highest, len(p.queue) > 0 || !p.keys.isEmpty()
 	f.handler, f.commit = w.failure.setback, w.commitFailure
+	f.lastFailure = w.failure.last
 	for l := range p.lanesLocked() {
 		if l.stalled != nil && f.stalled.err == nil {
 			f.stalled, f.stallWrite = setback{l.stalled, l.progress}, !errors.Is(l.stalled, ErrStalled)
@@ -121,6 +123,9 @@ func (p *partition) judgeLocked(now time.Time, f progressFacts, limits progressL
 			f.call = callState{c.began, c.Handled.Load() + c.Beats.Load()}
 		} else if l.waits == errBehind {
 			f.call = callState{began: l.progress}
+		}
+		if c := l.call; c != nil && l.number == w.failure.number && c.Beats.Load() > 0 {
+			f.retryAdvances = true
 		}
 		switch {
 		case l.unwritten == nil:
@@ -163,8 +168,9 @@ func (l *lane) noteRetry(f *Failure) {
 	defer p.mu.Unlock()
 	offset, known := f.Records[0].Offset, &p.watched.failure
 	if !p.isFailingLocked() || offset < known.offset {
-		*known = handlerFailure{setback{at: time.Now()}, offset, l.number, l.taken}
+		*known = handlerFailure{setback: setback{at: time.Now()}, offset: offset, number: l.number, seeks: l.taken}
 	}
+	known.last = time.Now()
 	if offset == known.offset {
 		known.err = fmt.Errorf("the handler fails at offset %d: %w", offset, f.Err)
 	}

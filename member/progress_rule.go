@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -16,7 +17,9 @@ import (
 type Blocker string
 
 const (
-	// BlockedByFailure means that the handler failed on a record and is retrying it.
+	// BlockedByFailure means that the handler failed on a record and is retrying it. A retry that calls
+	// [Progress] is not blocked, unless the handler has kept failing for a minute, or for
+	// Config.StallTimeout if that is shorter.
 	BlockedByFailure Blocker = "handler-failing"
 	// BlockedByStall means that a handler has not returned or called [Progress] for
 	// Config.StallTimeout, or for a minute if that is not set; or that it cannot be called because of
@@ -95,6 +98,9 @@ type progressFacts struct {
 	handler setback // at is the first failure on the oldest record that is being retried
 	commit  setback // at is the first failure since the last successful commit
 	write   setback // a write in flight; at only identifies it
+
+	lastFailure   time.Time // of the handler, while handler is set
+	retryAdvances bool      // the call that retries that record has called Progress
 
 	lastFetch setback   // the last fetch error of the partition
 	lastWire  setback   // the last fetch request that got no response, from any broker
@@ -189,7 +195,7 @@ func (t *tracker) judge(now time.Time, f progressFacts, limits progressLimits) d
 	switch {
 	case writing >= progressPatience:
 		v = diagnosis{blocker: BlockedByWrite, since: t.writing.since, err: fmt.Errorf("%w; check the destination topic's brokers", f.write.err)}
-	case due && f.handler.err != nil:
+	case due && f.isFailing(limits):
 		v = diagnosis{blocker: BlockedByFailure, since: f.handler.at, err: f.handler.err}
 	case calling >= handlerPatience && limits.stallTimeout == 0: // otherwise the watchdog decides
 		v = diagnosis{blocker: BlockedByStall, since: t.calling.since, err: errors.New("a handler call has neither returned nor called Progress; set Config.StallTimeout to allow for slow calls, or to act on hung ones")}
@@ -205,6 +211,14 @@ func (t *tracker) judge(now time.Time, f progressFacts, limits progressLimits) d
 	}
 	v.unready = v.blocker != "" && limits.stallTimeout > 0 && now.Sub(v.since) >= limits.stallTimeout
 	return v
+}
+
+// isFailing reports whether handler failures block the partition. A retry that calls Progress makes progress.
+// That stops counting once the failures span long enough to be announced, or a handler that calls Progress
+// before each failure would be reported only during its backoff.
+func (f *progressFacts) isFailing(limits progressLimits) bool {
+	patience := min(announceAfter, cmp.Or(limits.stallTimeout, announceAfter))
+	return f.handler.err != nil && (!f.retryAdvances || f.lastFailure.Sub(f.handler.at) >= patience)
 }
 
 // halt returns the diagnosis for the conditions that make the member unready at once.

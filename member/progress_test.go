@@ -256,3 +256,46 @@ func TestAMissingCommittedOffsetCausesNoRebalances(t *testing.T) {
 		}
 	})
 }
+
+func TestARetryThatCallsProgressIsBlockedOnlyIfItKeepsFailing(t *testing.T) {
+	for name, test := range map[string]struct {
+		retryTakes int // seconds
+		retryErr   error
+		want       member.Blocker
+	}{
+		"long retry":    {600, nil, ""},
+		"keeps failing": {30, errBad, member.BlockedByFailure},
+	} {
+		for orderName, order := range map[string]member.Order{"by partition": member.ByPartition, "by key": member.ByKey} {
+			t.Run(name+" "+orderName, func(t *testing.T) {
+				membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+					kafka.CreateTopic("t", 1)
+					kafka.Produce("t", "1")
+					var calls atomic.Int32
+					m := kafka.Start(member.Config{
+						Group: "g", Topics: []string{"t"}, Order: order, StallTimeout: 2 * time.Minute,
+						OnFailure: func(context.Context, member.Failure) member.Decision { return member.Retry },
+					}, func(ctx context.Context, _ []*kgo.Record) error {
+						if calls.Add(1) == 1 {
+							return errBad
+						}
+						for range test.retryTakes {
+							if member.Progress(ctx, 0); member.Halting(ctx) {
+								return member.ErrHalted
+							}
+							time.Sleep(time.Second)
+						}
+						return test.retryErr
+					})
+					time.Sleep(3 * time.Minute)
+					for range 60 {
+						if h, p := m.Health(), m.Partitions()[0]; p.Blocked != test.want || h.Ready() != (test.want == "") {
+							t.Fatalf("got health %q and blocker %q, want blocker %q and readiness only without one", h, p.Blocked, test.want)
+						}
+						time.Sleep(5 * time.Second)
+					}
+				})
+			})
+		}
+	}
+}
