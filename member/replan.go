@@ -102,12 +102,16 @@ func (h *Hooks) cancelCallLocked() {
 // at the next check.
 //
 // The load comes from [HooksConfig].Weights. If Weights is not set, both checks
-// and assignments use consumer lag. A partition's weight is then its number of
-// unconsumed records with timestamps older than 30 s, plus a baseline: the
-// number of records that the average partition received in the last 30 s, at
-// least 10. All partitions therefore weigh the same while the group keeps up,
-// and small differences move nothing. The age of a record in a retry topic
-// (Config.RetryDelays) counts from its due time.
+// and assignments use consumer lag. A partition's weight is then the sum of:
+//
+//   - its backlog: the number of unconsumed records that are more than 30 s
+//     old. Age counts from the record's timestamp, or from its due time in a
+//     retry topic (Config.RetryDelays);
+//   - a baseline that is equal for all partitions: the average number of
+//     records that a partition received in the last 30 s, but at least 10.
+//
+// While the group keeps up, there is no backlog and all partitions weigh the
+// same. The baseline keeps a small backlog from moving partitions.
 type LoadPolicy struct {
 	// Every is the interval between checks. The default, 0, disables them.
 	Every time.Duration

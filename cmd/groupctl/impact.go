@@ -54,9 +54,9 @@ Needs DESCRIBE on the cluster, the topics and the groups, and DESCRIBE_CONFIGS o
 	}
 	flags := command.Flags()
 	flags.Int32SliceVar(&h.down, "brokers-down", nil, "the `ids` of nodes that go down, such as 2,3; a combined broker and controller loses both roles")
-	flags.StringSliceVar(&h.racksDown, "racks-down", nil, "racks whose brokers all go down")
+	flags.StringSliceVar(&h.racksDown, "racks-down", nil, "the `names` of racks that go down, such as zone-a; includes every broker in them")
 	flags.Int32SliceVar(&h.back, "brokers-back", nil, "the `ids` of nodes that come back afterwards")
-	flags.StringSliceVar(&h.racksBack, "racks-back", nil, "racks whose brokers all come back afterwards")
+	flags.StringSliceVar(&h.racksBack, "racks-back", nil, "the `names` of racks that come back afterwards; includes every broker in them")
 	flags.BoolVar(&crash, "crash", false, "the brokers crash (the default)")
 	flags.BoolVar(&h.clean, "clean", false, "the brokers do a controlled shutdown")
 	flags.BoolVar(&h.oneByOne, "one-by-one", false, "the brokers go down, and come back, one after another")

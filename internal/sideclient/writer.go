@@ -180,7 +180,7 @@ func (w *Writer) newClient(m mode) (*kgo.Client, error) {
 	holds, _ := client.OptValue(kgo.ManualFlushing).(bool)
 	if redirects || holds {
 		client.Close()
-		return nil, errors.New("kgo.DefaultProduceTopicAlways or kgo.ManualFlushing is wrapped in another type; pass it to the client directly")
+		return nil, errors.New("cannot turn off kgo.DefaultProduceTopicAlways or kgo.ManualFlushing for this write, because a custom kgo.Opt type hides the option: pass the option to the client exactly as kgo returns it")
 	}
 	return client, nil
 }
