@@ -114,7 +114,9 @@ func (s *session) untilAsked(now time.Time) time.Duration {
 // with its own next heartbeat.
 func (h *Hooks) joinRound(client *kgo.Client, generation int32) {
 	h.mu.Lock()
-	joins := h.machine.phase == StateJoining || h.machine.phase == StateSyncing
+	// The phase changes too late: kgo has discarded pending signals before EventJoining, and would
+	// join once more after this rebalance.
+	joins := !h.lastRound.heard
 	h.mu.Unlock()
 	if _, now := client.GroupMetadata(); !joins && now == generation {
 		client.ForceRebalance()
