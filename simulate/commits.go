@@ -145,10 +145,3 @@ func (l *commitLedger) committed(group, topic string, partition int32) int64 {
 	defer l.mu.Unlock()
 	return l.partition(group, topic, partition).committed
 }
-
-// handledBelow returns the offset of the first record of a partition that was not handled.
-func (l *commitLedger) handledBelow(group, topic string, partition int32) int64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.partition(group, topic, partition).below
-}

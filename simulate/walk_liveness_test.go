@@ -169,3 +169,10 @@ func (w *walk) describeProcesses() (lines string) {
 	}
 	return lines
 }
+
+// handledBelow returns the offset of the first record of a partition that was not handled.
+func (l *commitLedger) handledBelow(group, topic string, partition int32) int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.partition(group, topic, partition).below
+}
