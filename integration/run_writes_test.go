@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +15,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// TestFailedRecordsSurviveADeletedRetryTopic fails records that fit their topic only with zstd, in a member
+// TestFailedRecordsSurviveADeletedRetryTopic fails records that fit their topic only with gzip, in a member
 // whose producer options are meant for results.
 func TestFailedRecordsSurviveADeletedRetryTopic(t *testing.T) {
 	t.Parallel()
@@ -24,7 +23,7 @@ func TestFailedRecordsSurviveADeletedRetryTopic(t *testing.T) {
 	configs := map[string]string{"max.message.bytes": "100000", "unclean.leader.election.enable": "true"}
 	topic, dead, group := newTopicWith(t, c, 1, configs), newTopicWith(t, c, 1, configs), unique(t, "group")
 	retries := topic + "-later-100"
-	producer := newClient(t, c, kgo.ProducerBatchCompression(kgo.ZstdCompression()))
+	producer := newClient(t, c, kgo.ProducerBatchCompression(kgo.GzipCompression()))
 	admin := kadm.NewClient(producer)
 	t.Cleanup(func() { _, _ = admin.DeleteTopic(context.Background(), retries) })
 	b := newBook()
@@ -34,12 +33,11 @@ func TestFailedRecordsSurviveADeletedRetryTopic(t *testing.T) {
 		cfg.OnFailure = func(context.Context, member.Failure) member.Decision { return member.DeadLetter }
 		cfg.Client = append(cfg.Client, kgo.DefaultProduceTopic(topic), kgo.DefaultProduceTopicAlways(), kgo.ManualFlushing())
 	})
-	block := make([]byte, 50_000) // repeats beyond gzip's window
-	_, _ = rand.NewChaCha8([32]byte{}).Read(block)
-	for i := range block {
-		block[i] = 'a' + block[i]%4
+	value := make([]byte, 280_000) // of four letters, which snappy only halves
+	_, _ = rand.NewChaCha8([32]byte{}).Read(value)
+	for i := range value {
+		value[i] = 'a' + value[i]%4
 	}
-	value := bytes.Repeat(block, 8)
 	fail := func(want int) {
 		if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: value}).FirstErr(); err != nil {
 			t.Fatal(err)
