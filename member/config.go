@@ -74,7 +74,7 @@ type Config struct {
 	// With fetches in flight the live heap stays below four times BufferBytes for one broker and
 	// uncompressed records. Each further broker adds a fetch, and compression multiplies its size.
 	// Unless Client sets them, kgo.FetchMaxBytes starts at an eighth of BufferBytes and grows up to
-	// 32 MiB while there is room, and kgo.FetchMaxPartitionBytes shrinks while handlers are behind.
+	// 32 MiB while handlers keep up, and kgo.FetchMaxPartitionBytes shrinks while handlers are behind.
 	BufferBytes int64
 
 	// CommitInterval is the minimum time between commits, except for retries of

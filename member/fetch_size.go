@@ -21,8 +21,8 @@ const (
 	slowFetch = time.Second
 )
 
-// A fetchSizer adapts the limits of fetch requests, unless the user set them. Fetches grow while the
-// buffer has room, because large ones cost the broker least. Once handlers fall behind, less of each
+// A fetchSizer adapts the limits of fetch requests, unless the user set them. Fetches grow while
+// handlers keep up, because large ones cost the broker least. Once handlers fall behind, less of each
 // partition is requested, so that the buffer feeds more partitions in parallel.
 //
 // It is a hook of the client.
@@ -120,9 +120,9 @@ func (s *fetchSizer) next(load fetchLoad) fetchSizes {
 	behind := load.queued > load.buffer/8
 	large := load.read >= int64(s.initial.total)/4
 	// Whether handlers keep up shows only after a large response.
-	if s.setsTotal && large && s.wasLarge && !load.slow {
+	if s.setsTotal && large && s.wasLarge && !behind && !load.slow {
 		// Two fetches may arrive before a handler that stops is noticed.
-		room := (float64(load.buffer)*5/4 - float64(load.queued)) / 2
+		room := float64(load.buffer) * 5 / 8
 		next.total = int32(max(float64(next.total), min(room*float64(load.read)/float64(load.decoded), maxFetchBytes)))
 	}
 	s.wasLarge = large

@@ -22,7 +22,7 @@ func TestFetchSizesFollowTheLoad(t *testing.T) {
 		"small records":               {load: fetchLoad{read: 8 * MiB, decoded: 32 * MiB}, want: fetchSizes{10 * MiB, MiB}},
 		"compression":                 {load: fetchLoad{read: 8 * MiB, decoded: 80 * MiB}, want: initial},
 		"a slow link":                 {load: fetchLoad{read: 8 * MiB, decoded: 9 * MiB, slow: true}, want: initial},
-		"handlers fall behind":        {load: fetchLoad{read: 8 * MiB, decoded: 10 * MiB, queued: 40 * MiB}, want: fetchSizes{16 * MiB, 64 * KiB}},
+		"handlers fall behind":        {load: fetchLoad{read: 8 * MiB, decoded: 10 * MiB, queued: 40 * MiB}, want: fetchSizes{8 * MiB, 64 * KiB}},
 		"a batch has to fit":          {load: fetchLoad{read: 8 * MiB, decoded: 9 * MiB, queued: 70 * MiB, largestBatch: 100 * KiB}, want: fetchSizes{8 * MiB, 100*KiB + batchHeaderBytes}},
 		"a batch is far too large":    {load: fetchLoad{read: 500 * KiB, queued: 70 * MiB, largestBatch: 500 * KiB}, want: fetchSizes{8 * MiB, 64 * KiB}},
 		"one partition has a backlog": {load: fetchLoad{read: 64 * KiB, queued: 40 * MiB}, want: fetchSizes{8 * MiB, 128 * KiB}},
