@@ -133,16 +133,6 @@ func (c *Cluster) ask(what byte, token int32, body []byte) (wrote bool) {
 	return did.wrote
 }
 
-// conversions returns how often a classic group with members was converted to KIP-848, and when last.
-func (c *Cluster) conversions() (count int, last time.Time) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if count = len(c.converted); count > 0 {
-		last = c.converted[count-1]
-	}
-	return count, last
-}
-
 // coordinate has a broker's coordinator handle a request of a host, and returns its response, or
 // nil if the cluster ends before.
 func (c *Cluster) coordinate(host string, broker int32, frame []byte) []byte {

@@ -77,14 +77,6 @@ func (l *commitLedger) handled(group string, records []*kgo.Record) {
 	}
 }
 
-// seek notes that a host has called Seek.
-func (l *commitLedger) seek(group, topic string, partition int32, host string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	p := l.partition(group, topic, partition)
-	p.seekers = append(p.seekers, host)
-}
-
 // written looks at a request of a host that had the coordinator write: was it a commit? It counts
 // whatever the answer will be, because one that times out is in the log all the same.
 func (l *commitLedger) written(c *Cluster, host string, request []byte) {

@@ -50,18 +50,6 @@ func (l *keyLedger) key(group string, r *kgo.Record) (string, *handledKey) {
 	return name, l.keys[name]
 }
 
-// pass lets later records overtake one that was not handled: it was written to a retry or dead-letter
-// topic, or skipped by Seek.
-func (l *keyLedger) pass(group string, r *kgo.Record) {
-	if l == nil {
-		return
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	_, k := l.key(group, r)
-	k.handled[r.Offset] = true
-}
-
 // begin notes that a host handles a record until end is called.
 func (l *keyLedger) begin(host, group string, r *kgo.Record) (end func(handled bool)) {
 	if l == nil || r.Key == nil {
