@@ -75,8 +75,11 @@ func (l *outcomeLedger) stored(r *kgo.Record) {
 		o.result = true
 		return
 	}
-	if r.Offset == int64(len(l.logs[at])) { // else the producer repeated the batch
-		l.logs[at], o.copies = append(l.logs[at], r), append(o.copies, r)
+	for int64(len(l.logs[at])) <= r.Offset { // writes of the same instant are reported in any order
+		l.logs[at] = append(l.logs[at], nil)
+	}
+	if l.logs[at][r.Offset] == nil { // else the producer repeated the batch
+		l.logs[at][r.Offset], o.copies = r, append(o.copies, r)
 	}
 	o.stage = max(o.stage, stage)
 	for _, earlier := range o.copies {
