@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -125,7 +126,8 @@ func (s *session) isDuplicate(err error, id string, moved time.Time) bool {
 	switch {
 	case fenced && id == s.admitted:
 		return true
-	case !fenced && !errors.Is(err, kerr.UnreleasedInstanceID):
+	// Kafka also rejects a member whose own join was stored but not acknowledged. Only the message says so.
+	case !fenced && (!errors.Is(err, kerr.UnreleasedInstanceID) || id != "" && strings.Contains(err.Error(), "owned by "+id)):
 		s.refused = time.Time{}
 		return false
 	case s.refused.IsZero() || s.refused.Before(moved):
