@@ -318,6 +318,9 @@ func (h *Hooks) synced(protocol string, assigned map[string][]int32, from announ
 		if r.unrevoked && len(r.sent.Withheld) > 0 {
 			h.callRoundLocked(h.settings.interval, "assigning partitions that were withheld during the switch to eager rebalancing")
 		}
+		if r.restored && len(r.sent.Withheld) > 0 { // that member revokes nothing, and so does not rejoin
+			h.callRoundLocked(h.settings.interval, "assigning partitions that were withheld for a member that returned")
+		}
 		if end, any := r.nextEnd(); any {
 			h.callRoundLocked(max(0, time.Until(end)), "the hold on a departed member's partitions expired")
 		}

@@ -98,6 +98,7 @@ func (r *round) hold(before *round, now time.Time) {
 		case isBack:
 			if again := &r.group.Members[back]; len(again.Owned) == 0 {
 				again.Owned, again.Generation = m.Owned, before.info.Generation
+				r.restored = true
 			}
 		case now.Before(until):
 			if r.held == nil {

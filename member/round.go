@@ -62,6 +62,8 @@ type isolated struct {
 // SyncGroup. It implements kgo.GroupMemberBalancerOrError and
 // kgo.GroupMemberBalancerInfo.
 type round struct {
+	restored bool // a member that returned during its Hold counts as the owner of partitions that it does not have
+
 	hooks    *Hooks
 	protocol Protocol
 	group    assign.Group
