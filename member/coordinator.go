@@ -203,16 +203,27 @@ func (l *coordinatorLookup) movedFrom(ctx context.Context, former int32) bool {
 		return false
 	}
 	l.turn++
-	req := kmsg.NewPtrFindCoordinatorRequest()
-	req.CoordinatorKey, req.CoordinatorKeys = l.group, []string{l.group}
-	resp, err := l.send(ctx, l.client.Broker(int(others[l.turn%len(others)].NodeID)).Request, req)
+	resp, err := l.send(ctx, l.client.Broker(int(others[l.turn%len(others)].NodeID)).Request, coordinatorRequest(l.group))
 	if err != nil {
 		return false
 	}
-	found := resp.(*kmsg.FindCoordinatorResponse)
-	code, coordinator := found.ErrorCode, found.NodeID
-	for _, c := range found.Coordinators {
-		code, coordinator = c.ErrorCode, c.NodeID
-	}
+	coordinator, code := coordinatorIn(resp)
 	return code == 0 && coordinator != former
+}
+
+// coordinatorRequest names the group in both the single and the batched form of FindCoordinator.
+func coordinatorRequest(group string) *kmsg.FindCoordinatorRequest {
+	req := kmsg.NewPtrFindCoordinatorRequest()
+	req.CoordinatorKey, req.CoordinatorKeys = group, []string{group}
+	return req
+}
+
+// coordinatorIn reads either form of the response to coordinatorRequest.
+func coordinatorIn(resp kmsg.Response) (broker int32, code int16) {
+	found := resp.(*kmsg.FindCoordinatorResponse)
+	broker, code = found.NodeID, found.ErrorCode
+	for _, c := range found.Coordinators {
+		broker, code = c.NodeID, c.ErrorCode
+	}
+	return broker, code
 }

@@ -414,9 +414,4 @@ func (e *Election) Close(ctx context.Context) error {
 }
 
 // nudge makes the loop look at what it is to do.
-func (e *Election) nudge() {
-	select {
-	case e.wake <- struct{}{}:
-	default:
-	}
-}
+func (e *Election) nudge() { signal(e.wake) }

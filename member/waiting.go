@@ -74,17 +74,11 @@ func (m *Member) findCoordinator(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, m.settings.interval)
 	defer cancel()
-	req := kmsg.NewPtrFindCoordinatorRequest()
-	req.CoordinatorKey, req.CoordinatorKeys = m.cfg.Group, []string{m.cfg.Group}
-	answer, err := brokers[0].Request(ctx, req) // once: the client would try again for half a minute
+	answer, err := brokers[0].Request(ctx, coordinatorRequest(m.cfg.Group)) // once: the client would try again for half a minute
 	if err != nil {
 		return nil
 	}
-	resp := answer.(*kmsg.FindCoordinatorResponse)
-	code := resp.ErrorCode
-	for _, c := range resp.Coordinators {
-		code = c.ErrorCode
-	}
+	_, code := coordinatorIn(answer)
 	switch err := kerr.ErrorForCode(code); {
 	case errors.Is(err, kerr.CoordinatorNotAvailable):
 		return fmt.Errorf("group %q has no coordinator yet, because __consumer_offsets is being created or is unavailable; if this persists, check offsets.topic.replication.factor and which brokers are up: %w", m.cfg.Group, err)
@@ -99,8 +93,7 @@ func (m *Member) findCoordinator(ctx context.Context) error {
 func (m *Member) describe(ctx context.Context, topics ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, min(m.settings.session, 10*time.Second))
 	defer cancel()
-	req := kmsg.NewPtrMetadataRequest()
-	req.Topics = []kmsg.MetadataRequestTopic{} // of none; nil would ask for all
+	req := brokersRequest()
 	req.Topics = append(req.Topics, askedTopics(topics)...)
 	resp, err := req.RequestWith(ctx, m.client)
 	if err != nil {
