@@ -38,11 +38,11 @@ test: ## unit tests, simulations and tests on a real Kafka; on Debian as root it
 	scripts/get-plugins.sh $(PLUGINS)
 	scripts/slowest.sh
 
-# The clock of tests that have a client goes on only with this tag; see internal/virtualtime.
+# The clock of tests that have a client goes on only with this tag; see internal/testutil/virtualtime.
 TAGS := -tags synctests
 
 # Packages without I/O and goroutines, in which the race detector would find nothing.
-PURE := ./assign/... ./inspect/predict ./inspect/watch ./inspect/explain ./internal/memberbytes ./internal/randomtest ./internal/released/...
+PURE := ./assign/... ./inspect/predict ./inspect/watch ./inspect/explain ./internal/memberbytes ./internal/testutil/randomtest ./internal/released/...
 
 # With a second processor the race detector crashes if two timers of a bubble end at once
 # (github.com/golang/go/issues/78156). Packages still run side by side.

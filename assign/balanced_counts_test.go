@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/groupkit/groupkit/internal/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
 // evenness is the objective of evenCounts as a list of numbers, of which the first that

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/groupkit/groupkit/assign"
-	"github.com/groupkit/groupkit/internal/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
 // TestMaxMovesGoesPartOfTheWayInEachRound follows groups from a skewed state, with and

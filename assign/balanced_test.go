@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/groupkit/groupkit/assign"
-	"github.com/groupkit/groupkit/internal/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
 func TestBalancedCountsDifferByOneAtMost(t *testing.T) {

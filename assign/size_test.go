@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/groupkit/groupkit/assign"
-	"github.com/groupkit/groupkit/internal/growthtest"
+	"github.com/groupkit/groupkit/internal/testutil/growthtest"
 )
 
 // Each assignor plans for up to 200 members with 5,000 partitions of ten topics, as a group begins, as

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/groupkit/groupkit/assign"
-	"github.com/groupkit/groupkit/internal/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
 // TestExamplesOfKafka holds the assignors to the examples in the documentation of

@@ -16,7 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect"
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 // faulty is a connection on which one kind of request is answered late, which is never, or

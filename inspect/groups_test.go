@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/groupkit/groupkit/inspect"
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 func describeOne(t *testing.T, fake *kafkatest.Cluster, group string, options ...inspect.Option) (inspect.Group, inspect.Answer[[]inspect.Group]) {

@@ -15,7 +15,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/explain"
 	"github.com/groupkit/groupkit/inspect/watch"
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 // The tests here stand in for services that nobody can run. "Shared clusters at Confluent …

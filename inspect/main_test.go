@@ -3,7 +3,7 @@ package inspect_test
 import (
 	"testing"
 
-	"github.com/groupkit/groupkit/internal/leaktest"
+	"github.com/groupkit/groupkit/internal/testutil/leaktest"
 )
 
 // Nothing may outlive the tests: whoever starts a goroutine waits for it.

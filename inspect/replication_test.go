@@ -14,7 +14,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/predict"
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 // keyCounter counts the requests of one type that a client sends.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/watch"
-	"github.com/groupkit/groupkit/internal/kafkatest"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 // retryDelay is how long records wait in the topics below.

@@ -18,7 +18,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/watch"
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 // watchFault is a fault at one kind of request, and what Watch is to say of it.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/watch"
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 // TestWatchForgetsTheHiddenTopicOfAGroupThatIsDeleted: that it may not be seen does not

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/groupkit/groupkit/integration/cluster"
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 // groupctlIsLetIn tries the listeners with one command, and then the commands.

@@ -19,7 +19,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/zk"
 	"github.com/groupkit/groupkit/integration/cluster"
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 // zooKeeperSecrets are what ZooKeeper and its clients hold to know each other.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/internal/memberbytes"
-	"github.com/groupkit/groupkit/internal/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
 var ruleTime = time.UnixMilli(1_000_000)

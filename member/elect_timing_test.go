@@ -18,8 +18,8 @@ import (
 
 	"github.com/groupkit/groupkit/member"
 
-	"github.com/groupkit/groupkit/internal/kafkatest"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 // timedElection is the election "e" by the clock of synctest: nothing takes any time but

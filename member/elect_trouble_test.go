@@ -14,8 +14,8 @@ import (
 
 	"github.com/groupkit/groupkit/member"
 
-	"github.com/groupkit/groupkit/internal/kafkatest"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 func TestAnElectionOutlivesWhatBrokersDo(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/internal/handling"
+	"github.com/groupkit/groupkit/member/internal/handling"
 )
 
 // A Handler processes a batch of records from one partition, in offset order.

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/groupkit/groupkit/internal/goroutine"
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/member/internal/goroutine"
 )
 
 // commitFirstRecord commits offset 1 of "t", and passes the request to see unless that is nil.

@@ -21,8 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/groupkit/groupkit/internal/goroutine"
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/member/internal/goroutine"
 )
 
 // contract runs a test on one broker with topic "t" of one partition, in virtual time.

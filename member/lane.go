@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/internal/handling"
+	"github.com/groupkit/groupkit/member/internal/handling"
 )
 
 // A lane is where records of a partition are handled one call after the other. Each partition has

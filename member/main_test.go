@@ -3,7 +3,7 @@ package member
 import (
 	"testing"
 
-	"github.com/groupkit/groupkit/internal/leaktest"
+	"github.com/groupkit/groupkit/internal/testutil/leaktest"
 )
 
 // No test may leave a goroutine behind: neither this package's nor the client's.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/internal/handling"
+	"github.com/groupkit/groupkit/member/internal/handling"
 )
 
 // A Monitor observes handler calls, for tracing and metrics. The packages

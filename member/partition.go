@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/internal/goroutine"
+	"github.com/groupkit/groupkit/member/internal/goroutine"
 )
 
 type topicPartition struct {

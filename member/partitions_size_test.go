@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/internal/growthtest"
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/growthtest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member"
 )
 

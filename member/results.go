@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/internal/goroutine"
-	"github.com/groupkit/groupkit/internal/handling"
+	"github.com/groupkit/groupkit/member/internal/goroutine"
+	"github.com/groupkit/groupkit/member/internal/handling"
 )
 
 var errUnacknowledged = errors.New("the handler's output is not acknowledged")

@@ -18,7 +18,7 @@ while read -r folder; do
   GROUPKIT_FUZZTIME=$FUZZTIME ${SEED:+env GROUPKIT_SEED="$SEED"} go -C "$folder" test -tags synctests -v -timeout 0 -run '^Test' . </dev/null |
     grep -Ev '^(=== .*|PASS| *--- PASS.*)$'
   [ "${PIPESTATUS[0]}" = 0 ] || failed+=("random tests of $folder: run the lines above that begin with 'repeat this case'")
-done < <(tests -lF 'range randomtest.Cases(' | grep -v '^internal/randomtest/' | xargs -n 1 dirname | sort -u)
+done < <(tests -lF 'range randomtest.Cases(' | grep -v '^internal/testutil/randomtest/' | xargs -n 1 dirname | sort -u)
 
 while IFS=: read -r file line; do
   folder=$(dirname "$file") target=${line#func } target=${target%%(*}

@@ -12,7 +12,7 @@ import (
 	"testing/cryptotest"
 	"time"
 
-	"github.com/groupkit/groupkit/internal/virtualtime"
+	"github.com/groupkit/groupkit/internal/testutil/virtualtime"
 )
 
 // A Setup says what a scenario begins with. The zero value is one broker and the topic "t"

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/groupkit/groupkit/assign"
-	"github.com/groupkit/groupkit/internal/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
 // TestResultsOfRandomProblemsAreValid goes the whole way: written, read, solved, written,

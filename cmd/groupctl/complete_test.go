@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 func TestCompletion(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 func TestDemo(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 func TestExplainWritesAPage(t *testing.T) {

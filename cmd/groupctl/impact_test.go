@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/groupkit/groupkit/inspect/predict"
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 func TestImpactUsage(t *testing.T) {

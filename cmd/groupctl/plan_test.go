@@ -17,7 +17,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/assign/offline"
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member"
 )
 

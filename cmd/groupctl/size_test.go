@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect"
-	"github.com/groupkit/groupkit/internal/growthtest"
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/growthtest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 // A group of up to 200 members with 5,000 partitions of one topic.

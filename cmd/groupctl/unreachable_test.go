@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 func TestBrokersThatDoNotAnswer(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/inspect/zk"
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 func TestWatchPrintsAnObjectALine(t *testing.T) {

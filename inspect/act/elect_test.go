@@ -18,7 +18,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/act"
 	"github.com/groupkit/groupkit/inspect/predict"
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 // hiddenTopic may not be seen.

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/inspect/internal/exchange"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/inspect/problem"
-	"github.com/groupkit/groupkit/internal/exchange"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect"
-	"github.com/groupkit/groupkit/internal/exchange"
+	"github.com/groupkit/groupkit/inspect/internal/exchange"
 )
 
 // MemberName identifies a member by its member ID, or a static member by its instance ID.

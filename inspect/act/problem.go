@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/inspect/internal/exchange"
 	"github.com/groupkit/groupkit/inspect/predict"
-	"github.com/groupkit/groupkit/internal/exchange"
 )
 
 // problem says why the election was, or will be, refused.

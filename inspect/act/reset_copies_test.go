@@ -9,7 +9,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect/act"
 	"github.com/groupkit/groupkit/inspect/predict"
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 func TestAResetWarnsOfCopiesThatNobodyNamed(t *testing.T) {

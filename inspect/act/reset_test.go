@@ -16,7 +16,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/act"
 	"github.com/groupkit/groupkit/inspect/predict"
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 // fillOrders writes ten records to orders-0, a minute apart from a time on. The group "workers"

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/inspect/internal/exchange"
 	"github.com/groupkit/groupkit/inspect/predict"
-	"github.com/groupkit/groupkit/internal/exchange"
 )
 
 // CodeKeepsState means that the application has its own state, which an offset reset does not

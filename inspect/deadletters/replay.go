@@ -15,8 +15,8 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/internal/exchange"
 	"github.com/groupkit/groupkit/inspect/problem"
-	"github.com/groupkit/groupkit/internal/exchange"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/sideclient"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/groupkit/groupkit/inspect"
-	"github.com/groupkit/groupkit/internal/exchange"
+	"github.com/groupkit/groupkit/inspect/internal/exchange"
 )
 
 // CodeSentBefore means that another replay has already sent some of the same records.

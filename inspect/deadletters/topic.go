@@ -12,8 +12,8 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/internal/exchange"
 	"github.com/groupkit/groupkit/inspect/problem"
-	"github.com/groupkit/groupkit/internal/exchange"
 )
 
 // Topic is a dead-letter topic, read through a client that the caller owns. It is safe for

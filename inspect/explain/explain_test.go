@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/inspect/watch"
-	"github.com/groupkit/groupkit/internal/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
 var start = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)

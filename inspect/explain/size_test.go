@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/groupkit/groupkit/internal/growthtest"
+	"github.com/groupkit/groupkit/internal/testutil/growthtest"
 )
 
 // A group of up to 200 members with 5,000 partitions is restarted at once, some crash, and one is slow.

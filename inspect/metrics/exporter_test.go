@@ -21,8 +21,8 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/metrics"
-	"github.com/groupkit/groupkit/internal/kafkatest"
-	"github.com/groupkit/groupkit/internal/leaktest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/leaktest"
 )
 
 func TestMain(m *testing.M) { leaktest.VerifyTestMain(m) }

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect/metrics"
-	"github.com/groupkit/groupkit/internal/growthtest"
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/growthtest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 // denyEnds makes a fake cluster refuse to say where the logs of topics end, with a problem for each.

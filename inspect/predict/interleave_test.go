@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/groupkit/groupkit/internal/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
 // TestRegisteringAndUnfencingInterleave has brokers that come back at once register and be

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/groupkit/groupkit/internal/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
 func TestWhatHoldsAfterAnySteps(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/groupkit/groupkit/internal/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
 // TestARollingRestartIsItsSteps rolls over all brokers of random clusters, and compares with

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/groupkit/groupkit/internal/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
 // twin is one partition as the controller's event log has it, with sets and nothing

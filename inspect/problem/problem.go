@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"github.com/groupkit/groupkit/internal/exchange"
+	"github.com/groupkit/groupkit/inspect/internal/exchange"
 )
 
 // Code is the machine-readable kind of a [Problem]. A Kafka error without a constant here uses

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/groupkit/groupkit/internal/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
 // walkedGroups is a coordinator with groups that begin, rebalance, are converted, end and

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/groupkit/groupkit/internal/randomtest"
+	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
 // loggedGroup is a coordinator with one group and its log.

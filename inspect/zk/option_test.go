@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/inspect/zk"
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 // TestTLSThatDoesNotComeAbout says why, in bounded time.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 // play runs f in virtual time with five brokers and the group billing with three members.

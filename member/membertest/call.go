@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/internal/handling"
 	"github.com/groupkit/groupkit/member"
+	"github.com/groupkit/groupkit/member/internal/handling"
 )
 
 // A Call describes one completed handler call.

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/internal/kafkatest"
-	"github.com/groupkit/groupkit/internal/virtualtime"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/virtualtime"
 )
 
 // Test runs f in virtual time with an in-memory Kafka; see the package

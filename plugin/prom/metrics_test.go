@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/plugin/kprom"
 
 	"github.com/groupkit/groupkit/assign"
-	"github.com/groupkit/groupkit/internal/kafkatest"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/plugin/prom"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/groupkit/groupkit/internal/browsertest"
+	"github.com/groupkit/groupkit/internal/testutil/browsertest"
 )
 
 // covered returns the labels of the time axis that cover another one or are cut off.

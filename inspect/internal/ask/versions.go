@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/groupkit/groupkit/internal/exchange"
+	"github.com/groupkit/groupkit/inspect/internal/exchange"
 )
 
 // LacksRequest reports whether err means that a broker does not know a request. The client

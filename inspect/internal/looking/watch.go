@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/internal/exchange"
 	"github.com/groupkit/groupkit/inspect/offsetslog"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/inspect/watch"
-	"github.com/groupkit/groupkit/internal/exchange"
 )
 
 const (

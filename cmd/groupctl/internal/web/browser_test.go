@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/groupkit/groupkit/internal/browsertest"
 	"github.com/groupkit/groupkit/internal/playground"
+	"github.com/groupkit/groupkit/internal/testutil/browsertest"
 )
 
 func TestInABrowser(t *testing.T) { tour(t, browsertest.Start(t).Visit(serve(t))) }

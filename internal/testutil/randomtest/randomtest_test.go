@@ -108,7 +108,7 @@ func TestAFailureIsRepeatedByItsCommand(t *testing.T) {
 		t.Fatal(err)
 	}
 	drew := regexp.MustCompile(`drew \d+`)
-	command := regexp.MustCompile(`repeat this case: (GROUPKIT_SEED=\d+) go test (?:-tags \S+ )?github.com/groupkit/groupkit/internal/randomtest -run '(.+)'`)
+	command := regexp.MustCompile(`repeat this case: (GROUPKIT_SEED=\d+) go test (?:-tags \S+ )?github.com/groupkit/groupkit/internal/testutil/randomtest -run '(.+)'`)
 	for _, by := range []string{"Errorf", "Fatalf", "panic"} {
 		run := func(pattern string, environment ...string) string {
 			child := exec.Command(self, "-test.run", pattern)

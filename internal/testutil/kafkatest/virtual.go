@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/internal/virtualtime"
+	"github.com/groupkit/groupkit/internal/testutil/virtualtime"
 )
 
 // InVirtualTime runs a test in a bubble of testing/synctest, whose clock goes on as soon as

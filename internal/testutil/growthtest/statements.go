@@ -77,7 +77,7 @@ func blocks(profile string) map[string]float64 {
 	counts := map[string]float64{}
 	for line := range strings.Lines(profile) {
 		fields := strings.Fields(line)
-		if len(fields) != 3 || strings.Contains(line, "/internal/kafkatest/") {
+		if len(fields) != 3 || strings.Contains(line, "/internal/testutil/kafkatest/") {
 			continue
 		}
 		if n, err := strconv.ParseFloat(fields[2], 64); err == nil {
