@@ -93,7 +93,7 @@ SOAK ?= 22
 SOAK_RUN ?= TestSoak
 
 soak: ## over 300 leader failovers, then 1,000 rebalances and 5 million records under random faults, on a real Kafka (25 minutes)
-	GROUPKIT_FULL=1 GROUPKIT_FIGURES=1 GROUPKIT_SOAK=$(SOAK) integration/engine.sh run -- integration/test.sh -timeout 90m -parallel 8 -v -run '$(SOAK_RUN)' .
+	GROUPKIT_FULL=1 GROUPKIT_FIGURES=1 GROUPKIT_SOAK=$(SOAK) integration/engine.sh run -- integration/test.sh -timeout 90m -parallel 8 -v -run '$(SOAK_RUN)' ./soak
 
 release-snapshot: ## archives, images and checksums of groupctl for this commit, into dist/
 	rm -rf dist
@@ -108,7 +108,7 @@ lint: $(BIN)/staticcheck ## gofmt, go vet, staticcheck, and tidy go.mod files
 $(BIN)/staticcheck: tools/go.mod tools/go.sum
 	go -C tools build -o $@ honnef.co/go/tools/cmd/staticcheck
 
-# A regexp of the cells to measure alone, such as "live.*forward". integration/cost_grid_test.go
+# A regexp of the cells to measure alone, such as "live.*forward". integration/bench/cost_grid_test.go
 # lists the cells, and the variables for an existing broker and for CPU profiles.
 CELLS ?=
 
@@ -117,13 +117,13 @@ COST := -run NONE -benchtime 1x -timeout 25m
 cost: export GROUPKIT_COST_CELLS := $(value CELLS)
 cost: ## Run compared with kgo poll loops and the Parallel Consumer (25 minutes at most); CELLS=regexp measures only these workloads
 ifdef GROUPKIT_COST_PORT
-	go -C integration test $(COST) -bench BenchmarkGrid .
+	go -C integration test $(COST) -bench BenchmarkGrid ./bench
 else ifdef CELLS
-	integration/engine.sh run -- integration/test.sh $(COST) -bench BenchmarkGrid .
+	integration/engine.sh run -- integration/test.sh $(COST) -bench BenchmarkGrid ./bench
 else
 	scripts/debian-packages.sh mvn=maven 'javac=openjdk-17-jdk-headless|openjdk-21-jdk-headless'
 	go test -run NONE -bench BenchmarkAdapter -benchtime 30x ./member
-	integration/engine.sh run -- integration/test.sh $(COST) -bench 'BenchmarkGrid|BenchmarkHeap|BenchmarkRebalance|BenchmarkByKey' .
+	integration/engine.sh run -- integration/test.sh $(COST) -bench 'BenchmarkGrid|BenchmarkHeap|BenchmarkRebalance|BenchmarkByKey' ./bench
 endif
 
 # Setups to measure alone, such as "groupkit,kgo".
@@ -140,4 +140,4 @@ bench: ## Kafka's, kgo's and sarama's assignors compared with ours, into bench/R
 bench-inspect: ## the inspector's benchmarks, compared with kadm and Kafka's own tool
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -v -run 'TestMemoryOf|TestWatchKeepsToItsRate' ./inspect
 	GROUPKIT_FULL=1 GROUPKIT_FIGURES=1 integration/engine.sh run -- integration/test.sh -v -timeout 15m \
-	  -run 'TestLagOfAllGroups|TestTheLeaderIsFound|TestWatchOfAThousand|TestWatchTells(Every|Elections)' .
+	  -run 'TestLagOfAllGroups|TestTheLeaderIsFound|TestWatchOfAThousand|TestWatchTells(Every|Elections)' . ./bench

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
@@ -113,9 +114,9 @@ func startForFiles(t *testing.T, authority *kafkatest.Authority) *cluster.Cluste
 			cluster.WithProperty(prefix+"scram-sha-512.sasl.jaas.config", "org.apache.kafka.common.security.scram.ScramLoginModule required;"))
 	}
 	c := cluster.Start(t, options...)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
-	admin := kadm.NewClient(newClient(t, c))
+	admin := kadm.NewClient(harness.NewClient(t, c))
 	altered, err := admin.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{{User: "alice", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: "secret"}})
 	if err != nil || altered.Error() != nil {
 		t.Fatal(err, altered.Error())
@@ -123,8 +124,8 @@ func startForFiles(t *testing.T, authority *kafkatest.Authority) *cluster.Cluste
 	if _, err := admin.CreateTopic(ctx, 1, 1, nil, "orders"); err != nil {
 		t.Fatal(err)
 	}
-	known(t, c, "orders")
-	eventually(t, "a group has committed", func() (bool, string) {
+	harness.WaitForTopic(t, c, "orders")
+	harness.Eventually(t, "a group has committed", func() (bool, string) {
 		err := admin.CommitAllOffsets(ctx, "readers", kadm.OffsetsFromRecords(kgo.Record{Topic: "orders", Offset: -1}))
 		return err == nil, fmt.Sprint(err)
 	})
@@ -139,7 +140,7 @@ func delegationToken(t *testing.T, c *cluster.Cluster) kadm.DelegationToken {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	token, err := kadm.NewClient(client).CreateDelegationToken(ctx, kadm.CreateDelegationToken{})
 	if err != nil {
@@ -221,7 +222,7 @@ func tlsFiles(authority, certificate, key string) []clientFile {
 }
 
 func (g groupctl) listsGroups(ctx context.Context, config string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, harness.Patience)
 	defer cancel()
 	command := exec.CommandContext(ctx, g.path, "--config", config, "--timeout", "1m", "group", "list")
 	command.Env = append(os.Environ(), "KAFKA_PASSWORD=secret")
@@ -233,7 +234,7 @@ func (g groupctl) listsGroups(ctx context.Context, config string) (string, error
 }
 
 func kafkaListsGroups(ctx context.Context, c *cluster.Cluster, listener, config string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, harness.Patience)
 	defer cancel()
 	return c.Exec(ctx, 1, "sh", "-c", `KAFKA_PASSWORD=secret exec java -Xmx64m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp '/opt/kafka/libs/*' \
 		org.apache.kafka.tools.consumer.group.ConsumerGroupCommand --bootstrap-server "$1" --command-config "$2" --list`,
@@ -248,7 +249,7 @@ func copyInto(t *testing.T, c *cluster.Cluster, folder, name, content string) {
 	for _, b := range []byte(content) {
 		fmt.Fprintf(&escaped, `\0%03o`, b)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	if _, err := c.Exec(ctx, 1, "sh", "-c", `mkdir -p "$1" && printf %b "$3" > "$1/$2"`, "sh", folder, name, escaped.String()); err != nil {
 		t.Fatal(err)

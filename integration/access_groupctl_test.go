@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
@@ -103,7 +104,7 @@ func (test groupctlTest) command(ctx context.Context, g groupctl, folder string)
 }
 
 func (test groupctlTest) run(t *testing.T, g groupctl, folder string) {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	out, err := test.command(ctx, g, folder).CombinedOutput()
 	test.judge(t, out, err)
@@ -127,7 +128,7 @@ func (test groupctlTest) judge(t *testing.T, out []byte, err error) {
 // watchIsInterrupted reads what a watch prints until it says what it has to, and
 // interrupts it.
 func watchIsInterrupted(t *testing.T, test groupctlTest, g groupctl, folder string) {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	command := test.command(ctx, g, folder)
 	stdout, err := command.StdoutPipe()

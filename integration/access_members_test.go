@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -42,7 +43,7 @@ func membersTellWhatKeepsThemOut(t *testing.T, c *cluster.Cluster) {
 		return m, events
 	}
 	await := func(events chan member.Event, kind member.EventKind) member.Event {
-		late := time.After(patience)
+		late := time.After(harness.Patience)
 		for {
 			select {
 			case e := <-events:
@@ -92,7 +93,7 @@ func membersTellWhatKeepsThemOut(t *testing.T, c *cluster.Cluster) {
 		t.Fatal(err)
 	}
 	defer election.Close(context.Background())
-	eventually(t, "an election says that it may not READ its group", func() (bool, string) {
+	harness.Eventually(t, "an election says that it may not READ its group", func() (bool, string) {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
 		_, err := election.WaitLeader(ctx)
@@ -101,7 +102,7 @@ func membersTellWhatKeepsThemOut(t *testing.T, c *cluster.Cluster) {
 
 	go m.Run(t.Context(), func(context.Context, []*kgo.Record) error { return nil })
 	allow := func(acls *kadm.ACLBuilder) {
-		results, err := kadm.NewClient(newClient(t, c)).CreateACLs(t.Context(), acls.ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpRead).Allow("User:full").AllowHosts())
+		results, err := kadm.NewClient(harness.NewClient(t, c)).CreateACLs(t.Context(), acls.ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpRead).Allow("User:full").AllowHosts())
 		if err != nil || len(results) == 0 || results[0].Err != nil {
 			t.Fatal(err, results)
 		}
@@ -114,7 +115,7 @@ func membersTellWhatKeepsThemOut(t *testing.T, c *cluster.Cluster) {
 		t.Error(err)
 	}
 	allow(kadm.NewACLs().Topics("orders"))
-	eventually(t, "records are handled", func() (bool, string) {
+	harness.Eventually(t, "records are handled", func() (bool, string) {
 		produceValues(t, c, "orders", "value", 2)
 		position := int64(-1)
 		for _, p := range m.Partitions() {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
@@ -120,17 +121,17 @@ func startSecured(t *testing.T, authority *kafkatest.Authority) *cluster.Cluster
 		}
 	}
 	c := cluster.Start(t, options...)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
-	client := newClient(t, c)
+	client := harness.NewClient(t, c)
 	admin := kadm.NewClient(client)
 	if _, err := admin.CreateTopic(ctx, 2, 3, nil, "orders"); err != nil {
 		t.Fatal(err)
 	}
-	known(t, c, "orders")
+	harness.WaitForTopic(t, c, "orders")
 	preferAnother(t, ctx, admin, "orders")
 	super := looker{inspect.New(client, inspect.CreateInternalTopics()), client}
-	eventually(t, "transactions and shares have coordinators", func() (bool, string) {
+	harness.Eventually(t, "transactions and shares have coordinators", func() (bool, string) {
 		transactions, err := super.TransactionCoordinators(ctx, "writer")
 		shares, err2 := super.ShareCoordinators(ctx, inspect.ShareKey("jobs", [16]byte{1}, 0))
 		return err == nil && err2 == nil && transactions.Err() == nil && shares.Err() == nil, fmt.Sprint(err, err2, transactions.Err(), shares.Err())
@@ -139,7 +140,7 @@ func startSecured(t *testing.T, authority *kafkatest.Authority) *cluster.Cluster
 	startReader(t, c, "workers-848", "orders", kgo.ServerSideBalancer())
 	startSharer(t, c, "sharers", "orders")
 	streamer := startStreamsMember(t, c, "streamers", "orders")
-	eventually(t, "the streams group has committed", func() (bool, string) {
+	harness.Eventually(t, "the streams group has committed", func() (bool, string) {
 		err := streamer.commit(ctx, "orders", map[int32]int64{0: 0, 1: 0})
 		return err == nil, fmt.Sprint(err)
 	})
@@ -148,7 +149,7 @@ func startSecured(t *testing.T, authority *kafkatest.Authority) *cluster.Cluster
 	}
 	startStuck(t, c)
 	for _, view := range []string{"classic group", "consumer group", "share group", "streams group"} {
-		eventually(t, "the "+view+" is whole", func() (bool, string) {
+		harness.Eventually(t, "the "+view+" is whole", func() (bool, string) {
 			// A share group begins at the end of the log, and has no offset before
 			// it was given a record.
 			produceValues(t, c, "orders", "value", 2)

@@ -17,6 +17,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/act"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // seen is what a view told.
@@ -305,7 +306,7 @@ func as(t *testing.T, c *cluster.Cluster, user string) looker {
 }
 
 func (l looker) look(t *testing.T, view string) seen {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	told, err := views[view](ctx, l)
 	if err != nil {
@@ -318,7 +319,7 @@ func (l looker) look(t *testing.T, view string) seen {
 func allIsTold(t *testing.T, c *cluster.Cluster) {
 	full := as(t, c, "full")
 	for _, view := range slices.Sorted(maps.Keys(views)) {
-		eventually(t, "with all rights, "+view+" are whole", func() (bool, string) {
+		harness.Eventually(t, "with all rights, "+view+" are whole", func() (bool, string) {
 			told := full.look(t, view)
 			return told.holds == whole[view] && len(told.problems) == 0, fmt.Sprintf("%+v", told)
 		})
@@ -327,7 +328,7 @@ func allIsTold(t *testing.T, c *cluster.Cluster) {
 
 func rightsAreNamed(t *testing.T, c *cluster.Cluster) {
 	full := as(t, c, "full")
-	eventually(t, "no group rebalances", func() (bool, string) {
+	harness.Eventually(t, "no group rebalances", func() (bool, string) {
 		told := full.look(t, "all groups")
 		return told.holds == wholeGroups && len(told.problems) == 0, fmt.Sprintf("%+v", told)
 	})

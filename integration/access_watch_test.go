@@ -15,6 +15,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // What a watch tells, in the order in which it comes about: what was there, what changes,
@@ -156,7 +157,7 @@ func (all watches) tell(t *testing.T, what []string) {
 	t.Helper()
 	for _, user := range watchers() {
 		w := all[user]
-		eventually(t, fmt.Sprintf("the watch of the user %s tells %q but %q", user, what, lost[user].told), func() (bool, string) {
+		harness.Eventually(t, fmt.Sprintf("the watch of the user %s tells %q but %q", user, what, lost[user].told), func() (bool, string) {
 			w.mu.Lock()
 			defer w.mu.Unlock()
 			missing := slices.ContainsFunc(what, func(one string) bool { return !w.told[one] && !slices.Contains(lost[user].told, one) })
@@ -178,7 +179,7 @@ func (all watches) tellWhatStandsStill(t *testing.T) {
 	all.tell(t, toldInAll)
 	for _, user := range watchers() {
 		w := all[user]
-		eventually(t, "the watch of the user "+user+" names what it takes", func() (bool, string) {
+		harness.Eventually(t, "the watch of the user "+user+" names what it takes", func() (bool, string) {
 			w.mu.Lock()
 			defer w.mu.Unlock()
 			for part, acl := range lost[user].sight {
@@ -206,7 +207,7 @@ func (all watches) tellWhatStandsStill(t *testing.T) {
 
 // electionsTakeTheirRight has an election refused, and then held.
 func electionsTakeTheirRight(t *testing.T, c *cluster.Cluster) {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	first := predict.TopicPartition{Topic: "orders", Partition: 0}
 	answer, err := act.New(as(t, c, "alter").client).Elect(ctx, act.Preferred(), first)

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -50,21 +51,21 @@ func TestAGroupMayHaveAProtocolTypeOfItsOwn(t *testing.T) {
 	t.Parallel()
 	const partitions, records = 4, 100
 	c := cluster.Shared(t)
-	topic, group := newTopic(t, c, partitions), unique(t, "group")
+	topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
 	own := kgo.GroupProtocol("groupkit")
 	leader := startHooked(t, c, group, []string{topic}, member.HooksConfig{}, own)
 	leader.leads(t)
 	follower := startHooked(t, c, group, []string{topic}, member.HooksConfig{}, own)
 	share(t, topic, partitions, leader, follower)
 
-	client := newClient(t, c)
+	client := harness.NewClient(t, c)
 	if message, err := joinAs848(t, client, group, topic); !errors.Is(err, kerr.GroupIDNotFound) {
 		t.Errorf("the broker answers a member that speaks KIP-848 with %v, %q", err, message)
 	} else {
 		t.Log(message)
 	}
 	refused := startRunner(t, c, group, topic, newBook(), func(cfg *member.Config) { cfg.GroupProtocol = member.ConsumerProtocol })
-	eventually(t, "a Member that speaks KIP-848 tells that it is refused", func() (bool, string) {
+	harness.Eventually(t, "a Member that speaks KIP-848 tells that it is refused", func() (bool, string) {
 		for _, e := range refused.told() {
 			if e.Kind == member.EventLost && errors.Is(e.Err, kerr.GroupIDNotFound) {
 				return true, ""
@@ -100,8 +101,8 @@ func TestAGroupMayHaveAProtocolTypeOfItsOwn(t *testing.T) {
 	}
 
 	// Committed offsets and lag are as in any group.
-	produce(t, c, topic, records)
-	eventually(t, "all is consumed and committed", func() (bool, string) {
+	harness.Produce(t, c, topic, records)
+	harness.Eventually(t, "all is consumed and committed", func() (bool, string) {
 		lags, err := admin.Lag(t.Context(), group)
 		if err != nil {
 			return false, err.Error()

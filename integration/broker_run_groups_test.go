@@ -15,12 +15,13 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // startSharer starts a member of a share group.
 func startSharer(t *testing.T, c *cluster.Cluster, group, topic string) {
 	t.Helper()
-	client := newClient(t, c, kgo.ShareGroup(group), kgo.ConsumeTopics(topic))
+	client := harness.NewClient(t, c, kgo.ShareGroup(group), kgo.ConsumeTopics(topic))
 	polling, stop := context.WithCancel(context.Background())
 	polled := make(chan struct{})
 	go func() {
@@ -45,8 +46,8 @@ type streamsMember struct {
 // takes what it is given.
 func startStreamsMember(t *testing.T, c *cluster.Cluster, group, topic string) *streamsMember {
 	t.Helper()
-	m := &streamsMember{client: newClient(t, c), group: group, id: unique(t, "member")}
-	eventually(t, "the coordinator lets the member join", func() (bool, string) {
+	m := &streamsMember{client: harness.NewClient(t, c), group: group, id: harness.UniqueName(t, "member")}
+	harness.Eventually(t, "the coordinator lets the member join", func() (bool, string) {
 		err := m.heartbeat(t.Context(), m.join(topic))
 		return err == nil, fmt.Sprint(err)
 	})
@@ -58,7 +59,7 @@ func startStreamsMember(t *testing.T, c *cluster.Cluster, group, topic string) *
 			select {
 			case <-ctx.Done():
 				m.epoch.Store(-1) // leaves
-				leaving, cancel := context.WithTimeout(context.Background(), patience)
+				leaving, cancel := context.WithTimeout(context.Background(), harness.Patience)
 				_ = m.heartbeat(leaving, m.beat())
 				cancel()
 				return

@@ -11,6 +11,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -73,7 +74,7 @@ func startConsumer(t *testing.T, c *cluster.Cluster, group, topic string, config
 // leave closes the member; it may be called repeatedly.
 func (k *consumer) leave(t *testing.T) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
 	defer cancel()
 	if err := k.Close(ctx); err != nil {
 		t.Error(err)
@@ -121,7 +122,7 @@ func distinct(consumers ...*consumer) int {
 // leads waits until the consumer leads its group.
 func (k *consumer) leads(t *testing.T) {
 	t.Helper()
-	eventually(t, "the member leads group "+k.group, func() (bool, string) {
+	harness.Eventually(t, "the member leads group "+k.group, func() (bool, string) {
 		return k.Leading(), fmt.Sprint(k.all(member.EventElected))
 	})
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // controllerDeadline is how long after its death a controller's successor may take to
@@ -21,9 +22,9 @@ const controllerDeadline = 20 * time.Second
 
 // controllerIsReplaced kills the node that is the active controller.
 func controllerIsReplaced(t *testing.T, c *cluster.Cluster) {
-	in := inspect.New(newClient(t, c))
+	in := inspect.New(harness.NewClient(t, c))
 	// A node that asks before it knows its place is shown as an observer for a moment.
-	before := controllerOf(t, in, func(c inspect.Controller) bool { return len(c.Voters) == 3 && len(c.Observers) == 0 }, patience)
+	before := controllerOf(t, in, func(c inspect.Controller) bool { return len(c.Voters) == 3 && len(c.Observers) == 0 }, harness.Patience)
 	before = sameAsTool(t, c, in, before)
 	if len(before.Voters) != 3 || len(before.Observers) != 0 || *before.Mode != "kraft" || *before.Source != "DescribeQuorum" {
 		t.Errorf("controller %+v", before)
@@ -40,23 +41,23 @@ func controllerIsReplaced(t *testing.T, c *cluster.Cluster) {
 			}
 		}
 		return true
-	}, patience)
+	}, harness.Patience)
 
 	killed := *before.Node
-	late := measureDelays(t, c)
+	late := harness.MeasureDelays(t, c)
 	killing := time.Now()
 	kill(t, c, killed)
 	after, shown := successorOf(t, c, killed)
 	took := shown.Sub(killing)
-	busy := late.between(killing, shown)
+	busy := late.Between(killing, shown)
 	t.Logf("controller %d was replaced by %d, as shown after %v, of which brokers were late by %v", killed, *after.Node, took.Round(time.Millisecond), busy.Round(time.Millisecond))
-	if figures() && took-busy > controllerDeadline {
+	if harness.Benchmarking() && took-busy > controllerDeadline {
 		t.Errorf("the new controller was shown after %v, and not within %v", took-busy, controllerDeadline)
 	}
 	if *after.Epoch <= *before.Epoch {
 		t.Errorf("epoch %d after %d", *after.Epoch, *before.Epoch)
 	}
-	sameAsTool(t, c, inspect.New(newClient(t, c)), after)
+	sameAsTool(t, c, inspect.New(harness.NewClient(t, c)), after)
 }
 
 // controllerOf asks until there is a controller that is as wanted.
@@ -91,7 +92,7 @@ func successorOf(t *testing.T, c *cluster.Cluster, dead int32) (inspect.Controll
 		at         time.Time
 	}
 	const every, attempt = 500 * time.Millisecond, 15 * time.Second
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	first := make(chan sighting, 1)
 	var asking sync.WaitGroup
 	defer asking.Wait()
@@ -122,7 +123,7 @@ func successorOf(t *testing.T, c *cluster.Cluster, dead int32) (inspect.Controll
 			return seen.controller, seen.at
 		case <-ticks.C:
 		case <-ctx.Done():
-			t.Fatalf("nobody but %d was shown as the controller within %v", dead, patience)
+			t.Fatalf("nobody but %d was shown as the controller within %v", dead, harness.Patience)
 		}
 	}
 }
@@ -133,8 +134,8 @@ var toolsLeader = regexp.MustCompile(`LeaderId:\s+(\d+)\s+LeaderEpoch:\s+(\d+)`)
 // both say. Where a busy machine has the controller change meanwhile, it looks again.
 func sameAsTool(t *testing.T, c *cluster.Cluster, in *inspect.Inspector, controller inspect.Controller) inspect.Controller {
 	t.Helper()
-	eventually(t, "the controller is the one that Kafka's tool tells", func() (bool, string) {
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+	harness.Eventually(t, "the controller is the one that Kafka's tool tells", func() (bool, string) {
+		ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 		defer cancel()
 		out, err := c.Exec(ctx, *controller.Node, "java", "-cp", "/opt/kafka/libs/*", "org.apache.kafka.tools.MetadataQuorumCommand",
 			"--bootstrap-server", c.InternalSeeds()[slotOf(c, *controller.Node)], "describe", "--status")
@@ -142,7 +143,7 @@ func sameAsTool(t *testing.T, c *cluster.Cluster, in *inspect.Inspector, control
 		same := err == nil && match != nil && match[1] == fmt.Sprint(*controller.Node) && match[2] == strconv.Itoa(int(*controller.Epoch))
 		seen := fmt.Sprintf("controller %d of epoch %d; %v, Kafka's tool says %q", *controller.Node, *controller.Epoch, err, out)
 		if !same {
-			controller = controllerOf(t, in, func(inspect.Controller) bool { return true }, patience)
+			controller = controllerOf(t, in, func(inspect.Controller) bool { return true }, harness.Patience)
 		}
 		return same, seen
 	})

@@ -17,6 +17,7 @@ import (
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -27,11 +28,11 @@ func TestLeadershipSurvivesItsCoordinator(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.WithProperty("offsets.topic.num.partitions", "1"), cluster.WithProperty("auto.leader.rebalance.enable", "false"))
 	session := 4 * time.Minute
-	if figures() {
+	if harness.Benchmarking() {
 		session = 45 * time.Second
 	}
-	in := inspect.New(newClient(t, c))
-	classic := &team{t: t, name: unique(t, "classic"), ledger: newLedger(t)}
+	in := inspect.New(harness.NewClient(t, c))
+	classic := &team{t: t, name: harness.UniqueName(t, "classic"), ledger: harness.NewLedger(t)}
 	first := *coordinatorOf(t, in, classic.name).Coordinator
 	leadersOf(t, in, "__consumer_offsets", func(rows []inspect.Partition) bool { return len(rows[0].ISR) == 3 })
 	// Fetches from the frozen broker would make kgo refresh its metadata, and hide the fault.
@@ -46,31 +47,31 @@ func TestLeadershipSurvivesItsCoordinator(t *testing.T) {
 			cfg.Client = append(cfg.Client, kgo.SessionTimeout(session), kgo.RebalanceTimeout(session+session/3), kgo.HeartbeatInterval(3*time.Second))
 		}))
 	}
-	serverSide := unique(t, "kip848")
-	if !figures() {
-		groupConfig(t, c, serverSide, "consumer.session.timeout.ms", "60000") // the brokers' maximum
+	serverSide := harness.UniqueName(t, "kip848")
+	if !harness.Benchmarking() {
+		harness.SetGroupConfig(t, c, serverSide, "consumer.session.timeout.ms", "60000") // the brokers' maximum
 	}
 	books[serverSide] = newBook()
 	members = append(members, startRunner(t, c, serverSide, topic, books[serverSide], func(cfg *member.Config) {
 		cfg.GroupProtocol = member.ConsumerProtocol
 	}))
 	const electionSession = 10 * time.Second
-	election := startElection(t, c, unique(t, "election"), electionSession)
-	settled(t, c, classic.name, topic, 2, 2)
+	election := startElection(t, c, harness.UniqueName(t, "election"), electionSession)
+	harness.WaitStable(t, c, classic.name, topic, 2, 2)
 
 	// working waits until both groups have committed everything produced so far, and the inspector
 	// agrees with the members.
 	working := func(coordinator int32) {
 		t.Helper()
-		election.leading(clock())
+		election.leading(harness.Clock())
 		upTo := produced.Load()
 		for group, b := range books {
-			eventually(t, group+" commits new records", func() (bool, string) {
+			harness.Eventually(t, group+" commits new records", func() (bool, string) {
 				committed, err := committedTotal(t, c, group)
 				return committed > upTo && int64(b.distinct()) > upTo, fmt.Sprintf("%d of %d, %v", committed, upTo, err)
 			})
 		}
-		eventually(t, "the inspector names the coordinator and the leaders", func() (bool, string) {
+		harness.Eventually(t, "the inspector names the coordinator and the leaders", func() (bool, string) {
 			answer, err := inspectBriefly(t, c, func(ctx context.Context, in *inspect.Inspector) (inspect.Answer[[]inspect.Group], error) {
 				return in.Groups(ctx, classic.name, election.name)
 			})
@@ -94,7 +95,7 @@ func TestLeadershipSurvivesItsCoordinator(t *testing.T) {
 		successor = nextLeader(partitionOf(t, in, "__consumer_offsets", 0), former)
 		began := time.Now()
 		inject()
-		eventually(t, "the inspector names the next coordinator", func() (bool, string) {
+		harness.Eventually(t, "the inspector names the next coordinator", func() (bool, string) {
 			answer, err := inspectBriefly(t, c, func(ctx context.Context, in *inspect.Inspector) (inspect.Answer[[]inspect.Coordinator], error) {
 				return in.Coordinators(ctx, classic.name)
 			})
@@ -106,14 +107,14 @@ func TestLeadershipSurvivesItsCoordinator(t *testing.T) {
 		})
 		moved := time.Now()
 		time.Sleep(time.Until(began.Add(electionSession))) // a lease from the former coordinator has ended by then
-		election.leading(clock())
+		election.leading(harness.Clock())
 		took := time.Since(moved)
 		t.Logf("%s: the inspector named the next coordinator after %s; the election had a leader at most %s later", fault, moved.Sub(began).Round(time.Millisecond), took.Round(time.Millisecond))
-		if figures() && took > electionSession {
+		if harness.Benchmarking() && took > electionSession {
 			t.Errorf("%s: the election had a leader after %s, want at most %s", fault, took, electionSession)
 		}
 		working(successor)
-		if figures() {
+		if harness.Benchmarking() {
 			time.Sleep(time.Until(began.Add(session)))
 		}
 		for _, m := range members {
@@ -149,8 +150,8 @@ func TestLeadershipSurvivesItsCoordinator(t *testing.T) {
 	if terms := classic.terms(); terms != 1 {
 		t.Errorf("the group had %d terms, want 1", terms)
 	}
-	classic.ledger.check(t)
-	election.ledger.check(t)
+	classic.ledger.Check(t)
+	election.ledger.Check(t)
 	for group, b := range books {
 		if twice := b.twice(); len(twice) > 0 {
 			t.Errorf("%s: %d records were redelivered, want none", group, len(twice))
@@ -173,7 +174,7 @@ var byPartitionNumber = assign.New("by-number", func(g assign.Group) (assign.Pla
 func topicNotLedBy(t *testing.T, c *cluster.Cluster, broker int32) string {
 	t.Helper()
 	topic := kmsg.NewCreateTopicsRequestTopic()
-	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = unique(t, "topic"), -1, -1
+	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = harness.UniqueName(t, "topic"), -1, -1
 	others := slices.DeleteFunc(c.NodeIDs(), func(id int32) bool { return id == broker })
 	topic.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{
 		{Partition: 0, Replicas: []int32{others[0], others[1], broker}},
@@ -181,17 +182,17 @@ func topicNotLedBy(t *testing.T, c *cluster.Cluster, broker int32) string {
 	}
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Topics = append(req.Topics, topic)
-	resp, err := req.RequestWith(t.Context(), newClient(t, c))
+	resp, err := req.RequestWith(t.Context(), harness.NewClient(t, c))
 	if err != nil || resp.Topics[0].ErrorCode != 0 {
 		t.Fatalf("the topic cannot be created: %v %+v", err, resp)
 	}
-	known(t, c, topic.Topic)
+	harness.WaitForTopic(t, c, topic.Topic)
 	return topic.Topic
 }
 
 // produceLive writes about 20 distinct records per second until the test ends, and counts them.
 func produceLive(t *testing.T, c *cluster.Cluster, topic string) *atomic.Int64 {
-	client := newClient(t, c, kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
+	client := harness.NewClient(t, c, kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 	var produced atomic.Int64
 	done := make(chan struct{})
 	go func() {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // groupNames returns at least 1,000 names of all kinds that a hash may trip over.
@@ -51,11 +52,11 @@ func groupNames() []string {
 func TestTheComputedCoordinatorIsTheOneThatTheBrokersName(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
-	client := newClient(t, c)
+	client := harness.NewClient(t, c)
 	names := groupNames()
-	others := kadm.NewClient(newClient(t, c))
+	others := kadm.NewClient(harness.NewClient(t, c))
 	var answer inspect.Answer[[]inspect.Coordinator]
-	eventually(t, "all computed coordinators are those that the brokers name", func() (bool, string) {
+	harness.Eventually(t, "all computed coordinators are those that the brokers name", func() (bool, string) {
 		var err error
 		answer, err = inspect.New(client).Coordinators(t.Context(), names...)
 		if err != nil || answer.Err() != nil || len(answer.Warnings) > 0 {
@@ -93,8 +94,8 @@ func TestTheComputedCoordinatorIsTheOneThatTheBrokersName(t *testing.T) {
 func TestTheComputedPartitionIsWhereTheBrokersKeepTheGroup(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
-	topic := newTopic(t, c, 1)
-	suffix := unique(t, "")
+	topic := harness.NewTopic(t, c, 1)
+	suffix := harness.UniqueName(t, "")
 	// A name that hashes to the smallest number cannot be made unique, so these
 	// are as they are; a kept cluster has them from earlier, in the same place.
 	names := []string{"polygenelubricants", "GydZG_", "DESIGNING WORKHOUSES"}
@@ -103,21 +104,21 @@ func TestTheComputedPartitionIsWhereTheBrokersKeepTheGroup(t *testing.T) {
 			names = append(names, fmt.Sprintf("%s%d%s", name, i, suffix))
 		}
 	}
-	client := newClient(t, c)
+	client := harness.NewClient(t, c)
 	admin := kadm.NewClient(client)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	t.Cleanup(func() { _, _ = admin.DeleteGroups(context.Background(), names...) })
 	for _, name := range names {
 		offsets := kadm.Offsets{}
 		offsets.Add(kadm.Offset{Topic: topic, Partition: 0, At: 1, LeaderEpoch: -1})
-		eventually(t, "an offset of "+name+" is committed", func() (bool, string) {
+		harness.Eventually(t, "an offset of "+name+" is committed", func() (bool, string) {
 			err := admin.CommitAllOffsets(ctx, name, offsets)
 			return err == nil, fmt.Sprint(err)
 		})
 	}
 	var answer inspect.Answer[[]inspect.Coordinator]
-	eventually(t, "all groups have a coordinator", func() (bool, string) {
+	harness.Eventually(t, "all groups have a coordinator", func() (bool, string) {
 		var err error
 		answer, err = inspect.New(client).Coordinators(ctx, names...)
 		return err == nil && answer.Err() == nil, fmt.Sprint(err, answer.Err())
@@ -126,7 +127,7 @@ func TestTheComputedPartitionIsWhereTheBrokersKeepTheGroup(t *testing.T) {
 	for _, row := range answer.Data {
 		want[row.Name] = *row.Partition
 	}
-	reader := newClient(t, c, kgo.ConsumeTopics("__consumer_offsets"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	reader := harness.NewClient(t, c, kgo.ConsumeTopics("__consumer_offsets"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	for len(want) > 0 {
 		fetches := reader.PollFetches(ctx)
 		if err := fetches.Err0(); err != nil {
@@ -148,13 +149,13 @@ func TestTheComputedPartitionIsWhereTheBrokersKeepTheGroup(t *testing.T) {
 
 // deleteOffsetsTopic makes a cluster as if it never had a group.
 func deleteOffsetsTopic(t *testing.T, c *cluster.Cluster) {
-	client := newClient(t, c)
+	client := harness.NewClient(t, c)
 	if _, err := kadm.NewClient(client).DeleteTopic(t.Context(), "__consumer_offsets"); err != nil {
 		t.Fatal(err)
 	}
 	// On every broker: one that has not heard of it yet would be asked for a
 	// coordinator, and the next would create the topic.
-	eventually(t, "the offsets topic is gone", func() (bool, string) {
+	harness.Eventually(t, "the offsets topic is gone", func() (bool, string) {
 		for _, id := range c.NodeIDs() {
 			req := kmsg.NewPtrMetadataRequest()
 			topic := kmsg.NewMetadataRequestTopic()
@@ -182,7 +183,7 @@ func deleteOffsetsTopic(t *testing.T, c *cluster.Cluster) {
 
 // offsetsTopicIsCreatedOnRequest asks for a coordinator in a cluster without the topic.
 func offsetsTopicIsCreatedOnRequest(t *testing.T, c *cluster.Cluster) {
-	client := newClient(t, c)
+	client := harness.NewClient(t, c)
 	deleteOffsetsTopic(t, c)
 	exists := func() bool {
 		answer, err := inspect.New(client).Partitions(t.Context(), "__consumer_offsets")
@@ -204,7 +205,7 @@ func offsetsTopicIsCreatedOnRequest(t *testing.T, c *cluster.Cluster) {
 		t.Fatal("the topic was created without being asked for")
 	}
 
-	eventually(t, "the topic is created, and has a coordinator", func() (bool, string) {
+	harness.Eventually(t, "the topic is created, and has a coordinator", func() (bool, string) {
 		answer, err = inspect.New(client, inspect.CreateInternalTopics()).Coordinators(t.Context(), "orders")
 		if err != nil || answer.Err() != nil {
 			return false, fmt.Sprint(err, answer.Err())
@@ -217,12 +218,12 @@ func offsetsTopicIsCreatedOnRequest(t *testing.T, c *cluster.Cluster) {
 // coordinatorIsReplaced kills the broker that coordinates a group.
 func coordinatorIsReplaced(t *testing.T, c *cluster.Cluster) {
 	const partitions, batch = 6, 300
-	topic, group := newTopic(t, c, partitions), unique(t, "group")
-	in := inspect.New(newClient(t, c))
+	topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
+	in := inspect.New(harness.NewClient(t, c))
 	first, second := startReader(t, c, group, topic), startReader(t, c, group, topic)
-	settled(t, c, group, topic, 2, partitions) // or the first has read all before the second is in
+	harness.WaitStable(t, c, group, topic, 2, partitions) // or the first has read all before the second is in
 	produceValues(t, c, topic, "before", batch)
-	eventually(t, "both readers read", func() (bool, string) {
+	harness.Eventually(t, "both readers read", func() (bool, string) {
 		return first.count()+second.count() >= batch && first.count() > 0 && second.count() > 0, fmt.Sprint(first.count(), second.count())
 	})
 
@@ -236,7 +237,7 @@ func coordinatorIsReplaced(t *testing.T, c *cluster.Cluster) {
 	kill(t, c, killed)
 
 	var after inspect.Coordinator
-	eventually(t, "another broker coordinates the group", func() (bool, string) {
+	harness.Eventually(t, "another broker coordinates the group", func() (bool, string) {
 		answer, err := in.Coordinators(t.Context(), group)
 		if err != nil {
 			return false, err.Error()
@@ -249,11 +250,11 @@ func coordinatorIsReplaced(t *testing.T, c *cluster.Cluster) {
 			*after.Partition, *before.Leader, *before.LeaderEpoch, *after.Leader, *after.LeaderEpoch, want, replicas.Replicas, replicas.ISR)
 	}
 	produceValues(t, c, topic, "after", batch)
-	eventually(t, "the members go on and read every record", func() (bool, string) {
+	harness.Eventually(t, "the members go on and read every record", func() (bool, string) {
 		n := distinctValues(first, second)
 		return n == 2*batch, fmt.Sprintf("%d of %d", n, 2*batch)
 	})
-	eventually(t, "the new coordinator describes the group", func() (bool, string) {
+	harness.Eventually(t, "the new coordinator describes the group", func() (bool, string) {
 		answer, err := in.Groups(t.Context(), group)
 		return err == nil && answer.Err() == nil && len(answer.Data) == 1 && *answer.Data[0].Coordinator == want && len(answer.Data[0].Members) == 2,
 			fmt.Sprintf("%v %+v", err, answer)
@@ -263,7 +264,7 @@ func coordinatorIsReplaced(t *testing.T, c *cluster.Cluster) {
 func coordinatorOf(t *testing.T, in *inspect.Inspector, group string) inspect.Coordinator {
 	t.Helper()
 	var row inspect.Coordinator
-	eventually(t, "the group "+group+" has a coordinator", func() (bool, string) {
+	harness.Eventually(t, "the group "+group+" has a coordinator", func() (bool, string) {
 		answer, err := in.Coordinators(t.Context(), group)
 		if err != nil {
 			return false, err.Error()

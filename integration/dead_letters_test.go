@@ -13,6 +13,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect/deadletters"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -22,8 +23,8 @@ func TestDeadLettersGoBackToTheGroupThatFailed(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	const records, rate, batch = 60, 2, 1 // at this rate a batch is one letter, and all take 30 s
-	topic, letters, back, group := newTopic(t, c, 3), newTopic(t, c, 3), newTopic(t, c, 2), unique(t, "group")
-	produce(t, c, topic, records)
+	topic, letters, back, group := harness.NewTopic(t, c, 3), harness.NewTopic(t, c, 3), harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
+	harness.Produce(t, c, topic, records)
 	configure := func(cfg *member.Config) {
 		cfg.DeadLetterTopic, cfg.ReplayTopic, cfg.Attempts = letters, back, 1
 		cfg.OnFailure = func(context.Context, member.Failure) member.Decision { return member.DeadLetter }
@@ -31,8 +32,8 @@ func TestDeadLettersGoBackToTheGroupThatFailed(t *testing.T) {
 	failing := newBook()
 	failing.first = func(_ context.Context, r *kgo.Record) error { return errors.New("not ready for " + string(r.Value)) }
 	r := startRunner(t, c, group, topic, failing, configure)
-	eventually(t, "all records are dead letters", func() (bool, string) {
-		n := committed(t, c, group)
+	harness.Eventually(t, "all records are dead letters", func() (bool, string) {
+		n := harness.CommittedSum(t, c, group)
 		return n == records, fmt.Sprint(n)
 	})
 	r.close(t)
@@ -42,12 +43,12 @@ func TestDeadLettersGoBackToTheGroupThatFailed(t *testing.T) {
 		configure(cfg)
 		cfg.OnFailure = nil
 	})
-	startRunner(t, c, unique(t, "group"), topic, other, nil)
+	startRunner(t, c, harness.UniqueName(t, "group"), topic, other, nil)
 	other.complete(t, records)
 	ctl := buildGroupctl(t, c)
 	args := []string{"dead-letters", "replay", letters, "--replay-topic", back, "--error", "not ready for #"}
 	var plan deadletters.Replay
-	eventually(t, "the group reads its replay topic", func() (bool, string) {
+	harness.Eventually(t, "the group reads its replay topic", func() (bool, string) {
 		a, err := ctl.ask(t, 0, &plan, args...)
 		return err == nil && plan.Letters == records, fmt.Sprint(err, a.Errors)
 	})
@@ -55,7 +56,7 @@ func TestDeadLettersGoBackToTheGroupThatFailed(t *testing.T) {
 	if err := kill.Start(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "some letters are back", func() (bool, string) {
+	harness.Eventually(t, "some letters are back", func() (bool, string) {
 		n := mended.distinct()
 		return n > 2, fmt.Sprint(n)
 	})

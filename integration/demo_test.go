@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // demoNames are what the names of the demo's topics and groups begin with.
@@ -21,7 +22,7 @@ const demoNames = "groupctl-demo-"
 func TestDemoOnRealBrokers(t *testing.T) {
 	t.Parallel()
 	g := buildGroupctl(t, cluster.Shared(t))
-	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*harness.Patience)
 	defer cancel()
 	command := exec.CommandContext(ctx, g.path, "demo", "--brokers", strings.Join(g.c.Seeds(), ","))
 	var stdout, stderr bytes.Buffer
@@ -50,7 +51,7 @@ func TestDemoInterrupted(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	g := buildGroupctl(t, cluster.Shared(t))
-	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*harness.Patience)
 	defer cancel()
 	command := exec.CommandContext(ctx, g.path, "demo", "--brokers", strings.Join(g.c.Seeds(), ","))
 	told := &watched{word: "Kill ann", seen: make(chan struct{})}
@@ -83,9 +84,9 @@ func TestDemoInterrupted(t *testing.T) {
 
 func nothingLeft(t *testing.T, c *cluster.Cluster) {
 	t.Helper()
-	admin := kadm.NewClient(newClient(t, c))
+	admin := kadm.NewClient(harness.NewClient(t, c))
 	// A broker that has not heard of the removal yet may be the one that answers.
-	eventually(t, "nothing of the demo is left", func() (ok bool, seen string) {
+	harness.Eventually(t, "nothing of the demo is left", func() (ok bool, seen string) {
 		topics, err := admin.ListTopics(t.Context())
 		if err != nil {
 			return false, err.Error()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -19,7 +20,7 @@ import (
 type team struct {
 	t          *testing.T
 	name       string // of the election or group
-	ledger     *ledger
+	ledger     *harness.Ledger
 	candidates []*elector
 	members    []*hooked
 }
@@ -31,13 +32,13 @@ const teamSize = 3
 func (m *team) lead(process int) func(context.Context, member.Term) error {
 	return func(ctx context.Context, term member.Term) error {
 		for {
-			e := entry{What: acted, Process: process, At: clock(), Member: term.Member, Fence: term.Fence().Number}
+			e := harness.Entry{Kind: harness.Acted, Process: process, At: harness.Clock(), Member: term.Member, Fence: term.Fence().Number}
 			if ctx.Err() != nil {
-				e.What = ended
-				m.ledger.add(&e)
+				e.Kind = harness.TermEnded
+				m.ledger.Add(&e)
 				return nil
 			}
-			m.ledger.add(&e)
+			m.ledger.Add(&e)
 			select {
 			case <-time.After(5 * time.Millisecond):
 			case <-ctx.Done():
@@ -47,7 +48,7 @@ func (m *team) lead(process int) func(context.Context, member.Term) error {
 }
 
 func startElection(t *testing.T, c *cluster.Cluster, name string, session time.Duration) *team {
-	m := &team{t: t, name: name, ledger: newLedger(t)}
+	m := &team{t: t, name: name, ledger: harness.NewLedger(t)}
 	for i := range teamSize {
 		m.candidates = append(m.candidates, elect(t, c, name, fmt.Sprintf("candidate-%d", i), func(cfg *member.ElectionConfig) {
 			cfg.SessionTimeout, cfg.HeartbeatInterval, cfg.Lead = session, 200*time.Millisecond, m.lead(i)
@@ -57,8 +58,8 @@ func startElection(t *testing.T, c *cluster.Cluster, name string, session time.D
 }
 
 func startGroup(t *testing.T, c *cluster.Cluster, name string, session time.Duration) *team {
-	m := &team{t: t, name: name, ledger: newLedger(t)}
-	topic := newTopic(t, c, teamSize)
+	m := &team{t: t, name: name, ledger: harness.NewLedger(t)}
+	topic := harness.NewTopic(t, c, teamSize)
 	for i := range teamSize {
 		m.members = append(m.members, startHooked(t, c, name, []string{topic}, member.HooksConfig{Lead: m.lead(i)}, kgo.SessionTimeout(session)))
 	}
@@ -68,11 +69,11 @@ func startGroup(t *testing.T, c *cluster.Cluster, name string, session time.Dura
 
 // leading waits until somebody acts as leader after a time, and all who can know it know
 // who that is.
-func (m *team) leading(since int64) (first entry) {
+func (m *team) leading(since int64) (first harness.Entry) {
 	m.t.Helper()
-	eventually(m.t, "somebody leads "+m.name, func() (bool, string) {
-		for _, e := range m.ledger.copied() {
-			if e.What == acted && e.At > since {
+	harness.Eventually(m.t, "somebody leads "+m.name, func() (bool, string) {
+		for _, e := range m.ledger.Entries() {
+			if e.Kind == harness.Acted && e.At > since {
 				first = e
 				return true, ""
 			}
@@ -83,7 +84,7 @@ func (m *team) leading(since int64) (first entry) {
 		agreed(m.t, m.candidates...)
 		return first
 	}
-	eventually(m.t, "all are members of "+m.name, func() (bool, string) {
+	harness.Eventually(m.t, "all are members of "+m.name, func() (bool, string) {
 		var states []member.State
 		leaders := 0
 		for _, k := range m.members {
@@ -98,7 +99,7 @@ func (m *team) leading(since int64) (first entry) {
 }
 
 // terms returns how many terms there were.
-func (m *team) terms() int { return len(intervals(m.ledger.copied())) }
+func (m *team) terms() int { return len(harness.Terms(m.ledger.Entries())) }
 
 // termsOutliveTheirCoordinator kills the broker that coordinates elections and groups,
 // brings it back, and has it elected again for their partition of __consumer_offsets. An
@@ -108,11 +109,11 @@ func (m *team) terms() int { return len(intervals(m.ledger.copied())) }
 // How many terms a group with a long session has is not asked: kgo gives its membership up if
 // the coordinator refuses connections for some two seconds.
 func termsOutliveTheirCoordinator(t *testing.T, c *cluster.Cluster) {
-	client := newClient(t, c)
+	client := harness.NewClient(t, c)
 	admin, in := kadm.NewClient(client), inspect.New(client)
 	preferred := func(partitions ...int32) {
 		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 		defer cancel()
 		if _, err := admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, kadm.TopicsSet{"__consumer_offsets": partitionSet(partitions)}); err != nil {
 			t.Fatal(err)
@@ -126,7 +127,7 @@ func termsOutliveTheirCoordinator(t *testing.T, c *cluster.Cluster) {
 	var names []string
 	var partitions []int32
 	for len(names) < 4 {
-		name := unique(t, "team")
+		name := harness.UniqueName(t, "team")
 		if p := rows[*coordinatorOf(t, in, name).Partition]; p.Replicas[0] == killed {
 			names, partitions = append(names, name), append(partitions, p.Partition)
 		}
@@ -134,7 +135,7 @@ func termsOutliveTheirCoordinator(t *testing.T, c *cluster.Cluster) {
 	coordinates := func(is bool) {
 		t.Helper()
 		for _, name := range names {
-			eventually(t, fmt.Sprintf("broker %d coordinates %s: %t", killed, name, is), func() (bool, string) {
+			harness.Eventually(t, fmt.Sprintf("broker %d coordinates %s: %t", killed, name, is), func() (bool, string) {
 				row := coordinatorOf(t, in, name)
 				return (*row.Coordinator == killed) == is, fmt.Sprint(*row.Coordinator)
 			})
@@ -154,11 +155,11 @@ func termsOutliveTheirCoordinator(t *testing.T, c *cluster.Cluster) {
 	since := func(what string, from int64) {
 		t.Helper()
 		for i, m := range all {
-			m.leading(clock())
+			m.leading(harness.Clock())
 			longest := int64(0)
 			last := from
-			for _, e := range m.ledger.copied() {
-				if e.What == acted && e.At > from {
+			for _, e := range m.ledger.Entries() {
+				if e.Kind == harness.Acted && e.At > from {
 					longest, last = max(longest, e.At-last), e.At
 				}
 			}
@@ -169,7 +170,7 @@ func termsOutliveTheirCoordinator(t *testing.T, c *cluster.Cluster) {
 		}
 	}
 
-	at := clock()
+	at := harness.Clock()
 	revive := kill(t, c, killed)
 	coordinates(false)
 	since("coordinator killed", at)
@@ -180,17 +181,17 @@ func termsOutliveTheirCoordinator(t *testing.T, c *cluster.Cluster) {
 	}
 	revive()
 	for _, partition := range partitions {
-		eventually(t, "the broker that was killed has caught up", func() (bool, string) {
+		harness.Eventually(t, "the broker that was killed has caught up", func() (bool, string) {
 			p := partitionOf(t, in, "__consumer_offsets", partition)
 			return slices.Contains(p.ISR, killed), fmt.Sprint(p.ISR)
 		})
 	}
-	at = clock()
+	at = harness.Clock()
 	preferred(partitions...)
 	coordinates(true)
 	since("coordinator elected anew", at)
 	for _, m := range all {
-		m.ledger.check(t)
+		m.ledger.Check(t)
 	}
 }
 

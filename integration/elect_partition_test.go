@@ -13,13 +13,14 @@ import (
 	"github.com/groupkit/groupkit/inspect/act"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // electPreferred holds the preferred election of all partitions: the preview, what was
 // seen afterwards and the controller's answers are the same, row by row.
 func (l *electionLab) electPreferred() {
 	l.t.Helper()
-	ctx, cancel := context.WithTimeout(l.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(l.t.Context(), harness.Patience)
 	defer cancel()
 	actor := act.New(l.client)
 	preview, err := actor.Preview(ctx, act.Preferred())
@@ -40,7 +41,7 @@ func (l *electionLab) electPreferred() {
 // --execute, nor without the word that it takes.
 func (l *electionLab) electUnclean() {
 	l.t.Helper()
-	ctx, cancel := context.WithTimeout(l.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(l.t.Context(), harness.Patience)
 	defer cancel()
 	if _, err := act.New(l.client).Elect(ctx, act.Unclean("")); !errors.Is(err, act.ErrConsent) {
 		l.t.Errorf("without consent: %v", err)
@@ -81,7 +82,7 @@ func (l *electionLab) elected(before, after []act.Election) {
 // may not know yet.
 func partitionsAreGivenBack(t *testing.T, c *cluster.Cluster) {
 	topic := newPlacedTopic(t, c, [][]int32{{1, 2, 3}, {2, 3, 1}, {3, 1, 2}})
-	client := newClient(t, c)
+	client := harness.NewClient(t, c)
 	in := inspect.New(client)
 	var moves kadm.AlterPartitionAssignmentsReq
 	for partition, replicas := range [][]int32{{2, 1, 3}, {3, 2, 1}, {3, 2, 1}} {
@@ -99,7 +100,7 @@ func partitionsAreGivenBack(t *testing.T, c *cluster.Cluster) {
 	var rows []act.Election
 	shown := func(partitions int) {
 		t.Helper()
-		eventually(t, fmt.Sprintf("%d partitions need the election", partitions), func() (bool, string) {
+		harness.Eventually(t, fmt.Sprintf("%d partitions need the election", partitions), func() (bool, string) {
 			_, err := ctl.ask(t, 0, &rows, "elect", "preferred", topic)
 			return err == nil && len(rows) == partitions, fmt.Sprintf("%v, %+v", err, rows)
 		})

@@ -17,6 +17,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -63,7 +64,7 @@ func elect(t *testing.T, c *cluster.Cluster, election, name string, configure fu
 
 func (e *elector) leave(t *testing.T) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
 	defer cancel()
 	if err := e.Close(ctx); err != nil {
 		t.Error(err)
@@ -85,7 +86,7 @@ func (e *elector) told(kind member.EventKind) (at time.Time, found member.Event)
 // agreed waits until all candidates name the same leader, and returns it.
 func agreed(t *testing.T, candidates ...*elector) (leader *elector) {
 	t.Helper()
-	eventually(t, "all candidates name the same leader", func() (bool, string) {
+	harness.Eventually(t, "all candidates name the same leader", func() (bool, string) {
 		leader = nil
 		seen := ""
 		for _, e := range candidates {
@@ -121,7 +122,7 @@ func TestACandidateOfHigherPriorityTakesOver(t *testing.T) {
 	ofPriority := func(priority int32) func(*member.ElectionConfig) {
 		return func(cfg *member.ElectionConfig) { cfg.SessionTimeout, cfg.Priority = 30*time.Second, priority }
 	}
-	election := unique(t, "election")
+	election := harness.UniqueName(t, "election")
 	ctl := buildGroupctl(t, c)
 	watched := ctl.watch(t, "-o", "jsonl", "watch", "groups", election)
 	low := elect(t, c, election, "low", ofPriority(0))
@@ -130,11 +131,11 @@ func TestACandidateOfHigherPriorityTakesOver(t *testing.T) {
 	}
 	counts, _ := low.Leader()
 	isShown(t, ctl, election, low, counts.Member)
-	eventually(t, "the watch tells of the first leader", func() (bool, string) {
+	harness.Eventually(t, "the watch tells of the first leader", func() (bool, string) {
 		return strings.Contains(watched.text(), `"payloadText":"low"`), watched.text()
 	})
 	high := elect(t, c, election, "high", ofPriority(1))
-	eventually(t, "the candidate of higher priority leads", func() (bool, string) {
+	harness.Eventually(t, "the candidate of higher priority leads", func() (bool, string) {
 		return agreed(t, low, high) == high, ""
 	})
 	ended, resigned := low.told(member.EventResigned)
@@ -145,14 +146,14 @@ func TestACandidateOfHigherPriorityTakesOver(t *testing.T) {
 
 	isShown(t, ctl, election, high, counts.Member)
 	var history inspect.OffsetsHistory
-	eventually(t, "the log shows the handover", func() (bool, string) {
+	harness.Eventually(t, "the log shows the handover", func() (bool, string) {
 		if _, err := ctl.ask(t, 0, &history, "offsets", "dump", election, "--kind", "generation"); err != nil {
 			return false, err.Error()
 		}
 		told := verdictsIn(history)
 		return slices.Equal(told, []string{"low", "low, hands over", "high"}), fmt.Sprint(told)
 	})
-	eventually(t, "the watch tells of the handover", func() (bool, string) {
+	harness.Eventually(t, "the watch tells of the handover", func() (bool, string) {
 		return strings.Contains(watched.text(), `"payloadText":"high"`), watched.text()
 	})
 	leader, _ := high.Leader()
@@ -177,7 +178,7 @@ func TestACandidateOfHigherPriorityTakesOver(t *testing.T) {
 func isShown(t *testing.T, ctl groupctl, election string, elected *elector, counts string) {
 	t.Helper()
 	leader, _ := elected.Leader()
-	eventually(t, "groupctl shows who is elected", func() (bool, string) {
+	harness.Eventually(t, "groupctl shows who is elected", func() (bool, string) {
 		var rows []inspect.Group
 		a, err := ctl.ask(t, 0, &rows, "group", "describe", election)
 		if err != nil {
@@ -219,21 +220,21 @@ func TestAnElectionWorksBesideConsumersOfEitherProtocolAndKeepsThemOut(t *testin
 	cluster.Full(t)
 	t.Parallel()
 	c := cluster.Shared(t)
-	topic, group, election := newTopic(t, c, 4), unique(t, "group"), unique(t, "election")
+	topic, group, election := harness.NewTopic(t, c, 4), harness.UniqueName(t, "group"), harness.UniqueName(t, "election")
 	for name, opts := range map[string][]kgo.Opt{
 		"classic": {kgo.ConsumerGroup(group + "-classic"), kgo.ConsumeTopics(topic)},
 		"KIP-848": {kgo.ConsumerGroup(group + "-848"), kgo.ConsumeTopics(topic), kgo.ServerSideBalancer()},
 		"share":   {kgo.ShareGroup(group + "-share"), kgo.ConsumeTopics(topic)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			consumer := newClient(t, c, append(opts, kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))...)
+			consumer := harness.NewClient(t, c, append(opts, kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))...)
 			e := elect(t, c, election+"-"+name, name, nil)
 			agreed(t, e)
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 			defer cancel()
 			seen := 0
 			for seen == 0 && ctx.Err() == nil {
-				produce(t, c, topic, 20) // a share group begins at the end
+				harness.Produce(t, c, topic, 20) // a share group begins at the end
 				short, cancel := context.WithTimeout(ctx, time.Second)
 				seen = consumer.PollFetches(short).NumRecords()
 				cancel()
@@ -247,7 +248,7 @@ func TestAnElectionWorksBesideConsumersOfEitherProtocolAndKeepsThemOut(t *testin
 	// A consumer cannot join an election, nor an election a consumer group.
 	e := elect(t, c, election, "candidate", nil)
 	agreed(t, e)
-	intruder := newClient(t, c)
+	intruder := harness.NewClient(t, c)
 	join := kmsg.NewPtrJoinGroupRequest()
 	join.Group, join.ProtocolType, join.SessionTimeoutMillis, join.RebalanceTimeoutMillis = election, "consumer", 6000, 6000
 	join.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "range"}}
@@ -256,9 +257,9 @@ func TestAnElectionWorksBesideConsumersOfEitherProtocolAndKeepsThemOut(t *testin
 		t.Errorf("a consumer's JoinGroup was answered %v, %v", kerr.ErrorForCode(resp.ErrorCode), err)
 	}
 	startConsumer(t, c, group, topic, nil)
-	settled(t, c, group, topic, 1, 4)
+	harness.WaitStable(t, c, group, topic, 1, 4)
 	lost := elect(t, c, group, "lost", nil)
-	eventually(t, "the election tells why it cannot be joined", func() (bool, string) {
+	harness.Eventually(t, "the election tells why it cannot be joined", func() (bool, string) {
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
 		_, err := lost.WaitLeader(ctx)

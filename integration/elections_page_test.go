@@ -12,6 +12,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 const electionsPage = "../docs/groupctl/leaders.md"
@@ -52,7 +53,7 @@ func documented(t *testing.T, block, command, output string) {
 func (g groupctl) page(t *testing.T, block string, args ...string) {
 	t.Helper()
 	var out string
-	eventually(t, "groupctl "+strings.Join(args, " ")+" succeeds", func() (bool, string) {
+	harness.Eventually(t, "groupctl "+strings.Join(args, " ")+" succeeds", func() (bool, string) {
 		var err error
 		out, err = g.try(t, args...)
 		return err == nil, out
@@ -67,16 +68,16 @@ func electionsAreDocumented(t *testing.T, c *cluster.Cluster) {
 		cluster.Full(t) // the other parts of TestElections cover each failover
 	}
 	g := buildGroupctl(t, c)
-	client := newClient(t, c)
+	client := harness.NewClient(t, c)
 	in := inspect.New(client, inspect.CreateInternalTopics())
-	controller := *controllerOf(t, in, func(inspect.Controller) bool { return true }, patience).Node
+	controller := *controllerOf(t, in, func(inspect.Controller) bool { return true }, harness.Patience).Node
 	second, third := controller%3+1, (controller+1)%3+1
 	createPlacedTopic(t, c, "orders", [][]int32{{controller, second, third}, {second, third, controller}, {third, controller, second}})
 	group := groupCoordinatedBy(t, in, controller)
 	startReader(t, c, group, "orders", kgo.ClientID("worker-a"))
-	settled(t, c, group, "orders", 1, 3)
+	harness.WaitStable(t, c, group, "orders", 1, 3)
 	other := startReader(t, c, group, "orders", kgo.ClientID("worker-b"))
-	settled(t, c, group, "orders", 2, 3)
+	harness.WaitStable(t, c, group, "orders", 2, 3)
 	leadersOf(t, in, "orders", func(rows []inspect.Partition) bool {
 		return !slices.ContainsFunc(rows, func(p inspect.Partition) bool { return p.NotPreferred() || len(p.ISR) != 3 })
 	})
@@ -105,7 +106,7 @@ func groupCoordinatedBy(t *testing.T, in *inspect.Inspector, broker int32) strin
 	t.Helper()
 	candidates := []string{"billing", "invoices", "shipping", "accounting", "mailing", "search", "audit", "reports"}
 	var found string
-	eventually(t, fmt.Sprintf("one of %v is coordinated by broker %d", candidates, broker), func() (bool, string) {
+	harness.Eventually(t, fmt.Sprintf("one of %v is coordinated by broker %d", candidates, broker), func() (bool, string) {
 		answer, err := in.Coordinators(t.Context(), candidates...)
 		for _, row := range answer.Data {
 			if row.Coordinator != nil && *row.Coordinator == broker && found == "" {

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/integration/soak"
 )
 
 // TestElections kills brokers of one cluster, one after the other; each is back before the
@@ -29,7 +31,7 @@ func TestElections(t *testing.T) {
 		{"a coordinator that dies is replaced and members go on", coordinatorIsReplaced},
 		{"terms of leaders outlive their coordinator", termsOutliveTheirCoordinator},
 		{"a partition leader that dies is replaced in replica order", partitionLeaderIsReplaced},
-		{"processes are killed and stopped, and their coordinator with them", crashing},
+		{"processes are killed and stopped, and their coordinator with them", soak.CrashWithCoordinator},
 		{"a preferred election gives partitions back", partitionsAreGivenBack},
 		{"a preferred election is watched", preferredElectionIsWatched},
 		{"the transactions topic is created on request only", transactionsTopicIsCreatedOnRequest},
@@ -47,7 +49,7 @@ func TestElections(t *testing.T) {
 // the test if not before.
 func kill(t *testing.T, c *cluster.Cluster, id int32) (revive func()) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	if err := c.Kill(ctx, id); err != nil {
 		t.Fatal(err)
@@ -59,7 +61,7 @@ func kill(t *testing.T, c *cluster.Cluster, id int32) (revive func()) {
 			return
 		}
 		dead = false
-		ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
+		ctx, cancel := context.WithTimeout(context.Background(), 2*harness.Patience)
 		defer cancel()
 		if err := c.Restart(ctx, id); err != nil {
 			t.Fatal(err)
@@ -84,7 +86,7 @@ type reader struct {
 func startReader(t *testing.T, c *cluster.Cluster, group, topic string, opts ...kgo.Opt) *reader {
 	t.Helper()
 	r := &reader{values: map[string]bool{}}
-	r.client = newClient(t, c, append([]kgo.Opt{
+	r.client = harness.NewClient(t, c, append([]kgo.Opt{
 		kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 	}, opts...)...)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -105,7 +107,7 @@ func startReader(t *testing.T, c *cluster.Cluster, group, topic string, opts ...
 
 // leave has the reader leave its group. kgo waits without end where nobody coordinates it.
 func (r *reader) leave() {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
 	defer cancel()
 	_ = r.client.LeaveGroupContext(ctx) // who does not leave is put out
 }
@@ -115,7 +117,7 @@ func (r *reader) leave() {
 // protocol are in the generation of the others.
 func (r *reader) is(t *testing.T, others ...*reader) (id string, generation int32) {
 	t.Helper()
-	eventually(t, "the member knows that it is one", func() (bool, string) {
+	harness.Eventually(t, "the member knows that it is one", func() (bool, string) {
 		id, generation = r.client.GroupMetadata()
 		seen := fmt.Sprint(id, generation)
 		for _, other := range others {
@@ -151,12 +153,12 @@ func distinctValues(readers ...*reader) int {
 // produceValues writes records over all partitions, each of another value.
 func produceValues(t *testing.T, c *cluster.Cluster, topic, prefix string, n int) {
 	t.Helper()
-	client := newClient(t, c, kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
+	client := harness.NewClient(t, c, kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 	records := make([]*kgo.Record, n)
 	for i := range records {
 		records[i] = kgo.StringRecord(fmt.Sprintf("%s-%d", prefix, i))
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	if err := client.ProduceSync(ctx, records...).FirstErr(); err != nil {
 		t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // The programs under examples/, which have tests of what they do on a fake cluster, run
@@ -29,8 +30,8 @@ func TestExamplesRunOnRealKafka(t *testing.T) {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("the examples cannot be built: %v: %s", err, out)
 	}
-	topic := newTopic(t, c, 6)
-	produce(t, c, topic, 60)
+	topic := harness.NewTopic(t, c, 6)
+	harness.Produce(t, c, topic, 60)
 	for name, example := range map[string]struct {
 		args []string
 		says []string
@@ -40,14 +41,14 @@ func TestExamplesRunOnRealKafka(t *testing.T) {
 		"canary":       {[]string{"-topic", topic, "-canary"}, []string{`^canary has .*\[0 1 2 3 4 5\]`}},
 		"lag":          {[]string{"-topic", topic}, []string{`^assigned: highest member load ([6-9]\d|1[01]\d|120),`}}, // 60 records, and as many again once they have waited
 		"drain":        {[]string{"-topic", topic, "-limit", "100ms"}, []string{`^has .*\[0 1 2 3 4 5\]`}},
-		"transactions": {[]string{"-topic", topic, "-to", newTopic(t, c, 1), "-id", unique(t, "id")}, []string{`^leading `, `^records: \d+ committed: true$`}},
+		"transactions": {[]string{"-topic", topic, "-to", harness.NewTopic(t, c, 1), "-id", harness.UniqueName(t, "id")}, []string{`^leading `, `^records: \d+ committed: true$`}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			args := append([]string{"-brokers", strings.Join(c.Seeds(), ",")}, example.args...)
 			if name == "elect" {
-				args = append(args, "-election", unique(t, "election"))
+				args = append(args, "-election", harness.UniqueName(t, "election"))
 			} else {
-				args = append(args, "-group", unique(t, "group"))
+				args = append(args, "-group", harness.UniqueName(t, "group"))
 			}
 			command := exec.Command(filepath.Join(binaries, name), args...)
 			out, err := command.StdoutPipe()
@@ -58,7 +59,7 @@ func TestExamplesRunOnRealKafka(t *testing.T) {
 			if err := command.Start(); err != nil {
 				t.Fatal(err)
 			}
-			overdue := time.AfterFunc(patience, func() { _ = command.Process.Kill() })
+			overdue := time.AfterFunc(harness.Patience, func() { _ = command.Process.Kill() })
 			defer overdue.Stop()
 			missing := make(map[string]bool)
 			for _, pattern := range example.says {
@@ -119,7 +120,7 @@ func TestReadmeOnRealKafka(t *testing.T) {
 	shown := string(block[1])
 	var outputs []string
 	for _, command := range regexp.MustCompile(`(?m)^\$ groupctl -b localhost:9092 (.*)$`).FindAllStringSubmatch(shown, -1) {
-		eventually(t, command[0]+" reports a settled group and no warning", func() (bool, string) {
+		harness.Eventually(t, command[0]+" reports a settled group and no warning", func() (bool, string) {
 			out, err := exec.Command(binaries+"groupctl", append([]string{"-b", address}, strings.Fields(command[1])...)...).CombinedOutput()
 			// Old records and missing commits add columns.
 			if err != nil || regexp.MustCompile(`groupctl:|Rebalance| AGE | UNCOMMITTED`).Match(out) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/inspect/explain"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -55,9 +56,9 @@ func causes() []causeCase {
 	flap := func(ctx context.Context, g *trouble) {
 		for ctx.Err() == nil {
 			w := g.start("flapper")
-			pauseFor(ctx, 3*time.Second)
+			harness.Sleep(ctx, 3*time.Second)
 			w.once.Do(w.leave)
-			pauseFor(ctx, 2*time.Second)
+			harness.Sleep(ctx, 2*time.Second)
 		}
 	}
 	return []causeCase{
@@ -68,9 +69,9 @@ func causes() []causeCase {
 		{
 			name: "a group that is scaled", set: three,
 			bring: func(ctx context.Context, g *trouble) {
-				pauseFor(ctx, 3*time.Second)
+				harness.Sleep(ctx, 3*time.Second)
 				g.start("d")
-				pauseFor(ctx, 10*time.Second)
+				harness.Sleep(ctx, 10*time.Second)
 				g.everybody[0].once.Do(g.everybody[0].leave)
 			},
 			cause: explain.Fine, says: "not back by the end of the observed period",
@@ -79,9 +80,9 @@ func causes() []causeCase {
 			// Members commit only what they handle.
 			name: "a member that leaves when there was nothing to handle for long", set: three,
 			bring: func(ctx context.Context, g *trouble) {
-				pauseFor(ctx, 5*time.Second)
+				harness.Sleep(ctx, 5*time.Second)
 				g.quiet.Store(true)
-				pauseFor(ctx, 12*time.Second)
+				harness.Sleep(ctx, 12*time.Second)
 				g.everybody[0].once.Do(g.everybody[0].leave)
 			},
 			cause: explain.Fine, says: "1 member went",
@@ -94,7 +95,7 @@ func causes() []causeCase {
 			name: "a member that is slow to rejoin",
 			set:  slowOne,
 			bring: func(ctx context.Context, g *trouble) {
-				pauseFor(ctx, 3*time.Second)
+				harness.Sleep(ctx, 3*time.Second)
 				g.everybody[2].keepBusy(ctx, 14*time.Second)
 				g.start("d")
 			},
@@ -119,9 +120,9 @@ func causes() []causeCase {
 			name: "a rolling restart without static membership", set: three,
 			bring: func(ctx context.Context, g *trouble) {
 				for i, name := range []string{"a", "b", "c"} {
-					pauseFor(ctx, 3*time.Second)
+					harness.Sleep(ctx, 3*time.Second)
 					g.everybody[i].once.Do(g.everybody[i].leave)
-					pauseFor(ctx, 2*time.Second)
+					harness.Sleep(ctx, 2*time.Second)
 					g.start(name)
 				}
 			},
@@ -136,7 +137,7 @@ func causes() []causeCase {
 				g.awaitMembers(3)
 			},
 			bring: func(ctx context.Context, g *trouble) {
-				pauseFor(ctx, 8*time.Second)
+				harness.Sleep(ctx, 8*time.Second)
 				g.everybody[1].freeze()
 			},
 			cause: explain.SessionExpired, says: `"b`,
@@ -150,9 +151,9 @@ func causes() []causeCase {
 				g.awaitMembers(3)
 			},
 			bring: func(ctx context.Context, g *trouble) {
-				pauseFor(ctx, 4*time.Second)
+				harness.Sleep(ctx, 4*time.Second)
 				g.everybody[1].once.Do(g.everybody[1].leave)
-				pauseFor(ctx, 14*time.Second)
+				harness.Sleep(ctx, 14*time.Second)
 				g.start("b", kgo.InstanceID("instance-b"))
 			},
 			cause: explain.SessionExpired, says: `"instance-b"`,
@@ -168,7 +169,7 @@ func causes() []causeCase {
 				g.awaitMembers(3)
 			},
 			bring: func(ctx context.Context, g *trouble) {
-				pauseFor(ctx, 8*time.Second)
+				harness.Sleep(ctx, 8*time.Second)
 				// A leader of package member asks for a round when it is back.
 				i := slices.IndexFunc(g.everybody, func(w *worker) bool { return !w.hooks.Leading() })
 				w := g.everybody[i]
@@ -181,7 +182,7 @@ func causes() []causeCase {
 		{
 			name: "a member whose protocols do not match", set: three,
 			bring: func(ctx context.Context, g *trouble) {
-				pauseFor(ctx, 3*time.Second)
+				harness.Sleep(ctx, 3*time.Second)
 				g.startWith("stranger", protocols(assign.Range()))
 			},
 			cause: explain.ProtocolMismatch, found: map[source]explain.Cause{fromPolls: explain.Fine, fromLog: explain.Fine}, says: "stranger",
@@ -189,8 +190,8 @@ func causes() []causeCase {
 		{
 			name: "a subscription that changes", set: three,
 			bring: func(ctx context.Context, g *trouble) {
-				other := newTopic(g.t, g.c, 2)
-				pauseFor(ctx, 4*time.Second)
+				other := harness.NewTopic(g.t, g.c, 2)
+				harness.Sleep(ctx, 4*time.Second)
 				g.everybody[0].client.AddConsumeTopics(other)
 			},
 			cause: explain.SubscriptionChanged, says: "changed its subscription",
@@ -198,8 +199,8 @@ func causes() []causeCase {
 		{
 			name: "partitions that are added", set: three,
 			bring: func(ctx context.Context, g *trouble) {
-				pauseFor(ctx, 5*time.Second)
-				if _, err := kadm.NewClient(newClient(g.t, g.c)).UpdatePartitions(ctx, 9, g.topic); err != nil {
+				harness.Sleep(ctx, 5*time.Second)
+				if _, err := kadm.NewClient(harness.NewClient(g.t, g.c)).UpdatePartitions(ctx, 9, g.topic); err != nil {
 					g.t.Error(err)
 				}
 			},
@@ -212,7 +213,7 @@ func causes() []causeCase {
 				g.awaitMembers(2)
 			},
 			bring: func(ctx context.Context, g *trouble) {
-				pauseFor(ctx, 3*time.Second)
+				harness.Sleep(ctx, 3*time.Second)
 				g.startPlain("garbled", kgo.Balancers(babbling{kgo.CooperativeStickyBalancer()}))
 			},
 			cause: explain.UnreadableMetadata, found: map[source]explain.Cause{fromLog: explain.Fine, fromEvents: explain.Fine}, says: "garbled",
@@ -220,7 +221,7 @@ func causes() []causeCase {
 		{
 			name: "metadata that a leader of package member isolates", set: func(g *trouble) { steady(g, "a", "b") },
 			bring: func(ctx context.Context, g *trouble) {
-				pauseFor(ctx, 3*time.Second)
+				harness.Sleep(ctx, 3*time.Second)
 				g.startPlain("garbled", kgo.Balancers(babbling{kgo.CooperativeStickyBalancer()}))
 			},
 			cause: explain.UnreadableMetadata, says: "garbled",
@@ -254,12 +255,12 @@ func causes() []causeCase {
 				g.startPlain("a", kgo.ServerSideBalancer())
 				g.awaitMembers(1) // so that who comes next gives nothing up
 				g.startPlain("slow", kgo.ServerSideBalancer(), kgo.OnPartitionsRevoked(func(ctx context.Context, _ *kgo.Client, _ map[string][]int32) {
-					pauseFor(ctx, time.Duration(g.givingUp.Swap(0)))
+					harness.Sleep(ctx, time.Duration(g.givingUp.Swap(0)))
 				}))
 				g.awaitMembers(2)
 			},
 			bring: func(ctx context.Context, g *trouble) {
-				pauseFor(ctx, 3*time.Second)
+				harness.Sleep(ctx, 3*time.Second)
 				g.givingUp.Store(int64(15 * time.Second))
 				g.startPlain("d", kgo.ServerSideBalancer())
 			},
@@ -274,11 +275,11 @@ func causes() []causeCase {
 				g.awaitMembers(3)
 			},
 			bring: func(ctx context.Context, g *trouble) {
-				pauseFor(ctx, 2*time.Second)
+				harness.Sleep(ctx, 2*time.Second)
 				for _, name := range []string{"d", "e", "f"} {
 					g.startPlain(name, kgo.ServerSideBalancer())
 				}
-				pauseFor(ctx, 14*time.Second)
+				harness.Sleep(ctx, 14*time.Second)
 				g.everybody[0].once.Do(g.everybody[0].leave)
 			},
 			cause: explain.Fine, found: map[source]explain.Cause{fromEvents: explain.Fine}, says: "not back by the end of the observed period",
@@ -292,7 +293,7 @@ func causes() []causeCase {
 				g.awaitMembers(3)
 			},
 			bring: func(ctx context.Context, g *trouble) {
-				pauseFor(ctx, 3*time.Second)
+				harness.Sleep(ctx, 3*time.Second)
 				g.planning.Store(int64(7 * time.Second)) // from 10 on it looks as if none came
 				g.startPondering("d")
 			},
@@ -308,11 +309,11 @@ func causes() []causeCase {
 				g.awaitMembers(2)
 			},
 			bring: func(ctx context.Context, g *trouble) {
-				pauseFor(ctx, 2*time.Second)
+				harness.Sleep(ctx, 2*time.Second)
 				for _, name := range []string{"c", "d", "e"} {
 					g.startWith(name, protocols(assign.RoundRobin(), assign.Range()))
 				}
-				pauseFor(ctx, 12*time.Second)
+				harness.Sleep(ctx, 12*time.Second)
 				for _, w := range g.everybody[2:] {
 					w.once.Do(w.leave)
 				}

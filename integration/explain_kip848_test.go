@@ -18,6 +18,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/explain"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -74,7 +75,7 @@ func (g *trouble) tryRunning(name string) *running {
 	var once sync.Once
 	w.end = func() {
 		once.Do(func() {
-			closing, stop := context.WithTimeout(context.Background(), patience)
+			closing, stop := context.WithTimeout(context.Background(), harness.Patience)
 			defer stop()
 			select {
 			case <-w.frozen:
@@ -92,7 +93,7 @@ func (g *trouble) tryRunning(name string) *running {
 // awaitLine waits until a log has a line with some words.
 func awaitLine(t *testing.T, path, words string) {
 	t.Helper()
-	eventually(t, fmt.Sprintf("%s says %q", path, words), func() (bool, string) {
+	harness.Eventually(t, fmt.Sprintf("%s says %q", path, words), func() (bool, string) {
 		raw, err := os.ReadFile(path)
 		return err == nil && bytes.Contains(raw, []byte(words)), string(raw)
 	})
@@ -129,15 +130,15 @@ func TestWhatMembersOfKIP848SayExplainsTheirGroup(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			g := newTrouble(t, c)
-			groupConfig(t, c, g.group, "consumer.heartbeat.interval.ms", "500")
+			harness.SetGroupConfig(t, c, g.group, "consumer.heartbeat.interval.ms", "500")
 			if test.cause == explain.SessionExpired {
-				groupConfig(t, c, g.group, "consumer.session.timeout.ms", "10000")
+				harness.SetGroupConfig(t, c, g.group, "consumer.session.timeout.ms", "10000")
 			}
 			g.startRunning("a")
 			b := g.startRunning("b")
 			g.awaitMembers(2)
 			test.bring(g, b)
-			in := inspect.New(newClient(t, c))
+			in := inspect.New(harness.NewClient(t, c))
 			for _, how := range []inspect.Explaining{
 				{For: time.Millisecond, NoLog: true, Said: g.heard, Limits: busyMachine},
 				{For: time.Millisecond, Said: g.heard, Limits: busyMachine},
@@ -199,7 +200,7 @@ func TestWhoIsRefusedByAGroupOfAnotherKindIsToldWhy(t *testing.T) {
 	} {
 		g := newTrouble(t, c)
 		test.bring(g)
-		answer, err := inspect.New(newClient(t, c)).Explain(t.Context(), g.group, inspect.Explaining{For: time.Millisecond, Said: g.heard, Limits: busyMachine})
+		answer, err := inspect.New(harness.NewClient(t, c)).Explain(t.Context(), g.group, inspect.Explaining{For: time.Millisecond, Said: g.heard, Limits: busyMachine})
 		told, _ := json.MarshalIndent(answer.Data, "", " ")
 		if err != nil || len(answer.Data.Verdicts) == 0 {
 			t.Fatalf("%s: %v, %v: %s", test.name, err, answer.Errors, told)

@@ -14,6 +14,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/explain"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // recording is how long the groups of TestExplainFindsTheCause are recorded, but for those
@@ -70,7 +71,7 @@ func TestExplainFindsTheCause(t *testing.T) {
 			}
 			var mu sync.Mutex
 			found := map[source]explain.Diagnosis{}
-			in := inspect.New(newClient(t, c))
+			in := inspect.New(harness.NewClient(t, c))
 			ask := func(from source, how inspect.Explaining) {
 				how.Limits, how.Timeline = limits, true
 				answer, err := in.Explain(t.Context(), g.group, how)

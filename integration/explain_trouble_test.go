@@ -20,6 +20,7 @@ import (
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/inspect/explain"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -51,7 +52,7 @@ type worker struct {
 
 // newTrouble makes a group; GROUPKIT_LOGS names a folder that keeps what its members log.
 func newTrouble(t *testing.T, c *cluster.Cluster) *trouble {
-	g := &trouble{t: t, c: c, group: unique(t, "group"), topic: newTopic(t, c, 6), logs: t.TempDir()}
+	g := &trouble{t: t, c: c, group: harness.UniqueName(t, "group"), topic: harness.NewTopic(t, c, 6), logs: t.TempDir()}
 	if kept := os.Getenv("GROUPKIT_LOGS"); kept != "" {
 		g.logs = filepath.Join(kept, g.group)
 		if err := os.MkdirAll(g.logs, 0o755); err != nil {
@@ -136,7 +137,7 @@ func (g *trouble) run(name string, hooks *member.Hooks, opts []kgo.Opt) *worker 
 			done()
 			if busy := time.Duration(w.busy.Load()); busy > 0 {
 				w.began.Add(1)
-				pauseFor(ctx, busy)
+				harness.Sleep(ctx, busy)
 			}
 			client.AllowRebalance()
 		}
@@ -152,7 +153,7 @@ func (g *trouble) run(name string, hooks *member.Hooks, opts []kgo.Opt) *worker 
 func (w *worker) keepBusy(ctx context.Context, each time.Duration) {
 	w.busy.Store(int64(each))
 	for before := w.began.Load(); w.began.Load() == before && ctx.Err() == nil; {
-		pauseFor(ctx, 50*time.Millisecond)
+		harness.Sleep(ctx, 50*time.Millisecond)
 	}
 }
 
@@ -239,16 +240,16 @@ func (g *trouble) stopAll() {
 
 // awaitMembers waits until the coordinator shows a stable group of so many.
 func (g *trouble) awaitMembers(n int) {
-	admin := kadm.NewClient(newClient(g.t, g.c))
+	admin := kadm.NewClient(harness.NewClient(g.t, g.c))
 	in := 0
-	eventually(g.t, fmt.Sprintf("group %s has %d members and remains stable", g.group, n), func() (bool, string) {
+	harness.Eventually(g.t, fmt.Sprintf("group %s has %d members and remains stable", g.group, n), func() (bool, string) {
 		stable, why := g.hasMembers(admin, n)
 		if in++; !stable {
 			in = 0
 		}
 		if in < 2 {
 			// What follows on the first round is over a second later.
-			pauseFor(g.t.Context(), time.Second)
+			harness.Sleep(g.t.Context(), time.Second)
 		}
 		return in >= 2, why
 	})
@@ -274,14 +275,6 @@ func (g *trouble) hasMembers(admin *kadm.Client, n int) (bool, string) {
 	return err == nil && modern[g.group].State == "Stable" && len(modern[g.group].Members) == n, groups[g.group].State
 }
 
-// pause lets the trouble take its time.
-func pauseFor(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-}
-
 func steady(g *trouble, names ...string) {
 	for _, name := range names {
 		g.start(name)
@@ -304,7 +297,7 @@ func (g *trouble) produce(ctx context.Context) {
 			}
 			client.Produce(ctx, kgo.StringRecord(fmt.Sprint(n)), nil)
 		}
-		pauseFor(ctx, 100*time.Millisecond)
+		harness.Sleep(ctx, 100*time.Millisecond)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect/metrics"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // A static member stops and does not come back, and then the last member leaves while records are
@@ -20,8 +21,8 @@ import (
 func TestExporterFollowsAGroupUntilItIsDead(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
-	topic, group := newTopic(t, c, 2), unique(t, "group")
-	producer := newClient(t, c, kgo.TransactionalID(unique(t, "producer")))
+	topic, group := harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
+	producer := harness.NewClient(t, c, kgo.TransactionalID(harness.UniqueName(t, "producer")))
 	write := func(records int) {
 		t.Helper()
 		if err := producer.BeginTransaction(); err != nil {
@@ -39,7 +40,7 @@ func TestExporterFollowsAGroupUntilItIsDead(t *testing.T) {
 	}
 	write(10)
 	join := func(options ...kgo.Opt) (stop func()) {
-		client := newClient(t, c, append(options, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.SessionTimeout(6*time.Second), kgo.Balancers(kgo.RangeBalancer()),
+		client := harness.NewClient(t, c, append(options, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.SessionTimeout(6*time.Second), kgo.Balancers(kgo.RangeBalancer()),
 			kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.AutoCommitInterval(500*time.Millisecond))...)
 		ctx, cancel := context.WithCancel(context.Background())
 		polled := make(chan struct{})
@@ -53,7 +54,7 @@ func TestExporterFollowsAGroupUntilItIsDead(t *testing.T) {
 		return func() { cancel(); <-polled; client.Close() }
 	}
 
-	exporter := metrics.New(newClient(t, c), metrics.Options{Groups: []string{group}, Rate: 20, Every: time.Second})
+	exporter := metrics.New(harness.NewClient(t, c), metrics.Options{Groups: []string{group}, Rate: 20, Every: time.Second})
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- exporter.Run(ctx) }()
@@ -66,7 +67,7 @@ func TestExporterFollowsAGroupUntilItIsDead(t *testing.T) {
 	has := func(metric, labels string, value int) {
 		t.Helper()
 		line := fmt.Sprintf("\ngroupkit_group_%s{group=%q%s} %d\n", metric, group, labels, value)
-		eventually(t, "the exporter shows"+line, func() (bool, string) {
+		harness.Eventually(t, "the exporter shows"+line, func() (bool, string) {
 			text := string(exporter.Text())
 			return strings.Contains(text, line), text
 		})
@@ -89,7 +90,7 @@ func TestExporterFollowsAGroupUntilItIsDead(t *testing.T) {
 	has("verdict", `,verdict="empty"`, 1)
 	before := exporter.Text()
 	write(100)
-	eventually(t, "the lag grows by 100 records and the end of their transaction", func() (bool, string) {
+	harness.Eventually(t, "the lag grows by 100 records and the end of their transaction", func() (bool, string) {
 		text := exporter.Text()
 		return lagIn(t, text) >= lagIn(t, before)+101, string(text)
 	})

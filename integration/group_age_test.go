@@ -11,6 +11,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 func TestAgesAreThoseOfRecords(t *testing.T) {
@@ -30,10 +31,10 @@ func TestOlderKafka(t *testing.T) {
 // agesAreThoseOfRecords has one group behind in topics of each kind, whose records were written at
 // known times.
 func agesAreThoseOfRecords(t *testing.T, c *cluster.Cluster) {
-	began, group := time.Now().Truncate(time.Millisecond), unique(t, "group")
-	admin, offsets := kadm.NewClient(newClient(t, c)), kadm.Offsets{}
+	began, group := time.Now().Truncate(time.Millisecond), harness.UniqueName(t, "group")
+	admin, offsets := kadm.NewClient(harness.NewClient(t, c)), kadm.Offsets{}
 	behind := func(configs map[string]string) string {
-		topic := newTopicWith(t, c, 1, configs)
+		topic := harness.NewTopicWith(t, c, 1, configs)
 		offsets.AddOffset(topic, 0, 1, -1)
 		return topic
 	}
@@ -45,7 +46,7 @@ func agesAreThoseOfRecords(t *testing.T, c *cluster.Cluster) {
 		}
 	}
 
-	client := newClient(t, c)
+	client := harness.NewClient(t, c)
 	plain := behind(map[string]string{"retention.ms": "36000000"})
 	appended := behind(map[string]string{"message.timestamp.type": "LogAppendTime"})
 	for _, ago := range []time.Duration{3 * time.Hour, 2 * time.Hour, time.Hour} {
@@ -62,7 +63,7 @@ func agesAreThoseOfRecords(t *testing.T, c *cluster.Cluster) {
 
 	inTransactions := behind(map[string]string{"retention.ms": "-1"})
 	for i, end := range []kgo.TransactionEndTry{kgo.TryCommit, kgo.TryAbort, kgo.TryCommit} {
-		client := newClient(t, c, kgo.TransactionalID(fmt.Sprintf("%s-%d", group, i)))
+		client := harness.NewClient(t, c, kgo.TransactionalID(fmt.Sprintf("%s-%d", group, i)))
 		if err := client.BeginTransaction(); err != nil {
 			t.Fatal(err)
 		}
@@ -75,7 +76,7 @@ func agesAreThoseOfRecords(t *testing.T, c *cluster.Cluster) {
 		t.Fatal(err)
 	}
 
-	in := inspect.New(newClient(t, c))
+	in := inspect.New(harness.NewClient(t, c))
 	for topic, want := range map[string]struct {
 		what   string
 		age    time.Duration // when it began, negative for less than that
@@ -86,8 +87,8 @@ func agesAreThoseOfRecords(t *testing.T, c *cluster.Cluster) {
 		compacted:      {"a compacted topic", 3 * time.Hour, -1},
 		inTransactions: {"a topic with an aborted transaction", 3 * time.Hour, -1},
 	} {
-		eventually(t, "the age is right in "+want.what, func() (bool, string) { // compaction takes its time
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
+		harness.Eventually(t, "the age is right in "+want.what, func() (bool, string) { // compaction takes its time
+			ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 			defer cancel()
 			answer, err := in.DescribeGroups(ctx, inspect.GroupDetails{Lag: true, Age: true}, group)
 			if err != nil || len(answer.Data) != 1 || answer.Data[0].Lag == nil {

@@ -15,12 +15,13 @@ import (
 	"github.com/groupkit/groupkit/inspect/explain"
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // withLag describes groups with their lag.
 func withLag(t *testing.T, c *cluster.Cluster, groups ...string) inspect.Answer[[]inspect.Group] {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Seeds()...))
 	if err != nil {
@@ -37,15 +38,15 @@ func withLag(t *testing.T, c *cluster.Cluster, groups ...string) inspect.Answer[
 func TestLagHeedsTheStartOfTheLogAndOpenTransactions(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
-	topic, group := newTopic(t, c, 4), unique(t, "group")
-	admin := kadm.NewClient(newClient(t, c))
-	produce(t, c, topic, 40) // 10 in each
+	topic, group := harness.NewTopic(t, c, 4), harness.UniqueName(t, "group")
+	admin := kadm.NewClient(harness.NewClient(t, c))
+	harness.Produce(t, c, topic, 40) // 10 in each
 	cut := kadm.Offsets{}
 	cut.Add(kadm.Offset{Topic: topic, Partition: 1, At: 6})
 	if _, err := admin.DeleteRecords(t.Context(), cut); err != nil {
 		t.Fatal(err)
 	}
-	producer := newClient(t, c, kgo.TransactionalID(unique(t, "producer")), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	producer := harness.NewClient(t, c, kgo.TransactionalID(harness.UniqueName(t, "producer")), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err := producer.BeginTransaction(); err != nil {
 		t.Fatal(err)
 	}
@@ -84,24 +85,24 @@ func TestLagHeedsTheStartOfTheLogAndOpenTransactions(t *testing.T) {
 func TestAMemberThatDoesNotLetGoHoldsUpTheReconciliation(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
-	topic, group := newTopic(t, c, 4), unique(t, "group")
+	topic, group := harness.NewTopic(t, c, 4), harness.UniqueName(t, "group")
 	release := make(chan struct{})
 	slow := startReader(t, c, group, topic, kgo.ServerSideBalancer(), kgo.ClientID("slow"),
 		kgo.OnPartitionsRevoked(func(ctx context.Context, _ *kgo.Client, _ map[string][]int32) {
 			select {
 			case <-release:
 			case <-ctx.Done():
-			case <-time.After(patience):
+			case <-time.After(harness.Patience):
 			}
 		}))
 	defer close(release)
-	eventually(t, "the first member has all", func() (bool, string) {
+	harness.Eventually(t, "the first member has all", func() (bool, string) {
 		rows, seen := groupsIfAny(t, c, group)
 		return len(rows) == 1 && len(rows[0].Members) == 1 && len(rows[0].Members[0].Assigned) == 1 && len(rows[0].Members[0].Assigned[0].Partitions) == 4, seen
 	})
 	waiting := startReader(t, c, group, topic, kgo.ServerSideBalancer(), kgo.ClientID("waiting"))
 	var group848 inspect.Group
-	eventually(t, "the slow member holds up the other", func() (bool, string) {
+	harness.Eventually(t, "the slow member holds up the other", func() (bool, string) {
 		rows, seen := groupsIfAny(t, c, group)
 		if len(rows) != 1 {
 			return false, seen
@@ -128,10 +129,10 @@ func TestAMemberThatDoesNotLetGoHoldsUpTheReconciliation(t *testing.T) {
 
 // groupViewsAreWhole looks at a classic group of a cluster of any version.
 func groupViewsAreWhole(t *testing.T, c *cluster.Cluster) {
-	topic, group := newTopic(t, c, 2), unique(t, "group")
+	topic, group := harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
 	produceValues(t, c, topic, "value", 20)
 	startReader(t, c, group, topic)
-	eventually(t, "the group has a leader, and its lag is 0", func() (bool, string) {
+	harness.Eventually(t, "the group has a leader, and its lag is 0", func() (bool, string) {
 		answer := withLag(t, c, group)
 		if len(answer.Data) != 1 || answer.Err() != nil || len(answer.Warnings) > 0 {
 			return false, fmt.Sprintf("%+v", answer)
@@ -140,9 +141,9 @@ func groupViewsAreWhole(t *testing.T, c *cluster.Cluster) {
 		return *g.Type == "classic" && len(g.Members) == 1 && g.Leader != nil && *g.Leader == g.Members[0].ID && g.Generation != nil && g.Since != nil &&
 			g.Lag.Records == 0 && g.Lag.Uncommitted == 0 && len(g.Lag.Partitions) == 2 && g.Members[0].Lag != nil, fmt.Sprintf("%+v, lag %+v", g, g.Lag)
 	})
-	in := inspect.New(newClient(t, c))
+	in := inspect.New(harness.NewClient(t, c))
 	var answer inspect.Answer[*inspect.OffsetsHistory]
-	eventually(t, "the history is whole", func() (bool, string) {
+	harness.Eventually(t, "the history is whole", func() (bool, string) {
 		var err error
 		answer, err = in.OffsetsLog(t.Context(), group, inspect.LogRange{})
 		return err == nil && answer.Err() == nil && len(answer.Warnings) == 0 && answer.Data.Complete, fmt.Sprintf("%v: %+v", err, answer)
@@ -161,7 +162,7 @@ func groupViewsAreWhole(t *testing.T, c *cluster.Cluster) {
 
 // groupIsWatchedAndExplained has a member join a classic group of a cluster of any version.
 func groupIsWatchedAndExplained(t *testing.T, c *cluster.Cluster) {
-	topic, group := newTopic(t, c, 2), unique(t, "group")
+	topic, group := harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
 	startReader(t, c, group, topic, kgo.ClientID("first"))
 	w := startWatch(t, c, inspect.Watched{GroupNames: []string{group}})
 	w.await(t, "the group has a member", func(e watch.Event) bool {
@@ -175,8 +176,8 @@ func groupIsWatchedAndExplained(t *testing.T, c *cluster.Cluster) {
 	if e.Generation.Source != watch.SourceLog || e.Generation.To == nil || e.Generation.ToLeader == nil {
 		t.Errorf("%+v", e.Generation)
 	}
-	in := inspect.New(newClient(t, c))
-	eventually(t, "the group is explained", func() (bool, string) {
+	in := inspect.New(harness.NewClient(t, c))
+	harness.Eventually(t, "the group is explained", func() (bool, string) {
 		answer, err := in.Explain(t.Context(), group, inspect.Explaining{})
 		return err == nil && len(answer.Data.Verdicts) > 0 && answer.Data.Verdicts[0].Cause == explain.Fine && answer.Data.Members != nil && *answer.Data.Members == 2, fmt.Sprintf("%v: %+v", err, answer)
 	})

@@ -10,6 +10,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/act"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // TestAGroupIsResetUnderLoad moves three members that run, while records are written as fast as the
@@ -19,7 +20,7 @@ func TestAGroupIsResetUnderLoad(t *testing.T) {
 	t.Parallel()
 	const partitions, to = 6, 5
 	c := cluster.Shared(t)
-	topic, group := newTopic(t, c, partitions), unique(t, "group")
+	topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
 	var mu sync.Mutex
 	var handled [partitions]map[int64]int
 	total := 0
@@ -28,7 +29,7 @@ func TestAGroupIsResetUnderLoad(t *testing.T) {
 	}
 	var members []*runner
 	for range 3 {
-		members = append(members, startHandler(t, c, group, topic, unique(t, "runner"), nil, func(_ context.Context, record *kgo.Record) error {
+		members = append(members, startHandler(t, c, group, topic, harness.UniqueName(t, "runner"), nil, func(_ context.Context, record *kgo.Record) error {
 			mu.Lock()
 			defer mu.Unlock()
 			handled[record.Partition][record.Offset]++
@@ -43,7 +44,7 @@ func TestAGroupIsResetUnderLoad(t *testing.T) {
 		mu.Lock()
 		from := total
 		mu.Unlock()
-		eventually(t, "more records are handled", func() (bool, string) {
+		harness.Eventually(t, "more records are handled", func() (bool, string) {
 			mu.Lock()
 			defer mu.Unlock()
 			return total >= from+n, ""
@@ -51,10 +52,10 @@ func TestAGroupIsResetUnderLoad(t *testing.T) {
 	}
 	more(30 * partitions)
 
-	actor := act.New(newClient(t, c))
+	actor := act.New(harness.NewClient(t, c))
 	move := func(plan func(context.Context) (inspect.Answer[*act.Reset], error)) (reset act.Reset, before act.SavedOffsets) {
 		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 		defer cancel()
 		answer, err := plan(ctx)
 		if err == nil {
@@ -74,7 +75,7 @@ func TestAGroupIsResetUnderLoad(t *testing.T) {
 	more(30 * partitions)
 	move(func(ctx context.Context) (inspect.Answer[*act.Reset], error) { return actor.PlanUndo(ctx, before) })
 	written := stop()
-	eventually(t, "all is committed", func() (bool, string) { return committed(t, c, group) == int64(written), "" })
+	harness.Eventually(t, "all is committed", func() (bool, string) { return harness.CommittedSum(t, c, group) == int64(written), "" })
 	own(t, []int{2, 2, 2}, members...)
 
 	mu.Lock()

@@ -15,6 +15,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/act"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 func TestResetsAreThoseOfKafka(t *testing.T) {
@@ -25,8 +26,8 @@ func TestResetsAreThoseOfKafka(t *testing.T) {
 // resetsAreThoseOfKafka plans each kind of reset with Kafka's own tool too. One partition is
 // empty, one ends long before the others, and one has lost its first records.
 func resetsAreThoseOfKafka(t *testing.T, c *cluster.Cluster) {
-	topic, group := newTopic(t, c, 4), unique(t, "group")
-	client := newClient(t, c, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	topic, group := harness.NewTopic(t, c, 4), harness.UniqueName(t, "group")
+	client := harness.NewClient(t, c, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	from := time.Now().Add(-10 * time.Hour).Truncate(time.Second)
 	for partition, count := range []int{100, 10, 0, 50} {
 		for i := range count {
@@ -87,7 +88,7 @@ func resetsAreThoseOfKafka(t *testing.T, c *cluster.Cluster) {
 		if i == 3 && os.Getenv(cluster.FullVariable) == "" {
 			break // Kafka's tool takes seconds of processor time for each
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 		plan, err := act.New(client).PlanReset(ctx, group, test.position, predict.TopicPartition{Topic: topic, Partition: predict.AllPartitions})
 		if err != nil || len(plan.Errors) > 0 {
 			t.Fatal(err, plan.Errors)

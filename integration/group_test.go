@@ -5,20 +5,21 @@ import (
 	"testing"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 func TestMembersOfOneGroupShareTheRecordsAndEveryGroupReadsThemAll(t *testing.T) {
 	t.Parallel()
 	const records = 600
 	c := cluster.Shared(t)
-	topic, one, other := newTopic(t, c, 6), unique(t, "group"), unique(t, "group")
+	topic, one, other := harness.NewTopic(t, c, 6), harness.UniqueName(t, "group"), harness.UniqueName(t, "group")
 	a, b := startConsumer(t, c, one, topic, nil), startConsumer(t, c, one, topic, nil)
 	x := startConsumer(t, c, other, topic, nil)
-	settled(t, c, one, topic, 2, 6)
-	settled(t, c, other, topic, 1, 6)
-	produce(t, c, topic, records)
+	harness.WaitStable(t, c, one, topic, 2, 6)
+	harness.WaitStable(t, c, other, topic, 1, 6)
+	harness.Produce(t, c, topic, records)
 
-	eventually(t, "both groups handled every record", func() (bool, string) {
+	harness.Eventually(t, "both groups handled every record", func() (bool, string) {
 		shared, alone := distinct(a, b), distinct(x)
 		return shared == records && alone == records, fmt.Sprintf("%d and %d of %d", shared, alone, records)
 	})

@@ -10,17 +10,17 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // lagIs waits until the lag of a group is as wanted, by partition.
 func lagIs(t *testing.T, c *cluster.Cluster, group, topic string, want map[int32]int64) inspect.Group {
 	t.Helper()
 	var shown inspect.Group
-	eventually(t, fmt.Sprintf("the lag of %s is %v", group, want), func() (bool, string) {
+	harness.Eventually(t, fmt.Sprintf("the lag of %s is %v", group, want), func() (bool, string) {
 		answer := withLag(t, c, group)
 		if len(answer.Data) != 1 || answer.Data[0].Lag == nil || answer.Err() != nil {
 			return false, fmt.Sprintf("%+v", answer)
@@ -42,7 +42,7 @@ func lagIs(t *testing.T, c *cluster.Cluster, group, topic string, want map[int32
 // the offset (with the leader's epoch before it, in some) and the lag.
 func kafkasLag(t *testing.T, c *cluster.Cluster, tool, group, topic string) map[int32]int64 {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	out, err := c.Exec(ctx, 1, "java", "-cp", "/opt/kafka/libs/*", tool, "--bootstrap-server", c.InternalSeeds()[0], "--timeout", "60000", "--describe", "--offsets", "--group", group)
 	if err != nil {
@@ -61,7 +61,7 @@ func kafkasLag(t *testing.T, c *cluster.Cluster, tool, group, topic string) map[
 
 func produceTo(t *testing.T, c *cluster.Cluster, topic string, counts map[int32]int) {
 	t.Helper()
-	producer := newClient(t, c, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	producer := harness.NewClient(t, c, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	for partition, n := range counts {
 		for range n {
 			if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Partition: partition, Value: []byte("x")}).FirstErr(); err != nil {
@@ -75,12 +75,12 @@ func TestLagOfAShareGroupIsWhatKafkasOwnToolSays(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	c := cluster.Shared(t)
-	topic, group := newTopic(t, c, 3), unique(t, "group")
+	topic, group := harness.NewTopic(t, c, 3), harness.UniqueName(t, "group")
 	fromTheStart(t, c, group)
 	produceTo(t, c, topic, map[int32]int{0: 5, 1: 3, 2: 1})
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
-	sharer := newClient(t, c, kgo.ShareGroup(group), kgo.ConsumeTopics(topic))
+	sharer := harness.NewClient(t, c, kgo.ShareGroup(group), kgo.ConsumeTopics(topic))
 	for taken := 0; taken < 9; {
 		fetches := sharer.PollFetches(ctx)
 		if err := fetches.Err0(); err != nil {
@@ -108,59 +108,27 @@ func TestLagOfAShareGroupIsWhatKafkasOwnToolSays(t *testing.T) {
 // fromTheStart makes a share group read what was there before it.
 func fromTheStart(t *testing.T, c *cluster.Cluster, group string) {
 	t.Helper()
-	groupConfig(t, c, group, "share.auto.offset.reset", "earliest")
-}
-
-// groupConfig sets a configuration of a group, which all brokers then know.
-func groupConfig(t *testing.T, c *cluster.Cluster, group, name, value string) {
-	t.Helper()
-	const groupResource = 32
-	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	resource := kmsg.NewIncrementalAlterConfigsRequestResource()
-	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceType(groupResource), group
-	config := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
-	config.Name, config.Value = name, &value
-	resource.Configs = append(resource.Configs, config)
-	req.Resources = append(req.Resources, resource)
-	resp, err := req.RequestWith(t.Context(), newClient(t, c))
-	if err != nil || resp.Resources[0].ErrorCode != 0 {
-		t.Fatal(err, resp)
-	}
-	client := newClient(t, c)
-	for _, id := range c.NodeIDs() {
-		eventually(t, fmt.Sprintf("broker %d knows %s of the group", id, name), func() (bool, string) {
-			ask := kmsg.NewPtrDescribeConfigsRequest()
-			of := kmsg.NewDescribeConfigsRequestResource()
-			of.ResourceType, of.ResourceName, of.ConfigNames = resource.ResourceType, group, []string{config.Name}
-			ask.Resources = append(ask.Resources, of)
-			told, err := ask.RequestWith(t.Context(), client.Broker(int(id)))
-			if err != nil || len(told.Resources) != 1 || len(told.Resources[0].Configs) != 1 {
-				return false, fmt.Sprintf("%v: %+v", err, told)
-			}
-			is := told.Resources[0].Configs[0].Value
-			return is != nil && *is == value, fmt.Sprintf("%+v", told.Resources[0])
-		})
-	}
+	harness.SetGroupConfig(t, c, group, "share.auto.offset.reset", "earliest")
 }
 
 func TestLagOfAStreamsGroupIsWhatKafkasOwnToolSays(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	c := cluster.Shared(t)
-	topic, group := newTopic(t, c, 3), unique(t, "group")
+	topic, group := harness.NewTopic(t, c, 3), harness.UniqueName(t, "group")
 	produceTo(t, c, topic, map[int32]int{0: 5, 1: 3, 2: 2})
 	member := startStreamsMember(t, c, group, topic)
-	eventually(t, "the member has its tasks", func() (bool, string) {
+	harness.Eventually(t, "the member has its tasks", func() (bool, string) {
 		rows, seen := groupsIfAny(t, c, group)
 		return len(rows) == 1 && *rows[0].State == "Stable" && len(rows[0].Members) == 1 && len(rows[0].Members[0].Assigned) == 1, seen
 	})
-	eventually(t, "the member's commit is taken", func() (bool, string) {
+	harness.Eventually(t, "the member's commit is taken", func() (bool, string) {
 		err := member.commit(t.Context(), topic, map[int32]int64{0: 1, 1: 3})
 		return err == nil, fmt.Sprint(err)
 	})
 	want := map[int32]int64{0: 4, 1: 0}
 	shown := lagIs(t, c, group, topic, want)
-	if shown.Lag.Uncommitted != 1 || shown.Lag.Unknown != 0 || len(shown.Members) != 1 || *shown.Type != "streams" || time.Since(*shown.Since) > 5*patience {
+	if shown.Lag.Uncommitted != 1 || shown.Lag.Unknown != 0 || len(shown.Members) != 1 || *shown.Type != "streams" || time.Since(*shown.Since) > 5*harness.Patience {
 		t.Errorf("%+v, lag %+v", shown, shown.Lag)
 	}
 	got := kafkasLag(t, c, "org.apache.kafka.tools.streams.StreamsGroupCommand", group, topic)

@@ -12,6 +12,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/act"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // predicted is the data of groupctl impact, with the names that programs read.
@@ -89,13 +90,13 @@ func (g groupctl) impactOf(t *testing.T, broker int32) predicted {
 func (g groupctl) electAll(t *testing.T) {
 	t.Helper()
 	var rows []inspect.Partition
-	eventually(t, "all replicas are in sync", func() (bool, string) {
+	harness.Eventually(t, "all replicas are in sync", func() (bool, string) {
 		_, err := g.ask(t, 0, &rows, "topic", "leaders", "--under-replicated")
 		return err == nil && len(rows) == 0, fmt.Sprintf("%v, %d are not", err, len(rows))
 	})
 	var shown, done []act.Election
 	var notPreferred []inspect.Partition
-	eventually(t, "the preview shows the partitions that another leads", func() (bool, string) {
+	harness.Eventually(t, "the preview shows the partitions that another leads", func() (bool, string) {
 		_, err := g.ask(t, 0, &shown, "elect", "preferred")
 		if err == nil {
 			_, err = g.ask(t, 0, &notPreferred, "topic", "leaders", "--not-preferred")
@@ -108,8 +109,8 @@ func (g groupctl) electAll(t *testing.T) {
 			t.Errorf("elected %+v", row)
 		}
 	}
-	admin := kadm.NewClient(newClient(t, g.c))
-	eventually(t, "after the preferred election of all, each is led by its first replica", func() (bool, string) {
+	admin := kadm.NewClient(harness.NewClient(t, g.c))
+	harness.Eventually(t, "after the preferred election of all, each is led by its first replica", func() (bool, string) {
 		topics, err := admin.ListTopicsWithInternal(fresh(t))
 		seen, whole := fmt.Sprint(err), err == nil && len(topics) > 0
 		topics.EachPartition(func(p kadm.PartitionDetail) {
@@ -123,7 +124,7 @@ func (g groupctl) electAll(t *testing.T) {
 		}
 		return whole, seen
 	})
-	eventually(t, "no election is needed", func() (bool, string) {
+	harness.Eventually(t, "no election is needed", func() (bool, string) {
 		_, err := g.ask(t, 0, &shown, "elect", "preferred")
 		return err == nil && len(shown) == 0, fmt.Sprintf("%v, %+v", err, shown)
 	})
@@ -135,15 +136,15 @@ func fresh(t *testing.T) context.Context { return kadm.WithAuthorizedOps(t.Conte
 // groupOn commits an offset in a group that the broker coordinates, and returns its name.
 func groupOn(t *testing.T, c *cluster.Cluster, topic string, broker int32) string {
 	t.Helper()
-	client := newClient(t, c)
+	client := harness.NewClient(t, c)
 	in := inspect.New(client, inspect.CreateInternalTopics())
 	var candidates []string
-	prefix := unique(t, "group")
+	prefix := harness.UniqueName(t, "group")
 	for n := range 40 {
 		candidates = append(candidates, fmt.Sprintf("%s-%d", prefix, n))
 	}
 	var found string
-	eventually(t, fmt.Sprintf("broker %d coordinates a group", broker), func() (bool, string) {
+	harness.Eventually(t, fmt.Sprintf("broker %d coordinates a group", broker), func() (bool, string) {
 		answer, err := in.Coordinators(t.Context(), candidates...)
 		for _, row := range answer.Data {
 			if row.Coordinator != nil && *row.Coordinator == broker {
@@ -213,8 +214,8 @@ func (p predicted) happened(t *testing.T, c *cluster.Cluster, before, after kadm
 	if !slices.Equal(offline, wantOffline) || !slices.Equal(below, wantBelow) {
 		t.Errorf("predicted offline %v, and below min.insync.replicas %v; they are %v and %v", offline, below, wantOffline, wantBelow)
 	}
-	eventually(t, "the group has the coordinator that was predicted", func() (bool, string) {
-		named := kadm.NewClient(newClient(t, c)).FindGroupCoordinators(t.Context(), group)[group]
+	harness.Eventually(t, "the group has the coordinator that was predicted", func() (bool, string) {
+		named := kadm.NewClient(harness.NewClient(t, c)).FindGroupCoordinators(t.Context(), group)[group]
 		for _, change := range p.Coordinators {
 			if change.Group == group && change.To != nil {
 				return named.Err == nil && named.NodeID == *change.To, fmt.Sprintf("%v: %d, predicted %d", named.Err, named.NodeID, *change.To)
@@ -234,7 +235,7 @@ func (p predicted) happened(t *testing.T, c *cluster.Cluster, before, after kadm
 // kadm's metadata show, among some topics whose min.insync.replicas is 2.
 func (g groupctl) findsWhatIsNotWell(t *testing.T, wanted ...string) kadm.TopicDetails {
 	t.Helper()
-	admin := kadm.NewClient(newClient(t, g.c))
+	admin := kadm.NewClient(harness.NewClient(t, g.c))
 	var topics kadm.TopicDetails
 	for flag, holds := range map[string]func(kadm.PartitionDetail) bool{
 		"--not-preferred":    func(p kadm.PartitionDetail) bool { return p.Leader != p.Replicas[0] },
@@ -242,7 +243,7 @@ func (g groupctl) findsWhatIsNotWell(t *testing.T, wanted ...string) kadm.TopicD
 		"--under-min-isr":    func(p kadm.PartitionDetail) bool { return len(p.ISR) < 2 },
 		"--offline":          func(p kadm.PartitionDetail) bool { return p.Leader < 0 },
 	} {
-		eventually(t, "groupctl topic leaders "+flag+" shows what kadm does", func() (bool, string) {
+		harness.Eventually(t, "groupctl topic leaders "+flag+" shows what kadm does", func() (bool, string) {
 			var err error
 			if topics, err = admin.ListTopics(fresh(t), wanted...); err != nil {
 				return false, err.Error()

@@ -18,6 +18,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // groupsOfAllTypes are four groups that read the same topic: two classic members, two
@@ -31,20 +32,20 @@ type groupsOfAllTypes struct {
 func startGroupsOfAllTypes(t *testing.T, c *cluster.Cluster) groupsOfAllTypes {
 	t.Helper()
 	g := groupsOfAllTypes{
-		topic: newTopic(t, c, 4), classic: unique(t, "classic"), consumer: unique(t, "consumer"),
-		share: unique(t, "share"), streams: unique(t, "streams"),
+		topic: harness.NewTopic(t, c, 4), classic: harness.UniqueName(t, "classic"), consumer: harness.UniqueName(t, "consumer"),
+		share: harness.UniqueName(t, "share"), streams: harness.UniqueName(t, "streams"),
 	}
 	produceTo(t, c, g.topic, map[int32]int{0: 5, 1: 3})
 	lazy := kgo.DisableAutoCommit()
 	eager := kgo.Balancers(kgo.RangeBalancer()) // who joins then makes one generation, not two
 	g.first = startReader(t, c, g.classic, g.topic, lazy, eager, kgo.ClientID("worker-a"), kgo.Rack("rack-1"))
-	settled(t, c, g.classic, g.topic, 1, 4)
+	harness.WaitStable(t, c, g.classic, g.topic, 1, 4)
 	g.second = startReader(t, c, g.classic, g.topic, lazy, eager, kgo.ClientID("worker-b"), kgo.Rack("rack-2"))
-	settled(t, c, g.classic, g.topic, 2, 4)
+	harness.WaitStable(t, c, g.classic, g.topic, 2, 4)
 	for _, rack := range []string{"rack-1", "rack-2"} {
 		startReader(t, c, g.consumer, g.topic, lazy, kgo.ServerSideBalancer(), kgo.ClientID("settler"), kgo.Rack(rack))
 	}
-	sharer := newClient(t, c, kgo.ShareGroup(g.share), kgo.ConsumeTopics(g.topic), kgo.ClientID("picker"), kgo.Rack("rack-3"))
+	sharer := harness.NewClient(t, c, kgo.ShareGroup(g.share), kgo.ConsumeTopics(g.topic), kgo.ClientID("picker"), kgo.Rack("rack-3"))
 	polling, stop := context.WithCancel(context.Background())
 	polled := make(chan struct{})
 	go func() {
@@ -56,7 +57,7 @@ func startGroupsOfAllTypes(t *testing.T, c *cluster.Cluster) groupsOfAllTypes {
 	t.Cleanup(func() { stop(); <-polled })
 	startStreamsMember(t, c, g.streams, g.topic)
 	members := map[string]int{g.classic: 2, g.consumer: 2, g.share: 1, g.streams: 1}
-	eventually(t, "groups of all types are stable", func() (bool, string) {
+	harness.Eventually(t, "groups of all types are stable", func() (bool, string) {
 		for group, want := range members {
 			rows, seen := groupsIfAny(t, c, group)
 			if len(rows) != 1 || *rows[0].State != "Stable" || len(rows[0].Members) != want {
@@ -87,7 +88,7 @@ func TestGroupctlShowsGroupsOfAllTypesInFull(t *testing.T) {
 	types := map[string]string{g.classic: "classic", g.consumer: "consumer", g.share: "share", g.streams: "streams"}
 
 	// Other tests delete groups while all are listed, which makes an answer partial.
-	eventually(t, "all are listed with their types", func() (bool, string) {
+	harness.Eventually(t, "all are listed with their types", func() (bool, string) {
 		out, err := ctl.try(t, "group", "list", "--lag")
 		found := map[string]string{}
 		for line := range strings.Lines(out) {
@@ -97,7 +98,7 @@ func TestGroupctlShowsGroupsOfAllTypesInFull(t *testing.T) {
 		}
 		return err == nil && maps.Equal(found, types), out
 	})
-	eventually(t, "some are listed by type and state", func() (bool, string) {
+	harness.Eventually(t, "some are listed by type and state", func() (bool, string) {
 		out, err := exec.CommandContext(t.Context(), ctl.path, "-b", strings.Join(c.Seeds(), ","), "-o", "json", "group", "list", "--type", "share,streams", "--state", "stable").Output()
 		var listed struct{ Data []inspect.Group }
 		if err := errors.Join(err, json.Unmarshal(out, &listed)); err != nil {
@@ -119,7 +120,7 @@ func TestGroupctlShowsGroupsOfAllTypesInFull(t *testing.T) {
 	for group, kind := range types {
 		var fields map[string]any
 		// Reading the log is given up after a while, which a busy machine may exceed.
-		eventually(t, "the "+kind+" group is described in full", func() (bool, string) {
+		harness.Eventually(t, "the "+kind+" group is described in full", func() (bool, string) {
 			fields = ctl.fields(t, group)
 			for _, name := range []string{"type", "state", "since", "lag", "coordinator"} {
 				if fields[name] == nil {
@@ -150,7 +151,7 @@ func TestGroupctlShowsGroupsOfAllTypesInFull(t *testing.T) {
 	if described.Leader == nil || *described.Leader != leader || *described.Generation != generation || *described.Assignor != "range" {
 		t.Errorf("%+v, want leader %s and generation %d", described, leader, generation)
 	}
-	lags, err := kadm.NewClient(newClient(t, c)).Lag(t.Context(), g.classic)
+	lags, err := kadm.NewClient(harness.NewClient(t, c)).Lag(t.Context(), g.classic)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -177,7 +178,7 @@ func TestGroupctlShowsGroupsOfAllTypesInFull(t *testing.T) {
 // commitAsMember commits as a member of the classic group in its generation.
 func commitAsMember(t *testing.T, member *reader, topic, group string, offsets map[int32]int64) {
 	t.Helper()
-	eventually(t, "the member commits", func() (bool, string) {
+	harness.Eventually(t, "the member commits", func() (bool, string) {
 		req := kmsg.NewPtrOffsetCommitRequest()
 		req.Group = group
 		req.MemberID, req.Generation = member.client.GroupMetadata()
@@ -300,7 +301,7 @@ func TestGroupctlDumpsTheHistoryOfGroups(t *testing.T) {
 		g.share:    {inspect.LogEpoch, inspect.LogMember, inspect.LogTargetEpoch, inspect.LogTarget, inspect.LogCurrent, inspect.LogShareState},
 		g.streams:  {inspect.LogEpoch, inspect.LogMember, inspect.LogTargetEpoch, inspect.LogTarget, inspect.LogCurrent, inspect.LogTopology},
 	} {
-		eventually(t, "the whole history of "+group, func() (bool, string) {
+		harness.Eventually(t, "the whole history of "+group, func() (bool, string) {
 			_, kinds := history(group)
 			return !slices.ContainsFunc(want, func(kind inspect.LogKind) bool { return kinds[kind] == 0 }), fmt.Sprint(kinds)
 		})
@@ -310,7 +311,7 @@ func TestGroupctlDumpsTheHistoryOfGroups(t *testing.T) {
 	if err != nil || !strings.Contains(out, fmt.Sprintf("generation  %d, 2 members, led by %s with range", last, leader[:len("worker-a-12345678")])) {
 		t.Errorf("%v, want generation %d of %s in\n%s", err, last, leader, out)
 	}
-	ctl.run(t, 3, nil, "offsets", "dump", unique(t, "missing"))
+	ctl.run(t, 3, nil, "offsets", "dump", harness.UniqueName(t, "missing"))
 }
 
 // TestGroupctlNamesTheCoordinatorsOfTransactionsAndShares holds them to what the brokers
@@ -319,10 +320,10 @@ func TestGroupctlNamesTheCoordinatorsOfTransactionsAndShares(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	ctl := buildGroupctl(t, c)
-	topic, id, group := newTopic(t, c, 2), unique(t, "transaction"), unique(t, "group")
-	admin := kadm.NewClient(newClient(t, c))
+	topic, id, group := harness.NewTopic(t, c, 2), harness.UniqueName(t, "transaction"), harness.UniqueName(t, "group")
+	admin := kadm.NewClient(harness.NewClient(t, c))
 	var topicID kadm.TopicID
-	eventually(t, "the topic has an id", func() (bool, string) {
+	harness.Eventually(t, "the topic has an id", func() (bool, string) {
 		metadata, err := admin.Metadata(t.Context(), topic)
 		topicID = metadata.Topics[topic].ID
 		return topicID != kadm.TopicID{}, fmt.Sprint(err)
@@ -337,7 +338,7 @@ func TestGroupctlNamesTheCoordinatorsOfTransactionsAndShares(t *testing.T) {
 		{"--share", key, "share", admin.FindShareCoordinators, key},
 		{"--share", group + ":" + topic + ":1", "share", admin.FindShareCoordinators, key},
 	} {
-		eventually(t, test.flag+" "+test.name+" has the coordinator that the brokers name", func() (bool, string) {
+		harness.Eventually(t, test.flag+" "+test.name+" has the coordinator that the brokers name", func() (bool, string) {
 			named := test.ask(t.Context(), test.want)[test.want]
 			if named.Err != nil {
 				return false, named.Err.Error() // its partition is loaded
@@ -350,7 +351,7 @@ func TestGroupctlNamesTheCoordinatorsOfTransactionsAndShares(t *testing.T) {
 				rows[0].Agrees != nil && *rows[0].Agrees, fmt.Sprintf("%+v, named %+v", rows, named)
 		})
 	}
-	eventually(t, "the table shows the key", func() (bool, string) { // not every broker may know the new topic yet
+	harness.Eventually(t, "the table shows the key", func() (bool, string) { // not every broker may know the new topic yet
 		out, err := ctl.try(t, "group", "coordinator", "--share", key)
 		return err == nil && strings.HasPrefix(out, "SHARE-KEY") && strings.Contains(out, key), fmt.Sprintf("%v: %s", err, out)
 	})

@@ -20,6 +20,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // groupctl is the program, built, and a cluster to ask.
@@ -75,7 +76,7 @@ func (g groupctl) run(t *testing.T, code int, data any, args ...string) answer {
 // ask is run where it may be too early for the answer: its error tells of another exit code.
 func (g groupctl) ask(t *testing.T, code int, data any, args ...string) (answer, error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	command := exec.CommandContext(ctx, g.path, append([]string{"-b", strings.Join(g.c.Seeds(), ","), "-o", "json", "--timeout", "1m"}, args...)...)
 	var stdout, stderr bytes.Buffer
@@ -114,7 +115,7 @@ func (g groupctl) describe(t *testing.T, group string) (inspect.Group, answer) {
 	t.Helper()
 	var rows []inspect.Group
 	var a answer
-	eventually(t, "group "+group+" is described", func() (bool, string) {
+	harness.Eventually(t, "group "+group+" is described", func() (bool, string) {
 		var err error
 		rows = nil
 		a, err = g.ask(t, 0, &rows, "group", "describe", "--", group)
@@ -130,14 +131,14 @@ func TestGroupctlShowsTheLeaderThatTheMembersSee(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	g := buildGroupctl(t, c)
-	topic, group := newTopic(t, c, 5), "-"+unique(t, "grüppe ☕")
+	topic, group := harness.NewTopic(t, c, 5), "-"+harness.UniqueName(t, "grüppe ☕")
 	first := startConsumer(t, c, group, topic, nil)
 	first.leads(t)
 	startConsumer(t, c, group, topic, nil)
-	settled(t, c, group, topic, 2, 5)
+	harness.WaitStable(t, c, group, topic, 2, 5)
 
 	var shown inspect.Group
-	eventually(t, "groupctl shows the leader and the generation", func() (bool, string) {
+	harness.Eventually(t, "groupctl shows the leader and the generation", func() (bool, string) {
 		var a answer
 		shown, a = g.describe(t, group)
 		id, generation := first.Client().GroupMetadata()
@@ -161,7 +162,7 @@ func TestGroupctlShowsTheLeaderThatTheMembersSee(t *testing.T) {
 	if *shown.OffsetsPartition != inspect.OffsetsPartition(group, 50) {
 		t.Errorf("offsets partition %d", *shown.OffsetsPartition)
 	}
-	coordinator, err := inspect.New(newClient(t, c)).Coordinators(t.Context(), group)
+	coordinator, err := inspect.New(harness.NewClient(t, c)).Coordinators(t.Context(), group)
 	if err != nil || coordinator.Err() != nil || *shown.Coordinator != *coordinator.Data[0].Coordinator {
 		t.Errorf("%v: coordinator %d, want %+v", err, *shown.Coordinator, coordinator)
 	}
@@ -171,17 +172,17 @@ func TestGroupctlForgetsALeaderThatIsGone(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	g := buildGroupctl(t, c)
-	topic, group := newTopic(t, c, 2), unique(t, "group")
+	topic, group := harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
 	only := startConsumer(t, c, group, topic, nil)
 	only.leads(t)
-	settled(t, c, group, topic, 1, 2)
+	harness.WaitStable(t, c, group, topic, 1, 2)
 	_, generation := only.Client().GroupMetadata()
 	only.leave(t)
-	eventually(t, "the group is empty", func() (bool, string) {
+	harness.Eventually(t, "the group is empty", func() (bool, string) {
 		shown, _ := g.describe(t, group)
 		return *shown.State == "Empty" && shown.Leader == nil && len(shown.Members) == 0 && shown.Generation != nil && *shown.Generation > generation, fmt.Sprintf("%+v", shown)
 	})
-	if _, err := kadm.NewClient(newClient(t, c)).DeleteGroup(t.Context(), group); err != nil {
+	if _, err := kadm.NewClient(harness.NewClient(t, c)).DeleteGroup(t.Context(), group); err != nil {
 		t.Fatal(err)
 	}
 	a := g.run(t, 3, nil, "group", "describe", group)
@@ -190,8 +191,8 @@ func TestGroupctlForgetsALeaderThatIsGone(t *testing.T) {
 	}
 	again := startConsumer(t, c, group, topic, nil)
 	again.leads(t)
-	settled(t, c, group, topic, 1, 2)
-	eventually(t, "the group made anew shows its own leader", func() (bool, string) {
+	harness.WaitStable(t, c, group, topic, 1, 2)
+	harness.Eventually(t, "the group made anew shows its own leader", func() (bool, string) {
 		shown, _ := g.describe(t, group)
 		return shown.Leader != nil && *shown.Leader == again.id(), fmt.Sprintf("%+v", shown)
 	})
@@ -201,12 +202,12 @@ func TestGroupctlShowsGroupsByTheirRealType(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	g := buildGroupctl(t, c)
-	topic := newTopic(t, c, 4)
+	topic := harness.NewTopic(t, c, 4)
 	t.Run("consumer", func(t *testing.T) {
-		group := unique(t, "group")
+		group := harness.UniqueName(t, "group")
 		r := startReader(t, c, group, topic, kgo.ServerSideBalancer())
 		var shown inspect.Group
-		eventually(t, "the consumer group is stable", func() (bool, string) {
+		harness.Eventually(t, "the consumer group is stable", func() (bool, string) {
 			_, epoch := r.client.GroupMetadata()
 			rows, seen := groupsIfAny(t, c, group)
 			if len(rows) != 1 {
@@ -224,8 +225,8 @@ func TestGroupctlShowsGroupsByTheirRealType(t *testing.T) {
 		}
 	})
 	t.Run("share", func(t *testing.T) {
-		group := unique(t, "group")
-		client := newClient(t, c, kgo.ShareGroup(group), kgo.ConsumeTopics(topic))
+		group := harness.UniqueName(t, "group")
+		client := harness.NewClient(t, c, kgo.ShareGroup(group), kgo.ConsumeTopics(topic))
 		polling, stop := context.WithCancel(context.Background())
 		polled := make(chan struct{})
 		go func() {
@@ -235,7 +236,7 @@ func TestGroupctlShowsGroupsByTheirRealType(t *testing.T) {
 			}
 		}()
 		t.Cleanup(func() { stop(); <-polled })
-		eventually(t, "the share group has a member", func() (bool, string) {
+		harness.Eventually(t, "the share group has a member", func() (bool, string) {
 			rows, seen := groupsIfAny(t, c, group)
 			return len(rows) == 1 && len(rows[0].Members) == 1 && len(rows[0].Members[0].Assigned) == 1, seen
 		})
@@ -245,8 +246,8 @@ func TestGroupctlShowsGroupsByTheirRealType(t *testing.T) {
 		}
 	})
 	t.Run("offsets only", func(t *testing.T) {
-		group := unique(t, "group")
-		admin := kadm.NewClient(newClient(t, c))
+		group := harness.UniqueName(t, "group")
+		admin := kadm.NewClient(harness.NewClient(t, c))
 		offsets := kadm.Offsets{}
 		offsets.Add(kadm.Offset{Topic: topic, Partition: 0, At: 0, LeaderEpoch: -1})
 		if err := commitOffsets(t.Context(), admin, group, offsets); err != nil {
@@ -262,7 +263,7 @@ func TestGroupctlShowsGroupsByTheirRealType(t *testing.T) {
 // groupsIfAny describes a group that may not exist yet, or of which not all can be told yet.
 func groupsIfAny(t *testing.T, c *cluster.Cluster, group string) ([]inspect.Group, string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Seeds()...))
 	if err != nil {
@@ -281,7 +282,7 @@ func TestGroupctlShowsTheClusterAndItsTopics(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	g := buildGroupctl(t, c)
-	topic := newTopic(t, c, 3)
+	topic := harness.NewTopic(t, c, 3)
 
 	var controller inspect.Controller
 	if a := g.run(t, 0, &controller, "cluster", "controller"); a.Schema != "groupctl/v1/cluster-controller" || len(controller.Voters) != 3 || controller.Node == nil || *controller.Mode != "kraft" {
@@ -318,8 +319,8 @@ func TestGroupctlSaysWhatIsMissing(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	g := buildGroupctl(t, c)
-	topic := newTopic(t, c, 1)
-	missing := unique(t, "missing")
+	topic := harness.NewTopic(t, c, 1)
+	missing := harness.UniqueName(t, "missing")
 	for _, test := range []struct {
 		code int
 		args []string

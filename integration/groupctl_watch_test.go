@@ -20,6 +20,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/explain"
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // watching is a run of groupctl watch and what it has printed so far.
@@ -93,21 +94,21 @@ func TestGroupctlWatchesAMemberJoin(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	ctl := buildGroupctl(t, c)
-	topic, group := newTopic(t, c, 4), unique(t, "group")
+	topic, group := harness.NewTopic(t, c, 4), harness.UniqueName(t, "group")
 	eager := kgo.Balancers(kgo.RangeBalancer()) // who joins then makes one generation, not two
 	first := startReader(t, c, group, topic, eager, kgo.ClientID("first"))
-	settled(t, c, group, topic, 1, 4)
+	harness.WaitStable(t, c, group, topic, 1, 4)
 	lines := ctl.watch(t, "watch", "groups", group)
 	objects := ctl.watch(t, "-o", "jsonl", "watch", "groups", group)
 	seen := func(w *watching, what string, text func() string) {
 		t.Helper()
-		eventually(t, what, func() (bool, string) { return strings.Contains(w.text(), text()), text() + " in " + w.text() })
+		harness.Eventually(t, what, func() (bool, string) { return strings.Contains(w.text(), text()), text() + " in " + w.text() })
 	}
 	seen(lines, "the group is there", func() string { return group + ": classic, Stable, 1 member, range" })
 	seen(objects, "the group is there", func() string { return `"kind":"snapshot"` })
 
 	second := startReader(t, c, group, topic, eager, kgo.ClientID("second"))
-	settled(t, c, group, topic, 2, 4)
+	harness.WaitStable(t, c, group, topic, 2, 4)
 	leader, _ := first.is(t, second)
 	joined, last := second.is(t)
 	seen(lines, "the member joined", func() string { return ", +" + joined[:len("second-12345678")] + "@" })
@@ -148,7 +149,7 @@ func preferredElectionIsWatched(t *testing.T, c *cluster.Cluster) {
 	cluster.Full(t)
 	ctl := buildGroupctl(t, c)
 	topic := newPlacedTopic(t, c, [][]int32{{1, 2, 3}})
-	client := newClient(t, c)
+	client := harness.NewClient(t, c)
 	in := inspect.New(client)
 	t.Cleanup(func() { _, _ = kadm.NewClient(client).DeleteTopics(context.Background(), topic) })
 	leadersOf(t, in, topic, func(rows []inspect.Partition) bool { return len(rows) == 1 && len(rows[0].ISR) == 3 })
@@ -161,7 +162,7 @@ func preferredElectionIsWatched(t *testing.T, c *cluster.Cluster) {
 		return len(rows) == 1 && rows[0].NotPreferred() && *rows[0].Leader == 1 && len(rows[0].ISR) == 3
 	})[0]
 	var notPreferred []inspect.Partition
-	eventually(t, "groupctl finds it", func() (bool, string) {
+	harness.Eventually(t, "groupctl finds it", func() (bool, string) {
 		_, err := ctl.ask(t, 0, &notPreferred, "topic", "leaders", "--not-preferred", topic)
 		return err == nil && len(notPreferred) == 1, fmt.Sprintf("%v, %+v", err, notPreferred)
 	})
@@ -169,16 +170,16 @@ func preferredElectionIsWatched(t *testing.T, c *cluster.Cluster) {
 	lines := ctl.watch(t, "watch", "elections", topic)
 	objects := ctl.watch(t, "-o", "jsonl", "watch", "elections", topic)
 	for _, w := range []*watching{lines, objects} {
-		eventually(t, "the partition and the controller are there", func() (bool, string) {
+		harness.Eventually(t, "the partition and the controller are there", func() (bool, string) {
 			out := w.text()
 			return strings.Contains(out, "partition") && strings.Contains(out, "controller"), out
 		})
 	}
 	ctl.run(t, 0, nil, "elect", "preferred", topic, "--execute")
-	eventually(t, "the election is told", func() (bool, string) {
+	harness.Eventually(t, "the election is told", func() (bool, string) {
 		return strings.Contains(lines.text(), topic+"-0: 1 → 2, epoch "), lines.text()
 	})
-	eventually(t, "the election is told", func() (bool, string) { return strings.Contains(objects.text(), `"kind":"leader"`), objects.text() })
+	harness.Eventually(t, "the election is told", func() (bool, string) { return strings.Contains(objects.text(), `"kind":"leader"`), objects.text() })
 	if out := lines.interrupt(t); !strings.Contains(out, "preferred election") {
 		t.Errorf("the cause is not told:\n%s", out)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -121,7 +122,7 @@ func (k *hooked) has(topic string) []int32 {
 
 func (k *hooked) leads(t *testing.T) {
 	t.Helper()
-	eventually(t, "the member leads, and has told so", func() (bool, string) {
+	harness.Eventually(t, "the member leads, and has told so", func() (bool, string) {
 		told := k.last(member.EventLeading).Time.After(k.last(member.EventResigned).Time)
 		return told && k.hooks.Leading(), string(k.hooks.State())
 	})
@@ -131,7 +132,7 @@ func (k *hooked) leads(t *testing.T) {
 // member some.
 func share(t *testing.T, topic string, partitions int, members ...*hooked) {
 	t.Helper()
-	eventually(t, fmt.Sprintf("%d members have each of %d partitions once", len(members), partitions), func() (bool, string) {
+	harness.Eventually(t, fmt.Sprintf("%d members have each of %d partitions once", len(members), partitions), func() (bool, string) {
 		var all []int32
 		some := true
 		for _, k := range members {

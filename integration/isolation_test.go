@@ -15,6 +15,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -35,13 +36,13 @@ func TestAMemberThatSaysALotIsServed(t *testing.T) {
 	t.Parallel()
 	const partitions = 4
 	c := cluster.Shared(t)
-	topic, group := newTopic(t, c, partitions), unique(t, "group")
+	topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
 	leader := startHooked(t, c, group, []string{topic}, member.HooksConfig{})
 	leader.leads(t)
 	long := kmsg.NewConsumerMemberMetadata()
 	long.Version, long.Topics, long.UserData = 1, []string{topic}, make([]byte, 900<<10)
-	newClient(t, c, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.Balancers(says{kgo.CooperativeStickyBalancer(), "balanced", long.AppendTo(nil)}))
-	owned := settled(t, c, group, topic, 2, partitions)
+	harness.NewClient(t, c, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.Balancers(says{kgo.CooperativeStickyBalancer(), "balanced", long.AppendTo(nil)}))
+	owned := harness.WaitStable(t, c, group, topic, 2, partitions)
 	if n := owned.Count(leader.id()); n != partitions/2 || !leader.hooks.Leading() {
 		t.Errorf("the leader has %d of %d partitions, leading %t", n, partitions, leader.hooks.Leading())
 	}
@@ -67,17 +68,17 @@ func (s *sudden) JoinGroupMetadata(topics []string, owned map[string][]int32, ge
 // is withheld in this one round, and the leader calls the next, which gives it out.
 func turnsUnreadable(t *testing.T, c *cluster.Cluster, metadata []byte) {
 	const partitions = 6
-	topic, group := newTopic(t, c, partitions), unique(t, "group")
+	topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
 	leader := startHooked(t, c, group, []string{topic}, member.HooksConfig{})
 	leader.leads(t)
 	other := startHooked(t, c, group, []string{topic}, member.HooksConfig{})
 	share(t, topic, partitions, leader, other)
 	balancer := &sudden{GroupBalancer: kgo.CooperativeStickyBalancer()}
-	client := newClient(t, c, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.Balancers(balancer), kgo.HeartbeatInterval(200*time.Millisecond))
-	settled(t, c, group, topic, 3, partitions)
+	client := harness.NewClient(t, c, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.Balancers(balancer), kgo.HeartbeatInterval(200*time.Millisecond))
+	harness.WaitStable(t, c, group, topic, 3, partitions)
 	var name string
 	var before int32
-	eventually(t, "the member is in the generation that was planned last", func() (bool, string) {
+	harness.Eventually(t, "the member is in the generation that was planned last", func() (bool, string) {
 		name, before = client.GroupMetadata()
 		planned := leader.last(member.EventPlanned).Generation
 		return name != "" && before == planned, fmt.Sprint(name, before, planned)
@@ -85,8 +86,8 @@ func turnsUnreadable(t *testing.T, c *cluster.Cluster, metadata []byte) {
 
 	balancer.turned.Store(&metadata)
 	client.ForceRebalance()
-	owned := settled(t, c, group, topic, 3, partitions)
-	eventually(t, "the leader gave its partitions out", func() (bool, string) {
+	owned := harness.WaitStable(t, c, group, topic, 3, partitions)
+	harness.Eventually(t, "the leader gave its partitions out", func() (bool, string) {
 		return len(leader.has(topic))+len(other.has(topic)) == partitions, fmt.Sprint(leader.has(topic), other.has(topic), owned)
 	})
 	var planned []member.Event
@@ -120,7 +121,7 @@ func TestAMemberThatSaysTooMuchIsIsolated(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.WithNodes(1))
 	limit := fmt.Sprint(16 << 20)
-	set, err := kadm.NewClient(newClient(t, c)).AlterTopicConfigs(t.Context(),
+	set, err := kadm.NewClient(harness.NewClient(t, c)).AlterTopicConfigs(t.Context(),
 		[]kadm.AlterConfig{{Op: kadm.SetConfig, Name: "max.message.bytes", Value: &limit}}, "__consumer_offsets")
 	if err != nil || set[0].Err != nil {
 		t.Fatal(err, set)
@@ -137,13 +138,13 @@ func TestAGroupThatBrokersRefuseToKeepSaysWhoSendsMost(t *testing.T) {
 	t.Parallel()
 	const partitions = 4
 	c := cluster.Shared(t)
-	topic, group := newTopic(t, c, partitions), unique(t, "group")
+	topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
 	leader := startHooked(t, c, group, []string{topic}, member.HooksConfig{})
 	leader.leads(t)
 	long := kmsg.NewConsumerMemberMetadata()
 	long.Version, long.Topics, long.UserData = 1, []string{topic}, make([]byte, 1200<<10)
-	client := newClient(t, c, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.Balancers(says{kgo.CooperativeStickyBalancer(), "balanced", long.AppendTo(nil)}))
-	eventually(t, "the leader tells why the plan is refused", func() (bool, string) {
+	client := harness.NewClient(t, c, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.Balancers(says{kgo.CooperativeStickyBalancer(), "balanced", long.AppendTo(nil)}))
+	harness.Eventually(t, "the leader tells why the plan is refused", func() (bool, string) {
 		name, _ := client.GroupMetadata()
 		err := leader.last(member.EventLost).Err
 		return name != "" && errors.Is(err, kerr.UnknownServerError) && strings.Contains(err.Error(), "the metadata of member "+name) &&
@@ -151,5 +152,5 @@ func TestAGroupThatBrokersRefuseToKeepSaysWhoSendsMost(t *testing.T) {
 	})
 	client.Close()
 	share(t, topic, partitions, leader)
-	eventually(t, "the member leads again", func() (bool, string) { return leader.hooks.Leading(), string(leader.hooks.State()) })
+	harness.Eventually(t, "the member leads again", func() (bool, string) { return leader.hooks.Leading(), string(leader.hooks.State()) })
 }

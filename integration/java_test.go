@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // javaConsumer is Kafka's VerifiableConsumer, run beside a broker in its container.
@@ -26,7 +27,7 @@ type javaConsumer struct {
 // startJava starts a member of Kafka's own client.
 func startJava(t *testing.T, c *cluster.Cluster, group, topic string, protocols ...string) peer {
 	t.Helper()
-	name := unique(t, "java")
+	name := harness.UniqueName(t, "java")
 	j := &javaConsumer{t: t, c: c, topic: topic, files: "/tmp/" + name}
 	var assignors []string
 	for _, protocol := range protocols {
@@ -43,7 +44,7 @@ func startJava(t *testing.T, c *cluster.Cluster, group, topic string, protocols 
 	j.sh(fmt.Sprintf("%s > %s.log 2>&1 & echo $! > %s.pid", command, j.files, j.files))
 	j.end = sync.OnceFunc(func() {
 		j.sh(fmt.Sprintf("kill $(cat %s.pid)", j.files))
-		eventually(t, "the Java consumer has ended", func() (bool, string) {
+		harness.Eventually(t, "the Java consumer has ended", func() (bool, string) {
 			log := j.log() // the process itself stays as a zombie where the broker is its parent
 			return strings.Contains(log, "shutdown_complete"), lastLines(log, 1)
 		})
@@ -60,7 +61,7 @@ func startJava(t *testing.T, c *cluster.Cluster, group, topic string, protocols 
 
 func (j *javaConsumer) sh(command string) string {
 	j.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
 	defer cancel()
 	out, err := j.c.Exec(ctx, 1, "sh", "-c", command)
 	if err != nil {

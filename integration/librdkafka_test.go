@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // kcat is a member that runs on librdkafka: the program of that name, whose groups are
@@ -65,7 +66,7 @@ func startKcat(t *testing.T, c *cluster.Cluster, group, topic string, protocols 
 		if err := k.process.Process.Signal(syscall.SIGTERM); err != nil {
 			t.Errorf("kcat: %v", err)
 		}
-		kill := time.AfterFunc(patience, func() { k.process.Process.Kill() })
+		kill := time.AfterFunc(harness.Patience, func() { k.process.Process.Kill() })
 		read.Wait()
 		if err := k.process.Wait(); err != nil {
 			t.Errorf("kcat: %v", err)
@@ -84,9 +85,9 @@ func startKcat(t *testing.T, c *cluster.Cluster, group, topic string, protocols 
 // knownEverywhere waits until all brokers know of a topic that was just created.
 func knownEverywhere(t *testing.T, c *cluster.Cluster, topic string) {
 	t.Helper()
-	client := newClient(t, c)
+	client := harness.NewClient(t, c)
 	for _, id := range c.NodeIDs() {
-		eventually(t, fmt.Sprintf("broker %d knows of %s", id, topic), func() (bool, string) {
+		harness.Eventually(t, fmt.Sprintf("broker %d knows of %s", id, topic), func() (bool, string) {
 			ask := kmsg.NewPtrMetadataRequest()
 			ask.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
 			answer, err := ask.RequestWith(t.Context(), client.Broker(int(id)))

@@ -5,22 +5,15 @@ import (
 	"testing"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/soak"
 )
 
-// TestMain is the entry of several programs: the tests, and the processes that tests
-// start in order to kill them.
+// TestMain is also the entry point of the child processes that tests kill or pause.
 func TestMain(m *testing.M) {
 	if os.Getenv(processVariable) != "" {
 		runProcess()
 		return
 	}
-	if os.Getenv(soakVariable) != "" {
-		runSoakProcess()
-		return
-	}
-	if os.Getenv(byKeyVariable) != "" {
-		handleByKey()
-		return
-	}
+	soak.ProcessMain()
 	cluster.Main(m)
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // migrating is what is seen of a cluster that migrates, from its two sides.
@@ -29,7 +30,7 @@ type migrating struct {
 func (m migrating) zooKeeper(t *testing.T, stage string, wanted func(inspect.Controller) bool) inspect.Controller {
 	t.Helper()
 	var seen inspect.Controller
-	eventually(t, stage, func() (bool, string) {
+	harness.Eventually(t, stage, func() (bool, string) {
 		// While the brokers elect, nobody is the controller, and the exit code says so.
 		out, _ := exec.CommandContext(t.Context(), m.path, "-o", "json", "cluster", "controller", "--zookeeper", m.c.ZooKeeper()).Output()
 		seen = inspect.Controller{}
@@ -47,7 +48,7 @@ func (m migrating) zooKeeper(t *testing.T, stage string, wanted func(inspect.Con
 		}
 		return seen.Node != nil && wanted(seen), string(a.Data)
 	})
-	eventually(t, stage+", as a table", func() (bool, string) {
+	harness.Eventually(t, stage+", as a table", func() (bool, string) {
 		table, err := exec.CommandContext(t.Context(), m.path, "cluster", "controller", "--zookeeper", m.c.ZooKeeper()).CombinedOutput()
 		if err == nil {
 			t.Logf("%s:\n%s", stage, table)
@@ -65,20 +66,20 @@ func (m migrating) brokersTell(t *testing.T, stage string, kraft bool) {
 			t.Errorf("%s: %v", stage, a.Errors)
 		}
 	} else {
-		eventually(t, stage+", the brokers tell of the controller", func() (bool, string) {
+		harness.Eventually(t, stage+", the brokers tell of the controller", func() (bool, string) {
 			var c inspect.Controller
 			_, err := m.ask(t, 0, &c, "cluster", "controller")
 			return err == nil && *c.Mode == inspect.ModeKRaft && c.Node != nil && *c.Node == m.kraft && len(c.Voters) == 1 && c.ZooKeeper == nil, fmt.Sprintf("%v: %+v", err, c)
 		})
 	}
-	eventually(t, stage+", groups have coordinators", func() (bool, string) {
+	harness.Eventually(t, stage+", groups have coordinators", func() (bool, string) {
 		var coordinators []inspect.Coordinator
 		_, err := m.ask(t, 0, &coordinators, "group", "coordinator", "no such group", "日本")
 		disagrees := func(row inspect.Coordinator) bool { return row.Agrees == nil || !*row.Agrees }
 		return err == nil && !slices.ContainsFunc(coordinators, disagrees), fmt.Sprintf("%v: %+v", err, coordinators)
 	})
 	// The client may take a broker of either mode.
-	eventually(t, stage+", the brokers are as they are", func() (bool, string) {
+	harness.Eventually(t, stage+", the brokers are as they are", func() (bool, string) {
 		for range 8 {
 			client, err := kgo.NewClient(kgo.SeedBrokers(m.c.Seeds()...))
 			if err != nil {
@@ -112,7 +113,7 @@ func TestAClusterMigratesFromZooKeeperToKRaft(t *testing.T) {
 	}
 	m.brokersTell(t, "before", false)
 
-	answer, err := inspect.New(newClient(t, c)).Brokers(t.Context())
+	answer, err := inspect.New(harness.NewClient(t, c)).Brokers(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -154,7 +155,7 @@ func TestAClusterMigratesFromZooKeeperToKRaft(t *testing.T) {
 	})
 	m.brokersTell(t, "no broker with ZooKeeper", true)
 	// Brokers that are no controllers observe.
-	eventually(t, "both brokers keep up with the controller", func() (bool, string) {
+	harness.Eventually(t, "both brokers keep up with the controller", func() (bool, string) {
 		var q inspect.Controller
 		a, err := m.ask(t, 0, &q, "cluster", "controller")
 		if err != nil {
@@ -171,7 +172,7 @@ func TestAClusterMigratesFromZooKeeperToKRaft(t *testing.T) {
 	}
 	// The metadata log grows by a record each half second, which nobody tells ZooKeeper.
 	over := m.zooKeeper(t, "over", func(inspect.Controller) bool { return true })
-	eventually(t, "the quorum has gone on without ZooKeeper", func() (bool, string) {
+	harness.Eventually(t, "the quorum has gone on without ZooKeeper", func() (bool, string) {
 		var q inspect.Controller
 		a, err := m.ask(t, 0, &q, "cluster", "controller")
 		if err != nil {

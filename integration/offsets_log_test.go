@@ -14,6 +14,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -21,7 +22,7 @@ import (
 // unreadable.
 func offsetsLog(t *testing.T, c *cluster.Cluster, group string) []inspect.LogEntry {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Seeds()...))
 	if err != nil {
@@ -57,27 +58,27 @@ func kindsOf(entries []inspect.LogEntry) map[inspect.LogKind]int {
 func TestTheLogTellsWhoLedJoinedAndLeft(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
-	topic, group := newTopic(t, c, 4), unique(t, "group")
-	produce(t, c, topic, 40)
+	topic, group := harness.NewTopic(t, c, 4), harness.UniqueName(t, "group")
+	harness.Produce(t, c, topic, 40)
 	first := startConsumer(t, c, group, topic, func(cfg *member.Config) {
 		cfg.Traits = member.Traits{Capacity: 2, Labels: map[string]string{"tier": "gold"}}
 	})
 	first.leads(t)
-	settled(t, c, group, topic, 1, 4)
+	harness.WaitStable(t, c, group, topic, 1, 4)
 	second := startConsumer(t, c, group, topic, nil)
-	settled(t, c, group, topic, 2, 4)
+	harness.WaitStable(t, c, group, topic, 2, 4)
 	a, b := first.id(), second.id()
-	eventually(t, "all is handled", func() (bool, string) {
+	harness.Eventually(t, "all is handled", func() (bool, string) {
 		n := distinct(first, second)
 		return n == 40, fmt.Sprint(n)
 	})
 	first.leave(t)
-	settled(t, c, group, topic, 1, 4)
+	harness.WaitStable(t, c, group, topic, 1, 4)
 
 	var joined, left, leaders []string
 	traits := false
 	committed := map[int32]int64{}
-	eventually(t, "the log tells of all rounds", func() (bool, string) {
+	harness.Eventually(t, "the log tells of all rounds", func() (bool, string) {
 		joined, left, leaders, traits = nil, nil, nil, false
 		entries := offsetsLog(t, c, group)
 		for _, e := range entries {
@@ -105,9 +106,9 @@ func TestTheLogTellsWhoLedJoinedAndLeft(t *testing.T) {
 	if leaders[0] != a || !traits {
 		t.Errorf("first leader %s, want %s; traits seen: %v", leaders[0], a, traits)
 	}
-	eventually(t, "what the history ends with is what describing shows", func() (bool, string) {
+	harness.Eventually(t, "what the history ends with is what describing shows", func() (bool, string) {
 		rows, seen := groupsIfAny(t, c, group)
-		return len(rows) == 1 && rows[0].Since != nil && time.Since(*rows[0].Since) < 5*patience && rows[0].Leader != nil && *rows[0].Leader == b &&
+		return len(rows) == 1 && rows[0].Since != nil && time.Since(*rows[0].Since) < 5*harness.Patience && rows[0].Leader != nil && *rows[0].Leader == b &&
 			len(rows[0].Members) == 1 && rows[0].Members[0].Leader != nil && *rows[0].Members[0].Leader, seen
 	})
 }
@@ -116,7 +117,7 @@ func TestTheLogOfGroupsWhoseRebalancesTheBrokerRuns(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	c := cluster.Shared(t)
-	topic := newTopic(t, c, 4)
+	topic := harness.NewTopic(t, c, 4)
 	want := []inspect.LogKind{inspect.LogEpoch, inspect.LogMember, inspect.LogTargetEpoch, inspect.LogTarget, inspect.LogCurrent}
 	hasAll := func(entries []inspect.LogEntry, kinds ...inspect.LogKind) (bool, string) {
 		has := kindsOf(entries)
@@ -128,17 +129,17 @@ func TestTheLogOfGroupsWhoseRebalancesTheBrokerRuns(t *testing.T) {
 		return true, ""
 	}
 	t.Run("consumer", func(t *testing.T) {
-		group := unique(t, "group")
+		group := harness.UniqueName(t, "group")
 		startReader(t, c, group, topic, kgo.ServerSideBalancer(), kgo.Rack("rack-2"))
 		ctx, stop := context.WithCancel(context.Background())
 		defer stop()
-		byPattern := newClient(t, c, kgo.ConsumerGroup(group), kgo.ConsumeRegex(), kgo.ConsumeTopics("^"+topic+"$"), kgo.ServerSideBalancer(), kgo.MetadataMinAge(time.Second), kgo.MetadataMaxAge(2*time.Second))
+		byPattern := harness.NewClient(t, c, kgo.ConsumerGroup(group), kgo.ConsumeRegex(), kgo.ConsumeTopics("^"+topic+"$"), kgo.ServerSideBalancer(), kgo.MetadataMinAge(time.Second), kgo.MetadataMaxAge(2*time.Second))
 		go func() {
 			for ctx.Err() == nil {
 				byPattern.PollFetches(ctx)
 			}
 		}()
-		eventually(t, "both members are told of, with the topic by name", func() (bool, string) {
+		harness.Eventually(t, "both members are told of, with the topic by name", func() (bool, string) {
 			entries := offsetsLog(t, c, group)
 			ok, seen := hasAll(entries)
 			named, racks := false, false
@@ -154,30 +155,30 @@ func TestTheLogOfGroupsWhoseRebalancesTheBrokerRuns(t *testing.T) {
 			return ok && named && racks && kindsOf(entries)[inspect.LogMember] >= 2, fmt.Sprintf("%s; named %v, racks %v; %+v", seen, named, racks, kindsOf(entries))
 		})
 		stop()
-		leaving, cancel := context.WithTimeout(t.Context(), patience)
+		leaving, cancel := context.WithTimeout(t.Context(), harness.Patience)
 		defer cancel()
 		if err := byPattern.LeaveGroupContext(leaving); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "the member left", func() (bool, string) {
+		harness.Eventually(t, "the member left", func() (bool, string) {
 			entries := offsetsLog(t, c, group)
 			return slices.ContainsFunc(entries, func(e inspect.LogEntry) bool { return e.Kind == inspect.LogMember && e.Deleted }), fmt.Sprint(kindsOf(entries))
 		})
 	})
 	t.Run("share", func(t *testing.T) {
-		group := unique(t, "group")
+		group := harness.UniqueName(t, "group")
 		startSharer(t, c, group, topic)
-		eventually(t, "all kinds are told", func() (bool, string) {
+		harness.Eventually(t, "all kinds are told", func() (bool, string) {
 			return hasAll(offsetsLog(t, c, group), inspect.LogShareState)
 		})
 	})
 	t.Run("streams", func(t *testing.T) {
-		group := unique(t, "group")
+		group := harness.UniqueName(t, "group")
 		startStreamsMember(t, c, group, topic)
-		eventually(t, "all kinds are told", func() (bool, string) {
+		harness.Eventually(t, "all kinds are told", func() (bool, string) {
 			return hasAll(offsetsLog(t, c, group), inspect.LogTopology)
 		})
-		eventually(t, "the group is described", func() (bool, string) {
+		harness.Eventually(t, "the group is described", func() (bool, string) {
 			rows, seen := groupsIfAny(t, c, group)
 			if len(rows) != 1 || *rows[0].Type != "streams" || len(rows[0].Members) != 1 || rows[0].Since == nil {
 				return false, seen
@@ -191,14 +192,14 @@ func TestTheLogOfGroupsWhoseRebalancesTheBrokerRuns(t *testing.T) {
 func TestCommitsInTransactionsTellTheirOutcome(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
-	topic, group := newTopic(t, c, 1), unique(t, "group")
+	topic, group := harness.NewTopic(t, c, 1), harness.UniqueName(t, "group")
 	// Each producer commits an offset of the group in a transaction.
 	for i, end := range []func(*kgo.Client) error{
 		func(p *kgo.Client) error { return p.EndTransaction(t.Context(), kgo.TryCommit) },
 		func(p *kgo.Client) error { return p.EndTransaction(t.Context(), kgo.TryAbort) },
 		func(*kgo.Client) error { return nil },
 	} {
-		producer := newClient(t, c, kgo.TransactionalID(unique(t, "producer")), kgo.DefaultProduceTopic(topic))
+		producer := harness.NewClient(t, c, kgo.TransactionalID(harness.UniqueName(t, "producer")), kgo.DefaultProduceTopic(topic))
 		if err := producer.BeginTransaction(); err != nil {
 			t.Fatal(err)
 		}
@@ -212,7 +213,7 @@ func TestCommitsInTransactionsTellTheirOutcome(t *testing.T) {
 	}
 	var told []string
 	want := "commit committed, transactionEnd committed, commit aborted, transactionEnd aborted, commit open"
-	eventually(t, "all outcomes are told", func() (bool, string) {
+	harness.Eventually(t, "all outcomes are told", func() (bool, string) {
 		told = nil
 		for _, e := range offsetsLog(t, c, group) {
 			if e.Transaction != nil {
@@ -249,7 +250,7 @@ func commitInTransaction(t *testing.T, producer *kgo.Client, group, topic string
 	rp.Offset = offset
 	rt.Partitions = append(rt.Partitions, rp)
 	req.Topics = append(req.Topics, rt)
-	eventually(t, "the offset is committed in the transaction", func() (bool, string) {
+	harness.Eventually(t, "the offset is committed in the transaction", func() (bool, string) {
 		resp, err := req.RequestWith(t.Context(), producer)
 		if err == nil {
 			err = kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)

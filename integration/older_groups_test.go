@@ -17,6 +17,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/explain"
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // rawMember is a member of KIP-848 by requests alone, as kgo speaks that protocol from
@@ -33,8 +34,8 @@ type rawMember struct {
 
 func startRawMember(t *testing.T, c *cluster.Cluster, group, topic, clientID string) *rawMember {
 	t.Helper()
-	m := &rawMember{client: newClient(t, c, kgo.ClientID(clientID)), group: group}
-	eventually(t, "the coordinator lets a member join", func() (bool, string) {
+	m := &rawMember{client: harness.NewClient(t, c, kgo.ClientID(clientID)), group: group}
+	harness.Eventually(t, "the coordinator lets a member join", func() (bool, string) {
 		err := m.beat(t.Context(), func(req *kmsg.ConsumerGroupHeartbeatRequest) {
 			req.RebalanceTimeoutMillis, req.SubscribedTopicNames = 10_000, []string{topic}
 			req.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
@@ -125,8 +126,8 @@ func (m *rawMember) commit(ctx context.Context, topic string, offset int64) erro
 func uniqueGroupAt(t *testing.T, in *inspect.Inspector, broker int32) string {
 	t.Helper()
 	var group string
-	eventually(t, fmt.Sprintf("a group is coordinated by broker %d", broker), func() (bool, string) {
-		group = unique(t, "group")
+	harness.Eventually(t, fmt.Sprintf("a group is coordinated by broker %d", broker), func() (bool, string) {
+		group = harness.UniqueName(t, "group")
 		found, err := in.Coordinators(t.Context(), group)
 		return err == nil && found.Err() == nil && *found.Data[0].Coordinator == broker, fmt.Sprint(err, found.Errors)
 	})
@@ -136,7 +137,7 @@ func uniqueGroupAt(t *testing.T, in *inspect.Inspector, broker int32) string {
 // consumerGroupsOfAnOlderKafka has groups of KIP-848 on the one broker that was told to
 // serve them, and looks for groups that do not exist on that and another.
 func consumerGroupsOfAnOlderKafka(t *testing.T, c *cluster.Cluster, with, without int32) {
-	in := inspect.New(newClient(t, c))
+	in := inspect.New(harness.NewClient(t, c))
 	g := buildGroupctl(t, c)
 	for _, broker := range []int32{with, without} {
 		absent := uniqueGroupAt(t, in, broker)
@@ -150,7 +151,7 @@ func consumerGroupsOfAnOlderKafka(t *testing.T, c *cluster.Cluster, with, withou
 		w.await(t, "the watch tells of no such group", func(e watch.Event) bool { return e.Snapshot != nil && slices.Contains(e.Snapshot.Absent, absent) })
 	}
 
-	topic, group := newTopic(t, c, 2), uniqueGroupAt(t, in, with)
+	topic, group := harness.NewTopic(t, c, 2), uniqueGroupAt(t, in, with)
 	produceValues(t, c, topic, "value", 20)
 	w := startWatch(t, c, inspect.Watched{GroupNames: []string{group}})
 	w.await(t, "the group is absent", func(e watch.Event) bool { return e.Snapshot != nil && slices.Contains(e.Snapshot.Absent, group) })
@@ -158,7 +159,7 @@ func consumerGroupsOfAnOlderKafka(t *testing.T, c *cluster.Cluster, with, withou
 	w.await(t, "the group is told of as one of KIP-848", func(e watch.Event) bool {
 		return e.Group != nil && e.Group.From == nil && e.Group.ToType != nil && *e.Group.ToType == "consumer" && e.Group.Members != nil && *e.Group.Members == 1
 	})
-	eventually(t, "the member commits", func() (bool, string) {
+	harness.Eventually(t, "the member commits", func() (bool, string) {
 		err := first.commit(t.Context(), topic, 1)
 		return err == nil, fmt.Sprint(err)
 	})
@@ -170,7 +171,7 @@ func consumerGroupsOfAnOlderKafka(t *testing.T, c *cluster.Cluster, with, withou
 		t.Errorf("%+v", e.Generation)
 	}
 
-	eventually(t, "the group is whole", func() (bool, string) {
+	harness.Eventually(t, "the group is whole", func() (bool, string) {
 		answer := withLag(t, c, group)
 		if len(answer.Data) != 1 || answer.Err() != nil || len(answer.Warnings) > 0 {
 			return false, fmt.Sprintf("%+v", answer)
@@ -185,13 +186,13 @@ func consumerGroupsOfAnOlderKafka(t *testing.T, c *cluster.Cluster, with, withou
 		return ok, fmt.Sprintf("%+v, lag %+v", row, row.Lag)
 	})
 	var listed []inspect.Group
-	eventually(t, group+" is in the list of consumer groups", func() (bool, string) {
+	harness.Eventually(t, group+" is in the list of consumer groups", func() (bool, string) {
 		_, err := g.ask(t, 0, &listed, "group", "list", "--type", "consumer")
 		return err == nil && slices.ContainsFunc(listed, func(l inspect.Group) bool { return l.Group == group && *l.Type == "consumer" }), fmt.Sprintf("%v: %+v", err, listed)
 	})
 
 	var history inspect.Answer[*inspect.OffsetsHistory]
-	eventually(t, "the history is whole", func() (bool, string) {
+	harness.Eventually(t, "the history is whole", func() (bool, string) {
 		var err error
 		history, err = in.OffsetsLog(t.Context(), group, inspect.LogRange{})
 		return err == nil && history.Err() == nil && len(history.Warnings) == 0 && history.Data.Complete, fmt.Sprintf("%v: %+v", err, history)
@@ -208,7 +209,7 @@ func consumerGroupsOfAnOlderKafka(t *testing.T, c *cluster.Cluster, with, withou
 			t.Errorf("the log has no %s: %v", kind, kinds)
 		}
 	}
-	eventually(t, "the group is explained", func() (bool, string) {
+	harness.Eventually(t, "the group is explained", func() (bool, string) {
 		answer, err := in.Explain(t.Context(), group, inspect.Explaining{})
 		return err == nil && answer.Err() == nil && len(answer.Data.Verdicts) > 0 && answer.Data.Verdicts[0].Cause == explain.Fine && answer.Data.Members != nil && *answer.Data.Members == 2, fmt.Sprintf("%v: %+v", err, answer)
 	})

@@ -19,6 +19,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // nextLeader is the rule, written out: the first of the replicas, in order, that
@@ -42,7 +43,7 @@ func partitionLeaderIsReplaced(t *testing.T, c *cluster.Cluster) {
 	pair := newPlacedTopic(t, c, [][]int32{{2, killed}})
 	// Nobody but the broker that dies has this one.
 	alone := newPlacedTopic(t, c, [][]int32{{killed}})
-	client := newClient(t, c)
+	client := harness.NewClient(t, c)
 	in := inspect.New(client)
 	ctl := buildGroupctl(t, c)
 	ctl.electAll(t)
@@ -116,7 +117,7 @@ func partitionLeaderIsReplaced(t *testing.T, c *cluster.Cluster) {
 	}
 	var partitions kadm.TopicsSet
 	partitions.Add(topic, 0, 1, 2, 3)
-	eventually(t, "the preferred election is held", func() (bool, string) {
+	harness.Eventually(t, "the preferred election is held", func() (bool, string) {
 		results, err := kadm.NewClient(client).ElectLeaders(t.Context(), kadm.ElectPreferredReplica, partitions)
 		if err != nil {
 			return false, err.Error()
@@ -135,8 +136,8 @@ func partitionLeaderIsReplaced(t *testing.T, c *cluster.Cluster) {
 
 // topicIsNotCreated asks a cluster that creates topics for whoever asks carelessly.
 func topicIsNotCreated(t *testing.T, c *cluster.Cluster) {
-	missing := unique(t, "missing")
-	client := newClient(t, c)
+	missing := harness.UniqueName(t, "missing")
+	client := harness.NewClient(t, c)
 	for range 3 {
 		answer, err := inspect.New(client).Partitions(t.Context(), missing)
 		if err != nil || len(answer.Data) > 0 || len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeTopicNotFound {
@@ -153,7 +154,7 @@ func topicIsNotCreated(t *testing.T, c *cluster.Cluster) {
 func leadersOf(t *testing.T, in *inspect.Inspector, topic string, wanted func([]inspect.Partition) bool) []inspect.Partition {
 	t.Helper()
 	var rows []inspect.Partition
-	eventually(t, "the leaders of "+topic+" are as wanted", func() (bool, string) {
+	harness.Eventually(t, "the leaders of "+topic+" are as wanted", func() (bool, string) {
 		answer, err := in.Partitions(t.Context(), topic)
 		if err != nil || answer.Err() != nil {
 			return false, fmt.Sprint(err, answer.Err())
@@ -173,7 +174,7 @@ func leadersOf(t *testing.T, in *inspect.Inspector, topic string, wanted func([]
 func leadersOfAll(t *testing.T, c *cluster.Cluster, topic string, wanted func([]inspect.Partition) bool) (rows []inspect.Partition) {
 	t.Helper()
 	for _, id := range c.NodeIDs() {
-		rows = leadersOf(t, inspect.New(newClient(t, c, onlyNode(c, id)...)), topic, wanted)
+		rows = leadersOf(t, inspect.New(harness.NewClient(t, c, onlyNode(c, id)...)), topic, wanted)
 	}
 	return rows
 }
@@ -193,7 +194,7 @@ func onlyNode(c *cluster.Cluster, id int32) []kgo.Opt {
 // may hear of it late.
 func brokersAre(t *testing.T, in *inspect.Inspector, down ...int32) {
 	t.Helper()
-	eventually(t, fmt.Sprintf("the brokers %v are down", down), func() (bool, string) {
+	harness.Eventually(t, fmt.Sprintf("the brokers %v are down", down), func() (bool, string) {
 		answer, err := in.Brokers(t.Context())
 		if err != nil || answer.Err() != nil || len(answer.Warnings) > 0 || len(answer.Data) != 3 {
 			return false, fmt.Sprintf("%v: %+v", err, answer)
@@ -225,7 +226,7 @@ func partitionOf(t *testing.T, in *inspect.Inspector, topic string, partition in
 // newPlacedTopic creates a topic whose replicas are where the test wants them.
 func newPlacedTopic(t *testing.T, c *cluster.Cluster, placement [][]int32) string {
 	t.Helper()
-	name := unique(t, "topic")
+	name := harness.UniqueName(t, "topic")
 	createPlacedTopic(t, c, name, placement)
 	return name
 }
@@ -242,14 +243,14 @@ func createPlacedTopic(t *testing.T, c *cluster.Cluster, name string, placement 
 		topic.ReplicaAssignment = append(topic.ReplicaAssignment, assignment)
 	}
 	req.Topics = append(req.Topics, topic)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
-	resp, err := req.RequestWith(ctx, newClient(t, c))
+	resp, err := req.RequestWith(ctx, harness.NewClient(t, c))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := kerr.ErrorForCode(resp.Topics[0].ErrorCode); err != nil {
 		t.Fatal(err)
 	}
-	known(t, c, name)
+	harness.WaitForTopic(t, c, name)
 }

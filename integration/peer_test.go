@@ -11,6 +11,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -49,7 +50,7 @@ func handledBy(members []*hooked, peers []peer) map[string]int {
 // handledAll waits until the records from 0 on were all handled by one of the members.
 func handledAll(t *testing.T, records int, members []*hooked, peers ...peer) {
 	t.Helper()
-	eventually(t, fmt.Sprintf("all %d records are handled", records), func() (bool, string) {
+	harness.Eventually(t, fmt.Sprintf("all %d records are handled", records), func() (bool, string) {
 		seen, missing := handledBy(members, peers), 0
 		for i := range records {
 			if seen[fmt.Sprint(i)] == 0 {
@@ -64,7 +65,7 @@ func handledAll(t *testing.T, records int, members []*hooked, peers ...peer) {
 // handled by two.
 func handledOnce(t *testing.T, c *cluster.Cluster, topic string, from, records int, members []*hooked, peers ...peer) {
 	t.Helper()
-	produceFrom(t, c, topic, from, records)
+	harness.ProduceFrom(t, c, topic, from, records)
 	handledAll(t, from+records, members, peers...)
 	seen := handledBy(members, peers)
 	for i := from; i < from+records; i++ {
@@ -79,7 +80,7 @@ func handledOnce(t *testing.T, c *cluster.Cluster, topic string, from, records i
 func evenly(t *testing.T, topic string, partitions int, members []*hooked, peers ...peer) {
 	t.Helper()
 	share := partitions / (len(members) + len(peers))
-	eventually(t, fmt.Sprintf("%d members have %d partitions each", len(members)+len(peers), share), func() (bool, string) {
+	harness.Eventually(t, fmt.Sprintf("%d members have %d partitions each", len(members)+len(peers), share), func() (bool, string) {
 		var each [][]int32
 		for _, k := range members {
 			each = append(each, k.has(topic))
@@ -108,7 +109,7 @@ func unharmed(t *testing.T, members ...*hooked) {
 // protocolOf returns the protocol that the coordinator chose for a group.
 func protocolOf(t *testing.T, admin *kadm.Client, group string) (protocol string) {
 	t.Helper()
-	eventually(t, "the group is described with a protocol", func() (bool, string) { // not so during a round
+	harness.Eventually(t, "the group is described with a protocol", func() (bool, string) { // not so during a round
 		groups, err := admin.DescribeGroups(t.Context(), group)
 		protocol = groups[group].Protocol
 		return protocol != "", fmt.Sprint(groups[group].State, err)

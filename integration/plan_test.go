@@ -12,6 +12,7 @@ import (
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/assign/offline"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -42,14 +43,14 @@ func TestPlanForetellsWhatAClassicGroupDoes(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	g := buildGroupctl(t, c)
-	topic, group := newTopic(t, c, 7), unique(t, "group")
+	topic, group := harness.NewTopic(t, c, 7), harness.UniqueName(t, "group")
 	configure := func(cfg *member.Config) {
 		cfg.Traits = member.Traits{Capacity: 2, Labels: map[string]string{"tier": "gold"}}
 		cfg.Client = append(cfg.Client, kgo.Rack("here"))
 	}
 	first := startConsumer(t, c, group, topic, configure)
 	startConsumer(t, c, group, topic, configure)
-	before := settled(t, c, group, topic, 2, 7)
+	before := harness.WaitStable(t, c, group, topic, 2, 7)
 
 	drawing := filepath.Join(t.TempDir(), "plan.svg")
 	p := g.plan(t, group, "--add-members", "1", "--settle", "--svg", drawing)
@@ -72,7 +73,7 @@ func TestPlanForetellsWhatAClassicGroupDoes(t *testing.T) {
 
 	foretold := p.Results["balanced"]
 	third := startConsumer(t, c, group, topic, func(cfg *member.Config) { cfg.Traits = member.Traits{} })
-	after := settled(t, c, group, topic, 3, 7)
+	after := harness.WaitStable(t, c, group, topic, 3, 7)
 	moved := 0
 	for _, m := range assign.Diff(before, after) {
 		if m.From != "" {
@@ -94,7 +95,7 @@ func TestPlanForetellsWhatAClassicGroupDoes(t *testing.T) {
 	if len(p.Results) != 3 || len(p.Problem.Group.Members) != 2 || p.Results["sticky"].Stats.MovedPartitions != 0 {
 		t.Errorf("%+v", p.Results)
 	}
-	if n := len(settled(t, c, group, topic, 3, 7)); n != 3 {
+	if n := len(harness.WaitStable(t, c, group, topic, 3, 7)); n != 3 {
 		t.Errorf("planning touched the group, which has %d members", n)
 	}
 }
@@ -104,8 +105,8 @@ func TestPlanShowsWhatAConsumerGroupWouldGetByAnotherPlan(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	g := buildGroupctl(t, c)
-	topic, group := newTopic(t, c, 6), unique(t, "group")
-	producer := newClient(t, c, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	topic, group := harness.NewTopic(t, c, 6), harness.UniqueName(t, "group")
+	producer := harness.NewClient(t, c, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	var records []*kgo.Record
 	for p := range 6 {
 		for range 10 + 90*(p/5) { // partition 5 has 100, the others 10 each
@@ -118,7 +119,7 @@ func TestPlanShowsWhatAConsumerGroupWouldGetByAnotherPlan(t *testing.T) {
 	opts := []kgo.Opt{kgo.ServerSideBalancer(), kgo.DisableAutoCommit(), kgo.Rack("here")}
 	startReader(t, c, group, topic, opts...)
 	startReader(t, c, group, topic, opts...)
-	eventually(t, "both members of the consumer group have three partitions", func() (bool, string) {
+	harness.Eventually(t, "both members of the consumer group have three partitions", func() (bool, string) {
 		rows, seen := groupsIfAny(t, c, group)
 		if len(rows) != 1 || len(rows[0].Members) != 2 || *rows[0].State != "Stable" {
 			return false, seen

@@ -20,6 +20,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // electionLab is a cluster of five nodes with 200 partitions of all kinds and 500
@@ -60,11 +61,11 @@ func newElectionLab(t *testing.T, options ...cluster.Option) *electionLab {
 		cluster.WithProperty("socket.connection.setup.timeout.ms", "2000"),
 		cluster.WithProperty("socket.connection.setup.timeout.max.ms", "2000"))...)
 	l := &electionLab{t: t, c: c, down: map[int32]bool{}, decided: map[predict.Rule]int{}}
-	l.client = newClient(t, c, kgo.DialTimeout(2*time.Second))
+	l.client = harness.NewClient(t, c, kgo.DialTimeout(2*time.Second))
 	l.in = inspect.New(l.client, inspect.SkipMinISR())
 	l.of = map[int32]*inspect.Inspector{}
 	for _, id := range c.NodeIDs() {
-		l.of[id] = inspect.New(newClient(t, c, onlyNode(c, id)...), inspect.SkipMinISR())
+		l.of[id] = inspect.New(harness.NewClient(t, c, onlyNode(c, id)...), inspect.SkipMinISR())
 	}
 	started := time.Now()
 	l.ctl = buildGroupctl(t, c)
@@ -139,7 +140,7 @@ func (l *electionLab) createTopics(topics []placedTopic) {
 	if len(records) != 20*200 {
 		l.t.Fatalf("%d records", len(records))
 	}
-	ctx, cancel := context.WithTimeout(l.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(l.t.Context(), harness.Patience)
 	defer cancel()
 	resp, err := req.RequestWith(ctx, l.client)
 	if err == nil {
@@ -150,7 +151,7 @@ func (l *electionLab) createTopics(topics []placedTopic) {
 	if err != nil {
 		l.t.Fatalf("create the topics: %v", err)
 	}
-	producer := newClient(l.t, l.c, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	producer := harness.NewClient(l.t, l.c, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	defer producer.Close()
 	if err := producer.ProduceSync(ctx, records...).FirstErr(); err != nil {
 		l.t.Fatalf("produce: %v", err)
@@ -163,7 +164,7 @@ func (l *electionLab) placeFirst(topic string, replicas ...int32) {
 	l.t.Helper()
 	var move kadm.AlterPartitionAssignmentsReq
 	move.Assign(topic, 0, replicas)
-	ctx, cancel := context.WithTimeout(l.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(l.t.Context(), harness.Patience)
 	defer cancel()
 	if resp, err := kadm.NewClient(l.client).AlterPartitionAssignments(ctx, move); cmp.Or(err, resp.Error()) != nil {
 		l.t.Fatal(err, resp.Error())
@@ -195,7 +196,7 @@ func (l *electionLab) commitFor(groups []string) {
 	for range 50 {
 		working.Go(func() {
 			for name := range names {
-				ctx, cancel := context.WithTimeout(l.t.Context(), patience)
+				ctx, cancel := context.WithTimeout(l.t.Context(), harness.Patience)
 				err := commitOffsets(ctx, admin, name, offsets)
 				cancel()
 				if err != nil {

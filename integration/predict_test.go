@@ -15,6 +15,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // everyVariable has TestPredictionsComeTrue go through all brokers and all pairs, as
@@ -142,7 +143,7 @@ func (l *electionLab) commandAgrees(line string, o predict.Outcome) {
 	// A node that is slow to fetch is taken for down meanwhile.
 	printsTheSame := func(args []string, ask func() (predict.Outcome, error)) {
 		l.t.Helper()
-		eventually(l.t, fmt.Sprintf("groupctl %v prints what was predicted", args), func() (bool, string) {
+		harness.Eventually(l.t, fmt.Sprintf("groupctl %v prints what was predicted", args), func() (bool, string) {
 			printed, err := ask()
 			printed.After, printed.Elections, printed.Idle = o.After, o.Elections, o.Idle // which are not printed
 			return err == nil && reflect.DeepEqual(printed, o), fmt.Sprintf("%v: %+v, predicted %+v", err, printed, o)
@@ -204,7 +205,7 @@ func (l *electionLab) parse(line string) (predict.Step, []int32, func()) {
 // each does something to several nodes at once.
 func (l *electionLab) each(nodes []int32, do func(context.Context, int32) error) {
 	l.t.Helper()
-	ctx, cancel := context.WithTimeout(l.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(l.t.Context(), harness.Patience)
 	defer cancel()
 	errs := make([]error, len(nodes))
 	var working sync.WaitGroup
@@ -236,7 +237,7 @@ func (l *electionLab) state() predict.Cluster {
 			l.t.Logf("all was told after %.1f s; last missing: %s", took.Seconds(), waitedFor)
 		}
 	}()
-	eventually(l.t, "all on which elections depend is told", func() (_ bool, missing string) {
+	harness.Eventually(l.t, "all on which elections depend is told", func() (_ bool, missing string) {
 		defer func() {
 			if missing != "" {
 				waitedFor = missing
@@ -296,7 +297,7 @@ func (l *electionLab) await(what string, before predict.Cluster, o predict.Outco
 		case <-l.t.Context().Done():
 		}
 	}
-	eventually(l.t, what+" ends as predicted", func() (bool, string) {
+	harness.Eventually(l.t, what+" ends as predicted", func() (bool, string) {
 		ctx, cancel := context.WithTimeout(l.t.Context(), 20*time.Second)
 		defer cancel()
 		for id, in := range l.of {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -160,7 +161,7 @@ func startProcessOf(t *testing.T, config processConfig) *process {
 		p.stdin.Close()
 		select {
 		case <-p.exited:
-		case <-time.After(patience):
+		case <-time.After(harness.Patience):
 			t.Errorf("process %d does not end; it is killed", p.command.Process.Pid)
 			_ = p.command.Process.Kill()
 			<-p.exited
@@ -215,26 +216,26 @@ func TestWhenTheLeaderProcessIsKilledAnotherLeadsAndNoRecordIsLost(t *testing.T)
 	t.Parallel()
 	const partitions = 6
 	c := cluster.Shared(t)
-	topic, group := newTopic(t, c, partitions), unique(t, "group")
+	topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
 	processes := make([]*process, 3)
 	for i := range processes {
 		processes[i] = startProcess(t, c, group, topic)
 	}
-	before := settled(t, c, group, topic, len(processes), partitions)
+	before := harness.WaitStable(t, c, group, topic, len(processes), partitions)
 	leader := onlyLeader(t, processes)
 	leader.mu.Lock()
 	dead := leader.member
 	leader.mu.Unlock()
 
 	// Records keep coming before, during and after the change.
-	producer := newClient(t, c, kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
+	producer := harness.NewClient(t, c, kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 	ctx, stop := context.WithCancel(t.Context())
 	total, produced := 0, make(chan struct{})
 	go func() {
 		defer close(produced)
 		for ctx.Err() == nil {
 			// The record in progress is written to its end, also when ctx has ended.
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), harness.Patience)
 			err := producer.ProduceSync(ctx, kgo.StringRecord(fmt.Sprint(total))).FirstErr()
 			cancel()
 			if err != nil {
@@ -245,7 +246,7 @@ func TestWhenTheLeaderProcessIsKilledAnotherLeadsAndNoRecordIsLost(t *testing.T)
 		}
 	}()
 	t.Cleanup(func() { stop(); <-produced })
-	eventually(t, "every process handles records", func() (bool, string) {
+	harness.Eventually(t, "every process handles records", func() (bool, string) {
 		counts := handledCounts(processes)
 		return counts[0] > 0 && counts[1] > 0 && counts[2] > 0, fmt.Sprint(counts)
 	})
@@ -258,14 +259,14 @@ func TestWhenTheLeaderProcessIsKilledAnotherLeadsAndNoRecordIsLost(t *testing.T)
 		}
 	}
 	next := onlyLeader(t, rest)
-	after := settled(t, c, group, topic, 2, partitions)
+	after := harness.WaitStable(t, c, group, topic, 2, partitions)
 	if _, there := after[dead]; there || before.Count(dead) == 0 {
 		t.Errorf("the dead leader %s had %d partitions before, and after is %v", dead, before.Count(dead), after)
 	}
 
 	stop()
 	<-produced
-	eventually(t, fmt.Sprintf("all %d records are handled", total), func() (bool, string) {
+	harness.Eventually(t, fmt.Sprintf("all %d records are handled", total), func() (bool, string) {
 		missing := 0
 		for i := range total {
 			if !handledByAny(processes, fmt.Sprint(i)) {
@@ -285,7 +286,7 @@ func TestWhenTheLeaderProcessIsKilledAnotherLeadsAndNoRecordIsLost(t *testing.T)
 func onlyLeader(t *testing.T, processes []*process) *process {
 	t.Helper()
 	var leader *process
-	eventually(t, "one process leads", func() (bool, string) {
+	harness.Eventually(t, "one process leads", func() (bool, string) {
 		n := 0
 		for _, p := range processes {
 			if p.isLeading() {

@@ -19,6 +19,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // TestTheDynamicQuorumOfAnOlderKafka looks at Kafka 3.9.2, the first in which voters can
@@ -31,10 +32,10 @@ func TestTheDynamicQuorumOfAnOlderKafka(t *testing.T) {
 		// As while brokers are told of KIP-848 one after the other.
 		cluster.WithNodeProperty(withConsumerGroups, "group.coordinator.rebalance.protocols", "classic,consumer"))
 	topic := newPlacedTopic(t, c, [][]int32{{1, 2, 3}})
-	in := inspect.New(newClient(t, c))
+	in := inspect.New(harness.NewClient(t, c))
 	found := controllerOf(t, in, func(c inspect.Controller) bool {
 		return !slices.ContainsFunc(c.Voters, func(v inspect.QuorumNode) bool { return v.Lag == nil || v.LastCaughtUp == nil })
-	}, patience)
+	}, harness.Patience)
 	found = sameAsTool(t, c, in, found)
 	votersAreDynamic(t, found)
 	sameReplication(t, c, in)
@@ -80,7 +81,7 @@ func votersAreDynamic(t *testing.T, found inspect.Controller) {
 // looks at it: the log grows meanwhile. A quorum that changes meanwhile is looked at again.
 func sameReplication(t *testing.T, c *cluster.Cluster, in *inspect.Inspector) (found inspect.Controller) {
 	t.Helper()
-	eventually(t, "the quorum is as Kafka's tool tells", func() (ok bool, differs string) {
+	harness.Eventually(t, "the quorum is as Kafka's tool tells", func() (ok bool, differs string) {
 		found, differs = replicationBesideTool(t, c, in)
 		return differs == "", differs
 	})
@@ -92,15 +93,15 @@ func replicationBesideTool(t *testing.T, c *cluster.Cluster, in *inspect.Inspect
 	heard := func(c inspect.Controller) bool {
 		return !slices.ContainsFunc(slices.Concat(c.Voters, c.Observers), func(n inspect.QuorumNode) bool { return n.Lag == nil || n.LastCaughtUp == nil || n.LastFetch == nil })
 	}
-	before := controllerOf(t, in, heard, patience)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	before := controllerOf(t, in, heard, harness.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	out, err := c.Exec(ctx, *before.Node, "java", "-cp", "/opt/kafka/libs/*", "org.apache.kafka.tools.MetadataQuorumCommand",
 		"--bootstrap-server", c.InternalSeeds()[slotOf(c, *before.Node)], "describe", "--replication")
 	if err != nil {
 		return after, fmt.Sprint(err, out)
 	}
-	after = controllerOf(t, in, heard, patience)
+	after = controllerOf(t, in, heard, harness.Patience)
 	told := map[string][]string{} // by role and node: all that the tool has
 	for line := range strings.Lines(out) {
 		if f := strings.Fields(line); len(f) == 7 && f[0] != "NodeId" {
@@ -143,9 +144,9 @@ func replicationBesideTool(t *testing.T, c *cluster.Cluster, in *inspect.Inspect
 // controllerObserves takes a controller's vote away.
 func controllerObserves(t *testing.T, c *cluster.Cluster) {
 	cluster.Full(t)
-	client := newClient(t, c)
+	client := harness.NewClient(t, c)
 	in := inspect.New(client)
-	before := controllerOf(t, in, func(inspect.Controller) bool { return true }, patience)
+	before := controllerOf(t, in, func(inspect.Controller) bool { return true }, harness.Patience)
 	votersAreDynamic(t, before)
 	removed := *before.Node%3 + 1
 	directory, err := base64.RawURLEncoding.DecodeString(*before.Voters[removed-1].Directory)
@@ -155,7 +156,7 @@ func controllerObserves(t *testing.T, c *cluster.Cluster) {
 	req := kmsg.NewPtrRemoveRaftVoterRequest()
 	req.VoterID = removed
 	copy(req.VoterDirectoryID[:], directory)
-	eventually(t, "the controller takes the vote away", func() (bool, string) {
+	harness.Eventually(t, "the controller takes the vote away", func() (bool, string) {
 		resp, err := req.RequestWith(t.Context(), client)
 		if err != nil {
 			return false, err.Error()
@@ -166,19 +167,19 @@ func controllerObserves(t *testing.T, c *cluster.Cluster) {
 	})
 	controllerOf(t, in, func(c inspect.Controller) bool {
 		return len(c.Voters) == 2 && len(c.Observers) == 1 && c.Observers[0].Node == removed && c.Observers[0].Lag != nil && *c.Observers[0].Lag < 100
-	}, patience)
+	}, harness.Patience)
 	after := sameReplication(t, c, in)
 	if o := after.Observers[0]; o.Endpoints != nil || *o.Directory != *before.Voters[removed-1].Directory {
 		t.Errorf("%+v", o)
 	}
 	g := buildGroupctl(t, c)
 	shown := regexp.MustCompile(fmt.Sprintf(`(?m)^%d +observer +\d+ +\d+ +\S+( ago)? +- +%s$`, removed, *after.Observers[0].Directory))
-	eventually(t, "groupctl shows the observer", func() (bool, string) {
+	harness.Eventually(t, "groupctl shows the observer", func() (bool, string) {
 		out, err := g.try(t, "cluster", "controller")
 		return err == nil && shown.MatchString(out), fmt.Sprint(err, out)
 	})
 	// Without its vote it is not missed.
-	eventually(t, "its vote is not missed", func() (bool, string) {
+	harness.Eventually(t, "its vote is not missed", func() (bool, string) {
 		answer, err := in.Predict(t.Context(), predict.Crash(removed))
 		q := answer.Data.Controller.Quorum
 		return err == nil && len(q.Voters) == 2 && *q.Majority == 2 && *q.Kept, fmt.Sprintf("%v, %+v: %v", err, answer.Data.Controller, answer.Errors)
@@ -189,8 +190,8 @@ func controllerObserves(t *testing.T, c *cluster.Cluster) {
 // the last of what is done to this cluster, of which two nodes vote.
 func fencedBrokerVotes(t *testing.T, c *cluster.Cluster) {
 	cluster.Full(t)
-	in := inspect.New(newClient(t, c))
-	before := controllerOf(t, in, func(c inspect.Controller) bool { return len(c.Voters) == 2 }, patience)
+	in := inspect.New(harness.NewClient(t, c))
+	before := controllerOf(t, in, func(c inspect.Controller) bool { return len(c.Voters) == 2 }, harness.Patience)
 	voter := before.Voters[0].Node
 	if voter == *before.Node {
 		voter = before.Voters[1].Node
@@ -205,14 +206,14 @@ func fencedBrokerVotes(t *testing.T, c *cluster.Cluster) {
 	if err := c.Restart(restarting, voter); err != nil && !errors.Is(err, context.DeadlineExceeded) {
 		t.Fatal(err)
 	}
-	eventually(t, "the broker is fenced", func() (bool, string) {
+	harness.Eventually(t, "the broker is fenced", func() (bool, string) {
 		state, err := in.ElectionState(t.Context())
 		return err == nil && slices.ContainsFunc(state.Data.Brokers, func(b predict.Broker) bool { return b.ID == voter && b.Fenced && b.Down }), fmt.Sprint(err, state.Data.Brokers)
 	})
 	// Its coordinators move meanwhile.
 	predicted := func(what string, step predict.Step, wanted func(predict.Quorum) bool) {
 		t.Helper()
-		eventually(t, what, func() (bool, string) {
+		harness.Eventually(t, what, func() (bool, string) {
 			answer, err := in.Predict(t.Context(), step)
 			return err == nil && answer.Err() == nil && len(answer.Warnings) == 0 && wanted(answer.Data.Controller.Quorum),
 				fmt.Sprintf("%v, %+v: %v %v", err, answer.Data.Controller, answer.Errors, answer.Warnings)
@@ -228,7 +229,7 @@ func fencedBrokerVotes(t *testing.T, c *cluster.Cluster) {
 		return slices.ContainsFunc(now.Voters, func(v inspect.QuorumNode) bool {
 			return v.Node == voter && v.LastFetch != nil && v.Lag != nil && *v.Lag <= 100
 		})
-	}, patience)
+	}, harness.Patience)
 }
 
 // show runs groupctl as a person would, and logs what it prints.
@@ -243,7 +244,7 @@ func (g groupctl) show(t *testing.T, args ...string) {
 
 func (g groupctl) try(t *testing.T, args ...string) (string, error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, g.path, append([]string{"-b", strings.Join(g.c.Seeds(), ","), "--timeout", "1m"}, args...)...).CombinedOutput()
 	return string(out), err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -16,7 +17,7 @@ import (
 func TestAStaticFollowerGetsANewTopicAndItsNewPartitions(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
-	orders, refunds, group := newTopic(t, c, 2), newTopic(t, c, 2), unique(t, "group")
+	orders, refunds, group := harness.NewTopic(t, c, 2), harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
 	handled := newBook()
 	start := func(instance string, topics ...string) *runner {
 		return startRunner(t, c, group, orders, handled, func(cfg *member.Config) {
@@ -27,7 +28,7 @@ func TestAStaticFollowerGetsANewTopicAndItsNewPartitions(t *testing.T) {
 		})
 	}
 	leader := start("leader", orders)
-	eventually(t, "the first member leads", func() (bool, string) { return leader.Leading(), string(leader.State()) })
+	harness.Eventually(t, "the first member leads", func() (bool, string) { return leader.Leading(), string(leader.State()) })
 	follower := start("follower", orders)
 	own(t, []int{1, 1}, leader, follower)
 	rebalances := len(leader.all(member.EventPlanned))
@@ -37,19 +38,19 @@ func TestAStaticFollowerGetsANewTopicAndItsNewPartitions(t *testing.T) {
 	own(t, []int{1, 1}, leader, follower)
 	follower.close(t)
 	follower = start("follower", orders, refunds)
-	produce(t, c, refunds, 10)
+	harness.Produce(t, c, refunds, 10)
 	handled.complete(t, 10)
 	if got := len(leader.all(member.EventPlanned)) - rebalances; got != 1 {
 		t.Errorf("got %d rebalances for an unchanged and a changed restart, want 1", got)
 	}
 
-	admin := kadm.NewClient(newClient(t, c))
+	admin := kadm.NewClient(harness.NewClient(t, c))
 	if _, err := admin.UpdatePartitions(t.Context(), 4, refunds); err != nil {
 		t.Fatal(err)
 	}
 	// A rebalance may reach a broker that has not seen the change yet, so the test triggers more than one.
 	// Without current counts it would take MetadataMaxAge, which is longer than the test waits.
-	eventually(t, "the follower owns the new partitions", func() (bool, string) {
+	harness.Eventually(t, "the follower owns the new partitions", func() (bool, string) {
 		leader.Replan("the topic grew")
 		return follower.Health().Owned == 5, string(follower.State())
 	})

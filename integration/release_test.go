@@ -17,6 +17,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // TestTheImageOfAReleaseDescribesAGroup runs what users load and run, as nobody.
@@ -24,7 +25,7 @@ func TestTheImageOfAReleaseDescribesAGroup(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	c := cluster.Shared(t)
-	topic, group := newTopic(t, c, 2), unique(t, "group")
+	topic, group := harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
 	member, _ := startReader(t, c, group, topic).is(t)
 
 	out := runImage(t, loadImage(t), "--bootstrap-server", strings.Join(c.Seeds(), ","), "group", "describe", group, "--output", "json")

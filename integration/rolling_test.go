@@ -13,6 +13,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -39,8 +40,8 @@ func TestAGroupChangesItsProtocolByRollingRestart(t *testing.T) {
 func changesProtocol(t *testing.T, old, next member.Protocol) {
 	const size, partitions = 3, 6
 	c := cluster.Shared(t)
-	topic, group := newTopic(t, c, partitions), unique(t, "group")
-	admin := kadm.NewClient(newClient(t, c))
+	topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
+	admin := kadm.NewClient(harness.NewClient(t, c))
 	b := newBook()
 	b.first = func(ctx context.Context, _ *kgo.Record) error { // most often records are under way
 		select {
@@ -76,7 +77,7 @@ func changesProtocol(t *testing.T, old, next member.Protocol) {
 	seats := make([]seat, size)
 	even := func(seats []seat) {
 		t.Helper()
-		eventually(t, "all members have as many partitions", func() (bool, string) {
+		harness.Eventually(t, "all members have as many partitions", func() (bool, string) {
 			var owned []int
 			for _, s := range seats {
 				owned = append(owned, s.owned())
@@ -115,7 +116,7 @@ func changesProtocol(t *testing.T, old, next member.Protocol) {
 		}
 		return all
 	}
-	eventually(t, fmt.Sprintf("all %d records are handled", records), func() (bool, string) {
+	harness.Eventually(t, fmt.Sprintf("all %d records are handled", records), func() (bool, string) {
 		n := len(handled())
 		return n == records, fmt.Sprint(n)
 	})
@@ -163,8 +164,8 @@ func TestAGroupWithOtherClientsChangesItsProtocolByRollingRestart(t *testing.T) 
 			t.Run(fmt.Sprintf("%s/led by us first %v", client.name, weLead), func(t *testing.T) {
 				t.Parallel()
 				c := cluster.Shared(t)
-				topic, group := newTopic(t, c, partitions), unique(t, "group")
-				admin := kadm.NewClient(newClient(t, c))
+				topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
+				admin := kadm.NewClient(harness.NewClient(t, c))
 				ours := func() *hooked {
 					return startHooked(t, c, group, []string{topic}, named("cooperative-sticky", "range"))
 				}

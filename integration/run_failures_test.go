@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -20,8 +21,8 @@ import (
 // resumed, and one ends Run.
 func failing(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
 	const records, skipped, dead, stops, ends = 40, 5, 10, 15, 20
-	topic, letters, group := newTopic(t, c, 1), newTopic(t, c, 1), unique(t, "group")
-	produce(t, c, topic, records)
+	topic, letters, group := harness.NewTopic(t, c, 1), harness.NewTopic(t, c, 1), harness.UniqueName(t, "group")
+	harness.Produce(t, c, topic, records)
 	var mended atomic.Bool
 	b := newBook()
 	b.first = func(_ context.Context, r *kgo.Record) error {
@@ -38,14 +39,14 @@ func failing(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
 		cfg.DeadLetterTopic = letters
 		cfg.OnFailure = func(_ context.Context, f member.Failure) member.Decision { return decisions[f.Records[0].Offset] }
 	})
-	eventually(t, "the partition is stopped", func() (bool, string) {
+	harness.Eventually(t, "the partition is stopped", func() (bool, string) {
 		h := r.Health()
 		return h.State == member.HealthStalled && len(h.Stalled) == 1 && !h.Ready(), h.String()
 	})
 	at := func(want int64) {
 		t.Helper()
-		eventually(t, fmt.Sprintf("offset %d is committed", want), func() (bool, string) {
-			sum := committed(t, c, group)
+		harness.Eventually(t, fmt.Sprintf("offset %d is committed", want), func() (bool, string) {
+			sum := harness.CommittedSum(t, c, group)
 			return sum == want, fmt.Sprint(sum)
 		})
 	}
@@ -55,8 +56,8 @@ func failing(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
 			t.Errorf("%s: got %+v", kind, told)
 		}
 	}
-	reader := newClient(t, c, kgo.ConsumeTopics(letters))
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	reader := harness.NewClient(t, c, kgo.ConsumeTopics(letters))
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	var set []*kgo.Record
 	for len(set) == 0 && ctx.Err() == nil {
@@ -89,7 +90,7 @@ func failing(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
 
 // growing has a topic come that fits the pattern of a member, and partitions to another.
 func growing(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
-	first, group := newTopic(t, c, 1), unique(t, "group")
+	first, group := harness.NewTopic(t, c, 1), harness.UniqueName(t, "group")
 	second := first + "-later"
 	b := newBook()
 	r := startRunner(t, c, group, "^"+first+".*$", b, func(cfg *member.Config) {
@@ -97,7 +98,7 @@ func growing(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
 		cfg.Client = append(cfg.Client, kgo.ConsumeRegex(), kgo.MetadataMinAge(100*time.Millisecond), kgo.MetadataMaxAge(time.Second))
 	})
 	own(t, []int{1}, r)
-	admin := kadm.NewClient(newClient(t, c))
+	admin := kadm.NewClient(harness.NewClient(t, c))
 	if _, err := admin.CreateTopic(t.Context(), 2, -1, nil, second); err != nil {
 		t.Fatal(err)
 	}
@@ -107,7 +108,7 @@ func growing(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
 		t.Fatal(err)
 	}
 	own(t, []int{5}, r)
-	produceFrom(t, c, first, 0, 30)
-	produceFrom(t, c, second, 30, 30)
+	harness.ProduceFrom(t, c, first, 0, 30)
+	harness.ProduceFrom(t, c, second, 30, 30)
 	b.complete(t, 60)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -21,10 +22,10 @@ func TestOffsetsOfRealLogs(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := cluster.Shared(t)
-			topic, group := newTopic(t, c, 1), unique(t, "group")
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			topic, group := harness.NewTopic(t, c, 1), harness.UniqueName(t, "group")
+			ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 			defer cancel()
-			writer := newClient(t, c, kgo.TransactionalID(group), kgo.DefaultProduceTopic(topic))
+			writer := harness.NewClient(t, c, kgo.TransactionalID(group), kgo.DefaultProduceTopic(topic))
 			write := func(n int, end kgo.TransactionEndTry) {
 				t.Helper()
 				if err := writer.BeginTransaction(); err != nil {
@@ -48,8 +49,8 @@ func TestOffsetsOfRealLogs(t *testing.T) {
 			}
 			at := func(want int64) {
 				t.Helper()
-				eventually(t, fmt.Sprintf("offset %d is committed", want), func() (bool, string) {
-					sum := committed(t, c, group)
+				harness.Eventually(t, fmt.Sprintf("offset %d is committed", want), func() (bool, string) {
+					sum := harness.CommittedSum(t, c, group)
 					return sum == want, fmt.Sprint(sum)
 				})
 			}
@@ -64,7 +65,7 @@ func TestOffsetsOfRealLogs(t *testing.T) {
 			write(10, kgo.TryCommit) // to offset 43
 			offsets := make(kadm.Offsets)
 			offsets.Add(kadm.Offset{Topic: topic, At: 40})
-			deleted, err := kadm.NewClient(newClient(t, c)).DeleteRecords(ctx, offsets)
+			deleted, err := kadm.NewClient(harness.NewClient(t, c)).DeleteRecords(ctx, offsets)
 			if err == nil {
 				err = deleted.Error()
 			}

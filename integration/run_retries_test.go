@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -19,8 +20,8 @@ import (
 func retrying(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
 	const records = 100
 	delays := []time.Duration{time.Second, 1500 * time.Millisecond}
-	topic, group := newTopic(t, c, 3), unique(t, "group")
-	admin := kadm.NewClient(newClient(t, c))
+	topic, group := harness.NewTopic(t, c, 3), harness.UniqueName(t, "group")
+	admin := kadm.NewClient(harness.NewClient(t, c))
 	names := []string{topic + "-later-1000", topic + "-later-1500"}
 	t.Cleanup(func() { _, _ = admin.DeleteTopics(context.Background(), names...) })
 	var mu sync.Mutex
@@ -44,7 +45,7 @@ func retrying(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
 		cfg.GroupProtocol, cfg.RetryDelays, cfg.RetrySuffix = protocol, delays, "-later"
 	})
 	own(t, []int{9}, r)
-	produce(t, c, topic, records)
+	harness.Produce(t, c, topic, records)
 	b.complete(t, records)
 	if twice := b.twice(); len(twice) > 0 || len(failed) != records/10 {
 		t.Errorf("%d records failed; handled twice: %v", len(failed), twice)
@@ -58,8 +59,8 @@ func retrying(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
 			t.Errorf("%s has %d partitions with %d replicas, and its origin 3 with %d", name, len(got.Partitions), got.Partitions.NumReplicas(), want.Partitions.NumReplicas())
 		}
 	}
-	eventually(t, "everything is committed", func() (bool, string) {
-		sum := committed(t, c, group)
+	harness.Eventually(t, "everything is committed", func() (bool, string) {
+		sum := harness.CommittedSum(t, c, group)
 		return sum == records+2*records/10, fmt.Sprint(sum)
 	})
 	r.close(t)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -39,7 +40,7 @@ func TestRun(t *testing.T) {
 // it committed.
 func handedOver(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
 	const partitions = 6
-	topic, group := newTopic(t, c, partitions), unique(t, "group")
+	topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
 	b := newBook()
 	written := startWriter(t, c, topic)
 	on := func(cfg *member.Config) { cfg.GroupProtocol = protocol }
@@ -60,7 +61,7 @@ func handedOver(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol)
 	if twice := b.twice(); len(twice) > 0 {
 		t.Errorf("%d records were handled twice: %.100v", len(twice), twice)
 	}
-	if sum := committed(t, c, group); sum != int64(records) {
+	if sum := harness.CommittedSum(t, c, group); sum != int64(records) {
 		t.Errorf("%d offsets are committed, %d records were handled", sum, records)
 	}
 	for _, r := range []*runner{first, second, third} {
@@ -77,8 +78,8 @@ func hasLeft(t *testing.T, c *cluster.Cluster, group string, protocol member.Gro
 	if id == "" {
 		t.Fatal("the member had no id")
 	}
-	admin := kadm.NewClient(newClient(t, c))
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	admin := kadm.NewClient(harness.NewClient(t, c))
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	var members []string
 	var err error
@@ -103,40 +104,40 @@ func hasLeft(t *testing.T, c *cluster.Cluster, group string, protocol member.Gro
 // createdAgain deletes a topic under a member and
 // creates it again.
 func createdAgain(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
-	topic, group := newTopic(t, c, 2), unique(t, "group")
+	topic, group := harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
 	b := newBook()
 	r := startRunner(t, c, group, topic, b, func(cfg *member.Config) {
 		cfg.GroupProtocol = protocol
 		cfg.Client = append(cfg.Client, kgo.MetadataMinAge(100*time.Millisecond), kgo.MetadataMaxAge(time.Second))
 	})
-	produce(t, c, topic, 50)
+	harness.Produce(t, c, topic, 50)
 	b.complete(t, 50)
-	admin := kadm.NewClient(newClient(t, c))
+	admin := kadm.NewClient(harness.NewClient(t, c))
 	if _, err := admin.DeleteTopic(t.Context(), topic); err != nil {
 		t.Fatal(err)
 	}
 	var created kadm.CreateTopicResponse
-	eventually(t, "the topic is created again", func() (bool, string) {
+	harness.Eventually(t, "the topic is created again", func() (bool, string) {
 		var err error
 		created, err = admin.CreateTopic(t.Context(), 2, -1, nil, topic)
 		return err == nil, fmt.Sprint(err)
 	})
 	// Brokers may know the one before for a while.
 	for _, id := range c.NodeIDs() {
-		its := kadm.NewClient(newClient(t, c, onlyNode(c, id)...))
-		eventually(t, fmt.Sprintf("broker %d knows the new topic", id), func() (bool, string) {
+		its := kadm.NewClient(harness.NewClient(t, c, onlyNode(c, id)...))
+		harness.Eventually(t, fmt.Sprintf("broker %d knows the new topic", id), func() (bool, string) {
 			topics, err := its.ListTopics(fresh(t), topic)
 			return err == nil && topics[topic].ID == created.ID, fmt.Sprint(err, topics[topic].ID, created.ID)
 		})
 	}
-	known(t, c, topic)
-	produce(t, c, topic, 80)
+	harness.WaitForTopic(t, c, topic)
+	harness.Produce(t, c, topic, 80)
 	b.complete(t, 80) // 50 of them have the values of the first
-	eventually(t, "the event tells", func() (bool, string) {
+	harness.Eventually(t, "the event tells", func() (bool, string) {
 		return len(r.all(member.EventRecreated)) > 0, ""
 	})
-	eventually(t, "all of the new topic is committed", func() (bool, string) {
-		sum := committed(t, c, group)
+	harness.Eventually(t, "all of the new topic is committed", func() (bool, string) {
+		sum := harness.CommittedSum(t, c, group)
 		return sum == 80, fmt.Sprint(sum)
 	})
 }

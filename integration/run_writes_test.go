@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -21,9 +22,9 @@ func TestFailedRecordsSurviveADeletedRetryTopic(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	configs := map[string]string{"max.message.bytes": "100000", "unclean.leader.election.enable": "true"}
-	topic, dead, group := newTopicWith(t, c, 1, configs), newTopicWith(t, c, 1, configs), unique(t, "group")
+	topic, dead, group := harness.NewTopicWith(t, c, 1, configs), harness.NewTopicWith(t, c, 1, configs), harness.UniqueName(t, "group")
 	retries := topic + "-later-100"
-	producer := newClient(t, c, kgo.ProducerBatchCompression(kgo.GzipCompression()))
+	producer := harness.NewClient(t, c, kgo.ProducerBatchCompression(kgo.GzipCompression()))
 	admin := kadm.NewClient(producer)
 	t.Cleanup(func() { _, _ = admin.DeleteTopic(context.Background(), retries) })
 	b := newBook()
@@ -42,7 +43,7 @@ func TestFailedRecordsSurviveADeletedRetryTopic(t *testing.T) {
 		if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: value}).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, fmt.Sprintf("%d records are retried and dead-lettered", want), func() (bool, string) {
+		harness.Eventually(t, fmt.Sprintf("%d records are retried and dead-lettered", want), func() (bool, string) {
 			retried, lettered := len(r.all(member.EventRetryLater)), len(r.all(member.EventDeadLettered))
 			return retried == want && lettered == want, fmt.Sprint(retried, lettered)
 		})
@@ -51,7 +52,7 @@ func TestFailedRecordsSurviveADeletedRetryTopic(t *testing.T) {
 	if _, err := admin.DeleteTopic(t.Context(), retries); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the member notices the deletion", func() (bool, string) { return len(r.all(member.EventRecreated)) > 0, "" })
+	harness.Eventually(t, "the member notices the deletion", func() (bool, string) { return len(r.all(member.EventRecreated)) > 0, "" })
 	fail(2)
 	r.close(t)
 

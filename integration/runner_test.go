@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -47,7 +47,7 @@ func (b *book) distinct() int {
 // complete waits until every one of n records was handled.
 func (b *book) complete(t *testing.T, n int) {
 	t.Helper()
-	eventually(t, fmt.Sprintf("%d records are handled", n), func() (bool, string) {
+	harness.Eventually(t, fmt.Sprintf("%d records are handled", n), func() (bool, string) {
 		return b.distinct() == n, fmt.Sprint(b.distinct())
 	})
 }
@@ -80,7 +80,7 @@ type runner struct {
 // set more.
 func startRunner(t *testing.T, c *cluster.Cluster, group, topic string, b *book, configure func(*member.Config)) *runner {
 	t.Helper()
-	name := unique(t, "runner")
+	name := harness.UniqueName(t, "runner")
 	return startHandler(t, c, group, topic, name, configure, func(ctx context.Context, record *kgo.Record) error {
 		if b.first != nil {
 			if err := b.first(ctx, record); err != nil {
@@ -127,7 +127,7 @@ func startHandler(t *testing.T, c *cluster.Cluster, group, topic, name string, c
 		configure(&cfg)
 	}
 	if cfg.GroupProtocol == member.ConsumerProtocol { // whose heartbeats are the brokers' to set, 5 s by default
-		groupConfig(t, c, group, "consumer.heartbeat.interval.ms", "500")
+		harness.SetGroupConfig(t, c, group, "consumer.heartbeat.interval.ms", "500")
 	}
 	var err error
 	if r.Member, err = member.New(cfg); err != nil {
@@ -150,7 +150,7 @@ func startHandler(t *testing.T, c *cluster.Cluster, group, topic, name string, c
 
 func (r *runner) close(t *testing.T) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
 	defer cancel()
 	if err := r.Close(ctx); err != nil {
 		t.Error(err)
@@ -183,7 +183,7 @@ func startWriter(t *testing.T, c *cluster.Cluster, topic string) (stop func() in
 // startPacedWriter does so with a pause after each record.
 func startPacedWriter(t *testing.T, c *cluster.Cluster, topic string, pause time.Duration) (stop func() int) {
 	t.Helper()
-	client := newClient(t, c, kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
+	client := harness.NewClient(t, c, kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 	ctx, cancel := context.WithCancel(context.Background())
 	t.Cleanup(cancel)
 	written := make(chan int, 1)
@@ -191,7 +191,7 @@ func startPacedWriter(t *testing.T, c *cluster.Cluster, topic string, pause time
 		n := 0
 		defer func() { written <- n }()
 		for ; ctx.Err() == nil; n++ {
-			writing, written := context.WithTimeout(context.Background(), patience)
+			writing, written := context.WithTimeout(context.Background(), harness.Patience)
 			err := client.ProduceSync(writing, kgo.StringRecord(fmt.Sprint(n))).FirstErr()
 			written()
 			if err != nil {
@@ -212,7 +212,7 @@ func (r *runner) ended(t *testing.T) {
 	t.Helper()
 	select {
 	case <-r.done:
-	case <-time.After(patience):
+	case <-time.After(harness.Patience):
 		t.Fatal("Run does not return")
 	}
 }
@@ -220,24 +220,11 @@ func (r *runner) ended(t *testing.T) {
 // own waits until the runners have so many partitions each.
 func own(t *testing.T, want []int, runners ...*runner) {
 	t.Helper()
-	eventually(t, fmt.Sprintf("the members have %v partitions", want), func() (bool, string) {
+	harness.Eventually(t, fmt.Sprintf("the members have %v partitions", want), func() (bool, string) {
 		var have []int
 		for _, r := range runners {
 			have = append(have, r.Health().Owned)
 		}
 		return slices.Equal(have, want), fmt.Sprint(have)
 	})
-}
-
-// committed returns the sum of a group's committed offsets.
-func committed(t *testing.T, c *cluster.Cluster, group string) (sum int64) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	offsets, err := kadm.NewClient(newClient(t, c)).FetchOffsets(ctx, group)
-	if err != nil {
-		t.Fatal(err)
-	}
-	offsets.Each(func(o kadm.OffsetResponse) { sum += o.At })
-	return sum
 }

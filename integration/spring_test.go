@@ -14,6 +14,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect/deadletters"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -26,8 +27,8 @@ func TestTakeOverFromSpringKafka(t *testing.T) {
 		t.Fatalf("cannot build the Spring application, which needs Maven and JDK 17 or later: %v\n%s", err, out)
 	}
 	c := cluster.Shared(t)
-	topic, replay, group := newTopic(t, c, 1), newTopic(t, c, 1), unique(t, "billing")
-	client := newClient(t, c)
+	topic, replay, group := harness.NewTopic(t, c, 1), harness.NewTopic(t, c, 1), harness.UniqueName(t, "billing")
+	client := harness.NewClient(t, c)
 	t.Cleanup(func() {
 		_, _ = kadm.NewClient(client).DeleteTopics(context.Background(), topic+"-retry-1000", topic+"-retry-2000", topic+"-dlt")
 	})
@@ -39,8 +40,8 @@ func TestTakeOverFromSpringKafka(t *testing.T) {
 			}
 		}
 		defer startSpring(t, "-Dbrokers="+strings.Join(c.Seeds(), ","), "-Dtopic="+topic, "-Dgroup="+group, "-Dretries="+retries)()
-		eventually(t, fmt.Sprint("Spring's groups are at ", offsets), func() (bool, string) {
-			got := [3]int64{committed(t, c, group), committed(t, c, group+"-retry-1000"), committed(t, c, group+"-retry-2000")}
+		harness.Eventually(t, fmt.Sprint("Spring's groups are at ", offsets), func() (bool, string) {
+			got := [3]int64{harness.CommittedSum(t, c, group), harness.CommittedSum(t, c, group+"-retry-1000"), harness.CommittedSum(t, c, group+"-retry-2000")}
 			return got == offsets, fmt.Sprint(got)
 		})
 	}
@@ -53,8 +54,8 @@ func TestTakeOverFromSpringKafka(t *testing.T) {
 	})
 	expect := func(offsets int64, want map[string]int) {
 		t.Helper()
-		eventually(t, "the member has committed everything", func() (bool, string) {
-			sum := committed(t, c, group)
+		harness.Eventually(t, "the member has committed everything", func() (bool, string) {
+			sum := harness.CommittedSum(t, c, group)
 			return sum == offsets, fmt.Sprint(sum)
 		})
 		b.mu.Lock()
@@ -93,7 +94,7 @@ func startSpring(t *testing.T, properties ...string) (stop func()) {
 	}
 	return func() {
 		stdin.Close()
-		defer time.AfterFunc(patience, func() { _ = command.Process.Kill() }).Stop()
+		defer time.AfterFunc(harness.Patience, func() { _ = command.Process.Kill() }).Stop()
 		if err := command.Wait(); err != nil || t.Failed() {
 			t.Errorf("the Spring application exited with error %v:\n%s", err, lastLines(out.String(), 30))
 		}

@@ -10,19 +10,20 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 func TestTheComputedCoordinatorsOfTransactionsAndSharesAreTheBrokers(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
-	client := newClient(t, c)
+	client := harness.NewClient(t, c)
 	in := inspect.New(client, inspect.CreateInternalTopics())
 	names := groupNames()
 	agreed := func(kind, topic string, ask func() (inspect.Answer[[]inspect.Coordinator], error)) []inspect.Coordinator {
 		t.Helper()
 		var rows []inspect.Coordinator
 		// The partitions of a topic that was just created are loaded one by one.
-		eventually(t, "each "+kind+" has a coordinator", func() (bool, string) {
+		harness.Eventually(t, "each "+kind+" has a coordinator", func() (bool, string) {
 			answer, err := ask()
 			if err != nil || answer.Err() != nil || len(answer.Warnings) > 0 {
 				return false, fmt.Sprint(err, answer.Warnings, len(answer.Errors))
@@ -40,7 +41,7 @@ func TestTheComputedCoordinatorsOfTransactionsAndSharesAreTheBrokers(t *testing.
 	rows := agreed("transaction", "__transaction_state", func() (inspect.Answer[[]inspect.Coordinator], error) {
 		return in.TransactionCoordinators(t.Context(), names...)
 	})
-	eventually(t, "the brokers name the same", func() (bool, string) {
+	harness.Eventually(t, "the brokers name the same", func() (bool, string) {
 		named := kadm.NewClient(client).FindTxnCoordinators(t.Context(), names...)
 		for _, row := range rows {
 			if by := named[row.Name]; by.Err != nil || by.NodeID != *row.Coordinator {
@@ -53,7 +54,7 @@ func TestTheComputedCoordinatorsOfTransactionsAndSharesAreTheBrokers(t *testing.
 		t.Errorf("only %d names were tried", len(rows))
 	}
 
-	topic := newTopic(t, c, 1)
+	topic := harness.NewTopic(t, c, 1)
 	var keys []string
 	for i, name := range names[:600] {
 		if strings.TrimSpace(name) != "" && !strings.Contains(name, ":") { // for others Kafka has none
@@ -69,7 +70,7 @@ func TestTheComputedCoordinatorsOfTransactionsAndSharesAreTheBrokers(t *testing.
 
 // transactionsTopicIsCreatedOnRequest begins where nobody used a transaction so far.
 func transactionsTopicIsCreatedOnRequest(t *testing.T, c *cluster.Cluster) {
-	client := newClient(t, c)
+	client := harness.NewClient(t, c)
 	ask := func(options ...inspect.Option) inspect.Answer[[]inspect.Coordinator] {
 		t.Helper()
 		answer, err := inspect.New(client, options...).TransactionCoordinators(t.Context(), "writer")
@@ -83,19 +84,19 @@ func transactionsTopicIsCreatedOnRequest(t *testing.T, c *cluster.Cluster) {
 			t.Fatalf("%+v", a)
 		}
 	}
-	eventually(t, "the topic is created, and has a coordinator", func() (bool, string) {
+	harness.Eventually(t, "the topic is created, and has a coordinator", func() (bool, string) {
 		a := ask(inspect.CreateInternalTopics())
 		return a.Err() == nil && a.Data[0].Agrees != nil && *a.Data[0].Agrees, fmt.Sprint(a.Err())
 	})
 	// It is the one that a transaction goes to.
-	producer := newClient(t, c, kgo.TransactionalID("writer"))
+	producer := harness.NewClient(t, c, kgo.TransactionalID("writer"))
 	if err := producer.BeginTransaction(); err != nil {
 		t.Fatal(err)
 	}
-	if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: newTopic(t, c, 1), Value: []byte("x")}).FirstErr(); err != nil {
+	if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: harness.NewTopic(t, c, 1), Value: []byte("x")}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the transaction has that coordinator", func() (bool, string) {
+	harness.Eventually(t, "the transaction has that coordinator", func() (bool, string) {
 		described, err := kadm.NewClient(client).DescribeTransactions(t.Context(), "writer")
 		a := ask()
 		return err == nil && described["writer"].Err == nil && a.Data[0].Coordinator != nil && described["writer"].Coordinator == *a.Data[0].Coordinator,

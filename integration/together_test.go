@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // TestMembersOfOtherClientsShareAGroup has a member of ours and one of another client
@@ -31,7 +32,7 @@ func TestMembersOfOtherClientsShareAGroup(t *testing.T) {
 				t.Run(fmt.Sprintf("%s/%s/led by us %v", of.client, protocol, weLead), func(t *testing.T) {
 					t.Parallel()
 					c := cluster.Shared(t)
-					topic, group := newTopic(t, c, partitions), unique(t, "group")
+					topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
 					ours := func() *hooked { return startHooked(t, c, group, []string{topic}, named(protocol)) }
 					var us *hooked
 					var other peer
@@ -48,7 +49,7 @@ func TestMembersOfOtherClientsShareAGroup(t *testing.T) {
 					if us.hooks.Leading() != weLead {
 						t.Errorf("leading %v", us.hooks.Leading())
 					}
-					if got := protocolOf(t, kadm.NewClient(newClient(t, c)), group); got != protocol {
+					if got := protocolOf(t, kadm.NewClient(harness.NewClient(t, c)), group); got != protocol {
 						t.Errorf("the group goes by %q", got)
 					}
 					handledOnce(t, c, topic, 0, records, []*hooked{us}, other)
@@ -64,7 +65,7 @@ func TestMembersOfOtherClientsShareAGroup(t *testing.T) {
 						other.stop()
 						evenly(t, topic, partitions, []*hooked{us})
 					}
-					produceFrom(t, c, topic, records, records)
+					harness.ProduceFrom(t, c, topic, records, records)
 					handledAll(t, 2*records, []*hooked{us}, other)
 					unharmed(t, us)
 				})
@@ -107,7 +108,7 @@ func TestMembersOfAllClientsShareAGroup(t *testing.T) {
 				cluster.Full(t)
 			}
 			c := cluster.Shared(t)
-			topic, group := newTopic(t, c, partitions), unique(t, "group")
+			topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
 			us := startHooked(t, c, group, []string{topic}, named(protocol))
 			us.leads(t)
 			others := []peer{

@@ -14,6 +14,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/plugin/otel"
 )
@@ -43,9 +44,9 @@ func TestTracedWorkEndsWithThePartition(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := cluster.Shared(t)
-			topic, group := newTopic(t, c, 1), unique(t, "group")
+			topic, group := harness.NewTopic(t, c, 1), harness.UniqueName(t, "group")
 			ctx, span := provider.Tracer("test").Start(t.Context(), "order")
-			if err := newClient(t, c, hooks).ProduceSync(ctx, &kgo.Record{Topic: topic, Value: []byte("1")}).FirstErr(); err != nil {
+			if err := harness.NewClient(t, c, hooks).ProduceSync(ctx, &kgo.Record{Topic: topic, Value: []byte("1")}).FirstErr(); err != nil {
 				t.Fatal(err)
 			}
 			span.End()
@@ -96,7 +97,7 @@ func TestTracedWorkEndsWithThePartition(t *testing.T) {
 // within fails the test if nothing comes.
 func within(t *testing.T, what string, comes <-chan struct{}) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	select {
 	case <-comes:

@@ -11,6 +11,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -80,17 +81,17 @@ func TestTransactionsCopyEachRecordOnceThoughTheLeaderIsKilled(t *testing.T) {
 	t.Parallel()
 	const partitions, records = 6, 600
 	c := cluster.Shared(t)
-	from, to, group := newTopic(t, c, partitions), newTopic(t, c, 3), unique(t, "group")
+	from, to, group := harness.NewTopic(t, c, partitions), harness.NewTopic(t, c, 3), harness.UniqueName(t, "group")
 	processes := make([]*process, 3)
 	for i := range processes {
 		processes[i] = startProcessOf(t, processConfig{Seeds: c.Seeds(), Group: group, Topic: from, To: to})
 	}
-	settled(t, c, group, from, len(processes), partitions)
+	harness.WaitStable(t, c, group, from, len(processes), partitions)
 	leader := onlyLeader(t, processes)
 
-	producer := newClient(t, c, kgo.DefaultProduceTopic(from), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
+	producer := harness.NewClient(t, c, kgo.DefaultProduceTopic(from), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 	copied := make(map[string]int)
-	reader := newClient(t, c, kgo.ConsumeTopics(to), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	reader := harness.NewClient(t, c, kgo.ConsumeTopics(to), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	read := func() {
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
@@ -106,7 +107,7 @@ func TestTransactionsCopyEachRecordOnceThoughTheLeaderIsKilled(t *testing.T) {
 			if err := producer.Flush(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			eventually(t, "the leader copies too", func() (bool, string) {
+			harness.Eventually(t, "the leader copies too", func() (bool, string) {
 				read()
 				counts := handledCounts([]*process{leader})
 				return counts[0] > 0, fmt.Sprint(counts, len(copied))
@@ -114,7 +115,7 @@ func TestTransactionsCopyEachRecordOnceThoughTheLeaderIsKilled(t *testing.T) {
 			leader.kill(t) // while records wait, so in the middle of its work
 			// Its transaction keeps offsets from its successor until someone takes over its id, as
 			// the process does that is started in its place.
-			replacement := newClient(t, c, kgo.TransactionalID(transactionalID(group, leader.command.Process.Pid)))
+			replacement := harness.NewClient(t, c, kgo.TransactionalID(transactionalID(group, leader.command.Process.Pid)))
 			if _, _, err := replacement.ProducerID(t.Context()); err != nil {
 				t.Fatal(err)
 			}
@@ -123,7 +124,7 @@ func TestTransactionsCopyEachRecordOnceThoughTheLeaderIsKilled(t *testing.T) {
 	if err := producer.Flush(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "every record is copied", func() (bool, string) {
+	harness.Eventually(t, "every record is copied", func() (bool, string) {
 		read()
 		return len(copied) == records, fmt.Sprintf("%d of %d", len(copied), records)
 	})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 const consumerOffsets = "__consumer_offsets"
@@ -59,7 +60,7 @@ func controllerAddressIsRecognized(t *testing.T, g groupctl) {
 
 func reassignmentIsNotUnderReplication(t *testing.T, g groupctl) {
 	topic := newPlacedTopic(t, g.c, [][]int32{{1, 2}})
-	client := newClient(t, g.c, kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	client := harness.NewClient(t, g.c, kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	for range 20 {
 		if err := client.ProduceSync(t.Context(), kgo.SliceRecord(make([]byte, 900_000))).FirstErr(); err != nil {
 			t.Fatal(err)
@@ -76,7 +77,7 @@ func reassignmentIsNotUnderReplication(t *testing.T, g groupctl) {
 	if moved, err := admin.AlterPartitionAssignments(t.Context(), move); err != nil || moved.Error() != nil {
 		t.Fatal(err, moved)
 	}
-	eventually(t, "the partition is reassigning and not under-replicated", func() (bool, string) {
+	harness.Eventually(t, "the partition is reassigning and not under-replicated", func() (bool, string) {
 		var rows []inspect.Partition
 		_, err := g.ask(t, 0, &rows, "topic", "leaders", topic)
 		return err == nil && slices.Equal(rows[0].AddingReplicas, []int32{3}) && len(rows[0].ISR) == 2 && !rows[0].UnderReplicated, fmt.Sprintf("%v %+v", err, rows)
@@ -90,24 +91,24 @@ func reassignmentIsNotUnderReplication(t *testing.T, g groupctl) {
 }
 
 func resizedOffsetsTopicIsFollowed(t *testing.T, g groupctl) {
-	client := newClient(t, g.c)
+	client := harness.NewClient(t, g.c)
 	admin := kadm.NewClient(client)
 	coordinatorOf(t, inspect.New(client, inspect.CreateInternalTopics()), "billing")
 	if grown, err := admin.CreatePartitions(t.Context(), 11, consumerOffsets); err != nil || grown.Error() != nil {
 		t.Fatal(err, grown)
 	}
 	leadersOfAll(t, g.c, consumerOffsets, func(rows []inspect.Partition) bool { return len(rows) == 61 })
-	topic := newTopic(t, g.c, 1)
+	topic := harness.NewTopic(t, g.c, 1)
 	member := startReader(t, g.c, "billing", topic)
 	id, _ := member.is(t)
 
-	eventually(t, "the group is placed modulo 50, with a warning", func() (bool, string) {
+	harness.Eventually(t, "the group is placed modulo 50, with a warning", func() (bool, string) {
 		var rows []inspect.Coordinator
 		a, err := g.ask(t, 0, &rows, "group", "coordinator", "billing")
 		return err == nil && *rows[0].Partition == inspect.OffsetsPartition("billing", 50) && *rows[0].Agrees && hasCode(a.Warnings, inspect.CodeStateTopicResized),
 			fmt.Sprintf("%v %s %v", err, a.Data, a.Warnings)
 	})
-	eventually(t, "the leader is found in the log", func() (bool, string) {
+	harness.Eventually(t, "the leader is found in the log", func() (bool, string) {
 		var rows []inspect.Group
 		a, err := g.ask(t, 0, &rows, "group", "describe", "billing")
 		return err == nil && rows[0].Leader != nil && *rows[0].Leader == id, fmt.Sprintf("%v %v", err, a.Warnings)
@@ -118,9 +119,9 @@ func resizedOffsetsTopicIsFollowed(t *testing.T, g groupctl) {
 
 // coordinatorUnderMinISRIsReported restarts broker 3, which then hashes with the new count.
 func coordinatorUnderMinISRIsReported(t *testing.T, g groupctl) {
-	setTopicConfig(t, kadm.NewClient(newClient(t, g.c)), consumerOffsets, "min.insync.replicas", "3")
+	setTopicConfig(t, kadm.NewClient(harness.NewClient(t, g.c)), consumerOffsets, "min.insync.replicas", "3")
 	kill(t, g.c, 3)
-	eventually(t, "group coordinator reports too few in-sync replicas", func() (bool, string) {
+	harness.Eventually(t, "group coordinator reports too few in-sync replicas", func() (bool, string) {
 		a, err := g.ask(t, 5, nil, "--timeout", "15s", "group", "coordinator", "billing")
 		return hasCode(a.Errors, inspect.CodeUnderMinISR), fmt.Sprint(err, a.Errors)
 	})
@@ -131,7 +132,7 @@ func disagreementIsReported(t *testing.T, g groupctl) {
 	for i := range 20 {
 		args = append(args, fmt.Sprintf("billing-%d", i))
 	}
-	eventually(t, "broker 3 is reported to disagree", func() (bool, string) {
+	harness.Eventually(t, "broker 3 is reported to disagree", func() (bool, string) {
 		a, err := g.ask(t, 0, nil, args...)
 		warnings := fmt.Sprint(a.Warnings)
 		return strings.Contains(warnings, "modulo 50 on brokers 1, 2, and modulo 61 on broker 3") && strings.Contains(warnings, "the brokers disagree on the coordinator"), fmt.Sprint(err, warnings)
@@ -145,7 +146,7 @@ func monitorsFailWithoutAQuorum(t *testing.T, g groupctl) {
 		}
 	}
 	for _, command := range [][]string{{"topic", "leaders", "--offline", "--under-min-isr"}, {"cluster", "brokers"}} {
-		eventually(t, fmt.Sprint(command, " reports the frozen broker and the missing controller"), func() (bool, string) {
+		harness.Eventually(t, fmt.Sprint(command, " reports the frozen broker and the missing controller"), func() (bool, string) {
 			a, err := g.ask(t, 5, nil, append([]string{"--timeout", "15s", "-b", g.c.Address(1)}, command...)...)
 			return hasCode(a.Errors, inspect.CodeNotResponding) && hasCode(a.Errors, inspect.CodeNoController), fmt.Sprint(err, a.Errors)
 		})

@@ -14,6 +14,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // TestBrokersOfEveryAge holds what inspect says to brokers whose protocol or elections differ.
@@ -40,7 +41,7 @@ func TestBrokersOfEveryAge(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			// The controller would move leaders back by itself.
 			c := cluster.Start(t, append(test.options, cluster.WithProperty("auto.leader.rebalance.enable", "false"))...)
-			brokersAre(t, inspect.New(newClient(t, c)))
+			brokersAre(t, inspect.New(harness.NewClient(t, c)))
 			groupViewsAreWhole(t, c)
 			groupIsWatchedAndExplained(t, c)
 			stalledGroupIsReported(t, c)
@@ -54,11 +55,11 @@ func TestBrokersOfEveryAge(t *testing.T) {
 
 // stalledGroupIsReported has a member that reads two records and commits neither.
 func stalledGroupIsReported(t *testing.T, c *cluster.Cluster) {
-	topic, group := newTopic(t, c, 1), unique(t, "group")
-	produce(t, c, topic, 3)
+	topic, group := harness.NewTopic(t, c, 1), harness.UniqueName(t, "group")
+	harness.Produce(t, c, topic, 3)
 	first := kadm.Offsets{}
 	first.AddOffset(topic, 0, 1, -1)
-	if err := commitOffsets(t.Context(), kadm.NewClient(newClient(t, c)), group, first); err != nil {
+	if err := commitOffsets(t.Context(), kadm.NewClient(harness.NewClient(t, c)), group, first); err != nil {
 		t.Fatal(err)
 	}
 	startReader(t, c, group, topic, kgo.DisableAutoCommit())
@@ -72,9 +73,9 @@ func stalledGroupIsReported(t *testing.T, c *cluster.Cluster) {
 // earlyConsumerGroupIsListed has a group of KIP-848 on Kafka 3.7, which lists and does not describe
 // it.
 func earlyConsumerGroupIsListed(t *testing.T, c *cluster.Cluster, broker int32) {
-	in := inspect.New(newClient(t, c))
+	in := inspect.New(harness.NewClient(t, c))
 	group := uniqueGroupAt(t, in, broker)
-	startRawMember(t, c, group, newTopic(t, c, 2), "early")
+	startRawMember(t, c, group, harness.NewTopic(t, c, 2), "early")
 	answer, err := in.Groups(t.Context(), group)
 	if err != nil || len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeUnsupported {
 		t.Errorf("%v: %+v", err, answer.Errors)
@@ -88,7 +89,7 @@ func earlyConsumerGroupIsListed(t *testing.T, c *cluster.Cluster, broker int32) 
 // follower return. On the way, Watch reports no election of a partition that only lost a follower.
 func uncleanElectionsAreAsPredicted(t *testing.T, c *cluster.Cluster, unclean bool) {
 	const leader, follower = 1, 2
-	client := newClient(t, c, kgo.DialTimeout(2*time.Second))
+	client := harness.NewClient(t, c, kgo.DialTimeout(2*time.Second))
 	in, admin := inspect.New(client), kadm.NewClient(client)
 	topic := newPlacedTopic(t, c, [][]int32{{leader, follower}})
 	allowed := []kadm.AlterConfig{{Name: "unclean.leader.election.enable", Value: new("true")}, {Name: "min.insync.replicas", Value: new("1")}}
@@ -97,7 +98,7 @@ func uncleanElectionsAreAsPredicted(t *testing.T, c *cluster.Cluster, unclean bo
 		t.Fatalf("%v: %+v", err, altered)
 	}
 	var before predict.Cluster
-	eventually(t, "the configuration is known", func() (bool, string) {
+	harness.Eventually(t, "the configuration is known", func() (bool, string) {
 		answer, err := in.ElectionState(t.Context())
 		before = answer.Data
 		i := slices.IndexFunc(before.Partitions, func(p predict.Partition) bool { return p.Topic == topic })
@@ -121,7 +122,7 @@ func uncleanElectionsAreAsPredicted(t *testing.T, c *cluster.Cluster, unclean bo
 	if elections := w.all(func(e watch.Event) bool { return e.Leader != nil }); len(elections) > 0 {
 		t.Errorf("an election is reported: %+v", elections[0].Leader)
 	}
-	produce(t, c, topic, 1)
+	harness.Produce(t, c, topic, 1)
 	if err := errors.Join(c.Kill(t.Context(), leader), c.Restart(t.Context(), follower)); err != nil {
 		t.Fatal(err)
 	}

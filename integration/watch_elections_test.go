@@ -15,6 +15,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // leaderChangeOf finds the election in which a partition got a leader, nil for none.
@@ -42,7 +43,7 @@ func newControllersClient(t *testing.T, c *cluster.Cluster) *kgo.Client {
 func showsController(t *testing.T, c *cluster.Cluster, epoch int32) <-chan time.Time {
 	t.Helper()
 	shown := make(chan time.Time, 9)
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
 	var asking sync.WaitGroup
 	for _, seed := range newControllersClient(t, c).SeedBrokers() {
 		asking.Go(func() {
@@ -73,9 +74,9 @@ func TestWatchTellsElectionsWithTheirCauses(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.WithNodes(5), cluster.WithControllersPublished(), cluster.WithProperty("auto.leader.rebalance.enable", "false"))
-	client := newClient(t, c)
+	client := harness.NewClient(t, c)
 	admin := kadm.NewClient(client)
-	controller := controllerOf(t, inspect.New(client), func(inspect.Controller) bool { return true }, patience)
+	controller := controllerOf(t, inspect.New(client), func(inspect.Controller) bool { return true }, harness.Patience)
 	// The nodes that are not the controller.
 	var nodes []int32
 	for _, id := range c.NodeIDs() {
@@ -91,8 +92,8 @@ func TestWatchTellsElectionsWithTheirCauses(t *testing.T) {
 	}
 	// A group whose coordinator is the first to be killed.
 	var group string
-	eventually(t, "a group is coordinated by a broker of choice", func() (bool, string) {
-		group = unique(t, "group")
+	harness.Eventually(t, "a group is coordinated by a broker of choice", func() (bool, string) {
+		group = harness.UniqueName(t, "group")
 		found, err := inspect.New(client, inspect.CreateInternalTopics()).Coordinators(t.Context(), group)
 		return err == nil && len(found.Data) == 1 && found.Data[0].Leader != nil && *found.Data[0].Leader == a, fmt.Sprint(found.Err())
 	})
@@ -166,7 +167,7 @@ func TestWatchTellsElectionsWithTheirCauses(t *testing.T) {
 	w.await(t, "one is left in sync", func(e watch.Event) bool {
 		return e.ISR != nil && e.ISR.Topic == lossy && slices.Equal(e.ISR.ISR, []int32{a}) && slices.Contains(e.ISR.Left, last)
 	})
-	if err := newClient(t, c).ProduceSync(t.Context(), &kgo.Record{Topic: lossy, Value: []byte("lost")}).FirstErr(); err != nil {
+	if err := harness.NewClient(t, c).ProduceSync(t.Context(), &kgo.Record{Topic: lossy, Value: []byte("lost")}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
 	guests.joins() // with another broker dead, the group's log may lack replicas to be written
@@ -177,7 +178,7 @@ func TestWatchTellsElectionsWithTheirCauses(t *testing.T) {
 	w.await(t, "the other is up again", func(e watch.Event) bool { return e.Broker != nil && e.Broker.Node == last && e.Broker.Up })
 	asked = kadm.TopicsSet{}
 	asked.Add(lossy, 0)
-	eventually(t, "an unclean election is held", func() (bool, string) {
+	harness.Eventually(t, "an unclean election is held", func() (bool, string) {
 		results, err := admin.ElectLeaders(t.Context(), kadm.ElectLiveReplica, asked)
 		if err != nil {
 			return false, err.Error()
@@ -196,7 +197,7 @@ func TestWatchTellsElectionsWithTheirCauses(t *testing.T) {
 
 	// The controller dies. Who asks the controllers hears of the next one from itself. A
 	// busy machine may have had another take its place before.
-	controller = controllerOf(t, inspect.New(client), func(inspect.Controller) bool { return true }, patience)
+	controller = controllerOf(t, inspect.New(client), func(inspect.Controller) bool { return true }, harness.Patience)
 	direct := startWatch(t, c, inspect.Watched{Elections: true, Topics: []string{topic}, Controllers: newControllersClient(t, c)})
 	direct.await(t, "there is a controller", func(e watch.Event) bool { return e.Snapshot != nil && e.Snapshot.Controller != nil })
 	later := func(e watch.Event) bool {
@@ -208,8 +209,8 @@ func TestWatchTellsElectionsWithTheirCauses(t *testing.T) {
 	e = direct.await(t, "another is the controller, as controllers say", later)
 	select {
 	case at := <-shown:
-		observed.delays.hold(t, e, "the controller, from controllers", at)
-	case <-time.After(patience):
+		checkLatency(t, observed.delays, e, "the controller, from controllers", at)
+	case <-time.After(harness.Patience):
 		t.Error("no controller says that it is one")
 	}
 	t.Logf("a killed controller, from controllers: told %v after it was killed", e.At.Sub(killed).Round(time.Millisecond))

@@ -10,6 +10,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // TestWatchTellsWhatStallsAndGoesOn has a member that reads a partition and commits
@@ -17,18 +18,18 @@ import (
 func TestWatchTellsWhatStallsAndGoesOn(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
-	topic, group := newTopic(t, c, 1), unique(t, "group")
-	admin := kadm.NewClient(newClient(t, c))
+	topic, group := harness.NewTopic(t, c, 1), harness.UniqueName(t, "group")
+	admin := kadm.NewClient(harness.NewClient(t, c))
 	none := kadm.Offsets{}
 	none.AddOffset(topic, 0, 0, -1)
 	if err := commitOffsets(t.Context(), admin, group, none); err != nil {
 		t.Fatal(err)
 	}
-	if err := newClient(t, c).ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: []byte("left")}, &kgo.Record{Topic: topic, Value: []byte("lying")}).FirstErr(); err != nil {
+	if err := harness.NewClient(t, c).ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: []byte("left")}, &kgo.Record{Topic: topic, Value: []byte("lying")}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
 	lazy := startReader(t, c, group, topic, kgo.ClientID("lazy"), kgo.DisableAutoCommit())
-	eventually(t, "the member has read all", func() (bool, string) { return lazy.count() == 2, "" })
+	harness.Eventually(t, "the member has read all", func() (bool, string) { return lazy.count() == 2, "" })
 
 	w := startWatch(t, c, inspect.Watched{GroupNames: []string{group}, StallAfter: 5 * time.Second})
 	stalled := func(is bool) func(watch.Event) bool {

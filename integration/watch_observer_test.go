@@ -13,6 +13,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // observedEvery is how often what an event tells is looked at beside the watch.
@@ -25,14 +26,14 @@ const mostLate = 5 * time.Second
 
 // observer notes when something was first seen to be so, each time that it becomes so.
 type observer struct {
-	delays *delays
+	delays *harness.Delays
 
 	mu   sync.Mutex
 	now  map[string]map[string]bool // by who was asked
 	seen map[string]time.Time       // when it became so last, as the first saw that was asked
 }
 
-func newObserver(delays *delays) *observer {
+func newObserver(delays *harness.Delays) *observer {
 	return &observer{delays: delays, now: map[string]map[string]bool{}, seen: map[string]time.Time{}}
 }
 
@@ -60,22 +61,22 @@ func (o *observer) late(t *testing.T, e watch.Event, format string, args ...any)
 	t.Helper()
 	fact := fmt.Sprintf(format, args...)
 	var shown time.Time
-	eventually(t, "it is observed that "+fact, func() (bool, string) {
+	harness.Eventually(t, "it is observed that "+fact, func() (bool, string) {
 		o.mu.Lock()
 		defer o.mu.Unlock()
 		shown = o.seen[fact]
 		return !shown.IsZero(), fmt.Sprint(o.seen)
 	})
-	o.delays.hold(t, e, fact, shown)
+	checkLatency(t, o.delays, e, fact, shown)
 }
 
-// hold logs how long after it was shown something was told, and fails if that is too late for
-// the figures.
-func (d *delays) hold(t *testing.T, e watch.Event, fact string, shown time.Time) {
+// checkLatency logs the time from observing a change to its event. When benchmarking, it fails if
+// that time exceeds the limit.
+func checkLatency(t *testing.T, d *harness.Delays, e watch.Event, fact string, shown time.Time) {
 	t.Helper()
-	delay, busy := e.At.Sub(shown), d.between(shown, e.At)
+	delay, busy := e.At.Sub(shown), d.Between(shown, e.At)
 	t.Logf("latency: %-38s told %4d ms after it was observed, brokers late by %d", fact, delay.Milliseconds(), busy.Milliseconds())
-	if figures() && delay-busy > mostLate {
+	if harness.Benchmarking() && delay-busy > mostLate {
 		t.Errorf("%s: told %v after it was observed, of which brokers were late by %v; want at most %v", fact, delay, busy, mostLate)
 	}
 }
@@ -83,13 +84,13 @@ func (d *delays) hold(t *testing.T, e watch.Event, fact string, shown time.Time)
 // observeMetadata asks each broker for its metadata all the time.
 func observeMetadata(t *testing.T, c *cluster.Cluster, topics ...string) *observer {
 	t.Helper()
-	o := newObserver(measureDelays(t, c))
-	client := newClient(t, c, kgo.DialTimeout(time.Second))
+	o := newObserver(harness.MeasureDelays(t, c))
+	client := harness.NewClient(t, c, kgo.DialTimeout(time.Second))
 	ctx, cancel := context.WithCancel(context.Background())
 	var asking sync.WaitGroup
 	for _, id := range c.NodeIDs() {
 		asking.Go(func() {
-			for ; ctx.Err() == nil; pauseFor(ctx, observedEvery) {
+			for ; ctx.Err() == nil; harness.Sleep(ctx, observedEvery) {
 				asked, cancel := context.WithTimeout(ctx, time.Second)
 				req := kmsg.NewPtrMetadataRequest()
 				for _, topic := range topics {
@@ -132,12 +133,12 @@ func metadataFacts(resp *kmsg.MetadataResponse, nodes []int32) []string {
 // another follows too soon to be seen is observed with that.
 func observeGeneration(t *testing.T, c *cluster.Cluster, client *kgo.Client) *observer {
 	t.Helper()
-	o := newObserver(measureDelays(t, c))
+	o := newObserver(harness.MeasureDelays(t, c))
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for ; ctx.Err() == nil; pauseFor(ctx, observedEvery/5) {
+		for ; ctx.Err() == nil; harness.Sleep(ctx, observedEvery/5) {
 			_, generation := client.GroupMetadata()
 			var facts []string
 			for g := range generation + 1 {

@@ -18,6 +18,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // watchedEvents collects the events of one watch.
@@ -29,7 +30,7 @@ type watchedEvents struct {
 func startWatch(t *testing.T, c *cluster.Cluster, what inspect.Watched, opts ...kgo.Opt) *watchedEvents {
 	t.Helper()
 	w := &watchedEvents{}
-	client := newClient(t, c, append([]kgo.Opt{kgo.DialTimeout(2 * time.Second)}, opts...)...)
+	client := harness.NewClient(t, c, append([]kgo.Opt{kgo.DialTimeout(2 * time.Second)}, opts...)...)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {
@@ -64,7 +65,7 @@ func (w *watchedEvents) all(is func(watch.Event) bool) []watch.Event {
 func (w *watchedEvents) await(t *testing.T, what string, is func(watch.Event) bool) watch.Event {
 	t.Helper()
 	var found watch.Event
-	eventually(t, what, func() (bool, string) {
+	harness.Eventually(t, what, func() (bool, string) {
 		all := w.all(is)
 		if len(all) > 0 {
 			found = all[0]
@@ -81,7 +82,7 @@ func (w *watchedEvents) await(t *testing.T, what string, is func(watch.Event) bo
 func TestWatchTellsEveryGenerationFromTheLog(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
-	topic, group := newTopic(t, c, 4), unique(t, "group")
+	topic, group := harness.NewTopic(t, c, 4), harness.UniqueName(t, "group")
 	first := startReader(t, c, group, topic, kgo.ClientID("first"))
 	observed := observeGeneration(t, c, first.client)
 	w := startWatch(t, c, inspect.Watched{GroupNames: []string{group}})
@@ -91,7 +92,7 @@ func TestWatchTellsEveryGenerationFromTheLog(t *testing.T) {
 	for n := range 3 {
 		name := fmt.Sprintf("guest-%d", n)
 		isGuest := func(m watch.MemberRef) bool { return m.ClientID == name }
-		guest := newClient(t, c, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.ClientID(name))
+		guest := harness.NewClient(t, c, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.ClientID(name))
 		e := w.await(t, "a guest joined", func(e watch.Event) bool {
 			return e.Generation != nil && slices.ContainsFunc(e.Generation.Joined, isGuest)
 		})
@@ -116,7 +117,7 @@ func TestWatchTellsAGroupFromItsFirstMemberOn(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	c := cluster.Shared(t)
-	topic, group := newTopic(t, c, 4), unique(t, "group")
+	topic, group := harness.NewTopic(t, c, 4), harness.UniqueName(t, "group")
 	w := startWatch(t, c, inspect.Watched{GroupNames: []string{group}})
 	w.await(t, "the group is absent", func(e watch.Event) bool { return e.Snapshot != nil && len(e.Snapshot.Absent) == 1 })
 	states := func(is func(*watch.GroupChange) bool) int {
@@ -124,15 +125,15 @@ func TestWatchTellsAGroupFromItsFirstMemberOn(t *testing.T) {
 	}
 	for life := range 2 {
 		only := startReader(t, c, group, topic, kgo.ClientID("only"))
-		eventually(t, "the member joined", func() (bool, string) { return len(w.generations()) == 2*life+1, w.last() })
+		harness.Eventually(t, "the member joined", func() (bool, string) { return len(w.generations()) == 2*life+1, w.last() })
 		w.awaitGeneration(t, only)
 		only.client.LeaveGroup()
-		eventually(t, "it left", func() (bool, string) { return len(w.generations()) == 2*life+2, w.last() })
-		eventually(t, "the group is deleted", func() (bool, string) {
+		harness.Eventually(t, "it left", func() (bool, string) { return len(w.generations()) == 2*life+2, w.last() })
+		harness.Eventually(t, "the group is deleted", func() (bool, string) {
 			deleted, err := kadm.NewClient(only.client).DeleteGroup(t.Context(), group)
 			return err == nil && (deleted.Err == nil || errors.Is(deleted.Err, kerr.GroupIDNotFound)), fmt.Sprint(err, deleted.Err)
 		})
-		eventually(t, "it is told as gone", func() (bool, string) {
+		harness.Eventually(t, "it is told as gone", func() (bool, string) {
 			return states(func(g *watch.GroupChange) bool { return g.To == nil }) == life+1, w.last()
 		})
 	}
@@ -160,7 +161,7 @@ func (w *watchedEvents) generations() []*watch.GenerationChange {
 // awaitGeneration waits until the generation is told that a member is in.
 func (w *watchedEvents) awaitGeneration(t *testing.T, member *reader) {
 	t.Helper()
-	eventually(t, "the last generation is told", func() (bool, string) {
+	harness.Eventually(t, "the last generation is told", func() (bool, string) {
 		_, now := member.client.GroupMetadata()
 		all := w.generations()
 		return len(all) > 0 && all[len(all)-1].To != nil && *all[len(all)-1].To == now, fmt.Sprintf("generation %d, told %s", now, w.last())
@@ -212,18 +213,18 @@ func TestWatchOfAThousandGroupsKeepsItsRate(t *testing.T) {
 	t.Parallel()
 	const watches = 15 * time.Second
 	groups := 200
-	if figures() {
+	if harness.Benchmarking() {
 		groups = 1000
 	}
 	c := cluster.Shared(t)
-	topic := newTopic(t, c, 1)
-	names := manyGroups(t, c, groups, topic, 1)
-	client := newClient(t, c)
+	topic := harness.NewTopic(t, c, 1)
+	names := harness.CreateGroups(t, c, groups, topic, 1)
+	client := harness.NewClient(t, c)
 	t.Cleanup(func() { endGroups(client, names) })
 	counted := &sentTo{}
 	began := time.Now()
 	w := startWatch(t, c, inspect.Watched{Elections: true, GroupNames: names}, kgo.WithHooks(counted))
-	eventually(t, "all groups are told", func() (bool, string) {
+	harness.Eventually(t, "all groups are told", func() (bool, string) {
 		told := 0
 		for _, e := range w.all(func(e watch.Event) bool { return e.Snapshot != nil }) {
 			for _, g := range e.Snapshot.Groups {
@@ -243,7 +244,7 @@ func TestWatchOfAThousandGroupsKeepsItsRate(t *testing.T) {
 // commitOffsets commits in a topic that was just created, of which brokers do not all
 // hear at once.
 func commitOffsets(ctx context.Context, admin *kadm.Client, group string, offsets kadm.Offsets) error {
-	for deadline := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(harness.Patience); ; time.Sleep(20 * time.Millisecond) {
 		err := admin.CommitAllOffsets(ctx, group, offsets)
 		if err == nil || time.Now().After(deadline) {
 			return err
@@ -255,7 +256,7 @@ func commitOffsets(ctx context.Context, admin *kadm.Client, group string, offset
 // them.
 func endGroups(client *kgo.Client, names []string) {
 	admin := kadm.NewClient(client)
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
 	defer cancel()
 	described, err := admin.DescribeGroups(ctx, names...)
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/explain"
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // TestWatchAndExplainWithoutTheLog takes READ on __consumer_offsets away, and has a
@@ -25,7 +26,7 @@ func TestWatchAndExplainWithoutTheLog(t *testing.T) {
 		cluster.WithProperty("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
 		cluster.WithProperty("allow.everyone.if.no.acl.found", "true"))
 	watchAndExplainCreateNothing(t, c)
-	admin, topic := kadm.NewClient(newClient(t, c)), newTopic(t, c, 4)
+	admin, topic := kadm.NewClient(harness.NewClient(t, c)), harness.NewTopic(t, c, 4)
 	for _, acl := range []*kadm.ACLBuilder{
 		kadm.NewACLs().Topics("__consumer_offsets").Allow("User:ANONYMOUS").AllowHosts("*").Operations(kadm.OpDescribe).ResourcePatternType(kadm.ACLPatternLiteral),
 		kadm.NewACLs().Topics("__consumer_offsets").Deny("User:ANONYMOUS").DenyHosts("*").Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral),
@@ -35,7 +36,7 @@ func TestWatchAndExplainWithoutTheLog(t *testing.T) {
 			t.Fatalf("%v: %+v", err, created)
 		}
 	}
-	group := unique(t, "group")
+	group := harness.UniqueName(t, "group")
 	startReader(t, c, group, topic)
 	w := startWatch(t, c, inspect.Watched{GroupNames: []string{group}})
 	w.await(t, "the log may not be read", func(e watch.Event) bool {
@@ -53,7 +54,7 @@ func TestWatchAndExplainWithoutTheLog(t *testing.T) {
 	if e.Generation.Source != watch.SourcePoll || e.Generation.To != nil || e.Generation.ToLeader != nil {
 		t.Errorf("generation and leader are known without the log: %+v", e.Generation)
 	}
-	answer, err := inspect.New(newClient(t, c)).Explain(t.Context(), group, inspect.Explaining{For: 3 * time.Second})
+	answer, err := inspect.New(harness.NewClient(t, c)).Explain(t.Context(), group, inspect.Explaining{For: 3 * time.Second})
 	if err != nil || len(answer.Data.Verdicts) != 1 || len(answer.Data.Unknown) == 0 {
 		t.Errorf("%v: %+v", err, answer)
 	}
@@ -96,7 +97,7 @@ func membersTellWhatTheLogHides(t *testing.T, c *cluster.Cluster) {
 // where it cannot be seen that there is none.
 func watchAndExplainCreateNothing(t *testing.T, c *cluster.Cluster) {
 	deleteOffsetsTopic(t, c)
-	in, admin := inspect.New(newClient(t, c)), kadm.NewClient(newClient(t, c))
+	in, admin := inspect.New(harness.NewClient(t, c)), kadm.NewClient(harness.NewClient(t, c))
 	hidden := kadm.NewACLs().Topics("__consumer_offsets").Deny("User:ANONYMOUS").DenyHosts("*").Operations(kadm.OpDescribe).ResourcePatternType(kadm.ACLPatternLiteral)
 	explained := func(code inspect.Code) {
 		answer, err := in.Explain(t.Context(), "nobody", inspect.Explaining{For: time.Second})
@@ -132,7 +133,7 @@ func watchAndExplainCreateNothing(t *testing.T, c *cluster.Cluster) {
 	if deleted, err := admin.DeleteACLs(t.Context(), hidden); err != nil || len(deleted) != 1 || deleted[0].Err != nil {
 		t.Fatalf("%v: %+v", err, deleted)
 	}
-	eventually(t, "the topic would be seen again", func() (bool, string) {
+	harness.Eventually(t, "the topic would be seen again", func() (bool, string) {
 		answer, err := in.Coordinators(t.Context(), "nobody")
 		if err != nil || len(answer.Errors) != 1 {
 			return false, fmt.Sprintf("%v: %+v", err, answer)

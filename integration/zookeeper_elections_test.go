@@ -20,6 +20,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // zooKeeperPredictions hold predictions to what brokers with ZooKeeper then do.
@@ -45,19 +46,19 @@ func predictWithZooKeeper(t *testing.T, c *cluster.Cluster, client *kgo.Client) 
 	for _, placed := range orders {
 		p.safe, p.lossy = append(p.safe, newPlacedTopic(t, c, placed)), append(p.lossy, newPlacedTopic(t, c, placed))
 	}
-	eventually(t, "the brokers know the topics", func() (bool, string) {
+	harness.Eventually(t, "the brokers know the topics", func() (bool, string) {
 		altered, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "unclean.leader.election.enable", Value: new("true")}}, p.lossy...)
 		return err == nil && len(altered) == len(p.lossy) && !slices.ContainsFunc(altered, func(a kadm.AlterConfigsResponse) bool { return a.Err != nil }), fmt.Sprint(err, altered)
 	})
 	for range 20 {
-		group := unique(t, "group")
+		group := harness.UniqueName(t, "group")
 		p.groups = append(p.groups, group)
-		eventually(t, "the group is there", func() (bool, string) {
+		harness.Eventually(t, "the group is there", func() (bool, string) {
 			committed, err := admin.CommitOffsets(t.Context(), group, offsetOf(p.safe[0]))
 			return err == nil && committed.Error() == nil, fmt.Sprint(err)
 		})
 	}
-	eventually(t, "all replicas are in sync, and the configuration is known", func() (bool, string) {
+	harness.Eventually(t, "all replicas are in sync, and the configuration is known", func() (bool, string) {
 		var err error
 		if p.state, err = p.read(t); err != nil {
 			return false, err.Error()
@@ -106,7 +107,7 @@ func (p *zooKeeperPredictions) cameTrue(t *testing.T, from predict.Cluster, happ
 	for _, change := range outcome.Partitions {
 		decided[change.Reason]++
 	}
-	eventually(t, "the cluster is as predicted", func() (bool, string) {
+	harness.Eventually(t, "the cluster is as predicted", func() (bool, string) {
 		now, err := p.read(t)
 		if err != nil {
 			return false, err.Error() // a broker that is down may still be listed
@@ -127,7 +128,7 @@ func (p *zooKeeperPredictions) cameTrue(t *testing.T, from predict.Cluster, happ
 		}
 		return true, ""
 	})
-	eventually(t, "the coordinators are as predicted", func() (bool, string) {
+	harness.Eventually(t, "the coordinators are as predicted", func() (bool, string) {
 		rows, err := p.in.Coordinators(t.Context(), p.groups...)
 		if err != nil || len(rows.Data) != len(p.groups) {
 			return false, fmt.Sprint(err, rows.Errors)
@@ -152,7 +153,7 @@ func sameReplicas(a, b []int32) bool {
 // partitions lose their leader, and holds an unclean one.
 func (p *zooKeeperPredictions) electionsWithZooKeeper(t *testing.T, c *cluster.Cluster, killed int32) {
 	g := buildGroupctl(t, c)
-	actor := act.New(newClient(t, c))
+	actor := act.New(harness.NewClient(t, c))
 	back := p.cameTrue(t, p.state, predict.Crash(killed), predict.Return(killed)).After
 
 	preview, err := actor.Preview(t.Context(), act.Preferred())
@@ -239,19 +240,19 @@ func exitOf(err error) int {
 // is an error that says so, and all else is there.
 func commandsWithZooKeeper(t *testing.T, c *cluster.Cluster) {
 	g := buildGroupctl(t, c)
-	topic, group := newTopic(t, c, 2), unique(t, "group")
+	topic, group := harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
 	produceValues(t, c, topic, "value", 10)
 	startReader(t, c, group, topic)
-	settled(t, c, group, topic, 1, 2)
+	harness.WaitStable(t, c, group, topic, 1, 2)
 
-	eventually(t, "the group is listed with its lag", func() (bool, string) {
+	harness.Eventually(t, "the group is listed with its lag", func() (bool, string) {
 		var listed []inspect.Group
 		a := g.run(t, 0, &listed, "group", "list", "--lag")
 		return slices.ContainsFunc(listed, func(l inspect.Group) bool {
 			return l.Group == group && l.Type != nil && *l.Type == "classic" && l.State != nil && *l.State == "Stable" && l.Lag != nil && l.Lag.Records == 0
 		}), string(a.Data)
 	})
-	eventually(t, "the log has a generation", func() (bool, string) {
+	harness.Eventually(t, "the log has a generation", func() (bool, string) {
 		var history inspect.OffsetsHistory
 		a := g.run(t, 0, &history, "offsets", "dump", group)
 		return len(a.Warnings) == 0 && slices.ContainsFunc(history.Entries, func(e inspect.LogEntry) bool { return e.Kind == inspect.LogGeneration }), string(a.Data)
@@ -266,13 +267,13 @@ func commandsWithZooKeeper(t *testing.T, c *cluster.Cluster) {
 		t.Errorf("%+v", a)
 	}
 	// While the topic is made some brokers know of it and some do not.
-	eventually(t, "all brokers know the coordinator of a transactional id", func() (bool, string) {
+	harness.Eventually(t, "all brokers know the coordinator of a transactional id", func() (bool, string) {
 		out, err := g.try(t, "group", "coordinator", "--transactional-id", "--create-internal-topic", "writer")
 		if err != nil {
 			return false, out
 		}
 		for _, id := range c.NodeIDs() {
-			of := inspect.New(newClient(t, c, kgo.SeedBrokers(c.Address(id))))
+			of := inspect.New(harness.NewClient(t, c, kgo.SeedBrokers(c.Address(id))))
 			found, err := of.TransactionCoordinators(t.Context(), "writer")
 			if err != nil || found.Err() != nil || len(found.Data) != 1 || found.Data[0].Agrees == nil || !*found.Data[0].Agrees {
 				return false, fmt.Sprintf("%v: %+v", err, found)
@@ -302,7 +303,7 @@ func commandsWithZooKeeper(t *testing.T, c *cluster.Cluster) {
 // not seen.
 func (g groupctl) watchSaysThatNobodyTells(t *testing.T) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	watching := exec.CommandContext(ctx, g.path, "-b", strings.Join(g.c.Seeds(), ","), "-o", "jsonl", "watch", "elections")
 	out, err := watching.StdoutPipe()

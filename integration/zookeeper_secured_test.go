@@ -19,6 +19,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/zk"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
@@ -89,7 +90,7 @@ func (s zooKeeperSecrets) readOverTLS(t *testing.T, c *cluster.Cluster) {
 	if err != nil || !strings.Contains(string(out), "1,2,3") {
 		t.Errorf("%v: %s", err, out)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	watching := exec.CommandContext(ctx, g.path, append(command, "--watch")...)
 	watching.Cancel = func() error { return watching.Process.Signal(os.Interrupt) }

@@ -20,6 +20,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/inspect/zk"
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // TestZooKeeper runs Kafka 3.9.2 with ZooKeeper, kills its controller, and holds elections.
@@ -30,7 +31,7 @@ func TestZooKeeper(t *testing.T) {
 	c := cluster.Start(t, cluster.WithZooKeeper(), cluster.WithZooKeeperTLS(secrets.server),
 		// The controller would move leaders back by itself, every 5 minutes.
 		cluster.WithProperty("auto.leader.rebalance.enable", "false"))
-	client := newClient(t, c, kgo.DialTimeout(2*time.Second)) // outlives the parts
+	client := harness.NewClient(t, c, kgo.DialTimeout(2*time.Second)) // outlives the parts
 	var predictions *zooKeeperPredictions
 	var killed int32
 	for _, view := range []struct {
@@ -59,13 +60,13 @@ func TestZooKeeper(t *testing.T) {
 
 func viewsWithZooKeeper(t *testing.T, c *cluster.Cluster) {
 	topic := newPlacedTopic(t, c, [][]int32{{1, 2, 3}, {2, 3, 1}})
-	in := inspect.New(newClient(t, c))
+	in := inspect.New(harness.NewClient(t, c))
 	controller, err := in.Controller(t.Context())
 	if err != nil || controller.Data.Node != nil || controller.Data.Mode != nil || len(controller.Errors) != 1 || controller.Errors[0].Code != inspect.CodeUnsupported {
 		t.Errorf("%v: %+v", err, controller)
 	}
 	var partitions inspect.Answer[[]inspect.Partition]
-	eventually(t, "the brokers know the topic", func() (bool, string) {
+	harness.Eventually(t, "the brokers know the topic", func() (bool, string) {
 		partitions, err = in.Partitions(t.Context(), topic)
 		return len(partitions.Data) == 2, fmt.Sprint(err, partitions.Errors)
 	})
@@ -127,7 +128,7 @@ func groupctlWithZooKeeper(t *testing.T, c *cluster.Cluster) {
 
 // zooKeeperControllerIsReplaced kills the controller under a watch, and returns which.
 func zooKeeperControllerIsReplaced(t *testing.T, c *cluster.Cluster) int32 {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	answer, err := zk.Controller(ctx, c.ZooKeeper())
 	if err != nil || answer.Err() != nil || len(answer.Warnings) > 0 {
@@ -136,7 +137,7 @@ func zooKeeperControllerIsReplaced(t *testing.T, c *cluster.Cluster) int32 {
 	before := answer.Data
 	killed := *before.Node
 	survivors := slices.DeleteFunc(slices.Clone(before.ZooKeeper.Brokers), func(id int32) bool { return id == killed })
-	in := inspect.New(newClient(t, c))
+	in := inspect.New(harness.NewClient(t, c))
 	topic, group := newPlacedTopic(t, c, [][]int32{append([]int32{killed}, survivors...)}), groupCoordinatedBy(t, in, killed)
 	watched := startWatch(t, c, inspect.Watched{Elections: true, Topics: []string{topic}})
 	// A broker may not know the topic yet, and then it comes after the snapshot.
@@ -220,7 +221,7 @@ func zooKeeperControllerIsReplaced(t *testing.T, c *cluster.Cluster) int32 {
 	if e.Leader.Cause != watch.CauseBrokerGone || e.Leader.From != nil && *e.Leader.From != killed {
 		t.Errorf("%+v", e.Leader)
 	}
-	eventually(t, "another broker coordinates the group", func() (bool, string) {
+	harness.Eventually(t, "another broker coordinates the group", func() (bool, string) {
 		found, err := in.Coordinators(ctx, group)
 		ok := err == nil && len(found.Data) == 1 && found.Data[0].Agrees != nil && *found.Data[0].Agrees && *found.Data[0].Coordinator != killed
 		return ok, fmt.Sprintf("%v: %+v", err, found)

@@ -21,7 +21,7 @@ import (
 	"github.com/groupkit/groupkit/integration/image"
 )
 
-// exitMissingTool is known to test.sh.
+// exitMissingTool is checked by ensure.sh.
 const exitMissingTool = 3
 
 func main() {

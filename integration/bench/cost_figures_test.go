@@ -1,4 +1,4 @@
-package integration
+package bench
 
 import (
 	"fmt"
@@ -11,22 +11,21 @@ import (
 	"time"
 )
 
-// A costSample is what one round of one side took, or each record of it.
+// A costSample is the result of one run of one side, in total or per record.
 type costSample struct {
 	seconds float64
-	memory  float64 // bytes that the process had at most
+	memory  float64 // peak resident bytes
 }
 
-// A costSide is one way of doing something, and what its rounds came to.
+// A costSide is one implementation under comparison, with its samples.
 type costSide struct {
 	name    string
 	measure func() costSample
-	samples []costSample // two of each block
+	samples []costSample // two per block
 }
 
-// costSides take turns. In a block each has a round, and then each another in the reverse
-// order, so that what drifts evenly while the block lasts (another program, the clock of
-// the processor) is the same for all. Which begins rotates.
+// costSides alternate. A block runs each side once and then again in reverse order, so that linear
+// drift (other load, CPU frequency) affects all sides equally. The first side rotates.
 type costSides []*costSide
 
 func (s costSides) block(before func()) {
@@ -42,13 +41,12 @@ func (s costSides) block(before func()) {
 
 func (s *costSide) blocks() int { return len(s.samples) / 2 }
 
-// A costComparison is what another side takes beside one.
+// A costComparison compares another side with a baseline.
 type costComparison struct {
-	one, other float64 // medians of all rounds
+	one, other float64 // medians of all runs
 
-	// ratio is other to one: the median of the ratios of all blocks, of each
-	// side's geometric mean there. low and high hold 95 % of the medians of blocks
-	// that are drawn from these, with repetition (the bootstrap).
+	// ratio is other/one: the median over all blocks of the ratio of the sides' geometric means.
+	// low and high are its 95% bootstrap confidence interval.
 	ratio, low, high float64
 	blocks           int
 }
@@ -70,7 +68,7 @@ func (s *costSide) compare(other *costSide, of func(costSample) float64) costCom
 	return c
 }
 
-// invert turns times into what is done in a time.
+// invert converts a ratio of durations to a ratio of rates.
 func (c costComparison) invert() costComparison {
 	c.ratio, c.low, c.high = 1/c.ratio, 1/c.high, 1/c.low
 	return c
@@ -80,8 +78,7 @@ func (c costComparison) row(table *strings.Builder, what string, show func(float
 	fmt.Fprintf(table, "| %s | %s | %s | %.3f | %.3f to %.3f | %d |\n", what, show(c.one), show(c.other), c.ratio, c.low, c.high, c.blocks)
 }
 
-// resampled returns the bounds of 95 % of the medians that samples of this size have when
-// they are drawn from these values.
+// resampled returns the 95% bootstrap confidence interval of the median.
 func resampled(values []float64) (low, high float64) {
 	const draws = 4000
 	random := rand.New(rand.NewPCG(1, 2))
@@ -102,7 +99,7 @@ func median(values []float64) float64 {
 	return (values[len(values)/2] + values[(len(values)-1)/2]) / 2
 }
 
-// processorTime is what this process has used of it.
+// processorTime returns the CPU time that this process has used.
 func processorTime() time.Duration {
 	var usage syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
@@ -111,9 +108,8 @@ func processorTime() time.Duration {
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
-// TestCostsThatDriftAreComparedFairly holds the figures to sides whose ratio is known,
-// while everything becomes slower from round to round.
-func TestCostsThatDriftAreComparedFairly(t *testing.T) {
+// The sides have a known ratio, and every run is 5% slower than the previous run.
+func TestCostComparisonCancelsDrift(t *testing.T) {
 	t.Parallel()
 	random, drift := rand.New(rand.NewPCG(3, 4)), 1.0
 	side := func(name string, seconds float64) *costSide {
@@ -128,9 +124,9 @@ func TestCostsThatDriftAreComparedFairly(t *testing.T) {
 	}
 	c := sides[0].compare(sides[1], func(s costSample) float64 { return s.seconds })
 	if c.blocks != 40 || c.low > 1.5 || c.high < 1.5 || c.high-c.low > 0.1 {
-		t.Errorf("%+v, want an interval of less than 0.1 about 1.5", c)
+		t.Errorf("got %+v, want an interval narrower than 0.1 around 1.5", c)
 	}
 	if i := c.invert(); i.low > 1/1.5 || i.high < 1/1.5 || i.low > i.high {
-		t.Errorf("%+v, want an interval about %.3f", i, 1/1.5)
+		t.Errorf("got %+v, want an interval around %.3f", i, 1/1.5)
 	}
 }

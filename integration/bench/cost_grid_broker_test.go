@@ -1,4 +1,4 @@
-package integration
+package bench
 
 import (
 	"context"
@@ -12,6 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 const (
@@ -49,7 +51,7 @@ type gridTopic struct {
 func newGridBroker(b *testing.B, seeds []string) *gridBroker {
 	client, err := kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(128<<10),
-		kgo.MetadataMinAge(100*time.Millisecond), kgo.UnknownTopicRetries(-1), kgo.RecordDeliveryTimeout(patience))
+		kgo.MetadataMinAge(100*time.Millisecond), kgo.UnknownTopicRetries(-1), kgo.RecordDeliveryTimeout(harness.Patience))
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -160,7 +162,7 @@ func (g *gridBroker) commit(group string, topic *gridTopic, start []int64) {
 		if err == nil {
 			return
 		}
-		if time.Since(began) > patience {
+		if time.Since(began) > harness.Patience {
 			g.b.Fatalf("committing the start offsets of group %s: %v", group, err)
 		}
 	}

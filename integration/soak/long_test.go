@@ -1,4 +1,4 @@
-package integration
+package soak
 
 import (
 	"context"
@@ -17,17 +17,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// What a long soak goes on for, for each change that GROUPKIT_SOAK asks for.
+// The size of the long soak, per unit of GROUPKIT_SOAK.
 const rebalancesPerCount, recordsPerCount = 50, 250_000
 
-// Whatever happens to members at random, for as long as it may take, no record is lost, no two handle a
-// partition at once, no commit is accepted from who was put out, no committed offset goes back, and no
-// member needs more goroutines or memory for it.
+// Under prolonged random faults, no record is lost, no partition has two owners, no evicted member
+// can commit, no committed offset decreases, and no member leaks goroutines or memory.
 func TestSoakLong(t *testing.T) {
 	cluster.Full(t)
-	c, count := cluster.Shared(t), soakCount(t)
+	c, count := cluster.Shared(t), faultCount(t)
 	groups := make([]*longSoak, 4)
 	for i := range groups {
 		groups[i] = newLongSoak(t, c, uint64(i), i == 3)
@@ -44,7 +44,7 @@ func TestSoakLong(t *testing.T) {
 	var running sync.WaitGroup
 	for _, g := range groups {
 		running.Go(func() { g.produce(ctx) })
-		running.Go(func() { g.hurt(ctx) })
+		running.Go(func() { g.injectFaults(ctx) })
 		running.Go(func() { g.watchCommits(ctx) })
 	}
 	began := time.Now()
@@ -62,12 +62,12 @@ func TestSoakLong(t *testing.T) {
 	}
 	rebalances, records := sum()
 	if late {
-		t.Errorf("only %d rebalances and %d records in 50 minutes", rebalances, records)
+		t.Errorf("got only %d rebalances and %d records in 50 minutes", rebalances, records)
 	}
 	t.Logf("%d rebalances, %d faults and %d records in %s", rebalances, faultsOf(groups), records, took.Round(time.Second))
 }
 
-// A longSoak is one group of processes to which things happen at random.
+// A longSoak is one group of processes under random faults.
 type longSoak struct {
 	t            *testing.T
 	c            *cluster.Cluster
@@ -75,7 +75,7 @@ type longSoak struct {
 	kip848       bool
 	tally        *tally
 	random       *rand.Rand
-	processes    []*soakProcess // the first one stays to the end
+	processes    []*childProcess // the first is never terminated
 	next, faults int
 	produced     atomic.Int64
 }
@@ -83,20 +83,20 @@ type longSoak struct {
 func newLongSoak(t *testing.T, c *cluster.Cluster, seed uint64, kip848 bool) *longSoak {
 	t.Helper()
 	g := &longSoak{
-		t: t, c: c, group: unique(t, "long"), topic: newTopic(t, c, soakPartitions), kip848: kip848,
+		t: t, c: c, group: harness.UniqueName(t, "long"), topic: harness.NewTopic(t, c, partitionCount), kip848: kip848,
 		tally: newTally(t), random: rand.New(rand.NewPCG(seed, 0)),
 	}
 	if kip848 {
-		groupConfig(t, c, g.group, "consumer.session.timeout.ms", fmt.Sprint(soakSession.Milliseconds()))
-		groupConfig(t, c, g.group, "consumer.heartbeat.interval.ms", "500")
+		harness.SetGroupConfig(t, c, g.group, "consumer.session.timeout.ms", fmt.Sprint(sessionTimeout.Milliseconds()))
+		harness.SetGroupConfig(t, c, g.group, "consumer.heartbeat.interval.ms", "500")
 	}
 	t.Cleanup(func() {
 		for _, p := range g.processes {
-			p.end(t)
+			p.stop(t)
 		}
 		g.tally.close()
 	})
-	for range soakSize + 1 {
+	for range groupSize + 1 {
 		g.start()
 	}
 	return g
@@ -104,14 +104,14 @@ func newLongSoak(t *testing.T, c *cluster.Cluster, seed uint64, kip848 bool) *lo
 
 func (g *longSoak) start() {
 	g.next++
-	g.processes = append(g.processes, startSoakProcess(g.t, soakConfig{
+	g.processes = append(g.processes, startProcess(g.t, processConfig{
 		Process: g.next, Seeds: g.c.Seeds(), Group: g.group, Topic: g.topic, KIP848: g.kip848, Tally: g.tally.listener.Addr().String(),
 	}))
 }
 
-// produce writes records, and waits while members have many left.
+// produce writes records, and pauses while the lag is high.
 func (g *longSoak) produce(ctx context.Context) {
-	client := newClient(g.t, g.c, kgo.DefaultProduceTopic(g.topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
+	client := harness.NewClient(g.t, g.c, kgo.DefaultProduceTopic(g.topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 	records := make([]*kgo.Record, 1000)
 	for ctx.Err() == nil {
 		if _, handled := g.tally.sum(); g.produced.Load() > handled+100_000 {
@@ -121,9 +121,9 @@ func (g *longSoak) produce(ctx context.Context) {
 		for i := range records {
 			records[i] = &kgo.Record{Value: []byte("record")}
 		}
-		// Not with ctx: what is begun has to be known.
+		// Ignore ctx: the outcome of every write must be known.
 		if err := client.ProduceSync(context.Background(), records...).FirstErr(); err != nil {
-			g.t.Errorf("records of %s could not be written: %v", g.topic, err)
+			g.t.Errorf("producing to %s: %v", g.topic, err)
 			return
 		}
 		g.produced.Add(int64(len(records)))
@@ -131,26 +131,26 @@ func (g *longSoak) produce(ctx context.Context) {
 	}
 }
 
-// hurt has something happen to a process, again and again, and ends when all are well.
-func (g *longSoak) hurt(ctx context.Context) {
+// injectFaults injects random faults until ctx is canceled, and returns when all have healed.
+func (g *longSoak) injectFaults(ctx context.Context) {
 	var healing sync.WaitGroup
 	defer healing.Wait()
 	var mu sync.Mutex
-	hurting := make(map[*soakProcess]bool)
+	faulty := make(map[*childProcess]bool)
 	for ctx.Err() == nil {
 		time.Sleep(time.Duration(g.random.Int64N(int64(3 * time.Second))))
 		p := g.processes[g.random.IntN(len(g.processes))]
 		mu.Lock()
-		busy := hurting[p]
+		busy := faulty[p]
 		mu.Unlock()
 		if busy {
 			continue
 		}
 		g.faults++
 		during := func(begin, end func()) {
-			takes := time.Duration(g.random.Int64N(int64(4 * soakSession)))
+			takes := time.Duration(g.random.Int64N(int64(4 * sessionTimeout)))
 			mu.Lock()
-			hurting[p] = true
+			faulty[p] = true
 			mu.Unlock()
 			begin()
 			healing.Go(func() {
@@ -158,7 +158,7 @@ func (g *longSoak) hurt(ctx context.Context) {
 				end()
 				mu.Lock()
 				defer mu.Unlock()
-				delete(hurting, p)
+				delete(faulty, p)
 			})
 		}
 		what := g.random.IntN(5)
@@ -167,27 +167,27 @@ func (g *longSoak) hurt(ctx context.Context) {
 		}
 		switch what {
 		case 0:
-			during(func() { p.network.setCut(true) }, func() { p.network.setCut(false) })
+			during(func() { p.proxy.setPartitioned(true) }, func() { p.proxy.setPartitioned(false) })
 		case 1:
 			during(func() { _ = p.command.Process.Signal(syscall.SIGSTOP) }, func() { _ = p.command.Process.Signal(syscall.SIGCONT) })
 		case 2:
-			if !g.kip848 { // whose rebalances are the broker's
-				_ = json.NewEncoder(p.stdin).Encode(command{Do: doRound})
+			if !g.kip848 { // there the broker triggers rebalances
+				_ = json.NewEncoder(p.stdin).Encode(command{Do: doRebalance})
 			}
 		case 3:
 			_ = p.command.Process.Kill()
 			<-p.exited
 			g.replace(p)
 		case 4:
-			p.end(g.t)
+			p.stop(g.t)
 			g.replace(p)
 		}
 	}
 }
 
-func (g *longSoak) replace(p *soakProcess) {
-	p.network.close()
-	g.processes = slices.DeleteFunc(g.processes, func(other *soakProcess) bool { return other == p })
+func (g *longSoak) replace(p *childProcess) {
+	p.proxy.close()
+	g.processes = slices.DeleteFunc(g.processes, func(other *childProcess) bool { return other == p })
 	g.start()
 }
 
@@ -198,9 +198,9 @@ func faultsOf(groups []*longSoak) (sum int) {
 	return sum
 }
 
-// watchCommits checks that no committed offset goes back.
+// watchCommits checks that no committed offset decreases.
 func (g *longSoak) watchCommits(ctx context.Context) {
-	admin := kadm.NewClient(newClient(g.t, g.c))
+	admin := kadm.NewClient(harness.NewClient(g.t, g.c))
 	newest := make(map[int32]int64)
 	for ctx.Err() == nil {
 		time.Sleep(250 * time.Millisecond)
@@ -210,54 +210,54 @@ func (g *longSoak) watchCommits(ctx context.Context) {
 		}
 		offsets.Each(func(o kadm.OffsetResponse) {
 			if o.Err == nil && o.At < newest[o.Partition] {
-				g.t.Errorf("%d of partition %d is committed after %d", o.At, o.Partition, newest[o.Partition])
+				g.t.Errorf("committed offset %d of partition %d is lower than the earlier %d", o.At, o.Partition, newest[o.Partition])
 			}
 			newest[o.Partition] = max(newest[o.Partition], o.At)
 		})
 	}
 }
 
-// check waits until all records are committed, ends the processes, and looks at what they reported.
+// check waits until all records are committed, stops the processes, and verifies their reports.
 func (g *longSoak) check() {
 	g.t.Helper()
-	eventually(g.t, "all records are committed", func() (bool, string) {
-		sum := committed(g.t, g.c, g.group)
+	harness.Eventually(g.t, "all records are committed", func() (bool, string) {
+		sum := harness.CommittedSum(g.t, g.c, g.group)
 		return sum == g.produced.Load(), fmt.Sprintf("%d of %d", sum, g.produced.Load())
 	})
 	stays := g.processes[0].number
 	for _, p := range g.processes {
-		p.end(g.t)
+		p.stop(g.t)
 	}
 	g.processes = nil
 	g.tally.close()
 
-	ends, err := kadm.NewClient(newClient(g.t, g.c)).ListEndOffsets(g.t.Context(), g.topic)
+	ends, err := kadm.NewClient(harness.NewClient(g.t, g.c)).ListEndOffsets(g.t.Context(), g.topic)
 	if err != nil {
 		g.t.Fatal(err)
 	}
 	ends.Each(func(end kadm.ListedOffset) {
 		if lost := g.tally.lost(end.Partition, end.Offset); lost >= 0 {
-			g.t.Errorf("%s: nobody handled record %d of partition %d", g.group, lost, end.Partition)
+			g.t.Errorf("%s: record %d of partition %d was never handled", g.group, lost, end.Partition)
 		}
 	})
-	g.tally.overlaps(func(a, b soakReport) {
+	g.tally.overlaps(func(a, b longReport) {
 		g.t.Errorf("%s: two processes had partition %d at once: %+v and %+v", g.group, a.Partition, a, b)
 	})
 	for answer, times := range g.tally.stale {
 		switch answer {
 		case kerr.UnknownMemberID.Message, kerr.IllegalGeneration.Message, kerr.StaleMemberEpoch.Message:
 		default:
-			g.t.Errorf("%d commits of processes that had been put out were answered %q", times, answer)
+			g.t.Errorf("%d commits of evicted members got the response %q, want a rejection", times, answer)
 		}
 	}
-	goroutines, heap := g.tally.grown(stays)
+	goroutines, heap := g.tally.growth(stays)
 	if goroutines[1] > goroutines[0]+10 {
-		g.t.Errorf("process %d had %d goroutines, and later %d", stays, goroutines[0], goroutines[1])
+		g.t.Errorf("process %d grew from %d to %d goroutines, want at most 10 more", stays, goroutines[0], goroutines[1])
 	}
 	if heap[1] > heap[0]+heap[0]/4+1<<20 {
-		g.t.Errorf("process %d used %d KB, and later %d KB", stays, heap[0]>>10, heap[1]>>10)
+		g.t.Errorf("process %d grew from %d KB to %d KB, want at most 25%% and 1 MiB more", stays, heap[0]>>10, heap[1]>>10)
 	}
 	rebalances, records := g.tally.sum()
-	g.t.Logf("%d rebalances, %d faults, %d records of which %d were handled twice, stale commits %v; the member that stayed had %v goroutines and %v bytes",
+	g.t.Logf("%d rebalances, %d faults, %d records, %d redelivered, stale commits %v; the permanent member had %v goroutines and %v bytes",
 		rebalances, g.faults, g.produced.Load(), records-g.produced.Load(), g.tally.stale, goroutines, heap)
 }

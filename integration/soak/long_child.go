@@ -1,4 +1,4 @@
-package integration
+package soak
 
 import (
 	"context"
@@ -12,46 +12,47 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
-// A soakReport is what a process of the long soak says of one thing that it did, or of itself.
-type soakReport struct {
+// A longReport is one message from a process of the long soak.
+type longReport struct {
 	Process int
 
-	// A call of the handler that returned nil. Its context had not ended at To.
+	// A handler call that returned nil. Its context was not canceled at To.
 	Partition   int32
-	From, To    int64 // by clock
+	From, To    int64 // from harness.Clock
 	First, Next int64 // offsets
 
-	Assigned int32  // a generation in which the process has an assignment
-	Stale    string // how a commit was answered after the process was stopped for longer than its session
+	Assigned int32  // a generation in which the process received an assignment
+	Stale    string // the response to a commit after a pause longer than the session
 
-	// What the process needs when it has just collected garbage.
+	// Resource usage after a garbage collection.
 	Goroutines int
 	Heap       uint64 // bytes
 }
 
-// endure is the main function of a process of the long soak. It handles records until its standard
-// input ends.
-func (s *soaker) endure() {
+// runLong is the main function of a process of the long soak. It handles records until its standard
+// input closes.
+func (s *child) runLong() {
 	conn, err := net.Dial("tcp", s.cfg.Tally)
 	if err != nil {
 		panic(err)
 	}
 	var mu sync.Mutex
 	out := json.NewEncoder(conn)
-	tell := func(r soakReport) {
+	tell := func(r longReport) {
 		mu.Lock()
 		defer mu.Unlock()
 		r.Process = s.cfg.Process
 		if out.Encode(r) != nil {
-			os.Exit(1) // the test is gone
+			os.Exit(1) // the test exited
 		}
 	}
 	cfg := member.Config{
 		Group: s.cfg.Group, Topics: []string{s.cfg.Topic},
-		// Few records in advance, or the heap says how much there was to fetch.
+		// Small fetches, so that the heap does not depend on the backlog.
 		Client: append(s.consumerOpts(), kgo.FetchMaxBytes(256<<10), kgo.FetchMaxPartitionBytes(32<<10)),
 	}
 	if s.cfg.KIP848 {
@@ -59,7 +60,7 @@ func (s *soaker) endure() {
 	}
 	cfg.OnEvent = func(e member.Event) {
 		if e.Kind == member.EventAssigned {
-			tell(soakReport{Assigned: e.Generation})
+			tell(longReport{Assigned: e.Generation})
 		}
 	}
 	m, err := member.New(cfg)
@@ -83,32 +84,32 @@ func (s *soaker) endure() {
 			runtime.GC()
 			var memory runtime.MemStats
 			runtime.ReadMemStats(&memory)
-			tell(soakReport{Goroutines: runtime.NumGoroutine(), Heap: memory.HeapAlloc})
+			tell(longReport{Goroutines: runtime.NumGoroutine(), Heap: memory.HeapAlloc})
 		}
 	}()
 	go func() {
 		for {
 			id, generation := m.Client().GroupMetadata()
-			before := clock()
+			before := harness.Clock()
 			time.Sleep(100 * time.Millisecond)
-			// The process was stopped, and put out meanwhile.
-			if id != "" && time.Duration(clock()-before) > 2*soakSession {
-				tell(soakReport{Stale: s.commit(id, generation)})
+			// The process was paused long enough to be evicted.
+			if id != "" && time.Duration(harness.Clock()-before) > 2*sessionTimeout {
+				tell(longReport{Stale: s.commit(id, generation)})
 			}
 		}
 	}()
 	err = m.Run(ctx, func(ctx context.Context, records []*kgo.Record) error {
-		from := clock()
+		from := harness.Clock()
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		time.Sleep(rand.N(20 * time.Millisecond))
-		to := clock()
+		to := harness.Clock()
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		// What was written arrives even if the process is killed now.
-		tell(soakReport{Partition: records[0].Partition, From: from, To: to, First: records[0].Offset, Next: records[len(records)-1].Offset + 1})
+		// The report arrives even if the process is killed right after the write.
+		tell(longReport{Partition: records[0].Partition, From: from, To: to, First: records[0].Offset, Next: records[len(records)-1].Offset + 1})
 		return nil
 	})
 	if err != nil {

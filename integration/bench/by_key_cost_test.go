@@ -1,4 +1,4 @@
-package integration
+package bench
 
 import (
 	"bufio"
@@ -20,17 +20,17 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// byKeyVariable holds the byKeyConfig of a process as JSON; if it is set, the test binary is one.
+// byKeyVariable holds a byKeyConfig as JSON. If it is set, the test binary runs handleByKey.
 const byKeyVariable = "GROUPKIT_TEST_BY_KEY"
 
-// A byKeyConfig is what both sides of the comparison do: handle records by key.
+// A byKeyConfig is the workload of both sides.
 type byKeyConfig struct {
 	Seeds        []string
 	Topic, Group string
 	Concurrency  int
-	Pause        time.Duration // for each record
-	Before       int64         // records that are not measured, for 5 s at most: Java's compiler has to warm up
-	Measured     int64         // for 10 s at most
+	Pause        time.Duration // per record
+	Before       int64         // warm-up records for Java's JIT compiler, limited to 5 s
+	Measured     int64         // limited to 10 s
 }
 
 const (
@@ -38,16 +38,16 @@ const (
 	byKeyConcurrency = 100
 	byKeyRecords     = 400_000
 	byKeyKeys        = 10_000
-	byKeyBlocks      = 1 // of four rounds
+	byKeyBlocks      = 1 // of four runs
 )
 
-// BenchmarkByKeyBesideParallelConsumer measures members that handle records by key beside Confluent's
-// Parallel Consumer: the same topic and number of handlers, each side in a process of its own. They take
-// turns, see costSides. It prints the table "Per-key parallelism" of docs/reference/benchmarks.md.
-func BenchmarkByKeyBesideParallelConsumer(b *testing.B) {
+// BenchmarkByKeyVersusParallelConsumer compares ByKey with Confluent's Parallel Consumer, on the
+// same topic and with the same concurrency. Each side runs in its own process; see costSides. It
+// prints the table "Per-key parallelism" of docs/reference/benchmarks.md.
+func BenchmarkByKeyVersusParallelConsumer(b *testing.B) {
 	build := exec.CommandContext(b.Context(), "mvn", "-q", "-B", "-f", "parallelconsumer/pom.xml", "process-classes")
 	if out, err := build.CombinedOutput(); err != nil {
-		b.Fatalf("the Parallel Consumer cannot be built; it needs Maven and a JDK of version 17 or later: %v\n%s", err, out)
+		b.Fatalf("building the Parallel Consumer requires Maven and JDK 17 or later: %v\n%s", err, out)
 	}
 	c := cluster.Start(b, cluster.WithNodes(1))
 	topic, client := costTopic(b, c, byKeyPartitions)
@@ -85,7 +85,7 @@ func BenchmarkByKeyBesideParallelConsumer(b *testing.B) {
 }
 
 func parallelConsumer(cfg byKeyConfig) *exec.Cmd {
-	const output = "../.cache/parallelconsumer/"
+	const output = "../../.cache/parallelconsumer/"
 	return exec.Command("java", "-Xmx512m", "-cp", output+"classes:"+output+"libs/*", "Handle",
 		strings.Join(cfg.Seeds, ","), cfg.Topic, cfg.Group, strconv.Itoa(cfg.Concurrency), strconv.FormatInt(cfg.Pause.Milliseconds(), 10),
 		strconv.FormatInt(cfg.Before, 10), strconv.FormatInt(cfg.Measured, 10))
@@ -101,8 +101,7 @@ func ownBinary(cfg byKeyConfig) *exec.Cmd {
 	return command
 }
 
-// measureByKey runs one side, and returns what each record took and how much memory the process had at
-// most.
+// measureByKey runs one side, and returns its time per record and peak memory.
 func measureByKey(b *testing.B, cfg byKeyConfig, side func(byKeyConfig) *exec.Cmd) costSample {
 	b.Helper()
 	cfg.Group = fmt.Sprintf("by-key-%d", time.Now().UnixNano())
@@ -133,7 +132,7 @@ func measureByKey(b *testing.B, cfg byKeyConfig, side func(byKeyConfig) *exec.Cm
 	return costSample{seconds: float64(nanoseconds) / 1e9, memory: memory}
 }
 
-// peakMemory returns the most bytes that a process has had resident.
+// peakMemory returns the peak resident size of a process in bytes.
 func peakMemory(b *testing.B, pid int) float64 {
 	b.Helper()
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
@@ -143,12 +142,12 @@ func peakMemory(b *testing.B, pid int) float64 {
 	_, rest, _ := strings.Cut(string(status), "VmHWM:")
 	var kilobytes float64
 	if _, err := fmt.Sscan(rest, &kilobytes); err != nil {
-		b.Fatalf("the kernel does not say how much memory process %d has had: %v", pid, err)
+		b.Fatalf("reading the peak memory of process %d: %v", pid, err)
 	}
 	return kilobytes * 1024
 }
 
-// handleByKey is the main function of a process that handles records by key, see Handle.java.
+// handleByKey is the main function of the Go side. Handle.java is its counterpart.
 func handleByKey() {
 	var cfg byKeyConfig
 	if err := json.Unmarshal([]byte(os.Getenv(byKeyVariable)), &cfg); err != nil {

@@ -1,4 +1,4 @@
-package integration
+package soak
 
 import (
 	"context"
@@ -18,30 +18,30 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
-// soakVariable holds the configuration of a process of the soak as JSON; where it is
-// set, the test binary is one.
-const soakVariable = "GROUPKIT_SOAK_PROCESS"
+// configVariable holds a processConfig as JSON. If it is set, the test binary runs as a soak process.
+const configVariable = "GROUPKIT_SOAK_PROCESS"
 
-// The timeouts of all processes of the soak.
+// The timeouts of all processes.
 const (
-	soakSession   = 6 * time.Second
-	soakRebalance = 8 * time.Second
-	soakHeartbeat = 200 * time.Millisecond
+	sessionTimeout    = 6 * time.Second
+	rebalanceTimeout  = 8 * time.Second
+	heartbeatInterval = 200 * time.Millisecond
 )
 
-type soakConfig struct {
+type processConfig struct {
 	Process int
 	Seeds   []string
-	Network string // the address of the process's network
-	Ledger  string // that of the ledger
+	Proxy   string // the address of the process's proxy
+	Ledger  string // the address of the ledger
 	Group   string
 	Topic   string // "" for a candidate in an election
-	Run     bool   // a member.Member handles the records, rather than a client with hooks
-	KIP848  bool   // it speaks KIP-848
-	Tally   string // the address of a tally, for a process of the long soak
+	Run     bool   // use member.Member instead of a client with hooks
+	KIP848  bool   // use the KIP-848 protocol
+	Tally   string // the address of the tally; only in the long soak
 }
 
 // A command is one line on the standard input of a process.
@@ -50,47 +50,56 @@ type command struct {
 	For time.Duration // drain, slow
 }
 
-// What a process can be told to do.
+// The commands.
 const (
-	doDrain       = "drain"     // handle the next records for so long; a client with hooks joins no round meanwhile
-	doSlow        = "slow"      // let Lead return so long after its term ended, once
-	doRound       = "round"     // bring about a round
-	doResign      = "resign"    // give up leadership, and stand again
-	doKillJoining = "kill-join" // end by SIGKILL when the next JoinGroup is answered
-	doStopJoining = "stop-join" // stop by SIGSTOP when the next JoinGroup is answered
+	doDrain       = "drain"     // take For to handle the next records; a client with hooks cannot rejoin meanwhile
+	doSlow        = "slow"      // delay the next return of Lead by For
+	doRebalance   = "rebalance"     // trigger a rebalance
+	doResign      = "resign"    // resign and stand again
+	doKillJoining = "kill-join" // SIGKILL itself on the next JoinGroup response
+	doStopJoining = "stop-join" // SIGSTOP itself on the next JoinGroup response
 	doLeave       = "leave"     // close and exit
 )
 
-// soaker is a process of the soak.
-type soaker struct {
-	cfg    soakConfig
+// child is the state of a child process.
+type child struct {
+	cfg    processConfig
 	client *kgo.Client // of a consumer
 	hooks  *member.Hooks
 	member *member.Member
 	el     *member.Election
-	ready  chan struct{} // closed when the above are set
+	ready  chan struct{} // closed when the fields above are set
 
-	mu     sync.Mutex // one entry at a time
+	mu     sync.Mutex // serializes ledger requests
 	out    *json.Encoder
 	in     *json.Decoder
 	drain  atomic.Int64
 	slow   atomic.Int64
-	atJoin atomic.Int32 // the signal to send to itself
+	atJoin atomic.Int32 // the signal to raise on the next JoinGroup response
 
-	assigned atomic.Pointer[member.Event] // under which the process has its partitions
+	assigned atomic.Pointer[member.Event] // the event of the current assignment
 
-	priority int32 // of the goroutine that reads commands
+	priority int32 // owned by the goroutine that reads commands
 }
 
-// runSoakProcess is the main function of a process of the soak. It ends with its
-// standard input, so that it cannot outlive the test.
-func runSoakProcess() {
-	s := &soaker{ready: make(chan struct{})}
-	if err := json.Unmarshal([]byte(os.Getenv(soakVariable)), &s.cfg); err != nil {
+// ProcessMain runs this binary as a child process and exits, if a scenario of this package started
+// it. Otherwise it returns at once. Call it first in TestMain.
+func ProcessMain() {
+	if os.Getenv(configVariable) != "" {
+		runChild()
+		os.Exit(0)
+	}
+}
+
+// runChild is the main function of a child process. It returns when its standard input
+// closes, so that it cannot outlive the test.
+func runChild() {
+	s := &child{ready: make(chan struct{})}
+	if err := json.Unmarshal([]byte(os.Getenv(configVariable)), &s.cfg); err != nil {
 		panic(err)
 	}
 	if s.cfg.Tally != "" {
-		s.endure()
+		s.runLong()
 		return
 	}
 	conn, err := net.Dial("tcp", s.cfg.Ledger)
@@ -135,7 +144,7 @@ func runSoakProcess() {
 	}
 }
 
-func (s *soaker) do(c command) {
+func (s *child) do(c command) {
 	switch c.Do {
 	case doDrain:
 		s.drain.Store(int64(c.For))
@@ -145,9 +154,9 @@ func (s *soaker) do(c command) {
 		s.atJoin.Store(int32(syscall.SIGKILL))
 	case doStopJoining:
 		s.atJoin.Store(int32(syscall.SIGSTOP))
-	case doRound:
+	case doRebalance:
 		if s.el != nil {
-			s.priority = 1 - s.priority // nobody takes over
+			s.priority = 1 - s.priority // NoTakeover keeps the leader
 			s.el.SetPriority(s.priority)
 			return
 		}
@@ -158,14 +167,14 @@ func (s *soaker) do(c command) {
 	}
 }
 
-func (s *soaker) opts() []kgo.Opt {
+func (s *child) opts() []kgo.Opt {
 	return []kgo.Opt{
-		kgo.SeedBrokers(s.cfg.Seeds...), kgo.Dialer(through(s.cfg.Network)), kgo.WithHooks(atJoin{s}),
+		kgo.SeedBrokers(s.cfg.Seeds...), kgo.Dialer(proxyDialer(s.cfg.Proxy)), kgo.WithHooks(atJoin{s}),
 	}
 }
 
-// atJoin lets a process end or stop between JoinGroup and SyncGroup.
-type atJoin struct{ *soaker }
+// atJoin kills or pauses the process between JoinGroup and SyncGroup.
+type atJoin struct{ *child }
 
 // OnBrokerE2E implements kgo.HookBrokerE2E.
 func (a atJoin) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
@@ -177,35 +186,35 @@ func (a atJoin) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) 
 	}
 }
 
-func (s *soaker) startElection() {
+func (s *child) startElection() {
 	var err error
 	s.el, err = member.Elect(s.cfg.Group, member.ElectionConfig{
 		Client:  s.opts(),
 		Payload: fmt.Append(nil, s.cfg.Process),
 		Lead:    s.lead, OnEvent: s.event, NoTakeover: true,
-		SessionTimeout: soakSession, RebalanceTimeout: soakRebalance, HeartbeatInterval: soakHeartbeat,
+		SessionTimeout: sessionTimeout, RebalanceTimeout: rebalanceTimeout, HeartbeatInterval: heartbeatInterval,
 	})
 	if err != nil {
 		panic(err)
 	}
 }
 
-func (s *soaker) hooksConfig() member.HooksConfig {
+func (s *child) hooksConfig() member.HooksConfig {
 	return member.HooksConfig{
 		Protocols: []member.Protocol{{Assignor: assign.Balanced{}}},
 		Lead:      s.lead, OnEvent: s.event,
 	}
 }
 
-func (s *soaker) consumerOpts() []kgo.Opt {
+func (s *child) consumerOpts() []kgo.Opt {
 	return append(s.opts(),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
-		kgo.SessionTimeout(soakSession), kgo.RebalanceTimeout(soakRebalance), kgo.HeartbeatInterval(soakHeartbeat),
-		kgo.RequestTimeoutOverhead(soakSession/2),
+		kgo.SessionTimeout(sessionTimeout), kgo.RebalanceTimeout(rebalanceTimeout), kgo.HeartbeatInterval(heartbeatInterval),
+		kgo.RequestTimeoutOverhead(sessionTimeout/2),
 	)
 }
 
-func (s *soaker) startMember() {
+func (s *child) startMember() {
 	cfg := member.Config{
 		Group: s.cfg.Group, Topics: []string{s.cfg.Topic},
 		HooksConfig: s.hooksConfig(), Client: s.consumerOpts(),
@@ -220,33 +229,34 @@ func (s *soaker) startMember() {
 	s.client = s.member.Client()
 }
 
-// handle handles records of one partition, for as long as it may and is told to.
-func (s *soaker) handle(ctx context.Context, records []*kgo.Record) error {
+// handle handles the records of one partition. After a drain command it takes that long, unless ctx
+// is canceled.
+func (s *child) handle(ctx context.Context, records []*kgo.Record) error {
 	under := s.assigned.Load()
-	at, takes := clock(), s.drain.Swap(0)
+	at, takes := harness.Clock(), s.drain.Swap(0)
 	if takes > 0 {
-		s.tell(entry{What: draining, Member: under.Member})
+		s.record(harness.Entry{Kind: harness.Draining, Member: under.Member})
 	}
 	before, generation := at, s.generation()
-	for end := at + takes; ; at = clock() {
+	for end := at + takes; ; at = harness.Clock() {
 		err := ctx.Err()
-		if time.Duration(at-before) > soakSession/2 {
-			// The process was stopped. What it would commit is refused.
-			s.tell(entry{What: resumed, At: at, Member: under.Member, Over: err != nil, Commit: s.commit(under.Member, generation)})
+		if time.Duration(at-before) > sessionTimeout/2 {
+			// The process was paused, so its commit must be rejected.
+			s.record(harness.Entry{Kind: harness.HandlerResumed, At: at, Member: under.Member, Canceled: err != nil, Commit: s.commit(under.Member, generation)})
 		}
 		if err != nil {
 			return err
 		}
 		before, generation = at, s.generation()
-		e := entry{What: handled, At: at, Looked: true, Member: under.Member, Generation: under.Generation, Partition: records[0].Partition}
+		e := harness.Entry{Kind: harness.Handled, At: at, Checked: true, Member: under.Member, Generation: under.Generation, Partition: records[0].Partition}
 		if at >= end {
 			for _, r := range records {
 				e.Values = append(e.Values, string(r.Value))
 			}
-			s.tell(e)
+			s.record(e)
 			return nil
 		}
-		s.tell(e)
+		s.record(e)
 		pause := time.NewTimer(10 * time.Millisecond)
 		select {
 		case <-pause.C:
@@ -256,7 +266,7 @@ func (s *soaker) handle(ctx context.Context, records []*kgo.Record) error {
 	}
 }
 
-func (s *soaker) startConsumer() {
+func (s *child) startConsumer() {
 	var err error
 	if s.hooks, err = member.NewHooks(s.hooksConfig()); err != nil {
 		panic(err)
@@ -273,49 +283,49 @@ func (s *soaker) startConsumer() {
 	}
 }
 
-// consume handles records and commits them, while no round can take their partitions
-// away; but whoever takes too long is put out of the group.
-func (s *soaker) consume(ctx context.Context) {
+// consume handles and commits records while it blocks rebalances. The coordinator evicts a member
+// that blocks for too long.
+func (s *child) consume(ctx context.Context) {
 	for ctx.Err() == nil {
 		fetches := s.client.PollRecords(ctx, 100)
 		if fetches.NumRecords() == 0 {
 			s.client.AllowRebalance()
 			continue
 		}
-		under := s.assigned.Load() // a client's GroupMetadata may be ahead of it
+		under := s.assigned.Load() // the client's GroupMetadata may already be newer
 		if drain := s.drain.Swap(0); drain > 0 {
-			s.tell(entry{What: draining, Member: under.Member})
+			s.record(harness.Entry{Kind: harness.Draining, Member: under.Member})
 			time.Sleep(time.Duration(drain))
 		}
 		fetches.EachPartition(func(p kgo.FetchTopicPartition) {
-			e := entry{What: handled, Member: under.Member, Generation: under.Generation, Partition: p.Partition}
+			e := harness.Entry{Kind: harness.Handled, Member: under.Member, Generation: under.Generation, Partition: p.Partition}
 			for _, r := range p.Records {
 				e.Values = append(e.Values, string(r.Value))
 			}
 			if len(e.Values) > 0 {
-				s.tell(e)
+				s.record(e)
 			}
 		})
-		call, cancel := context.WithTimeout(context.Background(), soakSession)
-		_ = s.client.CommitUncommittedOffsets(call) // else they are handled again
+		call, cancel := context.WithTimeout(context.Background(), sessionTimeout)
+		_ = s.client.CommitUncommittedOffsets(call) // on failure the records are redelivered
 		cancel()
 		s.client.AllowRebalance()
 	}
 }
 
-// lead acts for as long as it may.
-func (s *soaker) lead(ctx context.Context, term member.Term) error {
+// lead writes to the ledger until its term ends.
+func (s *child) lead(ctx context.Context, term member.Term) error {
 	<-s.ready
-	before, generation := clock(), s.generation()
+	before, generation := harness.Clock(), s.generation()
 	for {
-		e := entry{What: acted, At: clock(), Member: term.Member, Fence: term.Fence().Number}
+		e := harness.Entry{Kind: harness.Acted, At: harness.Clock(), Member: term.Member, Fence: term.Fence().Number}
 		over := ctx.Err() != nil
 		if over {
-			e.At = clock() // the process may have been stopped since it read the clock
+			e.At = harness.Clock() // the process may have been paused since it read the clock
 		}
-		if time.Duration(e.At-before) > soakSession/2 {
-			// The process was stopped. What it would have done next is refused.
-			e.What, e.Over = woke, over
+		if time.Duration(e.At-before) > sessionTimeout/2 {
+			// The process was paused, so its next write must be rejected.
+			e.Kind, e.Canceled = harness.LeaderResumed, over
 			if err := term.Check(ctx); err != nil {
 				e.Check = err.Error()
 			}
@@ -325,7 +335,7 @@ func (s *soaker) lead(ctx context.Context, term member.Term) error {
 		} else if over {
 			break
 		}
-		s.tell(e)
+		s.record(e)
 		if over {
 			break
 		}
@@ -338,12 +348,12 @@ func (s *soaker) lead(ctx context.Context, term member.Term) error {
 		}
 	}
 	time.Sleep(time.Duration(s.slow.Swap(0)))
-	s.tell(entry{What: ended, At: clock(), Member: term.Member, Fence: term.Fence().Number})
+	s.record(harness.Entry{Kind: harness.TermEnded, At: harness.Clock(), Member: term.Member, Fence: term.Fence().Number})
 	<-ctx.Done()
 	return nil
 }
 
-func (s *soaker) generation() int32 {
+func (s *child) generation() int32 {
 	if s.client == nil {
 		return 0
 	}
@@ -351,20 +361,19 @@ func (s *soaker) generation() int32 {
 	return generation
 }
 
-// commit commits under a member and generation that are over, and returns how that was
-// answered.
-func (s *soaker) commit(id string, generation int32) string {
+// commit commits with a stale member ID and generation, and returns the response code.
+func (s *child) commit(id string, generation int32) string {
 	req := kmsg.NewPtrOffsetCommitRequest()
 	req.Group, req.MemberID, req.Generation = s.cfg.Group, id, generation
 	topic, partition := kmsg.NewOffsetCommitRequestTopic(), kmsg.NewOffsetCommitRequestTopicPartition()
 	topic.Topic = s.cfg.Topic
 	topic.Partitions = append(topic.Partitions, partition)
 	req.Topics = append(req.Topics, topic)
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
 	defer cancel()
-	// By the topic's name, as before Kafka 4.1: of a topic id that a broker does not know
-	// it says just that, and does not look at the member.
-	client, err := kgo.NewClient(kgo.SeedBrokers(s.cfg.Seeds...), kgo.Dialer(through(s.cfg.Network)), kgo.MaxVersions(kversion.V3_8_0()))
+	// Use the topic name, as before Kafka 4.1. For an unknown topic ID the broker would return an
+	// error without checking the member.
+	client, err := kgo.NewClient(kgo.SeedBrokers(s.cfg.Seeds...), kgo.Dialer(proxyDialer(s.cfg.Proxy)), kgo.MaxVersions(kversion.V3_8_0()))
 	if err != nil {
 		return err.Error()
 	}
@@ -383,27 +392,27 @@ func (s *soaker) commit(id string, generation int32) string {
 	return err.Error()
 }
 
-func (s *soaker) event(e member.Event) {
+func (s *child) event(e member.Event) {
 	if e.Kind == member.EventAssigned {
 		s.assigned.Store(&e)
 	}
-	told := entry{What: happened, At: clock(), Member: e.Member, Generation: e.Generation, Event: string(e.Kind)}
+	told := harness.Entry{Kind: harness.MemberEvent, At: harness.Clock(), Member: e.Member, Generation: e.Generation, Event: string(e.Kind)}
 	if e.Err != nil {
 		told.Err = e.Err.Error()
 	}
-	s.tell(told)
+	s.record(told)
 }
 
-// tell writes to the ledger, and returns whether that was refused.
-func (s *soaker) tell(e entry) (refused bool) {
+// record sends an entry to the ledger, and reports whether the ledger rejected it.
+func (s *child) record(e harness.Entry) (rejected bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e.Process = s.cfg.Process
 	if e.At == 0 {
-		e.At = clock()
+		e.At = harness.Clock()
 	}
-	if s.out.Encode(e) != nil || s.in.Decode(&refused) != nil {
-		os.Exit(1) // the test is gone
+	if s.out.Encode(e) != nil || s.in.Decode(&rejected) != nil {
+		os.Exit(1) // the test exited
 	}
-	return refused
+	return rejected
 }

@@ -1,4 +1,4 @@
-package integration
+package bench
 
 import (
 	"context"
@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -28,11 +29,11 @@ func costTopic(b *testing.B, c *cluster.Cluster, partitions int32) (topic string
 	if _, err := kadm.NewClient(client).CreateTopic(b.Context(), partitions, 1, nil, topic); err != nil {
 		b.Fatal(err)
 	}
-	known(b, c, topic)
+	harness.WaitForTopic(b, c, topic)
 	return topic, client
 }
 
-// costOptions are those of both sides.
+// costOptions returns the client options that both sides share.
 func costOptions(c *cluster.Cluster) []kgo.Opt {
 	return []kgo.Opt{
 		kgo.SeedBrokers(c.Seeds()...), kgo.HeartbeatInterval(100 * time.Millisecond), kgo.FetchMaxWait(500 * time.Millisecond),
@@ -40,9 +41,9 @@ func costOptions(c *cluster.Cluster) []kgo.Opt {
 	}
 }
 
-// BenchmarkRebalance compares a Member with a bare kgo client: the time until a second member has
-// its half of the partitions, plus the time until the first has all again after the second closes.
-// They take turns in blocks, see costSides.
+// BenchmarkRebalance compares a Member with a bare kgo client: the time until a second member owns
+// half of the partitions, plus the time until the first owns all of them again after the second
+// closes. The sides alternate; see costSides.
 func BenchmarkRebalance(b *testing.B) {
 	c := cluster.Start(b, cluster.WithNodes(1))
 	const partitions, blocks = 8, 40
@@ -96,8 +97,8 @@ func BenchmarkRebalance(b *testing.B) {
 	}}
 	until := func(has *atomic.Int32, want int32) {
 		for began := time.Now(); has.Load() != want; time.Sleep(200 * time.Microsecond) {
-			if time.Since(began) > patience {
-				b.Fatalf("%d partitions, want %d", has.Load(), want)
+			if time.Since(began) > harness.Patience {
+				b.Fatalf("got %d partitions, want %d", has.Load(), want)
 			}
 		}
 	}

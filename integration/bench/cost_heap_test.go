@@ -1,4 +1,4 @@
-package integration
+package bench
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -71,7 +72,7 @@ func BenchmarkHeap(b *testing.B) {
 		}
 	})
 	began, peak := time.Now(), base
-	for handled.Load() < partitions/2*each && time.Since(began) < patience {
+	for handled.Load() < partitions/2*each && time.Since(began) < harness.Patience {
 		broker.produce(topic, partitions, gridLiveBytes, 0)
 		time.Sleep(time.Second)
 		peak = max(peak, liveHeap())

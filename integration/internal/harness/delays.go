@@ -1,7 +1,8 @@
-package integration
+package harness
 
 import (
 	"context"
+	"os"
 	"sync"
 	"testing"
 	"time"
@@ -11,36 +12,35 @@ import (
 	"github.com/groupkit/groupkit/integration/cluster"
 )
 
-// delays are what the machine adds to everything: by how much brokers that only tell what
-// they know anyway answered late. Figures are held to their limits on top of that.
-type delays struct {
+// Delays records how late the brokers responded to trivial requests. Tests subtract this
+// machine-induced delay before they compare a duration with its limit.
+type Delays struct {
 	mu   sync.Mutex
 	late map[int32][]lateness // by broker
 }
 
-// lateness is an answer that came so much after an idle machine would have given it.
+// A lateness is the excess of one response time over that of an idle machine.
 type lateness struct {
 	until time.Time
 	by    time.Duration
 }
 
-// measureDelays asks each broker all the time, until the test ends. It returns nil if no
-// figures are asked for.
-func measureDelays(t *testing.T, c *cluster.Cluster) *delays {
+// MeasureDelays polls every broker until the test ends. It returns nil unless Benchmarking is true.
+func MeasureDelays(t *testing.T, c *cluster.Cluster) *Delays {
 	t.Helper()
-	if !figures() {
+	if !Benchmarking() {
 		return nil
 	}
 	const pause, answered = 50 * time.Millisecond, 10 * time.Millisecond
-	d := &delays{late: map[int32][]lateness{}}
-	client := newClient(t, c)
+	d := &Delays{late: map[int32][]lateness{}}
+	client := NewClient(t, c)
 	ctx, cancel := context.WithCancel(context.Background())
 	var asking sync.WaitGroup
 	for _, id := range c.NodeIDs() {
 		asking.Go(func() {
 			for ctx.Err() == nil {
 				began := time.Now()
-				pauseFor(ctx, pause)
+				Sleep(ctx, pause)
 				req := kmsg.NewPtrMetadataRequest()
 				req.Topics = []kmsg.MetadataRequestTopic{} // none
 				_, err := client.Broker(int(id)).Request(ctx, req)
@@ -57,9 +57,8 @@ func measureDelays(t *testing.T, c *cluster.Cluster) *delays {
 	return d
 }
 
-// between adds up by how much the slowest broker was late from one time to another; nothing
-// where d is nil.
-func (d *delays) between(from, to time.Time) (most time.Duration) {
+// Between returns the total delay of the slowest broker within an interval, or 0 if d is nil.
+func (d *Delays) Between(from, to time.Time) (most time.Duration) {
 	if d == nil {
 		return 0
 	}
@@ -81,3 +80,8 @@ func (d *delays) between(from, to time.Time) (most time.Duration) {
 	}
 	return most
 }
+
+// Benchmarking reports whether GROUPKIT_FIGURES is set. Tests then run at the scale of
+// docs/reference/benchmarks.md and assert on durations. Otherwise they run at a tenth of that scale
+// or less and only log durations, which depend on the machine.
+func Benchmarking() bool { return os.Getenv("GROUPKIT_FIGURES") != "" }

@@ -1,4 +1,4 @@
-package integration
+package bench
 
 import (
 	"cmp"
@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
 // Environment variables of BenchmarkGrid. All are optional.
@@ -163,10 +164,10 @@ func (g *grid) measure(cell gridCell) map[gridSide][]gridSample {
 	}
 	samples := make(map[gridSide][]gridSample)
 	sides, began := cell.sides(), time.Now()
-	fits := func(rounds int) bool {
+	matches := func(rounds int) bool {
 		return time.Since(began)/time.Duration(rounds)*time.Duration(rounds+1) <= gridCellWindows*g.window
 	}
-	for round := 0; round < gridRounds || fits(round); round++ {
+	for round := 0; round < gridRounds || matches(round); round++ {
 		for i := range sides {
 			side, profile := sides[(round+i)%len(sides)], ""
 			if side == gridMember && g.profiles != "" {
@@ -231,7 +232,7 @@ func (g *grid) runChild(job gridJob, topic *gridTopic) (report gridReport, measu
 	if err := child.Start(); err != nil {
 		return report, 0, err
 	}
-	defer time.AfterFunc(patience+2*job.Window, func() { _ = child.Process.Kill() }).Stop()
+	defer time.AfterFunc(harness.Patience+2*job.Window, func() { _ = child.Process.Kill() }).Stop()
 	defer func() { err = cmp.Or(child.Wait(), err) }()
 	defer stdin.Close()
 
