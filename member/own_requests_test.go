@@ -131,9 +131,9 @@ func TestACoordinatorErrorRestartsTheWaitForAnInstanceID(t *testing.T) {
 				r := startRun(t, cluster, onKIP848, ignore, append([]kgo.Opt{kgo.InstanceID("i")}, defaultTimeouts...)...)
 				time.Sleep(40 * time.Second)
 				reloads.Store(true)
-				time.Sleep(55 * time.Second)
+				time.Sleep(145 * time.Second)
 				if h := r.Health(); errors.Is(h.Err, member.ErrFenced) {
-					t.Fatalf("the member is %v within 1.25 sessions of the reload, want it to keep joining", h)
+					t.Fatalf("the member is %v within 3.25 sessions of the reload, want it to keep joining", h)
 				}
 				if err := r.wait(t); !errors.Is(err, member.ErrFenced) {
 					t.Errorf("Run returned %v, want ErrFenced", err)
@@ -180,7 +180,7 @@ func TestGroupRequestsOfTheUserDoNotHideADuplicate(t *testing.T) {
 			other += "x"
 		}
 		r := startRun(t, cluster, onKIP848, ignore, append([]kgo.Opt{kgo.InstanceID("i")}, defaultTimeouts...)...)
-		for range 10 {
+		for range 18 {
 			time.Sleep(10 * time.Second)
 			_, _ = r.Client().Request(t.Context(), &kmsg.HeartbeatRequest{Group: other, MemberID: "x"})
 		}

@@ -45,7 +45,9 @@ type session struct {
 	in    bool   // it was assigned something, if only nothing, and is not out since
 
 	settled time.Time // when the last cooperative round ended; zero if another need not be expected
-	refused time.Time // since when the coordinator has refused the instance id; zero when it does not
+
+	refused    time.Time     // when the coordinator last rejected the instance id; zero if it does not
+	refusedFor time.Duration // how long it has been seen to
 
 	admitted string // the member id that last got an assignment
 
@@ -118,7 +120,8 @@ func (s *session) lost(why error) (was bool) {
 // The coordinator may hold the id for a dead process until its session expires. On KIP-848 it then
 // returns UNRELEASED_INSTANCE_ID. On the classic protocol it returns FENCED_INSTANCE_ID if it took
 // over before the member's first SyncGroup, which is what stores the new member id. Both errors
-// prove a duplicate only if they outlast a session on one coordinator; moved is when that last changed.
+// prove a duplicate only if they outlast that session, because no request shows whether a member is
+// alive. Each failover restarts the session; moved is when the member last noticed one.
 func (s *session) isDuplicate(err error, id string, moved time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -131,11 +134,17 @@ func (s *session) isDuplicate(err error, id string, moved time.Time) bool {
 		s.refused = time.Time{}
 		return false
 	case s.refused.IsZero() || s.refused.Before(moved):
-		s.refused = time.Now()
+		s.refused, s.refusedFor = time.Now(), 0
 	}
 	_, session := s.timeoutBoundsLocked()
-	return time.Since(s.refused) > session+session/4
+	// A late response says nothing about the time that it took to arrive.
+	s.refused, s.refusedFor = time.Now(), s.refusedFor+min(time.Since(s.refused), session/4)
+	return s.refusedFor > (1+unnoticedFailovers)*session+session/4
 }
+
+// unnoticedFailovers is how many failovers a member allows for when it waits for its instance id. One
+// that returns to the same broker between two requests leaves no trace in their responses.
+const unnoticedFailovers = 2
 
 // idle: the member has no partition. After the round it gets a new lease. In KIP-848, where
 // nothing says as much, the lease stays.
