@@ -39,6 +39,7 @@ type Cluster struct {
 	versions     map[int16][]byte        // kfake's responses to requests for them
 	fences       map[string]member.Fence // of the newest term of each group
 	converted    []time.Time             // see conversions
+	joined       map[string]time.Time    // by host, when its last JoinGroup arrived
 
 	produced atomic.Int64 // records, by Produce
 
@@ -63,13 +64,15 @@ type exchange struct {
 	request, response []byte
 }
 
-func (e exchange) key() kmsg.Key { return kmsg.Key(binary.BigEndian.Uint16(e.request)) }
+func (e exchange) key() kmsg.Key { return keyOf(e.request) }
+
+func keyOf(request []byte) kmsg.Key { return kmsg.Key(binary.BigEndian.Uint16(request)) }
 
 func newCluster(t *T, jvm *jvm, setup Setup) *Cluster {
 	c := &Cluster{
 		t: t, jvm: jvm, config: setup.Config, groupConfigs: map[string]map[string]string{}, closed: make(chan struct{}), waiting: map[int32]chan []byte{}, fences: map[string]member.Fence{}, topics: map[[16]byte]string{}, versions: map[int16][]byte{},
-		frozen: map[int32]*frozenBroker{},
-		terms:  exclusive{t: t, what: "leading"}, handling: exclusive{t: t, what: "handling"}, calls: newCallLedger(t),
+		frozen: map[int32]*frozenBroker{}, joined: map[string]time.Time{},
+		terms: exclusive{t: t, what: "leading"}, handling: exclusive{t: t, what: "handling"}, calls: newCallLedger(t),
 	}
 	ports := make([]int, setup.Brokers)
 	for i := range ports {
@@ -141,8 +144,11 @@ func (c *Cluster) coordinate(host string, broker int32, frame []byte) []byte {
 	c.token++
 	token := c.token
 	c.waiting[token] = done
-	c.mu.Unlock()
 	arrived := time.Now()
+	if keyOf(frame) == kmsg.JoinGroup {
+		c.joined[host] = arrived
+	}
+	c.mu.Unlock()
 	if c.ask(askRequest, token, append(binary.BigEndian.AppendUint32(make([]byte, 0, 4+len(frame)), uint32(broker)), frame...)) {
 		c.ledger.written(c, host, frame)
 	}
@@ -155,6 +161,23 @@ func (c *Cluster) coordinate(host string, broker int32, frame []byte) []byte {
 	case <-c.closed:
 		return nil
 	}
+}
+
+// conversions returns how often a classic group with members was converted to KIP-848, and when last.
+func (c *Cluster) conversions() (count int, last time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if count = len(c.converted); count > 0 {
+		last = c.converted[count-1]
+	}
+	return count, last
+}
+
+// lastJoin returns when a coordinator last received a JoinGroup from a host.
+func (c *Cluster) lastJoin(host string) time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.joined[host]
 }
 
 // heal ends all that was held up on the network.
@@ -182,7 +205,7 @@ func (c *Cluster) checkFence(fence member.Fence) {
 
 // isCoordinated reports whether a request is for the coordinators in the JVM.
 func isCoordinated(frame []byte) bool {
-	switch kmsg.Key(binary.BigEndian.Uint16(frame)) {
+	switch keyOf(frame) {
 	case kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.LeaveGroup, kmsg.ConsumerGroupHeartbeat,
 		kmsg.OffsetCommit, kmsg.OffsetFetch, kmsg.OffsetDelete,
 		kmsg.ListGroups, kmsg.DescribeGroups, kmsg.ConsumerGroupDescribe, kmsg.DeleteGroups:

@@ -44,7 +44,7 @@
 //   - [Host.Join], [Host.Elect] and [Host.Hook] start a member, a candidate, or a client with
 //     hooks, log their events, keep them for Events, and close them at the end.
 //     [Host.Client] is a kgo client for anything else, such as what an administrator does.
-//   - [Host.Cut], [Host.Clog], Up.Hold and Down.Hold hold up what a host sends and is sent.
+//   - [Host.Cut], [Host.Clog], [Host.DelayJoins], Up.Hold and Down.Hold hold up what a host sends and is sent.
 //     [Host.RejectWrites] fails its Produce requests, and [Host.Kill] crashes its processes.
 //   - [Cluster.Move], [Cluster.Freeze], [Cluster.SlowReplication], [Cluster.SetPartitions]
 //     and [Cluster.SetGroupConfig] do something to the cluster.
@@ -120,6 +120,11 @@
 // priority takes over, or a KIP-848 member joins. The line of each walk has the number of recoveries, the
 // slowest one, and the "tests of a healthy leader": the faults and crashes of other processes that such a
 // leader had to survive.
+//
+// There is one exception, which the output also counts. The lease may expire if the coordinator has had the
+// leader's JoinGroup, and has responded to its heartbeats with REBALANCE_IN_PROGRESS in one generation, for
+// almost the whole rebalance timeout, and another process had a fault in that time. The leader cannot tell
+// this from a lost JoinGroup; see TestAJoinPhaseThatTakesTheWholeTimeoutEndsATerm.
 //
 // # Repeating a walk
 //

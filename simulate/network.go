@@ -2,7 +2,6 @@ package simulate
 
 import (
 	"context"
-	"encoding/binary"
 	"net"
 	"slices"
 	"strconv"
@@ -23,6 +22,7 @@ type Host struct {
 	Name     string
 	Up, Down Way
 	rejected Way // see RejectWrites
+	joins    Way // see DelayJoins
 	c        *Cluster
 	alive    context.Context // canceled by Kill
 	kill     context.CancelFunc
@@ -71,11 +71,15 @@ func (h *Host) Clog(d time.Duration) {
 	}
 }
 
+// DelayJoins delays the host's JoinGroup requests for d. Its heartbeats use another connection, and arrive.
+func (h *Host) DelayJoins(d time.Duration) { h.joins.Hold(d) }
+
 // Heal lets everything through from now on.
 func (h *Host) Heal() {
 	h.Up.release()
 	h.Down.release()
 	h.rejected.release()
+	h.joins.release()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, c := range h.connections {
@@ -235,6 +239,9 @@ func (c *connection) serve() {
 	defer kfake.close()
 	for {
 		p, ok := c.up.next()
+		if ok && keyOf(p.frame) == kmsg.JoinGroup {
+			ok = c.h.joins.wait(p.sent, c.broken)
+		}
 		if !ok || !c.clogged.wait(p.sent, c.broken) || !c.h.Up.wait(p.sent, c.broken) || !c.h.c.awaitRunning(c.id, c.broken) {
 			return
 		}
@@ -242,7 +249,7 @@ func (c *connection) serve() {
 		switch {
 		case isCoordinated(p.frame):
 			response = c.h.c.coordinate(c.h.Name, c.id, p.frame)
-		case kmsg.Key(binary.BigEndian.Uint16(p.frame)) == kmsg.Produce:
+		case keyOf(p.frame) == kmsg.Produce:
 			response = c.h.produce(kfake, p.frame)
 		default:
 			response = kfake.request(p.frame)

@@ -2,10 +2,12 @@ package simulate
 
 import (
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/member"
@@ -79,26 +81,29 @@ func TestADuplicateInstanceIsFencedDespiteAFailoverOnKIP848(t *testing.T) {
 	})
 }
 
-// The coordinator moves before the restarted process's member id is in the log.
 func TestARestartedInstanceSurvivesAFailoverBeforeItsFirstSyncGroup(t *testing.T) {
-	simulate(t, Setup{Brokers: 2}, func(t *T, c *Cluster) {
-		var armed atomic.Bool
-		leader := asInstance("pod-0", member.ClassicProtocol)
-		leader.OnEvent = func(e member.Event) {
-			if e.Kind == member.EventElected && armed.Swap(false) {
-				c.Move(1, 0)
-			}
+	simulate(t, Setup{Brokers: 2}, func(t *T, c *Cluster) { wantConsuming(t, restartBeforeFailover(t, c)) })
+}
+
+// restartBeforeFailover restarts a static member, and moves the coordinator before the new member id is in
+// the log.
+func restartBeforeFailover(t *T, c *Cluster) *Member {
+	var armed atomic.Bool
+	leader := asInstance("pod-0", member.ClassicProtocol)
+	leader.OnEvent = func(e member.Event) {
+		if e.Kind == member.EventElected && armed.Swap(false) {
+			c.Move(1, 0)
 		}
-		c.Host("leader").Join(leader, nil)
-		time.Sleep(time.Minute)
-		stopped := c.Host("before").Join(asInstance("pod-1", member.ClassicProtocol), nil)
-		time.Sleep(time.Minute)
-		shut(t, stopped)
-		armed.Store(true)
-		c.Host("third").Join(asInstance("pod-2", member.ClassicProtocol), nil)
-		time.Sleep(5 * time.Second)
-		wantConsuming(t, c.Host("after").Join(asInstance("pod-1", member.ClassicProtocol), nil))
-	})
+	}
+	c.Host("leader").Join(leader, nil)
+	time.Sleep(time.Minute)
+	stopped := c.Host("before").Join(asInstance("pod-1", member.ClassicProtocol), nil)
+	time.Sleep(time.Minute)
+	shut(t, stopped)
+	armed.Store(true)
+	c.Host("third").Join(asInstance("pod-2", member.ClassicProtocol), nil)
+	time.Sleep(5 * time.Second)
+	return c.Host("after").Join(asInstance("pod-1", member.ClassicProtocol), nil)
 }
 
 // The older process is replaced before it ever got an assignment.
@@ -119,5 +124,39 @@ func TestADuplicateInstanceIsFencedBeforeItsFirstSyncGroup(t *testing.T) {
 			t.Errorf("Run of the older process returned %v, want ErrFenced", err)
 		}
 		wantConsuming(t, newer)
+	})
+}
+
+// The coordinator moves away and back between two of the member's requests, and restarts the session of the
+// dead process each time. No response shows it.
+func TestARestartedInstanceOutwaitsUnnoticedFailovers(t *testing.T) {
+	failOver := func(c *Cluster) {
+		for range 2 {
+			time.Sleep(40 * time.Second)
+			c.Move(1-c.Coordinator(), 0)
+			c.Move(1-c.Coordinator(), 0)
+		}
+	}
+	t.Run("KIP-848", func(t *testing.T) {
+		simulate(t, Setup{Brokers: 2}, func(t *T, c *Cluster) {
+			crashed := c.Host("before")
+			crashed.Join(asInstance("pod-0", member.ConsumerProtocol), nil)
+			time.Sleep(time.Minute)
+			crashed.Kill()
+			restarted := c.Host("after").Join(asInstance("pod-0", member.ConsumerProtocol), nil)
+			failOver(c)
+			wantConsuming(t, restarted)
+		})
+	})
+	t.Run("classic", func(t *testing.T) {
+		simulate(t, Setup{Brokers: 2}, func(t *T, c *Cluster) {
+			restarted := restartBeforeFailover(t, c)
+			await(t, "the coordinator rejects the restarted process", func() (bool, string) {
+				err := lastOf(restarted, member.EventLost).Err
+				return errors.Is(err, kerr.FencedInstanceID), fmt.Sprint(err)
+			})
+			failOver(c)
+			wantConsuming(t, restarted)
+		})
 	})
 }

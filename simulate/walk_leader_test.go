@@ -16,7 +16,9 @@ import (
 // leaderHealth checks that a healthy, reachable leader keeps its term, whatever other processes do.
 // doc.go defines healthy and reachable.
 type leaderHealth struct {
-	t *T
+	t      *T
+	c      *Cluster
+	phases *joinPhases
 
 	// quiet is how long a fault may still end a term: a request that it delayed times out within a
 	// session, and the lease counts from at most a rebalance timeout before that.
@@ -30,13 +32,16 @@ type leaderHealth struct {
 	joined    map[int32]time.Time // by priority, when a candidate last got a JoinGroup response
 	hosted    time.Time           // when a KIP-848 member last got a response
 	leader    *walking
-	applied   int // faults of other processes while the leader was healthy
+	applied   int       // faults of other processes while the leader was healthy
+	disturbed time.Time // when the last fault or crash of any process ends
+	excused   int       // terms that ended because other processes exhausted a join phase
 }
 
-func newLeaderHealth(t *T, p pace) *leaderHealth {
+func newLeaderHealth(c *Cluster, p pace) *leaderHealth {
 	return &leaderHealth{
-		t: t, quiet: p.session + p.rebalance,
-		hosts: map[*Host]time.Time{}, processes: map[string]*walking{}, joined: map[int32]time.Time{},
+		t: c.t, c: c, quiet: p.session + p.rebalance,
+		phases: &joinPhases{c: c, session: p.session, rebalance: p.rebalance, interval: p.classic, phases: map[string]joinPhase{}},
+		hosts:  map[*Host]time.Time{}, processes: map[string]*walking{}, joined: map[int32]time.Time{},
 	}
 }
 
@@ -52,6 +57,14 @@ func (l *leaderHealth) hostFault(h *Host, d time.Duration) {
 	defer l.mu.Unlock()
 	if end := time.Now().Add(d); end.After(l.hosts[h]) {
 		l.hosts[h] = end
+		l.disturbUntil(end)
+	}
+}
+
+// disturbUntil records a fault or crash of a process; l.mu is held.
+func (l *leaderHealth) disturbUntil(end time.Time) {
+	if end.After(l.disturbed) {
+		l.disturbed = end
 	}
 }
 
@@ -91,6 +104,8 @@ func (l *leaderHealth) answered(e exchange) {
 		l.hosted = e.answered
 	case e.key() == kmsg.JoinGroup && p != nil && !p.observer:
 		l.joined[p.priority] = e.answered
+	case p != nil && p == l.leader:
+		l.phases.observe(e)
 	}
 }
 
@@ -104,6 +119,7 @@ func (l *leaderHealth) healthy(p *walking) bool {
 func (l *leaderHealth) count(h *Host) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.disturbUntil(time.Now())
 	if l.leader != nil && l.leader.host != h && l.healthy(l.leader) {
 		l.applied++
 	}
@@ -119,9 +135,16 @@ func (l *leaderHealth) event(p *walking, e member.Event) {
 		if l.leader == p {
 			l.leader = nil
 		}
-		if l.healthy(p) && !l.displaced(p, e.Err) {
-			l.t.Errorf("the term of %s ended (%v), want it to continue: no fault has hit it or the cluster for %s", p.host.Name, e.Err, l.quiet)
+		if !l.healthy(p) || l.displaced(p, e.Err) || endedByConversion(l.c, e) {
+			return
 		}
+		// Without a fault during the join phase, nothing excuses a member that is late.
+		if began, ok := l.phases.exhausted(p.host.Name); ok && errors.Is(e.Err, member.ErrLeaseExpired) && l.disturbed.After(began) {
+			l.t.Logf("the term of %s may end: other processes have held the join phase for %s", p.host.Name, time.Since(began))
+			l.excused++
+			return
+		}
+		l.t.Errorf("the term of %s ended (%v), want it to continue: no fault has hit it or the cluster for %s", p.host.Name, e.Err, l.quiet)
 	}
 }
 
@@ -142,5 +165,9 @@ func (l *leaderHealth) displaced(p *walking, why error) bool {
 func (l *leaderHealth) summary() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return fmt.Sprintf("%d tests of a healthy leader", l.applied)
+	summary := fmt.Sprintf("%d tests of a healthy leader", l.applied)
+	if l.excused > 0 {
+		summary += fmt.Sprintf(", %d terms ended by a long join phase", l.excused)
+	}
+	return summary
 }

@@ -134,7 +134,7 @@ func TestWalk(t *testing.T) {
 	simulate(t, setup, func(t *T, c *Cluster) {
 		from := realTime()
 		w = &walk{
-			pace: pace, t: t, c: c, workload: load, selection: selected, health: newLeaderHealth(t, pace),
+			pace: pace, t: t, c: c, workload: load, selection: selected, health: newLeaderHealth(c, pace),
 			random:  rand.New(rand.NewPCG(*seed, 0)),
 			noticed: map[string]int32{}, timedOut: map[string]bool{},
 			conversions: &conversions{c: c, session: pace.session, classic: map[string]assignments{}},

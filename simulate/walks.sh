@@ -116,7 +116,7 @@ awk -v seconds=$(($(date +%s) - began)) '
   /^walk / {
     walks++; failed += /FAILED$/; dead += number("dead members")
     hours += number("virtual hours"); rounds += number("rounds"); faults += number("faults"); records += number("records")
-    recoveries += number("recoveries"); tests += number("tests of a healthy leader")
+    recoveries += number("recoveries"); tests += number("tests of a healthy leader"); expired += number("terms ended")
     conversions += number("conversions"); overlaps += number("overlaps"); rewinds += number("rewinds")
     consuming += /: Run/; retried += number("retried"); letters += number("dead-lettered"); forwarded += number("results")
     pauses += number("pauses"); seeks += number("seeks")
@@ -128,6 +128,7 @@ awk -v seconds=$(($(date +%s) - began)) '
     printf "workload: %d walks consumed; %d records retried, %d dead-lettered, %d results, %d pauses, %d seeks\n",
       consuming, retried, letters, forwarded, pauses, seeks
     printf "overlap allowance: %d conversions to KIP-848 excused %d overlaps and %d commits that went back\n", conversions, overlaps, rewinds
+    printf "lease allowance: %d terms of a healthy leader ended because other processes exhausted a join phase\n", expired
     if (dead) printf "dead members that Kafka kept, and that were removed as docs/concepts/rebalance-protocols.md says: %d\n", dead
   }' "$results"
 exit $code

@@ -1,0 +1,176 @@
+package simulate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/member"
+)
+
+// joinPhases recognizes the only way in which other processes can expire the lease of a healthy leader: they
+// keep the group in PreparingRebalance for almost the whole rebalance timeout. The leader cannot tell that
+// from a lost JoinGroup, after which the coordinator elects a successor. It goes by what the coordinator
+// received and responded, not by what the member reports.
+type joinPhases struct {
+	c                            *Cluster
+	session, rebalance, interval time.Duration
+
+	mu     sync.Mutex
+	phases map[string]joinPhase // the latest of each host
+}
+
+// A joinPhase is a series of heartbeats that got REBALANCE_IN_PROGRESS in one generation.
+type joinPhase struct {
+	generation  int32
+	first, last time.Time
+}
+
+// observe records a response of the coordinator.
+func (j *joinPhases) observe(e exchange) {
+	if e.key() != kmsg.Heartbeat {
+		return
+	}
+	request := kmsg.NewPtrHeartbeatRequest()
+	err := readRequest(e.request, request)
+	response := request.ResponseKind().(*kmsg.HeartbeatResponse)
+	if err = errors.Join(err, readResponse(e.response, response)); err != nil {
+		j.c.t.Fatalf("%s: %v", e.host, err)
+	}
+	if response.ErrorCode != kerr.RebalanceInProgress.Code {
+		return
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	phase := j.phases[e.host]
+	if phase.generation != request.Generation || e.arrived.Sub(phase.last) > 2*j.interval {
+		phase = joinPhase{generation: request.Generation, first: e.arrived}
+	}
+	phase.last = e.arrived
+	j.phases[e.host] = phase
+}
+
+// exhausted reports whether a join phase has just used up the host's lease, although the coordinator got its
+// JoinGroup promptly and its heartbeats throughout. If so, it returns when the host learned of the phase.
+func (j *joinPhases) exhausted(host string) (began time.Time, ok bool) {
+	j.mu.Lock()
+	phase := j.phases[host]
+	j.mu.Unlock()
+	// The lease counts from the heartbeat before the first, or the one before that if the generation was new.
+	lease := j.rebalance - min(j.session, j.rebalance)/10
+	lasted := time.Since(phase.first) >= lease-5*j.interval/2 && time.Since(phase.last) <= 2*j.interval
+	joined := j.c.lastJoin(host).Sub(phase.first).Abs() <= j.session/2
+	return phase.first, lasted && joined
+}
+
+// The leader gets the same responses whether the coordinator has its JoinGroup and waits for other members,
+// or waits for the leader. In the second case a successor begins when the rebalance timeout ends, so the
+// lease has to expire in both. Randomized runs tolerate only the first.
+func TestAJoinPhaseThatTakesTheWholeTimeoutEndsATerm(t *testing.T) {
+	for _, arrives := range []bool{true, false} {
+		t.Run(fmt.Sprint("JoinGroup arrives: ", arrives), func(t *testing.T) {
+			simulate(t, Setup{}, func(t *T, c *Cluster) {
+				phases := &joinPhases{c: c, session: 45 * time.Second, rebalance: 90 * time.Second, interval: 3 * time.Second, phases: map[string]joinPhase{}}
+				c.onAnswer = phases.observe
+				timeout := kgo.RebalanceTimeout(phases.rebalance)
+				tolerated := make(chan bool, 1)
+				var first sync.Once
+				host := c.Host("leader")
+				leader := host.Hook(member.HooksConfig{OnEvent: func(e member.Event) {
+					if e.Kind == member.EventResigned {
+						_, ok := phases.exhausted(host.Name)
+						first.Do(func() { tolerated <- ok })
+					}
+				}}, timeout)
+				time.Sleep(10 * time.Second)
+				slow := c.Host("slow")
+				follower := slow.Hook(member.HooksConfig{}, timeout)
+				awaitShare(t, c, leader, follower)
+				time.Sleep(time.Minute)
+
+				began := time.Now()
+				if arrives {
+					slow.DelayJoins(phases.rebalance - time.Second)
+				} else {
+					host.DelayJoins(2 * phases.rebalance)
+				}
+				joiner := c.Host("new").Hook(member.HooksConfig{}, timeout)
+				if arrives { // kgo sends no heartbeats while it joins
+					for range 2 {
+						time.Sleep(25 * time.Second)
+						heartbeatAs(t, slow, follower)
+					}
+				}
+				time.Sleep(time.Until(began.Add(phases.rebalance + 10*time.Second)))
+
+				ended := leader.Events(member.EventResigned)
+				if len(ended) != 1 || !errors.Is(ended[0].Err, member.ErrLeaseExpired) {
+					t.Fatalf("got the ends of terms %v, want one with ErrLeaseExpired", ended)
+				}
+				if got := <-tolerated; got != arrives {
+					t.Errorf("got tolerated %t, want %t", got, arrives)
+				}
+				if !arrives {
+					if leader.Leading() || !follower.Leading() && !joiner.Leading() {
+						t.Errorf("the members are %s, %s and %s, want a successor to lead", leader.State(), follower.State(), joiner.State())
+					}
+				} else if !leader.Leading() {
+					t.Errorf("the leader is %s after the rebalance, want a new term", leader.State())
+				}
+			})
+		})
+	}
+}
+
+// heartbeatAs renews a member's session, as a heartbeat does that the network has delayed.
+func heartbeatAs(t *T, h *Host, k *Hooked) {
+	request := kmsg.NewPtrHeartbeatRequest()
+	request.Group = "g"
+	request.MemberID, request.Generation = k.Client.GroupMetadata()
+	client := h.Client()
+	defer client.Close()
+	if _, err := request.RequestWith(context.Background(), client); err != nil {
+		t.Fatalf("cannot send a heartbeat from %s: %v", h.Name, err)
+	}
+}
+
+// Kafka fails the pending JoinGroup requests of a group that it converts to KIP-848, and kgo then gives up
+// its partitions. The term ends with ErrLost instead of ErrLeaderless.
+func TestAGroupIsConvertedWhileItsLeaderJoins(t *testing.T) {
+	simulate(t, Setup{}, func(t *T, c *Cluster) {
+		c.Produce("t", time.Second)
+		leader := c.Host("leader").Join(member.Config{}, nil)
+		time.Sleep(10 * time.Second)
+		slow := c.Host("slow")
+		follower := slow.Join(member.Config{}, nil)
+		time.Sleep(time.Minute)
+		slow.Cut(20 * time.Second)
+		third := c.Host("third").Join(member.Config{}, nil)
+		time.Sleep(10 * time.Second)
+		converts := c.Host("kip848").Join(member.Config{GroupProtocol: member.ConsumerProtocol}, nil)
+		time.Sleep(time.Second)
+		if end := lastOf(leader, member.EventResigned); !endedByConversion(c, end) {
+			t.Errorf("the term ended with %v at %s, want ErrLost and REBALANCE_IN_PROGRESS at the conversion", end.Err, end.Time)
+		}
+		awaitOwned(t, 1, leader, follower, third, converts)
+		time.Sleep(time.Minute)
+		if state := leader.State(); state != member.StateLeaderless {
+			t.Errorf("the former leader is %s, want %s", state, member.StateLeaderless)
+		}
+	})
+}
+
+// endedByConversion reports whether a term ended because the coordinator failed the leader's JoinGroup when it
+// converted the group to KIP-848.
+func endedByConversion(c *Cluster, resigned member.Event) bool {
+	_, converted := c.conversions()
+	return errors.Is(resigned.Err, member.ErrLost) && errors.Is(resigned.Err, kerr.RebalanceInProgress) &&
+		resigned.Time.Sub(converted).Abs() < time.Second
+}
