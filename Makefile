@@ -80,7 +80,7 @@ integration: ## tests on a real Kafka in containers
 full: ## all tests on a real Kafka, including older versions, ZooKeeper and other clients, and browser tests (30 minutes)
 	scripts/debian-packages.sh chromium=chromium
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run InABrowser ./inspect/explain/webpage ./cmd/groupctl/internal/web
-	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run TestWatchGoesOnWhereBrokersMisbehave ./inspect
+	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run TestWatchToleratesBrokerFaults ./inspect
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run TestTenTimes ./assign ./member ./inspect/... ./cmd/groupctl
 	GROUPKIT_FULL=1 simulate/test.sh -run TestALargeGroup
 	GROUPKIT_FULL=1 integration/engine.sh run -- integration/test.sh

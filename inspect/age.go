@@ -16,10 +16,11 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// addAges fills in the age of what groups have not handled, and how long it is kept.
+// addAges sets the age of each partition's oldest unprocessed record, and the time until retention
+// may delete it.
 func (in *Inspector) addAges(ctx context.Context, groups map[string]*Group, topics map[string]*ask.LeadersOfTopic) []Problem {
 	waiting, ends := map[oldest.Place][]*PartitionLag{}, map[ask.PartitionID]int64{}
-	behind := map[string]bool{}
+	lagging := map[string]bool{}
 	for _, group := range groups {
 		if group.Lag == nil {
 			continue
@@ -28,17 +29,17 @@ func (in *Inspector) addAges(ctx context.Context, groups map[string]*Group, topi
 			row := &group.Lag.Partitions[i]
 			switch {
 			case row.Start == nil || row.End == nil:
-			case row.isBeyondEnd(): // another log
+			case row.isBeyondEnd(): // the offset belongs to an earlier log
 			case *row.Start == *row.End:
-				row.Age = new(watch.Millis) // an empty log, wherever members begin
+				row.Age = new(watch.Millis) // an empty log has no lag, even without a commit
 			case row.Committed == nil:
 			case *row.Committed == *row.End:
 				row.Age = new(watch.Millis)
 			default:
 				p := ask.PartitionID{Topic: row.Topic, Partition: row.Partition}
-				place := oldest.Place{PartitionID: p, At: max(*row.Committed, *row.Start)}
-				waiting[place] = append(waiting[place], row)
-				ends[p], behind[row.Topic] = *row.End, true
+				position := oldest.Place{PartitionID: p, At: max(*row.Committed, *row.Start)}
+				waiting[position] = append(waiting[position], row)
+				ends[p], lagging[row.Topic] = *row.End, true
 			}
 		}
 	}
@@ -46,28 +47,28 @@ func (in *Inspector) addAges(ctx context.Context, groups map[string]*Group, topi
 		sumAges(groups)
 		return nil
 	}
-	kept := oldest.Retentions(ctx, in.cluster, slices.Sorted(maps.Keys(behind)))
+	retentions := oldest.Retentions(ctx, in.cluster, slices.Sorted(maps.Keys(lagging)))
 	records, failed := in.oldest.Find(ctx, oldest.Search{
 		Cluster: in.cluster, Topics: topics, Ends: ends,
-		Lasting: func(topic string) bool { return kept[topic].Lasting },
-		ByTime:  in.cluster.Pace == nil, // it takes some twenty requests
+		Lasting: func(topic string) bool { return retentions[topic].Lasting },
+		ByTime:  in.cluster.Pace == nil, // too slow under a rate limit: about twenty requests
 	}, slices.Collect(maps.Keys(waiting)))
-	for place, record := range records {
+	for position, record := range records {
 		now := time.Now()
 		age, known := record.Age(now)
 		if !known {
 			continue
 		}
-		for _, row := range waiting[place] {
+		for _, row := range waiting[position] {
 			row.Age = new(watch.Millis(age))
-			row.LostIn = kept[row.Topic].LostIn(record, now)
+			row.LostIn = retentions[row.Topic].LostIn(record, now)
 			if record.Due.After(now) {
 				row.DueIn = new(watch.Millis(record.Due.Sub(now)))
 			}
 		}
 	}
 	sumAges(groups)
-	// Who may not read records is not told so each time.
+	// READ is optional, so a denial is not worth a warning on every call.
 	maps.DeleteFunc(failed, func(_ ask.PartitionID, err error) bool { return errors.Is(err, kerr.TopicAuthorizationFailed) })
 	if len(failed) == 0 {
 		return nil
@@ -77,25 +78,25 @@ func (in *Inspector) addAges(ctx context.Context, groups map[string]*Group, topi
 		fmt.Sprintf("READ on the topic %q", first.Topic))}
 }
 
-// sumAges gives each group the largest age of its partitions, and nil if one is not known. It also
-// gets the shortest time until records are lost.
+// sumAges sets each group's Age to the maximum of its partitions, or nil if any is unknown, and its
+// LostIn to the minimum.
 func sumAges(groups map[string]*Group) {
 	for _, group := range groups {
 		if group.Lag == nil {
 			continue
 		}
-		most := new(watch.Millis)
+		maxAge := new(watch.Millis)
 		for _, row := range group.Lag.Partitions {
 			if row.Age == nil {
-				most = nil
-			} else if most != nil {
-				most = new(max(*most, *row.Age))
+				maxAge = nil
+			} else if maxAge != nil {
+				maxAge = new(max(*maxAge, *row.Age))
 			}
 			if row.LostIn != nil && (group.Lag.LostIn == nil || *row.LostIn < *group.Lag.LostIn) {
 				group.Lag.LostIn = row.LostIn
 			}
 		}
-		group.Lag.Age = most
+		group.Lag.Age = maxAge
 	}
 }
 

@@ -16,7 +16,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// writeTransaction writes a record in a transaction, and ends it unless it is to stay open.
+// writeTransaction produces one record in a transaction, which stays open unless end is given.
 func writeTransaction(t *testing.T, fake *kafkatest.Cluster, partition int32, id string, end ...kgo.TransactionEndTry) {
 	t.Helper()
 	client := fill(t, fake, "orders", partition, 1, kgo.TransactionalID(id))
@@ -27,11 +27,11 @@ func writeTransaction(t *testing.T, fake *kafkatest.Cluster, partition int32, id
 	}
 }
 
-func TestAgeIsThatOfTheOldestRecordNotHandled(t *testing.T) {
+func TestAgeOfOldestUnprocessedRecord(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(9, "orders"), kfake.SeedTopics(50, offsetsTopic))
 		for p := range int32(5) {
-			writeTransaction(t, fake, p, "first", kgo.TryCommit) // offset 0, and its end 1
+			writeTransaction(t, fake, p, "first", kgo.TryCommit) // record at offset 0, marker at 1
 		}
 		fill(t, fake, "orders", 8, 1)
 		soon := &kgo.Record{Topic: "orders", Partition: 7, Timestamp: time.Now().Add(1000 * time.Hour)}
@@ -52,7 +52,7 @@ func TestAgeIsThatOfTheOldestRecordNotHandled(t *testing.T) {
 
 		answer, err := inspect.New(newClient(t, fake)).DescribeGroups(testContext(t), inspect.GroupDetails{Lag: true, Age: true}, "workers")
 		if err != nil || answer.Err() != nil {
-			t.Fatal(err, answer.Errors)
+			t.Fatalf("got error %v, errors %+v; want none", err, answer.Errors)
 		}
 		lag := answer.Data[0].Lag
 		for p, test := range []struct {
@@ -63,10 +63,10 @@ func TestAgeIsThatOfTheOldestRecordNotHandled(t *testing.T) {
 			{"an aborted transaction is all that is left", 0},
 			{"a record after an aborted transaction", 10 * time.Minute},
 			{"an open transaction", 20 * time.Second},
-			{"only the end of a transaction is left", 0},
+			{"only a transaction marker is left", 0},
 			{"the second of two records", 10 * time.Minute},
 			{"an empty log", 0},
-			{"a time that is to come", -1},
+			{"a future timestamp", -1},
 			{"committed beyond the end", -1},
 		} {
 			got := lag.Partitions[p].Age
@@ -78,21 +78,21 @@ func TestAgeIsThatOfTheOldestRecordNotHandled(t *testing.T) {
 			}
 		}
 		if lag.Age != nil {
-			t.Errorf("the group's age is %v, although that of a partition is unknown", lag.Age)
+			t.Errorf("got group age %v, want nil because a partition's age is unknown", lag.Age)
 		}
 		if older := lag.Older(2 * time.Hour); older == nil || !*older {
-			t.Errorf("older than two hours: %v", older)
+			t.Errorf("Older(2h) = %v, want true", older)
 		}
 		if older := lag.Older(3 * time.Hour); older != nil {
-			t.Errorf("older than three hours: %v, want unknown", *older)
+			t.Errorf("Older(3h) = %v, want nil", *older)
 		}
 		if exceeds := lag.Exceeds(1000); exceeds != nil {
-			t.Errorf("more than 1000 behind: %v, want unknown", *exceeds)
+			t.Errorf("Exceeds(1000) = %v, want nil", *exceeds)
 		}
 	})
 }
 
-func TestAgeIsUnknownIfTheRecordMayNotBeRead(t *testing.T) {
+func TestAgeIsUnknownWithoutRead(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(1, "orders"), kfake.SeedTopics(50, offsetsTopic))
 		fill(t, fake, "orders", 0, 2)
@@ -100,19 +100,19 @@ func TestAgeIsUnknownIfTheRecordMayNotBeRead(t *testing.T) {
 		fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: "orders", Err: kerr.TopicAuthorizationFailed, Count: -1})
 		answer, err := inspect.New(newClient(t, fake)).DescribeGroups(testContext(t), inspect.GroupDetails{Lag: true, Age: true}, "workers")
 		if err != nil || answer.Err() != nil {
-			t.Fatal(err, answer.Errors)
+			t.Fatalf("got error %v, errors %+v; want none", err, answer.Errors)
 		}
 		if lag := answer.Data[0].Lag; lag.Age != nil || lag.Partitions[0].Age != nil || lag.Records != 1 {
-			t.Errorf("%+v", lag)
+			t.Errorf("got lag %+v, want 1 record and no age", lag)
 		}
 		if len(answer.Warnings) > 0 {
-			t.Errorf("warnings %v", answer.Warnings)
+			t.Errorf("got warnings %v, want none", answer.Warnings)
 		}
 	})
 }
 
-// Groups at many places of a partition share what is read, and a batch that does not fit a shared
-// request is read whole.
+// Groups at different offsets of a partition share fetches, even if a batch is too large for the
+// shared request.
 func TestAgesTakeFewRequests(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(2, "orders"), kfake.SeedTopics(50, offsetsTopic))
@@ -135,7 +135,7 @@ func TestAgesTakeFewRequests(t *testing.T) {
 		fetched := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Observe: true, Count: -1})
 		answer, err := inspect.New(newClient(t, fake)).DescribeGroups(testContext(t), inspect.GroupDetails{Lag: true, Age: true}, groups...)
 		if err != nil || answer.Err() != nil {
-			t.Fatal(err, answer.Errors)
+			t.Fatalf("got error %v, errors %+v; want none", err, answer.Errors)
 		}
 		for i, group := range answer.Data {
 			want := time.Since(began) + time.Duration(100-i)*time.Minute
@@ -144,12 +144,11 @@ func TestAgesTakeFewRequests(t *testing.T) {
 			}
 		}
 		if fetched.Hits() > 4 {
-			t.Errorf("%d requests for two partitions, want at most a shared one and one alone for each", fetched.Hits())
+			t.Errorf("got %d fetches for two partitions, want at most two each", fetched.Hits())
 		}
 	})
 }
 
-// setConfigs changes how long a topic keeps its records.
 func setConfigs(t *testing.T, fake *kafkatest.Cluster, topic string, configs map[string]string) {
 	t.Helper()
 	var changes []kadm.AlterConfig
@@ -158,7 +157,7 @@ func setConfigs(t *testing.T, fake *kafkatest.Cluster, topic string, configs map
 	}
 	changed, err := kadm.NewClient(newClient(t, fake)).AlterTopicConfigs(testContext(t), changes, topic)
 	if err != nil || changed[0].Err != nil {
-		t.Fatal(err, changed)
+		t.Fatalf("got error %v, changed %+v; want no errors", err, changed)
 	}
 }
 
@@ -167,13 +166,13 @@ func TestLostInIsWhenRetentionMayDeleteTheRecord(t *testing.T) {
 		configs map[string]string
 		want    time.Duration // negative for unknown
 	}{
-		"later":            {map[string]string{"retention.ms": "3600000"}, 50 * time.Minute},
-		"at any moment":    {map[string]string{"retention.ms": "60000"}, 0},
-		"never":            {map[string]string{"retention.ms": "-1"}, -1},
-		"compacted":        {map[string]string{"retention.ms": "3600000", "cleanup.policy": "compact"}, -1},
-		"compacted too":    {map[string]string{"retention.ms": "3600000", "cleanup.policy": "compact,delete"}, 50 * time.Minute},
-		"perhaps by size":  {map[string]string{"retention.ms": "3600000", "retention.bytes": "1000000"}, -1},
-		"beyond all years": {map[string]string{"retention.ms": "9223372036854775807"}, 290 * 365 * 24 * time.Hour},
+		"later":         {map[string]string{"retention.ms": "3600000"}, 50 * time.Minute},
+		"at any moment": {map[string]string{"retention.ms": "60000"}, 0},
+		"never":         {map[string]string{"retention.ms": "-1"}, -1},
+		"compacted":     {map[string]string{"retention.ms": "3600000", "cleanup.policy": "compact"}, -1},
+		"compacted too": {map[string]string{"retention.ms": "3600000", "cleanup.policy": "compact,delete"}, 50 * time.Minute},
+		"size limit":    {map[string]string{"retention.ms": "3600000", "retention.bytes": "1000000"}, -1},
+		"overflow":      {map[string]string{"retention.ms": "9223372036854775807"}, 290 * 365 * 24 * time.Hour},
 	} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -185,7 +184,7 @@ func TestLostInIsWhenRetentionMayDeleteTheRecord(t *testing.T) {
 				commit(t, fake, "workers", "orders", 1, 1)
 				answer, err := inspect.New(newClient(t, fake)).DescribeGroups(testContext(t), inspect.GroupDetails{Lag: true, Age: true}, "workers")
 				if err != nil || answer.Err() != nil {
-					t.Fatal(err, answer.Errors)
+					t.Fatalf("got error %v, errors %+v; want none", err, answer.Errors)
 				}
 				lag := answer.Data[0].Lag
 				for what, got := range map[string]*watch.Millis{"the partition": lag.Partitions[0].LostIn, "the group": lag.LostIn} {
@@ -201,8 +200,8 @@ func TestLostInIsWhenRetentionMayDeleteTheRecord(t *testing.T) {
 	}
 }
 
-// One Inspector reads a record again if the committed offset moved, or if the record may have gone.
-func TestAgesAreRemembered(t *testing.T) {
+// A record is fetched again only if the committed offset moved or the topic is compacted.
+func TestAgesAreCached(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(1, "orders", "states"), kfake.SeedTopics(50, offsetsTopic))
 		setConfigs(t, fake, "states", map[string]string{"cleanup.policy": "compact"})
@@ -213,7 +212,7 @@ func TestAgesAreRemembered(t *testing.T) {
 			t.Helper()
 			answer, err := in.DescribeGroups(testContext(t), inspect.GroupDetails{Lag: true, Age: true}, group)
 			if err != nil || answer.Err() != nil || answer.Data[0].Lag.Age == nil {
-				t.Fatal(err, answer)
+				t.Fatalf("got error %v, answer %+v; want an age and no errors", err, answer)
 			}
 			return answer.Data[0].Lag.Age.Duration()
 		}
@@ -228,12 +227,12 @@ func TestAgesAreRemembered(t *testing.T) {
 			what    string
 			do      func()
 			group   string
-			written time.Duration // after it began
+			written time.Duration // since the test began
 			fetches int
 		}{
 			{"the first time", func() {}, "workers", 0, 1},
 			{"later", func() { time.Sleep(5 * time.Minute) }, "workers", 0, 0},
-			{"after records came", func() { fill(t, fake, "orders", 0, 1) }, "workers", 0, 0},
+			{"after new records", func() { fill(t, fake, "orders", 0, 1) }, "workers", 0, 0},
 			{"after a commit", func() { commit(t, fake, "workers", "orders", 1) }, "workers", time.Hour, 1},
 			{"of a compacted topic", func() {}, "keepers", time.Hour, 1},
 			{"after the record was compacted", func() { time.Sleep(time.Hour) }, "keepers", 2 * time.Hour, 1},
@@ -251,8 +250,8 @@ func TestAgesAreRemembered(t *testing.T) {
 	})
 }
 
-// Without READ, records are found by the times that ListOffsets returns.
-func TestAgesWithoutReadAreRightWithinASecond(t *testing.T) {
+// Without READ, ages come from a timestamp search with ListOffsets.
+func TestAgesWithoutReadAreAccurateToASecond(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(1, "orders"), kfake.SeedTopics(50, offsetsTopic))
 		client := newClient(t, fake)
@@ -270,22 +269,22 @@ func TestAgesWithoutReadAreRightWithinASecond(t *testing.T) {
 			commit(t, fake, groups[at], "orders", int64(at))
 		}
 		fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: "orders", Err: kerr.TopicAuthorizationFailed, Count: -1})
-		asked := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Observe: true, Count: -1})
+		requests := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Observe: true, Count: -1})
 		answer, err := inspect.New(newClient(t, fake)).DescribeGroups(testContext(t), inspect.GroupDetails{Lag: true, Age: true}, groups...)
 		if err != nil || answer.Err() != nil {
-			t.Fatal(err, answer.Errors)
+			t.Fatalf("got error %v, errors %+v; want none", err, answer.Errors)
 		}
 		for at, group := range answer.Data {
 			want, got := time.Since(began)+time.Duration(minutes[at])*time.Minute, group.Lag.Age
 			switch {
 			case at == len(minutes)-1 && got != nil:
-				t.Errorf("%s: %v, want unknown: the offset left may be the end of a transaction", group.Group, got)
+				t.Errorf("%s: got age %v, want nil because the last offset may be a transaction marker", group.Group, got)
 			case at < len(minutes)-1 && (got == nil || got.Duration() > want+time.Second || got.Duration() < want-time.Second):
 				t.Errorf("%s: %v, want %v", group.Group, got, want)
 			}
 		}
-		if asked.Hits() > 80 {
-			t.Errorf("%d requests for ten places, want what is known of one used for the others", asked.Hits())
+		if requests.Hits() > 80 {
+			t.Errorf("got %d ListOffsets requests, want at most 80: the searches should share results", requests.Hits())
 		}
 	})
 }

@@ -42,7 +42,7 @@ func newAnswer[T any]() Answer[T] {
 	}
 }
 
-// fail adds a problem and returns it as the error. Methods that give up return through it.
+// fail adds p to Errors and also returns it, for methods that have no result at all.
 func (a Answer[T]) fail(p Problem) (Answer[T], error) {
 	a.Errors = append(a.Errors, p)
 	return a, p
@@ -52,8 +52,8 @@ func (a *Answer[T]) missing(p ...Problem) { a.Errors = append(a.Errors, p...) }
 
 func (a *Answer[T]) warn(p ...Problem) { a.Warnings = append(a.Warnings, p...) }
 
-// uniqueNames returns names in their order, each once. It refuses names that Kafka's protocol
-// cannot carry, before anything is sent.
+// uniqueNames removes duplicates, keeping the order. It rejects names that the Kafka protocol
+// cannot encode.
 func uniqueNames(kind string, names []string) ([]string, *Problem) {
 	seen := make(map[string]bool, len(names))
 	unique := make([]string, 0, len(names))
@@ -64,7 +64,7 @@ func uniqueNames(kind string, names []string) ([]string, *Problem) {
 				Message: fmt.Sprintf("%+q is not a valid %s name: it is not valid UTF-8", name, kind),
 			}
 		}
-		if name == "" && kind == "topic" { // brokers refuse it with all others
+		if name == "" && kind == "topic" { // brokers would reject the whole request
 			return nil, &Problem{Code: CodeInvalidName, Target: `""`, Message: "a topic name must not be empty"}
 		}
 		// Strings have a signed 16-bit length in the protocol.

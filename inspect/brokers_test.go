@@ -16,8 +16,8 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// TestOneBrokerOfManyIsUp has a broker that takes eight others for live which refuse
-// connections, as it does until the controller has noticed.
+// Until the controller fences them, metadata lists dead brokers as alive. Here eight of nine refuse
+// connections.
 func TestOneBrokerOfManyIsUp(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"))
@@ -32,9 +32,9 @@ func TestOneBrokerOfManyIsUp(t *testing.T) {
 				broker.NodeID, broker.Host, broker.Port = int32(node), host, int32(number)
 				resp.Brokers = append(resp.Brokers, broker)
 			}
-			for _, asked := range req.(*kmsg.MetadataRequest).Topics {
+			for _, requested := range req.(*kmsg.MetadataRequest).Topics {
 				topic := kmsg.NewMetadataResponseTopic()
-				topic.Topic = asked.Topic
+				topic.Topic = requested.Topic
 				topic.Partitions = append(topic.Partitions, kmsg.NewMetadataResponseTopicPartition())
 				resp.Topics = append(resp.Topics, topic)
 			}
@@ -44,17 +44,17 @@ func TestOneBrokerOfManyIsUp(t *testing.T) {
 		for range 3 {
 			answer, err := in.Brokers(testContext(t))
 			if err != nil || answer.Err() != nil || len(answer.Warnings) > 0 || len(answer.Data) != 9 || answer.Data[0].Leads == nil {
-				t.Fatalf("%v, %v, %v", err, answer.Errors, answer.Warnings)
+				t.Fatalf("got error %v, errors %v, warnings %v; want 9 brokers with their load, and no problems", err, answer.Errors, answer.Warnings)
 			}
 			coordinators, err := in.Coordinators(testContext(t), "workers")
 			if err != nil || coordinators.Err() != nil || coordinators.Data[0].Coordinator == nil {
-				t.Fatalf("%v, %v", err, coordinators.Errors)
+				t.Fatalf("got error %v, errors %v; want a coordinator and no errors", err, coordinators.Errors)
 			}
 		}
 	})
 }
 
-func TestBrokersAndWhatTheyLead(t *testing.T) {
+func TestBrokerLoad(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(4, "orders"), kfake.SeedTopics(2, offsetsTopic))
 		for topic, partitions := range map[string]int32{"orders": 4, offsetsTopic: 2} {
@@ -66,10 +66,10 @@ func TestBrokersAndWhatTheyLead(t *testing.T) {
 		}
 		answer, err := inspect.New(newClient(t, fake)).Brokers(testContext(t))
 		if err != nil || answer.Err() != nil || len(answer.Warnings) > 0 {
-			t.Fatal(err, answer.Errors, answer.Warnings)
+			t.Fatalf("got error %v, errors %+v, warnings %+v; want none", err, answer.Errors, answer.Warnings)
 		}
 		if len(answer.Data) != 3 {
-			t.Fatalf("brokers %+v", answer.Data)
+			t.Fatalf("got brokers %+v, want 3", answer.Data)
 		}
 		for i, b := range answer.Data {
 			leads, skew := 3, 0.5
@@ -77,7 +77,7 @@ func TestBrokersAndWhatTheyLead(t *testing.T) {
 				leads, skew = 0, -1
 			}
 			if b.ID != int32(i) || !b.Up || net.JoinHostPort(*b.Host, strconv.Itoa(int(*b.Port))) != fake.ListenAddrs()[i] || b.Rack == nil || *b.Leads != leads || math.Abs(*b.Skew-skew) > 1e-9 || *b.Replicas != 6 {
-				t.Errorf("broker %d: leads %d, skew %v, %+v", i, *b.Leads, *b.Skew, b)
+				t.Errorf("broker %d: got leads %d, skew %v, %+v; want it up with an address, a rack, 6 replicas, leads %d and skew %v", i, *b.Leads, *b.Skew, b, leads, skew)
 			}
 		}
 	})
@@ -89,7 +89,7 @@ func TestBrokersThatAreDown(t *testing.T) {
 		fake.ControlKey(int16(kmsg.DescribeCluster), func(req kmsg.Request) (kmsg.Response, error, bool) {
 			resp := req.ResponseKind().(*kmsg.DescribeClusterResponse)
 			if !req.(*kmsg.DescribeClusterRequest).IncludeFencedBrokers {
-				t.Error("fenced brokers are not asked for")
+				t.Error("got IncludeFencedBrokers false, want true")
 			}
 			for _, b := range []struct {
 				id     int32
@@ -111,30 +111,30 @@ func TestBrokersThatAreDown(t *testing.T) {
 		})
 		answer, err := inspect.New(newClient(t, fake)).Brokers(testContext(t))
 		if err != nil || answer.Err() != nil {
-			t.Fatal(err, answer.Errors)
+			t.Fatalf("got error %v, errors %+v; want none", err, answer.Errors)
 		}
 		var ids []int32
 		for _, b := range answer.Data {
 			ids = append(ids, b.ID)
 		}
 		if !slices.Equal(ids, []int32{0, 1, 2, 7, 9}) {
-			t.Fatalf("brokers %v", ids)
+			t.Fatalf("got brokers %v, want [0 1 2 7 9]", ids)
 		}
 		fenced, unknown := answer.Data[3], answer.Data[4]
 		if fenced.Up || *fenced.Host != "far" || *fenced.Rack != "r7" || *fenced.Preferred != 1 || *fenced.Leads != 0 || fenced.Skew != nil {
-			t.Errorf("fenced broker %+v", fenced)
+			t.Errorf("got fenced broker %+v, want it down with its address and rack, preferred for one partition", fenced)
 		}
 		if unknown.Up || unknown.Host != nil || unknown.Port != nil || *unknown.Replicas != 1 {
-			t.Errorf("broker that only a replica tells of %+v", unknown)
+			t.Errorf("broker known only as a replica: got %+v, want it down with one replica and no address", unknown)
 		}
-		// Between two answers a broker may go down or come up: what is alive counts.
+		// If Metadata and DescribeCluster disagree, Metadata wins.
 		if !answer.Data[2].Up {
-			t.Errorf("broker %+v", answer.Data[2])
+			t.Errorf("got broker %+v, want it up", answer.Data[2])
 		}
 	})
 }
 
-func TestBrokersInPart(t *testing.T) {
+func TestBrokersPartialResults(t *testing.T) {
 	t.Run("partitions may not be read", func(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			fake := newFake(t)
@@ -143,10 +143,10 @@ func TestBrokersInPart(t *testing.T) {
 			})
 			answer, err := inspect.New(newClient(t, fake)).Brokers(testContext(t))
 			if err != nil || len(answer.Data) != 3 || len(answer.Errors) != 1 {
-				t.Fatal(err, answer)
+				t.Fatalf("got error %v, answer %+v; want 3 brokers and one error", err, answer)
 			}
 			if b := answer.Data[0]; b.Leads != nil || b.Skew != nil || b.Host == nil {
-				t.Errorf("broker %+v", b)
+				t.Errorf("got broker %+v, want an address but no load", b)
 			}
 		})
 	})
@@ -155,7 +155,7 @@ func TestBrokersInPart(t *testing.T) {
 			fake := newFake(t, kfake.SeedTopics(3, "orders"), kfake.MaxVersions(kversion.V2_4_0()))
 			answer, err := inspect.New(newClient(t, fake)).Brokers(testContext(t))
 			if err != nil || answer.Err() != nil || len(answer.Warnings) > 0 || len(answer.Data) != 3 || answer.Data[0].Leads == nil {
-				t.Fatal(err, answer)
+				t.Fatalf("got error %v, answer %+v; want 3 brokers with their load, and no problems", err, answer)
 			}
 		})
 	})

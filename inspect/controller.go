@@ -220,8 +220,7 @@ func quorumNodes(states []kmsg.DescribeQuorumResponseTopicPartitionReplicaState,
 			Endpoints:    endpoints[state.ReplicaID],
 		}
 		if node.LogEndOffset != nil && end != nil {
-			// A node may seem to be ahead of the leader's own entry, which
-			// was read a moment before.
+			// The leader's own offset is sampled earlier, so a follower can appear to be ahead.
 			lag := max(0, *end-*node.LogEndOffset)
 			node.Lag = &lag
 		}
@@ -231,7 +230,7 @@ func quorumNodes(states []kmsg.DescribeQuorumResponseTopicPartitionReplicaState,
 	return nodes
 }
 
-// directoryID writes a UUID as Kafka does; zero stands for none.
+// directoryID formats a UUID as Kafka does, or returns nil for the zero UUID.
 func directoryID(id [16]byte) *string {
 	if id == ([16]byte{}) {
 		return nil
@@ -240,8 +239,7 @@ func directoryID(id [16]byte) *string {
 	return &text
 }
 
-// quorumProblem distinguishes brokers that do not know the request from those that failed to
-// answer it.
+// quorumProblem distinguishes an unsupported DescribeQuorum request from a failed one.
 func (in *Inspector) quorumProblem(ctx context.Context, err error) Problem {
 	return ask.QuorumProblem(err, in.cluster.LacksRequest(ctx, (&kmsg.DescribeQuorumRequest{}).Key(), err))
 }

@@ -135,7 +135,7 @@ func (in *Inspector) coordinators(ctx context.Context, kind ask.CoordinatorKind,
 			in.cluster.LookForGroups(ctx, again, metadata.Brokers)
 			topic = again
 		}
-		if !topic.MayBeAbsent() { // created since
+		if !topic.MayBeAbsent() { // created meanwhile
 			named = in.cluster.FindCoordinatorsOf(ctx, kind, names)
 		}
 	}
@@ -174,8 +174,7 @@ func (in *Inspector) coordinators(ctx context.Context, kind ask.CoordinatorKind,
 		case !topic.Absent:
 			answer.missing(p)
 		default:
-			// The brokers name coordinators without that topic: all that is
-			// missing is why.
+			// The brokers return coordinators without the topic, so only the placement is unknown.
 			answer.warn(p)
 		}
 	}
@@ -214,7 +213,7 @@ func (in *Inspector) addStateMinISR(ctx context.Context, topic *ask.StateTopic, 
 	}
 }
 
-// unavailable returns why the coordinator of a row cannot work, if so.
+// unavailable returns a problem if the row's partition is offline or under min ISR.
 func unavailable(kind ask.CoordinatorKind, row Coordinator) []Problem {
 	switch {
 	case row.Partition != nil && row.Leader == nil:
@@ -232,15 +231,15 @@ func unavailable(kind ask.CoordinatorKind, row Coordinator) []Problem {
 	return nil
 }
 
-// mismatch returns why a row does not agree, if so. namers has the brokers that name each
-// coordinator, if they disagree.
-func mismatch(kind ask.CoordinatorKind, row Coordinator, namers map[int32][]int32) []Problem {
+// mismatch returns a problem if the row's sources disagree. reporters maps each coordinator to the
+// brokers that returned it, and is empty if all brokers agree.
+func mismatch(kind ask.CoordinatorKind, row Coordinator, reporters map[int32][]int32) []Problem {
 	p := Problem{Code: CodeCoordinatorMismatch, Target: row.Name}
 	switch {
-	case len(namers) > 0:
+	case len(reporters) > 0:
 		var views []string
-		for _, coordinator := range wire.SortedKeys(namers) {
-			views = append(views, fmt.Sprintf("broker %d according to %s", coordinator, ask.BrokerList(namers[coordinator])))
+		for _, coordinator := range wire.SortedKeys(reporters) {
+			views = append(views, fmt.Sprintf("broker %d according to %s", coordinator, ask.BrokerList(reporters[coordinator])))
 		}
 		p.Message = fmt.Sprintf("the brokers disagree on the coordinator of %q: %s; a broker has stale metadata, or only some have restarted since %s was resized",
 			row.Name, strings.Join(views, ", but "), kind.Topic)
@@ -253,8 +252,8 @@ func mismatch(kind ask.CoordinatorKind, row Coordinator, namers map[int32][]int3
 	return []Problem{p}
 }
 
-// findProblems returns the problems of FindCoordinator, in the order of the names. If an ACL
-// on the cluster is missing, it returns one for all.
+// findProblems returns the FindCoordinator problems in the order of names. A missing cluster ACL is
+// reported once for all names.
 func findProblems(kind ask.CoordinatorKind, names []string, named map[string]ask.CoordinatorOrProblem) []Problem {
 	var problems []Problem
 	for _, name := range names {

@@ -20,7 +20,7 @@ func TestCoordinatorsAgreeWithTheLeaderOfThePartition(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(50, offsetsTopic))
 		in := inspect.New(newClient(t, fake))
-		// Two names of different partitions, so that each can be where it should.
+		// The names hash to different partitions, so each can be moved to kfake's coordinator.
 		for _, group := range []string{"orders", "hello"} {
 			if err := fake.MoveTopicPartition(offsetsTopic, inspect.OffsetsPartition(group, 50), fake.CoordinatorFor(group)); err != nil {
 				t.Fatal(err)
@@ -28,7 +28,7 @@ func TestCoordinatorsAgreeWithTheLeaderOfThePartition(t *testing.T) {
 		}
 		answer, err := in.Coordinators(testContext(t), "orders", "hello", "orders")
 		if err != nil || answer.Err() != nil || len(answer.Warnings) > 0 {
-			t.Fatal(err, answer.Errors, answer.Warnings)
+			t.Fatalf("got error %v, errors %+v, warnings %+v; want none", err, answer.Errors, answer.Warnings)
 		}
 		if len(answer.Data) != 2 || answer.Data[0].Name != "orders" || answer.Data[1].Name != "hello" {
 			t.Fatalf("rows %+v, want orders and hello once each", answer.Data)
@@ -36,10 +36,10 @@ func TestCoordinatorsAgreeWithTheLeaderOfThePartition(t *testing.T) {
 		row := answer.Data[0]
 		if row.Hash != -1008770331 || *row.Partition != 31 || *row.PartitionCount != 50 ||
 			*row.Leader != fake.CoordinatorFor("orders") || *row.Coordinator != *row.Leader || !*row.Agrees || len(row.ISR) == 0 {
-			t.Errorf("row %+v", row)
+			t.Errorf("got row %+v, want partition 31 of 50, led by the coordinator", row)
 		}
 		if *answer.ClusterID != "fake" {
-			t.Errorf("cluster %q", *answer.ClusterID)
+			t.Errorf("got cluster %q, want fake", *answer.ClusterID)
 		}
 	})
 }
@@ -53,41 +53,41 @@ func TestCoordinatorsShowAMismatch(t *testing.T) {
 		}
 		answer, err := inspect.New(newClient(t, fake)).Coordinators(testContext(t), "orders")
 		if err != nil || answer.Err() != nil {
-			t.Fatal(err, answer.Errors)
+			t.Fatalf("got error %v, errors %+v; want none", err, answer.Errors)
 		}
 		if row := answer.Data[0]; *row.Agrees || *row.Leader != elsewhere || *row.Coordinator == elsewhere {
-			t.Errorf("row %+v hides the mismatch", row)
+			t.Errorf("got row %+v, want a leader that differs from the coordinator", row)
 		}
 		if got := codes(answer.Warnings); !slices.Equal(got, []inspect.Code{inspect.CodeCoordinatorMismatch}) {
-			t.Errorf("warnings %v", got)
+			t.Errorf("got warnings %v, want %s", got, inspect.CodeCoordinatorMismatch)
 		}
 	})
 }
 
-func TestCoordinatorsLeaveTheOffsetsTopicUncreated(t *testing.T) {
+func TestCoordinatorsDoNotCreateTheOffsetsTopic(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t)
-		asked := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Observe: true, Count: -1})
+		requests := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Observe: true, Count: -1})
 		answer, err := inspect.New(newClient(t, fake)).Coordinators(testContext(t), "orders")
 		if err != nil {
 			t.Fatal(err)
 		}
 		if got := codes(answer.Errors); !slices.Equal(got, []inspect.Code{inspect.CodeOffsetsTopicAbsent}) {
-			t.Errorf("errors %v", got)
+			t.Errorf("got errors %v, want %s", got, inspect.CodeOffsetsTopicAbsent)
 		}
 		row := answer.Data[0]
 		if row.Hash != -1008770331 || row.Partition != nil || row.PartitionCount != nil || row.Coordinator != nil || row.Agrees != nil || row.ISR != nil {
-			t.Errorf("row %+v knows more than the hash", row)
+			t.Errorf("got row %+v, want only the hash", row)
 		}
-		if hits := asked.Hits(); hits > 0 {
-			t.Errorf("FindCoordinator, which creates the topic, was sent %d times", hits)
+		if hits := requests.Hits(); hits > 0 {
+			t.Errorf("got %d FindCoordinator requests, which could create the topic; want 0", hits)
 		}
 		answer, err = inspect.New(newClient(t, fake), inspect.CreateInternalTopics()).Coordinators(testContext(t), "orders")
 		if err != nil || answer.Data[0].Coordinator == nil {
-			t.Fatalf("asked for creation: %v, %+v", err, answer)
+			t.Fatalf("with CreateInternalTopics: got error %v, answer %+v; want a coordinator", err, answer)
 		}
-		if asked.Hits() == 0 {
-			t.Error("FindCoordinator was not sent although creation was asked for")
+		if requests.Hits() == 0 {
+			t.Error("got no FindCoordinator request with CreateInternalTopics, want one")
 		}
 	})
 }
@@ -98,9 +98,9 @@ func TestCoordinatorsOfThousandsOfNamesTakeFewRequests(t *testing.T) {
 		names = append(names, fmt.Sprintf("group-%d-%s", i, strings.Repeat("é", i%20)))
 	}
 	for _, test := range []struct {
-		name    string
-		options []kfake.Opt
-		most    int64
+		name        string
+		options     []kfake.Opt
+		maxRequests int64
 	}{
 		{"batched", nil, 4},
 		{"one by one", []kfake.Opt{kfake.MaxVersions(kversion.V2_8_0())}, 40},
@@ -108,30 +108,30 @@ func TestCoordinatorsOfThousandsOfNamesTakeFewRequests(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
 				some := names
-				if test.most > 4 {
+				if test.maxRequests > 4 {
 					some = names[:40]
 				}
 				fake := newFake(t, append(test.options, kfake.SeedTopics(50, offsetsTopic))...)
-				asked := 0
+				requests := 0
 				fake.ControlKey(int16(kmsg.FindCoordinator), func(req kmsg.Request) (kmsg.Response, error, bool) {
 					if !isProbe(req) {
-						asked++
+						requests++
 					}
 					return nil, nil, false
 				})
 				answer, err := inspect.New(newClient(t, fake)).Coordinators(testContext(t), some...)
 				if err != nil || answer.Err() != nil {
-					t.Fatal(err, answer.Errors)
+					t.Fatalf("got error %v, errors %+v; want none", err, answer.Errors)
 				}
 				for i, row := range answer.Data {
 					if row.Name != some[i] || row.Coordinator == nil || *row.Coordinator != fake.CoordinatorFor(row.Name) {
-						t.Fatalf("row %d: %+v", i, row)
+						t.Fatalf("row %d: got %+v, want %q with kfake's coordinator", i, row, some[i])
 					}
 				}
-				// Names do not agree here, so all are asked for twice. Each time, each of the three
-				// brokers is also asked whether it agrees.
-				if int64(asked) > 2*(test.most+3) {
-					t.Errorf("%d requests for %d names", asked, len(some))
+				// The mismatch causes a second lookup, and each lookup is cross-checked on three
+				// brokers.
+				if int64(requests) > 2*(test.maxRequests+3) {
+					t.Errorf("got %d requests for %d names; want at most %d", requests, len(some), 2*(test.maxRequests+3))
 				}
 			})
 		})
@@ -150,22 +150,22 @@ func TestCoordinatorsNameTheMissingACL(t *testing.T) {
 		}
 		if len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeNotAuthorized || answer.Errors[0].Target != "secret" ||
 			!strings.Contains(answer.Errors[0].Message, `DESCRIBE on the group "secret"`) {
-			t.Errorf("errors %+v", answer.Errors)
+			t.Errorf("got errors %+v, want one that names the ACL for the group secret", answer.Errors)
 		}
 		if answer.Data[0].Leader == nil || answer.Data[0].Coordinator != nil || answer.Data[0].Agrees != nil {
-			t.Errorf("the leader can be computed, and the rest is not known: %+v", answer.Data[0])
+			t.Errorf("got row %+v, want a leader but no coordinator", answer.Data[0])
 		}
 		if answer.Data[1].Coordinator == nil {
-			t.Errorf("the other group lost its row: %+v", answer.Data[1])
+			t.Errorf("authorized group: got row %+v, want a coordinator", answer.Data[1])
 		}
 	})
 }
 
-func TestCoordinatorsWithoutTheTopicsDescription(t *testing.T) {
+func TestCoordinatorsWithAHiddenOffsetsTopic(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t)
 		hideOffsetsTopic(fake)
-		asked := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Observe: true, Count: -1})
+		requests := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Observe: true, Count: -1})
 		for _, allowed := range []bool{false, true} {
 			var options []inspect.Option
 			if allowed {
@@ -176,19 +176,19 @@ func TestCoordinatorsWithoutTheTopicsDescription(t *testing.T) {
 				t.Fatal(err)
 			}
 			if len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeNotAuthorized || !strings.Contains(answer.Errors[0].Message, "DESCRIBE on the topic __consumer_offsets") {
-				t.Errorf("creation allowed %v: errors %+v", allowed, answer.Errors)
+				t.Errorf("creation allowed %v: got errors %+v, want one that names the topic ACL", allowed, answer.Errors)
 			}
 			if row := answer.Data[0]; row.Hash == 0 || row.Partition != nil || row.Agrees != nil || (row.Coordinator != nil) != allowed {
-				t.Errorf("creation allowed %v: row %+v", allowed, row)
+				t.Errorf("creation allowed %v: got row %+v, want the hash, and a coordinator only if allowed", allowed, row)
 			}
-			if (asked.Hits() > 0) != allowed {
-				t.Errorf("creation allowed %v: FindCoordinator, which may create the topic, was sent %d times", allowed, asked.Hits())
+			if (requests.Hits() > 0) != allowed {
+				t.Errorf("creation allowed %v: got %d FindCoordinator requests, want some only if allowed", allowed, requests.Hits())
 			}
 		}
 	})
 }
 
-func TestNamesThatKafkaCannotCarryAreRefused(t *testing.T) {
+func TestInvalidNamesAreRejected(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t)
 		in := inspect.New(newClient(t, fake))
@@ -199,7 +199,7 @@ func TestNamesThatKafkaCannotCarryAreRefused(t *testing.T) {
 				problem = p
 			}
 			if problem.Code != inspect.CodeInvalidName {
-				t.Errorf("%.10q: %v", name, err)
+				t.Errorf("%.10q: got error %v, want %s", name, err, inspect.CodeInvalidName)
 			}
 		}
 	})
@@ -208,33 +208,33 @@ func TestNamesThatKafkaCannotCarryAreRefused(t *testing.T) {
 func TestCoordinatorsOfThousandsTakeARequestForEachBroker(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(50, offsetsTopic))
-		asked := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Observe: true, Count: -1})
+		requests := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Observe: true, Count: -1})
 		var names []string
 		for i := range 9000 {
 			name := fmt.Sprintf("group-%d", i)
 			names = append(names, name)
-			// Where the fake's coordinator is, so that nothing is asked twice.
+			// Align the leader with kfake's coordinator, to avoid a second lookup.
 			if err := fake.MoveTopicPartition(offsetsTopic, inspect.OffsetsPartition(name, 50), fake.CoordinatorFor(name)); err != nil {
 				t.Fatal(err)
 			}
 		}
-		// The fake places groups otherwise than Kafka, so only the names count here.
+		// kfake places groups differently from Kafka, so ignore the mismatch warnings.
 		answer, err := inspect.New(newClient(t, fake)).Coordinators(testContext(t), names...)
 		if err != nil || answer.Err() != nil || len(answer.Data) != len(names) {
-			t.Fatal(err, answer.Err())
+			t.Fatalf("got %d rows, errors %v, %v; want %d rows and no errors", len(answer.Data), err, answer.Err(), len(names))
 		}
 		for i, row := range answer.Data {
 			if row.Name != names[i] || row.Kind != "group" || row.Coordinator == nil || *row.Coordinator != fake.CoordinatorFor(row.Name) {
-				t.Fatalf("row %d: %+v", i, row)
+				t.Fatalf("row %d: got %+v, want the group %q with kfake's coordinator", i, row, names[i])
 			}
 		}
-		looks := 1
+		polls := 1
 		if len(answer.Warnings) > 0 {
-			looks = 2 // the disagreements were looked at again
+			polls = 2 // a mismatch causes a second lookup
 		}
-		// For each broker: its batch and the check that it agrees, and four probes of the modulus.
-		if hits := asked.Hits(); hits > 3*(2*looks+4) {
-			t.Errorf("%d requests to 3 brokers", hits)
+		// Per broker: a batch and a cross-check for each lookup, and four modulus probes.
+		if hits := requests.Hits(); hits > 3*(2*polls+4) {
+			t.Errorf("got %d requests to 3 brokers, want at most %d", hits, 3*(2*polls+4))
 		}
 	})
 }
@@ -243,13 +243,13 @@ func TestCoordinatorsOfTransactions(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t)
 		in := inspect.New(newClient(t, fake))
-		asked := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Observe: true, Count: -1})
+		requests := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Observe: true, Count: -1})
 		answer, err := in.TransactionCoordinators(testContext(t), "writer-1")
-		if err != nil || len(answer.Data) != 1 || !slices.Equal(codes(answer.Errors), []inspect.Code{inspect.CodeStateTopicAbsent}) || asked.Hits() > 0 {
-			t.Fatalf("%v: %+v", err, answer)
+		if err != nil || len(answer.Data) != 1 || !slices.Equal(codes(answer.Errors), []inspect.Code{inspect.CodeStateTopicAbsent}) || requests.Hits() > 0 {
+			t.Fatalf("got error %v, answer %+v; want one row, an absent state topic, and no FindCoordinator request", err, answer)
 		}
 		if !strings.Contains(answer.Errors[0].Message, "__transaction_state") || !strings.Contains(answer.Errors[0].Message, "transactional producer") {
-			t.Errorf("%v", answer.Errors)
+			t.Errorf("got errors %v, want the topic and a transactional producer named", answer.Errors)
 		}
 		if err := fake.CreateTopic("__transaction_state", 5, nil); err != nil {
 			t.Fatal(err)
@@ -259,7 +259,7 @@ func TestCoordinatorsOfTransactions(t *testing.T) {
 			fake.KeepControl()
 			find := req.(*kmsg.FindCoordinatorRequest)
 			if find.CoordinatorType != 1 {
-				t.Errorf("type %d", find.CoordinatorType)
+				t.Errorf("got coordinator type %d, want 1 (transaction)", find.CoordinatorType)
 			}
 			resp := req.ResponseKind().(*kmsg.FindCoordinatorResponse)
 			for _, key := range find.CoordinatorKeys {
@@ -274,13 +274,13 @@ func TestCoordinatorsOfTransactions(t *testing.T) {
 		})
 		answer, err = in.TransactionCoordinators(testContext(t), "writer-1", "secret")
 		if err != nil || len(answer.Data) != 2 {
-			t.Fatal(err, answer)
+			t.Fatalf("got error %v, answer %+v; want 2 rows", err, answer)
 		}
 		if row := answer.Data[0]; row.Kind != "transaction" || row.Topic != "__transaction_state" || *row.Partition != partition || *row.PartitionCount != 5 || !*row.Agrees {
-			t.Errorf("%+v", row)
+			t.Errorf("got row %+v, want partition %d of 5 in __transaction_state, led by the coordinator", row, partition)
 		}
 		if len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeNotAuthorized || !strings.Contains(answer.Errors[0].Message, `DESCRIBE on the transactional id "secret"`) {
-			t.Errorf("%v", answer.Errors)
+			t.Errorf("got errors %v, want one that names the ACL for the transactional ID secret", answer.Errors)
 		}
 	})
 }
@@ -303,24 +303,24 @@ func TestCoordinatorsOfShareGroups(t *testing.T) {
 		})
 		answer, err := in.ShareCoordinators(testContext(t), "my group:orders:1", written, "g:missing:0")
 		if err != nil || len(answer.Data) != 1 {
-			t.Fatalf("%v: %+v", err, answer)
+			t.Fatalf("got error %v, answer %+v; want one row", err, answer)
 		}
 		if row := answer.Data[0]; row.Name != written || row.Kind != "share" || row.Topic != "__share_group_state" || row.Hash != inspect.Hash(written) || !*row.Agrees {
-			t.Errorf("%+v", row)
+			t.Errorf("got row %+v, want the share key %q, led by its coordinator", row, written)
 		}
 		if !slices.Equal(codes(answer.Errors), []inspect.Code{inspect.CodeTopicNotFound}) || answer.Errors[0].Target != "g:missing:0" {
-			t.Errorf("%v", answer.Errors)
+			t.Errorf("got errors %v, want TOPIC_NOT_FOUND for g:missing:0", answer.Errors)
 		}
 		for _, bad := range []string{"", "orders", "orders:0", "g:orders:x", "g:orders:-1", ":orders:0", "g::0", "g:orders:99999999999", "g:h:orders:1", " \t:orders:0", "g:" + strings.Repeat("x", 40_000) + ":0"} {
 			_, err := in.ShareCoordinators(testContext(t), bad)
 			if p, ok := errors.AsType[inspect.Problem](err); !ok || p.Code != inspect.CodeInvalidName {
-				t.Errorf("%q: %v", bad, err)
+				t.Errorf("%q: got error %v, want %s", bad, err, inspect.CodeInvalidName)
 			}
 		}
 	})
 }
 
-// Any 22 letters decode as the 16 bytes of an id, more or less.
+// Many 22-character topic names are also valid base64 topic IDs.
 func TestShareKeysOfTopicsWhoseNamesLookLikeIDs(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		names := []string{"orders-and-payments-v2", "orders-and-payments-vw"}
@@ -334,12 +334,12 @@ func TestShareKeysOfTopicsWhoseNamesLookLikeIDs(t *testing.T) {
 		}
 		answer, err := in.ShareCoordinators(testContext(t), "g:orders-and-payments-v3:0", "g:"+strings.Repeat("x", 300)+":0")
 		if err != nil || len(answer.Data) != 0 || !slices.Equal(codes(answer.Errors), []inspect.Code{inspect.CodeTopicNotFound, inspect.CodeTopicNotFound}) {
-			t.Errorf("%v, %+v", err, answer)
+			t.Errorf("got error %v, answer %+v; want no rows and TOPIC_NOT_FOUND twice", err, answer)
 		}
 	})
 }
 
-func TestShareCoordinatorsNeedTheRightsOfABroker(t *testing.T) {
+func TestShareCoordinatorsRequireClusterAction(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(1, "__share_group_state"))
 		fake.ControlKey(int16(kmsg.FindCoordinator), func(req kmsg.Request) (kmsg.Response, error, bool) {
@@ -355,7 +355,7 @@ func TestShareCoordinatorsNeedTheRightsOfABroker(t *testing.T) {
 		id := [16]byte{1}
 		answer, err := inspect.New(newClient(t, fake)).ShareCoordinators(testContext(t), inspect.ShareKey("g", id, 0), inspect.ShareKey("g", id, 1))
 		if err != nil || len(answer.Data) != 2 || answer.Data[1].Leader == nil || len(answer.Errors) != 1 || !strings.Contains(answer.Errors[0].Message, "CLUSTER_ACTION on the cluster") {
-			t.Errorf("%v: %+v", err, answer)
+			t.Errorf("got error %v, answer %+v; want 2 rows and one error that names CLUSTER_ACTION", err, answer)
 		}
 	})
 }

@@ -16,21 +16,21 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// described is the answer for one group that was described as one type.
+// described is the result of describing one group as one type.
 type described struct {
 	name     string
 	group    *Group
 	warnings []Problem
-	// said is what the members of a classic group sent, in the order of the answer. It is
-	// empty while the group is not stable.
-	said []saidByMember
-	// err is kerr.GroupIDNotFound if there is none of that type, and
-	// kerr.UnsupportedVersion if the broker has no groups of that type.
+	// metadata has the decoded metadata of a classic group's members, in response order. It is empty
+	// unless the group is stable.
+	metadata []memberMetadata
+	// err is kerr.GroupIDNotFound if no group of this type has the name, and
+	// kerr.UnsupportedVersion if the broker does not support the type.
 	err error
 }
 
-// saidByMember is what a member of a classic group sent, and why it is incomplete.
-type saidByMember struct {
+// memberMetadata is a classic member's metadata and assignment, with any decoding error.
+type memberMetadata struct {
 	offsetslog.ClassicMember
 	err error
 }
@@ -49,24 +49,24 @@ func readDescriptions(resp kmsg.Response, node int32) []described {
 	return nil
 }
 
-// describeAs describes groups as one type at their coordinators. The result has every group.
+// describeAs describes groups as the given type. The result has an entry for every group.
 func (in *Inspector) describeAs(ctx context.Context, groupType string, groups []string, at map[string]int32) map[string]described {
-	answers := ask.Coordinators(ctx, in.cluster, groups, at, func(ctx context.Context, node int32, batch []string) (map[string]ask.OfGroup[described], error) {
+	results := ask.Coordinators(ctx, in.cluster, groups, at, func(ctx context.Context, node int32, batch []string) (map[string]ask.OfGroup[described], error) {
 		req := ask.DescribeRequest(groupType, batch)
 		resp, err := ask.One[kmsg.Response](ctx, in.cluster, node, req)
 		if err = in.cluster.UnsupportedAs(ctx, node, req.Key(), err); err != nil {
 			return nil, err
 		}
-		answered := make(map[string]ask.OfGroup[described], len(batch))
+		byGroup := make(map[string]ask.OfGroup[described], len(batch))
 		for _, d := range readDescriptions(resp, node) {
-			answered[d.name] = ask.OfGroup[described]{Value: d, Err: d.err}
+			byGroup[d.name] = ask.OfGroup[described]{Value: d, Err: d.err}
 		}
-		return answered, nil
+		return byGroup, nil
 	})
 	all := make(map[string]described, len(groups))
 	for _, group := range groups {
-		d := answers[group].Value
-		d.name, d.err = group, answers[group].Err
+		d := results[group].Value
+		d.name, d.err = group, results[group].Err
 		all[group] = d
 	}
 	return all
@@ -84,8 +84,7 @@ func classicGroups(resp *kmsg.DescribeGroupsResponse, node int32) []described {
 		d := described{name: g.Group, err: kerr.ErrorForCode(g.ErrorCode)}
 		switch {
 		case d.err == nil && g.State == stateDead:
-			// Before v6 (KIP-1043) this is how a broker says that there is no
-			// such group, or that it is of another type.
+			// Before v6 (KIP-1043), "Dead" means that the group is absent or has another type.
 			d.err = kerr.GroupIDNotFound
 		case d.err == nil:
 			d = classicGroup(g, node)
@@ -110,14 +109,15 @@ func classicGroup(g kmsg.DescribeGroupsResponseGroup, coordinator int32) describ
 	var verdict offsetslog.VerdictReader
 	for _, m := range g.Members {
 		member := Member{ID: m.MemberID, Instance: m.InstanceID, ClientID: m.ClientID, Host: m.ClientHost}
-		// Coordinators send what members sent only while the group is stable.
+		// Coordinators return member metadata only while the group is stable.
 		if g.State == stateStable {
-			told, err := offsetslog.ReadMember(g.ProtocolType, g.Protocol, m.ProtocolMetadata, m.MemberAssignment)
-			member.Topics, member.Owned, member.Assigned = told.Topics, told.Owned, told.Assigned
-			member.Rack, member.Traits, member.Candidacy = told.Rack, told.Traits, told.Candidacy
-			d.said = append(d.said, saidByMember{told, err})
+			decoded, err := offsetslog.ReadMember(g.ProtocolType, g.Protocol, m.ProtocolMetadata, m.MemberAssignment)
+			member.Topics, member.Owned, member.Assigned = decoded.Topics, decoded.Owned, decoded.Assigned
+			member.Rack, member.Traits, member.Candidacy = decoded.Rack, decoded.Traits, decoded.Candidacy
+			d.metadata = append(d.metadata, memberMetadata{decoded, err})
 			if offsetslog.IsElection(g.ProtocolType) {
-				// Who cannot be understood is given nothing.
+				// A member with unreadable metadata gets an empty assignment, so keep the first
+				// error.
 				err = cmp.Or(err, verdict.Read(m.MemberAssignment))
 			}
 			if err != nil {
@@ -138,7 +138,7 @@ func classicGroup(g kmsg.DescribeGroupsResponseGroup, coordinator int32) describ
 	return d
 }
 
-// consumerGroups reads the groups of KIP-848.
+// consumerGroups converts consumer groups (KIP-848).
 func consumerGroups(resp *kmsg.ConsumerGroupDescribeResponse, node int32) []described {
 	all := make([]described, 0, len(resp.Groups))
 	for _, g := range resp.Groups {
@@ -194,14 +194,14 @@ func assignedFrom(a kmsg.Assignment) []TopicPartitions {
 	for _, tp := range a.TopicPartitions {
 		name := tp.Topic
 		if name == "" {
-			name = wire.TopicID(tp.TopicID) // Kafka sends both
+			name = wire.TopicID(tp.TopicID) // Kafka sends both, but other servers may not
 		}
 		assigned.Add(name, tp.Partitions...)
 	}
 	return assigned.Sorted()
 }
 
-// shareGroups reads the groups of KIP-932.
+// shareGroups converts share groups (KIP-932).
 func shareGroups(resp *kmsg.ShareGroupDescribeResponse, node int32) []described {
 	all := make([]described, 0, len(resp.Groups))
 	for _, g := range resp.Groups {
@@ -243,7 +243,7 @@ func shareGroup(g kmsg.ShareGroupDescribeResponseGroup, coordinator int32) *Grou
 	return group
 }
 
-// streamsGroups reads the groups of KIP-1071.
+// streamsGroups converts streams groups (KIP-1071).
 func streamsGroups(resp *kmsg.StreamsGroupDescribeResponse, node int32) []described {
 	all := make([]described, 0, len(resp.Groups))
 	for _, g := range resp.Groups {
@@ -288,8 +288,7 @@ func streamsGroup(g kmsg.StreamsGroupDescribeResponseGroup, coordinator int32) *
 	return group
 }
 
-// sourceTopics returns what each subtopology consumes, nil if the topology is
-// not known (yet).
+// sourceTopics returns each subtopology's input topics, or nil if the topology is unknown.
 func sourceTopics(topology *kmsg.StreamsGroupDescribeResponseGroupTopology) map[string][]string {
 	if topology == nil || topology.Subtopologies == nil {
 		return nil
@@ -305,9 +304,9 @@ func sourceTopics(topology *kmsg.StreamsGroupDescribeResponseGroupTopology) map[
 	return sources
 }
 
-// tasksAsPartitions translates tasks: the active task n of a subtopology
-// consumes partition n of each of its source topics. All members of a streams
-// group subscribe to all of them.
+// tasksAsPartitions returns a streams member's topics and partitions. Active task n of a
+// subtopology consumes partition n of each of its source topics, and every member subscribes to all
+// source topics.
 func tasksAsPartitions(sources map[string][]string, active []kmsg.TaskIDs) ([]string, []TopicPartitions) {
 	var topics []string
 	for _, of := range sources {
@@ -322,22 +321,22 @@ func tasksAsPartitions(sources map[string][]string, active []kmsg.TaskIDs) ([]st
 	return wire.SortedTopics(topics), assigned.Sorted()
 }
 
-// watchedGroups reads an answer that describes groups, for package looking.
+// watchedGroups implements [looking.Source].Descriptions.
 func watchedGroups(resp kmsg.Response) []looking.Description {
 	var all []looking.Description
 	for _, d := range readDescriptions(resp, -1) {
 		watched := looking.Description{Name: d.name, Err: d.err}
 		if d.err == nil {
-			watched.Group = groupLook(d)
+			watched.Group = watchGroup(d)
 		}
 		all = append(all, watched)
 	}
 	return all
 }
 
-// groupLook converts a group for package watch. There, a member of a consumer group is
-// assigned its target, and owns what it has.
-func groupLook(d described) watch.Group {
+// watchGroup converts a group for package watch, where Assigned of a consumer group member is its
+// target assignment and Owned is its current one.
+func watchGroup(d described) watch.Group {
 	g := d.group
 	group := watch.Group{
 		Group: g.Group, Type: wire.OrEmpty(g.Type), State: wire.OrEmpty(g.State), ProtocolType: wire.OrEmpty(g.ProtocolType),
@@ -351,11 +350,11 @@ func groupLook(d described) watch.Group {
 		switch {
 		case group.Type == wire.TypeConsumer:
 			member.Assigned, member.Owned, member.Epoch, member.Classic = m.Target, m.Owned, m.Epoch, m.Classic
-		case i < len(d.said) && !offsetslog.IsElection(group.ProtocolType):
-			said := d.said[i]
-			member.JoinedWith, member.UserData = said.JoinedWith, said.UserData
-			if said.err != nil {
-				member.Unreadable = said.err.Error()
+		case i < len(d.metadata) && !offsetslog.IsElection(group.ProtocolType):
+			metadata := d.metadata[i]
+			member.JoinedWith, member.UserData = metadata.JoinedWith, metadata.UserData
+			if metadata.err != nil {
+				member.Unreadable = metadata.err.Error()
 			}
 		}
 		group.Members = append(group.Members, member)

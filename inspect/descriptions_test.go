@@ -37,7 +37,7 @@ func TestShareGroups(t *testing.T) {
 	resp.Groups = append(resp.Groups, group, empty, missing)
 
 	checkDescribed(t, resp, []described{
-		{name: "queue", group: brokerRun(6, &Group{
+		{name: "queue", group: serverAssigned(6, &Group{
 			Group: "queue", Type: ptr("share"), State: ptr("Stable"), ProtocolType: ptr("share"), Assignor: ptr("simple"),
 			Generation: ptr(int32(7)), Coordinator: ptr(int32(3)),
 			Members: []Member{
@@ -47,7 +47,7 @@ func TestShareGroups(t *testing.T) {
 				{Topics: []string{}, Assigned: []TopicPartitions{}},
 			},
 		})},
-		{name: "empty", group: brokerRun(0, &Group{Group: "empty", Type: ptr("share"), ProtocolType: ptr("share"), Coordinator: ptr(int32(3)), Members: []Member{}})},
+		{name: "empty", group: serverAssigned(0, &Group{Group: "empty", Type: ptr("share"), ProtocolType: ptr("share"), Coordinator: ptr(int32(3)), Members: []Member{}})},
 		{name: "missing", err: kerr.GroupIDNotFound},
 	})
 }
@@ -97,7 +97,7 @@ func TestStreamsGroups(t *testing.T) {
 
 	all := []string{"app-joined", "orders", "payments"}
 	checkDescribed(t, resp, []described{
-		{name: "app", group: brokerRun(4, &Group{
+		{name: "app", group: serverAssigned(4, &Group{
 			Group: "app", Type: ptr("streams"), State: ptr("Stable"), ProtocolType: ptr("streams"), Assignor: ptr("sticky"),
 			Generation: ptr(int32(4)), Coordinator: ptr(int32(3)),
 			Members: []Member{
@@ -110,11 +110,11 @@ func TestStreamsGroups(t *testing.T) {
 				{ID: "idle", ClientID: "app", Topics: all, Assigned: []TopicPartitions{}},
 			},
 		})},
-		{name: "starting", group: brokerRun(0, &Group{
+		{name: "starting", group: serverAssigned(0, &Group{
 			Group: "starting", Type: ptr("streams"), State: ptr("NotReady"), ProtocolType: ptr("streams"), Coordinator: ptr(int32(3)),
 			Members: []Member{{ID: "a", ClientID: "app"}},
 		})},
-		{name: "unready", group: brokerRun(0, &Group{
+		{name: "unready", group: serverAssigned(0, &Group{
 			Group: "unready", Type: ptr("streams"), ProtocolType: ptr("streams"), Generation: ptr(int32(0)), Coordinator: ptr(int32(3)),
 			Members: []Member{{ID: "a", ClientID: "app"}},
 		})},
@@ -122,9 +122,9 @@ func TestStreamsGroups(t *testing.T) {
 	})
 }
 
-// brokerRun fills in what all groups have whose rebalances the broker runs, where their
-// members are at epoch 0 and have no target.
-func brokerRun(targetEpoch int32, group *Group) *Group {
+// serverAssigned adds the fields common to groups with server-side assignment, for members at epoch 0
+// without a target.
+func serverAssigned(targetEpoch int32, group *Group) *Group {
 	group.Epoch, group.TargetEpoch = group.Generation, &targetEpoch
 	for i := range group.Members {
 		m := &group.Members[i]
@@ -139,7 +139,7 @@ func brokerRun(targetEpoch int32, group *Group) *Group {
 	return group
 }
 
-// checkDescribed reads an answer of broker 3.
+// checkDescribed decodes resp as if it came from broker 3, and compares the result with want.
 func checkDescribed(t *testing.T, resp kmsg.Response, want []described) {
 	t.Helper()
 	got := readDescriptions(resp, 3)
@@ -153,9 +153,9 @@ func checkDescribed(t *testing.T, resp kmsg.Response, want []described) {
 	}
 }
 
-func TestAnAnswerOfAnotherKindDescribesNothing(t *testing.T) {
+func TestUnexpectedResponseTypeDescribesNothing(t *testing.T) {
 	if got := readDescriptions(kmsg.NewPtrMetadataResponse(), 1); got != nil {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want nil", got)
 	}
 }
 
@@ -165,6 +165,6 @@ func TestAGroupThatIsOnlyListed(t *testing.T) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	if got := listedRow("unknown", ask.ListedGroup{Coordinator: -1}); !reflect.DeepEqual(got, &Group{Group: "unknown"}) {
-		t.Errorf("of nothing known: %+v", got)
+		t.Errorf("empty listing: got %+v, want only the name", got)
 	}
 }

@@ -18,9 +18,9 @@ import (
 const (
 	elrFeature  = "eligible.leader.replicas.version"
 	uncleanName = "unclean.leader.election.enable"
-	// mostReplicas bounds the replicas of a partition. Kafka's only limit is the number of
+	// maxReplicas bounds the replicas of a partition. Kafka's only limit is the number of
 	// brokers.
-	mostReplicas = 1000
+	maxReplicas = 1000
 )
 
 // ElectionState reads the input for [predict.Run]: the brokers, including those that are down, the
@@ -58,7 +58,7 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 	}
 	answer.ClusterID = metadata.ClusterID
 
-	// The parts are read next to each other. Each writes what is its own.
+	// Read the parts concurrently. Each goroutine writes only its own variables.
 	var (
 		parts      sync.WaitGroup
 		table      *partitionTable
@@ -140,9 +140,9 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 	}
 	c.Partitions = make([]predict.Partition, 0, len(table.rows))
 	for _, row := range table.rows {
-		if len(row.Replicas) > mostReplicas || len(row.ISR) > mostReplicas || len(row.ELR) > mostReplicas {
+		if len(row.Replicas) > maxReplicas || len(row.ISR) > maxReplicas || len(row.ELR) > maxReplicas {
 			target := fmt.Sprintf("%s-%d", row.Topic, row.Partition)
-			answer.missing(Problem{Code: CodeRequestFailed, Target: target, Message: fmt.Sprintf("the broker reports more than %d replicas for %s, so predictions omit it", mostReplicas, target)})
+			answer.missing(Problem{Code: CodeRequestFailed, Target: target, Message: fmt.Sprintf("the broker reports more than %d replicas for %s, so predictions omit it", maxReplicas, target)})
 			continue
 		}
 		c.Partitions = append(c.Partitions, electionRow(row, configs, up))
@@ -172,8 +172,8 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 	return answer, nil
 }
 
-// ignoredUnclean marks partitions as not allowing unclean elections if the controllers do not
-// hold them, whatever the configuration says.
+// ignoredUnclean clears Unclean on all partitions, with a warning, if the controllers ignore that
+// setting.
 func (in *Inspector) ignoredUnclean(ctx context.Context, partitions []predict.Partition) []Problem {
 	isUnclean := func(p predict.Partition) bool { return p.Unclean }
 	if !slices.ContainsFunc(partitions, isUnclean) || !in.cluster.IgnoresUnclean(ctx) {
@@ -188,7 +188,7 @@ func (in *Inspector) ignoredUnclean(ctx context.Context, partitions []predict.Pa
 	}}
 }
 
-// brokersFrom returns all brokers that any answer has, by ID.
+// brokersFrom merges live brokers, fenced brokers and replica hosts, sorted by ID.
 func brokersFrom(up []kmsg.MetadataResponseBroker, fenced []kmsg.DescribeClusterResponseBroker, rows []Partition) []predict.Broker {
 	all := map[int32]predict.Broker{}
 	for _, row := range rows {
@@ -223,13 +223,13 @@ func electionRow(row Partition, configs ask.TopicConfigs, up map[int32]bool) pre
 	if row.Leader != nil {
 		p.Leader = *row.Leader
 	}
-	if least, ok := configs.Number(row.Topic, ask.MinISRName); ok {
-		p.MinISR = int(least)
+	if minISR, ok := configs.Number(row.Topic, ask.MinISRName); ok {
+		p.MinISR = int(minISR)
 	}
 	unclean, _ := configs.Value(row.Topic, uncleanName)
 	p.Unclean = unclean == "true"
 	for _, id := range row.OfflineReplicas {
-		// Of a broker that is up, it is the disk that failed.
+		// An offline replica on a live broker means a failed disk.
 		if up[id] {
 			p.FailedReplicas = append(p.FailedReplicas, id)
 		}
@@ -237,9 +237,9 @@ func electionRow(row Partition, configs ask.TopicConfigs, up map[int32]bool) pre
 	return p
 }
 
-// placeGroups finds the partition of __consumer_offsets of each group, and returns a problem
-// for those that have none. The number of partitions does not come from rows: some may be
-// missing there, and then all groups would be placed wrongly.
+// placeGroups maps groups to their partitions of __consumer_offsets, and returns a problem for
+// those whose partition was not read. The modulus comes from topic, because an incomplete rows
+// would misplace every group.
 func placeGroups(names []string, topic *ask.OffsetsTopic, rows []predict.Partition) ([]predict.Group, *Problem) {
 	if topic.Modulus == nil && len(names) > 0 {
 		return nil, &Problem{
@@ -275,42 +275,41 @@ const (
 	// voterSilence is how long a voter may go without fetching from the active controller
 	// before it counts as down.
 	voterSilence = 10 * time.Second
-	// fetchSilence is the same for a voter whose broker is out of service. A follower fetches
-	// at least every half second. After 2 s without an answer
-	// (controller.quorum.fetch.timeout.ms) it calls an election.
+	// fetchSilence is the same limit for a voter whose broker is fenced. A follower fetches at
+	// least every 500 ms, and starts an election after 2 s without a response
+	// (controller.quorum.fetch.timeout.ms).
 	fetchSilence = 2 * time.Second
-	// fetchPause is the time between two looks at such a voter.
+	// fetchPause is the poll interval for such a voter.
 	fetchPause = 200 * time.Millisecond
 )
 
-// voters decides which voters are up, by when they fetched last. These times are by the active
-// controller's clock, and "now" is the newest of them.
+// voters decides from the last fetch times which voters are up. The times come from the active
+// controller's clock, so the latest of them serves as the current time.
 //
-// A node that is both broker and voter is one process. But its broker may be out of service
-// (fenced) while it votes: a starting node votes long before it serves, and one whose
-// heartbeats fail goes on voting. If it has just fetched, it may also have ended since, so it
-// is watched until it fetches again.
+// A combined node can vote while its broker is fenced, as during startup or while its heartbeats
+// fail. But it may also have died right after a recent fetch, so it counts as up only once it
+// fetches again.
 func (in *Inspector) voters(ctx context.Context, servers []kmsg.MetadataResponseBroker, quorum *ask.QuorumPartition, brokers []predict.Broker) []predict.Voter {
-	outOfService := func(id int32) bool {
+	isFenced := func(id int32) bool {
 		return slices.ContainsFunc(brokers, func(b predict.Broker) bool { return b.ID == id && b.Down })
 	}
 	voters := make([]predict.Voter, 0, len(quorum.CurrentVoters))
-	first := map[int32]int64{} // when those to be watched had fetched last
+	first := map[int32]int64{} // last fetch time of the voters to observe
 	for _, v := range quorum.CurrentVoters {
-		silence, told := quorum.Silence(v.ReplicaID)
-		voter := predict.Voter{ID: v.ReplicaID, Down: told && silence > voterSilence.Milliseconds()}
+		silence, known := quorum.Silence(v.ReplicaID)
+		voter := predict.Voter{ID: v.ReplicaID, Down: known && silence > voterSilence.Milliseconds()}
 		switch {
 		case v.ReplicaID == quorum.LeaderID:
 			voter.Down = false
-		case outOfService(v.ReplicaID):
+		case isFenced(v.ReplicaID):
 			voter.Down = true
-			if told && silence <= fetchSilence.Milliseconds() {
+			if known && silence <= fetchSilence.Milliseconds() {
 				first[v.ReplicaID] = v.LastFetchTimestamp
 			}
 		}
 		voters = append(voters, voter)
 	}
-	alive := in.seenToFetch(ctx, servers, quorum.LeaderEpoch, first)
+	alive := in.awaitFetches(ctx, servers, quorum.LeaderEpoch, first)
 	for i := range voters {
 		voters[i].Down = voters[i].Down && !alive[voters[i].ID]
 	}
@@ -318,26 +317,26 @@ func (in *Inspector) voters(ctx context.Context, servers []kmsg.MetadataResponse
 	return voters
 }
 
-// seenToFetch watches voters until each has fetched again or been silent for too long, and
-// returns those that fetched. first has the time of their last fetch.
-func (in *Inspector) seenToFetch(ctx context.Context, servers []kmsg.MetadataResponseBroker, epoch int32, first map[int32]int64) map[int32]bool {
+// awaitFetches polls the quorum until each voter in first has fetched again or exceeded
+// fetchSilence, and returns those that fetched. first has their last known fetch times.
+func (in *Inspector) awaitFetches(ctx context.Context, servers []kmsg.MetadataResponseBroker, epoch int32, first map[int32]int64) map[int32]bool {
 	alive := map[int32]bool{}
 	ctx, cancel := context.WithTimeout(ctx, 2*fetchSilence)
 	defer cancel()
 	for len(first) > 0 && ask.Pause(ctx, fetchPause) {
 		quorum, err := in.cluster.DescribeQuorum(ctx, servers)
 		if err != nil {
-			continue // until the time is over
+			continue // retry until the timeout
 		}
 		for id, was := range first {
-			silence, told := quorum.Silence(id)
+			silence, known := quorum.Silence(id)
 			switch {
-			case id == quorum.LeaderID, told && quorum.LeaderEpoch == epoch && quorum.Fetched(id) > was:
+			case id == quorum.LeaderID, known && quorum.LeaderEpoch == epoch && quorum.Fetched(id) > was:
 				alive[id] = true
 				delete(first, id)
-			case told && silence > fetchSilence.Milliseconds():
+			case known && silence > fetchSilence.Milliseconds():
 				delete(first, id)
-			case quorum.LeaderEpoch != epoch: // by another clock
+			case quorum.LeaderEpoch != epoch: // a new controller has a different clock
 				first[id] = quorum.Fetched(id)
 			}
 		}
@@ -346,8 +345,7 @@ func (in *Inspector) seenToFetch(ctx context.Context, servers []kmsg.MetadataRes
 	return alive
 }
 
-// observersFrom returns the controllers that do not vote: observers of the metadata that
-// are no brokers.
+// observersFrom returns the non-voting controllers: quorum observers that are not brokers.
 func observersFrom(quorum *ask.QuorumPartition, brokers []predict.Broker) []int32 {
 	var ids []int32
 	for _, o := range quorum.Observers {

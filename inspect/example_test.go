@@ -13,8 +13,8 @@ import (
 	"github.com/groupkit/groupkit/inspect/predict"
 )
 
-// exampleClient connects to a small cluster in this process. Programs give
-// kgo.SeedBrokers the addresses of their own.
+// exampleClient connects to an in-process cluster. Pass your own brokers to kgo.SeedBrokers
+// instead.
 func exampleClient() (*kgo.Client, func()) {
 	fake, err := kfake.NewCluster(kfake.NumBrokers(3), kfake.SeedTopics(2, "orders"), kfake.SeedTopics(50, "__consumer_offsets"))
 	if err != nil {
@@ -44,7 +44,7 @@ func Example() {
 	in := inspect.New(client)
 	answer, err := in.Partitions(ctx, "orders", "payments")
 	if err != nil {
-		log.Fatal(err) // nothing could be found out
+		log.Fatal(err) // no result at all
 	}
 	for _, p := range answer.Data {
 		if p.Leader == nil {
@@ -88,7 +88,7 @@ func ExampleInspector_Controller() {
 		log.Fatal(err)
 	}
 	if answer.Data.Node == nil {
-		// The cluster of this example runs without KRaft.
+		// The example cluster does not run KRaft.
 		fmt.Println("no controller:", answer.Errors[0].Code)
 		return
 	}
@@ -183,7 +183,7 @@ func ExampleInspector_Predict() {
 			fmt.Println(p.Topic, p.Partition, "from", *p.From, "offline", p.To == nil, "because of", p.Reason)
 		}
 	}
-	// The cluster of this example runs without KRaft.
+	// The example cluster does not run KRaft.
 	fmt.Println("controllers known:", answer.Data.Controller.Quorum.Kept != nil)
 	// Output:
 	// orders 0 from 0 offline false because of in-sync

@@ -98,12 +98,12 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 		answer.missing(*recorder.Problem)
 	}
 	answer.warn(recorder.Warnings()...)
-	asked := explain.Span{From: began.Add(-how.Since), To: recorder.End()}
-	seen := append([]explain.Span{}, recorder.Sights...)       // not nil, which stands for all
+	period := explain.Span{From: began.Add(-how.Since), To: recorder.End()}
+	seen := append([]explain.Span{}, recorder.Sights...)       // never nil, which would mean full coverage
 	if !how.NoLog && (!topic.Absent || recorder.Last != nil) { // some services hide the topic
 		logged, from, problems := in.logged(ctx, group, began.Add(-how.Since), recorder.Last)
 		if !from.IsZero() {
-			seen = append(seen, explain.Span{From: from, To: asked.To})
+			seen = append(seen, explain.Span{From: from, To: period.To})
 		}
 		observed = append(observed, logged...)
 		if interrupted = errors.Is(ctx.Err(), context.Canceled); interrupted {
@@ -130,7 +130,7 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 		})
 	}
 	if how.Timeline {
-		answer.Data = explain.Replay(group, observed, how.Limits, explain.Period{Span: asked, Seen: seen})
+		answer.Data = explain.Replay(group, observed, how.Limits, explain.Period{Span: period, Seen: seen})
 	} else {
 		answer.Data = explain.Diagnose(group, observed, how.Limits)
 	}
@@ -145,33 +145,33 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 	return answer, nil
 }
 
-// explainedEntries is how many entries of rebalances are read, and as many of commits. A
-// KIP-848 group writes one for each member and epoch.
+// explainedEntries bounds the rebalance entries read, and separately the commits. A KIP-848 group
+// writes one entry per member and epoch.
 const explainedEntries = 50_000
 
-// logged reads from the log what a group did since some time, and the generation before that.
-// now is the group as its coordinator describes it, nil if it does not. from is the time from
-// which on every rebalance was read, zero if there is none.
+// logged reads the group's history since the given time, plus the preceding generation. now is the
+// current description of the group, or nil. from is the start of the period whose rebalances were
+// all read, or zero if there is none.
 func (in *Inspector) logged(ctx context.Context, group string, since time.Time, now *watch.Group) (all []explain.Observation, from time.Time, problems []Problem) {
 	const notKnown = " is missing or incomplete: "
-	causes := map[string]int{} // why something is not known → its place in problems
+	causes := map[string]int{} // index in problems, by message
 	warn := func(p Problem) {
 		p.Target = group
 		if !slices.ContainsFunc(problems, func(known Problem) bool { return known.Message == p.Message }) {
 			problems = append(problems, p)
 		}
 	}
-	read := func(what string, within LogRange) (entries []LogEntry, whole bool) {
+	read := func(what string, within LogRange) (entries []LogEntry, complete bool) {
 		within.Limit = explainedEntries
-		answer, _ := in.OffsetsLog(ctx, group, within) // its error is among the Errors
-		h, told := answer.Data, false
+		answer, _ := in.OffsetsLog(ctx, group, within) // the error is also in Errors
+		h, reported := answer.Data, false
 		reaches := h != nil && len(h.Entries) > 0 && h.Entries[0].Timestamp.Before(since)
 		for _, p := range append(answer.Errors, answer.Warnings...) {
-			if p.Code == CodeStateTopicResized && h != nil { // the log was read nevertheless
+			if p.Code == CodeStateTopicResized && h != nil { // the log was still read
 				warn(p)
 				continue
 			}
-			if told = told || p.Code == CodeLogTruncated; told && reaches {
+			if reported = reported || p.Code == CodeLogTruncated; reported && reaches {
 				continue
 			}
 			if i, known := causes[p.Message]; known {
@@ -185,7 +185,7 @@ func (in *Inspector) logged(ctx context.Context, group string, since time.Time, 
 		if h == nil {
 			return nil, false
 		}
-		if cut := !h.Complete && len(h.Entries) >= within.Limit; cut && !told && !reaches {
+		if cut := !h.Complete && len(h.Entries) >= within.Limit; cut && !reported && !reaches {
 			warn(Problem{
 				Code:    CodeLogTruncated,
 				Message: fmt.Sprintf("%s before %s is missing: only the latest %d log entries are read", what, h.Entries[0].Timestamp.UTC().Format(time.DateTime+"Z"), within.Limit),
@@ -193,16 +193,16 @@ func (in *Inspector) logged(ctx context.Context, group string, since time.Time, 
 		}
 		return h.Entries, h.Complete
 	}
-	entries, whole := read("the group's rebalance history", LogRange{Kinds: []LogKind{LogGeneration, LogEpoch, LogMember, LogTarget}})
+	entries, complete := read("the group's rebalance history", LogRange{Kinds: []LogKind{LogGeneration, LogEpoch, LogMember, LogTarget}})
 	switch {
-	case len(entries) == 0: // some servers keep groups elsewhere
-	case whole || entries[0].Timestamp.Before(since):
+	case len(entries) == 0: // some servers store groups elsewhere
+	case complete || entries[0].Timestamp.Before(since):
 		from = since
 	default:
 		from = entries[0].Timestamp
 	}
 	members := map[string]watch.Member{}
-	if !whole {
+	if !complete {
 		members = looking.MembersBefore(entries, now)
 		if members == nil && slices.ContainsFunc(entries, func(e LogEntry) bool { return e.Kind == LogEpoch && e.Epoch != nil }) {
 			from = time.Time{}

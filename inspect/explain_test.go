@@ -20,7 +20,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// countFindCoordinator counts what may create __consumer_offsets.
+// countFindCoordinator counts the requests that could create __consumer_offsets.
 func countFindCoordinator(fake *kafkatest.Cluster) *atomic.Int32 {
 	var sent atomic.Int32
 	fake.ControlKey(int16(kmsg.FindCoordinator), func(kmsg.Request) (kmsg.Response, error, bool) {
@@ -31,25 +31,26 @@ func countFindCoordinator(fake *kafkatest.Cluster) *atomic.Int32 {
 	return &sent
 }
 
-// looksAtGroups counts the looks at groups. Of a look that follows, the one before was taken.
-func looksAtGroups(fake *kafkatest.Cluster) *atomic.Int32 {
-	var looks atomic.Int32
+// countGroupPolls counts DescribeGroups requests. Each one implies that the previous poll has
+// completed.
+func countGroupPolls(fake *kafkatest.Cluster) *atomic.Int32 {
+	var polls atomic.Int32
 	fake.ControlKey(int16(kmsg.DescribeGroups), func(kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
-		looks.Add(1)
+		polls.Add(1)
 		return nil, nil, false
 	})
-	return &looks
+	return &polls
 }
 
-// afterLooks does something once so many more were counted, or the test is over.
-func afterLooks(t *testing.T, looks *atomic.Int32, more int32, do func()) {
+// afterPolls calls do in the background once the counter has grown by more, or the test ends.
+func afterPolls(t *testing.T, polls *atomic.Int32, more int32, do func()) {
 	t.Helper()
-	until := looks.Load() + more
+	until := polls.Load() + more
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for looks.Load() < until && t.Context().Err() == nil {
+		for polls.Load() < until && t.Context().Err() == nil {
 			time.Sleep(20 * time.Millisecond)
 		}
 		do()
@@ -66,7 +67,7 @@ func explained(t *testing.T, in *inspect.Inspector, group string, lasts time.Dur
 	return answer
 }
 
-// TestExplainCreatesNoTopic: where __consumer_offsets is hidden it may not exist.
+// A hidden __consumer_offsets may be absent, so FindCoordinator must not be sent.
 func TestExplainCreatesNoTopic(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -78,44 +79,44 @@ func TestExplainCreatesNoTopic(t *testing.T) {
 		sent.Store(0)
 		answer := explained(t, in, "workers", 600*time.Millisecond)
 		if n := sent.Load(); n != 0 || len(answer.Errors) > 0 || answer.Data.Members == nil || *answer.Data.Members != 1 {
-			t.Errorf("FindCoordinator was sent %d times for a group that is listed: %+v", n, answer)
+			t.Errorf("got %d FindCoordinator requests and answer %+v, want none, one member and no errors", n, answer)
 		}
 	})
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t)
 		hideOffsetsTopic(fake)
-		refuseGroups(fake)
+		rejectGroups(fake)
 		sent := countFindCoordinator(fake)
 		answer := explained(t, inspect.New(newClient(t, fake)), "workers", 600*time.Millisecond)
 		if !slices.Contains(codes(answer.Errors), inspect.CodeNotAuthorized) || !strings.Contains(answer.Err().Error(), "cannot determine whether the group") {
-			t.Errorf("errors %+v", answer.Errors)
+			t.Errorf("got errors %+v, want NOT_AUTHORIZED, saying that the group's existence is unknown", answer.Errors)
 		}
 		if n := sent.Load(); n != 0 {
-			t.Errorf("FindCoordinator was sent %d times", n)
+			t.Errorf("got %d FindCoordinator requests, which could create the topic; want 0", n)
 		}
 	})
 }
 
-// TestStoppedRecordingIsJudgedWithTheLog, and one whose context ended says what it lacks.
-func TestStoppedRecordingIsJudgedWithTheLog(t *testing.T) {
+// Stop still reads the log. A canceled context does not, and the answer says so.
+func TestExplainReadsTheLogAfterStop(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(1, "orders"), kfake.SeedTopics(50, offsetsTopic))
 		joinGroup(t, fake, "workers", 1)
-		looks := looksAtGroups(fake)
+		polls := countGroupPolls(fake)
 		in := inspect.New(newClient(t, fake))
 		stop := make(chan struct{})
-		afterLooks(t, looks, 3, func() { close(stop) })
-		patiently, cancel := context.WithTimeout(t.Context(), patience)
+		afterPolls(t, polls, 3, func() { close(stop) })
+		timeoutCtx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 		defer cancel()
-		answer, err := in.Explain(patiently, "workers", inspect.Explaining{For: time.Hour, Stop: stop})
+		answer, err := in.Explain(timeoutCtx, "workers", inspect.Explaining{For: time.Hour, Stop: stop})
 		if err != nil || len(answer.Warnings)+len(answer.Errors) > 0 || answer.Data.State != "Stable" {
-			t.Errorf("%v, %+v", err, answer)
+			t.Errorf("got error %v, answer %+v; want a stable group and no problems", err, answer)
 		}
 
-		for range 5 { // until it is between two looks: one that is cut short is told of, too
-			ctx, interrupt := context.WithCancel(patiently)
-			afterLooks(t, looks, 3, func() {
+		for range 5 { // retry until the cancellation falls between polls; an aborted poll adds a warning
+			ctx, interrupt := context.WithCancel(timeoutCtx)
+			afterPolls(t, polls, 3, func() {
 				time.Sleep(200 * time.Millisecond)
 				interrupt()
 			})
@@ -126,40 +127,39 @@ func TestStoppedRecordingIsJudgedWithTheLog(t *testing.T) {
 			}
 		}
 		if err != nil || len(answer.Errors) != 1 || !strings.HasPrefix(answer.Errors[0].Message, "interrupted") || len(answer.Warnings) > 0 || answer.Data.State != "Stable" {
-			t.Fatalf("%v, %+v", err, answer)
+			t.Fatalf("got error %v, answer %+v; want a stable group, one \"interrupted\" error and no warnings", err, answer)
 		}
 		if v := answer.Data.Verdicts[0]; v.Cause != explain.Fine || v.Sure != explain.Possible {
-			t.Errorf("%+v", v)
+			t.Errorf("got verdict %+v, want Fine with certainty Possible", v)
 		}
 	})
 }
 
-// TestTimelineSaysWhatWasNotSeen: the hour before, if the log is not read or does not have the
-// group, and the time of looks that failed.
-func TestTimelineSaysWhatWasNotSeen(t *testing.T) {
+// The timeline marks the periods covered by neither the log nor a successful poll.
+func TestTimelineMarksGaps(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(1, "orders"), kfake.SeedTopics(50, offsetsTopic))
 		member, _ := joinGroup(t, fake, "workers", 1).GroupMetadata()
 		in := inspect.New(newClient(t, fake))
-		ask := func(how inspect.Explaining) *explain.Timeline {
+		call := func(how inspect.Explaining) *explain.Timeline {
 			t.Helper()
 			how.Timeline, how.For = true, 10*time.Second
 			answer, err := in.Explain(t.Context(), "workers", how)
 			if err != nil || answer.Data.Timeline == nil || len(answer.Data.Timeline.Clients) != 1 {
-				t.Fatalf("%v, %+v", err, answer.Data)
+				t.Fatalf("got error %v, data %+v; want a timeline with one client", err, answer.Data)
 			}
 			return answer.Data.Timeline
 		}
-		if line := ask(inspect.Explaining{}); len(line.Unseen) != 1 {
-			t.Errorf("with a log that does not have the group, not seen: %v of %v", line.Unseen, line.Span)
+		if line := call(inspect.Explaining{}); len(line.Unseen) != 1 {
+			t.Errorf("group not in the log: got gaps %v in %v, want one", line.Unseen, line.Span)
 		}
 		kafkatest.WriteLog(t, fake, inspect.OffsetsPartition("workers", 50), kafkatest.GroupRecord("workers", member, 1))
-		if line := ask(inspect.Explaining{}); len(line.Unseen) > 0 || line.To.Sub(line.From) < time.Hour {
-			t.Errorf("with the log, not seen: %v of %v", line.Unseen, line.Span)
+		if line := call(inspect.Explaining{}); len(line.Unseen) > 0 || line.To.Sub(line.From) < time.Hour {
+			t.Errorf("with the log: got gaps %v in %v, want none in at least an hour", line.Unseen, line.Span)
 		}
-		if line := ask(inspect.Explaining{NoLog: true}); len(line.Unseen) != 1 || !line.Unseen[0].From.Equal(line.From) || line.Unseen[0].To.Sub(line.From).Round(time.Minute) != time.Hour {
-			t.Errorf("without the log, not seen: %v of %v", line.Unseen, line.Span)
+		if line := call(inspect.Explaining{NoLog: true}); len(line.Unseen) != 1 || !line.Unseen[0].From.Equal(line.From) || line.Unseen[0].To.Sub(line.From).Round(time.Minute) != time.Hour {
+			t.Errorf("without the log: got gaps %v in %v, want the first hour", line.Unseen, line.Span)
 		}
 		began := time.Now()
 		fake.ControlKey(int16(kmsg.DescribeGroups), func(req kmsg.Request) (kmsg.Response, error, bool) {
@@ -173,15 +173,15 @@ func TestTimelineSaysWhatWasNotSeen(t *testing.T) {
 			resp.Groups = append(resp.Groups, group)
 			return resp, nil, true
 		})
-		line := ask(inspect.Explaining{NoLog: true})
+		line := call(inspect.Explaining{NoLog: true})
 		if len(line.Unseen) != 2 || line.Unseen[1].To.Sub(line.Unseen[1].From).Round(time.Second) < 3*time.Second {
-			t.Errorf("with looks that fail, not seen: %v of %v", line.Unseen, line.Span)
+			t.Errorf("with failed polls: got gaps %v in %v, want a second gap of at least 3s", line.Unseen, line.Span)
 		}
 	})
 }
 
-// TestExplainSaysWhichLooksFailed, though others did not.
-func TestExplainSaysWhichLooksFailed(t *testing.T) {
+// Failed polls cause warnings even if later ones succeed.
+func TestExplainWarnsOfFailedPolls(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(1, "orders"), kfake.SeedTopics(50, offsetsTopic))
@@ -201,23 +201,23 @@ func TestExplainSaysWhichLooksFailed(t *testing.T) {
 			resp.Groups, resp.ErrorCode = append(resp.Groups, group), group.ErrorCode
 			return resp, nil, true
 		})
-		looks, stop := looksAtGroups(fake), make(chan struct{})
-		afterLooks(t, looks, 4, func() { close(stop) })
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		polls, stop := countGroupPolls(fake), make(chan struct{})
+		afterPolls(t, polls, 4, func() { close(stop) })
+		ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 		defer cancel()
 		answer, err := inspect.New(newClient(t, fake)).Explain(ctx, "workers", inspect.Explaining{For: time.Hour, Stop: stop})
 		if err != nil || len(answer.Errors) > 0 || answer.Data.Members == nil {
-			t.Errorf("the last looks succeeded: %+v", answer)
+			t.Errorf("got %+v, want members and no errors because the last polls succeeded", answer)
 		}
 		for _, want := range []string{"observations of the group are missing or incomplete: ", `DESCRIBE on the group "workers"`} {
 			if !slices.ContainsFunc(answer.Warnings, func(p inspect.Problem) bool { return strings.Contains(p.Message, want) }) {
-				t.Errorf("no warning says %q: %+v", want, answer.Warnings)
+				t.Errorf("want a warning containing %q, got %+v", want, answer.Warnings)
 			}
 		}
 	})
 }
 
-// recordKey is a key of __consumer_offsets.
+// recordKey encodes a key of __consumer_offsets.
 func recordKey(kind int, names ...string) []byte {
 	key := binary.BigEndian.AppendUint16(nil, uint16(kind))
 	for _, name := range names {
@@ -226,9 +226,9 @@ func recordKey(kind int, names ...string) []byte {
 	return key
 }
 
-// memberRecord, epochRecord and targetRecord are those of a group of KIP-848.
+// memberRecord, epochRecord and targetRecord encode the records of a KIP-848 group.
 func memberRecord(group, id, host string) kgo.Record {
-	value := []byte{0, 0, 0, 0} // its version; no instance, no rack
+	value := []byte{0, 0, 0, 0} // version 0, no instance ID, no rack
 	for _, s := range []string{"client", host} {
 		value = append(append(value, byte(len(s)+1)), s...)
 	}
@@ -245,7 +245,7 @@ func targetRecord(group, id string) kgo.Record {
 	return kgo.Record{Key: recordKey(7, group, id), Value: []byte{0, 0, 1, 0}}
 }
 
-// describeModern shows a group of KIP-848.
+// describeModern makes the fake describe a stable KIP-848 group.
 func describeModern(fake *kafkatest.Cluster, group string, epoch int32, ids ...string) {
 	fake.ControlKey(int16(kmsg.ConsumerGroupDescribe), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
@@ -262,8 +262,7 @@ func describeModern(fake *kafkatest.Cluster, group string, epoch int32, ids ...s
 	})
 }
 
-// TestExplainKnowsTheMembersOfALargeGroup: each epoch has a target for each of them, so
-// that what they said of themselves lies far back.
+// Every epoch writes a target per member, which pushes the member records beyond the read limit.
 func TestExplainKnowsTheMembersOfALargeGroup(t *testing.T) {
 	t.Parallel()
 	const count, epochs = 400, 27
@@ -275,7 +274,7 @@ func TestExplainKnowsTheMembersOfALargeGroup(t *testing.T) {
 	for _, id := range ids[:count] {
 		records = append(records, memberRecord("workers", id, id))
 	}
-	// One more comes and goes again and again.
+	// One extra member joins and leaves repeatedly.
 	there := false
 	for epoch := range int32(epochs) {
 		members := ids[:count]
@@ -297,9 +296,9 @@ func TestExplainKnowsTheMembersOfALargeGroup(t *testing.T) {
 		shown  bool
 		cut    bool
 	}{
-		{"read as a whole", 500_000, false, false},
-		{"read in part", int64(20 * count), true, true},
-		{"read in part, of a group that is not shown", int64(20 * count), false, true},
+		{"whole log", 500_000, false, false},
+		{"truncated log", int64(20 * count), true, true},
+		{"truncated log, group not described", int64(20 * count), false, true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -312,21 +311,21 @@ func TestExplainKnowsTheMembersOfALargeGroup(t *testing.T) {
 				answer := explained(t, in, "workers", 600*time.Millisecond)
 				cut := slices.Contains(codes(answer.Warnings), inspect.CodeLogTruncated)
 				if cut != test.cut {
-					t.Errorf("warnings: %+v", answer.Warnings)
+					t.Errorf("got warnings %+v, want truncated: %t", answer.Warnings, test.cut)
 				}
 				d := answer.Data
 				if test.cut && !test.shown {
 					if d.Rebalances > 0 {
-						t.Errorf("nobody knows who was there, and there are verdicts: %+v", d)
+						t.Errorf("got diagnosis %+v, want no rebalances because the membership is unknown", d)
 					}
 					return
 				}
 				if len(d.Verdicts) != 1 || d.Verdicts[0].Cause != explain.LeavesRepeatedly || d.Rebalances < 15 {
-					t.Errorf("%+v", d)
+					t.Errorf("got diagnosis %+v, want only LeavesRepeatedly, with at least 15 rebalances", d)
 				}
 				for _, m := range d.Verdicts[0].Members {
 					if m.ID != ids[count] {
-						t.Errorf("%s never left: %+v", m.ID, d)
+						t.Errorf("got %s blamed, want only the member that left: %+v", m.ID, d)
 					}
 				}
 			})
@@ -334,9 +333,8 @@ func TestExplainKnowsTheMembersOfALargeGroup(t *testing.T) {
 	}
 }
 
-// TestExplainKnowsWhoJoinedLongAgo: of a group that is scaled down step by step, those
-// that go had joined before all that is read.
-func TestExplainKnowsWhoJoinedLongAgo(t *testing.T) {
+// During a gradual scale-down, the leaving members joined before the part of the log that is read.
+func TestExplainReconstructsEarlierMembers(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		const count, epochs = 400, 28
@@ -363,7 +361,7 @@ func TestExplainKnowsWhoJoinedLongAgo(t *testing.T) {
 			answer := explained(t, inspect.New(newClient(t, fake), inspect.LogBudget(budget, 64<<20, time.Minute)), "workers", 600*time.Millisecond)
 			d := answer.Data
 			if len(d.Verdicts) != 1 || d.Verdicts[0].Cause != explain.Fine || !strings.Contains(d.Verdicts[0].Says, "members went") || d.Rebalances < 15 {
-				t.Errorf("of %d records: %+v", budget, d)
+				t.Errorf("budget of %d records: got %+v, want a Fine scale-down with at least 15 rebalances", budget, d)
 			}
 		}
 	})

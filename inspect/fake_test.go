@@ -19,8 +19,8 @@ import (
 
 const offsetsTopic = "__consumer_offsets"
 
-// patience is how long a condition may take to come about.
-const patience = 2 * time.Minute
+// waitTimeout bounds every wait in the tests.
+const waitTimeout = 2 * time.Minute
 
 func newFake(t testing.TB, options ...kfake.Opt) *kafkatest.Cluster {
 	t.Helper()
@@ -34,19 +34,18 @@ func newClient(t testing.TB, fake *kafkatest.Cluster, options ...kgo.Opt) *kgo.C
 
 func testContext(t testing.TB) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// writeLog appends records to the partition of __consumer_offsets that belongs
-// to a group.
+// writeLog appends records to a group's partition of __consumer_offsets.
 func writeLog(t testing.TB, fake *kafkatest.Cluster, group string, records ...kgo.Record) {
 	t.Helper()
 	kafkatest.WriteLog(t, fake, inspect.OffsetsPartition(group, 50), records...)
 }
 
-// commitRecord is what fills the log between the records of groups.
+// commitRecord returns an offset commit record.
 func commitRecord(group string, n int) kgo.Record {
 	key := kmsg.NewOffsetCommitKey()
 	key.Version = 1
@@ -59,7 +58,7 @@ func commitRecord(group string, n int) kgo.Record {
 	return kgo.Record{Key: key.AppendTo(nil), Value: value.AppendTo(nil)}
 }
 
-// joinGroup starts a consumer and waits until the group has so many members.
+// joinGroup starts a consumer, and waits until the group is stable with the given member count.
 func joinGroup(t testing.TB, fake *kafkatest.Cluster, group string, members int, options ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	client := newClient(t, fake, append([]kgo.Opt{
@@ -74,7 +73,7 @@ func joinGroup(t testing.TB, fake *kafkatest.Cluster, group string, members int,
 		}
 	}()
 	t.Cleanup(func() { stop(); <-polled })
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	if _, err := fake.WaitGroupStable(ctx, group, members); err != nil {
 		t.Fatal(err)
@@ -90,25 +89,25 @@ func codes(problems []inspect.Problem) []inspect.Code {
 	return all
 }
 
-// hideOffsetsTopic answers as to somebody without DESCRIBE on __consumer_offsets.
+// hideOffsetsTopic denies DESCRIBE on __consumer_offsets.
 func hideOffsetsTopic(fake *kafkatest.Cluster) {
 	fake.ControlKey(int16(kmsg.Metadata), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
-		asked := req.(*kmsg.MetadataRequest)
-		if len(asked.Topics) != 1 || *asked.Topics[0].Topic != offsetsTopic {
+		requested := req.(*kmsg.MetadataRequest)
+		if len(requested.Topics) != 1 || *requested.Topics[0].Topic != offsetsTopic {
 			return nil, nil, false
 		}
 		resp := req.ResponseKind().(*kmsg.MetadataResponse)
 		resp.Brokers = brokersOf(fake)
 		topic := kmsg.NewMetadataResponseTopic()
-		topic.Topic = asked.Topics[0].Topic
+		topic.Topic = requested.Topics[0].Topic
 		topic.ErrorCode = kerr.TopicAuthorizationFailed.Code
 		resp.Topics = append(resp.Topics, topic)
 		return resp, nil, true
 	})
 }
 
-// failListing makes some brokers fail to list groups.
+// failListing makes ListGroups fail on the given brokers.
 func failListing(fake *kafkatest.Cluster, err *kerr.Error, nodes ...int32) {
 	fake.ControlKey(int16(kmsg.ListGroups), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
@@ -121,7 +120,7 @@ func failListing(fake *kafkatest.Cluster, err *kerr.Error, nodes ...int32) {
 	})
 }
 
-// brokersOf is how metadata tells the brokers.
+// brokersOf returns the fake's brokers as Metadata lists them.
 func brokersOf(fake *kafkatest.Cluster) []kmsg.MetadataResponseBroker {
 	var brokers []kmsg.MetadataResponseBroker
 	for node, address := range fake.ListenAddrs() {

@@ -19,8 +19,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// faulty is a connection on which one kind of request is answered late, which is never, or
-// by a closed connection, or with garbage.
+// faulty is a connection that handles one request type by hanging, closing or returning garbage.
 type faulty struct {
 	net.Conn
 	key   int16
@@ -39,7 +38,7 @@ func (f *faulty) Write(request []byte) (int, error) {
 		f.Conn.Close()
 	case "sends garbage":
 		f.mu.Lock()
-		f.garbage = append([]byte{0, 0, 0, 28}, request[8:12]...) // to this request
+		f.garbage = append([]byte{0, 0, 0, 28}, request[8:12]...) // size and correlation ID
 		for len(f.garbage) < 32 {
 			f.garbage = append(f.garbage, 0xff)
 		}
@@ -61,72 +60,71 @@ func (f *faulty) Read(p []byte) (int, error) {
 	return f.Conn.Read(p)
 }
 
-// TestBrokersThatMisbehaveAtOneRequest sees that what the other requests told stays, in
-// bounded time, with the reason.
-func TestBrokersThatMisbehaveAtOneRequest(t *testing.T) {
-	type told struct {
-		holds  string
-		errors []inspect.Problem
-		warns  []inspect.Problem
+// If one request type fails, the results of the others are still returned in time, with the reason.
+func TestFaultInOneRequestType(t *testing.T) {
+	type result struct {
+		summary string
+		errors  []inspect.Problem
+		warns   []inspect.Problem
 	}
-	group := func(name string) func(context.Context, *inspect.Inspector) (told, error) {
-		return func(ctx context.Context, in *inspect.Inspector) (told, error) {
+	group := func(name string) func(context.Context, *inspect.Inspector) (result, error) {
+		return func(ctx context.Context, in *inspect.Inspector) (result, error) {
 			a, err := in.DescribeGroups(ctx, inspect.GroupDetails{Lag: true}, name)
-			holds := ""
+			summary := ""
 			for _, g := range a.Data {
-				holds += fmt.Sprintf("%d members, ", len(g.Members))
+				summary += fmt.Sprintf("%d members, ", len(g.Members))
 				if g.Lag == nil {
-					holds += "no lag"
+					summary += "no lag"
 				} else {
-					holds += fmt.Sprintf("%d of %d unknown", g.Lag.Unknown, len(g.Lag.Partitions))
+					summary += fmt.Sprintf("%d of %d unknown", g.Lag.Unknown, len(g.Lag.Partitions))
 				}
 			}
-			return told{holds, a.Errors, a.Warnings}, err
+			return result{summary, a.Errors, a.Warnings}, err
 		}
 	}
-	history := func(ctx context.Context, in *inspect.Inspector) (told, error) {
+	history := func(ctx context.Context, in *inspect.Inspector) (result, error) {
 		a, err := in.OffsetsLog(ctx, "classic", inspect.LogRange{})
-		holds := "nothing"
+		summary := "nothing"
 		if a.Data != nil {
-			holds = fmt.Sprintf("%d entries, complete: %v", len(a.Data.Entries), a.Data.Complete)
+			summary = fmt.Sprintf("%d entries, complete: %v", len(a.Data.Entries), a.Data.Complete)
 		}
-		return told{holds, a.Errors, a.Warnings}, err
+		return result{summary, a.Errors, a.Warnings}, err
 	}
 	const allowed = 10 * time.Second
 	for _, test := range []struct {
-		view  string
-		key   kmsg.Key
-		holds string // empty: nothing, and the method fails
-		warns bool   // only a detail is missing
-		ask   func(context.Context, *inspect.Inspector) (told, error)
+		view    string
+		key     kmsg.Key
+		summary string // empty if the method must fail
+		warns   bool   // only a detail is missing
+		call    func(context.Context, *inspect.Inspector) (result, error)
 	}{
-		{"Controller", kmsg.DescribeQuorum, "cluster fake", false, func(ctx context.Context, in *inspect.Inspector) (told, error) {
+		{"Controller", kmsg.DescribeQuorum, "cluster fake", false, func(ctx context.Context, in *inspect.Inspector) (result, error) {
 			a, err := in.Controller(ctx)
-			return told{"cluster " + textOf(a.ClusterID), a.Errors, a.Warnings}, err
+			return result{"cluster " + textOf(a.ClusterID), a.Errors, a.Warnings}, err
 		}},
-		{"Controller", kmsg.Metadata, "", false, func(ctx context.Context, in *inspect.Inspector) (told, error) {
+		{"Controller", kmsg.Metadata, "", false, func(ctx context.Context, in *inspect.Inspector) (result, error) {
 			a, err := in.Controller(ctx)
-			return told{"", a.Errors, a.Warnings}, err
+			return result{"", a.Errors, a.Warnings}, err
 		}},
-		{"Partitions", kmsg.DescribeTopicPartitions, "", false, func(ctx context.Context, in *inspect.Inspector) (told, error) {
+		{"Partitions", kmsg.DescribeTopicPartitions, "", false, func(ctx context.Context, in *inspect.Inspector) (result, error) {
 			a, err := in.Partitions(ctx, "orders")
-			return told{fmt.Sprintf("%d rows", len(a.Data)), a.Errors, a.Warnings}, err
+			return result{fmt.Sprintf("%d rows", len(a.Data)), a.Errors, a.Warnings}, err
 		}},
-		{"Partitions", kmsg.DescribeConfigs, "2 rows", true, func(ctx context.Context, in *inspect.Inspector) (told, error) {
+		{"Partitions", kmsg.DescribeConfigs, "2 rows", true, func(ctx context.Context, in *inspect.Inspector) (result, error) {
 			a, err := in.Partitions(ctx, "orders")
-			return told{fmt.Sprintf("%d rows", len(a.Data)), a.Errors, a.Warnings}, err
+			return result{fmt.Sprintf("%d rows", len(a.Data)), a.Errors, a.Warnings}, err
 		}},
-		{"Brokers", kmsg.DescribeCluster, "3 brokers, loads: true", true, func(ctx context.Context, in *inspect.Inspector) (told, error) {
+		{"Brokers", kmsg.DescribeCluster, "3 brokers, loads: true", true, func(ctx context.Context, in *inspect.Inspector) (result, error) {
 			a, err := in.Brokers(ctx)
-			return told{fmt.Sprintf("%d brokers, loads: %v", len(a.Data), len(a.Data) > 0 && a.Data[0].Leads != nil), a.Errors, a.Warnings}, err
+			return result{fmt.Sprintf("%d brokers, loads: %v", len(a.Data), len(a.Data) > 0 && a.Data[0].Leads != nil), a.Errors, a.Warnings}, err
 		}},
-		{"Brokers", kmsg.DescribeTopicPartitions, "3 brokers, loads: false", false, func(ctx context.Context, in *inspect.Inspector) (told, error) {
+		{"Brokers", kmsg.DescribeTopicPartitions, "3 brokers, loads: false", false, func(ctx context.Context, in *inspect.Inspector) (result, error) {
 			a, err := in.Brokers(ctx)
-			return told{fmt.Sprintf("%d brokers, loads: %v", len(a.Data), len(a.Data) > 0 && a.Data[0].Leads != nil), a.Errors, a.Warnings}, err
+			return result{fmt.Sprintf("%d brokers, loads: %v", len(a.Data), len(a.Data) > 0 && a.Data[0].Leads != nil), a.Errors, a.Warnings}, err
 		}},
-		{"Coordinators", kmsg.FindCoordinator, "leader: true, coordinator: false", false, func(ctx context.Context, in *inspect.Inspector) (told, error) {
+		{"Coordinators", kmsg.FindCoordinator, "leader: true, coordinator: false", false, func(ctx context.Context, in *inspect.Inspector) (result, error) {
 			a, err := in.Coordinators(ctx, "orders")
-			return told{fmt.Sprintf("leader: %v, coordinator: %v", a.Data[0].Leader != nil, a.Data[0].Coordinator != nil), a.Errors, a.Warnings}, err
+			return result{fmt.Sprintf("leader: %v, coordinator: %v", a.Data[0].Leader != nil, a.Data[0].Coordinator != nil), a.Errors, a.Warnings}, err
 		}},
 		{"DescribeGroups", kmsg.Metadata, "", false, group("classic")},
 		{"DescribeGroups", kmsg.DescribeGroups, "0 members, no lag", false, group("classic")},
@@ -142,7 +140,7 @@ func TestBrokersThatMisbehaveAtOneRequest(t *testing.T) {
 				t.Parallel()
 				kafkatest.InVirtualTime(t, func(t *testing.T) {
 					fake := newFake(t, kfake.SeedTopics(2, "orders"), kfake.SeedTopics(50, offsetsTopic))
-					kafkatest.ServeQuorum(t, fake, quorumAnswer(nil))
+					kafkatest.ServeQuorum(t, fake, quorumResponse(nil))
 					joinGroup(t, fake, "classic", 1)
 					joinGroup(t, fake, "modern", 1, kgo.ServerSideBalancer())
 					commit(t, fake, "empty", "orders", 0)
@@ -162,26 +160,26 @@ func TestBrokersThatMisbehaveAtOneRequest(t *testing.T) {
 					ctx, cancel := context.WithTimeout(t.Context(), allowed)
 					defer cancel()
 					start := time.Now()
-					got, err := test.ask(ctx, inspect.New(client))
+					got, err := test.call(ctx, inspect.New(client))
 					if took := time.Since(start); took > allowed {
-						t.Errorf("took %v of %v", took, allowed)
+						t.Errorf("took %v, want at most %v", took, allowed)
 					}
-					if problem, ok := errors.AsType[inspect.Problem](err); (test.holds == "") != ok || ok && (problem.Message == "" || problem.Cause == nil) {
-						t.Fatalf("%v", err)
+					if problem, ok := errors.AsType[inspect.Problem](err); (test.summary == "") != ok || ok && (problem.Message == "" || problem.Cause == nil) {
+						t.Fatalf("got error %v, want a Problem with a message and a cause: %t", err, test.summary == "")
 					}
-					if test.holds != "" && got.holds != test.holds {
-						t.Errorf("holds %q, want %q", got.holds, test.holds)
+					if test.summary != "" && got.summary != test.summary {
+						t.Errorf("got result %q, want %q", got.summary, test.summary)
 					}
 					problems := got.errors
 					if test.warns {
 						problems = got.warns
 					}
-					most := 1
+					limit := 1
 					if test.view == "DescribeGroups" {
-						most = 2 // what waits behind the request on the connection fails, too
+						limit = 2 // a request queued on the same connection fails too
 					}
-					if len(problems) == 0 || len(got.errors)+len(got.warns) > most || !slices.Contains([]inspect.Code{inspect.CodeTimeout, inspect.CodeUnreachable, inspect.CodeRequestFailed}, problems[0].Code) {
-						t.Errorf("errors %+v, warnings %+v", got.errors, got.warns)
+					if len(problems) == 0 || len(got.errors)+len(got.warns) > limit || !slices.Contains([]inspect.Code{inspect.CodeTimeout, inspect.CodeUnreachable, inspect.CodeRequestFailed}, problems[0].Code) {
+						t.Errorf("got errors %+v, warnings %+v; want 1 to %d timeouts or request failures", got.errors, got.warns, limit)
 					}
 					for _, p := range problems {
 						t.Log(p.Message)

@@ -19,13 +19,13 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// flipping is a connection on which some bytes of answers are other ones: what comes is
-// well framed and answers what was asked, and may say anything.
+// flipping is a connection that corrupts response bodies, but keeps the framing and correlation
+// IDs.
 type flipping struct {
 	net.Conn
 	random *rand.Rand
-	keys   chan int16 // of the requests that are not answered yet, in order
-	frame  []byte     // the rest of an answer
+	keys   chan int16 // of the pending requests, in order
+	frame  []byte     // unread part of the current response
 }
 
 func (f *flipping) Write(request []byte) (int, error) {
@@ -57,9 +57,9 @@ func (f *flipping) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// TestAnswersInWhichBytesAreFlipped sees that whatever brokers say no view panics, takes
-// longer than it is given, or cannot be written as JSON.
-func TestAnswersInWhichBytesAreFlipped(t *testing.T) {
+// Corrupt responses must not cause a panic, a missed deadline, or a result that fails JSON
+// encoding.
+func TestResponsesWithFlippedBytes(t *testing.T) {
 	views := map[string]func(context.Context, *inspect.Inspector) (any, error){
 		"Controller": func(ctx context.Context, in *inspect.Inspector) (any, error) { return in.Controller(ctx) },
 		"Brokers":    func(ctx context.Context, in *inspect.Inspector) (any, error) { return in.Brokers(ctx) },
@@ -86,7 +86,7 @@ func TestAnswersInWhichBytesAreFlipped(t *testing.T) {
 			t.Parallel()
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
 				fake := newFake(t, kfake.SeedTopics(2, "orders"), kfake.SeedTopics(50, offsetsTopic))
-				kafkatest.ServeQuorum(t, fake, quorumAnswer(nil))
+				kafkatest.ServeQuorum(t, fake, quorumResponse(nil))
 				joinGroup(t, fake, "classic", 1)
 				joinGroup(t, fake, "modern", 1, kgo.ServerSideBalancer())
 				commit(t, fake, "empty", "orders", 0, 1)
@@ -107,12 +107,12 @@ func TestAnswersInWhichBytesAreFlipped(t *testing.T) {
 					start := time.Now()
 					answer, err := view(ctx, inspect.New(client, inspect.LogBudget(0, 0, allowed)))
 					if took := time.Since(start); took > allowed {
-						t.Errorf("seed %d took %v", seed, took)
+						t.Errorf("seed %d: took %v, want at most %v", seed, took, allowed)
 					}
 					cancel()
 					client.Close()
 					if _, err := json.Marshal(answer); err != nil {
-						t.Errorf("seed %d: %v", seed, err)
+						t.Errorf("seed %d: encoding the answer: %v", seed, err)
 					}
 					_ = fmt.Sprint(err)
 				}

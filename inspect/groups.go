@@ -132,7 +132,7 @@ func (in *Inspector) DescribeGroups(ctx context.Context, details GroupDetails, g
 
 	if details.Topic != "" {
 		readersCtx, cancel := ask.Step(ctx, 0.5)
-		answer.missing(in.keepReaders(readersCtx, details.Topic, described.groups)...)
+		answer.missing(in.keepConsumers(readersCtx, details.Topic, described.groups)...)
 		cancel()
 	}
 	if len(described.groups) > 0 {
@@ -149,7 +149,8 @@ func (in *Inspector) DescribeGroups(ctx context.Context, details GroupDetails, g
 	return answer, nil
 }
 
-// addDetails reads the log and the lag at the same time. They fill in different fields.
+// addDetails reads the log and the lag concurrently, which is safe because they set different
+// fields.
 func (in *Inspector) addDetails(ctx context.Context, details GroupDetails, groups map[string]*Group, topic *ask.OffsetsTopic, answer *Answer[[]Group]) {
 	var lagErrors, lagWarnings []Problem
 	var lag sync.WaitGroup
@@ -165,12 +166,12 @@ func (in *Inspector) addDetails(ctx context.Context, details GroupDetails, group
 	answer.warn(lagWarnings...)
 	for name, group := range groups {
 		addHoldUps(group, revoking[name])
-		tellLeader(group)
+		markLeader(group)
 	}
 }
 
-// tellLeader sets for each member of a classic group whether it leads.
-func tellLeader(group *Group) {
+// markLeader sets Member.Leader if the group's leader is known.
+func markLeader(group *Group) {
 	if group.Leader == nil {
 		return
 	}
@@ -179,7 +180,7 @@ func tellLeader(group *Group) {
 	}
 }
 
-// listedRow is the row of a group that is only listed.
+// listedRow returns the row for a group that is listed but could not be described.
 func listedRow(name string, l ask.ListedGroup) *Group {
 	return &Group{
 		Group:        name,
@@ -190,7 +191,7 @@ func listedRow(name string, l ask.ListedGroup) *Group {
 	}
 }
 
-// descriptions has the groups that were found, by name, and the problems.
+// descriptions collects described groups by name, and the problems.
 type descriptions struct {
 	groups   map[string]*Group
 	errors   []Problem
@@ -215,7 +216,7 @@ func (d *descriptions) found(answer described) {
 	d.warnings = append(d.warnings, answer.warnings...)
 }
 
-// describe asks for each group by its type, and for groups that no broker lists by every type.
+// describe describes each listed group by its type, and tries every type for unlisted groups.
 func (in *Inspector) describe(ctx context.Context, groups []string, brokers []kmsg.MetadataResponseBroker, listing ask.Listing, topic *ask.OffsetsTopic) *descriptions {
 	d := &descriptions{groups: map[string]*Group{}}
 	byType := map[string][]string{}
@@ -236,10 +237,10 @@ func (in *Inspector) describe(ctx context.Context, groups []string, brokers []km
 		}
 	}
 	for _, groupType := range ask.GroupTypes() {
-		asked := byType[groupType]
-		answers := in.describeAs(ctx, groupType, asked, listing.Coordinators(asked))
-		for _, group := range asked {
-			answer := answers[group]
+		names := byType[groupType]
+		results := in.describeAs(ctx, groupType, names, listing.Coordinators(names))
+		for _, group := range names {
+			answer := results[group]
 			switch {
 			case errors.Is(answer.err, kerr.GroupIDNotFound):
 				undescribed = append(undescribed, group)
@@ -269,12 +270,11 @@ func (in *Inspector) describe(ctx context.Context, groups []string, brokers []km
 	return d
 }
 
-// describeUnlisted tries named groups that no broker lists. Such a group may not exist, may be
-// hidden, or its coordinator may be moving or did not answer.
+// describeUnlisted tries named groups that no broker lists. Such a group may be absent or hidden,
+// or its coordinator may be moving or unresponsive.
 //
-// FindCoordinator creates __consumer_offsets if it does not exist. If that is possible, the
-// coordinators are found by asking every broker. A group that has a coordinator proves that
-// the topic exists.
+// If __consumer_offsets may be absent, FindCoordinator could create it, so every broker is queried
+// instead. A group that has a coordinator proves that the topic exists.
 func (in *Inspector) describeUnlisted(ctx context.Context, groups []string, brokers []kmsg.MetadataResponseBroker, listing ask.Listing, topic *ask.OffsetsTopic, d *descriptions) {
 	var at map[string]int32
 	switch {
@@ -287,7 +287,7 @@ func (in *Inspector) describeUnlisted(ctx context.Context, groups []string, brok
 		var failed map[string]error
 		at, failed = in.cluster.CoordinatorsByDescribing(ctx, brokers, groups)
 		var found []string
-		told := false
+		reported := false
 		for _, group := range groups {
 			if _, ok := at[group]; ok {
 				found = append(found, group)
@@ -295,9 +295,9 @@ func (in *Inspector) describeUnlisted(ctx context.Context, groups []string, brok
 				d.failed(group, err)
 			} else if len(listing.Problems) == 0 {
 				d.missing(ask.HiddenGroup(group, topic.Problem.Cause))
-			} else if !told { // a broker that did not list its groups may have it
+			} else if !reported { // the group may be on a broker whose listing failed
 				d.errors = append(d.errors, listing.Problems...)
-				told = true
+				reported = true
 			}
 		}
 		if groups = found; len(groups) == 0 {
@@ -305,25 +305,24 @@ func (in *Inspector) describeUnlisted(ctx context.Context, groups []string, brok
 		}
 	}
 	types := ask.GroupTypes()
-	answers := make([]map[string]described, len(types))
-	var asking sync.WaitGroup
+	results := make([]map[string]described, len(types))
+	var wg sync.WaitGroup
 	for i, groupType := range types {
-		asking.Go(func() { answers[i] = in.describeAs(ctx, groupType, groups, at) })
+		wg.Go(func() { results[i] = in.describeAs(ctx, groupType, groups, at) })
 	}
-	asking.Wait()
+	wg.Wait()
 	for _, group := range groups {
 		var found *described
 		var failure error
 		for i := range types {
-			answer := answers[i][group]
+			answer := results[i][group]
 			switch {
 			case errors.Is(answer.err, kerr.GroupIDNotFound), errors.Is(answer.err, kerr.UnsupportedVersion):
-				// Not of this type, or on brokers that have no groups of it.
+				// The group has another type, or the brokers do not support this one.
 			case answer.err != nil:
 				failure = cmp.Or(failure, answer.err)
 			case found == nil, len(found.group.Members) == 0 && len(answer.group.Members) > 0:
-				// A coordinator may show a group of another type as one
-				// without members.
+				// A coordinator may describe a group of another type as empty.
 				found = &answer
 			}
 		}
@@ -339,27 +338,27 @@ func (in *Inspector) describeUnlisted(ctx context.Context, groups []string, brok
 	}
 }
 
-// addHoldUps finds the members that keep a group from its target. A member keeps its epoch
-// until it has given up what it must, so the others wait for those behind the target's epoch
+// addHoldUps finds the members that block reconciliation. A member keeps its epoch until it has
+// revoked its partitions, so those below the target epoch are the ones being waited for
 // (org.apache.kafka.coordinator.group.modern.consumer.CurrentAssignmentBuilder).
 //
-// revoking has the partitions that members were told to give up, by member ID, as far as the
-// log has them. Descriptions leave these out: neither the old owner nor the new one has them.
+// revoking has the partitions pending revocation by member ID, as read from the log. Describe
+// responses list them under neither the old owner nor the new one.
 func addHoldUps(group *Group, revoking map[string][]TopicPartitions) {
 	if group.TargetEpoch == nil || group.Members == nil || *group.Type == wire.TypeShare {
 		return
 	}
 	for i := range group.Members {
 		m := &group.Members[i]
-		if given := revoking[m.ID]; m.Epoch != nil && *m.Epoch < *group.TargetEpoch && m.Owned != nil && len(given) > 0 {
-			m.Owned = joinPartitions(m.Owned, given)
+		if pending := revoking[m.ID]; m.Epoch != nil && *m.Epoch < *group.TargetEpoch && m.Owned != nil && len(pending) > 0 {
+			m.Owned = joinPartitions(m.Owned, pending)
 		}
 	}
-	heir := map[ask.PartitionID]string{} // whose target has it
+	nextOwner := map[ask.PartitionID]string{} // owner in the target assignment
 	for i := range group.Members {
 		for _, tp := range group.Members[i].Target {
 			for _, p := range tp.Partitions {
-				heir[ask.PartitionID{Topic: tp.Topic, Partition: p}] = group.Members[i].ID
+				nextOwner[ask.PartitionID{Topic: tp.Topic, Partition: p}] = group.Members[i].ID
 			}
 		}
 	}
@@ -372,7 +371,7 @@ func addHoldUps(group *Group, revoking map[string][]TopicPartitions) {
 		hold := HoldUp{Member: m.ID, Epoch: m.Epoch, Revoke: withoutPartitions(m.Owned, m.Target), Waiting: []string{}}
 		for _, tp := range hold.Revoke {
 			for _, p := range tp.Partitions {
-				if other, ok := heir[ask.PartitionID{Topic: tp.Topic, Partition: p}]; ok {
+				if other, ok := nextOwner[ask.PartitionID{Topic: tp.Topic, Partition: p}]; ok {
 					hold.Waiting = append(hold.Waiting, other)
 				}
 			}
@@ -386,7 +385,7 @@ func addHoldUps(group *Group, revoking map[string][]TopicPartitions) {
 	})
 }
 
-// withoutPartitions returns the partitions of list that others does not have.
+// withoutPartitions returns the partitions in list that are not in others.
 func withoutPartitions(list, others []TopicPartitions) []TopicPartitions {
 	taken, rest := map[ask.PartitionID]bool{}, wire.Partitions{}
 	for _, tp := range others {

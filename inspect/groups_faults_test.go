@@ -17,9 +17,9 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// One broker of three that answers one kind of request late, not at all, or with bytes of
-// something else costs what it alone knows, within the time given.
-func TestABadBrokerCostsItsOwnGroupsAndPartitions(t *testing.T) {
+// If one of three brokers hangs, disconnects or returns garbage, only its own data is missing, and
+// the deadline is met.
+func TestAFaultyBrokerAffectsOnlyItsOwnData(t *testing.T) {
 	const bad = 1
 	faults := map[string]func(*kafkatest.Cluster) (kmsg.Response, error){
 		"silent":  func(*kafkatest.Cluster) (kmsg.Response, error) { return nil, nil },
@@ -60,27 +60,27 @@ func TestABadBrokerCostsItsOwnGroupsAndPartitions(t *testing.T) {
 					start := time.Now()
 					answer, err := inspect.New(client, inspect.LogBudget(0, 0, 500*time.Millisecond)).DescribeGroups(ctx, inspect.GroupDetails{Log: true, Lag: true}, groups...)
 					if took := time.Since(start); took > 10*time.Second {
-						t.Errorf("it took %v of 10s", took)
+						t.Errorf("took %v, want at most 10s", took)
 					}
 					if err != nil {
 						t.Fatal(err)
 					}
-					whole := 0
+					complete := 0
 					for _, g := range answer.Data {
 						if g.Lag != nil && len(g.Lag.Partitions) > 0 && g.Coordinator != nil && *g.Coordinator != bad {
-							whole++
+							complete++
 						}
 					}
-					if whole != good {
-						t.Errorf("%d groups of good coordinators are described with lag, want %d; %v", whole, good, answer.Errors)
+					if complete != good {
+						t.Errorf("got lag for %d groups on healthy coordinators, want %d; errors %v", complete, good, answer.Errors)
 					}
 					problems := append(slices.Clone(answer.Errors), answer.Warnings...)
 					if key != kmsg.Fetch && key != kmsg.ListGroups && len(answer.Errors) == 0 {
-						t.Errorf("nothing is said to be missing: %+v", answer.Warnings)
+						t.Errorf("got no errors, want at least one; warnings %+v", answer.Warnings)
 					}
 					for _, p := range problems {
 						if p.Message == "" || p.Target == "" || !slices.Contains([]inspect.Code{inspect.CodeTimeout, inspect.CodeUnreachable, inspect.CodeRequestFailed, inspect.CodeRecordNotFound}, p.Code) {
-							t.Errorf("%s of %q: %s", p.Code, p.Target, p.Message)
+							t.Errorf("got %s for %q: %s; want a timeout or request failure with a target and a message", p.Code, p.Target, p.Message)
 						}
 					}
 				})

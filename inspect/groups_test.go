@@ -22,7 +22,7 @@ func describeOne(t *testing.T, fake *kafkatest.Cluster, group string, options ..
 	t.Helper()
 	answer, err := inspect.New(newClient(t, fake), options...).Groups(testContext(t), group)
 	if err != nil || len(answer.Data) != 1 {
-		t.Fatalf("%v: %+v", err, answer)
+		t.Fatalf("got error %v, answer %+v; want one group", err, answer)
 	}
 	return answer.Data[0], answer
 }
@@ -46,105 +46,105 @@ func TestGroupsDescribeAClassicGroupWithItsLeader(t *testing.T) {
 
 		group, answer := describeOne(t, fake, "workers")
 		if answer.Err() != nil || len(answer.Warnings) > 0 {
-			t.Fatal(answer.Errors, answer.Warnings)
+			t.Fatalf("got errors %+v, warnings %+v; want none", answer.Errors, answer.Warnings)
 		}
 		if *group.Type != "classic" || *group.State != "Stable" || *group.ProtocolType != "consumer" || *group.Assignor != "range" {
-			t.Errorf("group %+v", group)
+			t.Errorf("got group %+v, want a stable classic consumer group with the range assignor", group)
 		}
 		if *group.Leader != member || *group.Generation != generation {
 			t.Errorf("leader %q of generation %d, want %q of %d", *group.Leader, *group.Generation, member, generation)
 		}
 		if *group.OffsetsPartition != inspect.OffsetsPartition("workers", 50) || *group.Coordinator != fake.CoordinatorFor("workers") {
-			t.Errorf("partition %d, coordinator %d", *group.OffsetsPartition, *group.Coordinator)
+			t.Errorf("got partition %d, coordinator %d; want %d and %d", *group.OffsetsPartition, *group.Coordinator, inspect.OffsetsPartition("workers", 50), fake.CoordinatorFor("workers"))
 		}
 		if len(group.Members) != 1 || assignedCount(group) != 6 {
-			t.Fatalf("members %+v", group.Members)
+			t.Fatalf("got members %+v, want one with 6 partitions", group.Members)
 		}
 		m := group.Members[0]
 		if m.ID != member || *m.Instance != "one" || m.ClientID != "member-1" || m.Host == "" || !slices.Equal(m.Topics, []string{"orders"}) {
-			t.Errorf("member %+v", m)
+			t.Errorf("got member %+v, want %s with instance one, client member-1, a host and the topic orders", m, member)
 		}
 	})
 }
 
-func TestGroupsWithoutALogSayWhyTheLeaderIsUnknown(t *testing.T) {
+func TestGroupsWarnOfAnUnknownLeaderWithoutTheLog(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(6, "orders"))
 		joinGroup(t, fake, "workers", 1)
 		group, answer := describeOne(t, fake, "workers")
 		if group.Leader != nil || group.Generation != nil || group.OffsetsPartition != nil {
-			t.Errorf("group %+v", group)
+			t.Errorf("got group %+v, want no leader, generation or offsets partition", group)
 		}
 		if len(answer.Warnings) != 1 || answer.Warnings[0].Code != inspect.CodeOffsetsTopicConcealed || answer.Warnings[0].Target != "workers" ||
 			!strings.Contains(answer.Warnings[0].Message, "leader and generation") {
-			t.Errorf("warnings %+v", answer.Warnings)
+			t.Errorf("got warnings %+v, want one that the concealed topic hides the leader and generation", answer.Warnings)
 		}
 		if answer.Err() != nil {
-			t.Errorf("errors %+v", answer.Errors)
+			t.Errorf("got errors %+v, want none", answer.Errors)
 		}
 	})
 }
 
-// A server that shows no __consumer_offsets and has groups conceals it: that is no proof
-// that something does not exist, and nothing is asked that could create it.
-func TestGroupsAreProofOfATopicThatIsNotShown(t *testing.T) {
+// If groups exist but __consumer_offsets is reported as absent, it is concealed, and no request may
+// create it.
+func TestListedGroupsRevealAConcealedTopic(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(6, "orders"))
 		joinGroup(t, fake, "workers", 1)
-		asked := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Observe: true, Count: -1})
+		requests := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Observe: true, Count: -1})
 		in := inspect.New(newClient(t, fake))
 		history, err := in.OffsetsLog(testContext(t), "workers", inspect.LogRange{})
 		if got := codes(history.Errors); err != nil || !slices.Equal(got, []inspect.Code{inspect.CodeOffsetsTopicConcealed}) {
-			t.Errorf("%v: %+v", err, history.Errors)
+			t.Errorf("got error %v, errors %+v; want %s", err, history.Errors, inspect.CodeOffsetsTopicConcealed)
 		}
 		coordinators, err := in.Coordinators(testContext(t), "workers")
 		if got := codes(coordinators.Errors); err != nil || !slices.Equal(got, []inspect.Code{inspect.CodeOffsetsTopicConcealed}) {
-			t.Errorf("%v: %+v", err, coordinators.Errors)
+			t.Errorf("got error %v, errors %+v; want %s", err, coordinators.Errors, inspect.CodeOffsetsTopicConcealed)
 		}
 		groups, err := in.Groups(testContext(t), "nobody")
-		// Its coordinator says so.
+		// The coordinator confirms that the group does not exist.
 		if got := codes(groups.Errors); err != nil || !slices.Equal(got, []inspect.Code{inspect.CodeGroupNotFound}) {
-			t.Errorf("%v: %+v", err, groups.Errors)
+			t.Errorf("got error %v, errors %+v; want %s", err, groups.Errors, inspect.CodeGroupNotFound)
 		}
 		state, err := in.ElectionState(testContext(t))
 		if err != nil || !slices.Contains(codes(state.Errors), inspect.CodeOffsetsTopicConcealed) {
-			t.Errorf("%v: %+v", err, state.Errors)
+			t.Errorf("got error %v, errors %+v; want %s", err, state.Errors, inspect.CodeOffsetsTopicConcealed)
 		}
-		if hits := asked.Hits(); hits > 0 {
-			t.Errorf("FindCoordinator, which could create the topic, was sent %d times", hits)
+		if hits := requests.Hits(); hits > 0 {
+			t.Errorf("got %d FindCoordinator requests, which could create the topic; want 0", hits)
 		}
 	})
 }
 
-// The first group of a cluster may be created, and the topic with it, between the look at
-// the topic and the list of groups: that is no reason to call the topic concealed.
+// A cluster's first group, and with it the topic, can be created between Metadata and ListGroups.
+// The topic must not count as concealed then.
 func TestATopicThatIsCreatedMeanwhileIsNotConcealed(t *testing.T) {
 	for name, test := range map[string]struct {
-		absent int // how many looks do not show it
-		ask    func(*inspect.Inspector) ([]inspect.Problem, error)
+		absent int // number of Metadata responses without the topic
+		call   func(*inspect.Inspector) ([]inspect.Problem, error)
 	}{
 		"groups": {1, func(in *inspect.Inspector) ([]inspect.Problem, error) {
 			a, err := in.Groups(testContext(t), "workers")
 			if len(a.Data) != 1 || a.Data[0].Leader == nil || a.Data[0].OffsetsPartition == nil {
-				t.Errorf("groups %+v", a.Data)
+				t.Errorf("got groups %+v, want one with a leader and an offsets partition", a.Data)
 			}
 			return append(a.Errors, a.Warnings...), err
 		}},
 		"the log": {1, func(in *inspect.Inspector) ([]inspect.Problem, error) {
 			a, err := in.OffsetsLog(testContext(t), "workers", inspect.LogRange{})
 			if a.Data == nil || len(a.Data.Entries) != 1 {
-				t.Errorf("history %+v", a.Data)
+				t.Errorf("got history %+v, want one entry", a.Data)
 			}
 			return append(a.Errors, a.Warnings...), err
 		}},
-		"coordinators, seen at the second look": {1, coordinatorOfWorkers(t)},
-		"coordinators, seen at the third look":  {2, coordinatorOfWorkers(t)},
+		"coordinators, found by the second request": {1, coordinatorOfWorkers(t)},
+		"coordinators, found by the third request":  {2, coordinatorOfWorkers(t)},
 		"elections": {1, func(in *inspect.Inspector) ([]inspect.Problem, error) {
 			a, err := in.ElectionState(testContext(t))
 			if len(a.Data.Groups) != 1 {
-				t.Errorf("groups %+v", a.Data.Groups)
+				t.Errorf("got groups %+v, want one", a.Data.Groups)
 			}
-			// The fake has no quorum, and other things that are not asked about here.
+			// Ignore unrelated errors, such as kfake's missing quorum.
 			return slices.DeleteFunc(a.Errors, func(p inspect.Problem) bool { return p.Target != offsetsTopic }), err
 		}},
 	} {
@@ -155,12 +155,12 @@ func TestATopicThatIsCreatedMeanwhileIsNotConcealed(t *testing.T) {
 				writeLog(t, fake, "workers", kafkatest.GroupRecord("workers", member, generation))
 				in := inspect.New(newClient(t, fake))
 				hidden := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: offsetsTopic, Err: kerr.UnknownTopicOrPartition, Count: test.absent})
-				problems, err := test.ask(in)
+				problems, err := test.call(in)
 				if err != nil || len(problems) > 0 {
-					t.Errorf("%v: %+v", err, problems)
+					t.Errorf("got error %v, problems %+v; want none", err, problems)
 				}
 				if hits := hidden.Hits(); hits != test.absent {
-					t.Errorf("the topic was absent from %d looks, want %d", hits, test.absent)
+					t.Errorf("the topic was absent from %d responses, want %d", hits, test.absent)
 				}
 			})
 		})
@@ -171,13 +171,13 @@ func coordinatorOfWorkers(t *testing.T) func(*inspect.Inspector) ([]inspect.Prob
 	return func(in *inspect.Inspector) ([]inspect.Problem, error) {
 		a, err := in.Coordinators(testContext(t), "workers")
 		if len(a.Data) != 1 || a.Data[0].Partition == nil || a.Data[0].Coordinator == nil {
-			t.Errorf("coordinators %+v", a.Data)
+			t.Errorf("got coordinators %+v, want one with a partition and a coordinator", a.Data)
 		}
-		return a.Errors, err // the fake places groups otherwise than Kafka, which is a warning
+		return a.Errors, err // ignore the warning that kfake places groups differently
 	}
 }
 
-func TestGroupsTellTheTypesApart(t *testing.T) {
+func TestGroupsDistinguishTypes(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(6, "orders"), kfake.SeedTopics(50, offsetsTopic))
 		joinGroup(t, fake, "modern", 1, kgo.ServerSideBalancer(), kgo.Balancers(kgo.CooperativeStickyBalancer()))
@@ -185,19 +185,19 @@ func TestGroupsTellTheTypesApart(t *testing.T) {
 
 		group, answer := describeOne(t, fake, "modern")
 		if *group.Type != "consumer" || *group.State != "Stable" || group.Leader != nil || *group.Generation < 1 || assignedCount(group) != 6 {
-			t.Errorf("group %+v of %+v", group, answer)
+			t.Errorf("got group %+v in %+v, want a stable consumer group with 6 partitions and no leader", group, answer)
 		}
 		if group, _ := describeOne(t, fake, "old"); *group.Type != "classic" {
-			t.Errorf("group %+v", group)
+			t.Errorf("got group %+v, want type classic", group)
 		}
 		all, err := inspect.New(newClient(t, fake)).Groups(testContext(t))
 		if err != nil || len(all.Data) != 2 || all.Data[0].Group != "modern" || all.Data[1].Group != "old" {
-			t.Errorf("all groups: %v, %+v", err, all)
+			t.Errorf("all groups: got error %v, answer %+v; want modern and old", err, all)
 		}
 	})
 }
 
-func TestGroupsThatDoNotExistOrMayNotBeSeen(t *testing.T) {
+func TestAbsentAndUnauthorizedGroups(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(6, "orders"), kfake.SeedTopics(50, offsetsTopic))
 		joinGroup(t, fake, "workers", 1)
@@ -206,17 +206,17 @@ func TestGroupsThatDoNotExistOrMayNotBeSeen(t *testing.T) {
 		)
 		answer, err := inspect.New(newClient(t, fake)).Groups(testContext(t), "nobody", "workers", "secret")
 		if err != nil || len(answer.Data) != 1 || answer.Data[0].Group != "workers" {
-			t.Fatalf("%v: %+v", err, answer)
+			t.Fatalf("got error %v, answer %+v; want only workers", err, answer)
 		}
 		byTarget := map[string]inspect.Code{}
 		for _, p := range answer.Errors {
 			byTarget[p.Target] = p.Code
 		}
 		if len(answer.Errors) != 2 || byTarget["nobody"] != inspect.CodeGroupNotFound || byTarget["secret"] != inspect.CodeNotAuthorized {
-			t.Errorf("errors %+v", answer.Errors)
+			t.Errorf("got errors %+v, want nobody not found and secret not authorized", answer.Errors)
 		}
 		if !errors.Is(answer.Err(), kerr.GroupAuthorizationFailed) {
-			t.Error("the cause is lost")
+			t.Errorf("got error %v, want it to wrap GroupAuthorizationFailed", answer.Err())
 		}
 	})
 }
@@ -226,7 +226,7 @@ func TestAMissingGroupDoesNotCreateTheOffsetsTopic(t *testing.T) {
 		name    string
 		prepare func(*kafkatest.Cluster)
 		errors  []inspect.Code
-		says    string
+		message string
 	}{
 		{"all brokers list", func(*kafkatest.Cluster) {}, []inspect.Code{inspect.CodeGroupNotFound}, `"nobody" does not exist`},
 		{"a broker does not list", func(fake *kafkatest.Cluster) { failListing(fake, kerr.CoordinatorLoadInProgress, 1) }, []inspect.Code{"COORDINATOR_LOAD_IN_PROGRESS"}, "broker 1"},
@@ -240,21 +240,21 @@ func TestAMissingGroupDoesNotCreateTheOffsetsTopic(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
 				fake := newFake(t)
 				test.prepare(fake)
-				refuseGroups(fake)
-				asked := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Observe: true, Count: -1})
+				rejectGroups(fake)
+				requests := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Observe: true, Count: -1})
 				answer, err := inspect.New(newClient(t, fake)).Groups(testContext(t), "nobody")
-				if err != nil || len(answer.Data) > 0 || !slices.Equal(codes(answer.Errors), test.errors) || !strings.Contains(answer.Err().Error(), test.says) {
-					t.Errorf("%v: %+v", err, answer)
+				if err != nil || len(answer.Data) > 0 || !slices.Equal(codes(answer.Errors), test.errors) || !strings.Contains(answer.Err().Error(), test.message) {
+					t.Errorf("got error %v, answer %+v; want no groups and %v containing %q", err, answer, test.errors, test.message)
 				}
-				if asked.Hits() > 0 {
-					t.Error("FindCoordinator, which creates the topic, was sent")
+				if requests.Hits() > 0 {
+					t.Errorf("got %d FindCoordinator requests, which create the topic; want 0", requests.Hits())
 				}
 			})
 		})
 	}
 }
 
-func TestAnUnlistedGroupIsLookedForAsEveryType(t *testing.T) {
+func TestAnUnlistedGroupIsTriedAsEveryType(t *testing.T) {
 	for _, test := range []struct {
 		name    string
 		options []kfake.Opt
@@ -272,15 +272,15 @@ func TestAnUnlistedGroupIsLookedForAsEveryType(t *testing.T) {
 				}
 				answer, err := inspect.New(newClient(t, fake)).Groups(testContext(t), "nobody")
 				if err != nil || !slices.Equal(codes(answer.Errors), []inspect.Code{inspect.CodeGroupNotFound}) {
-					t.Errorf("%v: %+v", err, answer)
+					t.Errorf("got error %v, answer %+v; want %s", err, answer, inspect.CodeGroupNotFound)
 				}
 			})
 		})
 	}
 }
 
-// While a group's coordinator moves, no broker may list it.
-func TestAGroupThatNoBrokerListsIsShownAsWhatItIs(t *testing.T) {
+// While its coordinator moves, a group may be missing from every listing.
+func TestAnUnlistedGroupHasItsRealType(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(6, "orders"), kfake.SeedTopics(50, offsetsTopic))
 		joinGroup(t, fake, "modern", 1, kgo.ServerSideBalancer(), kgo.Balancers(kgo.CooperativeStickyBalancer()))
@@ -288,16 +288,16 @@ func TestAGroupThatNoBrokerListsIsShownAsWhatItIs(t *testing.T) {
 			fake.KeepControl()
 			return req.ResponseKind(), nil, true
 		})
-		// Some brokers describe it as a classic group too, without members.
+		// Some brokers also describe it as an empty classic group.
 		group, answer := describeOne(t, fake, "modern")
 		if answer.Err() != nil || *group.Type != "consumer" || len(group.Members) != 1 {
-			t.Errorf("%+v of %+v", group, answer)
+			t.Errorf("got group %+v in %+v, want a consumer group with one member", group, answer)
 		}
-		// A group that is seen only as one without members may be something else.
+		// An empty classic result is not conclusive if another type's request failed.
 		fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ConsumerGroupDescribe}, Err: kerr.UnknownServerError, Count: -1})
 		group, answer = describeOne(t, fake, "modern")
 		if !slices.Equal(codes(answer.Errors), []inspect.Code{"UNKNOWN_SERVER_ERROR"}) || len(group.Members) > 0 {
-			t.Errorf("%+v of %+v", group, answer)
+			t.Errorf("got group %+v in %+v, want no members and UNKNOWN_SERVER_ERROR", group, answer)
 		}
 	})
 }
@@ -308,12 +308,12 @@ func TestNoBrokerListsGroups(t *testing.T) {
 		failListing(fake, kerr.UnknownServerError, 0, 1, 2)
 		answer, err := inspect.New(newClient(t, fake)).Groups(testContext(t))
 		if err == nil || len(answer.Errors) != 3 || err.Error() != answer.Errors[0].Message || answer.Errors[2].Target != "broker 2" {
-			t.Errorf("%v: %+v", err, answer.Errors)
+			t.Errorf("got error %v, errors %+v; want one error per broker, with the first returned", err, answer.Errors)
 		}
 	})
 }
 
-// fakeGroup makes the cluster answer DescribeGroups with a group of its own.
+// fakeGroup makes the cluster list and describe the given classic group.
 func fakeGroup(fake *kafkatest.Cluster, group kmsg.DescribeGroupsResponseGroup) {
 	fake.ControlKey(int16(kmsg.ListGroups), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
@@ -367,17 +367,17 @@ func TestOneMembersGarbageDoesNotHideTheOthers(t *testing.T) {
 		writeLog(t, fake, "workers", kafkatest.GroupRecord("workers", "a", 4))
 		group, answer := describeOne(t, fake, "workers")
 		if got := codes(answer.Warnings); !slices.Equal(got, []inspect.Code{inspect.CodeMemberUnreadable}) {
-			t.Errorf("warnings %v", answer.Warnings)
+			t.Errorf("got warnings %v, want %s", answer.Warnings, inspect.CodeMemberUnreadable)
 		}
 		a, idle, z := group.Members[0], group.Members[1], group.Members[2]
 		if a.ID != "a" || !slices.Equal(a.Assigned[0].Partitions, []int32{1, 3}) {
-			t.Errorf("member %+v", a)
+			t.Errorf("got member %+v, want a with partitions 1 and 3", a)
 		}
 		if idle.Assigned == nil || len(idle.Assigned) != 0 {
-			t.Errorf("a member with nothing assigned: %+v", idle)
+			t.Errorf("got idle member %+v, want an empty, non-nil assignment", idle)
 		}
 		if z.ID != "z" || z.Topics != nil || z.Assigned != nil {
-			t.Errorf("garbage became %+v", z)
+			t.Errorf("got malformed member %+v, want z with nil topics and assignment", z)
 		}
 	})
 }
@@ -400,13 +400,13 @@ func TestMembersOfOtherProtocolTypes(t *testing.T) {
 			writeLog(t, fake, "workers", kafkatest.GroupRecord("workers", "a", 4))
 			group, answer := describeOne(t, fake, "workers")
 			if m := group.Members[0]; (m.Topics != nil) != test.reads || (m.Assigned != nil) != test.reads || len(answer.Warnings) > 0 {
-				t.Errorf("%s: %+v, %v", test.protocolType, m, answer.Warnings)
+				t.Errorf("%s: got member %+v, warnings %v; want no warnings, and decoded: %t", test.protocolType, m, answer.Warnings, test.reads)
 			}
 		}
 	})
 }
 
-func TestTheLeaderOfARebalanceUnderWay(t *testing.T) {
+func TestGroupLeaderDuringARebalance(t *testing.T) {
 	for _, test := range []struct {
 		name, state, recorded string
 		leader                bool
@@ -424,23 +424,23 @@ func TestTheLeaderOfARebalanceUnderWay(t *testing.T) {
 				writeLog(t, fake, "workers", kafkatest.GroupRecord("workers", test.recorded, 4))
 				group, answer := describeOne(t, fake, "workers")
 				if *group.Generation != 4 || (group.Leader != nil) != test.leader {
-					t.Errorf("group %+v", group)
+					t.Errorf("got group %+v, want generation 4, and leader known: %t", group, test.leader)
 				}
 				if got := codes(answer.Warnings); !slices.Equal(got, []inspect.Code{test.code}) {
-					t.Errorf("warnings %v", got)
+					t.Errorf("got warnings %v, want %s", got, test.code)
 				}
 			})
 		})
 	}
 }
 
-func TestABrokerThatHangsCostsOnlyItsPart(t *testing.T) {
+func TestAHungBrokerDoesNotDelayOtherGroups(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(6, "orders"), kfake.SeedTopics(50, offsetsTopic))
 		client := joinGroup(t, fake, "workers", 1)
 		member, generation := client.GroupMetadata()
 		writeLog(t, fake, "workers", kafkatest.GroupRecord("workers", member, generation))
-		// Not the coordinator, and not the leader of the group's partition.
+		// The hung broker is neither the coordinator nor the leader of the group's partition.
 		coordinator := fake.CoordinatorFor("workers")
 		if err := fake.MoveTopicPartition(offsetsTopic, inspect.OffsetsPartition("workers", 50), coordinator); err != nil {
 			t.Fatal(err)
@@ -450,23 +450,23 @@ func TestABrokerThatHangsCostsOnlyItsPart(t *testing.T) {
 			fake.KeepControl()
 			return nil, nil, fake.CurrentNode() == hanging
 		})
-		// Waiting for the listing of all brokers would take half of this; that a later
-		// request goes to the broker that hangs, a sixth.
+		// Waiting for every listing would take half of this timeout. A later request that is routed
+		// to the hung broker takes only a sixth.
 		ctx, cancel := context.WithTimeout(context.Background(), 40*time.Second)
 		defer cancel()
 		start := time.Now()
 		answer, err := inspect.New(newClient(t, fake)).Groups(ctx, "workers")
 		if err != nil || answer.Err() != nil || len(answer.Data) != 1 || answer.Data[0].Leader == nil {
-			t.Errorf("%v: %+v", err, answer)
+			t.Errorf("got error %v, answer %+v; want one group with a leader", err, answer)
 		}
 		if took := time.Since(start); took > 17*time.Second {
-			t.Errorf("took %v, though the group's own brokers answered", took)
+			t.Errorf("took %v, want at most 17s because the group's own broker responded", took)
 		}
 		ctx, cancel = context.WithTimeout(context.Background(), 6*time.Second)
 		defer cancel()
 		answer, err = inspect.New(newClient(t, fake)).Groups(ctx)
 		if err != nil || len(answer.Data) != 1 || !slices.Equal(codes(answer.Errors), []inspect.Code{inspect.CodeTimeout}) {
-			t.Errorf("listing all: %v: %+v", err, answer)
+			t.Errorf("all groups: got error %v, answer %+v; want one group and a timeout", err, answer)
 		}
 	})
 }

@@ -6,8 +6,8 @@ import (
 	"unicode/utf16"
 )
 
-func TestHashIsJavas(t *testing.T) {
-	// The numbers are those of java.lang.String.hashCode.
+func TestHashMatchesJava(t *testing.T) {
+	// The expected values come from java.lang.String.hashCode.
 	for _, test := range []struct {
 		name      string
 		hash      int32
@@ -44,7 +44,7 @@ func TestHashIsJavas(t *testing.T) {
 	}
 }
 
-// slowHash is the definition, written out: units, powers and a sum.
+// slowHash computes the hash directly from its definition.
 func slowHash(s string) int32 {
 	units := utf16.Encode([]rune(s))
 	var sum int32
@@ -71,7 +71,7 @@ func FuzzHash(f *testing.F) {
 			return
 		}
 		if p := OffsetsPartition(name, partitions); p < 0 || p >= partitions {
-			t.Errorf("OffsetsPartition(%q, %d) = %d", name, partitions, p)
+			t.Errorf("OffsetsPartition(%q, %d) = %d, want a valid partition", name, partitions, p)
 		}
 	})
 }
@@ -79,7 +79,7 @@ func FuzzHash(f *testing.F) {
 func TestOffsetsPartitionNeedsPartitions(t *testing.T) {
 	defer func() {
 		if recover() == nil {
-			t.Error("no panic for a topic without partitions")
+			t.Error("got no panic for 0 partitions, want one")
 		}
 	}()
 	OffsetsPartition("orders", 0)

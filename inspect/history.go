@@ -31,12 +31,12 @@ type LogRange struct {
 
 const (
 	defaultLogEntries = 10_000
-	// historyBytes bounds the records whose decoded form a history holds.
+	// historyBytes bounds the total size of a history's records, before decoding.
 	historyBytes = 8 << 20
 )
 
-// errRoom is that all of historyBytes are taken.
-var errRoom = fmt.Errorf("%w: a history is limited to 8 MiB of records", ask.ErrBudget)
+// errHistoryFull means that historyBytes was exceeded.
+var errHistoryFull = fmt.Errorf("%w: a history is limited to 8 MiB of records", ask.ErrBudget)
 
 // OffsetsHistory is a group's history in its partition of __consumer_offsets.
 type OffsetsHistory struct {
@@ -140,8 +140,8 @@ func (in *Inspector) OffsetsLog(ctx context.Context, group string, within LogRan
 	return answer, nil
 }
 
-// noRecordProblem says why the log has no record of a group. It may exist nevertheless: it may
-// not have completed a rebalance, and Redpanda places groups by another hash than Kafka.
+// noRecordProblem explains a log without any record of the group. The group may still exist: it may
+// not have completed a rebalance, and Redpanda uses a different hash than Kafka.
 func (in *Inspector) noRecordProblem(ctx context.Context, group string, partition int32, brokers []kmsg.MetadataResponseBroker) Problem {
 	p := Problem{Code: CodeRecordNotFound, Target: group}
 	place := fmt.Sprintf("%s-%d holds no record of the group %q", ask.OffsetsTopicName, partition, group)
@@ -158,14 +158,14 @@ func (in *Inspector) noRecordProblem(ctx context.Context, group string, partitio
 	return p
 }
 
-// readHistory reads from the partition's leader, and if the leader has changed, from the new
-// one. It returns nil if nothing could be read.
+// readHistory reads from the partition's leader, and retries once after a leader change. The
+// history is nil if nothing could be read.
 func (in *Inspector) readHistory(ctx context.Context, topic *ask.OffsetsTopic, group string, partition int32, within LogRange) (*OffsetsHistory, map[[16]byte]bool, error) {
 	inflater, err := in.inflater()
 	if err != nil {
 		return nil, nil, err
 	}
-	ctx, cancel := ask.Step(ctx, 0.9) // some is left to name topics
+	ctx, cancel := ask.Step(ctx, 0.9) // leave time to resolve topic names
 	defer cancel()
 	for attempt := 0; ; attempt++ {
 		leader := topic.LeaderOf(partition)
@@ -177,10 +177,10 @@ func (in *Inspector) readHistory(ctx context.Context, topic *ask.OffsetsTopic, g
 			Cluster: in.cluster, Node: *leader, TopicID: topic.ID, Partition: partition,
 			Budget: in.log, Inflater: inflater,
 		}
-		once, stop := context.WithTimeout(ctx, in.log.Wait)
-		err := collector.collect(once, &reader)
-		if err != nil && errors.Is(once.Err(), context.DeadlineExceeded) && ctx.Err() == nil && collector.result.Records > 0 {
-			err = ask.ErrBudget // brokers answer, and the time of the budget is over
+		stepCtx, stop := context.WithTimeout(ctx, in.log.Wait)
+		err := collector.collect(stepCtx, &reader)
+		if err != nil && errors.Is(stepCtx.Err(), context.DeadlineExceeded) && ctx.Err() == nil && collector.result.Records > 0 {
+			err = ask.ErrBudget // a timeout after some progress is the budget's time limit
 		}
 		stop()
 		if !errors.Is(err, kerr.NotLeaderForPartition) || attempt > 0 {
@@ -195,7 +195,7 @@ func (in *Inspector) readHistory(ctx context.Context, topic *ask.OffsetsTopic, g
 }
 
 func (in *Inspector) historyProblem(err error, partition int32, history *OffsetsHistory) Problem {
-	if errors.Is(err, errRoom) {
+	if errors.Is(err, errHistoryFull) {
 		return Problem{
 			Code: CodeLogTruncated, Target: fmt.Sprintf("%s-%d", ask.OffsetsTopicName, partition), Cause: err,
 			Message: fmt.Sprintf("the history is truncated at offset %d of %s-%d: it reached the limit of 8 MiB of the group's records; request a shorter period or fewer kinds",
@@ -228,7 +228,7 @@ func unknownRecordsProblem(u UnknownRecords, partition int32) Problem {
 	return p
 }
 
-// nameTopics replaces IDs by names.
+// nameTopics replaces the topic IDs in assignments with names.
 func nameTopics(entries []LogEntry, names map[string]string) {
 	for i := range entries {
 		if a := entries[i].Assignment; a != nil && a.Tasks == nil {

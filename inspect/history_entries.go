@@ -18,32 +18,31 @@ import (
 // historyCollector collects the entries of one group while a partition is read backwards,
 // window by window.
 type historyCollector struct {
-	group string
-	// within is what was asked for, with its limit.
+	group  string
 	within LogRange
 	result OffsetsHistory
-	read   bool // the bounds of the log are known
-	// window are the entries of the window that is being read.
+	read   bool // the log's bounds were read
+	// window has the entries of the current window.
 	window  []sizedEntry
-	entries [][]sizedEntry // of whole windows, the newest first
+	entries [][]sizedEntry // completed windows, newest first
 	count   int
-	bytes   int64 // of the records that entries were made of
-	// whole is the offset from which on no entry was dropped for want of room.
-	whole     int64
-	ends      []transactionEnd
-	unknown   map[int16]*UnknownRecords
-	ids       map[[16]byte]bool
-	producers map[int64]bool // who committed in transactions
+	bytes   int64 // total record size of the retained entries
+	// retainedFrom is the offset after the newest entry that was dropped to fit historyBytes.
+	retainedFrom int64
+	ends         []transactionEnd
+	unknown      map[int16]*UnknownRecords
+	ids          map[[16]byte]bool
+	producers    map[int64]bool // IDs of the producers with transactional commits for the group
 }
 
-// sizedEntry is an entry, and how large its record was.
+// sizedEntry is an entry with the size of its record.
 type sizedEntry struct {
 	offsetslog.Entry
 	size int64
 }
 
-// transactionEnd is a control record. There may be as many as records are read, most of them
-// of other groups.
+// transactionEnd is a transaction marker. It is compact because all markers are kept until the end,
+// and most belong to other groups.
 type transactionEnd struct {
 	offset, producer int64
 	written          int64 // milliseconds
@@ -75,7 +74,7 @@ func newHistoryCollector(group string, partition int32, within LogRange) *histor
 	}
 }
 
-// collect reads as much as was asked for.
+// collect reads the requested range.
 func (h *historyCollector) collect(ctx context.Context, reader *ask.LogReader) error {
 	start, end, err := reader.Bounds(ctx)
 	if err != nil {
@@ -96,33 +95,33 @@ func (h *historyCollector) collect(ctx context.Context, reader *ask.LogReader) e
 		}
 	}
 	h.result.From, err = reader.Backwards(ctx, end, low, h.visit, h.windowDone)
-	if h.whole > h.result.From {
-		h.result.From = h.whole
+	if h.retainedFrom > h.result.From {
+		h.result.From = h.retainedFrom
 		if err == nil && h.count < h.within.Limit {
-			err = errRoom
+			err = errHistoryFull
 		}
 	}
 	h.result.Complete = err == nil && h.result.From <= low
 	return err
 }
 
-// windowDone keeps a window that was read whole, and reports whether that is enough.
+// windowDone keeps a completed window, and reports whether reading can stop.
 func (h *historyCollector) windowDone() bool {
 	h.entries = append(h.entries, h.window)
 	h.count += len(h.window)
 	h.window = nil
-	return h.count >= h.within.Limit || h.whole > 0
+	return h.count >= h.within.Limit || h.retainedFrom > 0
 }
 
-// keep adds an entry to the window. A window is read forwards and the newest entries are
-// wanted, so the oldest are dropped if there is no room.
+// keep adds an entry to the window. Windows are read forwards but the newest entries are wanted, so
+// it drops the oldest when historyBytes is exceeded.
 func (h *historyCollector) keep(entry LogEntry, size int64) {
 	h.window = append(h.window, sizedEntry{entry, size})
 	for h.bytes += size; h.bytes > historyBytes; h.window = h.window[1:] {
 		oldest := &h.window[0]
 		h.bytes -= oldest.size
-		h.whole = oldest.Offset + 1
-		*oldest = sizedEntry{} // the array lives on
+		h.retainedFrom = oldest.Offset + 1
+		*oldest = sizedEntry{} // release it: the backing array stays reachable
 	}
 }
 
@@ -155,8 +154,8 @@ func (h *historyCollector) wants(kind LogKind) bool {
 	return len(h.within.Kinds) == 0 || slices.Contains(h.within.Kinds, kind)
 }
 
-// visitControl notes that a producer's transaction ended. Whether it belongs to the group is
-// known at the end.
+// visitControl records a transaction marker. Whether it belongs to the group is known only after
+// reading.
 func (h *historyCollector) visitControl(r *kgo.Record) {
 	kind := uint16(math.MaxUint16)
 	if len(r.Key) >= 4 {
@@ -185,7 +184,7 @@ func (h *historyCollector) countUnknown(number int16, broken bool, offset int64)
 	u.Newest = max(u.Newest, offset)
 }
 
-// history returns the result, nil if the log was never reached.
+// history returns the result, or nil if the log's bounds could not be read.
 func (h *historyCollector) history() *OffsetsHistory {
 	if !h.read {
 		return nil
@@ -204,8 +203,8 @@ func (h *historyCollector) history() *OffsetsHistory {
 		entries = append(entries, end.entry())
 	}
 	slices.SortFunc(entries, func(a, b LogEntry) int { return cmp.Compare(a.Offset, b.Offset) })
-	settleTransactions(entries)
-	tellJoinedAndLeft(entries)
+	setTransactionOutcomes(entries)
+	setMembershipChanges(entries)
 	entries = slices.DeleteFunc(entries, func(e LogEntry) bool { return e.Kind == LogTransactionEnd && !h.wants(e.Kind) })
 	if over := len(entries) - h.within.Limit; over > 0 {
 		entries = slices.Clone(entries[over:])
@@ -219,9 +218,9 @@ func (h *historyCollector) history() *OffsetsHistory {
 	return &h.result
 }
 
-// settleTransactions sets the outcome of commits in transactions. A producer has one
-// transaction at a time, so its next end is that of all its commits before.
-func settleTransactions(entries []LogEntry) {
+// setTransactionOutcomes sets the outcome of transactional commits. A producer has one transaction at a
+// time, so a marker decides all of its open commits.
+func setTransactionOutcomes(entries []LogEntry) {
 	open := map[int64][]*Transaction{}
 	for i := range entries {
 		t := entries[i].Transaction
@@ -238,8 +237,8 @@ func settleTransactions(entries []LogEntry) {
 	}
 }
 
-// tellJoinedAndLeft compares each generation of a classic group with the one before.
-func tellJoinedAndLeft(entries []LogEntry) {
+// setMembershipChanges sets Joined and Left by comparing consecutive classic generations.
+func setMembershipChanges(entries []LogEntry) {
 	var before []LoggedMember
 	known := false
 	for i := range entries {
@@ -248,7 +247,7 @@ func tellJoinedAndLeft(entries []LogEntry) {
 		case e.Kind != LogGeneration:
 			continue
 		case e.Deleted:
-			before, known = nil, true // whoever comes next has joined
+			before, known = nil, true // all members of the next generation are new
 		case e.Generation == nil:
 			known = false
 		default:
@@ -261,7 +260,7 @@ func tellJoinedAndLeft(entries []LogEntry) {
 	}
 }
 
-// idsWithout returns the IDs of members that others does not have. Both are sorted.
+// idsWithout returns the IDs in members that are not in others. Both must be sorted by ID.
 func idsWithout(members, others []LoggedMember) []string {
 	ids := []string{}
 	for _, m := range members {

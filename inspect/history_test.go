@@ -18,7 +18,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// generationRecord is a classic group's record with members.
+// generationRecord encodes a classic group's record with members.
 func generationRecord(group, leader string, generation int32, members ...string) kgo.Record {
 	value := kmsg.NewGroupMetadataValue()
 	value.Version = 3
@@ -38,12 +38,12 @@ func history(t *testing.T, fake *kafkatest.Cluster, within inspect.LogRange, opt
 	t.Helper()
 	answer, err := inspect.New(newClient(t, fake), options...).OffsetsLog(testContext(t), "workers", within)
 	if err != nil || answer.Data == nil {
-		t.Fatalf("%v: %+v", err, answer)
+		t.Fatalf("got error %v, answer %+v; want a history", err, answer)
 	}
 	return answer.Data, answer
 }
 
-func TestTheLogTellsTheHistoryOfAGroup(t *testing.T) {
+func TestOffsetsLogHistory(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(50, offsetsTopic))
 		unknown := kgo.Record{Key: []byte{0, 99, 0, 7, 'w', 'o', 'r', 'k', 'e', 'r', 's'}, Value: []byte{0, 0}}
@@ -60,7 +60,7 @@ func TestTheLogTellsTheHistoryOfAGroup(t *testing.T) {
 			generationRecord("workers", "d", 1, "d"),
 		)
 		h, answer := history(t, fake, inspect.LogRange{})
-		var told []string
+		var got []string
 		for _, e := range h.Entries {
 			line := fmt.Sprintf("%d %s", e.Offset, e.Kind)
 			switch {
@@ -73,7 +73,7 @@ func TestTheLogTellsTheHistoryOfAGroup(t *testing.T) {
 			case e.Commit != nil:
 				line += fmt.Sprintf(" %s-%d at %d", e.Commit.Topic, e.Commit.Partition, *e.Commit.Offset)
 			}
-			told = append(told, line)
+			got = append(got, line)
 		}
 		want := []string{
 			`0 generation 1 of a, 1 members, joined [], left []`,
@@ -84,14 +84,14 @@ func TestTheLogTellsTheHistoryOfAGroup(t *testing.T) {
 			`10 generation deleted`,
 			`11 generation 1 of d, 1 members, joined ["d"], left []`,
 		}
-		if !slices.Equal(told, want) {
-			t.Errorf("told\n%s\nwant\n%s", strings.Join(told, "\n"), strings.Join(want, "\n"))
+		if !slices.Equal(got, want) {
+			t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 		}
 		if h.Entries[0].Generation.Joined != nil {
-			t.Error("nothing is known of who was there before the first record")
+			t.Errorf("first record: got Joined %v, want nil", h.Entries[0].Generation.Joined)
 		}
 		if h.Start != 0 || h.End != 12 || h.From != 0 || !h.Complete || h.Records != 12 || h.Others != 1 {
-			t.Errorf("%+v", h)
+			t.Errorf("got history %+v, want all of the offsets 0 to 12, with one record of another group", h)
 		}
 		counts := map[string]int64{}
 		for _, u := range h.Unknown {
@@ -102,29 +102,29 @@ func TestTheLogTellsTheHistoryOfAGroup(t *testing.T) {
 			}
 		}
 		if len(counts) != 3 || counts["none"] != 1 || counts["99 known false"] != 2 || counts["2 known true"] != 1 || len(answer.Warnings) != 3 || answer.Err() != nil {
-			t.Errorf("unknown %v, %+v", counts, answer)
+			t.Errorf("got unknown records %v in %+v, want 1 without a type, 2 of type 99 and 1 of type 2, with a warning each", counts, answer)
 		}
 
 		h, _ = history(t, fake, inspect.LogRange{Kinds: []inspect.LogKind{inspect.LogGeneration}, Limit: 2})
 		if len(h.Entries) != 2 || h.Complete || h.From != 10 || h.Entries[1].Offset != 11 {
-			t.Errorf("the last two generations: %+v", h)
+			t.Errorf("Limit 2: got %+v, want an incomplete history of the offsets 10 and 11", h)
 		}
 		h, _ = history(t, fake, inspect.LogRange{From: 9})
 		if len(h.Entries) != 3 || !h.Complete || h.From != 9 {
-			t.Errorf("from offset 9: %+v", h)
+			t.Errorf("From 9: got %+v, want a complete history of 3 entries", h)
 		}
 		h, answer = history(t, fake, inspect.LogRange{Since: time.Now().Add(time.Hour)})
 		if len(h.Entries) != 0 || !h.Complete || answer.Err() != nil {
-			t.Errorf("since the future: %+v", h)
+			t.Errorf("Since in the future: got %+v, want a complete, empty history", h)
 		}
 		h, answer = history(t, fake, inspect.LogRange{Since: time.Now().Add(-time.Hour)})
 		if len(h.Entries) != 7 || !h.Complete || answer.Err() != nil {
-			t.Errorf("since an hour ago: %+v", h)
+			t.Errorf("Since an hour ago: got %+v, want a complete history of 7 entries", h)
 		}
 	})
 }
 
-func TestAHistoryIsWholeDownToWhereItBegins(t *testing.T) {
+func TestATruncatedHistoryHasNoGaps(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(50, offsetsTopic))
 		var log []kgo.Record
@@ -134,20 +134,20 @@ func TestAHistoryIsWholeDownToWhereItBegins(t *testing.T) {
 		writeLog(t, fake, "workers", log...)
 		h, answer := history(t, fake, inspect.LogRange{}, inspect.LogBudget(1000, 0, 0))
 		if h.Complete || h.From == 0 || !slices.Equal(codes(answer.Warnings), []inspect.Code{inspect.CodeLogTruncated}) || answer.Err() != nil {
-			t.Fatalf("from %d, complete %v, warnings %v", h.From, h.Complete, answer.Warnings)
+			t.Fatalf("got from %d, complete %v, warnings %v; want a truncated history with LOG_TRUNCATED", h.From, h.Complete, answer.Warnings)
 		}
 		if int64(len(h.Entries)) != (h.End-h.From)/2 {
-			t.Errorf("%d entries from %d to %d, want every second", len(h.Entries), h.From, h.End)
+			t.Errorf("got %d entries from %d to %d, want one for every second offset", len(h.Entries), h.From, h.End)
 		}
 		h, answer = history(t, fake, inspect.LogRange{Limit: 5})
 		if len(h.Entries) != 5 || h.Complete || h.From != h.Entries[0].Offset || len(answer.Warnings) > 0 || *h.Entries[4].Commit.Offset != 1999 {
-			t.Errorf("limited: %+v of %+v", h, answer)
+			t.Errorf("Limit 5: got %+v in %+v, want the latest 5 entries without warnings", h, answer)
 		}
 	})
 }
 
-// TestAHistoryHasRoomForTheNewest has 19 MB of commits in two windows of offsets.
-func TestAHistoryHasRoomForTheNewest(t *testing.T) {
+// The log has 19 MB of commits in two windows, which exceeds the 8 MiB limit.
+func TestHistorySizeLimitKeepsTheNewestEntries(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(50, offsetsTopic))
 		var log []kgo.Record
@@ -165,14 +165,14 @@ func TestAHistoryHasRoomForTheNewest(t *testing.T) {
 		for i, e := range h.Entries {
 			held += len(e.Commit.Metadata)
 			if e.Offset != h.From+int64(i) {
-				t.Fatalf("entry %d is at offset %d of a history from %d on", i, e.Offset, h.From)
+				t.Fatalf("entry %d has offset %d, want consecutive offsets from %d", i, e.Offset, h.From)
 			}
 		}
 		if held > 8<<20 || held < 7<<20 || h.From+int64(len(h.Entries)) != h.End || h.Complete || h.Records != 600 {
-			t.Errorf("%d bytes in %d entries from %d of %d, complete %v", held, len(h.Entries), h.From, h.End, h.Complete)
+			t.Errorf("got %d bytes in %d entries from %d of %d, complete %v; want the newest 7 to 8 MiB, incomplete", held, len(h.Entries), h.From, h.End, h.Complete)
 		}
 		if !slices.Equal(codes(answer.Warnings), []inspect.Code{inspect.CodeLogTruncated}) || !strings.Contains(answer.Warnings[0].Message, "limit of 8 MiB") || answer.Err() != nil {
-			t.Errorf("%+v", answer)
+			t.Errorf("got answer %+v, want only a warning about the 8 MiB limit", answer)
 		}
 	})
 }
@@ -189,16 +189,16 @@ func TestAHistoryTakesNoLongerThanTheBudget(t *testing.T) {
 		fake.ControlKey(int16(kmsg.Fetch), func(kmsg.Request) (kmsg.Response, error, bool) {
 			fake.KeepControl()
 			fetches++
-			return nil, nil, fetches > 1 // the second is not answered
+			return nil, nil, fetches > 1 // the second fetch hangs
 		})
 		h, answer := history(t, fake, inspect.LogRange{}, inspect.LogBudget(0, 0, 300*time.Millisecond))
 		if h.Complete || len(h.Entries) != 256 || h.From != 1000-256 || !slices.Equal(codes(answer.Warnings), []inspect.Code{inspect.CodeLogTruncated}) {
-			t.Errorf("%d entries from %d; %v %v", len(h.Entries), h.From, answer.Warnings, answer.Errors)
+			t.Errorf("got %d entries from %d, warnings %v, errors %v; want the last 256 and LOG_TRUNCATED", len(h.Entries), h.From, answer.Warnings, answer.Errors)
 		}
 	})
 }
 
-func TestCommitsInTransactionsTellWhatBecameOfThem(t *testing.T) {
+func TestTransactionalCommitsHaveTheirOutcome(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(50, offsetsTopic))
 		for _, test := range []struct {
@@ -224,24 +224,24 @@ func TestCommitsInTransactionsTellWhatBecameOfThem(t *testing.T) {
 			}
 		}
 		h, answer := history(t, fake, inspect.LogRange{})
-		var told []string
+		var got []string
 		for _, e := range h.Entries {
-			told = append(told, fmt.Sprintf("%s %s", e.Kind, e.Transaction.Outcome))
+			got = append(got, fmt.Sprintf("%s %s", e.Kind, e.Transaction.Outcome))
 		}
 		want := []string{"commit committed", "transactionEnd committed", "commit aborted", "transactionEnd aborted", "commit open"}
-		if !slices.Equal(told, want) || len(answer.Warnings) > 0 {
-			t.Errorf("told %q, want %q; %v", told, want, answer.Warnings)
+		if !slices.Equal(got, want) || len(answer.Warnings) > 0 {
+			t.Errorf("got %q, want %q without warnings; warnings %v", got, want, answer.Warnings)
 		}
 	})
 }
 
-func TestAHistoryThatCannotBeHad(t *testing.T) {
+func TestOffsetsLogErrors(t *testing.T) {
 	for _, test := range []struct {
 		name    string
 		prepare func(*kafkatest.Cluster)
 		options []kfake.Opt
 		code    inspect.Code
-		says    string
+		message string
 	}{
 		{"no topic", nil, nil, inspect.CodeOffsetsTopicAbsent, "does not exist yet"},
 		{"hidden topic", hideOffsetsTopic, []kfake.Opt{kfake.SeedTopics(50, offsetsTopic)}, inspect.CodeNotAuthorized, "DESCRIBE on the topic __consumer_offsets"},
@@ -258,16 +258,16 @@ func TestAHistoryThatCannotBeHad(t *testing.T) {
 					test.prepare(fake)
 				}
 				answer, err := inspect.New(newClient(t, fake)).OffsetsLog(testContext(t), "workers", inspect.LogRange{})
-				if err != nil || !slices.Equal(codes(answer.Errors), []inspect.Code{test.code}) || !strings.Contains(answer.Err().Error(), test.says) {
-					t.Errorf("%v: %+v", err, answer.Errors)
+				if err != nil || !slices.Equal(codes(answer.Errors), []inspect.Code{test.code}) || !strings.Contains(answer.Err().Error(), test.message) {
+					t.Errorf("got error %v, errors %+v; want %s containing %q", err, answer.Errors, test.code, test.message)
 				}
 			})
 		})
 	}
 }
 
-// JSON has no times after the year 9999, and one is not to cost all the others.
-func TestTimesThatAreNoneDoNotCostTheAnswer(t *testing.T) {
+// JSON cannot encode times after the year 9999. One bad timestamp must not lose the whole answer.
+func TestInvalidTimestampsAreNil(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(50, offsetsTopic))
 		for _, at := range []int64{math.MaxInt64, math.MinInt64 / 2, 253_402_300_800_000, 1000} {
@@ -275,16 +275,16 @@ func TestTimesThatAreNoneDoNotCostTheAnswer(t *testing.T) {
 			value.Version, value.CurrentStateTimestamp = 3, at
 			writeLog(t, fake, "workers", kgo.Record{Key: kafkatest.GroupRecordKey("workers"), Value: value.AppendTo(nil), Timestamp: time.UnixMilli(at)})
 		}
-		told, answer := history(t, fake, inspect.LogRange{})
+		got, answer := history(t, fake, inspect.LogRange{})
 		if _, err := json.Marshal(answer); err != nil {
 			t.Error(err)
 		}
 		var since []*time.Time
-		for _, e := range told.Entries {
+		for _, e := range got.Entries {
 			since = append(since, e.Generation.Since)
 		}
 		if len(since) != 4 || since[0] != nil || since[1] != nil || since[2] != nil || since[3] == nil {
-			t.Errorf("%v", since)
+			t.Errorf("got times %v, want three nil and one valid", since)
 		}
 	})
 }

@@ -22,7 +22,7 @@ type Inspector struct {
 	log                  ask.LogBudget
 	// inflater is created on first use, and shared by all calls that read logs.
 	inflater func() (kgo.Decompressor, error)
-	// oldest remembers how old records are, between calls.
+	// oldest caches record timestamps across calls.
 	oldest *oldest.Finder
 }
 

@@ -96,7 +96,7 @@ type PartitionLag struct {
 	LostIn *watch.Millis `json:"lostInMs"`
 }
 
-// measure computes a row. committed is nil if the group committed nothing.
+// measure sets a row's offsets and lag. committed is nil if the group has no offset there.
 func measure(row *PartitionLag, committed *ask.CommittedOffset, ends ask.LogEnds) {
 	row.Start, row.Stable, row.End = wire.Known(ends.Start), wire.Known(ends.Stable), wire.Known(ends.End)
 	if committed == nil || committed.Err != nil || committed.Offset < 0 {
@@ -119,7 +119,8 @@ func measure(row *PartitionLag, committed *ask.CommittedOffset, ends ask.LogEnds
 	}
 }
 
-// add counts a row. failed is whether the group's offset there is not known.
+// add appends a row and updates the totals. failed means that its committed offset could not be
+// read.
 func (l *GroupLag) add(row PartitionLag, failed bool) {
 	row.Uncommitted = row.Lag == nil && row.Committed == nil && !failed
 	l.Partitions = append(l.Partitions, row)
@@ -137,7 +138,7 @@ func (l *GroupLag) add(row PartitionLag, failed bool) {
 	}
 }
 
-// lagWarnings warns of committed offsets outside the log, once for each group and kind.
+// lagWarnings reports committed offsets outside the log, with one warning for each direction.
 func lagWarnings(group string, lag *GroupLag) []Problem {
 	var warnings []Problem
 	lost, beyond := 0, 0
@@ -173,8 +174,8 @@ func lagWarnings(group string, lag *GroupLag) []Problem {
 	return warnings
 }
 
-// lagOf computes the lag of groups.
-type lagOf struct {
+// lagReader computes the lag of groups.
+type lagReader struct {
 	in      *Inspector
 	groups  map[string]*Group
 	commits map[string]ask.OfGroup[*ask.GroupCommits]
@@ -182,24 +183,24 @@ type lagOf struct {
 	errors, warnings []Problem
 }
 
-// addLags fills in the lag of groups and their members. It reads the commits before the ends
-// of the logs. Otherwise a group that keeps up could seem ahead of them.
+// addLags sets the lag of groups and their members. It reads committed offsets before end offsets;
+// otherwise a group that is caught up could appear to be past the log end.
 func (in *Inspector) addLags(ctx context.Context, groups map[string]*Group, ages bool) (errors, warnings []Problem) {
-	l := &lagOf{in: in, groups: groups}
-	once, cancel := ask.Step(ctx, 0.5)
-	l.readCommits(once)
+	l := &lagReader{in: in, groups: groups}
+	stepCtx, cancel := ask.Step(ctx, 0.5)
+	l.readCommits(stepCtx)
 	cancel()
 
 	names, ids := l.topics()
-	once, cancel = ask.Step(ctx, 0.4)
-	found := in.cluster.Leaders(once, names, ids)
+	stepCtx, cancel = ask.Step(ctx, 0.4)
+	found := in.cluster.Leaders(stepCtx, names, ids)
 	cancel()
 	if found.Err != nil {
 		l.errors = append(l.errors, problem.From(found.Err, problem.Cluster, "read the partition leaders of the groups' topics", "DESCRIBE on the topics"))
 	}
 	l.nameTopics(found)
 
-	// Each partition is asked for once, whichever groups consume it.
+	// Request each partition once, however many groups consume it.
 	wanted := map[ask.PartitionID]bool{}
 	for _, name := range wire.SortedKeys(groups) {
 		l.rows(groups[name], found.ByName, func(row PartitionLag, _ *ask.CommittedOffset) {
@@ -228,8 +229,8 @@ func (in *Inspector) addLags(ctx context.Context, groups map[string]*Group, ages
 	return l.errors, l.warnings
 }
 
-// readCommits asks the coordinators. Share groups take a request of their own.
-func (l *lagOf) readCommits(ctx context.Context) {
+// readCommits reads the committed offsets of all groups. Share groups use a separate API.
+func (l *lagReader) readCommits(ctx context.Context) {
 	at := make(map[string]int32, len(l.groups))
 	var share, others []string
 	for _, name := range wire.SortedKeys(l.groups) {
@@ -244,10 +245,10 @@ func (l *lagOf) readCommits(ctx context.Context) {
 		}
 	}
 	var ofShare map[string]ask.OfGroup[*ask.GroupCommits]
-	var asking sync.WaitGroup
-	asking.Go(func() { ofShare = l.in.cluster.ShareStarts(ctx, share, at) })
+	var wg sync.WaitGroup
+	wg.Go(func() { ofShare = l.in.cluster.ShareStarts(ctx, share, at) })
 	l.commits = l.in.cluster.Commits(ctx, others, at)
-	asking.Wait()
+	wg.Wait()
 	for name, commits := range ofShare {
 		l.commits[name] = commits
 	}
@@ -262,9 +263,9 @@ func (l *lagOf) readCommits(ctx context.Context) {
 	}
 }
 
-// topics returns the topics in which groups committed, and those that members subscribe to or
-// are assigned.
-func (l *lagOf) topics() ([]string, map[[16]byte]bool) {
+// topics returns the topics with committed offsets, and the members' subscribed and assigned
+// topics.
+func (l *lagReader) topics() ([]string, map[[16]byte]bool) {
 	names, ids := map[string]bool{}, map[[16]byte]bool{}
 	for name, group := range l.groups {
 		if commits := l.commits[name].Value; commits != nil {
@@ -287,10 +288,9 @@ func (l *lagOf) topics() ([]string, map[[16]byte]bool) {
 	return wire.SortedKeys(names), ids
 }
 
-// nameTopics finds the names of topics that commits have by ID. A deleted topic is left out:
-// only its commits are left, and no group can be behind in it. If the names cannot be read,
-// the commits count as not known.
-func (l *lagOf) nameTopics(found ask.LeadersFound) {
+// nameTopics resolves the topic IDs in the commits. Deleted topics are dropped, because they cannot
+// have lag. If the lookup failed, the commits count as unknown.
+func (l *lagReader) nameTopics(found ask.LeadersFound) {
 	for group, commits := range l.commits {
 		if commits.Value == nil {
 			continue
@@ -308,8 +308,8 @@ func (l *lagOf) nameTopics(found ask.LeadersFound) {
 	}
 }
 
-// rows calls each for every partition of a group, sorted, with what was committed there.
-func (l *lagOf) rows(group *Group, topics map[string]*ask.LeadersOfTopic, each func(PartitionLag, *ask.CommittedOffset)) {
+// rows calls each for every partition of a group, in order, with its committed offset.
+func (l *lagReader) rows(group *Group, topics map[string]*ask.LeadersOfTopic, each func(PartitionLag, *ask.CommittedOffset)) {
 	share := group.Type != nil && *group.Type == wire.TypeShare
 	owners := map[string]map[int32]*string{}
 	in := func(topic string) map[int32]*string {
@@ -321,7 +321,7 @@ func (l *lagOf) rows(group *Group, topics map[string]*ask.LeadersOfTopic, each f
 	for i := range group.Members {
 		for _, topic := range group.Members[i].Topics {
 			if owners[topic] != nil {
-				continue // most members subscribe to the same
+				continue // members usually share a subscription
 			}
 			of := in(topic)
 			if t := topics[topic]; t != nil {
@@ -366,32 +366,32 @@ func (l *lagOf) rows(group *Group, topics map[string]*ask.LeadersOfTopic, each f
 	}
 }
 
-func (l *lagOf) addLag(group *Group, topics map[string]*ask.LeadersOfTopic, ends map[ask.PartitionID]ask.LogEnds) {
+func (l *lagReader) addLag(group *Group, topics map[string]*ask.LeadersOfTopic, ends map[ask.PartitionID]ask.LogEnds) {
 	lag := &GroupLag{Partitions: []PartitionLag{}}
 	failed := l.commits[group.Group].Err != nil
 	ofMember := map[string]int64{}
-	var untold []string // partitions whose offset the coordinator does not return
+	var unreadable []string // partitions with an OffsetFetch error
 	var why error
 	l.rows(group, topics, func(row PartitionLag, committed *ask.CommittedOffset) {
 		measure(&row, committed, ends[ask.PartitionID{Topic: row.Topic, Partition: row.Partition}])
-		// Brokers leave out of what was committed the topics that may not be seen.
+		// OffsetFetch silently omits unauthorized topics.
 		t := topics[row.Topic]
 		hidden := committed == nil && t != nil && t.Err == kerr.TopicAuthorizationFailed
-		isUntold := committed != nil && committed.Err != nil
-		if isUntold {
-			untold, why = append(untold, fmt.Sprintf("%s-%d", row.Topic, row.Partition)), cmp.Or(why, committed.Err)
+		isUnreadable := committed != nil && committed.Err != nil
+		if isUnreadable {
+			unreadable, why = append(unreadable, fmt.Sprintf("%s-%d", row.Topic, row.Partition)), cmp.Or(why, committed.Err)
 		}
-		lag.add(row, failed || hidden || isUntold)
+		lag.add(row, failed || hidden || isUnreadable)
 		if row.Lag != nil && row.Member != nil {
 			ofMember[*row.Member] += *row.Lag
 		}
 	})
-	if len(untold) > 0 && !failed {
-		l.errors = append(l.errors, problem.From(why, group.Group, fmt.Sprintf("read the committed offsets of the group %q in %d partitions, %s", group.Group, len(untold), problem.FewOf(untold)),
+	if len(unreadable) > 0 && !failed {
+		l.errors = append(l.errors, problem.From(why, group.Group, fmt.Sprintf("read the committed offsets of the group %q in %d partitions, %s", group.Group, len(unreadable), problem.FewOf(unreadable)),
 			fmt.Sprintf("DESCRIBE on the topics of the group %q", group.Group)))
 	}
 	if group.Members == nil && (failed || len(lag.Partitions) == 0) {
-		return // nothing at all is known
+		return // neither members nor offsets are known
 	}
 	group.Lag = lag
 	for i := range group.Members {

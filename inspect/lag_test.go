@@ -18,8 +18,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// commit commits offsets of a topic for a group, by partition; negative ones are left
-// out.
+// commit commits one offset per partition for a group, skipping negative ones.
 func commit(t *testing.T, fake *kafkatest.Cluster, group, topic string, offsets ...int64) {
 	t.Helper()
 	all := kadm.Offsets{}
@@ -29,8 +28,8 @@ func commit(t *testing.T, fake *kafkatest.Cluster, group, topic string, offsets 
 		}
 	}
 	admin := kadm.NewClient(newClient(t, fake))
-	// A client that got no metadata in time commits for a topic that it does not know.
-	for deadline := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
+	// Retry: the commit fails if the client has no metadata for the topic yet.
+	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(20 * time.Millisecond) {
 		err := admin.CommitAllOffsets(testContext(t), group, all)
 		if err == nil {
 			return
@@ -61,12 +60,12 @@ func lagOf(t *testing.T, fake *kafkatest.Cluster, groups ...string) inspect.Answ
 	t.Helper()
 	answer, err := inspect.New(newClient(t, fake)).DescribeGroups(testContext(t), inspect.GroupDetails{Lag: true}, groups...)
 	if err != nil || len(answer.Data) != len(groups) {
-		t.Fatalf("%v: %+v", err, answer)
+		t.Fatalf("got error %v, answer %+v; want %d groups", err, answer, len(groups))
 	}
 	return answer
 }
 
-// row shows a partition's lag on one line.
+// row formats a partition's lag on one line.
 func row(p inspect.PartitionLag) string {
 	show := func(n *int64) string {
 		if n == nil {
@@ -85,7 +84,7 @@ func rows(lag *inspect.GroupLag) []string {
 	return all
 }
 
-func TestLagIsHonest(t *testing.T) {
+func TestLagEdgeCases(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(6, "orders"), kfake.SeedTopics(50, offsetsTopic))
 		for p := range int32(6) {
@@ -125,10 +124,10 @@ func TestLagIsHonest(t *testing.T) {
 			t.Errorf("got\n%s\nwant\n%s", strings.Join(rows(lag), "\n"), strings.Join(want, "\n"))
 		}
 		if lag.Records != 13 || lag.StableRecords != 10 || lag.Lost != 4 || lag.Uncommitted != 0 {
-			t.Errorf("%+v", lag)
+			t.Errorf("got lag %+v, want 13 records, 10 stable, 4 lost and 0 uncommitted", lag)
 		}
 		if got := codes(answer.Warnings); !slices.Equal(got, []inspect.Code{inspect.CodeCommittedBeforeStart, inspect.CodeCommittedBeyondEnd}) {
-			t.Errorf("warnings %v", answer.Warnings)
+			t.Errorf("got warnings %v, want one for an offset before the log start and one for an offset past the end", answer.Warnings)
 		}
 	})
 }
@@ -148,17 +147,17 @@ func TestLagOfMembers(t *testing.T) {
 			g := answer.Data[0]
 			return value(g.State) == "Stable" && len(g.Lag.Partitions) == 4 && !slices.ContainsFunc(g.Lag.Partitions, func(p inspect.PartitionLag) bool { return p.Member == nil })
 		}
-		for deadline := time.Now().Add(patience); !settled() && time.Now().Before(deadline); {
+		for deadline := time.Now().Add(waitTimeout); !settled() && time.Now().Before(deadline); {
 			answer = lagOf(t, fake, "workers")
 		}
 		group := answer.Data[0]
 		if group.Lag.Records != 4+3+1 || group.Lag.Uncommitted != 1 || len(group.Lag.Partitions) != 4 || answer.Err() != nil {
-			t.Fatalf("%+v, %v", group.Lag, answer.Errors)
+			t.Fatalf("got lag %+v, errors %v; want a lag of 8 in 4 partitions, one of them uncommitted", group.Lag, answer.Errors)
 		}
 		byMember := map[string]int64{}
 		for _, p := range group.Lag.Partitions {
 			if p.Member == nil {
-				t.Fatalf("%s has no member", row(p))
+				t.Fatalf("%s has no member, want an owner", row(p))
 			}
 			if p.Lag != nil {
 				byMember[*p.Member] += *p.Lag
@@ -172,16 +171,16 @@ func TestLagOfMembers(t *testing.T) {
 	})
 }
 
-// commitAsMembers answers for what a group committed, as if its members had.
+// commitAsMembers makes OffsetFetch return the given offsets for every group.
 func commitAsMembers(t *testing.T, fake *kafkatest.Cluster, topic string, offsets ...int64) {
 	t.Helper()
 	id := fake.TopicInfo(topic).TopicID
 	fake.ControlKey(int16(kmsg.OffsetFetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
 		resp := req.ResponseKind().(*kmsg.OffsetFetchResponse)
-		for _, asked := range req.(*kmsg.OffsetFetchRequest).Groups {
+		for _, requested := range req.(*kmsg.OffsetFetchRequest).Groups {
 			g := kmsg.NewOffsetFetchResponseGroup()
-			g.Group = asked.Group
+			g.Group = requested.Group
 			of := kmsg.NewOffsetFetchResponseGroupTopic()
 			of.Topic, of.TopicID = topic, id
 			for p, at := range offsets {
@@ -196,12 +195,12 @@ func commitAsMembers(t *testing.T, fake *kafkatest.Cluster, topic string, offset
 	})
 }
 
-func TestLagTellsWhatItCannotKnow(t *testing.T) {
+func TestLagReportsUnreadableOffsets(t *testing.T) {
 	for _, test := range []struct {
-		name  string
-		fault kfake.Fault
-		code  inspect.Code
-		says  string
+		name    string
+		fault   kfake.Fault
+		code    inspect.Code
+		message string
 	}{
 		{"no DESCRIBE on a topic", kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "orders", Err: kerr.TopicAuthorizationFailed, Count: -1}, inspect.CodeNotAuthorized, `DESCRIBE on the topic "orders"`},
 		{"a leader that fails", kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "orders", Err: kerr.KafkaStorageError, Count: -1}, "KAFKA_STORAGE_ERROR", "such as orders-0"},
@@ -216,18 +215,18 @@ func TestLagTellsWhatItCannotKnow(t *testing.T) {
 				fake.Fault(test.fault)
 				answer := lagOf(t, fake, "workers")
 				lag := answer.Data[0].Lag
-				if len(answer.Errors) != 1 || answer.Errors[0].Code != test.code || !strings.Contains(answer.Errors[0].Message, test.says) {
-					t.Errorf("errors %+v", answer.Errors)
+				if len(answer.Errors) != 1 || answer.Errors[0].Code != test.code || !strings.Contains(answer.Errors[0].Message, test.message) {
+					t.Errorf("got errors %+v, want one %s containing %q", answer.Errors, test.code, test.message)
 				}
 				if test.fault.Topic != "" && (lag.Unknown != 2 || len(lag.Partitions) != 3 || lag.Partitions[0].Committed == nil || lag.Partitions[2].Lag == nil) {
-					t.Errorf("%v of %+v", rows(lag), lag)
+					t.Errorf("got rows %v in %+v, want 2 of 3 partitions unknown", rows(lag), lag)
 				}
 			})
 		})
 	}
 }
 
-func TestLagTellsOfOffsetsThatTheCoordinatorDoesNot(t *testing.T) {
+func TestLagReportsOffsetFetchPartitionErrors(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(2, "orders"), kfake.SeedTopics(50, offsetsTopic))
 		commit(t, fake, "workers", "orders", 0, 0)
@@ -252,10 +251,10 @@ func TestLagTellsOfOffsetsThatTheCoordinatorDoesNot(t *testing.T) {
 		})
 		answer := lagOf(t, fake, "workers")
 		if lag := answer.Data[0].Lag; lag.Unknown != 1 || lag.Uncommitted != 0 || lag.Partitions[0].Lag == nil || lag.Partitions[1].Uncommitted {
-			t.Errorf("%+v", lag)
+			t.Errorf("got lag %+v, want partition 0 known and partition 1 unknown, not uncommitted", lag)
 		}
 		if len(answer.Errors) != 1 || answer.Errors[0].Code != "UNSTABLE_OFFSET_COMMIT" || !strings.Contains(answer.Errors[0].Message, `committed offsets of the group "workers" in 1 partitions, "orders-1"`) {
-			t.Errorf("%+v", answer.Errors)
+			t.Errorf("got errors %+v, want one UNSTABLE_OFFSET_COMMIT that names orders-1", answer.Errors)
 		}
 	})
 }
@@ -290,13 +289,13 @@ func TestLagOfManyGroupsTakesOneRequestForEachBroker(t *testing.T) {
 		described := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeGroups}, Observe: true, Count: -1})
 		lagOf(t, fake, groups...)
 		if fetched.Hits() > 3 || described.Hits() > 3 || listed.Hits() > 9 {
-			t.Errorf("%d OffsetFetch, %d DescribeGroups, %d ListOffsets; want one for each of 3 brokers, and of ListOffsets one more for each kind", fetched.Hits(), described.Hits(), listed.Hits())
+			t.Errorf("got %d OffsetFetch, %d DescribeGroups and %d ListOffsets requests, want at most 3, 3 and 9", fetched.Hits(), described.Hits(), listed.Hits())
 		}
 	})
 }
 
-// Coordinators describe a consumer group only to who may see all of its topics, and leave
-// hidden ones out of what it committed: a lag of 0 would be a guess.
+// Without DESCRIBE on a consumer group's topics, the coordinator rejects the describe request and
+// omits their offsets. The lag is then unknown, not 0.
 func TestTheLagOfAGroupWhoseTopicsAreHiddenIsNotZero(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(2, "orders"), kfake.SeedTopics(50, offsetsTopic))
@@ -304,10 +303,10 @@ func TestTheLagOfAGroupWhoseTopicsAreHiddenIsNotZero(t *testing.T) {
 		fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ConsumerGroupDescribe}, Group: "workers", Err: kerr.TopicAuthorizationFailed, Count: -1})
 		answer := lagOf(t, fake, "workers")
 		if len(answer.Data) != 1 || answer.Data[0].Members != nil || answer.Data[0].Lag != nil {
-			t.Errorf("%+v", answer.Data)
+			t.Errorf("got data %+v, want one group with nil members and lag", answer.Data)
 		}
 		if len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeNotAuthorized || !strings.Contains(answer.Errors[0].Message, `DESCRIBE on all topics of the group "workers"`) {
-			t.Errorf("%+v", answer.Errors)
+			t.Errorf("got errors %+v, want one that names the ACL on the group's topics", answer.Errors)
 		}
 	})
 }

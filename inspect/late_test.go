@@ -20,18 +20,18 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// Right after a start, coordinators refuse groups or load them, for as long as that takes.
+// After startup, coordinators return transient errors until they have loaded their groups.
 func TestACoordinatorThatIsNotReadyIsAwaited(t *testing.T) {
 	t.Parallel()
-	for _, passing := range []*kerr.Error{kerr.NotCoordinator, kerr.CoordinatorLoadInProgress, kerr.CoordinatorNotAvailable} {
+	for _, transient := range []*kerr.Error{kerr.NotCoordinator, kerr.CoordinatorLoadInProgress, kerr.CoordinatorNotAvailable} {
 		for name, test := range map[string]struct {
 			ready time.Duration
 			codes []inspect.Code
 		}{
 			"ready in time": {8 * time.Second, []inspect.Code{}},
-			"not ready":     {time.Hour, []inspect.Code{inspect.Code(passing.Message)}},
+			"not ready":     {time.Hour, []inspect.Code{inspect.Code(transient.Message)}},
 		} {
-			t.Run(passing.Message+", "+name, func(t *testing.T) {
+			t.Run(transient.Message+", "+name, func(t *testing.T) {
 				t.Parallel()
 				kafkatest.InVirtualTime(t, func(t *testing.T) {
 					fake := newFake(t, kfake.SeedTopics(6, "orders"), kfake.SeedTopics(50, offsetsTopic))
@@ -45,7 +45,7 @@ func TestACoordinatorThatIsNotReadyIsAwaited(t *testing.T) {
 						resp := req.ResponseKind().(*kmsg.DescribeGroupsResponse)
 						for _, name := range req.(*kmsg.DescribeGroupsRequest).Groups {
 							group := kmsg.NewDescribeGroupsResponseGroup()
-							group.Group, group.ErrorCode = name, passing.Code
+							group.Group, group.ErrorCode = name, transient.Code
 							resp.Groups = append(resp.Groups, group)
 						}
 						return resp, nil, true
@@ -57,7 +57,7 @@ func TestACoordinatorThatIsNotReadyIsAwaited(t *testing.T) {
 						t.Fatal(err)
 					}
 					if got := codes(answer.Errors); !slices.Equal(got, test.codes) {
-						t.Errorf("errors %+v", answer.Errors)
+						t.Errorf("got errors %+v, want %v", answer.Errors, test.codes)
 					}
 				})
 			})
@@ -65,7 +65,7 @@ func TestACoordinatorThatIsNotReadyIsAwaited(t *testing.T) {
 	}
 }
 
-func TestABrokerThatLoadsItsGroupsIsAskedForThemAgain(t *testing.T) {
+func TestListingIsRetriedWhileTheCoordinatorLoads(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		ready time.Duration
@@ -91,10 +91,10 @@ func TestABrokerThatLoadsItsGroupsIsAskedForThemAgain(t *testing.T) {
 				defer cancel()
 				answer, _ := inspect.New(newClient(t, fake)).DescribeGroups(ctx, inspect.GroupDetails{})
 				if got := codes(answer.Errors); !slices.Equal(got, test.codes) {
-					t.Errorf("errors %+v", answer.Errors)
+					t.Errorf("got errors %+v, want %v", answer.Errors, test.codes)
 				}
 				if len(answer.Data) != test.rows {
-					t.Errorf("%d groups are listed, not %d", len(answer.Data), test.rows)
+					t.Errorf("got %d groups, want %d", len(answer.Data), test.rows)
 				}
 			})
 		})
@@ -115,13 +115,13 @@ func TestABrokerThatCannotBeReachedIsNamedWithTheCause(t *testing.T) {
 			t.Fatal(err)
 		}
 		if len(answer.Errors) == 0 || !strings.Contains(answer.Err().Error(), "connection refused") {
-			t.Errorf("errors %+v", answer.Errors)
+			t.Errorf("got errors %+v, want \"connection refused\"", answer.Errors)
 		}
 	})
 }
 
-// The address that was given answers, and those that the brokers advertise do not work from here.
-func TestAdvertisedAddressesThatRefuse(t *testing.T) {
+// The seed broker responds, but its advertised address is unreachable.
+func TestUnreachableAdvertisedAddress(t *testing.T) {
 	t.Parallel()
 	const advertised = "kafka-1.internal:9092"
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -144,9 +144,9 @@ func TestAdvertisedAddressesThatRefuse(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		answer, err := in.DescribeGroups(ctx, inspect.GroupDetails{}, "workers")
-		told := errors.Join(err, answer.Err())
-		if told == nil || !strings.Contains(told.Error(), "connection refused") || !strings.Contains(told.Error(), advertised) {
-			t.Errorf("%v", told)
+		joined := errors.Join(err, answer.Err())
+		if joined == nil || !strings.Contains(joined.Error(), "connection refused") || !strings.Contains(joined.Error(), advertised) {
+			t.Errorf("got error %v, want a refused connection to %s", joined, advertised)
 		}
 	})
 }

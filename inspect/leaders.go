@@ -18,7 +18,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/problem"
 )
 
-// logReaders is how many partitions of __consumer_offsets are read at a time.
+// logReaders bounds how many partitions of __consumer_offsets are read concurrently.
 const logReaders = 4
 
 // readRecords is the result of reading one partition.
@@ -28,15 +28,15 @@ type readRecords struct {
 	err    error
 }
 
-// addLeaders fills in what the log has: the leader and generation of classic groups, and when
-// the generation of any group began, or a warning. It returns the partitions that members of
-// consumer groups were told to give up, by group and member.
+// addLeaders sets the fields that only the log provides, or adds a warning: the leader and
+// generation of classic groups, and Since for all types. It returns the pending revocations of
+// consumer groups, by group and member.
 func (in *Inspector) addLeaders(ctx context.Context, groups map[string]*Group, topic *ask.OffsetsTopic, answer *Answer[[]Group]) map[string]map[string][]TopicPartitions {
 	byPartition := map[int32][]string{}
 	for _, name := range wire.SortedKeys(groups) {
 		group := groups[name]
 		if group.Type == nil || isClassic(group) && group.ProtocolType == nil {
-			continue // without a protocol type, nobody ever joined
+			continue // no member has ever joined
 		}
 		partition := topic.PartitionOf(name)
 		if partition == nil {
@@ -54,8 +54,7 @@ func (in *Inspector) addLeaders(ctx context.Context, groups map[string]*Group, t
 	if len(partitions) == 0 {
 		return nil
 	}
-	// Describing takes long when a coordinator has just died, and then the
-	// partition has another leader by now.
+	// Describing is slow if a coordinator has just died, so the leaders may have changed since.
 	if now := in.cluster.OffsetsTopicOf(ctx, groups[byPartition[partitions[0]][0]].Coordinator); now != nil {
 		topic = now
 	}
@@ -107,15 +106,15 @@ func (in *Inspector) addLeaders(ctx context.Context, groups map[string]*Group, t
 
 func isClassic(group *Group) bool { return group.Type != nil && *group.Type == wire.TypeClassic }
 
-// applyFound fills in what was found for one group.
+// applyFound copies the log's data for one group into it, and returns any warnings.
 func (in *Inspector) applyFound(group *Group, result readRecords, partition int32) []Problem {
 	found, ok := result.found.records[group.Group]
 	if !isClassic(group) {
-		told := ok && found.err == nil && !found.record.Tombstone
-		if told && group.Members == nil { // its coordinator does not describe it
+		valid := ok && found.err == nil && !found.record.Tombstone
+		if valid && group.Members == nil { // the coordinator did not describe it
 			group.Generation, group.Epoch = wire.Known(found.record.Generation), wire.Known(found.record.Generation)
 		}
-		if told && group.Generation != nil && found.record.Generation == *group.Generation {
+		if valid && group.Generation != nil && found.record.Generation == *group.Generation {
 			group.Since = wire.TimeOf(found.record.Since)
 		}
 		if !ok && result.err != nil && !errors.Is(result.err, ask.ErrLogStart) {
@@ -162,11 +161,12 @@ func (in *Inspector) readRecords(ctx context.Context, topic *ask.OffsetsTopic, p
 	}
 }
 
-// applyRecord fills in the record of a classic group, as far as the description confirms it.
+// applyRecord copies a classic group's record into it, except where the description contradicts the
+// record.
 func applyRecord(group *Group, record offsetslog.Head) []Problem {
 	if record.Tombstone {
 		if len(group.Members) == 0 {
-			return nil // an empty group that only has offsets left
+			return nil // only committed offsets remain
 		}
 		return []Problem{leaderUnknown(Problem{
 			Code:    CodeRecordNotFound,
@@ -207,7 +207,7 @@ func applyRecord(group *Group, record offsetslog.Head) []Problem {
 }
 
 func isMember(group *Group, id string) bool {
-	for i := range group.Members { // without a copy: the lag of members is written meanwhile
+	for i := range group.Members { // copying a member would race with the write of its Lag
 		if group.Members[i].ID == id {
 			return true
 		}
@@ -215,15 +215,14 @@ func isMember(group *Group, id string) bool {
 	return false
 }
 
-// sinceUnknown is the warning for a group that is not classic. Its coordinator described the
-// rest.
+// sinceUnknown returns the warning for a non-classic group whose log could not be read.
 func sinceUnknown(why Problem, group string) Problem {
 	why.Target = group
 	why.Message = fmt.Sprintf("the epoch start time and the pending revocations of the group %q are unknown: %s", group, why.Message)
 	return why
 }
 
-// leaderUnknown is the warning for a classic group.
+// leaderUnknown returns the warning for a classic group whose log could not be read.
 func leaderUnknown(why Problem, group string) Problem {
 	why.Target = group
 	why.Message = fmt.Sprintf("the leader and generation of the group %q are unknown: %s", group, why.Message)
@@ -254,24 +253,23 @@ func (in *Inspector) logProblem(err error, partition int32) Problem {
 	return problem.From(err, "", "read "+name, "READ on the topic "+ask.OffsetsTopicName)
 }
 
-// foundRecord is the newest record of one group, or why it says nothing.
+// foundRecord is a group's latest record, or its decoding error.
 type foundRecord struct {
 	record offsetslog.Head
 	err    error
 }
 
-// foundRecords has what one partition says about several groups.
+// foundRecords is the data found in one partition.
 type foundRecords struct {
 	records map[string]foundRecord
-	// revoking has the partitions that members of consumer groups were told to give up and
-	// still have, by group and member. Only members behind the group's epoch have any. The IDs
-	// of the topics are in ids.
+	// revoking has the partitions pending revocation, by group and member. Only members below the
+	// target epoch have any. Topics are named by ID, and ids collects those.
 	revoking map[string]map[string][]TopicPartitions
 	ids      map[[16]byte]bool
 }
 
-// newest reads backwards from the end of the log to the newest record with a generation of
-// each group. The error says why it found no record of the others; it is nil if it found all.
+// newest reads the log backwards until it has each group's latest generation or epoch record. If
+// some are missing, the error says why.
 func newest(ctx context.Context, l *ask.LogReader, groups map[string]*Group) (foundRecords, error) {
 	found := foundRecords{
 		records: make(map[string]foundRecord, len(groups)), revoking: map[string]map[string][]TopicPartitions{}, ids: map[[16]byte]bool{},
@@ -280,12 +278,12 @@ func newest(ctx context.Context, l *ask.LogReader, groups map[string]*Group) (fo
 	if err != nil {
 		return found, err
 	}
-	behind := map[string]map[string]bool{} // the members of groups in which some are behind
+	reconciling := map[string]map[string]bool{} // member IDs of the groups that are reconciling
 	for name, group := range groups {
-		if isBehind(group) {
-			behind[name] = make(map[string]bool, len(group.Members))
+		if isReconciling(group) {
+			reconciling[name] = make(map[string]bool, len(group.Members))
 			for i := range group.Members {
-				behind[name][group.Members[i].ID] = true
+				reconciling[name][group.Members[i].ID] = true
 			}
 		}
 	}
@@ -313,7 +311,7 @@ func newest(ctx context.Context, l *ask.LogReader, groups map[string]*Group) (fo
 				record.Since = r.Timestamp.UnixMilli()
 			}
 			inWindow[group.Group] = foundRecord{record, err}
-		case key.Kind == LogCurrent && key.GroupType == wire.TypeConsumer && behind[group.Group][key.Name]:
+		case key.Kind == LogCurrent && key.GroupType == wire.TypeConsumer && reconciling[group.Group][key.Name]:
 			currentInWindow[groupMember{group.Group, strings.Clone(key.Name)}] = bytes.Clone(r.Value)
 		}
 	}
@@ -351,12 +349,12 @@ func newest(ctx context.Context, l *ask.LogReader, groups map[string]*Group) (fo
 	case err == nil:
 		err = ask.ErrLogStart
 	}
-	// What was found in a part of a window may not be the newest, and is dropped.
+	// Records from a partly read window were dropped, because they may not be the latest.
 	return found, err
 }
 
-// isBehind reports whether some member has not reached the group's target.
-func isBehind(group *Group) bool {
+// isReconciling reports whether any member is below the group's target epoch.
+func isReconciling(group *Group) bool {
 	if group.TargetEpoch == nil {
 		return false
 	}

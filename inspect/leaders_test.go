@@ -19,8 +19,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// fakeWorkers is a cluster with the stable classic group "workers" of the
-// members a and b.
+// fakeWorkers returns a cluster with the stable classic group "workers", whose members are a and b.
 func fakeWorkers(t *testing.T) *kafkatest.Cluster {
 	t.Helper()
 	fake := newFake(t, kfake.SeedTopics(50, offsetsTopic))
@@ -34,7 +33,7 @@ func TestTheNewestRecordOfTheGroupDecides(t *testing.T) {
 	broken := kgo.Record{Key: kafkatest.GroupRecordKey("workers"), Value: []byte{0, 3, 0, 9, 'x'}}
 	future := kgo.Record{Key: kafkatest.GroupRecordKey("workers"), Value: []byte{0, 5, 1, 1, 1, 1}}
 	newer := kafkatest.GroupRecordKey("workers")
-	newer[1] = 3 // the key of a consumer group, whose fields begin alike
+	newer[1] = 3 // a consumer group's key, which starts with the same fields
 	var commits []kgo.Record
 	for i := range 3000 {
 		commits = append(commits, commitRecord("workers", i))
@@ -47,13 +46,13 @@ func TestTheNewestRecordOfTheGroupDecides(t *testing.T) {
 		code       inspect.Code
 	}{
 		{"the last of two", []kgo.Record{kafkatest.GroupRecord("workers", "a", 1), kafkatest.GroupRecord("workers", "b", 2)}, "b", 2, ""},
-		{"far behind other records", append([]kgo.Record{kafkatest.GroupRecord("workers", "a", 3)}, commits...), "a", 3, ""},
+		{"long before the log end", append([]kgo.Record{kafkatest.GroupRecord("workers", "a", 3)}, commits...), "a", 3, ""},
 		{"other groups after it", []kgo.Record{kafkatest.GroupRecord("workers", "a", 1), kafkatest.GroupRecord("worker", "b", 2), kafkatest.GroupRecord("workers2", "b", 3)}, "a", 1, ""},
 		{"a newer kind of record after it", []kgo.Record{kafkatest.GroupRecord("workers", "a", 1), {Key: newer, Value: []byte{0, 0}}}, "a", 1, ""},
 		{"deleted", []kgo.Record{kafkatest.GroupRecord("workers", "a", 1), tombstone}, "", 0, inspect.CodeRecordNotFound},
-		{"deleted and made anew", []kgo.Record{kafkatest.GroupRecord("workers", "a", 7), tombstone, kafkatest.GroupRecord("workers", "b", 1)}, "b", 1, ""},
+		{"deleted and recreated", []kgo.Record{kafkatest.GroupRecord("workers", "a", 7), tombstone, kafkatest.GroupRecord("workers", "b", 1)}, "b", 1, ""},
 		{"broken", []kgo.Record{kafkatest.GroupRecord("workers", "a", 1), broken}, "", 0, inspect.CodeRecordUnreadable},
-		{"of a version to come", []kgo.Record{kafkatest.GroupRecord("workers", "a", 1), future}, "", 0, inspect.CodeRecordUnreadable},
+		{"of a future version", []kgo.Record{kafkatest.GroupRecord("workers", "a", 1), future}, "", 0, inspect.CodeRecordUnreadable},
 		{"without a generation", []kgo.Record{kafkatest.GroupRecord("workers", "a", -1)}, "a", 0, ""},
 		{"without a leader", []kgo.Record{kafkatest.GroupRecord("workers", "", 4)}, "", 4, inspect.CodeRecordStale},
 		{"none", commits[:5], "", 0, inspect.CodeRecordNotFound},
@@ -78,7 +77,7 @@ func TestTheNewestRecordOfTheGroupDecides(t *testing.T) {
 					t.Errorf("warnings %v, want %v", answer.Warnings, want)
 				}
 				if answer.Err() != nil {
-					t.Errorf("errors %v", answer.Errors)
+					t.Errorf("got errors %v, want none", answer.Errors)
 				}
 			})
 		})
@@ -93,7 +92,7 @@ func value[T any](p *T) T {
 	return *p
 }
 
-func TestTheLogIsReadOnlySoFar(t *testing.T) {
+func TestLogBudgetLimitsReading(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := fakeWorkers(t)
 		log := []kgo.Record{kafkatest.GroupRecord("workers", "a", 1)}
@@ -107,17 +106,17 @@ func TestTheLogIsReadOnlySoFar(t *testing.T) {
 		} {
 			group, answer := describeOne(t, fake, "workers", option)
 			if group.Leader != nil || !slices.Equal(codes(answer.Warnings), []inspect.Code{inspect.CodeRecordNotFound}) {
-				t.Errorf("leader %v, warnings %v", group.Leader, answer.Warnings)
+				t.Errorf("got leader %v, warnings %v; want no leader and GROUP_RECORD_NOT_FOUND", group.Leader, answer.Warnings)
 			}
 		}
 		fake.ControlKey(int16(kmsg.Fetch), func(kmsg.Request) (kmsg.Response, error, bool) {
 			fake.KeepControl()
-			return nil, nil, true // never answers
+			return nil, nil, true // never respond
 		})
 		start := time.Now()
 		group, answer := describeOne(t, fake, "workers", inspect.LogBudget(0, 0, 300*time.Millisecond))
 		if group.Leader != nil || !slices.Equal(codes(answer.Warnings), []inspect.Code{inspect.CodeTimeout}) || time.Since(start) > 10*time.Second {
-			t.Errorf("after %v: leader %v, warnings %v", time.Since(start), group.Leader, answer.Warnings)
+			t.Errorf("after %v: got leader %v, warnings %v; want no leader and a timeout within 10s", time.Since(start), group.Leader, answer.Warnings)
 		}
 	})
 }
@@ -137,21 +136,21 @@ func TestACompactedLogIsReadAcrossItsGaps(t *testing.T) {
 		writeLog(t, fake, "workers", log...)
 		fake.Compact()
 		if info := fake.PartitionInfo(offsetsTopic, inspect.OffsetsPartition("workers", 50)); info.HighWatermark != int64(len(log)) {
-			t.Fatalf("the log ends at %d", info.HighWatermark)
+			t.Fatalf("got high watermark %d, want %d", info.HighWatermark, len(log))
 		}
 		if group, answer := describeOne(t, fake, "workers"); value(group.Leader) != "a" || value(group.Generation) != 2 {
-			t.Errorf("group %+v, warnings %v", group, answer.Warnings)
+			t.Errorf("got group %+v, warnings %v; want leader a in generation 2", group, answer.Warnings)
 		}
 	})
 }
 
-func TestTheLogThatMayNotBeRead(t *testing.T) {
+func TestAnUnreadableLogCausesAWarning(t *testing.T) {
 	for _, test := range []struct {
-		name string
-		key  kmsg.Key
-		err  *kerr.Error
-		code inspect.Code
-		says string
+		name    string
+		key     kmsg.Key
+		err     *kerr.Error
+		code    inspect.Code
+		message string
 	}{
 		{"no READ", kmsg.Fetch, kerr.TopicAuthorizationFailed, inspect.CodeNotAuthorized, "READ on the topic __consumer_offsets"},
 		{"no DESCRIBE", kmsg.ListOffsets, kerr.TopicAuthorizationFailed, inspect.CodeNotAuthorized, "__consumer_offsets"},
@@ -164,8 +163,8 @@ func TestTheLogThatMayNotBeRead(t *testing.T) {
 				fake.Fault(kfake.Fault{Keys: []kmsg.Key{test.key}, Topic: offsetsTopic, Err: test.err, Count: -1})
 				group, answer := describeOne(t, fake, "workers")
 				if group.Leader != nil || len(group.Members) != 2 || len(answer.Warnings) != 1 || answer.Warnings[0].Code != test.code ||
-					!strings.Contains(answer.Warnings[0].Message, test.says) {
-					t.Errorf("group %+v, warnings %+v", group, answer.Warnings)
+					!strings.Contains(answer.Warnings[0].Message, test.message) {
+					t.Errorf("got group %+v, warnings %+v; want 2 members, no leader, and %s containing %q", group, answer.Warnings, test.code, test.message)
 				}
 			})
 		})
@@ -193,12 +192,12 @@ func TestTheLogIsReadFromANewLeader(t *testing.T) {
 		})
 		group, answer := describeOne(t, fake, "workers")
 		if value(group.Leader) != "a" {
-			t.Errorf("leader %v, warnings %v", group.Leader, answer.Warnings)
+			t.Errorf("got leader %v, warnings %v; want a", group.Leader, answer.Warnings)
 		}
 	})
 }
 
-// serveBatches answers fetches of the group's partition with these bytes.
+// serveBatches responds to the next fetch of the group's partition with the given bytes.
 func serveBatches(fake *kafkatest.Cluster, answer func(*kmsg.FetchResponse) []byte) {
 	fake.ControlKey(int16(kmsg.Fetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		resp := req.ResponseKind().(*kmsg.FetchResponse)
@@ -213,7 +212,7 @@ func serveBatches(fake *kafkatest.Cluster, answer func(*kmsg.FetchResponse) []by
 	})
 }
 
-// compressedBatch holds records that decompress to zeros.
+// compressedBatch returns a batch whose payload decompresses to zeros.
 func compressedBatch(t *testing.T, codec kgo.CompressionCodec, inflated int, records int32) []byte {
 	t.Helper()
 	compressor, err := kgo.DefaultCompressor(codec)
@@ -228,10 +227,10 @@ func compressedBatch(t *testing.T, codec kgo.CompressionCodec, inflated int, rec
 	return raw
 }
 
-// The three tests that follow wait for nothing, and are not in virtual time: what was made
-// there may not be closed elsewhere, and kgo closes decoders of zstd when they are collected.
+// The next three tests run in real time, which is safe because they never wait. kgo closes zstd
+// decoders in a finalizer, and objects created in a synctest bubble must not be closed outside it.
 
-func TestABatchMayNotInflateWithoutBounds(t *testing.T) {
+func TestBatchDecompressionIsBounded(t *testing.T) {
 	for name, codec := range map[string]kgo.CompressionCodec{
 		"gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
 	} {
@@ -242,19 +241,19 @@ func TestABatchMayNotInflateWithoutBounds(t *testing.T) {
 			serveBatches(fake, func(*kmsg.FetchResponse) []byte { return bomb })
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
-			group, answer := describeOne(t, fake, "workers", inspect.LogBudget(0, 0, patience))
+			group, answer := describeOne(t, fake, "workers", inspect.LogBudget(0, 0, waitTimeout))
 			runtime.ReadMemStats(&after)
 			if group.Leader != nil || !slices.Equal(codes(answer.Warnings), []inspect.Code{inspect.CodeRecordUnreadable}) {
-				t.Errorf("leader %v, warnings %v", group.Leader, answer.Warnings)
+				t.Errorf("got leader %v, warnings %v; want no leader and GROUP_RECORD_UNREADABLE", group.Leader, answer.Warnings)
 			}
 			if allocated := after.TotalAlloc - before.TotalAlloc; allocated > 160<<20 {
-				t.Errorf("%d bytes were allocated for a batch of %d", allocated, len(bomb))
+				t.Errorf("allocated %d bytes for a batch of %d, want at most 160 MiB", allocated, len(bomb))
 			}
 		})
 	}
 }
 
-func TestWhatABatchInflatesToCountsAsRead(t *testing.T) {
+func TestDecompressedSizeCountsAgainstTheBudget(t *testing.T) {
 	for name, batch := range map[string][]byte{
 		"bytes":   compressedBatch(t, kgo.ZstdCompression(), 1<<20, 0),
 		"records": compressedBatch(t, kgo.ZstdCompression(), 1<<20, 1<<20),
@@ -263,9 +262,9 @@ func TestWhatABatchInflatesToCountsAsRead(t *testing.T) {
 			fake := fakeWorkers(t)
 			writeLog(t, fake, "workers", kafkatest.GroupRecord("workers", "a", 1), kafkatest.GroupRecord("workers", "a", 2))
 			serveBatches(fake, func(*kmsg.FetchResponse) []byte { return batch })
-			group, answer := describeOne(t, fake, "workers", inspect.LogBudget(1000, 1<<20, patience))
+			group, answer := describeOne(t, fake, "workers", inspect.LogBudget(1000, 1<<20, waitTimeout))
 			if group.Leader != nil || !slices.Equal(codes(answer.Warnings), []inspect.Code{inspect.CodeRecordNotFound}) {
-				t.Errorf("leader %v, warnings %v", group.Leader, answer.Warnings)
+				t.Errorf("got leader %v, warnings %v; want no leader and GROUP_RECORD_NOT_FOUND", group.Leader, answer.Warnings)
 			}
 		})
 	}
@@ -286,13 +285,13 @@ func TestACompressedLogIsRead(t *testing.T) {
 		if err := client.ProduceSync(testContext(t), records...).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
-		if group, answer := describeOne(t, fake, "workers", inspect.LogBudget(0, 0, patience)); value(group.Generation) != 499 {
-			t.Errorf("%s: group %+v, warnings %v", name, group, answer.Warnings)
+		if group, answer := describeOne(t, fake, "workers", inspect.LogBudget(0, 0, waitTimeout)); value(group.Generation) != 499 {
+			t.Errorf("%s: got group %+v, warnings %v; want generation 499", name, group, answer.Warnings)
 		}
 	}
 }
 
-func TestAThrottledReaderAsksAgain(t *testing.T) {
+func TestAThrottledFetchIsRetried(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := fakeWorkers(t)
 		writeLog(t, fake, "workers", kafkatest.GroupRecord("workers", "a", 1))
@@ -301,7 +300,7 @@ func TestAThrottledReaderAsksAgain(t *testing.T) {
 			return nil
 		})
 		if group, answer := describeOne(t, fake, "workers"); value(group.Leader) != "a" {
-			t.Errorf("leader %v, warnings %v", group.Leader, answer.Warnings)
+			t.Errorf("got leader %v, warnings %v; want a", group.Leader, answer.Warnings)
 		}
 	})
 }
@@ -319,7 +318,7 @@ func TestALogOfGarbageIsReported(t *testing.T) {
 			serveBatches(fake, func(*kmsg.FetchResponse) []byte { return batch })
 			group, answer := describeOne(t, fake, "workers")
 			if group.Leader != nil || !slices.Equal(codes(answer.Warnings), []inspect.Code{inspect.CodeRequestFailed}) {
-				t.Errorf("%v: leader %v, warnings %v", batch[:3], group.Leader, answer.Warnings)
+				t.Errorf("batch %v: got leader %v, warnings %v; want no leader and REQUEST_FAILED", batch[:3], group.Leader, answer.Warnings)
 			}
 		}
 	})

@@ -23,8 +23,8 @@ func TestCheckLivenessReportsStaleMetadata(t *testing.T) {
 		response  = kmsg.DescribeQuorumResponse
 		partition = kmsg.DescribeQuorumResponseTopicPartition
 	)
-	refused := func(err *kerr.Error) *response {
-		return quorumAnswer(func(r *response, _ *partition) { r.ErrorCode = err.Code })
+	denied := func(err *kerr.Error) *response {
+		return quorumResponse(func(r *response, _ *partition) { r.ErrorCode = err.Code })
 	}
 	noController, silent := []inspect.Code{inspect.CodeNoController}, []inspect.Code{inspect.CodeNotResponding}
 	for name, test := range map[string]struct {
@@ -32,12 +32,12 @@ func TestCheckLivenessReportsStaleMetadata(t *testing.T) {
 		fault  func(*kafkatest.Cluster)
 		want   []inspect.Code
 	}{
-		"healthy":                    {quorum: quorumAnswer(nil)},
+		"healthy":                    {quorum: quorumResponse(nil)},
 		"DescribeQuorum unsupported": {},
-		"DescribeQuorum denied":      {quorum: refused(kerr.ClusterAuthorizationFailed)},
-		"quorum without a leader":    {quorum: quorumAnswer(func(_ *response, p *partition) { p.LeaderID = -1 }), want: noController},
-		"controller times out":       {quorum: refused(kerr.RequestTimedOut), want: noController},
-		"leader killed":              {quorum: quorumAnswer(nil), fault: func(c *kafkatest.Cluster) { c.Refuse(2) }, want: silent},
+		"DescribeQuorum denied":      {quorum: denied(kerr.ClusterAuthorizationFailed)},
+		"quorum without a leader":    {quorum: quorumResponse(func(_ *response, p *partition) { p.LeaderID = -1 }), want: noController},
+		"controller times out":       {quorum: denied(kerr.RequestTimedOut), want: noController},
+		"leader killed":              {quorum: quorumResponse(nil), fault: func(c *kafkatest.Cluster) { c.Refuse(2) }, want: silent},
 		"leader frozen":              {fault: func(c *kafkatest.Cluster) { c.Hang(2) }, want: silent},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -75,7 +75,7 @@ func TestCheckLivenessReportsStaleMetadata(t *testing.T) {
 func TestCheckLivenessChecksTheControllerIfNoTopicIsVisible(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t)
-		kafkatest.ServeQuorum(t, fake, quorumAnswer(func(_ *kmsg.DescribeQuorumResponse, p *kmsg.DescribeQuorumResponseTopicPartition) { p.LeaderID = -1 }))
+		kafkatest.ServeQuorum(t, fake, quorumResponse(func(_ *kmsg.DescribeQuorumResponse, p *kmsg.DescribeQuorumResponseTopicPartition) { p.LeaderID = -1 }))
 		answer, err := inspect.New(newClient(t, fake), inspect.CheckLiveness()).Partitions(testContext(t))
 		if got := codes(answer.Errors); err != nil || !slices.Equal(got, []inspect.Code{inspect.CodeNoController}) {
 			t.Errorf("errors %v, %v; want %s", answer.Errors, err, inspect.CodeNoController)

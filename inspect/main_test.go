@@ -6,5 +6,5 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/leaktest"
 )
 
-// Nothing may outlive the tests: whoever starts a goroutine waits for it.
+// TestMain fails if any goroutine outlives the tests.
 func TestMain(m *testing.M) { leaktest.VerifyTestMain(m) }

@@ -18,28 +18,27 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// asked is one function, the requests that it sends, and what came of it.
-type asked struct {
+// method is one Inspector method under test, with the requests that it sends.
+type method struct {
 	name string
-	// any are requests that any broker answers, so that others make up for one that does
-	// not; each is what one broker alone knows.
+	// any are requests that every broker can serve; each are those that need a specific broker.
 	any, each []kmsg.Key
-	ask       func(context.Context, *inspect.Inspector) (problems []inspect.Problem, whole bool, err error)
+	call      func(context.Context, *inspect.Inspector) (problems []inspect.Problem, complete bool, err error)
 }
 
-func outcome[T any](a inspect.Answer[T], err error, whole bool) ([]inspect.Problem, bool, error) {
-	return append(slices.Clone(a.Errors), a.Warnings...), whole && len(a.Errors) == 0, err
+func outcome[T any](a inspect.Answer[T], err error, complete bool) ([]inspect.Problem, bool, error) {
+	return append(slices.Clone(a.Errors), a.Warnings...), complete && len(a.Errors) == 0, err
 }
 
-// TestBrokersThatMisbehave has one broker, and all, misbehave at each request that each
-// function sends, and in each way. What is missing is told, in bounded time; what any
-// broker can tell is whole where one misbehaves; and answers that are late are whole.
+// Injects every fault into every request of every method, on one broker and on all. Missing data
+// must be reported before the deadline. The result must be complete if responses are merely slow,
+// or if another broker can serve the request.
 func TestBrokersThatMisbehave(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		const allowed = 20 * time.Second
 		fake := newFake(t, kfake.SeedTopics(6, "orders"), kfake.SeedTopics(50, offsetsTopic), kfake.SeedTopics(4, "__transaction_state"), kfake.SeedTopics(4, "__share_group_state"))
-		kafkatest.ServeQuorum(t, fake, quorumAnswer(nil))
+		kafkatest.ServeQuorum(t, fake, quorumResponse(nil))
 		const bad = 1
 		classic, modern, empty := nameAt(fake, "classic", bad), nameAt(fake, "modern", bad), nameAt(fake, "empty", bad)
 		joinGroup(t, fake, classic, 1)
@@ -59,7 +58,7 @@ func TestBrokersThatMisbehave(t *testing.T) {
 				return outcome(a, err, len(a.Data) == 1 && a.Data[0].Lag != nil && len(a.Data[0].Lag.Partitions) == 6 && a.Data[0].Lag.Unknown == 0)
 			}
 		}
-		functions := []asked{
+		functions := []method{
 			{"Explain", []kmsg.Key{kmsg.Metadata, kmsg.FindCoordinator}, []kmsg.Key{kmsg.DescribeGroups, kmsg.OffsetFetch, kmsg.ListOffsets, kmsg.Fetch}, func(ctx context.Context, in *inspect.Inspector) ([]inspect.Problem, bool, error) {
 				a, err := in.Explain(ctx, classic, inspect.Explaining{For: 700 * time.Millisecond})
 				return outcome(a, err, a.Data.Members != nil && len(a.Data.Verdicts) > 0)
@@ -80,20 +79,20 @@ func TestBrokersThatMisbehave(t *testing.T) {
 				a, err := in.OffsetsLog(ctx, classic, inspect.LogRange{})
 				return outcome(a, err, a.Data != nil && a.Data.Complete && len(a.Data.Entries) == 2)
 			}},
-			{"DescribeGroups of a classic one", []kmsg.Key{kmsg.Metadata}, []kmsg.Key{kmsg.ListGroups, kmsg.DescribeGroups, kmsg.OffsetFetch, kmsg.ListOffsets}, describe(empty)},
-			{"DescribeGroups of a consumer one", []kmsg.Key{kmsg.Metadata}, []kmsg.Key{kmsg.ConsumerGroupDescribe, kmsg.OffsetFetch}, func(ctx context.Context, in *inspect.Inspector) ([]inspect.Problem, bool, error) {
+			{"DescribeGroups of a classic group", []kmsg.Key{kmsg.Metadata}, []kmsg.Key{kmsg.ListGroups, kmsg.DescribeGroups, kmsg.OffsetFetch, kmsg.ListOffsets}, describe(empty)},
+			{"DescribeGroups of a consumer group", []kmsg.Key{kmsg.Metadata}, []kmsg.Key{kmsg.ConsumerGroupDescribe, kmsg.OffsetFetch}, func(ctx context.Context, in *inspect.Inspector) ([]inspect.Problem, bool, error) {
 				a, err := in.DescribeGroups(ctx, inspect.GroupDetails{Lag: true}, modern)
-				// The fake does not know topics by the IDs that it gives.
+				// kfake cannot look up topics by ID.
 				a.Errors = slices.DeleteFunc(a.Errors, func(p inspect.Problem) bool { return p.Code == inspect.CodeTopicNotFound })
 				return outcome(a, err, len(a.Data) == 1 && len(a.Data[0].Members) == 1)
 			}},
 		}
 		type one struct {
-			of    asked
+			of    method
 			key   kmsg.Key
 			how   kafkatest.Fault
 			all   bool
-			spare bool // others make up for it
+			spare bool // another broker can serve the request
 		}
 		var cases []one
 		for _, f := range functions {
@@ -120,38 +119,38 @@ func TestBrokersThatMisbehave(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), allowed)
 			defer cancel()
 			began := time.Now()
-			problems, whole, err := c.of.ask(ctx, inspect.New(client, inspect.LogBudget(0, 0, allowed)))
+			problems, complete, err := c.of.call(ctx, inspect.New(client, inspect.LogBudget(0, 0, allowed)))
 			if took := time.Since(began); took > allowed {
-				return fmt.Errorf("it took %v of %v", took, allowed)
+				return fmt.Errorf("took %v, want at most %v", took, allowed)
 			}
 			if _, ok := errors.AsType[inspect.Problem](err); err != nil && !ok {
-				return fmt.Errorf("the error is no Problem: %w", err)
+				return fmt.Errorf("got error %w, want a Problem", err)
 			}
 			for _, p := range problems {
 				if strings.TrimSpace(p.Message) == "" || strings.Contains(p.Message, "%!") || p.Target == "" || p.Code == "" {
-					return fmt.Errorf("a problem that says nothing: %+v", p)
+					return fmt.Errorf("got problem %+v, want a code, a target and a message", p)
 				}
 			}
 			switch {
 			case m.Hits() == 0, c.how == kafkatest.NeverAnswers && c.spare:
-				return nil // it depends on who is asked next
+				return nil // the outcome depends on which broker is picked next
 			case c.how == kafkatest.AnswersLate, c.spare:
-				if !whole || err != nil {
-					return fmt.Errorf("it is not whole: %v, %+v", err, problems)
+				if !complete || err != nil {
+					return fmt.Errorf("got error %v, problems %+v; want a complete result", err, problems)
 				}
-			case len(problems) == 0 && !whole:
-				return errors.New("nothing is said to be missing")
+			case len(problems) == 0 && !complete:
+				return errors.New("got an incomplete result without problems, want one")
 			case len(problems) == 0 && c.key != kmsg.ApiVersions && c.key != kmsg.ListGroups:
-				return errors.New("nothing is said")
+				return errors.New("got no problems, want one for the failed request")
 			}
 			for _, p := range problems {
 				t.Logf("%s, %s at %s: %s %s", c.of.name, c.how, c.key.Name(), p.Code, p.Message)
 			}
 			return nil
 		}
-		var trying sync.WaitGroup
+		var wg sync.WaitGroup
 		for _, c := range cases {
-			trying.Go(func() {
+			wg.Go(func() {
 				if err := try(c); err != nil {
 					who := "broker 1"
 					if c.all {
@@ -161,6 +160,6 @@ func TestBrokersThatMisbehave(t *testing.T) {
 				}
 			})
 		}
-		trying.Wait()
+		wg.Wait()
 	})
 }

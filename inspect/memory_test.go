@@ -22,33 +22,30 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// Sizes of the cluster that is looked at, and the memory that this may take in a process of
-// its own. GROUPKIT_FULL=1 makes it the large one.
+// Cluster sizes, and the memory limit of the child process. GROUPKIT_FULL=1 selects the full size.
 const (
 	fullGroups, fullPartitions       = 10_000, 100_000
 	reducedGroups, reducedPartitions = 1_000, 10_000
 	memoryLimit                      = 200_000_000
 )
 
-// memoryTask is what the second process of the test is to do; memoryAddress is where the
-// brokers are, if they are not to be in that process.
+// Environment of the child process: its task, and the brokers' addresses if they run in the parent.
 const (
 	memoryTask    = "GROUPKIT_MEMORY_TEST_TASK"
 	memoryAddress = "GROUPKIT_MEMORY_TEST_BROKERS"
 )
 
-// cost is what the second process reports.
+// cost is the child process's report.
 type cost struct {
 	Groups, Partitions int
 	Peak               int64 // bytes resident
 	Took               time.Duration
-	CPU                float64 // of one core, by a watch to which all is told
+	CPU                float64 // fraction of one core that Watch uses after its snapshots
 }
 
-// TestMemoryOfManyGroupsAndPartitions holds a description of many groups with lag, a watch
-// of them, and what a prediction gathers, to the memory that views may take. The small
-// cluster is in the same process, in virtual time, and its memory counts too. The large one
-// is in this process, behind ports.
+// Checks the peak memory of DescribeGroups with lag, Watch and Predict, each in a child process.
+// The reduced cluster runs in the child in virtual time, so its memory counts too. The full one
+// runs in the parent, over TCP.
 func TestMemoryOfManyGroupsAndPartitions(t *testing.T) {
 	if task := os.Getenv(memoryTask); task != "" {
 		runMemoryTask(t, task)
@@ -61,7 +58,7 @@ func TestMemoryOfManyGroupsAndPartitions(t *testing.T) {
 	}
 	for _, task := range []string{"describe", "watch", "predict"} {
 		command := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")
-		command.Env = append(os.Environ(), memoryTask+"="+task, memoryAddress+"="+address, "GOGC=100") // as users have it
+		command.Env = append(os.Environ(), memoryTask+"="+task, memoryAddress+"="+address, "GOGC=100") // the default
 		out, err := command.CombinedOutput()
 		if err != nil {
 			t.Fatalf("%s: %v: %s", task, err, out)
@@ -74,7 +71,7 @@ func TestMemoryOfManyGroupsAndPartitions(t *testing.T) {
 				}
 			}
 		}
-		t.Logf("%s: %d groups, %d partitions: %v until all were told, %.1f%% of a core from then on, at most %d MiB resident",
+		t.Logf("%s: %d groups, %d partitions: %v until complete, then %.1f%% of a core, at most %d MiB resident",
 			task, got.Groups, got.Partitions, got.Took.Round(time.Millisecond), 100*got.CPU, got.Peak>>20)
 		if got.Groups != groups || got.Partitions < partitions {
 			t.Errorf("%s: %+v, want %d groups and %d partitions", task, got, groups, partitions)
@@ -85,7 +82,7 @@ func TestMemoryOfManyGroupsAndPartitions(t *testing.T) {
 	}
 }
 
-// runMemoryTask is the second process.
+// runMemoryTask is the body of the child process.
 func runMemoryTask(t *testing.T, task string) {
 	run := map[string]func(context.Context, *testing.T, *inspect.Inspector) cost{
 		"describe": describeAll, "watch": watchAll, "predict": predictAll,
@@ -119,13 +116,13 @@ func describeAll(ctx context.Context, t *testing.T, in *inspect.Inspector) cost 
 	start := time.Now()
 	answer, err := in.DescribeGroups(ctx, inspect.GroupDetails{Lag: true})
 	if err != nil || answer.Err() != nil {
-		t.Fatal(err, answer.Err())
+		t.Fatalf("got error %v, error %+v; want none", err, answer.Err())
 	}
 	got := cost{Groups: len(answer.Data), Took: time.Since(start)}
 	for _, g := range answer.Data {
 		got.Partitions += len(g.Lag.Partitions)
 		if g.Lag.Records != 0 {
-			t.Errorf("%s lags by %d", g.Group, g.Lag.Records)
+			t.Errorf("%s: got lag %d, want 0", g.Group, g.Lag.Records)
 		}
 	}
 	return got
@@ -137,7 +134,7 @@ func predictAll(ctx context.Context, t *testing.T, in *inspect.Inspector) cost {
 	if err != nil {
 		t.Fatal(err)
 	}
-	state, err := in.ElectionState(ctx) // the same again, for what it holds
+	state, err := in.ElectionState(ctx) // for the counts
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -145,9 +142,9 @@ func predictAll(ctx context.Context, t *testing.T, in *inspect.Inspector) cost {
 	return cost{Groups: len(state.Data.Groups), Partitions: len(state.Data.Partitions), Took: time.Since(start)}
 }
 
-// watchAll watches until all is told, and for a while after that, lag included.
+// watchAll watches until every group is reported, and then long enough to poll lag.
 func watchAll(ctx context.Context, t *testing.T, in *inspect.Inspector) cost {
-	const goesOn = 12 * time.Second
+	const continues = 12 * time.Second
 	wanted := reducedGroups
 	if os.Getenv("GROUPKIT_FULL") != "" {
 		wanted = fullGroups
@@ -170,10 +167,10 @@ func watchAll(ctx context.Context, t *testing.T, in *inspect.Inspector) cost {
 		}
 		if got.Groups == wanted && got.Partitions > 0 && got.Took == 0 {
 			got.Took, spent = time.Since(start), processorTime(t)
-			time.AfterFunc(goesOn, cancel)
+			time.AfterFunc(continues, cancel)
 		}
 	}
-	got.CPU = float64(processorTime(t)-spent) / float64(goesOn)
+	got.CPU = float64(processorTime(t)-spent) / float64(continues)
 	return got
 }
 
@@ -185,7 +182,7 @@ func processorTime(t *testing.T) time.Duration {
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
-// peakResident is the most memory that this process had resident, in bytes.
+// peakResident returns the peak resident set size of this process, in bytes.
 func peakResident() (int64, error) {
 	status, err := os.ReadFile("/proc/self/status")
 	if err != nil {
@@ -200,9 +197,8 @@ func peakResident() (int64, error) {
 	return 0, nil
 }
 
-// manyGroups is a cluster with so many partitions, and groups of one member that share
-// them evenly. They subscribe to a topic that is not there, so that they lag in what they are
-// assigned and nowhere else.
+// manyGroups returns a cluster whose partitions are divided evenly among single-member groups. The
+// members subscribe to an absent topic, so lag covers only their assignments.
 func manyGroups(t *testing.T, groups, partitions int, options ...kfake.Opt) *kafkatest.Cluster {
 	t.Helper()
 	crowd := kafkatest.Crowd{Groups: groups, Members: 1, Topics: partitions / 100, Partitions: 100, Subscribed: "absent"}

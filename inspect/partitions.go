@@ -104,7 +104,7 @@ func (in *Inspector) Partitions(ctx context.Context, topics ...string) (Answer[[
 		return answer.fail(problem.From(err, problem.Cluster, "read the partitions", "DESCRIBE on the topics"))
 	}
 	if len(topics) == 0 && !in.internalTopics {
-		found.leaveOutInternal()
+		found.omitInternal()
 	}
 	answer.missing(found.errors...)
 	answer.warn(found.warnings...)
@@ -119,26 +119,26 @@ func (in *Inspector) Partitions(ctx context.Context, topics ...string) (Answer[[
 	return answer, nil
 }
 
-// partitionTable collects partitions from several answers.
+// partitionTable collects partitions from several responses.
 type partitionTable struct {
 	rows     []Partition
 	errors   []Problem
 	warnings []Problem
 
 	racks    map[int32]*string
-	wanted   map[string]int // the place of each topic named; nil for all topics
-	answered map[string]bool
+	wanted   map[string]int // argument index of each named topic; nil for all topics
+	received map[string]bool
 	internal map[string]bool
 }
 
 // partitions reads the named topics, or all, including internal ones. It does not read their
 // configuration. It returns an error only if nothing was read.
 func (in *Inspector) partitions(ctx context.Context, racks map[int32]*string, topics []string) (*partitionTable, error) {
-	table := &partitionTable{rows: []Partition{}, racks: racks, answered: map[string]bool{}, internal: map[string]bool{}}
+	table := &partitionTable{rows: []Partition{}, racks: racks, received: map[string]bool{}, internal: map[string]bool{}}
 	if len(topics) > 0 {
 		table.wanted = make(map[string]int, len(topics))
-		for place, topic := range topics {
-			table.wanted[topic] = place
+		for index, topic := range topics {
+			table.wanted[topic] = index
 		}
 	}
 	err := in.cluster.Partitions(ctx, topics, table.addPage)
@@ -149,7 +149,7 @@ func (in *Inspector) partitions(ctx context.Context, racks map[int32]*string, to
 		})
 		err = in.metadataOfPartitions(ctx, table, topics)
 	}
-	if err != nil && len(table.answered) == 0 {
+	if err != nil && len(table.received) == 0 {
 		return nil, err
 	}
 	table.finish(topics, err)
@@ -165,8 +165,8 @@ func racksOf(brokers []kmsg.MetadataResponseBroker) map[int32]*string {
 	return racks
 }
 
-// topic takes the answer for a topic, and reports whether its partitions are wanted. A topic
-// may come in several parts.
+// topic records a topic's status, and reports whether to add its partitions. A topic can span
+// several pages.
 func (t *partitionTable) topic(name *string, code int16, internal bool) bool {
 	if name == nil {
 		return false
@@ -174,8 +174,8 @@ func (t *partitionTable) topic(name *string, code int16, internal bool) bool {
 	if _, ok := t.wanted[*name]; !ok && t.wanted != nil {
 		return false
 	}
-	first := !t.answered[*name]
-	t.answered[*name] = true
+	first := !t.received[*name]
+	t.received[*name] = true
 	if internal {
 		t.internal[*name] = true
 	}
@@ -203,8 +203,8 @@ func (t *partitionTable) add(row Partition, code int16) {
 	t.errors = append(t.errors, partitionProblem(row, code)...)
 }
 
-// finish sorts the rows, and adds an error for each topic that no answer had. err is why the
-// last request failed, if it did.
+// finish sorts the rows and adds an error for each topic that no response included. err is the
+// error of the last request, if any.
 func (t *partitionTable) finish(topics []string, err error) {
 	slices.SortFunc(t.rows, func(a, b Partition) int {
 		byTopic := cmp.Compare(a.Topic, b.Topic)
@@ -221,7 +221,7 @@ func (t *partitionTable) finish(topics []string, err error) {
 	}
 	for _, topic := range topics {
 		switch {
-		case t.answered[topic]:
+		case t.received[topic]:
 		case err != nil:
 			t.errors = append(t.errors, ask.TopicProblem(topic, err))
 		default:
@@ -233,12 +233,12 @@ func (t *partitionTable) finish(topics []string, err error) {
 	}
 }
 
-func (t *partitionTable) leaveOutInternal() {
+func (t *partitionTable) omitInternal() {
 	t.rows = slices.DeleteFunc(t.rows, func(row Partition) bool { return t.internal[row.Topic] })
 }
 
-// partitionProblem returns why the broker could not show a partition. A missing leader or a
-// replica that is down is no such problem.
+// partitionProblem converts a partition-level error. An offline leader or replica is normal data,
+// not a problem.
 func partitionProblem(row Partition, code int16) []Problem {
 	err := kerr.ErrorForCode(code)
 	if err == nil || err == kerr.LeaderNotAvailable || err == kerr.ReplicaNotAvailable {
@@ -248,7 +248,7 @@ func partitionProblem(row Partition, code int16) []Problem {
 	return []Problem{problem.From(err, target, "read the leader of "+target, fmt.Sprintf("DESCRIBE on the topic %q", row.Topic))}
 }
 
-// topicsOf returns the topics of rows that are sorted by topic.
+// topicsOf returns the distinct topics of rows, which must be grouped by topic.
 func topicsOf(rows []Partition) []string {
 	var topics []string
 	for i, row := range rows {
@@ -271,7 +271,7 @@ func (t *partitionTable) addPage(topic *kmsg.DescribeTopicPartitionsResponseTopi
 			LeaderEpoch: wire.Known(p.LeaderEpoch),
 			Replicas:    p.Replicas,
 			ISR:         p.ISR,
-			// Kafka sends lists here; null would mean that they are not known.
+			// Kafka always sends lists here. Keep a null as nil, which means unknown.
 			ELR:             p.EligibleLeaderReplicas,
 			LastKnownELR:    p.LastKnownELR,
 			OfflineReplicas: p.OfflineReplicas,
@@ -279,7 +279,7 @@ func (t *partitionTable) addPage(topic *kmsg.DescribeTopicPartitionsResponseTopi
 	}
 }
 
-// metadataOfPartitions reads by Metadata, which has all partitions in one answer.
+// metadataOfPartitions is the fallback for brokers without DescribeTopicPartitions.
 func (in *Inspector) metadataOfPartitions(ctx context.Context, table *partitionTable, topics []string) error {
 	if len(topics) == 0 {
 		topics = nil // all of them
@@ -303,7 +303,7 @@ func (in *Inspector) metadataOfPartitions(ctx context.Context, table *partitionT
 				}, p.ErrorCode)
 			}
 		}
-		topic.Partitions = nil // they are in the table
+		topic.Partitions = nil // release them early
 	}
 	return nil
 }

@@ -23,8 +23,7 @@ const (
 	topicsOfAPage = largePage / manyOfEach
 )
 
-// serveManyPartitions answers with 100,000 partitions, page after page, without
-// holding them.
+// serveManyPartitions serves 100,000 partitions, generating each page on demand.
 func serveManyPartitions(fake *kafkatest.Cluster, each func()) {
 	fake.ControlKey(int16(kmsg.DescribeTopicPartitions), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
@@ -55,9 +54,9 @@ func serveManyPartitions(fake *kafkatest.Cluster, each func()) {
 	fake.ControlKey(int16(kmsg.DescribeConfigs), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
 		resp := req.ResponseKind().(*kmsg.DescribeConfigsResponse)
-		for _, asked := range req.(*kmsg.DescribeConfigsRequest).Resources {
+		for _, requested := range req.(*kmsg.DescribeConfigsRequest).Resources {
 			resource := kmsg.NewDescribeConfigsResponseResource()
-			resource.ResourceType, resource.ResourceName = asked.ResourceType, asked.ResourceName
+			resource.ResourceType, resource.ResourceName = requested.ResourceType, requested.ResourceName
 			config := kmsg.NewDescribeConfigsResponseResourceConfig()
 			config.Name, config.Value = "min.insync.replicas", kmsg.StringPtr("2")
 			resource.Configs = append(resource.Configs, config)
@@ -74,38 +73,37 @@ func liveHeap() uint64 {
 	return stats.HeapAlloc
 }
 
-// TestPartitionsHoldOnePageBesideTheRows looks at what is live whenever a page is
-// asked for: it is never more than the rows of the end and a few pages.
-func TestPartitionsHoldOnePageBesideTheRows(t *testing.T) {
+// The live heap, sampled at every page request, must not exceed the final rows plus a few pages.
+func TestPartitionsRetainFewPages(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		if os.Getenv(aloneVariable) == "" {
-			// What other tests left behind would be counted: a process of its own has none.
+			// Run in a child process, so that the heap has nothing from other tests.
 			alone := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")
 			alone.Env = append(os.Environ(), aloneVariable+"=1")
 			out, err := alone.CombinedOutput()
 			if err != nil || !bytes.Contains(out, []byte("PASS: "+t.Name())) {
-				t.Errorf("%v\n%s", err, out)
+				t.Errorf("child process failed: %v\n%s", err, out)
 			}
 			return
 		}
 		fake := newFake(t)
-		var most uint64
-		serveManyPartitions(fake, func() { most = max(most, liveHeap()) })
+		var maxHeap uint64
+		serveManyPartitions(fake, func() { maxHeap = max(maxHeap, liveHeap()) })
 		in := inspect.New(newClient(t, fake))
 		before := liveHeap()
 		answer, err := in.Partitions(testContext(t))
 		if err != nil || answer.Err() != nil || len(answer.Warnings) > 0 {
-			t.Fatal(err, answer.Errors, answer.Warnings)
+			t.Fatalf("got error %v, errors %+v, warnings %+v; want none", err, answer.Errors, answer.Warnings)
 		}
 		after := liveHeap()
 		if len(answer.Data) != manyTopics*manyOfEach || *answer.Data[0].UnderMinISR {
-			t.Fatalf("%d rows, the first %+v", len(answer.Data), answer.Data[0])
+			t.Fatalf("got %d rows, the first %+v; want %d rows that are not under min ISR", len(answer.Data), answer.Data[0], manyTopics*manyOfEach)
 		}
-		rows, peak := after-before, most-before
-		t.Logf("%d partitions: %.1f MiB of rows, at most %.1f MiB live while pages came", len(answer.Data), mib(rows), mib(peak))
-		// A page is 2,000 of them, so fewer than a tenth of all even if several are live.
+		rows, peak := after-before, maxHeap-before
+		t.Logf("%d partitions: %.1f MiB of rows, at most %.1f MiB live during pagination", len(answer.Data), mib(rows), mib(peak))
+		// A page is 2% of the rows, so 10% allows for several.
 		if peak > rows+rows/10 {
-			t.Errorf("%.1f MiB were live for %.1f MiB of rows", mib(peak), mib(rows))
+			t.Errorf("got a peak of %.1f MiB for %.1f MiB of rows, want at most 10%% more", mib(peak), mib(rows))
 		}
 		runtime.KeepAlive(answer)
 	})
@@ -120,7 +118,7 @@ func BenchmarkPartitions(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		if answer, err := in.Partitions(b.Context()); err != nil || len(answer.Data) != manyTopics*manyOfEach {
-			b.Fatal(err, len(answer.Data))
+			b.Fatalf("got %d rows, error %v; want %d", len(answer.Data), err, manyTopics*manyOfEach)
 		}
 	}
 }

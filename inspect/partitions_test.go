@@ -26,10 +26,10 @@ func TestPartitionsFollowALeaderAtOnce(t *testing.T) {
 			}
 			answer, err := in.Partitions(testContext(t), "orders")
 			if err != nil || answer.Err() != nil {
-				t.Fatal(err, answer.Errors)
+				t.Fatalf("got error %v, errors %+v; want none", err, answer.Errors)
 			}
 			if got := *answer.Data[1].Leader; got != leader {
-				t.Errorf("leader %d, want %d: an answer from a cache", got, leader)
+				t.Errorf("got leader %d, want %d: the metadata is stale", got, leader)
 			}
 		}
 	})
@@ -44,23 +44,23 @@ func TestPartitionsNeverCreateATopic(t *testing.T) {
 			t.Fatal(err)
 		}
 		if fake.TopicInfo("missing") != nil {
-			t.Error("the topic was created")
+			t.Error("the missing topic was created, want it to stay absent")
 		}
 		if len(answer.Data) != 1 || answer.Data[0].Topic != "orders" {
-			t.Errorf("data %+v", answer.Data)
+			t.Errorf("got data %+v, want one row of orders", answer.Data)
 		}
 		for _, p := range answer.Errors {
 			if p.Code != inspect.CodeTopicNotFound {
-				t.Errorf("error %+v", p)
+				t.Errorf("got error %+v, want TOPIC_NOT_FOUND", p)
 			}
 		}
 		if len(answer.Errors) != 2 {
-			t.Errorf("errors %+v", answer.Errors)
+			t.Errorf("got errors %+v, want 2", answer.Errors)
 		}
 	})
 }
 
-func TestPartitionsOfAllTopicsLeaveOutInternalOnes(t *testing.T) {
+func TestPartitionsOmitInternalTopics(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(2, "b", "a"))
 		if err := fake.CreateTopic("hidden", 1, map[string]string{"kfake.is_internal": "true"}); err != nil {
@@ -76,11 +76,11 @@ func TestPartitionsOfAllTopicsLeaveOutInternalOnes(t *testing.T) {
 			topics = append(topics, row.Topic)
 		}
 		if !slices.Equal(topics, []string{"a", "a", "b", "b"}) {
-			t.Errorf("topics %v", topics)
+			t.Errorf("got topics %v, want [a a b b]", topics)
 		}
 		answer, err = in.Partitions(testContext(t), "hidden")
 		if err != nil || len(answer.Data) != 1 {
-			t.Errorf("an internal topic that is named: %v, %+v", err, answer.Data)
+			t.Errorf("named internal topic: got error %v, rows %+v; want one row", err, answer.Data)
 		}
 	})
 }
@@ -112,27 +112,27 @@ func TestPartitionsThatAreOffline(t *testing.T) {
 		})
 		answer, err := inspect.New(newClient(t, fake)).Partitions(testContext(t), "orders")
 		if err != nil || len(answer.Data) != 3 {
-			t.Fatal(err, answer)
+			t.Fatalf("got error %v, answer %+v; want 3 rows", err, answer)
 		}
 		down, bare := answer.Data[0], answer.Data[1]
 		if down.Leader != nil || !down.Offline || !down.NotPreferred() || !down.UnderReplicated || *down.LeaderEpoch != 7 || *down.Preferred != 2 || len(down.ISR) != 0 || down.ISR == nil {
-			t.Errorf("offline partition %+v", down)
+			t.Errorf("got offline partition %+v, want no leader, epoch 7, preferred replica 2 and an empty ISR", down)
 		}
 		if !slices.Equal(down.ELR, []int32{1}) || down.LastKnownELR == nil || len(down.LastKnownELR) != 0 {
-			t.Errorf("eligible leaders %v, last known %v", down.ELR, down.LastKnownELR)
+			t.Errorf("got eligible leaders %v, last known %v; want [1] and an empty list", down.ELR, down.LastKnownELR)
 		}
 		if len(down.Racks) != 3 || *down.Racks[0] != *down.Racks[1] || down.Racks[2] != nil {
-			t.Errorf("racks %v", down.Racks)
+			t.Errorf("got racks %v, want two equal racks and nil", down.Racks)
 		}
 		if bare.LeaderEpoch != nil || bare.Preferred != nil || bare.NotPreferred() || bare.Offline || bare.OfflineReplicas == nil || bare.ELR != nil {
-			t.Errorf("partition of a broker that tells little %+v", bare)
+			t.Errorf("got minimal partition %+v, want it online with no epoch, preferred replica or ELR", bare)
 		}
 		if got := codes(answer.Errors); !slices.Equal(got, []inspect.Code{"LISTENER_NOT_FOUND"}) {
-			t.Errorf("errors %v", got)
+			t.Errorf("got errors %v, want LISTENER_NOT_FOUND", got)
 		}
-		// The fake does not know that topic, so its configuration cannot be read.
+		// The topic does not exist in kfake, so its configuration cannot be read.
 		if down.MinISR != nil || down.UnderMinISR != nil {
-			t.Errorf("a guess at min.insync.replicas: %+v", down)
+			t.Errorf("got %+v, want nil MinISR and UnderMinISR", down)
 		}
 	})
 }
@@ -150,7 +150,7 @@ func TestPartitionsOfABrokerWhosePagesDoNotEnd(t *testing.T) {
 		})
 		answer, err := inspect.New(newClient(t, fake)).Partitions(testContext(t))
 		if err != nil || len(answer.Errors) != 1 || !strings.Contains(answer.Errors[0].Message, "does not end: read 10000 pages") || pages != 10_000 {
-			t.Errorf("%v, %+v after %d pages", err, answer.Errors, pages)
+			t.Errorf("got errors %v, %+v after %d pages; want one error at the limit of 10000", err, answer.Errors, pages)
 		}
 	})
 }
@@ -169,38 +169,38 @@ func TestPartitionsBelowTheirMinISR(t *testing.T) {
 				topic.Topic = &name
 				partition := kmsg.NewDescribeTopicPartitionsResponseTopicPartition()
 				partition.LeaderID, partition.Replicas, partition.ISR = 1, []int32{1, 2}, []int32{1}
-				whole := partition
-				whole.Partition, whole.ISR = 1, []int32{2, 1}
-				topic.Partitions = append(topic.Partitions, partition, whole)
+				complete := partition
+				complete.Partition, complete.ISR = 1, []int32{2, 1}
+				topic.Partitions = append(topic.Partitions, partition, complete)
 				resp.Topics = append(resp.Topics, topic)
 			}
 		})
 		answer, err := inspect.New(newClient(t, fake)).Partitions(testContext(t), "two", "one", "many")
 		if err != nil || answer.Err() != nil || len(answer.Warnings) > 0 || len(answer.Data) != 6 {
-			t.Fatal(err, answer)
+			t.Fatalf("got error %v, answer %+v; want 6 rows and no problems", err, answer)
 		}
 		var got []bool
 		for _, row := range answer.Data {
 			got = append(got, *row.UnderMinISR)
 		}
-		// Nine can never be in sync of two: brokers take that for two.
+		// Brokers cap a minimum of nine at the two replicas.
 		if want := []bool{true, false, false, false, true, false}; !slices.Equal(got, want) {
-			t.Errorf("below: %v, want %v", got, want)
+			t.Errorf("got UnderMinISR %v, want %v", got, want)
 		}
 		if *answer.Data[0].MinISR != 2 || *answer.Data[4].MinISR != 9 {
-			t.Errorf("rows %+v", answer.Data)
+			t.Errorf("got rows %+v, want MinISR 2 for the first topic and 9 for the last", answer.Data)
 		}
 	})
 }
 
-func TestPartitionsWithoutTheRightToReadConfigurations(t *testing.T) {
+func TestPartitionsWithoutDescribeConfigs(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(1, "a", "b", "c", "d", "e"))
 		fake.ControlKey(int16(kmsg.DescribeConfigs), func(req kmsg.Request) (kmsg.Response, error, bool) {
 			resp := req.ResponseKind().(*kmsg.DescribeConfigsResponse)
-			for _, asked := range req.(*kmsg.DescribeConfigsRequest).Resources {
+			for _, requested := range req.(*kmsg.DescribeConfigsRequest).Resources {
 				resource := kmsg.NewDescribeConfigsResponseResource()
-				resource.ResourceName, resource.ResourceType = asked.ResourceName, asked.ResourceType
+				resource.ResourceName, resource.ResourceType = requested.ResourceName, requested.ResourceType
 				resource.ErrorCode = kerr.TopicAuthorizationFailed.Code
 				resp.Resources = append(resp.Resources, resource)
 			}
@@ -208,28 +208,28 @@ func TestPartitionsWithoutTheRightToReadConfigurations(t *testing.T) {
 		})
 		answer, err := inspect.New(newClient(t, fake)).Partitions(testContext(t))
 		if err != nil || answer.Err() != nil || len(answer.Data) != 5 {
-			t.Fatal(err, answer)
+			t.Fatalf("got error %v, answer %+v; want 5 rows and no errors", err, answer)
 		}
 		if len(answer.Warnings) != 1 || answer.Warnings[0].Code != inspect.CodeNotAuthorized || answer.Warnings[0].Target != "cluster" ||
 			!strings.Contains(answer.Warnings[0].Message, "DESCRIBE_CONFIGS") || !strings.Contains(answer.Warnings[0].Message, `"a", "b", "c" and 2 more`) {
-			t.Errorf("warnings %+v", answer.Warnings)
+			t.Errorf("got warnings %+v, want one that names DESCRIBE_CONFIGS and the topics", answer.Warnings)
 		}
 		if row := answer.Data[0]; row.MinISR != nil || row.UnderMinISR != nil || *row.Leader < 0 {
-			t.Errorf("row %+v", row)
+			t.Errorf("got row %+v, want a leader, and nil MinISR and UnderMinISR", row)
 		}
 	})
 }
 
-func TestPartitionsThatLeaveConfigurationsUnread(t *testing.T) {
+func TestSkipMinISR(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(1, "orders"))
 		read := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeConfigs}, Observe: true, Count: -1})
 		answer, err := inspect.New(newClient(t, fake), inspect.SkipMinISR()).Partitions(testContext(t))
 		if err != nil || answer.Err() != nil || len(answer.Warnings) > 0 || len(answer.Data) != 1 || answer.Data[0].MinISR != nil {
-			t.Fatal(err, answer)
+			t.Fatalf("got error %v, answer %+v; want one row without MinISR, and no problems", err, answer)
 		}
 		if hits := read.Hits(); hits != 0 {
-			t.Errorf("configurations were read %d times", hits)
+			t.Errorf("got %d DescribeConfigs requests, want 0", hits)
 		}
 	})
 }
@@ -252,7 +252,7 @@ func TestPartitionsComeInPages(t *testing.T) {
 					next = 0
 				}
 				if row.Partition != next {
-					t.Fatalf("%s-%d comes where %d should", row.Topic, row.Partition, next)
+					t.Fatalf("got %s-%d, want partition %d", row.Topic, row.Partition, next)
 				}
 				next++
 			}
@@ -268,15 +268,15 @@ func TestPartitionsComeInPages(t *testing.T) {
 			}
 		}
 		if got := pages.Hits(); got != 3+3+1 {
-			t.Errorf("%d requests", got)
+			t.Errorf("got %d requests, want 7", got)
 		}
 	})
 }
 
 func TestPartitionsOfPagesThatDoNotAdvance(t *testing.T) {
 	for name, next := range map[string][]string{
-		"the same again":  {"orders", "orders"},
-		"never asked for": {"nonsense"},
+		"the same again":      {"orders", "orders"},
+		"topic not requested": {"nonsense"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -296,37 +296,37 @@ func TestPartitionsOfPagesThatDoNotAdvance(t *testing.T) {
 				}
 				answer, err := inspect.New(newClient(t, fake)).Partitions(testContext(t), "orders", "payments")
 				if err != nil || len(answer.Data) != 1 || answer.Data[0].Partition != 8 {
-					t.Fatalf("%v: what was read is lost: %+v", err, answer)
+					t.Fatalf("got error %v, answer %+v; want the row from the first page", err, answer)
 				}
 				if len(answer.Errors) != 1 || answer.Errors[0].Target != "payments" || !strings.Contains(answer.Errors[0].Message, "does not advance") {
-					t.Errorf("errors %+v", answer.Errors)
+					t.Errorf("got errors %+v, want one for payments, that the cursor does not advance", answer.Errors)
 				}
 			})
 		})
 	}
 }
 
-func TestPartitionsOfBrokersThatDoNotKnowEligibleLeaders(t *testing.T) {
+func TestPartitionsWithoutELRSupport(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(3, "orders"), kfake.MaxVersions(kversion.V3_3_0()))
 		answer, err := inspect.New(newClient(t, fake)).Partitions(testContext(t), "orders", "missing")
 		if err != nil || len(answer.Data) != 3 {
-			t.Fatal(err, answer)
+			t.Fatalf("got error %v, answer %+v; want 3 rows", err, answer)
 		}
 		if row := answer.Data[2]; row.ELR != nil || row.LastKnownELR != nil || len(row.ISR) == 0 || *row.MinISR != 1 || *row.UnderMinISR || len(row.Racks) != len(row.Replicas) {
-			t.Errorf("row %+v", row)
+			t.Errorf("got row %+v, want an ISR, racks and MinISR 1, but no ELR", row)
 		}
 		if got := codes(answer.Warnings); !slices.Equal(got, []inspect.Code{inspect.CodeUnsupported}) {
-			t.Errorf("warnings %v", answer.Warnings)
+			t.Errorf("got warnings %v, want UNSUPPORTED", answer.Warnings)
 		}
 		if got := codes(answer.Errors); !slices.Equal(got, []inspect.Code{inspect.CodeTopicNotFound}) {
-			t.Errorf("errors %v", answer.Errors)
+			t.Errorf("got errors %v, want TOPIC_NOT_FOUND", answer.Errors)
 		}
 	})
 }
 
-// While a cluster is upgraded, or migrates to KRaft, the client may take either kind.
-func TestPartitionsWhereOnlySomeBrokersKnowEligibleLeaders(t *testing.T) {
+// During an upgrade or a KRaft migration, the client may pick an old or a new broker.
+func TestPartitionsWithMixedELRSupport(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.NumBrokers(3), kfake.SeedTopics(3, "orders"))
 		fake.ControlKey(int16(kmsg.ApiVersions), func(req kmsg.Request) (kmsg.Response, error, bool) {
@@ -342,20 +342,20 @@ func TestPartitionsWhereOnlySomeBrokersKnowEligibleLeaders(t *testing.T) {
 		})
 		kinds := map[bool]int{}
 		for range 40 {
-			time.Sleep(time.Millisecond) // clients of one instant all ask the same broker
+			time.Sleep(time.Millisecond) // clients created at the same instant pick the same broker
 			answer, err := inspect.New(newClient(t, fake)).Partitions(testContext(t), "orders")
 			if err != nil || len(answer.Data) != 3 || answer.Err() != nil {
-				t.Fatalf("%v: %+v", err, answer)
+				t.Fatalf("got error %v, answer %+v; want 3 rows and no errors", err, answer)
 			}
 			kinds[len(answer.Warnings) > 0]++
 		}
 		if kinds[true] == 0 || kinds[false] == 0 {
-			t.Errorf("the client took one kind of broker only: %v", kinds)
+			t.Errorf("got call counts %v by fallback, want both old and new brokers used", kinds)
 		}
 	})
 }
 
-// describePartitions changes every answer to DescribeTopicPartitions.
+// describePartitions serves every DescribeTopicPartitions request with a response built by fill.
 func describePartitions(fake *kafkatest.Cluster, fill func(*kmsg.DescribeTopicPartitionsResponse)) {
 	fake.ControlKey(int16(kmsg.DescribeTopicPartitions), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()

@@ -37,7 +37,7 @@ func (h hashing) start(t *testing.T) *kafkatest.Cluster {
 	fake := newFake(t, kfake.NumBrokers(len(h.moduli)), kfake.SeedTopics(h.partitions, h.topic), kfake.SeedTopics(1, "orders"))
 	for p := range h.partitions {
 		if len(h.moduli) == 1 && !h.restarted {
-			break // a move begins a leader epoch
+			break // a move would bump the leader epoch
 		}
 		if err := fake.MoveTopicPartition(h.topic, p, h.leader(p)); err != nil {
 			t.Fatal(err)
@@ -60,12 +60,12 @@ func (h hashing) start(t *testing.T) *kafkatest.Cluster {
 	})
 	fake.ControlKey(int16(kmsg.DescribeConfigs), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
-		asked := req.(*kmsg.DescribeConfigsRequest).Resources[0]
-		if asked.ResourceType != kmsg.ConfigResourceTypeBroker {
+		requested := req.(*kmsg.DescribeConfigsRequest).Resources[0]
+		if requested.ResourceType != kmsg.ConfigResourceTypeBroker {
 			return nil, nil, false
 		}
 		resource := kmsg.NewDescribeConfigsResponseResource()
-		resource.Configs = []kmsg.DescribeConfigsResponseResourceConfig{{Name: asked.ConfigNames[0], Value: new(strconv.Itoa(int(h.configured)))}}
+		resource.Configs = []kmsg.DescribeConfigsResponseResourceConfig{{Name: requested.ConfigNames[0], Value: new(strconv.Itoa(int(h.configured)))}}
 		if h.zooKeeper {
 			resource.Configs = append(resource.Configs, kmsg.DescribeConfigsResponseResourceConfig{Name: "zookeeper.connect", Value: new("localhost:2181")})
 		}
@@ -115,7 +115,7 @@ func TestCoordinatorsFollowTheModulusOfTheBrokers(t *testing.T) {
 					}
 					answer, err := coordinators(testContext(t), someGroups(20)...)
 					if err != nil || answer.Err() != nil {
-						t.Fatal(err, answer.Errors)
+						t.Fatalf("got error %v, errors %+v; want none", err, answer.Errors)
 					}
 					for _, row := range answer.Data {
 						if want := inspect.OffsetsPartition(row.Name, test.want); *row.Partition != want || *row.Modulus != test.want || *row.PartitionCount != test.partitions || !*row.Agrees {
@@ -162,7 +162,7 @@ func TestEveryViewOfAGroupFollowsAResizedOffsetsTopic(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		h := hashing{topic: offsetsTopic, partitions: 61, moduli: []int32{50, 50, 50}, configured: 50}
 		fake := h.start(t)
-		// A name for which the fake's own coordinator is the one that FindCoordinator returns.
+		// Pick a name for which kfake's own coordinator matches the FindCoordinator result.
 		groups := someGroups(100)
 		group := groups[slices.IndexFunc(groups, func(name string) bool {
 			p := inspect.OffsetsPartition(name, 50)
@@ -175,7 +175,7 @@ func TestEveryViewOfAGroupFollowsAResizedOffsetsTopic(t *testing.T) {
 
 		described, err := in.Groups(testContext(t), group)
 		if err != nil || len(described.Data) != 1 {
-			t.Fatal(err, described.Errors)
+			t.Fatalf("got error %v, errors %+v; want one group", err, described.Errors)
 		}
 		if g := described.Data[0]; *g.OffsetsPartition != want || g.Leader == nil || *g.Leader != member {
 			t.Errorf("Groups: partition %d and leader %v, want %d and %s", *g.OffsetsPartition, g.Leader, want, member)
@@ -220,7 +220,7 @@ func TestPlacementIsCheckedOnceInAHealthyCluster(t *testing.T) {
 	})
 }
 
-// isProbe reports whether a FindCoordinator request is for the made-up names that reveal a
+// isProbe reports whether a FindCoordinator request is for the synthetic names that reveal a
 // broker's modulus.
 func isProbe(req kmsg.Request) bool {
 	find := req.(*kmsg.FindCoordinatorRequest)

@@ -37,7 +37,7 @@ func (in *Inspector) PredictRolling(ctx context.Context, steps ...predict.Step) 
 	})
 }
 
-// predicted runs a prediction on the cluster's present state.
+// predicted runs a prediction on the cluster's current state.
 func predicted[T any](ctx context.Context, in *Inspector, run func(predict.Cluster) (T, []predict.Idle, error)) (Answer[T], error) {
 	answer := newAnswer[T]()
 	state, err := in.ElectionState(ctx)

@@ -17,15 +17,15 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// newElectionFake has two partitions of orders, one of __consumer_offsets, and voters
-// 0, 1 and 9. Broker 7 is down. The disk of broker 1 failed for orders-1. quorumCode
-// is what DescribeQuorum fails with, 0 if it does not.
+// newElectionFake returns a cluster with two partitions of orders, one of __consumer_offsets, and
+// voters 0, 1 and 9. Broker 7 is down, and orders-1 has a failed disk on broker 1. quorumCode is
+// the error code of DescribeQuorum.
 func newElectionFake(t *testing.T, quorumCode int16, before ...func(*kafkatest.Cluster)) *kafkatest.Cluster {
 	t.Helper()
 	return newElectionFakeUpTo(t, 0, quorumCode, before...)
 }
 
-// newElectionFakeUpTo knows DescribeQuorum up to a version, 0 for all.
+// newElectionFakeUpTo also caps the DescribeQuorum version; 0 means no cap.
 func newElectionFakeUpTo(t *testing.T, version, quorumCode int16, before ...func(*kafkatest.Cluster)) *kafkatest.Cluster {
 	t.Helper()
 	fake := newFake(t, kfake.SeedTopics(2, "orders"), kfake.SeedTopics(1, offsetsTopic))
@@ -71,49 +71,49 @@ func newElectionFakeUpTo(t *testing.T, version, quorumCode int16, before ...func
 	return fake
 }
 
-func TestElectionStateHoldsWhatElectionsDependOn(t *testing.T) {
+func TestElectionState(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newElectionFake(t, 0)
 		joinGroup(t, fake, "workers", 1)
 		answer, err := inspect.New(newClient(t, fake)).ElectionState(testContext(t))
 		if err != nil || answer.Err() != nil || len(answer.Warnings) > 0 {
-			t.Fatal(err, answer.Errors, answer.Warnings)
+			t.Fatalf("got error %v, errors %+v, warnings %+v; want none", err, answer.Errors, answer.Warnings)
 		}
 		c := answer.Data
 		down := []int32{}
 		for _, b := range c.Brokers {
 			if b.Down != b.Fenced {
-				t.Errorf("broker %+v", b)
+				t.Errorf("got broker %+v, want Down equal to Fenced", b)
 			}
 			if b.Down {
 				down = append(down, b.ID)
 			}
 		}
 		if len(c.Brokers) != 4 || !slices.Equal(down, []int32{7}) {
-			t.Errorf("brokers %+v", c.Brokers)
+			t.Errorf("got brokers %+v, want 4, with only 7 down", c.Brokers)
 		}
 		if want := []predict.Voter{{ID: 0}, {ID: 1}, {ID: 9, Down: true}}; !slices.Equal(c.Voters, want) || *c.Controller != 1 {
-			t.Errorf("voters %+v, controller %v", c.Voters, c.Controller)
+			t.Errorf("got voters %+v, controller %v; want %+v and 1", c.Voters, c.Controller, want)
 		}
 		if want := []predict.Group{{Name: "workers", Partition: 0}}; !slices.Equal(c.Groups, want) {
-			t.Errorf("groups %+v", c.Groups)
+			t.Errorf("got groups %+v, want %+v", c.Groups, want)
 		}
 		if len(c.Partitions) != 4 {
-			t.Fatalf("partitions %+v", c.Partitions)
+			t.Fatalf("got partitions %+v, want 4", c.Partitions)
 		}
 		lossy, orders := c.Partitions[1], c.Partitions[3]
 		if !lossy.Unclean || lossy.MinISR != 2 || orders.Unclean || orders.MinISR != 1 {
-			t.Errorf("configuration of %+v and %+v", lossy, orders)
+			t.Errorf("got %+v and %+v, want unclean with min ISR 2, and clean with min ISR 1", lossy, orders)
 		}
 		if !slices.Equal(orders.FailedReplicas, []int32{1}) || len(c.Partitions[2].FailedReplicas) > 0 {
-			t.Errorf("failed replicas of %+v and %+v", orders, c.Partitions[2])
+			t.Errorf("got %+v and %+v, want failed replica 1 in the first only", orders, c.Partitions[2])
 		}
 	})
 }
 
-// KRaft before 3.9 leaves a partition without a leader, whatever the configuration says:
-// "return false; // TODO: support configuring unclean leader election." (Kafka 3.7 and 3.8,
-// ConfigurationControlManager). These versions know DescribeQuorum up to v1.
+// KRaft before 3.9 never holds unclean elections, whatever the configuration: "return false; //
+// TODO: support configuring unclean leader election." (ConfigurationControlManager in Kafka 3.7 and
+// 3.8). Those versions support DescribeQuorum up to v1.
 func TestOldControllersHoldNoUncleanElections(t *testing.T) {
 	for name, test := range map[string]struct {
 		version int16
@@ -136,47 +136,46 @@ func TestOldControllersHoldNoUncleanElections(t *testing.T) {
 					}
 				}
 				if got := codes(answer.Warnings); !slices.Equal(got, test.codes) {
-					t.Errorf("warnings %+v", answer.Warnings)
+					t.Errorf("got warnings %+v, want %v", answer.Warnings, test.codes)
 				}
 			})
 		})
 	}
 }
 
-func TestAVoterIsSilentAlsoWhereTheControllerHasNoTime(t *testing.T) {
+func TestSilentVoterWithoutAControllerTimestamp(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t)
-		kafkatest.ServeQuorum(t, fake, quorumAnswer(func(_ *kmsg.DescribeQuorumResponse, p *kmsg.DescribeQuorumResponseTopicPartition) {
+		kafkatest.ServeQuorum(t, fake, quorumResponse(func(_ *kmsg.DescribeQuorumResponse, p *kmsg.DescribeQuorumResponseTopicPartition) {
 			for i, at := range []int64{80_000, -1, 99_000} {
 				p.CurrentVoters[i].LastFetchTimestamp = at
 			}
 		}))
 		answer, err := inspect.New(newClient(t, fake)).ElectionState(testContext(t))
 		if err != nil || len(answer.Data.Voters) != 3 {
-			t.Fatal(err, answer)
+			t.Fatalf("got error %v, answer %+v; want 3 voters", err, answer)
 		}
 		for _, voter := range answer.Data.Voters {
 			if voter.Down != (voter.ID == 3) {
-				t.Errorf("%+v", answer.Data.Voters)
+				t.Errorf("got voters %+v, want only 3 down", answer.Data.Voters)
 			}
 		}
 	})
 }
 
-// TestAVoterOnAFencedBroker is up if it goes on to fetch, and down if it has just ended. The
-// broker 7 of the fake is out of service.
+// A voter on a fenced broker (7 here) is up if it keeps fetching, and down otherwise.
 func TestAVoterOnAFencedBroker(t *testing.T) {
 	for name, voter := range map[string]struct {
-		fetches, moves bool // it goes on to fetch; another becomes the active controller
+		fetches, moves bool // it keeps fetching; the controller fails over
 		before         int64
 		down           bool
 	}{
-		"that fetches":                                   {fetches: true},
-		"that fetches from another controller":           {fetches: true, moves: true},
-		"that has just ended":                            {down: true},
-		"that has just ended, as the controller has":     {moves: true, down: true},
-		"that ended before the broker was taken out":     {before: 5_000, down: true},
-		"that is silent, and then would not be for long": {before: 2_500, fetches: true, down: true},
+		"that fetches":                           {fetches: true},
+		"that fetches from another controller":   {fetches: true, moves: true},
+		"that has just died":                     {down: true},
+		"that has just died with the controller": {moves: true, down: true},
+		"that died before the broker was fenced": {before: 5_000, down: true},
+		"that resumes fetching too late":         {before: 2_500, fetches: true, down: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -187,7 +186,7 @@ func TestAVoterOnAFencedBroker(t *testing.T) {
 						fake.KeepControl()
 						passed := time.Since(began).Milliseconds()
 						again := passed > 600
-						answer := quorumAnswer(func(_ *kmsg.DescribeQuorumResponse, p *kmsg.DescribeQuorumResponseTopicPartition) {
+						answer := quorumResponse(func(_ *kmsg.DescribeQuorumResponse, p *kmsg.DescribeQuorumResponseTopicPartition) {
 							p.LeaderID, p.LeaderEpoch = 1, 4
 							at := now - voter.before - 100
 							clock := now + passed
@@ -209,7 +208,7 @@ func TestAVoterOnAFencedBroker(t *testing.T) {
 				})
 				answer, err := inspect.New(newClient(t, fake)).ElectionState(testContext(t))
 				if want := []predict.Voter{{ID: 1}, {ID: 2}, {ID: 7, Down: voter.down}}; err != nil || !slices.Equal(answer.Data.Voters, want) {
-					t.Errorf("%v, voters %+v, %+v", err, answer.Data.Voters, answer.Errors)
+					t.Errorf("got error %v, voters %+v, errors %+v; want %+v", err, answer.Data.Voters, answer.Errors, want)
 				}
 			})
 		})
@@ -221,52 +220,52 @@ func TestElectionStateWithoutGroups(t *testing.T) {
 		fake := newElectionFake(t, 0)
 		joinGroup(t, fake, "workers", 1)
 		fake.ControlKey(int16(kmsg.ListGroups), func(kmsg.Request) (kmsg.Response, error, bool) {
-			t.Error("groups were asked for")
+			t.Error("got a ListGroups request, want none")
 			return nil, nil, false
 		})
 		answer, err := inspect.New(newClient(t, fake), inspect.SkipGroups()).ElectionState(testContext(t))
 		if err != nil || answer.Err() != nil || len(answer.Data.Groups) > 0 || len(answer.Data.Partitions) != 4 {
-			t.Errorf("%v, %+v", err, answer)
+			t.Errorf("got error %v, answer %+v; want 4 partitions, no groups and no errors", err, answer)
 		}
 	})
 }
 
-func TestPredictRunsTheStepsOnWhatIsRead(t *testing.T) {
+func TestPredictUsesTheClusterState(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newElectionFake(t, 0)
 		joinGroup(t, fake, "workers", 1)
 		answer, err := inspect.New(newClient(t, fake)).Predict(testContext(t), predict.Stop(0))
 		if err != nil || answer.Err() != nil {
-			t.Fatal(err, answer.Errors)
+			t.Fatalf("got error %v, errors %+v; want none", err, answer.Errors)
 		}
 		got := map[string]int32{}
 		for _, p := range answer.Data.Partitions {
 			if *p.From != 0 || p.To == nil {
-				t.Fatalf("%+v", p)
+				t.Fatalf("got change %+v, want one from broker 0 to a new leader", p)
 			}
 			got[p.Topic+" by "+string(p.Reason)] = *p.To
 		}
 		if len(got) != 3 || got[offsetsTopic+" by in-sync"] != 1 || got["lossy by unclean"] != 2 || got["orders by in-sync"] != 2 {
-			t.Errorf("leaders %v", got)
+			t.Errorf("got leaders %v, want 1 for __consumer_offsets, and 2 for lossy (unclean) and orders", got)
 		}
 		if c := answer.Data.Coordinators; len(c) != 1 || c[0].Group != "workers" || *c[0].To != 1 {
-			t.Errorf("coordinators %+v", c)
+			t.Errorf("got coordinators %+v, want workers moving to broker 1", c)
 		}
-		// Voter 9 is down already, so 0 was needed; it hands over before it goes.
+		// Voter 9 is already down, so stopping 0 loses the majority.
 		if q := answer.Data.Controller.Quorum; *q.Kept || *q.Majority != 2 || !slices.Equal(q.Up, []int32{1}) {
-			t.Errorf("quorum %+v", q)
+			t.Errorf("got quorum %+v, want the majority of 2 lost, with only voter 1 up", q)
 		}
 
 		answer, err = inspect.New(newClient(t, fake)).Predict(testContext(t), predict.Crash(4))
 		if err != nil || answer.Data.Partitions != nil || len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeNodeNotFound ||
 			!strings.Contains(answer.Errors[0].Message, "no such node as 4; choose from 0, 1, 2, 7, 9") {
-			t.Errorf("a broker that is not there: %v, %+v", err, answer)
+			t.Errorf("unknown node: got error %v, answer %+v; want no prediction and NODE_NOT_FOUND with the choices", err, answer)
 		}
 
 		answer, err = inspect.New(newClient(t, fake)).Predict(testContext(t), predict.Crash(7), predict.Return(1))
 		if err != nil || answer.Err() != nil || len(answer.Warnings) != 2 || answer.Warnings[0].Code != inspect.CodeNoEffect ||
 			answer.Warnings[0].Message != "node 7 is already down, so stopping it has no effect" || answer.Warnings[1].Message != "node 1 is already up, so its return has no effect" {
-			t.Errorf("steps without effect: %v, %+v", err, answer)
+			t.Errorf("steps without effect: got error %v, answer %+v; want a NO_EFFECT warning for each", err, answer)
 		}
 	})
 }
@@ -276,14 +275,14 @@ func TestPredictRolling(t *testing.T) {
 		fake := newElectionFake(t, 0)
 		answer, err := inspect.New(newClient(t, fake)).PredictRolling(testContext(t), predict.Stop(0), predict.Stop(7), predict.Stop(1))
 		if err != nil || answer.Err() != nil || len(answer.Data.Rounds) != 3 || len(answer.Data.Rounds[0].Partitions) != 4 || len(answer.Data.Rounds[1].Nodes) != 0 {
-			t.Fatalf("%v, %+v", err, answer)
+			t.Fatalf("got error %v, answer %+v; want 3 steps, the first moving 4 partitions and the second without nodes", err, answer)
 		}
 		if len(answer.Warnings) != 1 || answer.Warnings[0].Message != "node 7 is already down, so stopping it has no effect" {
-			t.Errorf("%+v", answer.Warnings)
+			t.Errorf("got warnings %+v, want one that node 7 is already down", answer.Warnings)
 		}
 		answer, err = inspect.New(newClient(t, fake)).PredictRolling(testContext(t), predict.Stop(0), predict.Stop(4))
 		if err != nil || answer.Data.Rounds != nil || len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeNodeNotFound {
-			t.Errorf("a broker that is not there: %v, %+v", err, answer)
+			t.Errorf("unknown node: got error %v, answer %+v; want no prediction and NODE_NOT_FOUND", err, answer)
 		}
 	})
 }
@@ -301,32 +300,32 @@ func TestPredictWarnsOfReassignments(t *testing.T) {
 		})
 		answer, err := inspect.New(newClient(t, fake)).ElectionState(testContext(t))
 		if err != nil || answer.Err() != nil || len(answer.Warnings) != 1 || answer.Warnings[0].Code != inspect.CodeReassigning || !strings.Contains(answer.Warnings[0].Message, `"orders-0"`) {
-			t.Errorf("%v, %+v %+v", err, answer.Errors, answer.Warnings)
+			t.Errorf("got error %v, errors %+v, warnings %+v; want one REASSIGNING warning for orders-0", err, answer.Errors, answer.Warnings)
 		}
 	})
 }
 
-func TestPredictTellsOfCoordinatorsThatItCannotPredict(t *testing.T) {
+func TestPredictReportsUnpredictableCoordinators(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(1, "orders", offsetsTopic))
 		joinGroup(t, fake, "workers", 1)
-		describePartitions(fake, func(*kmsg.DescribeTopicPartitionsResponse) {}) // hides them all
+		describePartitions(fake, func(*kmsg.DescribeTopicPartitionsResponse) {}) // no partition is visible
 		hideOffsetsTopic(fake)
 		answer, err := inspect.New(newClient(t, fake)).ElectionState(testContext(t))
 		if err != nil || len(answer.Data.Groups) > 0 {
-			t.Fatal(err, answer.Data)
+			t.Fatalf("got error %v, data %+v; want no groups", err, answer.Data)
 		}
 		if !slices.ContainsFunc(answer.Errors, func(p inspect.Problem) bool {
 			return p.Code == inspect.CodeNotAuthorized && p.Target == offsetsTopic && strings.Contains(p.Message, "coordinators of 1 groups")
 		}) {
-			t.Errorf("errors %+v", answer.Errors)
+			t.Errorf("got errors %+v, want NOT_AUTHORIZED for the coordinator of 1 group", answer.Errors)
 		}
 	})
 }
 
-// TestPredictPlacesGroupsWhereSomePartitionsAreMissing has a broker whose second page
-// fails, after 3 of the 5 partitions of __consumer_offsets.
-func TestPredictPlacesGroupsWhereSomePartitionsAreMissing(t *testing.T) {
+// Pagination fails after 3 of the 5 partitions of __consumer_offsets. Groups must still be hashed
+// modulo 5.
+func TestPredictPlacesGroupsWithMissingPartitions(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(1, "orders"), kfake.SeedTopics(5, offsetsTopic))
 		near, far := "group-0", "group-0"
@@ -351,7 +350,7 @@ func TestPredictPlacesGroupsWhereSomePartitionsAreMissing(t *testing.T) {
 				}
 			}
 			resp.Topics = append(resp.Topics, topic)
-			// The second time, the page does not advance.
+			// On the second page, this cursor does not advance.
 			resp.NextCursor = &kmsg.DescribeTopicPartitionsResponseNextCursor{Topic: offsetsTopic, Partition: 3}
 			return resp, nil, true
 		})
@@ -362,39 +361,39 @@ func TestPredictPlacesGroupsWhereSomePartitionsAreMissing(t *testing.T) {
 		if !slices.ContainsFunc(answer.Errors, func(p inspect.Problem) bool {
 			return p.Target == offsetsTopic && strings.Contains(p.Message, "coordinators of 1 groups, \""+far+"\": their partitions of __consumer_offsets were not read")
 		}) {
-			t.Errorf("errors %+v", answer.Errors)
+			t.Errorf("got errors %+v, want one that the partition of %s was not read", answer.Errors, far)
 		}
 	})
 }
 
-func TestPredictTellsWhatItTakesForGranted(t *testing.T) {
+func TestPredictReportsItsAssumptions(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newElectionFake(t, kerr.ClusterAuthorizationFailed.Code)
 		fake.ControlKey(int16(kmsg.DescribeConfigs), func(req kmsg.Request) (kmsg.Response, error, bool) {
 			fake.KeepControl()
 			resp := req.ResponseKind().(*kmsg.DescribeConfigsResponse)
-			for _, asked := range req.(*kmsg.DescribeConfigsRequest).Resources {
+			for _, requested := range req.(*kmsg.DescribeConfigsRequest).Resources {
 				resource := kmsg.NewDescribeConfigsResponseResource()
-				resource.ResourceName, resource.ErrorCode = asked.ResourceName, kerr.TopicAuthorizationFailed.Code
+				resource.ResourceName, resource.ErrorCode = requested.ResourceName, kerr.TopicAuthorizationFailed.Code
 				resp.Resources = append(resp.Resources, resource)
 			}
 			return resp, nil, true
 		})
 		answer, err := inspect.New(newClient(t, fake)).Predict(testContext(t), predict.Crash(0))
 		if err != nil || len(answer.Data.Partitions) != 4 || answer.Data.Controller.Quorum.Kept != nil {
-			t.Fatal(err, answer)
+			t.Fatalf("got error %v, answer %+v; want 4 partitions and an unknown quorum", err, answer)
 		}
 		if got := codes(answer.Errors); !slices.Equal(got, []inspect.Code{inspect.CodeNotAuthorized}) || !strings.Contains(answer.Errors[0].Message, "assume that the controller quorum keeps its majority") {
-			t.Errorf("errors %+v", answer.Errors)
+			t.Errorf("got errors %+v, want one that the quorum is assumed to keep its majority", answer.Errors)
 		}
 		if got := codes(answer.Warnings); !slices.Equal(got, []inspect.Code{inspect.CodeNotAuthorized}) || !strings.Contains(answer.Warnings[0].Message, "and no unclean elections") {
-			t.Errorf("warnings %+v", answer.Warnings)
+			t.Errorf("got warnings %+v, want one that clean elections are assumed", answer.Warnings)
 		}
 	})
 }
 
-// BenchmarkPredict asks what happens if a broker of three crashes, on 100,000
-// partitions and 10,000 groups. live-MiB is what is on the heap with the answer.
+// BenchmarkPredict predicts the crash of one of three brokers, with 100,000 partitions and 10,000
+// groups. live-MiB is the heap that the answer retains.
 func BenchmarkPredict(b *testing.B) {
 	fake := newFake(b, kfake.SeedTopics(50, offsetsTopic))
 	fake.ControlKey(int16(kmsg.DescribeTopicPartitions), func(req kmsg.Request) (kmsg.Response, error, bool) {
@@ -432,7 +431,7 @@ func BenchmarkPredict(b *testing.B) {
 	for b.Loop() {
 		var err error
 		if answer, err = in.Predict(b.Context(), predict.Crash(1)); err != nil || len(answer.Data.After.Partitions) != manyTopics*manyOfEach+50 || len(answer.Data.After.Groups) != 10_000 {
-			b.Fatal(err, len(answer.Data.After.Partitions), len(answer.Data.After.Groups))
+			b.Fatalf("got %d partitions, %d groups, error %v; want %d and 10000", len(answer.Data.After.Partitions), len(answer.Data.After.Groups), err, manyTopics*manyOfEach+50)
 		}
 	}
 	b.ReportMetric(mib(liveHeap()-before), "live-MiB")

@@ -7,7 +7,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 )
 
-func TestWhoHoldsUpAReconciliation(t *testing.T) {
+func TestHeldUpBy(t *testing.T) {
 	parts := func(p ...int32) []TopicPartitions { return []TopicPartitions{{Topic: "orders", Partitions: p}} }
 	none := []TopicPartitions{}
 	member := func(id string, epoch int32, has, target []TopicPartitions) Member {
@@ -20,11 +20,11 @@ func TestWhoHoldsUpAReconciliation(t *testing.T) {
 		want     []HoldUp
 	}{
 		{"nobody", []Member{member("a", 5, parts(0), parts(0))}, nil, []HoldUp{}},
-		{"who waits does not hold up", []Member{member("a", 4, parts(0, 1), parts(0)), member("b", 5, none, parts(1))}, nil,
+		{"a waiting member does not block", []Member{member("a", 4, parts(0, 1), parts(0)), member("b", 5, none, parts(1))}, nil,
 			[]HoldUp{{Member: "a", Epoch: ptr(int32(4)), Revoke: parts(1), Waiting: []string{"b"}}}},
-		{"told to give up, and not yet done", []Member{member("a", 4, parts(0), parts(0)), member("b", 5, none, parts(1))}, map[string][]TopicPartitions{"a": parts(1)},
+		{"revocation pending", []Member{member("a", 4, parts(0), parts(0)), member("b", 5, none, parts(1))}, map[string][]TopicPartitions{"a": parts(1)},
 			[]HoldUp{{Member: "a", Epoch: ptr(int32(4)), Revoke: parts(1), Waiting: []string{"b"}}}},
-		{"not heard of yet", []Member{member("a", 4, parts(0), parts(0))}, nil,
+		{"no heartbeat yet", []Member{member("a", 4, parts(0), parts(0))}, nil,
 			[]HoldUp{{Member: "a", Epoch: ptr(int32(4)), Revoke: none, Waiting: []string{}}}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -37,6 +37,6 @@ func TestWhoHoldsUpAReconciliation(t *testing.T) {
 	}
 	classic := &Group{Group: "g", Type: ptr(wire.TypeClassic), Members: []Member{{ID: "a"}}}
 	if addHoldUps(classic, nil); classic.HeldUpBy != nil {
-		t.Errorf("a classic group: %+v", classic.HeldUpBy)
+		t.Errorf("classic group: got HeldUpBy %+v, want nil", classic.HeldUpBy)
 	}
 }

@@ -8,23 +8,23 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 )
 
-// addMinISR reads min.insync.replicas of all topics in rows, and sets what follows from it. If
-// it cannot be read, rows stay as they are, and there is one problem for each reason.
+// addMinISR sets MinISR and UnderMinISR. Rows whose configuration cannot be read are unchanged,
+// with one problem per cause.
 func (in *Inspector) addMinISR(ctx context.Context, rows []Partition) []Problem {
 	configs := in.cluster.TopicConfigs(ctx, topicsOf(rows), ask.MinISRName)
 	var topic string
-	var least *int32
+	var minISR *int32
 	short := map[int32]bool{} // leaders of partitions with fewer replicas than the minimum
 	for i := range rows {
 		row := &rows[i]
 		if i == 0 || row.Topic != topic {
-			topic, least = row.Topic, nil
+			topic, minISR = row.Topic, nil
 			if value, ok := configs.Number(topic, ask.MinISRName); ok {
-				least = &value
+				minISR = &value
 			}
 		}
-		row.MinISR = least
-		if least != nil && int(*least) > len(row.Replicas) && row.Leader != nil {
+		row.MinISR = minISR
+		if minISR != nil && int(*minISR) > len(row.Replicas) && row.Leader != nil {
 			short[*row.Leader] = true
 		}
 	}
@@ -55,7 +55,7 @@ func (in *Inspector) addReassignments(ctx context.Context, rows []Partition) {
 	adding, _ := in.cluster.Reassignments(ctx)
 	for i := range rows {
 		row := &rows[i]
-		// The two responses may be of different moments.
+		// The two responses may reflect different moments.
 		for _, replica := range adding[ask.PartitionID{Topic: row.Topic, Partition: row.Partition}] {
 			if slices.Contains(row.Replicas, replica) {
 				row.AddingReplicas = append(row.AddingReplicas, replica)

@@ -127,7 +127,7 @@ func TestReplicasThatAreBeingAddedDoNotCountAsMissing(t *testing.T) {
 				})
 				answer, err := inspect.New(newClient(t, fake)).Partitions(testContext(t), "orders")
 				if err != nil || len(answer.Errors)+len(answer.Warnings) > 0 {
-					t.Fatal(err, answer.Errors, answer.Warnings)
+					t.Fatalf("got error %v, errors %+v, warnings %+v; want none", err, answer.Errors, answer.Warnings)
 				}
 				if row := answer.Data[0]; row.UnderReplicated != test.under || !slices.Equal(row.AddingReplicas, test.adding) {
 					t.Errorf("under-replicated %t and adding %v, want %t and %v", row.UnderReplicated, row.AddingReplicas, test.under, test.adding)

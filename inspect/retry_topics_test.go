@@ -16,10 +16,10 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// retryDelay is how long records wait in the topics below.
+// retryDelay is the delay of retryTopics.
 const retryDelay = 90 * time.Second
 
-// retryTopics are names of groupkit and of Spring Kafka.
+// retryTopics follow the naming of groupkit and of Spring Kafka.
 var retryTopics = []struct {
 	name     string
 	readable bool
@@ -31,7 +31,7 @@ var retryTopics = []struct {
 	{"orders-retry", true},
 }
 
-// waitInRetryTopic has two records of a group wait in a retry topic, of which nothing was handled.
+// waitInRetryTopic returns a cluster with two unprocessed records in a retry topic.
 func waitInRetryTopic(t *testing.T, topic string, readable bool) *kafkatest.Cluster {
 	fake := newFake(t, kfake.SeedTopics(1, topic), kfake.SeedTopics(50, offsetsTopic))
 	if !readable {
@@ -58,12 +58,12 @@ func TestWatchReportsNoStallWhileARecordWaitsForItsRetry(t *testing.T) {
 				stalls := func(e watch.Event) bool { return e.Lag != nil && e.Lag.Stalled }
 				time.Sleep(retryDelay)
 				if w.count(stalls) > 0 {
-					t.Error("a stall is reported before the record is due")
+					t.Error("got a stall before the record is due, want none")
 				}
 				time.Sleep(time.Minute)
 				e := w.await(t, "the group stalls", stalls)
 				if lasted := e.Lag.For.Duration(); lasted < 30*time.Second || lasted > time.Minute {
-					t.Errorf("it has stalled for %s", lasted)
+					t.Errorf("got a stall of %s, want 30s to 1m", lasted)
 				}
 				if topic.readable && (e.Lag.Age == nil || *e.Lag.Age != e.Lag.For) {
 					t.Errorf("the record is late by %v, want %v", e.Lag.Age, e.Lag.For)
@@ -83,14 +83,14 @@ func TestTheAgeOfARecordInARetryTopicCountsFromWhenItIsDue(t *testing.T) {
 					time.Sleep(retryDelay / 2)
 					answer, err := in.DescribeGroups(testContext(t), inspect.GroupDetails{Lag: true, Age: true}, "workers")
 					if err != nil || answer.Err() != nil {
-						t.Fatal(err, answer.Errors)
+						t.Fatalf("got error %v, errors %+v; want none", err, answer.Errors)
 					}
 					lag := answer.Data[0].Lag
 					if lag.Age == nil || lag.Age.Duration() < late-2*time.Second || lag.Age.Duration() > late+2*time.Second {
-						t.Errorf("it is late by %v, want %v", lag.Age, late)
+						t.Errorf("got age %v, want %v", lag.Age, late)
 					}
 					if due := lag.Partitions[0].DueIn; (due != nil) != (late == 0) || due != nil && (due.Duration() > retryDelay/2 || due.Duration() < retryDelay/2-2*time.Second) {
-						t.Errorf("late by %v it is due in %v", late, due)
+						t.Errorf("at age %v: got DueIn %v, want about %v before the record is due and nil after", late, due, retryDelay/2)
 					}
 					time.Sleep(retryDelay / 2)
 				}

@@ -21,13 +21,13 @@ func ShareKey(group string, topicID [16]byte, partition int32) string {
 	return fmt.Sprintf("%s:%s:%d", group, base64.RawURLEncoding.EncodeToString(topicID[:]), partition)
 }
 
-// shareKey is a key from the arguments. Kafka knows no coordinator for a share group whose
-// name is blank or has a colon, because it splits keys there (SharePartitionKey.getInstance).
+// shareKey is a parsed argument of ShareCoordinators. Kafka has no coordinator for a group name
+// that is blank or contains the separator ":" (SharePartitionKey.getInstance).
 type shareKey struct {
 	given     string
 	group     string
-	topic     string    // as it was given
-	topicID   *[16]byte // what it is as an id; nil if it can only be a name
+	topic     string    // name or ID, as given
+	topicID   *[16]byte // topic parsed as an ID; nil if it can only be a name
 	partition int32
 }
 
@@ -75,25 +75,24 @@ func (in *Inspector) shareCoordinators(ctx context.Context, given []string) (Ans
 		}
 	}
 	var ids map[string][16]byte
-	var refused map[string]Problem
+	var rejected map[string]Problem
 	if len(names) > 0 {
 		resp, err := in.cluster.Metadata(ctx, wire.SortedKeys(names))
 		if err != nil {
 			return failed.fail(problem.UnreachableCluster(in.client, err))
 		}
-		ids, refused = ask.TopicIDs(resp)
+		ids, rejected = ask.TopicIDs(resp)
 	}
 	var problems []Problem
 	var written []string
 	for _, key := range keys {
-		// A name of 22 characters may look like an id. It is one only if there is no topic
-		// of that name.
+		// A 22-character name can also parse as an ID. An existing topic of that name wins.
 		if id, ok := ids[key.topic]; ok {
 			key.topicID = &id
 		}
 		if key.topicID == nil {
-			p, told := refused[key.topic]
-			if !told {
+			p, ok := rejected[key.topic]
+			if !ok {
 				p = ask.TopicProblem(key.topic, kerr.UnknownTopicOrPartition)
 			}
 			p.Target = key.given

@@ -16,7 +16,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-func TestNoBrokerAnswers(t *testing.T) {
+func TestNoBrokerResponds(t *testing.T) {
 	const allowed = 10 * time.Second
 	for name, dial := range kafkatest.BadNetworks() {
 		t.Run(name, func(t *testing.T) {
@@ -27,7 +27,7 @@ func TestNoBrokerAnswers(t *testing.T) {
 				}
 				defer client.Close()
 				in := inspect.New(client)
-				for method, ask := range map[string]func(context.Context) ([]inspect.Problem, error){
+				for method, call := range map[string]func(context.Context) ([]inspect.Problem, error){
 					"Coordinators": func(ctx context.Context) ([]inspect.Problem, error) {
 						a, err := in.Coordinators(ctx, "orders")
 						return a.Errors, err
@@ -55,14 +55,14 @@ func TestNoBrokerAnswers(t *testing.T) {
 				} {
 					ctx, cancel := context.WithTimeout(t.Context(), allowed)
 					start := time.Now()
-					problems, err := ask(ctx)
+					problems, err := call(ctx)
 					cancel()
 					problem, ok := errors.AsType[inspect.Problem](err)
 					if !ok || problem.Code != inspect.CodeUnreachable || problem.Target != "cluster" || len(problems) != 1 {
-						t.Errorf("%s: %v, %+v", method, err, problems)
+						t.Errorf("%s: got error %v, problems %+v; want one BROKER_UNREACHABLE for the cluster", method, err, problems)
 					}
 					if took := time.Since(start); took > allowed {
-						t.Errorf("%s took %v of %v", method, took, allowed)
+						t.Errorf("%s took %v, want at most %v", method, took, allowed)
 					}
 				}
 			})
@@ -70,8 +70,8 @@ func TestNoBrokerAnswers(t *testing.T) {
 	}
 }
 
-func TestTheMessageSaysWhatTheClientSpeaks(t *testing.T) {
-	address := kafkatest.BadBrokers(t)["hangs up"] // a socket, because the client dials by itself for TLS
+func TestConnectionErrorNamesTheClientSecurity(t *testing.T) {
+	address := kafkatest.BadBrokers(t)["hangs up"] // a real socket, because kgo uses its own dialer for TLS
 	plain := plain.Auth{User: "a", Pass: "b"}.AsMechanism()
 	for want, options := range map[string][]kgo.Opt{
 		"set up for neither":   nil,
@@ -87,13 +87,13 @@ func TestTheMessageSaysWhatTheClientSpeaks(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		if _, err := inspect.New(client).Partitions(ctx); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v, want %q", err, want)
+			t.Errorf("got error %v, want it to contain %q", err, want)
 		}
 	}
 }
 
-// Java's brokers answer what is no TLS by an alert.
-func TestAListenerThatWantsTLS(t *testing.T) {
+// Kafka responds to plaintext on a TLS listener with a TLS alert.
+func TestAListenerThatRequiresTLS(t *testing.T) {
 	alert := func(context.Context, string, string) (net.Conn, error) {
 		client, server := net.Pipe()
 		go func() {
@@ -109,18 +109,18 @@ func TestAListenerThatWantsTLS(t *testing.T) {
 	}
 	defer client.Close()
 	if _, err := inspect.New(client).Partitions(testContext(t)); err == nil || !strings.Contains(err.Error(), "requires TLS, but the client is not using it; enable TLS") {
-		t.Errorf("%v", err)
+		t.Errorf("got error %v, want the advice to enable TLS", err)
 	}
 }
 
-func TestCanceledBeforeTheFirstAnswer(t *testing.T) {
+func TestCanceledBeforeTheFirstResponse(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		in := inspect.New(newClient(t, newFake(t)))
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
 		_, err := in.Partitions(ctx)
 		if problem, ok := errors.AsType[inspect.Problem](err); !ok || problem.Code != inspect.CodeCanceled || !errors.Is(err, context.Canceled) {
-			t.Errorf("%v", err)
+			t.Errorf("got error %v, want a CANCELED Problem that wraps context.Canceled", err)
 		}
 	})
 }

@@ -132,8 +132,8 @@ func (in *Inspector) Watch(ctx context.Context, what Watched) iter.Seq2[watch.Ev
 			config.Topics = what.Topics
 		}
 		differ := watch.NewDiffer(config)
-		for look := range looking.Looks(ctx, in.source(), looking.Options(what)) {
-			for _, event := range look(differ) {
+		for update := range looking.Looks(ctx, in.source(), looking.Options(what)) {
+			for _, event := range update(differ) {
 				event.At, event.After = event.At.UTC(), event.After.UTC()
 				if !yield(event, nil) {
 					return
@@ -143,7 +143,6 @@ func (in *Inspector) Watch(ctx context.Context, what Watched) iter.Seq2[watch.Ev
 	}
 }
 
-// source returns the cluster as package looking needs it.
 func (in *Inspector) source() looking.Source {
 	return looking.Source{
 		Client: in.client, Cluster: in.cluster, Inflater: in.inflater, Oldest: in.oldest,

@@ -17,50 +17,50 @@ import (
 
 func isOfController(e watch.Event) bool { return e.Sight != nil && e.Sight.Part == "controller" }
 
-// TestWatchTakesNoQuestionThatWaitsForItsTurnForHeldBack: at this rate the question for the
-// controller waits for five seconds behind that for metadata.
-func TestWatchTakesNoQuestionThatWaitsForItsTurnForHeldBack(t *testing.T) {
+// At this rate, DescribeQuorum waits five seconds behind Metadata in the rate limiter. That must
+// not be reported as a blocked request.
+func TestWatchDoesNotReportRateLimitingAsABlockedQuorum(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"))
-		var asked atomic.Pointer[time.Time] // first
+		var requested atomic.Pointer[time.Time] // time of the first request
 		fake.ControlKey(int16(kmsg.DescribeQuorum), func(kmsg.Request) (kmsg.Response, error, bool) {
 			fake.KeepControl()
 			now := time.Now()
-			asked.CompareAndSwap(nil, &now)
+			requested.CompareAndSwap(nil, &now)
 			return nil, nil, false
 		})
-		kafkatest.ServeQuorum(t, fake, quorumAnswer(nil))
+		kafkatest.ServeQuorum(t, fake, quorumResponse(nil))
 		w := startWatching(t, inspect.New(newClient(t, fake)), inspect.Watched{Elections: true, Rate: 0.2})
-		for deadline := time.Now().Add(patience); asked.Load() == nil; time.Sleep(20 * time.Millisecond) {
+		for deadline := time.Now().Add(waitTimeout); requested.Load() == nil; time.Sleep(20 * time.Millisecond) {
 			if time.Now().After(deadline) {
-				t.Fatal("the broker is never asked for the controller")
+				t.Fatal("timed out waiting for a DescribeQuorum request")
 			}
 		}
-		// A broker that is asked may be slow to answer, on a busy machine.
-		if before := func(e watch.Event) bool { return isOfController(e) && e.At.Before(*asked.Load()) }; w.count(before) > 0 {
-			t.Error("it is told that the controller cannot be found out, and the broker was not asked yet")
+		// Ignore later events: on a busy machine the response itself may be slow.
+		if before := func(e watch.Event) bool { return isOfController(e) && e.At.Before(*requested.Load()) }; w.count(before) > 0 {
+			t.Error("got a Sight event for the controller before DescribeQuorum was sent, want none")
 		}
 	})
 }
 
-// TestWatchTakesNoBrokerThatLacksTheQuestionForOneThatHoldsItBack: whether it lacks the request is
-// a question of its own, which waits for its turn too.
-func TestWatchTakesNoBrokerThatLacksTheQuestionForOneThatHoldsItBack(t *testing.T) {
+// The ApiVersions check for DescribeQuorum also waits in the rate limiter, and must not be reported
+// as a blocked request.
+func TestWatchReportsUnsupportedDescribeQuorum(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "orders")) // kfake has no DescribeQuorum
 		w := startWatching(t, inspect.New(newClient(t, fake)), inspect.Watched{Elections: true, Rate: 0.2})
-		told := w.await(t, "the controller cannot be looked at", isOfController)
-		if !strings.Contains(told.Sight.Message, "do not support DescribeQuorum") {
-			t.Errorf("%q does not say that the brokers lack the request", told.Sight.Message)
+		reported := w.await(t, "the controller is unavailable", isOfController)
+		if !strings.Contains(reported.Sight.Message, "do not support DescribeQuorum") {
+			t.Errorf("got message %q, want it to say that DescribeQuorum is unsupported", reported.Sight.Message)
 		}
 	})
 }
 
-// TestWatchKnowsTheControllerWhileABrokerHoldsTheQuestionBack until the others have
-// answered, and then fails, as brokers do whose own connection to the controller is lost.
-func TestWatchKnowsTheControllerWhileABrokerHoldsTheQuestionBack(t *testing.T) {
+// One broker blocks DescribeQuorum until the others have responded, and then fails it, like a
+// broker that has lost its connection to the controller.
+func TestWatchToleratesABrokerThatBlocksDescribeQuorum(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		const holds, held = 1, 3 * time.Second
@@ -83,16 +83,16 @@ func TestWatchKnowsTheControllerWhileABrokerHoldsTheQuestionBack(t *testing.T) {
 			resp.ErrorCode = kerr.RequestTimedOut.Code
 			return resp, nil, true
 		})
-		kafkatest.ServeQuorum(t, fake, quorumAnswer(nil))
+		kafkatest.ServeQuorum(t, fake, quorumResponse(nil))
 		w := startWatching(t, inspect.New(newClient(t, fake)), inspect.Watched{Elections: true})
-		// It is asked for the second time when its first answer was taken.
+		// A second request means that the first response was processed.
 		for deadline := time.Now().Add(time.Minute); byHolder.Load() < 2; time.Sleep(20 * time.Millisecond) {
 			if time.Now().After(deadline) {
-				t.Fatal("the broker that holds the question back is not asked again")
+				t.Fatal("timed out waiting for a second request to the blocking broker")
 			}
 		}
 		if n := w.count(isOfController); n > 0 {
-			t.Errorf("%d events tell that the controller cannot be found out, or can be again, and others told of it each second", n)
+			t.Errorf("got %d Sight events for the controller, want 0 because other brokers reported it", n)
 		}
 	})
 }

@@ -13,12 +13,12 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// TestWatchTellsThatNoControllerAnswers lets brokers answer all the while.
-func TestWatchTellsThatNoControllerAnswers(t *testing.T) {
+// The failure is reported even though the brokers keep responding.
+func TestWatchReportsUnavailableControllerListeners(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake, controllers := newFake(t), newFake(t)
-		kafkatest.ServeQuorum(t, fake, quorumAnswer(nil))
+		kafkatest.ServeQuorum(t, fake, quorumResponse(nil))
 		var allowed atomic.Bool
 		controllers.ControlKey(int16(kmsg.DescribeQuorum), func(req kmsg.Request) (kmsg.Response, error, bool) {
 			controllers.KeepControl()
@@ -26,13 +26,13 @@ func TestWatchTellsThatNoControllerAnswers(t *testing.T) {
 			resp.ErrorCode = kerr.ClusterAuthorizationFailed.Code
 			return resp, nil, !allowed.Load()
 		})
-		kafkatest.ServeQuorum(t, controllers, quorumAnswer(nil))
+		kafkatest.ServeQuorum(t, controllers, quorumResponse(nil))
 		w := startWatching(t, inspect.New(newClient(t, fake)), inspect.Watched{Elections: true, Controllers: newClient(t, controllers)})
-		e := w.await(t, "no controller answers", func(e watch.Event) bool { return e.Sight != nil && e.Sight.Part == "controllers" })
+		e := w.await(t, "no controller responds", func(e watch.Event) bool { return e.Sight != nil && e.Sight.Part == "controllers" })
 		if !e.Sight.Lost || e.Sight.Code != string(inspect.CodeNotAuthorized) || !strings.Contains(e.Sight.Message, controllers.ListenAddrs()[0]) {
-			t.Errorf("%+v", e.Sight)
+			t.Errorf("got sight %+v, want lost with NOT_AUTHORIZED and the controller's address", e.Sight)
 		}
 		allowed.Store(true)
-		w.await(t, "a controller answers", func(e watch.Event) bool { return e.Sight != nil && e.Sight.Part == "controllers" && !e.Sight.Lost })
+		w.await(t, "a controller responds", func(e watch.Event) bool { return e.Sight != nil && e.Sight.Part == "controllers" && !e.Sight.Lost })
 	})
 }

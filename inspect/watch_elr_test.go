@@ -13,12 +13,12 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// TestWatchAsksAnotherBrokerForTheELRWhereOneDoesNotKnowIt: while brokers are upgraded, an
-// election from the ELR is not to be told as unclean because the first broker knew of none.
-func TestWatchAsksAnotherBrokerForTheELRWhereOneDoesNotKnowIt(t *testing.T) {
+// During an upgrade, an election from the ELR must not be reported as unclean just because the
+// first broker lacked ELR support.
+func TestWatchRetriesTheELROnANewerBroker(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
-		const old = 0 // asked first
+		const old = 0 // polled first
 		fake := newFake(t, kfake.SeedTopics(1, "orders"))
 		fake.ControlKey(int16(kmsg.ApiVersions), func(req kmsg.Request) (kmsg.Response, error, bool) {
 			fake.KeepControl()
@@ -63,15 +63,15 @@ func TestWatchAsksAnotherBrokerForTheELRWhereOneDoesNotKnowIt(t *testing.T) {
 			t.Helper()
 			for deadline := time.Now().Add(time.Minute); !is(); time.Sleep(20 * time.Millisecond) {
 				if time.Now().After(deadline) {
-					t.Fatal(what)
+					t.Fatalf("timed out waiting for %s", what)
 				}
 			}
 		}
-		until("the broker that does not know the ELR is not asked for metadata", func() bool { return atOld.Load() >= 3 })
+		until("Metadata requests to the old broker", func() bool { return atOld.Load() >= 3 })
 		if n := atOthers.Load(); n > 0 {
-			t.Fatalf("another broker is asked for the ELR %d times", n)
+			t.Fatalf("got %d ELR requests to other brokers, want 0 so far", n)
 		}
 		m.Begin()
-		until("the others are never asked for the ELR", func() bool { return atOthers.Load() > 0 })
+		until("an ELR request to another broker", func() bool { return atOthers.Load() > 0 })
 	})
 }

@@ -21,28 +21,26 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// watchFault is a fault at one kind of request, and what Watch is to say of it.
+// watchFault is a fault in one request type, with the report expected from Watch.
 type watchFault struct {
 	key kmsg.Key
-	// all: all brokers misbehave, else broker 1.
+	// all: applies the fault to every broker instead of only broker 1.
 	all bool
-	// part is the part that cannot be looked at, at broker 1 or, with all, at any; empty
-	// where the other brokers make up for it.
+	// part is the part expected to become unavailable, or empty if other brokers take over.
 	part string
-	// start: they misbehave from the start.
+	// start: enables the fault before the watch starts.
 	start bool
 }
 
-// TestWatchGoesOnWhereBrokersMisbehave has a broker, or all, misbehave at one kind of
-// request, for each kind that Watch sends and in several ways: what cannot be looked at is
-// told, once, and again when it can; what others tell goes on being told; and no broker
-// gets more requests than it may. `make full` has each way at each request, others a third of them.
-func TestWatchGoesOnWhereBrokersMisbehave(t *testing.T) {
+// Injects faults into each request type that Watch sends, on one broker or all. Each outage and
+// each recovery must be reported once, unaffected data must keep flowing, and the rate limit must
+// hold. `make full` runs every combination, and other runs a third of them.
+func TestWatchToleratesBrokerFaults(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		const bad = 1
 		fake := newFake(t, kfake.SeedTopics(3, "orders"), kfake.SeedTopics(1, "moving"), kfake.SeedTopics(50, offsetsTopic))
-		kafkatest.ServeQuorum(t, fake, quorumAnswer(nil))
+		kafkatest.ServeQuorum(t, fake, quorumResponse(nil))
 		var groups [3]string
 		for n, found := 0, 0; found < len(groups); n++ {
 			name := fmt.Sprintf("group-%d", n)
@@ -73,7 +71,8 @@ func TestWatchGoesOnWhereBrokersMisbehave(t *testing.T) {
 			if !fault.all {
 				m.Addresses = fake.ListenAddrs()[bad : bad+1]
 				if fault.key == kmsg.DescribeQuorum {
-					// The one that is asked for metadata is asked for the controller last.
+					// DescribeQuorum avoids the metadata broker, so make sure that it hits a faulty
+					// one.
 					m.Addresses = fake.ListenAddrs()[bad : bad+2]
 				}
 			}
@@ -96,12 +95,12 @@ func TestWatchGoesOnWhereBrokersMisbehave(t *testing.T) {
 				m.Begin()
 			}
 			o.ended.Go(func() { o.watch(ctx, inspect.New(client), inspect.Watched{}) })
-			if err := o.await("all is seen", seen); err != nil {
+			if err := o.await("the first events arrive", seen); err != nil {
 				return err
 			}
 			m.Begin()
 			if how == kafkatest.AnswersLate || fault.part == "" {
-				if err := o.await("the fault is met", func() bool { return m.Hits() > 2 || m.Hits() > 0 && fault.key == kmsg.DescribeQuorum }); err != nil {
+				if err := o.await("the fault is triggered", func() bool { return m.Hits() > 2 || m.Hits() > 0 && fault.key == kmsg.DescribeQuorum }); err != nil {
 					return err
 				}
 			} else {
@@ -110,16 +109,16 @@ func TestWatchGoesOnWhereBrokersMisbehave(t *testing.T) {
 				}
 				lost := o.sight(fault.part)
 				if strings.TrimSpace(lost.Message) == "" || strings.Contains(lost.Message, "%!") || fault.all == (lost.Node != nil) && fault.part == "partitions" {
-					return fmt.Errorf("%+v", lost)
+					return fmt.Errorf("got %+v, want a message, and no node if all brokers fail Metadata", lost)
 				}
 				if !slices.Contains([]string{string(inspect.CodeTimeout), string(inspect.CodeUnreachable), string(inspect.CodeRequestFailed)}, lost.Code) {
-					return fmt.Errorf("code %s: %s", lost.Code, lost.Message)
+					return fmt.Errorf("got %s (%s), want a timeout or request failure", lost.Code, lost.Message)
 				}
 				t.Logf("%s %s: %s", fault.key.Name(), how, lost.Message)
 			}
 			began := time.Now()
 			before := o.progress()
-			goesOn := func() bool {
+			continues := func() bool {
 				for node, g := range groups {
 					if (how == kafkatest.AnswersLate || !fault.all && node != bad || fault.key == kmsg.DescribeQuorum) && o.generations[g] < before.generations[g]+2 {
 						return false
@@ -127,7 +126,7 @@ func TestWatchGoesOnWhereBrokersMisbehave(t *testing.T) {
 				}
 				return fault.key == kmsg.Metadata && fault.all && how != kafkatest.AnswersLate || o.leaders > before.leaders+1
 			}
-			if err := o.await("others go on being told", goesOn); err != nil {
+			if err := o.await("unaffected events continue", continues); err != nil {
 				return err
 			}
 			for time.Since(began) < 3*time.Second {
@@ -141,24 +140,24 @@ func TestWatchGoesOnWhereBrokersMisbehave(t *testing.T) {
 						n++
 					}
 				}
-				// Two a second, and what the client sends of its own to find brokers.
-				most := int(2*took.Seconds()) + 6
+				// Two per second, plus the client's own broker discovery.
+				maxRequests := int(2*took.Seconds()) + 6
 				if fault.key == kmsg.Metadata && fault.all {
-					most *= 2 // it goes on to look for one that answers
+					maxRequests *= 2 // it keeps searching for a responsive broker
 				}
-				if n > most {
-					return fmt.Errorf("broker %d got %d requests in %v, want at most %d", node, n, took, most)
+				if n > maxRequests {
+					return fmt.Errorf("broker %d got %d requests in %v, want at most %d", node, n, took, maxRequests)
 				}
 			}
 			if how == kafkatest.AnswersLate && len(o.lost()) > 0 {
-				return fmt.Errorf("answers that are late by less than a second cost %v", o.lost())
+				return fmt.Errorf("got %v unavailable, want none for delays under a second", o.lost())
 			}
 			m.End()
-			if err := o.await("all can be looked at again", func() bool { return len(o.lostLocked()) == 0 }); err != nil {
+			if err := o.await("every part has recovered", func() bool { return len(o.lostLocked()) == 0 }); err != nil {
 				return err
 			}
 			before = o.progress()
-			return o.await("all is told again", func() bool {
+			return o.await("all events resume", func() bool {
 				return o.leaders > before.leaders && !slices.ContainsFunc(groups[:], func(g string) bool { return o.generations[g] == before.generations[g] })
 			})
 		}
@@ -191,7 +190,7 @@ func TestWatchGoesOnWhereBrokersMisbehave(t *testing.T) {
 	})
 }
 
-// nameAt makes a name of a group that a broker coordinates.
+// nameAt returns a group name whose coordinator is node.
 func nameAt(fake *kafkatest.Cluster, prefix string, node int32) string {
 	for n := 0; ; n++ {
 		if name := fmt.Sprintf("%s-%d", prefix, n); fake.CoordinatorFor(name) == node {
@@ -200,7 +199,7 @@ func nameAt(fake *kafkatest.Cluster, prefix string, node int32) string {
 	}
 }
 
-// pulse has a partition led by one broker after the other, and groups begin generations.
+// pulse keeps moving a partition's leader and starting new generations, until the test ends.
 func pulse(t *testing.T, fake *kafkatest.Cluster, groups []string, ids map[string]string) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -210,14 +209,14 @@ func pulse(t *testing.T, fake *kafkatest.Cluster, groups []string, ids map[strin
 		defer close(done)
 		for n := int32(100); ctx.Err() == nil; n++ {
 			fake.MoveTopicPartition("moving", 0, n%3)
-			// A group that is written to at each look would be told of by looks.
+			// Write rarely: a group with new records at every poll falls back to polling.
 			if n%8 == 0 {
 				for _, name := range groups {
 					writeLog(t, fake, name, kafkatest.GroupRecord(name, ids[name], n))
 				}
 			}
 			select {
-			case <-time.After(time.Duration(400+random.IntN(600)) * time.Millisecond): // in step with no look
+			case <-time.After(time.Duration(400+random.IntN(600)) * time.Millisecond): // jitter, to stay out of step with the polls
 			case <-ctx.Done():
 			}
 		}
@@ -225,7 +224,7 @@ func pulse(t *testing.T, fake *kafkatest.Cluster, groups []string, ids map[strin
 	t.Cleanup(func() { cancel(); <-done })
 }
 
-// observer keeps of the events of one Watch what counts here.
+// observer summarizes the events of one Watch.
 type observer struct {
 	mu          sync.Mutex
 	ended       sync.WaitGroup
@@ -233,7 +232,7 @@ type observer struct {
 	controller  bool
 	leaders     int
 	generations map[string]int
-	sights      map[string]watch.SightChange // the last of each part and node
+	sights      map[string]watch.SightChange // latest by part and node
 	doubled     string
 }
 
@@ -272,7 +271,7 @@ func (o *observer) watch(ctx context.Context, in *inspect.Inspector, what inspec
 }
 
 func (o *observer) await(what string, is func() bool) error {
-	for deadline := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
+	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(50 * time.Millisecond) {
 		o.mu.Lock()
 		ok, doubled, err := is(), o.doubled, o.err
 		o.mu.Unlock()
@@ -280,11 +279,11 @@ func (o *observer) await(what string, is func() bool) error {
 		case err != nil:
 			return err
 		case doubled != "":
-			return fmt.Errorf("it is told twice in a row of %s: %s", doubled, o)
+			return fmt.Errorf("got two equal Sight events in a row for %s, want them to alternate: %s", doubled, o)
 		case ok:
 			return nil
 		case time.Now().After(deadline):
-			return fmt.Errorf("it is never told that %s: %s", what, o)
+			return fmt.Errorf("timed out waiting until %s: %s", what, o)
 		}
 	}
 }
@@ -332,28 +331,27 @@ func (o *observer) progress() progress {
 	return p
 }
 
-// TestWatchGoesOnWithoutTheELR has brokers misbehave at the request that tells which
-// replicas may lead without being in sync.
-func TestWatchGoesOnWithoutTheELR(t *testing.T) {
+// Faults in DescribeTopicPartitions must not stop leader changes from being reported.
+func TestWatchContinuesWithoutTheELR(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		var all sync.WaitGroup
 		for _, how := range kafkatest.Faults() {
 			fake := newFake(t, kfake.SeedTopics(1, "orders"))
-			var looks atomic.Int32
+			var polls atomic.Int32
 			fake.ControlKey(int16(kmsg.Metadata), func(req kmsg.Request) (kmsg.Response, error, bool) {
 				fake.KeepControl()
 				r := req.(*kmsg.MetadataRequest)
 				if len(r.Topics) != 1 {
 					return nil, nil, false
 				}
-				looks.Add(1)
+				polls.Add(1)
 				resp := r.ResponseKind().(*kmsg.MetadataResponse)
 				resp.Brokers = brokersOf(fake)
 				topic := kmsg.NewMetadataResponseTopic()
 				topic.Topic = r.Topics[0].Topic
 				p := kmsg.NewMetadataResponseTopicPartition()
-				p.LeaderEpoch, p.Replicas, p.ISR = 2*looks.Load(), []int32{0, 1}, []int32{0} // none led in between
+				p.LeaderEpoch, p.Replicas, p.ISR = 2*polls.Load(), []int32{0, 1}, []int32{0} // the epoch grows by two: leaderless in between
 				topic.Partitions = append(topic.Partitions, p)
 				resp.Topics = append(resp.Topics, topic)
 				return resp, nil, true
@@ -375,18 +373,18 @@ func TestWatchGoesOnWithoutTheELR(t *testing.T) {
 					}
 				}
 				if how == kafkatest.AnswersLate {
-					check(o.await("elections go on", func() bool { return o.leaders > 3 }))
+					check(o.await("elections continue", func() bool { return o.leaders > 3 }))
 					if lost := o.lost(); len(lost) > 1 || len(lost) == 1 && lost[0] != "controller" {
-						t.Errorf("%s: %v is lost", how, lost)
+						t.Errorf("%s: got %v unavailable, want at most the controller", how, lost)
 					}
 					return
 				}
 				check(o.await("the ELR is lost", func() bool { return o.sights["elr"].Lost }))
 				if hits := m.Hits(); hits > 3 {
-					t.Errorf("%s: it was asked for %d times", how, hits)
+					t.Errorf("%s: got %d ELR requests, want at most 3", how, hits)
 				}
 				before, began := o.progress(), time.Now()
-				check(o.await("elections go on", func() bool { return o.leaders > before.leaders+4 }))
+				check(o.await("elections continue", func() bool { return o.leaders > before.leaders+4 }))
 				t.Logf("%s: %v for 5 elections: %s", how, time.Since(began), o.sight("elr").Message)
 				m.End()
 				check(o.await("the ELR is seen", func() bool { return !o.sights["elr"].Lost }))

@@ -16,8 +16,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// describeClassic has brokers answer for classic groups, each with what the function says
-// of it.
+// describeClassic serves DescribeGroups, with each group filled in by answer.
 func describeClassic(fake *kafkatest.Cluster, answer func(node int32, group *kmsg.DescribeGroupsResponseGroup)) {
 	fake.ControlKey(int16(kmsg.DescribeGroups), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
@@ -32,13 +31,13 @@ func describeClassic(fake *kafkatest.Cluster, answer func(node int32, group *kms
 	})
 }
 
-// findCoordinatorAt has all brokers say that one of them coordinates all groups.
+// findCoordinatorAt makes FindCoordinator return node for every group.
 func findCoordinatorAt(fake *kafkatest.Cluster, node int32) {
 	fake.ControlKey(int16(kmsg.FindCoordinator), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
-		asked := req.(*kmsg.FindCoordinatorRequest)
+		requested := req.(*kmsg.FindCoordinatorRequest)
 		resp := req.ResponseKind().(*kmsg.FindCoordinatorResponse)
-		for _, key := range asked.CoordinatorKeys {
+		for _, key := range requested.CoordinatorKeys {
 			c := kmsg.NewFindCoordinatorResponseCoordinator()
 			c.Key, c.NodeID = key, node
 			resp.Coordinators = append(resp.Coordinators, c)
@@ -47,9 +46,9 @@ func findCoordinatorAt(fake *kafkatest.Cluster, node int32) {
 	})
 }
 
-// TestWatchTurnsFromACoordinatorThatIsGone has the leader of a group's partition refuse it
-// until another was found, as in a failover, and that one go.
-func TestWatchTurnsFromACoordinatorThatIsGone(t *testing.T) {
+// The partition leader rejects the group, as in a failover, so Watch looks up another coordinator.
+// When that broker is removed, Watch must return to the leader.
+func TestWatchDropsARemovedCoordinator(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		const found = 2
@@ -76,15 +75,14 @@ func TestWatchTurnsFromACoordinatorThatIsGone(t *testing.T) {
 		if err := fake.RemoveNode(found); err != nil {
 			t.Fatal(err)
 		}
-		w.await(t, "another describes the group", func(e watch.Event) bool {
+		w.await(t, "another broker describes the group", func(e watch.Event) bool {
 			return e.Group != nil && e.Group.To != nil && *e.Group.To == "PreparingRebalance"
 		})
 	})
 }
 
-// TestWatchTellsThatAGroupCanBeLookedAtAgainWhereItIsAbsent lets a group that may not be
-// seen be seen when it is gone.
-func TestWatchTellsThatAGroupCanBeLookedAtAgainWhereItIsAbsent(t *testing.T) {
+// An unauthorized group recovers even if it is absent once access is granted.
+func TestWatchReportsRecoveryOfAnAbsentGroup(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(50, offsetsTopic))
@@ -96,20 +94,20 @@ func TestWatchTellsThatAGroupCanBeLookedAtAgainWhereItIsAbsent(t *testing.T) {
 			}
 		})
 		w := startWatching(t, inspect.New(newClient(t, fake)), inspect.Watched{GroupNames: []string{"secret"}})
-		w.await(t, "the group may not be seen", func(e watch.Event) bool {
+		w.await(t, "the group is unauthorized", func(e watch.Event) bool {
 			return e.Sight != nil && e.Sight.Part == "group secret" && e.Sight.Lost
 		})
 		allowed.Store(true)
 		w.await(t, "the group is absent", func(e watch.Event) bool { return e.Snapshot != nil && slices.Contains(e.Snapshot.Absent, "secret") })
-		w.await(t, "the group can be looked at", func(e watch.Event) bool {
+		w.await(t, "the group is authorized", func(e watch.Event) bool {
 			return e.Sight != nil && e.Sight.Part == "group secret" && !e.Sight.Lost
 		})
 	})
 }
 
-// TestWatchWaitsForAllListsUntilAGroupIsMissed has the broker that lists a group load its
-// log until the others have listed theirs twice.
-func TestWatchWaitsForAllListsUntilAGroupIsMissed(t *testing.T) {
+// The group's coordinator is loading until the other brokers have been listed twice. The group must
+// not be reported as unavailable meanwhile.
+func TestWatchWaitsForALoadingCoordinator(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(1, "orders"))
@@ -129,15 +127,14 @@ func TestWatchWaitsForAllListsUntilAGroupIsMissed(t *testing.T) {
 		w := startWatching(t, inspect.New(newClient(t, fake)), inspect.Watched{GroupNames: []string{"workers"}})
 		w.await(t, "there is a group", func(e watch.Event) bool { return e.Snapshot != nil && len(e.Snapshot.Groups) == 1 })
 		if n := w.count(func(e watch.Event) bool { return e.Sight != nil && e.Sight.Part == "group workers" }); n != 0 {
-			t.Errorf("it was told %d times that the group cannot be looked at, or can be again", n)
+			t.Errorf("got %d Sight events for the group, want 0", n)
 		}
 	})
 }
 
-// TestWatchDescribesNoMoreOftenForAGroupOfAnother: groups that the log tells of are
-// described less than once a second, also while it does not turn out of which type one is
-// that another broker coordinates.
-func TestWatchDescribesNoMoreOftenForAGroupOfAnother(t *testing.T) {
+// A group whose log is tailed is described at the slower interval, even while the type of a group
+// on another broker stays unknown.
+func TestWatchDescribeIntervalIgnoresOtherBrokersGroups(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(50, offsetsTopic))
@@ -156,8 +153,8 @@ func TestWatchDescribesNoMoreOftenForAGroupOfAnother(t *testing.T) {
 			described = append(described, time.Now())
 		})
 		startWatching(t, inspect.New(newClient(t, fake)), inspect.Watched{GroupNames: []string{"workers", "secret"}})
-		const first, last = 2, 9 // until the log is read
-		deadline := time.Now().Add(patience)
+		const first, last = 2, 9 // skip the polls before the log is tailed
+		deadline := time.Now().Add(waitTimeout)
 		for {
 			mu.Lock()
 			times := slices.Clone(described)
@@ -167,24 +164,23 @@ func TestWatchDescribesNoMoreOftenForAGroupOfAnother(t *testing.T) {
 				for i := first; i < last; i++ {
 					apart = append(apart, times[i+1].Sub(times[i]))
 				}
-				slices.Sort(apart) // after one that the machine held up the next is early
+				slices.Sort(apart) // use the median, because a delayed poll shortens the next interval
 				if median := apart[len(apart)/2]; median < 1400*time.Millisecond {
-					t.Errorf("the group is described after %v, want at least 1.5s most often", apart)
+					t.Errorf("got describe intervals %v, want a median of about 1.5s", apart)
 				}
 				return
 			}
 			if time.Now().After(deadline) {
-				t.Fatalf("the group was described %d times", len(times))
+				t.Fatalf("timed out after %d describe requests, want more than %d", len(times), last)
 			}
 			time.Sleep(20 * time.Millisecond)
 		}
 	})
 }
 
-// TestWatchFindsAGroupThatBeginsWhereOtherTypesAreRefused has a group begin after the look
-// at it as a classic one, at a broker that lists the requests of other types and refuses
-// each group in them, as Kafka 3.9 does.
-func TestWatchFindsAGroupThatBeginsWhereOtherTypesAreRefused(t *testing.T) {
+// The group appears just after it was tried as classic. Like Kafka 3.9, the broker advertises the
+// APIs of the other types but rejects every group.
+func TestWatchFindsANewGroupWhenOtherTypesAreDisabled(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(50, offsetsTopic))
@@ -212,7 +208,7 @@ func TestWatchFindsAGroupThatBeginsWhereOtherTypesAreRefused(t *testing.T) {
 				e.Snapshot != nil && slices.ContainsFunc(e.Snapshot.Groups, func(g watch.Group) bool { return g.State == "Stable" })
 		})
 		if lost := w.count(func(e watch.Event) bool { return e.Sight != nil && e.Sight.Lost && e.Sight.Part == "group workers" }); lost > 0 {
-			t.Errorf("%d times the group was said to be out of sight", lost)
+			t.Errorf("got %d events that the group is unavailable, want 0", lost)
 		}
 	})
 }

@@ -19,10 +19,9 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// refuseGroups has all brokers say that they coordinate none, as they do where there is
-// no __consumer_offsets.
-func refuseGroups(fake *kafkatest.Cluster) {
-	refuse := func(req kmsg.Request) (kmsg.Response, error, bool) {
+// rejectGroups makes all brokers return NOT_COORDINATOR, as they do without __consumer_offsets.
+func rejectGroups(fake *kafkatest.Cluster) {
+	reject := func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
 		switch r := req.(type) {
 		case *kmsg.DescribeGroupsRequest:
@@ -44,12 +43,11 @@ func refuseGroups(fake *kafkatest.Cluster) {
 		}
 		return nil, nil, false
 	}
-	fake.ControlKey(int16(kmsg.DescribeGroups), refuse)
-	fake.ControlKey(int16(kmsg.ConsumerGroupDescribe), refuse)
+	fake.ControlKey(int16(kmsg.DescribeGroups), reject)
+	fake.ControlKey(int16(kmsg.ConsumerGroupDescribe), reject)
 }
 
-// TestWatchCreatesNoTopic: FindCoordinator would, where __consumer_offsets is absent, and
-// where it is hidden it may be.
+// FindCoordinator would create an absent __consumer_offsets, and a hidden one may be absent.
 func TestWatchCreatesNoTopic(t *testing.T) {
 	t.Parallel()
 	for name, set := range map[string]func(*kafkatest.Cluster){
@@ -61,7 +59,7 @@ func TestWatchCreatesNoTopic(t *testing.T) {
 				kafkatest.InVirtualTime(t, func(t *testing.T) {
 					fake := newFake(t)
 					set(fake)
-					refuseGroups(fake)
+					rejectGroups(fake)
 					sent := countFindCoordinator(fake)
 					w := startWatching(t, inspect.New(newClient(t, fake)), what)
 					if name == "absent" {
@@ -69,12 +67,12 @@ func TestWatchCreatesNoTopic(t *testing.T) {
 							return e.Snapshot != nil && slices.Contains(e.Snapshot.Absent, "nobody")
 						})
 					} else {
-						w.await(t, "it cannot be told whether the group exists", func(e watch.Event) bool {
+						w.await(t, "the group's existence is unknown", func(e watch.Event) bool {
 							return e.Sight != nil && e.Sight.Part == "group nobody" && e.Sight.Lost && e.Sight.Code == string(inspect.CodeNotAuthorized)
 						})
 					}
 					if n := sent.Load(); n != 0 {
-						t.Errorf("FindCoordinator was sent %d times", n)
+						t.Errorf("got %d FindCoordinator requests, which could create the topic; want 0", n)
 					}
 				})
 			})
@@ -82,9 +80,9 @@ func TestWatchCreatesNoTopic(t *testing.T) {
 	}
 }
 
-// TestWatchTellsOfLagWhereTheOffsetsTopicIsHidden, and that the log is not read. It
-// creates no topic of which an offset is left, though the client may.
-func TestWatchTellsOfLagWhereTheOffsetsTopicIsHidden(t *testing.T) {
+// Lag is still polled if the log is unauthorized. A deleted topic with a committed offset is not
+// recreated, even if the client allows auto-creation.
+func TestWatchPollsLagWithAHiddenOffsetsTopic(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(1, "orders"))
@@ -93,9 +91,9 @@ func TestWatchTellsOfLagWhereTheOffsetsTopicIsHidden(t *testing.T) {
 		fake.ControlKey(int16(kmsg.OffsetFetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
 			fake.KeepControl()
 			resp := req.ResponseKind().(*kmsg.OffsetFetchResponse)
-			for _, asked := range req.(*kmsg.OffsetFetchRequest).Groups {
+			for _, requested := range req.(*kmsg.OffsetFetchRequest).Groups {
 				group := kmsg.NewOffsetFetchResponseGroup()
-				group.Group = asked.Group
+				group.Group = requested.Group
 				for _, name := range []string{"deleted", "orders"} {
 					topic := kmsg.NewOffsetFetchResponseGroupTopic()
 					topic.Topic = name
@@ -126,34 +124,34 @@ func TestWatchTellsOfLagWhereTheOffsetsTopicIsHidden(t *testing.T) {
 			return nil, nil, false
 		})
 		w := startWatching(t, inspect.New(newClient(t, fake, kgo.AllowAutoTopicCreation())), inspect.Watched{})
-		w.await(t, "the log may not be read", func(e watch.Event) bool {
+		w.await(t, "the log is unauthorized", func(e watch.Event) bool {
 			return e.Sight != nil && e.Sight.Part == "log" && e.Sight.Lost && e.Sight.Code == string(inspect.CodeNotAuthorized)
 		})
 		select {
 		case <-ends:
-		case <-time.After(patience):
-			t.Error("lag is never looked at")
+		case <-time.After(waitTimeout):
+			t.Error("timed out waiting for a ListOffsets request for lag")
 		}
 		if n := creating.Load(); n > 0 {
-			t.Errorf("the topic of an old offset was asked for %d times so that it may be created", n)
+			t.Errorf("got %d Metadata requests that could recreate the deleted topic, want 0", n)
 		}
 	})
 }
 
-// TestWatchAsksForTheELRFarIntoATopic: brokers answer for a part of a large one at a time.
-func TestWatchAsksForTheELRFarIntoATopic(t *testing.T) {
+// The out-of-sync partition is beyond the topic's first page, so the request needs a cursor.
+func TestWatchReadsTheELRPastTheFirstPage(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
-		const count, behind = 2500, 2300
+		const count, outOfSync = 2500, 2300
 		fake := newFake(t, kfake.SeedTopics(count, "orders"))
-		var looks, asked atomic.Int32
+		var polls, requested atomic.Int32
 		fake.ControlKey(int16(kmsg.Metadata), func(req kmsg.Request) (kmsg.Response, error, bool) {
 			fake.KeepControl()
 			r := req.(*kmsg.MetadataRequest)
 			if len(r.Topics) != 1 || *r.Topics[0].Topic != "orders" {
 				return nil, nil, false
 			}
-			looks.Add(1)
+			polls.Add(1)
 			resp := r.ResponseKind().(*kmsg.MetadataResponse)
 			broker := kmsg.NewMetadataResponseBroker()
 			host, port, _ := net.SplitHostPort(fake.ListenAddrs()[0])
@@ -165,7 +163,7 @@ func TestWatchAsksForTheELRFarIntoATopic(t *testing.T) {
 			for p := range int32(count) {
 				one := kmsg.NewMetadataResponseTopicPartition()
 				one.Partition, one.Replicas, one.ISR = p, []int32{0, 1}, []int32{0, 1}
-				if one.LeaderEpoch = 3; p == behind {
+				if one.LeaderEpoch = 3; p == outOfSync {
 					one.ISR = []int32{0}
 				}
 				topic.Partitions = append(topic.Partitions, one)
@@ -175,7 +173,7 @@ func TestWatchAsksForTheELRFarIntoATopic(t *testing.T) {
 		})
 		fake.ControlKey(int16(kmsg.DescribeTopicPartitions), func(req kmsg.Request) (kmsg.Response, error, bool) {
 			fake.KeepControl()
-			asked.Add(1)
+			requested.Add(1)
 			r := req.(*kmsg.DescribeTopicPartitionsRequest)
 			resp := r.ResponseKind().(*kmsg.DescribeTopicPartitionsResponse)
 			topic := kmsg.NewDescribeTopicPartitionsResponseTopic()
@@ -193,12 +191,12 @@ func TestWatchAsksForTheELRFarIntoATopic(t *testing.T) {
 			return resp, nil, true
 		})
 		startWatching(t, inspect.New(newClient(t, fake)), inspect.Watched{Elections: true, Topics: []string{"orders"}})
-		deadline := time.Now().Add(patience)
-		for (looks.Load() < 4 || asked.Load() == 0) && time.Now().Before(deadline) {
+		deadline := time.Now().Add(waitTimeout)
+		for (polls.Load() < 4 || requested.Load() == 0) && time.Now().Before(deadline) {
 			time.Sleep(20 * time.Millisecond)
 		}
-		if l, n := looks.Load(), asked.Load(); l < 4 || n != 1 {
-			t.Errorf("at %d looks the ELR was asked for %d times, want once", l, n)
+		if l, n := polls.Load(), requested.Load(); l < 4 || n != 1 {
+			t.Errorf("after %d polls: got %d ELR requests, want 1 in at least 4 polls", l, n)
 		}
 	})
 }

@@ -14,8 +14,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// TestWatchForgetsTheHiddenTopicOfAGroupThatIsDeleted: that it may not be seen does not
-// concern anybody then.
+// An unauthorized topic's failure is cleared once no group uses the topic.
 func TestWatchForgetsTheHiddenTopicOfAGroupThatIsDeleted(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -44,10 +43,10 @@ func TestWatchForgetsTheHiddenTopicOfAGroupThatIsDeleted(t *testing.T) {
 			is := func(e watch.Event) bool {
 				return e.Sight != nil && e.Sight.Part == "topic "+hidden && e.Sight.Lost == lost
 			}
-			// Offsets are looked at every ten seconds.
+			// Offsets are polled every ten seconds.
 			for deadline := time.Now().Add(90 * time.Second); w.count(is) == 0; time.Sleep(20 * time.Millisecond) {
 				if time.Now().After(deadline) {
-					t.Fatalf("it is not told of the topic that lost is %v", lost)
+					t.Fatalf("timed out waiting for a Sight event for the topic with Lost %v", lost)
 				}
 			}
 		}
@@ -56,13 +55,13 @@ func TestWatchForgetsTheHiddenTopicOfAGroupThatIsDeleted(t *testing.T) {
 		req.Groups = []string{group}
 		resp, err := req.RequestWith(t.Context(), newClient(t, fake))
 		if err != nil || len(resp.Groups) != 1 || resp.Groups[0].ErrorCode != 0 {
-			t.Fatal(err, resp)
+			t.Fatalf("got error %v, response %+v; want the group deleted", err, resp)
 		}
 		awaitSight(false)
 	})
 }
 
-func TestWatchSaysHowOldRecordsAreWhereAGroupStalls(t *testing.T) {
+func TestWatchReportsRecordAgeOfAStall(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(1, "orders"), kfake.SeedTopics(50, offsetsTopic))

@@ -13,14 +13,13 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// TestWatchTakesNoAnswerWithoutBrokersForTheCluster: a broker that has just started knows
-// of nobody yet. Nothing is gone.
-func TestWatchTakesNoAnswerWithoutBrokersForTheCluster(t *testing.T) {
+// A broker that has just started returns empty metadata, which must not be reported as a change.
+func TestWatchIgnoresMetadataWithoutBrokers(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(3, "orders"))
 		var empty atomic.Bool
-		var after atomic.Int32 // looks at the topic since there was one without an answer
+		var after atomic.Int32 // polls since the empty response
 		after.Store(-1)
 		fake.ControlKey(int16(kmsg.Metadata), func(req kmsg.Request) (kmsg.Response, error, bool) {
 			fake.KeepControl()
@@ -40,18 +39,18 @@ func TestWatchTakesNoAnswerWithoutBrokersForTheCluster(t *testing.T) {
 		w := startWatching(t, inspect.New(newClient(t, fake)), inspect.Watched{Elections: true, Topics: []string{"orders"}})
 		w.await(t, "there are partitions", func(e watch.Event) bool { return e.Snapshot != nil && len(e.Snapshot.Partitions) == 3 })
 		empty.Store(true)
-		for deadline := time.Now().Add(time.Minute); after.Load() < 3; time.Sleep(20 * time.Millisecond) { // the third follows when the second was taken
+		for deadline := time.Now().Add(time.Minute); after.Load() < 3; time.Sleep(20 * time.Millisecond) { // the third poll implies that the second was processed
 			if time.Now().After(deadline) {
-				t.Fatal("metadata is not asked for again")
+				t.Fatal("timed out waiting for further Metadata requests")
 			}
 		}
 		if n := w.count(func(e watch.Event) bool { return e.Broker != nil || e.Topic != nil }); n > 0 {
-			t.Errorf("%d events tell of brokers and topics that came and went", n)
+			t.Errorf("got %d broker and topic events, want 0", n)
 		}
 	})
 }
 
-// TestWatchFollowsABrokerToItsNewAddress: the client would find it minutes later.
+// On its own, the client would learn the new address only minutes later.
 func TestWatchFollowsABrokerToItsNewAddress(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -66,13 +65,13 @@ func TestWatchFollowsABrokerToItsNewAddress(t *testing.T) {
 		if _, _, err := fake.AddNode(moving, 0); err != nil {
 			t.Fatal(err)
 		}
-		w.await(t, "the broker is elsewhere", func(e watch.Event) bool { return e.Broker != nil && e.Broker.Node == moving && e.Broker.WasAt != "" })
+		w.await(t, "the broker has moved", func(e watch.Event) bool { return e.Broker != nil && e.Broker.Node == moving && e.Broker.WasAt != "" })
 		time.Sleep(30 * time.Second)
 		lost := w.count(func(e watch.Event) bool {
 			return e.Sight != nil && e.Sight.Node != nil && *e.Sight.Node == moving && e.Sight.Lost
 		})
 		if lost != 0 {
-			t.Errorf("%d parts of the broker were lost from sight", lost)
+			t.Errorf("got %d events that the broker is unavailable, want 0", lost)
 		}
 	})
 }

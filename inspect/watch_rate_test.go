@@ -19,8 +19,8 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// joinByHand adds a member to a group that no client keeps alive, and a commit of its.
-func joinByHand(ctx context.Context, client *kgo.Client, group string) error {
+// joinRaw joins a group with raw requests, so that no client has to keep the member alive.
+func joinRaw(ctx context.Context, client *kgo.Client, group string) error {
 	join := kmsg.NewPtrJoinGroupRequest()
 	join.Group, join.ProtocolType = group, "consumer"
 	join.SessionTimeoutMillis, join.RebalanceTimeoutMillis = 300_000, 60_000
@@ -51,10 +51,8 @@ func joinByHand(ctx context.Context, client *kgo.Client, group string) error {
 	return kerr.ErrorForCode(synced.ErrorCode)
 }
 
-// TestWatchKeepsToItsRate counts what each broker is sent in every window of time, by a
-// watch of a thousand groups that have a member each and of 2,000 partitions: from the
-// first request on, while a broker goes and comes back, while all partitions have
-// elections, and while lag is looked at.
+// Checks the rate limit in every time window, with up to 1,000 groups and 2,000 partitions: at
+// startup, while a broker leaves and returns, during mass elections, and while lag is polled.
 func TestWatchKeepsToItsRate(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -77,7 +75,7 @@ func TestWatchKeepsToItsRate(t *testing.T) {
 			slots <- struct{}{}
 			joining.Go(func() {
 				defer func() { <-slots }()
-				failures <- joinByHand(ctx, joiner, fmt.Sprintf("group-%d", n))
+				failures <- joinRaw(ctx, joiner, fmt.Sprintf("group-%d", n))
 			})
 		}
 		joining.Wait()
@@ -87,7 +85,7 @@ func TestWatchKeepsToItsRate(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		// The log's leaders are the coordinators, by kfake's own rule.
+		// Align the log's leaders with kfake's coordinators.
 		for n := range groups {
 			name := fmt.Sprintf("group-%d", n)
 			if err := fake.MoveTopicPartition(offsetsTopic, inspect.OffsetsPartition(name, 50), fake.CoordinatorFor(name)); err != nil {
@@ -97,7 +95,7 @@ func TestWatchKeepsToItsRate(t *testing.T) {
 		counter := &requestCounter{sent: map[int32][]time.Time{}}
 		client := newClient(t, fake, kgo.WithHooks(counter))
 		w := startWatching(t, inspect.New(client), inspect.Watched{})
-		told := func() int {
+		reported := func() int {
 			w.mu.Lock()
 			defer w.mu.Unlock()
 			n := 0
@@ -114,13 +112,13 @@ func TestWatchKeepsToItsRate(t *testing.T) {
 			return n
 		}
 		deadline := time.Now().Add(2 * time.Minute)
-		for told() < groups {
+		for reported() < groups {
 			if time.Now().After(deadline) {
-				t.Fatalf("%d of %d members are told", told(), groups)
+				t.Fatalf("timed out with %d members reported, want %d", reported(), groups)
 			}
 			time.Sleep(50 * time.Millisecond)
 		}
-		passes := func(d time.Duration) { // that the looks of so long are counted too
+		passes := func(d time.Duration) { // lets more polls be counted
 			for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 			}
 		}
@@ -137,23 +135,23 @@ func TestWatchKeepsToItsRate(t *testing.T) {
 		fake.ShufflePartitionLeaders()
 		for w.count(func(e watch.Event) bool { return e.Leader != nil }) < before+groups/2 {
 			if time.Now().After(deadline) {
-				t.Fatal("the elections are not told")
+				t.Fatal("timed out waiting for the leader changes")
 			}
 			time.Sleep(50 * time.Millisecond)
 		}
-		passes(11 * time.Second) // lag is looked at every ten
+		passes(11 * time.Second) // lag is polled every ten seconds
 		counter.check(t)
 	})
 }
 
-// requestCounter notes what is sent to each broker but for greetings.
+// requestCounter records the times of the requests to each broker, except ApiVersions.
 type requestCounter struct {
 	mu   sync.Mutex
 	sent map[int32][]time.Time
 }
 
-// OnBrokerWrite implements kgo.HookBrokerWrite. What counts is when a request was handed to
-// the client: connecting takes long on a busy machine, and then all that waited goes at once.
+// OnBrokerWrite implements kgo.HookBrokerWrite. It records when a request was handed to the client,
+// because a slow connect makes the queued requests go out in a burst.
 func (c *requestCounter) OnBrokerWrite(meta kgo.BrokerMetadata, key int16, _ int, waited, took time.Duration, err error) {
 	if key == int16(kmsg.ApiVersions) || meta.NodeID < 0 || err != nil {
 		return
@@ -163,9 +161,8 @@ func (c *requestCounter) OnBrokerWrite(meta kgo.BrokerMetadata, key int16, _ int
 	c.sent[meta.NodeID] = append(c.sent[meta.NodeID], time.Now().Add(-waited-took))
 }
 
-// check holds every window that begins with a request to two a second, and the one with
-// which it begins. A request that the machine held up may come close before the next, and
-// the client itself asks for metadata when it finds a broker gone, so one more is let pass.
+// check allows two requests per second in every window, plus two: the one that opens the window,
+// and one for scheduling jitter or the client's own metadata refresh.
 func (c *requestCounter) check(t *testing.T) {
 	t.Helper()
 	c.mu.Lock()
@@ -173,14 +170,14 @@ func (c *requestCounter) check(t *testing.T) {
 	for node, sent := range c.sent {
 		slices.SortFunc(sent, time.Time.Compare)
 		for _, window := range []time.Duration{2 * time.Second, 5 * time.Second, 10 * time.Second} {
-			most := 0
+			busiest := 0
 			for i, from := range sent {
 				end, _ := slices.BinarySearchFunc(sent, from.Add(window), time.Time.Compare)
-				most = max(most, end-i)
+				busiest = max(busiest, end-i)
 			}
-			t.Logf("broker %d: %d requests in all, at most %d in any %v", node, len(sent), most, window)
-			if allowed := int(2*window.Seconds()) + 2; most > allowed {
-				t.Errorf("broker %d got %d requests in %v, want at most %d", node, most, window, allowed)
+			t.Logf("broker %d: %d requests in all, at most %d in any %v", node, len(sent), busiest, window)
+			if allowed := int(2*window.Seconds()) + 2; busiest > allowed {
+				t.Errorf("broker %d got %d requests in %v, want at most %d", node, busiest, window, allowed)
 			}
 		}
 	}

@@ -46,10 +46,10 @@ func startWatching(t *testing.T, in *inspect.Inspector, what inspect.Watched) *w
 	return w
 }
 
-// await waits for an event and returns it.
+// await returns the first matching event, waiting for one if necessary.
 func (w *watching) await(t *testing.T, what string, is func(watch.Event) bool) watch.Event {
 	t.Helper()
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(waitTimeout)
 	for {
 		w.mu.Lock()
 		i := slices.IndexFunc(w.events, is)
@@ -62,8 +62,8 @@ func (w *watching) await(t *testing.T, what string, is func(watch.Event) bool) w
 		if time.Now().After(deadline) {
 			w.mu.Lock()
 			defer w.mu.Unlock()
-			told, _ := json.MarshalIndent(w.events, "", " ")
-			t.Fatalf("no event tells that %s, among %d: %s", what, all, told)
+			reported, _ := json.MarshalIndent(w.events, "", " ")
+			t.Fatalf("timed out waiting for an event that %s; got %d: %s", what, all, reported)
 		}
 		time.Sleep(20 * time.Millisecond)
 	}
@@ -81,7 +81,7 @@ func (w *watching) count(is func(watch.Event) bool) int {
 	return n
 }
 
-func TestWatchTellsWhatIsThereAndWhatChanges(t *testing.T) {
+func TestWatchReportsSnapshotsAndChanges(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(2, "orders"), kfake.SeedTopics(50, offsetsTopic))
@@ -100,16 +100,16 @@ func TestWatchTellsWhatIsThereAndWhatChanges(t *testing.T) {
 		joinGroup(t, fake, "workers", 2)
 		e := w.await(t, "a member joined", func(e watch.Event) bool { return e.Generation != nil && len(e.Generation.Joined) == 1 })
 		if e.Generation.Group != "workers" || e.Generation.Joined[0].ClientID != "member-2" || e.Generation.Members != 2 {
-			t.Errorf("%+v", e.Generation)
+			t.Errorf("got generation %+v, want member-2 joining workers as the second member", e.Generation)
 		}
 		joinGroup(t, fake, "others", 1)
 		w.await(t, "a group appeared", func(e watch.Event) bool { return e.Group != nil && e.Group.Group == "others" && e.Group.From == nil })
 
 		to := (leaderOf(t, in) + 1) % 3
 		fake.MoveTopicPartition("orders", 0, to)
-		e = w.await(t, "a partition is led by another", func(e watch.Event) bool { return e.Leader != nil && e.Leader.Topic == "orders" })
+		e = w.await(t, "a partition has a new leader", func(e watch.Event) bool { return e.Leader != nil && e.Leader.Topic == "orders" })
 		if *e.Leader.To != to || e.After.IsZero() || e.At.Before(e.After) || e.At.Location() != time.UTC {
-			t.Errorf("%+v", e)
+			t.Errorf("got event %+v, want leader %d, with After before At in UTC", e, to)
 		}
 	})
 }
@@ -123,8 +123,7 @@ func leaderOf(t *testing.T, in *inspect.Inspector) int32 {
 	return *answer.Data[0].Leader
 }
 
-// TestWatchReadsTheLog has a record written to the log of a group, as its coordinator
-// does, that what it answers does not show.
+// Generations that exist only in the log, not in describe responses, are reported.
 func TestWatchReadsTheLog(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -137,28 +136,28 @@ func TestWatchReadsTheLog(t *testing.T) {
 		w.await(t, "a group is absent", func(e watch.Event) bool {
 			return e.Snapshot != nil && slices.Contains(e.Snapshot.Absent, "nobody")
 		})
-		told := func(to int32) func(watch.Event) bool {
+		reported := func(to int32) func(watch.Event) bool {
 			return func(e watch.Event) bool {
 				return e.Generation != nil && e.Generation.To != nil && *e.Generation.To == to
 			}
 		}
-		// What is written from the snapshot on is told.
+		// Records written after the snapshot are reported.
 		w.await(t, "there is a group", func(e watch.Event) bool { return e.Snapshot != nil && len(e.Snapshot.Groups) == 1 })
 		generation++
 		writeLog(t, fake, "workers", kafkatest.GroupRecord("workers", id, generation))
-		w.await(t, "the log has a generation", told(generation))
+		w.await(t, "the log has a generation", reported(generation))
 		writeLog(t, fake, "workers", kafkatest.GroupRecord("workers", id, generation+3))
-		e := w.await(t, "the log has another generation", told(generation+3))
+		e := w.await(t, "the log has another generation", reported(generation+3))
 		if e.Generation.Source != watch.SourceLog || *e.Generation.ToLeader != id {
-			t.Errorf("%+v", e.Generation)
+			t.Errorf("got generation %+v, want the log as source and leader %s", e.Generation, id)
 		}
 		if *e.Generation.From != generation || *e.Generation.Unseen != 2 {
-			t.Errorf("from %d, %d generations were not seen, want 2", *e.Generation.From, *e.Generation.Unseen)
+			t.Errorf("got From %d and %d unseen generations, want %d and 2", *e.Generation.From, *e.Generation.Unseen, generation)
 		}
 	})
 }
 
-func TestWatchSaysThatTheLogMayNotBeRead(t *testing.T) {
+func TestWatchReportsAnUnauthorizedLog(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(2, "orders"), kfake.SeedTopics(50, offsetsTopic))
@@ -166,22 +165,21 @@ func TestWatchSaysThatTheLogMayNotBeRead(t *testing.T) {
 		denyLog(fake)
 		joinGroup(t, fake, "workers", 1)
 		w := startWatching(t, inspect.New(newClient(t, fake)), inspect.Watched{GroupNames: []string{"workers"}})
-		e := w.await(t, "the log may not be read", func(e watch.Event) bool { return e.Sight != nil && e.Sight.Part == "log" })
+		e := w.await(t, "the log is unauthorized", func(e watch.Event) bool { return e.Sight != nil && e.Sight.Part == "log" })
 		if !e.Sight.Lost || e.Sight.Code != string(inspect.CodeNotAuthorized) {
-			t.Errorf("%+v", e.Sight)
+			t.Errorf("got sight %+v, want lost with NOT_AUTHORIZED", e.Sight)
 		}
 		w.await(t, "there is a group", func(e watch.Event) bool { return e.Snapshot != nil && len(e.Snapshot.Groups) == 1 })
 		joinGroup(t, fake, "workers", 2)
 		e = w.await(t, "a member joined", func(e watch.Event) bool { return e.Generation != nil })
 		if e.Generation.Source != watch.SourcePoll || e.Generation.To != nil {
-			t.Errorf("%+v", e.Generation)
+			t.Errorf("got generation %+v, want polling as source and no generation number", e.Generation)
 		}
 	})
 }
 
-// TestWatchTellsOfGroupsWhereReadingTheLogIsRefused lets the end of the log be found, as
-// DESCRIBE does without READ.
-func TestWatchTellsOfGroupsWhereReadingTheLogIsRefused(t *testing.T) {
+// With DESCRIBE but not READ, ListOffsets succeeds and only Fetch is denied.
+func TestWatchReportsGroupsWhenFetchIsDenied(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(2, "orders"), kfake.SeedTopics(50, offsetsTopic))
@@ -189,14 +187,14 @@ func TestWatchTellsOfGroupsWhereReadingTheLogIsRefused(t *testing.T) {
 		joinGroup(t, fake, "workers", 1)
 		fake.ControlKey(int16(kmsg.Fetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
 			fake.KeepControl()
-			asked := req.(*kmsg.FetchRequest)
-			if asked.SessionEpoch != -1 || len(asked.Topics) != 1 || asked.MaxBytes != 4<<20 {
+			requested := req.(*kmsg.FetchRequest)
+			if requested.SessionEpoch != -1 || len(requested.Topics) != 1 || requested.MaxBytes != 4<<20 {
 				return nil, nil, false // not the log
 			}
 			resp := req.ResponseKind().(*kmsg.FetchResponse)
 			topic := kmsg.NewFetchResponseTopic()
-			topic.Topic, topic.TopicID = asked.Topics[0].Topic, asked.Topics[0].TopicID
-			for _, p := range asked.Topics[0].Partitions {
+			topic.Topic, topic.TopicID = requested.Topics[0].Topic, requested.Topics[0].TopicID
+			for _, p := range requested.Topics[0].Partitions {
 				partition := kmsg.NewFetchResponseTopicPartition()
 				partition.Partition, partition.ErrorCode = p.Partition, kerr.TopicAuthorizationFailed.Code
 				topic.Partitions = append(topic.Partitions, partition)
@@ -205,45 +203,45 @@ func TestWatchTellsOfGroupsWhereReadingTheLogIsRefused(t *testing.T) {
 			return resp, nil, true
 		})
 		w := startWatching(t, inspect.New(newClient(t, fake)), inspect.Watched{GroupNames: []string{"workers"}})
-		w.await(t, "the log may not be read", func(e watch.Event) bool { return e.Sight != nil && e.Sight.Code == string(inspect.CodeNotAuthorized) })
+		w.await(t, "the log is unauthorized", func(e watch.Event) bool { return e.Sight != nil && e.Sight.Code == string(inspect.CodeNotAuthorized) })
 		w.await(t, "there is a group", func(e watch.Event) bool { return e.Snapshot != nil && len(e.Snapshot.Groups) == 1 })
 		if n := w.count(func(e watch.Event) bool { return e.Sight != nil }); n != 1 {
-			t.Errorf("%d events of what can be looked at, want 1", n)
+			t.Errorf("got %d Sight events, want 1", n)
 		}
 	})
 }
 
-// TestWatchAsksControllersAndBrokersWhereNoneAnswers: what they say counts by its epoch.
-func TestWatchAsksControllersAndBrokersWhereNoneAnswers(t *testing.T) {
+// Watch falls back to the brokers when no controller responds, and ignores their older epoch.
+func TestWatchFallsBackFromControllersToBrokers(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake, controllers := newFake(t), newFake(t)
-		kafkatest.ServeQuorum(t, fake, quorumAnswer(nil))
-		kafkatest.ServeQuorum(t, controllers, quorumAnswer(func(_ *kmsg.DescribeQuorumResponse, p *kmsg.DescribeQuorumResponseTopicPartition) {
+		kafkatest.ServeQuorum(t, fake, quorumResponse(nil))
+		kafkatest.ServeQuorum(t, controllers, quorumResponse(func(_ *kmsg.DescribeQuorumResponse, p *kmsg.DescribeQuorumResponseTopicPartition) {
 			p.LeaderID, p.LeaderEpoch = 3, 11
 		}))
-		asked := &quorumCounter{}
-		in := inspect.New(newClient(t, fake, kgo.WithHooks(asked)))
+		requested := &quorumCounter{}
+		in := inspect.New(newClient(t, fake, kgo.WithHooks(requested)))
 		w := startWatching(t, in, inspect.Watched{Elections: true, Controllers: newClient(t, controllers)})
 		w.await(t, "a controller is known from controllers", func(e watch.Event) bool {
 			return e.Snapshot != nil && e.Snapshot.Controller != nil && *e.Snapshot.Controller.Node == 3 || e.Controller != nil && *e.Controller.To == 3
 		})
-		before := asked.n.Load()
+		before := requested.n.Load()
 		controllers.Close()
-		deadline := time.Now().Add(patience)
-		for asked.n.Load() < before+2 && time.Now().Before(deadline) {
+		deadline := time.Now().Add(waitTimeout)
+		for requested.n.Load() < before+2 && time.Now().Before(deadline) {
 			time.Sleep(20 * time.Millisecond)
 		}
-		if now := asked.n.Load(); now < before+2 {
-			t.Errorf("brokers were asked %d times, and %d when no controller answered any more", before, now)
+		if now := requested.n.Load(); now < before+2 {
+			t.Errorf("got %d DescribeQuorum requests to brokers before the controllers stopped and %d after, want at least 2 more", before, now)
 		}
 		if n := w.count(func(e watch.Event) bool { return e.Controller != nil && *e.Controller.To != 3 }); n > 0 {
-			t.Error("an epoch that is over is told as new")
+			t.Errorf("got %d controller changes to an older epoch, want 0", n)
 		}
 	})
 }
 
-// quorumCounter counts who was asked for the controller.
+// quorumCounter counts DescribeQuorum requests.
 type quorumCounter struct{ n atomic.Int32 }
 
 func (c *quorumCounter) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
@@ -270,27 +268,27 @@ func TestWatchEndsWithTheLoopAndWithTheContext(t *testing.T) {
 		n := 0
 		for _, err := range in.Watch(t.Context(), inspect.Watched{GroupNames: []string{"\xff"}}) {
 			if n++; err == nil || n > 1 {
-				t.Fatalf("%d: %v", n, err)
+				t.Fatalf("result %d: got error %v, want a single error", n, err)
 			}
 		}
 		if n != 1 {
-			t.Error("a name that is none makes no error")
+			t.Errorf("invalid name: got %d results, want one error", n)
 		}
 	})
 }
 
-// denyLog answers as to somebody without READ on __consumer_offsets.
+// denyLog denies ListOffsets on __consumer_offsets, so that the log cannot be tailed.
 func denyLog(fake *kafkatest.Cluster) {
 	fake.ControlKey(int16(kmsg.ListOffsets), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
-		asked := req.(*kmsg.ListOffsetsRequest)
-		if asked.Topics[0].Topic != offsetsTopic {
+		requested := req.(*kmsg.ListOffsetsRequest)
+		if requested.Topics[0].Topic != offsetsTopic {
 			return nil, nil, false
 		}
 		resp := req.ResponseKind().(*kmsg.ListOffsetsResponse)
 		topic := kmsg.NewListOffsetsResponseTopic()
 		topic.Topic = offsetsTopic
-		for _, p := range asked.Topics[0].Partitions {
+		for _, p := range requested.Topics[0].Partitions {
 			partition := kmsg.NewListOffsetsResponseTopicPartition()
 			partition.Partition, partition.ErrorCode = p.Partition, kerr.TopicAuthorizationFailed.Code
 			topic.Partitions = append(topic.Partitions, partition)

@@ -8,28 +8,28 @@ import (
 
 func TestTypeOf(t *testing.T) {
 	for _, test := range []struct {
-		version    int16
-		told, want string
+		version        int16
+		reported, want string
 	}{{4, "Share", "classic"}, {5, "", "classic"}, {5, "Consumer", "consumer"}, {5, "SHARE", "share"}} {
-		if got := TypeOf(test.version, test.told); got != test.want {
-			t.Errorf("typeOf(%d, %q) = %q, want %q", test.version, test.told, got, test.want)
+		if got := TypeOf(test.version, test.reported); got != test.want {
+			t.Errorf("TypeOf(%d, %q) = %q, want %q", test.version, test.reported, got, test.want)
 		}
 	}
 }
 
 func TestPause(t *testing.T) {
 	if !Pause(t.Context(), time.Millisecond) {
-		t.Error("a pause was cut short")
+		t.Error("Pause returned false with a live context, want true")
 	}
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	began := time.Now()
 	if Pause(ended, time.Minute) || time.Since(began) > 30*time.Second {
-		t.Error("a pause goes on after the context has ended")
+		t.Error("Pause completed with a canceled context, want a prompt false")
 	}
 }
 
-// A step without a deadline is bounded with all of its attempts.
+// Without a deadline, all attempts together are bounded by one step.
 func TestAttemptsAreOneStep(t *testing.T) {
 	var bounds []time.Time
 	_, _ = attempts(t.Context(), func(ctx context.Context) (int, error) {
@@ -38,6 +38,6 @@ func TestAttemptsAreOneStep(t *testing.T) {
 		return 0, context.DeadlineExceeded
 	})
 	if len(bounds) != 3 || time.Until(bounds[2]) > LongestStep {
-		t.Errorf("bounds %v, now %v", bounds, time.Now())
+		t.Errorf("got deadlines %v at %v, want 3 within LongestStep", bounds, time.Now())
 	}
 }

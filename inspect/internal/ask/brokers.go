@@ -40,12 +40,12 @@ func NodesOf(brokers []kmsg.MetadataResponseBroker) []int32 {
 	return slices.Compact(nodes)
 }
 
-// pollLimit is how many brokers poll sends requests to at a time.
-const pollLimit = 256
+// fanOutLimit bounds the concurrent requests of fanOut.
+const fanOutLimit = 256
 
-// poll calls request for all nodes concurrently, and returns the results and the errors by node.
-// If stragglers is positive, the other calls are canceled that long after the first success.
-func poll[T any](ctx context.Context, nodes []int32, stragglers time.Duration, request func(context.Context, int32) (T, error)) (map[int32]T, map[int32]error) {
+// fanOut calls request for all nodes concurrently, and returns the results and the errors by node. If
+// stragglers is positive, the other calls are canceled that long after the first success.
+func fanOut[T any](ctx context.Context, nodes []int32, stragglers time.Duration, request func(context.Context, int32) (T, error)) (map[int32]T, map[int32]error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type result struct {
@@ -54,7 +54,7 @@ func poll[T any](ctx context.Context, nodes []int32, stragglers time.Duration, r
 		err   error
 	}
 	results := make(chan result, len(nodes))
-	slots := make(chan struct{}, pollLimit)
+	slots := make(chan struct{}, fanOutLimit)
 	for _, node := range nodes {
 		go func() {
 			slots <- struct{}{}
@@ -85,13 +85,13 @@ func (cluster *Cluster) versionsOf(ctx context.Context, node int32) (*kmsg.ApiVe
 // Unresponsive returns the error of each node that does not respond to ApiVersions before ctx
 // is done. The request needs no ACL.
 func (cluster *Cluster) Unresponsive(ctx context.Context, nodes []int32) map[int32]error {
-	_, errs := poll(ctx, nodes, 0, cluster.versionsOf)
+	_, errs := fanOut(ctx, nodes, 0, cluster.versionsOf)
 	return errs
 }
 
 // MissingController returns a problem if the cluster has no active controller, or if the brokers
-// get no response from it before ctx is done. It returns nil if the brokers refuse to tell, for
-// example because an ACL is missing. DescribeQuorum is sent to the brokers of metadata.
+// get no response from it before ctx is done. It sends DescribeQuorum to the brokers in metadata,
+// and returns nil if they reject the request, for example because an ACL is missing.
 func (cluster *Cluster) MissingController(ctx context.Context, metadata *kmsg.MetadataResponse) *problem.Problem {
 	const stale = "the brokers' metadata may be stale, because without a controller no failed broker is fenced and no leader is elected; check the controllers ('groupctl cluster controller')"
 	quorum, err := cluster.DescribeQuorum(ctx, metadata.Brokers)
@@ -99,10 +99,10 @@ func (cluster *Cluster) MissingController(ctx context.Context, metadata *kmsg.Me
 	switch {
 	case err == nil && quorum.LeaderID < 0,
 		errors.Is(err, kerr.NotLeaderForPartition), errors.Is(err, kerr.NotController),
-		// ZooKeeper mode has no DescribeQuorum, and the real controller in Metadata.
+		// ZooKeeper mode has no DescribeQuorum, but its Metadata names the real controller.
 		err != nil && metadata.Version >= 1 && metadata.ControllerID < 0:
 		p.Message = "the cluster has no active controller: " + stale
-	case noAnswer(err):
+	case isTimeout(err):
 		p.Message = "no controller responded in time: " + stale
 	default:
 		return nil
@@ -121,7 +121,7 @@ const produceSince37 = 10
 func (cluster *Cluster) StrictMinISR(ctx context.Context, nodes []int32) map[int32]bool {
 	ctx, cancel := Optional(ctx)
 	defer cancel()
-	versions, errs := poll(ctx, nodes, stragglerWait, cluster.versionsOf)
+	versions, errs := fanOut(ctx, nodes, stragglerWait, cluster.versionsOf)
 	strict := map[int32]bool{}
 	for node, resp := range versions {
 		if newest := newestIn(resp, kmsg.Produce.Int16()); newest >= 0 && newest < produceSince37 {
@@ -140,7 +140,7 @@ func (cluster *Cluster) StrictMinISR(ctx context.Context, nodes []int32) map[int
 // seeds that respond are KRaft controllers. They respond to ApiVersions, but close the connection
 // on Metadata.
 func (cluster *Cluster) explainSeeds(ctx context.Context, err error) error {
-	if !isOfOneBroker(err) || len(cluster.client.DiscoveredBrokers()) > 0 {
+	if !isBrokerSpecific(err) || len(cluster.client.DiscoveredBrokers()) > 0 {
 		return err
 	}
 	ctx, cancel := Optional(ctx)
@@ -150,7 +150,7 @@ func (cluster *Cluster) explainSeeds(ctx context.Context, err error) error {
 	for i := range indexes {
 		indexes[i] = int32(i)
 	}
-	versions, _ := poll(ctx, indexes, stragglerWait, func(ctx context.Context, i int32) (*kmsg.ApiVersionsResponse, error) {
+	versions, _ := fanOut(ctx, indexes, stragglerWait, func(ctx context.Context, i int32) (*kmsg.ApiVersionsResponse, error) {
 		return As[*kmsg.ApiVersionsResponse](exchange.Await(ctx, func() (kmsg.Response, error) { return seeds[i].Request(ctx, versionsRequest()) }))
 	})
 	for _, resp := range versions {

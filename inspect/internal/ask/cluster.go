@@ -13,19 +13,19 @@ import (
 // Cluster sends requests to a cluster.
 type Cluster struct {
 	client *kgo.Client
-	// Pace spaces the requests to each broker. Nil sends them at once.
+	// Pace rate-limits the requests to each broker. Nil means no limit.
 	Pace *Pace
 
-	placed *placementCache // shared by copies
+	placements *placementCache // shared by copies
 }
 
 // New returns a Cluster that sends its requests through client.
 func New(client *kgo.Client) *Cluster {
-	return &Cluster{client: client, placed: &placementCache{byTopic: map[string]placement{}}}
+	return &Cluster{client: client, placements: &placementCache{byTopic: map[string]placement{}}}
 }
 
-// FencedBrokers returns the brokers that are registered but not alive. It returns none if the
-// brokers do not support the question (before Kafka 4.0).
+// FencedBrokers returns the brokers that are registered but fenced. The result is empty before
+// Kafka 4.0, where DescribeCluster does not report them.
 func (cluster *Cluster) FencedBrokers(ctx context.Context) ([]kmsg.DescribeClusterResponseBroker, error) {
 	resp, err := Any[*kmsg.DescribeClusterResponse](ctx, cluster, func() kmsg.Request {
 		req := kmsg.NewPtrDescribeClusterRequest()

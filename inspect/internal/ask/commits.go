@@ -7,17 +7,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// CommittedOffset is what a group committed in a partition.
+// CommittedOffset is a group's committed offset in one partition.
 type CommittedOffset struct {
 	Offset int64
-	// Lag is the broker's own count for a share group, negative if it sends none.
+	// Lag is the lag that the broker reports for a share group, or negative if it reports none.
 	Lag int64
-	// Err is why the broker did not return the offset.
+	// Err is the partition-level error.
 	Err error
 }
 
-// GroupCommits is what one group committed, by topic name or, from newer brokers, by topic ID
-// alone.
+// GroupCommits are the committed offsets of one group. Newer brokers identify topics by ID only.
 type GroupCommits struct {
 	ByName map[string]map[int32]CommittedOffset
 	ByID   map[[16]byte]map[int32]CommittedOffset
@@ -44,24 +43,24 @@ func newGroupCommits() *GroupCommits {
 	return &GroupCommits{ByName: map[string]map[int32]CommittedOffset{}, ByID: map[[16]byte]map[int32]CommittedOffset{}}
 }
 
-// Commits returns what each group committed. Each coordinator is asked for many groups at once
-// (KIP-709), and brokers before Kafka 3.0 for one after the other.
+// Commits returns the committed offsets of each group. Requests are batched by coordinator
+// (KIP-709); brokers before Kafka 3.0 need one request per group.
 func (cluster *Cluster) Commits(ctx context.Context, groups []string, at map[string]int32) map[string]OfGroup[*GroupCommits] {
 	return Coordinators(ctx, cluster, groups, at, func(ctx context.Context, node int32, batch []string) (map[string]OfGroup[*GroupCommits], error) {
-		answered := make(map[string]OfGroup[*GroupCommits], len(batch))
+		results := make(map[string]OfGroup[*GroupCommits], len(batch))
 		for len(batch) > 0 {
 			resp, err := One[*kmsg.OffsetFetchResponse](ctx, cluster, node, CommitsRequest(batch))
 			if err != nil {
-				return answered, err
+				return results, err
 			}
-			batch = ReadCommits(resp, batch, answered)
+			batch = ReadCommits(resp, batch, results)
 		}
-		return answered, nil
+		return results, nil
 	})
 }
 
-// CommitsRequest asks for all offsets that groups committed. Brokers before v8 (Kafka 3.0) read
-// only the first group.
+// CommitsRequest builds an OffsetFetch request for all offsets of the groups. Before v8 (Kafka
+// 3.0), brokers read only the first group.
 func CommitsRequest(groups []string) *kmsg.OffsetFetchRequest {
 	req := kmsg.NewPtrOffsetFetchRequest()
 	req.Group = groups[0]
@@ -73,11 +72,11 @@ func CommitsRequest(groups []string) *kmsg.OffsetFetchRequest {
 	return req
 }
 
-// ReadCommits adds the answer to CommitsRequest, by group, and returns the groups that have to
-// be asked for again because the broker reads only the first.
-func ReadCommits(resp *kmsg.OffsetFetchResponse, groups []string, answered map[string]OfGroup[*GroupCommits]) []string {
+// ReadCommits stores the response to a CommitsRequest in results. It returns the groups that still
+// have to be requested, because brokers before v8 handle only the first.
+func ReadCommits(resp *kmsg.OffsetFetchResponse, groups []string, results map[string]OfGroup[*GroupCommits]) []string {
 	if resp.Version < 8 {
-		answered[groups[0]] = commitsOfOne(resp)
+		results[groups[0]] = commitsOfOne(resp)
 		return groups[1:]
 	}
 	for i := range resp.Groups {
@@ -89,7 +88,7 @@ func ReadCommits(resp *kmsg.OffsetFetchResponse, groups []string, answered map[s
 				of[p.Partition] = CommittedOffset{Offset: p.Offset, Lag: -1, Err: kerr.ErrorForCode(p.ErrorCode)}
 			}
 		}
-		answered[g.Group] = OfGroup[*GroupCommits]{commits, kerr.ErrorForCode(g.ErrorCode)}
+		results[g.Group] = OfGroup[*GroupCommits]{commits, kerr.ErrorForCode(g.ErrorCode)}
 	}
 	return nil
 }
@@ -102,7 +101,7 @@ func commitsOfOne(resp *kmsg.OffsetFetchResponse) OfGroup[*GroupCommits] {
 		for _, p := range t.Partitions {
 			of[p.Partition] = CommittedOffset{Offset: p.Offset, Lag: -1, Err: kerr.ErrorForCode(p.ErrorCode)}
 			if err == nil && resp.Version < 2 {
-				err = kerr.ErrorForCode(p.ErrorCode) // v0 and v1 have no error for the group
+				err = kerr.ErrorForCode(p.ErrorCode) // v0 and v1 have no group-level error
 			}
 		}
 	}
@@ -123,7 +122,7 @@ func (cluster *Cluster) ShareStarts(ctx context.Context, groups []string, at map
 		if err = cluster.UnsupportedAs(ctx, node, req.Key(), err); err != nil {
 			return nil, err
 		}
-		answered := make(map[string]OfGroup[*GroupCommits], len(batch))
+		results := make(map[string]OfGroup[*GroupCommits], len(batch))
 		for i := range resp.Groups {
 			g := &resp.Groups[i]
 			commits := newGroupCommits()
@@ -133,13 +132,13 @@ func (cluster *Cluster) ShareStarts(ctx context.Context, groups []string, at map
 					of[p.Partition] = CommittedOffset{Offset: p.StartOffset, Lag: p.Lag, Err: kerr.ErrorForCode(p.ErrorCode)}
 				}
 			}
-			answered[g.GroupID] = OfGroup[*GroupCommits]{commits, kerr.ErrorForCode(g.ErrorCode)}
+			results[g.GroupID] = OfGroup[*GroupCommits]{commits, kerr.ErrorForCode(g.ErrorCode)}
 		}
-		return answered, nil
+		return results, nil
 	})
 }
 
-// BatchedOffsetFetch limits the request to versions that name topics and take several groups.
+// BatchedOffsetFetch caps OffsetFetch at v9, the last version that identifies topics by name.
 type BatchedOffsetFetch struct{ *kmsg.OffsetFetchRequest }
 
 // MaxVersion implements [kmsg.Request].

@@ -14,11 +14,11 @@ import (
 
 const (
 	MinISRName = "min.insync.replicas"
-	// configBatch is how many topics go into one DescribeConfigs request.
+	// configBatch is the number of topics per DescribeConfigs request.
 	configBatch = 1000
 )
 
-// TopicConfigs are some configuration values of topics, as one broker has them in force.
+// TopicConfigs holds selected effective topic settings, as reported by one broker.
 type TopicConfigs struct {
 	names   []string
 	values  map[string]map[string]string // by topic and name
@@ -67,8 +67,8 @@ func (cluster *Cluster) readConfigs(ctx context.Context, topics []string, config
 	}
 }
 
-// from returns the values asked for, and an error if one is impossible. Servers that are not
-// Kafka may lack some.
+// from extracts the requested settings, and returns an error if one is invalid. Kafka-compatible
+// servers may omit some.
 func (c TopicConfigs) from(resource *kmsg.DescribeConfigsResponseResource) (map[string]string, error) {
 	if err := kerr.ErrorForCode(resource.ErrorCode); err != nil {
 		return nil, err
@@ -91,13 +91,13 @@ func (c TopicConfigs) from(resource *kmsg.DescribeConfigsResponseResource) (map[
 	return values, nil
 }
 
-// Value returns a value of a topic, and whether it is known.
+// Value returns a topic's setting, and whether it is known.
 func (c TopicConfigs) Value(topic, name string) (string, bool) {
 	value, ok := c.values[topic][name]
 	return value, ok
 }
 
-// Number is Value for a setting that is a number.
+// Number is like Value for a numeric setting.
 func (c TopicConfigs) Number(topic, name string) (int32, bool) {
 	value, ok := c.Value(topic, name)
 	if !ok {
@@ -107,8 +107,8 @@ func (c TopicConfigs) Number(topic, name string) (int32, bool) {
 	return int32(number), err == nil
 }
 
-// Problems returns one problem for each reason why values are missing. so is the consequence,
-// a clause that begins with "so".
+// Problems returns one problem for each distinct reason that settings are missing. so states the
+// consequence, as a clause that begins with "so".
 func (c TopicConfigs) Problems(so string) []problem.Problem {
 	return c.reasons.Problems(func(err error, which, target string) problem.Problem {
 		return problem.From(err, target, fmt.Sprintf("read %s of %s, %s", strings.Join(c.names, " and "), which, so), "DESCRIBE_CONFIGS on each such topic")

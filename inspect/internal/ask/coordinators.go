@@ -18,35 +18,34 @@ import (
 )
 
 const (
-	// creationPoll is the time between two looks at a topic that is being created.
+	// creationPoll is the poll interval while a state topic is being created.
 	creationPoll = 200 * time.Millisecond
-	// Spreading is how long an election may take to reach all brokers, before a second look.
+	// Spreading is how long to let a leader change reach all brokers before checking again.
 	Spreading = 200 * time.Millisecond
 )
 
 const (
-	// leastCoordinatorBatch is the least number of names in one FindCoordinator request,
-	// unless there are fewer.
-	leastCoordinatorBatch = 1000
-	// coordinatorBatchBytes bounds the names in one request. Brokers accept up to 100 MB
-	// (socket.request.max.bytes).
+	// minCoordinatorBatch is the smallest size into which FindCoordinator batches are split.
+	minCoordinatorBatch = 1000
+	// coordinatorBatchBytes bounds the total size of the names in one request. Brokers accept up to
+	// 100 MB (socket.request.max.bytes).
 	coordinatorBatchBytes = 8 << 20
 )
 
-// CoordinatorKind is one of the three kinds of names that Kafka places by a hash.
+// CoordinatorKind describes a coordinator type: group, transaction or share.
 type CoordinatorKind struct {
-	Name  string // in Coordinator.Kind
-	What  string // in sentences: "group"
-	The   string // in sentences: "the group"
-	first string // whose request creates the topic
+	Name  string // value of inspect.Coordinator.Kind
+	What  string // for messages: "group"
+	The   string // for messages: "the group"
+	first string // for messages: the client whose lookup creates the topic
 	Topic string
-	key   int8 // in FindCoordinator
-	// absent is the code of the problem that the topic does not exist.
+	key   int8 // FindCoordinator key type
+	// absent is the problem code for a state topic that does not exist.
 	absent problem.Code
 	ACL    func(name string) string
 	// countConfig is the broker setting for the partition count with which the topic is created.
 	countConfig string
-	// beforeRestart is what to do before brokers restart with a resized topic.
+	// beforeRestart is the advice to follow before restarting brokers after a resize.
 	beforeRestart string
 }
 
@@ -71,49 +70,49 @@ var (
 	}
 )
 
-// CoordinatorOrProblem is the answer to FindCoordinator for one name.
+// CoordinatorOrProblem is the FindCoordinator result for one name.
 type CoordinatorOrProblem struct {
 	Node    *int32
 	Problem *problem.Problem
 }
 
-// FindCoordinators asks the brokers for the coordinators of groups, and does not use the
-// client's cache. The result has every group.
+// FindCoordinators looks up the coordinators of groups, bypassing the client's cache. The result
+// has an entry for every group.
 func (cluster *Cluster) FindCoordinators(ctx context.Context, groups []string) map[string]CoordinatorOrProblem {
 	return cluster.FindCoordinatorsOf(ctx, OfGroups, groups)
 }
 
-// FindCoordinatorsOf sends one batch of names for each broker, at the same time. The result
-// has every name.
+// FindCoordinatorsOf splits names into about one batch per broker and looks the batches up
+// concurrently. The result has an entry for every name.
 func (cluster *Cluster) FindCoordinatorsOf(ctx context.Context, kind CoordinatorKind, names []string) map[string]CoordinatorOrProblem {
 	brokers := max(1, len(cluster.client.DiscoveredBrokers()))
-	size := max(leastCoordinatorBatch, (len(names)+brokers-1)/brokers)
+	size := max(minCoordinatorBatch, (len(names)+brokers-1)/brokers)
 	found := make(map[string]CoordinatorOrProblem, len(names))
 	var mu sync.Mutex
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	slots := make(chan struct{}, BrokersAtOnce)
 	for batch := range coordinatorBatches(names, size, coordinatorBatchBytes) {
 		slots <- struct{}{}
-		asking.Go(func() {
+		wg.Go(func() {
 			defer func() { <-slots }()
-			answered := cluster.findBatch(ctx, kind, batch)
+			results := cluster.findBatch(ctx, kind, batch)
 			mu.Lock()
 			defer mu.Unlock()
-			for name, answer := range answered {
-				found[name] = answer
+			for name, result := range results {
+				found[name] = result
 			}
 		})
 	}
-	asking.Wait()
+	wg.Wait()
 	return found
 }
 
-// coordinatorBatches cuts names into batches of at most `most` names and mostBytes bytes.
-func coordinatorBatches(names []string, most, mostBytes int) func(func([]string) bool) {
+// coordinatorBatches splits names into batches of at most maxCount names and maxBytes bytes.
+func coordinatorBatches(names []string, maxCount, maxBytes int) func(func([]string) bool) {
 	return func(yield func([]string) bool) {
 		start, bytes := 0, 0
 		for i, name := range names {
-			if i > start && (i-start == most || bytes+len(name) > mostBytes) {
+			if i > start && (i-start == maxCount || bytes+len(name) > maxBytes) {
 				if !yield(names[start:i]) {
 					return
 				}
@@ -131,7 +130,7 @@ func (cluster *Cluster) findBatch(ctx context.Context, kind CoordinatorKind, bat
 	found := make(map[string]CoordinatorOrProblem, len(batch))
 	failed := func(name string, err error) {
 		if err == nil {
-			err = errAnotherKind
+			err = errUnexpectedType
 		}
 		p := problem.From(err, name, fmt.Sprintf("find the coordinator of %q", name), kind.ACL(name))
 		found[name] = CoordinatorOrProblem{Problem: &p}
@@ -140,8 +139,7 @@ func (cluster *Cluster) findBatch(ctx context.Context, kind CoordinatorKind, bat
 	defer cancel()
 	var shards []kgo.ResponseShard
 	var err error
-	// If a broker refuses connections, or its answer does not decode, the client chooses
-	// another one next time.
+	// Retry after a connection or decoding error: the client then picks another broker.
 	for range 1 + len(cluster.client.DiscoveredBrokers()) {
 		shards, err = attempts(ctx, func(ctx context.Context) ([]kgo.ResponseShard, error) {
 			shards := cluster.client.RequestSharded(ctx, CoordinatorsRequest(kind, slices.Clone(batch)))
@@ -150,7 +148,7 @@ func (cluster *Cluster) findBatch(ctx context.Context, kind CoordinatorKind, bat
 			}
 			return shards, nil
 		})
-		if !isOfOneBroker(err) || ctx.Err() != nil {
+		if !isBrokerSpecific(err) || ctx.Err() != nil {
 			break
 		}
 	}
@@ -173,7 +171,7 @@ func (cluster *Cluster) findBatch(ctx context.Context, kind CoordinatorKind, bat
 				found[c.Key] = CoordinatorOrProblem{Node: wire.Known(c.NodeID)}
 			}
 		}
-		// A broker that refuses the whole request may return no keys.
+		// A broker that rejects the whole request may return no keys.
 		err = cmp.Or(err, kerr.ErrorForCode(resp.ErrorCode))
 	}
 	for _, name := range batch {
@@ -184,8 +182,8 @@ func (cluster *Cluster) findBatch(ctx context.Context, kind CoordinatorKind, bat
 	return found
 }
 
-// CoordinatorsRequest asks for the coordinators of names. Brokers before v4 (Kafka 3.0) read
-// its CoordinatorKey instead.
+// CoordinatorsRequest builds a batched FindCoordinator request. Before v4 (Kafka 3.0), brokers read
+// only CoordinatorKey, which is left unset.
 func CoordinatorsRequest(kind CoordinatorKind, names []string) *kmsg.FindCoordinatorRequest {
 	req := kmsg.NewPtrFindCoordinatorRequest()
 	req.CoordinatorType = kind.key
@@ -203,13 +201,14 @@ func keysOf(req *kmsg.FindCoordinatorRequest) []string {
 	return []string{req.CoordinatorKey}
 }
 
-// AwaitCoordinators waits until each name has a coordinator, or the time is up. If the topic may
-// not exist, that makes the brokers create it. It does not wait for a partition without a leader.
+// AwaitCoordinators waits until every name has a coordinator or the time runs out. The lookup makes
+// the brokers create the state topic if it does not exist. It does not wait for an existing
+// partition that has no leader.
 func (cluster *Cluster) AwaitCoordinators(ctx context.Context, topic *StateTopic, names []string) (*StateTopic, map[string]CoordinatorOrProblem) {
 	ctx, cancel := Step(ctx, 1)
 	defer cancel()
 	creating := topic.MayBeAbsent()
-	passing := map[string]CoordinatorOrProblem{}
+	transient := map[string]CoordinatorOrProblem{}
 	for {
 		named := cluster.FindCoordinatorsOf(ctx, topic.Kind, names)
 		pending := false
@@ -218,9 +217,9 @@ func (cluster *Cluster) AwaitCoordinators(ctx context.Context, topic *StateTopic
 			case c.Problem == nil:
 			case CoordinatorMoved(c.Problem.Cause) && (creating || partition != nil && topic.LeaderOf(*partition) != nil):
 				pending = true
-				passing[name] = c
-			case errors.Is(c.Problem.Cause, context.DeadlineExceeded) && passing[name].Problem != nil:
-				named[name] = passing[name]
+				transient[name] = c
+			case errors.Is(c.Problem.Cause, context.DeadlineExceeded) && transient[name].Problem != nil:
+				named[name] = transient[name]
 			}
 		}
 		if creating || pending {
@@ -235,18 +234,18 @@ func (cluster *Cluster) AwaitCoordinators(ctx context.Context, topic *StateTopic
 	}
 }
 
-// CoordinatorsByDescribing finds the coordinators of groups without FindCoordinator, which
-// could create __consumer_offsets. It asks every broker to describe the groups: all refuse but
-// the coordinator, whether or not the group exists, and whatever its type. The second result
-// says why some of the other groups were not found.
+// CoordinatorsByDescribing finds group coordinators without FindCoordinator, which could create
+// __consumer_offsets. It sends DescribeGroups to every broker: only the coordinator accepts a
+// group, whatever its type and whether or not it exists. The second result has the errors
+// encountered, by group.
 func (cluster *Cluster) CoordinatorsByDescribing(ctx context.Context, brokers []kmsg.MetadataResponseBroker, groups []string) (map[string]int32, map[string]error) {
 	at, failed := map[string]int32{}, map[string]error{}
 	var mu sync.Mutex
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	slots := make(chan struct{}, BrokersAtOnce)
 	for _, broker := range brokers {
 		slots <- struct{}{}
-		asking.Go(func() {
+		wg.Go(func() {
 			defer func() { <-slots }()
 			Batches(groups, groupBatch, func(batch []string) {
 				resp, err := One[*kmsg.DescribeGroupsResponse](ctx, cluster, broker.NodeID, DescribeRequest(wire.TypeClassic, batch))
@@ -269,62 +268,60 @@ func (cluster *Cluster) CoordinatorsByDescribing(ctx context.Context, brokers []
 			})
 		})
 	}
-	asking.Wait()
+	wg.Wait()
 	return at, failed
 }
 
-// IsFromCoordinator reports whether only a group's coordinator gives this error, or none, when
-// it is asked to describe the group.
+// IsFromCoordinator reports whether a DescribeGroups error, or nil, proves that the responding
+// broker is the group's coordinator.
 func IsFromCoordinator(err error) bool {
 	return err == nil || errors.Is(err, kerr.GroupIDNotFound) || errors.Is(err, kerr.CoordinatorLoadInProgress)
 }
 
 const (
-	// groupBatch is how many groups go into one request.
+	// groupBatch is the number of groups per request.
 	groupBatch = 500
-	// coordinatorPause is the time until a group is asked for again that has moved or is still
-	// being loaded.
+	// coordinatorPause is the retry delay for a group whose coordinator has moved or is loading.
 	coordinatorPause = 250 * time.Millisecond
-	// BrokersAtOnce is how many brokers are asked at a time.
+	// BrokersAtOnce bounds how many brokers are queried concurrently.
 	BrokersAtOnce = 16
 )
 
-// ErrLeftOut is the error of a row that the broker's answer should have and has not.
+// ErrLeftOut is the error for a requested item that the response omits.
 var ErrLeftOut = errors.New("it is missing from the broker's response")
 
-// OfGroup is a coordinator's answer for one group.
+// OfGroup is a coordinator's result for one group.
 type OfGroup[T any] struct {
 	Value T
 	Err   error
 }
 
-// Coordinators sends requests for groups to their coordinators. at holds the coordinators that
-// are known already, and may be nil; the others are looked up. ask sends one request and
-// returns the answers for some of its groups. Its error goes to the rest, or ErrLeftOut if it
-// is nil. The result has every group.
+// Coordinators sends requests for groups to their coordinators, and returns a result for every
+// group. at has the coordinators already known and may be nil; the rest are looked up. send
+// performs one request. Groups missing from its result get its error, or ErrLeftOut if that is nil.
 //
-// Groups that are moving or being loaded are asked for again until ctx ends, and then have that
-// error. Brokers are asked at the same time, so one that hangs does not delay the others.
-func Coordinators[T any](ctx context.Context, cluster *Cluster, groups []string, at map[string]int32, ask func(ctx context.Context, node int32, groups []string) (map[string]OfGroup[T], error)) map[string]OfGroup[T] {
+// Groups whose coordinator has moved or is loading are retried until ctx is done, and then keep
+// that error. Brokers are queried concurrently, so a hung broker does not delay the others.
+func Coordinators[T any](ctx context.Context, cluster *Cluster, groups []string, at map[string]int32, send func(ctx context.Context, node int32, groups []string) (map[string]OfGroup[T], error)) map[string]OfGroup[T] {
 	ctx, cancel := Step(ctx, 1)
 	defer cancel()
 	all := make(map[string]OfGroup[T], len(groups))
-	passing := map[string]error{}
-	for round := 0; len(groups) > 0; round++ {
-		askOnce(ctx, cluster, groups, at, ask, all)
+	transient := map[string]error{}
+	for attempt := 0; len(groups) > 0; attempt++ {
+		sendToCoordinators(ctx, cluster, groups, at, send, all)
 		var moved []string
 		for _, group := range groups {
 			switch err := all[group].Err; {
 			case CoordinatorMoved(err):
 				moved = append(moved, group)
-				passing[group] = err
-			case errors.Is(err, context.DeadlineExceeded) && passing[group] != nil:
-				all[group] = OfGroup[T]{Err: passing[group]} // says more than that the time is up
+				transient[group] = err
+			case errors.Is(err, context.DeadlineExceeded) && transient[group] != nil:
+				all[group] = OfGroup[T]{Err: transient[group]} // more useful than a timeout
 			}
 		}
 		groups = moved
-		// A coordinator that was known beforehand may be out of date: look up the new one at once.
-		first := round == 0 && at != nil
+		// The caller's coordinators may be stale, so look them up again without a delay.
+		first := attempt == 0 && at != nil
 		at = nil
 		if len(groups) > 0 && !first && !Pause(ctx, coordinatorPause) {
 			break
@@ -333,12 +330,13 @@ func Coordinators[T any](ctx context.Context, cluster *Cluster, groups []string,
 	return all
 }
 
-// CoordinatorMoved reports whether another broker may coordinate the group by now.
+// CoordinatorMoved reports whether err is a transient coordinator error that calls for a new
+// lookup.
 func CoordinatorMoved(err error) bool {
 	return errors.Is(err, kerr.NotCoordinator) || errors.Is(err, kerr.CoordinatorNotAvailable) || errors.Is(err, kerr.CoordinatorLoadInProgress)
 }
 
-func askOnce[T any](ctx context.Context, cluster *Cluster, groups []string, at map[string]int32, ask func(context.Context, int32, []string) (map[string]OfGroup[T], error), all map[string]OfGroup[T]) {
+func sendToCoordinators[T any](ctx context.Context, cluster *Cluster, groups []string, at map[string]int32, send func(context.Context, int32, []string) (map[string]OfGroup[T], error), all map[string]OfGroup[T]) {
 	byNode := map[int32][]string{}
 	var unplaced []string
 	for _, group := range groups {
@@ -359,21 +357,21 @@ func askOnce[T any](ctx context.Context, cluster *Cluster, groups []string, at m
 		}
 	}
 	var mu sync.Mutex
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	slots := make(chan struct{}, BrokersAtOnce)
 	for _, node := range wire.SortedKeys(byNode) {
 		slots <- struct{}{}
-		asking.Go(func() {
+		wg.Go(func() {
 			defer func() { <-slots }()
 			Batches(byNode[node], groupBatch, func(batch []string) {
-				answered, err := ask(ctx, node, batch)
+				results, err := send(ctx, node, batch)
 				if err == nil {
 					err = ErrLeftOut
 				}
 				mu.Lock()
 				defer mu.Unlock()
 				for _, group := range batch {
-					if one, ok := answered[group]; ok {
+					if one, ok := results[group]; ok {
 						all[group] = one
 					} else {
 						all[group] = OfGroup[T]{Err: err}
@@ -382,5 +380,5 @@ func askOnce[T any](ctx context.Context, cluster *Cluster, groups []string, at m
 			})
 		})
 	}
-	asking.Wait()
+	wg.Wait()
 }

@@ -1,5 +1,5 @@
-// Package ask sends requests to a cluster: to any broker ([Any]), to one ([One]), to the
-// coordinators of groups ([Coordinators]) or to every broker. Package inspect builds its
-// requests here and nowhere else, and decides here how long an answer may take. Functions
-// return what was answered with the errors; callers judge both.
+// Package ask builds the requests of package inspect and routes them: to any broker ([Any]), to a
+// given broker ([One]), to group coordinators ([Coordinators]) or to all brokers. It owns the
+// retries, time budgets and rate limits. Functions return partial results together with their
+// errors, and leave the interpretation to callers.
 package ask

@@ -21,8 +21,8 @@ type PartitionID struct {
 	Partition int32
 }
 
-// LogEnds are the offsets at which a partition's log begins and ends. An offset that is not
-// known is negative.
+// LogEnds are a partition's log start offset, last stable offset and high watermark. Unknown
+// offsets are negative.
 type LogEnds struct{ Start, Stable, End int64 }
 
 // endKind is one of the three offsets in LogEnds.
@@ -32,30 +32,28 @@ const (
 	endStart endKind = iota
 	EndStable
 	EndHigh
-	endKinds // how many there are
+	endKinds // number of kinds
 )
 
-// endsReader asks leaders for the ends of logs.
+// endsReader reads LogEnds from partition leaders.
 type endsReader struct {
 	cluster *Cluster
-	// topics has the topics of the wanted partitions, by name.
-	topics map[string]*LeadersOfTopic
+	topics  map[string]*LeadersOfTopic
 
 	mu      sync.Mutex
 	ends    map[PartitionID]LogEnds
 	reasons map[PartitionID]unknownEnds
 }
 
-// unknownEnds is why the ends of a partition are not known: the leader's error, or the leader
-// that did not answer.
+// unknownEnds records why a partition's offsets could not be read.
 type unknownEnds struct {
 	err    error
-	broker *int32 // which did not answer
+	broker *int32 // set if the whole request to this leader failed
 }
 
-// LogEnds returns the ends of the logs of partitions, with one request for each leader and
-// kind of end. If a leader has changed meanwhile, the new one is asked. The problems say which
-// ends are not known, one for each reason.
+// LogEnds reads the offsets of the wanted partitions, with one request per leader and kind of
+// offset. Partitions whose leader has changed are retried once on the new leader. Failures are
+// summarized in one problem per cause.
 func (cluster *Cluster) LogEnds(ctx context.Context, topics map[string]*LeadersOfTopic, wanted []PartitionID) (map[PartitionID]LogEnds, []problem.Problem) {
 	r := &endsReader{
 		cluster: cluster, topics: topics,
@@ -64,8 +62,8 @@ func (cluster *Cluster) LogEnds(ctx context.Context, topics map[string]*LeadersO
 	for _, p := range wanted {
 		r.ends[p] = LogEnds{-1, -1, -1}
 	}
-	once, cancel := Step(ctx, 0.6)
-	r.ask(once, wanted)
+	stepCtx, cancel := Step(ctx, 0.6)
+	r.read(stepCtx, wanted)
 	cancel()
 	if len(r.reasons) > 0 && ctx.Err() == nil {
 		before, failed := r.topics, slices.SortedFunc(maps.Keys(r.reasons), ComparePartitions)
@@ -77,8 +75,8 @@ func (cluster *Cluster) LogEnds(ctx context.Context, topics map[string]*LeadersO
 				moved = append(moved, p)
 			}
 		}
-		once, cancel = Step(ctx, 1)
-		r.ask(once, moved)
+		stepCtx, cancel = Step(ctx, 1)
+		r.read(stepCtx, moved)
 		cancel()
 	}
 	return r.ends, r.problems()
@@ -94,7 +92,7 @@ func topicsAmong(sorted []PartitionID) []string {
 	return topics
 }
 
-// LeaderIn returns the leader of a partition, negative if there is none.
+// LeaderIn returns the leader of a partition, or -1 if there is none.
 func LeaderIn(topics map[string]*LeadersOfTopic, p PartitionID) int32 {
 	t := topics[p.Topic]
 	if t == nil || int(p.Partition) >= len(t.Leaders) || p.Partition < 0 {
@@ -103,8 +101,7 @@ func LeaderIn(topics map[string]*LeadersOfTopic, p PartitionID) int32 {
 	return t.Leaders[p.Partition]
 }
 
-// ask asks each leader for its partitions.
-func (r *endsReader) ask(ctx context.Context, partitions []PartitionID) {
+func (r *endsReader) read(ctx context.Context, partitions []PartitionID) {
 	byLeader := map[int32][]PartitionID{}
 	for _, p := range partitions {
 		leader := LeaderIn(r.topics, p)
@@ -120,18 +117,18 @@ func (r *endsReader) ask(ctx context.Context, partitions []PartitionID) {
 		}
 		r.reasons[p] = why
 	}
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	slots := make(chan struct{}, BrokersAtOnce*int(endKinds))
 	for _, leader := range wire.SortedKeys(byLeader) {
 		for kind := range endKinds {
 			slots <- struct{}{}
-			asking.Go(func() {
+			wg.Go(func() {
 				defer func() { <-slots }()
-				r.askOne(ctx, leader, kind, byLeader[leader])
+				r.readFromLeader(ctx, leader, kind, byLeader[leader])
 			})
 		}
 	}
-	asking.Wait()
+	wg.Wait()
 }
 
 // ComparePartitions orders partitions by topic and number.
@@ -142,7 +139,7 @@ func ComparePartitions(a, b PartitionID) int {
 	return int(a.Partition) - int(b.Partition)
 }
 
-func (r *endsReader) askOne(ctx context.Context, leader int32, kind endKind, partitions []PartitionID) {
+func (r *endsReader) readFromLeader(ctx context.Context, leader int32, kind endKind, partitions []PartitionID) {
 	resp, err := One[*kmsg.ListOffsetsResponse](ctx, r.cluster, leader, EndsRequest(kind, partitions))
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -186,7 +183,7 @@ func (r *endsReader) askOne(ctx context.Context, leader int32, kind endKind, par
 	}
 }
 
-// EndsRequest asks for one kind of end of the logs of partitions.
+// EndsRequest builds a ListOffsets request for one kind of offset.
 func EndsRequest(kind endKind, partitions []PartitionID) *kmsg.ListOffsetsRequest {
 	timestamp, isolation := timestampEnd, int8(0)
 	switch kind {
@@ -200,9 +197,9 @@ func EndsRequest(kind endKind, partitions []PartitionID) *kmsg.ListOffsetsReques
 	return req
 }
 
-// OffsetsAfter returns the first records of partitions that were written at given times or later,
-// in milliseconds, with their own times. Offsets are negative if there is none, and partitions that
-// a leader does not tell of are left out. It takes DESCRIBE on the topics.
+// OffsetsAfter returns, for each partition, the offset and timestamp of the first record at or
+// after the given time in milliseconds. The offset is negative if there is no such record.
+// Partitions with errors are omitted. It requires DESCRIBE on the topics.
 func (cluster *Cluster) OffsetsAfter(ctx context.Context, leader int32, times map[PartitionID]int64) (map[PartitionID]kmsg.ListOffsetsResponseTopicPartition, error) {
 	partitions := slices.SortedFunc(maps.Keys(times), ComparePartitions)
 	resp, err := One[*kmsg.ListOffsetsResponse](ctx, cluster, leader, offsetsRequest(partitions, func(p PartitionID) int64 { return times[p] }))
@@ -220,7 +217,6 @@ func (cluster *Cluster) OffsetsAfter(ctx context.Context, leader int32, times ma
 	return found, nil
 }
 
-// offsetsRequest asks for the offset that each partition has at a timestamp.
 func offsetsRequest(partitions []PartitionID, timestamp func(PartitionID) int64) *kmsg.ListOffsetsRequest {
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.ReplicaID = -1
@@ -241,7 +237,7 @@ func offsetsRequest(partitions []PartitionID, timestamp func(PartitionID) int64)
 	return req
 }
 
-// problems returns one problem for each reason, with an example.
+// problems returns one problem per cause, naming an example partition.
 func (r *endsReader) problems() []problem.Problem {
 	type group struct {
 		why     unknownEnds
@@ -256,7 +252,7 @@ func (r *endsReader) problems() []problem.Problem {
 		case why.broker != nil:
 			key = fmt.Sprintf("broker %d", *why.broker)
 		case isTopicError(why.err):
-			key += " " + p.Topic // another topic, another ACL
+			key += " " + p.Topic // each topic needs its own ACL
 		}
 		if groups[key] == nil {
 			groups[key] = &group{why: why, example: p}

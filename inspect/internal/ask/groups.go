@@ -14,16 +14,16 @@ import (
 	"github.com/groupkit/groupkit/inspect/problem"
 )
 
-// GroupTypes returns the types of groups, in the order in which a group of unknown type is
-// looked for. Most groups are classic.
+// GroupTypes returns the group types in the order in which to try them for a group of unknown type.
+// Classic is first because it is the most common.
 func GroupTypes() []string {
 	return []string{wire.TypeClassic, wire.TypeConsumer, wire.TypeShare, wire.TypeStreams}
 }
 
-// ListRequest asks a broker for the groups that it coordinates.
+// ListRequest builds a ListGroups request.
 func ListRequest() kmsg.Request { return kmsg.NewPtrListGroupsRequest() }
 
-// DescribeRequest asks to describe groups of one type.
+// DescribeRequest builds the describe request for a group type.
 func DescribeRequest(groupType string, groups []string) kmsg.Request {
 	switch groupType {
 	case wire.TypeConsumer:
@@ -44,11 +44,11 @@ func DescribeRequest(groupType string, groups []string) kmsg.Request {
 	return req
 }
 
-// Listing is what the brokers list. Each broker lists the groups that it coordinates.
+// Listing merges the ListGroups responses of several brokers.
 type Listing struct {
 	Groups   map[string]ListedGroup
-	Answered int               // brokers
-	Problems []problem.Problem // one for each broker that did not answer
+	Answered int               // number of brokers that responded
+	Problems []problem.Problem // one per broker that failed
 }
 
 // ListedGroup is what ListGroups returns for a group.
@@ -57,7 +57,7 @@ type ListedGroup struct {
 	Coordinator                    int32
 }
 
-// Coordinators returns which broker listed each group. That broker is asked first.
+// Coordinators maps each group to the broker that listed it, which saves a lookup.
 func (l Listing) Coordinators(groups []string) map[string]int32 {
 	at := make(map[string]int32, len(groups))
 	for _, group := range groups {
@@ -66,9 +66,8 @@ func (l Listing) Coordinators(groups []string) map[string]int32 {
 	return at
 }
 
-// Groups asks all brokers at the same time for the groups that they coordinate. If groups are
-// wanted by name, it returns as soon as all of them are found, and does not wait for the other
-// brokers.
+// Groups lists the groups of all brokers concurrently. If wanted is not empty, it cancels the
+// remaining requests as soon as all those groups are found.
 func (cluster *Cluster) Groups(ctx context.Context, brokers []kmsg.MetadataResponseBroker, wanted []string) Listing {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -97,16 +96,15 @@ func (cluster *Cluster) Groups(ctx context.Context, brokers []kmsg.MetadataRespo
 	for range brokers {
 		r := <-results
 		switch {
-		case enough: // what came of the requests that were canceled
+		case enough: // drain the canceled requests
 		case r.err != nil:
 			target := fmt.Sprintf("broker %d", r.broker)
 			all.Problems = append(all.Problems, problem.From(r.err, target, "list the groups of "+target, "DESCRIBE on the cluster or on each group"))
 		default:
 			all.Answered++
 			for _, g := range r.resp.Groups {
-				// The coordinator that a group just left may still list it.
-				// Either is as good: describing goes to whoever coordinates it
-				// by then.
+				// A former coordinator may still list the group. That is harmless, because
+				// describing retries on the current coordinator.
 				all.Groups[g.Group] = ListedGroup{
 					GroupType:    TypeOf(r.resp.Version, g.GroupType),
 					State:        g.GroupState,
@@ -125,29 +123,29 @@ func (cluster *Cluster) Groups(ctx context.Context, brokers []kmsg.MetadataRespo
 	return all
 }
 
-// groupsOf asks one broker for its groups, and again until ctx ends while it loads them.
+// groupsOf lists one broker's groups, retrying while the coordinator is loading.
 func groupsOf(ctx context.Context, cluster *Cluster, node int32) (*kmsg.ListGroupsResponse, error) {
-	var passing error
+	var transient error
 	for {
 		resp, err := One[*kmsg.ListGroupsResponse](ctx, cluster, node, ListRequest())
 		if err == nil {
 			err = kerr.ErrorForCode(resp.ErrorCode)
 		}
-		if passing != nil && errors.Is(err, context.DeadlineExceeded) {
-			return nil, passing // says more than that the time is up
+		if transient != nil && errors.Is(err, context.DeadlineExceeded) {
+			return nil, transient // more useful than a timeout
 		}
 		if !CoordinatorMoved(err) {
 			return resp, err
 		}
-		passing = err
+		transient = err
 		if !Pause(ctx, coordinatorPause) {
-			return nil, passing
+			return nil, transient
 		}
 	}
 }
 
-// TypeOf returns the type of a listed group. Brokers send it since v5 of the answer (Kafka
-// 3.8), in upper or lower case.
+// TypeOf normalizes the type of a listed group. Brokers send it since ListGroups v5 (Kafka 3.8), in
+// upper or lower case.
 func TypeOf(version int16, groupType string) string {
 	if version < 5 || groupType == "" {
 		return wire.TypeClassic
@@ -155,9 +153,8 @@ func TypeOf(version int16, groupType string) string {
 	return strings.ToLower(groupType)
 }
 
-// UndescribedGroup says why a group could not be described, and names the missing ACL.
-// Coordinators describe a consumer, share or streams group only to users who may see all of
-// its topics.
+// UndescribedGroup returns the problem for a failed describe request. Consumer, share and streams
+// groups also require DESCRIBE on all of their topics.
 func UndescribedGroup(err error, group string) problem.Problem {
 	acl := fmt.Sprintf("DESCRIBE on the group %q", group)
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {
@@ -166,9 +163,9 @@ func UndescribedGroup(err error, group string) problem.Problem {
 	return problem.From(err, group, fmt.Sprintf("describe the group %q", group), acl)
 }
 
-// ListedOnly says that a group exists although its coordinator describes none of that name. Kafka
-// 3.7 has consumer groups, early (group.coordinator.rebalance.protocols), which it lists without a
-// type and cannot describe.
+// ListedOnly returns the problem for a group that is listed but not described. Kafka 3.7 does that
+// with its early-access consumer groups (group.coordinator.rebalance.protocols), which it lists
+// without a type.
 func ListedOnly(group string) problem.Problem {
 	return problem.Problem{
 		Code: problem.Unsupported, Target: group,
@@ -176,8 +173,8 @@ func ListedOnly(group string) problem.Problem {
 	}
 }
 
-// HiddenGroup says that a group may exist or not: no broker lists it, and __consumer_offsets
-// is hidden.
+// HiddenGroup returns the problem for a group whose existence is unknown, because no broker lists
+// it and __consumer_offsets is hidden.
 func HiddenGroup(group string, cause error) problem.Problem {
 	return problem.Problem{
 		Code: problem.NotAuthorized, Target: group, Cause: cause,

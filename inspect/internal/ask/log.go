@@ -20,16 +20,15 @@ type LogBudget struct {
 	Wait    time.Duration
 }
 
-// DefaultLogBudget is the budget unless the caller sets another.
+// DefaultLogBudget applies unless the caller sets inspect.LogBudget.
 var DefaultLogBudget = LogBudget{Records: 500_000, Bytes: 64 << 20, Wait: 3 * time.Second}
 
 const (
-	// firstWindow is how many offsets are read first, from the end of the log, where groups
-	// that just rebalanced have their record. Each window before it is twice as long, up to
-	// widestWindow.
-	firstWindow  = 256
-	widestWindow = 1 << 16
-	// fetchBytes bounds one answer. A larger batch comes alone.
+	// firstWindow is the number of offsets read first, at the end of the log, where recently
+	// rebalanced groups have their records. Windows then double, up to maxWindow.
+	firstWindow = 256
+	maxWindow   = 1 << 16
+	// fetchBytes bounds one fetch response. Brokers still return a single larger batch.
 	fetchBytes = 1 << 20
 	// InflatedBytes bounds the decompressed size of one batch. Coordinators write batches of
 	// at most max.message.bytes of that topic, 1 MiB by default.
@@ -52,7 +51,7 @@ type LogReader struct {
 	Inflater  kgo.Decompressor
 }
 
-// Bounds returns the offsets at which the log starts and ends.
+// Bounds returns the log start offset and the high watermark.
 func (l *LogReader) Bounds(ctx context.Context) (start, end int64, err error) {
 	if start, err = l.ListOffset(ctx, timestampStart); err == nil {
 		end, err = l.ListOffset(ctx, timestampEnd)
@@ -60,10 +59,11 @@ func (l *LogReader) Bounds(ctx context.Context) (start, end int64, err error) {
 	return start, end, err
 }
 
-// Backwards reads from the offset end down to start, in windows that grow. It reads each
-// window forwards and passes its records to visit, then stops if done returns true. It returns
-// the offset down to which everything was read. If a window cannot be read whole, that is the
-// offset after the window, although visit has seen some of its records.
+// Backwards reads the offsets [start, end) in growing windows, newest window first. It passes each
+// window's records to visit in log order, and then stops if done returns true.
+//
+// It returns the offset from which the log was read completely. After an error, that excludes the
+// failed window, although visit may have seen part of it.
 func (l *LogReader) Backwards(ctx context.Context, end, start int64, visit func(*kgo.Record), done func() bool) (int64, error) {
 	window := int64(firstWindow)
 	for end > start {
@@ -75,12 +75,12 @@ func (l *LogReader) Backwards(ctx context.Context, end, start int64, visit func(
 		if done() {
 			return end, nil
 		}
-		window = min(window*2, widestWindow)
+		window = min(window*2, maxWindow)
 	}
 	return end, nil
 }
 
-// scan reads the offsets from low up to end, in order.
+// scan reads the offsets [low, end) in order.
 func (l *LogReader) scan(ctx context.Context, low, end int64, visit func(*kgo.Record)) error {
 	for at := low; at < end; {
 		if l.Budget.Records <= 0 || l.Budget.Bytes <= 0 {
@@ -106,20 +106,19 @@ func (l *LogReader) scan(ctx context.Context, low, end int64, visit func(*kgo.Re
 		case len(fetched.RecordBatches) > 0:
 			return fmt.Errorf("reading %s-%d at offset %d: the fetch response makes no progress", OffsetsTopicName, l.Partition, at)
 		case throttled > 0:
-			// A quota is used up, and the broker answers with nothing.
+			// A throttled fetch returns no records.
 			if !Pause(ctx, throttled) {
 				return ctx.Err()
 			}
 		default:
-			// Compaction left nothing from here to the end.
+			// Compaction removed the rest of the range.
 			return nil
 		}
 	}
 	return nil
 }
 
-// read passes the records of one batch between the offsets at and end to visit, and returns
-// the offset after the batch.
+// read visits the batch's records in [at, end), and returns the offset after the batch.
 func (l *LogReader) read(batch []byte, at, end int64, visit func(*kgo.Record)) (int64, error) {
 	if l.Budget.Bytes <= 0 || int64(offsetslog.RecordsIn(batch)) > l.Budget.Records {
 		return at, ErrBudget
@@ -138,8 +137,8 @@ func (l *LogReader) read(batch []byte, at, end int64, visit func(*kgo.Record)) (
 	return next, nil
 }
 
-// RecordsOf decodes one batch of a partition of __consumer_offsets. It returns its records from
-// the offset at on, control records too, and the offset after the batch.
+// RecordsOf decodes one batch of __consumer_offsets. It returns the records from offset at,
+// including control records, and the offset after the batch.
 func RecordsOf(batch []byte, partition int32, at int64, inflater kgo.Decompressor) ([]*kgo.Record, int64, error) {
 	raw := kmsg.NewFetchResponseTopicPartition()
 	raw.Partition, raw.RecordBatches = partition, batch
@@ -156,12 +155,12 @@ func (l *LogReader) Decompress(src []byte, codec kgo.CompressionCodecType) ([]by
 	return inflated, err
 }
 
-// NewInflater returns kgo's decompressor with a limit. kgo makes one with a limit only for
-// clients, so it comes from a client that never connects.
+// NewInflater returns kgo's decompressor, limited to InflatedBytes per batch. kgo offers the limit
+// only as a client option, so it is taken from a client that never connects.
 func NewInflater() (kgo.Decompressor, error) { return newInflater(InflatedBytes) }
 
-func newInflater(most int) (kgo.Decompressor, error) {
-	client, err := kgo.NewClient(kgo.MaxDecompressBatchBytes(most))
+func newInflater(maxBytes int) (kgo.Decompressor, error) {
+	client, err := kgo.NewClient(kgo.MaxDecompressBatchBytes(maxBytes))
 	if err != nil {
 		return nil, err
 	}
@@ -173,14 +172,14 @@ func newInflater(most int) (kgo.Decompressor, error) {
 	return inflater, nil
 }
 
-// Timestamps by which ListOffsets names the ends of a log.
+// Special ListOffsets timestamps for the earliest and the latest offset.
 const (
 	timestampStart int64 = -2
 	timestampEnd   int64 = -1
 )
 
-// ListOffset returns an end of the log, or the offset of the first record that is not older
-// than a timestamp in milliseconds. It returns ErrNoOffset if there is no such record.
+// ListOffset returns the first offset at or after timestamp (in milliseconds), or ErrNoOffset if
+// there is none. It also accepts timestampStart and timestampEnd.
 func (l *LogReader) ListOffset(ctx context.Context, timestamp int64) (int64, error) {
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.ReplicaID = -1
@@ -222,24 +221,24 @@ type LogOffset struct {
 	Offset    int64
 }
 
-// LogRequest fetches partitions of __consumer_offsets from some offsets on, at most so many
-// bytes. The broker waits up to wait for new records.
-func LogRequest(topicID [16]byte, from []LogOffset, most int32, wait time.Duration) kmsg.Request {
+// LogRequest builds a Fetch request for up to maxBytes of __consumer_offsets. The broker waits up
+// to wait for new records.
+func LogRequest(topicID [16]byte, from []LogOffset, maxBytes int32, wait time.Duration) kmsg.Request {
 	req := kmsg.NewPtrFetchRequest()
 	req.ReplicaID = -1
 	req.MinBytes = 1
-	req.MaxBytes = most
+	req.MaxBytes = maxBytes
 	req.MaxWaitMillis = int32(wait.Milliseconds())
 	req.SessionEpoch = -1 // no session
 	topic := kmsg.NewFetchRequestTopic()
 	topic.Topic = OffsetsTopicName // up to v12
-	topic.TopicID = topicID        // from v13 on
+	topic.TopicID = topicID        // since v13
 	for _, at := range from {
 		partition := kmsg.NewFetchRequestTopicPartition()
 		partition.Partition = at.Partition
 		partition.FetchOffset = at.Offset
 		partition.CurrentLeaderEpoch = -1
-		partition.PartitionMaxBytes = most
+		partition.PartitionMaxBytes = maxBytes
 		topic.Partitions = append(topic.Partitions, partition)
 	}
 	req.Topics = append(req.Topics, topic)
@@ -249,17 +248,16 @@ func LogRequest(topicID [16]byte, from []LogOffset, most int32, wait time.Durati
 	return req
 }
 
-// fetchByName keeps to the versions that name topics. Brokers with ZooKeeper and an
-// inter.broker.protocol.version below 2.8 give topics no ID (KafkaConfig.usesTopicId), and
-// answer UNKNOWN_TOPIC_ID to newer versions although they list them.
+// fetchByName caps Fetch at the last version that identifies topics by name. In ZooKeeper mode with
+// inter.broker.protocol.version below 2.8, topics have no IDs (KafkaConfig.usesTopicId). Such
+// brokers advertise newer versions, but fail them with UNKNOWN_TOPIC_ID.
 type fetchByName struct{ *kmsg.FetchRequest }
 
 // MaxVersion implements [kmsg.Request].
 func (fetchByName) MaxVersion() int16 { return 12 }
 
-// fetch reads from the partition's leader, and returns how long the broker asks to wait before
-// the next request. It reads records of transactions whatever their outcome: the records of
-// groups belong to none.
+// fetch returns the partition's data from offset at, and the broker's throttle time. It uses
+// read_uncommitted, because group metadata records are never transactional.
 func (l *LogReader) fetch(ctx context.Context, at int64) (*kmsg.FetchResponseTopicPartition, time.Duration, error) {
 	req := LogRequest(l.TopicID, []LogOffset{{l.Partition, at}}, fetchBytes, 100*time.Millisecond)
 	resp, err := One[*kmsg.FetchResponse](ctx, l.Cluster, l.Node, req)
@@ -283,7 +281,7 @@ func (l *LogReader) fetch(ctx context.Context, at int64) (*kmsg.FetchResponseTop
 	return nil, 0, fmt.Errorf("the broker's response omits %s-%d", OffsetsTopicName, l.Partition)
 }
 
-// BoundedInflater decompresses at most Left bytes in all.
+// BoundedInflater fails with ErrBudget once it has decompressed Left bytes in total.
 type BoundedInflater struct {
 	kgo.Decompressor
 	Left int

@@ -17,11 +17,9 @@ import (
 // OffsetsTopicName is the topic in which coordinators store groups.
 const OffsetsTopicName = "__consumer_offsets"
 
-// Metadata asks any broker for the named topics. nil asks for all topics, and an empty slice
-// for none.
-//
-// It sends a request of its own, because kgo and kadm may answer from a cache that is some
-// seconds old. It never lets the broker create a topic.
+// Metadata requests the named topics from any broker: nil means all topics, and an empty slice
+// none. It never auto-creates a topic, and it bypasses the caches of kgo and kadm, which can be
+// several seconds old.
 func (cluster *Cluster) Metadata(ctx context.Context, topics []string) (*kmsg.MetadataResponse, error) {
 	resp, err := Any[*kmsg.MetadataResponse](ctx, cluster, func() kmsg.Request { return MetadataRequest(topics) })
 	if err != nil {
@@ -30,19 +28,19 @@ func (cluster *Cluster) Metadata(ctx context.Context, topics []string) (*kmsg.Me
 	return resp, TooManyBrokers(resp)
 }
 
-// mostBrokers bounds how many brokers are believed, because each may be asked on its own
-// goroutine. Kafka is made for some hundreds.
-const mostBrokers = 10_000
+// maxBrokers bounds the brokers accepted from a response, because each may cost a goroutine. Real
+// clusters have at most a few hundred.
+const maxBrokers = 10_000
 
-// TooManyBrokers returns an error if the answer has more brokers than a cluster can have.
+// TooManyBrokers returns an error if the response lists implausibly many brokers.
 func TooManyBrokers(resp *kmsg.MetadataResponse) error {
-	if n := len(resp.Brokers); n > mostBrokers {
+	if n := len(resp.Brokers); n > maxBrokers {
 		return fmt.Errorf("the response lists %d brokers, more than a cluster can have", n)
 	}
 	return nil
 }
 
-// MetadataRequest asks for topics: nil for all, an empty slice for none.
+// MetadataRequest builds a Metadata request: nil means all topics, and an empty slice none.
 func MetadataRequest(topics []string) kmsg.Request {
 	req := kmsg.NewPtrMetadataRequest()
 	req.AllowAutoTopicCreation = false
@@ -57,8 +55,8 @@ func MetadataRequest(topics []string) kmsg.Request {
 	return req
 }
 
-// OffsetsTopicOf asks one broker for __consumer_offsets. The caller names a broker that has
-// just answered, so it does not hang. It returns nil if the broker does not show the topic.
+// OffsetsTopicOf reads the metadata of __consumer_offsets from the given broker, or returns nil if
+// that fails. Pass a broker that has just responded, so that it is unlikely to hang.
 func (cluster *Cluster) OffsetsTopicOf(ctx context.Context, node *int32) *OffsetsTopic {
 	if node == nil {
 		return nil
@@ -76,16 +74,16 @@ func (cluster *Cluster) OffsetsTopicOf(ctx context.Context, node *int32) *Offset
 	return topic
 }
 
-// LeadersFound are the topics that were asked for, with their leaders.
+// LeadersFound has the partition leaders of the requested topics.
 type LeadersFound struct {
 	ByName map[string]*LeadersOfTopic
-	// Names has the topics asked for by ID. A topic that may not be seen has the text of its
-	// ID as its name; a deleted topic is left out.
+	// Names maps topic IDs to names. An unauthorized topic is named by its ID in text form, and a
+	// deleted topic is omitted.
 	Names map[[16]byte]string
-	Err   error // why nothing is known
+	Err   error // set if a request failed
 }
 
-// Leaders asks for topics by name and by ID.
+// Leaders looks up the partition leaders of topics, by name and by ID.
 func (cluster *Cluster) Leaders(ctx context.Context, names []string, ids map[[16]byte]bool) LeadersFound {
 	found := LeadersFound{ByName: make(map[string]*LeadersOfTopic, len(names)+len(ids)), Names: map[[16]byte]string{}}
 	if len(ids) > 0 {
@@ -110,7 +108,7 @@ func (cluster *Cluster) Leaders(ctx context.Context, names []string, ids map[[16
 		switch {
 		case found.ByName[name] != nil:
 		case !CanBeTopic(name):
-			// A member made it up. Brokers are not asked for it.
+			// Members can subscribe to any string. Do not send invalid names to brokers.
 			found.ByName[name] = &LeadersOfTopic{Err: kerr.UnknownTopicOrPartition}
 		default:
 			missing = append(missing, name)
@@ -136,7 +134,7 @@ func (cluster *Cluster) Leaders(ctx context.Context, names []string, ids map[[16
 	return found
 }
 
-// Add takes the topics of an answer.
+// Add merges the topics of a response into f.
 func (f *LeadersFound) Add(resp *kmsg.MetadataResponse) {
 	for i := range resp.Topics {
 		t := &resp.Topics[i]
@@ -149,7 +147,7 @@ func (f *LeadersFound) Add(resp *kmsg.MetadataResponse) {
 			continue // it was deleted
 		}
 		for _, p := range t.Partitions {
-			// Numbers are dense; one made up is not to cost memory.
+			// Partition numbers are dense. A bogus one must not cause a large allocation.
 			if p.Partition < 0 || int(p.Partition) >= len(t.Partitions) {
 				continue
 			}
@@ -163,8 +161,7 @@ func (f *LeadersFound) Add(resp *kmsg.MetadataResponse) {
 	}
 }
 
-// CanBeTopic reports whether a topic can have that name, by the rules of
-// org.apache.kafka.common.internals.Topic.
+// CanBeTopic reports whether name is a valid topic name (org.apache.kafka.common.internals.Topic).
 func CanBeTopic(name string) bool {
 	if name == "" || name == "." || name == ".." || len(name) > 249 {
 		return false
@@ -175,19 +172,18 @@ func CanBeTopic(name string) bool {
 	})
 }
 
-// mostTopicIDs bounds how many topics are asked for by ID: a broker or a member may have made
-// up the IDs in records.
-const mostTopicIDs = 10_000
+// maxTopicIDs bounds one lookup by ID, because the IDs come from untrusted records.
+const maxTopicIDs = 10_000
 
-// TopicNames returns the names of topics by the text of their IDs. It leaves out topics that
-// no longer exist or may not be seen. It returns no names if the request fails or the brokers
-// do not know topics by ID (before Kafka 3.1).
+// TopicNames maps topic IDs, in text form, to names. It omits deleted and unauthorized topics. The
+// result is empty if the request fails, or if the brokers do not support lookups by ID (before
+// Kafka 3.1).
 func (cluster *Cluster) TopicNames(ctx context.Context, ids map[[16]byte]bool) map[string]string {
 	resp, err := Any[*kmsg.MetadataResponse](ctx, cluster, func() kmsg.Request {
 		req := kmsg.NewPtrMetadataRequest()
 		req.Topics = []kmsg.MetadataRequestTopic{}
 		for id := range ids {
-			if len(req.Topics) == mostTopicIDs {
+			if len(req.Topics) == maxTopicIDs {
 				break
 			}
 			topic := kmsg.NewMetadataRequestTopic()
@@ -208,7 +204,7 @@ func (cluster *Cluster) TopicNames(ctx context.Context, ids map[[16]byte]bool) m
 	return names
 }
 
-// RenameTopics replaces the text of IDs by names, and sorts by name.
+// RenameTopics replaces topic IDs in list with their names, and sorts it by name.
 func RenameTopics(list []watch.TopicPartitions, names map[string]string) {
 	for i := range list {
 		if name, ok := names[list[i].Topic]; ok {
@@ -218,15 +214,14 @@ func RenameTopics(list []watch.TopicPartitions, names map[string]string) {
 	slices.SortFunc(list, func(a, b watch.TopicPartitions) int { return strings.Compare(a.Topic, b.Topic) })
 }
 
-// LeadersOfTopic are the leaders of a topic's partitions, negative for a partition without
-// one.
+// LeadersOfTopic has a topic's leaders by partition. Offline partitions have -1.
 type LeadersOfTopic struct {
 	ID      [16]byte // zero before Kafka 2.8
 	Leaders []int32
-	Err     error // why they are not known
+	Err     error // why Leaders is unknown
 }
 
-// TopicProblem says why a topic is missing from an answer.
+// TopicProblem converts a topic-level error into a problem.
 func TopicProblem(name string, err error) problem.Problem {
 	switch err {
 	case kerr.UnknownTopicOrPartition:
@@ -243,16 +238,16 @@ func TopicProblem(name string, err error) problem.Problem {
 	return problem.From(err, name, fmt.Sprintf("read the leaders of the topic %q", name), fmt.Sprintf("DESCRIBE on the topic %q", name))
 }
 
-// TopicIDs returns the IDs of topics, and for the other topics why there is none.
-func TopicIDs(resp *kmsg.MetadataResponse) (ids map[string][16]byte, refused map[string]problem.Problem) {
-	ids, refused = map[string][16]byte{}, map[string]problem.Problem{}
+// TopicIDs returns the ID of each topic in resp, or a problem if it has none.
+func TopicIDs(resp *kmsg.MetadataResponse) (ids map[string][16]byte, rejected map[string]problem.Problem) {
+	ids, rejected = map[string][16]byte{}, map[string]problem.Problem{}
 	for _, topic := range resp.Topics {
 		switch err := kerr.ErrorForCode(topic.ErrorCode); {
 		case topic.Topic == nil:
 		case err != nil:
-			refused[*topic.Topic] = TopicProblem(*topic.Topic, err)
+			rejected[*topic.Topic] = TopicProblem(*topic.Topic, err)
 		case topic.TopicID == [16]byte{}:
-			refused[*topic.Topic] = problem.Problem{
+			rejected[*topic.Topic] = problem.Problem{
 				Code: problem.Unsupported, Target: *topic.Topic,
 				Message: fmt.Sprintf("the brokers report no ID for the topic %q, so they are too old for share groups", *topic.Topic),
 			}
@@ -260,5 +255,5 @@ func TopicIDs(resp *kmsg.MetadataResponse) (ids map[string][16]byte, refused map
 			ids[*topic.Topic] = topic.TopicID
 		}
 	}
-	return ids, refused
+	return ids, rejected
 }

@@ -7,42 +7,41 @@ import (
 	"time"
 )
 
-// mostPatience is how long a request that is not urgent lets others go first.
-const mostPatience = time.Second
+// maxYield is how long a normal request yields to urgent ones.
+const maxYield = time.Second
 
-// Pace spaces the requests to each broker evenly. Waiting requests go in the order in which
-// they came, but one that is not urgent lets urgent ones go first for a while.
+// Pace is a per-broker rate limiter that spaces requests evenly. Waiters are served in arrival
+// order, except that urgent ones overtake the others for up to maxYield.
 type Pace struct {
-	apart time.Duration
+	interval time.Duration
 
 	mu      sync.Mutex
-	next    map[int32]time.Time // when the next request may go
-	waiting map[int32][]*turn   // in the order in which they came
-	lost    map[int32]bool      // did not answer when they were chosen last
+	next    map[int32]time.Time // earliest time of the next request
+	waiting map[int32][]*waiter // in arrival order
+	failed  map[int32]bool      // brokers whose last request by Any failed
 }
 
-// turn is one waiting request.
-type turn struct {
-	urgent bool
-	came   time.Time
+type waiter struct {
+	urgent  bool
+	arrived time.Time
 }
 
-// NewPace returns a Pace of rate requests a second to each broker.
+// NewPace returns a limiter for rate requests per second to each broker.
 func NewPace(rate float64) *Pace {
 	return &Pace{
-		apart: time.Duration(float64(time.Second) / rate),
-		next:  map[int32]time.Time{}, waiting: map[int32][]*turn{}, lost: map[int32]bool{},
+		interval: time.Duration(float64(time.Second) / rate),
+		next:     map[int32]time.Time{}, waiting: map[int32][]*waiter{}, failed: map[int32]bool{},
 	}
 }
 
-// Wait blocks until a request may be sent to a broker. It returns false if ctx ends first.
+// Wait blocks until a request may be sent to the broker. It returns false if ctx is done first.
 func (p *Pace) Wait(ctx context.Context, node int32, urgent bool) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	mine := &turn{urgent, time.Now()}
+	mine := &waiter{urgent, time.Now()}
 	p.waiting[node] = append(p.waiting[node], mine)
 	defer func() {
-		p.waiting[node] = slices.DeleteFunc(p.waiting[node], func(t *turn) bool { return t == mine })
+		p.waiting[node] = slices.DeleteFunc(p.waiting[node], func(t *waiter) bool { return t == mine })
 	}()
 	for ctx.Err() == nil {
 		now := time.Now()
@@ -50,10 +49,10 @@ func (p *Pace) Wait(ctx context.Context, node int32, urgent bool) bool {
 		switch {
 		case delay > 0:
 		case p.first(node, now) != mine:
-			delay = p.apart
+			delay = p.interval
 		default:
-			p.next[node] = now.Add(p.apart)
-			delete(p.lost, node)
+			p.next[node] = now.Add(p.interval)
+			delete(p.failed, node)
 			return true
 		}
 		p.mu.Unlock()
@@ -63,15 +62,15 @@ func (p *Pace) Wait(ctx context.Context, node int32, urgent bool) bool {
 	return false
 }
 
-// first returns the waiting request that goes next.
-func (p *Pace) first(node int32, now time.Time) *turn {
+// first returns the waiter to serve next.
+func (p *Pace) first(node int32, now time.Time) *waiter {
 	waiting := p.waiting[node]
-	i := slices.IndexFunc(waiting, func(t *turn) bool { return t.urgent || now.Sub(t.came) >= mostPatience })
+	i := slices.IndexFunc(waiting, func(t *waiter) bool { return t.urgent || now.Sub(t.arrived) >= maxYield })
 	return waiting[max(0, i)]
 }
 
-// soonest returns the broker that may be asked next, of those that were asked before. It
-// returns false if there are none, and if p is nil.
+// soonest returns the previously used broker with the earliest free slot. It returns false if there
+// is none or p is nil.
 func (p *Pace) soonest() (node int32, known bool) {
 	if p == nil {
 		return 0, false
@@ -79,7 +78,7 @@ func (p *Pace) soonest() (node int32, known bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for candidate, next := range p.next {
-		if p.lost[candidate] {
+		if p.failed[candidate] {
 			continue
 		}
 		if !known || next.Before(p.next[node]) || next.Equal(p.next[node]) && candidate < node {
@@ -89,9 +88,9 @@ func (p *Pace) soonest() (node int32, known bool) {
 	return node, known
 }
 
-// lose leaves a broker out of soonest until it is asked again.
-func (p *Pace) lose(node int32) {
+// markFailed excludes a broker from soonest until another request is sent to it.
+func (p *Pace) markFailed(node int32) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.lost[node] = true
+	p.failed[node] = true
 }

@@ -9,17 +9,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// partitionPage is how many partitions are requested at a time. Brokers return no more by
-// default (max.request.partition.size.limit).
+// partitionPage is the page size, which is the brokers' default limit
+// (max.request.partition.size.limit).
 const partitionPage = 2000
 
-// mostPages bounds how many pages are read. They hold 20 million partitions, ten times what
-// Kafka is made for.
-const mostPages = 10_000
+// maxPages stops endless pagination. It allows 20 million partitions, ten times Kafka's design
+// limit.
+const maxPages = 10_000
 
 var (
 	errCursorStuck = errors.New("the broker's pagination cursor does not advance")
-	errNoLastPage  = fmt.Errorf("the broker's pagination does not end: read %d pages", mostPages)
+	errNoLastPage  = fmt.Errorf("the broker's pagination does not end: read %d pages", maxPages)
 )
 
 // Place is the partition at which a page begins.
@@ -32,15 +32,14 @@ func (p Place) after(q Place) bool {
 	return p.Topic > q.Topic || p.Topic == q.Topic && p.Partition > q.Partition
 }
 
-// Partitions reads topics by DescribeTopicPartitions, page after page, and passes each topic
-// to each before it requests the next page.
+// Partitions reads topics with DescribeTopicPartitions. It passes each page's topics to each before
+// it requests the next page.
 func (cluster *Cluster) Partitions(ctx context.Context, topics []string, each func(*kmsg.DescribeTopicPartitionsResponseTopic)) error {
 	sorted := slices.Sorted(slices.Values(topics))
 	var from *Place
-	for range mostPages {
+	for range maxPages {
 		if from != nil {
-			// Topics before the page are not requested again. The topic of the cursor must be
-			// in the list.
+			// Drop the completed topics, but keep the cursor's topic, which must be in the list.
 			start, _ := slices.BinarySearch(sorted, from.Topic)
 			sorted = sorted[start:]
 		}
@@ -66,8 +65,8 @@ func (cluster *Cluster) Partitions(ctx context.Context, topics []string, each fu
 	return errNoLastPage
 }
 
-// PartitionsRequest asks for the partitions of topics from a place on. Without topics it asks
-// for all.
+// PartitionsRequest builds a DescribeTopicPartitions request that starts at from. No topics means
+// all.
 func PartitionsRequest(topics []string, from *Place) kmsg.Request {
 	req := kmsg.NewPtrDescribeTopicPartitionsRequest()
 	req.ResponsePartitionLimit = partitionPage

@@ -24,14 +24,14 @@ import (
 // infers it.
 
 const (
-	// probeCount is how many made-up names a broker is asked for. With two brokers, a wrong
-	// modulus matches all of them by chance once in four billion times.
+	// probeCount is the number of synthetic names looked up on each broker. With two brokers, a
+	// wrong modulus matches all of them by chance once in four billion times.
 	probeCount = 32
-	// placementTTL is how long a topic is not checked again after no resize was found.
+	// placementTTL is how long a check that found no resize is cached.
 	placementTTL = 5 * time.Minute
-	// resizedTTL is the same after a resize was found.
+	// resizedTTL is how long a check that found a resize is cached.
 	resizedTTL = 30 * time.Second
-	// unknownModulus stands for a modulus that is not the partition count, and is ambiguous.
+	// unknownModulus marks a modulus that differs from the partition count but is ambiguous.
 	unknownModulus = 0
 )
 
@@ -50,8 +50,8 @@ type placementCache struct {
 	byTopic map[string]placement
 }
 
-// get returns the placement of t if it is recent. That of a resized topic changes when a broker
-// restarts, so it is reused only if requests are rate-limited.
+// get returns the cached placement of t if it is fresh. A resized topic's placement changes when a
+// broker restarts, so it is reused only if requests are rate-limited.
 func (c *placementCache) get(t *StateTopic, limited bool) (placement, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -67,21 +67,21 @@ func (c *placementCache) put(topic string, p placement) {
 	c.byTopic[topic] = p
 }
 
-// Place finds out with which modulus the brokers place names in t, and corrects t.Modulus. If a
-// broker does not use the partition count, it returns a warning. If the brokers do not respond, t
-// stays as it is; if ACLs are missing, the modulus is the partition count. Neither is a warning.
+// Place infers the modulus with which the brokers hash names into t, and updates t.Modulus. It
+// returns a warning if any broker does not use the partition count. If no broker responds, t is
+// unchanged, and if ACLs are missing, the partition count is assumed. Neither causes a warning.
 //
-// The made-up names begin with the first of names, so that a prefixed ACL covers them.
+// The synthetic names start with names[0], so that a prefixed ACL covers them.
 func (cluster *Cluster) Place(ctx context.Context, t *StateTopic, names ...string) []problem.Problem {
 	if t.Count == nil {
 		return nil // FindCoordinator could create the topic
 	}
-	p, ok := cluster.placed.get(t, cluster.Pace != nil)
+	p, ok := cluster.placements.get(t, cluster.Pace != nil)
 	if !ok {
 		if p, ok = cluster.checkPlacement(ctx, t, probeNames(t.Kind, names)); !ok {
 			return nil
 		}
-		cluster.placed.put(t.Kind.Topic, p)
+		cluster.placements.put(t.Kind.Topic, p)
 	}
 	t.Modulus, t.Problem = &p.modulus, nil
 	if p.resized == nil {
@@ -97,7 +97,7 @@ func (cluster *Cluster) Place(ctx context.Context, t *StateTopic, names ...strin
 func (cluster *Cluster) checkPlacement(ctx context.Context, t *StateTopic, probes []string) (placement, bool) {
 	ctx, cancel := Step(ctx, 1.0/3)
 	defer cancel()
-	moduli, _ := poll(ctx, t.Brokers, stragglerWait, func(ctx context.Context, node int32) (int32, error) {
+	moduli, _ := fanOut(ctx, t.Brokers, stragglerWait, func(ctx context.Context, node int32) (int32, error) {
 		return cluster.modulusOf(ctx, node, t, probes)
 	})
 	if len(moduli) == 0 {
@@ -108,7 +108,7 @@ func (cluster *Cluster) checkPlacement(ctx context.Context, t *StateTopic, probe
 		users[moduli[node]] = append(users[moduli[node]], node)
 	}
 	p := placement{id: t.ID, count: *t.Count, at: time.Now()}
-	// Of equally common moduli the smallest wins: it is the older one, so it has the records.
+	// On a tie the smallest modulus wins: it is the older one, so it has the records.
 	p.modulus = slices.MaxFunc(wire.SortedKeys(users), func(a, b int32) int { return len(users[a]) - len(users[b]) })
 	if len(users[p.count]) < len(moduli) {
 		p.resized = new(resizedProblem(t, users))
@@ -163,7 +163,7 @@ func probeNames(kind CoordinatorKind, like []string) []string {
 
 // modulusOf infers the modulus of one broker.
 func (cluster *Cluster) modulusOf(ctx context.Context, node int32, t *StateTopic, probes []string) (int32, error) {
-	named, err := cluster.namedBy(ctx, node, t.Kind, probes)
+	named, err := cluster.coordinatorsFrom(ctx, node, t.Kind, probes)
 	if err != nil {
 		return 0, err
 	}
@@ -177,15 +177,15 @@ func (cluster *Cluster) modulusOf(ctx context.Context, node int32, t *StateTopic
 		if t = stateTopicFrom(resp, t.Kind); t.Count == nil {
 			return 0, *t.Problem
 		}
-		if named, err = cluster.namedBy(ctx, node, t.Kind, probes); err != nil {
+		if named, err = cluster.coordinatorsFrom(ctx, node, t.Kind, probes); err != nil {
 			return 0, err
 		}
 	}
 	return t.inferModulus(count, named, func() brokerConfig { return cluster.brokerConfig(ctx, node, t.Kind) }), nil
 }
 
-// inferModulus returns the modulus of a broker that named these coordinators, or count if nothing
-// shows another. configured is called only if the coordinators are not conclusive.
+// inferModulus returns the modulus that explains a broker's coordinator results, or count if there
+// is no evidence for another. It calls configured only if the results are inconclusive.
 func (t *StateTopic) inferModulus(count int32, named map[string]int32, configured func() brokerConfig) int32 {
 	var matching []int32
 	for modulus := int32(1); modulus <= count && len(named) > 0; modulus++ {
@@ -220,7 +220,8 @@ func (t *StateTopic) inferModulus(count int32, named map[string]int32, configure
 	return unknownModulus
 }
 
-// explains reports whether each coordinator leads the partition that its name has with modulus.
+// explains reports whether, with this modulus, every name maps to a partition that its coordinator
+// leads.
 func (t *StateTopic) explains(modulus int32, named map[string]int32) bool {
 	for name, coordinator := range named {
 		leader := int32(noCoordinator)
@@ -237,26 +238,25 @@ func (t *StateTopic) explains(modulus int32, named map[string]int32) bool {
 // noCoordinator stands for COORDINATOR_NOT_AVAILABLE.
 const noCoordinator = -1
 
-// namedBy returns the coordinators that one broker names. It sends the first name alone, and the
-// others only if that is authorized, because brokers log each denial.
-func (cluster *Cluster) namedBy(ctx context.Context, node int32, kind CoordinatorKind, names []string) (map[string]int32, error) {
+// coordinatorsFrom looks up coordinators on one broker. It sends the first name alone, and the rest only if
+// that was authorized, because brokers log every denial.
+func (cluster *Cluster) coordinatorsFrom(ctx context.Context, node int32, kind CoordinatorKind, names []string) (map[string]int32, error) {
 	named := map[string]int32{}
 	for size := 1; len(names) > 0; size = len(names) {
-		answered, err := cluster.findAt(ctx, node, kind, names[:size])
+		results, err := cluster.findAt(ctx, node, kind, names[:size])
 		if err != nil {
 			return nil, err
 		}
-		if len(answered) == 0 {
+		if len(results) == 0 {
 			return nil, nil
 		}
-		maps.Copy(named, answered)
-		names = names[min(size, len(answered)):] // brokers before Kafka 3.0 take one name at a time
+		maps.Copy(named, results)
+		names = names[min(size, len(results)):] // brokers before Kafka 3.0 take one name at a time
 	}
 	return named, nil
 }
 
-// findAt sends one FindCoordinator request to a broker. The result leaves out the names that the
-// broker refuses.
+// findAt sends one FindCoordinator request to a broker. The result omits rejected names.
 func (cluster *Cluster) findAt(ctx context.Context, node int32, kind CoordinatorKind, names []string) (map[string]int32, error) {
 	req := CoordinatorsRequest(kind, slices.Clone(names))
 	req.CoordinatorKey = names[0]
@@ -287,32 +287,32 @@ func CoordinatorsIn(resp *kmsg.FindCoordinatorResponse, key string) []kmsg.FindC
 	return []kmsg.FindCoordinatorResponseCoordinator{one}
 }
 
-// Disagreements sends FindCoordinator to every broker, for the first thousand names. For each name
-// with more than one coordinator, it returns the brokers that name each coordinator.
+// Disagreements looks up the first thousand names on every broker. For each name with conflicting
+// results, it maps each coordinator to the brokers that returned it.
 func (cluster *Cluster) Disagreements(ctx context.Context, t *StateTopic, names []string) map[string]map[int32][]int32 {
 	if t.Count == nil || len(t.Brokers) < 2 || len(names) == 0 {
 		return nil
 	}
 	ctx, cancel := Optional(ctx)
 	defer cancel()
-	for batch := range coordinatorBatches(names, leastCoordinatorBatch, coordinatorBatchBytes) {
+	for batch := range coordinatorBatches(names, minCoordinatorBatch, coordinatorBatchBytes) {
 		names = batch
 		break
 	}
-	views, _ := poll(ctx, t.Brokers, stragglerWait, func(ctx context.Context, node int32) (map[string]int32, error) {
+	views, _ := fanOut(ctx, t.Brokers, stragglerWait, func(ctx context.Context, node int32) (map[string]int32, error) {
 		return cluster.findAt(ctx, node, t.Kind, names)
 	})
 	nodes := wire.SortedKeys(views)
 	disputed := map[string]map[int32][]int32{}
 	for _, name := range names {
-		namers := map[int32][]int32{}
+		reporters := map[int32][]int32{}
 		for _, node := range nodes {
 			if coordinator, ok := views[node][name]; ok && coordinator != noCoordinator {
-				namers[coordinator] = append(namers[coordinator], node)
+				reporters[coordinator] = append(reporters[coordinator], node)
 			}
 		}
-		if len(namers) > 1 {
-			disputed[name] = namers
+		if len(reporters) > 1 {
+			disputed[name] = reporters
 		}
 	}
 	return disputed
@@ -320,7 +320,7 @@ func (cluster *Cluster) Disagreements(ctx context.Context, t *StateTopic, names 
 
 // brokerConfig has the settings of a broker that help to infer its modulus.
 type brokerConfig struct {
-	count     int32 // of partitions with which it would create the topic, 0 if not known
+	count     int32 // configured partition count of the topic, 0 if unknown
 	zooKeeper bool
 }
 

@@ -17,11 +17,11 @@ import (
 
 const (
 	MetadataLogName = "__cluster_metadata"
-	// quorumAsked is how many brokers are asked for the quorum.
-	quorumAsked = 5
-	// featureAttempts is how many brokers are asked for their features.
+	// quorumFanOut is how many brokers receive DescribeQuorum.
+	quorumFanOut = 5
+	// featureAttempts is how many times DynamicQuorum tries ApiVersions.
 	featureAttempts = 3
-	// quorumSpread is how long the first good answer waits for one of a newer epoch.
+	// quorumSpread is how long to wait for a newer epoch once a response has named a leader.
 	quorumSpread = 250 * time.Millisecond
 )
 
@@ -31,11 +31,12 @@ type QuorumPartition struct {
 	Nodes []kmsg.DescribeQuorumResponseNode // the voters' endpoints; empty before v2
 }
 
-// DescribeQuorum asks several brokers at once, and returns the answer of the newest epoch.
+// DescribeQuorum queries several brokers concurrently, and returns the response with the highest
+// epoch.
 //
-// Each broker forwards the question to the controller that it knows. When that controller
-// dies, a broker may hold the question back until its own attempt to connect has failed. And
-// for a moment, a controller that is cut off still believes to be the active one.
+// One broker is not enough, because each forwards the request to the controller that it knows. If
+// that controller has died, the broker may block until its connection attempt fails. And a
+// partitioned controller briefly still considers itself active.
 func (cluster *Cluster) DescribeQuorum(ctx context.Context, brokers []kmsg.MetadataResponseBroker) (*QuorumPartition, error) {
 	ctx, cancel := Step(ctx, 1)
 	defer cancel()
@@ -43,9 +44,9 @@ func (cluster *Cluster) DescribeQuorum(ctx context.Context, brokers []kmsg.Metad
 		quorum *QuorumPartition
 		err    error
 	}
-	asked := min(len(brokers), quorumAsked)
-	results := make(chan result, asked)
-	for _, broker := range brokers[:asked] {
+	count := min(len(brokers), quorumFanOut)
+	results := make(chan result, count)
+	for _, broker := range brokers[:count] {
 		go func() {
 			quorum, err := cluster.quorumOf(ctx, broker.NodeID)
 			results <- result{quorum, err}
@@ -54,7 +55,7 @@ func (cluster *Cluster) DescribeQuorum(ctx context.Context, brokers []kmsg.Metad
 	var newest *QuorumPartition
 	var errs []error
 	enough := make(<-chan time.Time)
-	pending := asked
+	pending := count
 waiting:
 	for pending > 0 {
 		select {
@@ -83,26 +84,25 @@ waiting:
 	if len(errs) == 0 {
 		return nil, errors.New("no broker is known")
 	}
-	return nil, mostTelling(errs)
+	return nil, mostInformative(errs)
 }
 
-// mostTelling prefers a broker's own error over a missing answer from the controller, and that
-// over a lost connection.
-func mostTelling(errs []error) error {
+// mostInformative prefers a Kafka error over a controller timeout, and that over a connection error.
+func mostInformative(errs []error) error {
 	for _, err := range errs {
-		if _, ok := errors.AsType[*kerr.Error](err); ok && !noAnswer(err) {
+		if _, ok := errors.AsType[*kerr.Error](err); ok && !isTimeout(err) {
 			return err
 		}
 	}
-	if i := slices.IndexFunc(errs, noAnswer); i >= 0 {
+	if i := slices.IndexFunc(errs, isTimeout); i >= 0 {
 		return errs[i]
 	}
 	return errs[0]
 }
 
-// noAnswer reports whether a broker took the question and got no answer to it in time.
-func noAnswer(err error) bool {
-	if _, unreached := errors.AsType[exchange.Late](err); unreached {
+// isTimeout reports whether a broker was reached but the request timed out.
+func isTimeout(err error) bool {
+	if _, unreachable := errors.AsType[exchange.Late](err); unreachable {
 		return false
 	}
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, kerr.RequestTimedOut)
@@ -116,7 +116,7 @@ func (cluster *Cluster) quorumOf(ctx context.Context, node int32) (*QuorumPartit
 	return QuorumFrom(resp)
 }
 
-// QuorumRequest asks for the quorum of the controllers.
+// QuorumRequest builds a DescribeQuorum request for the metadata log.
 func QuorumRequest() *kmsg.DescribeQuorumRequest {
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	topic := kmsg.NewDescribeQuorumRequestTopic()
@@ -126,23 +126,22 @@ func QuorumRequest() *kmsg.DescribeQuorumRequest {
 	return req
 }
 
-// HeldTimeout is how long a broker may hold the question back: longer than brokers wait for a
-// controller (request.timeout.ms, 30 seconds by default). A broker answers in turn, so asking
-// again on the same connection would take longer than waiting.
+// HeldTimeout exceeds the time that a broker waits for a controller (request.timeout.ms, 30 seconds
+// by default). Brokers process a connection's requests in order, so retrying earlier would only
+// queue behind the blocked request.
 const HeldTimeout = 40 * time.Second
 
-// HeldQuestion makes kgo send the request on its connection for slow requests, so that other
-// requests do not wait behind it.
+// HeldQuestion is a DescribeQuorum request that kgo sends on its connection for slow requests, so
+// that it does not block others.
 type HeldQuestion struct{ *kmsg.DescribeQuorumRequest }
 
 // Timeout implements [kmsg.TimeoutRequest].
 func (HeldQuestion) Timeout() int32 { return int32(HeldTimeout / time.Millisecond) }
 
-// HeldQuorumRequest is QuorumRequest on that connection.
+// HeldQuorumRequest is like QuorumRequest, on the connection for slow requests.
 func HeldQuorumRequest() HeldQuestion { return HeldQuestion{QuorumRequest()} }
 
-// QuorumFrom returns the one partition that was asked for. An answer has errors at three
-// levels.
+// QuorumFrom extracts the metadata partition, or the top-level or partition-level error.
 func QuorumFrom(resp *kmsg.DescribeQuorumResponse) (*QuorumPartition, error) {
 	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
 		return nil, err
@@ -161,11 +160,10 @@ func QuorumFrom(resp *kmsg.DescribeQuorumResponse) (*QuorumPartition, error) {
 	return nil, errors.New("the response omits " + MetadataLogName + "-0")
 }
 
-// DynamicQuorum reports whether voters can change while the cluster runs, nil if the brokers
-// do not return their features. A feature at level 0 is not in the list.
+// DynamicQuorum reports whether voters can change at runtime, or nil if the brokers do not return
+// their features. Features at level 0 are not listed.
 //
-// It is called when a controller may just have died with its broker. The client may still
-// choose that broker, so another one is asked then.
+// It retries, because the client may pick a broker that has just died with the controller.
 func (cluster *Cluster) DynamicQuorum(ctx context.Context) *bool {
 	var resp *kmsg.ApiVersionsResponse
 	var err error
@@ -183,8 +181,8 @@ func (cluster *Cluster) DynamicQuorum(ctx context.Context) *bool {
 	return &dynamic
 }
 
-// QuorumProblem says why the quorum is not known. unknown is whether the brokers do not know
-// the request.
+// QuorumProblem converts a DescribeQuorum error into a problem. unknown means that the brokers do
+// not support the request.
 func QuorumProblem(err error, unknown bool) problem.Problem {
 	if unknown {
 		return problem.Problem{
@@ -198,7 +196,7 @@ func QuorumProblem(err error, unknown bool) problem.Problem {
 			Message: fmt.Sprintf("cannot determine the controller: the brokers have no %s-0, so they do not run KRaft", MetadataLogName),
 		}
 	}
-	if noAnswer(err) {
+	if isTimeout(err) {
 		return problem.Problem{
 			Code: problem.Timeout, Target: problem.Cluster, Cause: err,
 			Message: "cannot determine the controller: the brokers got no response from a controller before the timeout; either a majority of the voters is not up, or the controller has just died, which brokers can take 10 to 30 seconds to notice; try again, or increase the timeout",
@@ -208,14 +206,15 @@ func QuorumProblem(err error, unknown bool) problem.Problem {
 }
 
 // IgnoresUnclean reports whether the controllers ignore unclean.leader.election.enable, as KRaft
-// does before Kafka 3.9 (ConfigurationControlManager.uncleanLeaderElectionEnabledForTopic). Such
-// brokers know DescribeQuorum up to v1, newer ones v2, and those with ZooKeeper do not know it.
+// does before Kafka 3.9 (ConfigurationControlManager.uncleanLeaderElectionEnabledForTopic). Those
+// brokers support DescribeQuorum up to v1. Newer ones support v2, and ZooKeeper mode has no
+// version.
 func (cluster *Cluster) IgnoresUnclean(ctx context.Context) bool {
 	newest := cluster.Newest(ctx, (&kmsg.DescribeQuorumRequest{}).Key())
 	return newest == 0 || newest == 1
 }
 
-// Fetched returns when a voter fetched last, -1 if the answer has no such time.
+// Fetched returns a voter's last fetch time in Unix milliseconds, or -1 if unknown.
 func (q *QuorumPartition) Fetched(voter int32) int64 {
 	for _, v := range q.CurrentVoters {
 		if v.ReplicaID == voter {
@@ -225,8 +224,8 @@ func (q *QuorumPartition) Fetched(voter int32) int64 {
 	return -1
 }
 
-// Silence returns for how many milliseconds a voter has not fetched, and false if the answer
-// has no times.
+// Silence returns the milliseconds since a voter's last fetch, or false if the response has no
+// timestamps.
 func (q *QuorumPartition) Silence(voter int32) (int64, bool) {
 	now := int64(-1)
 	for _, node := range slices.Concat(q.CurrentVoters, q.Observers) {

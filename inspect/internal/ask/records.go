@@ -10,33 +10,32 @@ import (
 )
 
 const (
-	// recordsBytes is how much of a partition is read at a time. A larger batch comes alone.
+	// recordsBytes bounds one fetch. Brokers still return a single larger batch.
 	recordsBytes = 4 << 20
 	// recordsInflated bounds the decompressed size of one batch.
 	recordsInflated = 256 << 20
-	// readAttempts is how often in a row a read may fail, or bring nothing.
+	// readAttempts bounds consecutive failed or empty fetches.
 	readAttempts = 8
 )
 
-// A RecordsReader reads the records of whole partitions, as a consumer does that reads committed
-// ones only. It takes READ on their topics.
+// A RecordsReader reads partitions like a read_committed consumer. It requires READ on the topics.
 type RecordsReader struct {
 	cluster  *Cluster
 	inflater kgo.Decompressor
 	leaders  map[string]*LeadersOfTopic
 }
 
-// NewRecordsReader returns a reader that knows the leaders of some topics.
+// NewRecordsReader returns a reader that starts with the given leaders.
 func (cluster *Cluster) NewRecordsReader(leaders map[string]*LeadersOfTopic) (*RecordsReader, error) {
 	inflater, err := newInflater(recordsInflated)
 	return &RecordsReader{cluster, inflater, leaders}, err
 }
 
-// Read passes the records of a partition to visit, in order, from the offset at up to end. next is
-// the offset behind them, also if there are none: markers of transactions and records of aborted
-// ones are left out. If records are deleted meanwhile it goes on at the first that is left. It
-// asks the new leader if that changes, and returns an error if several attempts fail in a row, or
-// the one that visit returns.
+// Read passes the records in [at, end) to visit, in order. next is the offset to resume from. It
+// advances even if records is empty, because transaction markers and aborted records are skipped.
+//
+// Read follows leader changes, and skips to the log start if records are deleted meanwhile. It
+// returns the error of visit, or the last error after readAttempts consecutive failures.
 func (r *RecordsReader) Read(ctx context.Context, p PartitionID, at, end int64, visit func(records []*kgo.Record, next int64) error) error {
 	for failures := 0; at < end; {
 		records, next, err := r.fetch(ctx, p, at)
@@ -73,33 +72,33 @@ func (r *RecordsReader) Read(ctx context.Context, p PartitionID, at, end int64, 
 	return nil
 }
 
-// fetch returns records from an offset on, and the offset behind them.
+// fetch returns the records from offset at, and the offset after them.
 func (r *RecordsReader) fetch(ctx context.Context, p PartitionID, at int64) ([]*kgo.Record, int64, error) {
 	leader := LeaderIn(r.leaders, p)
 	if leader < 0 {
 		return nil, at, kerr.LeaderNotAvailable
 	}
 	req := fetchRequest([]RecordsFrom{{PartitionID: p, At: at}}, recordsBytes)
-	req.IsolationLevel = 1                               // of committed records
-	req.MaxWaitMillis = int32(recordWait.Milliseconds()) // there are records, perhaps kept elsewhere
-	answers, throttled, err := r.cluster.fetchWith(ctx, leader, req)
+	req.IsolationLevel = 1                               // read committed
+	req.MaxWaitMillis = int32(recordWait.Milliseconds()) // the records may be in tiered storage
+	responses, throttled, err := r.cluster.fetchWith(ctx, leader, req)
 	if err != nil {
 		return nil, at, err
 	}
-	answer := answers[p]
-	if answer == nil {
+	resp := responses[p]
+	if resp == nil {
 		return nil, at, ErrLeftOut
 	}
-	if err := kerr.ErrorForCode(answer.ErrorCode); err != nil {
+	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
 		return nil, at, err
 	}
 	found, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
 		Topic: p.Topic, Partition: p.Partition, Offset: at, IsolationLevel: kgo.ReadCommitted(),
-	}, answer, r.inflater, nil)
+	}, resp, r.inflater, nil)
 	if next > at {
-		return found.Records, next, nil // an error behind them comes again
+		return found.Records, next, nil // the next fetch repeats any error
 	}
-	if len(answer.RecordBatches) == 0 && throttled > 0 { // a quota is used up
+	if len(resp.RecordBatches) == 0 && throttled > 0 {
 		Pause(ctx, throttled)
 	}
 	return nil, at, found.Err

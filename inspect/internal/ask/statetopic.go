@@ -13,8 +13,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/problem"
 )
 
-// StateTopic is an internal topic in which coordinators store their state, as the brokers show
-// it.
+// StateTopic is the metadata of an internal topic in which coordinators store their state.
 type StateTopic struct {
 	Kind       CoordinatorKind
 	ID         [16]byte
@@ -23,21 +22,20 @@ type StateTopic struct {
 	// Modulus is the partition count with which the brokers hash names, nil if not known. It is
 	// Count unless [Cluster.Place] finds another.
 	Modulus   *int32
-	Brokers   []int32 // that are listed as alive
+	Brokers   []int32 // listed as alive
 	Absent    bool
-	Concealed bool             // the brokers do not show it, and it may exist
-	Hidden    bool             // an ACL is missing, so it may also be absent
+	Concealed bool             // reported as absent, but may exist
+	Hidden    bool             // DESCRIBE is denied, so it may be absent
 	Problem   *problem.Problem // why Modulus is nil
 }
 
-// OffsetsTopic is __consumer_offsets, the topic of groups.
+// OffsetsTopic is the StateTopic __consumer_offsets.
 type OffsetsTopic = StateTopic
 
-// MayBeAbsent reports whether asking for a coordinator could create the topic.
+// MayBeAbsent reports whether FindCoordinator could create the topic.
 func (t *StateTopic) MayBeAbsent() bool { return t.Absent || t.Hidden }
 
-// PartitionOf returns the partition that holds a name, nil if the number of partitions is not
-// known.
+// PartitionOf returns the partition to which name hashes, or nil if the modulus is unknown.
 func (t *StateTopic) PartitionOf(name string) *int32 {
 	if t.Modulus == nil {
 		return nil
@@ -62,18 +60,19 @@ func (t *StateTopic) LeaderOf(partition int32) *int32 {
 	return wire.Known(p.Leader)
 }
 
-// ErrConcealed is why __consumer_offsets cannot be read although the brokers say that it does
-// not exist.
+// ErrConcealed means that the brokers have groups but report __consumer_offsets as absent.
 var ErrConcealed = errors.New("the brokers do not show this topic although they have groups; the service hides it, or stores groups elsewhere")
 
-// TellConcealed marks t as concealed if it seems absent but may exist. listing must have been
-// read after t.
+// TellConcealed marks t as concealed if it is reported as absent but may exist. listing must have
+// been read after t.
 //
-// If there are groups, there is __consumer_offsets. Either it was created since, which a second
-// look shows. Or the server hides it, as some hosted services do, or stores groups elsewhere.
-// Kafka itself reports a hidden topic by another error. Even then, do not send FindCoordinator:
-// it could create the topic, because groups may still be listed shortly after the topic was
-// deleted. If brokers do not list their groups, nobody knows.
+// Groups imply __consumer_offsets. Either the topic was just created, which a second Metadata
+// request shows, or the server hides it or stores groups elsewhere, as some managed services do.
+// (Kafka itself returns an authorization error for a hidden topic.) If the listing failed, the
+// topic's existence is unknown.
+//
+// FindCoordinator is unsafe even if groups are listed: they can outlive a deleted topic briefly,
+// and the request would recreate it.
 func (cluster *Cluster) TellConcealed(ctx context.Context, t *StateTopic, listing Listing) {
 	if !t.Absent || t.Concealed || len(listing.Groups)+len(listing.Problems) == 0 {
 		return
@@ -94,7 +93,7 @@ func (cluster *Cluster) TellConcealed(ctx context.Context, t *StateTopic, listin
 	}
 }
 
-// LookForGroups finds out whether a topic that the brokers do not show may exist nevertheless.
+// LookForGroups lists groups to decide whether an absent __consumer_offsets is only concealed.
 func (cluster *Cluster) LookForGroups(ctx context.Context, topic *StateTopic, brokers []kmsg.MetadataResponseBroker) {
 	if topic.Absent && topic.Kind.Topic == OffsetsTopicName {
 		ctx, cancel := Step(ctx, 0.5)
@@ -111,8 +110,8 @@ func (cluster *Cluster) OffsetsTopic(ctx context.Context) (*OffsetsTopic, *strin
 	return cluster.StateTopic(ctx, OfGroups)
 }
 
-// OffsetsTopicAndBrokers returns __consumer_offsets, without creating it, and the answer that
-// it was in, which lists the live brokers.
+// OffsetsTopicAndBrokers is like OffsetsTopic, but returns the whole response, which lists the live
+// brokers.
 func (cluster *Cluster) OffsetsTopicAndBrokers(ctx context.Context) (*OffsetsTopic, *kmsg.MetadataResponse, error) {
 	resp, err := cluster.Metadata(ctx, []string{OffsetsTopicName})
 	if err != nil {
@@ -121,8 +120,7 @@ func (cluster *Cluster) OffsetsTopicAndBrokers(ctx context.Context) (*OffsetsTop
 	return OffsetsTopicFrom(resp), resp, nil
 }
 
-// StateTopic returns the topic of a kind of coordinators, without creating it, and the
-// cluster's ID.
+// StateTopic returns the state topic of kind, without creating it, and the cluster ID.
 func (cluster *Cluster) StateTopic(ctx context.Context, kind CoordinatorKind) (*StateTopic, *string, error) {
 	resp, err := cluster.Metadata(ctx, []string{kind.Topic})
 	if err != nil {
@@ -131,7 +129,7 @@ func (cluster *Cluster) StateTopic(ctx context.Context, kind CoordinatorKind) (*
 	return stateTopicFrom(resp, kind), resp.ClusterID, nil
 }
 
-// OffsetsTopicFrom returns __consumer_offsets from an answer.
+// OffsetsTopicFrom extracts __consumer_offsets from a Metadata response.
 func OffsetsTopicFrom(resp *kmsg.MetadataResponse) *OffsetsTopic {
 	return stateTopicFrom(resp, OfGroups)
 }

@@ -1,4 +1,5 @@
-// Package exchange waits for brokers' answers, for packages inspect and act.
+// Package exchange waits for broker responses and classifies their failures, for inspect and its
+// subpackages.
 package exchange
 
 import (
@@ -6,21 +7,20 @@ import (
 	"time"
 )
 
-// grace is how long a request that its context ended may take to say more about
-// why it failed than that the time is over.
+// grace is how long a canceled request may take to return its own, more specific error.
 const grace = 50 * time.Millisecond
 
-// Await returns when ask does, or soon after ctx ends. The client bounds some of
-// what it does, such as greeting a broker, by its own timeouts and not by the
-// context; then ask is left to run into those, and its result is dropped.
-func Await[T any](ctx context.Context, ask func() (T, error)) (T, error) {
+// Await returns the result of send, or ctx's error shortly after ctx is done. kgo ignores the
+// context in some phases, such as the connection handshake. send then runs on until kgo's own
+// timeout, and its result is discarded.
+func Await[T any](ctx context.Context, send func() (T, error)) (T, error) {
 	type result struct {
 		value T
 		err   error
 	}
 	results := make(chan result, 1)
 	go func() {
-		value, err := ask()
+		value, err := send()
 		results <- result{value, err}
 	}()
 	select {

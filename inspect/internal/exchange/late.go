@@ -2,16 +2,16 @@ package exchange
 
 import "fmt"
 
-// Late is the error of a request whose time was up while the broker could not be reached.
+// Late is the error of a request whose deadline expired while the broker was unreachable.
 type Late struct {
-	// Err is the error of the context.
+	// Err is the context's error.
 	Err error
-	// Last is why an attempt failed, such as "connection refused" at the broker's address.
+	// Last is the error of an earlier attempt, such as "connection refused".
 	Last error
 }
 
-// Error names both.
+// Error implements error.
 func (l Late) Error() string { return fmt.Sprintf("%v; an attempt before failed: %v", l.Err, l.Last) }
 
-// Unwrap returns both.
+// Unwrap returns Err and Last.
 func (l Late) Unwrap() []error { return []error{l.Err, l.Last} }

@@ -8,15 +8,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// errUnreadable is how answers fail that do not decode. kmsg does not export it, and it is
-// another error than that of kbin, with which their headers fail.
+// errUnreadable is kmsg's unexported error for a truncated response body. Truncated headers fail
+// with kbin's error instead.
 var errUnreadable = kmsg.NewPtrHeartbeatResponse().ReadFrom(nil)
 
-// IsUnreadable says whether there was an answer, and it is none of Kafka's.
+// IsUnreadable reports whether a response arrived but is not valid Kafka protocol.
 func IsUnreadable(err error) bool {
 	if errors.Is(err, kbin.ErrNotEnoughData) || errors.Is(err, errUnreadable) {
 		return true
 	}
-	// kgo exports nothing for a size that cannot be.
+	// kgo exports no error for an invalid response size.
 	return err != nil && strings.Contains(err.Error(), "response size ")
 }

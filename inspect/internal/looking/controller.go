@@ -21,49 +21,49 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// watchController asks one broker after the other, and does not wait for those that
-// hold the question back, as they do while a controller dies.
+// watchController polls the quorum through the brokers in rotation. Brokers block DescribeQuorum
+// during a controller failover, so it does not wait for a response before it polls the next broker.
 func (w *watcher) watchController(ctx context.Context) {
 	var mu sync.Mutex
-	asked := map[int32]bool{}
-	sent := map[int32]bool{} // those of them that have the question, and have not answered
+	pending := map[int32]bool{}
+	sent := map[int32]bool{} // the subset that is past the rate limiter and in flight
 	var last int32 = -1
 	if !w.awaitLayout(ctx) {
 		return
 	}
-	for began := time.Now(); ask.Pause(ctx, time.Until(began)); began = began.Add(lookEvery) {
-		if w.what.Controllers != nil && w.hasController() {
+	for began := time.Now(); ask.Pause(ctx, time.Until(began)); began = began.Add(pollInterval) {
+		if w.opts.Controllers != nil && w.hasController() {
 			continue
 		}
 		known, _ := w.layoutNow()
 		mu.Lock()
-		node := nextFree(known, last, asked)
+		node := nextIdle(known, last, pending)
 		if node == nil {
-			waits := len(sent) < len(asked)
+			waits := len(sent) < len(pending)
 			mu.Unlock()
 			if waits {
-				continue // the brokers hold nothing back: it is their rate
+				continue // delayed by the rate limit, not by the brokers
 			}
-			w.failed(ctx, sight{part: partController}, time.Now(), problem.Problem{
+			w.failed(ctx, subject{part: partController}, time.Now(), problem.Problem{
 				Code: problem.Timeout, Message: "cannot determine the controller: no broker responds to DescribeQuorum, as happens while there is no controller; check that a majority of the voters is up",
 			})
 			continue
 		}
-		asked[*node] = true
+		pending[*node] = true
 		mu.Unlock()
 		last = *node
 		w.all.Go(func() {
 			defer func() {
 				mu.Lock()
 				defer mu.Unlock()
-				delete(asked, *node)
+				delete(pending, *node)
 				delete(sent, *node)
 			}()
 			if w.pace.Wait(ctx, *node, false) {
 				mu.Lock()
 				sent[*node] = true
 				mu.Unlock()
-				w.lookAtController(ctx, *node, func() {
+				w.pollController(ctx, *node, func() {
 					mu.Lock()
 					defer mu.Unlock()
 					delete(sent, *node)
@@ -73,15 +73,15 @@ func (w *watcher) watchController(ctx context.Context) {
 	}
 }
 
-// nextFree returns the next broker that has no question to answer. It prefers brokers that are
-// not asked for metadata.
-func nextFree(known layout, last int32, asked map[int32]bool) *int32 {
+// nextIdle returns the next broker without a pending request. It avoids the broker that serves
+// metadata if it can.
+func nextIdle(known layout, last int32, pending map[int32]bool) *int32 {
 	var spare *int32
 	after := slices.IndexFunc(known.brokers, func(n int32) bool { return n > last })
 	for i := range known.brokers {
 		node := &known.brokers[(max(0, after)+i)%len(known.brokers)]
 		switch {
-		case asked[*node]:
+		case pending[*node]:
 		case known.metadata != nil && *known.metadata == *node && len(known.brokers) > 1:
 			spare = node
 		default:
@@ -91,11 +91,12 @@ func nextFree(known layout, last int32, asked map[int32]bool) *int32 {
 	return spare
 }
 
-// lookAtController asks one broker, and calls answered when it holds the question back no longer.
-func (w *watcher) lookAtController(ctx context.Context, node int32, answered func()) {
+// pollController sends DescribeQuorum to one broker, and calls done as soon as the request
+// returns.
+func (w *watcher) pollController(ctx context.Context, node int32, done func()) {
 	req := ask.HeldQuorumRequest()
-	resp, began, err := askNow[*kmsg.DescribeQuorumResponse](ctx, w, node, ask.HeldTimeout, req)
-	answered()
+	resp, began, err := sendNow[*kmsg.DescribeQuorumResponse](ctx, w, node, ask.HeldTimeout, req)
+	done()
 	var quorum *ask.QuorumPartition
 	if err == nil {
 		quorum, err = ask.QuorumFrom(resp)
@@ -105,45 +106,46 @@ func (w *watcher) lookAtController(ctx context.Context, node int32, answered fun
 		known := w.controllerSeen.After(began)
 		w.mu.Unlock()
 		if known {
-			return // another said who it is while this one held the question back
+			return // another broker named the controller meanwhile
 		}
-		err = w.lacks(ctx, node, req.Key(), err)
-		w.failed(ctx, sight{part: partController}, began, ask.QuorumProblem(err, errors.Is(err, kerr.UnsupportedVersion)))
+		err = w.checkUnsupported(ctx, node, req.Key(), err)
+		w.failed(ctx, subject{part: partController}, began, ask.QuorumProblem(err, errors.Is(err, kerr.UnsupportedVersion)))
 		return
 	}
-	// A question that was held back is answered as things are in the end.
+	// A blocked request reflects the state when it returned, not when it was sent.
 	at := time.Now()
 	w.mu.Lock()
 	w.controllerSeen = at
 	w.mu.Unlock()
-	w.saw(ctx, sight{part: partController}, at, func(d *watch.Differ) []watch.Event { return d.Controller(controllerLook(quorum, at)) })
+	w.succeeded(ctx, subject{part: partController}, at, func(d *watch.Differ) []watch.Event { return d.Controller(controllerLook(quorum, at)) })
 }
 
-// controllersSilent is how long no controller may answer until the brokers are asked.
-const controllersSilent = 2 * time.Second
+// controllerTimeout is how long the controllers may fail to respond before polling falls back to
+// the brokers.
+const controllerTimeout = 2 * time.Second
 
-// watchControllers asks all controllers at their own listener. Those that do not lead answer
-// only that.
+// watchControllers polls every controller listener directly. Only the active controller describes
+// the quorum.
 func (w *watcher) watchControllers(ctx context.Context) {
-	for i, seed := range w.what.Controllers.SeedBrokers() {
-		// They may have nothing in common with the brokers but their numbers.
+	for i, seed := range w.opts.Controllers.SeedBrokers() {
+		// Use rate limiter keys that cannot collide with broker IDs.
 		paced := math.MinInt32 + int32(i)
 		w.all.Go(func() {
-			for began := time.Now(); ask.Pause(ctx, time.Until(began.Add(lookEvery))); began = time.Now() {
+			for began := time.Now(); ask.Pause(ctx, time.Until(began.Add(pollInterval))); began = time.Now() {
 				if w.pace.Wait(ctx, paced, false) {
-					w.askController(ctx, seed)
+					w.pollListener(ctx, seed)
 				}
 			}
 		})
 	}
 }
 
-func (w *watcher) askController(ctx context.Context, seed *kgo.Broker) {
+func (w *watcher) pollListener(ctx context.Context, seed *kgo.Broker) {
 	began := time.Now()
-	asking, cancel := context.WithTimeout(ctx, lookTimeout)
+	requestCtx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	resp, err := exchange.Await(asking, func() (kmsg.Response, error) {
-		return seed.Request(asking, ask.QuorumRequest())
+	resp, err := exchange.Await(requestCtx, func() (kmsg.Response, error) {
+		return seed.Request(requestCtx, ask.QuorumRequest())
 	})
 	r, err := ask.As[*kmsg.DescribeQuorumResponse](resp, err)
 	var quorum *ask.QuorumPartition
@@ -151,35 +153,35 @@ func (w *watcher) askController(ctx context.Context, seed *kgo.Broker) {
 		quorum, err = ask.QuorumFrom(r)
 	}
 	if err != nil {
-		// Controllers that do not lead fail too. Report it only if none leads.
+		// Standby controllers always fail, so report it only if no controller is active.
 		if !w.hasController() {
-			w.failed(ctx, sight{part: partControllers}, began, w.controllersProblem(err))
+			w.failed(ctx, subject{part: partControllers}, began, w.controllersProblem(err))
 		}
 		return
 	}
 	at := time.Now()
 	w.mu.Lock()
-	w.controllerAnswered, w.controllerSeen = at, at
+	w.controllerResponded, w.controllerSeen = at, at
 	w.mu.Unlock()
-	w.saw(ctx, sight{part: partController}, at, func(d *watch.Differ) []watch.Event {
+	w.succeeded(ctx, subject{part: partController}, at, func(d *watch.Differ) []watch.Event {
 		return append(d.Saw(partControllers, nil, "", at), d.Controller(controllerLook(quorum, at))...)
 	})
 }
 
-// controllersProblem says why no controller names the leader, with the error of the last one
-// asked.
+// controllersProblem returns the problem that no controller reports the leader. err is the latest
+// error.
 func (w *watcher) controllersProblem(err error) problem.Problem {
-	seeds, _ := w.what.Controllers.OptValue(kgo.SeedBrokers).([]string)
+	seeds, _ := w.opts.Controllers.OptValue(kgo.SeedBrokers).([]string)
 	p := problem.From(err, problem.Cluster, "", "")
 	p.Message = fmt.Sprintf("no controller at %s reports the quorum leader, so the brokers are polled instead; check that these are controller listeners, whether they require TLS or SASL, and that DESCRIBE on the cluster is granted (%v)", strings.Join(seeds, ", "), err)
 	return p
 }
 
-// hasController reports whether a controller has answered lately.
+// hasController reports whether a controller listener has responded recently.
 func (w *watcher) hasController() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return time.Since(w.controllerAnswered) < controllersSilent
+	return time.Since(w.controllerResponded) < controllerTimeout
 }
 
 func controllerLook(quorum *ask.QuorumPartition, at time.Time) watch.ControllerLook {

@@ -33,12 +33,12 @@ func (c *coordinatorWatch) unplaced() []string {
 	return names
 }
 
-// search asks this broker to describe groups whose coordinator is not known. All brokers refuse
-// but the coordinator. FindCoordinator could create __consumer_offsets.
+// search finds the coordinator of unplaced groups with DescribeGroups, which only the coordinator
+// accepts. FindCoordinator could create __consumer_offsets.
 func (c *coordinatorWatch) search(ctx context.Context) {
 	names := c.unplaced()
 	if len(names) == 0 {
-		c.settle(ctx, ofSearch)
+		c.clearFailure(ctx, ofSearch)
 		return
 	}
 	all := true
@@ -46,21 +46,21 @@ func (c *coordinatorWatch) search(ctx context.Context) {
 	if !all {
 		return
 	}
-	c.settle(ctx, ofSearch)
+	c.clearFailure(ctx, ofSearch)
 	c.mu.Lock()
 	c.searched[c.node] = true
 	everywhere := !slices.ContainsFunc(c.layout.brokers, func(node int32) bool { return !c.searched[node] })
 	c.mu.Unlock()
 	if everywhere {
 		for _, name := range c.unplaced() {
-			c.failed(ctx, sight{part: partGroup + name}, time.Now(), ask.HiddenGroup(name, kerr.TopicAuthorizationFailed))
+			c.failed(ctx, subject{part: partGroup + name}, time.Now(), ask.HiddenGroup(name, kerr.TopicAuthorizationFailed))
 		}
 	}
 }
 
-// searchFor asks for one batch, and returns false if the broker did not answer.
+// searchFor describes one batch, and returns false if the request failed.
 func (c *coordinatorWatch) searchFor(ctx context.Context, names []string) bool {
-	resp, at, err := askInTurn[*kmsg.DescribeGroupsResponse](ctx, c.watcher, c.node, false, lookTimeout, ask.DescribeRequest(wire.TypeClassic, names))
+	resp, at, err := sendPaced[*kmsg.DescribeGroupsResponse](ctx, c.watcher, c.node, false, pollTimeout, ask.DescribeRequest(wire.TypeClassic, names))
 	if err != nil {
 		c.fail(ctx, ofSearch, at, problem.From(err, "", fmt.Sprintf("determine which groups broker %d coordinates", c.node), "DESCRIBE on each group"))
 		return false
@@ -76,20 +76,19 @@ func (c *coordinatorWatch) searchFor(ctx context.Context, names []string) bool {
 	return true
 }
 
-// coordinates reports whether this broker is to be asked for a group. Without
-// __consumer_offsets there are no groups, and any broker can say so. The caller holds the
-// lock.
+// coordinates reports whether to poll this broker for a group. Without __consumer_offsets there are
+// no groups, and any broker can confirm that. The caller holds mu.
 func (c *coordinatorWatch) coordinates(name string, group *watchedGroup) bool {
 	return c.offsetsAbsent() || c.coordinatorOf(name, group) == c.node
 }
 
-// coordinatorOf returns the broker that coordinates a group, -1 if not known: the leader of
-// its partition; or, if that one refuses the group, the broker that was found instead; or the
-// one that listed it, if __consumer_offsets is hidden. The caller holds the lock.
+// coordinatorOf returns a group's coordinator, or -1 if unknown. It prefers a coordinator that was
+// looked up, then the leader of the group's partition, then the broker that listed the group. The
+// caller holds mu.
 func (w *watcher) coordinatorOf(name string, group *watchedGroup) int32 {
 	switch {
 	case group.found != nil && slices.Contains(w.layout.brokers, *group.found):
-		return *group.found // one that is gone is asked nothing, and so cannot refuse
+		return *group.found // must be live: a removed broker is not polled, so it never rejects
 	case len(w.layout.offsets) > 0:
 		_, leader := w.layout.place(name)
 		return leader
@@ -99,58 +98,58 @@ func (w *watcher) coordinatorOf(name string, group *watchedGroup) int32 {
 	return -1
 }
 
-// mostRefusals is how often a broker may refuse a group, as happens while an election spreads,
-// before it is asked who coordinates it.
-const mostRefusals = 2
+// maxRejections is the number of rejections after which a group's coordinator is looked up. A few
+// are normal while a leader change propagates.
+const maxRejections = 2
 
-// refuse notes that this broker does not coordinate a group. Without __consumer_offsets all
-// brokers say so, and then the group does not exist.
-func (c *coordinatorWatch) refuse(name, groupType string, taken *watch.GroupsLook) {
+// reject records that this broker does not coordinate a group. Without __consumer_offsets every
+// broker responds that way, and it means that the group does not exist.
+func (c *coordinatorWatch) reject(name, groupType string, snapshot *watch.GroupsLook) {
 	c.mu.Lock()
 	absent := c.offsetsAbsent()
 	if group := c.names[name]; group != nil && !absent {
-		group.refused++
+		group.rejections++
 		group.found = nil
 	}
 	c.mu.Unlock()
 	if absent {
-		c.isNot(name, groupType, taken)
+		c.ruleOutType(name, groupType, snapshot)
 	}
 }
 
-// findRefused asks this broker who coordinates the groups that it keeps refusing although it
-// leads their partition. It asks only if __consumer_offsets is visible, because
-// FindCoordinator would create it.
-func (c *coordinatorWatch) findRefused(ctx context.Context) {
+// findRejected looks up the groups that this broker keeps rejecting although it leads their
+// partition. It does nothing unless __consumer_offsets is visible, because FindCoordinator could
+// create the topic.
+func (c *coordinatorWatch) findRejected(ctx context.Context) {
 	if layout, _ := c.layoutNow(); len(layout.offsets) == 0 {
 		return
 	}
 	c.mu.Lock()
 	var groups []string
 	for name, group := range c.names {
-		if group.refused >= mostRefusals && group.found == nil && c.coordinatorOf(name, group) == c.node && len(groups) < watchBatch {
+		if group.rejections >= maxRejections && group.found == nil && c.coordinatorOf(name, group) == c.node && len(groups) < watchBatch {
 			groups = append(groups, name)
 		}
 	}
 	c.mu.Unlock()
 	if len(groups) == 0 {
-		c.settle(ctx, ofCoordinators)
+		c.clearFailure(ctx, ofCoordinators)
 		return
 	}
 	slices.Sort(groups)
 	req := ask.CoordinatorsRequest(ask.OfGroups, groups)
-	req.CoordinatorKey = groups[0] // what a broker before v4 (Kafka 3.0) reads; it answers for that one
-	resp, at, err := askInTurn[*kmsg.FindCoordinatorResponse](ctx, c.watcher, c.node, false, lookTimeout, req)
+	req.CoordinatorKey = groups[0] // before v4 (Kafka 3.0), brokers read only this key
+	resp, at, err := sendPaced[*kmsg.FindCoordinatorResponse](ctx, c.watcher, c.node, false, pollTimeout, req)
 	if err != nil {
 		c.fail(ctx, ofCoordinators, at, problem.From(err, "", fmt.Sprintf("find the coordinators of groups that broker %d rejects", c.node), "DESCRIBE on each group"))
 		return
 	}
-	c.settle(ctx, ofCoordinators)
+	c.clearFailure(ctx, ofCoordinators)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, answer := range ask.CoordinatorsIn(resp, groups[0]) {
-		if group := c.names[answer.Key]; group != nil && answer.ErrorCode == 0 && group.refused >= mostRefusals {
-			group.found = wire.Known(answer.NodeID)
+	for _, result := range ask.CoordinatorsIn(resp, groups[0]) {
+		if group := c.names[result.Key]; group != nil && result.ErrorCode == 0 && group.rejections >= maxRejections {
+			group.found = wire.Known(result.NodeID)
 		}
 	}
 }

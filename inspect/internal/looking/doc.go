@@ -1,5 +1,4 @@
-// Package looking polls a live cluster for Watch and Explain of package inspect. [Looks]
-// yields looks for a differ of package watch. A [Recorder] keeps observations of one group for
-// package explain. It sends its requests through package ask, at a rate that brokers can bear,
-// and leaves all judgement to those packages.
+// Package looking polls a cluster for inspect's Watch and Explain. [Looks] yields snapshots for a
+// watch.Differ, and a [Recorder] collects observations of one group for package explain. It limits
+// its request rate, and leaves the interpretation of the data to those packages.
 package looking

@@ -16,41 +16,41 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// eligible is the state of a partition whose ELR is known.
+// eligible is the state that a partition had when its ELR was read.
 type eligible struct {
 	epoch int32
 	isr   []int32
 }
 
-// elrAsker asks which replicas may lead without being in sync. It asks only for partitions
-// with a replica that is out of sync, because only there it matters.
-type elrAsker struct {
+// elrReader reads eligible leader replicas (KIP-966). Only partitions with an out-of-sync replica
+// can have any, so it skips the others.
+type elrReader struct {
 	*watcher
 	known map[ask.PartitionID]eligible
-	// next is the first partition that the last look had no time for.
+	// next is the first partition that the previous poll did not reach.
 	next ask.PartitionID
-	// unsupportedAt is the broker that does not know such replicas. There are none then,
-	// unless another broker knows them, as during an upgrade.
+	// unsupportedAt is the broker that lacks DescribeTopicPartitions. The ELR counts as empty until
+	// another broker is used, which may be newer during an upgrade.
 	unsupportedAt *int32
-	// failing is whether the last request failed. The next one waits until due.
+	// failing is set if the last request failed. The next one waits until due.
 	failing bool
 	due     time.Time
 }
 
-// elrAgain is how long no such request is sent after one failed. Looks at metadata wait for
-// the answer, and a broker that hangs delays the requests behind it.
-const elrAgain = 10 * time.Second
+// elrBackoff is the backoff after a failure. It is long because metadata polling waits for this
+// request, and a hung request blocks others on its connection.
+const elrBackoff = 10 * time.Second
 
 const (
-	// elrAtOnce is how many partitions are asked for in one look, and in one request. Brokers
-	// answer for 2,000 at most by default (max.request.partition.size.limit).
-	elrAtOnce = 1000
-	// elrPages is how many requests a look takes at most. An answer also has the partitions
-	// that follow in the same topics, wanted or not.
+	// elrBatchSize bounds the partitions per poll and per request. The brokers' default limit is 2,000
+	// (max.request.partition.size.limit).
+	elrBatchSize = 1000
+	// elrPages bounds the requests per poll. A page also includes unwanted partitions of the same
+	// topics, so one may not be enough.
 	elrPages = 2
 )
 
-func (e *elrAsker) look(ctx context.Context, node int32, partitions []watch.Partition) bool {
+func (e *elrReader) poll(ctx context.Context, node int32, partitions []watch.Partition) bool {
 	if e.unsupportedAt != nil && *e.unsupportedAt != node {
 		e.unsupportedAt = nil
 		clear(e.known)
@@ -66,7 +66,7 @@ func (e *elrAsker) look(ctx context.Context, node int32, partitions []watch.Part
 		switch {
 		case !p.Degraded() || p.LeaderEpoch == nil:
 			delete(e.known, name)
-		case known && was.epoch == *p.LeaderEpoch && slices.Equal(was.isr, p.ISR), len(wanted) >= elrAtOnce:
+		case known && was.epoch == *p.LeaderEpoch && slices.Equal(was.isr, p.ISR), len(wanted) >= elrBatchSize:
 		default:
 			wanted[name] = p
 		}
@@ -75,7 +75,7 @@ func (e *elrAsker) look(ctx context.Context, node int32, partitions []watch.Part
 	if len(wanted) == 0 {
 		if e.failing {
 			e.failing = false
-			return e.saw(ctx, sight{part: partELR}, time.Now(), nothingMore)
+			return e.succeeded(ctx, subject{part: partELR}, time.Now(), noEvents)
 		}
 		return true
 	}
@@ -89,7 +89,7 @@ func (e *elrAsker) look(ctx context.Context, node int32, partitions []watch.Part
 			found = append(found, p)
 		}
 	} else {
-		found = e.ask(ctx, node, wanted) // what is left out is asked for again at the next look
+		found = e.fetch(ctx, node, wanted) // the next poll retries any that are missing
 	}
 	if len(found) == 0 {
 		return true
@@ -103,11 +103,10 @@ func (e *elrAsker) look(ctx context.Context, node int32, partitions []watch.Part
 	})
 }
 
-// ask asks for the first wanted partition and those after it, then for the first that the
-// answer did not reach. The next look starts where this one ended.
-func (e *elrAsker) ask(ctx context.Context, node int32, wanted map[ask.PartitionID]watch.Partition) []watch.Partition {
+// fetch reads up to elrPages pages, each starting at the first wanted partition not yet reached.
+func (e *elrReader) fetch(ctx context.Context, node int32, wanted map[ask.PartitionID]watch.Partition) []watch.Partition {
 	names := slices.SortedFunc(maps.Keys(wanted), ask.ComparePartitions)
-	// Those that were not answered for at the last look do not hold up the others.
+	// Resume where the previous poll stopped, so that failing partitions cannot starve the rest.
 	start, _ := slices.BinarySearchFunc(names, e.next, ask.ComparePartitions)
 	names = slices.Concat(names[start:], names[:start])
 	found := []watch.Partition{}
@@ -124,22 +123,22 @@ func (e *elrAsker) ask(ctx context.Context, node int32, wanted map[ask.Partition
 		}
 		slices.Sort(topics)
 		req := ask.PartitionsRequest(topics, &ask.Place{Topic: first.Topic, Partition: first.Partition}).(*kmsg.DescribeTopicPartitionsRequest)
-		req.ResponsePartitionLimit = elrAtOnce
-		resp, began, err := askInTurn[*kmsg.DescribeTopicPartitionsResponse](ctx, e.watcher, node, true, metadataTimeout, req)
+		req.ResponsePartitionLimit = elrBatchSize
+		resp, began, err := sendPaced[*kmsg.DescribeTopicPartitionsResponse](ctx, e.watcher, node, true, metadataTimeout, req)
 		if err != nil {
-			err = e.lacks(ctx, node, req.Key(), err)
+			err = e.checkUnsupported(ctx, node, req.Key(), err)
 			p := problem.From(err, "", "read the eligible leader replicas, so the causes of elections may be unknown", "DESCRIBE on each topic")
 			if errors.Is(err, kerr.UnsupportedVersion) {
 				e.unsupportedAt = &node
 			} else {
-				e.failing, e.due = true, time.Now().Add(elrAgain)
-				e.failed(ctx, sight{part: partELR}, began, p)
+				e.failing, e.due = true, time.Now().Add(elrBackoff)
+				e.failed(ctx, subject{part: partELR}, began, p)
 			}
 			break
 		}
 		if e.failing {
 			e.failing = false
-			e.saw(ctx, sight{part: partELR}, began, nothingMore)
+			e.succeeded(ctx, subject{part: partELR}, began, noEvents)
 		}
 		passed := map[ask.PartitionID]bool{first: true}
 		for _, topic := range resp.Topics {

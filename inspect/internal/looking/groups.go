@@ -17,37 +17,34 @@ import (
 )
 
 const (
-	// listEvery is how often coordinators are asked for the list of their groups.
-	listEvery = 5 * time.Second
-	// describeEvery is the time between two looks at groups whose log is read as well.
-	describeEvery = 1500 * time.Millisecond
-	// watchBatch is how many groups go into one request.
+	// listInterval is the interval between ListGroups requests.
+	listInterval = 5 * time.Second
+	// describeInterval is the slower describe interval while the log is tailed too.
+	describeInterval = 1500 * time.Millisecond
+	// watchBatch is the number of groups per request.
 	watchBatch = 1000
 )
 
-// watchedGroup is what has to be known of a group to look at it.
+// watchedGroup is the polling state of one group.
 type watchedGroup struct {
-	// named is whether the caller named the group, so that it is looked for even if no broker
-	// lists it.
+	// named is set if the caller named the group, which is then polled even if no broker lists it.
 	named bool
-	// lister is the broker that last listed the group, if any did. It stands in for the
+	// lister is the broker that last listed the group, valid if listed is set. It stands in for the
 	// coordinator if __consumer_offsets is hidden.
 	lister int32
 	listed bool
-	// groupType is empty while it is not known. Then tried counts the types that the group
-	// turned out not to have.
+	// groupType is empty while unknown. tried then counts the types ruled out.
 	groupType string
 	tried     int
-	// refused is how often the leader of the group's partition said that it is not the
-	// coordinator, and found is who the brokers then named. Servers that are not Kafka may
-	// place groups differently.
-	refused int
-	found   *int32
-	// appeared is whether the group was missing from an earlier list of its coordinator.
+	// rejections counts coordinator errors from the leader of the group's partition, and found is the
+	// coordinator that a lookup returned. Kafka-compatible servers may place groups differently.
+	rejections int
+	found      *int32
+	// appeared is set if the group was missing from an earlier listing of its coordinator.
 	appeared bool
-	// hidden is whether the group may not be described. That does not pass soon.
+	// hidden is set if DESCRIBE on the group is denied, which is not transient.
 	hidden bool
-	// topics are those that members subscribed to or were assigned at the last look.
+	// topics are the members' subscribed and assigned topics at the last poll.
 	topics []string
 }
 
@@ -82,35 +79,34 @@ func (w *watcher) watchCoordinators(ctx context.Context) {
 	}
 }
 
-// coordinatorWatch looks at the groups that one broker coordinates.
+// coordinatorWatch polls the groups of one broker.
 type coordinatorWatch struct {
 	*watcher
 	node   int32
 	listed time.Time
 	log    logTail
-	// failing are the looks at groups that failed last.
+	// failing has the kinds of poll whose last attempt failed.
 	failing map[string]bool
 }
 
-// The looks at which groups there are, and at who coordinates those that are refused. The
-// others are named for the type.
+// Kinds of group polls. Describe requests use the group type as their kind.
 const (
 	ofList         = "list"
 	ofSearch       = "search"
 	ofCoordinators = "coordinators"
 )
 
-// fail reports that a look at the groups of this broker failed.
+// fail reports a failed poll of this broker's groups.
 func (c *coordinatorWatch) fail(ctx context.Context, of string, began time.Time, p problem.Problem) {
 	c.failing[of] = true
-	c.failed(ctx, sight{partGroups, &c.node, of}, began, p)
+	c.failed(ctx, subject{partGroups, &c.node, of}, began, p)
 }
 
-// settle reports that a look which failed has succeeded, or is no longer needed.
-func (c *coordinatorWatch) settle(ctx context.Context, of string) {
+// clearFailure clears an earlier failure, because the poll succeeded or is no longer needed.
+func (c *coordinatorWatch) clearFailure(ctx context.Context, of string) {
 	if c.failing[of] {
 		delete(c.failing, of)
-		c.saw(ctx, sight{partGroups, &c.node, of}, time.Now(), nothingMore)
+		c.succeeded(ctx, subject{partGroups, &c.node, of}, time.Now(), noEvents)
 	}
 }
 
@@ -118,42 +114,42 @@ func (c *coordinatorWatch) run(ctx context.Context) {
 	c.failing = map[string]bool{}
 	c.log = logTail{watcher: c.watcher, node: c.node, failing: map[string]bool{}}
 	var searched, described time.Time
-	every := time.Duration(0)
+	interval := time.Duration(0)
 	for began := time.Now(); ; began = time.Now() {
 		if !c.mustList() {
-			c.settle(ctx, ofList)
-		} else if time.Since(c.listed) >= listEvery {
+			c.clearFailure(ctx, ofList)
+		} else if time.Since(c.listed) >= listInterval {
 			c.list(ctx)
 		}
-		if time.Since(searched) >= listEvery {
+		if time.Since(searched) >= listInterval {
 			searched = time.Now()
 			c.search(ctx)
 		}
 		c.log.begin(ctx)
-		if time.Since(described) >= every {
+		if time.Since(described) >= interval {
 			described = time.Now()
 			for _, groupType := range ask.GroupTypes() {
 				all := true
 				ask.Batches(c.groupsOf(groupType), watchBatch, func(batch []string) { all = c.describe(ctx, groupType, batch) && all })
 				if all {
-					c.settle(ctx, groupType)
+					c.clearFailure(ctx, groupType)
 				}
 			}
-			c.findRefused(ctx)
+			c.findRejected(ctx)
 		}
-		// A group is first reported after the log was read.
-		read := c.log.look(ctx, every > 0)
-		if every = 0; read && !c.isLooking() {
-			every = describeEvery
+		// The differ reports a group only after its log has been read.
+		read := c.log.poll(ctx, interval > 0)
+		if interval = 0; read && !c.isProbing() {
+			interval = describeInterval
 		}
-		if !ask.Pause(ctx, time.Until(began.Add(lookEvery))) {
+		if !ask.Pause(ctx, time.Until(began.Add(pollInterval))) {
 			return
 		}
 	}
 }
 
-// isLooking reports whether the type of some group of this broker is still being looked for.
-func (c *coordinatorWatch) isLooking() bool {
+// isProbing reports whether the type of any group on this broker is still being determined.
+func (c *coordinatorWatch) isProbing() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for name, group := range c.names {
@@ -164,15 +160,15 @@ func (c *coordinatorWatch) isLooking() bool {
 	return false
 }
 
-// mustList reports whether lists are needed: to find all groups, or because coordinators
-// cannot be computed.
+// mustList reports whether ListGroups is needed: to discover groups, or because coordinators cannot
+// be computed from __consumer_offsets.
 func (c *coordinatorWatch) mustList() bool {
 	known, _ := c.layoutNow()
-	return len(c.what.GroupNames) == 0 || len(known.offsets) == 0
+	return len(c.opts.GroupNames) == 0 || len(known.offsets) == 0
 }
 
 func (c *coordinatorWatch) list(ctx context.Context) {
-	resp, at, err := askInTurn[*kmsg.ListGroupsResponse](ctx, c.watcher, c.node, c.listed.IsZero(), lookTimeout, ask.ListRequest())
+	resp, at, err := sendPaced[*kmsg.ListGroupsResponse](ctx, c.watcher, c.node, c.listed.IsZero(), pollTimeout, ask.ListRequest())
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
@@ -182,11 +178,11 @@ func (c *coordinatorWatch) list(ctx context.Context) {
 		}
 		return
 	}
-	c.settle(ctx, ofList)
-	c.takeList(resp, at)
+	c.clearFailure(ctx, ofList)
+	c.processList(resp, at)
 }
 
-func (c *coordinatorWatch) takeList(resp *kmsg.ListGroupsResponse, at time.Time) {
+func (c *coordinatorWatch) processList(resp *kmsg.ListGroupsResponse, at time.Time) {
 	first := c.listed.IsZero()
 	c.listed = at
 	c.mu.Lock()
@@ -195,7 +191,7 @@ func (c *coordinatorWatch) takeList(resp *kmsg.ListGroupsResponse, at time.Time)
 	for _, g := range resp.Groups {
 		group, known := c.names[g.Group]
 		if !known {
-			if len(c.what.GroupNames) > 0 {
+			if len(c.opts.GroupNames) > 0 {
 				continue
 			}
 			group = &watchedGroup{appeared: !first}
@@ -208,8 +204,8 @@ func (c *coordinatorWatch) takeList(resp *kmsg.ListGroupsResponse, at time.Time)
 	}
 }
 
-// groupsOf returns the groups to describe as one type at this broker: those of that type, and
-// those of unknown type that are to be tried as it next.
+// groupsOf returns this broker's groups of the given type, and those of unknown type for which it
+// is the next to try.
 func (c *coordinatorWatch) groupsOf(groupType string) []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -227,57 +223,56 @@ func (c *coordinatorWatch) groupsOf(groupType string) []string {
 	return groups
 }
 
-// describe looks at groups as one type. It returns false if the broker did not answer.
+// describe polls groups as the given type, and returns false if the request failed.
 func (c *coordinatorWatch) describe(ctx context.Context, groupType string, groups []string) bool {
 	req := ask.DescribeRequest(groupType, groups)
-	resp, at, err := askInTurn[kmsg.Response](ctx, c.watcher, c.node, true, lookTimeout, req)
+	resp, at, err := sendPaced[kmsg.Response](ctx, c.watcher, c.node, true, pollTimeout, req)
 	if err != nil {
-		err = c.lacks(ctx, c.node, req.Key(), err)
+		err = c.checkUnsupported(ctx, c.node, req.Key(), err)
 		if !errors.Is(err, kerr.UnsupportedVersion) {
 			c.fail(ctx, groupType, at, problem.From(err, "", fmt.Sprintf("describe the groups of broker %d", c.node), "DESCRIBE on each group"))
 			return false
 		}
 	}
-	taken := watch.GroupsLook{At: at, Answered: time.Now(), Node: c.node}
-	answered := map[string]bool{}
+	snapshot := watch.GroupsLook{At: at, Answered: time.Now(), Node: c.node}
+	responded := map[string]bool{}
 	if err == nil {
 		for _, d := range c.Descriptions(resp) {
-			answered[d.Name] = true
+			responded[d.Name] = true
 			switch {
 			case d.Err == nil:
-				c.isOf(d.Name, groupType, &taken, d.Group)
+				c.confirmType(d.Name, groupType, &snapshot, d.Group)
 			case errors.Is(d.Err, kerr.GroupIDNotFound), errors.Is(d.Err, kerr.UnsupportedVersion):
-				// Kafka 3.9 lists the requests of types that are switched off, and
-				// refuses them for each group.
-				c.isNot(d.Name, groupType, &taken)
+				// Kafka 3.9 advertises the APIs of disabled group types, and rejects each group.
+				c.ruleOutType(d.Name, groupType, &snapshot)
 			case ask.CoordinatorMoved(d.Err):
-				c.refuse(d.Name, groupType, &taken)
+				c.reject(d.Name, groupType, &snapshot)
 			default:
 				p := ask.UndescribedGroup(d.Err, d.Name)
 				c.hide(d.Name, p.Code == problem.NotAuthorized)
-				c.failed(ctx, sight{part: partGroup + d.Name}, at, p)
+				c.failed(ctx, subject{part: partGroup + d.Name}, at, p)
 			}
 		}
 	}
 	for _, name := range groups {
-		if err != nil && !answered[name] {
-			c.isNot(name, groupType, &taken) // the broker has no groups of that type
+		if err != nil && !responded[name] {
+			c.ruleOutType(name, groupType, &snapshot) // the broker does not support this type
 		}
 	}
 	c.send(ctx, func(d *watch.Differ) []watch.Event {
 		var events []watch.Event
-		for _, g := range taken.Groups {
+		for _, g := range snapshot.Groups {
 			events = append(events, d.Saw(partGroup+g.Group, nil, "", at)...)
 		}
-		for _, name := range taken.Absent {
+		for _, name := range snapshot.Absent {
 			events = append(events, d.Saw(partGroup+name, nil, "", at)...)
 		}
-		return append(events, d.Groups(taken)...)
+		return append(events, d.Groups(snapshot)...)
 	})
 	return true
 }
 
-// hide notes whether a group may not be described.
+// hide records whether DESCRIBE on a group is denied.
 func (c *coordinatorWatch) hide(name string, hidden bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -286,29 +281,28 @@ func (c *coordinatorWatch) hide(name string, hidden bool) {
 	}
 }
 
-// isOf takes a group that has the type that was tried.
-func (c *coordinatorWatch) isOf(name, groupType string, taken *watch.GroupsLook, group watch.Group) {
+// confirmType records a group that was described successfully as groupType.
+func (c *coordinatorWatch) confirmType(name, groupType string, snapshot *watch.GroupsLook, group watch.Group) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	known := c.names[name]
 	if known == nil {
-		return // not asked for
+		return // not requested
 	}
-	known.groupType, known.tried, known.refused, known.hidden = groupType, 0, 0, false
+	known.groupType, known.tried, known.rejections, known.hidden = groupType, 0, 0, false
 	known.topics = topicsOfMembers(group.Members)
 	if len(c.layout.offsets) > 0 {
 		partition, _ := c.layout.place(name)
 		group.OffsetsPartition = &partition
 	}
-	taken.Groups = append(taken.Groups, group)
+	snapshot.Groups = append(snapshot.Groups, group)
 	if known.appeared {
-		taken.Appeared = append(taken.Appeared, name)
+		snapshot.Appeared = append(snapshot.Appeared, name)
 	}
 }
 
-// isNot notes that a group does not have the type that was tried. If it has none of the types,
-// it is absent.
-func (c *coordinatorWatch) isNot(name, groupType string, taken *watch.GroupsLook) {
+// ruleOutType rules out a type for a group. Once all types are ruled out, the group is absent.
+func (c *coordinatorWatch) ruleOutType(name, groupType string, snapshot *watch.GroupsLook) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	known := c.names[name]
@@ -323,18 +317,18 @@ func (c *coordinatorWatch) isNot(name, groupType string, taken *watch.GroupsLook
 	if known.tried++; known.tried%len(ask.GroupTypes()) != 0 {
 		return
 	}
-	taken.Absent = append(taken.Absent, name)
+	snapshot.Absent = append(snapshot.Absent, name)
 	if !known.named {
 		delete(c.names, name)
-		taken.Forgotten = append(taken.Forgotten, name)
+		snapshot.Forgotten = append(snapshot.Forgotten, name)
 	}
 }
 
-// topicsOfMembers returns the topics that members subscribe to or are assigned, in no order.
+// topicsOfMembers returns the members' subscribed and assigned topics, unsorted.
 func topicsOfMembers(members []watch.Member) []string {
 	seen := map[string]bool{}
 	for i, m := range members {
-		if i == 0 || !slices.Equal(m.Topics, members[i-1].Topics) { // most are alike
+		if i == 0 || !slices.Equal(m.Topics, members[i-1].Topics) { // subscriptions are usually identical
 			for _, topic := range m.Topics {
 				seen[topic] = true
 			}

@@ -20,40 +20,39 @@ import (
 )
 
 const (
-	// tailAgain is the time until the next attempt if the log may not be read.
-	tailAgain = 30 * time.Second
-	// tailWait is how long a broker holds its answer back while nothing is written.
+	// tailBackoff is the backoff after the log was found to be unauthorized or concealed.
+	tailBackoff = 30 * time.Second
+	// tailWait is the fetch wait time for an idle log.
 	tailWait = time.Second
-	// tailBytes bounds one answer. If more than tailBehind records are left to read, they are
-	// skipped.
-	tailBytes  = 4 << 20
-	tailBehind = 100_000
-	// tailInflated bounds the decompressed size of one partition's batches in an answer.
+	// tailBytes bounds one fetch response. A backlog of more than maxTailBacklog records is skipped.
+	tailBytes      = 4 << 20
+	maxTailBacklog = 100_000
+	// tailInflated bounds the decompressed size of one partition in a response.
 	tailInflated = 32 << 20
 )
 
-// logTail reads new records of the partitions of __consumer_offsets that one broker leads, all
-// in one request.
+// logTail follows the __consumer_offsets partitions that one broker leads, with a single Fetch
+// request for all of them.
 type logTail struct {
 	*watcher
 	node int32
 	due  time.Time
-	// concealed is since when the brokers have groups and show no log.
+	// concealed is when the log was first seen to be concealed, or zero if it is not.
 	concealed time.Time
-	// failing are the looks that failed last.
+	// failing has the kinds of poll whose last attempt failed.
 	failing map[string]bool
 }
 
-// settle reports that a look which failed is no longer needed, or has succeeded.
-func (l *logTail) settle(ctx context.Context, of string) {
+// clearFailure clears an earlier failure, because the poll succeeded or is no longer needed.
+func (l *logTail) clearFailure(ctx context.Context, of string) {
 	if l.failing[of] {
 		delete(l.failing, of)
-		l.saw(ctx, sight{partLog, &l.node, of}, time.Now(), nothingMore)
+		l.succeeded(ctx, subject{partLog, &l.node, of}, time.Now(), noEvents)
 	}
 }
 
-// begin finds the offset from which to read partitions that are not read yet. It runs before
-// their groups are looked at, so that no change after the look is missed.
+// begin starts tailing new partitions at their end. It must run before their groups are described,
+// so that no later change is missed.
 func (l *logTail) begin(ctx context.Context) {
 	if time.Now().Before(l.due) || ctx.Err() != nil {
 		return
@@ -65,15 +64,15 @@ func (l *logTail) begin(ctx context.Context) {
 		l.concealed = time.Now()
 	}
 	if err != nil {
-		// A topic that was just created shows at the next look at metadata.
-		if l.concealed.IsZero() || time.Since(l.concealed) >= listEvery {
+		// Wait before reporting: a topic that was just created appears in the next metadata poll.
+		if l.concealed.IsZero() || time.Since(l.concealed) >= listInterval {
 			l.fail(ctx, ofRecords, time.Now(), err, nil)
 		}
 		return
 	}
 	unread := slices.DeleteFunc(l.partitions(), func(p int32) bool { _, ok := l.readTo(p); return ok })
 	if len(unread) == 0 {
-		l.settle(ctx, ofEnds)
+		l.clearFailure(ctx, ofEnds)
 		return
 	}
 	began := time.Now()
@@ -87,16 +86,16 @@ func (l *logTail) begin(ctx context.Context) {
 		l.fail(ctx, ofEnds, began, err, slices.DeleteFunc(unread, func(p int32) bool { return slices.Contains(begun, p) }))
 		return
 	}
-	l.settle(ctx, ofEnds)
+	l.clearFailure(ctx, ofEnds)
 }
 
-// The two kinds of looks at the log: at its end, to begin there, and at new records.
+// Kinds of log polls: finding the end offsets, and fetching new records.
 const (
 	ofEnds    = "ends"
 	ofRecords = "records"
 )
 
-// hidden returns why the log may not be seen, nil if it may or is not needed.
+// hidden returns why the log is not visible, or nil if it is visible or not needed.
 func (l *logTail) hidden() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -115,15 +114,15 @@ func (l *logTail) hidden() error {
 	return nil
 }
 
-// look reads what was written since the last time. With wait, it lets the broker wait for new
-// records. It returns false if nothing could be read.
-func (l *logTail) look(ctx context.Context, wait bool) bool {
+// poll fetches new records, and returns false if nothing could be read. With wait, the broker may
+// hold the fetch until records arrive.
+func (l *logTail) poll(ctx context.Context, wait bool) bool {
 	if time.Now().Before(l.due) || ctx.Err() != nil {
 		return false
 	}
 	begun := slices.DeleteFunc(l.partitions(), func(p int32) bool { _, ok := l.readTo(p); return !ok })
 	if len(begun) == 0 {
-		l.settle(ctx, ofRecords)
+		l.clearFailure(ctx, ofRecords)
 		return false
 	}
 	began := time.Now()
@@ -134,15 +133,15 @@ func (l *logTail) look(ctx context.Context, wait bool) bool {
 	return true
 }
 
-// fail reports that the log cannot be read, so that the coordinators' answers count instead.
+// fail reports that the log cannot be read, so that the differ relies on describe results.
 func (l *logTail) fail(ctx context.Context, of string, began time.Time, err error, partitions []int32) {
 	p := problem.From(err, "", fmt.Sprintf("read %s, so generations and leaders of classic groups are not known", ask.OffsetsTopicName), "READ on the topic "+ask.OffsetsTopicName)
 	if errors.Is(err, ask.ErrConcealed) {
 		p.Code = problem.OffsetsTopicConcealed
 	}
 	if p.Code == problem.NotAuthorized || p.Code == problem.OffsetsTopicConcealed {
-		l.due = time.Now().Add(tailAgain)
-		began = time.Now().Add(-time.Minute) // this does not pass by itself, so it is reported at once
+		l.due = time.Now().Add(tailBackoff)
+		began = time.Now().Add(-time.Minute) // not transient: backdate it to report it at once
 		l.send(ctx, func(d *watch.Differ) []watch.Event {
 			events := d.Failed(watch.FailedLook{Began: began, At: time.Now(), Part: partLog, Code: string(p.Code), Message: p.Message})
 			return append(events, d.Records(watch.RecordsLook{At: time.Now(), Gaps: partitions})...)
@@ -150,10 +149,10 @@ func (l *logTail) fail(ctx context.Context, of string, began time.Time, err erro
 		return
 	}
 	l.failing[of] = true
-	l.failed(ctx, sight{partLog, &l.node, of}, began, p)
+	l.failed(ctx, subject{partLog, &l.node, of}, began, p)
 }
 
-// partitions returns those that hold watched groups and that the broker leads.
+// partitions returns the partitions on this broker that may hold a watched classic group.
 func (l *logTail) partitions() []int32 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -182,15 +181,15 @@ func (l *logTail) setRead(p int32, at int64) {
 	l.read[p] = at
 }
 
-// findEnds finds the ends of partitions, from which reading begins. It returns the partitions
-// whose end was found, and why others were not.
+// findEnds positions the partitions at their high watermark. It returns those that succeeded, and
+// an error for the rest.
 func (l *logTail) findEnds(ctx context.Context, partitions []int32) ([]int32, error) {
 	wanted := make([]ask.PartitionID, len(partitions))
 	for i, p := range partitions {
 		wanted[i] = ask.PartitionID{Topic: ask.OffsetsTopicName, Partition: p}
 	}
 	req := ask.EndsRequest(ask.EndHigh, wanted)
-	resp, _, err := askInTurn[*kmsg.ListOffsetsResponse](ctx, l.watcher, l.node, true, lookTimeout, req)
+	resp, _, err := sendPaced[*kmsg.ListOffsetsResponse](ctx, l.watcher, l.node, true, pollTimeout, req)
 	if err != nil {
 		return nil, err
 	}
@@ -227,7 +226,7 @@ func (l *logTail) fetch(ctx context.Context, partitions []int32, wait bool) erro
 		waits = tailWait
 	}
 	req := ask.LogRequest(known.offsetsID, from, tailBytes, waits)
-	resp, at, err := askInTurn[*kmsg.FetchResponse](ctx, l.watcher, l.node, true, lookTimeout, req)
+	resp, at, err := sendPaced[*kmsg.FetchResponse](ctx, l.watcher, l.node, true, pollTimeout, req)
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
@@ -238,45 +237,44 @@ func (l *logTail) fetch(ctx context.Context, partitions []int32, wait bool) erro
 	if err != nil {
 		return err
 	}
-	taken := watch.RecordsLook{At: at, Answered: time.Now()}
+	snapshot := watch.RecordsLook{At: at, Answered: time.Now()}
 	var failure error
 	for _, t := range resp.Topics {
 		for i := range t.Partitions {
 			if t.Topic == ask.OffsetsTopicName || t.TopicID == known.offsetsID {
-				if err := l.take(&t.Partitions[i], inflater, &taken); err != nil {
+				if err := l.process(&t.Partitions[i], inflater, &snapshot); err != nil {
 					failure = err
 				}
 			}
 		}
 	}
-	// Coordinators write a group's records in order, and all of a group are in one
-	// partition.
+	// A group's records are all in one partition, so they are already in order.
 	l.send(ctx, func(d *watch.Differ) []watch.Event {
 		var events []watch.Event
 		if failure == nil {
 			events = append(d.Saw(partLog, &l.node, ofRecords, at), d.Saw(partLog, nil, "", at)...)
 		}
-		return append(events, d.Records(taken)...)
+		return append(events, d.Records(snapshot)...)
 	})
 	return failure
 }
 
-// take reads the answer for one partition. It skips what cannot be read, up to the end of the
-// log, and reports a gap.
-func (l *logTail) take(p *kmsg.FetchResponseTopicPartition, inflater kgo.Decompressor, taken *watch.RecordsLook) error {
+// process decodes one partition's response. If the data is unreadable or the backlog is too large, it
+// skips to the log end and reports a gap.
+func (l *logTail) process(p *kmsg.FetchResponseTopicPartition, inflater kgo.Decompressor, snapshot *watch.RecordsLook) error {
 	at, ok := l.readTo(p.Partition)
 	if !ok {
 		return nil
 	}
 	switch err := kerr.ErrorForCode(p.ErrorCode); {
 	case errors.Is(err, kerr.OffsetOutOfRange):
-		taken.Gaps = append(taken.Gaps, p.Partition)
+		snapshot.Gaps = append(snapshot.Gaps, p.Partition)
 		l.mu.Lock()
 		delete(l.read, p.Partition)
 		l.mu.Unlock()
 		return nil
 	case errors.Is(err, kerr.NotLeaderForPartition):
-		return nil // whoever leads it goes on from there
+		return nil // the new leader's logTail resumes at this offset
 	case err != nil:
 		return err
 	}
@@ -289,18 +287,18 @@ func (l *logTail) take(p *kmsg.FetchResponseTopicPartition, inflater kgo.Decompr
 		}
 		for _, r := range records {
 			if record, ok := l.record(r); ok {
-				taken.Records = append(taken.Records, record)
+				snapshot.Records = append(snapshot.Records, record)
 			}
 		}
 		at = next
 	}
 	began, _ := l.readTo(p.Partition)
 	stuck := at == began && len(p.RecordBatches) > 0
-	if unreadable != nil || stuck || p.HighWatermark-at > tailBehind {
-		taken.Gaps = append(taken.Gaps, p.Partition)
+	if unreadable != nil || stuck || p.HighWatermark-at > maxTailBacklog {
+		snapshot.Gaps = append(snapshot.Gaps, p.Partition)
 		at = max(at, p.HighWatermark)
 	} else if at >= p.HighWatermark {
-		taken.Partitions = append(taken.Partitions, p.Partition)
+		snapshot.Partitions = append(snapshot.Partitions, p.Partition)
 	}
 	l.setRead(p.Partition, at)
 	return nil
@@ -309,7 +307,7 @@ func (l *logTail) take(p *kmsg.FetchResponseTopicPartition, inflater kgo.Decompr
 // record decodes a record if its group is watched.
 func (l *logTail) record(r *kgo.Record) (watch.GroupRecord, bool) {
 	if r.Attrs.IsControl() {
-		return watch.GroupRecord{}, false // it ends a transaction
+		return watch.GroupRecord{}, false // a transaction marker
 	}
 	key, err := offsetslog.ParseKey(r.Key)
 	if err != nil || key.Kind != offsetslog.KindGeneration {

@@ -7,7 +7,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/problem"
 )
 
-// recordedPart is one of the things that a recording looks at.
+// recordedPart is one of the things that a Recorder polls, as named in warnings.
 type recordedPart string
 
 const (
@@ -16,23 +16,23 @@ const (
 	recordedTopics  recordedPart = "its topics"
 )
 
-// missedLooks are the looks at one part that failed.
-type missedLooks struct {
+// failedPolls summarizes the failed polls of one part.
+type failedPolls struct {
 	n           int
 	first, last time.Time
-	problem     problem.Problem // of the last of them
+	problem     problem.Problem // of the latest failure
 }
 
-// miss notes that a look at a part failed.
+// miss records a failed poll.
 func (r *Recorder) miss(part recordedPart, p problem.Problem) {
 	if r.isStopped() {
 		return
 	}
 	m := r.missed[part]
 	if m == nil {
-		m = &missedLooks{first: time.Now()}
+		m = &failedPolls{first: time.Now()}
 		if r.missed == nil {
-			r.missed = map[recordedPart]*missedLooks{}
+			r.missed = map[recordedPart]*failedPolls{}
 		}
 		r.missed[part] = m
 	}
@@ -40,19 +40,19 @@ func (r *Recorder) miss(part recordedPart, p problem.Problem) {
 	m.last, m.problem = time.Now(), p
 }
 
-// Warnings says what the recording lacks. If every look at the group failed, that is an error
-// and not among them.
+// Warnings describes the gaps in the recording. If every poll of the group failed, that is reported
+// in Problem instead.
 func (r *Recorder) Warnings() []problem.Problem {
 	var all []problem.Problem
 	for _, part := range []recordedPart{recordedGroup, recordedCommits, recordedTopics} {
 		m := r.missed[part]
-		if m == nil || part == recordedGroup && m.n == r.looks {
+		if m == nil || part == recordedGroup && m.n == r.polls {
 			continue
 		}
 		p := m.problem
 		p.Target = r.Group
 		p.Message = fmt.Sprintf("the observations of %s are missing or incomplete: %s failed between %s and %s: %s",
-			part, manyLooks(m.n), m.first.UTC().Format(time.TimeOnly+"Z"), m.last.UTC().Format(time.TimeOnly+"Z"), p.Message)
+			part, pollCount(m.n), m.first.UTC().Format(time.TimeOnly+"Z"), m.last.UTC().Format(time.TimeOnly+"Z"), p.Message)
 		all = append(all, p)
 	}
 	if r.full {
@@ -64,7 +64,7 @@ func (r *Recorder) Warnings() []problem.Problem {
 	return all
 }
 
-func manyLooks(n int) string {
+func pollCount(n int) string {
 	if n == 1 {
 		return "1 poll"
 	}

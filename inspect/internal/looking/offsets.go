@@ -19,44 +19,44 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// offsetsEvery is the time between two looks at offsets.
-const offsetsEvery = 10 * time.Second
+// offsetsInterval is the poll interval for lag.
+const offsetsInterval = 10 * time.Second
 
-// watchOffsets looks at the lag of groups. It asks each coordinator for committed offsets, one
-// broker for the leaders of their partitions, and each leader for the ends of the logs.
+// watchOffsets polls consumer lag: committed offsets from each coordinator, partition leaders from
+// one broker, and end offsets from each leader.
 func (w *watcher) watchOffsets(ctx context.Context) {
 	if !w.awaitLayout(ctx) {
 		return
 	}
-	failing, unseen, stood := map[int32]bool{}, map[string]bool{}, &allStanding{}
-	for began := time.Now(); ask.Pause(ctx, time.Until(began)); began = began.Add(offsetsEvery) {
+	failing, unauthorized, stuckSoFar := map[int32]bool{}, map[string]bool{}, &stuckOffsets{}
+	for began := time.Now(); ask.Pause(ctx, time.Until(began)); began = began.Add(offsetsInterval) {
 		known, _ := w.layoutNow()
-		look := offsetsLook{watcher: w, committed: map[string]map[ask.PartitionID]int64{}, topics: map[string]bool{}, unseen: unseen, standing: stood, failed: map[int32]failedOffsets{}}
-		eachNode(known.brokers, func(node int32) { look.readCommitted(ctx, node) })
-		if !look.partial && len(w.groupsAt(-1)) == 0 {
-			look.forgetTopics(ctx)
+		poll := lagPoll{watcher: w, committed: map[string]map[ask.PartitionID]int64{}, topics: map[string]bool{}, unauthorized: unauthorized, stuck: stuckSoFar, failed: map[int32]failedOffsets{}}
+		eachNode(known.brokers, func(node int32) { poll.readCommitted(ctx, node) })
+		if !poll.partial && len(w.groupsAt(-1)) == 0 {
+			poll.forgetTopics(ctx)
 		}
-		if len(look.topics) > 0 {
-			look.readEnds(ctx, known)
+		if len(poll.topics) > 0 {
+			poll.readEnds(ctx, known)
 		}
-		for _, node := range wire.SortedKeys(look.failed) {
-			w.failed(ctx, sight{part: partOffsets, node: &node}, look.failed[node].began, look.failed[node].problem)
+		for _, node := range wire.SortedKeys(poll.failed) {
+			w.failed(ctx, subject{part: partOffsets, node: &node}, poll.failed[node].began, poll.failed[node].problem)
 			failing[node] = true
 		}
 		for _, node := range wire.SortedKeys(failing) {
-			if _, failed := look.failed[node]; !failed {
-				w.saw(ctx, sight{part: partOffsets, node: &node}, time.Now(), nothingMore)
+			if _, failed := poll.failed[node]; !failed {
+				w.succeeded(ctx, subject{part: partOffsets, node: &node}, time.Now(), noEvents)
 				delete(failing, node)
 			}
 		}
-		if late := time.Since(began); late > offsetsEvery {
+		if late := time.Since(began); late > offsetsInterval {
 			began = began.Add(late)
 		}
 	}
 }
 
-// eachNode calls each for all brokers, several at a time, so that one that hangs does not
-// delay the others.
+// eachNode calls each for all brokers concurrently, so that a hung broker does not delay the
+// others.
 func eachNode(nodes []int32, each func(node int32)) {
 	var all sync.WaitGroup
 	slots := make(chan struct{}, ask.BrokersAtOnce)
@@ -70,22 +70,22 @@ func eachNode(nodes []int32, each func(node int32)) {
 	all.Wait()
 }
 
-// offsetsLook is one look at the lag of groups.
-type offsetsLook struct {
+// lagPoll is the state of one lag poll.
+type lagPoll struct {
 	*watcher
-	found     sync.Mutex // guards what follows
+	found     sync.Mutex // guards the fields below
 	committed map[string]map[ask.PartitionID]int64
-	// topics has the topics in which groups committed, and those of their members. Brokers
-	// leave topics that may not be seen out of the committed offsets.
+	// topics has the topics with committed offsets and the members' topics. The latter are needed
+	// because OffsetFetch silently omits unauthorized topics.
 	topics map[string]bool
-	// partial is whether the committed offsets of some groups are not known.
+	// partial is set if some groups' committed offsets could not be read.
 	partial bool
-	// unseen are topics of groups that may not be seen. It is shared by all looks.
-	unseen map[string]bool
-	// standing has the offsets that do not move. It is shared by all looks.
-	standing *allStanding
-	leaders  map[string]*ask.LeadersOfTopic
-	failed   map[int32]failedOffsets // by broker
+	// unauthorized has the groups' unauthorized topics. It persists across polls.
+	unauthorized map[string]bool
+	// stuck has the offsets that are not advancing. It persists across polls.
+	stuck   *stuckOffsets
+	leaders map[string]*ask.LeadersOfTopic
+	failed  map[int32]failedOffsets // by broker
 }
 
 // failedOffsets is why the offsets of a broker could not be read.
@@ -94,14 +94,14 @@ type failedOffsets struct {
 	problem problem.Problem
 }
 
-func (l *offsetsLook) fail(node int32, began time.Time, err error, doing, acl string) {
+func (l *lagPoll) fail(node int32, began time.Time, err error, doing, acl string) {
 	l.found.Lock()
 	defer l.found.Unlock()
 	l.failed[node] = failedOffsets{began, problem.From(err, "", doing, acl)}
 }
 
-// groupsAt returns the groups that a broker coordinates and that may have offsets in
-// __consumer_offsets. Share groups have theirs elsewhere, and no owners.
+// groupsAt returns a broker's groups, except share groups, whose offsets are stored elsewhere and
+// whose partitions have no owners.
 func (w *watcher) groupsAt(node int32) []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -118,33 +118,32 @@ func (w *watcher) groupsAt(node int32) []string {
 	return groups
 }
 
-// readCommitted adds the committed offsets of a coordinator's groups. Brokers before Kafka 3.0
-// answer for one group at a time.
-func (l *offsetsLook) readCommitted(ctx context.Context, node int32) {
+// readCommitted reads the committed offsets of one coordinator's groups. Brokers before Kafka 3.0
+// need one request per group.
+func (l *lagPoll) readCommitted(ctx context.Context, node int32) {
 	lost := false
 	ask.Batches(l.groupsAt(node), watchBatch, func(batch []string) {
-		for len(batch) > 0 && !lost { // each batch would take as long to fail
-			resp, at, err := askInTurn[*kmsg.OffsetFetchResponse](ctx, l.watcher, node, false, lookTimeout, ask.BatchedOffsetFetch{OffsetFetchRequest: ask.CommitsRequest(batch)})
+		for len(batch) > 0 && !lost { // after a failure, each further batch would time out too
+			resp, at, err := sendPaced[*kmsg.OffsetFetchResponse](ctx, l.watcher, node, false, pollTimeout, ask.BatchedOffsetFetch{OffsetFetchRequest: ask.CommitsRequest(batch)})
 			if err != nil {
 				lost = true
-				l.leftOut()
+				l.markPartial()
 				l.fail(node, at, err, fmt.Sprintf("read the committed offsets on broker %d", node), "DESCRIBE on each group")
 				return
 			}
-			answered := map[string]ask.OfGroup[*ask.GroupCommits]{}
-			batch = ask.ReadCommits(resp, batch, answered)
-			for _, group := range wire.SortedKeys(answered) {
-				l.takeCommitted(node, at, group, answered[group])
+			results := map[string]ask.OfGroup[*ask.GroupCommits]{}
+			batch = ask.ReadCommits(resp, batch, results)
+			for _, group := range wire.SortedKeys(results) {
+				l.addCommitted(node, at, group, results[group])
 			}
 		}
 	})
 }
 
-// takeCommitted adds the committed offsets of one group.
-func (l *offsetsLook) takeCommitted(node int32, at time.Time, group string, commits ask.OfGroup[*ask.GroupCommits]) {
+func (l *lagPoll) addCommitted(node int32, at time.Time, group string, commits ask.OfGroup[*ask.GroupCommits]) {
 	if err := commits.Err; err != nil {
 		if !errors.Is(err, kerr.GroupIDNotFound) {
-			l.leftOut()
+			l.markPartial()
 		}
 		if !ask.CoordinatorMoved(err) && !errors.Is(err, kerr.GroupIDNotFound) {
 			l.fail(node, at, err, fmt.Sprintf("read the committed offsets of the group %q", group), fmt.Sprintf("DESCRIBE on the group %q", group))
@@ -167,23 +166,23 @@ func (l *offsetsLook) takeCommitted(node int32, at time.Time, group string, comm
 	}
 }
 
-func (l *offsetsLook) leftOut() {
+func (l *lagPoll) markPartial() {
 	l.found.Lock()
 	defer l.found.Unlock()
 	l.partial = true
 }
 
-// forgetTopics withdraws the reports of hidden topics that no group uses any more.
-func (l *offsetsLook) forgetTopics(ctx context.Context) {
-	for _, name := range wire.SortedKeys(l.unseen) {
+// forgetTopics clears the failures of unauthorized topics that no group uses any more.
+func (l *lagPoll) forgetTopics(ctx context.Context) {
+	for _, name := range wire.SortedKeys(l.unauthorized) {
 		if !l.topics[name] {
-			delete(l.unseen, name)
-			l.saw(ctx, sight{part: partTopic + name, of: partOffsets}, time.Now(), nothingMore)
+			delete(l.unauthorized, name)
+			l.succeeded(ctx, subject{part: partTopic + name, of: partOffsets}, time.Now(), noEvents)
 		}
 	}
 }
 
-func (l *offsetsLook) addTopics(group string, committed map[ask.PartitionID]int64) {
+func (l *lagPoll) addTopics(group string, committed map[ask.PartitionID]int64) {
 	l.mu.Lock()
 	var of []string
 	if known := l.names[group]; known != nil {
@@ -200,9 +199,9 @@ func (l *offsetsLook) addTopics(group string, committed map[ask.PartitionID]int6
 	}
 }
 
-// readEnds compares committed offsets with the ends of the logs. An end is what a consumer
-// sees that reads committed records: the first open transaction.
-func (l *offsetsLook) readEnds(ctx context.Context, known layout) {
+// readEnds reads the end offsets and reports the lag. It uses the last stable offset, so that an
+// open transaction does not look like a stalled read_committed consumer.
+func (l *lagPoll) readEnds(ctx context.Context, known layout) {
 	at := time.Now()
 	wanted := map[ask.PartitionID]bool{}
 	for _, offsets := range l.committed {
@@ -216,7 +215,7 @@ func (l *offsetsLook) readEnds(ctx context.Context, known layout) {
 	leaders := l.leadersOf(ctx, known, partitions)
 	ends := map[ask.PartitionID]int64{}
 	eachNode(wire.SortedKeys(leaders), func(node int32) {
-		resp, at, err := askInTurn[*kmsg.ListOffsetsResponse](ctx, l.watcher, node, false, lookTimeout, ask.EndsRequest(ask.EndStable, leaders[node]))
+		resp, at, err := sendPaced[*kmsg.ListOffsetsResponse](ctx, l.watcher, node, false, pollTimeout, ask.EndsRequest(ask.EndStable, leaders[node]))
 		if err != nil {
 			l.fail(node, at, err, fmt.Sprintf("read the log end offsets on broker %d", node), "DESCRIBE on their topics")
 			return
@@ -228,33 +227,33 @@ func (l *offsetsLook) readEnds(ctx context.Context, known layout) {
 					l.found.Lock()
 					ends[ask.PartitionID{Topic: topic.Topic, Partition: p.Partition}] = p.Offset
 					l.found.Unlock()
-				case err == nil, kerr.IsRetriable(err): // the leader has moved, and is found at the next look
+				case err == nil, kerr.IsRetriable(err): // the next poll finds the new leader
 				default:
 					l.fail(node, at, err, fmt.Sprintf("read the log end offset of %s-%d", topic.Topic, p.Partition), fmt.Sprintf("DESCRIBE on the topic %q", topic.Topic))
 				}
 			}
 		}
 	})
-	l.readStanding(ctx, at, ends)
+	l.readStuck(ctx, at, ends)
 	for _, group := range wire.SortedKeys(l.committed) {
-		taken, records := watch.OffsetsLook{At: at, Group: group}, l.oldestOf(group)
+		snapshot, records := watch.OffsetsLook{At: at, Group: group}, l.oldestOf(group)
 		for p, offset := range l.committed[group] {
 			if end, ok := ends[p]; ok {
-				taken.Offsets = append(taken.Offsets, watch.Offset{Topic: p.Topic, Partition: p.Partition, Committed: offset, End: end, Due: l.standing.of[group][p].due(p.Topic)})
+				snapshot.Offsets = append(snapshot.Offsets, watch.Offset{Topic: p.Topic, Partition: p.Partition, Committed: offset, End: end, Due: l.stuck.of[group][p].due(p.Topic)})
 			}
 		}
-		slices.SortFunc(taken.Offsets, func(a, b watch.Offset) int {
+		slices.SortFunc(snapshot.Offsets, func(a, b watch.Offset) int {
 			return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 		})
-		if !l.send(ctx, func(d *watch.Differ) []watch.Event { return addAges(d.Offsets(taken), records) }) {
+		if !l.send(ctx, func(d *watch.Differ) []watch.Event { return addAges(d.Offsets(snapshot), records) }) {
 			return
 		}
 	}
 }
 
-// leadersOf finds the leaders of partitions. It does not use the client's own request, which
-// could create a topic that was deleted.
-func (l *offsetsLook) leadersOf(ctx context.Context, known layout, partitions []ask.PartitionID) map[int32][]ask.PartitionID {
+// leadersOf groups partitions by leader. It avoids the client's own metadata request, which could
+// recreate a deleted topic.
+func (l *lagPoll) leadersOf(ctx context.Context, known layout, partitions []ask.PartitionID) map[int32][]ask.PartitionID {
 	names := slices.DeleteFunc(wire.SortedKeys(l.topics), func(name string) bool { return !ask.CanBeTopic(name) })
 	if len(names) == 0 {
 		return nil
@@ -263,7 +262,7 @@ func (l *offsetsLook) leadersOf(ctx context.Context, known layout, partitions []
 	if node == nil {
 		node = &known.brokers[0]
 	}
-	resp, at, err := askInTurn[*kmsg.MetadataResponse](ctx, l.watcher, *node, false, lookTimeout, ask.MetadataRequest(names))
+	resp, at, err := sendPaced[*kmsg.MetadataResponse](ctx, l.watcher, *node, false, pollTimeout, ask.MetadataRequest(names))
 	if err != nil {
 		l.fail(*node, at, err, "find the leaders of the partitions with committed offsets", "DESCRIBE on their topics")
 		return nil
@@ -272,8 +271,8 @@ func (l *offsetsLook) leadersOf(ctx context.Context, known layout, partitions []
 	found.Add(resp)
 	l.leaders = found.ByName
 	for _, name := range names {
-		if delete(l.unseen, name); mayNotBeSeen(found.ByName[name]) {
-			l.unseen[name] = true
+		if delete(l.unauthorized, name); isUnauthorized(found.ByName[name]) {
+			l.unauthorized[name] = true
 		}
 	}
 	l.send(ctx, func(d *watch.Differ) []watch.Event { return topicsSeen(d, names, found.ByName, at) })
@@ -286,16 +285,16 @@ func (l *offsetsLook) leadersOf(ctx context.Context, known layout, partitions []
 	return leaders
 }
 
-func mayNotBeSeen(topic *ask.LeadersOfTopic) bool {
+func isUnauthorized(topic *ask.LeadersOfTopic) bool {
 	return topic != nil && topic.Err == kerr.TopicAuthorizationFailed
 }
 
-// topicsSeen reports which topics of groups may be seen, and which may not.
+// topicsSeen reports to the differ which of the topics are authorized.
 func topicsSeen(d *watch.Differ, names []string, topics map[string]*ask.LeadersOfTopic, at time.Time) []watch.Event {
 	var events []watch.Event
 	for _, name := range names {
 		part, topic := partTopic+name, topics[name]
-		if !mayNotBeSeen(topic) {
+		if !isUnauthorized(topic) {
 			events = append(events, d.Saw(part, nil, partOffsets, at)...)
 			continue
 		}

@@ -19,149 +19,144 @@ import (
 )
 
 const (
-	// metadataTimeout is how long a broker may take to answer for metadata before another one
-	// is asked, unless its last answer took longer.
+	// metadataTimeout is the minimum time to wait for metadata before switching brokers.
 	metadataTimeout = 1500 * time.Millisecond
-	// metadataEvery is the time between two looks at partitions. It leaves most of the
-	// broker's rate for groups.
-	metadataEvery = 1250 * time.Millisecond
-	// checkEvery is how often another broker is asked whether the one that answers for
-	// metadata is live.
-	checkEvery = 5 * time.Second
+	// metadataInterval is the metadata poll interval. It leaves most of the broker's rate limit for
+	// groups.
+	metadataInterval = 1250 * time.Millisecond
+	// checkInterval is the interval at which another broker confirms that the metadata source is live.
+	checkInterval = 5 * time.Second
 )
 
 const (
 	partPartitions = "partitions"
 	partELR        = "elr"
 	partController = "controller"
-	// partControllers are the controllers' own listeners.
+	// partControllers is for the controller listeners.
 	partControllers = "controllers"
 	partGroups      = "groups"
-	// partTopic and partGroup are followed by the name of one.
+	// partTopic and partGroup are prefixes for a name.
 	partTopic   = "topic "
 	partGroup   = "group "
 	partOffsets = "offsets"
 	partLog     = "log"
 )
 
-// metadataAsker asks one broker for as long as it answers. The views of several brokers in
-// turn would show each change twice, and back.
-type metadataAsker struct {
+// metadataPoller polls metadata from one broker for as long as it responds. Brokers learn of changes
+// at different times, so alternating between them would make changes flap.
+type metadataPoller struct {
 	*watcher
 	node *int32
-	// found counts how often a broker had to be found.
+	// found counts broker selections, so that each picks a different broker.
 	found int
-	// took is how long the last answer took.
+	// took is the latency of the last response.
 	took time.Duration
-	elr  elrAsker
-	// checked is when the last check was made that the broker is live, and checkedBy is the
-	// broker that was asked.
+	elr  elrReader
+	// checked is the time of the last liveness check, and checkedBy the broker that served it.
 	checked   time.Time
 	checkedBy int32
-	// unlike has the broker to turn to if a check said that the current one is not live.
-	unlike chan int32
-	// offsets is the answer for __consumer_offsets when it was last asked for by name, at
-	// offsetsAt.
+	// switchTo delivers the broker to switch to after a check found the current one not live.
+	switchTo chan int32
+	// offsets caches the metadata of __consumer_offsets that was requested by name at offsetsAt.
 	offsets   []kmsg.MetadataResponseTopic
 	offsetsAt time.Time
-	// addresses are the brokers' as the client has them, since followedAt.
-	addresses  map[int32]string
-	followedAt time.Time
-	placement  *placement
+	// addresses are the broker addresses known to the client, last refreshed at refreshedAt.
+	addresses   map[int32]string
+	refreshedAt time.Time
+	placement   *placement
 }
 
 func (w *watcher) watchPartitions(ctx context.Context) {
-	asker := metadataAsker{
-		watcher: w, checked: time.Now(), checkedBy: -1, unlike: make(chan int32, 1),
-		elr:       elrAsker{watcher: w, known: map[ask.PartitionID]eligible{}},
+	poller := metadataPoller{
+		watcher: w, checked: time.Now(), checkedBy: -1, switchTo: make(chan int32, 1),
+		elr:       elrReader{watcher: w, known: map[ask.PartitionID]eligible{}},
 		placement: newPlacement(w),
 	}
 	for ctx.Err() == nil {
 		began := time.Now()
-		asker.heedCheck()
-		resp, at, err := asker.ask(ctx, w.topicsWanted())
+		poller.applyCheck()
+		resp, at, err := poller.fetch(ctx, w.topicsWanted())
 		if err != nil {
-			if !w.failed(ctx, sight{part: partPartitions}, at, problem.UnreachableCluster(w.Client, err)) {
+			if !w.failed(ctx, subject{part: partPartitions}, at, problem.UnreachableCluster(w.Client, err)) {
 				return
 			}
-			if asker.node != nil {
-				asker.turnFrom(*asker.node)
+			if poller.node != nil {
+				poller.failOver(*poller.node)
 			}
-			if asker.node != nil {
+			if poller.node != nil {
 				continue
 			}
-		} else if !asker.take(ctx, resp, at) {
+		} else if !poller.process(ctx, resp, at) {
 			return
 		}
-		w.waitForNextLook(ctx, began)
+		w.waitForNextPoll(ctx, began)
 	}
 }
 
-// topicsWanted returns the topics to ask for, nil for all.
+// topicsWanted returns the topics to request, or nil for all.
 func (w *watcher) topicsWanted() []string {
 	switch {
-	case !w.what.Elections:
+	case !w.opts.Elections:
 		return []string{ask.OffsetsTopicName}
-	case len(w.what.Topics) == 0:
+	case len(w.opts.Topics) == 0:
 		return nil
-	case w.what.Groups && !slices.Contains(w.what.Topics, ask.OffsetsTopicName):
-		return append(slices.Clone(w.what.Topics), ask.OffsetsTopicName)
+	case w.opts.Groups && !slices.Contains(w.opts.Topics, ask.OffsetsTopicName):
+		return append(slices.Clone(w.opts.Topics), ask.OffsetsTopicName)
 	}
-	return w.what.Topics
+	return w.opts.Topics
 }
 
-// waitForNextLook waits until the next look is due. That is later if only coordinators matter.
-func (w *watcher) waitForNextLook(ctx context.Context, began time.Time) {
-	every := metadataEvery
-	if !w.what.Elections {
-		every *= 2
+// waitForNextPoll waits for the next poll. The interval doubles if only coordinators matter.
+func (w *watcher) waitForNextPoll(ctx context.Context, began time.Time) {
+	interval := metadataInterval
+	if !w.opts.Elections {
+		interval *= 2
 	}
-	ask.Pause(ctx, time.Until(began.Add(every)))
+	ask.Pause(ctx, time.Until(began.Add(interval)))
 }
 
-func (a *metadataAsker) ask(ctx context.Context, topics []string) (*kmsg.MetadataResponse, time.Time, error) {
+func (a *metadataPoller) fetch(ctx context.Context, topics []string) (*kmsg.MetadataResponse, time.Time, error) {
 	at := time.Now()
 	if a.node == nil {
-		// Ask for no topics: the client keeps those of this answer, which may be many.
-		finding, cancel := context.WithTimeout(ctx, max(lookTimeout, a.patience()))
+		// Request no topics, because the client caches those of this response.
+		finding, cancel := context.WithTimeout(ctx, max(pollTimeout, a.timeout()))
 		defer cancel()
 		resp, err := a.Cluster.Metadata(finding, []string{})
 		if err == nil {
-			err = knowsBrokers(resp)
+			err = validateBrokers(resp)
 		}
 		if err != nil {
 			return nil, at, err
 		}
-		// Another one each time: one may be taken for live and not answer.
+		// Rotate, because a broker can be listed as live and still not respond.
 		slices.SortFunc(resp.Brokers, func(a, b kmsg.MetadataResponseBroker) int { return cmp.Compare(a.NodeID, b.NodeID) })
 		a.node = &resp.Brokers[a.found%len(resp.Brokers)].NodeID
 		a.found++
 		a.addresses = addressesOf(resp)
 	}
-	resp, at, err := askInTurn[*kmsg.MetadataResponse](ctx, a.watcher, *a.node, true, a.patience(), ask.MetadataRequest(topics))
+	resp, at, err := sendPaced[*kmsg.MetadataResponse](ctx, a.watcher, *a.node, true, a.timeout(), ask.MetadataRequest(topics))
 	if err == nil {
-		a.took, err = time.Since(at), knowsBrokers(resp)
+		a.took, err = time.Since(at), validateBrokers(resp)
 	}
 	return resp, at, err
 }
 
-// knowsBrokers returns why an answer for metadata is unusable. A broker that has just started
-// may answer before it knows any broker, itself included, or any topic.
-func knowsBrokers(resp *kmsg.MetadataResponse) error {
+// validateBrokers rejects an unusable Metadata response. A broker that has just started may respond
+// before it knows any topic or broker, even itself.
+func validateBrokers(resp *kmsg.MetadataResponse) error {
 	if len(resp.Brokers) == 0 {
 		return errors.New("the responding broker knows no brokers yet")
 	}
 	return ask.TooManyBrokers(resp)
 }
 
-// patience is how long a broker may take to answer for metadata.
-func (a *metadataAsker) patience() time.Duration {
+// timeout returns the metadata timeout, which grows with the last response's latency.
+func (a *metadataPoller) timeout() time.Duration {
 	return min(max(metadataTimeout, 3*a.took), ask.LongestStep)
 }
 
-// turnFrom chooses the broker after one that does not answer. After the last one, the client
-// finds any.
-func (a *metadataAsker) turnFrom(node int32) {
+// failOver switches to the broker after node. After the last one, the next poll bootstraps again.
+func (a *metadataPoller) failOver(node int32) {
 	known, _ := a.layoutNow()
 	i := slices.Index(known.brokers, node)
 	if i < 0 || i+1 >= len(known.brokers) {
@@ -171,13 +166,13 @@ func (a *metadataAsker) turnFrom(node int32) {
 	a.node = &known.brokers[i+1]
 }
 
-// take passes an answer on, and keeps what the other looks need.
-func (a *metadataAsker) take(ctx context.Context, resp *kmsg.MetadataResponse, at time.Time) bool {
-	taken := partitionsLook(resp, at)
-	known := layout{brokers: slices.Sorted(slices.Values(taken.Brokers))}
+// process passes a response to the differ and updates the layout that the other pollers use.
+func (a *metadataPoller) process(ctx context.Context, resp *kmsg.MetadataResponse, at time.Time) bool {
+	snapshot := partitionsLook(resp, at)
+	known := layout{brokers: slices.Sorted(slices.Values(snapshot.Brokers))}
 	known.metadata = a.node
 	topics := resp.Topics
-	if a.what.Groups && a.topicsWanted() == nil && !hasOffsetsTopic(topics) && a.node != nil {
+	if a.opts.Groups && a.topicsWanted() == nil && !hasOffsetsTopic(topics) && a.node != nil {
 		topics = a.offsetsByName(ctx)
 		known.offsetsHidden = len(topics) == 0 // not known yet
 	}
@@ -192,32 +187,32 @@ func (a *metadataAsker) take(ctx context.Context, resp *kmsg.MetadataResponse, a
 		}
 		known.offsetsHidden = topic.ErrorCode == kerr.TopicAuthorizationFailed.Code
 	}
-	a.follow(ctx, taken.Addresses)
+	a.refreshAddresses(ctx, snapshot.Addresses)
 	gone := a.setLayout(known)
-	if !a.saw(ctx, sight{part: partPartitions}, at, func(d *watch.Differ) []watch.Event {
-		return slices.Concat(d.Gone(gone, at), a.namedTopics(d, resp, at), d.Partitions(taken))
+	if !a.succeeded(ctx, subject{part: partPartitions}, at, func(d *watch.Differ) []watch.Event {
+		return slices.Concat(d.Gone(gone, at), a.namedTopics(d, resp, at), d.Partitions(snapshot))
 	}) {
 		return false
 	}
 	a.check(ctx)
-	if a.what.Elections && a.node != nil {
-		return a.elr.look(ctx, *a.node, taken.Partitions)
+	if a.opts.Elections && a.node != nil {
+		return a.elr.poll(ctx, *a.node, snapshot.Partitions)
 	}
 	return true
 }
 
-// follow makes the client learn where brokers are now. It sends requests to a broker by number,
-// and by itself reads their addresses only every few minutes. Another broker may answer with
-// old ones; then it is asked again later.
-func (a *metadataAsker) follow(ctx context.Context, now map[int32]string) {
+// refreshAddresses refreshes the client's broker addresses after a change. Requests are sent by broker ID,
+// and the client itself refreshes addresses only every few minutes. If the refresh returns stale
+// addresses, a later poll repeats it.
+func (a *metadataPoller) refreshAddresses(ctx context.Context, now map[int32]string) {
 	moved := false
 	for node, address := range now {
 		moved = moved || a.addresses[node] != address
 	}
-	if !moved || time.Since(a.followedAt) < metadataEvery {
+	if !moved || time.Since(a.refreshedAt) < metadataInterval {
 		return
 	}
-	a.followedAt = time.Now()
+	a.refreshedAt = time.Now()
 	ctx, cancel := context.WithTimeout(ctx, metadataTimeout)
 	defer cancel()
 	if resp, err := a.Cluster.Metadata(ctx, []string{}); err == nil {
@@ -233,12 +228,11 @@ func addressesOf(resp *kmsg.MetadataResponse) map[int32]string {
 	return addresses
 }
 
-// namedTopics reports which of the named topics the answer has, and why others are missing,
-// such as a missing ACL.
-func (a *metadataAsker) namedTopics(d *watch.Differ, resp *kmsg.MetadataResponse, at time.Time) []watch.Event {
+// namedTopics reports to the differ which named topics are readable, and why the others are not.
+func (a *metadataPoller) namedTopics(d *watch.Differ, resp *kmsg.MetadataResponse, at time.Time) []watch.Event {
 	var events []watch.Event
-	named := make(map[string]bool, len(a.what.Topics))
-	for _, name := range a.what.Topics {
+	named := make(map[string]bool, len(a.opts.Topics))
+	for _, name := range a.opts.Topics {
 		named[name] = true
 	}
 	for _, topic := range resp.Topics {
@@ -261,50 +255,50 @@ func hasOffsetsTopic(topics []kmsg.MetadataResponseTopic) bool {
 	return slices.ContainsFunc(topics, func(t kmsg.MetadataResponseTopic) bool { return t.Topic != nil && *t.Topic == ask.OffsetsTopicName })
 }
 
-// offsetsByName asks for __consumer_offsets alone from time to time, because an answer for all
-// topics leaves out hidden ones. It returns nothing until a broker answers.
-func (a *metadataAsker) offsetsByName(ctx context.Context) []kmsg.MetadataResponseTopic {
-	if a.offsets != nil && time.Since(a.offsetsAt) < checkEvery {
+// offsetsByName periodically requests __consumer_offsets by name, because a request for all topics
+// omits unauthorized ones. It returns nil until a broker has responded.
+func (a *metadataPoller) offsetsByName(ctx context.Context) []kmsg.MetadataResponseTopic {
+	if a.offsets != nil && time.Since(a.offsetsAt) < checkInterval {
 		return a.offsets
 	}
-	resp, at, err := askInTurn[*kmsg.MetadataResponse](ctx, a.watcher, *a.node, true, metadataTimeout, ask.MetadataRequest([]string{ask.OffsetsTopicName}))
+	resp, at, err := sendPaced[*kmsg.MetadataResponse](ctx, a.watcher, *a.node, true, metadataTimeout, ask.MetadataRequest([]string{ask.OffsetsTopicName}))
 	if err == nil && hasOffsetsTopic(resp.Topics) {
 		a.offsets, a.offsetsAt = resp.Topics, at
 	}
 	return a.offsets
 }
 
-// check asks another broker, each in turn, whether the current one is live. A broker that was
-// cut off still answers, but learns of no election. check does not wait for the answer.
-func (a *metadataAsker) check(ctx context.Context) {
+// check verifies in the background, on the other brokers in rotation, that the metadata source is
+// live. A partitioned broker still responds, but with stale metadata.
+func (a *metadataPoller) check(ctx context.Context) {
 	known, _ := a.layoutNow()
-	if time.Since(a.checked) < checkEvery || a.node == nil || len(known.brokers) < 2 {
+	if time.Since(a.checked) < checkInterval || a.node == nil || len(known.brokers) < 2 {
 		return
 	}
 	a.checked = time.Now()
-	asked := *a.node
-	others := slices.DeleteFunc(slices.Clone(known.brokers), func(n int32) bool { return n == asked })
+	current := *a.node
+	others := slices.DeleteFunc(slices.Clone(known.brokers), func(n int32) bool { return n == current })
 	other := others[max(0, slices.IndexFunc(others, func(n int32) bool { return n > a.checkedBy }))]
 	a.checkedBy = other
 	a.all.Go(func() {
-		resp, _, err := askInTurn[*kmsg.MetadataResponse](ctx, a.watcher, other, false, metadataTimeout, ask.MetadataRequest([]string{}))
+		resp, _, err := sendPaced[*kmsg.MetadataResponse](ctx, a.watcher, other, false, metadataTimeout, ask.MetadataRequest([]string{}))
 		if err != nil || len(resp.Brokers) == 0 {
 			return
 		}
-		if slices.ContainsFunc(resp.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == asked }) {
+		if slices.ContainsFunc(resp.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == current }) {
 			return
 		}
 		select {
-		case a.unlike <- other:
-		default: // one is enough
+		case a.switchTo <- other:
+		default: // a switch is already pending
 		}
 	})
 }
 
-// heedCheck turns to the other broker if a check said that the current one is not live.
-func (a *metadataAsker) heedCheck() {
+// applyCheck switches brokers if a liveness check has failed.
+func (a *metadataPoller) applyCheck() {
 	select {
-	case other := <-a.unlike:
+	case other := <-a.switchTo:
 		a.node = &other
 	default:
 	}
@@ -324,33 +318,33 @@ func offsetsLeaders(partitions []kmsg.MetadataResponseTopicPartition) []int32 {
 }
 
 func partitionsLook(resp *kmsg.MetadataResponse, at time.Time) watch.PartitionsLook {
-	taken := watch.PartitionsLook{At: at, Addresses: addressesOf(resp)}
+	snapshot := watch.PartitionsLook{At: at, Addresses: addressesOf(resp)}
 	for _, broker := range resp.Brokers {
-		taken.Brokers = append(taken.Brokers, broker.NodeID)
+		snapshot.Brokers = append(snapshot.Brokers, broker.NodeID)
 	}
 	count := 0
 	for _, topic := range resp.Topics {
 		count += len(topic.Partitions)
 	}
-	taken.Partitions = make([]watch.Partition, 0, count)
+	snapshot.Partitions = make([]watch.Partition, 0, count)
 	for _, topic := range resp.Topics {
 		if topic.Topic == nil {
 			continue
 		}
 		if err := kerr.ErrorForCode(topic.ErrorCode); err != nil {
 			if err != kerr.UnknownTopicOrPartition {
-				taken.Unanswered = append(taken.Unanswered, *topic.Topic)
+				snapshot.Unanswered = append(snapshot.Unanswered, *topic.Topic)
 			}
 			continue
 		}
 		for _, p := range topic.Partitions {
-			taken.Partitions = append(taken.Partitions, watch.Partition{
+			snapshot.Partitions = append(snapshot.Partitions, watch.Partition{
 				Topic: *topic.Topic, TopicID: topic.TopicID, Partition: p.Partition,
 				Leader: wire.Known(p.Leader), LeaderEpoch: wire.Known(p.LeaderEpoch),
 				Replicas: p.Replicas, ISR: p.ISR, Offline: p.OfflineReplicas,
 			})
 		}
 	}
-	watch.SortPartitions(taken.Partitions)
-	return taken
+	watch.SortPartitions(snapshot.Partitions)
+	return snapshot
 }

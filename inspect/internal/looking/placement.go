@@ -9,9 +9,9 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/ask"
 )
 
-// placementEvery is how often the modulus is checked again, because brokers that restart adopt
+// placementInterval is how often the modulus is checked again, because brokers that restart adopt
 // the partition count of a resized topic.
-const placementEvery = 30 * time.Second
+const placementInterval = 30 * time.Second
 
 // placement tracks with which partition count the brokers hash group names. The check runs in the
 // background, because it takes several requests at the rate of the watch. Only the goroutine that
@@ -34,7 +34,7 @@ func newPlacement(w *watcher) *placement {
 func (p *placement) modulus(ctx context.Context, brokers []kmsg.MetadataResponseBroker, offsets kmsg.MetadataResponseTopic) int32 {
 	topic := ask.OffsetsTopicFrom(&kmsg.MetadataResponse{Brokers: brokers, Topics: []kmsg.MetadataResponseTopic{offsets}})
 	modulus := int32(len(offsets.Partitions))
-	if !p.what.Groups || topic.Count == nil {
+	if !p.opts.Groups || topic.Count == nil {
 		return modulus
 	}
 	select {
@@ -45,16 +45,16 @@ func (p *placement) modulus(ctx context.Context, brokers []kmsg.MetadataResponse
 	due := p.last == nil
 	if p.last != nil {
 		topic.KeepModulus(p.last)
-		due = p.last.ID != topic.ID || *p.last.Count != *topic.Count || time.Since(p.began) >= placementEvery
+		due = p.last.ID != topic.ID || *p.last.Count != *topic.Count || time.Since(p.began) >= placementInterval
 	}
-	if topic.Modulus != nil { // otherwise findRefused corrects the coordinators
+	if topic.Modulus != nil { // otherwise findRejected corrects the coordinators
 		modulus = *topic.Modulus
 	}
 	if due && p.running == nil {
 		result := make(chan *ask.OffsetsTopic, 1)
 		p.running, p.began = result, time.Now()
 		p.all.Go(func() {
-			p.paced.Place(ctx, topic, p.what.GroupNames...)
+			p.paced.Place(ctx, topic, p.opts.GroupNames...)
 			result <- topic
 		})
 	}

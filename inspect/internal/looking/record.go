@@ -9,10 +9,9 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// MembersBefore returns the members that a KIP-848 group had before the first of the entries,
-// which do not reach back to its beginning: those who are there now or left later, and whose
-// joining is not among the entries. It returns nil if that cannot be known because no
-// coordinator describes the group.
+// MembersBefore reconstructs the members that a KIP-848 group had before the first entry of a
+// truncated history: those that are present now or left later, and whose join is not among the
+// entries. It returns nil if now is nil or a classic group.
 func MembersBefore(entries []offsetslog.Entry, now *watch.Group) map[string]watch.Member {
 	if now == nil || now.Type == wire.TypeClassic {
 		return nil
@@ -33,14 +32,14 @@ func MembersBefore(entries []offsetslog.Entry, now *watch.Group) map[string]watc
 	}
 	members := map[string]watch.Member{}
 	for id, e := range first {
-		// A target is written after the member, and a member's end after its beginning.
+		// If a member's first entry is a target or a tombstone, it joined earlier.
 		if e.Kind == offsetslog.KindTarget || e.Deleted {
 			members[id] = watch.Member{MemberRef: watch.MemberRef{ID: id}}
 		}
 	}
 	for _, m := range now.Members {
 		if known := members[m.ID]; first[m.ID] != nil && known.ID == "" {
-			continue // it joined since
+			continue // joined within the entries
 		}
 		if assigned[m.ID] {
 			m.Assigned = nil
@@ -51,16 +50,15 @@ func MembersBefore(entries []offsetslog.Entry, now *watch.Group) map[string]watc
 	return members
 }
 
-// Generations returns a record of each generation of a classic group, and of each epoch of
-// other groups, with the members at that time. members are those before the first entry. If
-// members is nil, epochs are left out.
+// Generations returns one observation per classic generation or group epoch, with the members at
+// that time. members is the membership before the first entry; if it is nil, epochs are omitted.
 func Generations(entries []offsetslog.Entry, members map[string]watch.Member) []explain.Observation {
 	var all []explain.Observation
-	whole := members != nil
-	if !whole {
+	complete := members != nil
+	if !complete {
 		members = map[string]watch.Member{}
 	}
-	var epoch *watch.GroupRecord // the newest, of which targets may follow
+	var epoch *watch.GroupRecord // the latest epoch, whose targets may still follow
 	add := func(at time.Time, record watch.GroupRecord) {
 		record.Written = at
 		all = append(all, explain.Observation{At: at, Source: explain.SourceLog, Record: &record})
@@ -71,7 +69,7 @@ func Generations(entries []offsetslog.Entry, members map[string]watch.Member) []
 		case e.Unreadable != nil:
 		case e.Kind == offsetslog.KindGeneration:
 			add(e.Timestamp, watchedRecord(e))
-			epoch = nil // a classic group has none
+			epoch = nil // classic groups have no epochs
 		case e.Kind == offsetslog.KindMember && e.Deleted && e.Member != nil:
 			delete(members, *e.Member)
 		case e.Kind == offsetslog.KindMember && e.Details != nil:
@@ -83,7 +81,7 @@ func Generations(entries []offsetslog.Entry, members map[string]watch.Member) []
 			if m, known := members[*e.Member]; known {
 				m.Assigned = e.Assignment.Assigned
 				members[m.ID] = m
-				// The targets of an epoch follow on its record: at once before Kafka 4.3, and then
+				// Targets follow their epoch's record: immediately before Kafka 4.3, and since then
 				// after group.consumer.assignment.interval.ms (KIP-1263).
 				if epoch != nil {
 					setMember(epoch, m)
@@ -91,9 +89,9 @@ func Generations(entries []offsetslog.Entry, members map[string]watch.Member) []
 			}
 		case e.Kind == offsetslog.KindEpoch && e.Deleted:
 			clear(members)
-			whole = true
+			complete = true
 			add(e.Timestamp, watch.GroupRecord{Tombstone: true})
-		case e.Kind == offsetslog.KindEpoch && e.Epoch != nil && whole:
+		case e.Kind == offsetslog.KindEpoch && e.Epoch != nil && complete:
 			record := watch.GroupRecord{Generation: *e.Epoch}
 			for _, id := range wire.SortedKeys(members) {
 				record.Members = append(record.Members, members[id])

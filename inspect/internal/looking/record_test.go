@@ -8,8 +8,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// TestTargetsBelongToTheNewestEpoch: since Kafka 4.3 brokers wait for more members to join before
-// they assign (KIP-1263).
+// Since Kafka 4.3, targets can be written well after their epoch (KIP-1263).
 func TestTargetsBelongToTheNewestEpoch(t *testing.T) {
 	id, at := "a", time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	epochs := []int32{1, 2}
@@ -25,10 +24,10 @@ func TestTargetsBelongToTheNewestEpoch(t *testing.T) {
 			t.Fatalf("%d records, want 2", len(all))
 		}
 		if got := all[0].Record.Members[0].Assigned; got != nil {
-			t.Errorf("after %v: epoch 1 has %v", delay, got)
+			t.Errorf("delay %v: epoch 1 has assignment %v, want none", delay, got)
 		}
 		if got := all[1].Record.Members[0].Assigned; len(got) != 1 {
-			t.Errorf("after %v: epoch 2 has %v", delay, got)
+			t.Errorf("delay %v: epoch 2 has assignment %v, want one topic", delay, got)
 		}
 	}
 }

@@ -19,62 +19,60 @@ import (
 )
 
 const (
-	// recordEvery is the time between two looks at a recorded group. Waits are known to within
-	// that time.
-	recordEvery = 500 * time.Millisecond
-	// mostRecorded bounds how many observations a recording holds.
-	mostRecorded = 200_000
-	// lookAgain is how often every broker is asked for a group that has no coordinator.
-	lookAgain = 5 * time.Second
+	// recordInterval is the poll interval, and so the resolution of measured wait times.
+	recordInterval = 500 * time.Millisecond
+	// maxObservations bounds the observations in a recording.
+	maxObservations = 200_000
+	// searchInterval is the interval between searches of all brokers for a group without a coordinator.
+	searchInterval = 5 * time.Second
 )
 
-// Recorder asks the coordinator of one group again and again, and keeps what changed.
+// Recorder polls one group's coordinator and records the changes.
 type Recorder struct {
 	Source
 	Group   string
 	Seen    []explain.Observation
-	Problem *problem.Problem // why the last look failed
-	Absent  bool             // at the last look
-	// Sights are the times in which every look at the group succeeded.
+	Problem *problem.Problem // why the last poll failed
+	Absent  bool             // at the last poll
+	// Sights are the periods in which every poll of the group succeeded.
 	Sights  []explain.Span
-	isBlind bool // since the last look
-	looks   int
-	stopped <-chan struct{} // when the recording is interrupted
-	missed  map[recordedPart]*missedLooks
-	full    bool // there is no room for more
-	// notFound is why no broker coordinates the group, as of looked.
-	notFound error
-	looked   time.Time
+	failing bool // the last poll failed
+	polls   int
+	stopped <-chan struct{} // closed when the recording is interrupted
+	missed  map[recordedPart]*failedPolls
+	full    bool // maxObservations was exceeded
+	// notFound caches the error of the last search of all brokers, made at searchedAt.
+	notFound   error
+	searchedAt time.Time
 
 	coordinator *int32
 	groupType   string
 	committed   map[ask.PartitionID]int64
 	sizes       map[string]int
-	// Last is the last look. again is the same if the look before was equal.
-	Last, again *watch.Group
+	// Last is the latest snapshot. repeated equals Last if it repeats the snapshot before it.
+	Last, repeated *watch.Group
 }
 
-// Run records for some time, or until ctx ends.
-func (r *Recorder) Run(ctx context.Context, lasts time.Duration) {
+// Run records for the given duration, or until ctx is done.
+func (r *Recorder) Run(ctx context.Context, duration time.Duration) {
 	began := time.Now()
 	for n := 0; ; n++ {
 		at := time.Now()
-		r.looks++
+		r.polls++
 		r.stopped = ctx.Done()
-		r.look(ctx)
-		r.lookAtCommits(ctx)
+		r.poll(ctx)
+		r.pollCommits(ctx)
 		if n%4 == 0 {
-			r.lookAtTopics(ctx)
+			r.pollTopics(ctx)
 		}
-		next := at.Add(recordEvery)
-		if r.full = len(r.Seen) > mostRecorded; r.full || next.Sub(began) > lasts || !ask.Pause(ctx, time.Until(next)) {
+		next := at.Add(recordInterval)
+		if r.full = len(r.Seen) > maxObservations; r.full || next.Sub(began) > duration || !ask.Pause(ctx, time.Until(next)) {
 			return
 		}
 	}
 }
 
-// isStopped reports whether the recording was interrupted. A look that fails then means
-// nothing.
+// isStopped reports whether the recording was interrupted, in which case failures are expected.
 func (r *Recorder) isStopped() bool {
 	select {
 	case <-r.stopped:
@@ -84,16 +82,16 @@ func (r *Recorder) isStopped() bool {
 	}
 }
 
-// find looks up the group's coordinator. If __consumer_offsets may not exist, it asks every
-// broker for the group, because FindCoordinator would create the topic.
+// find looks up the group's coordinator. If __consumer_offsets may be absent, it describes the
+// group on every broker instead, because FindCoordinator would create the topic.
 func (r *Recorder) find(ctx context.Context) error {
 	topic, metadata, err := r.Cluster.OffsetsTopicAndBrokers(ctx)
 	switch {
 	case err != nil:
 		return err
 	case topic.Absent, topic.Hidden && !r.CreateInternalTopics:
-		if r.notFound == nil || time.Since(r.looked) >= lookAgain {
-			r.notFound, r.looked = r.findByDescribing(ctx, topic, metadata.Brokers), time.Now()
+		if r.notFound == nil || time.Since(r.searchedAt) >= searchInterval {
+			r.notFound, r.searchedAt = r.findByDescribing(ctx, topic, metadata.Brokers), time.Now()
 		}
 		return r.notFound
 	}
@@ -105,7 +103,7 @@ func (r *Recorder) find(ctx context.Context) error {
 	return nil
 }
 
-// findByDescribing returns why the group has no coordinator, nil if it has one.
+// findByDescribing sets the coordinator, or returns why there is none.
 func (r *Recorder) findByDescribing(ctx context.Context, topic *ask.OffsetsTopic, brokers []kmsg.MetadataResponseBroker) error {
 	at, failed := r.Cluster.CoordinatorsByDescribing(ctx, brokers, []string{r.Group})
 	if node, ok := at[r.Group]; ok {
@@ -128,12 +126,12 @@ func (r *Recorder) findByDescribing(ctx context.Context, topic *ask.OffsetsTopic
 	return ask.HiddenGroup(r.Group, kerr.TopicAuthorizationFailed)
 }
 
-func (r *Recorder) look(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+func (r *Recorder) poll(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	if r.coordinator == nil {
 		if err := r.find(ctx); err != nil {
-			r.note(err)
+			r.recordError(err)
 			return
 		}
 	}
@@ -154,7 +152,7 @@ func (r *Recorder) look(ctx context.Context) {
 					err = d.Err
 					if err == nil {
 						r.groupType = groupType
-						r.keep(at, d.Group)
+						r.recordSnapshot(at, d.Group)
 						return
 					}
 				}
@@ -171,22 +169,22 @@ func (r *Recorder) look(ctx context.Context) {
 			failure = ask.ListedOnly(r.Group)
 		}
 	}
-	r.note(failure)
+	r.recordError(failure)
 }
 
-// note takes the error of a look that failed.
-func (r *Recorder) note(err error) {
+// recordError records a poll that failed or found no group.
+func (r *Recorder) recordError(err error) {
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		r.Problem = nil
-		r.saw(time.Now())
+		r.succeeded(time.Now())
 		if !r.Absent {
 			r.Seen = append(r.Seen, explain.Observation{At: time.Now(), Source: explain.SourcePoll, Absent: true})
 		}
-		r.Absent, r.Last, r.again = true, nil, nil
+		r.Absent, r.Last, r.repeated = true, nil, nil
 		return
 	}
-	if r.isStopped() && r.looks > 1 {
-		r.looks-- // this one was not to be
+	if r.isStopped() && r.polls > 1 {
+		r.polls-- // an interrupted poll does not count
 		return
 	}
 	r.coordinator = nil
@@ -194,65 +192,65 @@ func (r *Recorder) note(err error) {
 	if !ok {
 		p = ask.UndescribedGroup(err, r.Group)
 	}
-	r.Problem, r.isBlind = &p, true
+	r.Problem, r.failing = &p, true
 	r.miss(recordedGroup, p)
 }
 
-// End returns the time up to which the recording shows the group, or now if looks fail.
+// End returns the time of the last poll if it succeeded, and otherwise the current time.
 func (r *Recorder) End() time.Time {
-	if r.isBlind || len(r.Sights) == 0 {
+	if r.failing || len(r.Sights) == 0 {
 		return time.Now()
 	}
 	return r.Sights[len(r.Sights)-1].To
 }
 
-// saw notes that a look at the group succeeded.
-func (r *Recorder) saw(at time.Time) {
-	if r.isBlind || len(r.Sights) == 0 {
+// succeeded extends the covered period to a successful poll.
+func (r *Recorder) succeeded(at time.Time) {
+	if r.failing || len(r.Sights) == 0 {
 		r.Sights = append(r.Sights, explain.Span{From: at})
 	}
-	r.Sights[len(r.Sights)-1].To, r.isBlind = at, false
+	r.Sights[len(r.Sights)-1].To, r.failing = at, false
 }
 
-// keep stores a look. Of several equal looks in a row it keeps the first and the last.
-func (r *Recorder) keep(at time.Time, group watch.Group) {
+// recordSnapshot stores a snapshot. Of a run of equal snapshots, only the first and the last are kept.
+func (r *Recorder) recordSnapshot(at time.Time, group watch.Group) {
 	r.Problem, r.Absent = nil, false
-	r.saw(at)
+	r.succeeded(at)
 	same := r.Last != nil && reflect.DeepEqual(*r.Last, group)
-	if same && r.again != nil {
+	if same && r.repeated != nil {
 		for i := len(r.Seen) - 1; i >= 0; i-- {
-			if r.Seen[i].Look == r.again {
+			if r.Seen[i].Look == r.repeated {
 				r.Seen = slices.Delete(r.Seen, i, i+1)
 				break
 			}
 		}
 	}
-	look := &group
-	r.Seen = append(r.Seen, explain.Observation{At: at, Source: explain.SourcePoll, Look: look})
+	snapshot := &group
+	r.Seen = append(r.Seen, explain.Observation{At: at, Source: explain.SourcePoll, Look: snapshot})
 	if same {
-		r.again = look
+		r.repeated = snapshot
 	} else {
-		r.again = nil
+		r.repeated = nil
 	}
-	r.Last = look
+	r.Last = snapshot
 }
 
-// lookAtCommits stores the committed offsets that have moved.
-func (r *Recorder) lookAtCommits(ctx context.Context) {
+// pollCommits records the committed offsets that have changed.
+func (r *Recorder) pollCommits(ctx context.Context) {
 	if r.coordinator == nil || r.Last == nil {
 		return
 	}
 	at := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	asked := []string{r.Group}
-	resp, err := ask.One[*kmsg.OffsetFetchResponse](ctx, r.Cluster, *r.coordinator, ask.BatchedOffsetFetch{OffsetFetchRequest: ask.CommitsRequest(asked)})
-	answered := map[string]ask.OfGroup[*ask.GroupCommits]{}
+	groups := []string{r.Group}
+	resp, err := ask.One[*kmsg.OffsetFetchResponse](ctx, r.Cluster, *r.coordinator, ask.BatchedOffsetFetch{OffsetFetchRequest: ask.CommitsRequest(groups)})
+	results := map[string]ask.OfGroup[*ask.GroupCommits]{}
 	if err == nil {
-		ask.ReadCommits(resp, asked, answered)
-		err = answered[r.Group].Err
+		ask.ReadCommits(resp, groups, results)
+		err = results[r.Group].Err
 	}
-	if err == nil && answered[r.Group].Value == nil {
+	if err == nil && results[r.Group].Value == nil {
 		err = ask.ErrLeftOut
 	}
 	if err != nil {
@@ -263,7 +261,7 @@ func (r *Recorder) lookAtCommits(ctx context.Context) {
 	if first {
 		r.committed = map[ask.PartitionID]int64{}
 	}
-	commits := answered[r.Group].Value.ByName
+	commits := results[r.Group].Value.ByName
 	for _, topic := range wire.SortedKeys(commits) {
 		for _, partition := range wire.SortedKeys(commits[topic]) {
 			name, offset := ask.PartitionID{Topic: topic, Partition: partition}, commits[topic][partition].Offset
@@ -282,8 +280,8 @@ func (r *Recorder) lookAtCommits(ctx context.Context) {
 	}
 }
 
-// lookAtTopics stores how many partitions the subscribed topics have.
-func (r *Recorder) lookAtTopics(ctx context.Context) {
+// pollTopics records changes in the partition counts of the subscribed topics.
+func (r *Recorder) pollTopics(ctx context.Context) {
 	wanted := map[string]bool{}
 	if r.Last != nil {
 		for _, m := range r.Last.Members {
@@ -299,7 +297,7 @@ func (r *Recorder) lookAtTopics(ctx context.Context) {
 		return
 	}
 	at := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	resp, err := r.Cluster.Metadata(ctx, wire.SortedKeys(wanted))
 	if err != nil {
@@ -324,7 +322,7 @@ func (r *Recorder) lookAtTopics(ctx context.Context) {
 		})
 	}
 	if len(hidden) > 0 {
-		// What is committed in them is left out by the coordinator.
+		// The coordinator also omits these topics' committed offsets.
 		slices.Sort(hidden)
 		doing := fmt.Sprintf("describe %s or read the group's committed offsets there", problem.FewOf(hidden))
 		r.miss(recordedTopics, problem.From(kerr.TopicAuthorizationFailed, r.Group, doing, "DESCRIBE on the topics "+problem.FewOf(hidden)))

@@ -9,21 +9,21 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// Description is the answer for one group that was described.
+// Description is the describe result for one group.
 type Description struct {
 	Name  string
 	Group watch.Group
 	Err   error
 }
 
-// Source is the cluster to look at, and what reads its answers.
+// Source is the cluster to poll, with the decoders for its responses.
 type Source struct {
 	Client   *kgo.Client
 	Cluster  *ask.Cluster
 	Inflater func() (kgo.Decompressor, error)
-	// Oldest finds how old records are.
+	// Oldest finds the age of unprocessed records.
 	Oldest *oldest.Finder
-	// Descriptions reads the answer to a request that describes groups of any type.
+	// Descriptions decodes the describe response of any group type.
 	Descriptions func(kmsg.Response) []Description
 	// CreateInternalTopics allows requests that make the brokers create __consumer_offsets.
 	CreateInternalTopics bool

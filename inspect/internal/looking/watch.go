@@ -18,12 +18,12 @@ import (
 )
 
 const (
-	// DefaultWatchRate is how many requests a second go to each broker by default.
+	// DefaultWatchRate is the default limit of requests per second to each broker.
 	DefaultWatchRate = 2
-	// lookEvery is the time between two looks at the same thing.
-	lookEvery = time.Second
-	// lookTimeout is how long a broker may take to answer one.
-	lookTimeout = 5 * time.Second
+	// pollInterval is the default poll interval.
+	pollInterval = time.Second
+	// pollTimeout is the default request timeout of a poll.
+	pollTimeout = 5 * time.Second
 )
 
 // Options has the fields of inspect.Watched, with the same meaning.
@@ -36,47 +36,48 @@ type Options struct {
 	StallAfter        time.Duration
 }
 
-// look is one answer. It is passed to a differ.
-type look func(*watch.Differ) []watch.Event
+// update applies the result of one poll to a differ, and returns the events.
+type update func(*watch.Differ) []watch.Event
 
-// watcher looks at one cluster.
+// watcher is the state that the polling goroutines of one Watch share.
 type watcher struct {
 	Source
-	what  Options
-	pace  *ask.Pace
-	looks chan look
-	all   sync.WaitGroup
+	opts    Options
+	pace    *ask.Pace
+	updates chan update
+	all     sync.WaitGroup
 
 	mu     sync.Mutex
 	layout layout
 	names  map[string]*watchedGroup
-	// lists is how many groups each broker listed last, since the brokers last changed.
+	// lists has each broker's latest group count. It is reset when the set of brokers changes.
 	lists map[int32]int
-	// searched has the brokers that were asked for groups without a coordinator since then.
+	// searched has the brokers searched for unplaced groups. It is reset with lists.
 	searched map[int32]bool
-	// read is the offset up to which each partition of __consumer_offsets was read.
+	// read is the next offset to read in each partition of __consumer_offsets.
 	read map[int32]int64
-	// controllerAnswered is when a controller last answered at its own listener.
-	controllerAnswered time.Time
-	// controllerSeen is when any answer last named the controller.
+	// controllerResponded is when a controller listener last responded.
+	controllerResponded time.Time
+	// controllerSeen is when any source last described the quorum.
 	controllerSeen time.Time
 	// moved is closed and replaced when the layout changes.
 	moved chan struct{}
 }
 
-// layout is which brokers there are and what they do.
+// layout is the set of live brokers and their roles.
 type layout struct {
 	brokers []int32
-	// metadata is the broker that is asked for metadata.
+	// metadata is the broker that serves metadata polls.
 	metadata *int32
-	// offsets has the leader of each partition of __consumer_offsets, -1 for none. It is empty
-	// if the topic does not exist or may not be seen.
+	// offsets has the leader of each partition of __consumer_offsets, -1 for none. It is empty if
+	// the topic is absent or hidden.
 	offsets   []int32
 	offsetsID [16]byte
 	// modulus is the partition count with which the brokers hash group names; positive if offsets
 	// is not empty.
 	modulus int32
-	// offsetsHidden is whether an ACL is missing to see __consumer_offsets, or it was not seen yet.
+	// offsetsHidden is set if DESCRIBE on __consumer_offsets is denied, or its state is not known
+	// yet.
 	offsetsHidden bool
 }
 
@@ -90,9 +91,9 @@ func (l layout) place(group string) (partition, leader int32) {
 	return partition, l.offsets[partition]
 }
 
-// offsetsAbsent reports whether there is no __consumer_offsets, and so no group. Some services
-// hide the topic by saying that it does not exist, so that is true only if no broker lists a
-// group. The caller holds the lock.
+// offsetsAbsent reports whether __consumer_offsets, and so every group, is absent. Some services
+// hide the topic by reporting it as absent, so every broker must also have listed no groups. The
+// caller holds mu.
 func (w *watcher) offsetsAbsent() bool {
 	if len(w.layout.offsets) > 0 || w.layout.offsetsHidden {
 		return false
@@ -103,25 +104,25 @@ func (w *watcher) offsetsAbsent() bool {
 	})
 }
 
-// Looks yields looks until ctx ends.
-func Looks(ctx context.Context, from Source, what Options) iter.Seq[look] {
-	return func(yield func(look) bool) {
+// Looks polls the cluster and yields the results until ctx is done.
+func Looks(ctx context.Context, from Source, opts Options) iter.Seq[update] {
+	return func(yield func(update) bool) {
 		ctx, cancel := context.WithCancel(ctx)
 		w := &watcher{
-			Source: from, what: what, pace: ask.NewPace(what.Rate), looks: make(chan look),
+			Source: from, opts: opts, pace: ask.NewPace(opts.Rate), updates: make(chan update),
 			names: map[string]*watchedGroup{}, lists: map[int32]int{}, searched: map[int32]bool{}, read: map[int32]int64{}, moved: make(chan struct{}),
 		}
 		defer w.all.Wait()
 		defer cancel()
 		w.all.Go(func() { w.watchPartitions(ctx) })
-		if what.Elections {
+		if opts.Elections {
 			w.all.Go(func() { w.watchController(ctx) })
-			if what.Controllers != nil {
+			if opts.Controllers != nil {
 				w.watchControllers(ctx)
 			}
 		}
-		if what.Groups {
-			for _, name := range what.GroupNames {
+		if opts.Groups {
+			for _, name := range opts.GroupNames {
 				w.names[name] = &watchedGroup{named: true}
 			}
 			w.all.Go(func() { w.watchCoordinators(ctx) })
@@ -129,8 +130,8 @@ func Looks(ctx context.Context, from Source, what Options) iter.Seq[look] {
 		}
 		for {
 			select {
-			case taken := <-w.looks:
-				if !yield(taken) {
+			case apply := <-w.updates:
+				if !yield(apply) {
 					return
 				}
 			case <-ctx.Done():
@@ -140,56 +141,56 @@ func Looks(ctx context.Context, from Source, what Options) iter.Seq[look] {
 	}
 }
 
-// send passes a look on. It returns false if nobody wants more.
-func (w *watcher) send(ctx context.Context, taken look) bool {
+// send delivers a result to the iterator. It returns false if ctx is done.
+func (w *watcher) send(ctx context.Context, apply update) bool {
 	select {
-	case w.looks <- taken:
+	case w.updates <- apply:
 		return true
 	case <-ctx.Done():
 		return false
 	}
 }
 
-// sight names what a look looks at, as in [watch.FailedLook].
-type sight struct {
+// subject identifies the subject of a poll, as in [watch.FailedLook].
+type subject struct {
 	part string
 	node *int32
 	of   string
 }
 
-// saw passes on a look that succeeded.
-func (w *watcher) saw(ctx context.Context, what sight, at time.Time, taken look) bool {
+// succeeded delivers the result of a successful poll.
+func (w *watcher) succeeded(ctx context.Context, s subject, at time.Time, apply update) bool {
 	return w.send(ctx, func(d *watch.Differ) []watch.Event {
-		return append(d.Saw(what.part, what.node, what.of, at), taken(d)...)
+		return append(d.Saw(s.part, s.node, s.of, at), apply(d)...)
 	})
 }
 
-// failed reports a look that failed, and when it began.
-func (w *watcher) failed(ctx context.Context, what sight, began time.Time, p problem.Problem) bool {
+// failed reports a failed poll that started at began.
+func (w *watcher) failed(ctx context.Context, s subject, began time.Time, p problem.Problem) bool {
 	if ctx.Err() != nil {
 		return false
 	}
 	failure := watch.FailedLook{
-		Began: began, At: time.Now(), Part: what.part, Node: what.node, Of: what.of, Code: string(p.Code), Message: p.Message,
+		Began: began, At: time.Now(), Part: s.part, Node: s.node, Of: s.of, Code: string(p.Code), Message: p.Message,
 	}
 	return w.send(ctx, func(d *watch.Differ) []watch.Event { return d.Failed(failure) })
 }
 
-// nothingMore is a look that reports only its success.
-func nothingMore(*watch.Differ) []watch.Event { return nil }
+// noEvents is a result without data, for reporting only that a poll succeeded.
+func noEvents(*watch.Differ) []watch.Event { return nil }
 
-// askInTurn sends one request to one broker when it is its turn. It does not retry, because
-// looks are repeated anyway. It returns the time just before the request was sent.
-func askInTurn[R kmsg.Response](ctx context.Context, w *watcher, node int32, urgent bool, limit time.Duration, req kmsg.Request) (R, time.Time, error) {
+// sendPaced waits for the rate limiter and sends one request. It does not retry, because the next
+// poll does. It also returns the time just before the request was sent.
+func sendPaced[R kmsg.Response](ctx context.Context, w *watcher, node int32, urgent bool, limit time.Duration, req kmsg.Request) (R, time.Time, error) {
 	var none R
 	if !w.pace.Wait(ctx, node, urgent) {
 		return none, time.Now(), ctx.Err()
 	}
-	return askNow[R](ctx, w, node, limit, req)
+	return sendNow[R](ctx, w, node, limit, req)
 }
 
-// askNow sends a request whose turn it is.
-func askNow[R kmsg.Response](ctx context.Context, w *watcher, node int32, limit time.Duration, req kmsg.Request) (R, time.Time, error) {
+// sendNow is like sendPaced for a caller that has already waited for the rate limiter.
+func sendNow[R kmsg.Response](ctx context.Context, w *watcher, node int32, limit time.Duration, req kmsg.Request) (R, time.Time, error) {
 	at := time.Now()
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -201,17 +202,17 @@ func askNow[R kmsg.Response](ctx context.Context, w *watcher, node int32, limit 
 	return r, at, err
 }
 
-// lacks does what [ask.Cluster.UnsupportedAs] does, in its turn and within a look's time.
-func (w *watcher) lacks(ctx context.Context, node int32, key int16, err error) error {
+// checkUnsupported calls [ask.Cluster.UnsupportedAs] within the rate limit and the poll timeout.
+func (w *watcher) checkUnsupported(ctx context.Context, node int32, key int16, err error) error {
 	if !ask.MayLack(err) || !w.pace.Wait(ctx, node, true) {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	return w.Cluster.UnsupportedAs(ctx, node, key, err)
 }
 
-// awaitLayout waits until the brokers are known. It returns false if ctx ends first.
+// awaitLayout waits until the brokers are known. It returns false if ctx is done first.
 func (w *watcher) awaitLayout(ctx context.Context) bool {
 	known, moved := w.layoutNow()
 	if len(known.brokers) > 0 {
@@ -231,8 +232,7 @@ func (w *watcher) layoutNow() (layout, <-chan struct{}) {
 	return w.layout, w.moved
 }
 
-// setLayout keeps the layout that a look at partitions showed, and returns the brokers that
-// are gone.
+// setLayout stores a new layout, and returns the brokers that have left it.
 func (w *watcher) setLayout(now layout) (gone []int32) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -244,7 +244,7 @@ func (w *watcher) setLayout(now layout) (gone []int32) {
 		}
 	}
 	if !slices.Equal(was.brokers, now.brokers) {
-		clear(w.lists) // groups may be at others
+		clear(w.lists) // groups may have moved
 		clear(w.searched)
 	}
 	if !slices.Equal(was.brokers, now.brokers) || !slices.Equal(was.offsets, now.offsets) || was.modulus != now.modulus {

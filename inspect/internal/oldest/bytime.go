@@ -9,21 +9,21 @@ import (
 )
 
 const (
-	// precision is how far a time that is found without reading may be off.
+	// precision is the maximum error of a timestamp found with ListOffsets.
 	precision = time.Second
-	// mostSteps bounds the requests to each leader. A search takes about twenty for a week of records.
-	mostSteps = 100
+	// maxSteps bounds the requests to each leader. A week of records takes about twenty.
+	maxSteps = 100
 )
 
-// sample is one answer of ListOffsets: the first record that was written at asked or later.
+// sample is one ListOffsets result: the first record at or after the requested time.
 type sample struct {
-	asked  int64 // milliseconds
-	offset int64 // negative if there is none
-	time   int64
+	requested int64 // milliseconds
+	offset    int64 // negative if there is none
+	time      int64
 }
 
-// byTime finds when records were written, by the times that ListOffsets takes and returns. That
-// needs DESCRIBE alone. It takes every offset for a record, and the times of records for ordered.
+// byTime finds record timestamps by binary search with ListOffsets, which requires only DESCRIBE.
+// It assumes that every offset is a record and that timestamps are in order.
 func byTime(ctx context.Context, s Search, waiting map[ask.PartitionID][]int64) map[Place]Record {
 	var mu sync.Mutex
 	records := map[Place]Record{}
@@ -37,7 +37,7 @@ func byTime(ctx context.Context, s Search, waiting map[ask.PartitionID][]int64) 
 	for leader, partitions := range byLeader {
 		searching.Go(func() {
 			samples := map[ask.PartitionID][]sample{}
-			for range mostSteps {
+			for range maxSteps {
 				wanted := map[ask.PartitionID]int64{}
 				for _, p := range partitions {
 					for _, at := range waiting[p] {
@@ -50,7 +50,7 @@ func byTime(ctx context.Context, s Search, waiting map[ask.PartitionID][]int64) 
 						written, next := narrow(samples[p], at)
 						if next >= 0 {
 							wanted[p] = next
-							break // a request has each partition once
+							break // a partition may appear only once per request
 						}
 						mu.Lock()
 						records[Place{p, at}] = Record{Written: time.UnixMilli(written)}
@@ -60,13 +60,13 @@ func byTime(ctx context.Context, s Search, waiting map[ask.PartitionID][]int64) 
 				if len(wanted) == 0 {
 					return
 				}
-				answers, err := s.Cluster.OffsetsAfter(ctx, leader, wanted)
+				results, err := s.Cluster.OffsetsAfter(ctx, leader, wanted)
 				if err != nil {
 					return
 				}
-				for p, asked := range wanted {
-					if answer, ok := answers[p]; ok {
-						samples[p] = append(samples[p], sample{asked, answer.Offset, answer.Timestamp})
+				for p, requested := range wanted {
+					if result, ok := results[p]; ok {
+						samples[p] = append(samples[p], sample{requested, result.Offset, result.Timestamp})
 					} else {
 						partitions = without(partitions, p)
 					}
@@ -78,21 +78,21 @@ func byTime(ctx context.Context, s Search, waiting map[ask.PartitionID][]int64) 
 	return records
 }
 
-// narrow returns when the record at an offset was written, or the time to ask for next, which is
-// negative if that is known.
+// narrow performs one search step for the record at an offset. If next is negative, written is the
+// record's timestamp; otherwise next is the timestamp to request.
 func narrow(samples []sample, at int64) (written, next int64) {
 	if len(samples) == 0 {
-		return 0, 0 // the first record
+		return 0, 0 // start with the first record
 	}
 	before, after := int64(-1), time.Now().Add(time.Minute).UnixMilli()
 	for _, s := range samples {
 		switch {
-		case s.offset == at, s.asked == 0 && s.offset > at: // or nothing is left before it
+		case s.offset == at, s.requested == 0 && s.offset > at: // exact, or the log starts after at
 			return s.time, -1
 		case s.offset >= 0 && s.offset < at:
 			before = max(before, s.time)
 		default:
-			after = min(after, s.asked)
+			after = min(after, s.requested)
 		}
 	}
 	if before < 0 || after-before <= precision.Milliseconds() {

@@ -1,4 +1,4 @@
-// Package oldest finds the oldest record that a group has not handled in a partition.
+// Package oldest finds a group's oldest unprocessed record in a partition.
 package oldest
 
 import (
@@ -18,32 +18,31 @@ import (
 )
 
 const (
-	// forgotten is after how long a record is read again that nobody has asked for.
-	forgotten = 10 * time.Minute
-	// mostRemembered bounds the records that are remembered, to some 10 MB.
-	mostRemembered = 100_000
+	// cacheTTL is how long an unused cache entry is kept.
+	cacheTTL = 10 * time.Minute
+	// maxCached bounds the cache to about 10 MB.
+	maxCached = 100_000
 )
 
-// Place is where a group goes on in a partition.
+// Place is the offset at which a group resumes in a partition.
 type Place struct {
 	ask.PartitionID
 	At int64
 }
 
-// Record is the first one from a place on that there is to handle. Ends of transactions and records
-// of aborted ones are not, and those of open transactions are.
+// Record describes the first record at or after a position. Transaction markers and aborted records
+// are skipped; records of open transactions count.
 type Record struct {
-	// None is whether there is none before the end of the log.
+	// None is set if there is no such record before the log end.
 	None bool
 	// Written is the record's timestamp.
 	Written time.Time
-	// Due is when a record that waits in a retry topic is to be handled. It is zero for others, and if
-	// that is not known.
+	// Due is when a record in a retry topic is due. It is zero for other records, or if unknown.
 	Due time.Time
 }
 
-// Age returns how old a record is at a time, or for how long it has been due. It is 0 if there is none.
-// It returns false if the record has a time that cannot be, see sinceWritten.
+// Age returns the record's age at the given time, or how long a retry record is overdue. It is 0 if
+// there is no record, and false if the timestamp is invalid.
 func (r Record) Age(at time.Time) (time.Duration, bool) {
 	if !r.None && !r.Due.IsZero() {
 		return max(at.Sub(r.Due), 0), true
@@ -51,8 +50,8 @@ func (r Record) Age(at time.Time) (time.Duration, bool) {
 	return r.sinceWritten(at)
 }
 
-// sinceWritten returns false if the record has a time that cannot be: Kafka before 0.10 wrote none, and
-// some programs write one that is to come.
+// sinceWritten returns false for an invalid timestamp: Kafka before 0.10 wrote none, and some
+// producers write future times.
 func (r Record) sinceWritten(at time.Time) (time.Duration, bool) {
 	if r.None {
 		return 0, true
@@ -61,45 +60,45 @@ func (r Record) sinceWritten(at time.Time) (time.Duration, bool) {
 	return max(age, 0), r.Written.UnixMilli() >= 0 && age > -time.Minute
 }
 
-// Finder finds records, and remembers them. All goroutines may use it.
+// Finder finds records and caches them. It is safe for concurrent use.
 type Finder struct {
 	inflater func() (kgo.Decompressor, error)
 
 	mu    sync.Mutex
-	found map[Place]remembered
+	found map[Place]cacheEntry
 }
 
-type remembered struct {
+type cacheEntry struct {
 	Record
-	topic [16]byte // a topic that is made anew has another ID
-	end   int64    // of the log, when there was none
+	topic [16]byte // topic ID, to detect a recreated topic
+	end   int64    // log end offset, which invalidates a None result when it moves
 	used  time.Time
 }
 
 // New returns a Finder. inflater is called when the first record is read.
 func New(inflater func() (kgo.Decompressor, error)) *Finder {
-	return &Finder{inflater: inflater, found: map[Place]remembered{}}
+	return &Finder{inflater: inflater, found: map[Place]cacheEntry{}}
 }
 
-// Search is where to look for records.
+// Search has the parameters of [Finder.Find].
 type Search struct {
 	Cluster *ask.Cluster
 	Topics  map[string]*ask.LeadersOfTopic
-	// Ends are the ends of the logs.
+	// Ends are the partitions' end offsets.
 	Ends map[ask.PartitionID]int64
-	// Lasting is whether a topic keeps its records in their places, which a compacted one does not.
-	// What is found in others is not remembered.
+	// Lasting reports whether a topic's results may be cached. Those of a compacted topic may not,
+	// because the record at an offset can disappear.
 	Lasting func(topic string) bool
-	// ByTime searches by time where records may not be read.
+	// ByTime falls back to a timestamp search where READ is denied.
 	ByTime bool
 }
 
-// Find returns the records at places before the ends of the logs, and why partitions could not be
-// read. Places of one partition share what is read, and what was found before is not read again. It
-// reads [ask.RecordBytes] at most, and takes READ on the topics.
-func (f *Finder) Find(ctx context.Context, s Search, places []Place) (map[Place]Record, map[ask.PartitionID]error) {
-	records, failed := make(map[Place]Record, len(places)), map[ask.PartitionID]error{}
-	waiting := f.recall(s, places, records)
+// Find returns the record at each position, and the errors by partition. Positions in one partition
+// share fetches, and cached results are reused. It reads at most [ask.RecordBytes], and requires
+// READ on the topics.
+func (f *Finder) Find(ctx context.Context, s Search, positions []Place) (map[Place]Record, map[ask.PartitionID]error) {
+	records, failed := make(map[Place]Record, len(positions)), map[ask.PartitionID]error{}
+	waiting := f.lookUpCached(s, positions, records)
 	if len(waiting) == 0 {
 		return records, failed
 	}
@@ -142,7 +141,7 @@ func (f *Finder) Find(ctx context.Context, s Search, places []Place) (map[Place]
 						left[from.PartitionID] = nil
 						return
 					}
-					left[from.PartitionID] = f.take(s, from, left[from.PartitionID], records)
+					left[from.PartitionID] = f.resolve(s, from, left[from.PartitionID], records)
 				})
 				partitions = slices.DeleteFunc(partitions, func(p ask.PartitionID) bool { return len(left[p]) == 0 })
 			}
@@ -155,7 +154,8 @@ func (f *Finder) Find(ctx context.Context, s Search, places []Place) (map[Place]
 	return records, failed
 }
 
-// findByTime finds the records of partitions that may not be read. A single offset that is left is not taken for a record: it is the end of a transaction as often.
+// findByTime searches the partitions where READ is denied. It skips positions with a lag of one,
+// because that offset is often a transaction marker.
 func (f *Finder) findByTime(ctx context.Context, s Search, waiting map[ask.PartitionID][]int64, records map[Place]Record, failed map[ask.PartitionID]error) {
 	denied := map[ask.PartitionID][]int64{}
 	for p, err := range failed {
@@ -163,67 +163,67 @@ func (f *Finder) findByTime(ctx context.Context, s Search, waiting map[ask.Parti
 			denied[p] = slices.DeleteFunc(slices.Clone(waiting[p]), func(at int64) bool { return s.Ends[p]-at <= 1 })
 		}
 	}
-	for place, record := range byTime(ctx, s, denied) {
-		if delay := memberbytes.NamedDelay(place.Topic); delay > 0 {
+	for position, record := range byTime(ctx, s, denied) {
+		if delay := memberbytes.NamedDelay(position.Topic); delay > 0 {
 			record.Due = record.Written.Add(delay)
 		}
-		records[place] = record
-		if s.Lasting(place.Topic) {
-			f.remember(s, place, record)
+		records[position] = record
+		if s.Lasting(position.Topic) {
+			f.store(s, position, record)
 		}
 	}
 }
 
-// take notes the records at the places that were reached, in order, and returns the other places.
-// Without records there is nothing to handle from the first place on.
-func (f *Finder) take(s Search, from ask.RecordsFrom, places []int64, records map[Place]Record) []int64 {
+// resolve resolves the sorted offsets that the fetched records cover, and returns the rest. An empty
+// fetch result means that none of the offsets has a record.
+func (f *Finder) resolve(s Search, from ask.RecordsFrom, positions []int64, records map[Place]Record) []int64 {
 	rest := from.Records
-	for len(places) > 0 {
+	for len(positions) > 0 {
 		record := Record{None: true}
 		if len(from.Records) > 0 {
-			for len(rest) > 0 && rest[0].Offset < places[0] {
+			for len(rest) > 0 && rest[0].Offset < positions[0] {
 				rest = rest[1:]
 			}
 			if len(rest) == 0 {
-				return places
+				return positions
 			}
 			record = Record{Written: rest[0].Timestamp, Due: memberbytes.DueTime(rest[0])}
 		}
-		place := Place{from.PartitionID, places[0]}
-		records[place] = record
-		if !from.Open && s.Lasting(place.Topic) {
-			f.remember(s, place, record)
+		position := Place{from.PartitionID, positions[0]}
+		records[position] = record
+		if !from.Open && s.Lasting(position.Topic) {
+			f.store(s, position, record)
 		}
-		places = places[1:]
+		positions = positions[1:]
 	}
 	return nil
 }
 
-// recall notes the records that are remembered, and returns the places of the others.
-func (f *Finder) recall(s Search, places []Place, records map[Place]Record) map[ask.PartitionID][]int64 {
+// lookUpCached copies cached results to records, and returns the offsets that must be read.
+func (f *Finder) lookUpCached(s Search, positions []Place, records map[Place]Record) map[ask.PartitionID][]int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	now := time.Now()
-	maps.DeleteFunc(f.found, func(_ Place, r remembered) bool { return now.Sub(r.used) > forgotten })
+	maps.DeleteFunc(f.found, func(_ Place, r cacheEntry) bool { return now.Sub(r.used) > cacheTTL })
 	waiting := map[ask.PartitionID][]int64{}
-	for _, place := range places {
-		known, ok := f.found[place]
-		if !ok || known.topic != s.topicID(place.Topic) || known.None && known.end != s.Ends[place.PartitionID] || !s.Lasting(place.Topic) {
-			waiting[place.PartitionID] = append(waiting[place.PartitionID], place.At)
+	for _, position := range positions {
+		known, ok := f.found[position]
+		if !ok || known.topic != s.topicID(position.Topic) || known.None && known.end != s.Ends[position.PartitionID] || !s.Lasting(position.Topic) {
+			waiting[position.PartitionID] = append(waiting[position.PartitionID], position.At)
 			continue
 		}
 		known.used = now
-		f.found[place] = known
-		records[place] = known.Record
+		f.found[position] = known
+		records[position] = known.Record
 	}
 	return waiting
 }
 
-func (f *Finder) remember(s Search, place Place, record Record) {
+func (f *Finder) store(s Search, position Place, record Record) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(f.found) < mostRemembered {
-		f.found[place] = remembered{Record: record, topic: s.topicID(place.Topic), end: s.Ends[place.PartitionID], used: time.Now()}
+	if len(f.found) < maxCached {
+		f.found[position] = cacheEntry{Record: record, topic: s.topicID(position.Topic), end: s.Ends[position.PartitionID], used: time.Now()}
 	}
 }
 

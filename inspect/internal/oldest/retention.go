@@ -10,17 +10,17 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// Retention is what becomes of a topic's records.
+// Retention is a topic's retention policy.
 type Retention struct {
-	// records is how long they are kept at least. Nil if that is not known, and if they are not
-	// deleted by their age alone.
+	// records is the minimum time that records are kept. Nil if unknown, or if deletion does not
+	// depend on age alone.
 	records *time.Duration
-	// Lasting is whether a record stays in its place until it is deleted with all before it.
+	// Lasting is set if the topic is known not to be compacted.
 	Lasting bool
 }
 
-// LostIn returns how soon a record may be deleted. It is nil if that is not known, and if there is
-// no record.
+// LostIn returns the time until a record may be deleted, or nil if that is unknown or there is no
+// record.
 func (r Retention) LostIn(record Record, at time.Time) *watch.Millis {
 	age, known := record.sinceWritten(at)
 	if r.records == nil || record.None || !known {
@@ -29,29 +29,29 @@ func (r Retention) LostIn(record Record, at time.Time) *watch.Millis {
 	return new(watch.Millis(max(*r.records-age, 0)))
 }
 
-// Retentions reads what becomes of records. What cannot be read is left out: it takes
-// DESCRIBE_CONFIGS, which few need for anything else.
+// Retentions reads the retention policy of topics. Failures yield the zero Retention without an
+// error, because few users have DESCRIBE_CONFIGS.
 func Retentions(ctx context.Context, cluster *ask.Cluster, topics []string) map[string]Retention {
 	const policy, byAge, bySize = "cleanup.policy", "retention.ms", "retention.bytes"
-	once, cancel := ask.Step(ctx, 0.3)
+	stepCtx, cancel := ask.Step(ctx, 0.3)
 	defer cancel()
-	configs := cluster.TopicConfigs(once, topics, policy, byAge, bySize)
-	kept := make(map[string]Retention, len(topics))
+	configs := cluster.TopicConfigs(stepCtx, topics, policy, byAge, bySize)
+	retentions := make(map[string]Retention, len(topics))
 	for _, topic := range topics {
 		policies, known := configs.Value(topic, policy)
 		r := Retention{Lasting: known && !strings.Contains(policies, "compact")}
 		size, _ := configs.Value(topic, bySize)
 		age, _ := configs.Value(topic, byAge)
-		// Nobody knows how soon so much is written that the size decides.
+		// With a size limit, the deletion time depends on future writes.
 		if ms, err := strconv.ParseInt(age, 10, 64); err == nil && ms >= 0 && size == "-1" && strings.Contains(policies, "delete") {
 			r.records = new(millis(ms))
 		}
-		kept[topic] = r
+		retentions[topic] = r
 	}
-	return kept
+	return retentions
 }
 
-// millis is a duration of so many milliseconds, or the longest that there is.
+// millis converts milliseconds to a duration, saturating on overflow.
 func millis(ms int64) time.Duration {
 	if ms > int64(1<<63-1)/int64(time.Millisecond) {
 		return 1<<63 - 1

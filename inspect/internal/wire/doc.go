@@ -1,3 +1,3 @@
-// Package wire turns values as Kafka's protocol has them into values as answers of package
-// inspect show them: nil if not known, sorted, and each once.
+// Package wire converts Kafka protocol values to the conventions of inspect's results: nil for
+// unknown, and lists sorted without duplicates.
 package wire

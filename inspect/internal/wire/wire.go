@@ -10,7 +10,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// The types of groups.
+// Group types.
 const (
 	TypeClassic  = "classic"
 	TypeConsumer = "consumer"
@@ -18,7 +18,7 @@ const (
 	TypeStreams  = "streams"
 )
 
-// EmptyIfNil returns an empty slice for nil, which would say that nothing is known.
+// EmptyIfNil replaces nil, which would mean unknown, with an empty slice.
 func EmptyIfNil[T any](s []T) []T {
 	if s == nil {
 		return []T{}
@@ -26,7 +26,7 @@ func EmptyIfNil[T any](s []T) []T {
 	return s
 }
 
-// Known returns nil for the negative numbers by which Kafka says "unknown".
+// Known returns nil for a negative number, which Kafka uses for unknown.
 func Known[T int32 | int64](n T) *T {
 	if n < 0 {
 		return nil
@@ -34,7 +34,7 @@ func Known[T int32 | int64](n T) *T {
 	return &n
 }
 
-// NonEmpty returns nil for the empty strings by which Kafka says "unknown".
+// NonEmpty returns nil for an empty string, which Kafka uses for unknown.
 func NonEmpty(s string) *string {
 	if s == "" {
 		return nil
@@ -42,12 +42,11 @@ func NonEmpty(s string) *string {
 	return &s
 }
 
-// lastTime is the end of the year 9999 in milliseconds: JSON has no later times, and one
-// made up is not to cost an answer all else that it holds.
+// lastTime is the end of the year 9999 in Unix milliseconds. A later time fails JSON encoding, so
+// one bogus timestamp would lose the whole result.
 const lastTime = 253_402_300_799_999
 
-// TimeOf reads a time in milliseconds. It returns nil for the negative numbers that stand
-// for none, and for what can be none.
+// TimeOf converts Unix milliseconds to UTC. It returns nil if millis is negative or out of range.
 func TimeOf(millis int64) *time.Time {
 	if millis < 0 || millis > lastTime {
 		return nil
@@ -56,7 +55,7 @@ func TimeOf(millis int64) *time.Time {
 	return &t
 }
 
-// TimeOrZero is the same for fields that are always told.
+// TimeOrZero is like TimeOf, but returns the zero time instead of nil.
 func TimeOrZero(millis int64) time.Time {
 	if t := TimeOf(millis); t != nil {
 		return *t
@@ -64,7 +63,7 @@ func TimeOrZero(millis int64) time.Time {
 	return time.Time{}
 }
 
-// NilIfEmpty returns nil for the empty strings by which Kafka says "none".
+// NilIfEmpty returns nil if s points to an empty string, which Kafka uses for none.
 func NilIfEmpty(s *string) *string {
 	if s == nil || *s == "" {
 		return nil
@@ -72,7 +71,7 @@ func NilIfEmpty(s *string) *string {
 	return s
 }
 
-// OrEmpty returns what s points to, "" for nil.
+// OrEmpty returns *s, or "" if s is nil.
 func OrEmpty(s *string) string {
 	if s == nil {
 		return ""
@@ -80,7 +79,7 @@ func OrEmpty(s *string) string {
 	return *s
 }
 
-// TopicID is the text by which Kafka shows a topic's ID.
+// TopicID formats a topic ID as Kafka does.
 func TopicID(id [16]byte) string { return base64.RawURLEncoding.EncodeToString(id[:]) }
 
 // Partitions collects partitions by topic.
@@ -91,7 +90,7 @@ func (t Partitions) Add(topic string, partitions ...int32) {
 	t[topic] = append(t[topic], partitions...)
 }
 
-// Sorted returns the topics by name, each partition once.
+// Sorted returns the topics and their partitions, sorted and without duplicates.
 func (t Partitions) Sorted() []watch.TopicPartitions {
 	rows := make([]watch.TopicPartitions, 0, len(t))
 	for _, topic := range SortedKeys(t) {
@@ -102,14 +101,14 @@ func (t Partitions) Sorted() []watch.TopicPartitions {
 	return rows
 }
 
-// SortedTopics returns each topic once.
+// SortedTopics returns a sorted copy of topics without duplicates. It is never nil.
 func SortedTopics(topics []string) []string {
 	sorted := slices.Clone(topics)
 	slices.Sort(sorted)
 	return EmptyIfNil(slices.Compact(sorted))
 }
 
-// SortedKeys returns the keys of a map in their order.
+// SortedKeys returns the keys of m in ascending order.
 func SortedKeys[K cmp.Ordered, V any](m map[K]V) []K {
 	return slices.Sorted(maps.Keys(m))
 }

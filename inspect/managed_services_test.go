@@ -18,43 +18,43 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// The tests here stand in for services that nobody can run. "Shared clusters at Confluent …
-// hide the topic" __consumer_offsets (redpanda-data/kminion#160), so it seems not to exist, and
-// ListGroups can fail with CLUSTER_AUTHORIZATION_FAILED (kafbat/kafka-ui#1983). A cluster of
-// kfake without that topic answers like the former.
+// These tests imitate managed services that cannot be run locally. "Shared clusters at Confluent …
+// hide the topic" __consumer_offsets (redpanda-data/kminion#160), so it appears to be absent, as it
+// does in a kfake cluster without it. ListGroups can also fail with CLUSTER_AUTHORIZATION_FAILED
+// (kafbat/kafka-ui#1983).
 
-func TestExplainFindsAGroupWhoseTopicIsNotShown(t *testing.T) {
+func TestExplainWithAConcealedOffsetsTopic(t *testing.T) {
 	t.Parallel()
-	for name, refused := range map[string][]int32{"groups are listed": nil, "groups are not listed": {0, 1, 2}} {
+	for name, denied := range map[string][]int32{"groups are listed": nil, "groups are not listed": {0, 1, 2}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
 				fake := newFake(t, kfake.SeedTopics(6, "orders"))
 				joinGroup(t, fake, "workers", 1)
-				failListing(fake, kerr.ClusterAuthorizationFailed, refused...)
+				failListing(fake, kerr.ClusterAuthorizationFailed, denied...)
 				sent := countFindCoordinator(fake)
 				answer := explained(t, inspect.New(newClient(t, fake)), "workers", 3*time.Second)
 				if len(answer.Errors) > 0 {
-					t.Errorf("errors %+v", answer.Errors)
+					t.Errorf("got errors %+v, want none", answer.Errors)
 				}
 				if answer.Data.State != "Stable" {
-					t.Errorf("the state is %q", answer.Data.State)
+					t.Errorf("got state %q, want Stable", answer.Data.State)
 				}
 				if slices.ContainsFunc(answer.Data.Verdicts, func(v explain.Verdict) bool { return v.Cause == explain.Empty }) {
-					t.Errorf("verdicts %+v", answer.Data.Verdicts)
+					t.Errorf("got verdicts %+v, want none with the cause Empty", answer.Data.Verdicts)
 				}
 				if !slices.Equal(codes(answer.Warnings), []inspect.Code{inspect.CodeOffsetsTopicConcealed}) {
-					t.Errorf("not one warning that the log is not read: %+v", answer.Warnings)
+					t.Errorf("got warnings %+v, want one that the topic is concealed", answer.Warnings)
 				}
 				if n := sent.Load(); n != 0 {
-					t.Errorf("FindCoordinator, which could create the topic, was sent %d times", n)
+					t.Errorf("got %d FindCoordinator requests, which could create the topic; want 0", n)
 				}
 			})
 		})
 	}
 }
 
-// stallGroup joins a member that has committed the first record of orders and commits no more.
+// stallGroup starts a member that commits offset 1 of orders and nothing after that.
 func stallGroup(t *testing.T, fake *kafkatest.Cluster, group string) {
 	t.Helper()
 	client := joinGroup(t, fake, group, 1, kgo.DisableAutoCommit())
@@ -70,12 +70,12 @@ func stallGroup(t *testing.T, fake *kafkatest.Cluster, group string) {
 	}
 }
 
-func TestWatchSeesGroupsWhoseTopicIsNotShown(t *testing.T) {
+func TestWatchWithAConcealedOffsetsTopic(t *testing.T) {
 	t.Parallel()
 	named := inspect.Watched{GroupNames: []string{"workers"}}
 	for name, test := range map[string]struct {
-		what    inspect.Watched
-		refused []int32 // do not list groups
+		what   inspect.Watched
+		denied []int32 // brokers that deny ListGroups
 	}{
 		"named":                {named, nil},
 		"named and not listed": {named, []int32{0, 1, 2}},
@@ -87,7 +87,7 @@ func TestWatchSeesGroupsWhoseTopicIsNotShown(t *testing.T) {
 				fake := newFake(t, kfake.SeedTopics(1, "orders"))
 				fill(t, fake, "orders", 0, 10)
 				stallGroup(t, fake, "workers")
-				failListing(fake, kerr.ClusterAuthorizationFailed, test.refused...)
+				failListing(fake, kerr.ClusterAuthorizationFailed, test.denied...)
 				sent := countFindCoordinator(fake)
 				test.what.StallAfter = 5 * time.Second
 				w := startWatching(t, inspect.New(newClient(t, fake)), test.what)
@@ -100,20 +100,20 @@ func TestWatchSeesGroupsWhoseTopicIsNotShown(t *testing.T) {
 				w.await(t, "the group lags", func(e watch.Event) bool { return e.Lag != nil && e.Lag.Group == "workers" })
 				time.Sleep(time.Minute)
 				if n := w.count(func(e watch.Event) bool { return e.Group != nil }); n != 0 {
-					t.Errorf("a group that is always there changed %d times", n)
+					t.Errorf("got %d group changes, want 0", n)
 				}
 				if n := w.count(func(e watch.Event) bool { return e.Snapshot != nil && len(e.Snapshot.Absent) > 0 }); n != 0 {
-					t.Errorf("the group was absent %d times", n)
+					t.Errorf("got %d snapshots with the group absent, want 0", n)
 				}
 				if n := sent.Load(); n != 0 {
-					t.Errorf("FindCoordinator, which could create the topic, was sent %d times", n)
+					t.Errorf("got %d FindCoordinator requests, which could create the topic; want 0", n)
 				}
 			})
 		})
 	}
 }
 
-// Brokers before Kafka 3.0 read one group of OffsetFetch, and answer at its top level.
+// Before Kafka 3.0, OffsetFetch handles one group and returns it in the top-level fields.
 func TestWatchReportsLagOnOldBrokers(t *testing.T) {
 	t.Parallel()
 	for name, options := range map[string][]kfake.Opt{"2.8": {kfake.MaxVersions(kversion.V2_8_0())}, "newest": nil} {
@@ -130,7 +130,7 @@ func TestWatchReportsLagOnOldBrokers(t *testing.T) {
 				for _, group := range groups {
 					e := w.await(t, group+" lags", func(e watch.Event) bool { return e.Lag != nil && e.Lag.Group == group })
 					if e.Lag.Lag != 9 {
-						t.Errorf("the lag of %s is %d", group, e.Lag.Lag)
+						t.Errorf("%s: got lag %d, want 9", group, e.Lag.Lag)
 					}
 				}
 			})
@@ -138,9 +138,9 @@ func TestWatchReportsLagOnOldBrokers(t *testing.T) {
 	}
 }
 
-// hideTopicIDs answers like brokers of 3.1 to 3.9 with ZooKeeper whose
-// inter.broker.protocol.version is below 2.8: Metadata has no topic IDs, and Fetch from v13 on,
-// which the brokers list, fails with UNKNOWN_TOPIC_ID (KafkaApis.handleFetchRequest).
+// hideTopicIDs imitates Kafka 3.1 to 3.9 in ZooKeeper mode with inter.broker.protocol.version below
+// 2.8. Metadata has no topic IDs, and Fetch v13 and later is advertised but fails with
+// UNKNOWN_TOPIC_ID (KafkaApis.handleFetchRequest).
 func hideTopicIDs(fake *kafkatest.Cluster) {
 	leaders := make([]int32, 50)
 	for p := range leaders {
@@ -148,14 +148,14 @@ func hideTopicIDs(fake *kafkatest.Cluster) {
 	}
 	fake.ControlKey(int16(kmsg.Metadata), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
-		asked := req.(*kmsg.MetadataRequest)
-		if len(asked.Topics) != 1 || asked.Topics[0].Topic == nil || *asked.Topics[0].Topic != offsetsTopic {
+		requested := req.(*kmsg.MetadataRequest)
+		if len(requested.Topics) != 1 || requested.Topics[0].Topic == nil || *requested.Topics[0].Topic != offsetsTopic {
 			return nil, nil, false
 		}
 		resp := req.ResponseKind().(*kmsg.MetadataResponse)
 		resp.Brokers = brokersOf(fake)
 		topic := kmsg.NewMetadataResponseTopic()
-		topic.Topic = asked.Topics[0].Topic
+		topic.Topic = requested.Topics[0].Topic
 		for p, leader := range leaders {
 			one := kmsg.NewMetadataResponseTopicPartition()
 			one.Partition, one.Leader, one.Replicas, one.ISR = int32(p), leader, []int32{leader}, []int32{leader}
@@ -170,10 +170,10 @@ func hideTopicIDs(fake *kafkatest.Cluster) {
 			return nil, nil, false
 		}
 		resp := req.ResponseKind().(*kmsg.FetchResponse)
-		for _, asked := range req.(*kmsg.FetchRequest).Topics {
+		for _, requested := range req.(*kmsg.FetchRequest).Topics {
 			topic := kmsg.NewFetchResponseTopic()
-			topic.TopicID = asked.TopicID
-			for _, p := range asked.Partitions {
+			topic.TopicID = requested.TopicID
+			for _, p := range requested.Partitions {
 				one := kmsg.NewFetchResponseTopicPartition()
 				one.Partition, one.ErrorCode = p.Partition, kerr.UnknownTopicID.Code
 				topic.Partitions = append(topic.Partitions, one)
@@ -196,53 +196,53 @@ func TestTheLogIsReadFromBrokersWithoutTopicIDs(t *testing.T) {
 		in := inspect.New(newClient(t, fake))
 		group, answer := describeOne(t, fake, "workers")
 		if group.Leader == nil || *group.Leader != member {
-			t.Errorf("the leader is %v: %+v", group.Leader, answer.Warnings)
+			t.Errorf("got leader %v, warnings %+v; want %s", group.Leader, answer.Warnings, member)
 		}
 		history, err := in.OffsetsLog(testContext(t), "workers", inspect.LogRange{})
 		if err != nil || history.Data == nil || len(history.Data.Entries) != 1 {
-			t.Errorf("%v: history %+v, errors %+v", err, history.Data, history.Errors)
+			t.Errorf("got error %v, history %+v, errors %+v; want one entry", err, history.Data, history.Errors)
 		}
 		w := startWatching(t, in, inspect.Watched{GroupNames: []string{"workers"}})
 		w.await(t, "there is a group", func(e watch.Event) bool { return e.Snapshot != nil && len(e.Snapshot.Groups) == 1 })
 		time.Sleep(10 * time.Second)
 		if n := w.count(func(e watch.Event) bool { return e.Sight != nil && e.Sight.Part == "log" }); n != 0 {
-			t.Error("Watch cannot read the log")
+			t.Errorf("got %d Sight events for the log, want 0", n)
 		}
 	})
 }
 
-// Redpanda shows __consumer_offsets and places groups by jump_consistent_hash(xxhash64(group))
-// (coordinator_ntp_mapper), so the partition that Kafka would choose has no record of them.
-func TestAGroupIsNotSaidToBeMissingBecauseItsPartitionHasNoRecord(t *testing.T) {
+// Redpanda exposes __consumer_offsets but places groups by jump_consistent_hash(xxhash64(group))
+// (coordinator_ntp_mapper), so the partition that Kafka would choose has no record of the group.
+func TestAMissingRecordDoesNotImplyAMissingGroup(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
-		group   string
-		refused []int32 // do not list groups
-		code    inspect.Code
+		group  string
+		denied []int32 // brokers that deny ListGroups
+		code   inspect.Code
 	}{
-		"it is elsewhere":           {"workers", nil, inspect.CodeRecordNotFound},
-		"it does not exist":         {"nobody", nil, inspect.CodeGroupNotFound},
-		"nobody knows if it exists": {"nobody", []int32{1}, inspect.CodeRecordNotFound},
+		"it is elsewhere":          {"workers", nil, inspect.CodeRecordNotFound},
+		"it does not exist":        {"nobody", nil, inspect.CodeGroupNotFound},
+		"its existence is unknown": {"nobody", []int32{1}, inspect.CodeRecordNotFound},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
 				fake := newFake(t, kfake.SeedTopics(6, "orders"), kfake.SeedTopics(50, offsetsTopic))
 				joinGroup(t, fake, "workers", 1)
-				failListing(fake, kerr.ClusterAuthorizationFailed, test.refused...)
+				failListing(fake, kerr.ClusterAuthorizationFailed, test.denied...)
 				answer, err := inspect.New(newClient(t, fake)).OffsetsLog(testContext(t), test.group, inspect.LogRange{})
 				if err != nil {
 					t.Fatal(err)
 				}
 				if got := codes(answer.Errors); !slices.Equal(got, []inspect.Code{test.code}) {
-					t.Errorf("errors %+v", answer.Errors)
+					t.Errorf("got errors %+v, want %s", answer.Errors, test.code)
 				}
 			})
 		})
 	}
 }
 
-func TestAGroupIsDescribedWhoseTopicIsNotShownAndThatNoBrokerLists(t *testing.T) {
+func TestUnlistedGroupWithAConcealedOffsetsTopic(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(6, "orders"))
@@ -252,23 +252,23 @@ func TestAGroupIsDescribedWhoseTopicIsNotShownAndThatNoBrokerLists(t *testing.T)
 		in := inspect.New(newClient(t, fake))
 		answer, err := in.Groups(testContext(t), "workers")
 		if err != nil || len(answer.Errors) > 0 {
-			t.Errorf("%v: %+v", err, answer.Errors)
+			t.Errorf("got error %v, errors %+v; want none", err, answer.Errors)
 		}
 		if len(answer.Data) != 1 || len(answer.Data[0].Members) != 1 {
-			t.Errorf("groups %+v", answer.Data)
+			t.Errorf("got groups %+v, want one with one member", answer.Data)
 		}
 		history, err := in.OffsetsLog(testContext(t), "workers", inspect.LogRange{})
 		if got := codes(history.Errors); err != nil || !slices.Equal(got, []inspect.Code{inspect.CodeOffsetsTopicConcealed}) {
-			t.Errorf("what cannot be known is told as %+v, %v", history.Errors, err)
+			t.Errorf("OffsetsLog: got errors %+v, %v; want %s", history.Errors, err, inspect.CodeOffsetsTopicConcealed)
 		}
 		if n := sent.Load(); n != 0 {
-			t.Errorf("FindCoordinator, which could create the topic, was sent %d times", n)
+			t.Errorf("got %d FindCoordinator requests, which could create the topic; want 0", n)
 		}
 	})
 }
 
-// Kafka 3.7 can have consumer groups, early. Its ListGroups (v4) has no types, to DescribeGroups
-// they are "Dead", and it has no ConsumerGroupDescribe.
+// Kafka 3.7 has early-access consumer groups. Its ListGroups (v4) has no types, DescribeGroups
+// reports them as "Dead", and ConsumerGroupDescribe does not exist.
 func TestGroupsThatAreListedAndCannotBeDescribed(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -291,20 +291,20 @@ func TestGroupsThatAreListedAndCannotBeDescribed(t *testing.T) {
 		for _, names := range [][]string{nil, {"modern"}} {
 			answer, err := in.Groups(testContext(t), names...)
 			if got := codes(answer.Errors); err != nil || !slices.Equal(got, []inspect.Code{inspect.CodeUnsupported}) {
-				t.Errorf("%v: %v: errors %+v", names, err, answer.Errors)
+				t.Errorf("Groups(%v): got errors %v, %+v; want UNSUPPORTED", names, err, answer.Errors)
 			}
 			if len(answer.Data) != 1 || answer.Data[0].Type != nil || answer.Data[0].State == nil {
-				t.Errorf("%v: groups %+v", names, answer.Data)
+				t.Errorf("Groups(%v): got %+v, want one with a state but no type", names, answer.Data)
 			}
 		}
 		explained := explained(t, in, "modern", 2*time.Second)
 		if got := codes(explained.Errors); !slices.Equal(got, []inspect.Code{inspect.CodeUnsupported}) {
-			t.Errorf("explain: errors %+v", explained.Errors)
+			t.Errorf("Explain: got errors %+v, want UNSUPPORTED", explained.Errors)
 		}
 		w := startWatching(t, in, inspect.Watched{Groups: true})
 		time.Sleep(time.Minute)
 		if n := w.count(func(e watch.Event) bool { return e.Group != nil || e.Snapshot != nil && len(e.Snapshot.Absent) > 0 }); n != 0 {
-			t.Errorf("%d events tell that the group is not there", n)
+			t.Errorf("got %d events that the group changed or is absent, want 0", n)
 		}
 	})
 }

@@ -11,18 +11,18 @@ import (
 	"github.com/groupkit/groupkit/inspect/problem"
 )
 
-// keepReaders removes the groups that do not read a topic: those that committed no offset of
-// it and have no member that is assigned it. The problems say which groups may read it too.
-func (in *Inspector) keepReaders(ctx context.Context, topic string, groups map[string]*Group) []Problem {
-	l := &lagOf{in: in, groups: groups}
-	once, cancel := ask.Step(ctx, 0.6)
-	l.readCommits(once)
+// keepConsumers removes the groups that have neither a committed offset nor an assignment for topic.
+// The problems name the groups for which that could not be determined.
+func (in *Inspector) keepConsumers(ctx context.Context, topic string, groups map[string]*Group) []Problem {
+	l := &lagReader{in: in, groups: groups}
+	stepCtx, cancel := ask.Step(ctx, 0.6)
+	l.readCommits(stepCtx)
 	cancel()
-	unread := l.errors // each about one group
+	unread := l.errors // one per group
 	l.errors = nil
 	_, ids := l.topics()
-	once, cancel = ask.Step(ctx, 0.5)
-	found := in.cluster.Leaders(once, []string{topic}, ids)
+	stepCtx, cancel = ask.Step(ctx, 0.5)
+	found := in.cluster.Leaders(stepCtx, []string{topic}, ids)
 	cancel()
 	l.nameTopics(found)
 	if t := found.ByName[topic]; t != nil && t.Err != nil {
@@ -30,15 +30,15 @@ func (in *Inspector) keepReaders(ctx context.Context, topic string, groups map[s
 	} else if found.Err != nil {
 		l.errors = append(l.errors, problem.From(found.Err, topic, fmt.Sprintf("find the topic %q", topic), fmt.Sprintf("DESCRIBE on the topic %q", topic)))
 	}
-	alsoCalled := topic // members' topics without a name are called by their ID
+	alias := topic // assignments use the ID if the name is missing
 	for id, name := range found.Names {
 		if name == topic {
-			alsoCalled = wire.TopicID(id)
+			alias = wire.TopicID(id)
 		}
 	}
 	for _, name := range wire.SortedKeys(groups) {
 		group := groups[name]
-		if l.hasCommitted(name, topic) || slices.ContainsFunc(group.Members, func(m Member) bool { return isAssigned(m, topic, alsoCalled) }) {
+		if l.hasCommitted(name, topic) || slices.ContainsFunc(group.Members, func(m Member) bool { return isAssigned(m, topic, alias) }) {
 			continue
 		}
 		delete(groups, name)
@@ -50,12 +50,12 @@ func (in *Inspector) keepReaders(ctx context.Context, topic string, groups map[s
 			})
 		}
 	}
-	unread = slices.DeleteFunc(unread, func(p Problem) bool { return groups[p.Target] != nil }) // known by its members
+	unread = slices.DeleteFunc(unread, func(p Problem) bool { return groups[p.Target] != nil }) // matched by assignment
 	return append(l.errors, unread...)
 }
 
-// hasCommitted reports whether a group committed an offset of a topic.
-func (l *lagOf) hasCommitted(group, topic string) bool {
+// hasCommitted reports whether a group has a committed offset for topic.
+func (l *lagReader) hasCommitted(group, topic string) bool {
 	commits := l.commits[group].Value
 	if commits == nil {
 		return false
@@ -68,7 +68,7 @@ func (l *lagOf) hasCommitted(group, topic string) bool {
 	return false
 }
 
-// isAssigned reports whether a member has partitions of a topic, or will with its next heartbeat.
+// isAssigned reports whether a member's current or target assignment includes the topic.
 func isAssigned(m Member, names ...string) bool {
 	of := func(tp TopicPartitions) bool { return slices.Contains(names, tp.Topic) && len(tp.Partitions) > 0 }
 	return slices.ContainsFunc(m.Assigned, of) || slices.ContainsFunc(m.Target, of)

@@ -14,7 +14,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// readersOf returns the names of the groups that read a topic, and the problems.
+// readersOf returns the names of the groups that DescribeGroups selects, and its errors.
 func readersOf(t *testing.T, fake *kafkatest.Cluster, details inspect.GroupDetails) ([]string, []inspect.Problem) {
 	t.Helper()
 	answer, err := inspect.New(newClient(t, fake)).DescribeGroups(testContext(t), details)
@@ -28,7 +28,7 @@ func readersOf(t *testing.T, fake *kafkatest.Cluster, details inspect.GroupDetai
 	return names, answer.Errors
 }
 
-func TestReadersOfATopic(t *testing.T) {
+func TestConsumersOfATopic(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(2, "orders", "other", "unread"), kfake.SeedTopics(50, offsetsTopic))
 		joinGroup(t, fake, "classic", 1)
@@ -44,21 +44,21 @@ func TestReadersOfATopic(t *testing.T) {
 			}
 		}
 		if got, problems := readersOf(t, fake, inspect.GroupDetails{Topic: "none"}); len(got) > 0 || !slices.Equal(codes(problems), []inspect.Code{inspect.CodeTopicNotFound}) {
-			t.Errorf("a topic that does not exist: %v, %v", got, problems)
+			t.Errorf("absent topic: got groups %v, problems %v; want none and TOPIC_NOT_FOUND", got, problems)
 		}
 	})
 }
 
-// A group that may read the topic is neither shown as a reader nor silently left out.
-func TestReadersThatAreNotKnownAreNamed(t *testing.T) {
+// A group that may consume the topic is reported as an error, neither listed nor silently omitted.
+func TestUndeterminedConsumersAreReported(t *testing.T) {
 	for name, test := range map[string]struct {
-		fault kfake.Fault
-		want  []string // the group with members is known by them
-		says  string
+		fault   kfake.Fault
+		want    []string // a group with members is matched by its assignment
+		message string
 	}{
-		"commits are hidden":   {kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Err: kerr.GroupAuthorizationFailed, Count: -1}, []string{"working"}, `"stopped"`},
-		"the topic is hidden":  {kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: "orders", Err: kerr.TopicAuthorizationFailed, Count: -1}, []string{"stopped", "working"}, `DESCRIBE on the topic "orders"`},
-		"members are not told": {kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeGroups}, Group: "working", Err: kerr.CoordinatorLoadInProgress, Count: -1}, []string{"stopped"}, `"working"`},
+		"commits are hidden":  {kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Err: kerr.GroupAuthorizationFailed, Count: -1}, []string{"working"}, `"stopped"`},
+		"the topic is hidden": {kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: "orders", Err: kerr.TopicAuthorizationFailed, Count: -1}, []string{"stopped", "working"}, `DESCRIBE on the topic "orders"`},
+		"members are unknown": {kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeGroups}, Group: "working", Err: kerr.CoordinatorLoadInProgress, Count: -1}, []string{"stopped"}, `"working"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -70,8 +70,8 @@ func TestReadersThatAreNotKnownAreNamed(t *testing.T) {
 				if !slices.Equal(got, test.want) {
 					t.Errorf("read by %v, want %v", got, test.want)
 				}
-				if len(problems) != 1 || !strings.Contains(problems[0].Message, test.says) {
-					t.Errorf("problems %v, want one with %s", problems, test.says)
+				if len(problems) != 1 || !strings.Contains(problems[0].Message, test.message) {
+					t.Errorf("problems %v, want one with %s", problems, test.message)
 				}
 			})
 		})

@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// LongestStep bounds a step of a context without a deadline.
+// LongestStep bounds every step, including those of a context without a deadline.
 const LongestStep = 30 * time.Second
 
-// Step returns a context for one step of several, with a share of the time left, so that later
-// steps have some too.
+// Step returns a context with the given share of ctx's remaining time, which leaves time for later
+// steps.
 func Step(ctx context.Context, share float64) (context.Context, context.CancelFunc) {
 	limit := LongestStep
 	if deadline, ok := ctx.Deadline(); ok {
@@ -18,7 +18,7 @@ func Step(ctx context.Context, share float64) (context.Context, context.CancelFu
 	return context.WithTimeout(ctx, limit)
 }
 
-// Pause waits, and returns false if ctx ends first.
+// Pause sleeps, and returns false if ctx is done first.
 func Pause(ctx context.Context, wait time.Duration) bool {
 	timer := time.NewTimer(wait)
 	defer timer.Stop()
@@ -30,7 +30,7 @@ func Pause(ctx context.Context, wait time.Duration) bool {
 	}
 }
 
-// Batches calls each with parts of names, of at most size names.
+// Batches calls each with consecutive chunks of at most size names.
 func Batches(names []string, size int, each func([]string)) {
 	for len(names) > 0 {
 		n := min(size, len(names))

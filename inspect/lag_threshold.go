@@ -14,7 +14,7 @@ func (l *GroupLag) Exceeds(records int64) *bool {
 	if l.Records > records {
 		return new(true)
 	}
-	most := l.Records
+	upperBound := l.Records
 	for _, p := range l.Partitions {
 		switch {
 		case p.isBeyondEnd():
@@ -23,10 +23,10 @@ func (l *GroupLag) Exceeds(records int64) *bool {
 		case !p.Uncommitted || p.Start == nil || p.End == nil:
 			return nil
 		default:
-			most += max(*p.End-*p.Start, 0)
+			upperBound += max(*p.End-*p.Start, 0)
 		}
 	}
-	if most > records {
+	if upperBound > records {
 		return nil
 	}
 	return new(false)

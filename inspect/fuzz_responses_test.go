@@ -19,14 +19,13 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// TestAnswersOfRandomBytes has all brokers flip, cut and make up bytes of answers whose
-// frames are sound, for each kind that inspect decodes. Nothing panics, and each function
-// ends in time and in bounded memory.
-func TestAnswersOfRandomBytes(t *testing.T) {
+// All brokers corrupt, truncate and replace well-framed responses of every type that inspect
+// decodes. Nothing may panic, miss its deadline or use unbounded memory.
+func TestResponsesWithRandomBytes(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t, kfake.SeedTopics(3, "orders"), kfake.SeedTopics(50, offsetsTopic), kfake.SeedTopics(2, "__transaction_state"), kfake.SeedTopics(2, "__share_group_state"))
-		kafkatest.ServeQuorum(t, fake, quorumAnswer(nil))
+		kafkatest.ServeQuorum(t, fake, quorumResponse(nil))
 		joinGroup(t, fake, "classic", 1)
 		joinGroup(t, fake, "modern", 1, kgo.ServerSideBalancer())
 		commit(t, fake, "empty", "orders", 0, 0, 0)
@@ -67,9 +66,9 @@ func TestAnswersOfRandomBytes(t *testing.T) {
 			kmsg.ListOffsets, kmsg.Fetch, kmsg.DescribeTopicPartitions, kmsg.DescribeConfigs, kmsg.DescribeCluster, kmsg.DescribeQuorum,
 			kmsg.ListPartitionReassignments, kmsg.ApiVersions,
 		}
-		const each = 2 // times as many functions
+		const each = 2 // runs per function and request type
 		met := map[kmsg.Key]*kafkatest.Misbehaving{}
-		var trying sync.WaitGroup
+		var wg sync.WaitGroup
 		var before runtime.MemStats
 		runtime.ReadMemStats(&before)
 		once := func(m *kafkatest.Misbehaving, name string, n int, allowed time.Duration) {
@@ -91,7 +90,7 @@ func TestAnswersOfRandomBytes(t *testing.T) {
 			began := time.Now()
 			functions[name](ctx, inspect.New(client, inspect.LogBudget(10_000, 1<<20, time.Second)))
 			if took := time.Since(began); took > allowed {
-				t.Errorf("%s with %s of random bytes took %v", name, m.Key.Name(), took)
+				t.Errorf("%s with corrupt %s responses took %v, want at most %v", name, m.Key.Name(), took, allowed)
 			}
 		}
 		for _, key := range keys {
@@ -100,23 +99,23 @@ func TestAnswersOfRandomBytes(t *testing.T) {
 			met[key] = m
 			for name := range functions {
 				for n := range each {
-					trying.Go(func() { once(m, name, n, 3*time.Second) })
+					wg.Go(func() { once(m, name, n, 3*time.Second) })
 				}
 			}
 		}
-		trying.Wait()
+		wg.Wait()
 		var after runtime.MemStats
 		runtime.ReadMemStats(&after)
 		if grown := int64(after.Sys) - int64(before.Sys); grown > 1<<30 {
-			t.Errorf("it took %d MiB", grown>>20)
+			t.Errorf("memory grew by %d MiB, want at most 1024", grown>>20)
 		}
-		told := ""
+		reported := ""
 		for _, key := range keys {
-			told += fmt.Sprintf(" %s %d", key.Name(), met[key].Hits())
+			reported += fmt.Sprintf(" %s %d", key.Name(), met[key].Hits())
 			if met[key].Hits() == 0 {
-				t.Errorf("no answer of kind %s was changed", key.Name())
+				t.Errorf("got no corrupted %s response, want at least one", key.Name())
 			}
 		}
-		t.Log("answers changed:" + told)
+		t.Log("responses corrupted:" + reported)
 	})
 }
