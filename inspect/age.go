@@ -10,16 +10,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/groupkit/groupkit/inspect/internal/ask"
 	"github.com/groupkit/groupkit/inspect/internal/oldest"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
 // addAges sets the age of each partition's oldest unprocessed record, and the time until retention
 // may delete it.
-func (in *Inspector) addAges(ctx context.Context, groups map[string]*Group, topics map[string]*ask.LeadersOfTopic) []Problem {
-	waiting, ends := map[oldest.Place][]*PartitionLag{}, map[ask.PartitionID]int64{}
+func (in *Inspector) addAges(ctx context.Context, groups map[string]*Group, topics map[string]*rpc.TopicLeaders) []Problem {
+	waiting, ends := map[oldest.Position][]*PartitionLag{}, map[rpc.PartitionID]int64{}
 	lagging := map[string]bool{}
 	for _, group := range groups {
 		if group.Lag == nil {
@@ -36,8 +36,8 @@ func (in *Inspector) addAges(ctx context.Context, groups map[string]*Group, topi
 			case *row.Committed == *row.End:
 				row.Age = new(watch.Millis)
 			default:
-				p := ask.PartitionID{Topic: row.Topic, Partition: row.Partition}
-				position := oldest.Place{PartitionID: p, At: max(*row.Committed, *row.Start)}
+				p := rpc.PartitionID{Topic: row.Topic, Partition: row.Partition}
+				position := oldest.Position{PartitionID: p, At: max(*row.Committed, *row.Start)}
 				waiting[position] = append(waiting[position], row)
 				ends[p], lagging[row.Topic] = *row.End, true
 			}
@@ -50,8 +50,8 @@ func (in *Inspector) addAges(ctx context.Context, groups map[string]*Group, topi
 	retentions := oldest.Retentions(ctx, in.cluster, slices.Sorted(maps.Keys(lagging)))
 	records, failed := in.oldest.Find(ctx, oldest.Search{
 		Cluster: in.cluster, Topics: topics, Ends: ends,
-		Lasting: func(topic string) bool { return retentions[topic].Lasting },
-		ByTime:  in.cluster.Pace == nil, // too slow under a rate limit: about twenty requests
+		Cacheable: func(topic string) bool { return retentions[topic].Cacheable },
+		ByTime:    in.cluster.Limiter == nil, // too slow under a rate limit: about twenty requests
 	}, slices.Collect(maps.Keys(waiting)))
 	for position, record := range records {
 		now := time.Now()
@@ -69,11 +69,11 @@ func (in *Inspector) addAges(ctx context.Context, groups map[string]*Group, topi
 	}
 	sumAges(groups)
 	// READ is optional, so a denial is not worth a warning on every call.
-	maps.DeleteFunc(failed, func(_ ask.PartitionID, err error) bool { return errors.Is(err, kerr.TopicAuthorizationFailed) })
+	maps.DeleteFunc(failed, func(_ rpc.PartitionID, err error) bool { return errors.Is(err, kerr.TopicAuthorizationFailed) })
 	if len(failed) == 0 {
 		return nil
 	}
-	first := slices.SortedFunc(maps.Keys(failed), ask.ComparePartitions)[0]
+	first := slices.SortedFunc(maps.Keys(failed), rpc.ComparePartitions)[0]
 	return []Problem{problem.From(failed[first], first.Topic, fmt.Sprintf("read the age of the oldest unprocessed record in %d partitions, such as %s-%d", len(failed), first.Topic, first.Partition),
 		fmt.Sprintf("READ on the topic %q", first.Topic))}
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/problem"
 )
@@ -60,7 +60,7 @@ func (in *Inspector) Brokers(ctx context.Context) (Answer[[]Broker], error) {
 	for _, b := range metadata.Brokers {
 		rows[b.NodeID] = &Broker{ID: b.NodeID, Up: true, Host: wire.NonEmpty(b.Host), Port: wire.Known(b.Port), Rack: b.Rack}
 	}
-	fencedCtx, cancel := ask.Step(ctx, 0.5)
+	fencedCtx, cancel := rpc.Step(ctx, 0.5)
 	fenced, err := in.cluster.FencedBrokers(fencedCtx)
 	cancel()
 	if err != nil {
@@ -90,7 +90,7 @@ func (in *Inspector) Brokers(ctx context.Context) (Answer[[]Broker], error) {
 			rows[id].BrokerLoad = load
 		}
 	}
-	answer.missing(in.staleMetadata(ctx, metadata, ask.NodesOf(metadata.Brokers), "up")...)
+	answer.missing(in.staleMetadata(ctx, metadata, rpc.NodesOf(metadata.Brokers), "up")...)
 	answer.Data = []Broker{}
 	for _, id := range wire.SortedKeys(rows) {
 		answer.Data = append(answer.Data, *rows[id])

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/problem"
 )
@@ -15,18 +15,18 @@ import (
 // The problems name the groups for which that could not be determined.
 func (in *Inspector) keepConsumers(ctx context.Context, topic string, groups map[string]*Group) []Problem {
 	l := &lagReader{in: in, groups: groups}
-	stepCtx, cancel := ask.Step(ctx, 0.6)
+	stepCtx, cancel := rpc.Step(ctx, 0.6)
 	l.readCommits(stepCtx)
 	cancel()
 	unread := l.errors // one per group
 	l.errors = nil
 	_, ids := l.topics()
-	stepCtx, cancel = ask.Step(ctx, 0.5)
+	stepCtx, cancel = rpc.Step(ctx, 0.5)
 	found := in.cluster.Leaders(stepCtx, []string{topic}, ids)
 	cancel()
 	l.nameTopics(found)
 	if t := found.ByName[topic]; t != nil && t.Err != nil {
-		l.errors = append(l.errors, ask.TopicProblem(topic, t.Err))
+		l.errors = append(l.errors, rpc.TopicProblem(topic, t.Err))
 	} else if found.Err != nil {
 		l.errors = append(l.errors, problem.From(found.Err, topic, fmt.Sprintf("find the topic %q", topic), fmt.Sprintf("DESCRIBE on the topic %q", topic)))
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/problem"
 )
@@ -174,7 +174,7 @@ func (in *Inspector) Controller(ctx context.Context) (Answer[Controller], error)
 	return answer, nil
 }
 
-func controllerFrom(quorum *ask.QuorumPartition) Controller {
+func controllerFrom(quorum *rpc.QuorumPartition) Controller {
 	mode, source := ModeKRaft, "DescribeQuorum"
 	var end *int64
 	for _, voter := range quorum.CurrentVoters {
@@ -241,5 +241,5 @@ func directoryID(id [16]byte) *string {
 
 // quorumProblem distinguishes an unsupported DescribeQuorum request from a failed one.
 func (in *Inspector) quorumProblem(ctx context.Context, err error) Problem {
-	return ask.QuorumProblem(err, in.cluster.LacksRequest(ctx, (&kmsg.DescribeQuorumRequest{}).Key(), err))
+	return rpc.QuorumProblem(err, in.cluster.IsUnsupported(ctx, (&kmsg.DescribeQuorumRequest{}).Key(), err))
 }

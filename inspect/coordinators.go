@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/offsetslog"
 	"github.com/groupkit/groupkit/inspect/problem"
@@ -86,7 +86,7 @@ type Coordinator struct {
 // Coordinators requires DESCRIBE on each group and on __consumer_offsets. The hashing follows
 // Kafka's GroupCoordinatorService.partitionFor.
 func (in *Inspector) Coordinators(ctx context.Context, groups ...string) (Answer[[]Coordinator], error) {
-	return in.coordinators(ctx, ask.OfGroups, groups)
+	return in.coordinators(ctx, rpc.GroupKind, groups)
 }
 
 // TransactionCoordinators is like [Inspector.Coordinators] for transactional IDs, whose topic is
@@ -96,7 +96,7 @@ func (in *Inspector) Coordinators(ctx context.Context, groups ...string) (Answer
 // It requires DESCRIBE on each transactional ID and on the topic. The hashing follows Kafka's
 // TransactionStateManager.partitionFor.
 func (in *Inspector) TransactionCoordinators(ctx context.Context, ids ...string) (Answer[[]Coordinator], error) {
-	return in.coordinators(ctx, ask.OfTransactions, ids)
+	return in.coordinators(ctx, rpc.TransactionKind, ids)
 }
 
 // ShareCoordinators is like [Inspector.Coordinators] for share partitions (KIP-932), whose topic is
@@ -114,7 +114,7 @@ func (in *Inspector) ShareCoordinators(ctx context.Context, keys ...string) (Ans
 	return in.shareCoordinators(ctx, keys)
 }
 
-func (in *Inspector) coordinators(ctx context.Context, kind ask.CoordinatorKind, names []string) (Answer[[]Coordinator], error) {
+func (in *Inspector) coordinators(ctx context.Context, kind rpc.CoordinatorKind, names []string) (Answer[[]Coordinator], error) {
 	answer := newAnswer[[]Coordinator]()
 	names, invalid := uniqueNames(kind.What, names)
 	if invalid != nil {
@@ -126,23 +126,23 @@ func (in *Inspector) coordinators(ctx context.Context, kind ask.CoordinatorKind,
 	}
 	answer.ClusterID = clusterID
 
-	var named map[string]ask.CoordinatorOrProblem
+	var named map[string]rpc.CoordinatorOrProblem
 	switch {
 	case !topic.MayBeAbsent(), in.createInternalTopics:
 		topic, named = in.cluster.AwaitCoordinators(ctx, topic, names)
-	case topic.Absent && kind.Topic == ask.OffsetsTopicName:
+	case topic.Absent && kind.Topic == rpc.OffsetsTopicName:
 		if again, metadata, err := in.cluster.OffsetsTopicAndBrokers(ctx); err == nil {
-			in.cluster.LookForGroups(ctx, again, metadata.Brokers)
+			in.cluster.ListAndDetectConcealed(ctx, again, metadata.Brokers)
 			topic = again
 		}
 		if !topic.MayBeAbsent() { // created meanwhile
 			named = in.cluster.FindCoordinatorsOf(ctx, kind, names)
 		}
 	}
-	resized := in.cluster.Place(ctx, topic, names...)
+	resized := in.cluster.InferPlacement(ctx, topic, names...)
 	disputed := in.cluster.Disagreements(ctx, topic, names)
 	rows := coordinatorRows(names, topic, named, disputed)
-	if anyDisagrees(rows) && ask.Pause(ctx, ask.Spreading) {
+	if anyDisagrees(rows) && rpc.Sleep(ctx, rpc.PropagationDelay) {
 		if again, _, err := in.cluster.StateTopic(ctx, kind); err == nil && !again.MayBeAbsent() {
 			named = in.cluster.FindCoordinatorsOf(ctx, kind, names)
 			again.KeepModulus(topic)
@@ -162,7 +162,7 @@ func (in *Inspector) coordinators(ctx context.Context, kind ask.CoordinatorKind,
 		case named == nil && topic.Hidden:
 			p.Message += "; FindCoordinator was not sent, because it could create the topic; grant that ACL, or allow the topic to be created (CreateInternalTopics, --create-internal-topic)"
 			answer.missing(p)
-		case named == nil && kind.Topic == ask.OfShares.Topic && !in.cluster.Knows(ctx, (&kmsg.ShareGroupDescribeRequest{}).Key()):
+		case named == nil && kind.Topic == rpc.ShareKind.Topic && !in.cluster.Supports(ctx, (&kmsg.ShareGroupDescribeRequest{}).Key()):
 			p.Code, p.Message = CodeUnsupported, "the brokers do not support share groups (KIP-932, since Kafka 4.0), so there is no share coordinator"
 			answer.missing(p)
 		case named == nil && topic.Concealed:
@@ -193,7 +193,7 @@ func (in *Inspector) coordinators(ctx context.Context, kind ask.CoordinatorKind,
 }
 
 // addStateMinISR sets MinISR and UnderMinISR of the rows, if the topic's configuration can be read.
-func (in *Inspector) addStateMinISR(ctx context.Context, topic *ask.StateTopic, rows []Coordinator) {
+func (in *Inspector) addStateMinISR(ctx context.Context, topic *rpc.StateTopic, rows []Coordinator) {
 	if topic.Modulus == nil || in.skipMinISR {
 		return
 	}
@@ -203,7 +203,7 @@ func (in *Inspector) addStateMinISR(ctx context.Context, topic *ask.StateTopic, 
 		index[number] = len(partitions)
 		partitions = append(partitions, Partition{Topic: topic.Kind.Topic, Leader: wire.Known(p.Leader), Replicas: p.Replicas, ISR: p.ISR})
 	}
-	ctx, cancel := ask.Step(ctx, 0.6)
+	ctx, cancel := rpc.Step(ctx, 0.6)
 	defer cancel()
 	in.addMinISR(ctx, partitions)
 	for i := range rows {
@@ -214,7 +214,7 @@ func (in *Inspector) addStateMinISR(ctx context.Context, topic *ask.StateTopic, 
 }
 
 // unavailable returns a problem if the row's partition is offline or under min ISR.
-func unavailable(kind ask.CoordinatorKind, row Coordinator) []Problem {
+func unavailable(kind rpc.CoordinatorKind, row Coordinator) []Problem {
 	switch {
 	case row.Partition != nil && row.Leader == nil:
 		return []Problem{{
@@ -233,13 +233,13 @@ func unavailable(kind ask.CoordinatorKind, row Coordinator) []Problem {
 
 // mismatch returns a problem if the row's sources disagree. reporters maps each coordinator to the
 // brokers that returned it, and is empty if all brokers agree.
-func mismatch(kind ask.CoordinatorKind, row Coordinator, reporters map[int32][]int32) []Problem {
+func mismatch(kind rpc.CoordinatorKind, row Coordinator, reporters map[int32][]int32) []Problem {
 	p := Problem{Code: CodeCoordinatorMismatch, Target: row.Name}
 	switch {
 	case len(reporters) > 0:
 		var views []string
 		for _, coordinator := range wire.SortedKeys(reporters) {
-			views = append(views, fmt.Sprintf("broker %d according to %s", coordinator, ask.BrokerList(reporters[coordinator])))
+			views = append(views, fmt.Sprintf("broker %d according to %s", coordinator, rpc.BrokerList(reporters[coordinator])))
 		}
 		p.Message = fmt.Sprintf("the brokers disagree on the coordinator of %q: %s; a broker has stale metadata, or only some have restarted since %s was resized",
 			row.Name, strings.Join(views, ", but "), kind.Topic)
@@ -254,7 +254,7 @@ func mismatch(kind ask.CoordinatorKind, row Coordinator, reporters map[int32][]i
 
 // findProblems returns the FindCoordinator problems in the order of names. A missing cluster ACL is
 // reported once for all names.
-func findProblems(kind ask.CoordinatorKind, names []string, named map[string]ask.CoordinatorOrProblem) []Problem {
+func findProblems(kind rpc.CoordinatorKind, names []string, named map[string]rpc.CoordinatorOrProblem) []Problem {
 	var problems []Problem
 	for _, name := range names {
 		p := named[name].Problem
@@ -270,7 +270,7 @@ func findProblems(kind ask.CoordinatorKind, names []string, named map[string]ask
 	return problems
 }
 
-func coordinatorRows(names []string, topic *ask.StateTopic, named map[string]ask.CoordinatorOrProblem, disputed map[string]map[int32][]int32) []Coordinator {
+func coordinatorRows(names []string, topic *rpc.StateTopic, named map[string]rpc.CoordinatorOrProblem, disputed map[string]map[int32][]int32) []Coordinator {
 	rows := make([]Coordinator, 0, len(names))
 	for _, name := range names {
 		row := Coordinator{

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/groupkit/groupkit/inspect/internal/ask"
-	"github.com/groupkit/groupkit/inspect/internal/looking"
+	"github.com/groupkit/groupkit/inspect/internal/poll"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/offsetslog"
 	"github.com/groupkit/groupkit/inspect/watch"
@@ -51,15 +51,15 @@ func readDescriptions(resp kmsg.Response, node int32) []described {
 
 // describeAs describes groups as the given type. The result has an entry for every group.
 func (in *Inspector) describeAs(ctx context.Context, groupType string, groups []string, at map[string]int32) map[string]described {
-	results := ask.Coordinators(ctx, in.cluster, groups, at, func(ctx context.Context, node int32, batch []string) (map[string]ask.OfGroup[described], error) {
-		req := ask.DescribeRequest(groupType, batch)
-		resp, err := ask.One[kmsg.Response](ctx, in.cluster, node, req)
+	results := rpc.Coordinators(ctx, in.cluster, groups, at, func(ctx context.Context, node int32, batch []string) (map[string]rpc.GroupResult[described], error) {
+		req := rpc.DescribeRequest(groupType, batch)
+		resp, err := rpc.One[kmsg.Response](ctx, in.cluster, node, req)
 		if err = in.cluster.UnsupportedAs(ctx, node, req.Key(), err); err != nil {
 			return nil, err
 		}
-		byGroup := make(map[string]ask.OfGroup[described], len(batch))
+		byGroup := make(map[string]rpc.GroupResult[described], len(batch))
 		for _, d := range readDescriptions(resp, node) {
-			byGroup[d.name] = ask.OfGroup[described]{Value: d, Err: d.err}
+			byGroup[d.name] = rpc.GroupResult[described]{Value: d, Err: d.err}
 		}
 		return byGroup, nil
 	})
@@ -321,11 +321,11 @@ func tasksAsPartitions(sources map[string][]string, active []kmsg.TaskIDs) ([]st
 	return wire.SortedTopics(topics), assigned.Sorted()
 }
 
-// watchedGroups implements [looking.Source].Descriptions.
-func watchedGroups(resp kmsg.Response) []looking.Description {
-	var all []looking.Description
+// watchedGroups implements [poll.Source].Descriptions.
+func watchedGroups(resp kmsg.Response) []poll.Description {
+	var all []poll.Description
 	for _, d := range readDescriptions(resp, -1) {
-		watched := looking.Description{Name: d.name, Err: d.err}
+		watched := poll.Description{Name: d.name, Err: d.err}
 		if d.err == nil {
 			watched.Group = watchGroup(d)
 		}

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 )
 
@@ -122,8 +122,8 @@ func TestStreamsGroups(t *testing.T) {
 	})
 }
 
-// serverAssigned adds the fields common to groups with server-side assignment, for members at epoch 0
-// without a target.
+// serverAssigned adds the fields common to groups with server-side assignment, for members at epoch
+// 0 without a target.
 func serverAssigned(targetEpoch int32, group *Group) *Group {
 	group.Epoch, group.TargetEpoch = group.Generation, &targetEpoch
 	for i := range group.Members {
@@ -160,11 +160,11 @@ func TestUnexpectedResponseTypeDescribesNothing(t *testing.T) {
 }
 
 func TestAGroupThatIsOnlyListed(t *testing.T) {
-	listed := ask.ListedGroup{GroupType: "share", State: "Empty", Coordinator: 2}
+	listed := rpc.ListedGroup{GroupType: "share", State: "Empty", Coordinator: 2}
 	if got, want := listedRow("queue", listed), (&Group{Group: "queue", Type: ptr("share"), State: ptr("Empty"), Coordinator: ptr(int32(2))}); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
-	if got := listedRow("unknown", ask.ListedGroup{Coordinator: -1}); !reflect.DeepEqual(got, &Group{Group: "unknown"}) {
+	if got := listedRow("unknown", rpc.ListedGroup{Coordinator: -1}); !reflect.DeepEqual(got, &Group{Group: "unknown"}) {
 		t.Errorf("empty listing: got %+v, want only the name", got)
 	}
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/inspect/problem"
@@ -52,7 +52,7 @@ const (
 // elections disabled, with the warning [CodeUnsupported].
 func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster], error) {
 	answer := newAnswer[predict.Cluster]()
-	metadata, err := in.cluster.Metadata(ctx, []string{ask.OffsetsTopicName})
+	metadata, err := in.cluster.Metadata(ctx, []string{rpc.OffsetsTopicName})
 	if err != nil {
 		return answer.fail(problem.UnreachableCluster(in.client, err))
 	}
@@ -63,22 +63,22 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 		parts      sync.WaitGroup
 		table      *partitionTable
 		tableErr   error
-		configs    ask.TopicConfigs
-		quorum     *ask.QuorumPartition
+		configs    rpc.TopicConfigs
+		quorum     *rpc.QuorumPartition
 		quorumErr  error
 		fenced     []kmsg.DescribeClusterResponseBroker
 		fencedErr  error
 		elr        bool
 		featureErr error
-		groups     ask.Listing
-		moving     map[ask.PartitionID][]int32
+		groups     rpc.Listing
+		moving     map[rpc.PartitionID][]int32
 		movingErr  error
 	)
-	reading, cancel := ask.Step(ctx, 0.9)
+	reading, cancel := rpc.Step(ctx, 0.9)
 	defer cancel()
 	parts.Go(func() {
 		if table, tableErr = in.partitions(reading, racksOf(metadata.Brokers), nil); tableErr == nil {
-			configs = in.cluster.TopicConfigs(reading, topicsOf(table.rows), ask.MinISRName, uncleanName)
+			configs = in.cluster.TopicConfigs(reading, topicsOf(table.rows), rpc.MinISRName, uncleanName)
 		}
 	})
 	parts.Go(func() { quorum, quorumErr = in.cluster.DescribeQuorum(reading, metadata.Brokers) })
@@ -150,7 +150,7 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 	}
 	c.ELR = elr
 	if slices.ContainsFunc(c.Partitions, func(p predict.Partition) bool { return p.MinISR > len(p.Replicas) }) {
-		c.StrictMinISR = len(in.cluster.StrictMinISR(ctx, ask.NodesOf(metadata.Brokers))) > 0
+		c.StrictMinISR = len(in.cluster.StrictMinISR(ctx, rpc.NodesOf(metadata.Brokers))) > 0
 	}
 	answer.warn(in.ignoredUnclean(reading, c.Partitions)...)
 	if quorum != nil {
@@ -158,11 +158,11 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 		c.Voters = in.voters(reading, metadata.Brokers, quorum, c.Brokers)
 		c.Observers = observersFrom(quorum, c.Brokers)
 	}
-	offsets := ask.OffsetsTopicFrom(metadata)
-	in.cluster.TellConcealed(ctx, offsets, groups)
+	offsets := rpc.OffsetsTopicFrom(metadata)
+	in.cluster.DetectConcealed(ctx, offsets, groups)
 	names := wire.SortedKeys(groups.Groups)
 	if len(names) > 0 {
-		answer.warn(in.cluster.Place(ctx, offsets, names...)...)
+		answer.warn(in.cluster.InferPlacement(ctx, offsets, names...)...)
 	}
 	found, lost := placeGroups(names, offsets, c.Partitions)
 	c.Groups = found
@@ -215,7 +215,7 @@ func brokersFrom(up []kmsg.MetadataResponseBroker, fenced []kmsg.DescribeCluster
 	return brokers
 }
 
-func electionRow(row Partition, configs ask.TopicConfigs, up map[int32]bool) predict.Partition {
+func electionRow(row Partition, configs rpc.TopicConfigs, up map[int32]bool) predict.Partition {
 	p := predict.Partition{
 		Topic: row.Topic, Partition: row.Partition, Replicas: row.Replicas, Leader: predict.NoLeader,
 		ISR: row.ISR, ELR: row.ELR, LastKnownELR: row.LastKnownELR,
@@ -223,7 +223,7 @@ func electionRow(row Partition, configs ask.TopicConfigs, up map[int32]bool) pre
 	if row.Leader != nil {
 		p.Leader = *row.Leader
 	}
-	if minISR, ok := configs.Number(row.Topic, ask.MinISRName); ok {
+	if minISR, ok := configs.Number(row.Topic, rpc.MinISRName); ok {
 		p.MinISR = int(minISR)
 	}
 	unclean, _ := configs.Value(row.Topic, uncleanName)
@@ -240,16 +240,16 @@ func electionRow(row Partition, configs ask.TopicConfigs, up map[int32]bool) pre
 // placeGroups maps groups to their partitions of __consumer_offsets, and returns a problem for
 // those whose partition was not read. The modulus comes from topic, because an incomplete rows
 // would misplace every group.
-func placeGroups(names []string, topic *ask.OffsetsTopic, rows []predict.Partition) ([]predict.Group, *Problem) {
+func placeGroups(names []string, topic *rpc.OffsetsTopic, rows []predict.Partition) ([]predict.Group, *Problem) {
 	if topic.Modulus == nil && len(names) > 0 {
 		return nil, &Problem{
-			Code: topic.Problem.Code, Target: ask.OffsetsTopicName, Cause: topic.Problem.Cause,
+			Code: topic.Problem.Code, Target: rpc.OffsetsTopicName, Cause: topic.Problem.Cause,
 			Message: fmt.Sprintf("cannot predict the coordinators of %d groups: %s", len(names), topic.Problem.Message),
 		}
 	}
 	read := map[int32]bool{}
 	for _, row := range rows {
-		if row.Topic == ask.OffsetsTopicName {
+		if row.Topic == rpc.OffsetsTopicName {
 			read[row.Partition] = true
 		}
 	}
@@ -266,8 +266,8 @@ func placeGroups(names []string, topic *ask.OffsetsTopic, rows []predict.Partiti
 		return placed, nil
 	}
 	return placed, &Problem{
-		Code: CodeRequestFailed, Target: ask.OffsetsTopicName,
-		Message: fmt.Sprintf("cannot predict the coordinators of %d groups, %s: their partitions of %s were not read", len(lost), problem.FewOf(lost), ask.OffsetsTopicName),
+		Code: CodeRequestFailed, Target: rpc.OffsetsTopicName,
+		Message: fmt.Sprintf("cannot predict the coordinators of %d groups, %s: their partitions of %s were not read", len(lost), problem.FewOf(lost), rpc.OffsetsTopicName),
 	}
 }
 
@@ -289,7 +289,7 @@ const (
 // A combined node can vote while its broker is fenced, as during startup or while its heartbeats
 // fail. But it may also have died right after a recent fetch, so it counts as up only once it
 // fetches again.
-func (in *Inspector) voters(ctx context.Context, servers []kmsg.MetadataResponseBroker, quorum *ask.QuorumPartition, brokers []predict.Broker) []predict.Voter {
+func (in *Inspector) voters(ctx context.Context, servers []kmsg.MetadataResponseBroker, quorum *rpc.QuorumPartition, brokers []predict.Broker) []predict.Voter {
 	isFenced := func(id int32) bool {
 		return slices.ContainsFunc(brokers, func(b predict.Broker) bool { return b.ID == id && b.Down })
 	}
@@ -323,7 +323,7 @@ func (in *Inspector) awaitFetches(ctx context.Context, servers []kmsg.MetadataRe
 	alive := map[int32]bool{}
 	ctx, cancel := context.WithTimeout(ctx, 2*fetchSilence)
 	defer cancel()
-	for len(first) > 0 && ask.Pause(ctx, fetchPause) {
+	for len(first) > 0 && rpc.Sleep(ctx, fetchPause) {
 		quorum, err := in.cluster.DescribeQuorum(ctx, servers)
 		if err != nil {
 			continue // retry until the timeout
@@ -346,7 +346,7 @@ func (in *Inspector) awaitFetches(ctx context.Context, servers []kmsg.MetadataRe
 }
 
 // observersFrom returns the non-voting controllers: quorum observers that are not brokers.
-func observersFrom(quorum *ask.QuorumPartition, brokers []predict.Broker) []int32 {
+func observersFrom(quorum *rpc.QuorumPartition, brokers []predict.Broker) []int32 {
 	var ids []int32
 	for _, o := range quorum.Observers {
 		if !slices.ContainsFunc(brokers, func(b predict.Broker) bool { return b.ID == o.ReplicaID }) {

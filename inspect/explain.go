@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/inspect/explain"
-	"github.com/groupkit/groupkit/inspect/internal/looking"
+	"github.com/groupkit/groupkit/inspect/internal/poll"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/inspect/watch"
 )
@@ -91,7 +91,7 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 		return answer.fail(problem.UnreachableCluster(in.client, err))
 	}
 	answer.ClusterID = clusterID
-	recorder := &looking.Recorder{Source: in.source(), Group: group}
+	recorder := &poll.Recorder{Source: in.source(), Group: group}
 	recorder.Run(recording, how.For)
 	observed, interrupted := recorder.Seen, false
 	if recorder.Problem != nil {
@@ -99,7 +99,7 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 	}
 	answer.warn(recorder.Warnings()...)
 	period := explain.Span{From: began.Add(-how.Since), To: recorder.End()}
-	seen := append([]explain.Span{}, recorder.Sights...)       // never nil, which would mean full coverage
+	seen := append([]explain.Span{}, recorder.Covered...)      // never nil, which would mean full coverage
 	if !how.NoLog && (!topic.Absent || recorder.Last != nil) { // some services hide the topic
 		logged, from, problems := in.logged(ctx, group, began.Add(-how.Since), recorder.Last)
 		if !from.IsZero() {
@@ -203,7 +203,7 @@ func (in *Inspector) logged(ctx context.Context, group string, since time.Time, 
 	}
 	members := map[string]watch.Member{}
 	if !complete {
-		members = looking.MembersBefore(entries, now)
+		members = poll.MembersBefore(entries, now)
 		if members == nil && slices.ContainsFunc(entries, func(e LogEntry) bool { return e.Kind == LogEpoch && e.Epoch != nil }) {
 			from = time.Time{}
 			warn(Problem{
@@ -212,7 +212,7 @@ func (in *Inspector) logged(ctx context.Context, group string, since time.Time, 
 			})
 		}
 	}
-	all = looking.Generations(entries, members)
+	all = poll.Generations(entries, members)
 	first := 0
 	for i, o := range all {
 		if o.At.Before(since) {

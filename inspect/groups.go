@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/problem"
 )
@@ -97,19 +97,19 @@ func (in *Inspector) DescribeGroups(ctx context.Context, details GroupDetails, g
 			return answer.fail(*invalid)
 		}
 	}
-	metadata, err := in.cluster.Metadata(ctx, []string{ask.OffsetsTopicName})
+	metadata, err := in.cluster.Metadata(ctx, []string{rpc.OffsetsTopicName})
 	if err != nil {
 		return answer.fail(problem.UnreachableCluster(in.client, err))
 	}
 	answer.ClusterID = metadata.ClusterID
-	topic := ask.OffsetsTopicFrom(metadata)
+	topic := rpc.OffsetsTopicFrom(metadata)
 
-	listCtx, cancel := ask.Step(ctx, 0.5)
+	listCtx, cancel := rpc.Step(ctx, 0.5)
 	listing := in.cluster.Groups(listCtx, metadata.Brokers, groups)
 	cancel()
-	in.cluster.TellConcealed(ctx, topic, listing)
+	in.cluster.DetectConcealed(ctx, topic, listing)
 	if len(groups) == 0 {
-		if listing.Answered == 0 && len(listing.Problems) > 0 {
+		if listing.Responded == 0 && len(listing.Problems) > 0 {
 			answer, err := answer.fail(listing.Problems[0])
 			answer.missing(listing.Problems[1:]...)
 			return answer, err
@@ -121,7 +121,7 @@ func (in *Inspector) DescribeGroups(ctx context.Context, details GroupDetails, g
 		answer.missing(listing.Problems...)
 	}
 
-	describeCtx, cancel := ask.Step(ctx, 0.5)
+	describeCtx, cancel := rpc.Step(ctx, 0.5)
 	described := in.describe(describeCtx, groups, metadata.Brokers, listing, topic)
 	cancel()
 	answer.missing(described.errors...)
@@ -131,12 +131,12 @@ func (in *Inspector) DescribeGroups(ctx context.Context, details GroupDetails, g
 	}
 
 	if details.Topic != "" {
-		readersCtx, cancel := ask.Step(ctx, 0.5)
+		readersCtx, cancel := rpc.Step(ctx, 0.5)
 		answer.missing(in.keepConsumers(readersCtx, details.Topic, described.groups)...)
 		cancel()
 	}
 	if len(described.groups) > 0 {
-		answer.warn(in.cluster.Place(ctx, topic, groups...)...)
+		answer.warn(in.cluster.InferPlacement(ctx, topic, groups...)...)
 	}
 	in.addDetails(ctx, details, described.groups, topic, &answer)
 	answer.Data = []Group{}
@@ -151,7 +151,7 @@ func (in *Inspector) DescribeGroups(ctx context.Context, details GroupDetails, g
 
 // addDetails reads the log and the lag concurrently, which is safe because they set different
 // fields.
-func (in *Inspector) addDetails(ctx context.Context, details GroupDetails, groups map[string]*Group, topic *ask.OffsetsTopic, answer *Answer[[]Group]) {
+func (in *Inspector) addDetails(ctx context.Context, details GroupDetails, groups map[string]*Group, topic *rpc.OffsetsTopic, answer *Answer[[]Group]) {
 	var lagErrors, lagWarnings []Problem
 	var lag sync.WaitGroup
 	if details.Lag && len(groups) > 0 {
@@ -181,7 +181,7 @@ func markLeader(group *Group) {
 }
 
 // listedRow returns the row for a group that is listed but could not be described.
-func listedRow(name string, l ask.ListedGroup) *Group {
+func listedRow(name string, l rpc.ListedGroup) *Group {
 	return &Group{
 		Group:        name,
 		Type:         wire.NonEmpty(l.GroupType),
@@ -208,7 +208,7 @@ func (d *descriptions) notFound(group string) {
 }
 
 func (d *descriptions) failed(group string, err error) {
-	d.missing(ask.UndescribedGroup(err, group))
+	d.missing(rpc.DescribeProblem(err, group))
 }
 
 func (d *descriptions) found(answer described) {
@@ -217,7 +217,7 @@ func (d *descriptions) found(answer described) {
 }
 
 // describe describes each listed group by its type, and tries every type for unlisted groups.
-func (in *Inspector) describe(ctx context.Context, groups []string, brokers []kmsg.MetadataResponseBroker, listing ask.Listing, topic *ask.OffsetsTopic) *descriptions {
+func (in *Inspector) describe(ctx context.Context, groups []string, brokers []kmsg.MetadataResponseBroker, listing rpc.Listing, topic *rpc.OffsetsTopic) *descriptions {
 	d := &descriptions{groups: map[string]*Group{}}
 	byType := map[string][]string{}
 	var unlisted, undescribed []string
@@ -226,7 +226,7 @@ func (in *Inspector) describe(ctx context.Context, groups []string, brokers []km
 		switch {
 		case !ok:
 			unlisted = append(unlisted, group)
-		case !slices.Contains(ask.GroupTypes(), listed.GroupType):
+		case !slices.Contains(rpc.GroupTypes(), listed.GroupType):
 			d.groups[group] = listedRow(group, listed)
 			d.missing(Problem{
 				Code: CodeUnsupported, Target: group,
@@ -236,7 +236,7 @@ func (in *Inspector) describe(ctx context.Context, groups []string, brokers []km
 			byType[listed.GroupType] = append(byType[listed.GroupType], group)
 		}
 	}
-	for _, groupType := range ask.GroupTypes() {
+	for _, groupType := range rpc.GroupTypes() {
 		names := byType[groupType]
 		results := in.describeAs(ctx, groupType, names, listing.Coordinators(names))
 		for _, group := range names {
@@ -258,7 +258,7 @@ func (in *Inspector) describe(ctx context.Context, groups []string, brokers []km
 			if listed, ok := again.Groups[group]; ok {
 				listed.GroupType = ""
 				d.groups[group] = listedRow(group, listed)
-				d.missing(ask.ListedOnly(group))
+				d.missing(rpc.ListedOnly(group))
 			} else {
 				d.notFound(group) // deleted since it was listed
 			}
@@ -275,7 +275,7 @@ func (in *Inspector) describe(ctx context.Context, groups []string, brokers []km
 //
 // If __consumer_offsets may be absent, FindCoordinator could create it, so every broker is queried
 // instead. A group that has a coordinator proves that the topic exists.
-func (in *Inspector) describeUnlisted(ctx context.Context, groups []string, brokers []kmsg.MetadataResponseBroker, listing ask.Listing, topic *ask.OffsetsTopic, d *descriptions) {
+func (in *Inspector) describeUnlisted(ctx context.Context, groups []string, brokers []kmsg.MetadataResponseBroker, listing rpc.Listing, topic *rpc.OffsetsTopic, d *descriptions) {
 	var at map[string]int32
 	switch {
 	case topic.Absent && !topic.Concealed:
@@ -294,7 +294,7 @@ func (in *Inspector) describeUnlisted(ctx context.Context, groups []string, brok
 			} else if err := failed[group]; err != nil {
 				d.failed(group, err)
 			} else if len(listing.Problems) == 0 {
-				d.missing(ask.HiddenGroup(group, topic.Problem.Cause))
+				d.missing(rpc.HiddenGroup(group, topic.Problem.Cause))
 			} else if !reported { // the group may be on a broker whose listing failed
 				d.errors = append(d.errors, listing.Problems...)
 				reported = true
@@ -304,7 +304,7 @@ func (in *Inspector) describeUnlisted(ctx context.Context, groups []string, brok
 			return
 		}
 	}
-	types := ask.GroupTypes()
+	types := rpc.GroupTypes()
 	results := make([]map[string]described, len(types))
 	var wg sync.WaitGroup
 	for i, groupType := range types {
@@ -354,11 +354,11 @@ func addHoldUps(group *Group, revoking map[string][]TopicPartitions) {
 			m.Owned = joinPartitions(m.Owned, pending)
 		}
 	}
-	nextOwner := map[ask.PartitionID]string{} // owner in the target assignment
+	nextOwner := map[rpc.PartitionID]string{} // owner in the target assignment
 	for i := range group.Members {
 		for _, tp := range group.Members[i].Target {
 			for _, p := range tp.Partitions {
-				nextOwner[ask.PartitionID{Topic: tp.Topic, Partition: p}] = group.Members[i].ID
+				nextOwner[rpc.PartitionID{Topic: tp.Topic, Partition: p}] = group.Members[i].ID
 			}
 		}
 	}
@@ -371,7 +371,7 @@ func addHoldUps(group *Group, revoking map[string][]TopicPartitions) {
 		hold := HoldUp{Member: m.ID, Epoch: m.Epoch, Revoke: withoutPartitions(m.Owned, m.Target), Waiting: []string{}}
 		for _, tp := range hold.Revoke {
 			for _, p := range tp.Partitions {
-				if other, ok := nextOwner[ask.PartitionID{Topic: tp.Topic, Partition: p}]; ok {
+				if other, ok := nextOwner[rpc.PartitionID{Topic: tp.Topic, Partition: p}]; ok {
 					hold.Waiting = append(hold.Waiting, other)
 				}
 			}
@@ -387,15 +387,15 @@ func addHoldUps(group *Group, revoking map[string][]TopicPartitions) {
 
 // withoutPartitions returns the partitions in list that are not in others.
 func withoutPartitions(list, others []TopicPartitions) []TopicPartitions {
-	taken, rest := map[ask.PartitionID]bool{}, wire.Partitions{}
+	taken, rest := map[rpc.PartitionID]bool{}, wire.Partitions{}
 	for _, tp := range others {
 		for _, p := range tp.Partitions {
-			taken[ask.PartitionID{Topic: tp.Topic, Partition: p}] = true
+			taken[rpc.PartitionID{Topic: tp.Topic, Partition: p}] = true
 		}
 	}
 	for _, tp := range list {
 		for _, p := range tp.Partitions {
-			if !taken[ask.PartitionID{Topic: tp.Topic, Partition: p}] {
+			if !taken[rpc.PartitionID{Topic: tp.Topic, Partition: p}] {
 				rest.Add(tp.Topic, p)
 			}
 		}

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/offsetslog"
 	"github.com/groupkit/groupkit/inspect/problem"
 )
@@ -36,7 +36,7 @@ const (
 )
 
 // errHistoryFull means that historyBytes was exceeded.
-var errHistoryFull = fmt.Errorf("%w: a history is limited to 8 MiB of records", ask.ErrBudget)
+var errHistoryFull = fmt.Errorf("%w: a history is limited to 8 MiB of records", rpc.ErrBudget)
 
 // OffsetsHistory is a group's history in its partition of __consumer_offsets.
 type OffsetsHistory struct {
@@ -109,8 +109,8 @@ func (in *Inspector) OffsetsLog(ctx context.Context, group string, within LogRan
 		return answer.fail(problem.UnreachableCluster(in.client, err))
 	}
 	answer.ClusterID = metadata.ClusterID
-	in.cluster.LookForGroups(ctx, topic, metadata.Brokers)
-	resized := in.cluster.Place(ctx, topic, group)
+	in.cluster.ListAndDetectConcealed(ctx, topic, metadata.Brokers)
+	resized := in.cluster.InferPlacement(ctx, topic, group)
 	partition := topic.PartitionOf(group)
 	if partition == nil {
 		answer.missing(*topic.Problem)
@@ -124,7 +124,7 @@ func (in *Inspector) OffsetsLog(ctx context.Context, group string, within LogRan
 	}
 	answer.Data = history
 	switch {
-	case errors.Is(err, ask.ErrBudget):
+	case errors.Is(err, rpc.ErrBudget):
 		answer.warn(in.historyProblem(err, *partition, history))
 	case err != nil:
 		answer.missing(in.historyProblem(err, *partition, history))
@@ -144,7 +144,7 @@ func (in *Inspector) OffsetsLog(ctx context.Context, group string, within LogRan
 // not have completed a rebalance, and Redpanda uses a different hash than Kafka.
 func (in *Inspector) noRecordProblem(ctx context.Context, group string, partition int32, brokers []kmsg.MetadataResponseBroker) Problem {
 	p := Problem{Code: CodeRecordNotFound, Target: group}
-	place := fmt.Sprintf("%s-%d holds no record of the group %q", ask.OffsetsTopicName, partition, group)
+	place := fmt.Sprintf("%s-%d holds no record of the group %q", rpc.OffsetsTopicName, partition, group)
 	listing := in.cluster.Groups(ctx, brokers, []string{group})
 	switch _, listed := listing.Groups[group]; {
 	case listed:
@@ -160,12 +160,12 @@ func (in *Inspector) noRecordProblem(ctx context.Context, group string, partitio
 
 // readHistory reads from the partition's leader, and retries once after a leader change. The
 // history is nil if nothing could be read.
-func (in *Inspector) readHistory(ctx context.Context, topic *ask.OffsetsTopic, group string, partition int32, within LogRange) (*OffsetsHistory, map[[16]byte]bool, error) {
+func (in *Inspector) readHistory(ctx context.Context, topic *rpc.OffsetsTopic, group string, partition int32, within LogRange) (*OffsetsHistory, map[[16]byte]bool, error) {
 	inflater, err := in.inflater()
 	if err != nil {
 		return nil, nil, err
 	}
-	ctx, cancel := ask.Step(ctx, 0.9) // leave time to resolve topic names
+	ctx, cancel := rpc.Step(ctx, 0.9) // leave time to resolve topic names
 	defer cancel()
 	for attempt := 0; ; attempt++ {
 		leader := topic.LeaderOf(partition)
@@ -173,14 +173,14 @@ func (in *Inspector) readHistory(ctx context.Context, topic *ask.OffsetsTopic, g
 			return nil, nil, kerr.LeaderNotAvailable
 		}
 		collector := newHistoryCollector(group, partition, within)
-		reader := ask.LogReader{
+		reader := rpc.LogReader{
 			Cluster: in.cluster, Node: *leader, TopicID: topic.ID, Partition: partition,
 			Budget: in.log, Inflater: inflater,
 		}
 		stepCtx, stop := context.WithTimeout(ctx, in.log.Wait)
 		err := collector.collect(stepCtx, &reader)
 		if err != nil && errors.Is(stepCtx.Err(), context.DeadlineExceeded) && ctx.Err() == nil && collector.result.Records > 0 {
-			err = ask.ErrBudget // a timeout after some progress is the budget's time limit
+			err = rpc.ErrBudget // a timeout after some progress is the budget's time limit
 		}
 		stop()
 		if !errors.Is(err, kerr.NotLeaderForPartition) || attempt > 0 {
@@ -197,25 +197,25 @@ func (in *Inspector) readHistory(ctx context.Context, topic *ask.OffsetsTopic, g
 func (in *Inspector) historyProblem(err error, partition int32, history *OffsetsHistory) Problem {
 	if errors.Is(err, errHistoryFull) {
 		return Problem{
-			Code: CodeLogTruncated, Target: fmt.Sprintf("%s-%d", ask.OffsetsTopicName, partition), Cause: err,
+			Code: CodeLogTruncated, Target: fmt.Sprintf("%s-%d", rpc.OffsetsTopicName, partition), Cause: err,
 			Message: fmt.Sprintf("the history is truncated at offset %d of %s-%d: it reached the limit of 8 MiB of the group's records; request a shorter period or fewer kinds",
-				history.From, ask.OffsetsTopicName, partition),
+				history.From, rpc.OffsetsTopicName, partition),
 		}
 	}
-	if errors.Is(err, ask.ErrBudget) {
+	if errors.Is(err, rpc.ErrBudget) {
 		return Problem{
-			Code: CodeLogTruncated, Target: fmt.Sprintf("%s-%d", ask.OffsetsTopicName, partition), Cause: err,
+			Code: CodeLogTruncated, Target: fmt.Sprintf("%s-%d", rpc.OffsetsTopicName, partition), Cause: err,
 			Message: fmt.Sprintf("the history is truncated at offset %d of %s-%d: the read limit was reached after %d records; raise the limit, or request a shorter period or fewer kinds",
-				history.From, ask.OffsetsTopicName, partition, history.Records),
+				history.From, rpc.OffsetsTopicName, partition, history.Records),
 		}
 	}
 	p := in.logProblem(err, partition)
-	p.Target = fmt.Sprintf("%s-%d", ask.OffsetsTopicName, partition)
+	p.Target = fmt.Sprintf("%s-%d", rpc.OffsetsTopicName, partition)
 	return p
 }
 
 func unknownRecordsProblem(u UnknownRecords, partition int32) Problem {
-	target := fmt.Sprintf("%s-%d", ask.OffsetsTopicName, partition)
+	target := fmt.Sprintf("%s-%d", rpc.OffsetsTopicName, partition)
 	p := Problem{Code: CodeRecordUnreadable, Target: target}
 	switch {
 	case u.Type == nil:
@@ -232,8 +232,8 @@ func unknownRecordsProblem(u UnknownRecords, partition int32) Problem {
 func nameTopics(entries []LogEntry, names map[string]string) {
 	for i := range entries {
 		if a := entries[i].Assignment; a != nil && a.Tasks == nil {
-			ask.RenameTopics(a.Assigned, names)
-			ask.RenameTopics(a.Revoking, names)
+			rpc.RenameTopics(a.Assigned, names)
+			rpc.RenameTopics(a.Revoking, names)
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/offsetslog"
 )
@@ -75,7 +75,7 @@ func newHistoryCollector(group string, partition int32, within LogRange) *histor
 }
 
 // collect reads the requested range.
-func (h *historyCollector) collect(ctx context.Context, reader *ask.LogReader) error {
+func (h *historyCollector) collect(ctx context.Context, reader *rpc.LogReader) error {
 	start, end, err := reader.Bounds(ctx)
 	if err != nil {
 		return err
@@ -86,7 +86,7 @@ func (h *historyCollector) collect(ctx context.Context, reader *ask.LogReader) e
 	if !h.within.Since.IsZero() {
 		since, err := reader.ListOffset(ctx, max(h.within.Since.UnixMilli(), 0))
 		switch {
-		case errors.Is(err, ask.ErrNoOffset):
+		case errors.Is(err, rpc.ErrNoOffset):
 			low = end
 		case err != nil:
 			return err
@@ -218,8 +218,8 @@ func (h *historyCollector) history() *OffsetsHistory {
 	return &h.result
 }
 
-// setTransactionOutcomes sets the outcome of transactional commits. A producer has one transaction at a
-// time, so a marker decides all of its open commits.
+// setTransactionOutcomes sets the outcome of transactional commits. A producer has one transaction
+// at a time, so a marker decides all of its open commits.
 func setTransactionOutcomes(entries []LogEntry) {
 	open := map[int64][]*Transaction{}
 	for i := range entries {

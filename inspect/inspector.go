@@ -6,20 +6,20 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/inspect/internal/ask"
 	"github.com/groupkit/groupkit/inspect/internal/oldest"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 )
 
 // Inspector reads a cluster through a client that the caller owns. Create one with [New].
 type Inspector struct {
 	client               *kgo.Client
-	cluster              *ask.Cluster
+	cluster              *rpc.Cluster
 	createInternalTopics bool
 	skipMinISR           bool
 	skipGroups           bool
 	internalTopics       bool
 	checkLiveness        bool
-	log                  ask.LogBudget
+	log                  rpc.LogBudget
 	// inflater is created on first use, and shared by all calls that read logs.
 	inflater func() (kgo.Decompressor, error)
 	// oldest caches record timestamps across calls.
@@ -32,7 +32,7 @@ type Option func(*Inspector)
 // New returns an Inspector that uses client. It sends no requests. The caller must close the
 // client, and may use it for other work in the meantime.
 func New(client *kgo.Client, options ...Option) *Inspector {
-	in := &Inspector{client: client, cluster: ask.New(client), log: ask.DefaultLogBudget, inflater: sync.OnceValues(ask.NewInflater)}
+	in := &Inspector{client: client, cluster: rpc.New(client), log: rpc.DefaultLogBudget, inflater: sync.OnceValues(rpc.NewInflater)}
 	in.oldest = oldest.New(in.inflater)
 	for _, option := range options {
 		option(in)
@@ -77,7 +77,7 @@ func SkipGroups() Option {
 func Rate(rate float64) Option {
 	return func(in *Inspector) {
 		if rate > 0 {
-			in.cluster.Pace = ask.NewPace(rate)
+			in.cluster.Limiter = rpc.NewLimiter(rate)
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/inspect/watch"
@@ -97,7 +97,7 @@ type PartitionLag struct {
 }
 
 // measure sets a row's offsets and lag. committed is nil if the group has no offset there.
-func measure(row *PartitionLag, committed *ask.CommittedOffset, ends ask.LogEnds) {
+func measure(row *PartitionLag, committed *rpc.CommittedOffset, ends rpc.LogEnds) {
 	row.Start, row.Stable, row.End = wire.Known(ends.Start), wire.Known(ends.Stable), wire.Known(ends.End)
 	if committed == nil || committed.Err != nil || committed.Offset < 0 {
 		return
@@ -178,7 +178,7 @@ func lagWarnings(group string, lag *GroupLag) []Problem {
 type lagReader struct {
 	in      *Inspector
 	groups  map[string]*Group
-	commits map[string]ask.OfGroup[*ask.GroupCommits]
+	commits map[string]rpc.GroupResult[*rpc.GroupCommits]
 
 	errors, warnings []Problem
 }
@@ -187,12 +187,12 @@ type lagReader struct {
 // otherwise a group that is caught up could appear to be past the log end.
 func (in *Inspector) addLags(ctx context.Context, groups map[string]*Group, ages bool) (errors, warnings []Problem) {
 	l := &lagReader{in: in, groups: groups}
-	stepCtx, cancel := ask.Step(ctx, 0.5)
+	stepCtx, cancel := rpc.Step(ctx, 0.5)
 	l.readCommits(stepCtx)
 	cancel()
 
 	names, ids := l.topics()
-	stepCtx, cancel = ask.Step(ctx, 0.4)
+	stepCtx, cancel = rpc.Step(ctx, 0.4)
 	found := in.cluster.Leaders(stepCtx, names, ids)
 	cancel()
 	if found.Err != nil {
@@ -201,20 +201,20 @@ func (in *Inspector) addLags(ctx context.Context, groups map[string]*Group, ages
 	l.nameTopics(found)
 
 	// Request each partition once, however many groups consume it.
-	wanted := map[ask.PartitionID]bool{}
+	wanted := map[rpc.PartitionID]bool{}
 	for _, name := range wire.SortedKeys(groups) {
-		l.rows(groups[name], found.ByName, func(row PartitionLag, _ *ask.CommittedOffset) {
-			wanted[ask.PartitionID{Topic: row.Topic, Partition: row.Partition}] = true
+		l.rows(groups[name], found.ByName, func(row PartitionLag, _ *rpc.CommittedOffset) {
+			wanted[rpc.PartitionID{Topic: row.Topic, Partition: row.Partition}] = true
 		})
 	}
-	all := make([]ask.PartitionID, 0, len(wanted))
+	all := make([]rpc.PartitionID, 0, len(wanted))
 	for p := range wanted {
 		all = append(all, p)
 	}
-	slices.SortFunc(all, ask.ComparePartitions)
+	slices.SortFunc(all, rpc.ComparePartitions)
 	readingEnds := ctx
 	if ages {
-		readingEnds, cancel = ask.Step(ctx, 0.9)
+		readingEnds, cancel = rpc.Step(ctx, 0.9)
 		defer cancel()
 	}
 	ends, problems := in.cluster.LogEnds(readingEnds, found.ByName, all)
@@ -244,7 +244,7 @@ func (l *lagReader) readCommits(ctx context.Context) {
 			others = append(others, name)
 		}
 	}
-	var ofShare map[string]ask.OfGroup[*ask.GroupCommits]
+	var ofShare map[string]rpc.GroupResult[*rpc.GroupCommits]
 	var wg sync.WaitGroup
 	wg.Go(func() { ofShare = l.in.cluster.ShareStarts(ctx, share, at) })
 	l.commits = l.in.cluster.Commits(ctx, others, at)
@@ -290,7 +290,7 @@ func (l *lagReader) topics() ([]string, map[[16]byte]bool) {
 
 // nameTopics resolves the topic IDs in the commits. Deleted topics are dropped, because they cannot
 // have lag. If the lookup failed, the commits count as unknown.
-func (l *lagReader) nameTopics(found ask.LeadersFound) {
+func (l *lagReader) nameTopics(found rpc.LeaderLookup) {
 	for group, commits := range l.commits {
 		if commits.Value == nil {
 			continue
@@ -309,7 +309,7 @@ func (l *lagReader) nameTopics(found ask.LeadersFound) {
 }
 
 // rows calls each for every partition of a group, in order, with its committed offset.
-func (l *lagReader) rows(group *Group, topics map[string]*ask.LeadersOfTopic, each func(PartitionLag, *ask.CommittedOffset)) {
+func (l *lagReader) rows(group *Group, topics map[string]*rpc.TopicLeaders, each func(PartitionLag, *rpc.CommittedOffset)) {
 	share := group.Type != nil && *group.Type == wire.TypeShare
 	owners := map[string]map[int32]*string{}
 	in := func(topic string) map[int32]*string {
@@ -355,7 +355,7 @@ func (l *lagReader) rows(group *Group, topics map[string]*ask.LeadersOfTopic, ea
 	for _, topic := range wire.SortedKeys(owners) {
 		for _, p := range wire.SortedKeys(owners[topic]) {
 			row := PartitionLag{Topic: topic, Partition: p, Member: owners[topic][p]}
-			var committed *ask.CommittedOffset
+			var committed *rpc.CommittedOffset
 			if commits != nil {
 				if commit, ok := commits.ByName[topic][p]; ok {
 					committed = &commit
@@ -366,14 +366,14 @@ func (l *lagReader) rows(group *Group, topics map[string]*ask.LeadersOfTopic, ea
 	}
 }
 
-func (l *lagReader) addLag(group *Group, topics map[string]*ask.LeadersOfTopic, ends map[ask.PartitionID]ask.LogEnds) {
+func (l *lagReader) addLag(group *Group, topics map[string]*rpc.TopicLeaders, ends map[rpc.PartitionID]rpc.LogEnds) {
 	lag := &GroupLag{Partitions: []PartitionLag{}}
 	failed := l.commits[group.Group].Err != nil
 	ofMember := map[string]int64{}
 	var unreadable []string // partitions with an OffsetFetch error
 	var why error
-	l.rows(group, topics, func(row PartitionLag, committed *ask.CommittedOffset) {
-		measure(&row, committed, ends[ask.PartitionID{Topic: row.Topic, Partition: row.Partition}])
+	l.rows(group, topics, func(row PartitionLag, committed *rpc.CommittedOffset) {
+		measure(&row, committed, ends[rpc.PartitionID{Topic: row.Topic, Partition: row.Partition}])
 		// OffsetFetch silently omits unauthorized topics.
 		t := topics[row.Topic]
 		hidden := committed == nil && t != nil && t.Err == kerr.TopicAuthorizationFailed

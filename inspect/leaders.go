@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/offsetslog"
 	"github.com/groupkit/groupkit/inspect/problem"
@@ -31,7 +31,7 @@ type readRecords struct {
 // addLeaders sets the fields that only the log provides, or adds a warning: the leader and
 // generation of classic groups, and Since for all types. It returns the pending revocations of
 // consumer groups, by group and member.
-func (in *Inspector) addLeaders(ctx context.Context, groups map[string]*Group, topic *ask.OffsetsTopic, answer *Answer[[]Group]) map[string]map[string][]TopicPartitions {
+func (in *Inspector) addLeaders(ctx context.Context, groups map[string]*Group, topic *rpc.OffsetsTopic, answer *Answer[[]Group]) map[string]map[string][]TopicPartitions {
 	byPartition := map[int32][]string{}
 	for _, name := range wire.SortedKeys(groups) {
 		group := groups[name]
@@ -97,7 +97,7 @@ func (in *Inspector) addLeaders(ctx context.Context, groups map[string]*Group, t
 		names := in.cluster.TopicNames(ctx, ids)
 		for _, of := range revoking {
 			for _, list := range of {
-				ask.RenameTopics(list, names)
+				rpc.RenameTopics(list, names)
 			}
 		}
 	}
@@ -117,7 +117,7 @@ func (in *Inspector) applyFound(group *Group, result readRecords, partition int3
 		if valid && group.Generation != nil && found.record.Generation == *group.Generation {
 			group.Since = wire.TimeOf(found.record.Since)
 		}
-		if !ok && result.err != nil && !errors.Is(result.err, ask.ErrLogStart) {
+		if !ok && result.err != nil && !errors.Is(result.err, rpc.ErrLogStart) {
 			return []Problem{sinceUnknown(in.logProblem(result.err, partition), group.Group)}
 		}
 		return nil
@@ -128,13 +128,13 @@ func (in *Inspector) applyFound(group *Group, result readRecords, partition int3
 	case found.err != nil:
 		return []Problem{leaderUnknown(Problem{
 			Code: CodeRecordUnreadable, Cause: found.err,
-			Message: fmt.Sprintf("its record in %s-%d cannot be decoded: %v", ask.OffsetsTopicName, partition, found.err),
+			Message: fmt.Sprintf("its record in %s-%d cannot be decoded: %v", rpc.OffsetsTopicName, partition, found.err),
 		}, group.Group)}
 	}
 	return applyRecord(group, found.record)
 }
 
-func (in *Inspector) readRecords(ctx context.Context, topic *ask.OffsetsTopic, partition int32, groups map[string]*Group, inflater kgo.Decompressor) readRecords {
+func (in *Inspector) readRecords(ctx context.Context, topic *rpc.OffsetsTopic, partition int32, groups map[string]*Group, inflater kgo.Decompressor) readRecords {
 	ctx, cancel := context.WithTimeout(ctx, in.log.Wait)
 	defer cancel()
 	var result readRecords
@@ -144,7 +144,7 @@ func (in *Inspector) readRecords(ctx context.Context, topic *ask.OffsetsTopic, p
 			result.err = kerr.LeaderNotAvailable
 			return result
 		}
-		reader := ask.LogReader{
+		reader := rpc.LogReader{
 			Cluster: in.cluster, Node: *leader, TopicID: topic.ID, Partition: partition,
 			Budget: in.log, Inflater: inflater,
 		}
@@ -230,14 +230,14 @@ func leaderUnknown(why Problem, group string) Problem {
 }
 
 func (in *Inspector) logProblem(err error, partition int32) Problem {
-	name := fmt.Sprintf("%s-%d", ask.OffsetsTopicName, partition)
+	name := fmt.Sprintf("%s-%d", rpc.OffsetsTopicName, partition)
 	switch {
-	case errors.Is(err, ask.ErrLogStart):
+	case errors.Is(err, rpc.ErrLogStart):
 		return Problem{
 			Code: CodeRecordNotFound, Cause: err,
 			Message: fmt.Sprintf("%s has no rebalance record for it", name),
 		}
-	case errors.Is(err, ask.ErrBudget):
+	case errors.Is(err, rpc.ErrBudget):
 		return Problem{
 			Code: CodeRecordNotFound, Cause: err,
 			Message: fmt.Sprintf("its record is not within the last %d records and %d bytes of %s", in.log.Records, in.log.Bytes, name),
@@ -245,12 +245,12 @@ func (in *Inspector) logProblem(err error, partition int32) Problem {
 	case errors.Is(err, kgo.ErrMaxDecompress):
 		return Problem{
 			Code: CodeRecordUnreadable, Cause: err,
-			Message: fmt.Sprintf("a batch in %s exceeds the limit of %d MiB after decompression", name, ask.InflatedBytes>>20),
+			Message: fmt.Sprintf("a batch in %s exceeds the limit of %d MiB after decompression", name, rpc.InflatedBytes>>20),
 		}
 	case errors.Is(err, kerr.LeaderNotAvailable):
 		return Problem{Code: CodeNoLeader, Cause: err, Message: name + " has no leader"}
 	}
-	return problem.From(err, "", "read "+name, "READ on the topic "+ask.OffsetsTopicName)
+	return problem.From(err, "", "read "+name, "READ on the topic "+rpc.OffsetsTopicName)
 }
 
 // foundRecord is a group's latest record, or its decoding error.
@@ -270,7 +270,7 @@ type foundRecords struct {
 
 // newest reads the log backwards until it has each group's latest generation or epoch record. If
 // some are missing, the error says why.
-func newest(ctx context.Context, l *ask.LogReader, groups map[string]*Group) (foundRecords, error) {
+func newest(ctx context.Context, l *rpc.LogReader, groups map[string]*Group) (foundRecords, error) {
 	found := foundRecords{
 		records: make(map[string]foundRecord, len(groups)), revoking: map[string]map[string][]TopicPartitions{}, ids: map[[16]byte]bool{},
 	}
@@ -347,7 +347,7 @@ func newest(ctx context.Context, l *ask.LogReader, groups map[string]*Group) (fo
 	case len(found.records) == len(groups):
 		return found, nil
 	case err == nil:
-		err = ask.ErrLogStart
+		err = rpc.ErrLogStart
 	}
 	// Records from a partly read window were dropped, because they may not be the latest.
 	return found, err

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/problem"
 )
@@ -142,7 +142,7 @@ func (in *Inspector) partitions(ctx context.Context, racks map[int32]*string, to
 		}
 	}
 	err := in.cluster.Partitions(ctx, topics, table.addPage)
-	if in.cluster.LacksRequest(ctx, (&kmsg.DescribeTopicPartitionsRequest{}).Key(), err) {
+	if in.cluster.IsUnsupported(ctx, (&kmsg.DescribeTopicPartitionsRequest{}).Key(), err) {
 		table.warnings = append(table.warnings, Problem{
 			Code: CodeUnsupported, Target: problem.Cluster, Cause: err,
 			Message: "eligible leader replicas are not available: at least one broker does not support DescribeTopicPartitions, which requires Kafka 3.8 or later with KRaft",
@@ -181,7 +181,7 @@ func (t *partitionTable) topic(name *string, code int16, internal bool) bool {
 	}
 	err := kerr.ErrorForCode(code)
 	if err != nil && first {
-		t.errors = append(t.errors, ask.TopicProblem(*name, err))
+		t.errors = append(t.errors, rpc.TopicProblem(*name, err))
 	}
 	return err == nil
 }
@@ -223,7 +223,7 @@ func (t *partitionTable) finish(topics []string, err error) {
 		switch {
 		case t.received[topic]:
 		case err != nil:
-			t.errors = append(t.errors, ask.TopicProblem(topic, err))
+			t.errors = append(t.errors, rpc.TopicProblem(topic, err))
 		default:
 			t.errors = append(t.errors, Problem{
 				Code: CodeRequestFailed, Target: topic,

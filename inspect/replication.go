@@ -4,14 +4,14 @@ import (
 	"context"
 	"slices"
 
-	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 )
 
 // addMinISR sets MinISR and UnderMinISR. Rows whose configuration cannot be read are unchanged,
 // with one problem per cause.
 func (in *Inspector) addMinISR(ctx context.Context, rows []Partition) []Problem {
-	configs := in.cluster.TopicConfigs(ctx, topicsOf(rows), ask.MinISRName)
+	configs := in.cluster.TopicConfigs(ctx, topicsOf(rows), rpc.MinISRName)
 	var topic string
 	var minISR *int32
 	short := map[int32]bool{} // leaders of partitions with fewer replicas than the minimum
@@ -19,7 +19,7 @@ func (in *Inspector) addMinISR(ctx context.Context, rows []Partition) []Problem 
 		row := &rows[i]
 		if i == 0 || row.Topic != topic {
 			topic, minISR = row.Topic, nil
-			if value, ok := configs.Number(topic, ask.MinISRName); ok {
+			if value, ok := configs.Number(topic, rpc.MinISRName); ok {
 				minISR = &value
 			}
 		}
@@ -50,13 +50,13 @@ func (in *Inspector) addReassignments(ctx context.Context, rows []Partition) {
 	if !slices.ContainsFunc(rows, func(row Partition) bool { return row.UnderReplicated }) {
 		return
 	}
-	ctx, cancel := ask.Optional(ctx)
+	ctx, cancel := rpc.Optional(ctx)
 	defer cancel()
 	adding, _ := in.cluster.Reassignments(ctx)
 	for i := range rows {
 		row := &rows[i]
 		// The two responses may reflect different moments.
-		for _, replica := range adding[ask.PartitionID{Topic: row.Topic, Partition: row.Partition}] {
+		for _, replica := range adding[rpc.PartitionID{Topic: row.Topic, Partition: row.Partition}] {
 			if slices.Contains(row.Replicas, replica) {
 				row.AddingReplicas = append(row.AddingReplicas, replica)
 			}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/problem"
 )
@@ -58,7 +58,7 @@ func parseShareKey(text string) (shareKey, *Problem) {
 
 func (in *Inspector) shareCoordinators(ctx context.Context, given []string) (Answer[[]Coordinator], error) {
 	failed := newAnswer[[]Coordinator]()
-	given, invalid := uniqueNames(ask.OfShares.What, given)
+	given, invalid := uniqueNames(rpc.ShareKind.What, given)
 	if invalid != nil {
 		return failed.fail(*invalid)
 	}
@@ -70,7 +70,7 @@ func (in *Inspector) shareCoordinators(ctx context.Context, given []string) (Ans
 			return failed.fail(*problem)
 		}
 		keys = append(keys, key)
-		if ask.CanBeTopic(key.topic) {
+		if rpc.IsValidTopic(key.topic) {
 			names[key.topic] = true
 		}
 	}
@@ -81,7 +81,7 @@ func (in *Inspector) shareCoordinators(ctx context.Context, given []string) (Ans
 		if err != nil {
 			return failed.fail(problem.UnreachableCluster(in.client, err))
 		}
-		ids, rejected = ask.TopicIDs(resp)
+		ids, rejected = rpc.TopicIDs(resp)
 	}
 	var problems []Problem
 	var written []string
@@ -93,7 +93,7 @@ func (in *Inspector) shareCoordinators(ctx context.Context, given []string) (Ans
 		if key.topicID == nil {
 			p, ok := rejected[key.topic]
 			if !ok {
-				p = ask.TopicProblem(key.topic, kerr.UnknownTopicOrPartition)
+				p = rpc.TopicProblem(key.topic, kerr.UnknownTopicOrPartition)
 			}
 			p.Target = key.given
 			problems = append(problems, p)
@@ -101,7 +101,7 @@ func (in *Inspector) shareCoordinators(ctx context.Context, given []string) (Ans
 		}
 		written = append(written, ShareKey(key.group, *key.topicID, key.partition))
 	}
-	answer, err := in.coordinators(ctx, ask.OfShares, written)
+	answer, err := in.coordinators(ctx, rpc.ShareKind, written)
 	answer.missing(problems...)
 	return answer, err
 }

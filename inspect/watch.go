@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/inspect/internal/looking"
+	"github.com/groupkit/groupkit/inspect/internal/poll"
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
@@ -125,14 +125,14 @@ func (in *Inspector) Watch(ctx context.Context, what Watched) iter.Seq2[watch.Ev
 			what.Elections, what.Groups = true, true
 		}
 		if !(what.Rate > 0) { // NaN too
-			what.Rate = looking.DefaultWatchRate
+			what.Rate = poll.DefaultWatchRate
 		}
 		config := watch.Config{OnlyCoordinators: !what.Elections, StallAfter: what.StallAfter}
 		if len(what.Topics) > 0 {
 			config.Topics = what.Topics
 		}
 		differ := watch.NewDiffer(config)
-		for update := range looking.Looks(ctx, in.source(), looking.Options(what)) {
+		for update := range poll.Updates(ctx, in.source(), poll.Options(what)) {
 			for _, event := range update(differ) {
 				event.At, event.After = event.At.UTC(), event.After.UTC()
 				if !yield(event, nil) {
@@ -143,8 +143,8 @@ func (in *Inspector) Watch(ctx context.Context, what Watched) iter.Seq2[watch.Ev
 	}
 }
 
-func (in *Inspector) source() looking.Source {
-	return looking.Source{
+func (in *Inspector) source() poll.Source {
+	return poll.Source{
 		Client: in.client, Cluster: in.cluster, Inflater: in.inflater, Oldest: in.oldest,
 		Descriptions: watchedGroups, CreateInternalTopics: in.createInternalTopics,
 	}

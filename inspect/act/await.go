@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/inspect"
-	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 )
 
 // AwaitEmpty waits until a group has no members, polling once a second. If waiting is not nil, it
@@ -38,7 +38,7 @@ func (a *Actor) AwaitEmpty(ctx context.Context, group string, waiting func([]ins
 		case err == nil:
 			err = answer.Err()
 		}
-		if !ask.Pause(ctx, time.Second) {
+		if !rpc.Sleep(ctx, time.Second) {
 			if len(left) > 0 {
 				return a.inTheWay(last, "wait any longer", left)
 			}

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect"
-	"github.com/groupkit/groupkit/inspect/internal/ask"
 	"github.com/groupkit/groupkit/inspect/internal/exchange"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/internal/shell"
 )
@@ -271,7 +271,7 @@ func (a *Actor) Elect(ctx context.Context, kind Kind, partitions ...predict.Topi
 // onlyPreferred reports whether the brokers know only v0 of the request, which has no type of
 // election. The client would drop the type and ask for a preferred one.
 func (a *Actor) onlyPreferred(ctx context.Context) bool {
-	return ask.New(a.client).Newest(ctx, (&kmsg.ElectLeadersRequest{}).Key()) == 0
+	return rpc.New(a.client).CommonVersion(ctx, (&kmsg.ElectLeadersRequest{}).Key()) == 0
 }
 
 // request asks the controller, and notes its answer in the rows.

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/groupkit/groupkit/inspect"
-	"github.com/groupkit/groupkit/inspect/internal/ask"
 	"github.com/groupkit/groupkit/inspect/internal/exchange"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/internal/memberbytes"
@@ -85,7 +85,7 @@ func (a *Actor) pausable(ctx context.Context, group string) (p *pauser, why stri
 			return &pauser{group: group, protocolType: now.ProtocolType, protocol: now.Protocol}, whyNotPaused(now), nil
 		}
 		// Members are described once the round is over.
-		if !ask.Pause(ctx, 200*time.Millisecond) {
+		if !rpc.Sleep(ctx, 200*time.Millisecond) {
 			return nil, "", fmt.Errorf("the group is in the state %s: %w", now.State, context.Cause(ctx))
 		}
 	}

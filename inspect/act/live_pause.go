@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect"
-	"github.com/groupkit/groupkit/inspect/internal/ask"
 	"github.com/groupkit/groupkit/inspect/internal/exchange"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 )
@@ -58,7 +58,7 @@ func (p *pauser) during(ctx context.Context, f func(context.Context) error) erro
 		if errors.Is(err, kerr.UnknownMemberID) {
 			p.id = ""
 		}
-		if !ask.Pause(ctx, pauseHeartbeat) {
+		if !rpc.Sleep(ctx, pauseHeartbeat) {
 			return err
 		}
 	}
@@ -94,7 +94,7 @@ func (p *pauser) pause(ctx context.Context) error {
 	}
 	joined := time.Now()
 	for !answer.Paused {
-		if !ask.Pause(ctx, pauseHeartbeat) {
+		if !rpc.Sleep(ctx, pauseHeartbeat) {
 			return errNotPaused
 		}
 		if err := p.heartbeat(ctx); err != nil {

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/inspect"
-	"github.com/groupkit/groupkit/inspect/internal/ask"
 	"github.com/groupkit/groupkit/inspect/internal/exchange"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/sideclient"
@@ -105,7 +105,7 @@ func (s *sender) send(ctx context.Context, part span) error {
 	if s.rate > 0 {
 		most = min(max(int(s.rate/10), 1), replayBatch)
 	}
-	err := s.plan.log.reader.Read(ctx, ask.PartitionID{Topic: s.t.name, Partition: part.partition}, part.from, part.to, func(records []*kgo.Record, next int64) error {
+	err := s.plan.log.reader.Read(ctx, rpc.PartitionID{Topic: s.t.name, Partition: part.partition}, part.from, part.to, func(records []*kgo.Record, next int64) error {
 		var batch []Letter
 		for i, r := range records {
 			if letter := Read(r); s.matches(letter) && letter.Origin != nil && letter.Replays < s.plan.request.MaxReplays {
@@ -128,7 +128,7 @@ func (s *sender) send(ctx context.Context, part span) error {
 
 // write sends a batch when its time has come, and notes that everything before next is done.
 func (s *sender) write(ctx context.Context, batch []Letter, partition int32, next int64) error {
-	if !ask.Pause(ctx, time.Until(s.next)) || ctx.Err() != nil {
+	if !rpc.Sleep(ctx, time.Until(s.next)) || ctx.Err() != nil {
 		return ctx.Err()
 	}
 	if s.rate > 0 {

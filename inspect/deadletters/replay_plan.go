@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/groupkit/groupkit/inspect"
-	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/internal/shell"
 )
@@ -224,13 +224,13 @@ func (t *Topic) findReaders(ctx context.Context, answer *inspect.Answer[*Replay]
 	}
 	slices.Sort(topics)
 	topics = slices.Compact(topics)
-	leaders := ask.New(t.client).Leaders(ctx, topics, nil)
+	leaders := rpc.New(t.client).Leaders(ctx, topics, nil)
 	in := inspect.New(t.client)
 	readers := map[string][]inspect.Group{}
 	for _, topic := range topics {
 		found := leaders.ByName[topic]
 		if found.Err != nil {
-			p := ask.TopicProblem(topic, found.Err)
+			p := rpc.TopicProblem(topic, found.Err)
 			if p.Code == inspect.CodeTopicNotFound && !plan.request.ToOrigin {
 				p.Message = fmt.Sprintf("the replay topic %q does not exist; create it, and set it as ReplayTopic of the group's members or subscribe other clients to it; or use --to-origin to send records to their origin topics", topic)
 			}

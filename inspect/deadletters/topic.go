@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/inspect"
-	"github.com/groupkit/groupkit/inspect/internal/ask"
 	"github.com/groupkit/groupkit/inspect/internal/exchange"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/problem"
 )
 
@@ -50,7 +50,7 @@ type span struct {
 
 // log is what there is to read of a topic.
 type log struct {
-	reader *ask.RecordsReader
+	reader *rpc.RecordsReader
 	spans  []span // by partition, without empty ones
 }
 
@@ -62,8 +62,8 @@ func find[T any](ctx context.Context, t *Topic, filter *Filter, answer *inspect.
 		answer.Errors = append(answer.Errors, p)
 		return nil, p
 	}
-	cluster := ask.New(t.client)
-	if !ask.CanBeTopic(t.name) {
+	cluster := rpc.New(t.client)
+	if !rpc.IsValidTopic(t.name) {
 		return fail(inspect.Problem{Code: inspect.CodeInvalidName, Target: t.name, Message: fmt.Sprintf("invalid topic name %q; check the name", t.name)})
 	}
 	metadata, err := cluster.Metadata(ctx, []string{t.name})
@@ -71,14 +71,14 @@ func find[T any](ctx context.Context, t *Topic, filter *Filter, answer *inspect.
 		return fail(problem.UnreachableCluster(t.client, err))
 	}
 	answer.ClusterID = metadata.ClusterID
-	found := ask.LeadersFound{ByName: map[string]*ask.LeadersOfTopic{}, Names: map[[16]byte]string{}}
+	found := rpc.LeaderLookup{ByName: map[string]*rpc.TopicLeaders{}, Names: map[[16]byte]string{}}
 	found.Add(metadata)
 	leaders := found.ByName[t.name]
 	if leaders == nil {
-		leaders = &ask.LeadersOfTopic{Err: ask.ErrLeftOut}
+		leaders = &rpc.TopicLeaders{Err: rpc.ErrOmitted}
 	}
 	if leaders.Err != nil {
-		_, err := fail(ask.TopicProblem(t.name, leaders.Err))
+		_, err := fail(rpc.TopicProblem(t.name, leaders.Err))
 		if leaders.Err == kerr.UnknownTopicOrPartition {
 			err = nil
 		}
@@ -88,9 +88,9 @@ func find[T any](ctx context.Context, t *Topic, filter *Filter, answer *inspect.
 	if err != nil {
 		return nil, err
 	}
-	var partitions []ask.PartitionID
+	var partitions []rpc.PartitionID
 	for number := range leaders.Leaders {
-		partitions = append(partitions, ask.PartitionID{Topic: t.name, Partition: int32(number)})
+		partitions = append(partitions, rpc.PartitionID{Topic: t.name, Partition: int32(number)})
 	}
 	ends, problems := cluster.LogEnds(ctx, found.ByName, partitions)
 	answer.Errors = append(answer.Errors, problems...)
@@ -129,7 +129,7 @@ func (t *Topic) visit(ctx context.Context, l *log, filter *Filter, each func(Let
 	}
 	for _, s := range l.spans {
 		at := s.from
-		err := l.reader.Read(ctx, ask.PartitionID{Topic: t.name, Partition: s.partition}, s.from, s.to, func(records []*kgo.Record, next int64) error {
+		err := l.reader.Read(ctx, rpc.PartitionID{Topic: t.name, Partition: s.partition}, s.from, s.to, func(records []*kgo.Record, next int64) error {
 			for _, r := range records {
 				if letter := Read(r); matches(letter) && !each(letter) {
 					return errEnough

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 )
 
 const (
@@ -24,25 +24,25 @@ type sample struct {
 
 // byTime finds record timestamps by binary search with ListOffsets, which requires only DESCRIBE.
 // It assumes that every offset is a record and that timestamps are in order.
-func byTime(ctx context.Context, s Search, waiting map[ask.PartitionID][]int64) map[Place]Record {
+func byTime(ctx context.Context, s Search, waiting map[rpc.PartitionID][]int64) map[Position]Record {
 	var mu sync.Mutex
-	records := map[Place]Record{}
-	byLeader := map[int32][]ask.PartitionID{}
+	records := map[Position]Record{}
+	byLeader := map[int32][]rpc.PartitionID{}
 	for p := range waiting {
-		if leader := ask.LeaderIn(s.Topics, p); leader >= 0 {
+		if leader := rpc.LeaderIn(s.Topics, p); leader >= 0 {
 			byLeader[leader] = append(byLeader[leader], p)
 		}
 	}
 	var searching sync.WaitGroup
 	for leader, partitions := range byLeader {
 		searching.Go(func() {
-			samples := map[ask.PartitionID][]sample{}
+			samples := map[rpc.PartitionID][]sample{}
 			for range maxSteps {
-				wanted := map[ask.PartitionID]int64{}
+				wanted := map[rpc.PartitionID]int64{}
 				for _, p := range partitions {
 					for _, at := range waiting[p] {
 						mu.Lock()
-						_, found := records[Place{p, at}]
+						_, found := records[Position{p, at}]
 						mu.Unlock()
 						if found {
 							continue
@@ -53,7 +53,7 @@ func byTime(ctx context.Context, s Search, waiting map[ask.PartitionID][]int64) 
 							break // a partition may appear only once per request
 						}
 						mu.Lock()
-						records[Place{p, at}] = Record{Written: time.UnixMilli(written)}
+						records[Position{p, at}] = Record{Written: time.UnixMilli(written)}
 						mu.Unlock()
 					}
 				}
@@ -101,8 +101,8 @@ func narrow(samples []sample, at int64) (written, next int64) {
 	return 0, before + (after-before)/2
 }
 
-func without(partitions []ask.PartitionID, gone ask.PartitionID) []ask.PartitionID {
-	var left []ask.PartitionID
+func without(partitions []rpc.PartitionID, gone rpc.PartitionID) []rpc.PartitionID {
+	var left []rpc.PartitionID
 	for _, p := range partitions {
 		if p != gone {
 			left = append(left, p)

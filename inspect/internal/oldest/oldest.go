@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
@@ -24,9 +24,9 @@ const (
 	maxCached = 100_000
 )
 
-// Place is the offset at which a group resumes in a partition.
-type Place struct {
-	ask.PartitionID
+// Position is the offset at which a group resumes in a partition.
+type Position struct {
+	rpc.PartitionID
 	At int64
 }
 
@@ -65,7 +65,7 @@ type Finder struct {
 	inflater func() (kgo.Decompressor, error)
 
 	mu    sync.Mutex
-	found map[Place]cacheEntry
+	found map[Position]cacheEntry
 }
 
 type cacheEntry struct {
@@ -77,63 +77,63 @@ type cacheEntry struct {
 
 // New returns a Finder. inflater is called when the first record is read.
 func New(inflater func() (kgo.Decompressor, error)) *Finder {
-	return &Finder{inflater: inflater, found: map[Place]cacheEntry{}}
+	return &Finder{inflater: inflater, found: map[Position]cacheEntry{}}
 }
 
 // Search has the parameters of [Finder.Find].
 type Search struct {
-	Cluster *ask.Cluster
-	Topics  map[string]*ask.LeadersOfTopic
+	Cluster *rpc.Cluster
+	Topics  map[string]*rpc.TopicLeaders
 	// Ends are the partitions' end offsets.
-	Ends map[ask.PartitionID]int64
-	// Lasting reports whether a topic's results may be cached. Those of a compacted topic may not,
+	Ends map[rpc.PartitionID]int64
+	// Cacheable reports whether a topic's results may be cached. Those of a compacted topic may not,
 	// because the record at an offset can disappear.
-	Lasting func(topic string) bool
+	Cacheable func(topic string) bool
 	// ByTime falls back to a timestamp search where READ is denied.
 	ByTime bool
 }
 
 // Find returns the record at each position, and the errors by partition. Positions in one partition
-// share fetches, and cached results are reused. It reads at most [ask.RecordBytes], and requires
+// share fetches, and cached results are reused. It reads at most [rpc.RecordBytes], and requires
 // READ on the topics.
-func (f *Finder) Find(ctx context.Context, s Search, positions []Place) (map[Place]Record, map[ask.PartitionID]error) {
-	records, failed := make(map[Place]Record, len(positions)), map[ask.PartitionID]error{}
+func (f *Finder) Find(ctx context.Context, s Search, positions []Position) (map[Position]Record, map[rpc.PartitionID]error) {
+	records, failed := make(map[Position]Record, len(positions)), map[rpc.PartitionID]error{}
 	waiting := f.lookUpCached(s, positions, records)
 	if len(waiting) == 0 {
 		return records, failed
 	}
 	inflater, err := f.inflater()
 	var bytes atomic.Int64
-	bytes.Store(ask.RecordBytes)
-	byLeader := map[int32][]ask.PartitionID{}
-	for _, p := range slices.SortedFunc(maps.Keys(waiting), ask.ComparePartitions) {
+	bytes.Store(rpc.RecordBytes)
+	byLeader := map[int32][]rpc.PartitionID{}
+	for _, p := range slices.SortedFunc(maps.Keys(waiting), rpc.ComparePartitions) {
 		if err != nil {
 			failed[p] = err
 			continue
 		}
 		slices.Sort(waiting[p])
 		waiting[p] = slices.Compact(waiting[p])
-		leader := ask.LeaderIn(s.Topics, p)
+		leader := rpc.LeaderIn(s.Topics, p)
 		byLeader[leader] = append(byLeader[leader], p)
 	}
 	var mu sync.Mutex
 	var reading sync.WaitGroup
-	slots := make(chan struct{}, ask.BrokersAtOnce)
+	slots := make(chan struct{}, rpc.MaxConcurrentBrokers)
 	for leader, partitions := range byLeader {
 		slots <- struct{}{}
 		reading.Go(func() {
 			defer func() { <-slots }()
-			left := make(map[ask.PartitionID][]int64, len(partitions))
+			left := make(map[rpc.PartitionID][]int64, len(partitions))
 			for _, p := range partitions {
 				left[p] = waiting[p]
 			}
 			for len(partitions) > 0 {
-				wanted := make([]ask.RecordsFrom, len(partitions))
+				wanted := make([]rpc.RecordsFrom, len(partitions))
 				for i, p := range partitions {
-					wanted[i] = ask.RecordsFrom{PartitionID: p, At: left[p][0]}
+					wanted[i] = rpc.RecordsFrom{PartitionID: p, At: left[p][0]}
 				}
-				end := func(p ask.PartitionID) int64 { return s.Ends[p] }
-				s.Cluster.FirstRecords(ctx, leader, wanted, end, &bytes, inflater, func(from ask.RecordsFrom) {
+				end := func(p rpc.PartitionID) int64 { return s.Ends[p] }
+				s.Cluster.FirstRecords(ctx, leader, wanted, end, &bytes, inflater, func(from rpc.RecordsFrom) {
 					mu.Lock()
 					defer mu.Unlock()
 					if from.Err != nil {
@@ -143,7 +143,7 @@ func (f *Finder) Find(ctx context.Context, s Search, positions []Place) (map[Pla
 					}
 					left[from.PartitionID] = f.resolve(s, from, left[from.PartitionID], records)
 				})
-				partitions = slices.DeleteFunc(partitions, func(p ask.PartitionID) bool { return len(left[p]) == 0 })
+				partitions = slices.DeleteFunc(partitions, func(p rpc.PartitionID) bool { return len(left[p]) == 0 })
 			}
 		})
 	}
@@ -156,8 +156,8 @@ func (f *Finder) Find(ctx context.Context, s Search, positions []Place) (map[Pla
 
 // findByTime searches the partitions where READ is denied. It skips positions with a lag of one,
 // because that offset is often a transaction marker.
-func (f *Finder) findByTime(ctx context.Context, s Search, waiting map[ask.PartitionID][]int64, records map[Place]Record, failed map[ask.PartitionID]error) {
-	denied := map[ask.PartitionID][]int64{}
+func (f *Finder) findByTime(ctx context.Context, s Search, waiting map[rpc.PartitionID][]int64, records map[Position]Record, failed map[rpc.PartitionID]error) {
+	denied := map[rpc.PartitionID][]int64{}
 	for p, err := range failed {
 		if errors.Is(err, kerr.TopicAuthorizationFailed) {
 			denied[p] = slices.DeleteFunc(slices.Clone(waiting[p]), func(at int64) bool { return s.Ends[p]-at <= 1 })
@@ -168,7 +168,7 @@ func (f *Finder) findByTime(ctx context.Context, s Search, waiting map[ask.Parti
 			record.Due = record.Written.Add(delay)
 		}
 		records[position] = record
-		if s.Lasting(position.Topic) {
+		if s.Cacheable(position.Topic) {
 			f.store(s, position, record)
 		}
 	}
@@ -176,7 +176,7 @@ func (f *Finder) findByTime(ctx context.Context, s Search, waiting map[ask.Parti
 
 // resolve resolves the sorted offsets that the fetched records cover, and returns the rest. An empty
 // fetch result means that none of the offsets has a record.
-func (f *Finder) resolve(s Search, from ask.RecordsFrom, positions []int64, records map[Place]Record) []int64 {
+func (f *Finder) resolve(s Search, from rpc.RecordsFrom, positions []int64, records map[Position]Record) []int64 {
 	rest := from.Records
 	for len(positions) > 0 {
 		record := Record{None: true}
@@ -189,9 +189,9 @@ func (f *Finder) resolve(s Search, from ask.RecordsFrom, positions []int64, reco
 			}
 			record = Record{Written: rest[0].Timestamp, Due: memberbytes.DueTime(rest[0])}
 		}
-		position := Place{from.PartitionID, positions[0]}
+		position := Position{from.PartitionID, positions[0]}
 		records[position] = record
-		if !from.Open && s.Lasting(position.Topic) {
+		if !from.Open && s.Cacheable(position.Topic) {
 			f.store(s, position, record)
 		}
 		positions = positions[1:]
@@ -200,15 +200,15 @@ func (f *Finder) resolve(s Search, from ask.RecordsFrom, positions []int64, reco
 }
 
 // lookUpCached copies cached results to records, and returns the offsets that must be read.
-func (f *Finder) lookUpCached(s Search, positions []Place, records map[Place]Record) map[ask.PartitionID][]int64 {
+func (f *Finder) lookUpCached(s Search, positions []Position, records map[Position]Record) map[rpc.PartitionID][]int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	now := time.Now()
-	maps.DeleteFunc(f.found, func(_ Place, r cacheEntry) bool { return now.Sub(r.used) > cacheTTL })
-	waiting := map[ask.PartitionID][]int64{}
+	maps.DeleteFunc(f.found, func(_ Position, r cacheEntry) bool { return now.Sub(r.used) > cacheTTL })
+	waiting := map[rpc.PartitionID][]int64{}
 	for _, position := range positions {
 		known, ok := f.found[position]
-		if !ok || known.topic != s.topicID(position.Topic) || known.None && known.end != s.Ends[position.PartitionID] || !s.Lasting(position.Topic) {
+		if !ok || known.topic != s.topicID(position.Topic) || known.None && known.end != s.Ends[position.PartitionID] || !s.Cacheable(position.Topic) {
 			waiting[position.PartitionID] = append(waiting[position.PartitionID], position.At)
 			continue
 		}
@@ -219,7 +219,7 @@ func (f *Finder) lookUpCached(s Search, positions []Place, records map[Place]Rec
 	return waiting
 }
 
-func (f *Finder) store(s Search, position Place, record Record) {
+func (f *Finder) store(s Search, position Position, record Record) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(f.found) < maxCached {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/groupkit/groupkit/inspect/internal/ask"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
@@ -15,8 +15,8 @@ type Retention struct {
 	// records is the minimum time that records are kept. Nil if unknown, or if deletion does not
 	// depend on age alone.
 	records *time.Duration
-	// Lasting is set if the topic is known not to be compacted.
-	Lasting bool
+	// Cacheable is set if the topic is known not to be compacted.
+	Cacheable bool
 }
 
 // LostIn returns the time until a record may be deleted, or nil if that is unknown or there is no
@@ -31,15 +31,15 @@ func (r Retention) LostIn(record Record, at time.Time) *watch.Millis {
 
 // Retentions reads the retention policy of topics. Failures yield the zero Retention without an
 // error, because few users have DESCRIBE_CONFIGS.
-func Retentions(ctx context.Context, cluster *ask.Cluster, topics []string) map[string]Retention {
+func Retentions(ctx context.Context, cluster *rpc.Cluster, topics []string) map[string]Retention {
 	const policy, byAge, bySize = "cleanup.policy", "retention.ms", "retention.bytes"
-	stepCtx, cancel := ask.Step(ctx, 0.3)
+	stepCtx, cancel := rpc.Step(ctx, 0.3)
 	defer cancel()
 	configs := cluster.TopicConfigs(stepCtx, topics, policy, byAge, bySize)
 	retentions := make(map[string]Retention, len(topics))
 	for _, topic := range topics {
 		policies, known := configs.Value(topic, policy)
-		r := Retention{Lasting: known && !strings.Contains(policies, "compact")}
+		r := Retention{Cacheable: known && !strings.Contains(policies, "compact")}
 		size, _ := configs.Value(topic, bySize)
 		age, _ := configs.Value(topic, byAge)
 		// With a size limit, the deletion time depends on future writes.

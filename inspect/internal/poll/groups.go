@@ -1,0 +1,342 @@
+package poll
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
+	"github.com/groupkit/groupkit/inspect/problem"
+	"github.com/groupkit/groupkit/inspect/watch"
+)
+
+const (
+	// listInterval is the interval between ListGroups requests.
+	listInterval = 5 * time.Second
+	// describeInterval is the slower describe interval while the log is tailed too.
+	describeInterval = 1500 * time.Millisecond
+	// watchBatch is the number of groups per request.
+	watchBatch = 1000
+)
+
+// watchedGroup is the polling state of one group.
+type watchedGroup struct {
+	// named is set if the caller named the group, which is then polled even if no broker lists it.
+	named bool
+	// lister is the broker that last listed the group, valid if listed is set. It stands in for the
+	// coordinator if __consumer_offsets is hidden.
+	lister int32
+	listed bool
+	// groupType is empty while unknown. tried then counts the types ruled out.
+	groupType string
+	tried     int
+	// rejections counts coordinator errors from the leader of the group's partition, and found is
+	// the coordinator that a lookup returned. Kafka-compatible servers may place groups
+	// differently.
+	rejections int
+	found      *int32
+	// appeared is set if the group was missing from an earlier listing of its coordinator.
+	appeared bool
+	// hidden is set if DESCRIBE on the group is denied, which is not transient.
+	hidden bool
+	// topics are the members' subscribed and assigned topics at the last poll.
+	topics []string
+}
+
+// watchCoordinators runs a coordinatorWatch for each live broker.
+func (w *watcher) watchCoordinators(ctx context.Context) {
+	running := map[int32]context.CancelFunc{}
+	for {
+		known, moved := w.layoutNow()
+		for _, node := range known.brokers {
+			if running[node] != nil {
+				continue
+			}
+			nodeCtx, cancel := context.WithCancel(ctx)
+			running[node] = cancel
+			c := coordinatorWatch{watcher: w, node: node}
+			w.all.Go(func() { c.run(nodeCtx) })
+		}
+		for node, cancel := range running {
+			if !slices.Contains(known.brokers, node) {
+				cancel()
+				delete(running, node)
+			}
+		}
+		select {
+		case <-moved:
+		case <-ctx.Done():
+			for _, cancel := range running {
+				cancel()
+			}
+			return
+		}
+	}
+}
+
+// coordinatorWatch polls the groups of one broker.
+type coordinatorWatch struct {
+	*watcher
+	node   int32
+	listed time.Time
+	log    logTail
+	// failing has the kinds of poll whose last attempt failed.
+	failing map[string]bool
+}
+
+// Kinds of group polls. Describe requests use the group type as their kind.
+const (
+	ofList         = "list"
+	ofSearch       = "search"
+	ofCoordinators = "coordinators"
+)
+
+// fail reports a failed poll of this broker's groups.
+func (c *coordinatorWatch) fail(ctx context.Context, of string, began time.Time, p problem.Problem) {
+	c.failing[of] = true
+	c.failed(ctx, subject{partGroups, &c.node, of}, began, p)
+}
+
+// clearFailure clears an earlier failure, because the poll succeeded or is no longer needed.
+func (c *coordinatorWatch) clearFailure(ctx context.Context, of string) {
+	if c.failing[of] {
+		delete(c.failing, of)
+		c.succeeded(ctx, subject{partGroups, &c.node, of}, time.Now(), noEvents)
+	}
+}
+
+func (c *coordinatorWatch) run(ctx context.Context) {
+	c.failing = map[string]bool{}
+	c.log = logTail{watcher: c.watcher, node: c.node, failing: map[string]bool{}}
+	var searched, described time.Time
+	interval := time.Duration(0)
+	for began := time.Now(); ; began = time.Now() {
+		if !c.mustList() {
+			c.clearFailure(ctx, ofList)
+		} else if time.Since(c.listed) >= listInterval {
+			c.list(ctx)
+		}
+		if time.Since(searched) >= listInterval {
+			searched = time.Now()
+			c.search(ctx)
+		}
+		c.log.begin(ctx)
+		if time.Since(described) >= interval {
+			described = time.Now()
+			for _, groupType := range rpc.GroupTypes() {
+				all := true
+				rpc.Batches(c.groupsOf(groupType), watchBatch, func(batch []string) { all = c.describe(ctx, groupType, batch) && all })
+				if all {
+					c.clearFailure(ctx, groupType)
+				}
+			}
+			c.findRejected(ctx)
+		}
+		// The differ reports a group only after its log has been read.
+		read := c.log.poll(ctx, interval > 0)
+		if interval = 0; read && !c.isProbing() {
+			interval = describeInterval
+		}
+		if !rpc.Sleep(ctx, time.Until(began.Add(pollInterval))) {
+			return
+		}
+	}
+}
+
+// isProbing reports whether the type of any group on this broker is still being determined.
+func (c *coordinatorWatch) isProbing() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for name, group := range c.names {
+		if group.groupType == "" && !group.hidden && group.tried < len(rpc.GroupTypes()) && c.coordinates(name, group) {
+			return true
+		}
+	}
+	return false
+}
+
+// mustList reports whether ListGroups is needed: to discover groups, or because coordinators cannot
+// be computed from __consumer_offsets.
+func (c *coordinatorWatch) mustList() bool {
+	known, _ := c.layoutNow()
+	return len(c.opts.GroupNames) == 0 || len(known.offsets) == 0
+}
+
+func (c *coordinatorWatch) list(ctx context.Context) {
+	resp, at, err := sendLimited[*kmsg.ListGroupsResponse](ctx, c.watcher, c.node, c.listed.IsZero(), pollTimeout, rpc.ListRequest())
+	if err == nil {
+		err = kerr.ErrorForCode(resp.ErrorCode)
+	}
+	if err != nil {
+		if !errors.Is(err, kerr.CoordinatorLoadInProgress) && !errors.Is(err, kerr.CoordinatorNotAvailable) {
+			c.fail(ctx, ofList, at, problem.From(err, "", fmt.Sprintf("list the groups of broker %d", c.node), "DESCRIBE on the cluster or on each group"))
+		}
+		return
+	}
+	c.clearFailure(ctx, ofList)
+	c.processList(resp, at)
+}
+
+func (c *coordinatorWatch) processList(resp *kmsg.ListGroupsResponse, at time.Time) {
+	first := c.listed.IsZero()
+	c.listed = at
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.lists[c.node] = len(resp.Groups)
+	for _, g := range resp.Groups {
+		group, known := c.names[g.Group]
+		if !known {
+			if len(c.opts.GroupNames) > 0 {
+				continue
+			}
+			group = &watchedGroup{appeared: !first}
+			c.names[g.Group] = group
+		}
+		group.lister, group.listed = c.node, true
+		if t := rpc.TypeOf(resp.Version, g.GroupType); t != group.groupType && slices.Contains(rpc.GroupTypes(), t) {
+			group.groupType, group.tried = t, 0
+		}
+	}
+}
+
+// groupsOf returns this broker's groups of the given type, and those of unknown type for which it
+// is the next to try.
+func (c *coordinatorWatch) groupsOf(groupType string) []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var groups []string
+	for name, group := range c.names {
+		wanted := group.groupType
+		if wanted == "" {
+			wanted = rpc.GroupTypes()[group.tried%len(rpc.GroupTypes())]
+		}
+		if wanted == groupType && c.coordinates(name, group) {
+			groups = append(groups, name)
+		}
+	}
+	slices.Sort(groups)
+	return groups
+}
+
+// describe polls groups as the given type, and returns false if the request failed.
+func (c *coordinatorWatch) describe(ctx context.Context, groupType string, groups []string) bool {
+	req := rpc.DescribeRequest(groupType, groups)
+	resp, at, err := sendLimited[kmsg.Response](ctx, c.watcher, c.node, true, pollTimeout, req)
+	if err != nil {
+		err = c.checkUnsupported(ctx, c.node, req.Key(), err)
+		if !errors.Is(err, kerr.UnsupportedVersion) {
+			c.fail(ctx, groupType, at, problem.From(err, "", fmt.Sprintf("describe the groups of broker %d", c.node), "DESCRIBE on each group"))
+			return false
+		}
+	}
+	snapshot := watch.GroupsLook{At: at, Answered: time.Now(), Node: c.node}
+	responded := map[string]bool{}
+	if err == nil {
+		for _, d := range c.Descriptions(resp) {
+			responded[d.Name] = true
+			switch {
+			case d.Err == nil:
+				c.confirmType(d.Name, groupType, &snapshot, d.Group)
+			case errors.Is(d.Err, kerr.GroupIDNotFound), errors.Is(d.Err, kerr.UnsupportedVersion):
+				// Kafka 3.9 advertises the APIs of disabled group types, and rejects each group.
+				c.ruleOutType(d.Name, groupType, &snapshot)
+			case rpc.CoordinatorMoved(d.Err):
+				c.reject(d.Name, groupType, &snapshot)
+			default:
+				p := rpc.DescribeProblem(d.Err, d.Name)
+				c.hide(d.Name, p.Code == problem.NotAuthorized)
+				c.failed(ctx, subject{part: partGroup + d.Name}, at, p)
+			}
+		}
+	}
+	for _, name := range groups {
+		if err != nil && !responded[name] {
+			c.ruleOutType(name, groupType, &snapshot) // the broker does not support this type
+		}
+	}
+	c.send(ctx, func(d *watch.Differ) []watch.Event {
+		var events []watch.Event
+		for _, g := range snapshot.Groups {
+			events = append(events, d.Saw(partGroup+g.Group, nil, "", at)...)
+		}
+		for _, name := range snapshot.Absent {
+			events = append(events, d.Saw(partGroup+name, nil, "", at)...)
+		}
+		return append(events, d.Groups(snapshot)...)
+	})
+	return true
+}
+
+// hide records whether DESCRIBE on a group is denied.
+func (c *coordinatorWatch) hide(name string, hidden bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if group := c.names[name]; group != nil {
+		group.hidden = hidden
+	}
+}
+
+// confirmType records a group that was described successfully as groupType.
+func (c *coordinatorWatch) confirmType(name, groupType string, snapshot *watch.GroupsLook, group watch.Group) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	known := c.names[name]
+	if known == nil {
+		return // not requested
+	}
+	known.groupType, known.tried, known.rejections, known.hidden = groupType, 0, 0, false
+	known.topics = topicsOfMembers(group.Members)
+	if len(c.layout.offsets) > 0 {
+		partition, _ := c.layout.place(name)
+		group.OffsetsPartition = &partition
+	}
+	snapshot.Groups = append(snapshot.Groups, group)
+	if known.appeared {
+		snapshot.Appeared = append(snapshot.Appeared, name)
+	}
+}
+
+// ruleOutType rules out a type for a group. Once all types are ruled out, the group is absent.
+func (c *coordinatorWatch) ruleOutType(name, groupType string, snapshot *watch.GroupsLook) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	known := c.names[name]
+	if known == nil {
+		return
+	}
+	known.hidden = false
+	if known.groupType != "" {
+		known.groupType, known.tried = "", 0
+		return
+	}
+	if known.tried++; known.tried%len(rpc.GroupTypes()) != 0 {
+		return
+	}
+	snapshot.Absent = append(snapshot.Absent, name)
+	if !known.named {
+		delete(c.names, name)
+		snapshot.Forgotten = append(snapshot.Forgotten, name)
+	}
+}
+
+// topicsOfMembers returns the members' subscribed and assigned topics, unsorted.
+func topicsOfMembers(members []watch.Member) []string {
+	seen := map[string]bool{}
+	for i, m := range members {
+		if i == 0 || !slices.Equal(m.Topics, members[i-1].Topics) { // subscriptions are usually identical
+			for _, topic := range m.Topics {
+				seen[topic] = true
+			}
+		}
+		for _, of := range m.Assigned {
+			seen[of.Topic] = true
+		}
+	}
+	return slices.Collect(maps.Keys(seen))
+}

@@ -1,0 +1,305 @@
+package poll
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
+	"github.com/groupkit/groupkit/inspect/internal/wire"
+	"github.com/groupkit/groupkit/inspect/problem"
+	"github.com/groupkit/groupkit/inspect/watch"
+)
+
+// offsetsInterval is the poll interval for lag.
+const offsetsInterval = 10 * time.Second
+
+// watchOffsets polls consumer lag: committed offsets from each coordinator, partition leaders from
+// one broker, and end offsets from each leader.
+func (w *watcher) watchOffsets(ctx context.Context) {
+	if !w.awaitLayout(ctx) {
+		return
+	}
+	failing, unauthorized, stuckSoFar := map[int32]bool{}, map[string]bool{}, &stuckOffsets{}
+	for began := time.Now(); rpc.Sleep(ctx, time.Until(began)); began = began.Add(offsetsInterval) {
+		known, _ := w.layoutNow()
+		lag := lagPoll{watcher: w, committed: map[string]map[rpc.PartitionID]int64{}, topics: map[string]bool{}, unauthorized: unauthorized, stuck: stuckSoFar, failed: map[int32]failedOffsets{}}
+		eachNode(known.brokers, func(node int32) { lag.readCommitted(ctx, node) })
+		if !lag.partial && len(w.groupsAt(-1)) == 0 {
+			lag.forgetTopics(ctx)
+		}
+		if len(lag.topics) > 0 {
+			lag.readEnds(ctx, known)
+		}
+		for _, node := range wire.SortedKeys(lag.failed) {
+			w.failed(ctx, subject{part: partOffsets, node: &node}, lag.failed[node].began, lag.failed[node].problem)
+			failing[node] = true
+		}
+		for _, node := range wire.SortedKeys(failing) {
+			if _, failed := lag.failed[node]; !failed {
+				w.succeeded(ctx, subject{part: partOffsets, node: &node}, time.Now(), noEvents)
+				delete(failing, node)
+			}
+		}
+		if late := time.Since(began); late > offsetsInterval {
+			began = began.Add(late)
+		}
+	}
+}
+
+// eachNode calls each for all brokers concurrently, so that a hung broker does not delay the
+// others.
+func eachNode(nodes []int32, each func(node int32)) {
+	var all sync.WaitGroup
+	slots := make(chan struct{}, rpc.MaxConcurrentBrokers)
+	for _, node := range nodes {
+		slots <- struct{}{}
+		all.Go(func() {
+			defer func() { <-slots }()
+			each(node)
+		})
+	}
+	all.Wait()
+}
+
+// lagPoll is the state of one lag poll.
+type lagPoll struct {
+	*watcher
+	found     sync.Mutex // guards the fields below
+	committed map[string]map[rpc.PartitionID]int64
+	// topics has the topics with committed offsets and the members' topics. The latter are needed
+	// because OffsetFetch silently omits unauthorized topics.
+	topics map[string]bool
+	// partial is set if some groups' committed offsets could not be read.
+	partial bool
+	// unauthorized has the groups' unauthorized topics. It persists across polls.
+	unauthorized map[string]bool
+	// stuck has the offsets that are not advancing. It persists across polls.
+	stuck   *stuckOffsets
+	leaders map[string]*rpc.TopicLeaders
+	failed  map[int32]failedOffsets // by broker
+}
+
+// failedOffsets is why the offsets of a broker could not be read.
+type failedOffsets struct {
+	began   time.Time
+	problem problem.Problem
+}
+
+func (l *lagPoll) fail(node int32, began time.Time, err error, doing, acl string) {
+	l.found.Lock()
+	defer l.found.Unlock()
+	l.failed[node] = failedOffsets{began, problem.From(err, "", doing, acl)}
+}
+
+// groupsAt returns a broker's groups, except share groups, whose offsets are stored elsewhere and
+// whose partitions have no owners.
+func (w *watcher) groupsAt(node int32) []string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.offsetsAbsent() {
+		return nil
+	}
+	var groups []string
+	for _, name := range wire.SortedKeys(w.names) {
+		group := w.names[name]
+		if group.groupType != "" && group.groupType != wire.TypeShare && w.coordinatorOf(name, group) == node {
+			groups = append(groups, name)
+		}
+	}
+	return groups
+}
+
+// readCommitted reads the committed offsets of one coordinator's groups. Brokers before Kafka 3.0
+// need one request per group.
+func (l *lagPoll) readCommitted(ctx context.Context, node int32) {
+	lost := false
+	rpc.Batches(l.groupsAt(node), watchBatch, func(batch []string) {
+		for len(batch) > 0 && !lost { // after a failure, each further batch would time out too
+			resp, at, err := sendLimited[*kmsg.OffsetFetchResponse](ctx, l.watcher, node, false, pollTimeout, rpc.BatchedOffsetFetch{OffsetFetchRequest: rpc.CommitsRequest(batch)})
+			if err != nil {
+				lost = true
+				l.markPartial()
+				l.fail(node, at, err, fmt.Sprintf("read the committed offsets on broker %d", node), "DESCRIBE on each group")
+				return
+			}
+			results := map[string]rpc.GroupResult[*rpc.GroupCommits]{}
+			batch = rpc.ReadCommits(resp, batch, results)
+			for _, group := range wire.SortedKeys(results) {
+				l.addCommitted(node, at, group, results[group])
+			}
+		}
+	})
+}
+
+func (l *lagPoll) addCommitted(node int32, at time.Time, group string, commits rpc.GroupResult[*rpc.GroupCommits]) {
+	if err := commits.Err; err != nil {
+		if !errors.Is(err, kerr.GroupIDNotFound) {
+			l.markPartial()
+		}
+		if !rpc.CoordinatorMoved(err) && !errors.Is(err, kerr.GroupIDNotFound) {
+			l.fail(node, at, err, fmt.Sprintf("read the committed offsets of the group %q", group), fmt.Sprintf("DESCRIBE on the group %q", group))
+		}
+		return
+	}
+	offsets := map[rpc.PartitionID]int64{}
+	for topic, of := range commits.Value.ByName {
+		for p, committed := range of {
+			if committed.Err == nil && committed.Offset >= 0 {
+				offsets[rpc.PartitionID{Topic: topic, Partition: p}] = committed.Offset
+			}
+		}
+	}
+	l.addTopics(group, offsets)
+	if len(offsets) > 0 {
+		l.found.Lock()
+		l.committed[group] = offsets
+		l.found.Unlock()
+	}
+}
+
+func (l *lagPoll) markPartial() {
+	l.found.Lock()
+	defer l.found.Unlock()
+	l.partial = true
+}
+
+// forgetTopics clears the failures of unauthorized topics that no group uses any more.
+func (l *lagPoll) forgetTopics(ctx context.Context) {
+	for _, name := range wire.SortedKeys(l.unauthorized) {
+		if !l.topics[name] {
+			delete(l.unauthorized, name)
+			l.succeeded(ctx, subject{part: partTopic + name, of: partOffsets}, time.Now(), noEvents)
+		}
+	}
+}
+
+func (l *lagPoll) addTopics(group string, committed map[rpc.PartitionID]int64) {
+	l.mu.Lock()
+	var of []string
+	if known := l.names[group]; known != nil {
+		of = known.topics
+	}
+	l.mu.Unlock()
+	l.found.Lock()
+	defer l.found.Unlock()
+	for p := range committed {
+		l.topics[p.Topic] = true
+	}
+	for _, topic := range of {
+		l.topics[topic] = true
+	}
+}
+
+// readEnds reads the end offsets and reports the lag. It uses the last stable offset, so that an
+// open transaction does not look like a stalled read_committed consumer.
+func (l *lagPoll) readEnds(ctx context.Context, known layout) {
+	at := time.Now()
+	wanted := map[rpc.PartitionID]bool{}
+	for _, offsets := range l.committed {
+		for p := range offsets {
+			if rpc.IsValidTopic(p.Topic) {
+				wanted[p] = true
+			}
+		}
+	}
+	partitions := slices.SortedFunc(maps.Keys(wanted), rpc.ComparePartitions)
+	leaders := l.leadersOf(ctx, known, partitions)
+	ends := map[rpc.PartitionID]int64{}
+	eachNode(wire.SortedKeys(leaders), func(node int32) {
+		resp, at, err := sendLimited[*kmsg.ListOffsetsResponse](ctx, l.watcher, node, false, pollTimeout, rpc.EndsRequest(rpc.EndStable, leaders[node]))
+		if err != nil {
+			l.fail(node, at, err, fmt.Sprintf("read the log end offsets on broker %d", node), "DESCRIBE on their topics")
+			return
+		}
+		for _, topic := range resp.Topics {
+			for _, p := range topic.Partitions {
+				switch err := kerr.ErrorForCode(p.ErrorCode); {
+				case err == nil && p.Offset >= 0:
+					l.found.Lock()
+					ends[rpc.PartitionID{Topic: topic.Topic, Partition: p.Partition}] = p.Offset
+					l.found.Unlock()
+				case err == nil, kerr.IsRetriable(err): // the next poll finds the new leader
+				default:
+					l.fail(node, at, err, fmt.Sprintf("read the log end offset of %s-%d", topic.Topic, p.Partition), fmt.Sprintf("DESCRIBE on the topic %q", topic.Topic))
+				}
+			}
+		}
+	})
+	l.readStuck(ctx, at, ends)
+	for _, group := range wire.SortedKeys(l.committed) {
+		snapshot, records := watch.OffsetsLook{At: at, Group: group}, l.oldestOf(group)
+		for p, offset := range l.committed[group] {
+			if end, ok := ends[p]; ok {
+				snapshot.Offsets = append(snapshot.Offsets, watch.Offset{Topic: p.Topic, Partition: p.Partition, Committed: offset, End: end, Due: l.stuck.of[group][p].due(p.Topic)})
+			}
+		}
+		slices.SortFunc(snapshot.Offsets, func(a, b watch.Offset) int {
+			return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+		})
+		if !l.send(ctx, func(d *watch.Differ) []watch.Event { return addAges(d.Offsets(snapshot), records) }) {
+			return
+		}
+	}
+}
+
+// leadersOf groups partitions by leader. It avoids the client's own metadata request, which could
+// recreate a deleted topic.
+func (l *lagPoll) leadersOf(ctx context.Context, known layout, partitions []rpc.PartitionID) map[int32][]rpc.PartitionID {
+	names := slices.DeleteFunc(wire.SortedKeys(l.topics), func(name string) bool { return !rpc.IsValidTopic(name) })
+	if len(names) == 0 {
+		return nil
+	}
+	node := known.metadata
+	if node == nil {
+		node = &known.brokers[0]
+	}
+	resp, at, err := sendLimited[*kmsg.MetadataResponse](ctx, l.watcher, *node, false, pollTimeout, rpc.MetadataRequest(names))
+	if err != nil {
+		l.fail(*node, at, err, "find the leaders of the partitions with committed offsets", "DESCRIBE on their topics")
+		return nil
+	}
+	found := rpc.LeaderLookup{ByName: map[string]*rpc.TopicLeaders{}, Names: map[[16]byte]string{}}
+	found.Add(resp)
+	l.leaders = found.ByName
+	for _, name := range names {
+		if delete(l.unauthorized, name); isUnauthorized(found.ByName[name]) {
+			l.unauthorized[name] = true
+		}
+	}
+	l.send(ctx, func(d *watch.Differ) []watch.Event { return topicsSeen(d, names, found.ByName, at) })
+	leaders := map[int32][]rpc.PartitionID{}
+	for _, p := range partitions {
+		if leader := rpc.LeaderIn(found.ByName, p); leader >= 0 {
+			leaders[leader] = append(leaders[leader], p)
+		}
+	}
+	return leaders
+}
+
+func isUnauthorized(topic *rpc.TopicLeaders) bool {
+	return topic != nil && topic.Err == kerr.TopicAuthorizationFailed
+}
+
+// topicsSeen reports to the differ which of the topics are authorized.
+func topicsSeen(d *watch.Differ, names []string, topics map[string]*rpc.TopicLeaders, at time.Time) []watch.Event {
+	var events []watch.Event
+	for _, name := range names {
+		part, topic := partTopic+name, topics[name]
+		if !isUnauthorized(topic) {
+			events = append(events, d.Saw(part, nil, partOffsets, at)...)
+			continue
+		}
+		p := problem.From(topic.Err, name, fmt.Sprintf("read the lag of groups on the topic %q", name), fmt.Sprintf("DESCRIBE on the topic %q", name))
+		events = append(events, d.Failed(watch.FailedLook{At: at, Part: part, Of: partOffsets, Code: string(p.Code), Message: p.Message})...)
+	}
+	return events
+}

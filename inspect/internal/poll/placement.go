@@ -1,0 +1,62 @@
+package poll
+
+import (
+	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
+)
+
+// placementInterval is how often the modulus is checked again, because brokers that restart adopt
+// the partition count of a resized topic.
+const placementInterval = 30 * time.Second
+
+// placement tracks with which partition count the brokers hash group names. The check runs in the
+// background, because it takes several requests at the rate of the watch. Only the goroutine that
+// polls metadata uses a placement.
+type placement struct {
+	*watcher
+	limited *rpc.Cluster
+	running chan *rpc.OffsetsTopic // delivers the result of the check in flight, nil if none is
+	last    *rpc.OffsetsTopic      // the result of the last check
+	began   time.Time
+}
+
+func newPlacement(w *watcher) *placement {
+	limited := rpc.New(w.Client)
+	limited.Limiter = w.limiter
+	return &placement{watcher: w, limited: limited}
+}
+
+// modulus returns the latest known modulus, and starts a check if one is due.
+func (p *placement) modulus(ctx context.Context, brokers []kmsg.MetadataResponseBroker, offsets kmsg.MetadataResponseTopic) int32 {
+	topic := rpc.OffsetsTopicFrom(&kmsg.MetadataResponse{Brokers: brokers, Topics: []kmsg.MetadataResponseTopic{offsets}})
+	modulus := int32(len(offsets.Partitions))
+	if !p.opts.Groups || topic.Count == nil {
+		return modulus
+	}
+	select {
+	case p.last = <-p.running:
+		p.running = nil
+	default:
+	}
+	due := p.last == nil
+	if p.last != nil {
+		topic.KeepModulus(p.last)
+		due = p.last.ID != topic.ID || *p.last.Count != *topic.Count || time.Since(p.began) >= placementInterval
+	}
+	if topic.Modulus != nil { // otherwise findRejected corrects the coordinators
+		modulus = *topic.Modulus
+	}
+	if due && p.running == nil {
+		result := make(chan *rpc.OffsetsTopic, 1)
+		p.running, p.began = result, time.Now()
+		p.all.Go(func() {
+			p.limited.InferPlacement(ctx, topic, p.opts.GroupNames...)
+			result <- topic
+		})
+	}
+	return modulus
+}

@@ -1,0 +1,40 @@
+package rpc
+
+import (
+	"context"
+	"time"
+)
+
+// MaxStep bounds every step, including those of a context without a deadline.
+const MaxStep = 30 * time.Second
+
+// Step returns a context with the given share of ctx's remaining time, which leaves time for later
+// steps.
+func Step(ctx context.Context, share float64) (context.Context, context.CancelFunc) {
+	limit := MaxStep
+	if deadline, ok := ctx.Deadline(); ok {
+		limit = min(limit, time.Duration(float64(time.Until(deadline))*share))
+	}
+	return context.WithTimeout(ctx, limit)
+}
+
+// Sleep sleeps, and returns false if ctx is done first.
+func Sleep(ctx context.Context, wait time.Duration) bool {
+	timer := time.NewTimer(wait)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// Batches calls each with consecutive chunks of at most size names.
+func Batches(names []string, size int, each func([]string)) {
+	for len(names) > 0 {
+		n := min(size, len(names))
+		each(names[:n])
+		names = names[n:]
+	}
+}

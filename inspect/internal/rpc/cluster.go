@@ -1,0 +1,90 @@
+package rpc
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Cluster sends requests to a cluster.
+type Cluster struct {
+	client *kgo.Client
+	// Limiter rate-limits the requests to each broker. Nil means no limit.
+	Limiter *Limiter
+
+	placements *placementCache // shared by copies
+}
+
+// New returns a Cluster that sends its requests through client.
+func New(client *kgo.Client) *Cluster {
+	return &Cluster{client: client, placements: &placementCache{byTopic: map[string]placement{}}}
+}
+
+// FencedBrokers returns the brokers that are registered but fenced. The result is empty before
+// Kafka 4.0, where DescribeCluster does not report them.
+func (cluster *Cluster) FencedBrokers(ctx context.Context) ([]kmsg.DescribeClusterResponseBroker, error) {
+	resp, err := Any[*kmsg.DescribeClusterResponse](ctx, cluster, func() kmsg.Request {
+		req := kmsg.NewPtrDescribeClusterRequest()
+		req.IncludeFencedBrokers = true
+		return req
+	})
+	if cluster.IsUnsupported(ctx, (&kmsg.DescribeClusterRequest{}).Key(), err) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(resp.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool { return !b.IsFenced }), nil
+}
+
+var errNoFeatures = errors.New("the ApiVersions response has no features")
+
+// HasFeature reports whether a feature of the cluster (KIP-584) is at level 1 or higher.
+func (cluster *Cluster) HasFeature(ctx context.Context, name string) (bool, error) {
+	resp, err := Any[*kmsg.ApiVersionsResponse](ctx, cluster, versionsRequest)
+	if err != nil {
+		return false, err
+	}
+	if resp.ErrorCode != 0 || resp.FinalizedFeaturesEpoch < 0 {
+		return false, errNoFeatures
+	}
+	for _, f := range resp.FinalizedFeatures {
+		if f.Name == name {
+			return f.MaxVersionLevel > 0, nil
+		}
+	}
+	return false, nil
+}
+
+// Reassignments returns the partitions that are being reassigned, each with the replicas that are
+// being added. It returns none if the brokers do not support the request (before Kafka 2.4).
+func (cluster *Cluster) Reassignments(ctx context.Context) (map[PartitionID][]int32, error) {
+	resp, err := Any[*kmsg.ListPartitionReassignmentsResponse](ctx, cluster, func() kmsg.Request {
+		req := kmsg.NewPtrListPartitionReassignmentsRequest()
+		req.TimeoutMillis = int32(MaxStep.Milliseconds())
+		return req
+	})
+	if cluster.IsUnsupported(ctx, (&kmsg.ListPartitionReassignmentsRequest{}).Key(), err) {
+		return nil, nil
+	}
+	if err == nil {
+		err = kerr.ErrorForCode(resp.ErrorCode)
+	}
+	if err != nil {
+		return nil, err
+	}
+	adding := map[PartitionID][]int32{}
+	for _, topic := range resp.Topics {
+		for _, p := range topic.Partitions {
+			adding[PartitionID{topic.Topic, p.Partition}] = p.AddingReplicas
+		}
+	}
+	return adding, nil
+}

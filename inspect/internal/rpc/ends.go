@@ -1,0 +1,289 @@
+package rpc
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/inspect/internal/wire"
+	"github.com/groupkit/groupkit/inspect/problem"
+)
+
+// PartitionID names a partition.
+type PartitionID struct {
+	Topic     string
+	Partition int32
+}
+
+// LogEnds are a partition's log start offset, last stable offset and high watermark. Unknown
+// offsets are negative.
+type LogEnds struct{ Start, Stable, End int64 }
+
+// endKind is one of the three offsets in LogEnds.
+type endKind int
+
+const (
+	endStart endKind = iota
+	EndStable
+	EndHigh
+	endKinds // number of kinds
+)
+
+// endsReader reads LogEnds from partition leaders.
+type endsReader struct {
+	cluster *Cluster
+	topics  map[string]*TopicLeaders
+
+	mu      sync.Mutex
+	ends    map[PartitionID]LogEnds
+	reasons map[PartitionID]unknownEnds
+}
+
+// unknownEnds records why a partition's offsets could not be read.
+type unknownEnds struct {
+	err    error
+	broker *int32 // set if the whole request to this leader failed
+}
+
+// LogEnds reads the offsets of the wanted partitions, with one request per leader and kind of
+// offset. Partitions whose leader has changed are retried once on the new leader. Failures are
+// summarized in one problem per cause.
+func (cluster *Cluster) LogEnds(ctx context.Context, topics map[string]*TopicLeaders, wanted []PartitionID) (map[PartitionID]LogEnds, []problem.Problem) {
+	r := &endsReader{
+		cluster: cluster, topics: topics,
+		ends: make(map[PartitionID]LogEnds, len(wanted)), reasons: map[PartitionID]unknownEnds{},
+	}
+	for _, p := range wanted {
+		r.ends[p] = LogEnds{-1, -1, -1}
+	}
+	stepCtx, cancel := Step(ctx, 0.6)
+	r.read(stepCtx, wanted)
+	cancel()
+	if len(r.reasons) > 0 && ctx.Err() == nil {
+		before, failed := r.topics, slices.SortedFunc(maps.Keys(r.reasons), ComparePartitions)
+		r.topics = cluster.Leaders(ctx, topicsAmong(failed), nil).ByName
+		var moved []PartitionID
+		for _, p := range failed {
+			if now := LeaderIn(r.topics, p); now >= 0 && now != LeaderIn(before, p) {
+				delete(r.reasons, p)
+				moved = append(moved, p)
+			}
+		}
+		stepCtx, cancel = Step(ctx, 1)
+		r.read(stepCtx, moved)
+		cancel()
+	}
+	return r.ends, r.problems()
+}
+
+func topicsAmong(sorted []PartitionID) []string {
+	var topics []string
+	for _, p := range sorted {
+		if len(topics) == 0 || topics[len(topics)-1] != p.Topic {
+			topics = append(topics, p.Topic)
+		}
+	}
+	return topics
+}
+
+// LeaderIn returns the leader of a partition, or -1 if there is none.
+func LeaderIn(topics map[string]*TopicLeaders, p PartitionID) int32 {
+	t := topics[p.Topic]
+	if t == nil || int(p.Partition) >= len(t.Leaders) || p.Partition < 0 {
+		return -1
+	}
+	return t.Leaders[p.Partition]
+}
+
+func (r *endsReader) read(ctx context.Context, partitions []PartitionID) {
+	byLeader := map[int32][]PartitionID{}
+	for _, p := range partitions {
+		leader := LeaderIn(r.topics, p)
+		if leader >= 0 {
+			byLeader[leader] = append(byLeader[leader], p)
+			continue
+		}
+		why := unknownEnds{err: kerr.LeaderNotAvailable}
+		if t := r.topics[p.Topic]; t != nil && t.Err != nil {
+			why.err = t.Err
+		} else if t != nil && int(p.Partition) >= len(t.Leaders) {
+			why.err = kerr.UnknownTopicOrPartition
+		}
+		r.reasons[p] = why
+	}
+	var wg sync.WaitGroup
+	slots := make(chan struct{}, MaxConcurrentBrokers*int(endKinds))
+	for _, leader := range wire.SortedKeys(byLeader) {
+		for kind := range endKinds {
+			slots <- struct{}{}
+			wg.Go(func() {
+				defer func() { <-slots }()
+				r.readFromLeader(ctx, leader, kind, byLeader[leader])
+			})
+		}
+	}
+	wg.Wait()
+}
+
+// ComparePartitions orders partitions by topic and number.
+func ComparePartitions(a, b PartitionID) int {
+	if c := strings.Compare(a.Topic, b.Topic); c != 0 {
+		return c
+	}
+	return int(a.Partition) - int(b.Partition)
+}
+
+func (r *endsReader) readFromLeader(ctx context.Context, leader int32, kind endKind, partitions []PartitionID) {
+	resp, err := One[*kmsg.ListOffsetsResponse](ctx, r.cluster, leader, EndsRequest(kind, partitions))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err != nil {
+		for _, p := range partitions {
+			r.reasons[p] = unknownEnds{err, &leader}
+		}
+		return
+	}
+	missing := make(map[PartitionID]bool, len(partitions))
+	for _, p := range partitions {
+		missing[p] = true
+	}
+	for i := range resp.Topics {
+		t := &resp.Topics[i]
+		for j := range t.Partitions {
+			p := &t.Partitions[j]
+			id := PartitionID{t.Topic, p.Partition}
+			if !missing[id] {
+				continue
+			}
+			delete(missing, id)
+			ends := r.ends[id]
+			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+				r.reasons[id] = unknownEnds{err: err}
+				continue
+			}
+			switch kind {
+			case endStart:
+				ends.Start = p.Offset
+			case EndStable:
+				ends.Stable = p.Offset
+			case EndHigh:
+				ends.End = p.Offset
+			}
+			r.ends[id] = ends
+		}
+	}
+	for p := range missing {
+		r.reasons[p] = unknownEnds{err: ErrOmitted}
+	}
+}
+
+// EndsRequest builds a ListOffsets request for one kind of offset.
+func EndsRequest(kind endKind, partitions []PartitionID) *kmsg.ListOffsetsRequest {
+	timestamp, isolation := timestampEnd, int8(0)
+	switch kind {
+	case endStart:
+		timestamp = timestampStart
+	case EndStable:
+		isolation = 1 // read committed
+	}
+	req := offsetsRequest(partitions, func(PartitionID) int64 { return timestamp })
+	req.IsolationLevel = isolation
+	return req
+}
+
+// OffsetsAfter returns, for each partition, the offset and timestamp of the first record at or
+// after the given time in milliseconds. The offset is negative if there is no such record.
+// Partitions with errors are omitted. It requires DESCRIBE on the topics.
+func (cluster *Cluster) OffsetsAfter(ctx context.Context, leader int32, times map[PartitionID]int64) (map[PartitionID]kmsg.ListOffsetsResponseTopicPartition, error) {
+	partitions := slices.SortedFunc(maps.Keys(times), ComparePartitions)
+	resp, err := One[*kmsg.ListOffsetsResponse](ctx, cluster, leader, offsetsRequest(partitions, func(p PartitionID) int64 { return times[p] }))
+	if err != nil {
+		return nil, err
+	}
+	found := make(map[PartitionID]kmsg.ListOffsetsResponseTopicPartition, len(times))
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if p.ErrorCode == 0 {
+				found[PartitionID{t.Topic, p.Partition}] = p
+			}
+		}
+	}
+	return found, nil
+}
+
+func offsetsRequest(partitions []PartitionID, timestamp func(PartitionID) int64) *kmsg.ListOffsetsRequest {
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.ReplicaID = -1
+	at := map[string]int{}
+	for _, id := range partitions {
+		i, ok := at[id.Topic]
+		if !ok {
+			i = len(req.Topics)
+			at[id.Topic] = i
+			t := kmsg.NewListOffsetsRequestTopic()
+			t.Topic = id.Topic
+			req.Topics = append(req.Topics, t)
+		}
+		p := kmsg.NewListOffsetsRequestTopicPartition()
+		p.Partition, p.Timestamp, p.CurrentLeaderEpoch = id.Partition, timestamp(id), -1
+		req.Topics[i].Partitions = append(req.Topics[i].Partitions, p)
+	}
+	return req
+}
+
+// problems returns one problem per cause, naming an example partition.
+func (r *endsReader) problems() []problem.Problem {
+	type group struct {
+		why     unknownEnds
+		example PartitionID
+		count   int
+	}
+	groups := map[string]*group{}
+	for _, p := range slices.SortedFunc(maps.Keys(r.reasons), ComparePartitions) {
+		why := r.reasons[p]
+		key := why.err.Error()
+		switch {
+		case why.broker != nil:
+			key = fmt.Sprintf("broker %d", *why.broker)
+		case isTopicError(why.err):
+			key += " " + p.Topic // each topic needs its own ACL
+		}
+		if groups[key] == nil {
+			groups[key] = &group{why: why, example: p}
+		}
+		groups[key].count++
+	}
+	var problems []problem.Problem
+	for _, key := range wire.SortedKeys(groups) {
+		g := groups[key]
+		example := fmt.Sprintf("%s-%d", g.example.Topic, g.example.Partition)
+		doing := fmt.Sprintf("read the start and end offsets of %s", example)
+		if g.count > 1 {
+			doing = fmt.Sprintf("read the start and end offsets of %d partitions, such as %s", g.count, example)
+		}
+		target := example
+		if g.why.broker != nil {
+			target = fmt.Sprintf("broker %d", *g.why.broker)
+			doing += " on " + target
+		}
+		p := problem.From(g.why.err, target, doing, fmt.Sprintf("DESCRIBE on the topic %q", g.example.Topic))
+		switch g.why.err {
+		case kerr.LeaderNotAvailable:
+			p.Code, p.Message = problem.NoLeader, fmt.Sprintf("cannot %s: the partition has no leader", doing)
+		case kerr.UnknownTopicOrPartition:
+			p.Code, p.Message = problem.TopicNotFound, fmt.Sprintf("cannot %s: the topic no longer exists, or access to it is denied", doing)
+		}
+		problems = append(problems, p)
+	}
+	return problems
+}
+
+func isTopicError(err error) bool {
+	return err == kerr.TopicAuthorizationFailed || err == kerr.UnknownTopicOrPartition
+}

@@ -1,0 +1,298 @@
+package rpc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/inspect/offsetslog"
+)
+
+// LogBudget bounds how much is read of one partition.
+type LogBudget struct {
+	Records int64
+	Bytes   int64
+	Wait    time.Duration
+}
+
+// DefaultLogBudget applies unless the caller sets inspect.LogBudget.
+var DefaultLogBudget = LogBudget{Records: 500_000, Bytes: 64 << 20, Wait: 3 * time.Second}
+
+const (
+	// firstWindow is the number of offsets read first, at the end of the log, where recently
+	// rebalanced groups have their records. Windows then double, up to maxWindow.
+	firstWindow = 256
+	maxWindow   = 1 << 16
+	// fetchBytes bounds one fetch response. Brokers still return a single larger batch.
+	fetchBytes = 1 << 20
+	// InflatedBytes bounds the decompressed size of one batch. Coordinators write batches of
+	// at most max.message.bytes of that topic, 1 MiB by default.
+	InflatedBytes = 16 << 20
+)
+
+var (
+	ErrBudget   = errors.New("the read limit was reached")
+	ErrLogStart = errors.New("reached the start of the log")
+	ErrNoOffset = errors.New("no record at or after that time")
+)
+
+// LogReader reads one partition of __consumer_offsets from its leader.
+type LogReader struct {
+	Cluster   *Cluster
+	Node      int32
+	TopicID   [16]byte
+	Partition int32
+	Budget    LogBudget
+	Inflater  kgo.Decompressor
+}
+
+// Bounds returns the log start offset and the high watermark.
+func (l *LogReader) Bounds(ctx context.Context) (start, end int64, err error) {
+	if start, err = l.ListOffset(ctx, timestampStart); err == nil {
+		end, err = l.ListOffset(ctx, timestampEnd)
+	}
+	return start, end, err
+}
+
+// Backwards reads the offsets [start, end) in growing windows, newest window first. It passes each
+// window's records to visit in log order, and then stops if done returns true.
+//
+// It returns the offset from which the log was read completely. After an error, that excludes the
+// failed window, although visit may have seen part of it.
+func (l *LogReader) Backwards(ctx context.Context, end, start int64, visit func(*kgo.Record), done func() bool) (int64, error) {
+	window := int64(firstWindow)
+	for end > start {
+		low := max(start, end-window)
+		if err := l.scan(ctx, low, end, visit); err != nil {
+			return end, err
+		}
+		end = low
+		if done() {
+			return end, nil
+		}
+		window = min(window*2, maxWindow)
+	}
+	return end, nil
+}
+
+// scan reads the offsets [low, end) in order.
+func (l *LogReader) scan(ctx context.Context, low, end int64, visit func(*kgo.Record)) error {
+	for at := low; at < end; {
+		if l.Budget.Records <= 0 || l.Budget.Bytes <= 0 {
+			return ErrBudget
+		}
+		fetched, throttled, err := l.fetch(ctx, at)
+		if err != nil {
+			return err
+		}
+		l.Budget.Bytes -= int64(len(fetched.RecordBatches))
+		next := at
+		for batch := range offsetslog.Batches(fetched.RecordBatches) {
+			if next >= end {
+				break
+			}
+			if next, err = l.read(batch, next, end, visit); err != nil {
+				return err
+			}
+		}
+		switch {
+		case next > at:
+			at = next
+		case len(fetched.RecordBatches) > 0:
+			return fmt.Errorf("reading %s-%d at offset %d: the fetch response makes no progress", OffsetsTopicName, l.Partition, at)
+		case throttled > 0:
+			// A throttled fetch returns no records.
+			if !Sleep(ctx, throttled) {
+				return ctx.Err()
+			}
+		default:
+			// Compaction removed the rest of the range.
+			return nil
+		}
+	}
+	return nil
+}
+
+// read visits the batch's records in [at, end), and returns the offset after the batch.
+func (l *LogReader) read(batch []byte, at, end int64, visit func(*kgo.Record)) (int64, error) {
+	if l.Budget.Bytes <= 0 || int64(offsetslog.RecordsIn(batch)) > l.Budget.Records {
+		return at, ErrBudget
+	}
+	records, next, err := RecordsOf(batch, l.Partition, at, l)
+	if err != nil {
+		return at, fmt.Errorf("reading %s-%d at offset %d: %w", OffsetsTopicName, l.Partition, at, err)
+	}
+	l.Budget.Records -= int64(len(records))
+	for _, r := range records {
+		if r.Offset >= end {
+			break
+		}
+		visit(r)
+	}
+	return next, nil
+}
+
+// RecordsOf decodes one batch of __consumer_offsets. It returns the records from offset at,
+// including control records, and the offset after the batch.
+func RecordsOf(batch []byte, partition int32, at int64, inflater kgo.Decompressor) ([]*kgo.Record, int64, error) {
+	raw := kmsg.NewFetchResponseTopicPartition()
+	raw.Partition, raw.RecordBatches = partition, batch
+	found, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
+		Topic: OffsetsTopicName, Partition: partition, Offset: at, KeepControlRecords: true,
+	}, &raw, inflater, nil)
+	return found.Records, next, found.Err
+}
+
+// Decompress implements [kgo.Decompressor]. It counts decompressed bytes against the budget.
+func (l *LogReader) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+	inflated, err := l.Inflater.Decompress(src, codec)
+	l.Budget.Bytes -= int64(len(inflated))
+	return inflated, err
+}
+
+// NewInflater returns kgo's decompressor, limited to InflatedBytes per batch. kgo offers the limit
+// only as a client option, so it is taken from a client that never connects.
+func NewInflater() (kgo.Decompressor, error) { return newInflater(InflatedBytes) }
+
+func newInflater(maxBytes int) (kgo.Decompressor, error) {
+	client, err := kgo.NewClient(kgo.MaxDecompressBatchBytes(maxBytes))
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	inflater, ok := client.OptValue(kgo.WithDecompressor).(kgo.Decompressor)
+	if !ok {
+		return nil, errors.New("the client has no decompressor")
+	}
+	return inflater, nil
+}
+
+// Special ListOffsets timestamps for the earliest and the latest offset.
+const (
+	timestampStart int64 = -2
+	timestampEnd   int64 = -1
+)
+
+// ListOffset returns the first offset at or after timestamp (in milliseconds), or ErrNoOffset if
+// there is none. It also accepts timestampStart and timestampEnd.
+func (l *LogReader) ListOffset(ctx context.Context, timestamp int64) (int64, error) {
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.ReplicaID = -1
+	topic := kmsg.NewListOffsetsRequestTopic()
+	topic.Topic = OffsetsTopicName
+	partition := kmsg.NewListOffsetsRequestTopicPartition()
+	partition.Partition = l.Partition
+	partition.Timestamp = timestamp
+	partition.CurrentLeaderEpoch = -1
+	topic.Partitions = append(topic.Partitions, partition)
+	req.Topics = append(req.Topics, topic)
+	resp, err := One[*kmsg.ListOffsetsResponse](ctx, l.Cluster, l.Node, req)
+	if err != nil {
+		return 0, err
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if t.Topic != OffsetsTopicName || p.Partition != l.Partition {
+				continue
+			}
+			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+				return 0, err
+			}
+			if p.Offset < 0 && timestamp >= 0 {
+				return 0, ErrNoOffset
+			}
+			if p.Offset < 0 {
+				return 0, fmt.Errorf("the broker returned the invalid offset %d for %s-%d", p.Offset, OffsetsTopicName, l.Partition)
+			}
+			return p.Offset, nil
+		}
+	}
+	return 0, fmt.Errorf("the broker's response omits %s-%d", OffsetsTopicName, l.Partition)
+}
+
+// LogOffset is the offset from which to read a partition of __consumer_offsets.
+type LogOffset struct {
+	Partition int32
+	Offset    int64
+}
+
+// LogRequest builds a Fetch request for up to maxBytes of __consumer_offsets. The broker waits up
+// to wait for new records.
+func LogRequest(topicID [16]byte, from []LogOffset, maxBytes int32, wait time.Duration) kmsg.Request {
+	req := kmsg.NewPtrFetchRequest()
+	req.ReplicaID = -1
+	req.MinBytes = 1
+	req.MaxBytes = maxBytes
+	req.MaxWaitMillis = int32(wait.Milliseconds())
+	req.SessionEpoch = -1 // no session
+	topic := kmsg.NewFetchRequestTopic()
+	topic.Topic = OffsetsTopicName // up to v12
+	topic.TopicID = topicID        // since v13
+	for _, at := range from {
+		partition := kmsg.NewFetchRequestTopicPartition()
+		partition.Partition = at.Partition
+		partition.FetchOffset = at.Offset
+		partition.CurrentLeaderEpoch = -1
+		partition.PartitionMaxBytes = maxBytes
+		topic.Partitions = append(topic.Partitions, partition)
+	}
+	req.Topics = append(req.Topics, topic)
+	if topicID == [16]byte{} {
+		return fetchByName{req}
+	}
+	return req
+}
+
+// fetchByName caps Fetch at the last version that identifies topics by name. In ZooKeeper mode with
+// inter.broker.protocol.version below 2.8, topics have no IDs (KafkaConfig.usesTopicId). Such
+// brokers advertise newer versions, but fail them with UNKNOWN_TOPIC_ID.
+type fetchByName struct{ *kmsg.FetchRequest }
+
+// MaxVersion implements [kmsg.Request].
+func (fetchByName) MaxVersion() int16 { return 12 }
+
+// fetch returns the partition's data from offset at, and the broker's throttle time. It uses
+// read_uncommitted, because group metadata records are never transactional.
+func (l *LogReader) fetch(ctx context.Context, at int64) (*kmsg.FetchResponseTopicPartition, time.Duration, error) {
+	req := LogRequest(l.TopicID, []LogOffset{{l.Partition, at}}, fetchBytes, 100*time.Millisecond)
+	resp, err := One[*kmsg.FetchResponse](ctx, l.Cluster, l.Node, req)
+	if err != nil {
+		return nil, 0, err
+	}
+	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+		return nil, 0, err
+	}
+	for _, t := range resp.Topics {
+		for i, p := range t.Partitions {
+			if t.Topic != OffsetsTopicName && t.TopicID != l.TopicID || p.Partition != l.Partition {
+				continue
+			}
+			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+				return nil, 0, err
+			}
+			return &t.Partitions[i], time.Duration(resp.ThrottleMillis) * time.Millisecond, nil
+		}
+	}
+	return nil, 0, fmt.Errorf("the broker's response omits %s-%d", OffsetsTopicName, l.Partition)
+}
+
+// BoundedInflater fails with ErrBudget once it has decompressed Left bytes in total.
+type BoundedInflater struct {
+	kgo.Decompressor
+	Left int
+}
+
+// Decompress implements [kgo.Decompressor].
+func (b *BoundedInflater) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+	if b.Left <= 0 {
+		return nil, ErrBudget
+	}
+	inflated, err := b.Decompressor.Decompress(src, codec)
+	b.Left -= len(inflated)
+	return inflated, err
+}

@@ -1,0 +1,83 @@
+package rpc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// partitionPage is the page size, which is the brokers' default limit
+// (max.request.partition.size.limit).
+const partitionPage = 2000
+
+// maxPages stops endless pagination. It allows 20 million partitions, ten times Kafka's design
+// limit.
+const maxPages = 10_000
+
+var (
+	errCursorStuck = errors.New("the broker's pagination cursor does not advance")
+	errNoLastPage  = fmt.Errorf("the broker's pagination does not end: read %d pages", maxPages)
+)
+
+// Cursor is the partition at which a page begins.
+type Cursor struct {
+	Topic     string
+	Partition int32
+}
+
+func (p Cursor) after(q Cursor) bool {
+	return p.Topic > q.Topic || p.Topic == q.Topic && p.Partition > q.Partition
+}
+
+// Partitions reads topics with DescribeTopicPartitions. It passes each page's topics to each before
+// it requests the next page.
+func (cluster *Cluster) Partitions(ctx context.Context, topics []string, each func(*kmsg.DescribeTopicPartitionsResponseTopic)) error {
+	sorted := slices.Sorted(slices.Values(topics))
+	var from *Cursor
+	for range maxPages {
+		if from != nil {
+			// Drop the completed topics, but keep the cursor's topic, which must be in the list.
+			start, _ := slices.BinarySearch(sorted, from.Topic)
+			sorted = sorted[start:]
+		}
+		resp, err := Any[*kmsg.DescribeTopicPartitionsResponse](ctx, cluster, func() kmsg.Request {
+			return PartitionsRequest(sorted, from)
+		})
+		if err != nil {
+			return err
+		}
+		for i := range resp.Topics {
+			each(&resp.Topics[i])
+		}
+		if resp.NextCursor == nil {
+			return nil
+		}
+		next := &Cursor{resp.NextCursor.Topic, resp.NextCursor.Partition}
+		_, listed := slices.BinarySearch(sorted, next.Topic)
+		if from != nil && !next.after(*from) || len(topics) > 0 && !listed || len(resp.Topics) == 0 {
+			return fmt.Errorf("%w: the page after %v begins at %v", errCursorStuck, from, *next)
+		}
+		from = next
+	}
+	return errNoLastPage
+}
+
+// PartitionsRequest builds a DescribeTopicPartitions request that starts at from. No topics means
+// all.
+func PartitionsRequest(topics []string, from *Cursor) kmsg.Request {
+	req := kmsg.NewPtrDescribeTopicPartitionsRequest()
+	req.ResponsePartitionLimit = partitionPage
+	req.Topics = make([]kmsg.DescribeTopicPartitionsRequestTopic, len(topics))
+	for i, topic := range topics {
+		req.Topics[i].Topic = topic
+	}
+	if from != nil {
+		cursor := kmsg.NewDescribeTopicPartitionsRequestCursor()
+		cursor.Topic, cursor.Partition = from.Topic, from.Partition
+		req.Cursor = &cursor
+	}
+	return req
+}

@@ -1,0 +1,105 @@
+package rpc
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	// recordsBytes bounds one fetch. Brokers still return a single larger batch.
+	recordsBytes = 4 << 20
+	// recordsInflated bounds the decompressed size of one batch.
+	recordsInflated = 256 << 20
+	// readAttempts bounds consecutive failed or empty fetches.
+	readAttempts = 8
+)
+
+// A RecordsReader reads partitions like a read_committed consumer. It requires READ on the topics.
+type RecordsReader struct {
+	cluster  *Cluster
+	inflater kgo.Decompressor
+	leaders  map[string]*TopicLeaders
+}
+
+// NewRecordsReader returns a reader that starts with the given leaders.
+func (cluster *Cluster) NewRecordsReader(leaders map[string]*TopicLeaders) (*RecordsReader, error) {
+	inflater, err := newInflater(recordsInflated)
+	return &RecordsReader{cluster, inflater, leaders}, err
+}
+
+// Read passes the records in [at, end) to visit, in order. next is the offset to resume from. It
+// advances even if records is empty, because transaction markers and aborted records are skipped.
+//
+// Read follows leader changes, and skips to the log start if records are deleted meanwhile. It
+// returns the error of visit, or the last error after readAttempts consecutive failures.
+func (r *RecordsReader) Read(ctx context.Context, p PartitionID, at, end int64, visit func(records []*kgo.Record, next int64) error) error {
+	for failures := 0; at < end; {
+		records, next, err := r.fetch(ctx, p, at)
+		if errors.Is(err, kerr.OffsetOutOfRange) {
+			if ends, _ := r.cluster.LogEnds(ctx, r.leaders, []PartitionID{p}); ends[p].Start > at {
+				next, err = ends[p].Start, nil
+			}
+		}
+		if err == nil && next > at {
+			for len(records) > 0 && records[len(records)-1].Offset >= end {
+				records = records[:len(records)-1]
+			}
+			if err := visit(records, min(next, end)); err != nil {
+				return err
+			}
+			at, failures = next, 0
+			continue
+		}
+		if failures++; failures == readAttempts || errors.Is(err, kerr.TopicAuthorizationFailed) {
+			if err == nil {
+				err = errors.New("the broker returned no records")
+			}
+			return err
+		}
+		if !Sleep(ctx, time.Duration(failures)*50*time.Millisecond) {
+			return ctx.Err()
+		}
+		if err != nil {
+			if found := r.cluster.Leaders(ctx, []string{p.Topic}, nil).ByName; found[p.Topic].Err == nil {
+				r.leaders = found
+			}
+		}
+	}
+	return nil
+}
+
+// fetch returns the records from offset at, and the offset after them.
+func (r *RecordsReader) fetch(ctx context.Context, p PartitionID, at int64) ([]*kgo.Record, int64, error) {
+	leader := LeaderIn(r.leaders, p)
+	if leader < 0 {
+		return nil, at, kerr.LeaderNotAvailable
+	}
+	req := fetchRequest([]RecordsFrom{{PartitionID: p, At: at}}, recordsBytes)
+	req.IsolationLevel = 1                               // read committed
+	req.MaxWaitMillis = int32(recordWait.Milliseconds()) // the records may be in tiered storage
+	responses, throttled, err := r.cluster.fetchWith(ctx, leader, req)
+	if err != nil {
+		return nil, at, err
+	}
+	resp := responses[p]
+	if resp == nil {
+		return nil, at, ErrOmitted
+	}
+	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
+		return nil, at, err
+	}
+	found, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
+		Topic: p.Topic, Partition: p.Partition, Offset: at, IsolationLevel: kgo.ReadCommitted(),
+	}, resp, r.inflater, nil)
+	if next > at {
+		return found.Records, next, nil // the next fetch repeats any error
+	}
+	if len(resp.RecordBatches) == 0 && throttled > 0 {
+		Sleep(ctx, throttled)
+	}
+	return nil, at, found.Err
+}

@@ -1,0 +1,164 @@
+package rpc
+
+import (
+	"context"
+	"errors"
+	"net"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/inspect/internal/exchange"
+	"github.com/groupkit/groupkit/inspect/problem"
+)
+
+var errUnexpectedType = errors.New("unexpected response type")
+
+// attempts calls send up to three times while it times out, each time with a share of the remaining
+// time. The client picks a broker for each call, so one hung broker cannot use up the deadline.
+// send must build a new request every time, because an abandoned call may still modify its own.
+func attempts[T any](ctx context.Context, send func(context.Context) (T, error)) (T, error) {
+	ctx, cancel := Step(ctx, 1)
+	defer cancel()
+	var value T
+	var err error
+	for _, share := range []float64{1.0 / 3, 0.5, 1} {
+		stepCtx, cancel := Step(ctx, share)
+		value, err = exchange.Await(stepCtx, func() (T, error) { return send(stepCtx) })
+		cancel()
+		if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
+			break
+		}
+	}
+	return value, err
+}
+
+// Any sends the request from build to a broker that the client picks or routes it to.
+//
+// The client picks at random. It may keep picking a broker that is down, and it does not retry a
+// response that fails to decode. Any then tries the known brokers in order, each with half of the
+// remaining time. If the deadline expires and a broker was unreachable, the error is an
+// [exchange.Late] with the cause.
+func Any[R kmsg.Response](ctx context.Context, cluster *Cluster, build func() kmsg.Request) (R, error) {
+	ctx, cancel := Step(ctx, 1)
+	defer cancel()
+	routedCtx, stop := Step(ctx, clientShare)
+	defer stop()
+	resp, err := attempts(routedCtx, func(ctx context.Context) (kmsg.Response, error) {
+		return cluster.sendRouted(ctx, build())
+	})
+	if !isBrokerSpecific(err) {
+		return As[R](resp, err)
+	}
+	brokers := cluster.client.DiscoveredBrokers()
+	if seeds := cluster.client.SeedBrokers(); len(brokers) == 0 && len(seeds) > 1 {
+		brokers = seeds
+	}
+	var cause error
+	for _, broker := range brokers {
+		stepCtx, cancel := Step(ctx, 0.5)
+		resp, brokerErr := exchange.Await(stepCtx, func() (kmsg.Response, error) { return broker.Request(stepCtx, build()) })
+		cancel()
+		if !isBrokerSpecific(brokerErr) {
+			return As[R](resp, brokerErr)
+		}
+		if isUnreachable(brokerErr) {
+			cause = brokerErr
+		}
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	return As[R](resp, withCause(err, cause))
+}
+
+// sendRouted sends req through the client's routing. With a rate limit, it prefers the previously
+// used broker that has the earliest free slot.
+func (cluster *Cluster) sendRouted(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	node, known := cluster.Limiter.soonest()
+	if !known {
+		return cluster.client.Request(ctx, req)
+	}
+	if !cluster.Limiter.Wait(ctx, node, false) {
+		return nil, ctx.Err()
+	}
+	resp, err := cluster.client.Broker(int(node)).Request(ctx, req)
+	if err != nil {
+		cluster.Limiter.markFailed(node)
+	}
+	return resp, err
+}
+
+// clientShare is the fraction of the time that Any allows for the client's own routing.
+const clientShare = 0.9
+
+// withCause attaches the connection error, if any, to a deadline error. The client retries
+// internally and drops that cause when the deadline expires.
+func withCause(err, cause error) error {
+	if !errors.Is(err, context.DeadlineExceeded) || !isUnreachable(cause) {
+		return err
+	}
+	return exchange.Late{Err: err, Last: cause}
+}
+
+// isUnreachable reports whether err is a failed dial or a lost connection. A timeout on an
+// established connection is neither.
+func isUnreachable(err error) bool {
+	if network, ok := errors.AsType[*net.OpError](err); ok {
+		return network.Op == "dial" || !network.Timeout()
+	}
+	return isConnectionError(err) && !errors.Is(err, context.DeadlineExceeded)
+}
+
+// isConnectionError reports whether err is a failed dial, a lost connection or a timeout.
+func isConnectionError(err error) bool {
+	_, network := errors.AsType[*net.OpError](err)
+	return network || kgo.IsRetryableBrokerErr(err)
+}
+
+// isBrokerSpecific reports whether err is specific to one broker, so that another may succeed.
+func isBrokerSpecific(err error) bool {
+	_, isFirstRead := errors.AsType[*kgo.ErrFirstReadEOF](err)
+	return isFirstRead || isConnectionError(err) || exchange.IsUnreadable(err)
+}
+
+// decodeRetries is how many times One retries after a response fails to decode.
+const decodeRetries = 2
+
+// One sends a request to the given broker, and retries on connection errors. If the deadline
+// expires meanwhile, the error is an [exchange.Late] with the cause.
+//
+// Decoding errors are retried too: the client looks up an unknown broker address on a random
+// broker, and the malformed response may have come from there.
+func One[R kmsg.Response](ctx context.Context, cluster *Cluster, node int32, req kmsg.Request) (R, error) {
+	var none R
+	if cluster.Limiter != nil && !cluster.Limiter.Wait(ctx, node, false) {
+		return none, problem.BrokerError{Node: node, Err: ctx.Err()}
+	}
+	broker := cluster.client.Broker(int(node))
+	resp, err := exchange.Await(ctx, func() (kmsg.Response, error) { return broker.Request(ctx, req) })
+	cause := err
+	for range 1 + decodeRetries {
+		if !isBrokerSpecific(err) || ctx.Err() != nil {
+			break
+		}
+		resp, err = exchange.Await(ctx, func() (kmsg.Response, error) { return broker.RetriableRequest(ctx, req) })
+		if isConnectionError(err) {
+			break // RetriableRequest has already retried
+		}
+	}
+	r, err := As[R](resp, withCause(err, cause))
+	if err != nil {
+		err = problem.BrokerError{Node: node, Err: err}
+	}
+	return r, err
+}
+
+// As asserts that resp has type R, and returns an error if it does not.
+func As[R kmsg.Response](resp kmsg.Response, err error) (R, error) {
+	r, ok := resp.(R)
+	if err == nil && !ok {
+		err = errUnexpectedType
+	}
+	return r, err
+}
