@@ -14,9 +14,9 @@ const DefaultTolerance = 0.05
 // partitions and takes longer than the default.
 const Exact = -1
 
-// exactly is the tolerance that Exact stands for. Smaller gains are not worth a move, and it
-// takes minutes to find them among 100,000 partitions.
-const exactly = 0.001
+// exactTolerance is the tolerance used for Exact. Smaller gains are not worth a move, and finding
+// them among 100,000 partitions takes minutes.
+const exactTolerance = 0.001
 
 // Balanced is the "balanced" assignor. It distributes partition weight in
 // proportion to member capacity. The zero value is ready to use. Its goals are,
@@ -121,7 +121,7 @@ func (b Balanced) Assign(g Group) (Plan, error) {
 		return Plan{}, err
 	}
 	p := newProblem(g, &b)
-	p.ceilings = newCeilings(p)
+	p.caps = newCaps(p)
 	uniform := p.uniform()
 	if uniform {
 		p.planByCount(&b)
@@ -151,7 +151,7 @@ func (b Balanced) check() error {
 func (b Balanced) tolerance() float64 {
 	switch b.Tolerance {
 	case Exact:
-		return exactly
+		return exactTolerance
 	case 0:
 		return DefaultTolerance
 	}

@@ -6,27 +6,27 @@ import (
 	"slices"
 )
 
-// A kind is a set of units that the same members may have. Which unit of a kind a member gets
-// makes no difference, except for who owns it now.
+// A kind is a set of units in one lane with the same eligible members. When balancing by count, its
+// units are interchangeable except for their current owner.
 type kind struct {
 	size     int32
-	class    string  // kinds of one class are spread evenly together; empty if there is none
+	class    string  // kinds of a class are also balanced together; empty for none
 	eligible []int32 // members, ascending
-	owned    []int32 // by index in eligible: how many the member owns
-	want     []int32 // by index in eligible: how many the member gets, the result
+	owned    []int32 // index in eligible → units owned
+	want     []int32 // index in eligible → units assigned (the result)
 }
 
-// makeKinds finds out which members may have each unit.
-func (p *problem) makeKinds(pins []Pin, staying [][]int32) {
+// makeKinds determines the eligible members of each unit.
+func (p *problem) makeKinds(pins []Pin, nonDraining [][]int32) {
 	byTopic := make(map[string][]Pin)
 	for _, pin := range pins {
 		byTopic[pin.Topic] = append(byTopic[pin.Topic], pin)
 	}
 	for i := range p.lanes {
 		l := &p.lanes[i]
-		eligible := staying[l.topics[0]]
+		eligible := nonDraining[l.topics[0]]
 		for _, t := range l.topics[1:] {
-			eligible = intersect(eligible, staying[t])
+			eligible = intersect(eligible, nonDraining[t])
 		}
 		l.same = p.newKind(l, eligible)
 		for _, t := range l.topics {
@@ -35,7 +35,7 @@ func (p *problem) makeKinds(pins []Pin, staying [][]int32) {
 			}
 		}
 	}
-	p.refuse()
+	p.applyRefusals()
 }
 
 func (p *problem) newKind(l *lane, eligible []int32) int32 {
@@ -47,8 +47,7 @@ func (p *problem) newKind(l *lane, eligible []int32) int32 {
 	return int32(len(p.kinds) - 1)
 }
 
-// pin restricts the units of l that hold the pinned partitions of topic t to the members that
-// the pin names.
+// pin restricts the units of l that contain the pinned partitions of topic t to matching members.
 func (p *problem) pin(l *lane, t int, pin Pin) {
 	units := slices.Compact(slices.Sorted(slices.Values(pin.Partitions)))
 	if pin.Partitions == nil {
@@ -56,7 +55,7 @@ func (p *problem) pin(l *lane, t int, pin Pin) {
 			units = append(units, u)
 		}
 	}
-	narrowed := make(map[int32]int32) // kind → kind of the members that the pin names as well, or unassigned
+	narrowed := make(map[int32]int32) // kind → kind restricted by the pin, or unassigned
 	for _, u := range units {
 		if u < 0 || u >= p.ix.topics[t].Partitions {
 			continue
@@ -64,7 +63,7 @@ func (p *problem) pin(l *lane, t int, pin Pin) {
 		before := l.kind(u)
 		after, known := narrowed[before]
 		if !known {
-			after = p.narrow(l, before, func(m int32) bool { return pin.names(p.ix.members[m]) })
+			after = p.narrow(l, before, func(m int32) bool { return pin.matches(p.ix.members[m]) })
 			narrowed[before] = after
 		}
 		switch {
@@ -72,15 +71,15 @@ func (p *problem) pin(l *lane, t int, pin Pin) {
 		case after != unassigned:
 			l.setKind(u, after)
 		case before == l.same:
-			p.giveUp(t, u, ConstraintPin, fmt.Sprintf("no eligible member matches %s", pin))
+			p.reportUnmet(t, u, ConstraintPin, fmt.Sprintf("no eligible member matches %s", pin))
 		default:
-			p.giveUp(t, u, ConstraintPin, fmt.Sprintf("no member allowed by earlier pins matches %s", pin))
+			p.reportUnmet(t, u, ConstraintPin, fmt.Sprintf("no member allowed by earlier pins matches %s", pin))
 		}
 	}
 }
 
-// narrow returns the kind that holds only the members of k for which may is true, or unassigned
-// if there are none.
+// narrow returns kind k restricted to the members for which may is true, or unassigned if no member
+// remains.
 func (p *problem) narrow(l *lane, k int32, may func(m int32) bool) int32 {
 	eligible := p.kinds[k].eligible
 	var narrowed []int32
@@ -98,18 +97,18 @@ func (p *problem) narrow(l *lane, k int32, may func(m int32) bool) int32 {
 	return p.newKind(l, narrowed)
 }
 
-// refuse takes units away from the members that refuse one of their partitions.
-func (p *problem) refuse() {
-	refusing := p.refusing()
-	if refusing == nil {
+// applyRefusals makes members ineligible for units that contain a partition they refuse.
+func (p *problem) applyRefusals() {
+	refusals := p.refusals()
+	if refusals == nil {
 		return
 	}
-	narrowed := make(map[string]int32) // kind, and members that refuse → kind of the others, or unassigned
+	narrowed := make(map[string]int32) // kind and refusing members → restricted kind, or unassigned
 	for i := range p.lanes {
 		l := &p.lanes[i]
 		for _, t := range l.topics {
-			for _, u := range slices.Sorted(maps.Keys(refusing[t])) {
-				before, members := l.kind(u), refusing[t][u]
+			for _, u := range slices.Sorted(maps.Keys(refusals[t])) {
+				before, members := l.kind(u), refusals[t][u]
 				key := fmt.Sprint(before, members)
 				after, known := narrowed[key]
 				if !known {
@@ -121,7 +120,7 @@ func (p *problem) refuse() {
 				}
 				switch {
 				case after == unassigned:
-					p.giveUp(t, u, ConstraintRefused, "every eligible member refuses it")
+					p.reportUnmet(t, u, ConstraintRefused, "every eligible member refuses it")
 				case after != before:
 					l.setKind(u, after)
 				}
@@ -130,10 +129,10 @@ func (p *problem) refuse() {
 	}
 }
 
-// refusing returns, by topic and partition, the members that refuse it, ascending. It returns
-// nil if nobody refuses anything.
-func (p *problem) refusing() []map[int32][]int32 {
-	var refusing []map[int32][]int32
+// refusals returns topic → partition → refusing members in ascending order, or nil if there are no
+// refusals.
+func (p *problem) refusals() []map[int32][]int32 {
+	var refusals []map[int32][]int32
 	for m, member := range p.ix.members {
 		for _, tp := range member.Refused {
 			t, known := p.ix.topicNumber[tp.Topic]
@@ -144,22 +143,22 @@ func (p *problem) refusing() []map[int32][]int32 {
 				if n < 0 || n >= p.ix.topics[t].Partitions {
 					continue
 				}
-				if refusing == nil {
-					refusing = make([]map[int32][]int32, len(p.ix.topics))
+				if refusals == nil {
+					refusals = make([]map[int32][]int32, len(p.ix.topics))
 				}
-				if refusing[t] == nil {
-					refusing[t] = make(map[int32][]int32)
+				if refusals[t] == nil {
+					refusals[t] = make(map[int32][]int32)
 				}
-				if list := refusing[t][n]; len(list) == 0 || list[len(list)-1] != int32(m) {
-					refusing[t][n] = append(list, int32(m))
+				if list := refusals[t][n]; len(list) == 0 || list[len(list)-1] != int32(m) {
+					refusals[t][n] = append(list, int32(m))
 				}
 			}
 		}
 	}
-	return refusing
+	return refusals
 }
 
-// sameEligible reports whether the same members may have all units.
+// sameEligible reports whether all non-empty kinds have the same eligible members.
 func sameEligible(kinds []kind) bool {
 	var first []int32
 	for k := range kinds {
@@ -176,10 +175,10 @@ func sameEligible(kinds []kind) bool {
 	return true
 }
 
-// settleOwners finds the owner of each unit, and drops owners that may not keep it. If the
-// partitions of a unit have several owners, the one with the most partitions counts, and the
-// first one of equals.
-func (p *problem) settleOwners(owned table) {
+// resolveOwners determines the owner of each unit, ignoring owners that are no longer eligible. If
+// a unit's partitions have several owners, the owner of the most partitions wins; ties go to the
+// owner in the first topic.
+func (p *problem) resolveOwners(owned table) {
 	p.owner, p.placed = make([][]int32, len(p.lanes)), make([][]int32, len(p.lanes))
 	total := 0
 	for i := range p.lanes {
@@ -219,8 +218,7 @@ func (p *problem) settleOwners(owned table) {
 	}
 }
 
-// countOwned fills in how many units of each kind every member owns. If nobody owns anything,
-// all kinds share one list of zeros.
+// countOwned sets kind.owned. If nothing is owned, all kinds share one slice of zeros.
 func (p *problem) countOwned() {
 	zeros := make([]int32, len(p.ix.members))
 	if !p.claimed {

@@ -10,16 +10,16 @@ import (
 	"github.com/groupkit/groupkit/assign"
 )
 
-// BenchmarkLarge plans for 1,000 members and 100,000 partitions of 200 topics: from
-// scratch, after a member left, after one joined, and from owners drawn at random.
-// Package bench measures the same beside other clients' assignors.
+// BenchmarkLarge assigns 100,000 partitions of 200 topics to 1,000 members: from scratch, after a
+// leave, after a join, and from random ownership. The bench module compares the same cases with
+// other clients.
 func BenchmarkLarge(b *testing.B) {
 	for _, weights := range []string{"none", "zipf", "lag", "uniform"} {
 		fresh := thousandMembers(weights)
 		settled := func() assign.Group { return owning(fresh, mustAssign(b, assign.Balanced{}, fresh)) }
 		for _, state := range []struct {
 			name  string
-			group func() assign.Group // made only where the benchmark runs
+			group func() assign.Group // lazy, so that skipped benchmarks cost nothing
 		}{
 			{"scratch", func() assign.Group { return fresh }},
 			{"left", func() assign.Group {
@@ -99,10 +99,9 @@ func ownedAtRandom(g assign.Group) assign.Group {
 	return owning(g, plan)
 }
 
-// TestAllocationStaysNearTheSizeOfThePlan: what one plan allocates is within five times
-// what the plan itself takes, which is four bytes a partition, and 40 for each member and
-// each of its topics.
-func TestAllocationStaysNearTheSizeOfThePlan(t *testing.T) {
+// Assign may allocate at most five times the size of its result: 4 bytes per partition, and 40 per
+// member and per member-topic pair.
+func TestAllocationIsProportionalToPlanSize(t *testing.T) {
 	for partitions := int32(125); partitions <= 2000; partitions *= 4 {
 		g := thousandMembers("none")
 		g.Topics = g.Topics[:100]
@@ -128,7 +127,7 @@ func TestAllocationStaysNearTheSizeOfThePlan(t *testing.T) {
 			}
 			runtime.ReadMemStats(&after)
 			if allocated := after.TotalAlloc - before.TotalAlloc; allocated > 5*size {
-				t.Errorf("%d partitions a topic, %+v: %d bytes for a plan of %d", partitions, b, allocated, size)
+				t.Errorf("%d partitions per topic, %+v: allocated %d bytes, want at most 5 × %d", partitions, b, allocated, size)
 			}
 		}
 	}

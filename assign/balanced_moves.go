@@ -1,25 +1,24 @@
 package assign
 
-// limitMoves undoes moves until at most limit partitions change their member. Units without an
-// owner that may keep them are placed in any case. Moves from the fullest members are kept
-// first, and then moves in a circle, which even out topics but not loads. No move makes a
-// member fuller than the fullest member that takes part, so each round comes closer to the plan
-// and none makes things worse. A circle with more moves than limit is never started. Units that
-// exceed an owner's ceiling move in any case and do not count.
+// limitMoves reverts planned moves until at most limit partitions change owner. It keeps moves off
+// the most loaded members first, and then cycles of moves, which balance topics but not loads. No
+// kept move raises the highest load among the members involved, so successive rebalances approach
+// the target without making the balance worse. A cycle longer than limit is never started.
 //
-// With anyway, if no move improves anything, the first ones in the list are kept.
-func (p *problem) limitMoves(limit int, uniform, anyway bool) {
+// Units without an eligible owner, and moves required by a cap, are exempt from the limit. With
+// force, moves are kept even if they improve nothing.
+func (p *problem) limitMoves(limit int, uniform, force bool) {
 	l := newMoveLimit(p, uniform)
-	l.keepCeilings()
+	l.enforceCaps()
 	if l.pending <= limit {
 		return
 	}
 	for limit > 0 {
 		chosen := l.best(limit)
 		if chosen == nil {
-			chosen = l.circle(limit)
+			chosen = l.cycle(limit)
 		}
-		if chosen == nil && anyway {
+		if chosen == nil && force {
 			chosen = l.first(limit)
 		}
 		if chosen == nil {
@@ -37,7 +36,7 @@ func (p *problem) limitMoves(limit int, uniform, anyway bool) {
 	}
 }
 
-// A move is a unit that changes its member.
+// A move is a planned change of a unit's owner.
 type move struct {
 	lane, unit int
 	owner, to  int32
@@ -46,13 +45,13 @@ type move struct {
 }
 
 type moveLimit struct {
-	from    [][]move // owner → moves that are not made yet
-	pending int      // partitions in all these moves
-	start   int      // the member at which circle continues
+	from    [][]move // owner → pending moves
+	pending int      // partitions in pending moves
+	start   int      // the member at which the cycle search resumes
 	p       *problem
 	uniform bool
-	weight  []float64 // member → weight, if no other move is made
-	count   []int32   // member → partitions, if no other move is made
+	weight  []float64 // member → weight after the accepted moves
+	count   []int32   // member → partitions after the accepted moves
 }
 
 func newMoveLimit(p *problem, uniform bool) *moveLimit {
@@ -79,9 +78,9 @@ func newMoveLimit(p *problem, uniform bool) *moveLimit {
 	return l
 }
 
-// keepCeilings makes the moves without which a member would exceed its ceilings.
-func (l *moveLimit) keepCeilings() {
-	if l.p.ceilings == nil {
+// enforceCaps accepts the moves that are needed to bring members within their caps.
+func (l *moveLimit) enforceCaps() {
+	if l.p.caps == nil {
 		return
 	}
 	for again := true; again; {
@@ -89,15 +88,15 @@ func (l *moveLimit) keepCeilings() {
 		for owner := range l.from {
 			for len(l.from[owner]) > 0 && !l.below(int32(owner), 0, 0) {
 				l.do(l.from[owner][0])
-				again = true // the move may have filled its new member beyond a ceiling
+				again = true // the receiver may now exceed its own cap
 			}
 		}
 	}
 }
 
-// below reports whether the member, with that much more, stays within its ceilings.
+// below reports whether the member stays within its caps after adding partitions and weight.
 func (l *moveLimit) below(member, partitions int32, weight float64) bool {
-	c := l.p.ceilings
+	c := l.p.caps
 	if c == nil {
 		return true
 	}
@@ -111,10 +110,10 @@ func (l *moveLimit) loadOf(member int32, more float64) float64 {
 	return (l.weight[member] + more) / l.p.ix.members[member].EffectiveCapacity()
 }
 
-// best returns the move from the fullest member to the least full one. That one must not become
-// as full as the first was; if only counts matter, it may become as full, because a unit may
-// have to pass over several members, and each plan still gets closer to the target. By weight
-// that could go on forever. best returns nil if there is no such move.
+// best returns a move from the most loaded member to its least loaded receiver, or nil. The
+// receiver must end below the sender's current load. When balancing by count it may equal that
+// load, because a unit may have to pass through several members and the plan still converges. With
+// weights, such moves could repeat forever.
 func (l *moveLimit) best(limit int) []move {
 	var best *move
 	for owner := range l.from {
@@ -149,20 +148,19 @@ func (l *moveLimit) first(limit int) []move {
 	return nil
 }
 
-// circle returns moves that lead from a member over others back to it, or nil. Afterwards no
-// member is fuller than the fullest of them is now. Members without such a circle are not tried
-// again.
-func (l *moveLimit) circle(limit int) []move {
+// cycle returns a cycle of moves that does not raise the highest load among its members, or nil.
+// Members for which the search fails are not tried again.
+func (l *moveLimit) cycle(limit int) []move {
 	for ; l.start < len(l.from); l.start++ {
-		if path := l.pathBack(int32(l.start), limit); path != nil {
+		if path := l.findCycle(int32(l.start), limit); path != nil {
 			return path
 		}
 	}
 	return nil
 }
 
-// pathBack is a breadth-first search, so the first way back is the shortest.
-func (l *moveLimit) pathBack(start int32, limit int) []move {
+// findCycle returns the shortest cycle through start, or nil if there is none or it does not fit.
+func (l *moveLimit) findCycle(start int32, limit int) []move {
 	came := make(map[int32]move) // member → the move that led there
 	queue := []int32{start}
 	for len(queue) > 0 {
@@ -212,7 +210,7 @@ func (l *moveLimit) fits(path []move, limit int) bool {
 	return partitions <= limit
 }
 
-// do makes a move: it is removed from the list and so is not undone.
+// do accepts a move. Moves that remain pending are reverted by limitMoves.
 func (l *moveLimit) do(mv move) {
 	list := l.from[mv.owner]
 	for i := range list {

@@ -8,9 +8,8 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
-// TestMaxMovesGoesPartOfTheWayInEachRound follows groups from a skewed state, with and
-// without weights, to where nothing moves any more.
-func TestMaxMovesGoesPartOfTheWayInEachRound(t *testing.T) {
+// Starting from skewed ownership, repeated rebalances must converge within the move limit.
+func TestMaxMovesConverges(t *testing.T) {
 	for r := range randomtest.Cases(t, 150) {
 		g := skewed(r)
 		weighted := chance(r, 2)
@@ -25,20 +24,20 @@ func TestMaxMovesGoesPartOfTheWayInEachRound(t *testing.T) {
 		b := assign.Balanced{MaxMoves: limit}
 		highest := math.Inf(1)
 		partitions := assign.Measure(g, assign.Keep(g)).Partitions
-		for round := 0; ; round++ {
-			// Counted, each round is nearer by what moved. By weight each one lowers
-			// a load, which can take longer.
-			if !weighted && round > partitions+1 || round > 20*(partitions+1) {
-				t.Fatalf("%d partitions still move after %d rounds of at most %d", partitions, round, limit)
+		for rebalance := 0; ; rebalance++ {
+			// By count, every move is a step toward the target. By weight, a move only lowers some
+			// load, so convergence can take longer.
+			if !weighted && rebalance > partitions+1 || rebalance > 20*(partitions+1) {
+				t.Fatalf("%d partitions: still moving after %d rebalances with MaxMoves %d, want convergence", partitions, rebalance, limit)
 			}
 			plan := mustAssign(t, b, g)
 			stats := assign.Measure(g, plan)
 			if stats.MovedPartitions > limit {
-				t.Fatalf("%d partitions move, at most %d may", stats.MovedPartitions, limit)
+				t.Fatalf("got %d moves, want at most %d", stats.MovedPartitions, limit)
 			}
-			// What evens out topics may cost half the tolerance.
+			// Balancing topics may use up to half the tolerance.
 			if stats.MaxLoad > max(highest, stats.LowerBound*(1+assign.DefaultTolerance/2))*(1+1e-9) {
-				t.Fatalf("round %d raises the highest load from %v to %v, at least %v", round, highest, stats.MaxLoad, stats.LowerBound)
+				t.Fatalf("rebalance %d raised MaxLoad from %v to %v (lower bound %v), want no increase", rebalance, highest, stats.MaxLoad, stats.LowerBound)
 			}
 			highest = stats.MaxLoad
 			g = owning(g, plan)
@@ -46,16 +45,16 @@ func TestMaxMovesGoesPartOfTheWayInEachRound(t *testing.T) {
 				break
 			}
 		}
-		// Counts are then even; topics are too, but for circles of more moves.
+		// Only totals are checked: balancing topics can need a cycle longer than the limit.
 		if !weighted {
 			if spread := assign.Measure(g, assign.Keep(g)).CountSpread; spread > 1 {
-				t.Fatalf("the spread is %d where nothing moves any more", spread)
+				t.Fatalf("got CountSpread %d after convergence, want at most 1", spread)
 			}
 		}
 	}
 }
 
-func TestMaxMovesDoesNotHoldBackWhatCannotStay(t *testing.T) {
+func TestMaxMovesExemptsForcedMoves(t *testing.T) {
 	g := group("t:6", "C0: t | t:0,1,2,3,4,5 @1", "C1: t")
 	g.Members[0].Draining = true
 	plan := mustAssign(t, assign.Balanced{MaxMoves: 1}, g)

@@ -1,18 +1,5 @@
-// The files balanced_*.go hold the algorithm of [Balanced], which [Sticky] and
-// [CooperativeSticky] share. These words are used in all of them:
-//
-//   - A unit is what goes to a member as a whole: one partition, or the partitions with the same
-//     number in topics that stay together (CoPartition).
-//   - A lane holds the units of one topic, or of topics that stay together. Unit 3 of a lane is
-//     partition 3.
-//   - A kind is a set of units in one lane that the same members may have. If all units weigh the
-//     same, only the number of units of each kind matters for a member, and not which.
-//   - A tier is a part of the group that is planned by itself, if members subscribe to different
-//     topics: its kinds go only to its members, and these get nothing else.
-//
-// A problem is the group in these words. planByCount solves it if all units weigh the same
-// (balanced_counts.go, balanced_tiers.go, balanced_racks.go), otherwise planByWeight does
-// (balanced_weights.go, balanced_levels.go, balanced_dealing.go, balanced_topics.go).
+// The balanced_*.go files implement [Balanced], [Sticky] and [CooperativeSticky]. DESIGN.md defines
+// the terms unit, lane, kind and tier, and maps the algorithms to files.
 
 package assign
 
@@ -23,49 +10,47 @@ import (
 	"slices"
 )
 
-// A lane holds the units that Balanced plans as one row: the partitions of one topic, or of
-// several topics that stay together.
+// A lane holds the units of one topic, or of a set of co-partitioned topics. Unit n contains
+// partition n of each topic, and is assigned as a whole.
 type lane struct {
-	topics []int // by number in index, ascending
+	topics []int // topic numbers in index, ascending
 	size   int32 // number of units
 	kinds  []int32
 	same   int32 // the kind of all units, if kinds is nil
 }
 
-// A problem is a group prepared for Balanced. See the words at the top of this file.
+// A problem is a Group translated into lanes, units and kinds.
 type problem struct {
-	ix     *index
-	lanes  []lane
-	kinds  []kind
-	weight [][]float64 // lane → unit; nil if every unit weighs 1
-	scaled int         // weights were multiplied by 2 to this power
-	alike  bool        // all partitions weigh the same
-	owner  [][]int32   // lane → unit → member that owns it and may keep it, or unassigned
-	placed [][]int32   // lane → unit → member: the result
-	unmet  []Unmet
+	ix           *index
+	lanes        []lane
+	kinds        []kind
+	weight       [][]float64 // lane → unit; nil if every unit weighs 1
+	scaled       int         // weights were multiplied by 2 to this power
+	equalWeights bool        // all partitions have the same weight
+	owner        [][]int32   // lane → unit → current owner if still eligible, or unassigned
+	placed       [][]int32   // lane → unit → member: the result
+	unmet        []Unmet
 
-	claimed  bool // some member owns something
-	ceilings *ceilings
+	claimed bool // at least one unit has an owner
+	caps    *caps
 }
 
-// newProblem applies the constraints of b to the group. A constraint that cannot be kept is
-// dropped and listed in unmet, in this order: if all subscribers of a topic drain, they keep
-// it; topics without a common subscriber that stays are not kept together; a pin is dropped if
-// no member satisfies it and the pins before it; a partition that all its candidates refuse
-// goes to one of them. Ceilings come last, when units are placed.
+// newProblem applies the constraints of b to g. Constraints that cannot be satisfied are dropped
+// and recorded in unmet, in this order: draining, co-partitioning, pins, refusals. Caps are applied
+// later, during placement.
 func newProblem(g Group, b *Balanced) *problem {
 	p := &problem{ix: newIndex(g)}
-	staying := p.staying()
-	p.makeLanes(b.CoPartition, staying)
-	p.makeKinds(b.Pins, staying)
+	nonDraining := p.nonDraining()
+	p.makeLanes(b.CoPartition, nonDraining)
+	p.makeKinds(b.Pins, nonDraining)
 	p.weigh()
-	p.settleOwners(p.ix.owned())
+	p.resolveOwners(p.ix.owned())
 	return p
 }
 
-// staying lists the subscribers of each topic that are not draining, or all of them if all are
-// draining.
-func (p *problem) staying() [][]int32 {
+// nonDraining returns each topic's non-draining subscribers, or all of its subscribers if they are
+// all draining.
+func (p *problem) nonDraining() [][]int32 {
 	ix := p.ix
 	if !slices.ContainsFunc(ix.members, func(m *Member) bool { return m.Draining }) {
 		return ix.subscribers
@@ -79,21 +64,22 @@ func (p *problem) staying() [][]int32 {
 		}
 		if lists[t] == nil {
 			lists[t] = subscribers
-			p.giveUp(t, -1, ConstraintDraining, "all subscribers are draining")
+			p.reportUnmet(t, -1, ConstraintDraining, "all subscribers are draining")
 		}
 	}
 	return lists
 }
 
-// makeLanes puts topics that stay together into one lane. Groups that share a topic are merged.
-func (p *problem) makeLanes(groups [][]string, staying [][]int32) {
+// makeLanes creates one lane per set of co-partitioned topics. A set without a common subscriber is
+// split into single topics.
+func (p *problem) makeLanes(groups [][]string, nonDraining [][]int32) {
 	ix := p.ix
 	for _, topics := range p.merged(groups) {
-		common := staying[topics[0]]
+		common := nonDraining[topics[0]]
 		l := lane{topics: topics}
 		for i, t := range topics {
 			if i > 0 {
-				common = intersect(common, staying[t])
+				common = intersect(common, nonDraining[t])
 			}
 			l.size = max(l.size, ix.topics[t].Partitions)
 		}
@@ -103,7 +89,7 @@ func (p *problem) makeLanes(groups [][]string, staying [][]int32) {
 				names[i] = ix.topics[t].Name
 			}
 			for _, t := range topics {
-				p.giveUp(t, -1, ConstraintCoPartition, fmt.Sprintf("no non-draining member subscribes to all of %v", names))
+				p.reportUnmet(t, -1, ConstraintCoPartition, fmt.Sprintf("no non-draining member subscribes to all of %v", names))
 				p.lanes = append(p.lanes, lane{topics: []int{t}, size: ix.topics[t].Partitions})
 			}
 			continue
@@ -113,9 +99,10 @@ func (p *problem) makeLanes(groups [][]string, staying [][]int32) {
 	slices.SortFunc(p.lanes, func(l, r lane) int { return cmp.Compare(l.topics[0], r.topics[0]) })
 }
 
-// merged groups topics that stay together. A topic on its own is a group of one.
+// merged partitions the topics into co-partitioned sets, merging sets that share a topic. Every
+// other topic forms a set of its own.
 func (p *problem) merged(groups [][]string) [][]int {
-	lead := make([]int, len(p.ix.topics)) // topic → another topic of its group, or itself
+	lead := make([]int, len(p.ix.topics)) // union-find parent of each topic
 	for t := range lead {
 		lead[t] = t
 	}
@@ -160,10 +147,10 @@ func intersect(a, b []int32) []int32 {
 	return both
 }
 
-// weigh adds up the weights of each unit's partitions. If no topic has weights and no topics
-// stay together, all units weigh 1 and no list is made.
+// weigh computes the weight of each unit. It allocates nothing if there are no weights and no
+// co-partitioned topics.
 func (p *problem) weigh() {
-	p.alike = true
+	p.equalWeights = true
 	together := len(p.lanes) < len(p.ix.topics)
 	if !together && !slices.ContainsFunc(p.ix.topics, func(t *Topic) bool { return len(t.Weights) > 0 }) {
 		return
@@ -176,11 +163,11 @@ func (p *problem) weigh() {
 			if first < 0 {
 				first = w
 			}
-			p.alike = p.alike && w == first
+			p.equalWeights = p.equalWeights && w == first
 			largest = max(largest, w)
 		}
 	}
-	if largest > 0x1p900 { // or a sum could become infinite
+	if largest > 0x1p900 { // keep sums from overflowing
 		p.scaled = -200
 		for _, list := range weights {
 			for i := range list {
@@ -203,7 +190,6 @@ func (p *problem) weigh() {
 	}
 }
 
-// unitWeight returns the weight of a unit.
 func (p *problem) unitWeight(lane, unit int) float64 {
 	if p.weight == nil {
 		return 1
@@ -211,7 +197,6 @@ func (p *problem) unitWeight(lane, unit int) float64 {
 	return p.weight[lane][unit]
 }
 
-// unitPartitions returns how many partitions a unit has.
 func (p *problem) unitPartitions(lane, unit int) (n int32) {
 	l := &p.lanes[lane]
 	if len(l.topics) == 1 {
@@ -225,7 +210,6 @@ func (p *problem) unitPartitions(lane, unit int) (n int32) {
 	return n
 }
 
-// kind returns the kind of a unit.
 func (l *lane) kind(unit int32) int32 {
 	if l.kinds == nil {
 		return l.same
@@ -233,7 +217,6 @@ func (l *lane) kind(unit int32) int32 {
 	return l.kinds[unit]
 }
 
-// setKind changes the kind of one unit.
 func (l *lane) setKind(unit, kind int32) {
 	if l.kinds == nil {
 		l.kinds = slices.Repeat([]int32{l.same}, int(l.size))
@@ -241,8 +224,8 @@ func (l *lane) setKind(unit, kind int32) {
 	l.kinds[unit] = kind
 }
 
-// uniform reports whether all units weigh the same and all members that may have any have the
-// same capacity, so that only counts matter.
+// uniform reports whether the problem can be balanced by count: all units are equivalent, and all
+// eligible members have the same capacity.
 func (p *problem) uniform() bool {
 	first := -1.0
 	for _, weights := range p.weight {
@@ -255,14 +238,14 @@ func (p *problem) uniform() bool {
 			}
 		}
 	}
-	if p.ceilings != nil && !p.ceilings.countUnits(p) {
+	if p.caps != nil && !p.caps.countUnits(p) {
 		return false
 	}
-	return p.oneCapacity()
+	return p.sameCapacity()
 }
 
-// oneCapacity reports whether all members that may have any unit have the same capacity.
-func (p *problem) oneCapacity() bool {
+// sameCapacity reports whether all members that are eligible for some unit have the same capacity.
+func (p *problem) sameCapacity() bool {
 	capacity := -1.0
 	seen := make([]bool, len(p.ix.members))
 	var last []int32
@@ -291,12 +274,12 @@ func (p *problem) oneCapacity() bool {
 // plan returns the placed units as a Plan.
 func (p *problem) plan() Plan {
 	plan := p.ix.plan(p.table())
-	p.reportCeilings()
+	p.reportCaps()
 	plan.Unmet = sortUnmet(p.unmet)
 	return plan
 }
 
-// table returns the placed units as partitions.
+// table expands the placed units into partitions.
 func (p *problem) table() table {
 	tb := make(table, len(p.ix.topics))
 	for i := range p.lanes {
@@ -307,7 +290,7 @@ func (p *problem) table() table {
 	return tb
 }
 
-func (p *problem) giveUp(topic int, partition int32, constraint Constraint, reason string) {
+func (p *problem) reportUnmet(topic int, partition int32, constraint Constraint, reason string) {
 	t := p.ix.topics[topic]
 	if partition >= 0 {
 		p.unmet = append(p.unmet, Unmet{t.Name, partition, constraint, reason})

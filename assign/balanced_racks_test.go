@@ -41,9 +41,8 @@ func rackedGroup(r *rand.Rand) assign.Group {
 	return g
 }
 
-// TestAsManyPartitionsAreLocalAsCountsAllow tries every other way to give each member as
-// many partitions of each topic as it has, with as few moves.
-func TestAsManyPartitionsAreLocalAsCountsAllow(t *testing.T) {
+// Compares with every assignment that has the same per-topic counts and no more moves.
+func TestRackLocalityIsOptimal(t *testing.T) {
 	for r := range randomtest.Cases(t, 1000) {
 		g := rackedGroup(r)
 		for _, followers := range []bool{false, true} {
@@ -52,8 +51,8 @@ func TestAsManyPartitionsAreLocalAsCountsAllow(t *testing.T) {
 				for i := range g.Topics {
 					ours, best := localOf(g, &g.Topics[i], plan, followers)
 					if ours < best {
-						t.Fatalf("%d partitions of %s are local, %d can be with the same counts and moves: %s\n%s",
-							ours, g.Topics[i].Name, best, brief(plan.Assignment), inJSON(g))
+						t.Fatalf("got %d rack-local partitions of %s, want %d: %s\n%s",
+							ours, g.Topics[i].Name, best, brief(plan.Assignment), toJSON(g))
 					}
 				}
 			}
@@ -61,7 +60,7 @@ func TestAsManyPartitionsAreLocalAsCountsAllow(t *testing.T) {
 	}
 }
 
-// localOf counts the partitions of the topic that are local, and the most that can be.
+// localOf returns the number of rack-local partitions of the topic, and the brute-force optimum.
 func localOf(g assign.Group, topic *assign.Topic, plan assign.Plan, followers bool) (ours, best int) {
 	local := func(p, m int) int {
 		replicas := topic.Racks[p]
@@ -124,10 +123,9 @@ func localOf(g assign.Group, topic *assign.Topic, plan assign.Plan, followers bo
 	return ours, best
 }
 
-// TestWeightedPlansHeedTopicsAndRacks: where the tolerance leaves a choice, nearly every
-// partition is local and nearly none is above a member's share of its topic, also when
-// members leave and others get what they had.
-func TestWeightedPlansHeedTopicsAndRacks(t *testing.T) {
+// When the tolerance leaves a choice, nearly all partitions must be rack-local and within their
+// topic's share. The share is also checked after members leave.
+func TestWeightedPlansRespectTopicsAndRacks(t *testing.T) {
 	for r := range randomtest.Cases(t, 40) {
 		var g assign.Group
 		var names []string
@@ -151,11 +149,11 @@ func TestWeightedPlansHeedTopicsAndRacks(t *testing.T) {
 				inRack[replicas[0]]++
 			}
 		}
-		for _, n := range inRack { // a third of the members is in each
+		for _, n := range inRack { // each rack has a third of the members
 			possible += min(n, scratch.Partitions/3)
 		}
 		if scratch.RackLocal < possible*9/10 {
-			t.Fatalf("only %d are local, of about %d that can be", scratch.RackLocal, possible)
+			t.Fatalf("got %d rack-local partitions, want at least 90%% of %d", scratch.RackLocal, possible)
 		}
 		if chance(r, 2) { // one member of each rack leaves
 			g = owning(g, mustAssign(t, assign.Balanced{}, g))
@@ -164,7 +162,7 @@ func TestWeightedPlansHeedTopicsAndRacks(t *testing.T) {
 		plan := mustAssign(t, assign.Balanced{}, g)
 		stats := assign.Measure(g, plan)
 		if stats.MaxLoad > stats.LowerBound*1.05 {
-			t.Fatalf("the highest load is %.3f of the lower bound", stats.MaxLoad/stats.LowerBound)
+			t.Fatalf("got MaxLoad %.3f times the lower bound, want at most 1.05", stats.MaxLoad/stats.LowerBound)
 		}
 		above := 0
 		for _, topic := range g.Topics {
@@ -178,7 +176,7 @@ func TestWeightedPlansHeedTopicsAndRacks(t *testing.T) {
 			}
 		}
 		if above > stats.Partitions/100 {
-			t.Fatalf("%d of %d partitions are above a topic's even share: %s", above, stats.Partitions, brief(plan.Assignment))
+			t.Fatalf("got %d of %d partitions above their topic's share, want at most 1%%: %s", above, stats.Partitions, brief(plan.Assignment))
 		}
 	}
 }

@@ -26,15 +26,15 @@ func TestBalancedCountsDifferByOneAtMost(t *testing.T) {
 		for _, tolerance := range []float64{0, assign.Exact, 100} {
 			plan := mustAssign(t, assign.Balanced{Tolerance: tolerance}, g)
 			if stats := assign.Measure(g, plan); stats.CountSpread > 1 {
-				t.Fatalf("counts differ by %d in %s\n%s", stats.CountSpread, brief(plan.Assignment), inJSON(g))
+				t.Fatalf("got CountSpread %d, want at most 1: %s\n%s", stats.CountSpread, brief(plan.Assignment), toJSON(g))
 			}
 		}
 	}
 }
 
-// TestBalancedIsCloseToTheOptimum tries every plan of small groups. The bounds are
-// those known for m equal members: 4/3-1/(3m) for placing the heaviest first (Graham
-// 1969), 2-2/(m+1) for any plan that no single move betters (Finn and Horowitz 1979).
+// Compares small groups with the brute-force optimum. The known bounds for m equal members are
+// 4/3-1/(3m) for heaviest-first placement (Graham, 1969), and 2-2/(m+1) for any assignment that no
+// single move improves (Finn and Horowitz, 1979).
 func TestBalancedIsCloseToTheOptimum(t *testing.T) {
 	worst := make(map[bool]float64)
 	for r := range randomtest.Cases(t, 3000) {
@@ -49,15 +49,14 @@ func TestBalancedIsCloseToTheOptimum(t *testing.T) {
 		load := assign.Measure(g, plan).MaxLoad
 		optimum := lowestMaxLoad(g.Topics[0].EffectiveWeights(), len(g.Members))
 		if load > bound*optimum*(1+1e-8) {
-			t.Fatalf("load %v, the optimum is %v\n%s\n%s", load, optimum, brief(plan.Assignment), inJSON(g))
+			t.Fatalf("got MaxLoad %v, want at most %.3f times the optimum %v\n%s\n%s", load, bound, optimum, brief(plan.Assignment), toJSON(g))
 		}
 		worst[owned] = max(worst[owned], load/optimum)
 	}
-	t.Logf("at worst %.3f times the optimum from scratch, %.3f from a plan before", worst[false], worst[true])
+	t.Logf("worst ratio to the optimum: %.3f from scratch, %.3f with owners", worst[false], worst[true])
 }
 
-// TestBalancedIsCloseToTheLowerBound holds plans by weight to 1.02 of what no plan can go
-// below, wherever members get ten partitions or more on average.
+// With ten or more partitions per member, MaxLoad must be within 2% of the lower bound.
 func TestBalancedIsCloseToTheLowerBound(t *testing.T) {
 	worst := make(map[string]float64)
 	for r := range randomtest.Cases(t, 250) {
@@ -90,14 +89,14 @@ func TestBalancedIsCloseToTheLowerBound(t *testing.T) {
 		stats := assign.Measure(g, mustAssign(t, assign.Balanced{Tolerance: assign.Exact}, g))
 		ratio := stats.MaxLoad / stats.LowerBound
 		if worst[name] = max(worst[name], ratio); ratio > 1.02 {
-			t.Errorf("%s: %d members, %d partitions: the highest load is %.4f of the lower bound", name, members, partitions, ratio)
+			t.Errorf("%s: %d members, %d partitions: got MaxLoad %.4f times the lower bound, want at most 1.02", name, members, partitions, ratio)
 		}
 	}
-	t.Logf("at worst, of the lower bound: %v", worst)
+	t.Logf("worst ratio to the lower bound: %v", worst)
 }
 
-// weightedGroup returns a group of one topic, small enough to try every plan, where
-// some partitions have an owner.
+// weightedGroup returns a single-topic group, possibly with owners, that is small enough for brute
+// force.
 func weightedGroup(r *rand.Rand) assign.Group {
 	var g assign.Group
 	topic := assign.Topic{Name: "t", Partitions: 1 + int32(r.IntN(7))}
@@ -122,7 +121,7 @@ func weightedGroup(r *rand.Rand) assign.Group {
 	return g
 }
 
-// lowestMaxLoad tries every way to divide weights among members.
+// lowestMaxLoad finds the optimum by brute force.
 func lowestMaxLoad(weights []float64, members int) float64 {
 	loads := make([]float64, members)
 	best := math.Inf(1)
@@ -164,13 +163,13 @@ func TestBalanced(t *testing.T) {
 		tolerance float64
 		want      string
 	}{
-		{"nobody", group("t:2"), nil, 0, ""},
-		{"nothing", group("", "C0: t"), nil, 0, "C0[]"},
+		{"no members", group("t:2"), nil, 0, ""},
+		{"no topics", group("", "C0: t"), nil, 0, "C0[]"},
 		{"no subscriber", group("t:2 u:1", "C0: u"), nil, 0, "C0[u:0]"},
 		{"more members than partitions", group("t:1", "C0: t", "C1: t"), nil, 0, "C0[t:0] C1[]"},
 		{"weights", group("t:4", "C0: t", "C1: t"), []func(*assign.Group){weights(0, 6, 1, 2, 3)}, 0, "C0[t:0] C1[t:1,2,3]"},
-		{"weights not known weigh the median", group("t:4", "C0: t", "C1: t"), []func(*assign.Group){weights(0, 9, 3, 3)}, 0, "C0[t:0] C1[t:1,2,3]"},
-		{"no weight at all counts partitions", group("t:4", "C0: t", "C1: t"), []func(*assign.Group){weights(0, 0)}, 0, "C0[t:0,1] C1[t:2,3]"},
+		{"missing weights get the median", group("t:4", "C0: t", "C1: t"), []func(*assign.Group){weights(0, 9, 3, 3)}, 0, "C0[t:0] C1[t:1,2,3]"},
+		{"all-zero weights balance by count", group("t:4", "C0: t", "C1: t"), []func(*assign.Group){weights(0, 0)}, 0, "C0[t:0,1] C1[t:2,3]"},
 		{"partitions without weight are spread", group("t:5", "C0: t", "C1: t"), []func(*assign.Group){weights(0, 0, 0, 5, 0, 0)}, 0, "C0[t:2] C1[t:0,1,3,4]"},
 		{"capacity", group("t:6", "C0: t", "C1: t"), []func(*assign.Group){capacity(0, 2)}, 0, "C0[t:0,2,3,5] C1[t:1,4]"},
 		{"hardly any capacity", group("t:3", "C0: t", "C1: t"), []func(*assign.Group){capacity(0, 5e-324)}, 0, "C0[] C1[t:0,1,2]"},
@@ -178,10 +177,10 @@ func TestBalanced(t *testing.T) {
 		{"all draining", group("t:2", "C0: t", "C1: t"), []func(*assign.Group){draining(0, 1)}, 0, "C0[t:0] C1[t:1]"},
 		{"the only subscriber drains", group("t:1 u:1", "C0: t u", "C1: u"), []func(*assign.Group){draining(0)}, 0, "C0[t:0] C1[u:0]"},
 		{"mixed subscriptions", group("t:2 u:2", "C0: t u", "C1: u"), nil, 0, "C0[t:0,1] C1[u:0,1]"},
-		{"24 partitions beside 3", group("T1:24 T2:3", "C0: T1 T2", "C1: T1 T2", "C2: T1 T2", "C3: T1 T2"), nil, 0,
+		{"large and small topic", group("T1:24 T2:3", "C0: T1 T2", "C1: T1 T2", "C2: T1 T2", "C3: T1 T2"), nil, 0,
 			"C0[T1:0,1,2,3,4,5 T2:0] C1[T1:6,7,8,9,10,11 T2:1] C2[T1:12,13,14,15,16,17 T2:2] C3[T1:18,19,20,21,22,23]"},
-		{"one joins", group("t:4", "C0: t | t:0,1 @1", "C1: t | t:2,3 @1", "C2: t"), nil, 0, "C0[t:0,1] C1[t:2] C2[t:3]"},
-		{"one left", group("t:4", "C0: t | t:0,1 @1", "C1: t | t:2 @1"), nil, 0, "C0[t:0,1] C1[t:2,3]"},
+		{"member joins", group("t:4", "C0: t | t:0,1 @1", "C1: t | t:2,3 @1", "C2: t"), nil, 0, "C0[t:0,1] C1[t:2] C2[t:3]"},
+		{"member leaves", group("t:4", "C0: t | t:0,1 @1", "C1: t | t:2 @1"), nil, 0, "C0[t:0,1] C1[t:2,3]"},
 		{"within the tolerance", group("t:4", "C0: t | t:0,1 @1", "C1: t | t:2,3 @1"), []func(*assign.Group){weights(0, 5, 5.2, 5, 5)}, 0.05, "C0[t:0,1] C1[t:2,3]"},
 		{"outside the tolerance", group("t:4", "C0: t | t:0,1 @1", "C1: t | t:2,3 @1"), []func(*assign.Group){weights(0, 5, 7, 4, 5)}, 0.05, "C0[t:0,3] C1[t:1,2]"},
 		{"exact where no move helps", group("t:4", "C0: t | t:0,1 @1", "C1: t | t:2,3 @1"), []func(*assign.Group){weights(0, 5, 5.2, 5, 5.1)}, assign.Exact, "C0[t:0,1] C1[t:2,3]"},
@@ -205,9 +204,8 @@ func TestBalanced(t *testing.T) {
 	}
 }
 
-// TestBalancedKeepsMostInPlace holds the moves after one of many members left to a
-// few more than the partitions that it had.
-func TestBalancedKeepsMostInPlace(t *testing.T) {
+// When one of ten members leaves, the others must keep all their partitions.
+func TestBalancedIsStickyAfterLeave(t *testing.T) {
 	for r := range randomtest.Cases(t, 100) {
 		topic := assign.Topic{Name: "t", Partitions: 200}
 		for range topic.Partitions {
@@ -222,28 +220,26 @@ func TestBalancedKeepsMostInPlace(t *testing.T) {
 		plan := mustAssign(t, assign.Balanced{}, g)
 		stats := assign.Measure(g, plan)
 		if stats.MovedPartitions > 0 || stats.MaxLoad > stats.LowerBound*1.05 {
-			t.Fatalf("%+v", stats)
+			t.Fatalf("got %+v, want no moves and MaxLoad within 5%% of the lower bound", stats)
 		}
 	}
 }
 
-func TestBalancedRefusesTolerances(t *testing.T) {
+func TestInvalidTolerancesAreRejected(t *testing.T) {
 	for _, tolerance := range []float64{-0.5, -2, math.NaN(), math.Inf(1), math.Inf(-1)} {
 		if _, err := (assign.Balanced{Tolerance: tolerance}).Assign(assign.Group{}); err == nil {
-			t.Errorf("tolerance %v was accepted", tolerance)
+			t.Errorf("Assign accepted tolerance %v, want an error", tolerance)
 		}
 	}
 }
 
-// TestBalancedSpreadsTheRestAroundAHeavyPartition plans for 100 members and 10,000
-// partitions, of which one weighs as much as ten members should have. BenchmarkBalanced
-// measures how long such plans take.
+// One of the 10,000 partitions weighs as much as ten of the 100 members' fair shares.
 func TestBalancedSpreadsTheRestAroundAHeavyPartition(t *testing.T) {
 	for _, tolerance := range []float64{0, assign.Exact} {
 		planned := func(what string, g assign.Group) assign.Plan {
 			plan := mustAssign(t, assign.Balanced{Tolerance: tolerance}, g)
 			if stats := assign.Measure(g, plan); stats.MaxLoad > stats.LowerBound*1.01 {
-				t.Errorf("%s, tolerance %v: load %v, at least %v", what, tolerance, stats.MaxLoad, stats.LowerBound)
+				t.Errorf("%s, tolerance %v: got MaxLoad %v, want within 1%% of %v", what, tolerance, stats.MaxLoad, stats.LowerBound)
 			}
 			return plan
 		}
@@ -285,8 +281,8 @@ func largeGroup(skew float64) assign.Group {
 	return g
 }
 
-// TestPlansByCountAreMonotone: with equal subscriptions, weights and capacities a member
-// that leaves frees only its own partitions, and one that joins only receives.
+// With equal subscriptions, weights and capacities, a leave moves only the leaving member's
+// partitions, and a join moves partitions only to the new member.
 func TestPlansByCountAreMonotone(t *testing.T) {
 	for r := range randomtest.Cases(t, 400) {
 		var g assign.Group
@@ -313,18 +309,18 @@ func TestPlansByCountAreMonotone(t *testing.T) {
 					plan := mustAssign(t, a, g)
 					for _, move := range assign.Diff(before, plan.Assignment) {
 						if move.From != gone {
-							t.Fatalf("%s: %s left, and %+v moves\n%s", a.Name(), gone, move, inJSON(g))
+							t.Fatalf("%s: %s left: got move %+v, want only its partitions to move\n%s", a.Name(), gone, move, toJSON(g))
 						}
 					}
 					g = owning(g, plan)
 					continue
 				}
-				come := fmt.Sprintf("n%d", r.IntN(1<<30))
-				g.Members = append(g.Members, assign.Member{ID: come, Topics: names})
+				joined := fmt.Sprintf("n%d", r.IntN(1<<30))
+				g.Members = append(g.Members, assign.Member{ID: joined, Topics: names})
 				plan := mustAssign(t, a, g)
 				for _, move := range assign.Diff(g.Ownership(), plan.Assignment) {
-					if move.To != come {
-						t.Fatalf("%s: %s joined, and %+v moves\n%s", a.Name(), come, move, inJSON(g))
+					if move.To != joined {
+						t.Fatalf("%s: %s joined: got move %+v, want moves only to it\n%s", a.Name(), joined, move, toJSON(g))
 					}
 				}
 				g = owning(g, plan)
@@ -333,8 +329,7 @@ func TestPlansByCountAreMonotone(t *testing.T) {
 	}
 }
 
-// TestCoPartitionedCountsAreEven: where all partitions weigh the same, counts are as even
-// as units of several partitions allow, whatever the tolerance.
+// With equal partition weights, the tolerance must not apply, even though units differ in size.
 func TestCoPartitionedCountsAreEven(t *testing.T) {
 	for r := range randomtest.Cases(t, 150) {
 		g := assign.Group{Topics: []assign.Topic{
@@ -348,7 +343,7 @@ func TestCoPartitionedCountsAreEven(t *testing.T) {
 		for range 4 {
 			plan := mustAssign(t, b, g)
 			if spread := assign.Measure(g, plan).CountSpread; spread > 1 {
-				t.Fatalf("counts differ by %d: %s\n%s", spread, brief(plan.Assignment), inJSON(g))
+				t.Fatalf("got CountSpread %d, want at most 1: %s\n%s", spread, brief(plan.Assignment), toJSON(g))
 			}
 			g = owning(g, plan)
 			if len(g.Members) > 2 {

@@ -3,9 +3,11 @@ package assign
 import (
 	"math"
 	"slices"
+
+	"github.com/groupkit/groupkit/assign/internal/binpack"
 )
 
-// lowerBound returns Stats.LowerBound. The weights were multiplied by 2 to the power of scale.
+// lowerBound computes Stats.LowerBound. weights have been divided by 2^scale.
 func (ix *index) lowerBound(weights [][]float64, scale int) float64 {
 	bound, total := 0.0, 0.0
 	all := 0
@@ -22,11 +24,11 @@ func (ix *index) lowerBound(weights [][]float64, scale int) float64 {
 		all += len(weights[t])
 		bound = max(bound, quotient(heaviest, largest, scale))
 	}
-	capacities := ix.takingCapacities()
+	capacities := ix.subscriberCapacities()
 	if len(capacities) == 0 {
 		return bound
 	}
-	_, capacityScale := math.Frexp(scaleToOne([][]float64{capacities}, leastCapacity))
+	_, capacityScale := math.Frexp(scaleToOne([][]float64{capacities}, minCapacity))
 	sum := 0.0
 	for _, c := range capacities {
 		sum += c
@@ -40,38 +42,38 @@ func (ix *index) lowerBound(weights [][]float64, scale int) float64 {
 	}
 	slices.Sort(sorted)
 	slices.Reverse(sorted)
-	low := max(total/sum, crowded(sorted, capacities))
-	low = packed(sorted, capacities, low)
+	low := max(total/sum, pigeonholeBound(sorted, capacities))
+	low = binpack.LowerBound(sorted, capacities, low)
 	return max(bound, quotient(low, 1, scale-capacityScale))
 }
 
-// takingCapacities returns the capacities of the members that subscribe to an existing topic.
-func (ix *index) takingCapacities() []float64 {
-	taking := make([]bool, len(ix.members))
+// subscriberCapacities returns the capacities of the members that subscribe to an existing topic.
+func (ix *index) subscriberCapacities() []float64 {
+	participates := make([]bool, len(ix.members))
 	var last []int32
 	for _, subscribers := range ix.subscribers {
 		if sameList(subscribers, last) {
 			continue
 		}
 		for _, m := range subscribers {
-			taking[m] = true
+			participates[m] = true
 		}
 		last = subscribers
 	}
 	var capacities []float64
 	for m, member := range ix.members {
-		if taking[m] {
+		if participates[m] {
 			capacities = append(capacities, member.EffectiveCapacity())
 		}
 	}
 	return capacities
 }
 
-// crowded returns a load that some member reaches in every plan. The k heaviest partitions must
-// fit on the members that can carry the lightest of these: by number, as if each weighed as
-// little as the lightest, and by total weight. Not every k is tried, because neighbours differ
-// little. Weights and capacities are in descending order.
-func crowded(sorted, capacities []float64) float64 {
+// pigeonholeBound returns a lower bound on the highest load. For any k, the k heaviest partitions
+// must fit, both by count and by total weight, on the members large enough for the lightest of
+// them. It samples k, because neighboring values give similar bounds. Weights and capacities must
+// be in descending order.
+func pigeonholeBound(sorted, capacities []float64) float64 {
 	most, sum, next, full := 0.0, 0.0, 1, 1
 	for i, w := range sorted {
 		k := i + 1
@@ -82,7 +84,7 @@ func crowded(sorted, capacities []float64) float64 {
 		if k == next {
 			next += 1 + k/64
 		}
-		if k == full { // with equal capacities the highest bounds are at these
+		if k == full { // with equal capacities, the bound peaks at these values of k
 			full += len(capacities)
 		}
 		if most == 0 || !suffices(most/w, k, sum/w, capacities) {
@@ -92,8 +94,8 @@ func crowded(sorted, capacities []float64) float64 {
 	return most
 }
 
-// suffices reports whether members with these capacities, the largest first, can carry k
-// partitions at this load, if each weighs at least 1 and all together weigh weight.
+// suffices reports whether members with the given capacities, in descending order, could hold k
+// partitions at load, if each weighs at least 1 and their total is weight.
 func suffices(load float64, k int, weight float64, capacities []float64) bool {
 	if n := float64(len(capacities)); capacities[0] == capacities[len(capacities)-1] {
 		return n*math.Floor(load*capacities[0]) >= float64(k) && n*load*capacities[0] >= weight
@@ -102,7 +104,7 @@ func suffices(load float64, k int, weight float64, capacities []float64) bool {
 	for _, c := range capacities {
 		n := math.Floor(load * c)
 		if n == 0 {
-			break // the members after it are smaller
+			break // the remaining members are smaller
 		}
 		units += n
 		room += load * c
@@ -119,7 +121,7 @@ func leastLoad(k int, weight float64, capacities []float64) float64 {
 	if capacities[0] == capacities[n-1] {
 		return max(float64((k+n-1)/n), weight/float64(n)) / capacities[0]
 	}
-	low, high := 0.0, (weight+float64(k))/capacities[0] // the first member has all of them
+	low, high := 0.0, (weight+float64(k))/capacities[0] // at high, the largest member holds everything
 	for range 50 {
 		if middle := (low + high) / 2; suffices(middle, k, weight, capacities) {
 			high = middle

@@ -61,8 +61,8 @@ func (p Pin) String() string {
 	return "label " + p.Label
 }
 
-// names reports whether the member may have what is pinned.
-func (p Pin) names(m *Member) bool {
+// matches reports whether the pin selects m.
+func (p Pin) matches(m *Member) bool {
 	if p.Instance != "" {
 		return m.Instance == p.Instance
 	}

@@ -26,13 +26,13 @@ func TestConstraints(t *testing.T) {
 		{"a pin to a label", labelled(group("t:4", "C0: t", "C1: t"), 1, "tier", "gold"),
 			assign.Balanced{Pins: []assign.Pin{{Topic: "t", Partitions: []int32{0, 1, 2}, Label: "tier=gold"}}},
 			"C0[t:3] C1[t:0,1,2]", "[]"},
-		{"a pin to an instance that is away", group("t:2", "C0: t", "C1: t"),
+		{"a pin to an absent instance", group("t:2", "C0: t", "C1: t"),
 			assign.Balanced{Pins: []assign.Pin{{Topic: "t", Partitions: []int32{1}, Instance: "i9"}}},
 			"C0[t:0] C1[t:1]", "[{t 1 pin no eligible member matches instance i9}]"},
-		{"the first of two pins holds", labelled(labelled(group("t:2", "C0: t", "C1: t"), 0, "a", "1"), 1, "b", "1"),
+		{"the earlier of two pins wins", labelled(labelled(group("t:2", "C0: t", "C1: t"), 0, "a", "1"), 1, "b", "1"),
 			assign.Balanced{Pins: []assign.Pin{{Topic: "t", Label: "a=1"}, {Topic: "t", Partitions: []int32{0}, Label: "b=1"}}},
 			"C0[t:0,1] C1[]", "[{t 0 pin no member allowed by earlier pins matches label b=1}]"},
-		{"partitions of one number stay together", group("t:4 u:3", "C0: t u", "C1: t u"),
+		{"co-partitioned topics", group("t:4 u:3", "C0: t u", "C1: t u"),
 			assign.Balanced{CoPartition: [][]string{{"u", "t"}}},
 			"C0[t:0,2 u:0,2] C1[t:1,3 u:1]", "[]"},
 		{"nobody subscribes to both", group("t:1 u:1", "C0: t", "C1: u"),
@@ -41,7 +41,7 @@ func TestConstraints(t *testing.T) {
 		{"two pins that agree", labelled(group("t:2 u:2", "C0: t u", "C1: t u"), 1, "a", "1"),
 			assign.Balanced{CoPartition: [][]string{{"t", "u"}}, Pins: []assign.Pin{{Topic: "t", Label: "a=1"}, {Topic: "u", Label: "a=1"}, {Topic: "u", Partitions: []int32{0, 0}, Label: "a=1"}}},
 			"C0[] C1[t:0,1 u:0,1]", "[]"},
-		{"groups that share a topic are one", group("t:3 u:3 v:3", "C0: t u v", "C1: t u v", "C2: t u v"),
+		{"overlapping sets are merged", group("t:3 u:3 v:3", "C0: t u v", "C1: t u v", "C2: t u v"),
 			assign.Balanced{CoPartition: [][]string{{"t", "u"}, {"u", "v"}}},
 			"C0[t:0 u:0 v:0] C1[t:1 u:1 v:1] C2[t:2 u:2 v:2]", "[]"},
 		{"only a draining member has both", func() assign.Group {
@@ -68,17 +68,16 @@ func TestConstraints(t *testing.T) {
 	}
 }
 
-func TestAPinThatSaysTooLittleIsAnError(t *testing.T) {
+func TestInvalidPinsAreRejected(t *testing.T) {
 	for _, pin := range []assign.Pin{{}, {Topic: "t"}, {Topic: "t", Instance: "i", Label: "a=1"}, {Topic: "t", Label: "gold"}} {
 		if _, err := (assign.Balanced{Pins: []assign.Pin{pin}}).Assign(group("t:1", "C0: t")); err == nil {
-			t.Errorf("pin %+v is accepted", pin)
+			t.Errorf("Assign accepted pin %+v, want an error", pin)
 		}
 	}
 }
 
-// TestEveryTopicAndClassAndTheWholeAreEven starts from states that sticky leaves skewed
-// for good.
-func TestEveryTopicAndClassAndTheWholeAreEven(t *testing.T) {
+// Starts from skewed ownership that a sticky assignor would never correct.
+func TestTopicsClassesAndTotalsAreBalanced(t *testing.T) {
 	for r := range randomtest.Cases(t, 300) {
 		g := skewed(r)
 		plan := mustAssign(t, assign.Balanced{}, g)
@@ -98,7 +97,7 @@ func TestEveryTopicAndClassAndTheWholeAreEven(t *testing.T) {
 		}
 		stats := assign.Measure(g, plan)
 		if stats.CountSpread > 1 || stats.TopicSpread > 1 {
-			t.Fatalf("the spread is %d, that of a topic %d; want at most 1: %s", stats.CountSpread, stats.TopicSpread, brief(plan.Assignment))
+			t.Fatalf("got CountSpread %d and TopicSpread %d, want at most 1: %s", stats.CountSpread, stats.TopicSpread, brief(plan.Assignment))
 		}
 		for class, counts := range classes {
 			low, high := 1<<30, 0
@@ -106,7 +105,7 @@ func TestEveryTopicAndClassAndTheWholeAreEven(t *testing.T) {
 				low, high = min(low, n), max(high, n)
 			}
 			if class != "" && high-low > 1 {
-				t.Fatalf("the spread of class %s is %d: %s", class, high-low, brief(plan.Assignment))
+				t.Fatalf("class %s: got spread %d, want at most 1: %s", class, high-low, brief(plan.Assignment))
 			}
 		}
 	}
@@ -136,7 +135,7 @@ func skewed(r *rand.Rand) assign.Group {
 	return g
 }
 
-func TestPartitionsGoToTheRackOfTheirLeaderAmongEqualPlans(t *testing.T) {
+func TestLeaderRackBreaksTies(t *testing.T) {
 	g := group("t:6", "C0: t", "C1: t", "C2: t")
 	for i, rack := range []string{"a", "b", "c"} {
 		g.Members[i].Rack = rack
@@ -155,11 +154,12 @@ func TestPartitionsGoToTheRackOfTheirLeaderAmongEqualPlans(t *testing.T) {
 	}
 	plan := mustAssign(t, assign.Balanced{FollowerFetching: true}, g)
 	if n := assign.Measure(g, plan).RackLocal; n != 6 {
-		t.Errorf("%d of 6 partitions have a replica in their member's rack: %s", n, brief(plan.Assignment))
+		t.Errorf("got %d rack-local partitions, want 6: %s", n, brief(plan.Assignment))
 	}
 }
 
-// Nobody gets what it refuses, unless all who may have it refuse it. The plan says so then.
+// A member gets a partition that it refuses only if all eligible members refuse it, and Unmet must
+// then list the partition.
 func TestRefusedPartitionsGoToOthers(t *testing.T) {
 	assignors := []assign.Assignor{
 		assign.Balanced{}, assign.Balanced{MaxMoves: 1}, assign.Rendezvous{}, assign.Failover{}, assign.Failover{StayPut: true},
@@ -180,10 +180,10 @@ func TestRefusedPartitionsGoToOthers(t *testing.T) {
 		}
 		for _, assignor := range assignors {
 			plan := mustAssign(t, assignor, g)
-			told := make(map[string]bool)
+			reported := make(map[string]bool)
 			for _, u := range plan.Unmet {
 				if u.Constraint == assign.ConstraintRefused {
-					told[fmt.Sprint(u.Topic, u.Partition)] = true
+					reported[fmt.Sprint(u.Topic, u.Partition)] = true
 				}
 			}
 			b, _ := assignor.(assign.Balanced)
@@ -198,13 +198,13 @@ func TestRefusedPartitionsGoToOthers(t *testing.T) {
 					}
 					gets := g.Members[slices.IndexFunc(g.Members, func(m assign.Member) bool { return m.ID == to })]
 					all := !slices.ContainsFunc(g.Members, func(m assign.Member) bool { return slices.Contains(m.Topics, topic.Name) && !refuses(m) })
-					switch unmet := told[fmt.Sprint(topic.Name, p)]; {
+					switch unmet := reported[fmt.Sprint(topic.Name, p)]; {
 					case refuses(gets) && !unmet:
-						t.Fatalf("%s: %s[%d] goes to %s, which refuses it, and nothing is told", assignor.Name(), topic.Name, p, to)
+						t.Fatalf("%s: %s[%d] is assigned to %s, which refuses it; want an Unmet entry, got none", assignor.Name(), topic.Name, p, to)
 					case unmet && !all && b.CoPartition == nil:
-						t.Fatalf("%s: %s[%d] is told to be refused by all, and is not", assignor.Name(), topic.Name, p)
+						t.Fatalf("%s: got an Unmet entry for %s[%d], want none: a subscriber accepts it", assignor.Name(), topic.Name, p)
 					case all && !unmet:
-						t.Fatalf("%s: that all refuse %s[%d] is not told", assignor.Name(), topic.Name, p)
+						t.Fatalf("%s: all subscribers refuse %s[%d]; want an Unmet entry, got none", assignor.Name(), topic.Name, p)
 					case unmet:
 						given++
 					default:
@@ -218,8 +218,8 @@ func TestRefusedPartitionsGoToOthers(t *testing.T) {
 	randomtest.Showed(t, "a partition that all refuse", given, 100)
 }
 
-// With StayPut one refused partition takes nothing else from its owner.
-func TestStayPutHoldsBesideARefusedPartition(t *testing.T) {
+// With StayPut, refusing one partition must not cost the owner its other partitions.
+func TestStayPutWithRefusedPartition(t *testing.T) {
 	of := func(partitions ...int32) []assign.TopicPartitions {
 		return []assign.TopicPartitions{{Topic: "t", Partitions: partitions}}
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestDocsShowTheExample: the assignor in docs/library/custom-assignors.md is the one of ExampleNew.
+// The assignor in the custom assignor guide must match ExampleNew.
 func TestDocsShowTheExample(t *testing.T) {
 	page, err := os.ReadFile("../docs/library/custom-assignors.md")
 	if err != nil {
@@ -19,10 +19,10 @@ func TestDocsShowTheExample(t *testing.T) {
 	_, rest, _ := strings.Cut(string(page), "```go\n")
 	shown, _, found := strings.Cut(rest, "```")
 	if !found {
-		t.Fatal("the page shows no code")
+		t.Fatal("got no Go code block in the page, want one")
 	}
 	indented := "\t" + strings.ReplaceAll(strings.TrimSuffix(shown, "\n"), "\n", "\n\t") + "\n"
 	if !strings.Contains(string(source), indented) {
-		t.Errorf("example_test.go does not have the code of the page:\n%s", shown)
+		t.Errorf("want the page's code in example_test.go, got no match for:\n%s", shown)
 	}
 }

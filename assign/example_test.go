@@ -11,7 +11,7 @@ import (
 	"github.com/groupkit/groupkit/assign"
 )
 
-// printPlan prints who gets what, and what waits for its owner.
+// printPlan prints each member's partitions, and then the withheld partitions.
 func printPlan(plan assign.Plan) {
 	for _, id := range plan.Assignment.Members() {
 		fmt.Print(id, ":")
@@ -41,11 +41,11 @@ func ExampleBalanced() {
 	}
 	printPlan(plan)
 	stats := assign.Measure(g, plan)
-	fmt.Println("highest load", stats.MaxLoad, "where no plan has less than", stats.LowerBound)
+	fmt.Println("highest load", stats.MaxLoad, "lower bound", stats.LowerBound)
 	// Output:
 	// a: orders[0]
 	// b: orders[1 2 3]
-	// highest load 900 where no plan has less than 900
+	// highest load 900 lower bound 900
 }
 
 // A member with twice the capacity gets twice the load, and a draining member

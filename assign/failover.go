@@ -55,15 +55,15 @@ func (f Failover) Assign(g Group) (Plan, error) {
 	return p.plan(), nil
 }
 
-// first returns the first member in order of priority that may have units of a kind.
+// first returns the highest-priority member that is eligible for a kind.
 func (f Failover) first(p *problem, kind int32) int32 {
 	return slices.MinFunc(p.kinds[kind].eligible, func(a, b int32) int {
 		return cmp.Or(cmp.Compare(f.priority(p.ix.members[a]), f.priority(p.ix.members[b])), cmp.Compare(a, b))
 	})
 }
 
-// onlyOwner returns the member that owns all units that have an owner, apart from units that
-// some member refuses. It returns false if there is no such member.
+// onlyOwner returns the sole owner of the lane's owned units, ignoring refused units. It returns
+// false if there is no owner, or more than one.
 func (l *lane) onlyOwner(owners []int32) (owner int32, one bool) {
 	owner = unassigned
 	for u, m := range owners {
@@ -80,7 +80,7 @@ func (l *lane) onlyOwner(owners []int32) (owner int32, one bool) {
 func (f Failover) priority(m *Member) int {
 	n, err := strconv.Atoi(m.Labels[cmp.Or(f.Label, "priority")])
 	if err != nil {
-		return int(^uint(0) >> 1) // after all numbers
+		return int(^uint(0) >> 1) // sorts last
 	}
 	return n
 }

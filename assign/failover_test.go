@@ -25,13 +25,13 @@ func TestFailover(t *testing.T) {
 		failover assign.Failover
 		want     string
 	}{
-		{"the lowest number has all", standby("priority"), assign.Failover{}, "C0[] C1[t:0,1 u:0] C2[]"},
+		{"lowest priority number gets everything", standby("priority"), assign.Failover{}, "C0[] C1[t:0,1 u:0] C2[]"},
 		{"a negative number is lower", negative, assign.Failover{}, "C0[t:0,1 u:0] C1[] C2[]"},
-		{"a label of one's own", standby("rank"), assign.Failover{Label: "rank"}, "C0[] C1[t:0,1 u:0] C2[]"},
-		{"without a label by id", standby("other"), assign.Failover{}, "C0[t:0,1 u:0] C1[] C2[]"},
+		{"custom label", standby("rank"), assign.Failover{Label: "rank"}, "C0[] C1[t:0,1 u:0] C2[]"},
+		{"member ID decides without a label", standby("other"), assign.Failover{}, "C0[t:0,1 u:0] C1[] C2[]"},
 		{"draining", draining, assign.Failover{}, "C0[t:0,1 u:0] C1[] C2[]"},
-		{"the first comes back", back, assign.Failover{}, "C0[] C1[t:0,1 u:0] C2[]"},
-		{"the first comes back and waits", back, assign.Failover{StayPut: true}, "C0[t:0,1 u:0] C1[] C2[]"},
+		{"failback", back, assign.Failover{}, "C0[] C1[t:0,1 u:0] C2[]"},
+		{"no failback with StayPut", back, assign.Failover{StayPut: true}, "C0[t:0,1 u:0] C1[] C2[]"},
 		{"only a standby subscribes", group("u:2", "C0: t", "C1: u"), assign.Failover{}, "C0[] C1[u:0,1]"},
 	} {
 		t.Run(test.name, func(t *testing.T) {

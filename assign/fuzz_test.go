@@ -9,8 +9,7 @@ import (
 	"github.com/groupkit/groupkit/assign"
 )
 
-// FuzzAssign reads a group, fit for Check or not, from bytes and gives it to every
-// assignor.
+// FuzzAssign decodes a possibly invalid group from bytes, and runs every assignor on it.
 func FuzzAssign(f *testing.F) {
 	f.Add([]byte{})
 	f.Add([]byte("a group of some members and topics, with claims and weights \x00\x01\x02\xff\xfe"))
@@ -30,7 +29,7 @@ func FuzzAssign(f *testing.F) {
 		if err := checkForm(g, g.Ownership()); err != nil && g.Check() == nil {
 			t.Errorf("ownership: %v", err)
 		}
-		assignors := append(everyAssignor(), promises{Assignor: readBalanced(rest)})
+		assignors := append(everyAssignor(), guarantees{Assignor: readBalanced(rest)})
 		for _, a := range assignors {
 			plan, err := a.Assign(g)
 			if err != nil {
@@ -43,16 +42,16 @@ func FuzzAssign(f *testing.F) {
 				t.Errorf("%s: %v", a.Name(), err)
 			}
 			if err := assign.Validate(g, assign.Withhold(g, plan)); err != nil {
-				t.Errorf("%s, some withheld: %v", a.Name(), err)
+				t.Errorf("%s, after Withhold: %v", a.Name(), err)
 			}
 			if g.Check() == nil {
-				inJSON(assign.Measure(g, plan)) // panics at what is not finite
+				toJSON(assign.Measure(g, plan)) // panics on NaN or infinity
 			}
 		}
 	})
 }
 
-// reader gives out bytes, and zeros after the last.
+// reader yields the fuzz input, followed by zeros.
 type reader []byte
 
 func (r *reader) below(n int) int {
@@ -87,7 +86,7 @@ func (r *reader) topic() string {
 	return ""
 }
 
-// readBalanced reads options, sound or not.
+// readBalanced decodes possibly invalid options.
 func readBalanced(r *reader) assign.Balanced {
 	b := assign.Balanced{
 		IgnoreTopics: r.below(2) == 1, IgnoreRacks: r.below(2) == 1, FollowerFetching: r.below(2) == 1,

@@ -127,7 +127,7 @@ func median(values []float64) float64 {
 		return sorted[middle]
 	}
 	low, high := sorted[middle-1], sorted[middle]
-	return low + (high-low)/2 // the sum of both could overflow
+	return low + (high-low)/2 // low + high could overflow
 }
 
 // Check returns an error if g is invalid: a member ID or topic name is empty or
@@ -208,9 +208,8 @@ func (g Group) Clone() Group {
 	return Group{Members: members, Topics: topics}
 }
 
-// compareMembers orders members like Kafka's Java assignors
-// (AbstractPartitionAssignor.MemberInfo): static members first, by instance, then dynamic ones,
-// by id. Restarts of static members do not change the order.
+// compareMembers orders members like Java's AbstractPartitionAssignor.MemberInfo: static members by
+// instance ID, then dynamic members by member ID. The order survives restarts of static members.
 func compareMembers(a, b *Member) int {
 	if (a.Instance == "") != (b.Instance == "") {
 		if a.Instance != "" {

@@ -11,9 +11,9 @@ import (
 	"github.com/groupkit/groupkit/assign"
 )
 
-// group builds a group from text. Topics are "t0:3 t1:2", with their number of
-// partitions; a member is "C0: t0 t1", with its subscriptions, and what it claims as
-// "C0: t0 t1 | t0:0,2 t1:1 @7", with the generation.
+// group builds a group from text. "t0:3 t1:2" lists topics and partition counts. "C0: t0 t1 |
+// t0:0,2 t1:1 @7" is a member with its subscriptions and, optionally, its owned partitions and
+// generation.
 func group(topics string, members ...string) assign.Group {
 	var g assign.Group
 	for _, field := range strings.Fields(topics) {
@@ -33,7 +33,7 @@ func group(topics string, members ...string) assign.Group {
 	return g
 }
 
-// partitions reads "t0:0,2 t1:1".
+// partitions parses "t0:0,2 t1:1".
 func partitions(text string) []assign.TopicPartitions {
 	var list []assign.TopicPartitions
 	for _, field := range strings.Fields(text) {
@@ -55,7 +55,7 @@ func number(text string) int32 {
 	return int32(n)
 }
 
-// brief writes an assignment as "C0[t0:0,2 t1:1] C1[]".
+// brief formats an assignment as "C0[t0:0,2 t1:1] C1[]".
 func brief(a assign.Assignment) string {
 	var members []string
 	for _, id := range a.Members() {
@@ -68,7 +68,7 @@ func brief(a assign.Assignment) string {
 	return strings.Join(members, " ")
 }
 
-// planOf reads a plan from "C0[t0:0,2 t1:1] C1[]", as brief writes it.
+// planOf parses the format of brief.
 func planOf(text string) assign.Plan {
 	a := make(assign.Assignment)
 	for _, part := range strings.Split(text, "]") {
@@ -95,7 +95,7 @@ func TestCheck(t *testing.T) {
 	tests := []struct {
 		name  string
 		group assign.Group
-		want  []string // what the error says, line by line; nil for no error
+		want  []string // prefix of each error line; nil for no error
 	}{
 		{"empty", assign.Group{}, nil},
 		{"ordinary", group("t0:3", "C0: t0 t0 unknown | t0:99 @-7"), nil},
@@ -128,12 +128,12 @@ func TestCheck(t *testing.T) {
 			}
 			for i, want := range test.want {
 				if !strings.HasPrefix(lines[i], want+": ") {
-					t.Errorf("line %d is %q, want %q and what to do", i, lines[i], want)
+					t.Errorf("line %d: got %q, want %q followed by a remedy", i, lines[i], want)
 				}
 			}
 			for _, a := range everyAssignor()[:7] {
 				if _, assignErr := a.Assign(test.group); (assignErr != nil) != (err != nil) {
-					t.Errorf("%s returned %v, Check %v", a.Name(), assignErr, err)
+					t.Errorf("%s: got error %v, want the result of Check: %v", a.Name(), assignErr, err)
 				}
 			}
 		})
@@ -176,12 +176,12 @@ func TestGroupCloneSharesNothing(t *testing.T) {
 	g := build()
 	c := g.Clone()
 	if !reflect.DeepEqual(g, c) {
-		t.Fatalf("the copy %s differs from %s", inJSON(c), inJSON(g))
+		t.Fatalf("got clone %s, want %s", toJSON(c), toJSON(g))
 	}
 	m, topic := &c.Members[0], &c.Topics[0]
 	m.ID, m.Topics[0], m.Owned[0].Topic, m.Owned[0].Partitions[0], m.Labels["zone"] = "x", "x", "x", 9, "x"
 	topic.Name, topic.Weights[0], topic.Racks[0][0] = "x", 9, "x"
 	if !reflect.DeepEqual(g, build()) {
-		t.Errorf("changing the copy changed the group to %s", inJSON(g))
+		t.Errorf("modifying the clone changed the group to %s, want it unchanged", toJSON(g))
 	}
 }

@@ -5,12 +5,12 @@ import (
 	"slices"
 )
 
-// An index is a Group prepared for planning: members and topics are numbered in an order that
-// does not depend on the order in g.
+// An index numbers the members and topics of a Group in a canonical order, so that results do not
+// depend on input order.
 type index struct {
 	members []*Member // in the order of compareMembers
 	topics  []*Topic  // by name; only topics with a subscriber and partitions
-	names   []string  // the names of topics
+	names   []string  // topic → name
 
 	memberNumber map[string]int
 	topicNumber  map[string]int
@@ -25,8 +25,8 @@ func newIndex(g Group) *index {
 		memberNumber: make(map[string]int, len(g.Members)),
 		topicNumber:  make(map[string]int, len(g.Topics)),
 	}
-	// A plan has one entry for each id. If members share an id against the rules, only the
-	// first one gets anything. The same goes for topics.
+	// Keep and Validate accept groups that fail Check, so tolerate duplicate member IDs and topic
+	// names: the first occurrence wins.
 	for i := range g.Members {
 		m := &g.Members[i]
 		if _, known := ix.memberNumber[m.ID]; !known {
@@ -61,9 +61,8 @@ func newIndex(g Group) *index {
 	return ix
 }
 
-// subscribersByName lists the subscribers of each topic. Neighbouring members with the same
-// list of topics are handled together, because usually all members have the same. Topics with
-// the same subscribers then share one list.
+// subscribersByName lists the subscribers of each topic. Consecutive members with equal
+// subscriptions, the common case, are processed together so that their topics share one slice.
 func (ix *index) subscribersByName() map[string][]int32 {
 	type subscription struct {
 		topics  []string
@@ -85,7 +84,7 @@ func (ix *index) subscribersByName() map[string][]int32 {
 			switch {
 			case list == nil:
 				byName[topic] = s.members[:len(s.members):len(s.members)]
-			case list[len(list)-1] != s.members[len(s.members)-1]: // a member may name a topic twice
+			case list[len(list)-1] != s.members[len(s.members)-1]: // a member may list a topic twice
 				byName[topic] = append(list, s.members...)
 			}
 		}
@@ -103,8 +102,8 @@ func (ix *index) subscribes(member, topic int) bool {
 	return found
 }
 
-// topic returns the number of the topic. after is the number of the topic before it in a list,
-// or -1: lists are usually sorted, and then the next number is the right one.
+// topic returns a topic's number. after is the number of the previous topic in the caller's list,
+// or -1. Lists are usually sorted, so trying the next number avoids a map lookup.
 func (ix *index) topic(name string, after int) (number int, known bool) {
 	if next := after + 1; next < len(ix.names) && ix.names[next] == name {
 		return next, true
@@ -113,10 +112,10 @@ func (ix *index) topic(name string, after int) (number int, known bool) {
 	return number, known
 }
 
-// unassigned marks a partition that no member has.
+// unassigned marks a partition without a member.
 const unassigned = -1
 
-// A table is an assignment by numbers: topic → partition → member, or unassigned.
+// A table is an assignment in index numbers: topic → partition → member, or unassigned.
 type table [][]int32
 
 func (ix *index) newTable() table {
@@ -132,7 +131,7 @@ func (ix *index) newTable() table {
 	return tb
 }
 
-// place returns a plan as a table, without what breaks the rules of the group (see [Validate]).
+// place converts a plan to a table, skipping invalid entries (see [Validate]).
 func (ix *index) place(plan Plan) table {
 	placed := ix.newTable()
 	give := func(member int, list ...TopicPartitions) {
@@ -161,7 +160,7 @@ func (ix *index) place(plan Plan) table {
 	return placed
 }
 
-// plan returns tb as a Plan in the order of [Assignment], with an entry for every member.
+// plan converts tb to a sorted Plan with an entry for every member.
 func (ix *index) plan(tb table) Plan {
 	// Counting first lets all lists share one array of partitions and one of topics.
 	members := len(ix.members)
@@ -213,7 +212,7 @@ func (ix *index) plan(tb table) Plan {
 	return Plan{Assignment: a}
 }
 
-// sameList is slices.Equal, but faster if both are the same list, which is the usual case.
+// sameList is slices.Equal with a fast path for aliased slices, the common case.
 func sameList[E comparable](a, b []E) bool {
 	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0] || slices.Equal(a, b))
 }

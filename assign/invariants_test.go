@@ -11,17 +11,17 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
-// promises is what an assignor promises of its plans beyond being valid.
-type promises struct {
+// guarantees describes the properties that an assignor has in addition to validity.
+type guarantees struct {
 	assign.Assignor
-	deterministic bool // the same group in any order gives the same bytes
-	idempotent    bool // planning from its own result moves nothing
-	rounds        int  // in which a cooperative group settles that plans anew in each
+	deterministic bool // input order does not affect the result
+	idempotent    bool // reassigning from its own result moves nothing
+	rounds        int  // rebalances needed to settle if the target is recomputed each time
 }
 
-func everyAssignor() []promises {
+func everyAssignor() []guarantees {
 	keep := assign.New("keep", func(g assign.Group) (assign.Plan, error) { return assign.Keep(g), nil })
-	return []promises{
+	return []guarantees{
 		{assign.Range(), true, true, 2},
 		{assign.RoundRobin(), true, true, 2},
 		{assign.Sticky(), true, true, 2},
@@ -44,47 +44,47 @@ func everyAssignor() []promises {
 	}
 }
 
-func TestAssignorsKeepTheirPromises(t *testing.T) {
+func TestAssignorGuarantees(t *testing.T) {
 	assignors := everyAssignor()
 	for r := range randomtest.Cases(t, 400) {
 		g := randomGroup(r)
 		if err := g.Check(); err != nil {
-			t.Fatalf("the random group is none: %v", err)
+			t.Fatalf("randomGroup is invalid: %v", err)
 		}
 		for _, a := range assignors {
-			if err := checkPromises(r, a, g); err != nil {
-				t.Fatalf("%s %+v: %v\n%s", a.Name(), a.Assignor, err, inJSON(g))
+			if err := checkGuarantees(r, a, g); err != nil {
+				t.Fatalf("%s %+v: %v\n%s", a.Name(), a.Assignor, err, toJSON(g))
 			}
 			if !chance(r, 3) {
-				continue // rounds take long to play
+				continue // simulating rebalances is slow
 			}
 			if err := checkSettling(a, g, false, 2); err != nil {
-				t.Fatalf("%s %+v, one target: %v\n%s", a.Name(), a.Assignor, err, inJSON(g))
+				t.Fatalf("%s %+v, one target: %v\n%s", a.Name(), a.Assignor, err, toJSON(g))
 			}
 			if !a.idempotent {
-				continue // each round goes a part of the way
+				continue // each rebalance makes only some of the moves
 			}
 			if err := checkSettling(a, g, true, a.rounds); err != nil {
-				t.Fatalf("%s %+v, a target each round: %v\n%s", a.Name(), a.Assignor, err, inJSON(g))
+				t.Fatalf("%s %+v, recomputed target: %v\n%s", a.Name(), a.Assignor, err, toJSON(g))
 			}
 		}
 	}
 }
 
-func checkPromises(r *rand.Rand, a promises, g assign.Group) error {
+func checkGuarantees(r *rand.Rand, a guarantees, g assign.Group) error {
 	before := g.Clone()
 	plan, err := a.Assign(g)
 	if err != nil {
 		return err
 	}
 	if !reflect.DeepEqual(g, before) {
-		return fmt.Errorf("the group was modified, it was\n%s", inJSON(before))
+		return fmt.Errorf("Assign modified the group, want\n%s", toJSON(before))
 	}
 	if err := assign.Validate(g, plan); err != nil {
 		return err
 	}
 	if len(plan.Withheld) > 0 {
-		return fmt.Errorf("withheld: %v", plan.Withheld)
+		return fmt.Errorf("got withheld partitions %v, want none", plan.Withheld)
 	}
 	if err := checkForm(g, plan.Assignment); err != nil {
 		return err
@@ -94,8 +94,8 @@ func checkPromises(r *rand.Rand, a promises, g assign.Group) error {
 		if err != nil {
 			return err
 		}
-		if one, other := inJSON(plan), inJSON(again); one != other {
-			return fmt.Errorf("two plans for the same group:\n%s\n%s", one, other)
+		if one, other := toJSON(plan), toJSON(again); one != other {
+			return fmt.Errorf("shuffling the group changed the plan:\nwant %s\ngot  %s", one, other)
 		}
 	}
 	if a.idempotent {
@@ -105,16 +105,16 @@ func checkPromises(r *rand.Rand, a promises, g assign.Group) error {
 			return err
 		}
 		if moves := assign.Diff(plan.Assignment, again.Assignment); len(moves) > 0 {
-			return fmt.Errorf("planning from its own result %s moves %+v", inJSON(plan), moves)
+			return fmt.Errorf("reassigning from %s: got moves %+v, want none", toJSON(plan), moves)
 		}
 	}
 	return nil
 }
 
-// checkForm tells whether a has the order that Assignment promises.
+// checkForm checks that a is sorted and has an entry for every member.
 func checkForm(g assign.Group, a assign.Assignment) error {
 	if len(a) != len(g.Members) {
-		return fmt.Errorf("%d entries for %d members", len(a), len(g.Members))
+		return fmt.Errorf("got %d entries, want %d", len(a), len(g.Members))
 	}
 	for _, m := range g.Members {
 		if a[m.ID] == nil {
@@ -123,13 +123,13 @@ func checkForm(g assign.Group, a assign.Assignment) error {
 	}
 	sorted := a.Clone()
 	sorted.Sort()
-	if one, other := inJSON(a), inJSON(sorted); one != other {
-		return fmt.Errorf("out of order: %s", one)
+	if one, other := toJSON(a), toJSON(sorted); one != other {
+		return fmt.Errorf("got %s, want it sorted", one)
 	}
 	return nil
 }
 
-func inJSON(v any) string {
+func toJSON(v any) string {
 	text, err := json.Marshal(v)
 	if err != nil {
 		panic(err)
@@ -137,10 +137,8 @@ func inJSON(v any) string {
 	return string(text)
 }
 
-// checkSettling plays the rounds of a cooperative group: members get what Withhold
-// leaves of the target, give up what they are not given, and join again as long as
-// something was withheld. With again the target is computed anew in each round, else
-// that of the first round stands. It fails after the given number of rounds.
+// checkSettling simulates a cooperative group, and fails unless it settles within the given number
+// of rebalances. With again, the target is recomputed in each rebalance.
 func checkSettling(a assign.Assignor, g assign.Group, again bool, rounds int) error {
 	target, err := a.Assign(g)
 	for range rounds {
@@ -156,7 +154,7 @@ func checkSettling(a assign.Assignor, g assign.Group, again bool, rounds int) er
 		}
 		if len(sent.Withheld) == 0 {
 			if !sent.Assignment.Equal(target.Assignment) {
-				return fmt.Errorf("settled on\n%s instead of\n%s", inJSON(sent), inJSON(target))
+				return fmt.Errorf("settled on\n%s, want\n%s", toJSON(sent), toJSON(target))
 			}
 			return nil
 		}
@@ -164,10 +162,10 @@ func checkSettling(a assign.Assignor, g assign.Group, again bool, rounds int) er
 			target, err = a.Assign(g)
 		}
 	}
-	return fmt.Errorf("partitions are withheld after %d rounds", rounds)
+	return fmt.Errorf("partitions still withheld after %d rebalances, want none", rounds)
 }
 
-// checkHandover tells whether a member gets a partition while another one holds it.
+// checkHandover fails if a partition is assigned twice, or while another member still owns it.
 func checkHandover(g assign.Group, sent assign.Plan) error {
 	holders := make(map[string]map[string]bool) // partition → members
 	for _, m := range g.Members {
@@ -187,11 +185,11 @@ func checkHandover(g assign.Group, sent assign.Plan) error {
 			for _, p := range tp.Partitions {
 				name := fmt.Sprintf("%s[%d]", tp.Topic, p)
 				if other, twice := given[name]; twice {
-					return fmt.Errorf("%s goes to %s and %s", name, other, id)
+					return fmt.Errorf("%s is assigned to %s and %s, want one owner", name, other, id)
 				}
 				given[name] = id
 				if len(holders[name]) > 0 && !holders[name][id] {
-					return fmt.Errorf("%s goes to %s while %v have it", name, id, holders[name])
+					return fmt.Errorf("%s is assigned to %s while %v own it, want it withheld", name, id, holders[name])
 				}
 			}
 		}

@@ -10,10 +10,9 @@ import (
 	"github.com/groupkit/groupkit/assign"
 )
 
-// TestRangeAndRoundRobinPlanAsJavaDid compares with what Kafka's RangeAssignor and
-// RoundRobinAssignor answered; bench/parity writes the files, and compares many more
-// groups where there is a JVM.
-func TestRangeAndRoundRobinPlanAsJavaDid(t *testing.T) {
+// Compares with recorded output of Kafka's RangeAssignor and RoundRobinAssignor. bench/parity
+// writes the files, and compares many more groups on a JVM.
+func TestRangeAndRoundRobinMatchJavaGoldenFiles(t *testing.T) {
 	for _, a := range []assign.Assignor{assign.Range(), assign.RoundRobin()} {
 		t.Run(a.Name(), func(t *testing.T) {
 			file, err := os.Open(filepath.Join("testdata", "java", a.Name()+".jsonl"))
@@ -33,14 +32,14 @@ func TestRangeAndRoundRobinPlanAsJavaDid(t *testing.T) {
 					t.Fatal(err)
 				}
 				if got := mustAssign(t, a, line.Group).Assignment; !got.Equal(line.Assignment) {
-					t.Errorf("got  %s\njava %s\n%s", brief(got), brief(line.Assignment), inJSON(line.Group))
+					t.Errorf("got  %s\nwant %s\n%s", brief(got), brief(line.Assignment), toJSON(line.Group))
 				}
 			}
 			if err := lines.Err(); err != nil {
 				t.Fatal(err)
 			}
 			if compared < 100 {
-				t.Errorf("only %d groups were compared", compared)
+				t.Errorf("compared %d groups, want at least 100", compared)
 			}
 		})
 	}

@@ -8,8 +8,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
-// TestLimitMovesArrives follows random groups to the target, by so many moves a plan.
-func TestLimitMovesArrives(t *testing.T) {
+func TestLimitMovesConverges(t *testing.T) {
 	for r := range randomtest.Cases(t, 200) {
 		g := randomGroup(r)
 		most := 1 + r.IntN(4)
@@ -17,25 +16,25 @@ func TestLimitMovesArrives(t *testing.T) {
 			target := mustAssign(t, a, g)
 			limited := assign.LimitMoves(a, most)
 			if limited.Name() != a.Name() {
-				t.Fatalf("%s became %s", a.Name(), limited.Name())
+				t.Fatalf("want name %s, got %s", a.Name(), limited.Name())
 			}
 			at := g
-			for round := 0; ; round++ {
+			for rebalance := 0; ; rebalance++ {
 				plan := mustAssign(t, limited, at)
-				free := 0 // moves of what cannot stay
+				free := 0 // forced moves, which are exempt from the limit
 				for _, move := range assign.Diff(at.Ownership(), plan.Assignment) {
 					if move.From != "" && !mayKeep(at, move.From, move.Topic) {
 						free++
 					}
 				}
 				if moved := assign.Measure(at, plan).MovedPartitions; moved > most+free {
-					t.Fatalf("%s: %d partitions move, %d may and %d have to\n%s", a.Name(), moved, most, free, inJSON(at))
+					t.Fatalf("%s: got %d moves, want at most %d plus %d forced\n%s", a.Name(), moved, most, free, toJSON(at))
 				}
 				if plan.Assignment.Equal(target.Assignment) {
 					break
 				}
-				if round > assign.Measure(g, target).Partitions {
-					t.Fatalf("%s: not there after %d plans of at most %d moves\n%s", a.Name(), round, most, inJSON(g))
+				if rebalance > assign.Measure(g, target).Partitions {
+					t.Fatalf("%s: target not reached after %d rebalances of at most %d moves\n%s", a.Name(), rebalance, most, toJSON(g))
 				}
 				at = owning(at, plan)
 			}
@@ -43,7 +42,7 @@ func TestLimitMovesArrives(t *testing.T) {
 	}
 }
 
-// mayKeep tells whether the member subscribes and does not drain.
+// mayKeep reports whether the member subscribes to the topic and is not draining.
 func mayKeep(g assign.Group, id, topic string) bool {
 	for _, m := range g.Members {
 		if m.ID == id {
@@ -57,7 +56,7 @@ func mayKeep(g assign.Group, id, topic string) bool {
 	return false
 }
 
-// Two partitions a rebalance are given back to the order of range.
+// The group approaches the range assignment by two partitions per rebalance.
 func ExampleLimitMoves() {
 	g := assign.Group{
 		Members: []assign.Member{

@@ -16,7 +16,7 @@ func (g Group) Ownership() Assignment {
 	return ix.plan(ix.owned()).Assignment
 }
 
-// owned returns which claims of members hold; see [Group.Ownership].
+// owned resolves the members' claims; see [Group.Ownership].
 func (ix *index) owned() table {
 	tb := ix.newTable()
 	for m, member := range ix.members {
@@ -33,7 +33,7 @@ func (ix *index) owned() table {
 				if p < 0 || int(p) >= len(row) {
 					continue
 				}
-				// Members are in order, so a later one needs a later generation.
+				// Earlier members win ties, so only a later generation replaces the holder.
 				if holder := row[p]; holder == unassigned || max(member.Generation, 0) > max(ix.members[holder].Generation, 0) {
 					row[p] = int32(m)
 				}

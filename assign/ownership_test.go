@@ -16,11 +16,11 @@ func TestOwnership(t *testing.T) {
 		group assign.Group
 		want  string
 	}{
-		{"nobody", group("t:3"), ""},
+		{"no members", group("t:3"), ""},
 		{"no claims", group("t:3", "C0: t", "C1: t"), "C0[] C1[]"},
 		{"claims without conflict", group("t:3 u:1", "C0: t u | u:0 t:2,0 @4", "C1: t | t:1 @2"), "C0[t:0,2 u:0] C1[t:1]"},
 		{"a stale claim loses", group("t:3", "C0: t | t:0,1 @4", "C1: t | t:1,2 @5"), "C0[t:0] C1[t:1,2]"},
-		{"a stale claim without a rival holds", group("t:3", "C0: t | t:0 @1", "C1: t | t:1 @9"), "C0[t:0] C1[t:1]"},
+		{"an uncontested stale claim is valid", group("t:3", "C0: t | t:0 @1", "C1: t | t:1 @9"), "C0[t:0] C1[t:1]"},
 		{"an unknown generation loses", group("t:3", "C0: t | t:0 @-1", "C1: t | t:0 @1"), "C0[] C1[t:0]"},
 		{"unknown generations are equal", group("t:3", "C0: t | t:0 @0", "C1: t | t:0 @-1", "C2: t | t:0 @-7"), "C0[t:0] C1[] C2[]"},
 		{"equal generations: the first by id", group("t:3", "C1: t | t:0 @3", "C0: t | t:0 @3"), "C0[t:0] C1[]"},
@@ -30,7 +30,7 @@ func TestOwnership(t *testing.T) {
 		{"the owner does not subscribe", group("t:3", "C0: u | t:0 @3", "C1: t"), "C0[t:0] C1[]"},
 		{"nobody subscribes", group("t:3", "C0: u | t:0 @3"), "C0[]"},
 		{"twice in one claim", group("t:3", "C0: t | t:0,0 t:1 t:0 @3"), "C0[t:0,1]"},
-		{"of no partitions", group("t:0", "C0: t | t:0 @3"), "C0[]"},
+		{"topic without partitions", group("t:0", "C0: t | t:0 @3"), "C0[]"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -41,44 +41,44 @@ func TestOwnership(t *testing.T) {
 	}
 }
 
-// TestOwnershipOfRandomGroups asks for each partition on its own who has it.
+// Compares with a naive per-partition implementation.
 func TestOwnershipOfRandomGroups(t *testing.T) {
 	for r := range randomtest.Cases(t, 2000) {
 		g := randomGroup(r)
 		want := assign.NewPlan(g)
 		for _, topic := range g.Topics {
 			for p := range topic.Partitions {
-				if owner := ownerByHand(g, topic.Name, p); owner != "" {
+				if owner := naiveOwner(g, topic.Name, p); owner != "" {
 					want.Give(owner, topic.Name, p)
 				}
 			}
 		}
 		got := g.Ownership()
 		if err := checkForm(g, got); err != nil {
-			t.Fatalf("%v\n%s", err, inJSON(g))
+			t.Fatalf("%v\n%s", err, toJSON(g))
 		}
 		if !got.Equal(want.Assignment) {
-			t.Fatalf("got %s, want %s\n%s", brief(got), brief(want.Assignment), inJSON(g))
+			t.Fatalf("got %s, want %s\n%s", brief(got), brief(want.Assignment), toJSON(g))
 		}
 	}
 }
 
-func ownerByHand(g assign.Group, topic string, partition int32) string {
-	var rivals []assign.Member
+func naiveOwner(g assign.Group, topic string, partition int32) string {
+	var claimants []assign.Member
 	subscribed := false
 	for _, m := range g.Members {
 		subscribed = subscribed || slices.Contains(m.Topics, topic)
 		for _, tp := range m.Owned {
 			if tp.Topic == topic && slices.Contains(tp.Partitions, partition) {
-				rivals = append(rivals, m)
+				claimants = append(claimants, m)
 				break
 			}
 		}
 	}
-	if !subscribed || len(rivals) == 0 {
+	if !subscribed || len(claimants) == 0 {
 		return ""
 	}
-	return slices.MinFunc(rivals, func(l, r assign.Member) int {
+	return slices.MinFunc(claimants, func(l, r assign.Member) int {
 		first := func(yes bool) int {
 			if yes {
 				return -1

@@ -77,7 +77,7 @@ func (p *Plan) Move(topic string, partition int32, member string) {
 		if !slices.ContainsFunc(list, has) {
 			continue
 		}
-		// The lists may belong to the group or to another plan.
+		// Copy, because the slices may alias the group or another plan.
 		kept := make([]TopicPartitions, 0, len(list))
 		for _, tp := range list {
 			if has(tp) {
@@ -220,7 +220,7 @@ func cloneTopicPartitions(list []TopicPartitions) []TopicPartitions {
 func sortTopicPartitions(list []TopicPartitions) []TopicPartitions {
 	slices.SortStableFunc(list, func(l, r TopicPartitions) int { return cmp.Compare(l.Topic, r.Topic) })
 	merged := list[:0]
-	own := false // whether the last list of partitions was allocated here, so that it may grow
+	own := false // the last Partitions slice was allocated here, so appending is safe
 	for _, tp := range list {
 		if last := len(merged) - 1; last >= 0 && merged[last].Topic == tp.Topic {
 			if !own {

@@ -18,15 +18,15 @@ func TestMove(t *testing.T) {
 		want       string
 	}{
 		{"to another member", "C0[t:0,1] C1[t:2]", "t", 0, "C1", "C0[t:1] C1[t:0,2]"},
-		{"the last of a topic", "C0[t:0 u:0] C1[t:2]", "t", 0, "C1", "C0[u:0] C1[t:0,2]"},
-		{"the last of all", "C0[t:0] C1[]", "t", 0, "C1", "C0[] C1[t:0]"},
+		{"last partition of a topic", "C0[t:0 u:0] C1[t:2]", "t", 0, "C1", "C0[u:0] C1[t:0,2]"},
+		{"last partition of a member", "C0[t:0] C1[]", "t", 0, "C1", "C0[] C1[t:0]"},
 		{"to the member that has it", "C0[t:0,1] C1[]", "t", 0, "C0", "C0[t:0,1] C1[]"},
-		{"which nobody had", "C0[t:0]", "t", 7, "C0", "C0[t:0,7]"},
+		{"unassigned partition", "C0[t:0]", "t", 7, "C0", "C0[t:0,7]"},
 		{"a topic that sorts before", "C0[u:0] C1[t:0]", "t", 0, "C0", "C0[t:0 u:0] C1[]"},
 		{"to a member without an entry", "C0[t:0]", "t", 0, "C1", "C0[] C1[t:0]"},
 		{"in an empty plan", "", "t", 0, "C1", "C1[t:0]"},
-		{"given to all", "C0[t:0] C1[t:0] C2[t:0]", "t", 0, "C1", "C0[] C1[t:0] C2[]"},
-		{"given to one several times", "C0[t:0,0 u:1 t:0,1] C1[]", "t", 0, "C1", "C0[u:1 t:1] C1[t:0]"},
+		{"assigned to several members", "C0[t:0] C1[t:0] C2[t:0]", "t", 0, "C1", "C0[] C1[t:0] C2[]"},
+		{"assigned repeatedly to one member", "C0[t:0,0 u:1 t:0,1] C1[]", "t", 0, "C1", "C0[u:1 t:1] C1[t:0]"},
 		{"the same number of another topic", "C0[t:0 u:0] C1[]", "u", 0, "C1", "C0[t:0] C1[u:0]"},
 	}
 	for _, test := range tests {
@@ -40,26 +40,25 @@ func TestMove(t *testing.T) {
 	}
 }
 
-func TestMoveTakesFromWithheld(t *testing.T) {
+func TestMoveRemovesFromWithheld(t *testing.T) {
 	plan := planOf("C0[] C1[]")
 	plan.Withheld = []assign.Withheld{{Topic: "t", Partition: 0, Member: "C0"}, {Topic: "t", Partition: 1, Member: "C0"}, {Topic: "u", Partition: 0, Member: "C0"}}
 	before := plan.Clone()
 	shallow := plan
 	plan.Move("t", 0, "C1")
 	if got := brief(plan.Assignment); got != "C0[] C1[t:0]" {
-		t.Errorf("got %s", got)
+		t.Errorf("got %s, want C0[] C1[t:0]", got)
 	}
 	if len(plan.Withheld) != 2 || plan.Withheld[0].Partition != 1 || plan.Withheld[1].Topic != "u" {
-		t.Errorf("left withheld: %+v", plan.Withheld)
+		t.Errorf("got withheld %+v, want t[1] and u[0]", plan.Withheld)
 	}
 	if !reflect.DeepEqual(shallow.Withheld, before.Withheld) {
-		t.Errorf("the list of a copy became %+v", shallow.Withheld)
+		t.Errorf("Move changed a shallow copy's Withheld to %+v, want it unchanged", shallow.Withheld)
 	}
 }
 
-// TestMoveLeavesSharedListsAlone: a plan made of what members own shares its lists
-// with the group.
-func TestMoveLeavesSharedListsAlone(t *testing.T) {
+// A plan built from Member.Owned aliases the group's slices.
+func TestMoveDoesNotModifySharedSlices(t *testing.T) {
 	g := group("t:4", "C0: t | t:2,0 @1", "C1: t | t:3,1 @1")
 	before := g.Clone()
 	plan := assign.NewPlan(g)
@@ -68,11 +67,11 @@ func TestMoveLeavesSharedListsAlone(t *testing.T) {
 	}
 	plan.Move("t", 0, "C1")
 	if !reflect.DeepEqual(g, before) {
-		t.Errorf("the group became %s", inJSON(g))
+		t.Errorf("Move changed the group to %s, want it unchanged", toJSON(g))
 	}
 	plan.Assignment.Sort()
 	if got := brief(plan.Assignment); got != "C0[t:2] C1[t:0,1,3]" {
-		t.Errorf("got %s", got)
+		t.Errorf("got %s, want C0[t:2] C1[t:0,1,3]", got)
 	}
 }
 
@@ -83,7 +82,7 @@ func TestGive(t *testing.T) {
 	plan.Give("C1", "a", 0)
 	plan.Give("C0", "t", 1)
 	if got := brief(plan.Assignment); got != "C0[t:1] C1[t:3,1 a:0]" {
-		t.Errorf("got %s", got)
+		t.Errorf("got %s, want C0[t:1] C1[t:3,1 a:0]", got)
 	}
 }
 
@@ -98,10 +97,10 @@ func TestOwner(t *testing.T) {
 	for _, test := range tests {
 		member, ok := plan.Owner(test.topic, test.partition)
 		if member != test.member || ok != (test.member != "") {
-			t.Errorf("%s[%d]: got %q, %v", test.topic, test.partition, member, ok)
+			t.Errorf("Owner(%s, %d) = %q, %v; want %q", test.topic, test.partition, member, ok, test.member)
 		}
 		if got := owners[test.topic][test.partition]; got != test.member {
-			t.Errorf("%s[%d]: Owners has %q", test.topic, test.partition, got)
+			t.Errorf("Owners()[%s][%d] = %q, want %q", test.topic, test.partition, got, test.member)
 		}
 	}
 }
@@ -111,17 +110,17 @@ func TestPlanCloneSharesNothing(t *testing.T) {
 	plan.Withheld = []assign.Withheld{{Topic: "t", Partition: 2, Member: "C1"}}
 	c := plan.Clone()
 	if !reflect.DeepEqual(plan, c) {
-		t.Fatalf("the copy is %+v", c)
+		t.Fatalf("got clone %+v, want %+v", c, plan)
 	}
 	c.Assignment["C0"][0].Partitions[0] = 9
 	c.Assignment["C0"][0].Topic = "x"
 	c.Assignment["C2"] = nil
 	c.Withheld[0].Member = "x"
 	if got := brief(plan.Assignment); got != "C0[t:0,1] C1[]" || plan.Withheld[0].Member != "C1" {
-		t.Errorf("changing the copy changed the plan to %s, %+v", got, plan.Withheld)
+		t.Errorf("modifying the clone changed the plan to %s, %+v; want it unchanged", got, plan.Withheld)
 	}
 	if empty := (assign.Plan{}).Clone(); empty.Assignment != nil || empty.Withheld != nil {
-		t.Errorf("the copy of nothing is %+v", empty)
+		t.Errorf("got %+v, want the zero Plan", empty)
 	}
 }
 
@@ -143,10 +142,10 @@ func TestAssignmentEqual(t *testing.T) {
 	for _, test := range tests {
 		one, other := planOf(test.one).Assignment, planOf(test.other).Assignment
 		if one.Equal(other) != test.want || other.Equal(one) != test.want {
-			t.Errorf("%q and %q: got %v", test.one, test.other, !test.want)
+			t.Errorf("Equal(%q, %q) = %v, want %v", test.one, test.other, !test.want, test.want)
 		}
 		if brief(one) != brief(planOf(test.one).Assignment) {
-			t.Errorf("%q became %q", test.one, brief(one))
+			t.Errorf("Equal changed %q to %q, want it unchanged", test.one, brief(one))
 		}
 	}
 }
@@ -160,16 +159,16 @@ func TestAssignmentSort(t *testing.T) {
 	}
 	a.Sort()
 	if got := brief(a); got != "C0[t:0,2,4,5 u:1] C1[] C2[]" {
-		t.Errorf("got %s", got)
+		t.Errorf("got %s, want C0[t:0,2,4,5 u:1] C1[] C2[]", got)
 	}
 	if shared[1] != 3 || shared[2] != 9 {
-		t.Errorf("what lay behind a list became %v", shared)
+		t.Errorf("Sort wrote past the end of a slice: got %v, want 3 and 9 unchanged", shared)
 	}
 	if n := a.Count("C0"); n != 5 {
-		t.Errorf("C0 has %d", n)
+		t.Errorf("Count(C0) = %d, want 5", n)
 	}
 	if n := a.Count("nobody"); n != 0 {
-		t.Errorf("nobody has %d", n)
+		t.Errorf("Count(nobody) = %d, want 0", n)
 	}
 }
 
@@ -192,21 +191,20 @@ func TestDiff(t *testing.T) {
 	}
 }
 
-// TestDiffLeadsFromOneToTheOther carries the moves out.
-func TestDiffLeadsFromOneToTheOther(t *testing.T) {
+func TestApplyingDiffReachesTarget(t *testing.T) {
 	for r := range randomtest.Cases(t, 1000) {
 		g := randomGroup(r)
 		before, after := assign.Plan{Assignment: g.Ownership()}, assign.Keep(g)
 		step := before.Clone()
 		for _, move := range assign.Diff(before.Assignment, after.Assignment) {
 			if owner, _ := step.Owner(move.Topic, move.Partition); owner != move.From {
-				t.Fatalf("%+v, but the owner is %q", move, owner)
+				t.Fatalf("got move %+v, want From %q", move, owner)
 			}
 			step.Move(move.Topic, move.Partition, move.To)
 		}
 		maps.DeleteFunc(step.Assignment, func(id string, _ []assign.TopicPartitions) bool { return id == "" })
 		if !step.Assignment.Equal(after.Assignment) {
-			t.Fatalf("got %s, want %s\n%s", brief(step.Assignment), brief(after.Assignment), inJSON(g))
+			t.Fatalf("got %s, want %s\n%s", brief(step.Assignment), brief(after.Assignment), toJSON(g))
 		}
 	}
 }

@@ -13,9 +13,9 @@ func chance(r *rand.Rand, n int) bool { return r.IntN(n) == 0 }
 
 func topicName(n int) string { return fmt.Sprintf("t%02d", n) }
 
-// randomGroup returns a small group of a random shape that passes Check, with all
-// that a leader may be told: members that subscribe to nothing or to topics that do
-// not exist, wrong and conflicting claims, weights and capacities of any size.
+// randomGroup returns a small group that passes Check. It covers the edge cases that a leader can
+// see: empty subscriptions, missing topics, invalid and conflicting claims, and extreme weights and
+// capacities.
 func randomGroup(r *rand.Rand) assign.Group {
 	var g assign.Group
 	topics := r.IntN(6)
@@ -36,7 +36,7 @@ func randomGroup(r *rand.Rand) assign.Group {
 		if !equal {
 			m.Topics = nil
 			for range r.IntN(topics + 3) {
-				m.Topics = append(m.Topics, topicName(r.IntN(topics+2))) // some twice, some of no topic
+				m.Topics = append(m.Topics, topicName(r.IntN(topics+2))) // includes duplicates and missing topics
 			}
 		}
 		if chance(r, 4) {
@@ -55,7 +55,7 @@ func randomGroup(r *rand.Rand) assign.Group {
 	return g
 }
 
-// weigh gives g weights, capacities, racks and draining members, or leaves them out.
+// weigh randomly adds weights, racks, capacities, caps and draining members to g.
 func weigh(r *rand.Rand, g *assign.Group) {
 	weights := []func() float64{
 		func() float64 { return 0 },
@@ -109,8 +109,7 @@ func weigh(r *rand.Rand, g *assign.Group) {
 	}
 }
 
-// claim has the members claim partitions: none, those of an earlier plan, or
-// anything.
+// claim adds no claims, conflict-free claims, arbitrary claims, or both.
 func claim(r *rand.Rand, g *assign.Group) {
 	kind := r.IntN(4)
 	if kind == 0 {
@@ -123,7 +122,7 @@ func claim(r *rand.Rand, g *assign.Group) {
 		}
 	}
 	if kind < 3 && len(g.Members) > 0 {
-		// Each partition with one owner, or none.
+		// At most one owner per partition.
 		for _, t := range g.Topics {
 			for p := range t.Partitions {
 				if chance(r, 6) {
@@ -163,8 +162,7 @@ func shuffle[T any](r *rand.Rand, list []T) {
 	r.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
 }
 
-// owning returns g as it is once its members run plan: they claim what it gives
-// them, in the generation after all others.
+// owning returns a copy of g in which members own their partitions from plan, in a new generation.
 func owning(g assign.Group, plan assign.Plan) assign.Group {
 	g = g.Clone()
 	generation, owned := int32(0), plan.Assignment.Clone()

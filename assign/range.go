@@ -26,8 +26,7 @@ func assignRange(g Group) (Plan, error) {
 	ix := newIndex(g)
 	tb := ix.newTable()
 	sets := coPartitioned(ix)
-	// As in Java, if one topic needs racks, then all topics that share subscribers and size are
-	// matched.
+	// As in Java, if any topic needs rack awareness, all co-partitioned sets are matched by rack.
 	useRacks := false
 	for _, set := range sets {
 		for _, t := range set {
@@ -35,7 +34,7 @@ func assignRange(g Group) (Plan, error) {
 		}
 	}
 	for _, set := range sets {
-		// All topics of a set get the same plan.
+		// All topics of a set get the same assignment.
 		r := newRanges(ix, set)
 		switch {
 		case !useRacks:
@@ -52,18 +51,18 @@ func assignRange(g Group) (Plan, error) {
 	return ix.plan(tb), nil
 }
 
-// coPartitioned groups the topics that have the same subscribers and size.
+// coPartitioned groups the topics that have the same subscribers and partition count.
 func coPartitioned(ix *index) [][]int {
-	type likeness struct {
+	type signature struct {
 		partitions  int32
 		subscribers int
 		first, last int32
 	}
 	var sets [][]int
-	alike := make(map[likeness][]int) // indexes in sets
+	alike := make(map[signature][]int) // indexes in sets
 	for t, topic := range ix.topics {
 		list := ix.subscribers[t]
-		key := likeness{topic.Partitions, len(list), list[0], list[len(list)-1]}
+		key := signature{topic.Partitions, len(list), list[0], list[len(list)-1]}
 		found := false
 		for _, s := range alike[key] {
 			if found = sameList(ix.subscribers[sets[s][0]], list); found {
@@ -79,8 +78,8 @@ func coPartitioned(ix *index) [][]int {
 	return sets
 }
 
-// needsRacks reports whether the racks of a topic matter: subscribers and replicas have one in
-// common, and some partition lacks a replica in a rack where the topic has replicas.
+// needsRacks reports whether rack awareness applies to a topic: some subscriber shares a rack with
+// a replica, and some partition has no replica in one of the topic's racks.
 func needsRacks(ix *index, topic int) bool {
 	partitions := ix.topics[topic].Racks
 	if len(partitions) == 0 {
@@ -119,15 +118,15 @@ func racksOf(t *Topic, partition int32) []string {
 	return nil
 }
 
-// ranges plans one set of topics with the same subscribers and size.
+// ranges assigns one set of co-partitioned topics.
 type ranges struct {
 	ix          *index
 	topics      []int
 	subscribers []int32
 	placed      []int32 // partition → member
-	counts      []int32 // index of the subscriber → its partitions
-	each        int32   // what every subscriber gets
-	extra       int32   // how many subscribers may still get one more
+	counts      []int32 // subscriber index → partitions assigned
+	each        int32   // minimum partitions per subscriber
+	extra       int32   // subscribers that can still get one extra partition
 }
 
 func newRanges(ix *index, topics []int) *ranges {
@@ -164,8 +163,8 @@ func (r *ranges) give(partition int32, subscriber int) {
 // rack returns the rack of a subscriber, or "" if it matches every partition.
 func (r *ranges) rack(subscriber int) string { return r.ix.members[r.subscribers[subscriber]].Rack }
 
-// matchTogether gives each partition, in order, to the first subscriber with room whose rack
-// has a replica of it in every topic of the set.
+// matchTogether assigns each partition, in order, to the first subscriber with room whose rack
+// holds a replica of that partition in every topic of the set.
 func (r *ranges) matchTogether() {
 	waiting := make(map[string][]int) // rack → subscribers that may have room, in order
 	for i := range r.subscribers {
@@ -202,11 +201,10 @@ func (r *ranges) matchTogether() {
 	}
 }
 
-// match gives each subscriber, in order, the first partitions with a replica in its rack, as
-// long as it has room.
+// match fills each subscriber, in order, with the first partitions that have a replica in its rack.
 func (r *ranges) match() {
 	topic := r.ix.topics[r.topics[0]]
-	free := make(map[string][]int32) // rack → partitions with a replica there; those before the first were given out
+	free := make(map[string][]int32) // rack → remaining candidates with a replica there
 	for p := range topic.Partitions {
 		racks := racksOf(topic, p)
 		for i, rack := range racks {
@@ -222,8 +220,7 @@ func (r *ranges) match() {
 	}
 }
 
-// cut gives each subscriber, in order, the first partitions that are left, as long as it has
-// room.
+// cut fills each subscriber, in order, with the first unassigned partitions.
 func (r *ranges) cut() {
 	free := make([]int32, len(r.placed))
 	for p := range free {
@@ -234,8 +231,8 @@ func (r *ranges) cut() {
 	}
 }
 
-// take gives the subscriber partitions of the list that nobody has, as long as it has room, and
-// passes the rest of the list to leave.
+// take assigns unassigned partitions from list until the subscriber is full, and calls leave with
+// the rest of the list.
 func (r *ranges) take(subscriber int, list []int32, leave func(rest []int32)) {
 	for room := r.room(subscriber); room > 0 && len(list) > 0; list = list[1:] {
 		if p := list[0]; r.placed[p] == unassigned {

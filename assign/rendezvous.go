@@ -63,7 +63,7 @@ func (r Rendezvous) Assign(g Group) (Plan, error) {
 		topic := hashName(p.ix.topics[l.topics[0]].Name)
 		for u := range p.placed[i] {
 			eligible := p.kinds[l.kind(int32(u))].eligible
-			to, full := int32(none), int32(none) // the best one with room, and the best of all
+			to, full := int32(none), int32(none) // best member with room, and best overall
 			var toScore, fullScore float64
 			for _, m := range eligible {
 				capacity := p.ix.members[m].EffectiveCapacity()
@@ -85,32 +85,32 @@ func (r Rendezvous) Assign(g Group) (Plan, error) {
 	return p.plan(), nil
 }
 
-// room returns how many partitions each member may have within the bound.
+// room returns each member's partition limit under bound.
 func (p *problem) room(bound float64) []int {
 	partitions, capacity := 0, 0.0
-	taking := make([]bool, len(p.ix.members))
+	participates := make([]bool, len(p.ix.members))
 	for k := range p.kinds {
 		partitions += int(p.kinds[k].size)
 		for _, m := range p.kinds[k].eligible {
-			taking[m] = true
+			participates[m] = true
 		}
 	}
 	largest := 0.0
 	for m, member := range p.ix.members {
-		if taking[m] {
+		if participates[m] {
 			largest = max(largest, member.EffectiveCapacity())
 		}
 	}
 	for m, member := range p.ix.members {
-		if taking[m] {
+		if participates[m] {
 			capacity += member.EffectiveCapacity() / largest
 		}
 	}
 	room := make([]int, len(p.ix.members))
 	for m, member := range p.ix.members {
-		if taking[m] {
+		if participates[m] {
 			share := float64(partitions) * (member.EffectiveCapacity() / largest) / capacity
-			room[m] = int(math.Ceil(bound*share - 1e-9*share)) // so that a rounding error is not rounded up
+			room[m] = int(math.Ceil(bound*share - 1e-9*share)) // keep rounding error from raising the limit
 		}
 	}
 	return room
@@ -122,17 +122,15 @@ func hashName(name string) uint64 {
 	return h.Sum64()
 }
 
-// equalCapacities reports whether all members have the same capacity, also those that may not
-// have any partition.
+// equalCapacities reports whether all members, including ineligible ones, have the same capacity.
 func (p *problem) equalCapacities() bool {
 	return !slices.ContainsFunc(p.ix.members, func(m *Member) bool {
 		return m.EffectiveCapacity() != p.ix.members[0].EffectiveCapacity()
 	})
 }
 
-// score rates a member for a partition. The expected score grows with capacity. With equal
-// capacities it skips the logarithm, which takes most of the time and does not change the
-// order.
+// score returns a member's rendezvous hash for a partition, weighted by capacity. With equal
+// capacities it skips the logarithm, which is expensive and does not change the order.
 func score(topic uint64, partition int, member uint64, capacity float64, equal bool) float64 {
 	// The finalizer of MurmurHash3, so that similar inputs have very different scores.
 	x := topic ^ member*0x9e3779b97f4a7c15 ^ uint64(partition)*0xbf58476d1ce4e5b9

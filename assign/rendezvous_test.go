@@ -16,7 +16,7 @@ func manyMembers(members, partitions int) assign.Group {
 	return g
 }
 
-func TestRendezvousKeepsItsBound(t *testing.T) {
+func TestRendezvousRespectsBound(t *testing.T) {
 	for _, bound := range []float64{1, 1.1, 1.25, 2} {
 		g := manyMembers(13, 1000)
 		g.Members[4].Capacity = 3
@@ -27,17 +27,16 @@ func TestRendezvousKeepsItsBound(t *testing.T) {
 				share *= 3
 			}
 			if n, most := plan.Assignment.Count(id), int(math.Ceil(bound*share-1e-6)); n > most {
-				t.Errorf("bound %v: %s has %d partitions, at most %d fit", bound, id, n, most)
+				t.Errorf("bound %v: %s has %d partitions, want at most %d", bound, id, n, most)
 			}
 		}
 	}
 	if _, err := (assign.Rendezvous{Bound: 0.9}).Assign(manyMembers(1, 1)); err == nil {
-		t.Error("a bound below 1 is accepted")
+		t.Error("Assign accepted a bound below 1, want an error")
 	}
 }
 
-// TestRendezvousMovesLittle compares the moves after a member left with the partitions
-// that it had. Without bounds no others move at all.
+// When a member leaves, other members' partitions move only because of the bound.
 func TestRendezvousMovesLittle(t *testing.T) {
 	for _, test := range []struct{ bound, most float64 }{{100, 0}, {2, 0}, {1.25, 0.5}} {
 		g := manyMembers(20, 2000)
@@ -52,12 +51,12 @@ func TestRendezvousMovesLittle(t *testing.T) {
 			}
 		}
 		if had := before.Assignment.Count(gone); float64(others) > test.most*float64(had) {
-			t.Errorf("bound %v: %d partitions of others move beside the %d of the one that left", test.bound, others, had)
+			t.Errorf("bound %v: %d partitions of remaining members moved, want at most %v × %d", test.bound, others, test.most, had)
 		}
 	}
 }
 
-func TestRendezvousGoesByInstance(t *testing.T) {
+func TestRendezvousHashesInstanceID(t *testing.T) {
 	g := manyMembers(5, 50)
 	for m := range g.Members {
 		g.Members[m].Instance = fmt.Sprintf("i%d", m)
@@ -66,6 +65,6 @@ func TestRendezvousGoesByInstance(t *testing.T) {
 	g.Members[2].ID = "restarted"
 	after := mustAssign(t, assign.Rendezvous{}, g)
 	if got, want := fmt.Sprint(after.Assignment["restarted"]), fmt.Sprint(before.Assignment["m002"]); got != want {
-		t.Errorf("after its restart the instance has %s, before %s", got, want)
+		t.Errorf("after a restart: got %s, want %s", got, want)
 	}
 }

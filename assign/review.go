@@ -10,7 +10,7 @@ type Review struct {
 	ix     *index
 	owners table
 
-	// The plan that Validate checked last; valid is nil if it broke the rules.
+	// The most recently validated plan; valid is nil if it was invalid.
 	valid    table
 	withheld int
 }

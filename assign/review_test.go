@@ -12,7 +12,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
-// damaged returns a copy of the plan with up to two mistakes, of any kind.
+// damaged returns a copy of the plan with up to two random mutations.
 func damaged(r *rand.Rand, g assign.Group, plan assign.Plan) assign.Plan {
 	plan = plan.Clone()
 	for range r.IntN(3) {
@@ -38,8 +38,8 @@ func damaged(r *rand.Rand, g assign.Group, plan assign.Plan) assign.Plan {
 	return plan
 }
 
-// keepsTheRules is Validate put plainly.
-func keepsTheRules(g assign.Group, plan assign.Plan) bool {
+// naiveValid is a naive reference implementation of Validate.
+func naiveValid(g assign.Group, plan assign.Plan) bool {
 	may, due := make(map[string]bool), make(map[string]int)
 	for _, t := range g.Topics {
 		for _, m := range g.Members {
@@ -72,8 +72,8 @@ func keepsTheRules(g assign.Group, plan assign.Plan) bool {
 	return good
 }
 
-// takes tells whether the plan gives somebody what another owns.
-func takes(g assign.Group, plan assign.Plan) bool {
+// takesOwned reports whether the plan assigns a partition that another member owns.
+func takesOwned(g assign.Group, plan assign.Plan) bool {
 	owners := g.Ownership().Owners()
 	for id, list := range plan.Assignment {
 		for _, tp := range list {
@@ -87,8 +87,7 @@ func takes(g assign.Group, plan assign.Plan) bool {
 	return false
 }
 
-// One review of a group says of each of many plans what is said of it alone, and leaves
-// the plans as they are.
+// A reused Review must agree with the standalone functions, and must not modify the plans.
 func TestReview(t *testing.T) {
 	valid, broken := 0, 0
 	for r := range randomtest.Cases(t, 400) {
@@ -97,7 +96,7 @@ func TestReview(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r.IntN(4) == 0 { // all keep what they own
+		if r.IntN(4) == 0 { // ownership already matches the target
 			for i := range g.Members {
 				g.Members[i].Owned, g.Members[i].Generation = target.Assignment[g.Members[i].ID], 1
 			}
@@ -107,50 +106,50 @@ func TestReview(t *testing.T) {
 			plan := damaged(r, g, target)
 			before := plan.Clone()
 			err := review.Validate(plan)
-			if good := keepsTheRules(g, plan); good != (err == nil) {
-				t.Fatalf("%s\n%s\ngot %v, want good: %v", inJSON(g), inJSON(plan), err, good)
+			if good := naiveValid(g, plan); good != (err == nil) {
+				t.Fatalf("%s\n%s\ngot %v, want valid = %v", toJSON(g), toJSON(plan), err, good)
 			} else if good {
 				valid++
 			} else {
 				broken++
 			}
 			if stats, ok := review.MeasureValid(); ok != (err == nil) || ok && stats != assign.Measure(g, plan) {
-				t.Errorf("measured %+v, %v, want %+v, %v", stats, ok, assign.Measure(g, plan), err == nil)
+				t.Errorf("MeasureValid() = %+v, %v; want %+v, %v", stats, ok, assign.Measure(g, plan), err == nil)
 			}
-			if sent := review.Withhold(plan); err == nil && (!keepsTheRules(g, sent) || takes(g, sent)) {
-				t.Errorf("%s\n%s\nwithheld too much or too little: %s", inJSON(g), inJSON(plan), inJSON(sent))
+			if sent := review.Withhold(plan); err == nil && (!naiveValid(g, sent) || takesOwned(g, sent)) {
+				t.Errorf("%s\n%s\nWithhold() = %s, want a valid plan that takes no owned partition", toJSON(g), toJSON(plan), toJSON(sent))
 			}
 			if alone := assign.Validate(g, plan); !reflect.DeepEqual(err, alone) {
-				t.Errorf("valid? %v, alone: %v", err, alone)
+				t.Errorf("Validate() = %v, want %v", err, alone)
 			}
 			if got, alone := review.Measure(plan), assign.Measure(g, plan); got != alone {
-				t.Errorf("measured %+v, alone %+v", got, alone)
+				t.Errorf("Measure() = %+v, want %+v", got, alone)
 			}
 			if got, alone := review.WithholdValid(plan), assign.Withhold(g, plan); !reflect.DeepEqual(got, alone) {
-				t.Errorf("withheld %+v, alone %+v", got, alone)
+				t.Errorf("WithholdValid() = %+v, want %+v", got, alone)
 			}
 			if got, alone := review.Withhold(plan), assign.Withhold(g, plan); !reflect.DeepEqual(got, alone) {
-				t.Errorf("withheld %+v, alone %+v", got, alone)
+				t.Errorf("Withhold() = %+v, want %+v", got, alone)
 			}
 			if !reflect.DeepEqual(plan, before) {
-				t.Errorf("the plan was changed: %+v, before %+v", plan, before)
+				t.Errorf("the plan was modified: got %+v, want %+v", plan, before)
 			}
 		}
 	}
-	randomtest.Showed(t, "a plan that keeps to the rules", valid, 100)
-	randomtest.Showed(t, "a plan that does not", broken, 100)
+	randomtest.Showed(t, "a valid plan", valid, 100)
+	randomtest.Showed(t, "an invalid plan", broken, 100)
 }
 
-// An embedding overrides Assign of the assignor in it.
+// embedding overrides the Assign method of the embedded assignor.
 type embedding struct{ assign.Balanced }
 
 func (embedding) Assign(g assign.Group) (assign.Plan, error) { return assign.Range().Assign(g) }
 
-// foreign is an assignor of which a Review knows nothing.
+// foreign hides the concrete type of an assignor.
 func foreign(a assign.Assignor) assign.Assignor { return assign.New(a.Name(), a.Assign) }
 
-// TestReviewAssigns: a Review has an assignor's own plan, keeps it for what is asked next,
-// and leaves the group and what it knows of it as they are.
+// Review.Assign must return the assignor's plan, remember it for MeasureValid, and leave the group
+// unchanged.
 func TestReviewAssigns(t *testing.T) {
 	for r := range randomtest.Cases(t, 400) {
 		g := randomGroup(r)
@@ -162,27 +161,26 @@ func TestReviewAssigns(t *testing.T) {
 			want, wantErr := a.Assign(g)
 			got, err := review.Assign(a)
 			if fmt.Sprint(err) != fmt.Sprint(wantErr) || !reflect.DeepEqual(got, want) {
-				t.Fatalf("%s: %s\n%v, %v, want %v, %v", a.Name(), inJSON(g), inJSON(got), err, inJSON(want), wantErr)
+				t.Fatalf("%s: %s\ngot %v, %v; want %v, %v", a.Name(), toJSON(g), toJSON(got), err, toJSON(want), wantErr)
 			}
 			if !reflect.DeepEqual(g, before) {
-				t.Fatalf("%s changed the group: %s, before %s", a.Name(), inJSON(g), inJSON(before))
+				t.Fatalf("%s modified the group: got %s, want %s", a.Name(), toJSON(g), toJSON(before))
 			}
 			if err != nil {
 				continue
 			}
 			if stats, ok := review.MeasureValid(); !ok || stats != assign.Measure(g, want) {
-				t.Errorf("%s: %s\nmeasured %+v, %v, want %+v", a.Name(), inJSON(g), stats, ok, assign.Measure(g, want))
+				t.Errorf("%s: %s\nmeasured %+v, %v, want %+v", a.Name(), toJSON(g), stats, ok, assign.Measure(g, want))
 			}
 			if sent, alone := review.WithholdValid(got), assign.Withhold(g, want); !reflect.DeepEqual(sent, alone) {
-				t.Errorf("%s: %s\nwithheld %+v, want %+v", a.Name(), inJSON(g), sent, alone)
+				t.Errorf("%s: %s\nwithheld %+v, want %+v", a.Name(), toJSON(g), sent, alone)
 			}
 		}
 	}
 }
 
-// A plan that breaks the rules comes with what is wrong with it, and what gives a member
-// nothing of a topic is not an entry.
-func TestReviewHoldsAnAssignorToTheRules(t *testing.T) {
+// Review.Assign must reject invalid plans and remove empty topic entries.
+func TestReviewAssignValidatesPlan(t *testing.T) {
 	g := assign.Group{
 		Members: []assign.Member{{ID: "a", Topics: []string{"t", "u"}}},
 		Topics:  []assign.Topic{{Name: "t", Partitions: 1}, {Name: "u"}},
@@ -194,23 +192,23 @@ func TestReviewHoldsAnAssignorToTheRules(t *testing.T) {
 	review := assign.NewReview(g)
 	got, err := review.Assign(returns(plan, nil))
 	if err != nil || len(got.Assignment["a"]) != 1 || len(plan.Assignment["a"]) != 2 {
-		t.Errorf("got %v, %v, and the plan returned is %v", got, err, plan)
+		t.Errorf("got %v, %v, original %v; want the empty entry removed from the copy only", got, err, plan)
 	}
 	if _, err := review.Assign(returns(assign.Plan{}, nil)); !errors.Is(err, assign.ErrInvalidPlan) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want ErrInvalidPlan", err)
 	}
 	if _, valid := review.MeasureValid(); valid {
-		t.Error("the plan before counts as the last one")
+		t.Error("MeasureValid returned true after an invalid plan, want false")
 	}
 	broken := errors.New("broken")
 	if _, err := review.Assign(returns(plan, broken)); !errors.Is(err, broken) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want the assignor's error", err)
 	}
 	if _, valid := review.MeasureValid(); valid {
-		t.Error("a plan that came with an error counts as valid")
+		t.Error("MeasureValid returned true after an assignor error, want false")
 	}
 	if _, err := assign.NewReview(assign.Group{Members: []assign.Member{{}}}).Assign(assign.Sticky()); err == nil {
-		t.Error("a member without an id is no error")
+		t.Error("got no error for a member without an ID, want one")
 	}
 }
 
@@ -233,6 +231,6 @@ func TestCloneSharesNothing(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 	if got := c["m2"]; len(got) != 1 || got[0].Topic != "z" || !slices.Equal(got[0].Partitions, []int32{2}) {
-		t.Errorf("got %v: it shares memory with another member's", got)
+		t.Errorf("got %v, want [{z [2]}]: members share memory", got)
 	}
 }

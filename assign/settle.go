@@ -51,8 +51,8 @@ func Settle(g Group, a Assignor, limit int) (plan Plan, rounds int, err error) {
 		ErrUnsettled, len(plan.Withheld), rounds, first.Topic, first.Partition, first.Member)
 }
 
-// adopt returns g as it is in the next round: every member claims what the plan gave it, in a
-// generation later than all before. The result shares everything but the claims with g.
+// adopt returns g at the next rebalance: every member claims its partitions from plan, in a new
+// generation. The result shares everything except the claims with g.
 func (g Group) adopt(plan Plan) Group {
 	generation := int32(0)
 	for i := range g.Members {

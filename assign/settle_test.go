@@ -21,26 +21,26 @@ func TestSettle(t *testing.T) {
 		{"nobody owns anything", group("t:2", "C0: t", "C1: t"), "C0[t:0] C1[t:1]", 1},
 		{"nothing moves", group("t:2", "C0: t | t:0 @1", "C1: t | t:1 @1"), "C0[t:0] C1[t:1]", 1},
 		{"one moves", group("t:2", "C0: t | t:0,1 @1", "C1: t"), "C0[t:0] C1[t:1]", 2},
-		{"two change places", group("t:2", "C0: t | t:0 @1", "C1: t | t:1 @1"), "C0[t:1] C1[t:0]", 2},
+		{"two partitions swap owners", group("t:2", "C0: t | t:0 @1", "C1: t | t:1 @1"), "C0[t:1] C1[t:0]", 2},
 		{"claimed twice, for a third", group("t:1", "C0: t | t:0 @1", "C1: t | t:0 @2", "C2: t"), "C0[] C1[] C2[t:0]", 2},
-		{"in the last generation", group("t:1", fmt.Sprintf("C0: t | t:0 @%d", math.MaxInt32), "C1: t"), "C0[] C1[t:0]", 2},
+		{"at the maximum generation", group("t:1", fmt.Sprintf("C0: t | t:0 @%d", math.MaxInt32), "C1: t"), "C0[] C1[t:0]", 2},
 		{"no members", group("t:1"), "", 1},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			asked := 0
+			calls := 0
 			a := assign.New("fixed", func(assign.Group) (assign.Plan, error) {
-				asked++
+				calls++
 				return planOf(test.target), nil
 			})
 			before := test.group.Clone()
 			plan, rounds, err := assign.Settle(test.group, a, 0)
-			if err != nil || rounds != test.rounds || asked != 1 || brief(plan.Assignment) != test.target || len(plan.Withheld) > 0 {
-				t.Errorf("%s after %d rounds, asked %d times, withheld %v, %v; want %s after %d",
-					brief(plan.Assignment), rounds, asked, plan.Withheld, err, test.target, test.rounds)
+			if err != nil || rounds != test.rounds || calls != 1 || brief(plan.Assignment) != test.target || len(plan.Withheld) > 0 {
+				t.Errorf("got %s after %d rebalances, %d Assign calls, withheld %v, error %v; want %s after %d, with 1 call",
+					brief(plan.Assignment), rounds, calls, plan.Withheld, err, test.target, test.rounds)
 			}
 			if !reflect.DeepEqual(before, test.group) {
-				t.Errorf("the group became %+v", test.group)
+				t.Errorf("Settle changed the group to %+v, want it unchanged", test.group)
 			}
 		})
 	}
@@ -61,21 +61,20 @@ func TestSettleFails(t *testing.T) {
 		rounds int
 		is     error
 	}{
-		{"not asked to play long enough", fixed(planOf("C0[t:0] C1[t:1]"), nil), 1, 1, assign.ErrUnsettled},
+		{"limit too low", fixed(planOf("C0[t:0] C1[t:1]"), nil), 1, 1, assign.ErrUnsettled},
 		{"a target that withholds", fixed(withholding, nil), 0, 10, assign.ErrUnsettled},
-		{"no plan", fixed(assign.Plan{}, down), 0, 0, down},
-		{"a plan against the rules", fixed(planOf("C0[t:0] C1[]"), nil), 0, 0, assign.ErrInvalidPlan},
+		{"assignor error", fixed(assign.Plan{}, down), 0, 0, down},
+		{"invalid plan", fixed(planOf("C0[t:0] C1[]"), nil), 0, 0, assign.ErrInvalidPlan},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			_, rounds, err := assign.Settle(g, test.a, test.limit)
 			if rounds != test.rounds || !errors.Is(err, test.is) {
-				t.Errorf("%d rounds, %v; want %d and %v", rounds, err, test.rounds, test.is)
+				t.Errorf("got %d rebalances, %v; want %d, %v", rounds, err, test.rounds, test.is)
 			}
 		})
 	}
 }
 
-// TestSettleReachesTheTarget plays random groups with every assignor.
 func TestSettleReachesTheTarget(t *testing.T) {
 	for r := range randomtest.Cases(t, 200) {
 		g := randomGroup(r)
@@ -86,20 +85,20 @@ func TestSettleReachesTheTarget(t *testing.T) {
 			}
 			plan, rounds, err := assign.Settle(g, a, 0)
 			if err != nil {
-				t.Fatalf("%s: %v\n%s", a.Name(), err, inJSON(g))
+				t.Fatalf("%s: %v\n%s", a.Name(), err, toJSON(g))
 			}
 			want := 1
 			if len(assign.Withhold(g, target).Withheld) > 0 {
 				want = 2
 			}
-			if rounds != want || inJSON(plan) != inJSON(target) {
-				t.Fatalf("%s: %d rounds, want %d, to\n%s, want\n%s\n%s", a.Name(), rounds, want, inJSON(plan), inJSON(target), inJSON(g))
+			if rounds != want || toJSON(plan) != toJSON(target) {
+				t.Fatalf("%s: got %d rebalances, want %d; got plan\n%s, want\n%s\n%s", a.Name(), rounds, want, toJSON(plan), toJSON(target), toJSON(g))
 			}
 		}
 	}
 }
 
-// A member joins: the first round takes two partitions away, the second gives them out.
+// A member joins. The first rebalance revokes two partitions, and the second assigns them.
 func ExampleSettle() {
 	g := assign.Group{
 		Members: []assign.Member{
@@ -114,9 +113,9 @@ func ExampleSettle() {
 		return
 	}
 	printPlan(plan)
-	fmt.Println("rounds:", rounds)
+	fmt.Println("rebalances:", rounds)
 	// Output:
 	// a: orders[0 1]
 	// b: orders[2 3]
-	// rounds: 2
+	// rebalances: 2
 }

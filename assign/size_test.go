@@ -8,8 +8,8 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/growthtest"
 )
 
-// Each assignor plans for up to 200 members with 5,000 partitions of ten topics, as a group begins, as
-// it is settled, and when a tenth of the members is new.
+// Runs each assignor with up to 200 members and 5,000 partitions: from scratch, when settled, and
+// after replacing a tenth of the members.
 func TestTenTimesTheMembersTakeTenTimesTheWork(t *testing.T) {
 	for _, assignor := range []assign.Assignor{
 		assign.Range(), assign.RoundRobin(), assign.CooperativeSticky(), assign.Balanced{},

@@ -7,9 +7,9 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
-// TestExamplesOfKafka holds the assignors to the examples in the documentation of
-// Kafka's RangeAssignor, RoundRobinAssignor and StickyAssignor.
-func TestExamplesOfKafka(t *testing.T) {
+// Uses the examples from the Javadoc of Kafka's RangeAssignor, RoundRobinAssignor and
+// StickyAssignor.
+func TestKafkaJavadocExamples(t *testing.T) {
 	static := func(g assign.Group, instances ...string) assign.Group {
 		for i, instance := range instances {
 			g.Members[i].Instance = instance
@@ -52,20 +52,19 @@ func TestExamplesOfKafka(t *testing.T) {
 	}
 }
 
-// TestStickyAfterOneLeft is the first example of Kafka's StickyAssignor, where
-// several answers are right.
+// The first example of Kafka's StickyAssignor has several correct results, so only stats are
+// checked.
 func TestStickyAfterOneLeft(t *testing.T) {
 	g := group("t0:2 t1:2 t2:2 t3:2", "C0: t0 t1 t2 t3 | t0:0 t1:1 t3:0 @1", "C2: t0 t1 t2 t3 | t1:0 t2:1 @1")
 	for _, a := range []assign.Assignor{assign.Sticky(), assign.CooperativeSticky()} {
 		stats := assign.Measure(g, mustAssign(t, a, g))
 		if stats.MovedPartitions != 0 || stats.CountSpread != 0 {
-			t.Errorf("%s: %+v", a.Name(), stats)
+			t.Errorf("%s: got %+v, want no moves and equal counts", a.Name(), stats)
 		}
 	}
 }
 
-// TestStickyOfRandomGroups holds the counts to one partition more or less where all
-// subscribe to the same, and a settled group to no moves.
+// With equal subscriptions, counts differ by at most one, and a settled group does not change.
 func TestStickyOfRandomGroups(t *testing.T) {
 	for r := range randomtest.Cases(t, 1000) {
 		g := randomGroup(r)
@@ -74,16 +73,16 @@ func TestStickyOfRandomGroups(t *testing.T) {
 		}
 		plan := mustAssign(t, assign.Sticky(), g)
 		if stats := assign.Measure(g, plan); stats.CountSpread > 1 {
-			t.Fatalf("counts differ by %d in %s\n%s", stats.CountSpread, brief(plan.Assignment), inJSON(g))
+			t.Fatalf("got CountSpread %d, want at most 1: %s\n%s", stats.CountSpread, brief(plan.Assignment), toJSON(g))
 		}
 		if again := mustAssign(t, assign.Sticky(), owning(g, plan)); !again.Assignment.Equal(plan.Assignment) {
-			t.Fatalf("%s became %s\n%s", brief(plan.Assignment), brief(again.Assignment), inJSON(g))
+			t.Fatalf("reassigning a settled group: want %s, got %s\n%s", brief(plan.Assignment), brief(again.Assignment), toJSON(g))
 		}
 	}
 }
 
-// TestStickyLeavesMembersThatDrainNothing: what they have goes to the others, as if they had left.
-func TestStickyLeavesMembersThatDrainNothing(t *testing.T) {
+// A draining member's partitions are distributed as if it had left.
+func TestStickySkipsDrainingMembers(t *testing.T) {
 	for r := range randomtest.Cases(t, 1000) {
 		g := randomGroup(r)
 		for i := range g.Members {
@@ -99,16 +98,15 @@ func TestStickyLeavesMembersThatDrainNothing(t *testing.T) {
 		plan, rest := mustAssign(t, assign.CooperativeSticky(), g), g
 		rest.Members = g.Members[1:]
 		if n := plan.Assignment.Count(g.Members[0].ID); n != 0 {
-			t.Fatalf("the member that drains has %d partitions in %s\n%s", n, brief(plan.Assignment), inJSON(g))
+			t.Fatalf("the draining member has %d partitions, want 0: %s\n%s", n, brief(plan.Assignment), toJSON(g))
 		}
 		without := mustAssign(t, assign.CooperativeSticky(), rest)
 		if got, want := assign.Measure(rest, plan).CountSpread, assign.Measure(rest, without).CountSpread; got != want {
-			t.Fatalf("counts of the others differ by %d, and by %d if the member is gone\n%s", got, want, inJSON(g))
+			t.Fatalf("got CountSpread %d, want %d as without the draining member\n%s", got, want, toJSON(g))
 		}
 	}
 }
 
-// TestKeepOfRandomGroups: what may stay stays.
 func TestKeepOfRandomGroups(t *testing.T) {
 	for r := range randomtest.Cases(t, 1000) {
 		g := randomGroup(r)
@@ -121,7 +119,7 @@ func TestKeepOfRandomGroups(t *testing.T) {
 		}
 		for _, move := range assign.Diff(g.Ownership(), plan.Assignment) {
 			if move.From != "" && subscribes[move.From+" "+move.Topic] {
-				t.Fatalf("%+v\n%s", move, inJSON(g))
+				t.Fatalf("got move %+v, want the subscribed owner to keep the partition\n%s", move, toJSON(g))
 			}
 		}
 	}

@@ -66,7 +66,7 @@ func (ix *index) measure(placed, owned table, withheld int) Stats {
 	subscriberCounts := make([]int, 0, len(ix.members))
 	// Weights are scaled so that no sum is infinite.
 	weights, scale := ix.scaledWeights()
-	carried := make([]float64, len(ix.members))
+	totalWeight := make([]float64, len(ix.members))
 	movedWeight := 0.0
 	for t, topic := range ix.topics {
 		clear(topicCounts)
@@ -77,7 +77,7 @@ func (ix *index) measure(placed, owned table, withheld int) Stats {
 			s.Partitions++
 			topicCounts[m]++
 			counts[m]++
-			carried[m] += weights[t][p]
+			totalWeight[m] += weights[t][p]
 			if owner := owned[t][p]; owner != unassigned && owner != m {
 				s.MovedPartitions++
 				movedWeight += weights[t][p]
@@ -97,7 +97,7 @@ func (ix *index) measure(placed, owned table, withheld int) Stats {
 	s.CountSpread = spread(counts)
 	s.MovedWeight = quotient(movedWeight, 1, scale)
 	for m, member := range ix.members {
-		load := quotient(carried[m], member.EffectiveCapacity(), scale)
+		load := quotient(totalWeight[m], member.EffectiveCapacity(), scale)
 		s.MaxLoad = max(s.MaxLoad, load)
 		if m == 0 || load < s.MinLoad {
 			s.MinLoad = load
@@ -110,8 +110,8 @@ func (ix *index) measure(placed, owned table, withheld int) Stats {
 	return s
 }
 
-// scaledWeights returns the weights by topic and partition, divided by 2 to the power of scale,
-// so that none is more than 1.
+// scaledWeights returns the weights by topic and partition, divided by 2^scale so that none exceeds
+// 1.
 func (ix *index) scaledWeights() (weights [][]float64, scale int) {
 	for _, topic := range ix.topics {
 		weights = append(weights, topic.EffectiveWeights())
@@ -120,8 +120,8 @@ func (ix *index) scaledWeights() (weights [][]float64, scale int) {
 	return weights, scale
 }
 
-// quotient returns weight/capacity times 2 to the power of scale, or the largest float64
-// instead of infinity, which JSON cannot express.
+// quotient returns weight/capacity × 2^scale, clamped to math.MaxFloat64 because JSON cannot
+// represent infinity.
 func quotient(weight, capacity float64, scale int) float64 {
 	fraction, exponent := math.Frexp(capacity)
 	return min(math.Ldexp(weight/fraction, scale-exponent), math.MaxFloat64)

@@ -24,7 +24,7 @@ func TestMeasure(t *testing.T) {
 	if got := assign.Measure(g, plan); got != want {
 		t.Errorf("got  %+v\nwant %+v", got, want)
 	}
-	// What is against the rules does not count.
+	// Invalid entries are ignored.
 	plan.Give("C9", "t", 0)
 	plan.Give("C2", "t", 0)
 	plan.Give("C0", "t", 0)
@@ -35,10 +35,10 @@ func TestMeasure(t *testing.T) {
 		t.Errorf("with violations: got  %+v\nwant %+v", got, want)
 	}
 	if got := assign.Measure(assign.Group{}, assign.Plan{}); got != (assign.Stats{}) {
-		t.Errorf("of nothing: %+v", got)
+		t.Errorf("empty group: got %+v, want zero Stats", got)
 	}
 	if got := assign.Measure(g, assign.Plan{}); got.Idle != 3 || got.Partitions != 0 || got.MaxLoad != 0 || got.LowerBound != 4 {
-		t.Errorf("of an empty plan: %+v", got)
+		t.Errorf("empty plan: got %+v, want 3 idle members, no load and LowerBound 4", got)
 	}
 }
 
@@ -52,24 +52,24 @@ func TestMeasureStaysFinite(t *testing.T) {
 	for _, weight := range []float64{0, 5e-324, 1, 1e308, math.MaxFloat64} {
 		for _, capacity := range []float64{5e-324, 1, 1e308, math.MaxFloat64} {
 			s := measure(weight, capacity)
-			inJSON(s) // panics at what is not finite
+			toJSON(s) // panics on NaN or infinity
 			if s.MinLoad > s.MaxLoad || s.LowerBound > s.MaxLoad {
-				t.Errorf("weight %v, capacity %v: %+v", weight, capacity, s)
+				t.Errorf("weight %v, capacity %v: got %+v, want MinLoad and LowerBound at most MaxLoad", weight, capacity, s)
 			}
 		}
 	}
 	if s := measure(5e-324, 5e-324); s.MaxLoad != 2 || s.LowerBound != 2 {
-		t.Errorf("the smallest of both: %+v", s)
+		t.Errorf("smallest values: got %+v, want MaxLoad and LowerBound 2", s)
 	}
 	if s := measure(1e308, 1e308); s.MaxLoad != 2 || s.LowerBound != 2 {
-		t.Errorf("the largest of both: %+v", s)
+		t.Errorf("largest values: got %+v, want MaxLoad and LowerBound 2", s)
 	}
 	if s := measure(1e308, 1e-308); s.MaxLoad != math.MaxFloat64 {
-		t.Errorf("beyond a float64: %+v", s)
+		t.Errorf("overflow: got %+v, want MaxLoad math.MaxFloat64", s)
 	}
 }
 
-// TestMeasureOfRandomPlans counts again, partition by partition.
+// Compares with a naive per-partition implementation.
 func TestMeasureOfRandomPlans(t *testing.T) {
 	for r := range randomtest.Cases(t, 500) {
 		g := randomGroup(r)
@@ -83,7 +83,7 @@ func TestMeasureOfRandomPlans(t *testing.T) {
 		}
 		target := mustAssign(t, assign.RoundRobin(), g)
 		for _, plan := range []assign.Plan{target, assign.Withhold(g, target)} {
-			got, want := assign.Measure(g, plan), measureByHand(g, target)
+			got, want := assign.Measure(g, plan), naiveMeasure(g, target)
 			want.Withheld, want.LowerBound = len(plan.Withheld), got.LowerBound
 			for _, pair := range [][2]*float64{{&got.MaxLoad, &want.MaxLoad}, {&got.MinLoad, &want.MinLoad}, {&got.MovedWeight, &want.MovedWeight}} {
 				if math.Abs(*pair[0]-*pair[1]) < 1e-9 {
@@ -91,16 +91,16 @@ func TestMeasureOfRandomPlans(t *testing.T) {
 				}
 			}
 			if got != want {
-				t.Fatalf("got  %+v\nwant %+v\n%s\n%s", got, want, brief(target.Assignment), inJSON(g))
+				t.Fatalf("got  %+v\nwant %+v\n%s\n%s", got, want, brief(target.Assignment), toJSON(g))
 			}
 			if got.Partitions > 0 && got.LowerBound > got.MaxLoad*(1+1e-9) {
-				t.Fatalf("the lower bound is no bound: %+v\n%s", got, inJSON(g))
+				t.Fatalf("got %+v, want LowerBound at most MaxLoad\n%s", got, toJSON(g))
 			}
 		}
 	}
 }
 
-func measureByHand(g assign.Group, plan assign.Plan) assign.Stats {
+func naiveMeasure(g assign.Group, plan assign.Plan) assign.Stats {
 	s := assign.Stats{Members: len(g.Members)}
 	var counts []int
 	var loads []float64
@@ -113,7 +113,7 @@ func measureByHand(g assign.Group, plan assign.Plan) assign.Stats {
 				}
 				count++
 				load += w / m.EffectiveCapacity()
-				if before := ownerByHand(g, topic.Name, int32(p)); before != "" && before != m.ID {
+				if before := naiveOwner(g, topic.Name, int32(p)); before != "" && before != m.ID {
 					s.MovedPartitions++
 					s.MovedWeight += w
 				}

@@ -18,7 +18,7 @@ func Sticky() Assignor { return sticky("sticky") }
 // (KIP-429); see [Withhold].
 func CooperativeSticky() Assignor { return sticky("cooperative-sticky") }
 
-// sticky is the algorithm of Balanced under this name.
+// sticky is count-based Balanced under the given protocol name.
 type sticky string
 
 func (s sticky) Name() string { return string(s) }

@@ -12,7 +12,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
-// kgoSticky plans g with franz-go's sticky balancer, from settled claims.
+// kgoSticky assigns g with franz-go's sticky balancer, after resolving conflicting claims.
 func kgoSticky(t testing.TB, g assign.Group) assign.Plan {
 	t.Helper()
 	owned := g.Ownership()
@@ -63,9 +63,9 @@ func kgoSticky(t testing.TB, g assign.Group) assign.Plan {
 	return plan
 }
 
-// TestStickyIsAsEvenAndMovesAsLittleAsFranzGos compares with a peer that is optimal in
+// franz-go's sticky balancer is optimal in both balance and moves, so the results must be equal in
 // both.
-func TestStickyIsAsEvenAndMovesAsLittleAsFranzGos(t *testing.T) {
+func TestStickyMatchesFranzGo(t *testing.T) {
 	objective := func(g assign.Group, plan assign.Plan) string {
 		var counts []int
 		for _, id := range plan.Assignment.Members() {
@@ -80,11 +80,11 @@ func TestStickyIsAsEvenAndMovesAsLittleAsFranzGos(t *testing.T) {
 			continue
 		}
 		for i := range g.Members {
-			g.Members[i].Draining = false // of which franz-go knows nothing
+			g.Members[i].Draining = false // franz-go does not support draining
 		}
 		ours, theirs := mustAssign(t, assign.Sticky(), g), kgoSticky(t, g)
 		if a, b := objective(g, ours), objective(g, theirs); a != b {
-			t.Fatalf("ours has %s, franz-go's %s: %+v", a, b, g)
+			t.Fatalf("got %s, want %s as in franz-go: %+v", a, b, g)
 		}
 	}
 }

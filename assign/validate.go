@@ -66,8 +66,8 @@ func Validate(g Group, plan Plan) error {
 	return err
 }
 
-// validate returns the plan as a table, or an error if it breaks the rules of the group. topics
-// are all topics of the group, also those without a subscriber.
+// validate converts the plan to a table, or returns a *PlanError. topics must include topics
+// without subscribers.
 func (ix *index) validate(topics []Topic, plan Plan) (table, error) {
 	v := validation{topics: topics, ix: ix}
 	v.given = v.ix.newTable()
@@ -104,7 +104,7 @@ func (v *validation) add(rule Rule, member, topic string, partition int32, forma
 	v.violations = append(v.violations, Violation{rule, member, topic, partition, fmt.Sprintf(format, args...)})
 }
 
-// give checks the partitions that the plan gives to one member.
+// give checks and records the partitions assigned to one member.
 func (v *validation) give(id string, list ...TopicPartitions) {
 	m, isMember := v.ix.memberNumber[id]
 	t, hasSubscriber := -1, false
@@ -139,8 +139,7 @@ func (v *validation) give(id string, list ...TopicPartitions) {
 	}
 }
 
-// size returns how many partitions the group has of a topic. t is valid only if the topic has a
-// subscriber.
+// size returns a topic's partition count. t is valid only if hasSubscriber is set.
 func (v *validation) size(topic string, t int, hasSubscriber bool) int32 {
 	if hasSubscriber {
 		return v.ix.topics[t].Partitions

@@ -19,14 +19,14 @@ func TestValidate(t *testing.T) {
 		message  string
 	}{
 		{"valid", "C0[t:0 u:0] C1[t:1,2]", nil, nil, ""},
-		{"members without partitions may be left out", "C0[t:0,1,2 u:0]", nil, nil, ""},
-		{"in no order", "C0[u:0 t:2 t:0] C1[t:1]", nil, nil, ""},
-		{"withheld counts as given", "C0[u:0] C1[t:1,2]", []assign.Withheld{{Topic: "t", Partition: 0, Member: "C0"}}, nil, ""},
-		{"withheld and given", "C0[t:0 u:0] C1[t:1,2]", []assign.Withheld{{Topic: "t", Partition: 0, Member: "C1"}}, []assign.Rule{assign.RuleOnce},
+		{"members without partitions may be omitted", "C0[t:0,1,2 u:0]", nil, nil, ""},
+		{"unsorted", "C0[u:0 t:2 t:0] C1[t:1]", nil, nil, ""},
+		{"withheld counts as assigned", "C0[u:0] C1[t:1,2]", []assign.Withheld{{Topic: "t", Partition: 0, Member: "C0"}}, nil, ""},
+		{"withheld and assigned", "C0[t:0 u:0] C1[t:1,2]", []assign.Withheld{{Topic: "t", Partition: 0, Member: "C1"}}, []assign.Rule{assign.RuleOnce},
 			"invalid plan: t[0] is assigned to both C0 and C1" + rest},
-		{"withheld for a stranger", "C0[u:0] C1[t:1,2]", []assign.Withheld{{Topic: "t", Partition: 0, Member: "C9"}}, []assign.Rule{assign.RuleComplete, assign.RuleMember},
+		{"withheld for an unknown member", "C0[u:0] C1[t:1,2]", []assign.Withheld{{Topic: "t", Partition: 0, Member: "C9"}}, []assign.Rule{assign.RuleComplete, assign.RuleMember},
 			"invalid plan: t[0] is unassigned (and 1 more)" + rest},
-		{"a stranger", "C0[t:0,1,2 u:0] C9[alone:0]", nil, []assign.Rule{assign.RuleMember},
+		{"unknown member", "C0[t:0,1,2 u:0] C9[alone:0]", nil, []assign.Rule{assign.RuleMember},
 			`invalid plan: alone[0] is assigned to "C9", which is not a member of the group` + rest},
 		{"no such partition", "C0[t:0,1,2,3 u:0]", nil, []assign.Rule{assign.RulePartition},
 			"invalid plan: t[3] is assigned to C0 but does not exist: the topic has 3 known partitions" + rest},
@@ -42,7 +42,7 @@ func TestValidate(t *testing.T) {
 			"invalid plan: t[1] is assigned to C0 twice" + rest},
 		{"to two members", "C0[t:0,1 u:0] C1[t:1,2]", nil, []assign.Rule{assign.RuleOnce},
 			"invalid plan: t[1] is assigned to both C0 and C1" + rest},
-		{"to nobody", "C0[t:0,2 u:0]", nil, []assign.Rule{assign.RuleComplete},
+		{"unassigned", "C0[t:0,2 u:0]", nil, []assign.Rule{assign.RuleComplete},
 			"invalid plan: t[1] is unassigned" + rest},
 		{"empty", "", nil, []assign.Rule{assign.RuleComplete, assign.RuleComplete, assign.RuleComplete, assign.RuleComplete},
 			"invalid plan: t[0] is unassigned (and 3 more)" + rest},
@@ -67,7 +67,7 @@ func TestValidate(t *testing.T) {
 			}
 			var planError *assign.PlanError
 			if !errors.As(err, &planError) || !errors.Is(err, assign.ErrInvalidPlan) {
-				t.Fatalf("got error %v of type %T", err, err)
+				t.Fatalf("got error %v of type %T, want a *PlanError that wraps ErrInvalidPlan", err, err)
 			}
 			var rules []assign.Rule
 			for _, v := range planError.Violations {
@@ -83,9 +83,8 @@ func TestValidate(t *testing.T) {
 	}
 }
 
-// TestRepeatedMembersAndTopics: a group that Check refuses has a fallback plan that
-// Validate accepts all the same.
-func TestRepeatedMembersAndTopics(t *testing.T) {
+// Keep must return a valid fallback plan even for a group that fails Check.
+func TestDuplicateMembersAndTopics(t *testing.T) {
 	g := group("t:2 t:5", "C0: t | t:1 @1", "C0: u", "C1: t", "C1: t | t:0,1 @9")
 	plan := assign.Keep(g)
 	if got, want := brief(plan.Assignment), "C0[t:1] C1[t:0]"; got != want {
@@ -95,6 +94,6 @@ func TestRepeatedMembersAndTopics(t *testing.T) {
 		t.Error(err)
 	}
 	if stats := assign.Measure(g, assign.Withhold(g, plan)); stats.Partitions != 2 || stats.Members != 2 {
-		t.Errorf("%+v", stats)
+		t.Errorf("got %+v, want 2 partitions and 2 members", stats)
 	}
 }

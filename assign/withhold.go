@@ -24,20 +24,20 @@ func (ix *index) withhold(target Plan, owners table) Plan {
 	for _, id := range target.Assignment.Members() {
 		m, isMember := ix.memberNumber[id]
 		if !isMember {
-			m = len(ix.members) // not a member, so it owns nothing
+			m = len(ix.members) // matches no owner
 		}
 		list := target.Assignment[id]
 		kept := make([]TopicPartitions, 0, len(list))
 		t, known := -1, false
 		for _, tp := range list {
 			t, known = ix.topic(tp.Topic, t)
-			isAnothers := func(p int32) bool {
+			ownedByOther := func(p int32) bool {
 				return known && p >= 0 && int(p) < len(owners[t]) && owners[t][p] != unassigned && owners[t][p] != int32(m)
 			}
-			if slices.ContainsFunc(tp.Partitions, isAnothers) {
+			if slices.ContainsFunc(tp.Partitions, ownedByOther) {
 				var free []int32
 				for _, p := range tp.Partitions {
-					if !isAnothers(p) {
+					if !ownedByOther(p) {
 						free = append(free, p)
 						continue
 					}

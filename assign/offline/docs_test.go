@@ -9,15 +9,15 @@ import (
 	"testing"
 )
 
-// TestTheDocumentedLinesHold reads the examples of docs/groupctl/plan.md.
-func TestTheDocumentedLinesHold(t *testing.T) {
+// Checks the JSON examples in docs/groupctl/plan.md.
+func TestDocumentedExamples(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "groupctl", "plan.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	blocks := strings.Split(string(page), "```json\n")[1:]
 	if len(blocks) != 3 {
-		t.Fatalf("%d blocks of JSON, want a problem, a result and an error", len(blocks))
+		t.Fatalf("got %d JSON blocks, want a problem, a result and an error", len(blocks))
 	}
 	for i := range blocks {
 		blocks[i], _, _ = strings.Cut(blocks[i], "```")
@@ -37,12 +37,12 @@ func TestTheDocumentedLinesHold(t *testing.T) {
 	want := result.Results["balanced"]
 	if o := got["balanced"]; !o.Assignment.Equal(want.Assignment) || !o.Settled.Equal(want.Settled) || o.Rounds != want.Rounds ||
 		o.Stats.MaxLoad != want.Stats.MaxLoad || math.Abs(o.Stats.LowerBound-want.Stats.LowerBound) > 1e-6 || o.Stats.RackLocal != want.Stats.RackLocal {
-		t.Errorf("the page says %+v, it is %+v", want, o)
+		t.Errorf("want the documented %+v, got %+v", want, o)
 	}
 	wrong := strings.Replace(blocks[0], `"capacity":2`, `"capacity":"2"`, 1)
 	_, err = Parse([]byte(wrong))
 	var said struct{ Error string }
 	if jsonErr := json.Unmarshal([]byte(blocks[2]), &said); jsonErr != nil || err == nil || err.Error() != said.Error {
-		t.Errorf("the page says %q, it is %v (%v)", said.Error, err, jsonErr)
+		t.Errorf("want the documented error %q, got %v (decoding the page: %v)", said.Error, err, jsonErr)
 	}
 }

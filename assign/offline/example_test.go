@@ -36,8 +36,8 @@ func ExampleSolver_Solve() {
 		return
 	}
 	o := results["balanced"]
-	fmt.Println(o.Assignment["b"], "moved", o.Stats.MovedPartitions, "in", o.Rounds, "rounds")
-	// Output: [{t [2 3]}] moved 2 in 2 rounds
+	fmt.Println(o.Assignment["b"], "moved", o.Stats.MovedPartitions, "in", o.Rounds, "rebalances")
+	// Output: [{t [2 3]}] moved 2 in 2 rebalances
 }
 
 func ExampleBuild() {

@@ -39,7 +39,7 @@ func DefaultOptions() Options {
 	return Options{PerTopic: true, Racks: true, Tolerance: assign.DefaultTolerance}
 }
 
-// builders say how each assignor is made.
+// builders maps assignor names to constructors.
 func builders() map[string]func(Options) assign.Assignor {
 	plain := func(a assign.Assignor) func(Options) assign.Assignor {
 		return func(Options) assign.Assignor { return a }
@@ -110,7 +110,7 @@ func (o Options) balanced() assign.Assignor {
 	}
 }
 
-// optionsLine is Options in a line; what is at its default is left out.
+// optionsLine is the JSON form of Options, which omits defaults.
 type optionsLine struct {
 	PerTopic         *bool        `json:"perTopic,omitempty"`
 	Racks            *bool        `json:"racks,omitempty"`
@@ -121,7 +121,7 @@ type optionsLine struct {
 	Pins             []assign.Pin `json:"pins,omitempty"`
 }
 
-// line returns nil where all is at its default.
+// line returns nil if all options have their default values.
 func (o Options) line() *optionsLine {
 	l := optionsLine{
 		FollowerFetching: o.FollowerFetching, MaxMoves: o.MaxMoves,

@@ -39,7 +39,7 @@ func notJSON(err error) error {
 	return fmt.Errorf("the line is not one JSON object: %w", err)
 }
 
-// oneLine tells the first of joined errors, and how many more there are.
+// oneLine reduces joined errors to the first error and a count of the rest.
 func oneLine(err error) error {
 	first, more := err, 0
 	for {
@@ -56,7 +56,7 @@ func oneLine(err error) error {
 	return first
 }
 
-// readID finds the id of a line that is wrong elsewhere; nil where that cannot be done.
+// readID extracts the ID from an invalid line, or returns nil if it cannot.
 func readID(line []byte) *string {
 	if !utf8.Valid(line) {
 		return nil
@@ -145,7 +145,7 @@ func (r *reader) options() Options {
 		{"followerFetching", false, func() { o.FollowerFetching = r.boolean() }},
 		{"tolerance", false, func() { o.Tolerance = r.number() }},
 		{"maxMoves", false, func() {
-			// 0 could be taken for no moves at all, which no cap gives.
+			// Reject 0, which could be misread as "no moves".
 			if o.MaxMoves = int(r.int32()); o.MaxMoves == 0 {
 				r.fail("is 0; use 1 or more, or omit it for no limit")
 			}

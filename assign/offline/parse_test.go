@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-func TestParseRefuses(t *testing.T) {
+func TestParseRejectsInvalidInput(t *testing.T) {
 	member := func(s string) string { return `{"id":"x","topics":[],"members":[{"id":"m","topics":[]` + s + `}]}` }
 	topic := func(s string) string { return `{"id":"x","topics":[{"name":"t","partitions":1` + s + `}]}` }
 	options := func(s string) string { return `{"id":"x","topics":[],"options":{` + s + `}}` }
@@ -80,21 +80,21 @@ func TestParseRefuses(t *testing.T) {
 	} {
 		_, err := Parse([]byte(test.line))
 		if err == nil || !strings.Contains(err.Error(), test.says) || strings.ContainsAny(err.Error(), "\n\x1b\u202e") {
-			t.Errorf("%s: %v; want %q in it", test.line, err, test.says)
+			t.Errorf("Parse(%s) = %v, want an error containing %q", test.line, err, test.says)
 		}
 	}
 }
 
-func TestNullStandsForAFieldLeftOut(t *testing.T) {
+func TestNullMeansOmittedField(t *testing.T) {
 	p, err := Parse([]byte(`{"id":"x","topics":[{"name":"t","partitions":1,"weights":null,"racks":null,"class":null}],
 		"members":[{"id":"m","topics":["t"],"instance":null,"capacity":null,"labels":null,"owned":null}],
 		"assignors":null,"options":{"tolerance":null,"maxMoves":null,"pins":null,"perTopic":null}}`))
 	if err != nil || !reflect.DeepEqual(p.Options, DefaultOptions()) || p.Assignors != nil || p.Group.Topics[0].Weights != nil {
-		t.Errorf("%+v, %v", p, err)
+		t.Errorf("got %+v, %v; want defaults and no error", p, err)
 	}
 }
 
-func TestNullStandsForWhatIsNotKnown(t *testing.T) {
+func TestNullMeansUnknownValue(t *testing.T) {
 	p, err := Parse([]byte(`{"id":"x","topics":[
 		{"name":"weighed","partitions":4,"weights":[1,null,3,9],"racks":[["a",null],null]},
 		{"name":"unweighed","partitions":2,"weights":[null,null]},
@@ -104,16 +104,16 @@ func TestNullStandsForWhatIsNotKnown(t *testing.T) {
 	}
 	topics := p.Group.Topics
 	if want := []float64{1, 3, 3, 9}; !slices.Equal(topics[0].Weights, want) {
-		t.Errorf("the weights are %v, want %v", topics[0].Weights, want)
+		t.Errorf("got weights %v, want %v", topics[0].Weights, want)
 	}
 	if want := [][]string{{"a", ""}, nil}; !reflect.DeepEqual(topics[0].Racks, want) {
-		t.Errorf("the racks are %q, want %q", topics[0].Racks, want)
+		t.Errorf("got racks %q, want %q", topics[0].Racks, want)
 	}
 	if topics[1].Weights != nil {
-		t.Errorf("without a known weight they are %v", topics[1].Weights)
+		t.Errorf("all weights null: got %v, want nil", topics[1].Weights)
 	}
 	if topics[2].Partitions != 0 {
-		t.Errorf("an unknown number of partitions is %d", topics[2].Partitions)
+		t.Errorf("null partition count: got %d, want 0", topics[2].Partitions)
 	}
 }
 
@@ -133,13 +133,13 @@ func TestReadID(t *testing.T) {
 			got = *id
 		}
 		if got != want {
-			t.Errorf("%s: %s, want %s", line, got, want)
+			t.Errorf("readID(%s) = %s, want %s", line, got, want)
 		}
 	}
 }
 
-// FuzzParse holds the reader to encoding/json: what Parse takes, encoding/json takes too,
-// with the same values, and writing it and reading that gives the same problem.
+// FuzzParse checks that encoding/json decodes the same values from any input that Parse accepts,
+// and that a parsed problem survives a round trip.
 func FuzzParse(f *testing.F) {
 	problems, err := os.ReadFile(filepath.Join("testdata", "problems.jsonl"))
 	if err != nil {
@@ -153,7 +153,7 @@ func FuzzParse(f *testing.F) {
 		p, err := Parse(line)
 		if err != nil {
 			if text := err.Error(); text == "" || strings.ContainsAny(text, "\n\r\x1b\x00") {
-				t.Errorf("the error %q", text)
+				t.Errorf("got error %q, want one non-empty line without control characters", text)
 			}
 			_ = readID(line)
 			return
@@ -164,17 +164,17 @@ func FuzzParse(f *testing.F) {
 			Members json.RawMessage
 		}
 		if err := json.Unmarshal(line, &peer); err != nil || peer.ID != p.ID {
-			t.Fatalf("encoding/json reads the id %q, not %q: %v", peer.ID, p.ID, err)
+			t.Fatalf("ID: want %q as in encoding/json, got %q (error %v)", peer.ID, p.ID, err)
 		}
 		group := p.Group.Clone()
 		group.Members, group.Topics = nil, nil
-		unknown := bytes.Contains(line, []byte("null")) // a weight that is not known is no 0
+		unknown := bytes.Contains(line, []byte("null")) // encoding/json decodes a null weight as 0
 		if err := json.Unmarshal(peer.Topics, &group.Topics); err != nil || !unknown && !sameJSON(t, group.Topics, p.Group.Topics) {
-			t.Errorf("encoding/json reads topics %+v, not %+v: %v", group.Topics, p.Group.Topics, err)
+			t.Errorf("topics: want %+v as in encoding/json, got %+v (error %v)", group.Topics, p.Group.Topics, err)
 		}
 		if peer.Members != nil {
 			if err := json.Unmarshal(peer.Members, &group.Members); err != nil || !sameJSON(t, group.Members, p.Group.Members) {
-				t.Errorf("encoding/json reads members %+v, not %+v: %v", group.Members, p.Group.Members, err)
+				t.Errorf("members: want %+v as in encoding/json, got %+v (error %v)", group.Members, p.Group.Members, err)
 			}
 		}
 		written, err := json.Marshal(p)
@@ -183,7 +183,7 @@ func FuzzParse(f *testing.F) {
 		}
 		again, err := Parse(written)
 		if err != nil || !sameJSON(t, p, again) {
-			t.Errorf("written as %s: %v", written, err)
+			t.Errorf("round trip through %s: got a different problem or error %v, want the same problem", written, err)
 		}
 	})
 }

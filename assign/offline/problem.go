@@ -53,7 +53,7 @@ func (p Problem) Check() error {
 	for _, name := range p.assignors() {
 		if _, err := Build(name, p.Options); err != nil {
 			errs = append(errs, err)
-			break // the options are wrong for all
+			break // invalid options would repeat the error for every assignor
 		}
 	}
 	return errors.Join(errs...)

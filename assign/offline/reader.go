@@ -11,31 +11,31 @@ import (
 	"github.com/groupkit/groupkit/assign"
 )
 
-// reader reads values out of a line that is known to be JSON. encoding/json would take
-// fields in any case, fields given twice, and null for any value. After the first error
-// it reads nothing more.
+// reader strictly decodes a line of syntactically valid JSON. encoding/json is too lenient: it
+// ignores the case of field names, and accepts duplicate fields and null for any value. After the
+// first error, all reads are no-ops.
 type reader struct {
 	data    []byte
 	at      int
 	path    []step
-	strings map[string]string // names come many times
+	strings map[string]string // interns repeated names
 	err     error
 }
 
-// step is one step from an object or list to what is in it.
+// step is one element of the path to a value.
 type step struct {
 	field string
-	index int // in a list, where field is empty
+	index int // list index; used if field is empty
 }
 
-// field says how one field of an object is read.
+// field describes how to decode one field of an object.
 type field struct {
 	name     string
 	required bool
 	read     func()
 }
 
-// fail records what is wrong with the value at the path: the rest of a sentence.
+// fail records the first error. The message is prefixed with the current path.
 func (r *reader) fail(format string, args ...any) {
 	if r.err != nil {
 		return
@@ -59,14 +59,14 @@ func (r *reader) fail(format string, args ...any) {
 	r.err = fmt.Errorf("%s %s", where, fmt.Sprintf(format, args...))
 }
 
-// want fails with the value that is next.
+// want reports that the next value is not of the expected type.
 func (r *reader) want(what string) {
 	if r.err == nil {
 		r.fail("is %s; use %s", excerpt(r.value()), what)
 	}
 }
 
-// excerpt shows a value in a message, escaped.
+// excerpt returns an escaped, truncated form of a value for error messages.
 func excerpt(raw []byte) string {
 	const most = 40
 	text, more := string(raw), ""
@@ -92,7 +92,7 @@ func excerpt(raw []byte) string {
 	return text + more
 }
 
-// next is the first byte of the next value or sign.
+// next skips whitespace and returns the next byte without consuming it.
 func (r *reader) next() byte {
 	for r.at < len(r.data) {
 		switch c := r.data[r.at]; c {
@@ -105,7 +105,7 @@ func (r *reader) next() byte {
 	return 0
 }
 
-// value takes the bytes of the next value.
+// value consumes the next value and returns its bytes.
 func (r *reader) value() []byte {
 	first := r.next()
 	start, depth, inString := r.at, 0, first == '"'
@@ -139,7 +139,7 @@ func (r *reader) value() []byte {
 	return r.data[start:r.at]
 }
 
-// object reads an object of just these fields.
+// object decodes an object, and rejects unknown, duplicate and missing fields.
 func (r *reader) object(fields []field) {
 	if r.err != nil {
 		return
@@ -170,7 +170,7 @@ func (r *reader) object(fields []field) {
 		case r.null():
 			given |= 1 << i
 			if key == "partitions" {
-				filled |= 1 << i // 0, for a topic of which nothing is known
+				filled |= 1 << i // null means an unknown partition count, stored as 0
 			}
 		default:
 			given, filled = given|1<<i, filled|1<<i
@@ -188,7 +188,7 @@ func (r *reader) object(fields []field) {
 	}
 }
 
-// null takes the next value if it is null, which stands for what is not known.
+// null consumes the next value if it is null.
 func (r *reader) null() bool {
 	if r.err != nil || r.next() != 'n' {
 		return false
@@ -197,8 +197,8 @@ func (r *reader) null() bool {
 	return true
 }
 
-// weights reads the weight of each partition. One that is not known weighs the median of the
-// others, as those do that the list leaves out at its end.
+// weights decodes partition weights. A null weight gets the median of the others, like weights
+// missing from the end of the list.
 func (r *reader) weights() []float64 {
 	var known []float64
 	var unknown []int
@@ -225,7 +225,7 @@ func (r *reader) weights() []float64 {
 	return all
 }
 
-// racks reads the racks of a partition's replicas, "" for one that is not known.
+// racks decodes the racks of a partition's replicas; null becomes "".
 func (r *reader) racks() []string {
 	if r.null() {
 		return nil
@@ -246,7 +246,7 @@ func mustQuote(s string) string {
 	return string(quoted)
 }
 
-// list reads a list of what item reads; it is not nil when it is empty.
+// list decodes an array with item. An empty array gives a non-nil slice.
 func list[T any](r *reader, item func() T) []T {
 	if r.err != nil {
 		return nil

@@ -74,8 +74,7 @@ func (s Solver) line(line []byte) Result {
 
 var errTooLong = errors.New("the line is too long")
 
-// lines reads lines of any length up to a limit. What it returns holds until the next
-// call.
+// lines reads lines of up to max bytes. A returned line is valid until the next call.
 type lines struct {
 	r      *bufio.Reader
 	max    int

@@ -18,7 +18,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the files in testdata")
 
-// measured is what differs from run to run, or is tested with package assign.
+// measured matches fields that vary between runs or are tested in package assign.
 var measured = regexp.MustCompile(`"(elapsedNs|lowerBound)":[^,}]+`)
 
 func run(t *testing.T, s Solver, in string) (string, Counts) {
@@ -40,7 +40,7 @@ func TestRun(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			got, counts := run(t, solver, string(problems))
 			if want := (Counts{18, 8}); counts != want {
-				t.Errorf("%+v, want %+v", counts, want)
+				t.Errorf("got %+v, want %+v", counts, want)
 			}
 			golden := filepath.Join("testdata", name)
 			if *update {
@@ -53,13 +53,13 @@ func TestRun(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got != string(want) {
-				t.Errorf("the results changed from\n%s\nto\n%s", want, got)
+				t.Errorf("want\n%s\ngot\n%s", want, got)
 			}
 		})
 	}
 }
 
-func TestRunGivesEachResultAtOnce(t *testing.T) {
+func TestRunStreamsResults(t *testing.T) {
 	problems, ask := io.Pipe()
 	answers, results := io.Pipe()
 	done := make(chan error, 1)
@@ -74,7 +74,7 @@ func TestRunGivesEachResultAtOnce(t *testing.T) {
 		}
 		line, err := answer.ReadString('\n')
 		if err != nil || !strings.Contains(line, fmt.Sprintf("%q", id)) {
-			t.Errorf("%q, %v", line, err)
+			t.Errorf("got %q, %v; want the result for %q", line, err, id)
 		}
 	}
 	ask.Close()
@@ -83,15 +83,15 @@ func TestRunGivesEachResultAtOnce(t *testing.T) {
 	}
 }
 
-func TestRunTakesLongLines(t *testing.T) {
+func TestRunAcceptsLongLines(t *testing.T) {
 	l := lines{r: bufio.NewReader(io.LimitReader(zeros{}, 65<<20)), max: MaxLine}
 	if line, err := l.next(); err != nil || len(line) != 65<<20 {
-		t.Errorf("%d bytes, %v", len(line), err)
+		t.Errorf("got %d bytes, %v; want 65 MiB", len(line), err)
 	}
 	padding := strings.Repeat(" ", 4<<20)
 	got, counts := run(t, Solver{}, `{"id":"long",`+padding+`"topics":[]}`+"\n"+`{"id":"next","topics":[]}`)
 	if counts != (Counts{2, 0}) || strings.Count(got, "\n") != 2 {
-		t.Errorf("%+v: %s", counts, got)
+		t.Errorf("got %+v, want 2 results and no failure: %s", counts, got)
 	}
 	var b strings.Builder
 	b.WriteString(`{"id":"many","topics":[{"name":"t","partitions":100000,"weights":[1`)
@@ -104,7 +104,7 @@ func TestRunTakesLongLines(t *testing.T) {
 	}
 	b.WriteString(`]}`)
 	if got, counts = run(t, Solver{}, b.String()); counts != (Counts{1, 0}) {
-		t.Errorf("%+v: %.300s", counts, got)
+		t.Errorf("got %+v, want 1 result and no failure: %.300s", counts, got)
 	}
 }
 
@@ -139,12 +139,12 @@ func TestLinesOfAnyLength(t *testing.T) {
 			got = append(got, fmt.Sprint(len(bytes.TrimSuffix(line, []byte("\n")))))
 		}
 		if strings.Join(got, " ") != test.want {
-			t.Errorf("%q: %v, want %s", test.in, got, test.want)
+			t.Errorf("%q: got %v, want %s", test.in, got, test.want)
 		}
 	}
 }
 
-func TestRunEndsEarly(t *testing.T) {
+func TestRunStopsOnError(t *testing.T) {
 	problem := `{"id":"x","topics":[]}` + "\n"
 	broken := errors.New("broken")
 	ctx, cancel := context.WithCancel(t.Context())
@@ -160,7 +160,7 @@ func TestRunEndsEarly(t *testing.T) {
 		"writing":  {t.Context(), strings.NewReader(problem), failing{broken}, broken},
 	} {
 		if _, err := (Solver{}).Run(test.ctx, test.r, test.w); !errors.Is(err, test.is) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want %v", name, err, test.is)
 		}
 	}
 }

@@ -80,7 +80,7 @@ func (s Solver) solve(p Problem) (map[string]Outcome, error) {
 		if _, done := results[name]; done {
 			continue
 		}
-		outcome, err := s.ask(name, p)
+		outcome, err := s.runAssignor(name, p)
 		if err != nil {
 			return nil, fmt.Errorf("assignor %q: %w", name, oneLine(err))
 		}
@@ -89,7 +89,7 @@ func (s Solver) solve(p Problem) (map[string]Outcome, error) {
 	return results, nil
 }
 
-func (s Solver) ask(name string, p Problem) (Outcome, error) {
+func (s Solver) runAssignor(name string, p Problem) (Outcome, error) {
 	a, err := Build(name, p.Options)
 	if err != nil {
 		return Outcome{}, err

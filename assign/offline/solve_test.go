@@ -12,8 +12,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
-// TestResultsOfRandomProblemsAreValid goes the whole way: written, read, solved, written,
-// read, and only then held to the rules of the group that it began with.
+// Validates results against the original group after a full JSON round trip.
 func TestResultsOfRandomProblemsAreValid(t *testing.T) {
 	for r := range randomtest.Cases(t, 150) {
 		p := randomProblem(r)
@@ -24,14 +23,14 @@ func TestResultsOfRandomProblemsAreValid(t *testing.T) {
 		}
 		counts, err := Solver{Settle: true}.Run(t.Context(), &in, &out)
 		if err != nil || counts != (Counts{1, 0}) {
-			t.Fatalf("%+v, %v: %s", counts, err, &out)
+			t.Fatalf("got %+v, %v; want 1 result and no failure: %s", counts, err, &out)
 		}
 		var line struct {
 			ID      string
 			Results map[string]Outcome
 		}
 		if err := json.Unmarshal(out.Bytes(), &line); err != nil || line.ID != p.ID || len(line.Results) != len(p.Assignors) {
-			t.Fatalf("%+v, %v", line, err)
+			t.Fatalf("got %+v, %v; want the problem's ID and one result per assignor", line, err)
 		}
 		for name, o := range line.Results {
 			plan := assign.Plan{Assignment: o.Assignment, Unmet: o.Unmet}
@@ -42,7 +41,7 @@ func TestResultsOfRandomProblemsAreValid(t *testing.T) {
 				t.Fatalf("%s, settled: %v", name, err)
 			}
 			if !o.Settled.Equal(o.Assignment) || o.Rounds < 1 || o.Rounds > 2 || o.Unmet == nil || o.Stats.ElapsedNs <= 0 {
-				t.Fatalf("%s: %+v", name, o)
+				t.Fatalf("%s: got %+v, want the target reached in 1 or 2 rebalances, non-nil Unmet and an elapsed time", name, o)
 			}
 			if got := assign.Measure(p.Group, plan); got != o.Stats.Stats {
 				t.Fatalf("%s: stats %+v, want %+v", name, o.Stats.Stats, got)
@@ -102,7 +101,7 @@ func TestOptionsReachBalanced(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got, err := Build("balanced", p.Options); err != nil || !reflect.DeepEqual(got, test.want) {
-			t.Errorf("%s: %+v, %v; want %+v", test.options, got, err, test.want)
+			t.Errorf("%s: got %+v, %v; want %+v", test.options, got, err, test.want)
 		}
 	}
 }
@@ -111,19 +110,19 @@ func TestEveryAssignorHasItsName(t *testing.T) {
 	for _, name := range Assignors() {
 		a, err := Build(name, DefaultOptions())
 		if err != nil || a.Name() != name {
-			t.Errorf("%s: %v, %v", name, a, err)
+			t.Errorf("Build(%q) = %v, %v; want an assignor with that name", name, a, err)
 		}
 	}
 }
 
-func TestAPanicIsTheErrorOfItsLine(t *testing.T) {
+func TestAssignorFailureBecomesError(t *testing.T) {
 	g := assign.Group{Members: []assign.Member{{ID: "a", Topics: []string{"t"}}}, Topics: []assign.Topic{{Name: "t", Partitions: 1}}}
 	bad := assign.New("bad", func(assign.Group) (assign.Plan, error) { panic("no") })
 	if _, err := (Solver{}).plan(bad, g); err == nil || err.Error() != "panic: no" {
-		t.Errorf("%v", err)
+		t.Errorf("got %v, want panic: no", err)
 	}
 	invalid := assign.New("invalid", func(assign.Group) (assign.Plan, error) { return assign.Plan{}, nil })
 	if _, err := (Solver{}).plan(invalid, g); err == nil {
-		t.Error("an invalid plan is a result")
+		t.Error("got no error for an invalid plan, want one")
 	}
 }

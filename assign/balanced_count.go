@@ -3,64 +3,65 @@ package assign
 import (
 	"cmp"
 	"slices"
+
+	"github.com/groupkit/groupkit/assign/internal/mincostflow"
 )
 
-// planByCount places units that all weigh the same on members that all have the same capacity.
+// planByCount assigns units when all weights are equal and all capacities are equal.
 func (p *problem) planByCount(b *Balanced) {
 	var room []int32
-	if p.ceilings != nil {
+	if p.caps != nil {
 		p.countOwned()
-		p.ceilings.relax(p.kinds)
-		room = p.ceilings.units
+		p.caps.relax(p.kinds)
+		room = p.caps.units
 	}
 	var r *racks
 	if !b.IgnoreRacks {
 		r = newRacks(p, b.FollowerFetching)
 	}
 	if b.IgnoreTopics && r == nil && sameEligible(p.kinds) {
-		p.realizeTotals(room)
+		p.placeByTotals(room)
 		return
 	}
 	p.countOwned()
-	evenCounts(p.kinds, len(p.ix.members), !b.IgnoreTopics, room)
-	p.realize(r)
+	balanceCounts(p.kinds, len(p.ix.members), !b.IgnoreTopics, room)
+	p.placeUnits(r)
 }
 
-// evenCounts decides how many units of each kind every member gets, if all units weigh the same
-// and all members have the same capacity. room holds how many units each member may have in
-// all; nil means no limit. There is room for all units. The goals, the most important first:
+// balanceCounts sets kind.want, the number of units of each kind that each member gets. room holds
+// each member's unit cap, or is nil; the caps must leave room for all units. The goals, in order of
+// priority:
 //
-//  1. Counts are as even as the kinds and room allow: the largest is as small as possible, then
-//     the next, and so on.
-//  2. With perKind, each kind and each class is spread evenly.
-//  3. As many units as possible stay with their owner.
+//  1. Minimize the highest count, then the second highest, and so on.
+//  2. With perKind, spread each kind and each class evenly.
+//  3. Keep as many units as possible with their owner.
 //
-// The result is optimal in all three if the same members may have all kinds and nobody is short
-// of room for an even share. Otherwise it is optimal in 1 and 3, and as few units as possible
-// exceed an even share among the members of their tier.
-func evenCounts(kinds []kind, members int, perKind bool, room []int32) {
+// The result is optimal in all three if every kind has the same eligible members and no cap is
+// below the even share. Otherwise it is optimal in 1 and 3, and minimizes the number of units above
+// a kind's even share within its tier.
+func balanceCounts(kinds []kind, members int, perKind bool, room []int32) {
 	var used []kind
 	for k := range kinds {
 		kinds[k].want = make([]int32, len(kinds[k].eligible))
 		if kinds[k].size > 0 {
-			used = append(used, kinds[k]) // a copy that shares the list want
+			used = append(used, kinds[k]) // the copy shares want with the original
 		}
 	}
 	kinds = used
 	switch {
 	case !sameEligible(kinds):
-		evenMixed(kinds, members, perKind, room)
+		balanceMixed(kinds, members, perKind, room)
 	case !perKind:
-		evenTotals(kinds, room)
+		balanceTotals(kinds, room)
 	case binding(kinds, room):
-		evenMixed(kinds, members, perKind, room)
+		balanceMixed(kinds, members, perKind, room)
 	default:
-		evenPerKind(kinds)
+		balancePerKind(kinds)
 	}
 }
 
-// binding reports whether a member has no room for an even share. The same members may have all
-// kinds.
+// binding reports whether some member's cap is below the even share. All kinds must have the same
+// eligible members.
 func binding(kinds []kind, room []int32) bool {
 	if room == nil || len(kinds) == 0 {
 		return false
@@ -73,8 +74,8 @@ func binding(kinds []kind, room []int32) bool {
 	return slices.ContainsFunc(eligible, func(m int32) bool { return room[m] < share })
 }
 
-// evenTotals is evenCounts if the same members may have all kinds and only totals count.
-func evenTotals(kinds []kind, room []int32) {
+// balanceTotals is balanceCounts without perKind, for kinds with the same eligible members.
+func balanceTotals(kinds []kind, room []int32) {
 	if len(kinds) == 0 {
 		return
 	}
@@ -86,12 +87,12 @@ func evenTotals(kinds []kind, room []int32) {
 			owned[i] += n
 		}
 	}
-	lacking := evenTotal(total, owned, roomOf(eligible, room))
+	lacking := totalQuotas(total, owned, roomOf(eligible, room))
 	for i := range lacking {
 		lacking[i] -= owned[i]
 	}
-	// Members give up units of the last kinds first. Free units go to the first members that
-	// lack some.
+	// Members release units of the last kinds first. Unowned units go to the first members below
+	// their quota.
 	free := make([]int32, len(kinds))
 	for k := len(kinds) - 1; k >= 0; k-- {
 		free[k] = kinds[k].size
@@ -116,9 +117,9 @@ func evenTotals(kinds []kind, room []int32) {
 	}
 }
 
-// evenTotal returns how many of total partitions each member gets: all the same number, or less
-// if they have no room for it. The remainder goes to the members with room that own the most.
-func evenTotal(total int32, owned, room []int32) []int32 {
+// totalQuotas divides total evenly among members, subject to room. To minimize moves, the remainder
+// goes to the members that own the most.
+func totalQuotas(total int32, owned, room []int32) []int32 {
 	want := make([]int32, len(owned))
 	level := levelOf(total, len(want), room)
 	more := total
@@ -142,13 +143,12 @@ func evenTotal(total int32, owned, room []int32) []int32 {
 	return want
 }
 
-// levelOf returns the largest number that all members can have of total partitions, if members
-// without room for it get less.
+// levelOf returns the largest n such that giving each member min(n, its room) uses at most total.
 func levelOf(total int32, members int, room []int32) int32 {
 	if room == nil {
 		return total / int32(members)
 	}
-	low, high := int32(0), total // high is too much, or more than anybody has room for
+	low, high := int32(0), total
 	for low < high {
 		middle := low + (high-low+1)/2
 		used := int64(0)
@@ -164,7 +164,7 @@ func levelOf(total int32, members int, room []int32) int32 {
 	return low
 }
 
-// roomOf returns the room of these members, or nil if there is no limit.
+// roomOf selects the given members' entries from room. It returns nil if room is nil.
 func roomOf(members, room []int32) []int32 {
 	if room == nil {
 		return nil
@@ -176,12 +176,11 @@ func roomOf(members, room []int32) []int32 {
 	return of
 }
 
-// evenPerKind is evenCounts if the same members may have all kinds, and each kind, each class
-// and the total are to be even at once. Each member gets the even share of each kind, rounded
-// down. The remainder of a kind is smaller than the number of members, and a flow distributes
-// it, at most one unit to a member. It costs nothing if the member owns more than the even
-// share and so keeps a unit, and 1 if a unit moves.
-func evenPerKind(kinds []kind) {
+// balancePerKind is balanceCounts with perKind, for kinds with the same eligible members. Each
+// member gets the even share of each kind, rounded down. A min-cost flow then distributes the
+// remainders, at most one unit per kind and member. A unit costs 0 if the member already owns it,
+// and 1 if it has to move.
+func balancePerKind(kinds []kind) {
 	if len(kinds) == 0 {
 		return
 	}
@@ -203,7 +202,7 @@ func evenPerKind(kinds []kind) {
 		}
 	}
 	if !owned && len(classes) == 0 {
-		// There is nothing to keep, so the remainders go round in a circle.
+		// Without owners or classes, round-robin is optimal.
 		next := int32(0)
 		for k := range kinds {
 			for range left[k] {
@@ -221,7 +220,7 @@ func evenPerKind(kinds []kind) {
 	classNode := make(map[string]int32, len(classes)) // class → node of its first member
 	names := make([]string, 0, len(classes))
 	for name, list := range classes {
-		if len(list) > 1 { // a class of one kind is as even as the kind
+		if len(list) > 1 { // a single-kind class is balanced whenever its kind is
 			names = append(names, name)
 		}
 	}
@@ -230,9 +229,9 @@ func evenPerKind(kinds []kind) {
 		classNode[name] = nodes
 		nodes += members
 	}
-	n := newNetwork(int(nodes), (len(kinds)+len(names)*2+1)*int(members)+len(kinds))
-	// Rounding up a class's share costs more than all moves on one path, so that every share
-	// that is rounded down is used first.
+	n := mincostflow.New(int(nodes), (len(kinds)+len(names)*2+1)*int(members)+len(kinds))
+	// Rounding a class's share up costs more than any path of moves, so that the rounded-down
+	// shares fill first.
 	roundUp := nodes
 	for _, name := range names {
 		sum := int32(0)
@@ -240,50 +239,50 @@ func evenPerKind(kinds []kind) {
 			sum += left[k]
 		}
 		for i := range members {
-			n.add(classNode[name]+i, memberNode(i), sum/members, 0)
-			n.add(classNode[name]+i, memberNode(i), 1, roundUp)
+			n.AddArc(classNode[name]+i, memberNode(i), sum/members, 0)
+			n.AddArc(classNode[name]+i, memberNode(i), 1, roundUp)
 		}
 	}
-	cells := make([]int32, len(kinds)) // kind → the arc to its first member; the others follow
+	cells := make([]int32, len(kinds)) // kind → arc to its first member; arcs to the others are consecutive
 	for k := range kinds {
 		if left[k] == 0 {
 			continue
 		}
-		n.add(source, kindNode(k), left[k], 0)
+		n.AddArc(source, kindNode(k), left[k], 0)
 		to := memberNode(0)
 		if node, many := classNode[kinds[k].class]; many {
 			to = node
 		}
-		cells[k] = int32(len(n.to))
+		cells[k] = n.NumArcs()
 		for i := range members {
 			moves := int32(1)
 			if kinds[k].owned[i] > kinds[k].want[i] {
 				moves = 0
 			}
-			n.add(kindNode(k), to+i, 1, moves)
+			n.AddArc(kindNode(k), to+i, 1, moves)
 		}
 	}
 	exits := make([]int32, members)
 	for i := range members {
-		exits[i] = n.add(memberNode(i), sink, total/members, 0)
+		exits[i] = n.AddArc(memberNode(i), sink, total/members, 0)
 	}
-	n.run(source, sink)
+	n.Solve(source, sink)
 	for _, exit := range exits {
-		n.widen(exit, 1)
+		n.Widen(exit, 1)
 	}
-	n.run(source, sink)
+	n.Solve(source, sink)
 	for k := range kinds {
 		if left[k] > 0 {
 			for i := range members {
-				kinds[k].want[i] += n.flow(cells[k] + 2*i)
+				kinds[k].want[i] += n.Flow(cells[k] + i)
 			}
 		}
 	}
 }
 
-// realizeTotals does evenTotals and realize for all units at once. Kind by kind, they would
-// need a number for each member and topic.
-func (p *problem) realizeTotals(room []int32) {
+// placeByTotals combines balanceTotals and placeUnits, without allocating a count for every
+// member-topic pair.
+func (p *problem) placeByTotals(room []int32) {
 	used := slices.IndexFunc(p.kinds, func(k kind) bool { return k.size > 0 })
 	if used < 0 {
 		return
@@ -298,11 +297,11 @@ func (p *problem) realizeTotals(room []int32) {
 			}
 		}
 	}
-	want := evenTotal(total, roomOf(eligible, count), roomOf(eligible, room))
+	want := totalQuotas(total, roomOf(eligible, count), roomOf(eligible, room))
 	for at, m := range eligible {
 		count[m] -= want[at]
 	}
-	// Members give up their last units. Free units go to the first members that lack some.
+	// Members release their last units. Unowned units go to the first members below their quota.
 	for i := len(p.lanes) - 1; i >= 0; i-- {
 		for u := int(p.lanes[i].size) - 1; u >= 0; u-- {
 			m := p.owner[i][u]
@@ -330,64 +329,64 @@ func (p *problem) realizeTotals(room []int32) {
 	}
 }
 
-// realize gives members the units that evenCounts counted. Members keep what they own, up to
-// that number, and get free units for the rest. If racks are known, units are chosen so that as
-// many as possible are local.
-func (p *problem) realize(r *racks) {
+// placeUnits turns the counts from balanceCounts into specific units. Members keep the units that
+// they own, up to their quota, and receive unowned or released units for the rest. If r is not nil,
+// the choice maximizes rack locality.
+func (p *problem) placeUnits(r *racks) {
 	members := len(p.ix.members)
-	rz := realizing{problem: p, racks: r, keep: make([]int32, members), lack: make([]int32, members)}
+	pl := unitPlacer{problem: p, racks: r, keep: make([]int32, members), lack: make([]int32, members)}
 	for i := range p.lanes {
 		l := &p.lanes[i]
 		if l.kinds == nil {
-			rz.place(i, l.same)
+			pl.place(i, l.same)
 			continue
 		}
 		for _, k := range slices.Compact(slices.Sorted(slices.Values(l.kinds))) {
-			rz.place(i, k)
+			pl.place(i, k)
 		}
 	}
 }
 
-type realizing struct {
+type unitPlacer struct {
 	*problem
 	racks *racks
-	keep  []int32 // member → units that it still keeps
-	lack  []int32 // member → free units that it still gets
-	local localizing
+	keep  []int32 // member → owned units left to keep
+	lack  []int32 // member → units left to receive
+	local rackScratch
 }
 
-// place places the units of kind k in lane i.
-func (rz *realizing) place(i int, k int32) {
-	kd := &rz.kinds[k]
+// place assigns the units of kind k in lane i.
+func (pl *unitPlacer) place(i int, k int32) {
+	kd := &pl.kinds[k]
 	for at, m := range kd.eligible {
-		rz.keep[m] = min(kd.owned[at], kd.want[at])
-		rz.lack[m] = kd.want[at] - rz.keep[m]
+		pl.keep[m] = min(kd.owned[at], kd.want[at])
+		pl.lack[m] = kd.want[at] - pl.keep[m]
 	}
-	if rz.racks != nil {
-		rz.placeByRack(i, k)
+	if pl.racks != nil {
+		pl.placeByRack(i, k)
 		return
 	}
-	placed := rz.placed[i]
-	for u, m := range rz.owner[i] {
-		if m != unassigned && rz.keep[m] > 0 && rz.ours(i, u, k) {
+	placed := pl.placed[i]
+	for u, m := range pl.owner[i] {
+		if m != unassigned && pl.keep[m] > 0 && pl.hasKind(i, u, k) {
 			placed[u] = m
-			rz.keep[m]--
+			pl.keep[m]--
 		}
 	}
 	next := 0
 	for u, m := range placed {
-		if m != unassigned || !rz.ours(i, u, k) {
+		if m != unassigned || !pl.hasKind(i, u, k) {
 			continue
 		}
-		for rz.lack[kd.eligible[next]] == 0 {
+		for pl.lack[kd.eligible[next]] == 0 {
 			next++
 		}
 		placed[u] = kd.eligible[next]
-		rz.lack[kd.eligible[next]]--
+		pl.lack[kd.eligible[next]]--
 	}
 }
 
-func (rz *realizing) ours(i int, unit int, k int32) bool {
-	kinds := rz.lanes[i].kinds
+func (pl *unitPlacer) hasKind(i int, unit int, k int32) bool {
+	kinds := pl.lanes[i].kinds
 	return kinds == nil || kinds[unit] == k
 }

@@ -10,11 +10,9 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
-// TestWeightMovedIsCloseToTheLeast starts from owners drawn at random, and from a settled
-// group of which a member left or that one joined. What moves is compared with the weight
-// that members have beyond the tolerance, which no plan within it can leave where it is,
-// and with what a plan from scratch would move.
-func TestWeightMovedIsCloseToTheLeast(t *testing.T) {
+// Compares the moved weight with the minimum needed to get within the tolerance, and with an
+// assignment from scratch.
+func TestMovedWeightIsNearMinimum(t *testing.T) {
 	for r := range randomtest.Cases(t, 3) {
 		uniform := func() float64 { return 1 + 99*r.Float64() }
 		lag := func() float64 { return math.Round(math.Exp(4 + r.NormFloat64())) }
@@ -22,24 +20,24 @@ func TestWeightMovedIsCloseToTheLeast(t *testing.T) {
 			for _, state := range []string{"random", "left", "joined"} {
 				name := []string{"uniform", "lag"}[i]
 				moved, least, scratch := weightMoved(t, r, state, weight)
-				// Half the tolerance, on either side, is what moving goes on to.
+				// The slack covers balancing on to half the tolerance.
 				if moved > least*1.5+0.05*scratch {
-					t.Errorf("%s, %s: moved %.0f, at least %.0f has to", name, state, moved, least)
+					t.Errorf("%s, %s: moved weight %.0f, want close to the minimum %.0f", name, state, moved, least)
 				}
 				if moved > scratch/3 {
-					t.Errorf("%s, %s: moved %.0f, a plan from scratch moves %.0f", name, state, moved, scratch)
+					t.Errorf("%s, %s: moved weight %.0f, want at most a third of the %.0f moved from scratch", name, state, moved, scratch)
 				}
 			}
 		}
 	}
 }
 
-// weightMoved returns what moves, what has to, and what a plan from scratch moves, of ten
-// groups together, because one alone may be far from the average.
+// weightMoved returns the weight moved, the minimum, and the weight moved from scratch. It sums ten
+// groups to reduce variance.
 func weightMoved(t *testing.T, r *rand.Rand, state string, weight func() float64) (moved, least, scratch float64) {
 	b := assign.Balanced{}
 	for range 10 {
-		g := weighedTopics(8, 100, 20, weight)
+		g := weightedTopics(8, 100, 20, weight)
 		switch state {
 		case "random":
 			for _, topic := range g.Topics {
@@ -66,9 +64,8 @@ func weightMoved(t *testing.T, r *rand.Rand, state string, weight func() float64
 	return moved, least, scratch
 }
 
-// weighedTopics returns a group in which every member subscribes to every topic, and nobody
-// owns anything.
-func weighedTopics(topics int, partitions int32, members int, weight func() float64) (g assign.Group) {
+// weightedTopics returns a group with equal subscriptions and no owners.
+func weightedTopics(topics int, partitions int32, members int, weight func() float64) (g assign.Group) {
 	var names []string
 	for n := range topics {
 		topic := assign.Topic{Name: topicName(n), Partitions: partitions}
@@ -84,14 +81,13 @@ func weighedTopics(topics int, partitions int32, members int, weight func() floa
 	return g
 }
 
-// TestWithinTheToleranceAPlanStays: what is owned moves neither for topics nor for racks
-// when loads are good enough, however uneven topics are, and a new partition moves nothing
-// either.
-func TestWithinTheToleranceAPlanStays(t *testing.T) {
+// While loads are within the tolerance, owned partitions must not move for topic balance, rack
+// locality or a new partition.
+func TestNothingMovesWithinTolerance(t *testing.T) {
 	skewed, tried := 0, 0
 	for r := range randomtest.Cases(t, 100) {
 		tried++
-		g := weighedTopics(2+r.IntN(6), int32(40+r.IntN(40)), 2+r.IntN(6), func() float64 { return 1 + r.Float64() })
+		g := weightedTopics(2+r.IntN(6), int32(40+r.IntN(40)), 2+r.IntN(6), func() float64 { return 1 + r.Float64() })
 		for i := range g.Topics {
 			g.Topics[i].Class = []string{"", "x", "y"}[r.IntN(3)]
 			for range g.Topics[i].Partitions {
@@ -104,13 +100,13 @@ func TestWithinTheToleranceAPlanStays(t *testing.T) {
 				g.Members[i].Capacity = 2
 			}
 		}
-		// A plan by loads alone leaves topics and racks as they come.
+		// Start from an assignment that ignores topics and racks.
 		g = owning(g, mustAssign(t, assign.Balanced{IgnoreTopics: true, IgnoreRacks: true}, g))
 		before := assign.Measure(g, assign.Plan{Assignment: g.Ownership()})
 		if before.TopicSpread > 2 {
 			skewed++
 		}
-		for i := range g.Topics { // weights that are not what they were, and one that is new
+		for i := range g.Topics { // perturb the weights
 			topic := &g.Topics[i]
 			for p := range topic.Weights {
 				topic.Weights[p] *= 1 + 0.02*r.Float64()
@@ -119,14 +115,14 @@ func TestWithinTheToleranceAPlanStays(t *testing.T) {
 		g.Topics[0].Partitions++
 		g.Topics[0].Weights = append(g.Topics[0].Weights, 0.1)
 		if plan := mustAssign(t, assign.Balanced{}, g); assign.Measure(g, plan).MovedPartitions > 0 {
-			t.Fatalf("it moves %+v\n%s", assign.Diff(g.Ownership(), plan.Assignment), inJSON(g))
+			t.Fatalf("got moves %+v, want none\n%s", assign.Diff(g.Ownership(), plan.Assignment), toJSON(g))
 		}
 	}
 	randomtest.Showed(t, "uneven topics", skewed, tried/3)
 }
 
-// leastMoved is the weight that has to leave members that have too much, or to come to
-// those that have too little, whichever is more; free partitions come first.
+// leastMoved returns the larger of the weight that overloaded members must release, and the weight
+// that underloaded members need beyond the unowned partitions.
 func leastMoved(g assign.Group, tolerance float64) float64 {
 	weights := make(map[string][]float64)
 	total, free := 0.0, 0.0

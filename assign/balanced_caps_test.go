@@ -10,7 +10,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
-func TestCeilings(t *testing.T) {
+func TestCaps(t *testing.T) {
 	atMost := func(g assign.Group, partitions ...int32) assign.Group {
 		for m, n := range partitions {
 			g.Members[m].MaxPartitions = n
@@ -31,24 +31,24 @@ func TestCeilings(t *testing.T) {
 		want     string
 		unmet    string
 	}{
-		{"what one may not have goes to the others", atMost(group("t:6", "C0: t", "C1: t", "C2: t"), 1),
+		{"excess goes to other members", atMost(group("t:6", "C0: t", "C1: t", "C2: t"), 1),
 			assign.Balanced{}, "C0[t:0] C1[t:1,2,3] C2[t:4,5]", "[]"},
-		{"the owner gives up what is too much", atMost(group("t:4", "C0: t | t:0,1,2 @1", "C1: t | t:3 @1"), 1),
+		{"owner releases its excess", atMost(group("t:4", "C0: t | t:0,1,2 @1", "C1: t | t:3 @1"), 1),
 			assign.Balanced{}, "C0[t:0] C1[t:1,2,3]", "[]"},
-		{"equal weights count", heaviest(group("t:6", "C0: t", "C1: t"), []float64{2, 2, 2, 2, 2, 2}, 4.5),
+		{"weight cap with equal weights", heaviest(group("t:6", "C0: t", "C1: t"), []float64{2, 2, 2, 2, 2, 2}, 4.5),
 			assign.Balanced{}, "C0[t:0,1] C1[t:2,3,4,5]", "[]"},
-		{"of weight", heaviest(group("t:4", "C0: t", "C1: t"), []float64{5, 4, 3, 1}, 4),
+		{"weight cap with unequal weights", heaviest(group("t:4", "C0: t", "C1: t"), []float64{5, 4, 3, 1}, 4),
 			assign.Balanced{}, "C0[t:1] C1[t:0,2,3]", "[]"},
-		{"room is made by passing on", heaviest(atMost(group("t:2 u:1", "C0: t u", "C1: t"), 1), []float64{2, 1}),
+		{"a chain of moves makes room", heaviest(atMost(group("t:2 u:1", "C0: t u", "C1: t"), 1), []float64{2, 1}),
 			assign.Balanced{}, "C0[u:0] C1[t:0,1]", "[]"},
-		{"too many for all", atMost(group("t:5", "C0: t", "C1: t"), 1, 2), assign.Balanced{}, "C0[t:0,1] C1[t:2,3,4]",
+		{"partitions exceed all caps", atMost(group("t:5", "C0: t", "C1: t"), 1, 2), assign.Balanced{}, "C0[t:0,1] C1[t:2,3,4]",
 			"[{t 1 maxPartitions no eligible member has room; C0 is limited to 1 partition} {t 4 maxPartitions no eligible member has room; C1 is limited to 2 partitions}]"},
-		{"too much for all", heaviest(group("t:3", "C0: t", "C1: t"), []float64{3, 2, 1}, 2.5, 2.5), assign.Balanced{}, "C0[t:0] C1[t:1,2]",
+		{"weight exceeds all caps", heaviest(group("t:3", "C0: t", "C1: t"), []float64{3, 2, 1}, 2.5, 2.5), assign.Balanced{}, "C0[t:0] C1[t:1,2]",
 			"[{t 0 maxWeight no eligible member has room; C0 is limited to a weight of 2.5} {t 2 maxWeight no eligible member has room; C1 is limited to a weight of 2.5}]"},
-		{"a pin goes before a ceiling", labelled(atMost(group("t:4", "C0: t", "C1: t"), 0, 1), 1, "a", "1"),
+		{"a pin overrides a cap", labelled(atMost(group("t:4", "C0: t", "C1: t"), 0, 1), 1, "a", "1"),
 			assign.Balanced{Pins: []assign.Pin{{Topic: "t", Partitions: []int32{0, 1}, Label: "a=1"}}}, "C0[t:2,3] C1[t:0,1]",
 			"[{t 1 maxPartitions no eligible member has room; C1 is limited to 1 partition}]"},
-		{"partitions kept together count one by one", atMost(group("t:3 u:3", "C0: t u", "C1: t u"), 3),
+		{"co-partitioned partitions count individually", atMost(group("t:3 u:3", "C0: t u", "C1: t u"), 3),
 			assign.Balanced{CoPartition: [][]string{{"t", "u"}}}, "C0[t:0 u:0] C1[t:1,2 u:1,2]", "[]"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -63,18 +63,18 @@ func TestCeilings(t *testing.T) {
 	}
 }
 
-func TestCeilingsThatAreNoneAreErrors(t *testing.T) {
+func TestInvalidCapsAreRejected(t *testing.T) {
 	for _, m := range []assign.Member{{MaxPartitions: -1}, {MaxWeight: -1}, {MaxWeight: math.NaN()}, {MaxWeight: math.Inf(1)}} {
 		m.ID = "m"
 		if _, err := (assign.Balanced{}).Assign(assign.Group{Members: []assign.Member{m}}); err == nil {
-			t.Errorf("%+v is accepted", m)
+			t.Errorf("Assign accepted %+v, want an error", m)
 		}
 	}
 }
 
-// TestCeilingsHoldWhereTheyCan looks at random groups: who is beyond a ceiling has that
-// listed, exactly; and with ceilings of partitions as few are beyond as any plan has.
-func TestCeilingsHoldWhereTheyCan(t *testing.T) {
+// Unmet must list exactly the partitions above a cap, and their number must be minimal for
+// partition caps.
+func TestCapViolationsAreMinimalAndReported(t *testing.T) {
 	for r := range randomtest.Cases(t, 1000) {
 		g := randomGroup(r)
 		byWeight, weighted := chance(r, 3), chance(r, 2)
@@ -95,16 +95,16 @@ func TestCeilingsHoldWhereTheyCan(t *testing.T) {
 		}
 		for _, b := range []assign.Balanced{{}, {MaxMoves: 1 + r.IntN(3)}} {
 			plan := mustAssign(t, b, g)
-			beyond := checkUnmet(t, g, plan)
-			if least := fewestBeyond(g); !byWeight && beyond != least {
-				t.Fatalf("%d partitions beyond ceilings, a plan has %d: %s\n%s", beyond, least, brief(plan.Assignment), inJSON(g))
+			excess := checkUnmet(t, g, plan)
+			if least := minExcess(g); !byWeight && excess != least {
+				t.Fatalf("got %d partitions above caps, want %d: %s\n%s", excess, least, brief(plan.Assignment), toJSON(g))
 			}
 		}
 	}
 }
 
-// checkUnmet holds what the plan lists to what is beyond ceilings, and counts it.
-func checkUnmet(t *testing.T, g assign.Group, plan assign.Plan) (beyond int) {
+// checkUnmet checks that plan.Unmet lists the partitions above caps, and returns their number.
+func checkUnmet(t *testing.T, g assign.Group, plan assign.Plan) (excess int) {
 	t.Helper()
 	listed := make(map[string]bool)
 	for _, u := range plan.Unmet {
@@ -126,21 +126,20 @@ func checkUnmet(t *testing.T, g assign.Group, plan assign.Plan) (beyond int) {
 			}
 		}
 		if m.MaxPartitions > 0 && kept > int(m.MaxPartitions) || m.MaxWeight > 0 && weight > m.MaxWeight*(1+1e-9) {
-			t.Fatalf("%s has more than its ceiling, and only %v is listed: %s\n%s", m.ID, plan.Unmet, brief(plan.Assignment), inJSON(g))
+			t.Fatalf("%s exceeds its cap, want the excess in Unmet, got %v: %s\n%s", m.ID, plan.Unmet, brief(plan.Assignment), toJSON(g))
 		}
 		if m.MaxWeight == 0 && count > kept != (m.MaxPartitions > 0 && count > int(m.MaxPartitions)) {
-			t.Fatalf("%s has %d and may have %d, listed is %v\n%s", m.ID, count, m.MaxPartitions, plan.Unmet, inJSON(g))
+			t.Fatalf("%s has %d partitions and a cap of %d, want Unmet to list only an excess, got %v\n%s", m.ID, count, m.MaxPartitions, plan.Unmet, toJSON(g))
 		}
-		beyond += count - kept
+		excess += count - kept
 	}
-	return beyond
+	return excess
 }
 
-// fewestBeyond finds, by a plain matching of partitions with room, how many partitions no
-// plan has room for.
-func fewestBeyond(g assign.Group) (beyond int) {
+// minExcess computes the minimum number of partitions above caps by bipartite matching.
+func minExcess(g assign.Group) (excess int) {
 	room := make([]int, len(g.Members))
-	has := make([][]string, len(g.Members)) // member → topics of what it has
+	has := make([][]string, len(g.Members)) // member → topic of each partition
 	for i, m := range g.Members {
 		if room[i] = int(m.MaxPartitions); room[i] == 0 {
 			room[i] = 1 << 30
@@ -181,16 +180,15 @@ func fewestBeyond(g assign.Group) (beyond int) {
 				some = some || subscribes(m, topic.Name)
 			}
 			if some && !place(topic.Name, make([]bool, len(g.Members))) {
-				beyond++
+				excess++
 			}
 		}
 	}
-	return beyond
+	return excess
 }
 
-// TestCeilingsLeaveTheRestEven: with 1,000 partitions on ten members of which some may
-// have few, the others have the same load.
-func TestCeilingsLeaveTheRestEven(t *testing.T) {
+// When three of ten members have low weight caps, the other seven must still have equal loads.
+func TestUncappedMembersStayBalanced(t *testing.T) {
 	for r := range randomtest.Cases(t, 40) {
 		topic := assign.Topic{Name: "t", Partitions: 1000}
 		total := 0.0
@@ -211,7 +209,7 @@ func TestCeilingsLeaveTheRestEven(t *testing.T) {
 		}
 		stats := assign.Measure(g, mustAssign(t, assign.Balanced{Tolerance: assign.Exact}, g))
 		if stats.MaxLoad > rest/free*1.02 {
-			t.Fatalf("the highest load is %v, %v would do: %s", stats.MaxLoad, rest/free, inJSON(g.Members))
+			t.Fatalf("got MaxLoad %v, want at most 2%% above %v: %s", stats.MaxLoad, rest/free, toJSON(g.Members))
 		}
 	}
 }

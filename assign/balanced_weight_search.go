@@ -2,33 +2,32 @@ package assign
 
 import "slices"
 
-// A leveling lowers the highest loads of a spreading by moving single units and by swapping
-// two. Each step leaves the more loaded of two members with less than before.
+// A localSearch lowers the highest loads by single moves and pairwise swaps. Each step strictly
+// lowers the higher load of the two members involved.
 //
-// A member is stuck if no step lowers its load. It stays so until another member changes, and
-// then only the members that changed are tried.
-type leveling struct {
-	*spreading
-	goal     float64 // how far loads may be from the fair share, as a fraction of it
-	edge     float64 // half the tolerance; once a move is necessary, moves go on to it
+// A member is stuck if no step lowers its load. That can change only when another member changes,
+// so stuck members are retried only against members that have changed since.
+type localSearch struct {
+	*weightSolver
+	goal     float64 // allowed deviation from the fair share, as a fraction of it
+	edge     float64 // half the tolerance; becomes the goal after the first move
 	freeOnly bool
 
 	givers    []int32   // members with units that may move
-	high, low *loadHeap // members that are not stuck, the highest load first; all members that take units, the lowest first
+	high, low *loadHeap // max-heap of members that are not stuck; min-heap of all participating members
 	stuck     []int32
-	changed   []int32 // members in the order in which they changed
-	since     []int   // member → length of changed when it became stuck, or never
+	changed   []int32 // log of the members changed by each step
+	since     []int   // member → len(changed) when it became stuck, or notStuck
 }
 
-// evenLoads moves units from more to less loaded members, as long as a member is outside the
-// tolerance of the fair share and a move helps. With freeOnly, it moves only units without an
-// owner. Once it has to move a unit, it goes on to half the tolerance, so that the next small
-// change needs no moves. Called again on its own result, it does nothing.
-func (s *spreading) evenLoads(tolerance float64, freeOnly bool) {
-	l := leveling{spreading: s, goal: tolerance, edge: tolerance / 2, freeOnly: freeOnly}
+// balanceLoads moves units to less loaded members while some member is outside the tolerance and a
+// step helps. With freeOnly, it moves only unowned units. After the first move it continues to half
+// the tolerance, so that the next small change causes no moves. It is idempotent.
+func (s *weightSolver) balanceLoads(tolerance float64, freeOnly bool) {
+	l := localSearch{weightSolver: s, goal: tolerance, edge: tolerance / 2, freeOnly: freeOnly}
 	var all []int32
-	for m, taking := range s.taking {
-		if taking {
+	for m, participates := range s.participates {
+		if participates {
 			all = append(all, int32(m))
 		}
 	}
@@ -38,7 +37,7 @@ func (s *spreading) evenLoads(tolerance float64, freeOnly bool) {
 	l.low = newLoadHeap(s.loads, all, false)
 	if l.givers = all; freeOnly {
 		l.givers = slices.DeleteFunc(slices.Clone(all), func(m int32) bool {
-			return !slices.ContainsFunc(s.held[m], func(rank int32) bool { return s.home[rank] == unassigned })
+			return !slices.ContainsFunc(s.held[m], func(rank int32) bool { return s.owner[rank] == unassigned })
 		})
 	}
 	l.restart()
@@ -66,22 +65,21 @@ func (s *spreading) evenLoads(tolerance float64, freeOnly bool) {
 	}
 }
 
-// never marks a member that is not stuck.
-const never = -1
+const notStuck = -1
 
-// restart forgets which members are stuck.
-func (l *leveling) restart() {
+// restart marks all members as not stuck.
+func (l *localSearch) restart() {
 	l.high = newLoadHeap(l.loads, slices.Clone(l.givers), true)
 	l.stuck, l.changed = l.stuck[:0], l.changed[:0]
-	l.since = slices.Repeat([]int{never}, len(l.loads))
+	l.since = slices.Repeat([]int{notStuck}, len(l.loads))
 }
 
 // outside reports whether either of the two members is outside the goal.
-func (l *leveling) outside(heavy, light int32) bool {
+func (l *localSearch) outside(heavy, light int32) bool {
 	return l.loads[heavy] > l.share*(1+l.goal) || l.loads[light] < l.share*(1-l.goal)
 }
 
-// A step moves a unit to another member, and may move one back.
+// A step is a move, or a swap of two units.
 type step struct {
 	peak       float64 // the higher of the two loads after the step
 	member     int32   // the other member, or none if there is no step
@@ -90,10 +88,10 @@ type step struct {
 
 const none = -1
 
-// negligible is the part of a load below which a gain is only rounding.
+// negligible is the relative gain below which a difference is treated as rounding error.
 const negligible = 1e-9
 
-func (l *leveling) do(st step) {
+func (l *localSearch) do(st step) {
 	heavy := l.at[st.give]
 	if st.back == none {
 		l.transfer(st.give, st.member)
@@ -102,8 +100,8 @@ func (l *leveling) do(st step) {
 	}
 	for _, m := range [...]int32{heavy, st.member} {
 		l.changed = append(l.changed, m)
-		if l.since[m] != never {
-			l.since[m] = never
+		if l.since[m] != notStuck {
+			l.since[m] = notStuck
 			l.stuck = slices.DeleteFunc(l.stuck, func(other int32) bool { return other == m })
 		}
 		l.high.fix(m)
@@ -111,8 +109,8 @@ func (l *leveling) do(st step) {
 	}
 }
 
-// relieveStuck returns a step that the latest changes made possible for a stuck member.
-func (l *leveling) relieveStuck() step {
+// relieveStuck returns a step that recent changes have made possible for a stuck member.
+func (l *localSearch) relieveStuck() step {
 	for _, heavy := range l.stuck {
 		st := step{peak: l.loads[heavy] * (1 - negligible), member: none}
 		lights := l.changed[l.since[heavy]:]
@@ -127,9 +125,8 @@ func (l *leveling) relieveStuck() step {
 	return step{member: none}
 }
 
-// relieve returns the move that lowers the higher load of heavy and another member most, or
-// else such a swap.
-func (l *leveling) relieve(heavy int32) step {
+// relieve returns the move from heavy with the lowest peak, or the best swap if no move helps.
+func (l *localSearch) relieve(heavy int32) step {
 	st := step{peak: l.loads[heavy] * (1 - negligible), member: none}
 	// The best receiver is usually among the few least loaded members.
 	all := l.low.members
@@ -139,9 +136,9 @@ func (l *leveling) relieve(heavy int32) step {
 	return st
 }
 
-// search puts the best move, or with swaps the best swap, from heavy to one of the members into
-// best. It reports whether there is one.
-func (l *leveling) search(heavy int32, lights []int32, swaps bool, best *step) bool {
+// search stores in best the best move (or swap, if swaps is set) from heavy to one of lights. It
+// reports whether best holds a step.
+func (l *localSearch) search(heavy int32, lights []int32, swaps bool, best *step) bool {
 	for _, light := range lights {
 		switch {
 		case light == heavy || l.loads[light] >= l.loads[heavy] || !l.outside(heavy, light):
@@ -154,10 +151,9 @@ func (l *leveling) search(heavy int32, lights []int32, swaps bool, best *step) b
 	return best.member != none
 }
 
-// better reports whether a step that moves this weight from heavy to light lowers the higher of
-// their loads, and below that of best. If heavy is within half the tolerance, the lower load
-// must rise as well.
-func (l *leveling) better(heavy, light int32, weight float64, best *step) (peak float64, better bool) {
+// better reports whether moving weight from heavy to light gives a lower peak than best. If heavy
+// is within half the tolerance, the step must also raise the lower of the two loads.
+func (l *localSearch) better(heavy, light int32, weight float64, best *step) (peak float64, better bool) {
 	left := l.load(heavy, -weight)
 	peak = max(l.load(light, weight), left)
 	if peak >= best.peak || l.loads[heavy] <= l.share*(1+l.edge) && left <= l.loads[light] {
@@ -166,25 +162,24 @@ func (l *leveling) better(heavy, light int32, weight float64, best *step) (peak 
 	return peak, true
 }
 
-// equal returns the weight that heavy would have to give for both to have the same load.
-func (l *leveling) equal(heavy, light int32) float64 {
-	return (l.carried[heavy]*l.capacity[light] - l.carried[light]*l.capacity[heavy]) / (l.capacity[heavy] + l.capacity[light])
+// equal returns the weight to move from heavy to light to equalize their loads.
+func (l *localSearch) equal(heavy, light int32) float64 {
+	return (l.totalWeight[heavy]*l.capacity[light] - l.totalWeight[light]*l.capacity[heavy]) / (l.capacity[heavy] + l.capacity[light])
 }
 
-// movable reports whether the unit may go to the member.
-func (l *leveling) movable(rank, to int32) bool {
-	return (!l.freeOnly || l.home[rank] == unassigned) && l.mayHave(rank, to)
+func (l *localSearch) movable(rank, to int32) bool {
+	return (!l.freeOnly || l.owner[rank] == unassigned) && l.isEligible(rank, to)
 }
 
-// findMove puts the best move from heavy to light into best, if it is better. The best unit
-// weighs about what makes both loads equal, so the search starts there and goes both ways.
-func (l *leveling) findMove(heavy, light int32, best *step) {
+// findMove updates best if there is a better move from heavy to light. The ideal unit equalizes
+// both loads, so the search starts at that weight and proceeds in both directions.
+func (l *localSearch) findMove(heavy, light int32, best *step) {
 	held, equal := l.held[heavy], l.equal(heavy, light)
 	middle := l.lighterThan(held, equal)
 	for i := middle - 1; i >= 0; i-- {
 		peak, better := l.better(heavy, light, l.weight[held[i]], best)
 		if peak >= best.peak {
-			break // all that follow weigh more
+			break // the remaining units are heavier
 		}
 		if better && l.movable(held[i], light) && l.fits(held[i], light) {
 			*best = step{peak, light, held[i], none}
@@ -194,7 +189,7 @@ func (l *leveling) findMove(heavy, light int32, best *step) {
 	for _, rank := range held[middle:] {
 		peak, better := l.better(heavy, light, l.weight[rank], best)
 		if peak >= best.peak || l.weight[rank] == 0 {
-			break // all that follow weigh less
+			break // the remaining units are lighter
 		}
 		if better && l.movable(rank, light) && l.fits(rank, light) {
 			*best = step{peak, light, rank, none}
@@ -203,8 +198,8 @@ func (l *leveling) findMove(heavy, light int32, best *step) {
 	}
 }
 
-// lighterThan returns the first index in held of a unit that weighs less.
-func (s *spreading) lighterThan(held []int32, weight float64) int {
+// lighterThan returns the index of the first unit in held that is lighter than weight.
+func (s *weightSolver) lighterThan(held []int32, weight float64) int {
 	low, high := 0, len(held)
 	for low < high {
 		middle := (low + high) / 2
@@ -217,13 +212,12 @@ func (s *spreading) lighterThan(held []int32, weight float64) int {
 	return low
 }
 
-// findSwap puts the best swap between heavy and light into best, if it is better. The best swap
-// has the difference in weight that is closest to the one that makes both loads equal. Both
-// lists are sorted, so one pass through both finds the two candidates around that difference
-// for each unit.
-func (l *leveling) findSwap(heavy, light int32, best *step) {
+// findSwap updates best if there is a better swap between heavy and light. The ideal weight
+// difference equalizes both loads. Both lists are sorted, so one merge pass finds the two
+// candidates nearest to that difference for every unit.
+func (l *localSearch) findSwap(heavy, light int32, best *step) {
 	equal, lights := l.equal(heavy, light), l.held[light]
-	above, below := none, 0 // indexes in lights: the last movable unit that weighs at least what is sought, and where to look for a lighter one
+	above, below := none, 0 // indexes in lights of the movable units on either side of the ideal weight
 	for _, rank := range l.held[heavy] {
 		weight := l.weight[rank]
 		if weight == 0 {
@@ -243,24 +237,24 @@ func (l *leveling) findSwap(heavy, light int32, best *step) {
 				continue
 			}
 			back := lights[j]
-			if peak, better := l.better(heavy, light, weight-l.weight[back], best); better && l.fitsFor(rank, back, light) && l.fitsFor(back, rank, heavy) {
+			if peak, better := l.better(heavy, light, weight-l.weight[back], best); better && l.fitsInPlaceOf(rank, back, light) && l.fitsInPlaceOf(back, rank, heavy) {
 				*best = step{peak, light, rank, back}
 			}
 		}
 	}
 }
 
-// loadHeap is a heap of members by load, then by number.
+// loadHeap is an indexed heap of members, ordered by load and then by member number.
 type loadHeap struct {
-	loads   []float64
-	members []int32
-	place   []int32 // member → index in members, or none
-	falling bool    // the highest load is first, otherwise the lowest
+	loads      []float64
+	members    []int32
+	place      []int32 // member → index in members, or none
+	descending bool    // true for a max-heap
 }
 
-// newLoadHeap makes a heap of the members. It keeps the list.
-func newLoadHeap(loads []float64, members []int32, falling bool) *loadHeap {
-	h := &loadHeap{loads: loads, members: members, place: make([]int32, len(loads)), falling: falling}
+// newLoadHeap takes ownership of members.
+func newLoadHeap(loads []float64, members []int32, descending bool) *loadHeap {
+	h := &loadHeap{loads: loads, members: members, place: make([]int32, len(loads)), descending: descending}
 	for m := range h.place {
 		h.place[m] = none
 	}
@@ -275,7 +269,7 @@ func newLoadHeap(loads []float64, members []int32, falling bool) *loadHeap {
 
 func (h *loadHeap) before(a, b int32) bool {
 	if la, lb := h.loads[a], h.loads[b]; la != lb {
-		return (la > lb) == h.falling
+		return (la > lb) == h.descending
 	}
 	return a < b
 }
@@ -291,7 +285,6 @@ func (h *loadHeap) fix(m int32) {
 	h.down(int(h.place[m]))
 }
 
-// remove removes a member.
 func (h *loadHeap) remove(m int32) {
 	at, last := h.place[m], len(h.members)-1
 	moved := h.members[last]

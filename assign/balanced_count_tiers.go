@@ -1,11 +1,15 @@
 package assign
 
-import "slices"
+import (
+	"slices"
 
-// evenMixed is evenCounts if kinds differ in who may have them. While only totals count, kinds
-// that the same members may have are merged. That keeps the networks small if one member of
-// many subscribes to something else.
-func evenMixed(kinds []kind, members int, perKind bool, room []int32) {
+	"github.com/groupkit/groupkit/assign/internal/mincostflow"
+)
+
+// balanceMixed is balanceCounts for kinds with different eligible members, or with binding caps.
+// Steps that depend only on totals run on merged kinds, which keeps the networks small when only a
+// few members have a different subscription.
+func balanceMixed(kinds []kind, members int, perKind bool, room []int32) {
 	merged, of := mergeKinds(kinds)
 	for _, t := range tiers(merged, members, room) {
 		if !perKind {
@@ -23,8 +27,7 @@ func evenMixed(kinds []kind, members int, perKind bool, room []int32) {
 			}
 		}
 		parts.members = t.members
-		// Usually everything fits into even shares, and the network that allows more is twice
-		// as large.
+		// Try even shares first: they usually suffice, and need a network of half the size.
 		if !placeTier(kinds, parts, members, evenShares, room) {
 			placeTier(kinds, parts, members, aboveShares, room)
 		}
@@ -34,8 +37,8 @@ func evenMixed(kinds []kind, members int, perKind bool, room []int32) {
 	}
 }
 
-// mergeKinds merges the kinds that the same members may have. of is the merged kind of each
-// kind.
+// mergeKinds merges kinds that have the same eligible members. of maps each kind to its index in
+// merged.
 func mergeKinds(kinds []kind) (merged []kind, of []int) {
 	byFirst := make(map[[3]int32][]int) // digest of the eligible members → merged kinds
 	of = make([]int, len(kinds))
@@ -58,8 +61,8 @@ func mergeKinds(kinds []kind) (merged []kind, of []int) {
 	return merged, of
 }
 
-// splitWant divides the counts of merged kinds among their kinds. Members keep what they own,
-// give up units of the last kinds first, and free units go to the first members that lack some.
+// splitWant distributes the quotas of merged kinds over the original kinds. Members keep owned
+// units of the first kinds, and the remaining units go to the first members below their quota.
 func splitWant(kinds, merged []kind, of []int) {
 	for k := range kinds {
 		m := &merged[of[k]]
@@ -83,7 +86,7 @@ func splitWant(kinds, merged []kind, of []int) {
 	}
 }
 
-// shares is how much of a kind one member may have.
+// shares limits how many units of a kind one member can get.
 type shares int
 
 const (
@@ -92,9 +95,9 @@ const (
 	aboveShares        // more than that if necessary
 )
 
-// placeTier places the kinds of one tier on its members. Each member gets the even share of the
-// tier, rounded down or up, or less if it has no room. placeTier reports whether there was a
-// place for everything, and only then writes the result.
+// placeTier assigns the kinds of one tier to its members. Each member gets the tier's even share,
+// rounded down or up, or less if it is capped. If some unit cannot be placed, placeTier returns
+// false and changes nothing.
 func placeTier(kinds []kind, t tier, members int, allowed shares, room []int32) bool {
 	const source, sink = 0, 1
 	place := make([]int32, members) // member → its node, 0 if it is not in the tier
@@ -115,7 +118,7 @@ func placeTier(kinds []kind, t tier, members int, allowed shares, room []int32) 
 		}
 	}
 	nodes := int32(2 + len(t.kinds) + len(t.members))
-	n := newNetwork(int(nodes), arcs)
+	n := mincostflow.New(int(nodes), arcs)
 	total := int32(0)
 	type cell struct {
 		arc, arcs int32 // the first arc, and the number of arcs
@@ -126,14 +129,14 @@ func placeTier(kinds []kind, t tier, members int, allowed shares, room []int32) 
 		kd := &kinds[k]
 		total += kd.size
 		node := 2 + int32(i)
-		n.add(source, node, kd.size, 0)
+		n.AddArc(source, node, kd.size, 0)
 		inTier := int32(0)
 		for _, m := range kd.eligible {
 			if place[m] != 0 {
 				inTier++
 			}
 		}
-		// Exceeding the even share costs more than all moves on one path.
+		// Exceeding the even share costs more than any path of moves.
 		share := kd.size
 		if allowed != anyShare {
 			share = (kd.size + inTier - 1) / inTier
@@ -142,10 +145,10 @@ func placeTier(kinds []kind, t tier, members int, allowed shares, room []int32) 
 			if place[m] == 0 {
 				continue
 			}
-			c := cell{arc: int32(len(n.to)), kind: int32(k), at: int32(at)}
+			c := cell{arc: n.NumArcs(), kind: int32(k), at: int32(at)}
 			arc := func(capacity, cost int32) {
 				if capacity > 0 {
-					n.add(node, place[m], capacity, cost)
+					n.AddArc(node, place[m], capacity, cost)
 					c.arcs++
 				}
 			}
@@ -161,17 +164,17 @@ func placeTier(kinds []kind, t tier, members int, allowed shares, room []int32) 
 		}
 	}
 	x := newExits(n, t, place, total, room)
-	sent := n.run(source, sink)
+	sent := n.Solve(source, sink)
 	if sent < x.each {
 		return false // a member would get less than the tier's share
 	}
 	x.widen(n)
-	if sent += n.run(source, sink); sent < total {
+	if sent += n.Solve(source, sink); sent < total {
 		return false
 	}
 	for _, c := range cells {
 		for a := range c.arcs {
-			kinds[c.kind].want[c.at] += n.flow(c.arc + 2*a)
+			kinds[c.kind].want[c.at] += n.Flow(c.arc + a)
 		}
 	}
 	return true
@@ -180,12 +183,12 @@ func placeTier(kinds []kind, t tier, members int, allowed shares, room []int32) 
 // exits are the arcs from the members of a tier to the sink.
 type exits struct {
 	arcs  []int32
-	wider []bool // has room for one more
-	each  int32  // the capacity of all arcs together
+	wider []bool // the member has room for one more unit
+	each  int32  // total capacity of the arcs
 }
 
 // newExits adds an arc with an even share of total, rounded down, for each member.
-func newExits(n *network, t tier, place []int32, total int32, room []int32) exits {
+func newExits(n *mincostflow.Network, t tier, place []int32, total int32, room []int32) exits {
 	x := exits{arcs: make([]int32, len(t.members)), wider: make([]bool, len(t.members))}
 	of := roomOf(t.members, room)
 	level := levelOf(total, len(t.members), of)
@@ -195,33 +198,33 @@ func newExits(n *network, t tier, place []int32, total int32, room []int32) exit
 			share = min(level, of[i])
 		}
 		x.wider[i] = of == nil || of[i] > level
-		x.arcs[i] = n.add(place[m], 1, share, 0)
+		x.arcs[i] = n.AddArc(place[m], 1, share, 0)
 		x.each += share
 	}
 	return x
 }
 
-// widen allows one more to each member that has room.
-func (x exits) widen(n *network) {
+// widen allows one extra unit for each member that has room.
+func (x exits) widen(n *mincostflow.Network) {
 	for i, arc := range x.arcs {
 		if x.wider[i] {
-			n.widen(arc, 1)
+			n.Widen(arc, 1)
 		}
 	}
 }
 
-// A tier is a part of a group that is planned by itself: its kinds go only to its members, and
-// its members get nothing else. In the most even plan, any two members of a tier differ by one
-// at most, unless a member has no room for its share.
+// A tier is an independent subproblem: its kinds go only to its members, and its members get
+// nothing else. In an optimal assignment, the counts of a tier's uncapped members differ by at most
+// one.
 type tier struct {
 	kinds   []int
 	members []int32
 }
 
-// tiers cuts a group with mixed subscriptions into tiers. It tries to give everybody the even
-// share. Members that cannot be filled up to it form a lower tier, together with the kinds that
-// only they may have. Kinds that do not fit on their members form a higher tier with these
-// members. Both sides are then cut again.
+// tiers splits a group into tiers by repeated minimum cuts. It tries to give every member the even
+// share. Members that cannot reach it form a lower tier, with the kinds that they are eligible for.
+// Kinds that overflow their eligible members form a higher tier with those members. Both sides are
+// then split again.
 func tiers(kinds []kind, members int, room []int32) []tier {
 	all := tier{}
 	inUse := make([]bool, members)
@@ -256,7 +259,7 @@ func tiers(kinds []kind, members int, room []int32) []tier {
 	return done
 }
 
-// cut divides t if its members cannot all have the even share.
+// cut splits t in two if its members cannot all get the even share.
 func (t tier) cut(kinds []kind, members int, room []int32) (one, other tier, split bool) {
 	const source, sink = 0, 1
 	place := make([]int32, members)
@@ -268,29 +271,28 @@ func (t tier) cut(kinds []kind, members int, room []int32) (one, other tier, spl
 		total += kinds[k].size
 		arcs += len(kinds[k].eligible)
 	}
-	n := newNetwork(2+len(t.kinds)+len(t.members), arcs)
+	n := mincostflow.New(2+len(t.kinds)+len(t.members), arcs)
 	for i, k := range t.kinds {
-		n.add(source, 2+int32(i), kinds[k].size, 0)
+		n.AddArc(source, 2+int32(i), kinds[k].size, 0)
 		for _, m := range kinds[k].eligible {
 			if place[m] != 0 {
-				n.add(2+int32(i), place[m], kinds[k].size+1, 0) // more than can flow, so that a cut never passes here
+				n.AddArc(2+int32(i), place[m], kinds[k].size+1, 0) // never saturated, so never part of a minimum cut
 			}
 		}
 	}
 	x := newExits(n, t, place, total, room)
-	sent := n.run(source, sink)
+	sent := n.Solve(source, sink)
 	if sent < x.each {
-		return t.divide(n.reaching(sink), 2)
+		return t.divide(n.Reaching(sink), 2)
 	}
 	x.widen(n)
-	if sent += n.run(source, sink); sent < total {
-		return t.divide(n.reachable(source), 2)
+	if sent += n.Solve(source, sink); sent < total {
+		return t.divide(n.ReachableFrom(source), 2)
 	}
 	return tier{}, tier{}, false
 }
 
-// divide splits t into the nodes that are in the set and the others. first is the node of its
-// first kind.
+// divide splits t by whether each node is marked in in. first is the node of t's first kind.
 func (t tier) divide(in []bool, first int) (one, other tier, split bool) {
 	for i, k := range t.kinds {
 		if in[first+i] {

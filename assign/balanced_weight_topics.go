@@ -2,19 +2,18 @@ package assign
 
 import "math"
 
-// topicCounts counts how many units of each topic, and of each class of topics, every member
-// has, and knows how many it may have: its share by capacity, plus the tolerance, rounded up.
-// All methods may be called on nil and then do nothing.
+// topicCounts tracks each member's units per topic and per class, and its limit: its share by
+// capacity, plus the tolerance, rounded up. A nil *topicCounts ignores updates.
 type topicCounts struct {
 	members int
-	classOf []int32   // lane → number of its class, which follow the lanes; or none
+	classOf []int32   // lane → class number, or none; classes are numbered after the lanes
 	counts  []int32   // lane or class × member → units
 	share   []float64 // lane or class → fair share for a capacity of 1
 	limit   []int32   // lane or class → limit for every member, if all have the same capacity
 }
 
-// newTopicCounts returns nil if there is only one topic, because it is as even as the loads.
-func newTopicCounts(s *spreading, tolerance float64) *topicCounts {
+// newTopicCounts returns nil for a single lane, which balancing the loads already covers.
+func newTopicCounts(s *weightSolver, tolerance float64) *topicCounts {
 	p := s.p
 	if len(p.lanes) < 2 {
 		return nil
@@ -47,7 +46,7 @@ func newTopicCounts(s *spreading, tolerance float64) *topicCounts {
 			units[n] += float64(l.size)
 		}
 	}
-	one := p.oneCapacity()
+	one := p.sameCapacity()
 	for i := range units {
 		t.share = append(t.share, units[i]*(1+tolerance)/capacity[i])
 		if one {
@@ -58,9 +57,9 @@ func newTopicCounts(s *spreading, tolerance float64) *topicCounts {
 	return t
 }
 
-func (s *spreading) largestCapacity() (largest float64) {
+func (s *weightSolver) largestCapacity() (largest float64) {
 	for m, c := range s.capacity {
-		if s.taking[m] {
+		if s.participates[m] {
 			largest = max(largest, c)
 		}
 	}
@@ -71,9 +70,9 @@ func (t *topicCounts) most(share float64) int32 {
 	return int32(max(1, min(math.Ceil(share-1e-9), math.MaxInt32)))
 }
 
-// room returns how many more units of the topic or class the member may have. It is negative if
-// the member has too many.
-func (t *topicCounts) room(s *spreading, group, m int32) int32 {
+// room returns how many more units of a topic or class the member can take. It is negative if the
+// member is over its limit.
+func (t *topicCounts) room(s *weightSolver, group, m int32) int32 {
 	count := t.counts[int(group)*t.members+int(m)]
 	if t.limit != nil {
 		return t.limit[group] - count
@@ -81,10 +80,9 @@ func (t *topicCounts) room(s *spreading, group, m int32) int32 {
 	return t.most(t.share[group]*s.capacity[m]) - count
 }
 
-// fullFor returns for how many of the unit's topic and class the member has room for fewer than
-// least more units. It ignores the topic and class of another unit, which the member gives or
-// gets in exchange, or none.
-func (t *topicCounts) fullFor(s *spreading, rank, m, other, least int32) (n int) {
+// fullFor counts how many of the unit's topic and class (0 to 2) have room below least on member m.
+// It skips a topic or class that also contains other, the second unit of a swap, or none.
+func (t *topicCounts) fullFor(s *weightSolver, rank, m, other, least int32) (n int) {
 	lane := s.lane[rank]
 	if !t.contains(s, lane, other) && t.room(s, lane, m) < least {
 		n++
@@ -96,7 +94,7 @@ func (t *topicCounts) fullFor(s *spreading, rank, m, other, least int32) (n int)
 }
 
 // contains reports whether the unit, which may be none, is in the topic or class.
-func (t *topicCounts) contains(s *spreading, group, rank int32) bool {
+func (t *topicCounts) contains(s *weightSolver, group, rank int32) bool {
 	return rank != none && (s.lane[rank] == group || t.classOf[s.lane[rank]] == group)
 }
 
@@ -106,14 +104,14 @@ func (t *topicCounts) clear() {
 	}
 }
 
-func (t *topicCounts) add(s *spreading, rank, m int32) { t.change(s, rank, m, 1) }
+func (t *topicCounts) add(s *weightSolver, rank, m int32) { t.change(s, rank, m, 1) }
 
-func (t *topicCounts) move(s *spreading, rank, from, to int32) {
+func (t *topicCounts) move(s *weightSolver, rank, from, to int32) {
 	t.change(s, rank, from, -1)
 	t.change(s, rank, to, 1)
 }
 
-func (t *topicCounts) change(s *spreading, rank, m, by int32) {
+func (t *topicCounts) change(s *weightSolver, rank, m, by int32) {
 	if t == nil {
 		return
 	}
@@ -124,14 +122,14 @@ func (t *topicCounts) change(s *spreading, rank, m, by int32) {
 	}
 }
 
-// more returns by how much the number of units above an even share grows if give goes to the
-// member to, and back comes in return, which may be none.
-func (t *topicCounts) more(s *spreading, give, to, back int32) int {
+// excessChange returns the change in the number of units above their topic and class limits if give
+// moves to member to in exchange for back, which may be none.
+func (t *topicCounts) excessChange(s *weightSolver, give, to, back int32) int {
 	if t == nil {
 		return 0
 	}
 	from := s.at[give]
-	// The new member needs room for one more. The old one has too many if its room is negative.
+	// The excess grows if the receiver has no room, and shrinks if the sender is over its limit.
 	n := t.fullFor(s, give, to, back, 1) - t.fullFor(s, give, from, back, 0)
 	if back != none {
 		n += t.fullFor(s, back, from, give, 1) - t.fullFor(s, back, to, give, 0)
@@ -139,21 +137,21 @@ func (t *topicCounts) more(s *spreading, give, to, back int32) int {
 	return n
 }
 
-// A band is the range of loads that are good enough: half the tolerance around the fair share.
+// A band is the range of acceptable loads: the fair share plus or minus half the tolerance.
 type band struct{ low, high float64 }
 
-// keeps reports whether the member's load, with that much more weight, stays in the band or at
-// least gets no further away from it.
-func (b band) keeps(s *spreading, m int32, more float64) bool {
+// keeps reports whether adding weight leaves the member's load inside the band, or no further
+// outside it.
+func (b band) keeps(s *weightSolver, m int32, more float64) bool {
 	after := s.load(m, more)
 	return after <= max(b.high, s.loads[m]) && after >= min(b.low, s.loads[m])
 }
 
-// canExchange reports whether members, ceilings and loads allow that unit give goes to the
-// member to, and back comes in return, which may be none.
-func (s *spreading) canExchange(b band, give, to, back int32) bool {
+// canExchange reports whether eligibility, caps and the band allow moving give to member to in
+// exchange for back, which may be none.
+func (s *weightSolver) canExchange(b band, give, to, back int32) bool {
 	from := s.at[give]
-	if !s.mayHave(give, to) {
+	if !s.isEligible(give, to) {
 		return false
 	}
 	if back == none {
@@ -161,36 +159,35 @@ func (s *spreading) canExchange(b band, give, to, back int32) bool {
 		return s.fits(give, to) && b.keeps(s, to, w) && b.keeps(s, from, -w)
 	}
 	w := s.weight[give] - s.weight[back]
-	return s.mayHave(back, from) && s.fitsFor(give, back, to) && s.fitsFor(back, give, from) &&
+	return s.isEligible(back, from) && s.fitsInPlaceOf(give, back, to) && s.fitsInPlaceOf(back, give, from) &&
 		b.keeps(s, to, w) && b.keeps(s, from, -w)
 }
 
-// nearest iterates over units of one member, starting with those whose weight is closest to a
-// given weight.
+// nearest iterates over a member's units in order of distance from a given weight.
 type nearest struct {
-	s           *spreading
+	s           *weightSolver
 	held        []int32
 	weight      float64
 	above       int // index of the next unit that weighs as much or more
 	below       int // index of the next unit that weighs less
-	first, last int // the range of indexes that loads allow
+	first, last int // index range that keeps loads in the band
 	left        int
 }
 
-// exchangesFor returns the units of the member to that loads allow to come in return for give.
-func (s *spreading) exchangesFor(b band, give, to int32) nearest {
+// exchangesFor returns the units of member to that could be swapped for give within the band.
+func (s *weightSolver) exchangesFor(b band, give, to int32) nearest {
 	from, w := s.at[give], s.weight[give]
-	highFrom := max(b.high, s.loads[from])*s.capacity[from] - s.carried[from] + w
-	lowFrom := min(b.low, s.loads[from])*s.capacity[from] - s.carried[from] + w
-	highTo := s.carried[to] + w - min(b.low, s.loads[to])*s.capacity[to]
-	lowTo := s.carried[to] + w - max(b.high, s.loads[to])*s.capacity[to]
-	slack := w * negligible // only a first selection; canExchange decides
+	highFrom := max(b.high, s.loads[from])*s.capacity[from] - s.totalWeight[from] + w
+	lowFrom := min(b.low, s.loads[from])*s.capacity[from] - s.totalWeight[from] + w
+	highTo := s.totalWeight[to] + w - min(b.low, s.loads[to])*s.capacity[to]
+	lowTo := s.totalWeight[to] + w - max(b.high, s.loads[to])*s.capacity[to]
+	slack := w * negligible // this is only a prefilter; canExchange is exact
 	held := s.held[to]
 	first := s.lighterThan(held, math.Nextafter(min(highFrom, highTo)+slack, math.Inf(1)))
 	last := s.lighterThan(held, max(lowFrom, lowTo)-slack)
 	last = max(first, last)
 	below := min(max(s.lighterThan(held, w), first), last)
-	return nearest{s, held, w, below - 1, below, first, last, unitsLooked}
+	return nearest{s, held, w, below - 1, below, first, last, maxUnitsTried}
 }
 
 // next returns the next unit, or none.
@@ -206,16 +203,16 @@ func (n *nearest) next() (rank int32) {
 	return n.held[n.below-1]
 }
 
-// How many members are tried for one unit, and how many units of each.
+// Search limits per unit: the members to try, and the swap candidates on each.
 const (
-	membersLooked = 32
-	unitsLooked   = 12
+	maxMembersTried = 32
+	maxUnitsTried   = 12
 )
 
-// evenTopics moves and swaps units so that fewer are above the even share of a topic or class,
-// while loads stay within half the tolerance. Without owned, it moves only units that are not
-// with their owner. It reports whether it changed anything.
-func (s *spreading) evenTopics(tolerance float64, owned bool) (changed bool) {
+// balanceTopics moves and swaps units to reduce the excess over topic and class limits, keeping
+// loads in the band. Unless owned is set, units that are with their owner stay. It reports whether
+// it changed anything.
+func (s *weightSolver) balanceTopics(tolerance float64, owned bool) (changed bool) {
 	t := s.topics
 	if t == nil {
 		return false
@@ -231,29 +228,27 @@ func (s *spreading) evenTopics(tolerance float64, owned bool) (changed bool) {
 	return changed
 }
 
-// reduceExcess takes units of a topic or class from a member that has too many of them, light
-// ones first.
-func (s *spreading) reduceExcess(b band, group, m int32, owned bool) (changed bool) {
+// reduceExcess moves units of a topic or class off a member that is over its limit, lightest first.
+func (s *weightSolver) reduceExcess(b band, group, m int32, owned bool) (changed bool) {
 	for i := len(s.held[m]) - 1; i >= 0 && s.topics.room(s, group, m) < 0; i-- {
-		i = min(i, len(s.held[m])-1) // the list may be shorter now
+		i = min(i, len(s.held[m])-1) // the previous move may have shortened the list
 		give := s.held[m][i]
-		if !owned && s.home[give] == m || !s.topics.contains(s, group, give) {
+		if !owned && s.owner[give] == m || !s.topics.contains(s, group, give) {
 			continue
 		}
-		if s.passOn(b, give, group, owned) {
+		if s.offload(b, give, group, owned) {
 			changed = true
 		}
 	}
 	return changed
 }
 
-// passOn moves the unit to a member that has room for its topic or class, and may take another
-// unit in return.
-func (s *spreading) passOn(b band, give, group int32, owned bool) bool {
+// offload moves or swaps the unit to a member that has room for its topic or class.
+func (s *weightSolver) offload(b band, give, group int32, owned bool) bool {
 	from := s.at[give]
 	eligible := s.p.kinds[s.p.lanes[s.lane[give]].kind(s.unit[give])].eligible
 	start := (int(from) + int(give)) % len(eligible)
-	for i, seen := 0, 0; i < len(eligible) && seen < membersLooked; i++ {
+	for i, seen := 0, 0; i < len(eligible) && seen < maxMembersTried; i++ {
 		to := eligible[(start+i)%len(eligible)]
 		if to == from || s.topics.room(s, group, to) <= 0 {
 			continue
@@ -261,15 +256,15 @@ func (s *spreading) passOn(b band, give, group int32, owned bool) bool {
 		seen++
 		backs := s.exchangesFor(b, give, to)
 		for back := backs.next(); back != none; back = backs.next() {
-			if !owned && s.home[back] == to {
+			if !owned && s.owner[back] == to {
 				continue
 			}
-			if s.topics.more(s, give, to, back) < 0 && s.canExchange(b, give, to, back) {
+			if s.topics.excessChange(s, give, to, back) < 0 && s.canExchange(b, give, to, back) {
 				s.swap(give, back)
 				return true
 			}
 		}
-		if s.topics.more(s, give, to, none) < 0 && s.canExchange(b, give, to, none) {
+		if s.topics.excessChange(s, give, to, none) < 0 && s.canExchange(b, give, to, none) {
 			s.transfer(give, to)
 			return true
 		}
@@ -277,22 +272,22 @@ func (s *spreading) passOn(b band, give, group int32, owned bool) bool {
 	return false
 }
 
-// improveRacks moves and swaps units that have no owner or change their member anyway, so that
-// more of them are local, and nothing that matters more gets worse.
-func (s *spreading) improveRacks(tolerance float64) (changed bool) {
+// improveRacks improves the rack locality of units that are unowned or moving anyway, without
+// worsening a higher-priority goal.
+func (s *weightSolver) improveRacks(tolerance float64) (changed bool) {
 	if s.racks == nil {
 		return false
 	}
 	b := band{s.share * (1 - tolerance/2), s.share * (1 + tolerance/2)}
 	byRack := make([][]int32, s.racks.count)
 	for m, rack := range s.racks.ofMember {
-		if rack != unassigned && s.taking[m] {
+		if rack != unassigned && s.participates[m] {
 			byRack[rack] = append(byRack[rack], int32(m))
 		}
 	}
 	for rank := range s.at {
 		set := s.racks.set[s.lane[rank]][s.unit[rank]]
-		if s.at[rank] == s.home[rank] || s.racks.isLocal(set, s.at[rank]) {
+		if s.at[rank] == s.owner[rank] || s.racks.isLocal(set, s.at[rank]) {
 			continue
 		}
 		for _, rack := range s.racks.sets[set] {
@@ -305,21 +300,21 @@ func (s *spreading) improveRacks(tolerance float64) (changed bool) {
 	return changed
 }
 
-// moveToRack moves the unit to one of the members, in whose rack it is.
-func (s *spreading) moveToRack(b band, give int32, members []int32) bool {
+// moveToRack moves or swaps the unit to one of members, which are all in a rack local to it.
+func (s *weightSolver) moveToRack(b band, give int32, members []int32) bool {
 	from := s.at[give]
-	for i := range min(len(members), membersLooked) {
+	for i := range min(len(members), maxMembersTried) {
 		to := members[(int(give)+i)%len(members)]
 		backs := s.exchangesFor(b, give, to)
 		for back := backs.next(); back != none; back = backs.next() {
 			set := s.racks.set[s.lane[back]][s.unit[back]]
 			loses := s.racks.isLocal(set, to) && !s.racks.isLocal(set, from)
-			if s.home[back] != to && !loses && s.topics.more(s, give, to, back) <= 0 && s.canExchange(b, give, to, back) {
+			if s.owner[back] != to && !loses && s.topics.excessChange(s, give, to, back) <= 0 && s.canExchange(b, give, to, back) {
 				s.swap(give, back)
 				return true
 			}
 		}
-		if s.topics.more(s, give, to, none) <= 0 && s.canExchange(b, give, to, none) {
+		if s.topics.excessChange(s, give, to, none) <= 0 && s.canExchange(b, give, to, none) {
 			s.transfer(give, to)
 			return true
 		}

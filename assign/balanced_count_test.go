@@ -9,15 +9,14 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
-// evenness is the objective of evenCounts as a list of numbers, of which the first that
-// differs decides; lower is better. shares holds the even share of each kind, and is nil
-// if kinds need not be even.
+// evenness returns the objective of balanceCounts, compared lexicographically; lower is better.
+// shares holds each kind's even share, or is nil if kinds need not be balanced.
 func evenness(kinds []kind, members int, shares []int32, room []int32) []int {
 	equal := sameEligible(kinds) && !binding(kinds, room)
 	moved, over := 0, 0
 	for k := range kinds {
 		for i, n := range kinds[k].want {
-			if equal { // squares are least if the spread is at most 1
+			if equal { // the sum of squares is minimal when the spread is at most 1
 				over += int(n * n)
 			} else if shares != nil {
 				over += int(max(0, n-shares[k]))
@@ -32,7 +31,7 @@ func evenness(kinds []kind, members int, shares []int32, room []int32) []int {
 	return append(totals, moved)
 }
 
-// sortedTotals returns how many partitions members are to have, the largest number first.
+// sortedTotals returns the members' partition counts in descending order.
 func sortedTotals(kinds []kind, members int) []int {
 	totals := make([]int, members)
 	for k := range kinds {
@@ -44,7 +43,7 @@ func sortedTotals(kinds []kind, members int) []int {
 	return totals
 }
 
-// everyPlan writes each way to place all partitions into want, and calls visit.
+// everyPlan calls visit with kind.want set to each possible assignment.
 func everyPlan(kinds []kind, room []int32, visit func()) {
 	var place func(k, i int, left int32)
 	place = func(k, i int, left int32) {
@@ -71,9 +70,8 @@ func everyPlan(kinds []kind, room []int32, visit func()) {
 	place(0, 0, kinds[0].size)
 }
 
-// sharesOf returns the even share of each kind among those members of its tier that may
-// have it: members of another tier have more or fewer partitions altogether, and none of
-// this kind.
+// sharesOf returns each kind's even share among the eligible members of its tier. Members of other
+// tiers get none of the kind.
 func sharesOf(kinds []kind, members int, room []int32) []int32 {
 	shares := make([]int32, len(kinds))
 	merged, of := mergeKinds(kinds)
@@ -94,7 +92,7 @@ func sharesOf(kinds []kind, members int, room []int32) []int32 {
 	return shares
 }
 
-// bestEvenness tries every way to place every partition.
+// bestEvenness finds the optimum by brute force.
 func bestEvenness(kinds []kind, members int, shares []int32, room []int32) []int {
 	var best []int
 	everyPlan(kinds, room, func() {
@@ -105,7 +103,7 @@ func bestEvenness(kinds []kind, members int, shares []int32, room []int32) []int
 	return best
 }
 
-// randomKinds makes a small group: who may have what, and who owns what.
+// randomKinds generates a small problem with random eligibility and ownership.
 func randomKinds(r *rand.Rand, equal bool) (kinds []kind, members int) {
 	members = 1 + r.IntN(4)
 	all := make([]int32, members)
@@ -137,7 +135,7 @@ func randomKinds(r *rand.Rand, equal bool) (kinds []kind, members int) {
 	return kinds, members
 }
 
-// hasRoom tells whether nobody is to have more than there is room for.
+// hasRoom reports whether every member is within its cap.
 func hasRoom(kinds []kind, room []int32) bool {
 	if room == nil {
 		return true
@@ -151,12 +149,12 @@ func hasRoom(kinds []kind, room []int32) bool {
 	return slices.Min(left) >= 0
 }
 
-func TestEvenCountsAreOptimal(t *testing.T) {
+func TestBalanceCountsIsOptimal(t *testing.T) {
 	for r := range randomtest.Cases(t, 1500) {
 		kinds, members := randomKinds(r, r.IntN(2) == 0)
 		var room []int32
 		if r.IntN(3) > 0 {
-			c := ceilings{}
+			c := caps{}
 			for range members {
 				c.units = append(c.units, int32(r.IntN(8)))
 			}
@@ -168,7 +166,7 @@ func TestEvenCountsAreOptimal(t *testing.T) {
 			if perKind {
 				shares = sharesOf(kinds, members, room)
 			}
-			evenCounts(kinds, members, perKind, room)
+			balanceCounts(kinds, members, perKind, room)
 			got := evenness(kinds, members, shares, room)
 			for k := range kinds {
 				sum := int32(0)
@@ -176,71 +174,69 @@ func TestEvenCountsAreOptimal(t *testing.T) {
 					sum += n
 				}
 				if sum != kinds[k].size {
-					t.Fatalf("perKind %v: kind %d has %d partitions, %d are placed", perKind, k, kinds[k].size, sum)
+					t.Fatalf("perKind %v: kind %d: want %d partitions placed, got %d", perKind, k, kinds[k].size, sum)
 				}
 			}
 			text := fmt.Sprintf("%+v, room %v", kinds, room)
 			if !hasRoom(kinds, room) {
-				t.Fatalf("perKind %v: more than there is room for: %s", perKind, text)
+				t.Fatalf("perKind %v: got a member above its cap, want none: %s", perKind, text)
 			}
 			if best := bestEvenness(kinds, members, shares, room); !slices.Equal(got, best) {
-				t.Fatalf("perKind %v: objective %v, the best is %v: %s", perKind, got, best, text)
+				t.Fatalf("perKind %v: got objective %v, want %v: %s", perKind, got, best, text)
 			}
 		}
 	}
 }
 
-// TestCeilingsGiveWayByAsLittleAsPossible compares with every way to place every
-// partition.
-func TestCeilingsGiveWayByAsLittleAsPossible(t *testing.T) {
+func TestRelaxRaisesCapsMinimally(t *testing.T) {
 	for r := range randomtest.Cases(t, 1000) {
 		kinds, members := randomKinds(r, r.IntN(2) == 0)
 		var before []int32
 		for range members {
 			before = append(before, int32(r.IntN(4)))
 		}
-		c := ceilings{units: slices.Clone(before)}
+		c := caps{units: slices.Clone(before)}
 		c.relax(kinds)
 		raised := 0
 		for m := range before {
 			if c.units[m] < before[m] {
-				t.Fatalf("%v became %v", before, c.units)
+				t.Fatalf("relax lowered caps %v to %v, want no decrease", before, c.units)
 			}
 			raised += int(c.units[m] - before[m])
 		}
-		if least := leastBeyond(kinds, before); raised != least {
-			t.Fatalf("raised by %d, %d is enough: %v became %v for %+v", raised, least, before, c.units, kinds)
+		if least := bruteForceExcess(kinds, before); raised != least {
+			t.Fatalf("caps raised by %d, want %d: %v became %v for %+v", raised, least, before, c.units, kinds)
 		}
-		// What was settled once stays.
-		evenCounts(kinds, members, true, c.units)
+		// Relaxing again from the resulting ownership must not force a move.
+		balanceCounts(kinds, members, true, c.units)
 		for k := range kinds {
 			kinds[k].owned = slices.Clone(kinds[k].want)
 		}
-		again := ceilings{units: slices.Clone(before)}
+		again := caps{units: slices.Clone(before)}
 		again.relax(kinds)
 		owned := ownedOf(kinds, members)
 		for m := range owned {
 			if owned[m] > again.units[m] {
-				t.Fatalf("member %d has %d and may then have %d", m, owned[m], again.units[m])
+				t.Fatalf("member %d owns %d units, got cap %d, want at least what it owns", m, owned[m], again.units[m])
 			}
 		}
 	}
 }
 
-// leastBeyond tries every way to place every partition.
-func leastBeyond(kinds []kind, room []int32) int {
+// bruteForceExcess returns the minimum number of units above caps.
+func bruteForceExcess(kinds []kind, room []int32) int {
 	least := 1 << 30
 	everyPlan(kinds, nil, func() {
-		left, beyond := slices.Clone(room), 0
+		left, excess := slices.Clone(room), 0
 		for k := range kinds {
 			for i, m := range kinds[k].eligible {
 				left[m] -= kinds[k].want[i]
 			}
 		}
 		for _, n := range left {
-			beyond += int(max(0, -n))
+			excess += int(max(0, -n))
 		}
-		least = min(least, beyond)
+		least = min(least, excess)
 	})
 	return least
 }

@@ -1,0 +1,342 @@
+package assign
+
+import (
+	"cmp"
+	"slices"
+	"sort"
+
+	"github.com/groupkit/groupkit/assign/internal/binpack"
+)
+
+// placeUnowned assigns each unowned unit, heaviest first, to the member with the lowest resulting
+// load. It reports whether there were any unowned units.
+func (s *weightSolver) placeUnowned(tolerance float64) bool {
+	free := slices.Contains(s.at, unassigned)
+	s.assignGreedily()
+	high := s.highest()
+	if free && !s.p.claimed && s.same && s.maxWeight == nil && high > s.loadLowerBound()*(1+tolerance/2) {
+		// When a few heavy units determine the highest load, bin packing can beat the greedy
+		// result.
+		greedy := slices.Clone(s.at)
+		for rank := range s.at {
+			s.at[rank] = unassigned
+		}
+		s.packHeavy(high)
+		if s.assignGreedily(); s.highest() >= high {
+			copy(s.at, greedy)
+			s.assignGreedily()
+		}
+	}
+	s.buildHeld()
+	return free
+}
+
+// assignGreedily recomputes the member totals, and then assigns all unassigned units.
+func (s *weightSolver) assignGreedily() {
+	clear(s.totalWeight)
+	clear(s.count)
+	s.topics.clear()
+	give := func(rank int, to int32) {
+		s.at[rank] = to
+		s.totalWeight[to] += s.weight[rank]
+		s.count[to] += s.size(int32(rank))
+		s.topics.add(s, int32(rank), to)
+	}
+	free := false
+	for rank, m := range s.at {
+		if free = free || m == unassigned; m != unassigned {
+			give(rank, m)
+		}
+	}
+	if !free {
+		return
+	}
+	r := newReceivers(s)
+	for rank, m := range s.at {
+		if m == unassigned {
+			give(rank, r.take(int32(rank)))
+		}
+	}
+}
+
+// loadLowerBound returns a cheap lower bound on the highest load.
+func (s *weightSolver) loadLowerBound() float64 {
+	return max(s.share, s.weight[0]/s.largestCapacity())
+}
+
+// highest returns the highest load of any member.
+func (s *weightSolver) highest() (load float64) {
+	for m := range s.totalWeight {
+		load = max(load, s.load(int32(m), 0))
+	}
+	return load
+}
+
+// maxPackedUnits limits the number of units that packHeavy places.
+const maxPackedUnits = 512
+
+// packHeavy places the heaviest units with MULTIFIT (Coffman, Garey and Johnson, 1978): a binary
+// search for the lowest load at which first fit, best fit or, for few units, backtracking succeeds.
+// It packs at least the units that exceed a quarter of the smallest member's fair share, up to
+// maxPackedUnits. It places nothing unless the load is below high.
+func (s *weightSolver) packHeavy(high float64) {
+	var members []int32
+	for m, participates := range s.participates {
+		if participates {
+			members = append(members, int32(m))
+		}
+	}
+	slices.SortStableFunc(members, func(l, r int32) int { return cmp.Compare(s.capacity[l], s.capacity[r]) })
+	heavy := sort.Search(len(s.weight), func(rank int) bool { return s.weight[rank] <= s.share*s.capacity[members[0]]/4 })
+	heavy = min(max(heavy, binpack.MaxItems), maxPackedUnits, len(s.weight))
+	best, at, room := make([]int32, heavy), make([]int32, heavy), make([]float64, len(members))
+	fits := func(load float64, tightest bool) bool {
+		for i, m := range members {
+			room[i] = load * s.capacity[m]
+		}
+		for rank := range at {
+			to := -1
+			for i, left := range room {
+				if left >= s.weight[rank] && (to < 0 || left < room[to]) {
+					if to = i; !tightest {
+						break
+					}
+				}
+			}
+			if to < 0 {
+				return false
+			}
+			room[to] -= s.weight[rank]
+			at[rank] = members[to]
+		}
+		return true
+	}
+	search := s.packer(members, at)
+	found := false
+	for low := s.share; high > low*(1+1e-4); {
+		if middle := low + (high-low)/2; fits(middle, false) || fits(middle, true) || search(middle) {
+			high, found = middle, true
+			copy(best, at)
+		} else {
+			low = middle
+		}
+	}
+	if found {
+		copy(s.at, best)
+	}
+}
+
+// packer returns a function that searches for a packing of the len(at) heaviest units at a given
+// load, and writes it to at. members must be sorted by ascending capacity.
+func (s *weightSolver) packer(members, at []int32) func(load float64) bool {
+	if len(at) > binpack.MaxItems {
+		return func(float64) bool { return false }
+	}
+	descending := slices.Clone(members)
+	slices.Reverse(descending)
+	capacities := make([]float64, len(descending))
+	for i, m := range descending {
+		capacities[i] = s.capacity[m]
+	}
+	packer := binpack.New(s.weight[:len(at)], capacities)
+	return func(load float64) bool {
+		bins, ok := packer.Pack(load)
+		for rank, bin := range bins {
+			at[rank] = descending[bin]
+		}
+		return ok
+	}
+}
+
+// receivers selects, for each unit in turn, the member with the lowest resulting load. With equal
+// subscriptions it keeps one heap per capacity and checks only the top of each. Otherwise it scans
+// all eligible members.
+//
+// A unit of at most a third of the fair share may go to any member that stays below the fair share,
+// which leaves freedom to improve topic balance and rack locality. Graham's 4/3 bound still holds:
+// heavier units follow his rule, and loads below the fair share do not affect it.
+type receivers struct {
+	s     *weightSolver
+	heaps []*receiverHeap // one per capacity; nil if subscriptions differ
+	used  *receiverHeap   // the heap of the member that take returned last
+	place int             // that member's index in the heap
+}
+
+// heapCandidates is the number of consecutive heap entries that take considers.
+const heapCandidates = 16
+
+func newReceivers(s *weightSolver) *receivers {
+	r := &receivers{s: s}
+	if !s.same {
+		return r
+	}
+	byCapacity := make(map[float64]*receiverHeap)
+	used := slices.IndexFunc(s.p.kinds, func(k kind) bool { return k.size > 0 })
+	if used < 0 {
+		return r
+	}
+	for _, m := range s.p.kinds[used].eligible {
+		h := byCapacity[s.capacity[m]]
+		if h == nil {
+			h = &receiverHeap{s: s}
+			byCapacity[s.capacity[m]] = h
+			r.heaps = append(r.heaps, h)
+		}
+		h.members = append(h.members, m)
+	}
+	for _, h := range r.heaps {
+		for i := len(h.members)/2 - 1; i >= 0; i-- {
+			h.down(i)
+		}
+	}
+	return r
+}
+
+// lighter reports whether a is a better receiver than b for a unit of weight w. Ties in load are
+// broken by count, so that zero-weight partitions are spread too.
+func (s *weightSolver) lighter(a, b int32, w float64) bool {
+	if la, lb := s.load(a, w), s.load(b, w); la != lb {
+		return la < lb
+	}
+	return float64(s.count[a])/s.capacity[a] < float64(s.count[b])/s.capacity[b]
+}
+
+// take selects the member for a unit. The caller must assign the unit before the next call.
+func (r *receivers) take(rank int32) int32 {
+	s := r.s
+	if r.heaps == nil {
+		kind := s.p.lanes[s.lane[rank]].kind(s.unit[rank])
+		return s.choose(rank, s.p.kinds[kind].eligible)
+	}
+	// The previous unit increased one member's load, so restore that heap.
+	if r.used != nil {
+		r.used.down(r.place)
+		r.used = nil
+	}
+	best := int32(none)
+	for _, h := range r.heaps {
+		// Members at their partition cap can never receive another unit.
+		for s.maxWeight != nil && len(h.members) > 0 && s.count[h.members[0]] >= s.p.caps.partitions[h.members[0]] {
+			last := len(h.members) - 1
+			h.members[0] = h.members[last]
+			h.members = h.members[:last]
+			h.down(0)
+		}
+		for i, m := range h.members[:min(len(h.members), heapCandidates)] {
+			if !s.fits(rank, m) {
+				continue
+			}
+			if best == none || s.lighter(m, best, s.weight[rank]) {
+				best, r.used, r.place = m, h, i
+			}
+			break
+		}
+	}
+	if best == none {
+		for _, h := range r.heaps {
+			for i, m := range h.members {
+				if s.fits(rank, m) && (best == none || s.lighter(m, best, s.weight[rank])) {
+					best, r.used, r.place = m, h, i
+				}
+			}
+		}
+		if best != none {
+			return best
+		}
+		// Some cap must be exceeded. Scan all members, because full ones have left the heaps.
+		return s.choose(rank, s.p.kinds[s.p.lanes[s.lane[rank]].kind(s.unit[rank])].eligible)
+	}
+	if penalty := s.penalty(rank, best); penalty > 0 && s.weight[rank] <= s.share*s.capacity[best]/3 {
+		members, limit := r.used.members, s.share
+		near := min(s.share, s.load(best, 3*s.weight[rank]))
+		for _, start := range [...]int{0, int(rank) % len(members), int(rank*7) % len(members)} {
+			for i := start; i < min(len(members), start+heapCandidates) && penalty > 0; i++ {
+				m := members[i]
+				if s.load(m, s.weight[rank]) <= limit && s.fits(rank, m) {
+					if f := s.penalty(rank, m); f < penalty {
+						best, r.place, penalty = m, i, f
+					}
+				}
+			}
+			limit = near // beyond the top of the heap, accept only members with a similar load
+		}
+	}
+	return best
+}
+
+// choose returns the best eligible member for the unit, preferring members with room.
+func (s *weightSolver) choose(rank int32, eligible []int32) int32 {
+	w := s.weight[rank]
+	best := eligible[0]
+	fits := s.fits(rank, best)
+	for _, m := range eligible[1:] {
+		if f := s.fits(rank, m); f && !fits || f == fits && s.lighter(m, best, w) {
+			best, fits = m, f
+		}
+	}
+	penalty := s.penalty(rank, best)
+	if penalty == 0 || w > s.share*s.capacity[best]/3 {
+		return best
+	}
+	// Trade at most one unit's weight of balance for a lower penalty.
+	limit := min(s.share, s.load(best, 2*w))
+	for _, m := range eligible {
+		if s.load(m, w) <= limit && s.fits(rank, m) == fits {
+			if f := s.penalty(rank, m); f < penalty {
+				best, penalty = m, f
+			}
+		}
+	}
+	return best
+}
+
+// penalty scores a member for a unit on everything but load; lower is better. A full share of the
+// unit's topic adds 2, a full share of its class adds 2, and a different rack adds 1.
+func (s *weightSolver) penalty(rank, m int32) (penalty int) {
+	if s.topics != nil {
+		penalty = 2 * s.topics.fullFor(s, rank, m, none, 1)
+	}
+	if s.racks != nil && !s.racks.isLocal(s.racks.set[s.lane[rank]][s.unit[rank]], m) {
+		penalty++
+	}
+	return penalty
+}
+
+// receiverHeap is a min-heap of members with equal capacity, ordered by load, partition count and
+// member number. It avoids container/heap, whose interface calls would dominate the running time.
+type receiverHeap struct {
+	s       *weightSolver
+	members []int32
+}
+
+func (h *receiverHeap) less(a, b int32) bool {
+	if la, lb := h.s.totalWeight[a], h.s.totalWeight[b]; la != lb {
+		return la < lb
+	}
+	if na, nb := h.s.count[a], h.s.count[b]; na != nb {
+		return na < nb
+	}
+	return a < b
+}
+
+func (h *receiverHeap) down(i int) {
+	if i >= len(h.members) {
+		return
+	}
+	moving := h.members[i]
+	for {
+		child := 2*i + 1
+		if child >= len(h.members) {
+			break
+		}
+		if right := child + 1; right < len(h.members) && h.less(h.members[right], h.members[child]) {
+			child = right
+		}
+		if !h.less(h.members[child], moving) {
+			break
+		}
+		h.members[i] = h.members[child]
+		i = child
+	}
+	h.members[i] = moving
+}

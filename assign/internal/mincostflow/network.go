@@ -1,0 +1,229 @@
+package mincostflow
+
+import "slices"
+
+// A Network is a directed graph with a capacity, a cost and a flow on each arc. It is not safe for
+// concurrent use.
+type Network struct {
+	nodes int
+
+	// The residual graph: arc i is stored at index 2i, and its reverse at 2i+1.
+	to       []int32 // head node
+	residual []int32 // remaining capacity
+	cost     []int32
+
+	first     []int32 // node → index in order of its first arc
+	order     []int32 // residual arcs, sorted by tail node
+	potential []int32
+	distance  []int32
+	level     []int32
+	next      []int32 // node → index in order of the arc to try next
+	buckets   [][]int32
+	queue     []int32
+}
+
+// New returns an empty network with nodes numbered 0 to nodes-1. arcs is an allocation hint.
+func New(nodes, arcs int) *Network {
+	return &Network{
+		nodes:    nodes,
+		to:       make([]int32, 0, 2*arcs),
+		residual: make([]int32, 0, 2*arcs),
+		cost:     make([]int32, 0, 2*arcs),
+	}
+}
+
+// AddArc adds an arc and returns its number. Arcs are numbered consecutively from 0. capacity and
+// cost must not be negative. AddArc must not be called after Solve.
+func (n *Network) AddArc(from, to, capacity, cost int32) int32 {
+	arc := n.NumArcs()
+	n.to = append(n.to, to, from)
+	n.residual = append(n.residual, capacity, 0)
+	n.cost = append(n.cost, cost, -cost)
+	return arc
+}
+
+// NumArcs returns the number of arcs, which is also the number of the next arc to be added.
+func (n *Network) NumArcs() int32 { return int32(len(n.to) / 2) }
+
+// Flow returns the flow through an arc.
+func (n *Network) Flow(arc int32) int32 { return n.residual[2*arc+1] }
+
+// Widen adds capacity to an arc, which must have cost 0 and end at the sink.
+func (n *Network) Widen(arc, more int32) { n.residual[2*arc] += more }
+
+// from returns the tail of a residual arc.
+func (n *Network) from(arc int32) int32 { return n.to[arc^1] }
+
+// prepare builds the adjacency lists, and allocates the buffers of Solve.
+func (n *Network) prepare() {
+	n.first = make([]int32, n.nodes+1)
+	for arc := range n.to {
+		n.first[n.from(int32(arc))+1]++
+	}
+	for i := range n.nodes {
+		n.first[i+1] += n.first[i]
+	}
+	n.order = make([]int32, len(n.to))
+	place := slices.Clone(n.first[:n.nodes])
+	for arc := range n.to {
+		from := n.from(int32(arc))
+		n.order[place[from]] = int32(arc)
+		place[from]++
+	}
+	n.potential = make([]int32, n.nodes)
+	n.distance = make([]int32, n.nodes)
+	n.level = make([]int32, n.nodes)
+	n.next = make([]int32, n.nodes)
+}
+
+// unreached is larger than any distance.
+const unreached = int32(1) << 30
+
+// Solve augments the flow from source to sink to a maximum at minimum cost, and returns the amount
+// that it added. Repeated calls must use the same source and sink.
+func (n *Network) Solve(source, sink int32) (sent int32) {
+	if n.first == nil {
+		n.prepare()
+	} else {
+		// Lower the potential of the sink, so that widened arcs have no negative reduced cost.
+		for arc, to := range n.to {
+			if to == sink && n.residual[arc] > 0 {
+				n.potential[sink] = min(n.potential[sink], n.cost[arc]+n.potential[n.from(int32(arc))])
+			}
+		}
+	}
+	for n.updatePotentials(source, sink) {
+		for n.buildLevels(source, sink) {
+			for {
+				pushed := n.push(source, sink, unreached)
+				if pushed == 0 {
+					break
+				}
+				sent += pushed
+			}
+		}
+	}
+	return sent
+}
+
+// updatePotentials runs Dijkstra's algorithm with a bucket queue, and shifts the potentials so that
+// arcs on shortest paths have a reduced cost of 0. It returns false if the sink is unreachable.
+func (n *Network) updatePotentials(source, sink int32) bool {
+	for i := range n.distance {
+		n.distance[i] = unreached
+	}
+	n.distance[source] = 0
+	n.buckets = append(n.buckets[:0], []int32{source})
+	for d := 0; d < len(n.buckets); d++ {
+		for i := 0; i < len(n.buckets[d]); i++ {
+			node := n.buckets[d][i]
+			if n.distance[node] != int32(d) || node == sink {
+				continue
+			}
+			for _, arc := range n.order[n.first[node]:n.first[node+1]] {
+				if n.residual[arc] == 0 {
+					continue
+				}
+				to := n.to[arc]
+				reached := int32(d) + n.cost[arc] + n.potential[node] - n.potential[to]
+				if reached < n.distance[to] {
+					n.distance[to] = reached
+					for int(reached) >= len(n.buckets) {
+						n.buckets = append(n.buckets, nil)
+					}
+					n.buckets[reached] = append(n.buckets[reached], to)
+				}
+			}
+		}
+		if n.distance[sink] == int32(d) {
+			break
+		}
+	}
+	if n.distance[sink] == unreached {
+		return false
+	}
+	for i := range n.potential {
+		n.potential[i] += min(n.distance[i], n.distance[sink])
+	}
+	return true
+}
+
+// admissible reports whether a residual arc has capacity and a reduced cost of 0.
+func (n *Network) admissible(arc int32) bool {
+	return n.residual[arc] > 0 && n.cost[arc]+n.potential[n.from(arc)] == n.potential[n.to[arc]]
+}
+
+// buildLevels labels nodes with their breadth-first distance from the source over admissible arcs.
+// It returns false if the sink is unreachable.
+func (n *Network) buildLevels(source, sink int32) bool {
+	for i := range n.level {
+		n.level[i] = -1
+	}
+	n.level[source] = 0
+	n.queue = append(n.queue[:0], source)
+	for i := 0; i < len(n.queue); i++ {
+		node := n.queue[i]
+		if node == sink {
+			continue
+		}
+		for _, arc := range n.order[n.first[node]:n.first[node+1]] {
+			if to := n.to[arc]; n.level[to] < 0 && n.admissible(arc) {
+				n.level[to] = n.level[node] + 1
+				n.queue = append(n.queue, to)
+			}
+		}
+	}
+	if n.level[sink] < 0 {
+		return false
+	}
+	copy(n.next, n.first[:n.nodes])
+	return true
+}
+
+// push sends at most limit along one path of the level graph, and returns the amount sent.
+func (n *Network) push(node, sink, limit int32) int32 {
+	if node == sink {
+		return limit
+	}
+	for ; n.next[node] < n.first[node+1]; n.next[node]++ {
+		arc := n.order[n.next[node]]
+		to := n.to[arc]
+		if n.level[to] != n.level[node]+1 || !n.admissible(arc) {
+			continue
+		}
+		if pushed := n.push(to, sink, min(limit, n.residual[arc])); pushed > 0 {
+			n.residual[arc] -= pushed
+			n.residual[arc^1] += pushed
+			return pushed
+		}
+	}
+	return 0
+}
+
+// ReachableFrom marks the nodes that are reachable from node in the residual graph. For the source,
+// they form one side of a minimum cut. It must be called after Solve.
+func (n *Network) ReachableFrom(node int32) []bool {
+	return n.flood(node, func(arc int32) (residual int32) { return n.residual[arc] })
+}
+
+// Reaching marks the nodes from which node is reachable in the residual graph. For the sink, they
+// form one side of a minimum cut. It must be called after Solve.
+func (n *Network) Reaching(node int32) []bool {
+	return n.flood(node, func(arc int32) (residual int32) { return n.residual[arc^1] })
+}
+
+func (n *Network) flood(node int32, residual func(arc int32) int32) []bool {
+	seen := make([]bool, n.nodes)
+	seen[node] = true
+	n.queue = append(n.queue[:0], node)
+	for i := 0; i < len(n.queue); i++ {
+		at := n.queue[i]
+		for _, arc := range n.order[n.first[at]:n.first[at+1]] {
+			if to := n.to[arc]; !seen[to] && residual(arc) > 0 {
+				seen[to] = true
+				n.queue = append(n.queue, to)
+			}
+		}
+	}
+	return seen
+}
