@@ -1,4 +1,4 @@
-# `make help` lists what there is. Java 17 or later and Maven are needed.
+# `make help` lists the targets. Requires Java 17 or later and Maven.
 
 .DEFAULT_GOAL := help
 .PHONY: help parity golden
@@ -6,19 +6,19 @@
 help: ## list the targets
 	@grep -E '^[a-z]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | expand -t 14
 
-parity: ## hold range and roundrobin to Kafka's, on 100,000 random groups
+parity: ## compare range and roundrobin with Kafka's assignors on 100,000 random groups
 	go test ./parity -v -groups 100000
 
-golden: ## write assign/testdata/java anew from what Kafka's assignors answer
+golden: ## regenerate assign/testdata/java from Kafka's assignors
 	go test ./parity -run Golden -golden
 
 .PHONY: full quick render
 
-full: ## all peers side by side, into RESULTS.md; at most 25 minutes; with PEERS= or SCENARIOS= only those, and the rest as it was
+full: ## benchmark all assignors into RESULTS.md (at most 25 minutes); PEERS= or SCENARIOS= reruns a subset
 	go run ./sidebyside -peers '$(PEERS)' -scenarios '$(SCENARIOS)'
 
-quick: ## the same at a tenth of the size, printed; at most 3 minutes
+quick: ## print the benchmarks at a tenth of the size (at most 3 minutes)
 	go run ./sidebyside -quick
 
-render: ## RESULTS.md anew from the last full run
+render: ## regenerate RESULTS.md from the last full run
 	go run ./sidebyside -render

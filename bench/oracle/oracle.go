@@ -1,6 +1,5 @@
-// Package oracle builds and starts Kafka's own assignors, the Java program in
-// bench/java, as a planner of package wire. It needs a JDK of version 17 or later and
-// Maven, and fails where they are missing.
+// Package oracle builds and starts the Java program in bench/java, which runs Kafka's own assignors
+// as a [wire.Planner]. It requires Maven and JDK 17 or later.
 package oracle
 
 import (
@@ -15,7 +14,7 @@ import (
 	"github.com/groupkit/groupkit/bench/wire"
 )
 
-// The assignors that the oracle has.
+// The assignors that the oracle supports.
 const (
 	Range             = "range"
 	RoundRobin        = "roundrobin"
@@ -23,14 +22,14 @@ const (
 	CooperativeSticky = "cooperative-sticky"
 )
 
-// Root is the folder of the repository.
+// Root returns the repository's root directory.
 func Root() string {
 	_, file, _, _ := runtime.Caller(0)
 	return filepath.Join(filepath.Dir(file), "..", "..")
 }
 
-// Build compiles the program, and gets what it needs, into .cache/oracle. It does
-// nothing where that is newer than the sources.
+// Build compiles the program and copies its dependencies into .cache/oracle, unless that is up to
+// date.
 func Build() error {
 	built, err := os.Stat(stamp())
 	if err == nil {
@@ -68,7 +67,7 @@ func newerThanSources(built os.FileInfo) (bool, error) {
 	return fresh, err
 }
 
-// Start builds the program where that is needed and starts a JVM with it.
+// Start builds the program if necessary, and starts it in a new JVM.
 func Start() (*wire.Planner, error) {
 	if err := Build(); err != nil {
 		return nil, err
@@ -77,7 +76,7 @@ func Start() (*wire.Planner, error) {
 	return wire.Start(exec.Command(java(), "-cp", classpath, "groupkit.oracle.Oracle"))
 }
 
-// Version returns what the JVM calls itself.
+// Version returns the JVM's version string.
 func Version() (string, error) {
 	output, err := exec.Command(java(), "-version").CombinedOutput()
 	if err != nil {

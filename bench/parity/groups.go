@@ -1,5 +1,5 @@
-// Package parity makes random groups to hold assign's Range and RoundRobin to Kafka's
-// own assignors with.
+// Package parity generates random groups for comparing assign.Range and assign.RoundRobin with
+// Kafka's assignors.
 package parity
 
 import (
@@ -9,10 +9,8 @@ import (
 	"github.com/groupkit/groupkit/assign"
 )
 
-// RandomGroup returns a group, most often a small one, of a random shape: equal and
-// mixed subscriptions, static and dynamic members, racks for all, some or none of
-// members and partitions, topics of one size and of many, topics without metadata and
-// without a subscriber.
+// RandomGroup returns a usually small group. It varies subscriptions, static membership, member and
+// replica racks, and topic sizes, and includes topics without metadata or subscribers.
 func RandomGroup(r *rand.Rand) assign.Group {
 	var g assign.Group
 	racks := r.IntN(4) + 1
@@ -32,7 +30,7 @@ func RandomGroup(r *rand.Rand) assign.Group {
 	topics := r.IntN(5) + 1
 	sizes := []int{r.IntN(12*scale) + 1, r.IntN(12*scale) + 1, 0}
 	if r.IntN(3) > 0 {
-		sizes = sizes[:1] // co-partitioned, where subscriptions are equal
+		sizes = sizes[:1] // co-partitioned if subscriptions are equal
 	}
 	alike := r.IntN(3) == 0 // whether topics have their replicas in the same racks
 	for t := range topics {
@@ -70,7 +68,7 @@ func RandomGroup(r *rand.Rand) assign.Group {
 		if !equal {
 			member.Topics = nil
 			for range r.IntN(topics + 2) {
-				member.Topics = append(member.Topics, fmt.Sprintf("t%d", r.IntN(topics+1))) // some twice, some of no topic
+				member.Topics = append(member.Topics, fmt.Sprintf("t%d", r.IntN(topics+1))) // includes duplicates and missing topics
 			}
 		}
 		if r.Float64() < static {

@@ -13,9 +13,8 @@ import (
 	"github.com/groupkit/groupkit/bench/parity"
 )
 
-// TestFranzGosRangeAndRoundRobin holds docs/library/assignors.md to what it says of kgo's
-// balancers: they plan as Kafka's do as long as no racks are used.
-func TestFranzGosRangeAndRoundRobin(t *testing.T) {
+// Verifies a claim in docs/library/assignors.md: without racks, kgo's balancers match Kafka's.
+func TestRangeAndRoundRobinMatchFranzGo(t *testing.T) {
 	balancers := map[string]kgo.GroupBalancer{"range": kgo.RangeBalancer(), "roundrobin": kgo.RoundRobinBalancer()}
 	r := rand.New(rand.NewPCG(3, 4))
 	differ := 0
@@ -32,7 +31,7 @@ func TestFranzGosRangeAndRoundRobin(t *testing.T) {
 				t.Fatal(err)
 			}
 			if !theirs.Equal(without.Assignment) {
-				t.Fatalf("%s: kgo %v\nours %v\n%+v", a.Name(), theirs, without.Assignment, g)
+				t.Fatalf("%s: want kgo's %v\ngot %v\n%+v", a.Name(), theirs, without.Assignment, g)
 			}
 			with, err := a.Assign(g)
 			if err != nil {
@@ -44,7 +43,7 @@ func TestFranzGosRangeAndRoundRobin(t *testing.T) {
 		}
 	}
 	if differ == 0 {
-		t.Error("racks made no difference to range")
+		t.Error("racks changed no range assignment, want at least one")
 	}
 }
 

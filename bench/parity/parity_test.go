@@ -19,15 +19,14 @@ import (
 
 var (
 	groups = flag.Int("groups", 20000, "how many random groups to compare")
-	seed   = flag.Uint64("seed", 0, "seed of the random groups; 0 takes the time")
-	golden = flag.Bool("golden", false, "write assign/testdata/java anew from what Java answers")
+	seed   = flag.Uint64("seed", 0, "seed of the random groups; 0 uses the current time")
+	golden = flag.Bool("golden", false, "regenerate assign/testdata/java from Kafka's assignors")
 )
 
 var assignors = []assign.Assignor{assign.Range(), assign.RoundRobin()}
 
-// TestRangeAndRoundRobinPlanAsJavaDoes compares plan for plan. All groups go through
-// one JVM.
-func TestRangeAndRoundRobinPlanAsJavaDoes(t *testing.T) {
+// All groups are sent to a single JVM.
+func TestRangeAndRoundRobinMatchJava(t *testing.T) {
 	if *seed == 0 {
 		*seed = uint64(time.Now().UnixNano())
 	}
@@ -38,7 +37,7 @@ func TestRangeAndRoundRobinPlanAsJavaDoes(t *testing.T) {
 		problems[i] = problem(i, r)
 	}
 	changed := make(map[string]int)
-	err := ask(problems, func(p wire.Problem, result wire.Result) error {
+	err := runOracle(problems, func(p wire.Problem, result wire.Result) error {
 		ours, err := planOf(p.Group, result.Assignor)
 		if err != nil {
 			return err
@@ -47,7 +46,7 @@ func TestRangeAndRoundRobinPlanAsJavaDoes(t *testing.T) {
 			group, _ := json.Marshal(p.Group)
 			java, _ := json.Marshal(result.Assignment)
 			ours, _ := json.Marshal(ours.Assignment)
-			return fmt.Errorf("%s of %s\nours %s\njava %s", result.Assignor, group, ours, java)
+			return fmt.Errorf("%s of %s\ngot  %s\nwant %s", result.Assignor, group, ours, java)
 		}
 		if result.Assignor == oracle.Range {
 			without, err := planOf(withoutRacks(p.Group), result.Assignor)
@@ -63,7 +62,7 @@ func TestRangeAndRoundRobinPlanAsJavaDoes(t *testing.T) {
 	}
 	t.Logf("%d plans are equal; racks made a difference in %d", changed["plans"], changed["racks"])
 	if changed["plans"] != *groups*len(assignors) || changed["racks"] < *groups/20 {
-		t.Error("the random groups no longer test what they should")
+		t.Errorf("got %d plans, %d affected by racks; want %d, and at least %d", changed["plans"], changed["racks"], *groups*len(assignors), *groups/20)
 	}
 }
 
@@ -92,8 +91,8 @@ func withoutRacks(g assign.Group) assign.Group {
 	return g
 }
 
-// ask has the oracle answer all problems and calls check for every result.
-func ask(problems []wire.Problem, check func(wire.Problem, wire.Result) error) error {
+// runOracle sends all problems to the oracle, and calls check for each result.
+func runOracle(problems []wire.Problem, check func(wire.Problem, wire.Result) error) error {
 	planner, err := oracle.Start()
 	if err != nil {
 		return err
@@ -116,7 +115,7 @@ func ask(problems []wire.Problem, check func(wire.Problem, wire.Result) error) e
 					return err
 				}
 				if result.ID != p.ID {
-					return fmt.Errorf("the result of %s came when that of %s was due", result.ID, p.ID)
+					return fmt.Errorf("got the result of problem %s, want %s", result.ID, p.ID)
 				}
 				if err := check(p, result); err != nil {
 					return err
@@ -132,12 +131,11 @@ func ask(problems []wire.Problem, check func(wire.Problem, wire.Result) error) e
 	return err
 }
 
-// goldenCases is how many groups go into the golden file of each assignor, and
-// goldenSeed the seed of them.
+// The number of groups in each golden file, and their seed.
 const (
 	goldenCases = 150
 	goldenSeed  = 881
-	goldenSize  = 1500 // bytes that a group may take, so that the files stay small
+	goldenSize  = 1500 // maximum bytes per group, to keep the files small
 )
 
 // goldenLine is one line of a golden file.
@@ -146,15 +144,14 @@ type goldenLine struct {
 	Assignment assign.Assignment `json:"assignment"`
 }
 
-// TestGoldenFilesAreWhatJavaAnswers holds the golden files, by which the root module
-// checks parity where there is no Java, to Java; with -golden it writes them.
-func TestGoldenFilesAreWhatJavaAnswers(t *testing.T) {
+// The root module uses the golden files to check parity without Java. With -golden, this test
+// rewrites them.
+func TestGoldenFilesMatchJava(t *testing.T) {
 	r := rand.New(rand.NewPCG(goldenSeed, 0))
 	var problems []wire.Problem
 	for len(problems) < goldenCases {
 		p := problem(len(problems), r)
-		// Most random groups would be trivial: keep those in which racks play a
-		// part, and one in four of the others.
+		// Most random groups are trivial, so three in four cases must be affected by racks.
 		if text, err := json.Marshal(p.Group); err != nil || len(text) > goldenSize {
 			continue
 		}
@@ -174,7 +171,7 @@ func TestGoldenFilesAreWhatJavaAnswers(t *testing.T) {
 	for _, a := range assignors {
 		files[a.Name()] = new(bytes.Buffer)
 	}
-	err := ask(problems, func(p wire.Problem, result wire.Result) error {
+	err := runOracle(problems, func(p wire.Problem, result wire.Result) error {
 		line := goldenLine{p.Group, result.Assignment}
 		if result.Assignor != oracle.Range {
 			line.Group = withoutRacks(line.Group)
@@ -200,7 +197,7 @@ func TestGoldenFilesAreWhatJavaAnswers(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !bytes.Equal(got, content.Bytes()) {
-			t.Errorf("%s is not what Java answers: look into it, or write it anew with go test ./parity -run Golden -golden", path)
+			t.Errorf("%s differs from Java's output: investigate, or regenerate it with go test ./parity -run Golden -golden", path)
 		}
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/groupkit/groupkit/assign"
 )
 
-// readyKgo makes what kgo's sticky balancer starts from: the members' metadata, decoded
-// but for the user data in it, which the balancer decodes itself.
+// readyKgo prepares the input of kgo's sticky balancer. The member metadata is decoded, except for
+// the user data, which the balancer decodes itself.
 func readyKgo(g assign.Group) (func() (func() assign.Assignment, error), error) {
 	members := make([]kmsg.JoinGroupResponseMember, 0, len(g.Members))
 	for i := range g.Members {
@@ -61,7 +61,7 @@ func kgoMember(m *assign.Member) kmsg.JoinGroupResponseMember {
 	return joined
 }
 
-// fromMaps takes the form of plan that kgo and sarama share.
+// fromMaps converts the plan format that kgo and sarama share.
 func fromMaps(plan map[string]map[string][]int32) assign.Assignment {
 	a := make(assign.Assignment, len(plan))
 	for id, topics := range plan {

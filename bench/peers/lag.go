@@ -8,13 +8,12 @@ import (
 	"github.com/groupkit/groupkit/assign"
 )
 
-// readyLag makes what the lag-based assignor starts from: who subscribes to what, and
-// the lag of each partition, which here is its weight.
+// readyLag prepares the input of the lag-based assignor, using partition weights as lag.
 //
-// The algorithm is that of github.com/grantneale/kafka-lag-based-assignor, as its
-// documentation tells it: each topic by itself; its partitions by falling lag, each to
-// the subscriber with the fewest partitions of the topic, then the least lag of it, then
-// the first id. A heap finds that subscriber here; the original looks at all of them.
+// The algorithm follows the documentation of github.com/grantneale/kafka-lag-based-assignor. For
+// each topic, partitions are assigned in order of descending lag to the subscriber with the fewest
+// partitions of the topic, then the least lag, then the lowest ID. This version finds that
+// subscriber with a heap; the original scans all subscribers.
 func readyLag(g assign.Group) (func() (func() assign.Assignment, error), error) {
 	subscriptions := make(map[string][]string, len(g.Members))
 	for _, m := range g.Members {
@@ -49,7 +48,7 @@ func planByLag(subscriptions map[string][]string, lags map[string][]float64) map
 		})
 		slices.Sort(members)
 		members = slices.Compact(members)
-		least := make(lagHeap, 0, len(members)) // sorted already, so a heap
+		least := make(lagHeap, 0, len(members)) // a sorted slice is a valid heap
 		for _, member := range members {
 			least = append(least, lagged{member: member})
 		}
@@ -64,7 +63,7 @@ func planByLag(subscriptions map[string][]string, lags map[string][]float64) map
 	return plan
 }
 
-// lagged is what a member has of one topic.
+// lagged holds a member's totals for one topic.
 type lagged struct {
 	member     string
 	partitions int
@@ -80,7 +79,7 @@ func (h lagHeap) Less(i, j int) bool {
 		cmp.Compare(h[i].member, h[j].member)) < 0
 }
 
-// Push implements heap.Interface; the members are only there from the start.
+// Push implements heap.Interface.
 func (h *lagHeap) Push(m any) { *h = append(*h, m.(lagged)) }
 
 // Pop implements heap.Interface.

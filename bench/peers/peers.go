@@ -1,5 +1,5 @@
-// Package peers puts planners that run in Go behind one form: this library's, those of
-// other clients, and the lag-based assignor.
+// Package peers gives the benchmarked Go assignors a common interface: groupkit's, those of other
+// clients, and the lag-based assignor.
 package peers
 
 import (
@@ -11,9 +11,8 @@ import (
 	"github.com/groupkit/groupkit/bench/wire"
 )
 
-// A Peer plans a group. Ready brings the group into the peer's own form of input, and
-// is not measured. What it returns plans once, and is; what that returns turns the
-// peer's own form of plan into an assignment, and is not.
+// A Peer is an assignor under benchmark. Ready converts the group to the peer's input format, plan
+// computes one assignment, and convert translates the result. Only plan is timed.
 type Peer struct {
 	Name  string
 	Ready func(assign.Group) (plan func() (convert func() assign.Assignment, err error), err error)
@@ -50,7 +49,7 @@ func ours(name string, a assign.Assignor) Peer {
 	}}
 }
 
-// Solve answers a problem for one of the assignors that it names.
+// Solve runs the named peer on a problem.
 func Solve(problem wire.Problem, name string) wire.Result {
 	result := wire.Result{ID: problem.ID, Assignor: name}
 	if err := solve(problem, &result); err != nil {
@@ -75,7 +74,7 @@ func solve(problem wire.Problem, result *wire.Result) error {
 				return err
 			}
 			var before, after runtime.MemStats
-			runtime.GC() // so that no run pays for the one before
+			runtime.GC() // exclude the previous run's garbage
 			runtime.ReadMemStats(&before)
 			start := time.Now()
 			convert, err := plan()

@@ -11,7 +11,7 @@ import (
 	"github.com/groupkit/groupkit/bench/wire"
 )
 
-// TestPeersGiveValidPlans of random groups: what is compared does the work.
+// A comparison is meaningful only if every peer produces valid assignments.
 func TestPeersGiveValidPlans(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 300 {
@@ -33,8 +33,7 @@ func TestPeersGiveValidPlans(t *testing.T) {
 	}
 }
 
-// TestLagGreedyFollowsItsDescription is the example in the documentation of the
-// lag-based assignor.
+// Uses the example from the lag-based assignor's documentation.
 func TestLagGreedyFollowsItsDescription(t *testing.T) {
 	g := assign.Group{
 		Topics:  []assign.Topic{{Name: "t0", Partitions: 3, Weights: []float64{100000, 50000, 60000}}},
@@ -46,7 +45,7 @@ func TestLagGreedyFollowsItsDescription(t *testing.T) {
 	}
 }
 
-// known drops topics that are named twice or do not exist, which some peers do not expect.
+// known drops duplicate and missing topics, which some peers cannot handle.
 func known(g assign.Group, topics []string) []string {
 	var kept []string
 	for _, topic := range g.Topics {
@@ -60,7 +59,7 @@ func known(g assign.Group, topics []string) []string {
 	return kept
 }
 
-// owned returns g as it is once its members run what the peer plans.
+// owned returns a copy of g in which members own the peer's assignment.
 func owned(g assign.Group, peer string, t *testing.T) assign.Group {
 	t.Helper()
 	result := peers.Solve(wire.Problem{Group: g}, peer)

@@ -6,8 +6,8 @@ import (
 	"github.com/groupkit/groupkit/assign"
 )
 
-// readySarama makes what sarama's sticky strategy starts from: the members' metadata,
-// decoded but for the user data in it, which the strategy decodes itself.
+// readySarama prepares the input of sarama's sticky strategy. The member metadata is decoded,
+// except for the user data, which the strategy decodes itself.
 func readySarama(g assign.Group) (func() (func() assign.Assignment, error), error) {
 	strategy := sarama.NewBalanceStrategySticky()
 	members := make(map[string]sarama.ConsumerGroupMemberMetadata, len(g.Members))

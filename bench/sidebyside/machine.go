@@ -10,7 +10,7 @@ import (
 	"github.com/groupkit/groupkit/bench/oracle"
 )
 
-// machine is what figures depend on besides the code.
+// machine describes the environment of a benchmark run.
 type machine struct {
 	Cores       int
 	CPU         string
@@ -19,7 +19,7 @@ type machine struct {
 	Java        string
 	Kgo, Sarama string // versions
 	Date        string
-	Load        string // of the last minute, when the run began
+	Load        string // one-minute load average at the start of the run
 }
 
 func thisMachine() (machine, error) {

@@ -1,9 +1,8 @@
-// Command sidebyside plans the same groups with this library, with Kafka's Java
-// assignors, kgo, sarama and the lag-based assignor, and writes what it saw into
-// bench/RESULTS.md and the plots beside it.
+// Command sidebyside benchmarks groupkit's assignors against those of Kafka's Java client, kgo,
+// sarama and the lag-based assignor, and writes bench/RESULTS.md and its plots.
 //
-// Each peer runs in a process of its own, so that none pays for another's garbage and
-// one that takes too long can be killed.
+// Each assignor runs in its own process, which isolates garbage collection and allows a slow
+// assignor to be killed.
 package main
 
 import (
@@ -27,18 +26,18 @@ import (
 	"github.com/groupkit/groupkit/bench/wire"
 )
 
-// results is all that a run saw, kept so that the report can be written anew without it.
+// results holds all measurements. It is saved so that the report can be regenerated without a run.
 type results struct {
 	Command  string
 	Machine  machine
 	CutOff   time.Duration
 	Quick    bool
-	Loads    []string `json:",omitempty"` // of the machine, when each piece of the run began
+	Loads    []string `json:",omitempty"` // load average at the start of each partial run
 	Measured []measurement
 	Scaling  []measurement
 }
 
-// part is the part of a run that is made now; the rest stays as the last run saw it.
+// part selects the measurements to rerun; all others keep their saved results.
 type part struct {
 	peers, scenarios string // regular expressions; empty for all
 }
@@ -48,7 +47,7 @@ const growth = "growth"
 
 func (p part) whole() bool { return p.peers == "" && p.scenarios == "" }
 
-// has returns what tells whether a contestant in a scenario is in the part.
+// has returns a predicate that reports whether a peer and scenario are selected.
 func (p part) has() (func(peer, scenario string) bool, error) {
 	peers, err := regexp.Compile(p.peers)
 	if err != nil {
@@ -62,15 +61,15 @@ func (p part) has() (func(peer, scenario string) bool, error) {
 }
 
 func main() {
-	worker := flag.Bool("worker", false, "answer problems on standard input; this is how peers are run")
-	quick := flag.Bool("quick", false, "a tenth of the size, in at most 3 minutes, printed; RESULTS.md stays as it is")
-	limit := flag.Duration("limit", 24*time.Minute, "end of the whole run")
-	cutOff := flag.Duration("cut", 2*time.Minute, "how long a peer may take for one question")
-	render := flag.Bool("render", false, "write RESULTS.md anew from the results of the last run")
+	worker := flag.Bool("worker", false, "solve problems from standard input (used internally to run peers)")
+	quick := flag.Bool("quick", false, "run at a tenth of the size (at most 3 minutes) and print the report instead of updating RESULTS.md")
+	limit := flag.Duration("limit", 24*time.Minute, "time limit for the whole run")
+	cutOff := flag.Duration("cut", 2*time.Minute, "time limit for one peer on one problem")
+	render := flag.Bool("render", false, "regenerate RESULTS.md from the last run")
 	var only part
-	flag.StringVar(&only.peers, "peers", "", "a regular expression: measure these peers only, and keep what was seen of the others")
-	flag.StringVar(&only.scenarios, "scenarios", "", "a regular expression: measure these scenarios only, of small, large, zipf, lag, uniform, mixed-members, mixed-partitions and growth")
-	images := flag.String("png", "", "a folder to write the plots to as PNG too")
+	flag.StringVar(&only.peers, "peers", "", "measure only peers that match this regular expression, and keep the other results")
+	flag.StringVar(&only.scenarios, "scenarios", "", "measure only scenarios that match this regular expression: small, large, zipf, lag, uniform, mixed-members, mixed-partitions, growth")
+	images := flag.String("png", "", "also write the plots as PNG files to this directory")
 	flag.Parse()
 	var err error
 	switch {
@@ -89,10 +88,10 @@ func main() {
 	}
 }
 
-// memoryLimit is what a Go peer may take; past it the process ends.
+// memoryLimit is the address space limit of a Go peer, in bytes.
 const memoryLimit = 12 << 30
 
-// work answers problems until there are no more.
+// work solves problems until EOF.
 func work(in io.Reader, out io.Writer) error {
 	decoder := json.NewDecoder(bufio.NewReaderSize(in, 1<<20))
 	for {
@@ -139,7 +138,7 @@ func run(quick bool, only part, limit, cutOff time.Duration, images string) erro
 		if before, err = load(); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		// What is measured again replaces what was seen.
+		// New measurements replace saved ones.
 		again := func(m measurement) bool { return has(m.Peer, m.Scenario) }
 		seen.Measured = slices.DeleteFunc(slices.Clone(before.Measured), again)
 		seen.Scaling = slices.DeleteFunc(before.Scaling, func(m measurement) bool { return has(m.Peer, growth) })
@@ -147,8 +146,8 @@ func run(quick bool, only part, limit, cutOff time.Duration, images string) erro
 	}
 	seen.Loads = append(seen.Loads, here.Load)
 	seen.Scaling = append(seen.Scaling, scaling(ctx, quick, has, l)...)
-	slow := make(map[string]string) // contestants that heed no weights and are too slow to see all of them → why
-	// Whoever may take long comes last, over all scenarios.
+	slow := make(map[string]string) // contestant → reason to skip its weighted scenarios
+	// Contestants are the outer loop, so that the slow ones run last.
 	for _, c := range contestants {
 		for _, s := range scenarios(quick) {
 			if ctx.Err() != nil {
@@ -166,11 +165,11 @@ func run(quick bool, only part, limit, cutOff time.Duration, images string) erro
 			}
 			done := compete(ctx, s, c, l)
 			if earlier := measuredBy(before, s, c); done[0].NotMeasured != "" && earlier != nil {
-				done = earlier // a piece that ran out of time takes nothing away
+				done = earlier // keep saved results if this run timed out
 			}
 			seen.Measured = append(seen.Measured, done...)
 			noteSlow(slow, s, c, done[0], l)
-			if !quick { // so that what was seen is there also when the run is stopped
+			if !quick { // save progress in case the run is interrupted
 				if err := save(seen); err != nil {
 					return err
 				}
@@ -185,8 +184,7 @@ func run(quick bool, only part, limit, cutOff time.Duration, images string) erro
 	return writeResults(seen, images)
 }
 
-// measuredBy returns what an earlier run saw of a contestant in a scenario, nil where it was
-// not measured.
+// measuredBy returns a contestant's saved measurements for a scenario, or nil.
 func measuredBy(before results, s scenario, c contestant) (seen []measurement) {
 	if measured(before.Measured, s.Name, c.Name, fromScratch) == nil {
 		return nil
@@ -199,7 +197,8 @@ func measuredBy(before results, s scenario, c contestant) (seen []measurement) {
 	return seen
 }
 
-// noteSlow writes down who is too slow to see all scenarios, from what it did from scratch.
+// noteSlow marks a contestant that ignores weights and is too slow to repeat on the weighted
+// scenarios.
 func noteSlow(slow map[string]string, s scenario, c contestant, first measurement, l limits) {
 	switch {
 	case c.byWeight || s.Mixed || s.Weights != nil:

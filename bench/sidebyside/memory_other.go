@@ -2,5 +2,5 @@
 
 package main
 
-// limitMemory does nothing where there is no setrlimit.
+// limitMemory is a no-op on systems without setrlimit.
 func limitMemory(uint64) error { return nil }

@@ -4,8 +4,8 @@ package main
 
 import "syscall"
 
-// limitMemory bounds the address space of this process, so that a peer that wants more
-// than there is ends itself and nothing else.
+// limitMemory limits this process's address space, so that a peer that runs out of memory cannot
+// take down other processes.
 func limitMemory(bytes uint64) error {
 	return syscall.Setrlimit(syscall.RLIMIT_AS, &syscall.Rlimit{Cur: bytes, Max: bytes})
 }

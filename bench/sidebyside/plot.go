@@ -19,7 +19,7 @@ import (
 	"gonum.org/v1/plot/vg/vgsvg"
 )
 
-// The colours are those of Okabe and Ito, which differ for every kind of sight.
+// The Okabe-Ito palette, which is distinguishable with color blindness.
 var (
 	blue   = color.RGBA{0, 114, 178, 255}
 	orange = color.RGBA{230, 159, 0, 255}
@@ -37,7 +37,7 @@ var stepGlyphs = []struct {
 	{oneJoins, draw.GlyphStyle{Color: green, Radius: vg.Points(3.5), Shape: draw.BoxGlyph{}}},
 }
 
-// plots draws the times of all peers in all scenarios, and how time grows.
+// plots draws the timing plot for all peers and scenarios, and the scaling plot.
 func plots(seen results, folder, images string) error {
 	grid, err := peerPlots(seen)
 	if err != nil {
@@ -47,7 +47,7 @@ func plots(seen results, folder, images string) error {
 		return err
 	}
 	if len(seen.Scaling) == 0 {
-		return nil // that piece of the run is still to come
+		return nil // scaling has not been measured yet
 	}
 	growth, err := growthPlot(seen)
 	if err != nil {
@@ -68,8 +68,7 @@ func newPlot(title string) *plot.Plot {
 	return p
 }
 
-// peerPlots returns one plot for each scenario, in two columns; only those on the left
-// name the peers.
+// peerPlots returns one plot per scenario, in two columns.
 func peerPlots(seen results) ([][]*plot.Plot, error) {
 	low, high := time.Hour, time.Duration(0)
 	for _, m := range seen.Measured {
@@ -136,7 +135,7 @@ func scatter(p *plot.Plot, points plotter.XYs, glyph draw.GlyphStyle) error {
 	return nil
 }
 
-// key is a plot with nothing but the legend.
+// key returns a plot that contains only the legend.
 func key() *plot.Plot {
 	p := newPlot("time of one plan, warm; lower is better")
 	p.HideAxes()
@@ -153,8 +152,8 @@ func key() *plot.Plot {
 	return p
 }
 
-// timeTicks labels the powers of ten between two numbers of milliseconds, and where they
-// are few 2 and 5 times these.
+// timeTicks labels the powers of ten between low and high, in milliseconds. For narrow ranges it
+// also labels their multiples of 2 and 5.
 func timeTicks(low, high float64) (ticks []plot.Tick) {
 	for value := 1e-3; value <= high; value *= 10 {
 		for n := 1.0; n < 10; n++ {
@@ -219,7 +218,7 @@ func growthPlot(seen results) (*plot.Plot, error) {
 	return p, nil
 }
 
-// drawGrid writes the plots as SVG, and where a folder for images is given as PNG.
+// drawGrid writes the plots as SVG, and also as PNG if images names a directory.
 func drawGrid(grid [][]*plot.Plot, columns int, width, height vg.Length, name, folder, images string) error {
 	svg := vgsvg.New(width, height)
 	drawOn(svg, grid, columns)

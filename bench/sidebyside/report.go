@@ -63,10 +63,10 @@ func writeReport(w io.Writer, seen results) {
 	}
 }
 
-// kafkaVersion is that of the oracle's pom.xml; a test holds the two together.
+// kafkaVersion must match the oracle's pom.xml; a test checks this.
 const kafkaVersion = "4.4.0"
 
-// noise is the median of the slowest warm run over the fastest.
+// noise returns the median ratio of the slowest to the fastest warm run.
 func noise(seen results) float64 {
 	var ratios []float64
 	for _, m := range append(slices.Clone(seen.Measured), seen.Scaling...) {
@@ -81,7 +81,7 @@ func noise(seen results) float64 {
 	return ratios[len(ratios)/2]
 }
 
-// find returns the figures, or nil where there are none.
+// find returns the matching measurement, or nil.
 func find(list []measurement, scenario, peer, step string) *measurement {
 	for i := range list {
 		if m := &list[i]; m.Scenario == scenario && m.Peer == peer && m.Step == step {
@@ -99,14 +99,14 @@ func measured(list []measurement, scenario, peer, step string) *measurement {
 }
 
 func writeScenario(w io.Writer, seen results, s scenario) {
-	mixed, weighed := s.Mixed, s.Weights != nil
+	mixed, weighted := s.Mixed, s.Weights != nil
 	fmt.Fprintf(w, "### %s\n\n%s topics.", s, thousands(s.Topics))
 	if mixed {
 		fmt.Fprint(w, " Each member subscribes to 1 to 20 of them.")
 	}
 	fmt.Fprint(w, "\n\n")
 	moved := "moved: one leaves / one joins / ten restart"
-	if weighed {
+	if weighted {
 		moved = "weight moved: one leaves / one joins / ten restart"
 	}
 	even := "count spread"
@@ -154,7 +154,7 @@ func writeScenario(w io.Writer, seen results, s scenario) {
 			return fmt.Sprintf("%.3f", m.Stats.MaxLoad/m.Stats.LowerBound)
 		}))
 		cells = append(cells, each(steps[1:], of, func(m *measurement) string {
-			if weighed {
+			if weighted {
 				return fmt.Sprintf("%.2f %%", 100*m.Stats.MovedWeight/m.Weight)
 			}
 			return thousands(m.Stats.MovedPartitions)
@@ -205,7 +205,7 @@ func writeScaling(w io.Writer, seen results) {
 	fmt.Fprintln(w)
 }
 
-// duration writes three digits at most.
+// duration formats d with at most three digits.
 func duration(d time.Duration) string {
 	switch {
 	case d >= 10*time.Second:

@@ -12,17 +12,17 @@ import (
 	"github.com/groupkit/groupkit/bench/oracle"
 )
 
-func TestReportNamesTheVersionOfKafkaThatItRan(t *testing.T) {
+func TestKafkaVersionMatchesPOM(t *testing.T) {
 	pom, err := os.ReadFile(filepath.Join(oracle.Root(), "bench", "java", "pom.xml"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !strings.Contains(string(pom), "<artifactId>kafka-clients</artifactId>\n      <version>"+kafkaVersion+"</version>") {
-		t.Errorf("pom.xml does not take kafka-clients %s", kafkaVersion)
+		t.Errorf("want kafka-clients %s in pom.xml, got no match", kafkaVersion)
 	}
 }
 
-func TestReportTellsWhatWasNotMeasured(t *testing.T) {
+func TestReportExplainsMissingResults(t *testing.T) {
 	seen := results{CutOff: 2 * time.Minute, Measured: []measurement{
 		{Scenario: "large", Peer: "groupkit balanced, counts only", Step: fromScratch, Median: 40 * time.Millisecond, Runs: 7, Min: time.Millisecond, Max: 2 * time.Millisecond,
 			Stats: assign.Stats{MaxLoad: 1, LowerBound: 1}},
@@ -36,12 +36,12 @@ func TestReportTellsWhatWasNotMeasured(t *testing.T) {
 		"| Java sticky | cut off after 120 s |",
 	} {
 		if !strings.Contains(report.String(), want) {
-			t.Errorf("the report lacks %q:\n%s", want, report.String())
+			t.Errorf("want %q in the report, got:\n%s", want, report.String())
 		}
 	}
 }
 
-func TestGroupsAreTheSameEachTime(t *testing.T) {
+func TestScenariosAreDeterministic(t *testing.T) {
 	for _, s := range scenarios(true) {
 		one, other := s.group(), s.group()
 		a, err := assign.Balanced{}.Assign(one)
@@ -50,7 +50,7 @@ func TestGroupsAreTheSameEachTime(t *testing.T) {
 		}
 		b, err := assign.Balanced{}.Assign(other)
 		if err != nil || !a.Assignment.Equal(b.Assignment) {
-			t.Errorf("%s: two groups differ (%v)", s, err)
+			t.Errorf("%s: got different assignments (error %v), want identical groups", s, err)
 		}
 		if err := assign.Validate(one, a); err != nil {
 			t.Errorf("%s: %v", s, err)

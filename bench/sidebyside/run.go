@@ -26,16 +26,16 @@ const (
 
 var steps = []string{fromScratch, oneLeaves, oneJoins, rolling}
 
-// A contestant is a peer in a process of its own.
+// A contestant is a peer that runs in its own process.
 type contestant struct {
 	Name     string // in the report
 	assignor string // in the process
 	java     bool
-	byWeight bool // heeds weights
+	byWeight bool // takes weights into account
 }
 
-// contestants has the slow ones last, so that a run that is short of time has the
-// figures that matter.
+// contestants lists the slow peers last, so that a run that times out still has the important
+// results.
 var contestants = []contestant{
 	{Name: "groupkit balanced, counts only", assignor: peers.BalancedCounts, byWeight: true},
 	{Name: "groupkit balanced", assignor: peers.Balanced, byWeight: true},
@@ -47,36 +47,35 @@ var contestants = []contestant{
 	{Name: "sarama sticky", assignor: peers.SaramaSticky},
 }
 
-// A measurement is what one contestant did in one step of one scenario.
+// A measurement is the result of one contestant in one step of a scenario.
 type measurement struct {
 	Scenario, Peer, Step string
 
-	// NotMeasured says why there are no figures; empty where there are.
+	// NotMeasured is the reason for a missing result, or empty.
 	NotMeasured string `json:",omitempty"`
 
-	Runs    int           // that Median is of
-	Median  time.Duration // of the runs that are warm; of all rounds together in the rolling restart
+	Runs    int           // number of warm runs
+	Median  time.Duration // of the warm runs; for the rolling restart, the total of all rebalances
 	Min     time.Duration
 	Max     time.Duration
 	Cold    time.Duration // the first call in the process
 	Allocs  uint64        // Go only
 	Bytes   uint64
-	Output  uint64 // what the plan itself takes, see outputBytes
+	Output  uint64 // size of the assignment; see outputBytes
 	Stats   assign.Stats
 	Weight  float64 // of all partitions
-	Squares float64 // sum of the squares of the members' counts: the lower, the more even
+	Squares float64 // sum of squared partition counts; lower is more even
 }
 
 // limits bound a run.
 type limits struct {
-	deadline time.Time     // of everything
-	cutOff   time.Duration // of one question to a contestant
+	deadline time.Time     // for the whole run
+	cutOff   time.Duration // for one problem
 	repeat   int
 	budget   time.Duration // for repetitions of one step
 	log      func(format string, args ...any)
 }
 
-// start starts the contestant's process.
 func (c contestant) start() (*wire.Planner, error) {
 	if c.java {
 		return oracle.Start()
@@ -101,10 +100,10 @@ func compete(ctx context.Context, s scenario, c contestant, l limits) []measurem
 		return done
 	}
 	defer planner.Stop()
-	run := &running{scenario: s, contestant: c, limits: l, planner: planner}
+	run := &runner{scenario: s, contestant: c, limits: l, planner: planner}
 	for _, step := range steps {
 		if step != fromScratch && s.Weights != nil && !c.byWeight {
-			break // it is as with equal weights
+			break // same results as with equal weights
 		}
 		if step == rolling {
 			if one := done[len(done)-1].Median; 20*one > l.cutOff {
@@ -123,15 +122,15 @@ func compete(ctx context.Context, s scenario, c contestant, l limits) []measurem
 	return done
 }
 
-type running struct {
+type runner struct {
 	scenario
 	contestant
 	limits
 	planner *wire.Planner
-	settled assign.Group // the group that runs the plan from scratch
+	settled assign.Group // the group after adopting the initial assignment
 }
 
-func (r *running) step(ctx context.Context, step string) (measurement, error) {
+func (r *runner) step(ctx context.Context, step string) (measurement, error) {
 	switch step {
 	case fromScratch:
 		g := r.group()
@@ -150,13 +149,13 @@ func (r *running) step(ctx context.Context, step string) (measurement, error) {
 	return r.roll(ctx)
 }
 
-// measure has the contestant plan g several times.
-func (r *running) measure(ctx context.Context, step string, g assign.Group, warmUp int) (measurement, assign.Assignment, error) {
+// measure times repeated assignments of g.
+func (r *runner) measure(ctx context.Context, step string, g assign.Group, warmUp int) (measurement, assign.Assignment, error) {
 	repeat := r.repeat
 	if !r.java {
-		warmUp, repeat = 1, 2*r.repeat+1 // shorter, and so more easily disturbed
+		warmUp, repeat = 1, 2*r.repeat+1 // Go runs are shorter and therefore noisier
 	}
-	result, err := r.ask(ctx, wire.Problem{
+	result, err := r.solve(ctx, wire.Problem{
 		ID: step, Group: g, Assignors: []string{r.assignor}, WarmUp: warmUp, Repeat: repeat, BudgetMillis: r.budget.Milliseconds(),
 	})
 	if err != nil {
@@ -166,7 +165,7 @@ func (r *running) measure(ctx context.Context, step string, g assign.Group, warm
 	if err != nil {
 		return measurement{}, nil, err
 	}
-	// Where time was up before all was warm, the later half has to do.
+	// If the budget ran out during warm-up, use the second half of the runs.
 	warm := result.ElapsedNs[min(warmUp, len(result.ElapsedNs)/2):]
 	slices.Sort(warm)
 	m := r.describe(step, g, target)
@@ -178,13 +177,12 @@ func (r *running) measure(ctx context.Context, step string, g assign.Group, warm
 	return m, target, nil
 }
 
-// roll restarts ten members one after the other: each leaves, a plan is made, it comes
-// back under another id, and a plan is made. Times and moves are those of all twenty
-// plans together.
-func (r *running) roll(ctx context.Context) (measurement, error) {
+// roll simulates a rolling restart of ten members. Each leaves and rejoins with a new ID, causing
+// two rebalances. Times and moves are totals over all twenty rebalances.
+func (r *runner) roll(ctx context.Context) (measurement, error) {
 	g, total, last := r.settled, measurement{}, assign.Assignment(nil)
-	round := func(next assign.Group, generation int32) error {
-		result, err := r.ask(ctx, wire.Problem{ID: rolling, Group: next, Assignors: []string{r.assignor}})
+	rebalance := func(next assign.Group, generation int32) error {
+		result, err := r.solve(ctx, wire.Problem{ID: rolling, Group: next, Assignors: []string{r.assignor}})
 		if err != nil {
 			return err
 		}
@@ -204,14 +202,13 @@ func (r *running) roll(ctx context.Context) (measurement, error) {
 	for i := range 10 {
 		n := i * r.Members / 10
 		next, left := without(g, n)
-		if err := round(next, int32(2*i+2)); err != nil {
+		if err := rebalance(next, int32(2*i+2)); err != nil {
 			return measurement{}, err
 		}
 		next = joined(g, left, fmt.Sprintf("member-again-%02d", i))
-		// The restarted member takes the place of the old one, so that the next
-		// to restart is another.
+		// Keep the restarted member at its old index, so that it is not restarted again.
 		next.Members = slices.Insert(next.Members[:len(next.Members)-1], n, next.Members[len(next.Members)-1])
-		if err := round(next, int32(2*i+3)); err != nil {
+		if err := rebalance(next, int32(2*i+3)); err != nil {
 			return measurement{}, err
 		}
 	}
@@ -221,8 +218,8 @@ func (r *running) roll(ctx context.Context) (measurement, error) {
 	return m, nil
 }
 
-// ask puts a problem to the contestant and cuts it off in time.
-func (r *running) ask(ctx context.Context, p wire.Problem) (wire.Result, error) {
+// solve sends a problem to the contestant, and enforces the time limits.
+func (r *runner) solve(ctx context.Context, p wire.Problem) (wire.Result, error) {
 	cutOff := min(r.cutOff, time.Until(r.deadline))
 	if cutOff <= 0 {
 		return wire.Result{}, errors.New("not run: the time for the whole run was up")
@@ -243,18 +240,18 @@ func (r *running) ask(ctx context.Context, p wire.Problem) (wire.Result, error) 
 	return wire.Result{}, err
 }
 
-// target completes the plan of a cooperative assignor, which leaves out partitions that
-// have to be given up first: it is asked again as the group would.
-func (r *running) target(ctx context.Context, g assign.Group, a assign.Assignment) (assign.Assignment, error) {
+// target completes a cooperative assignor's result, which omits partitions that must be revoked
+// first, by running the follow-up rebalance.
+func (r *runner) target(ctx context.Context, g assign.Group, a assign.Assignment) (assign.Assignment, error) {
 	if r.assignor != oracle.CooperativeSticky || assign.Validate(g, assign.Plan{Assignment: a}) == nil {
 		return a, nil
 	}
 	again := owning(g, a, 100)
-	result, err := r.ask(ctx, wire.Problem{ID: "second round", Group: again, Assignors: []string{r.assignor}})
+	result, err := r.solve(ctx, wire.Problem{ID: "second round", Group: again, Assignors: []string{r.assignor}})
 	return result.Assignment, err
 }
 
-func (r *running) describe(step string, g assign.Group, a assign.Assignment) measurement {
+func (r *runner) describe(step string, g assign.Group, a assign.Assignment) measurement {
 	m := measurement{Scenario: r.scenario.Name, Peer: r.contestant.Name, Step: step}
 	if err := assign.Validate(g, assign.Plan{Assignment: a}); err != nil {
 		m.NotMeasured = "plan not valid: " + err.Error()
@@ -274,8 +271,8 @@ func (r *running) describe(step string, g assign.Group, a assign.Assignment) mea
 	return m
 }
 
-// outputBytes is what an assignment takes at least: its partition numbers, one string
-// and slice header for each member and topic, and for each member.
+// outputBytes returns the minimum size of an assignment: its partition numbers, plus a string and a
+// slice header per member and per member-topic pair.
 func outputBytes(a assign.Assignment) (bytes uint64) {
 	const number, headers = 4, 16 + 24
 	for _, list := range a {

@@ -7,8 +7,7 @@ import (
 	"github.com/groupkit/groupkit/bench/peers"
 )
 
-// scaling measures plans from scratch of one group that grows from 12,500 to 200,000
-// partitions.
+// scaling measures assignments from scratch as a group grows from 12,500 to 200,000 partitions.
 func scaling(ctx context.Context, quick bool, has func(peer, scenario string) bool, l limits) []measurement {
 	var done []measurement
 	members := 1000
@@ -32,7 +31,7 @@ func scaling(ctx context.Context, quick bool, has func(peer, scenario string) bo
 				l.log("%s: %v", c.Name, err)
 				continue
 			}
-			run := &running{scenario: s, contestant: c, limits: l, planner: planner}
+			run := &runner{scenario: s, contestant: c, limits: l, planner: planner}
 			m, err := run.step(ctx, fromScratch)
 			planner.Stop()
 			if err != nil {

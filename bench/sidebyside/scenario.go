@@ -8,27 +8,27 @@ import (
 	"github.com/groupkit/groupkit/assign"
 )
 
-// A scenario is a group that every peer plans.
+// A scenario describes a group that every peer assigns.
 type scenario struct {
-	Name       string
-	Members    int
-	Partitions int
-	Topics     int
-	Mixed      bool    // each member subscribes to 1 to 20 topics at random; otherwise to all
-	Weights    weights // nil: all partitions weigh the same
-	weighed    string  // the name of Weights
+	Name        string
+	Members     int
+	Partitions  int
+	Topics      int
+	Mixed       bool    // each member subscribes to 1 to 20 topics at random; otherwise to all
+	Weights     weights // nil: all partitions weigh the same
+	weightsName string  // the name of Weights
 }
 
-// weights returns the weight of one partition after the other.
+// weights returns a generator of partition weights.
 type weights func(r *rand.Rand) func() float64
 
-// zipf: a few partitions have nearly all, as with keys by popularity.
+// zipf concentrates the weight on a few partitions, as popular keys do.
 func zipf(r *rand.Rand) func() float64 {
 	z := rand.NewZipf(r, 1.2, 1, 1_000_000)
 	return func() float64 { return float64(z.Uint64() + 1) }
 }
 
-// lagLike: most partitions have next to no lag, some are far behind.
+// lagLike gives most partitions almost no lag, and a few a large lag.
 func lagLike(r *rand.Rand) func() float64 {
 	return func() float64 {
 		if r.IntN(10) < 7 {
@@ -38,7 +38,7 @@ func lagLike(r *rand.Rand) func() float64 {
 	}
 }
 
-// uniform: any weight between 1 and 1000 is as likely.
+// uniform draws weights uniformly from 1 to 1000.
 func uniform(r *rand.Rand) func() float64 {
 	return func() float64 { return float64(r.IntN(1000) + 1) }
 }
@@ -48,8 +48,8 @@ func (s scenario) String() string {
 	switch {
 	case s.Mixed:
 		text += ", mixed subscriptions"
-	case s.weighed != "":
-		text += ", weights " + s.weighed
+	case s.weightsName != "":
+		text += ", weights " + s.weightsName
 	}
 	return text
 }
@@ -59,9 +59,9 @@ func scenarios(quick bool) []scenario {
 	list := []scenario{
 		{Name: "small", Members: 100, Partitions: 10_000, Topics: 100},
 		{Name: "large", Members: 1000, Partitions: 100_000, Topics: 200},
-		{Name: "zipf", Members: 1000, Partitions: 100_000, Topics: 200, Weights: zipf, weighed: "Zipf"},
-		{Name: "lag", Members: 1000, Partitions: 100_000, Topics: 200, Weights: lagLike, weighed: "lag-like"},
-		{Name: "uniform", Members: 1000, Partitions: 100_000, Topics: 200, Weights: uniform, weighed: "uniform"},
+		{Name: "zipf", Members: 1000, Partitions: 100_000, Topics: 200, Weights: zipf, weightsName: "Zipf"},
+		{Name: "lag", Members: 1000, Partitions: 100_000, Topics: 200, Weights: lagLike, weightsName: "lag-like"},
+		{Name: "uniform", Members: 1000, Partitions: 100_000, Topics: 200, Weights: uniform, weightsName: "uniform"},
 		{Name: "mixed-members", Members: 2000, Partitions: 10_000, Topics: 200, Mixed: true},
 		{Name: "mixed-partitions", Members: 500, Partitions: 100_000, Topics: 200, Mixed: true},
 	}
@@ -75,9 +75,8 @@ func scenarios(quick bool) []scenario {
 	return list
 }
 
-// group returns the scenario's group as it is before anyone owns anything; always the
-// same. Partitions have three replicas in three racks, with leaders spread over them,
-// as members are.
+// group deterministically generates the scenario's group, without owners. Each partition has three
+// replicas, and leaders and members are spread over three racks.
 func (s scenario) group() assign.Group {
 	r := rand.New(rand.NewPCG(uint64(s.Members), uint64(s.Partitions)))
 	racks := [][]string{{"a", "b", "c"}, {"b", "c", "a"}, {"c", "a", "b"}}
@@ -106,8 +105,8 @@ func (s scenario) group() assign.Group {
 
 func memberID(n int) string { return fmt.Sprintf("member-%04d", n) }
 
-// member returns the n-th member. Where subscriptions are mixed, one of its topics goes
-// by its number, so that every topic has a subscriber.
+// member returns the nth member. With mixed subscriptions, one topic is derived from n so that
+// every topic has a subscriber.
 func (s scenario) member(id string, n int, everything []string, r *rand.Rand) assign.Member {
 	m := assign.Member{ID: id, Rack: string(rune('a' + n%3)), Topics: everything}
 	if s.Mixed {
@@ -125,7 +124,7 @@ func (s scenario) member(id string, n int, everything []string, r *rand.Rand) as
 	return m
 }
 
-// owning returns g as it is once its members run the assignment.
+// owning returns g with members owning their partitions from a.
 func owning(g assign.Group, a assign.Assignment, generation int32) assign.Group {
 	members := make([]assign.Member, len(g.Members))
 	for i, m := range g.Members {
@@ -135,14 +134,14 @@ func owning(g assign.Group, a assign.Assignment, generation int32) assign.Group 
 	return assign.Group{Members: members, Topics: g.Topics}
 }
 
-// without returns g after its n-th member left, which it returns too.
+// without removes the nth member, and returns the new group and that member.
 func without(g assign.Group, n int) (assign.Group, assign.Member) {
 	members := make([]assign.Member, 0, len(g.Members))
 	members = append(append(members, g.Members[:n]...), g.Members[n+1:]...)
 	return assign.Group{Members: members, Topics: g.Topics}, g.Members[n]
 }
 
-// joined returns g after a member like m, with another id and owning nothing, joined.
+// joined returns g plus a copy of m that has the given ID and owns nothing.
 func joined(g assign.Group, m assign.Member, id string) assign.Group {
 	m.ID, m.Owned, m.Generation = id, nil, 0
 	members := make([]assign.Member, 0, len(g.Members)+1)

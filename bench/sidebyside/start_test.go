@@ -8,10 +8,9 @@ import (
 	"github.com/groupkit/groupkit/bench/wire"
 )
 
-// TestMovesFromOneStartAreAsManyAsKgos: in the tables each peer starts from its own
-// plan, so the moves there say as much about that plan as about the step. From one start
-// the exact planners move equally many partitions, also at full size.
-func TestMovesFromOneStartAreAsManyAsKgos(t *testing.T) {
+// In the report, each peer starts from its own assignment, so move counts are not directly
+// comparable. From the same start, groupkit and kgo must move equally many partitions.
+func TestMovesMatchKgoFromSameStart(t *testing.T) {
 	for _, s := range scenarios(false) {
 		if !s.Mixed {
 			continue
@@ -23,7 +22,7 @@ func TestMovesFromOneStartAreAsManyAsKgos(t *testing.T) {
 			for step, g := range map[string]assign.Group{oneLeaves: leave, oneJoins: join} {
 				kgo, ours := moved(t, g, peers.KgoSticky), moved(t, g, peers.BalancedCounts)
 				if ours != kgo {
-					t.Errorf("%s, %s, from the plan of %s: %d moved, kgo moves %d", s, step, start, ours, kgo)
+					t.Errorf("%s, %s, starting from %s: got %d moves, want %d as in kgo", s, step, start, ours, kgo)
 				}
 			}
 		}

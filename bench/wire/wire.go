@@ -1,7 +1,6 @@
-// Package wire is the form in which problems go to a planner in a process of its own
-// and results come back: JSON Lines on its standard input and output. Kafka's
-// assignors behind Java (package oracle) and the Go peers speak it alike, so that
-// every planner is run, measured and cut off in the same way.
+// Package wire defines the JSON Lines protocol between a benchmark and an assignor process, over
+// standard input and output. The Java oracle and the Go peers both use it, so all assignors are
+// run, measured and timed out in the same way.
 package wire
 
 import (
@@ -17,36 +16,36 @@ import (
 	"github.com/groupkit/groupkit/assign"
 )
 
-// A Problem is a group, the planners to ask and how often.
+// A Problem is a group, the assignors to run on it, and the number of runs.
 type Problem struct {
 	ID string `json:"id"`
 	assign.Group
 	Assignors []string `json:"assignors"`
 
-	// Planning is done WarmUp and then Repeat times, once at least, and no more
-	// once BudgetMillis have passed.
+	// Each assignor runs WarmUp + Repeat times. It stops early once BudgetMillis have passed, but
+	// always runs at least once.
 	WarmUp       int   `json:"warmUp,omitempty"`
 	Repeat       int   `json:"repeat,omitempty"`
 	BudgetMillis int64 `json:"budgetMillis,omitempty"`
 }
 
-// A Result is what one planner made of a Problem.
+// A Result is the output of one assignor for a Problem.
 type Result struct {
 	ID         string            `json:"id"`
 	Assignor   string            `json:"assignor"`
 	Assignment assign.Assignment `json:"assignment,omitempty"`
 	Error      string            `json:"error,omitempty"`
 
-	// ElapsedNs are the times of planning alone, from the planner's own form
-	// of input in memory to its own form of plan, warm-up included.
+	// ElapsedNs holds the duration of each run, including warm-up runs. It excludes converting the
+	// input and output.
 	ElapsedNs []int64 `json:"elapsedNs,omitempty"`
 
-	// Allocs and Bytes are what the last planning allocated; Go planners only.
+	// Allocs and Bytes are the allocations of the last run; Go assignors only.
 	Allocs uint64 `json:"allocs,omitempty"`
 	Bytes  uint64 `json:"bytes,omitempty"`
 }
 
-// A Planner is a process that answers problems.
+// A Planner is a process that solves problems.
 type Planner struct {
 	command *exec.Cmd
 	in      io.WriteCloser
@@ -71,15 +70,15 @@ func Start(command *exec.Cmd) (*Planner, error) {
 	return &Planner{command, in, bufio.NewWriterSize(in, 1<<20), json.NewDecoder(bufio.NewReaderSize(out, 1<<20))}, nil
 }
 
-// Stop ends the process, whatever it is doing.
+// Stop kills the process and waits for it.
 func (p *Planner) Stop() {
 	p.in.Close()
-	_ = p.command.Process.Kill() // it may have ended by itself
-	_ = p.command.Wait()         // killed: the error says so
+	_ = p.command.Process.Kill() // it may already have exited
+	_ = p.command.Wait()         // the error only reports the kill
 }
 
-// Ask sends the problem and returns one result for each assignor that it names. When
-// ctx ends first, the process is killed and the planner cannot be used again.
+// Ask sends the problem and returns one result per assignor. If ctx is canceled first, the process
+// is killed and the planner cannot be reused.
 func (p *Planner) Ask(ctx context.Context, problem Problem) ([]Result, error) {
 	stop := context.AfterFunc(ctx, func() { _ = p.command.Process.Kill() })
 	defer stop()
@@ -96,8 +95,8 @@ func (p *Planner) Ask(ctx context.Context, problem Problem) ([]Result, error) {
 	return results, nil
 }
 
-// Send sends a problem and does not wait for its results. Who sends many must
-// receive at the same time, or both sides wait for ever.
+// Send sends a problem without waiting for results. A caller that sends many problems must receive
+// concurrently, or both sides deadlock.
 func (p *Planner) Send(problem Problem) error {
 	if err := json.NewEncoder(p.writer).Encode(problem); err != nil {
 		return fmt.Errorf("send problem %s: %w", problem.ID, err)

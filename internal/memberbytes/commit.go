@@ -8,25 +8,25 @@ import (
 	"strings"
 )
 
-// Members add notes to the metadata of offsets that they commit, behind the member id that kgo
-// writes there.
+// Members append notes to the metadata of committed offsets, after the member ID that kgo writes.
 const (
 	commitNote = " groupkit."
-	// FenceNote stands before a number that no term of the group so far exceeds.
+	// FenceNote precedes an upper bound on the group's fencing tokens so far.
 	FenceNote = commitNote + fenceKey
-	// PartitionsNote stands before how many partitions the topic had when the group began with
-	// it. It is the last note.
+	// PartitionsNote precedes the topic's partition count at the time the group started consuming
+	// it. It is always the last note.
 	PartitionsNote = commitNote + "partitions="
 
 	fenceKey = "fence="
-	// maxFence bounds fences, which anybody may write who may commit, so that no number overflows.
+	// maxFence prevents overflow, because any client that can commit can write a fencing token.
 	maxFence = math.MaxInt64 / 2
 )
 
-// HasNotes reports whether a Member noted something in the metadata of an offset.
+// HasNotes reports whether offset metadata contains a note from a Member.
 func HasNotes(metadata string) bool { return strings.Contains(metadata, commitNote) }
 
-// ReadFence returns the fence in the metadata of an offset and who wrote it, 0 if there is none.
+// ReadFence returns the fencing token in offset metadata and the ID of the member that wrote it.
+// The token is 0 if it is missing or invalid.
 func ReadFence(metadata string) (member string, fence int64) {
 	member, rest, _ := strings.Cut(metadata, FenceNote)
 	number, _, _ := strings.Cut(rest, " ")
@@ -37,8 +37,8 @@ func ReadFence(metadata string) (member string, fence int64) {
 	return member, fence
 }
 
-// RestoreNotes returns the metadata with which to commit an older offset again. Notes that it
-// does not have are taken from what is committed now, and its fence is not below the one given.
+// RestoreNotes returns the metadata for recommitting an older offset. Notes missing from old are
+// copied from now, the current metadata, and the fencing token is raised to at least fence.
 func RestoreNotes(old, now string, fence int64) string {
 	notes := map[string]string{}
 	for _, metadata := range []string{now, old} {
@@ -51,7 +51,7 @@ func RestoreNotes(old, now string, fence int64) string {
 		notes[fenceKey] = strconv.FormatInt(fence, 10)
 	}
 	metadata, _, _ := strings.Cut(old, commitNote)
-	for _, key := range slices.Sorted(maps.Keys(notes)) { // the partitions are last
+	for _, key := range slices.Sorted(maps.Keys(notes)) { // sorting puts the partitions note last
 		metadata += commitNote + key + notes[key]
 	}
 	return metadata

@@ -8,18 +8,18 @@ func TestRestoreNotes(t *testing.T) {
 		fence    int64
 		want     string
 	}{
-		"another client":              {"AgAAAZ", "", 0, "AgAAAZ"},
-		"nothing newer":               {"a groupkit.fence=7 groupkit.partitions=2", "b groupkit.fence=7", 7, "a groupkit.fence=7 groupkit.partitions=2"},
-		"a newer fence":               {"a groupkit.fence=7 groupkit.partitions=2", "b groupkit.fence=10", 10, "a groupkit.fence=10 groupkit.partitions=2"},
-		"a newer fence elsewhere":     {"a groupkit.fence=7", "", 10, "a groupkit.fence=10"},
-		"an older fence":              {"a groupkit.fence=7", "b groupkit.fence=3", 3, "a groupkit.fence=7"},
-		"notes that only now has":     {"a", "b groupkit.fence=7 groupkit.partitions=2", 7, "a groupkit.fence=7 groupkit.partitions=2"},
-		"partitions that old noted":   {"a groupkit.partitions=2", "b groupkit.partitions=4", 0, "a groupkit.partitions=2"},
-		"a fence before partitions":   {"a groupkit.partitions=2", "", 5, "a groupkit.fence=5 groupkit.partitions=2"},
-		"nothing was committed there": {"", "", 5, " groupkit.fence=5"},
+		"another client":                 {"AgAAAZ", "", 0, "AgAAAZ"},
+		"nothing newer":                  {"a groupkit.fence=7 groupkit.partitions=2", "b groupkit.fence=7", 7, "a groupkit.fence=7 groupkit.partitions=2"},
+		"a newer fence":                  {"a groupkit.fence=7 groupkit.partitions=2", "b groupkit.fence=10", 10, "a groupkit.fence=10 groupkit.partitions=2"},
+		"a newer fence elsewhere":        {"a groupkit.fence=7", "", 10, "a groupkit.fence=10"},
+		"an older fence":                 {"a groupkit.fence=7", "b groupkit.fence=3", 3, "a groupkit.fence=7"},
+		"notes only in current metadata": {"a", "b groupkit.fence=7 groupkit.partitions=2", 7, "a groupkit.fence=7 groupkit.partitions=2"},
+		"old partition count wins":       {"a groupkit.partitions=2", "b groupkit.partitions=4", 0, "a groupkit.partitions=2"},
+		"a fence before partitions":      {"a groupkit.partitions=2", "", 5, "a groupkit.fence=5 groupkit.partitions=2"},
+		"no previous commit":             {"", "", 5, " groupkit.fence=5"},
 	} {
 		if got := RestoreNotes(test.old, test.now, test.fence); got != test.want {
-			t.Errorf("%s: %q, want %q", name, got, test.want)
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
 	}
 }

@@ -7,85 +7,81 @@ import (
 	"fmt"
 )
 
-// What the members of an election (member.Elect) send each other through the coordinator:
-// JSON, so that whoever looks at the group with any tool can read it. Fields that a reader
-// does not know are passed over; that is how later versions add to it.
+// Members of an election (member.Elect) exchange JSON through the coordinator, so that any tool can
+// read it. Readers ignore unknown fields, which lets later versions add more.
 const (
-	// ElectionProtocolType keeps consumers out of the group: a coordinator lets
-	// nobody join with another one, and turns no such group into one of KIP-848 while it has
-	// members.
+	// ElectionProtocolType keeps consumers out of the group. The coordinator rejects members with
+	// another protocol type, and does not convert a non-empty group of this type to KIP-848.
 	ElectionProtocolType = "groupkit-election"
-	// ElectionProtocol is the name of the one protocol that its members offer.
+	// ElectionProtocol is the only protocol that election members offer.
 	ElectionProtocol = "groupkit-election-v1"
 
-	// MaxElectionPayload bounds what a candidate tells of itself, in bytes. The coordinator
-	// keeps the group in one record, a megabyte by default, with every candidate's
-	// payload and, for each, the leader's.
+	// MaxElectionPayload limits a candidate's payload, in bytes. The coordinator stores the group
+	// in one record (1 MB by default), which holds each candidate's payload and a copy of the
+	// leader's payload per member.
 	MaxElectionPayload = 1 << 10
-	// MaxElectionMemberID bounds the ids that are kept, in bytes. Brokers make ids of the
-	// client id, a dash and 36 bytes.
+	// MaxElectionMemberID limits stored member IDs, in bytes. Brokers build them from the client
+	// ID, a dash and a 36-byte UUID.
 	MaxElectionMemberID = 1 << 10
-	// maxElection bounds what is read of one member, in bytes.
+	// maxElection limits the size of one message, in bytes.
 	maxElection = 16 << 10
 )
 
-// ErrUntold is the error of a verdict of no bytes.
+// ErrUntold is returned for an empty verdict.
 var ErrUntold = errors.New("the group's leader told this member nothing, for it cannot read what this member sends; run the same version in all members")
 
-// A Ballot is what the leader of the group told in a round: who leads the election.
-// Members keep the newest one and bring it to the next round, so that the memory of the
-// group is that of its members.
+// A Ballot is the election result that the group leader announced in a rebalance. Members send
+// their latest ballot in the next rebalance, so the election needs no other storage.
 type Ballot struct {
-	// Number names the term, 0 before the first. It is higher for each later one.
+	// Number identifies the term and increases with each term. It is 0 before the first term.
 	Number int64 `json:"number"`
-	// Leader is the member id of who has the term, "" for nobody.
+	// Leader is the member ID of the term's holder, or empty if there is none.
 	Leader string `json:"leader,omitempty"`
-	// Clean says that whoever last did something in a term said itself that it was over.
+	// Clean indicates that the last leader to do any work confirmed the end of its term.
 	Clean bool `json:"clean,omitempty"`
 }
 
-// Candidacy is what a member of the election tells in JoinGroup.
+// Candidacy is the metadata that an election member sends in JoinGroup.
 type Candidacy struct {
-	Candidate bool   `json:"candidate"` // it wants to lead
+	Candidate bool   `json:"candidate"` // the member wants to lead
 	Priority  int32  `json:"priority"`
-	TakesOver bool   `json:"takesOver"` // also from a leader of lower priority
+	TakesOver bool   `json:"takesOver"` // the member preempts a leader of lower priority
 	Payload   []byte `json:"payload,omitempty"`
 
-	// Last is the newest ballot that it has seen. Where it names the member itself,
-	// Holds tells whether the term may still be on.
+	// Last is the latest ballot that the member has seen. If it names this member, Holds reports
+	// whether the term may still be active.
 	Last  Ballot `json:"last"`
 	Holds bool   `json:"holds"`
-	// Idle says that nothing was done in the term of Last, which was the member's: it
-	// was over before it began, perhaps while it waited for TakeoverDelay.
+	// Idle indicates that the member's term in Last ended before any work started, for example
+	// during TakeoverDelay.
 	Idle bool `json:"idle,omitempty"`
 }
 
-// Verdict is what each member gets in SyncGroup, the same for all.
+// Verdict is the assignment that every member receives in SyncGroup.
 type Verdict struct {
 	Ballot
-	// Yields asks the leader to end its term: it is no candidate, or another one of
-	// higher priority takes over. Nobody else is named before it has said that it did.
+	// Yields tells the leader to end its term, because it is no longer a candidate or is being
+	// preempted. No successor is named until it confirms.
 	Yields   bool   `json:"yields,omitempty"`
 	Priority int32  `json:"priority,omitempty"` // the leader's
 	Payload  []byte `json:"payload,omitempty"`  // the leader's
 }
 
-// Encode returns what to send in JoinGroup.
+// Encode returns the JoinGroup metadata.
 func (c Candidacy) Encode() []byte { return encodeElection(c) }
 
-// Encode returns what to send in SyncGroup.
+// Encode returns the SyncGroup assignment.
 func (v Verdict) Encode() []byte { return encodeElection(v) }
 
 func encodeElection(v any) []byte {
 	data, err := json.Marshal(v)
 	if err != nil {
-		panic(err) // numbers, flags, valid strings and bytes
+		panic(err) // unreachable: every field type can be marshaled
 	}
 	return data
 }
 
-// ParseCandidacy reads what another member sent. An error says that it cannot be
-// understood.
+// ParseCandidacy decodes and validates another member's JoinGroup metadata.
 func ParseCandidacy(data []byte) (Candidacy, error) {
 	var c Candidacy
 	if err := parseElection(data, &c); err != nil {
@@ -97,7 +93,8 @@ func ParseCandidacy(data []byte) (Candidacy, error) {
 	return c, nil
 }
 
-// ParseVerdict reads what the leader of the group sent, [ErrUntold] if that is nothing.
+// ParseVerdict decodes and validates a SyncGroup assignment. It returns [ErrUntold] if data is
+// empty.
 func ParseVerdict(data []byte) (Verdict, error) {
 	var v Verdict
 	if len(data) == 0 {
@@ -116,7 +113,7 @@ func parseElection(data []byte, into any) error {
 	if len(data) > maxElection {
 		return fmt.Errorf("it is larger than %d bytes", maxElection)
 	}
-	// encoding/json takes null for any struct, and leaves it as it was.
+	// encoding/json would silently accept null.
 	if !bytes.HasPrefix(bytes.TrimLeft(data, " \t\r\n"), []byte("{")) {
 		return errors.New("it is no JSON object")
 	}
@@ -135,7 +132,7 @@ func (b Ballot) check() error {
 	return nil
 }
 
-// CheckElectionPayload tells what is too much for a candidate to tell of itself.
+// CheckElectionPayload returns an error if payload exceeds [MaxElectionPayload].
 func CheckElectionPayload(payload []byte) error {
 	if len(payload) > MaxElectionPayload {
 		return fmt.Errorf("the payload takes %d bytes and may take %d", len(payload), MaxElectionPayload)

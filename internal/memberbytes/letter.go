@@ -1,7 +1,7 @@
 package memberbytes
 
-// Headers that a Member adds to a record when it writes it as a dead letter. Their values are text.
-// The first release wrote those up to LetterError.
+// Headers that a Member adds to a dead-letter record. Values are text. The first release wrote only
+// LetterTopic through LetterError.
 const (
 	letterPrefix    = "groupkit.dead-letter."
 	LetterTopic     = letterPrefix + "topic"
@@ -10,6 +10,6 @@ const (
 	LetterError     = letterPrefix + "error"
 	LetterGroup     = letterPrefix + "group"
 	LetterAttempts  = letterPrefix + "attempts"
-	// LetterTime is the record's timestamp in milliseconds since 1970, as Kafka stores it.
+	// LetterTime is the original record's timestamp in Unix milliseconds.
 	LetterTime = letterPrefix + "time"
 )

@@ -1,7 +1,6 @@
-// Package memberbytes reads what members of classic groups write about themselves and
-// each other: subscriptions, assignments and user data. The bytes come from other
-// processes, of any client and version, so they are bounded before anything is allocated
-// for them.
+// Package memberbytes encodes and decodes the data that group members exchange through Kafka:
+// subscriptions, assignments, user data, offset metadata and record headers. The input can come
+// from any client or version, so lengths are checked before memory is allocated.
 package memberbytes
 
 import (
@@ -12,14 +11,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// MaxSubscription bounds what one member may send about itself, in bytes. A member that
-// owns 100,000 partitions sends about 400 KB.
+// MaxSubscription limits the size of a subscription, in bytes. A member that owns 100,000
+// partitions sends about 400 KB.
 const MaxSubscription = 4 << 20
 
-// ErrSubscriptionSize is the error of a subscription that is longer than that.
+// ErrSubscriptionSize is returned for a subscription larger than [MaxSubscription].
 var ErrSubscriptionSize = fmt.Errorf("the member's metadata is larger than %d bytes", MaxSubscription)
 
-// Subscription reads a ConsumerProtocolSubscription of any version.
+// Subscription decodes a ConsumerProtocolSubscription of any version.
 func Subscription(data []byte) (kmsg.ConsumerMemberMetadata, error) {
 	meta := kmsg.NewConsumerMemberMetadata()
 	if len(data) > MaxSubscription {
@@ -30,8 +29,7 @@ func Subscription(data []byte) (kmsg.ConsumerMemberMetadata, error) {
 		err = meta.ReadFrom(data)
 	}
 	if err != nil && len(data) >= 2 && data[0] == 0 && data[1] == 1 {
-		// Some clients claim version 1 and send version 0, without the
-		// owned partitions; what is there is read all the same.
+		// Some clients declare version 1 but omit the owned partitions, so retry as version 0.
 		data = slices.Clone(data)
 		data[1] = 0
 		meta = kmsg.NewConsumerMemberMetadata()
@@ -48,7 +46,7 @@ func Subscription(data []byte) (kmsg.ConsumerMemberMetadata, error) {
 	return meta, nil
 }
 
-// Assignment reads a ConsumerProtocolAssignment of any version.
+// Assignment decodes a ConsumerProtocolAssignment of any version.
 func Assignment(data []byte) (kmsg.ConsumerMemberAssignment, error) {
 	assignment := kmsg.NewConsumerMemberAssignment()
 	err := CheckAssignment(data)
@@ -61,9 +59,8 @@ func Assignment(data []byte) (kmsg.ConsumerMemberAssignment, error) {
 	return assignment, nil
 }
 
-// Sticky reads the user data of the sticky assignor, StickyAssignorUserData of any
-// version: what the member owns, and since which generation. It returns false where the
-// bytes are not that.
+// Sticky decodes a StickyAssignorUserData of any version, which holds the member's owned partitions
+// and generation. It returns false for any other data.
 func Sticky(data []byte) (kmsg.StickyMemberMetadata, bool) {
 	sticky := kmsg.NewStickyMemberMetadata()
 	if len(data) == 0 || checkSticky(data) != nil || sticky.ReadFrom(data) != nil {

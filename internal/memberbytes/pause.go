@@ -6,46 +6,46 @@ import (
 	"encoding/json"
 )
 
-// A client can pause a whole group for as long as it is a member: the leader gives nobody a
-// partition then. groupctl does so to move the offsets of a group that runs.
+// A client can pause a whole group for as long as it is a member: the leader then assigns no
+// partitions. groupctl uses this to reset the offsets of a running group.
 //
-// The client asks for it in the user data of its subscription, and the leader answers in that of its
-// assignment. Any member may become the leader, so the group pauses only if each says in its own
-// subscription that it can do that. All of it is JSON behind a prefix of seven bytes, see
-// [TraitsPrefix]. Fields that a reader does not know are passed over.
+// The request is in the user data of the client's subscription, and the response is in the user
+// data of its assignment. Any member can become the leader, so the group pauses only if every
+// subscription advertises support. Messages are JSON after a prefix; see [TraitsPrefix]. Readers
+// ignore unknown fields.
 
-// PauseVersion is the version of requests that members of this version carry out.
+// PauseVersion is the version of pause requests that this release supports.
 const PauseVersion = 1
 
-// A PauseNote is what the user data of a subscription says about pauses.
+// A PauseNote holds the pause fields of a subscription's user data.
 type PauseNote struct {
-	// Able is the highest version of requests that the member carries out as the leader, 0 if none.
+	// Able is the highest request version that the member supports as leader, or 0.
 	Able int `json:"pauses,omitempty"`
-	// Asks is the version of the member's own request to pause the group, 0 if it has none.
+	// Asks is the version of the member's own pause request, or 0 if it makes none.
 	Asks int `json:"pause,omitempty"`
 }
 
-// A PauseAnswer is what the leader tells the member that asks for a pause.
+// A PauseAnswer is the leader's response to a pause request.
 type PauseAnswer struct {
 	Leader string `json:"leader"`
-	// Paused says that no member has a partition in this generation, and what was handled is
-	// committed. False means that members are about to give up what they have.
+	// Paused indicates that no member owns a partition in this generation, and that all processed
+	// records are committed. It is false while members are still revoking.
 	Paused bool `json:"paused"`
-	// Unable are the ids of members that cannot carry out the request. If there are any, the group
-	// does not pause.
+	// Unable lists the IDs of members that do not support the request. The group pauses only if it
+	// is empty.
 	Unable []string `json:"unable,omitempty"`
 }
 
 const (
-	prefixLength = 7 // of TraitsPrefix: a generation, "gk" and the version
+	prefixLength = 7 // len(TraitsPrefix): a generation, "gk" and the version
 	ableNote     = `"pauses":1`
 )
 
-// AddAble returns the user data of a subscription, nil if there is none, with the note that the
-// member can pause the group. If there is no room for it the data stays as it is.
+// AddAble adds pause support to a subscription's user data, which may be nil. It returns data
+// unchanged if the result would exceed [MaxTraits].
 //
-// The generation is that of the member if the protocol is "cooperative-sticky" and data is nil, and
-// otherwise -1. Leaders of Java 3.0 to 3.3 look for it in the first four bytes.
+// generation is used only if data is nil. Pass the member's generation for "cooperative-sticky",
+// because Java 3.0 to 3.3 leaders read it from the first four bytes, and -1 otherwise.
 func AddAble(data []byte, generation int32) []byte {
 	if data == nil {
 		noted := binary.BigEndian.AppendUint32(make([]byte, 0, 32), uint32(generation))
@@ -67,12 +67,12 @@ func (a PauseAnswer) Encode() []byte { return encodeNote(TraitsPrefix[4:], a) }
 func encodeNote(prefix []byte, note any) []byte {
 	body, err := json.Marshal(note)
 	if err != nil {
-		panic(err) // numbers, flags and strings
+		panic(err) // unreachable: every field type can be marshaled
 	}
 	return append(bytes.Clone(prefix), body...)
 }
 
-// ReadPauseNote reads the subscription of a member. What cannot be read says nothing.
+// ReadPauseNote extracts the note from an encoded subscription. Invalid data gives the zero note.
 func ReadPauseNote(subscription []byte) PauseNote {
 	meta, err := Subscription(subscription)
 	if err != nil {
@@ -81,7 +81,7 @@ func ReadPauseNote(subscription []byte) PauseNote {
 	return ParsePauseNote(meta.UserData)
 }
 
-// ParsePauseNote reads the user data of a subscription. What another client put there says nothing.
+// ParsePauseNote decodes a subscription's user data. Data from other clients gives the zero note.
 func ParsePauseNote(data []byte) (n PauseNote) {
 	if len(data) < prefixLength || len(data) > MaxTraits || !bytes.Equal(data[4:prefixLength], TraitsPrefix[4:]) ||
 		json.Unmarshal(data[prefixLength:], &n) != nil {
@@ -90,8 +90,8 @@ func ParsePauseNote(data []byte) (n PauseNote) {
 	return n
 }
 
-// ParsePauseAnswer reads the user data of an assignment. It returns false if the leader did not
-// answer, because it does not know such requests.
+// ParsePauseAnswer decodes an assignment's user data. It returns false if there is no response,
+// which means that the leader does not support pausing.
 func ParsePauseAnswer(data []byte) (PauseAnswer, bool) {
 	body, ours := bytes.CutPrefix(data, TraitsPrefix[4:])
 	var a struct {

@@ -17,23 +17,23 @@ const (
 	replayTime      = replayPrefix + "time"
 )
 
-// A Replay is what the headers of a record say that was sent back after it had been a dead letter.
-// Their values are text.
+// A Replay holds the headers of a record that was replayed from a dead-letter topic. Header values
+// are text.
 type Replay struct {
-	// Count is how often it was sent back so far.
+	// Count is the number of times that the record has been replayed.
 	Count int64
-	// To is the topic to which it was sent. If it is in another one, a handler passed the headers
-	// on to a record of its own.
+	// To is the topic that the record was replayed to. If the record is in a different topic, a
+	// handler copied the headers to a new record.
 	To string
-	// Topic, Partition and Offset are where the record was first, and Time is its timestamp then, in
-	// milliseconds since 1970. Numbers that are not known are -1.
+	// Topic, Partition and Offset locate the original record, and Time is its timestamp in Unix
+	// milliseconds. Unknown numbers are -1.
 	Topic     string
 	Partition int32
 	Offset    int64
 	Time      int64
 }
 
-// ReadReplay returns what the headers of a record say, and false if it was not sent back.
+// ReadReplay decodes the replay headers. It returns false if the record was not replayed.
 func ReadReplay(headers []kgo.RecordHeader) (Replay, bool) {
 	r := Replay{Partition: -1, Offset: -1, Time: -1}
 	number := func(value []byte, bits int) int64 {
@@ -62,7 +62,7 @@ func ReadReplay(headers []kgo.RecordHeader) (Replay, bool) {
 	return r, r.To != "" && r.Topic != ""
 }
 
-// Headers are those that ReadReplay reads.
+// Headers encodes r for [ReadReplay].
 func (r Replay) Headers() []kgo.RecordHeader {
 	number := func(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
 	return []kgo.RecordHeader{
@@ -72,8 +72,8 @@ func (r Replay) Headers() []kgo.RecordHeader {
 	}
 }
 
-// IsOfLetter reports whether a header was added to a record because it became a dead letter, by a
-// Member or by Spring Kafka, or because it was sent back.
+// IsOfLetter reports whether a header was added by a replay, or by dead-lettering in a Member or in
+// Spring Kafka.
 func IsOfLetter(header string) bool {
 	return strings.HasPrefix(header, letterPrefix) || strings.HasPrefix(header, replayPrefix) || strings.HasPrefix(header, "kafka_dlt-")
 }

@@ -11,8 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Headers of records in retry topics: those of Spring Kafka's RetryTopicHeaders and KafkaHeaders, in the
-// forms of its DeadLetterPublishingRecovererFactory and DeadLetterRecordManager.
+// Headers of records in retry topics. Names follow Spring Kafka's RetryTopicHeaders and
+// KafkaHeaders, and encodings follow its DeadLetterPublishingRecovererFactory and
+// DeadLetterRecordManager.
 const (
 	retryAttempts  = "retry_topic-attempts"           // int32
 	retryDue       = "retry_topic-backoff-timestamp"  // BigInteger
@@ -25,22 +26,22 @@ const (
 	retryError     = "kafka_exception-message"
 )
 
-// A Retry is what the headers of a record in a retry topic say.
+// A Retry holds the headers of a record in a retry topic.
 type Retry struct {
-	// Attempts is one more than how often it was written to a retry topic.
+	// Attempts is one more than the number of times that the record was written to a retry topic.
 	Attempts int32
-	// Due is when to try it again, and Time the timestamp that the record had first, both in
-	// milliseconds since 1970. What is not known is -1.
+	// Due is the time of the next attempt, and Time is the original timestamp. Both are Unix
+	// milliseconds, or -1 if unknown.
 	Due, Time int64
-	// Topic, Partition and Offset are where the record was first. Numbers that are not known are -1.
+	// Topic, Partition and Offset locate the original record. Unknown numbers are -1.
 	Topic     string
 	Partition int32
 	Offset    int64
-	Group     string // that failed on it
+	Group     string // the group in which processing failed
 	Error     string
 }
 
-// ReadRetry returns what the headers of a record say, and false if they do not say where it was first.
+// ReadRetry decodes the retry headers. It returns false if the original topic is missing.
 func ReadRetry(headers []kgo.RecordHeader) (Retry, bool) {
 	r := Retry{Attempts: 1, Due: -1, Time: -1, Partition: -1, Offset: -1}
 	written := int64(-1)
@@ -74,7 +75,7 @@ func ReadRetry(headers []kgo.RecordHeader) (Retry, bool) {
 	return r, r.Topic != ""
 }
 
-// DueOf returns Retry.Due of a record.
+// DueOf returns Retry.Due without decoding the other headers.
 func DueOf(headers []kgo.RecordHeader) int64 {
 	for _, h := range slices.Backward(headers) {
 		if h.Key == retryDue {
@@ -84,10 +85,10 @@ func DueOf(headers []kgo.RecordHeader) int64 {
 	return -1
 }
 
-// longestWait is more than a record may have to wait. Headers that say otherwise are damaged.
+// longestWait is the longest plausible retry delay. Headers that exceed it are treated as corrupt.
 const longestWait = 31 * 24 * time.Hour
 
-// DueTime returns when a record of a retry topic is to be handled, and zero for all others.
+// DueTime returns when a record in a retry topic is due, or the zero time for any other record.
 func DueTime(r *kgo.Record) time.Time {
 	retry, _ := ReadRetry(r.Headers)
 	due := time.UnixMilli(retry.Due)
@@ -99,8 +100,8 @@ func DueTime(r *kgo.Record) time.Time {
 
 var namedDelay = regexp.MustCompile(`-retry-([0-9]{1,10})(-[0-9]{1,10})?$`)
 
-// NamedDelay returns how long records wait in a topic, by its name; 0 if that does not say so. Topics of
-// Spring Kafka may have an index there, which cannot be told from a delay of some milliseconds.
+// NamedDelay returns the delay encoded in a retry topic's name, or 0. Spring Kafka may put an index
+// there instead, which is indistinguishable from a delay of a few milliseconds.
 func NamedDelay(topic string) time.Duration {
 	found := namedDelay.FindStringSubmatch(topic)
 	if found == nil {
@@ -110,7 +111,8 @@ func NamedDelay(topic string) time.Duration {
 	return min(time.Duration(ms)*time.Millisecond, longestWait)
 }
 
-// BringForward makes a record due so many milliseconds earlier, in its headers, if they say when it is.
+// BringForward moves the due time in headers, if there is one, earlier by the given milliseconds.
+// It modifies headers in place.
 func BringForward(headers []kgo.RecordHeader, by int64) {
 	for i, h := range headers {
 		if due := number(h.Value); h.Key == retryDue && due >= 0 {
@@ -119,7 +121,7 @@ func BringForward(headers []kgo.RecordHeader, by int64) {
 	}
 }
 
-// Headers are those that ReadRetry reads.
+// Headers encodes r for [ReadRetry].
 func (r Retry) Headers() []kgo.RecordHeader {
 	return []kgo.RecordHeader{
 		{Key: retryTopic, Value: []byte(r.Topic)},
@@ -134,15 +136,15 @@ func (r Retry) Headers() []kgo.RecordHeader {
 	}
 }
 
-// WithoutRetry returns the headers less those that Retry.Headers and Spring Kafka add.
+// WithoutRetry returns a copy of headers without those that Retry.Headers and Spring Kafka add.
 func WithoutRetry(headers []kgo.RecordHeader) []kgo.RecordHeader {
 	return slices.DeleteFunc(slices.Clone(headers), func(h kgo.RecordHeader) bool {
 		return h.Key == retryGroup || strings.HasPrefix(h.Key, "retry_topic-") || strings.HasPrefix(h.Key, "kafka_original-") || strings.HasPrefix(h.Key, "kafka_exception-")
 	})
 }
 
-// number reads a signed number of up to 8 bytes, the most significant first, as Java's BigInteger and
-// ByteBuffer write it; -1 if it is none, or negative.
+// number decodes a signed big-endian integer of up to 8 bytes, as written by Java's BigInteger and
+// ByteBuffer. It returns -1 for invalid or negative values.
 func number(value []byte) int64 {
 	if len(value) == 0 || len(value) > 8 || value[0]&0x80 != 0 {
 		return -1
@@ -154,7 +156,7 @@ func number(value []byte) int64 {
 	return n
 }
 
-// bigInteger is Java's BigInteger.toByteArray: as few bytes as keep the sign.
+// bigInteger encodes n like Java's BigInteger.toByteArray: the shortest two's complement form.
 func bigInteger(n int64) []byte {
 	value := binary.BigEndian.AppendUint64(nil, uint64(n))
 	for len(value) > 1 && (value[0] == 0 && value[1]&0x80 == 0 || value[0] == 0xff && value[1]&0x80 != 0) {

@@ -7,9 +7,9 @@ import (
 
 var errSizes = errors.New("a length in it is more than the bytes that follow")
 
-// kmsg trusts the length of a list as long as one byte follows for each element, and
-// allocates up to forty bytes for it. The functions below hold lengths to what their
-// elements take at least, before anything is allocated.
+// kmsg accepts an array length if one byte per element remains, and then allocates up to 40 bytes
+// per element. To prevent that amplification, these functions first check each length against the
+// minimum encoded size of its elements.
 
 // checkSubscription checks a ConsumerProtocolSubscription of any version.
 func checkSubscription(data []byte) error {
@@ -22,7 +22,7 @@ func checkSubscription(data []byte) error {
 	if version >= 1 {
 		s.topicPartitions()
 	}
-	return s.err // what else is wrong kmsg tells
+	return s.err // kmsg reports all other errors
 }
 
 // checkSticky checks a StickyAssignorUserData of any version.
@@ -32,8 +32,8 @@ func checkSticky(data []byte) error {
 	return s.err
 }
 
-// CheckAssignment checks the lengths in a ConsumerProtocolAssignment of any version, for
-// those who decode it by other means.
+// CheckAssignment checks the lengths in a ConsumerProtocolAssignment of any version, for callers
+// that decode it themselves.
 func CheckAssignment(data []byte) error {
 	s := sizes{rest: data}
 	s.number(2)
@@ -41,7 +41,7 @@ func CheckAssignment(data []byte) error {
 	return s.err
 }
 
-// sizes walks through bytes from the wire. After an error all it reads is 0.
+// sizes scans wire data. After an error, all reads return 0.
 type sizes struct {
 	rest []byte
 	err  error
@@ -61,7 +61,7 @@ func (s *sizes) number(bytes int) uint32 {
 	return binary.BigEndian.Uint32(taken)
 }
 
-// skip passes over that many bytes; a negative number stands for null.
+// skip advances by the given length. A negative length means null.
 func (s *sizes) skip(bytes int) {
 	if s.err != nil || bytes > len(s.rest) {
 		s.err = errSizes
@@ -70,7 +70,7 @@ func (s *sizes) skip(bytes int) {
 	s.rest = s.rest[max(bytes, 0):]
 }
 
-// list reads the length of a list whose elements take so many bytes at least.
+// list reads the length of an array whose elements take at least element bytes each.
 func (s *sizes) list(element int) int {
 	n := int(int32(s.number(4)))
 	if n > len(s.rest)/element {
@@ -82,7 +82,7 @@ func (s *sizes) list(element int) int {
 	return max(n, 0)
 }
 
-// topicPartitions passes over a list of topics with their partitions.
+// topicPartitions skips an array of topics and their partitions.
 func (s *sizes) topicPartitions() {
 	for range s.list(6) {
 		s.skip(int(int16(s.number(2))))

@@ -8,8 +8,7 @@ import (
 	"math"
 )
 
-// Traits are what a member of package member tells about itself, in the user data of its
-// subscription; see member.Traits.
+// Traits is the wire form of member.Traits, sent in a subscription's user data.
 type Traits struct {
 	Capacity      float64           `json:"capacity,omitempty"`
 	MaxPartitions int32             `json:"maxPartitions,omitempty"`
@@ -18,7 +17,7 @@ type Traits struct {
 	Draining      bool              `json:"draining,omitempty"`
 }
 
-// Check tells what no member can be.
+// Check returns an error for each value that is negative, infinite or NaN.
 func (t Traits) Check() error {
 	var errs []error
 	for _, of := range []struct {
@@ -32,17 +31,17 @@ func (t Traits) Check() error {
 	return errors.Join(errs...)
 }
 
-// MaxTraits bounds the encoded traits, in bytes: every member's are sent to the leader in
-// each round.
+// MaxTraits limits the size of encoded traits, in bytes, because the leader receives every member's
+// traits in each rebalance.
 const MaxTraits = 16 << 10
 
-// TraitsPrefix opens the user data: the int32 -1, then "gk" and the version. The
+// TraitsPrefix starts the user data: the int32 -1, "gk" and the version. The
 // CooperativeStickyAssignor of Java 3.0 to 3.3 reads the first four bytes of any user data as the
-// member's generation. -1 is none: what the member owns does not count where others have one.
+// member's generation. -1 means unknown, so claims with a known generation take precedence.
 var TraitsPrefix = []byte{0xff, 0xff, 0xff, 0xff, 'g', 'k', 1}
 
-// ParseTraits reads user data. It returns false for what another client put there, for what makes
-// no sense, and if there are no traits beside a [PauseNote].
+// ParseTraits decodes user data. It returns false for data from other clients, invalid data, and
+// data that contains only a [PauseNote].
 func ParseTraits(data []byte) (Traits, bool) {
 	body, ours := bytes.CutPrefix(data, TraitsPrefix)
 	if !ours || len(data) > MaxTraits || string(body) == "{"+ableNote+"}" {

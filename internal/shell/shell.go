@@ -1,4 +1,4 @@
-// Package shell writes commands that people can paste.
+// Package shell formats commands that users can paste into a shell.
 package shell
 
 import (
@@ -8,8 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// Join returns a command line of these words on one line, quoted for bash and zsh where that is
-// needed.
+// Join returns the words as a single command line, quoted for bash and zsh where necessary.
 func Join(words ...string) string {
 	quoted := make([]string, len(words))
 	for i, word := range words {
@@ -18,9 +17,9 @@ func Join(words ...string) string {
 	return strings.Join(quoted, " ")
 }
 
-// OfGroup returns a command of groupctl that is about a group, without the program's name.
+// OfGroup returns a "groupctl group" command line, without the program name.
 func OfGroup(command, group string, flags ...string) string {
-	if strings.HasPrefix(group, "-") { // it would be taken for a flag
+	if strings.HasPrefix(group, "-") { // would be parsed as a flag
 		return Join(append(append([]string{"group", command}, flags...), "--", group)...)
 	}
 	return Join(append([]string{"group", command, group}, flags...)...)
@@ -47,7 +46,7 @@ func quote(word string) string {
 			b.WriteString(word[:size])
 		default:
 			for _, c := range []byte(word[:size]) {
-				fmt.Fprintf(&b, `\%03o`, c) // of three digits, whatever follows
+				fmt.Fprintf(&b, `\%03o`, c) // always three digits, in case a digit follows
 			}
 		}
 		word = word[size:]

@@ -18,14 +18,14 @@ func TestJoin(t *testing.T) {
 		"\xff":         `$'\377'`,
 	} {
 		if got := Join("a", word); got != "a "+want {
-			t.Errorf("%q is quoted as %s, want %s", word, got, want)
+			t.Errorf("%q: got %s, want %s", word, got, want)
 		}
 		bash, err := exec.LookPath("bash")
 		if err != nil {
 			continue
 		}
 		if read, err := exec.Command(bash, "-c", "printf %s "+Join(word)).Output(); err != nil || string(read) != word {
-			t.Errorf("bash reads %q as %q: %v", word, read, err)
+			t.Errorf("bash: want %q, got %q, %v", word, read, err)
 		}
 	}
 }
@@ -36,7 +36,7 @@ func TestOfGroup(t *testing.T) {
 		"-x":        "group reset --to 5 -- -x",
 	} {
 		if got := OfGroup("reset", group, "--to", "5"); got != want {
-			t.Errorf("%s, want %s", got, want)
+			t.Errorf("got %s, want %s", got, want)
 		}
 	}
 }

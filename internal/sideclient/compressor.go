@@ -11,17 +11,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A strength is how hard a compressor tries. The producer of the original record may have used a better
-// codec than the user's client, or a higher level.
+// A strength is a compression setting. A record can need a stronger setting than the user's client
+// has, because its original producer may have used a better codec or level.
 type strength int32
 
 const (
-	usual    strength = iota // like the user's client
-	bestGzip                 // which all consumers can read
+	usual    strength = iota // same as the user's client
+	bestGzip                 // readable by all consumers
 	bestZstd
 )
 
-// A compressor compresses at the strength that was set last.
+// A compressor compresses at the most recently stored strength.
 type compressor struct {
 	strength atomic.Int32
 

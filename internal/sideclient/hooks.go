@@ -2,8 +2,8 @@ package sideclient
 
 import "github.com/twmb/franz-go/pkg/kgo"
 
-// ProduceHooks returns an option that calls the client's hooks for produced records and batches. Its
-// other hooks are left out: plugins register and unregister their metrics when a client opens and closes.
+// ProduceHooks returns an option that forwards to the client's produce hooks. Other hooks are
+// omitted, because plugins register and unregister metrics when a client opens and closes.
 func ProduceHooks(client *kgo.Client) kgo.Opt {
 	hooks, _ := client.OptValue(kgo.WithHooks).([]kgo.Hook)
 	return kgo.WithHooks(&produceHooks{hooks})

@@ -29,7 +29,7 @@ import (
 type option struct {
 	opt    kgo.Opt
 	needs  []kgo.Opt
-	readAs string // the type of its value as our sources spell it; "" if only its name is read
+	readAs string // the type of its value as written in the source; "" if only its name is read
 	check  func(value any) bool
 }
 

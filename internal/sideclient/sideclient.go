@@ -1,5 +1,5 @@
-// Package sideclient creates kgo clients with the brokers and credentials of a client that belongs to
-// the user, and writes records with them.
+// Package sideclient creates auxiliary kgo clients with the brokers and credentials of the user's
+// client, and produces records with them.
 package sideclient
 
 import (
@@ -21,8 +21,8 @@ var inherited = []string{
 	"ProduceRequestTimeout", "RecordRetries", "RecordDeliveryTimeout",
 }
 
-// New returns a client like the given one, with more options, that consumes nothing and calls none of
-// its hooks. The caller closes it.
+// New returns a client with the given client's configuration plus more. It consumes nothing and
+// inherits no hooks. The caller must close it.
 func New(client *kgo.Client, more ...kgo.Opt) (*kgo.Client, error) {
 	opts := slices.DeleteFunc(slices.Clone(client.Opts()), func(opt kgo.Opt) bool {
 		switch name := OptionName(opt); opt.(type) {
@@ -44,10 +44,9 @@ func New(client *kgo.Client, more ...kgo.Opt) (*kgo.Client, error) {
 // borrowed hides a mechanism's Close method, which kgo would call while the user's client still needs it.
 type borrowed struct{ sasl.Mechanism }
 
-// OptionName returns the name of the kgo function that made the option, or "". An
-// option is a struct around a function literal, and the runtime knows in which function
-// that stands. A client made to compare OptValue with would call the user's hooks, and
-// callbacks cannot be compared.
+// OptionName returns the name of the kgo function that created opt, or "". An option wraps a
+// closure, whose runtime name includes the enclosing function. The alternative, building a client
+// and comparing OptValue, would call the user's hooks and cannot compare callbacks.
 func OptionName(opt kgo.Opt) string {
 	v := reflect.ValueOf(opt)
 	if v.Kind() != reflect.Struct || v.NumField() != 1 || v.Field(0).Kind() != reflect.Func || v.Field(0).IsNil() {
@@ -57,9 +56,8 @@ func OptionName(opt kgo.Opt) string {
 	if f == nil {
 		return ""
 	}
-	// The last part is the literal's: "…/kgo.Balancers.func1". Where the call was inlined
-	// it is "main.main.Balancers.func1", and "main.main.func1.Balancers.2" within another
-	// literal.
+	// The last element names the closure: "…/kgo.Balancers.func1". If the call was inlined, the
+	// name is "main.main.Balancers.func1", or "main.main.func1.Balancers.2" inside another closure.
 	path := strings.Split(f.Name(), ".")
 	if len(path) < 2 {
 		return ""

@@ -21,14 +21,14 @@ const (
 	unknownTopicRetries = 2
 )
 
-// A Writer writes records to the topics that they name, with acks=all, whatever the producer options
-// of the user's client are. It connects at its first write. Its methods may be called from any goroutine.
+// A Writer produces records to their own topics with acks=all, regardless of the producer options
+// of the user's client. It connects on the first write, and is safe for concurrent use.
 type Writer struct {
 	user *kgo.Client
 	more []kgo.Opt
 
-	alone      chan struct{} // capacity 1: held during a write in a batch of its own
-	compressor *compressor   // for such writes
+	alone      chan struct{} // semaphore held by writeAlone
+	compressor *compressor   // used by writeAlone
 
 	mu      sync.Mutex
 	current map[mode]*producer // nil after Close
@@ -48,7 +48,8 @@ type producer struct {
 	writes int // in flight
 }
 
-// NewWriter returns a writer whose clients are like the user's, with more options. The caller closes it.
+// NewWriter returns a writer whose clients have the user's configuration plus more. The caller must
+// close it.
 func NewWriter(user *kgo.Client, more ...kgo.Opt) *Writer {
 	theirs, _ := user.OptValue(kgo.WithCompressor).(kgo.Compressor)
 	return &Writer{
@@ -105,8 +106,8 @@ func (w *Writer) exceedsBatch(r *kgo.Record) bool {
 	return ok && size > int(limit(r.Topic))
 }
 
-// writeAlone writes a record in a batch of its own: with the user's compression, or else with the weakest
-// one that fits.
+// writeAlone writes a record in its own batch. It tries the user's compression first, and then
+// stronger settings until the record fits.
 func (w *Writer) writeAlone(ctx context.Context, r *kgo.Record) (err error) {
 	select {
 	case w.alone <- struct{}{}:

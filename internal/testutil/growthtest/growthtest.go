@@ -1,5 +1,5 @@
-// Package growthtest checks that ten times the size takes ten times the work, and not a hundred
-// times. It counts work and never measures time, so that a busy machine changes nothing.
+// Package growthtest checks that work grows linearly with input size, not quadratically. It counts
+// operations instead of measuring time, so results do not depend on machine load.
 package growthtest
 
 import (
@@ -15,22 +15,21 @@ import (
 )
 
 const (
-	// most is how many times as much work ten times the size may take. Sorting takes a little more
-	// than ten.
-	most = 12
-	// mostInUse is the same for memory that stays in use. An answer may be on its way in one of the
-	// runs, and leastInUse is what comes and goes whatever the size.
-	mostInUse, leastInUse = 25, 1 << 20
+	// maxGrowth is the allowed growth in work for ten times the size, with slack for sorting.
+	maxGrowth = 12
+	// maxInUseGrowth is the same for retained memory. It is higher because a response may be in
+	// flight in one run. minInUse is the noise floor, in bytes.
+	maxInUseGrowth, minInUse = 25, 1 << 20
 )
 
-// Work is what one run took. It counts the requests of clients that have it as a hook.
+// Work holds the counters of one run. As a kgo hook, it also counts requests and bytes.
 type Work struct {
 	mu      sync.Mutex
 	counts  map[string]float64
-	prepare bool // During does nothing
+	prepare bool // baseline run: During skips its function
 }
 
-// Add adds to what is compared.
+// Add adds n to the named counter.
 func (w *Work) Add(what string, n int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -39,9 +38,9 @@ func (w *Work) Add(what string, n int) {
 
 const inUse = "bytes in use"
 
-// During counts what is allocated while f runs, and what of it stays in use. No other test may run
-// meanwhile, so tests that call it are not parallel. Nothing after it may rely on f: it is left out
-// once, to find out which statements run without it.
+// During counts the memory that f allocates and retains. The counters are process-wide, so the
+// calling test must not be parallel. Later code must not depend on f, which is skipped in the
+// baseline run for statement counts.
 func (w *Work) During(f func()) {
 	if w.prepare {
 		return
@@ -49,7 +48,7 @@ func (w *Work) During(f func()) {
 	var before, after, left runtime.MemStats
 	read := func(stats *runtime.MemStats) {
 		runtime.GC()
-		runtime.GC() // what pools had
+		runtime.GC() // the second collection empties sync.Pools
 		runtime.ReadMemStats(stats)
 	}
 	read(&before)
@@ -58,7 +57,7 @@ func (w *Work) During(f func()) {
 	read(&left)
 	w.Add("allocations", int(after.Mallocs-before.Mallocs))
 	w.Add("bytes allocated", int(after.TotalAlloc-before.TotalAlloc))
-	w.Add(inUse, max(leastInUse, int(left.HeapAlloc)-int(before.HeapAlloc)))
+	w.Add(inUse, max(minInUse, int(left.HeapAlloc)-int(before.HeapAlloc)))
 }
 
 // OnBrokerWrite implements [kgo.HookBrokerWrite].
@@ -72,12 +71,12 @@ func (w *Work) OnBrokerRead(_ kgo.BrokerMetadata, _ int16, bytes int, _, _ time.
 	w.Add("bytes received", bytes)
 }
 
-// TenTimes calls run with a size and with ten times that, and fails if some count grows more than
-// that. With GROUPKIT_FULL=1 it begins with the size full instead of quick. It then also counts how
-// often each statement runs, which shows loops that allocate nothing.
+// TenTimes calls run with size quick and with ten times that size, and fails if any counter grows
+// superlinearly. With GROUPKIT_FULL=1 it starts from size full, and also counts executed statements
+// to detect loops that do not allocate.
 func TenTimes(t *testing.T, quick, full int, run func(t *testing.T, size int, work *Work)) {
 	t.Helper()
-	if text := os.Getenv(sizeVariable); text != "" { // this process counts statements
+	if text := os.Getenv(sizeVariable); text != "" { // child process of compareStatements
 		size, err := strconv.Atoi(text)
 		if err != nil {
 			t.Fatal(err)
@@ -103,12 +102,12 @@ func TenTimes(t *testing.T, quick, full int, run func(t *testing.T, size int, wo
 	for _, what := range names {
 		a, b := few.counts[what], many.counts[what]
 		t.Logf("%s: %.0f for %d, %.0f for %d", what, a, size, b, 10*size)
-		allowed := float64(most)
+		allowed := float64(maxGrowth)
 		if what == inUse {
-			allowed = mostInUse
+			allowed = maxInUseGrowth
 		}
 		if b > allowed*a {
-			t.Errorf("%s: %.1f times as many for ten times the size, want at most %.0f", what, b/a, allowed)
+			t.Errorf("%s: grew %.1f times for ten times the size, want at most %.0f", what, b/a, allowed)
 		}
 	}
 	if os.Getenv("GROUPKIT_FULL") != "" {

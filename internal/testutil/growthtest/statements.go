@@ -12,22 +12,22 @@ import (
 	"testing"
 )
 
-// sizeVariable makes a test run once with that size, and prepareVariable leaves out what it measures.
+// sizeVariable makes a test run once at the given size. prepareVariable skips the measured part.
 const (
 	sizeVariable    = "GROUPKIT_GROWTH_SIZE"
 	prepareVariable = "GROUPKIT_GROWTH_PREPARE"
 )
 
 const (
-	// mostOfBlock is how many times as often a single block may run. What a sort calls to compare runs
-	// up to 20 times as often, a heap some 30 times, and the inside of a loop in a loop 100 times.
-	mostOfBlock = 50
-	// seldom is how often a block may run without being looked at.
-	seldom = 20_000
+	// maxBlockGrowth is the allowed growth in the execution count of one block. Sort comparisons
+	// grow up to 20 times, heap operations about 30 times, and nested loops 100 times.
+	maxBlockGrowth = 50
+	// minBlockCount is the execution count up to which a block is ignored.
+	minBlockCount = 20_000
 )
 
-// compareStatements runs the test again with its statements counted, and those of the packages that
-// search and sort for it.
+// compareStatements reruns the test with coverage counters, including in the slices and strings
+// packages, and compares the counts at both sizes.
 func compareStatements(t *testing.T, size int) {
 	t.Helper()
 	dir := t.TempDir()
@@ -63,16 +63,16 @@ func compareStatements(t *testing.T, size int) {
 		sumFew, sumMany = sumFew+few[block], sumMany+n
 	}
 	t.Logf("blocks of statements run: %.0f for %d, %.0f for %d", sumFew, size, sumMany, 10*size)
-	if sumMany > most*sumFew {
-		t.Errorf("%.1f times as many blocks of statements run for ten times the size, want at most %d", sumMany/sumFew, most)
+	if sumMany > maxGrowth*sumFew {
+		t.Errorf("%.1f times as many blocks of statements run for ten times the size, want at most %d", sumMany/sumFew, maxGrowth)
 	}
 	for _, block := range grown(few, many, float64(size)) {
-		t.Errorf("%s ran %.0f times for %d and %.0f times for %d", block, few[block], size, many[block], 10*size)
+		t.Errorf("%s ran %.0f times at size %d and %.0f times at size %d, want at most %d-fold growth", block, few[block], size, many[block], 10*size, maxBlockGrowth)
 	}
 }
 
-// blocks reads a coverage profile: lines of a block, its statements, and how often it ran. It leaves
-// out the fake cluster.
+// blocks returns the execution count of each block in a coverage profile, excluding the fake
+// cluster.
 func blocks(profile string) map[string]float64 {
 	counts := map[string]float64{}
 	for line := range strings.Lines(profile) {
@@ -87,13 +87,13 @@ func blocks(profile string) map[string]float64 {
 	return counts
 }
 
-// grown returns the blocks that ran too often, the worst first. A block that ran seldom at the smaller
-// size, such as one for an interrupted request, tells nothing, nor do those of package slices that
-// sort: they do it in other ways if there is more to sort.
+// grown returns the blocks whose counts grew too fast, most frequent first. It ignores blocks that
+// rarely ran at the smaller size, such as error paths, and the sort internals of package slices,
+// which switch algorithms by size.
 func grown(few, many map[string]float64, size float64) []string {
 	var worst []string
 	for block, n := range many {
-		if !strings.HasPrefix(block, "slices/zsort") && few[block] >= size && n > seldom && n > mostOfBlock*few[block] {
+		if !strings.HasPrefix(block, "slices/zsort") && few[block] >= size && n > minBlockCount && n > maxBlockGrowth*few[block] {
 			worst = append(worst, block)
 		}
 	}

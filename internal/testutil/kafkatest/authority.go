@@ -22,7 +22,7 @@ type Authority struct {
 	key         *ecdsa.PrivateKey
 }
 
-// NewAuthority makes an authority that nobody else trusts.
+// NewAuthority creates a self-signed certificate authority.
 func NewAuthority(t testing.TB) *Authority {
 	t.Helper()
 	a := &Authority{key: newKey(t)}
@@ -37,8 +37,8 @@ func NewAuthority(t testing.TB) *Authority {
 	return a
 }
 
-// Issue returns a certificate for hosts or IP addresses, and its key in PKCS #8, which
-// is what Kafka reads. It does for servers and for clients.
+// Issue returns a server and client certificate for the given host names or IP addresses, and its
+// key in PKCS #8, the format that Kafka reads.
 func (a *Authority) Issue(t testing.TB, name string, hosts ...string) (certificate, key []byte) {
 	t.Helper()
 	template := newCertificate(t, name)

@@ -8,30 +8,31 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Crowd is many groups, or many members, that no client keeps alive: a fake cluster only says that
-// they are there. All are classic and stable. Each partition belongs to one member, in turn.
+// Crowd simulates many groups or members without running clients: the fake cluster just reports
+// them. All groups are classic and stable, and each member owns a contiguous range of partitions.
 type Crowd struct {
-	// Groups is how many groups there are, and Members how many each has.
+	// Groups is the number of groups, and Members the number of members in each.
 	Groups, Members int
-	// Topics are as many as TopicName names, and have Partitions each.
+	// Topics is the number of topics, named by TopicName, and Partitions the number in each.
 	Topics, Partitions int
-	// Subscribed is a topic that all members subscribe to. Empty for the first one that they are assigned.
+	// Subscribed is a topic that all members subscribe to. If empty, each member subscribes to its
+	// first assigned topic.
 	Subscribed string
 }
 
-// GroupName and TopicName name what a [Crowd] has, from 0 on.
+// GroupName returns the name of a [Crowd]'s nth group, counting from 0.
 func GroupName(n int) string { return fmt.Sprintf("group-%d", n) }
 
-// TopicName is explained at [GroupName].
+// TopicName returns the name of a [Crowd]'s nth topic, counting from 0.
 func TopicName(n int) string { return fmt.Sprintf("topic-%d", n) }
 
-// MemberID is the ID of a member of a [Crowd], from 0 on.
+// MemberID returns the ID of a [Crowd] group's nth member, counting from 0.
 func MemberID(group string, n int) string {
 	return fmt.Sprintf("consumer-%s-%d-0e6f2f5d-62f5-4c05-9de6-4c9a7f2a1f01", group, n)
 }
 
-// Serve makes a fake cluster answer for the groups. It has to have the topics. Everything is
-// committed at offset 0.
+// Serve makes the fake cluster report the groups, with all offsets committed at 0. The topics must
+// already exist; see [Crowd.Seed].
 func (c Crowd) Serve(t testing.TB, fake *Cluster) {
 	t.Helper()
 	described := make(map[string]kmsg.DescribeGroupsResponseGroup, c.Groups)
@@ -39,7 +40,7 @@ func (c Crowd) Serve(t testing.TB, fake *Cluster) {
 	ids := make([][16]byte, c.Topics)
 	for i := range ids {
 		if ids[i] = fake.TopicInfo(TopicName(i)).TopicID; ids[i] == ([16]byte{}) {
-			t.Fatalf("the fake cluster has no %s", TopicName(i))
+			t.Fatalf("topic %s is missing from the fake cluster: pass Crowd.Seed to NewCluster", TopicName(i))
 		}
 	}
 	seats := c.Groups * c.Members

@@ -16,10 +16,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Fault is what a broker does in place of answering a request as it should.
+// Fault is a way in which a broker mishandles a request.
 type Fault string
 
-// The faults. All but AnswersLate cost the answer.
+// The faults. With all except AnswersLate, the client gets no valid response.
 const (
 	NeverAnswers     Fault = "never answers"
 	AnswersLate      Fault = "answers late"
@@ -30,40 +30,39 @@ const (
 	WrongCorrelation Fault = "answers another request"
 	AbsurdCounts     Fault = "counts absurdly"
 	AbsurdSize       Fault = "announces an absurd size"
-	// RandomBytes changes bytes of the answer, cuts it, or makes it up. It may leave an
-	// answer that is sound.
+	// RandomBytes mutates, truncates or replaces the response. The result may still be valid.
 	RandomBytes Fault = "sends random bytes"
 )
 
-// Faults are all of them but for RandomBytes.
+// Faults returns all faults except RandomBytes.
 func Faults() []Fault {
 	return []Fault{NeverAnswers, AnswersLate, Closes, SendsGarbage, Truncates, CutsOff, WrongCorrelation, AbsurdCounts, AbsurdSize}
 }
 
-// lateness is how late AnswersLate is.
+// lateness is the delay of AnswersLate.
 const lateness = 300 * time.Millisecond
 
-// Misbehaving dials brokers that misbehave at one kind of request, from [Misbehaving.Begin]
-// to [Misbehaving.End]. Connections that exist by then do too.
+// Misbehaving is a dialer that injects a fault into one request type between [Misbehaving.Begin]
+// and [Misbehaving.End], including on connections that are already open.
 type Misbehaving struct {
 	Key   kmsg.Key
 	Fault Fault
-	// Addresses are those of the brokers that misbehave; none means all.
+	// Addresses lists the affected brokers; empty means all.
 	Addresses []string
-	// Network is what leads to the brokers, such as [Cluster.Dial].
+	// Network is the underlying dialer, such as [Cluster.Dial].
 	Network func(ctx context.Context, network, address string) (net.Conn, error)
 
 	on   atomic.Bool
 	hits atomic.Int64
 }
 
-// Begin begins it.
+// Begin starts injecting the fault.
 func (m *Misbehaving) Begin() { m.on.Store(true) }
 
-// End ends it. A request that is not answered by then stays so, as does its connection.
+// End stops injecting the fault. Requests and connections that already hang do not recover.
 func (m *Misbehaving) End() { m.on.Store(false) }
 
-// Hits is how many requests met the fault.
+// Hits returns the number of affected requests.
 func (m *Misbehaving) Hits() int64 { return m.hits.Load() }
 
 // Dial is for [kgo.Dialer].
@@ -75,8 +74,7 @@ func (m *Misbehaving) Dial(ctx context.Context, network, address string) (net.Co
 	return &misbehavingConn{Conn: conn, of: m, bad: map[int32]bool{}}, nil
 }
 
-// DialRandom is Dial for RandomBytes, which it takes from random; that is for this
-// connection alone.
+// DialRandom is Dial for RandomBytes. random must not be shared with other connections.
 func (m *Misbehaving) DialRandom(ctx context.Context, network, address string, random *rand.Rand) (net.Conn, error) {
 	conn, err := m.Dial(ctx, network, address)
 	if bad, ok := conn.(*misbehavingConn); ok {
@@ -85,21 +83,21 @@ func (m *Misbehaving) DialRandom(ctx context.Context, network, address string, r
 	return conn, err
 }
 
-// misbehavingConn takes the broker's frames apart, one at a time. One goroutine reads and
-// one writes, as those of kgo do.
+// misbehavingConn rewrites response frames. Like kgo's connections, it supports one reading and one
+// writing goroutine.
 type misbehavingConn struct {
 	net.Conn
 	of     *Misbehaving
 	random *rand.Rand
 
 	mu  sync.Mutex
-	bad map[int32]bool // requests to misbehave at, by correlation
+	bad map[int32]bool // correlation IDs of the affected requests
 
-	frame bytes.Buffer // what is left to be read of the last frame
-	ended bool         // nothing comes after that
+	frame bytes.Buffer // unread part of the current frame
+	ended bool         // EOF follows the current frame
 }
 
-// Write takes one request, since kgo writes each by one call.
+// Write expects one whole request per call, which is how kgo writes.
 func (c *misbehavingConn) Write(request []byte) (int, error) {
 	if len(request) < 12 || !c.of.on.Load() || int16(binary.BigEndian.Uint16(request[4:])) != int16(c.of.Key) {
 		return c.Conn.Write(request)
@@ -145,7 +143,7 @@ func (c *misbehavingConn) readFrame() error {
 	if bad {
 		switch c.of.Fault {
 		case NeverAnswers:
-			_, err := io.Copy(io.Discard, c.Conn) // brokers answer in order: nothing comes after it
+			_, err := io.Copy(io.Discard, c.Conn) // responses are ordered, so all later ones hang too
 			if err == nil {
 				err = io.EOF
 			}
@@ -179,8 +177,8 @@ func (c *misbehavingConn) readFrame() error {
 	return nil
 }
 
-// randomized changes an answer behind its correlation. No varint in it is large: kmsg reads
-// as many tags as one says, up to four billion, though none are left.
+// randomized corrupts a response after its correlation ID. It keeps varints small, because kmsg
+// loops over the declared tag count, up to four billion, even after the data has run out.
 func randomized(body []byte, random *rand.Rand) []byte {
 	body = changed(body, random)
 	run := 0
@@ -197,17 +195,17 @@ func randomized(body []byte, random *rand.Rand) []byte {
 func changed(body []byte, random *rand.Rand) []byte {
 	rest := body[4:]
 	switch n := random.IntN(10); {
-	case n == 0: // all of it
+	case n == 0: // replace everything
 		for i := range rest {
 			rest[i] = byte(random.Uint32())
 		}
-	case n == 1 && len(rest) > 0: // its end is missing
+	case n == 1 && len(rest) > 0: // truncate
 		return body[:4+random.IntN(len(rest))]
-	case n == 2: // its end is made up
+	case n == 2: // append garbage
 		for range random.IntN(64) {
 			body = append(body, byte(random.Uint32()))
 		}
-	default: // a few bytes, among them those that counts and lengths are made of
+	default: // change a few bytes, favoring boundary values of counts and lengths
 		for range 1 + random.IntN(8) {
 			if len(rest) > 0 {
 				rest[random.IntN(len(rest))] = []byte{0, 1, 0x7f, 0x80, 0xff, byte(random.Uint32())}[random.IntN(6)]

@@ -1,5 +1,5 @@
-// Package kafkatest makes kfake do what it does not by itself, for the tests of
-// several packages: a quorum, the log of groups, and brokers that misbehave.
+// Package kafkatest extends kfake with features that tests in several packages need: a controller
+// quorum, __consumer_offsets records, outages and faulty brokers.
 package kafkatest
 
 import (
@@ -14,14 +14,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Fake is a [Cluster], or one of kfake that listens on ports.
+// Fake is a [Cluster], or a kfake cluster that listens on real ports.
 type Fake interface {
 	ListenAddrs() []string
-	ControlKey(key int16, answer func(kmsg.Request) (kmsg.Response, error, bool))
+	ControlKey(key int16, response func(kmsg.Request) (kmsg.Response, error, bool))
 	KeepControl()
 }
 
-// clientOf connects to a fake cluster for as long as a function runs.
+// clientOf connects to a fake cluster. The caller must close the client.
 func clientOf(t testing.TB, fake Fake, options ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	options = append(options, kgo.SeedBrokers(fake.ListenAddrs()...))
@@ -35,31 +35,31 @@ func clientOf(t testing.TB, fake Fake, options ...kgo.Opt) *kgo.Client {
 	return client
 }
 
-// ServeQuorum makes a fake cluster answer DescribeQuorum, in versions up to answer.Version if
-// that is set.
-func ServeQuorum(t testing.TB, fake Fake, answer *kmsg.DescribeQuorumResponse) {
+// ServeQuorum makes a fake cluster respond to DescribeQuorum with response. If response.Version is set,
+// it is the highest advertised version.
+func ServeQuorum(t testing.TB, fake Fake, response *kmsg.DescribeQuorumResponse) {
 	t.Helper()
 	client := clientOf(t, fake)
 	defer client.Close()
-	asking := kmsg.NewPtrApiVersionsRequest()
-	asking.ClientSoftwareName, asking.ClientSoftwareVersion = "kafkatest", "1"
-	versions, err := asking.RequestWith(t.Context(), client)
+	request := kmsg.NewPtrApiVersionsRequest()
+	request.ClientSoftwareName, request.ClientSoftwareVersion = "kafkatest", "1"
+	versions, err := request.RequestWith(t.Context(), client)
 	if err != nil {
 		t.Fatal(err)
 	}
 	quorum := kmsg.NewApiVersionsResponseApiKey()
-	quorum.ApiKey = answer.Key()
-	quorum.MaxVersion = cmp.Or(answer.Version, answer.MaxVersion())
+	quorum.ApiKey = response.Key()
+	quorum.MaxVersion = cmp.Or(response.Version, response.MaxVersion())
 	versions.ApiKeys = append(versions.ApiKeys, quorum)
-	fake.ControlKey(asking.Key(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+	fake.ControlKey(request.Key(), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
 		copied := *versions
 		copied.Version = req.GetVersion()
 		return &copied, nil, true
 	})
-	fake.ControlKey(answer.Key(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+	fake.ControlKey(response.Key(), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
-		copied := *answer
+		copied := *response
 		copied.Version = req.GetVersion()
 		return &copied, nil, true
 	})
@@ -73,8 +73,8 @@ func GroupRecordKey(group string) []byte {
 	return key.AppendTo(nil)
 }
 
-// GroupRecord is what a coordinator writes of a classic group when a rebalance
-// completes.
+// GroupRecord returns the record that a coordinator writes when a classic group completes a
+// rebalance.
 func GroupRecord(group, leader string, generation int32) kgo.Record {
 	value := kmsg.NewGroupMetadataValue()
 	value.Version = 3
@@ -94,7 +94,7 @@ func WriteLog(t testing.TB, fake Fake, partition int32, records ...kgo.Record) {
 	t.Helper()
 	client := clientOf(t, fake, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	defer client.Close()
-	// Not the test's context: whoever writes while the test ends is waited for.
+	// Not t.Context(): a write that is in flight when the test ends must still complete.
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
 	written := make([]*kgo.Record, len(records))
@@ -109,8 +109,7 @@ func WriteLog(t testing.TB, fake Fake, partition int32, records ...kgo.Record) {
 	}
 }
 
-// Listen serves each connection with a function until the test ends, and returns
-// the address.
+// Listen calls serve for each connection until the test ends, and returns the listening address.
 func Listen(t testing.TB, serve func(net.Conn)) string {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -133,7 +132,7 @@ func Listen(t testing.TB, serve func(net.Conn)) string {
 	return listener.Addr().String()
 }
 
-// Silence reads and never answers.
+// Silence reads requests and never responds.
 func Silence(conn net.Conn) {
 	buffer := make([]byte, 1024)
 	for {
@@ -143,7 +142,7 @@ func Silence(conn net.Conn) {
 	}
 }
 
-// notBrokers are ways to serve a connection as no broker does.
+// notBrokers holds connection handlers that violate the Kafka protocol.
 var notBrokers = map[string]func(net.Conn){
 	"hangs up":     func(net.Conn) {},
 	"says nothing": Silence,
@@ -158,10 +157,11 @@ var notBrokers = map[string]func(net.Conn){
 	},
 }
 
-// BadBrokers are addresses at which there is no broker, each in its way.
+// BadBrokers returns addresses that fail in different ways, keyed by a description.
 func BadBrokers(t testing.TB) map[string]string {
 	t.Helper()
-	// The port of a connection that is open refuses others, and no other process can take it.
+	// The local port of an open connection refuses new connections, and no other process can bind
+	// it.
 	held, err := net.Dial("tcp", Listen(t, func(c net.Conn) { _, _ = c.Read(make([]byte, 1)) }))
 	if err != nil {
 		t.Fatal(err)
@@ -174,8 +174,8 @@ func BadBrokers(t testing.TB) map[string]string {
 	return addresses
 }
 
-// BadNetworks lead to no broker at any address, each in its way. They are for [kgo.Dialer],
-// in virtual time.
+// BadNetworks is the virtual-time equivalent of [BadBrokers]. It returns functions for
+// [kgo.Dialer].
 func BadNetworks() map[string]func(ctx context.Context, network, address string) (net.Conn, error) {
 	networks := map[string]func(context.Context, string, string) (net.Conn, error){"refuses": new(Cluster).Dial}
 	for name, serve := range notBrokers {

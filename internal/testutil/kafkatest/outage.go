@@ -13,17 +13,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// outages are what is wrong with the brokers of a cluster, by address.
+// outages tracks which brokers of a cluster refuse connections or hang.
 type outages struct {
 	mu      sync.Mutex
 	refuse  map[string]bool
-	hang    map[int32]bool // by node, because a request does not say its address
+	hang    map[int32]bool // by node ID, because control functions do not see the address
 	conns   map[*trackedConn]struct{}
 	control sync.Once
 }
 
-// A trackedConn can be closed by the network, as by a process that ends. It fails as a
-// connection of the kernel does, by which kgo knows what to try again.
+// A trackedConn can be closed from outside, as if the broker had exited. It returns the errors of a
+// real TCP connection, because kgo uses them to decide what to retry.
 type trackedConn struct {
 	net.Conn
 	address string
@@ -57,7 +57,7 @@ func (c *trackedConn) Close() error {
 	return c.Conn.Close()
 }
 
-// track dials unless the address refuses.
+// track dials address, unless it is refusing connections, and registers the connection.
 func (o *outages) track(ctx context.Context, network, address string, dial func(context.Context, string, string) (net.Conn, error)) (net.Conn, error) {
 	refused := &net.OpError{Op: "dial", Net: network, Err: syscall.ECONNREFUSED}
 	o.mu.Lock()
@@ -68,7 +68,7 @@ func (o *outages) track(ctx context.Context, network, address string, dial func(
 	}
 	conn, err := dial(ctx, network, address)
 	if err != nil {
-		if ctx.Err() == nil { // as the kernel says it if nobody listens
+		if ctx.Err() == nil { // mimic the kernel's error for a closed port
 			err = refused
 		}
 		return nil, err
@@ -98,7 +98,7 @@ func (o *outages) cut(addresses []string) {
 	}
 }
 
-// addresses returns those of the nodes, of all if there are none.
+// addresses returns the addresses of the given nodes, or of all nodes if none are given.
 func (c *Cluster) addresses(nodes []int32) []string {
 	all := c.ListenAddrs()
 	if len(nodes) == 0 {
@@ -111,9 +111,8 @@ func (c *Cluster) addresses(nodes []int32) []string {
 	return some
 }
 
-// Refuse closes all connections to these brokers and refuses further ones, as when their
-// processes have ended. Without nodes it is about all. The cluster itself takes no note:
-// it names the brokers, and elects no others.
+// Refuse closes all connections to the given brokers (by default, all) and refuses new ones, as if
+// they had crashed. The cluster still lists the brokers and elects no new leaders.
 func (c *Cluster) Refuse(nodes ...int32) {
 	addresses := c.addresses(nodes)
 	c.outages.mu.Lock()
@@ -127,8 +126,8 @@ func (c *Cluster) Refuse(nodes ...int32) {
 	c.outages.cut(addresses)
 }
 
-// Hang has these brokers take connections and requests and answer nothing, as when their
-// processes are stopped. Without nodes it is about all.
+// Hang makes the given brokers (by default, all) accept connections and requests but never respond,
+// as if their processes were suspended.
 func (c *Cluster) Hang(nodes ...int32) {
 	o := &c.outages
 	o.mu.Lock()
@@ -155,7 +154,7 @@ func (c *Cluster) Hang(nodes ...int32) {
 	})
 }
 
-// Recover ends all outages. Connections that wait for an answer are closed.
+// Recover ends all outages. If any broker was hanging, it closes all connections.
 func (c *Cluster) Recover() {
 	c.outages.mu.Lock()
 	hung := len(c.outages.hang) > 0

@@ -12,30 +12,30 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/virtualtime"
 )
 
-// InVirtualTime runs a test in a bubble of testing/synctest, whose clock goes on as soon as
-// everybody waits. Clusters and clients live inside; t.Run and t.Parallel are for outside, and
-// so is decompressing zstd: kgo closes its decoders when they are collected, which ends the
-// process if they were made in a bubble.
+// InVirtualTime runs a test in a testing/synctest bubble, whose clock advances when all goroutines
+// are blocked. Create clusters and clients inside the bubble. Call t.Run and t.Parallel outside it,
+// and decompress zstd outside it too: kgo closes its decoders in a finalizer, which crashes the
+// process if they were created in a bubble.
 func InVirtualTime(t *testing.T, f func(t *testing.T)) {
 	t.Helper()
 	virtualtime.Test(t, "`make unit`, or `go test -tags synctests`", f)
 }
 
-// A Cluster is a fake one on a network in memory, for tests in virtual time.
+// A Cluster is a fake cluster on an in-memory network, for tests in virtual time.
 type Cluster struct {
 	*kfake.Cluster
 	network kfake.VirtualNetwork
 	outages outages
 }
 
-// NewCluster starts a fake cluster, of three brokers unless the options say otherwise. It
-// ends with the test.
+// NewCluster starts a fake cluster, with three brokers by default, and closes it when the test
+// ends.
 func NewCluster(t testing.TB, options ...kfake.Opt) *Cluster {
 	t.Helper()
 	c := new(Cluster)
 	port := 9091
 	listen := func(network, _ string) (net.Listener, error) {
-		port++ // the network in memory gives none by itself
+		port++ // the in-memory network does not allocate ports
 		return c.network.Listen(network, fmt.Sprintf("127.0.0.1:%d", port))
 	}
 	var err error
@@ -52,15 +52,15 @@ func (c *Cluster) Dial(ctx context.Context, network, address string) (net.Conn, 
 	return c.outages.track(ctx, network, address, c.network.DialContext)
 }
 
-// Client returns the options of clients of this cluster, with more behind them.
+// Client returns the options for connecting to this cluster, followed by more.
 func (c *Cluster) Client(more ...kgo.Opt) []kgo.Opt {
 	return append([]kgo.Opt{
 		kgo.SeedBrokers(c.ListenAddrs()...), kgo.Dialer(c.Dial),
-		kgo.DisableClientMetrics(), // they cost a tenth of the time of tests
+		kgo.DisableClientMetrics(), // client metrics add about 10% to test time
 	}, more...)
 }
 
-// NewClient makes a client that ends with the test.
+// NewClient creates a client, and closes it when the test ends.
 func (c *Cluster) NewClient(t testing.TB, options ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	client, err := kgo.NewClient(c.Client(options...)...)

@@ -1,4 +1,4 @@
-// Package leaktest sees that tests leave no goroutine behind.
+// Package leaktest checks that tests do not leak goroutines.
 package leaktest
 
 import (
@@ -8,12 +8,12 @@ import (
 	"go.uber.org/goleak"
 )
 
-// VerifyTestMain runs the tests of a package and exits, and fails where they left a
-// goroutine behind. It waits for those that are about to end, for which goleak's own half a
-// second is not enough on a busy machine.
+// VerifyTestMain runs a package's tests and exits, failing if they leaked a goroutine. It waits up
+// to 30 seconds for goroutines to exit, because goleak's half second is too short on a busy
+// machine.
 func VerifyTestMain(m *testing.M) { goleak.VerifyTestMain(waiting{m}) }
 
-// waiting runs tests, and then waits until nothing of them runs, or for long enough.
+// waiting runs the tests, and then waits for their goroutines to exit.
 type waiting struct{ *testing.M }
 
 // Run implements [goleak.TestingM].

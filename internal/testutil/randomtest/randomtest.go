@@ -1,12 +1,12 @@
-// Package randomtest gives random tests their cases: the same few in every run of go test,
-// and new ones for as long as `make fuzz` asks.
+// Package randomtest generates cases for randomized tests: a fixed set under go test, and new cases
+// for a given time under `make fuzz`.
 //
-// Each case has a seed of its own, so that one case can be repeated alone: if it fails, the
-// log has the command. Two variables of the environment choose the cases:
+// Each case has its own seed, and a failure logs the command that repeats it. Two environment
+// variables select the cases:
 //
-//   - GROUPKIT_SEED runs the one case with this seed.
-//   - GROUPKIT_FUZZTIME, a duration, runs new cases for this long in each test, and not fewer
-//     than go test runs. With GROUPKIT_SEED the cases begin at that seed.
+//   - GROUPKIT_SEED runs only the case with that seed.
+//   - GROUPKIT_FUZZTIME, a duration, runs new cases for that long in each test, and at least as
+//     many as go test does. With GROUPKIT_SEED, the cases start at that seed.
 package randomtest
 
 import (
@@ -29,12 +29,12 @@ const (
 	timeVariable = "GROUPKIT_FUZZTIME"
 )
 
-// choice is which cases run.
+// choice describes which cases to run.
 type choice struct {
-	first uint64        // the seed of the first case; each further one has the next number
-	least int           // run at least so many cases
-	long  time.Duration // and go on for so long
-	alone bool          // a single case is repeated
+	first    uint64        // seed of the first case; later cases count up
+	least    int           // minimum number of cases
+	duration time.Duration // minimum running time
+	single   bool          // a single case is repeated
 }
 
 func choose(n int) (choice, error) {
@@ -46,25 +46,24 @@ func choose(n int) (choice, error) {
 			return c, fmt.Errorf("%s is %q; give a whole number from 0 on", seedVariable, seed)
 		}
 	}
-	long, timed := os.LookupEnv(timeVariable)
+	duration, timed := os.LookupEnv(timeVariable)
 	if timed {
 		var err error
-		if c.long, err = time.ParseDuration(long); err != nil || c.long <= 0 {
-			return c, fmt.Errorf("%s is %q; give a duration, such as 30s", timeVariable, long)
+		if c.duration, err = time.ParseDuration(duration); err != nil || c.duration <= 0 {
+			return c, fmt.Errorf("%s is %q; give a duration, such as 30s", timeVariable, duration)
 		}
 	}
 	switch {
 	case timed && !seeded:
 		c.first = rand.Uint64N(1e12)
 	case seeded && !timed:
-		c.least, c.alone = 1, true
+		c.least, c.single = 1, true
 	}
 	return c, nil
 }
 
-// Cases returns a source of random numbers for each case of t: n cases, unless the
-// environment says otherwise. The first case that fails ends t. If cases run for a time, t
-// runs in parallel with other tests, so range over Cases once in a test.
+// Cases yields a random source for each of n cases, unless the environment overrides n. The first
+// failing case stops the test. In timed mode Cases calls t.Parallel, so call it only once per test.
 func Cases(t *testing.T, n int) iter.Seq[*rand.Rand] {
 	t.Helper()
 	c, err := choose(n)
@@ -72,7 +71,7 @@ func Cases(t *testing.T, n int) iter.Seq[*rand.Rand] {
 		t.Fatal(err)
 	}
 	caller, _, _, _ := runtime.Caller(1)
-	if c.long > 0 {
+	if c.duration > 0 {
 		t.Parallel()
 	}
 	return func(yield func(*rand.Rand) bool) {
@@ -83,7 +82,7 @@ func Cases(t *testing.T, n int) iter.Seq[*rand.Rand] {
 			}
 		}()
 		ran := 0
-		for began := time.Now(); ran < c.least || time.Since(began) < c.long; ran++ {
+		for began := time.Now(); ran < c.least || time.Since(began) < c.duration; ran++ {
 			seed, passed = c.first+uint64(ran), false
 			more := yield(rand.New(rand.NewPCG(seed, 0)))
 			if t.Failed() {
@@ -93,23 +92,22 @@ func Cases(t *testing.T, n int) iter.Seq[*rand.Rand] {
 				break
 			}
 		}
-		if passed = true; c.long > 0 {
+		if passed = true; c.duration > 0 {
 			fmt.Fprintf(t.Output(), "%s: %d cases from seed %d on\n", t.Name(), ran, c.first)
 		}
 	}
 }
 
-// Showed fails t if its cases showed something fewer than least times, so that a test cannot
-// pass because its random cases have become too simple. A single case that is repeated need
-// not show anything.
+// Showed fails t if a situation occurred fewer than least times, so that a test cannot pass because
+// its random cases have become trivial. The check is skipped when a single case is repeated.
 func Showed(t *testing.T, what string, times, least int) {
 	t.Helper()
-	if c, err := choose(1); err != nil || !c.alone && times < least {
-		t.Errorf("the cases showed %s %d times; change how they are made, so that it is %d times or more", what, times, least)
+	if c, err := choose(1); err != nil || !c.single && times < least {
+		t.Errorf("the cases produced %s %d times, want at least %d: adjust the generator", what, times, least)
 	}
 }
 
-// Shared returns a source of random numbers for several goroutines, seeded by a case's own.
+// Shared returns a random source, seeded from r, that is safe for concurrent use.
 func Shared(r *rand.Rand) *rand.Rand {
 	return rand.New(&sharedSource{source: rand.NewPCG(r.Uint64(), r.Uint64())})
 }
@@ -125,7 +123,7 @@ func (s *sharedSource) Uint64() uint64 {
 	return s.source.Uint64()
 }
 
-// tags returns the option with the build tags of this test, if it has any.
+// tags returns the -tags flag that this test was built with, or "".
 func tags() string {
 	if build, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range build.Settings {
@@ -145,7 +143,7 @@ func packageOf(pc uintptr) string {
 	return name[:slash] + strings.TrimSuffix(last, "_test")
 }
 
-// pattern returns what -run needs to select just the test of this name.
+// pattern returns the -run pattern that selects exactly the named test.
 func pattern(name string) string {
 	parts := strings.Split(name, "/")
 	for i, part := range parts {

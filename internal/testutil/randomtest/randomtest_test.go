@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-func TestCasesAreTheSameInEachRun(t *testing.T) {
+func TestCasesAreDeterministic(t *testing.T) {
 	setOrUnset(t, seedVariable, "")
 	setOrUnset(t, timeVariable, "")
 	var one, other []uint64
@@ -21,11 +21,11 @@ func TestCasesAreTheSameInEachRun(t *testing.T) {
 		other = append(other, r.Uint64())
 	}
 	if len(one) != 20 || fmt.Sprint(one) != fmt.Sprint(other) {
-		t.Errorf("%v, and then %v", one, other)
+		t.Errorf("got %v and then %v, want the same 20 values", one, other)
 	}
 }
 
-func TestDrawsAreEvenOverCases(t *testing.T) {
+func TestDrawsAreUniformAcrossCases(t *testing.T) {
 	setOrUnset(t, seedVariable, "")
 	setOrUnset(t, timeVariable, "")
 	const cases, sides = 6000, 6
@@ -39,7 +39,7 @@ func TestDrawsAreEvenOverCases(t *testing.T) {
 		}
 		for side, n := range times {
 			if n < cases/sides*9/10 || n > cases/sides*11/10 {
-				t.Errorf("draw %d is %d in %d of %d cases", draw, side, n, cases)
+				t.Errorf("draw %d: got %d in %d of %d cases, want about a sixth", draw, side, n, cases)
 			}
 		}
 	}
@@ -47,20 +47,20 @@ func TestDrawsAreEvenOverCases(t *testing.T) {
 
 func TestTheEnvironmentChoosesTheCases(t *testing.T) {
 	for _, test := range []struct {
-		seed, long string
-		want       choice
-		fails      string
+		seed, duration string
+		want           choice
+		fails          string
 	}{
 		{"", "", choice{first: 1, least: 9}, ""},
-		{"77", "", choice{first: 77, least: 1, alone: true}, ""},
-		{"77", "3s", choice{first: 77, least: 9, long: 3 * time.Second}, ""},
+		{"77", "", choice{first: 77, least: 1, single: true}, ""},
+		{"77", "3s", choice{first: 77, least: 9, duration: 3 * time.Second}, ""},
 		{"-1", "", choice{}, `GROUPKIT_SEED is "-1"`},
 		{"1", "10", choice{}, `GROUPKIT_FUZZTIME is "10"`},
 		{"1", "-1s", choice{}, `GROUPKIT_FUZZTIME is "-1s"`},
 	} {
-		t.Run(test.seed+" "+test.long, func(t *testing.T) {
+		t.Run(test.seed+" "+test.duration, func(t *testing.T) {
 			setOrUnset(t, seedVariable, test.seed)
-			setOrUnset(t, timeVariable, test.long)
+			setOrUnset(t, timeVariable, test.duration)
 			got, err := choose(9)
 			switch {
 			case test.fails != "" && (err == nil || !strings.Contains(err.Error(), test.fails)):
@@ -79,11 +79,11 @@ func setOrUnset(t *testing.T, name, value string) {
 	}
 }
 
-// failVariable has the next test fail, in a process of its own.
+// failVariable tells the child process of the next test how to fail.
 const failVariable = "GROUPKIT_TEST_FAILS_BY"
 
-// TestAFailureIsRepeatedByItsCommand has a case fail in each way, and runs what is logged.
-func TestAFailureIsRepeatedByItsCommand(t *testing.T) {
+// Fails a case in each possible way, and checks that the logged command reproduces it.
+func TestLoggedCommandReproducesFailure(t *testing.T) {
 	if by := os.Getenv(failVariable); by != "" {
 		ran := 0
 		for r := range Cases(t, 1000) {
@@ -115,18 +115,18 @@ func TestAFailureIsRepeatedByItsCommand(t *testing.T) {
 			child.Env = append(os.Environ(), append(environment, failVariable+"="+by)...)
 			out, err := child.CombinedOutput()
 			if err == nil {
-				t.Fatalf("%s: no failure: %s", by, out)
+				t.Fatalf("%s: the child passed, want a failure: %s", by, out)
 			}
 			return string(out)
 		}
 		first := run("^" + t.Name() + "$")
 		found := command.FindStringSubmatch(first)
 		if found == nil || len(command.FindAllString(first, -1)) != 1 {
-			t.Fatalf("%s: not one command: %s", by, first)
+			t.Fatalf("%s: want exactly one logged command, got: %s", by, first)
 		}
 		again := run(found[2], found[1])
 		if a, b := drew.FindString(first), drew.FindString(again); a == "" || a != b {
-			t.Errorf("%s: %q, and repeated %q", by, a, b)
+			t.Errorf("%s: want the repeat to draw %q, got %q", by, a, b)
 		}
 	}
 }

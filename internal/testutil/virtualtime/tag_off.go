@@ -2,5 +2,5 @@
 
 package virtualtime
 
-// clientsYield reports whether kgo's locks let the clock of a bubble go on.
+// clientsYield reports whether kgo was built with locks that let a synctest clock advance.
 const clientsYield = false

@@ -1,6 +1,6 @@
-// Package virtualtime runs tests that have a Kafka client in a bubble of testing/synctest:
-// its clock goes on as soon as everybody waits, so that hours take milliseconds and a busy
-// machine changes nothing.
+// Package virtualtime runs tests with Kafka clients in a testing/synctest bubble. Its clock
+// advances when all goroutines are blocked, so hours take milliseconds and results do not depend on
+// machine load.
 package virtualtime
 
 import (
@@ -9,21 +9,21 @@ import (
 	"time"
 )
 
-// Test runs f in a bubble, see [synctest.Test]. It ends the test at once if the clients were
-// built without the tag synctests, because a sync.Mutex of theirs could stop the clock for
-// good. Advice is the command that has the tag.
+// Test runs f in a bubble; see [synctest.Test]. It fails immediately without the synctests build
+// tag, because a sync.Mutex in kgo could then stop the clock forever. advice is the command to
+// suggest in that failure.
 func Test(t *testing.T, advice string, f func(t *testing.T)) {
 	t.Helper()
 	if !clientsYield {
 		t.Fatalf("this test runs in virtual time, for which franz-go has to be built with the tag synctests: run %s", advice)
 	}
 	synctest.Test(t, func(t *testing.T) {
-		// The last cleanup to run: the clock stands still once the test has ended, and a
-		// goroutine of a closed client that still waits for a timeout would never end.
-		t.Cleanup(func() { time.Sleep(goodbye) })
+		// This cleanup runs last. The clock stops when the test ends, so goroutines of closed
+		// clients need time to run out their timeouts first.
+		t.Cleanup(func() { time.Sleep(shutdownGrace) })
 		f(t)
 	})
 }
 
-// goodbye is longer than anything that a closed client or broker waits for.
-const goodbye = 5 * time.Minute
+// shutdownGrace exceeds every timeout of a closed client or broker.
+const shutdownGrace = 5 * time.Minute

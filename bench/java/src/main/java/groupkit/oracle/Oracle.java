@@ -26,11 +26,11 @@ import org.apache.kafka.common.Cluster;
 import org.apache.kafka.common.TopicPartition;
 
 /**
- * Answers each problem on standard input, one line of JSON, with one line for each assignor
- * asked for: the assignment, and how long planning alone took, each time that it was repeated.
+ * Reads one JSON problem per line from standard input, and writes one line per requested
+ * assignor with the assignment and the duration of each assign call.
  */
 public final class Oracle {
-    /** Takes null, which is how Go writes a list without entries, as left out. */
+    /** Treats null, which is how Go encodes a nil slice, as an absent field. */
     private static final ObjectMapper MAPPER =
             new ObjectMapper().setDefaultSetterInfo(JsonSetter.Value.forValueNulls(Nulls.SKIP));
 

@@ -20,7 +20,7 @@ import org.apache.kafka.common.Node;
 import org.apache.kafka.common.PartitionInfo;
 import org.apache.kafka.common.TopicPartition;
 
-/** A group to plan, as it comes in; the Go side describes the fields in its package wire. */
+/** A group to assign. The fields are documented in the Go package wire. */
 @JsonIgnoreProperties(ignoreUnknown = true)
 final class Problem {
     @JsonProperty String id = "";
@@ -71,8 +71,8 @@ final class Problem {
     }
 
     /**
-     * What the members told when they joined, with the user data that an assignor of the same
-     * class makes on their side. Planning reads the buffers to their end, so each needs its own.
+     * The members' JoinGroup subscriptions, with the user data that this assignor class produces.
+     * Assigning consumes the buffers, so every run needs new subscriptions.
      */
     GroupSubscription subscriptions(ConsumerPartitionAssignor assignor) throws ReflectiveOperationException {
         Map<String, Subscription> subscriptions = new HashMap<>();
