@@ -40,7 +40,7 @@ func (a *Actor) AwaitEmpty(ctx context.Context, group string, waiting func([]ins
 		}
 		if !rpc.Sleep(ctx, time.Second) {
 			if len(left) > 0 {
-				return a.inTheWay(last, "wait any longer", left)
+				return a.notEmpty(last, "wait any longer", left)
 			}
 			return cmp.Or(err, ctx.Err())
 		}

@@ -99,20 +99,20 @@ func (a *Actor) WithCommands(words ...string) *Actor {
 	return &Actor{client: a.client, in: a.in, groupctl: slices.Clone(words)}
 }
 
-// command returns a command about a group that people can paste.
+// command formats a groupctl command for a group, quoted for the shell.
 func (a *Actor) command(name, group string, flags ...string) string {
 	return shell.Join(a.groupctl...) + " " + shell.OfGroup(name, group, flags...)
 }
 
 const (
-	// batch is how many partitions go into one request. The controller takes up to
-	// 10,000 changes at a time.
-	batch = 1000
-	// look is how often the leaders are looked at until the election has spread.
-	look = 100 * time.Millisecond
-	// longest bounds the wait for the controller, and then that for the election
-	// to spread, where the context has no deadline.
-	longest = 30 * time.Second
+	// electionBatchSize is the number of partitions per request. The controller
+	// accepts up to 10,000.
+	electionBatchSize = 1000
+	// leaderPollInterval is how often metadata is polled for the new leaders.
+	leaderPollInterval = 100 * time.Millisecond
+	// electionTimeout separately bounds the request and the wait for the new
+	// leaders to appear in metadata.
+	electionTimeout = 30 * time.Second
 )
 
 // Preview predicts the election for the given partitions, or for all partitions if none is given,
@@ -127,7 +127,7 @@ func (a *Actor) Preview(ctx context.Context, kind Kind, partitions ...predict.To
 	state, err := a.in.ElectionState(ctx)
 	answer := inspect.Answer[[]Election]{
 		ClusterID: state.ClusterID, ObservedAt: state.ObservedAt, Warnings: state.Warnings,
-		// What else cannot be read is no part of what is asked for.
+		// Parts of the state that cannot be read are only warnings here.
 		Errors: []inspect.Problem{},
 	}
 	if err != nil {
@@ -141,17 +141,17 @@ func (a *Actor) Preview(ctx context.Context, kind Kind, partitions ...predict.To
 	}
 	outcome, err := predict.Run(state.Data, step(partitions...))
 	if err != nil {
-		return answer, err // elections name no nodes
+		return answer, err // unreachable: elections name no nodes
 	}
 	answer.Data = make([]Election, 0, len(outcome.Elections))
 	hidden := a.hidden(ctx, outcome.Elections)
 	for _, e := range outcome.Elections {
 		row := Election{TopicPartition: e.TopicPartition, From: e.From, Predicted: e.To, Reason: e.Reason, Result: e.Result}
-		if p, refused := row.problem(kind); refused {
+		if p, rejected := row.problem(kind); rejected {
 			if why, isHidden := hidden[e.Topic]; isHidden {
 				p = why
 			}
-			if !slices.ContainsFunc(answer.Errors, func(told inspect.Problem) bool { return told.Message == p.Message }) {
+			if !slices.ContainsFunc(answer.Errors, func(reported inspect.Problem) bool { return reported.Message == p.Message }) {
 				answer.Errors = append(answer.Errors, p)
 			}
 		}
@@ -159,12 +159,12 @@ func (a *Actor) Preview(ctx context.Context, kind Kind, partitions ...predict.To
 			answer.Data = append(answer.Data, row)
 		}
 	}
-	inOrder(answer.Data, partitions)
+	sortLike(answer.Data, partitions)
 	return answer, nil
 }
 
-// hidden are the topics named that exist or not, and may not be seen: who asks for all
-// topics is not told of them.
+// unauthorizedTopics tells unauthorized topics from missing ones. Metadata for
+// all topics omits both, so they must be requested by name.
 func (a *Actor) hidden(ctx context.Context, elections []predict.Election) map[string]inspect.Problem {
 	var topics []string
 	for _, e := range elections {
@@ -176,7 +176,7 @@ func (a *Actor) hidden(ctx context.Context, elections []predict.Election) map[st
 	if len(topics) == 0 {
 		return hidden
 	}
-	named, _ := a.in.Partitions(ctx, topics...) // its error is among the Errors
+	named, _ := a.in.Partitions(ctx, topics...) // the error is also in Errors
 	for _, p := range named.Errors {
 		if p.Code == inspect.CodeNotAuthorized {
 			hidden[p.Target] = p
@@ -185,8 +185,8 @@ func (a *Actor) hidden(ctx context.Context, elections []predict.Election) map[st
 	return hidden
 }
 
-// inOrder sorts rows as their partitions were named.
-func inOrder(rows []Election, named []predict.TopicPartition) {
+// sortLike sorts rows in the order of named.
+func sortLike(rows []Election, named []predict.TopicPartition) {
 	places := make(map[predict.TopicPartition]int, len(named))
 	for i, tp := range slices.Backward(named) {
 		places[tp] = i
@@ -223,60 +223,61 @@ func (a *Actor) Elect(ctx context.Context, kind Kind, partitions ...predict.Topi
 	if err != nil {
 		return answer, err
 	}
-	// What the preview found refused may be granted all the same: the controller judges.
+	// The controller decides: it may accept an election that the preview
+	// rejected.
 	answer.Errors = slices.DeleteFunc(answer.Errors, func(p inspect.Problem) bool {
 		return p.Code != inspect.CodeTopicNotFound && p.Code != inspect.CodeNotAuthorized
 	})
-	var asked []*Election
+	var requested []*Election
 	for i := range answer.Data {
 		if answer.Data[i].Result != predict.ElectionNotNeeded {
-			asked = append(asked, &answer.Data[i])
+			requested = append(requested, &answer.Data[i])
 		}
 	}
-	if kind.unclean && len(asked) > 0 && a.onlyPreferred(ctx) {
+	if kind.unclean && len(requested) > 0 && a.onlyPreferred(ctx) {
 		p := inspect.Problem{
 			Code: inspect.CodeUnsupported, Target: "cluster",
-			Message: fmt.Sprintf("cannot run the unclean election of %s: these brokers support only preferred elections; unclean elections require Kafka 2.4", fewOf(asked)),
+			Message: fmt.Sprintf("cannot run the unclean election of %s: these brokers support only preferred elections; unclean elections require Kafka 2.4", fewOf(requested)),
 		}
 		answer.Errors = append(answer.Errors, p)
 		return answer, p
 	}
-	answered := false
-	for rows := range slices.Chunk(asked, batch) {
+	responded := false
+	for rows := range slices.Chunk(requested, electionBatchSize) {
 		for _, row := range rows {
 			row.Result = ResultUnknown
 		}
 		if err := a.request(ctx, kind, rows); err != nil {
 			p := problemOf(err, fmt.Sprintf("run the %v election of %s", kind, fewOf(rows)))
 			answer.Errors = append(answer.Errors, p)
-			if !answered {
+			if !responded {
 				return answer, p
 			}
 			continue
 		}
-		answered = true
+		responded = true
 		if rest := slices.DeleteFunc(slices.Clone(rows), func(row *Election) bool { return row.Done }); len(rest) > 0 {
-			answer.Errors = append(answer.Errors, leftOut(kind, rest))
+			answer.Errors = append(answer.Errors, missingFromResponse(kind, rest))
 		}
 	}
-	a.observe(ctx, asked, &answer)
-	for _, row := range asked {
-		if p, refused := row.problem(kind); refused && row.Done {
+	a.observe(ctx, requested, &answer)
+	for _, row := range requested {
+		if p, rejected := row.problem(kind); rejected && row.Done {
 			answer.Errors = append(answer.Errors, p)
 		}
 	}
 	return answer, nil
 }
 
-// onlyPreferred reports whether the brokers know only v0 of the request, which has no type of
-// election. The client would drop the type and ask for a preferred one.
+// onlyPreferred reports whether the brokers support only ElectLeaders v0, which
+// has no election type. The client would silently request a preferred election.
 func (a *Actor) onlyPreferred(ctx context.Context) bool {
 	return rpc.New(a.client).CommonVersion(ctx, (&kmsg.ElectLeadersRequest{}).Key()) == 0
 }
 
-// request asks the controller, and notes its answer in the rows.
+// request sends ElectLeaders and stores the results in rows.
 func (a *Actor) request(ctx context.Context, kind Kind, rows []*Election) error {
-	ctx, cancel := within(ctx, longest)
+	ctx, cancel := withTimeout(ctx, electionTimeout)
 	defer cancel()
 	req := kmsg.NewPtrElectLeadersRequest()
 	req.ElectionType = 0
@@ -311,7 +312,7 @@ func (a *Actor) request(ctx context.Context, kind Kind, rows []*Election) error 
 		for _, p := range topic.Partitions {
 			row := byPartition[predict.TopicPartition{Topic: topic.Topic, Partition: p.Partition}]
 			if row == nil {
-				continue // nobody asked
+				continue // not requested
 			}
 			row.Done, row.Result = true, predict.ElectionDone
 			if err := kerr.TypedErrorForCode(p.ErrorCode); err != nil {
@@ -322,11 +323,11 @@ func (a *Actor) request(ctx context.Context, kind Kind, rows []*Election) error 
 	return nil
 }
 
-// observe waits until the brokers tell of new leaders, and notes who leads in the end.
+// observe waits until metadata shows the new leaders, and stores them in rows.
 func (a *Actor) observe(ctx context.Context, rows []*Election, answer *inspect.Answer[[]Election]) {
-	ctx, cancel := within(ctx, longest)
+	ctx, cancel := withTimeout(ctx, electionTimeout)
 	defer cancel()
-	// What the controller told nothing of may have been done all the same.
+	// Include rows without a result: their election may still have run.
 	var topics []string
 	for _, row := range rows {
 		if !slices.Contains(topics, row.Topic) {
@@ -336,7 +337,7 @@ func (a *Actor) observe(ctx context.Context, rows []*Election, answer *inspect.A
 	if len(topics) == 0 {
 		return
 	}
-	ticker := time.NewTicker(look)
+	ticker := time.NewTicker(leaderPollInterval)
 	defer ticker.Stop()
 	seen := map[predict.TopicPartition]*int32{}
 	for {
@@ -352,39 +353,40 @@ func (a *Actor) observe(ctx context.Context, rows []*Election, answer *inspect.A
 			if ok {
 				row.To = leader
 			}
-			// Another leader than predicted is news as well.
+			// Any change of leader ends the wait, even an unpredicted one.
 			pending = pending || row.Done && row.Result == predict.ElectionDone && (!ok || !same(leader, row.Predicted) && same(leader, row.From))
 		}
 		if !pending {
-			a.differences(rows, answer)
+			a.warnUnpredicted(rows, answer)
 			return
 		}
 		select {
 		case <-ctx.Done():
-			a.differences(rows, answer)
+			a.warnUnpredicted(rows, answer)
 			return
 		case <-ticker.C:
 		}
 	}
 }
 
-func (a *Actor) differences(rows []*Election, answer *inspect.Answer[[]Election]) {
+func (a *Actor) warnUnpredicted(rows []*Election, answer *inspect.Answer[[]Election]) {
 	for _, row := range rows {
 		if row.Done && row.Result == predict.ElectionDone && !same(row.To, row.Predicted) {
 			answer.Warnings = append(answer.Warnings, inspect.Problem{
 				Code: CodeNotAsPredicted, Target: row.String(),
-				Message: fmt.Sprintf("%s is led by %s after the election, but %s was predicted: the cluster changed in the meantime, or the brokers' metadata is not up to date yet", row, whom(row.To), whom(row.Predicted)),
+				Message: fmt.Sprintf("%s is led by %s after the election, but %s was predicted: the cluster changed in the meantime, or the brokers' metadata is not up to date yet", row, leaderName(row.To), leaderName(row.Predicted)),
 			})
 		}
 	}
 }
 
-// within leaves time to show what was found out.
-func within(ctx context.Context, most time.Duration) (context.Context, context.CancelFunc) {
+// withTimeout uses at most 90% of the remaining time, so that the caller can
+// still report partial results.
+func withTimeout(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	if deadline, ok := ctx.Deadline(); ok {
-		most = min(most, time.Until(deadline)*9/10)
+		limit = min(limit, time.Until(deadline)*9/10)
 	}
-	return context.WithTimeout(ctx, most)
+	return context.WithTimeout(ctx, limit)
 }
 
 func same(a, b *int32) bool {

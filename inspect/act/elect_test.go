@@ -69,8 +69,8 @@ func newFake(t *testing.T, answer func(*kmsg.ElectLeadersRequest, *kmsg.ElectLea
 			topic.Partitions = append(topic.Partitions, p)
 		}
 		resp.Topics = append(resp.Topics, topic)
-		for _, asked := range req.(*kmsg.DescribeTopicPartitionsRequest).Topics {
-			if asked.Topic == hiddenTopic {
+		for _, requested := range req.(*kmsg.DescribeTopicPartitionsRequest).Topics {
+			if requested.Topic == hiddenTopic {
 				hidden := kmsg.NewDescribeTopicPartitionsResponseTopic()
 				hidden.Topic, hidden.ErrorCode = kmsg.StringPtr(hiddenTopic), kerr.TopicAuthorizationFailed.Code
 				resp.Topics = append(resp.Topics, hidden)
@@ -83,10 +83,10 @@ func newFake(t *testing.T, answer func(*kmsg.ElectLeadersRequest, *kmsg.ElectLea
 
 // grant answers as a controller that grants all that it is asked for.
 func grant(req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeadersResponse) {
-	for _, asked := range req.Topics {
+	for _, requested := range req.Topics {
 		topic := kmsg.NewElectLeadersResponseTopic()
-		topic.Topic = asked.Topic
-		for _, number := range asked.Partitions {
+		topic.Topic = requested.Topic
+		for _, number := range requested.Partitions {
 			p := kmsg.NewElectLeadersResponseTopicPartition()
 			p.Partition = number
 			topic.Partitions = append(topic.Partitions, p)
@@ -152,16 +152,16 @@ func TestAnUncleanElectionTakesConsent(t *testing.T) {
 
 func TestOnlyWhatNeedsAnElectionIsAskedFor(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
-		var asked []int32
+		var requested []int32
 		actor, _ := newCluster(t, func(req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeadersResponse) {
 			for _, topic := range req.Topics {
-				asked = append(asked, topic.Partitions...)
+				requested = append(requested, topic.Partitions...)
 			}
 			grant(req, resp)
 		})
 		answer, err := actor.Elect(within(t, 10*time.Second), act.Preferred(), orders(1, 0, 7)...)
-		if err != nil || len(answer.Data) != 2 || !slices.Equal(asked, []int32{0}) {
-			t.Fatalf("%v, %v was asked for, %+v", err, asked, answer)
+		if err != nil || len(answer.Data) != 2 || !slices.Equal(requested, []int32{0}) {
+			t.Fatalf("%v, %v was asked for, %+v", err, requested, answer)
 		}
 		if row := answer.Data[0]; row.Partition != 1 || row.Done || row.Result != predict.ElectionNotNeeded {
 			t.Errorf("%+v", row)

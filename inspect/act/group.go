@@ -61,7 +61,7 @@ type RemovedMember struct {
 	// Done is whether the coordinator removed it.
 	Done bool `json:"done"`
 
-	classic bool // it speaks the classic protocol, perhaps in a consumer group
+	classic bool // uses the classic protocol, possibly in a consumer group
 }
 
 // PreviewDeleteGroup returns what [Actor.DeleteGroup] would delete. If the group has members,
@@ -75,7 +75,7 @@ func (a *Actor) PreviewDeleteGroup(ctx context.Context, group string) (inspect.A
 		return answer, err
 	}
 	if len(found.Members) > 0 {
-		answer.Errors = append(answer.Errors, a.inTheWay(*found, "delete the group", found.Members))
+		answer.Errors = append(answer.Errors, a.notEmpty(*found, "delete the group", found.Members))
 	}
 	return a.listOffsets(ctx, answer, nil)
 }
@@ -87,8 +87,8 @@ func (a *Actor) PreviewDeleteGroup(ctx context.Context, group string) (inspect.A
 // It requires DELETE on the group, and the ACLs of PreviewDeleteGroup.
 func (a *Actor) DeleteGroup(ctx context.Context, group string) (inspect.Answer[*Removal], error) {
 	answer, err := a.PreviewDeleteGroup(ctx, group)
-	if refused := blocked(answer.Errors); refused != nil {
-		return answer, *refused
+	if rejected := blocked(answer.Errors); rejected != nil {
+		return answer, *rejected
 	}
 	if err != nil || answer.Data == nil {
 		return answer, err
@@ -98,7 +98,7 @@ func (a *Actor) DeleteGroup(ctx context.Context, group string) (inspect.Answer[*
 		return deleted, errors.Join(err, deleted.Err)
 	})
 	if err != nil {
-		return refuse(answer, changeFailed(err, group, fmt.Sprintf("delete the group %q", group), "DELETE on the group"))
+		return reject(answer, changeFailed(err, group, fmt.Sprintf("delete the group %q", group), "DELETE on the group"))
 	}
 	for i := range answer.Data.Offsets {
 		answer.Data.Offsets[i].Done = true
@@ -119,29 +119,30 @@ func (a *Actor) PreviewDeleteOffsets(ctx context.Context, group string, partitio
 		return answer, err
 	}
 	var topics []string
-	for _, asked := range partitions {
-		if slices.Contains(topics, asked.Topic) {
+	for _, requested := range partitions {
+		if slices.Contains(topics, requested.Topic) {
 			continue
 		}
-		topics = append(topics, asked.Topic)
+		topics = append(topics, requested.Topic)
 		subscribed := slices.DeleteFunc(slices.Clone(found.Members), func(m inspect.Member) bool {
-			// A subscription that is not known is taken for one, as coordinators do.
-			return m.Topics != nil && !slices.Contains(m.Topics, asked.Topic)
+			// Like the coordinator, assume that an unknown subscription includes the
+			// topic.
+			return m.Topics != nil && !slices.Contains(m.Topics, requested.Topic)
 		})
 		if len(subscribed) > 0 {
-			p := a.inTheWay(*found, fmt.Sprintf("delete offsets in %q, to which the group subscribes", asked.Topic), subscribed)
-			p.Code, p.Target = CodeSubscribed, asked.Topic
+			p := a.notEmpty(*found, fmt.Sprintf("delete offsets in %q, to which the group subscribes", requested.Topic), subscribed)
+			p.Code, p.Target = CodeSubscribed, requested.Topic
 			answer.Errors = append(answer.Errors, p)
 		}
 	}
 	if answer, err = a.listOffsets(ctx, answer, partitions); err != nil {
 		return answer, err
 	}
-	for i, asked := range partitions {
-		if !slices.Contains(partitions[:i], asked) && !slices.ContainsFunc(answer.Data.Offsets, func(o CommittedOffset) bool { return covers(asked, o.TopicPartition) }) {
+	for i, requested := range partitions {
+		if !slices.Contains(partitions[:i], requested) && !slices.ContainsFunc(answer.Data.Offsets, func(o CommittedOffset) bool { return covers(requested, o.TopicPartition) }) {
 			answer.Errors = append(answer.Errors, inspect.Problem{
-				Code: CodeNotCommitted, Target: nameOf(asked),
-				Message: fmt.Sprintf("the group %q has no committed offset in %s; check the name, or see 'group describe --partitions'", group, nameOf(asked)),
+				Code: CodeNotCommitted, Target: nameOf(requested),
+				Message: fmt.Sprintf("the group %q has no committed offset in %s; check the name, or see 'group describe --partitions'", group, nameOf(requested)),
 			})
 		}
 	}
@@ -155,8 +156,8 @@ func (a *Actor) PreviewDeleteOffsets(ctx context.Context, group string, partitio
 // It requires DELETE on the group, READ on the topics, and the ACLs of PreviewDeleteOffsets.
 func (a *Actor) DeleteOffsets(ctx context.Context, group string, partitions ...predict.TopicPartition) (inspect.Answer[*Removal], error) {
 	answer, err := a.PreviewDeleteOffsets(ctx, group, partitions...)
-	if refused := blocked(answer.Errors); refused != nil {
-		return answer, *refused
+	if rejected := blocked(answer.Errors); rejected != nil {
+		return answer, *rejected
 	}
 	if err != nil || answer.Data == nil {
 		return answer, err
@@ -173,13 +174,13 @@ func (a *Actor) DeleteOffsets(ctx context.Context, group string, partitions ...p
 	})
 	doing, acl := fmt.Sprintf("delete offsets of the group %q", group), "DELETE on the group and READ on the topics"
 	if err != nil {
-		return refuse(answer, changeFailed(err, group, doing, acl))
+		return reject(answer, changeFailed(err, group, doing, acl))
 	}
 	answer.Data.Done = true
 	for i := range answer.Data.Offsets {
 		o := &answer.Data.Offsets[i]
-		err, told := deleted[o.Topic][o.Partition]
-		if !told {
+		err, ok := deleted[o.Topic][o.Partition]
+		if !ok {
 			err = errors.New("it is missing from the response")
 		}
 		if o.Done = err == nil; !o.Done {
@@ -190,7 +191,7 @@ func (a *Actor) DeleteOffsets(ctx context.Context, group string, partitions ...p
 	return answer, nil
 }
 
-// describe finds the group to change. found is nil if there is none, and the answer says why.
+// describe looks up a group. If the group is nil, the answer's Errors say why.
 func (a *Actor) describe(ctx context.Context, group string) (inspect.Answer[*Removal], *inspect.Group, error) {
 	described, err := a.in.DescribeGroups(ctx, inspect.GroupDetails{}, group)
 	answer := answerAbout[Removal](described)
@@ -202,7 +203,8 @@ func (a *Actor) describe(ctx context.Context, group string) (inspect.Answer[*Rem
 	return answer, &found, nil
 }
 
-// listOffsets adds the committed offsets of a group in some partitions, or all if none is named.
+// listOffsets adds the committed offsets of the given partitions, or of all if
+// none is given.
 func (a *Actor) listOffsets(ctx context.Context, answer inspect.Answer[*Removal], partitions []predict.TopicPartition) (inspect.Answer[*Removal], error) {
 	group := answer.Data.Group
 	read := a.commits
@@ -211,10 +213,10 @@ func (a *Actor) listOffsets(ctx context.Context, answer inspect.Answer[*Removal]
 	}
 	committed, err := read(ctx, group)
 	if err != nil {
-		return refuse(answer, problem.From(err, group, fmt.Sprintf("read the offsets of the group %q, so nothing was deleted", group), "DESCRIBE on the group and its topics"))
+		return reject(answer, problem.From(err, group, fmt.Sprintf("read the offsets of the group %q, so nothing was deleted", group), "DESCRIBE on the group and its topics"))
 	}
 	for at, commit := range committed {
-		if len(partitions) == 0 || slices.ContainsFunc(partitions, func(asked predict.TopicPartition) bool { return covers(asked, at) }) {
+		if len(partitions) == 0 || slices.ContainsFunc(partitions, func(requested predict.TopicPartition) bool { return covers(requested, at) }) {
 			answer.Data.Offsets = append(answer.Data.Offsets, CommittedOffset{TopicPartition: at, Offset: commit.Offset})
 		}
 	}
@@ -222,7 +224,7 @@ func (a *Actor) listOffsets(ctx context.Context, answer inspect.Answer[*Removal]
 	return answer, nil
 }
 
-// shareStarts reads where a share group begins in each partition: everything before is done.
+// shareStarts returns a share group's start offset for each partition.
 func (a *Actor) shareStarts(ctx context.Context, group string) (map[predict.TopicPartition]Commit, error) {
 	described, err := exchange.Await(ctx, func() (kadm.DescribedShareGroupsOffsets, error) {
 		return kadm.NewClient(a.client).DescribeShareGroupOffsets(ctx, group)
@@ -244,9 +246,9 @@ func byName(a, b predict.TopicPartition) int {
 	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }
 
-// covers reports whether a partition is the one asked for, or of the topic asked for.
-func covers(asked, at predict.TopicPartition) bool {
-	return asked == at || asked.Partition == predict.AllPartitions && asked.Topic == at.Topic
+// covers reports whether requested selects the partition at.
+func covers(requested, at predict.TopicPartition) bool {
+	return requested == at || requested.Partition == predict.AllPartitions && requested.Topic == at.Topic
 }
 
 func nameOf(tp predict.TopicPartition) string {
@@ -256,9 +258,9 @@ func nameOf(tp predict.TopicPartition) string {
 	return fmt.Sprintf("%s-%d", tp.Topic, tp.Partition)
 }
 
-// inTheWay names the members that have to leave before a change.
-func (a *Actor) inTheWay(group inspect.Group, doing string, members []inspect.Member) inspect.Problem {
-	const most = 5
+// notEmpty reports the members that must leave before a change.
+func (a *Actor) notEmpty(group inspect.Group, doing string, members []inspect.Member) inspect.Problem {
+	const limit = 5
 	var names []string
 	static := ""
 	for i, m := range members {
@@ -266,14 +268,14 @@ func (a *Actor) inTheWay(group inspect.Group, doing string, members []inspect.Me
 			static = *m.Instance
 		}
 		switch {
-		case i < most && m.Instance != nil:
+		case i < limit && m.Instance != nil:
 			names = append(names, fmt.Sprintf("%s (instance %s, at %s)", m.ID, *m.Instance, strings.TrimPrefix(m.Host, "/")))
-		case i < most:
+		case i < limit:
 			names = append(names, fmt.Sprintf("%s (at %s)", m.ID, strings.TrimPrefix(m.Host, "/")))
 		}
 	}
-	if len(members) > most {
-		names = append(names, fmt.Sprintf("%d more", len(members)-most))
+	if len(members) > limit {
+		names = append(names, fmt.Sprintf("%d more", len(members)-limit))
 	}
 	message := fmt.Sprintf("cannot %s: the group %q has members: %s; stop them and try again", doing, group.Group, strings.Join(names, ", "))
 	if static != "" {
@@ -282,7 +284,7 @@ func (a *Actor) inTheWay(group inspect.Group, doing string, members []inspect.Me
 	return inspect.Problem{Code: CodeGroupNotEmpty, Target: group.Group, Message: message, Cause: kerr.NonEmptyGroup}
 }
 
-// blocked returns the first problem that keeps a change from being tried.
+// blocked returns the first problem that prevents a change, or nil.
 func blocked(problems []inspect.Problem) *inspect.Problem {
 	for _, p := range problems {
 		if p.Code == CodeGroupNotEmpty || p.Code == CodeSubscribed {
@@ -292,7 +294,7 @@ func blocked(problems []inspect.Problem) *inspect.Problem {
 	return nil
 }
 
-// answerAbout returns an answer without a plan, from what was found out about its group.
+// answerAbout copies everything except Data from a group description.
 func answerAbout[Plan any](described inspect.Answer[[]inspect.Group]) inspect.Answer[*Plan] {
 	return inspect.Answer[*Plan]{
 		ClusterID: described.ClusterID, ObservedAt: described.ObservedAt,
@@ -300,16 +302,16 @@ func answerAbout[Plan any](described inspect.Answer[[]inspect.Group]) inspect.An
 	}
 }
 
-func refuse[Plan any](answer inspect.Answer[*Plan], p inspect.Problem) (inspect.Answer[*Plan], error) {
+func reject[Plan any](answer inspect.Answer[*Plan], p inspect.Problem) (inspect.Answer[*Plan], error) {
 	answer.Errors = append(answer.Errors, p)
 	return answer, p
 }
 
-// changeFailed is a change that a coordinator refused, or of which it is not known whether it
-// was made.
+// changeFailed reports a failed change. Without a Kafka error code, its outcome
+// is unknown.
 func changeFailed(err error, target, doing, acl string) inspect.Problem {
 	p := problem.From(err, target, doing, acl)
-	if _, refused := errors.AsType[*kerr.Error](err); !refused {
+	if _, rejected := errors.AsType[*kerr.Error](err); !rejected {
 		p.Message += "; the change may still have been applied: check with 'group describe'"
 	}
 	return p

@@ -179,9 +179,9 @@ func TestOffsetsThatCannotBeReadAreNotDeleted(t *testing.T) {
 		} {
 			fake.ControlKey(int16(kmsg.OffsetFetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
 				resp := req.ResponseKind().(*kmsg.OffsetFetchResponse)
-				for _, asked := range req.(*kmsg.OffsetFetchRequest).Groups {
+				for _, requested := range req.(*kmsg.OffsetFetchRequest).Groups {
 					group := kmsg.NewOffsetFetchResponseGroup()
-					group.Group, group.ErrorCode = asked.Group, kerr.GroupAuthorizationFailed.Code
+					group.Group, group.ErrorCode = requested.Group, kerr.GroupAuthorizationFailed.Code
 					resp.Groups = append(resp.Groups, group)
 				}
 				return resp, nil, true

@@ -37,12 +37,12 @@ func (a *Actor) PlanLive(ctx context.Context, plan inspect.Answer[*Reset]) (insp
 	}
 	others := slices.DeleteFunc(slices.Clone(plan.Errors), func(p inspect.Problem) bool { return p.Code == CodeGroupNotEmpty })
 	if len(others) == len(plan.Errors) {
-		return plan, nil // there are no members
+		return plan, nil // the group is empty
 	}
 	plan.Errors = others
 	_, why, err := a.pausable(ctx, plan.Data.Group)
 	if err != nil {
-		return refuse(plan, problem.From(err, plan.Data.Group, fmt.Sprintf("determine whether the group %q can be paused", plan.Data.Group), "DESCRIBE on the group"))
+		return reject(plan, problem.From(err, plan.Data.Group, fmt.Sprintf("determine whether the group %q can be paused", plan.Data.Group), "DESCRIBE on the group"))
 	}
 	if why != "" {
 		plan.Errors = append(plan.Errors, cannotPause(plan.Data.Group, why))
@@ -59,8 +59,8 @@ func cannotPause(group, why string) inspect.Problem {
 	return inspect.Problem{Code: CodeCannotPause, Target: group, Message: fmt.Sprintf("cannot reset the group %q while it is running: %s", group, why)}
 }
 
-// pausable returns a pauser for a group, or says why the group cannot be paused. Both are empty if it
-// has no members.
+// pausable returns a pauser for a group, and the reason if the group cannot be
+// paused. Both are zero for an empty group.
 func (a *Actor) pausable(ctx context.Context, group string) (p *pauser, why string, err error) {
 	described, err := a.in.DescribeGroups(ctx, inspect.GroupDetails{}, group)
 	if err != nil {
@@ -84,14 +84,15 @@ func (a *Actor) pausable(ctx context.Context, group string) (p *pauser, why stri
 		if now.State == "Stable" {
 			return &pauser{group: group, protocolType: now.ProtocolType, protocol: now.Protocol}, whyNotPaused(now), nil
 		}
-		// Members are described once the round is over.
+		// DescribeGroups omits member metadata during a rebalance.
 		if !rpc.Sleep(ctx, 200*time.Millisecond) {
 			return nil, "", fmt.Errorf("the group is in the state %s: %w", now.State, context.Cause(ctx))
 		}
 	}
 }
 
-// whyNotPaused names the members that cannot pause the group. Each of them may become the leader.
+// whyNotPaused returns why a group cannot be paused, or "". Every member must
+// support pausing, because any of them may become the leader.
 func whyNotPaused(group kadm.DescribedGroup) string {
 	var unable []string
 	for _, m := range group.Members {
@@ -112,15 +113,15 @@ func pauseNote(joined kadm.GroupMemberMetadata) memberbytes.PauseNote {
 	if consumer, ok := joined.AsConsumer(); ok {
 		return memberbytes.ParsePauseNote(consumer.UserData)
 	}
-	raw, _ := joined.Raw() // of a group with a protocol type of its own
+	raw, _ := joined.Raw() // custom protocol type
 	return memberbytes.ReadPauseNote(raw)
 }
 
 func notPausedBy(unable []string) string {
-	const most = 5
-	names := strings.Join(unable[:min(len(unable), most)], ", ")
-	if len(unable) > most {
-		names += fmt.Sprintf(" and %d more", len(unable)-most)
+	const limit = 5
+	names := strings.Join(unable[:min(len(unable), limit)], ", ")
+	if len(unable) > limit {
+		names += fmt.Sprintf(" and %d more", len(unable)-limit)
 	}
 	return "these members do not support pausing: " + names + "; update them to this version of groupkit's member.Member, or stop the members first"
 }
@@ -155,16 +156,17 @@ func (a *Actor) ResetLive(ctx context.Context, plan inspect.Answer[*Reset], save
 	p, why, err := a.pausable(ctx, group)
 	switch {
 	case err != nil:
-		return refuse(plan, problem.From(err, group, fmt.Sprintf("reset the group %q", group), "DESCRIBE on the group"))
+		return reject(plan, problem.From(err, group, fmt.Sprintf("reset the group %q", group), "DESCRIBE on the group"))
 	case why != "":
-		return refuse(plan, cannotPause(group, why))
+		return reject(plan, cannotPause(group, why))
 	case p == nil:
 		return a.Reset(ctx, plan, save)
 	}
-	// kgo sends all JoinGroup requests to a broker over one connection. If the actor's client is a member
-	// of the group, its request would wait behind the pauser's, which waits for that member.
+	// kgo sends all JoinGroup requests to a broker over one connection. If the
+	// actor's client is a group member, its request would queue after the
+	// pauser's, which waits for that member: a deadlock.
 	if p.client, err = sideclient.New(a.client); err != nil {
-		return refuse(plan, cannotPause(group, "cannot create a client to join it with: "+err.Error()))
+		return reject(plan, cannotPause(group, "cannot create a client to join it with: "+err.Error()))
 	}
 	defer p.client.Close()
 	r := &liveReset{actor: a, pauser: p, save: save, answer: plan}
@@ -173,8 +175,8 @@ func (a *Actor) ResetLive(ctx context.Context, plan inspect.Answer[*Reset], save
 	if err == nil {
 		return r.answer, nil
 	}
-	if refused, ok := errors.AsType[inspect.Problem](err); ok {
-		return refuse(r.answer, refused)
+	if rejected, ok := errors.AsType[inspect.Problem](err); ok {
+		return reject(r.answer, rejected)
 	}
 	after := "nothing was changed"
 	if r.sent {
@@ -185,31 +187,31 @@ func (a *Actor) ResetLive(ctx context.Context, plan inspect.Answer[*Reset], save
 		failed = cannotPause(group, err.Error())
 	}
 	failed.Message += "; " + after
-	return refuse(r.answer, failed)
+	return reject(r.answer, failed)
 }
 
-// A liveReset is one call of ResetLive.
+// liveReset is the state of one ResetLive call.
 type liveReset struct {
 	actor  *Actor
 	pauser *pauser
 	save   func(SavedOffsets) error
 	answer inspect.Answer[*Reset]
-	saved  bool // once, from before any change
+	saved  bool // offsets are saved only once, before any commit
 	sent   bool
 }
 
-// move commits the offsets in a group that is paused, and reads them back. It returns errAgain if the
-// pause ended before that.
+// move commits the offsets of a paused group and reads them back. It returns
+// errRejoin if the pause ended too early.
 func (r *liveReset) move(ctx context.Context) error {
 	reset := r.answer.Data
 	committed, err := r.actor.commits(ctx, reset.Group)
 	if err != nil {
 		return err
 	}
-	var fence int64 // the highest of the group, which must not fall
+	var fence int64 // the group's highest fencing token, which must not decrease
 	for _, now := range committed {
-		_, noted := memberbytes.ReadFence(now.Metadata)
-		fence = max(fence, noted)
+		_, token := memberbytes.ReadFence(now.Metadata)
+		fence = max(fence, token)
 	}
 	before := SavedOffsets{ClusterID: r.answer.ClusterID, Group: reset.Group, SavedAt: time.Now().UTC()}
 	for i := range reset.Partitions {
@@ -223,7 +225,7 @@ func (r *liveReset) move(ctx context.Context) error {
 		}
 		if !r.saved {
 			if row.From = now; now != nil {
-				row.End = max(row.End, now.Offset) // records have come since the plan was made
+				row.End = max(row.End, now.Offset) // the log may have grown since planning
 			}
 			row.measure()
 		}
@@ -255,7 +257,7 @@ func (r *liveReset) move(ctx context.Context) error {
 		}
 	}
 	if !reset.Done && r.pauser.heartbeat(ctx) != nil {
-		return errAgain // members have gone on meanwhile
+		return errRejoin // the members have resumed
 	}
 	r.answer.Errors = append(r.answer.Errors, wrong...)
 	return nil
@@ -273,8 +275,8 @@ func (r *liveReset) notReset(row PartitionReset, is *Commit, err error) inspect.
 	}
 }
 
-// commit sends offsets as the member that has paused the group: the coordinator refuses them if the
-// pause is over. It returns errors by partition.
+// commit commits as the pausing member, so the coordinator rejects the offsets
+// if the pause has ended. It returns errors by partition.
 func (p *pauser) commit(ctx context.Context, rows []PartitionReset) (map[predict.TopicPartition]error, error) {
 	var offsets kadm.Offsets
 	for _, row := range rows {

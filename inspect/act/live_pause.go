@@ -18,24 +18,23 @@ import (
 )
 
 const (
-	// pauseSession is how long a group stays paused if this process dies.
+	// pauseSession is how long the group stays paused if this process dies.
 	pauseSession = 10 * time.Second
-	// pauseRebalance is how long JoinGroup may wait for others, whose own timeout may be as long.
+	// pauseRebalance is the pauser's rebalance timeout. It is long because the
+	// other members may need as much time to rejoin.
 	pauseRebalance = 5 * time.Minute
 	pauseHeartbeat = 300 * time.Millisecond
 )
 
-// errNotPaused: the time was up before all members had given up their partitions.
 var errNotPaused = errors.New("its members did not release their partitions before the timeout; increase the timeout, or look for a slow handler")
 
-// errAgain: the generation is over, or the coordinator does not know the member any more. Joining
-// again helps.
-var errAgain = errors.New("the group started another rebalance")
+// errRejoin means that the pauser's generation has ended and it must rejoin.
+var errRejoin = errors.New("the group started another rebalance")
 
-// A pauser is a member of a classic group that subscribes to nothing and asks the leader to pause the
-// group for as long as it is there. See [memberbytes.PauseNote].
+// pauser joins a classic group with an empty subscription, and requests that
+// the leader assign no partitions until it leaves. See [memberbytes.PauseNote].
 type pauser struct {
-	client                        *kgo.Client // used for nothing else
+	client                        *kgo.Client // not shared
 	group, protocolType, protocol string
 
 	id         string
@@ -43,8 +42,8 @@ type pauser struct {
 	leads      bool
 }
 
-// during pauses the group, calls f, and lets the group go on. If f returns errAgain it pauses it once
-// more.
+// during calls f while the group is paused. After a retriable error, it pauses
+// the group and calls f again.
 func (p *pauser) during(ctx context.Context, f func(context.Context) error) error {
 	defer p.leave(ctx)
 	for {
@@ -52,7 +51,7 @@ func (p *pauser) during(ctx context.Context, f func(context.Context) error) erro
 		if err == nil {
 			err = f(ctx)
 		}
-		if err == nil || !mayTryAgain(err) {
+		if err == nil || !shouldRejoin(err) {
 			return err
 		}
 		if errors.Is(err, kerr.UnknownMemberID) {
@@ -64,17 +63,18 @@ func (p *pauser) during(ctx context.Context, f func(context.Context) error) erro
 	}
 }
 
-// mayTryAgain reports whether it may help to join again after an error.
-func mayTryAgain(err error) bool {
+// shouldRejoin reports whether rejoining may resolve err.
+func shouldRejoin(err error) bool {
 	if _, decided := errors.AsType[inspect.Problem](err); decided || errors.Is(err, kgo.ErrClientClosed) {
 		return false
 	}
-	refusal, refused := errors.AsType[*kerr.Error](err)
-	return !refused || refusal.Retriable || isOfGroup(err) // otherwise a broker cannot be reached
+	kafkaErr, rejected := errors.AsType[*kerr.Error](err)
+	return !rejected || kafkaErr.Retriable || isGroupError(err) // errors without a code are network errors
 }
 
-// isOfGroup reports whether a coordinator refuses a member, or is none, and not one of its offsets.
-func isOfGroup(err error) bool {
+// isGroupError reports whether err concerns the membership or the coordinator,
+// rather than one offset.
+func isGroupError(err error) bool {
 	for _, of := range []error{kerr.UnknownMemberID, kerr.IllegalGeneration, kerr.RebalanceInProgress, kerr.NotCoordinator, kerr.CoordinatorLoadInProgress, kerr.CoordinatorNotAvailable} {
 		if errors.Is(err, of) {
 			return true
@@ -83,17 +83,17 @@ func isOfGroup(err error) bool {
 	return false
 }
 
-// pause returns once the group is paused.
+// pause blocks until the group is paused.
 func (p *pauser) pause(ctx context.Context) error {
-	answer, err := p.round(ctx)
+	reply, err := p.rebalance(ctx)
 	if err != nil {
 		return err
 	}
-	if len(answer.Unable) > 0 {
-		return cannotPause(p.group, notPausedBy(answer.Unable))
+	if len(reply.Unable) > 0 {
+		return cannotPause(p.group, notPausedBy(reply.Unable))
 	}
 	joined := time.Now()
-	for !answer.Paused {
+	for !reply.Paused {
 		if !rpc.Sleep(ctx, pauseHeartbeat) {
 			return errNotPaused
 		}
@@ -101,14 +101,15 @@ func (p *pauser) pause(ctx context.Context) error {
 			return err
 		}
 		if p.leads && time.Since(joined) > pauseSession {
-			return errAgain // nobody else calls a round in a group that is eager
+			return errRejoin // in an eager group, no other member triggers a rebalance
 		}
 	}
 	return nil
 }
 
-// round takes part in one round, and returns what the leader answers.
-func (p *pauser) round(ctx context.Context) (memberbytes.PauseAnswer, error) {
+// rebalance joins and syncs once, and returns the leader's reply to the pause
+// request.
+func (p *pauser) rebalance(ctx context.Context) (memberbytes.PauseAnswer, error) {
 	joined, err := p.join(ctx)
 	if err != nil {
 		return memberbytes.PauseAnswer{}, err
@@ -117,26 +118,26 @@ func (p *pauser) round(ctx context.Context) (memberbytes.PauseAnswer, error) {
 	req := kmsg.NewPtrSyncGroupRequest()
 	req.Group, req.MemberID, req.Generation = p.group, p.id, p.generation
 	req.ProtocolType, req.Protocol = &p.protocolType, &p.protocol
-	var answer memberbytes.PauseAnswer
+	var reply memberbytes.PauseAnswer
 	if p.leads {
-		answer, req.GroupAssignment = p.plan(joined.Members)
+		reply, req.GroupAssignment = p.emptyAssignment(joined.Members)
 	}
 	resp, err := request(ctx, req.RequestWith, p.client)
 	if err == nil {
 		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
 	if err != nil || p.leads {
-		return answer, err
+		return reply, err
 	}
 	assigned, err := memberbytes.Assignment(resp.MemberAssignment)
-	answer, known := memberbytes.ParsePauseAnswer(assigned.UserData)
+	reply, known := memberbytes.ParsePauseAnswer(assigned.UserData)
 	if err != nil || !known {
-		return answer, cannotPause(p.group, notPausedBy([]string{joined.LeaderID}))
+		return reply, cannotPause(p.group, notPausedBy([]string{joined.LeaderID}))
 	}
-	return answer, nil
+	return reply, nil
 }
 
-// join sends JoinGroup until it brings a generation.
+// join sends JoinGroup, and repeats it after MEMBER_ID_REQUIRED.
 func (p *pauser) join(ctx context.Context) (*kmsg.JoinGroupResponse, error) {
 	meta := kmsg.NewConsumerMemberMetadata()
 	meta.Version, meta.Generation, meta.UserData = 3, -1, memberbytes.PauseNote{Asks: memberbytes.PauseVersion}.Encode()
@@ -161,25 +162,25 @@ func (p *pauser) join(ctx context.Context) (*kmsg.JoinGroupResponse, error) {
 	}
 }
 
-// plan gives nobody a partition: the coordinator made this member the leader, because the former one
-// has gone.
-func (p *pauser) plan(members []kmsg.JoinGroupResponseMember) (memberbytes.PauseAnswer, []kmsg.SyncGroupRequestGroupAssignment) {
-	answer := memberbytes.PauseAnswer{Leader: p.id, Paused: true}
-	var nothing []kmsg.SyncGroupRequestGroupAssignment
+// emptyAssignment assigns no partitions. It is used if the previous leader has
+// left and the coordinator elected the pauser.
+func (p *pauser) emptyAssignment(members []kmsg.JoinGroupResponseMember) (memberbytes.PauseAnswer, []kmsg.SyncGroupRequestGroupAssignment) {
+	reply := memberbytes.PauseAnswer{Leader: p.id, Paused: true}
+	var assignments []kmsg.SyncGroupRequestGroupAssignment
 	for _, m := range members {
 		one := kmsg.NewSyncGroupRequestGroupAssignment()
 		one.MemberID, one.MemberAssignment = m.MemberID, new(kmsg.ConsumerMemberAssignment).AppendTo(nil)
-		nothing = append(nothing, one)
+		assignments = append(assignments, one)
 		subscription, err := memberbytes.Subscription(m.ProtocolMetadata)
-		answer.Paused = answer.Paused && err == nil && len(subscription.OwnedPartitions) == 0
+		reply.Paused = reply.Paused && err == nil && len(subscription.OwnedPartitions) == 0
 		if m.MemberID != p.id && memberbytes.ParsePauseNote(subscription.UserData) == (memberbytes.PauseNote{}) {
-			answer.Unable = append(answer.Unable, m.MemberID)
+			reply.Unable = append(reply.Unable, m.MemberID)
 		}
 	}
-	return answer, nothing
+	return reply, assignments
 }
 
-// heartbeat reports whether the generation lasts.
+// heartbeat returns an error if the generation has ended.
 func (p *pauser) heartbeat(ctx context.Context) error {
 	req := kmsg.NewPtrHeartbeatRequest()
 	req.Group, req.MemberID, req.Generation = p.group, p.id, p.generation
@@ -190,7 +191,8 @@ func (p *pauser) heartbeat(ctx context.Context) error {
 	return kerr.ErrorForCode(resp.ErrorCode)
 }
 
-// leave lets the group go on, at the latest when the session ends.
+// leave resumes the group. If it fails, the session timeout has the same
+// effect.
 func (p *pauser) leave(ctx context.Context) {
 	if p.id == "" {
 		return
@@ -205,8 +207,8 @@ func (p *pauser) leave(ctx context.Context) {
 	_, _ = request(ctx, req.RequestWith, p.client)
 }
 
-// commitOffsets commits in the generation of this member. It returns errors by partition, or one if
-// the whole request failed.
+// commitOffsets commits in the pauser's generation. It returns errors by
+// partition, or an error if the whole request failed.
 func (p *pauser) commitOffsets(ctx context.Context, offsets kadm.Offsets) (map[predict.TopicPartition]error, error) {
 	topics := make([]string, 0, len(offsets))
 	for topic := range offsets {
@@ -221,7 +223,7 @@ func (p *pauser) commitOffsets(ctx context.Context, offsets kadm.Offsets) (map[p
 	names := map[[16]byte]string{}
 	for name, partitions := range offsets {
 		topic := kmsg.NewOffsetCommitRequestTopic()
-		topic.Topic, topic.TopicID = name, details[name].ID // by which OffsetCommit v10 goes
+		topic.Topic, topic.TopicID = name, details[name].ID // OffsetCommit v10 uses topic IDs
 		names[topic.TopicID] = name
 		for number, o := range partitions {
 			partition := kmsg.NewOffsetCommitRequestTopicPartition()
@@ -241,7 +243,7 @@ func (p *pauser) commitOffsets(ctx context.Context, offsets kadm.Offsets) (map[p
 		}
 		for _, partition := range topic.Partitions {
 			err := kerr.ErrorForCode(partition.ErrorCode)
-			if isOfGroup(err) {
+			if isGroupError(err) {
 				return nil, err
 			}
 			if err != nil {
@@ -252,7 +254,7 @@ func (p *pauser) commitOffsets(ctx context.Context, offsets kadm.Offsets) (map[p
 	return failures, nil
 }
 
-// request sends a request, and returns when it is answered or ctx ends.
+// request sends a request and waits for the response, or until ctx is done.
 func request[Response any](ctx context.Context, send func(context.Context, kmsg.Requestor) (Response, error), client *kgo.Client) (Response, error) {
 	return exchange.Await(ctx, func() (Response, error) { return send(ctx, client) })
 }

@@ -78,7 +78,7 @@ func (a *Actor) RemoveMembers(ctx context.Context, group string, members ...Memb
 		return answer, err
 	}
 	if t := answer.Data.Type; t != nil && *t != "classic" && *t != "consumer" {
-		return refuse(answer, inspect.Problem{
+		return reject(answer, inspect.Problem{
 			Code: inspect.CodeUnsupported, Target: group,
 			Message: fmt.Sprintf("cannot remove members of the %s group %q: only classic and consumer groups support it; stop the member and wait until its session times out", *t, group),
 		})
@@ -101,7 +101,7 @@ func (a *Actor) RemoveMembers(ctx context.Context, group string, members ...Memb
 
 func (a *Actor) leaveClassic(ctx context.Context, group string, m RemovedMember) error {
 	req := kmsg.NewPtrLeaveGroupRequest()
-	req.Group, req.MemberID = group, m.ID // the ID is for brokers before 2.4
+	req.Group, req.MemberID = group, m.ID // brokers before 2.4 read MemberID
 	member := kmsg.NewLeaveGroupRequestMember()
 	member.MemberID, member.InstanceID = m.ID, m.Instance
 	member.Reason = kmsg.StringPtr("removed by an operator")
@@ -121,7 +121,7 @@ func (a *Actor) leaveClassic(ctx context.Context, group string, m RemovedMember)
 	return nil
 }
 
-// leaveConsumer sends the heartbeat with which a member leaves (KIP-848).
+// leaveConsumer sends a KIP-848 leave heartbeat on behalf of the member.
 func (a *Actor) leaveConsumer(ctx context.Context, group string, m RemovedMember) error {
 	req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	req.Group, req.MemberID, req.InstanceID, req.MemberEpoch = group, m.ID, m.Instance, -1

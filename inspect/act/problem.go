@@ -14,7 +14,8 @@ import (
 	"github.com/groupkit/groupkit/inspect/predict"
 )
 
-// problem says why the election was, or will be, refused.
+// problem returns why the election was or would be rejected, and false if it
+// succeeds.
 func (e Election) problem(kind Kind) (inspect.Problem, bool) {
 	p := inspect.Problem{Code: inspect.Code(e.Result), Target: e.String()}
 	switch e.Result {
@@ -28,7 +29,7 @@ func (e Election) problem(kind Kind) (inspect.Problem, bool) {
 			p.Message = fmt.Sprintf("the topic %q does not exist on this cluster, or DESCRIBE on it is denied; check its name", e.Topic)
 		}
 	case predict.ElectionPreferredUnavailable:
-		p.Message = fmt.Sprintf("%s stays with %s: its preferred replica is down or out of sync", e, whom(e.From))
+		p.Message = fmt.Sprintf("%s stays with %s: its preferred replica is down or out of sync", e, leaderName(e.From))
 		if e.From == nil {
 			p.Message = fmt.Sprintf("%s stays without a leader: no in-sync or eligible replica is up", e)
 		}
@@ -45,14 +46,14 @@ func (e Election) problem(kind Kind) (inspect.Problem, bool) {
 // String returns topic-partition.
 func (e Election) String() string { return fmt.Sprintf("%s-%d", e.Topic, e.Partition) }
 
-func whom(leader *int32) string {
+func leaderName(leader *int32) string {
 	if leader == nil {
 		return "nobody"
 	}
 	return fmt.Sprintf("broker %d", *leader)
 }
 
-// fewOf names the first, and counts the others.
+// fewOf names the first partition and counts the rest.
 func fewOf(rows []*Election) string {
 	if len(rows) == 1 {
 		return rows[0].String()
@@ -60,15 +61,15 @@ func fewOf(rows []*Election) string {
 	return fmt.Sprintf("%s and %d more", rows[0], len(rows)-1)
 }
 
-// leftOut is an answer that tells nothing of some partitions.
-func leftOut(kind Kind, rows []*Election) inspect.Problem {
+// missingFromResponse reports partitions that the controller's response omits.
+func missingFromResponse(kind Kind, rows []*Election) inspect.Problem {
 	return inspect.Problem{
 		Code: inspect.CodeRequestFailed, Target: rows[0].String(),
 		Message: fmt.Sprintf("the controller's response omits the %v election of %s, so its outcome is unknown; check the partition leaders", kind, fewOf(rows)),
 	}
 }
 
-// problemOf is a request that failed as a whole.
+// problemOf reports the failure of a whole request.
 func problemOf(err error, doing string) inspect.Problem {
 	p := inspect.Problem{Code: inspect.CodeRequestFailed, Target: "cluster", Cause: err}
 	var network net.Error

@@ -24,7 +24,7 @@ import (
 // Position is the target of an offset reset in each partition.
 type Position struct {
 	kind positionKind
-	n    int64 // an offset, a distance or milliseconds
+	n    int64 // an offset, a shift or Unix milliseconds
 	from *offsetsFrom
 }
 
@@ -36,7 +36,7 @@ const (
 	toTime
 	toOffset
 	shiftBy
-	toOthers // offsets that differ by partition
+	toOffsets // a separate offset for each partition
 )
 
 // ToStart resets to the log start offset.
@@ -122,7 +122,7 @@ func (a *Actor) PlanReset(ctx context.Context, group string, position Position, 
 			return answer, nil
 		}
 		if len(partitions) == 0 && position.from.group != "" {
-			answer.Warnings = append(answer.Warnings, leftAlone(group, position.from.group, committed, offsets)...)
+			answer.Warnings = append(answer.Warnings, unchangedWarning(group, position.from.group, committed, offsets)...)
 		}
 		position.from = &offsetsFrom{offsets: offsets}
 		partitions = slices.Collect(maps.Keys(offsets))
@@ -135,7 +135,7 @@ func (a *Actor) PlanReset(ctx context.Context, group string, position Position, 
 	}
 	logs, err := a.logs(ctx, partitions, position)
 	if err != nil {
-		return refuse(answer, problem.From(err, problem.Cluster, "read the partitions' start and end offsets", "DESCRIBE on the topics"))
+		return reject(answer, problem.From(err, problem.Cluster, "read the partitions' start and end offsets", "DESCRIBE on the topics"))
 	}
 	for _, at := range logs.expand(partitions) {
 		row := PartitionReset{TopicPartition: at}
@@ -157,7 +157,7 @@ func (a *Actor) PlanReset(ctx context.Context, group string, position Position, 
 		}
 		row.To = &Commit{Offset: to, LeaderEpoch: -1}
 		if row.From != nil && memberbytes.HasNotes(row.From.Metadata) {
-			row.To.Metadata = row.From.Metadata // other clients keep there what belongs to the old offset
+			row.To.Metadata = row.From.Metadata // other clients' metadata describes the old offset, and is dropped
 		}
 		row.measure()
 		answer.Data.Partitions = append(answer.Data.Partitions, row)
@@ -168,7 +168,7 @@ func (a *Actor) PlanReset(ctx context.Context, group string, position Position, 
 	return answer, nil
 }
 
-// measure counts what is handled again or skipped, within what the partition has.
+// measure sets Again and Skipped, counting only offsets that are in the log.
 func (p *PartitionReset) measure() {
 	if p.From == nil || p.To == nil {
 		return
@@ -179,7 +179,7 @@ func (p *PartitionReset) measure() {
 	p.Again, p.Skipped = &again, &skipped
 }
 
-// logs are where partitions begin and end, and have the first record after a time.
+// logs holds the start, end and by-timestamp offsets of partitions.
 type logs struct{ start, end, after kadm.ListedOffsets }
 
 func (a *Actor) logs(ctx context.Context, partitions []predict.TopicPartition, position Position) (logs, error) {
@@ -195,7 +195,8 @@ func (a *Actor) logs(ctx context.Context, partitions []predict.TopicPartition, p
 			return l, err
 		}
 		if position.kind == toTime {
-			// Before the end, so that a record that comes meanwhile is not out of range.
+			// List these before the end offsets, so that a record produced in between
+			// is not out of range.
 			if l.after, err = listedInPart(admin.ListOffsetsAfterMilli(ctx, position.n, topics...)); err != nil {
 				return l, err
 			}
@@ -205,19 +206,19 @@ func (a *Actor) logs(ctx context.Context, partitions []predict.TopicPartition, p
 	})
 }
 
-// listedInPart notes errors of some brokers, or of none that leads, at the partitions that they
-// are about, so that the others can be reset.
+// listedInPart converts shard errors to per-partition errors, so that the other
+// partitions can still be planned.
 func listedInPart(listed kadm.ListedOffsets, err error) (kadm.ListedOffsets, error) {
 	failed, ok := errors.AsType[*kadm.ShardErrors](err)
 	if !ok || failed.AllFailed {
 		return listed, err
 	}
 	for _, shard := range failed.Errs {
-		asked, ok := shard.Req.(*kmsg.ListOffsetsRequest)
+		requested, ok := shard.Req.(*kmsg.ListOffsetsRequest)
 		if !ok {
 			return listed, err
 		}
-		for _, topic := range asked.Topics {
+		for _, topic := range requested.Topics {
 			if listed[topic.Topic] == nil {
 				listed[topic.Topic] = map[int32]kadm.ListedOffset{}
 			}
@@ -229,15 +230,16 @@ func listedInPart(listed kadm.ListedOffsets, err error) (kadm.ListedOffsets, err
 	return listed, nil
 }
 
-// expand puts the partitions of a topic in the place of [predict.AllPartitions], and sorts.
-func (l logs) expand(asked []predict.TopicPartition) []predict.TopicPartition {
+// expand replaces [predict.AllPartitions] with the topic's partitions, and
+// sorts the result.
+func (l logs) expand(requested []predict.TopicPartition) []predict.TopicPartition {
 	var all []predict.TopicPartition
-	for _, at := range asked {
+	for _, at := range requested {
 		if at.Partition != predict.AllPartitions {
 			all = append(all, at)
 			continue
 		}
-		for number := range l.end[at.Topic] { // -1 stands for a topic that cannot be read
+		for number := range l.end[at.Topic] { // kadm reports a topic error as partition -1
 			all = append(all, predict.TopicPartition{Topic: at.Topic, Partition: number})
 		}
 		if len(l.end[at.Topic]) == 0 {
@@ -248,7 +250,7 @@ func (l logs) expand(asked []predict.TopicPartition) []predict.TopicPartition {
 	return slices.Compact(all)
 }
 
-// find notes where a partition begins and ends, and returns the offset of a position.
+// find sets the row's Start and End, and resolves position to an offset.
 func (l logs) find(row *PartitionReset, position Position) (int64, error) {
 	read := func(listed kadm.ListedOffsets) (int64, error) {
 		found, ok := listed.Lookup(row.Topic, row.Partition)
@@ -275,7 +277,7 @@ func (l logs) find(row *PartitionReset, position Position) (int64, error) {
 		return read(l.after)
 	case toOffset:
 		return position.n, nil
-	case toOthers:
+	case toOffsets:
 		return position.from.offsets[row.TopicPartition], nil
 	}
 	switch {

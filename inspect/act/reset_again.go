@@ -51,7 +51,7 @@ func (a *Actor) PlanAgain(ctx context.Context, plan inspect.Answer[*Reset], anyw
 		return nil
 	})
 	answer.Warnings = append(answer.Warnings, warnings...)
-	for _, p := range plan.Errors { // it has no part for these, unless they are about members
+	for _, p := range plan.Errors { // the plan has no rows for these errors, so they were not rechecked
 		if p.Code != CodeGroupNotEmpty && p.Code != CodeCannotPause {
 			answer.Errors = append(answer.Errors, p)
 		}
@@ -59,11 +59,12 @@ func (a *Actor) PlanAgain(ctx context.Context, plan inspect.Answer[*Reset], anyw
 	return answer, err
 }
 
-// differsFrom returns what speaks against a plan that was made when the partition was as given.
+// differsFrom reports a change since planning that invalidates the plan, or
+// nil.
 func (p *PartitionReset) differsFrom(was PartitionReset) *inspect.Problem {
-	had := func(offset int64, r *PartitionReset) bool { return offset >= r.Start && offset <= r.End }
+	inRange := func(offset int64, r *PartitionReset) bool { return offset >= r.Start && offset <= r.End }
 	switch {
-	case p.To != nil && had(p.To.Offset, &was) && !had(p.To.Offset, p):
+	case p.To != nil && inRange(p.To.Offset, &was) && !inRange(p.To.Offset, p):
 		return &inspect.Problem{
 			Code: CodeOutOfRange, Target: nameOf(p.TopicPartition),
 			Message: fmt.Sprintf("%s no longer has the planned offset %v: its offsets now range from %d to %d", nameOf(p.TopicPartition), p.To, p.Start, p.End),
@@ -77,15 +78,14 @@ func (p *PartitionReset) differsFrom(was PartitionReset) *inspect.Problem {
 	return nil
 }
 
-// planCommits plans to commit what is given for each partition. check may change a row, or say why
-// it cannot be carried out.
+// planCommits plans the given commits. check may modify a row or reject it.
 func (a *Actor) planCommits(ctx context.Context, cluster *string, group string, wanted []PartitionReset, check func(now *PartitionReset, was PartitionReset) *inspect.Problem) (inspect.Answer[*Reset], error) {
 	answer, committed, err := a.begin(ctx, group, true)
 	if err != nil || answer.Data == nil {
 		return answer, err
 	}
 	if cluster != nil && answer.ClusterID != nil && *cluster != *answer.ClusterID {
-		return refuse(answer, inspect.Problem{
+		return reject(answer, inspect.Problem{
 			Code: CodeOtherCluster, Target: problem.Cluster,
 			Message: fmt.Sprintf("the offsets were saved on cluster %s, but this is cluster %s; connect to the original cluster", *cluster, *answer.ClusterID),
 		})
@@ -96,12 +96,12 @@ func (a *Actor) planCommits(ctx context.Context, cluster *string, group string, 
 	}
 	logs, err := a.logs(ctx, partitions, ToEnd())
 	if err != nil {
-		return refuse(answer, problem.From(err, problem.Cluster, "read the partitions' start and end offsets", "DESCRIBE on the topics"))
+		return reject(answer, problem.From(err, problem.Cluster, "read the partitions' start and end offsets", "DESCRIBE on the topics"))
 	}
-	var fence int64 // the highest of the group, which must not fall
+	var fence int64 // the group's highest fencing token, which must not decrease
 	for _, now := range committed {
-		_, noted := memberbytes.ReadFence(now.Metadata)
-		fence = max(fence, noted)
+		_, token := memberbytes.ReadFence(now.Metadata)
+		fence = max(fence, token)
 	}
 	for _, was := range wanted {
 		row := PartitionReset{TopicPartition: was.TopicPartition, From: offsetIn(committed, was.TopicPartition)}

@@ -36,7 +36,7 @@ type SavedOffsets struct {
 	Offsets   []SavedOffset `json:"offsets"`
 }
 
-// keep calls save, which may be nil.
+// keep calls save unless it is nil.
 func (s SavedOffsets) keep(save func(SavedOffsets) error) error {
 	if save == nil {
 		return nil
@@ -81,13 +81,14 @@ func (a *Actor) Reset(ctx context.Context, plan inspect.Answer[*Reset], save fun
 	doing := fmt.Sprintf("reset the group %q", group)
 	committed, err := a.commits(ctx, group)
 	if err != nil {
-		return refuse(answer, problem.From(err, group, doing, "DESCRIBE on the group and its topics"))
+		return reject(answer, problem.From(err, group, doing, "DESCRIBE on the group and its topics"))
 	}
 	before := SavedOffsets{ClusterID: now.ClusterID, Group: group, SavedAt: time.Now().UTC()}
 	for _, row := range answer.Data.Partitions {
-		// The same offset with other metadata may be of a later term, whose fence must stay.
+		// Compare the metadata too: it may hold a newer fencing token, which must
+		// not be overwritten.
 		if now := offsetIn(committed, row.TopicPartition); !isCommitted(committed, row.TopicPartition, row.From) || now != nil && now.Metadata != row.From.Metadata {
-			return refuse(answer, inspect.Problem{
+			return reject(answer, inspect.Problem{
 				Code: CodeOffsetsMoved, Target: nameOf(row.TopicPartition),
 				Message: fmt.Sprintf("cannot %s: it committed in %s since the plan was made; nothing was changed; stop the committing client and make a new plan", doing, nameOf(row.TopicPartition)),
 			})
@@ -95,14 +96,14 @@ func (a *Actor) Reset(ctx context.Context, plan inspect.Answer[*Reset], save fun
 		before.Offsets = append(before.Offsets, SavedOffset{TopicPartition: row.TopicPartition, Commit: row.From})
 	}
 	if err := before.keep(save); err != nil {
-		return refuse(answer, inspect.Problem{
+		return reject(answer, inspect.Problem{
 			Code: CodeNotSaved, Target: group, Cause: err,
 			Message: fmt.Sprintf("cannot %s: its current offsets cannot be saved: %v; nothing was changed", doing, err),
 		})
 	}
 	failures := a.commit(ctx, answer.Data)
 	if committed, err = a.commits(ctx, group); err != nil {
-		return refuse(answer, inspect.Problem{
+		return reject(answer, inspect.Problem{
 			Code: CodeNotReset, Target: group, Cause: errors.Join(err, failures[predict.TopicPartition{}]),
 			Message: fmt.Sprintf("the offsets of the group %q were sent but could not be read back (%v); check them with 'group describe --partitions'", group, err),
 		})
@@ -120,15 +121,15 @@ func (a *Actor) Reset(ctx context.Context, plan inspect.Answer[*Reset], save fun
 		}
 		answer.Errors = append(answer.Errors, inspect.Problem{
 			Code: CodeNotReset, Target: nameOf(row.TopicPartition), Cause: failures[row.TopicPartition],
-			Message: fmt.Sprintf("%s is at %s instead of the planned %s: %s; make sure that no member is running, then reset this partition with: %s", nameOf(row.TopicPartition), offsetIn(committed, row.TopicPartition), row.To, why, a.again(group, *row)),
+			Message: fmt.Sprintf("%s is at %s instead of the planned %s: %s; make sure that no member is running, then reset this partition with: %s", nameOf(row.TopicPartition), offsetIn(committed, row.TopicPartition), row.To, why, a.retryCommand(group, *row)),
 		})
 	}
 	return answer, nil
 }
 
-// again is a command that finishes a reset in one partition. A whole reset by a distance would move
-// the others twice.
-func (a *Actor) again(group string, p PartitionReset) string {
+// retryCommand returns the command that completes the reset of one partition.
+// Repeating a whole relative reset would shift the other partitions twice.
+func (a *Actor) retryCommand(group string, p PartitionReset) string {
 	at := fmt.Sprintf("%s:%d", p.Topic, p.Partition)
 	if p.To == nil {
 		return a.command("delete-offsets", group, "--topic", at, "--execute")
@@ -136,8 +137,9 @@ func (a *Actor) again(group string, p PartitionReset) string {
 	return a.command("reset", group, "--to", p.To.String(), "--topic", at, "--execute")
 }
 
-// commit sends the offsets in one request, so that a group with members refuses them all. It
-// returns errors by partition, and that of a whole request under the zero value.
+// commit sends all offsets in one request, so that a non-empty group rejects
+// them all. It returns errors by partition; a request-level error has the zero
+// key.
 func (a *Actor) commit(ctx context.Context, reset *Reset) map[predict.TopicPartition]error {
 	failures := map[predict.TopicPartition]error{}
 	offsets, deleted := kadm.Offsets{}, kadm.TopicsSet{}
@@ -176,8 +178,8 @@ func (a *Actor) commit(ctx context.Context, reset *Reset) map[predict.TopicParti
 	return failures
 }
 
-// begin returns an answer with an empty plan, and what the group has committed. The answer has no
-// Data if there can be no plan, and says why.
+// begin returns an empty plan and the group's committed offsets. If planning is
+// impossible, Data is nil and Errors says why.
 func (a *Actor) begin(ctx context.Context, group string, mayBeNew bool) (inspect.Answer[*Reset], map[predict.TopicPartition]Commit, error) {
 	answer, found, err := a.resettable(ctx, group, mayBeNew)
 	if err != nil || answer.Data == nil {
@@ -185,7 +187,7 @@ func (a *Actor) begin(ctx context.Context, group string, mayBeNew bool) (inspect
 	}
 	committed, err := a.commits(ctx, group)
 	if err != nil {
-		answer, err = refuse(answer, problem.From(err, group, fmt.Sprintf("read the offsets of the group %q", group), "DESCRIBE on the group and its topics"))
+		answer, err = reject(answer, problem.From(err, group, fmt.Sprintf("read the offsets of the group %q", group), "DESCRIBE on the group and its topics"))
 		return answer, nil, err
 	}
 	if found != nil {
@@ -194,8 +196,8 @@ func (a *Actor) begin(ctx context.Context, group string, mayBeNew bool) (inspect
 	return answer, committed, nil
 }
 
-// resettable returns an answer with an empty plan, or says why there can be none. The group is nil
-// if it does not exist.
+// resettable checks that a group can be reset and returns an empty plan. The
+// returned group is nil if it does not exist.
 func (a *Actor) resettable(ctx context.Context, group string, mayBeNew bool) (inspect.Answer[*Reset], *inspect.Group, error) {
 	described, err := a.in.DescribeGroups(ctx, inspect.GroupDetails{}, group)
 	answer := answerAbout[Reset](described)
@@ -216,7 +218,7 @@ func (a *Actor) resettable(ctx context.Context, group string, mayBeNew bool) (in
 	}
 	found := described.Data[0]
 	if instead := otherTool(found); instead != "" {
-		answer, err = refuse(answer, inspect.Problem{
+		answer, err = reject(answer, inspect.Problem{
 			Code: inspect.CodeUnsupported, Target: group,
 			Message: fmt.Sprintf("cannot reset the %s group %q: %s", *found.Type, group, instead),
 		})
@@ -224,7 +226,7 @@ func (a *Actor) resettable(ctx context.Context, group string, mayBeNew bool) (in
 	}
 	answer.Data = &Reset{Group: group, Partitions: []PartitionReset{}}
 	if len(found.Members) > 0 {
-		p := a.inTheWay(found, "reset the group", found.Members)
+		p := a.notEmpty(found, "reset the group", found.Members)
 		sticky := found.Assignor != nil && *found.Assignor == "sticky" // see whyNotPaused
 		if found.Type != nil && *found.Type == "classic" && !sticky {
 			p.Message += "; to reset running groupkit members, add --live"
@@ -234,8 +236,8 @@ func (a *Actor) resettable(ctx context.Context, group string, mayBeNew bool) (in
 	return answer, &found, nil
 }
 
-// commits reads what a group has committed. It fails while a transaction may still commit
-// offsets, because that would undo a reset or a deletion.
+// commits fetches a group's committed offsets. It fails while transactional
+// offsets are pending, because they could overwrite a reset or a deletion.
 func (a *Actor) commits(ctx context.Context, group string) (map[predict.TopicPartition]Commit, error) {
 	fetched, err := exchange.Await(ctx, func() (kadm.OffsetResponses, error) {
 		return kadm.NewClient(a.client).FetchOffsets(kadm.RequireStable(ctx), group)

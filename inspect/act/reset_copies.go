@@ -12,8 +12,8 @@ import (
 // contain copies of other records.
 const CodeRewindsCopies inspect.Code = "REWINDS_COPIES"
 
-// rewoundCopies warns of each such topic of a plan. It goes by the names that they have by default, in
-// groupkit and in Spring Kafka.
+// rewoundCopies warns about each retry or replay topic that a plan rewinds. It
+// recognizes the default names of groupkit and Spring Kafka.
 func rewoundCopies(plan *Reset) (warnings []inspect.Problem) {
 	topics := map[string]bool{}
 	var rewound []string

@@ -19,24 +19,24 @@ import (
 // ToOffsets resets each given partition to its offset, clamped to the partition's offset range.
 // Other partitions are unchanged.
 func ToOffsets(offsets map[predict.TopicPartition]int64) Position {
-	return Position{kind: toOthers, from: &offsetsFrom{offsets: maps.Clone(offsets)}}
+	return Position{kind: toOffsets, from: &offsetsFrom{offsets: maps.Clone(offsets)}}
 }
 
 // ToGroup resets to the committed offsets of another group of any type. Partitions in which that
 // group has no committed offset are unchanged.
 func ToGroup(group string) Position {
-	return Position{kind: toOthers, from: &offsetsFrom{group: group}}
+	return Position{kind: toOffsets, from: &offsetsFrom{group: group}}
 }
 
-// offsetsFrom has an offset for each partition, or the group that has them.
+// offsetsFrom is a source of offsets: another group, or explicit values.
 type offsetsFrom struct {
 	group   string
 	offsets map[predict.TopicPartition]int64
 }
 
-// offsetsFrom returns the offsets in the partitions asked for, or all if none is. A partition
-// that has none is among the problems, and so is why there are no offsets at all.
-func (a *Actor) offsetsFrom(ctx context.Context, from *offsetsFrom, asked []predict.TopicPartition) (map[predict.TopicPartition]int64, []inspect.Problem) {
+// offsetsFrom returns the source offsets of the requested partitions, or of all
+// if none is requested. The problems explain any missing offsets.
+func (a *Actor) offsetsFrom(ctx context.Context, from *offsetsFrom, requested []predict.TopicPartition) (map[predict.TopicPartition]int64, []inspect.Problem) {
 	offsets, whose := from.offsets, "there are no given offsets"
 	if from.group != "" {
 		whose = fmt.Sprintf("the group %q has no committed offsets", from.group)
@@ -55,11 +55,11 @@ func (a *Actor) offsetsFrom(ctx context.Context, from *offsetsFrom, asked []pred
 	if len(offsets) == 0 {
 		return nil, []inspect.Problem{{Code: CodeNotCommitted, Target: from.group, Message: whose + "; check the source of the offsets"}}
 	}
-	if len(asked) == 0 {
+	if len(requested) == 0 {
 		return offsets, nil
 	}
 	picked, problems := map[predict.TopicPartition]int64{}, []inspect.Problem(nil)
-	for _, wanted := range asked {
+	for _, wanted := range requested {
 		found := false
 		for at, offset := range offsets {
 			if covers(wanted, at) {
@@ -73,8 +73,8 @@ func (a *Actor) offsetsFrom(ctx context.Context, from *offsetsFrom, asked []pred
 	return picked, problems
 }
 
-// leftAlone warns of partitions that stay where they are, because the other group has nothing there.
-func leftAlone(group, other string, committed map[predict.TopicPartition]Commit, offsets map[predict.TopicPartition]int64) []inspect.Problem {
+// unchangedWarning reports partitions for which the source group has no offset.
+func unchangedWarning(group, other string, committed map[predict.TopicPartition]Commit, offsets map[predict.TopicPartition]int64) []inspect.Problem {
 	var names []string
 	for _, at := range slices.SortedFunc(maps.Keys(committed), byName) {
 		if _, ok := offsets[at]; !ok {

@@ -228,10 +228,10 @@ func TestOffsetsThatWereNotCommittedFailByName(t *testing.T) {
 		}
 		fake.ControlKey(int16(kmsg.OffsetCommit), func(req kmsg.Request) (kmsg.Response, error, bool) {
 			resp := req.ResponseKind().(*kmsg.OffsetCommitResponse)
-			for _, asked := range req.(*kmsg.OffsetCommitRequest).Topics {
+			for _, requested := range req.(*kmsg.OffsetCommitRequest).Topics {
 				topic := kmsg.NewOffsetCommitResponseTopic()
-				topic.Topic, topic.TopicID = asked.Topic, asked.TopicID
-				for _, at := range asked.Partitions {
+				topic.Topic, topic.TopicID = requested.Topic, requested.TopicID
+				for _, at := range requested.Partitions {
 					p := kmsg.NewOffsetCommitResponseTopicPartition()
 					p.Partition, p.ErrorCode = at.Partition, kerr.InvalidCommitOffsetSize.Code
 					topic.Partitions = append(topic.Partitions, p)

@@ -18,8 +18,8 @@ import (
 // rewind.
 const CodeKeepsState inspect.Code = "KEEPS_STATE"
 
-// otherTool says what to use for a group whose offsets are not all that a reset takes, and returns
-// nothing for the others.
+// otherTool names the tool that resets a share or streams group. It returns ""
+// for other types.
 func otherTool(group inspect.Group) string {
 	switch {
 	case group.Type == nil:
@@ -31,8 +31,8 @@ func otherTool(group inspect.Group) string {
 	return ""
 }
 
-// stateKept warns of programs that offsets alone do not rewind. It goes by what the cluster shows,
-// so it can miss one.
+// stateKept warns about applications that offsets alone do not rewind. It is a
+// heuristic and can miss some.
 func (a *Actor) stateKept(ctx context.Context, group inspect.Group, committed map[predict.TopicPartition]Commit) []inspect.Problem {
 	warn := func(format string, args ...any) []inspect.Problem {
 		return []inspect.Problem{{Code: CodeKeepsState, Target: group.Group, Message: fmt.Sprintf(format, args...)}}
@@ -40,14 +40,15 @@ func (a *Actor) stateKept(ctx context.Context, group inspect.Group, committed ma
 	if sign := a.signOfStreams(ctx, group, committed); sign != "" {
 		return warn("the group %q appears to be a Kafka Streams application, judging by %s: offsets alone do not rewind its state stores; use kafka-streams-application-reset.sh, and delete the local state of each instance", group.Group, sign)
 	}
-	// A coordinator knows the protocol of a group once a member has joined.
+	// The protocol type is set when the first member joins.
 	if group.Type != nil && *group.Type == "classic" && group.ProtocolType == nil && len(group.Members) == 0 && len(committed) > 0 {
 		return warn("no member has ever joined the group %q, so its client may assign partitions manually, as Flink does: a running client cannot be detected, and Flink resumes from its checkpoint instead of these offsets; stop it first, and restart it without its state", group.Group)
 	}
 	return nil
 }
 
-// signOfStreams returns what shows that a group is an application of Kafka Streams, if anything does.
+// signOfStreams returns evidence that a group is a Kafka Streams application,
+// or "".
 func (a *Actor) signOfStreams(ctx context.Context, group inspect.Group, committed map[predict.TopicPartition]Commit) string {
 	for _, m := range group.Members {
 		if strings.Contains(m.ClientID, "-StreamThread-") {
@@ -57,7 +58,7 @@ func (a *Actor) signOfStreams(ctx context.Context, group inspect.Group, committe
 	admin := kadm.NewClient(a.client)
 	topics, err := exchange.Await(ctx, func() (kadm.TopicDetails, error) { return admin.ListTopics(ctx) })
 	if err != nil {
-		return "" // a plan needs no list of topics
+		return "" // the check is best effort
 	}
 	consumed := map[string]bool{}
 	for at := range committed {
@@ -67,7 +68,8 @@ func (a *Actor) signOfStreams(ctx context.Context, group inspect.Group, committe
 	if len(internal) == 0 {
 		return ""
 	}
-	// The topics of "orders-eu" begin with "orders-" too.
+	// Exclude the topics of groups with longer names: those of "orders-eu" also
+	// start with "orders-".
 	listed, err := exchange.Await(ctx, func() (kadm.ListedGroups, error) { return admin.ListGroups(ctx) })
 	if err != nil && len(listed) == 0 {
 		return ""
@@ -82,8 +84,9 @@ func (a *Actor) signOfStreams(ctx context.Context, group inspect.Group, committe
 	return ""
 }
 
-// internalTopics returns those that Kafka Streams could have made for an application (its
-// StreamsResetter.matchesInternalTopicFormat). It consumes what it repartitions, and no changelog.
+// internalTopics returns the topics that look like an application's Kafka
+// Streams internal topics (StreamsResetter.matchesInternalTopicFormat). Its
+// group consumes repartition topics, but never changelogs.
 func internalTopics(application string, topics []string, consumed map[string]bool) []string {
 	return slices.DeleteFunc(topics, func(topic string) bool {
 		return !strings.HasPrefix(topic, application+"-") ||

@@ -76,14 +76,15 @@ func (t *Topic) Count(ctx context.Context, filter Filter) (inspect.Answer[*Count
 	if counts.Others > 0 {
 		answer.Warnings = append(answer.Warnings, inspect.Problem{
 			Code: CodeManyKinds, Target: t.name,
-			Message: fmt.Sprintf("%d records do not belong to the %d kinds that were counted; filter by error, topic or group to see them", counts.Others, mostKinds),
+			Message: fmt.Sprintf("%d records do not belong to the %d kinds that were counted; filter by error, topic or group to see them", counts.Others, maxKinds),
 		})
 	}
 	return answer, nil
 }
 
-// ordinaryRecords is a warning of records that are no dead letters, with what the topic has of them and
-// whether it has letters too.
+// ordinaryRecords warns about records without dead-letter headers. has
+// describes them, and letters is whether the topic also has dead-letter
+// records.
 func (t *Topic) ordinaryRecords(has string, letters bool) inspect.Problem {
 	message := fmt.Sprintf("%q has %s without the dead-letter headers of groupkit or Spring Kafka", t.name, has)
 	if !letters {

@@ -6,12 +6,13 @@ import (
 )
 
 const (
-	// mostText bounds how much of an error is compared, in bytes.
-	mostText = 512
-	// fewNumbers is how many different numbers may stand in one place of an error and still be
-	// told apart, as HTTP statuses are. More are ids.
-	fewNumbers = 8
-	// anyNumber stands for ids.
+	// maxErrorBytes is the length of the error prefix that is compared.
+	maxErrorBytes = 512
+	// maxDistinctNumbers is how many different numbers at one position of an
+	// error count as separate kinds, like HTTP status codes. If there are more,
+	// they are treated as IDs.
+	maxDistinctNumbers = 8
+	// anyNumber is the placeholder for an ID.
 	anyNumber = "#"
 )
 
@@ -20,8 +21,8 @@ var (
 	uuid     = regexp.MustCompile(`[0-9a-fA-F]{8}(?:-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}`)
 )
 
-// isID reports whether a word with digits can only be an id: it has four of them, or is a long
-// hexadecimal number.
+// isID reports whether a word has at least four digits or is a long hexadecimal
+// number.
 func isID(word string) bool {
 	digits := 0
 	for _, c := range word {
@@ -32,10 +33,11 @@ func isID(word string) bool {
 	return digits >= 4 || len(word) >= 8 && strings.Trim(strings.TrimPrefix(word, "0x"), "0123456789abcdefABCDEF") == ""
 }
 
-// split takes the words with digits out of an error. What is left between them is the same in all
-// errors of one kind. Instead of ids it returns #.
+// split separates an error into the words that contain digits and the text
+// between them, which is the same for all errors of one kind. IDs are replaced
+// by #.
 func split(text string) (between, numbers []string) {
-	text = strings.ToValidUTF8(text[:min(len(text), mostText)], "")
+	text = strings.ToValidUTF8(text[:min(len(text), maxErrorBytes)], "")
 	text = uuid.ReplaceAllString(text, anyNumber)
 	at := 0
 	for _, word := range numbered.FindAllStringIndex(text, -1) {
@@ -49,7 +51,7 @@ func split(text string) (between, numbers []string) {
 	return append(between, text[at:]), numbers
 }
 
-// join is the opposite of split.
+// join is the inverse of split.
 func join(between, numbers []string) string {
 	var text strings.Builder
 	for i, number := range numbers {
@@ -60,7 +62,8 @@ func join(between, numbers []string) string {
 	return text.String()
 }
 
-// patternOf finds a part of an error. # fits each word or UUID too.
+// patternOf compiles a case-insensitive substring match in which # also matches
+// any word or UUID.
 func patternOf(part string) *regexp.Regexp {
 	parts := strings.Split(part, anyNumber)
 	for i := range parts {

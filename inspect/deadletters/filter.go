@@ -31,7 +31,7 @@ type Place struct {
 	Offset    *int64 `json:"offset,omitempty"`
 }
 
-// matcher returns a function that reports whether the filter chooses a letter.
+// matcher compiles the filter into a predicate.
 func (f *Filter) matcher() func(Letter) bool {
 	text := patternOf(f.Error)
 	return func(l Letter) bool {
@@ -39,7 +39,7 @@ func (f *Filter) matcher() func(Letter) bool {
 	}
 }
 
-// matches is about everything but the error.
+// matches checks every field except Error.
 func (f *Filter) matches(l Letter) bool {
 	switch {
 	case f.Group != "" && (l.Group == nil || *l.Group != f.Group),
@@ -55,7 +55,7 @@ func (f *Filter) matches(l Letter) bool {
 	return true
 }
 
-// covers reports whether a place in the dead letter topic is among those asked for.
+// covers reports whether At selects a position.
 func (f *Filter) covers(partition int32, offset int64) bool {
 	for _, at := range f.At {
 		if at.Partition == partition && (at.Offset == nil || *at.Offset == offset) {
@@ -65,7 +65,7 @@ func (f *Filter) covers(partition int32, offset int64) bool {
 	return len(f.At) == 0
 }
 
-// span returns the part of a partition in which letters can match, of one from start to end.
+// span narrows a partition's offset range to the part that At can match.
 func (f *Filter) span(partition int32, start, end int64) (from, to int64) {
 	if len(f.At) == 0 {
 		return start, end

@@ -6,22 +6,23 @@ import (
 	"strings"
 )
 
-// mostKinds bounds how many kinds are counted apart. What comes later is counted in Others.
-const mostKinds = 1000
+// maxKinds bounds memory use. Records of further kinds are counted in Others.
+const maxKinds = 1000
 
-// kinds counts letters by topic, group and error. Errors that differ only in ids are one kind.
+// kinds counts records by topic, group and error, ignoring IDs in the error.
 type kinds struct {
 	families map[familyKey]*family
-	rows     int // in all of them
+	rows     int // total over all families
 	others   int64
 }
 
 type familyKey struct{ topic, group, between string }
 
-// family are the kinds whose errors differ only in numbers.
+// family holds the kinds whose errors differ only in numbers.
 type family struct {
 	between []string
-	// seen are the numbers in each place, nil for one in which there were more than a few.
+	// seen holds the distinct numbers at each position. It is nil for a position
+	// that is treated as an ID.
 	seen []map[string]bool
 	rows map[string]*row // by error
 }
@@ -33,10 +34,10 @@ type row struct {
 
 func (k *kinds) add(letter Letter) {
 	kind := Kind{Group: letter.Group}
-	key := familyKey{group: known(letter.Group), between: known(letter.Error)}
+	key := familyKey{group: optionalKey(letter.Group), between: optionalKey(letter.Error)}
 	if letter.Origin != nil {
 		topic := letter.Origin.Topic
-		kind.Topic, key.topic = &topic, known(&topic)
+		kind.Topic, key.topic = &topic, optionalKey(&topic)
 	}
 	between, numbers := []string{""}, []string(nil)
 	if letter.Error != nil {
@@ -45,7 +46,7 @@ func (k *kinds) add(letter Letter) {
 	}
 	f := k.families[key]
 	if f == nil {
-		if k.rows == mostKinds {
+		if k.rows == maxKinds {
 			k.others++
 			return
 		}
@@ -66,7 +67,7 @@ func (k *kinds) add(letter Letter) {
 	text := join(f.between, numbers)
 	r := f.rows[text]
 	if r == nil {
-		if k.rows == mostKinds {
+		if k.rows == maxKinds {
 			k.others++
 			return
 		}
@@ -80,21 +81,22 @@ func (k *kinds) add(letter Letter) {
 	r.kind.add(letter)
 }
 
-// see notes numbers, and reports whether those in a place are no longer told apart: there are too
-// many, or one is an id.
+// see records an error's numbers, and reports whether a position is now treated
+// as an ID.
 func (f *family) see(numbers []string) (tooMany bool) {
 	for i, number := range numbers {
 		if f.seen[i] == nil {
 			continue
 		}
-		if f.seen[i][number] = true; len(f.seen[i]) > fewNumbers || number == anyNumber {
+		if f.seen[i][number] = true; len(f.seen[i]) > maxDistinctNumbers || number == anyNumber {
 			f.seen[i], tooMany = nil, true
 		}
 	}
 	return tooMany
 }
 
-// merge makes one row of those that are the same now, and returns how many fewer there are.
+// merge combines rows that have become identical, and returns the number
+// removed.
 func (f *family) merge() (fewer int) {
 	before := f.rows
 	f.rows = map[string]*row{}
@@ -115,7 +117,7 @@ func (f *family) merge() (fewer int) {
 	return len(before) - len(f.rows)
 }
 
-// list returns the kinds, the most letters first.
+// list returns the kinds by descending count.
 func (k *kinds) list() []Kind {
 	all := []Kind{}
 	for _, f := range k.families {
@@ -124,14 +126,14 @@ func (k *kinds) list() []Kind {
 		}
 	}
 	slices.SortFunc(all, func(a, b Kind) int {
-		return cmp.Or(cmp.Compare(b.Letters, a.Letters), cmp.Compare(known(a.Topic), known(b.Topic)),
-			cmp.Compare(known(a.Group), known(b.Group)), cmp.Compare(known(a.Error), known(b.Error)))
+		return cmp.Or(cmp.Compare(b.Letters, a.Letters), cmp.Compare(optionalKey(a.Topic), optionalKey(b.Topic)),
+			cmp.Compare(optionalKey(a.Group), optionalKey(b.Group)), cmp.Compare(optionalKey(a.Error), optionalKey(b.Error)))
 	})
 	return all
 }
 
-// known tells an empty text from none.
-func known(text *string) string {
+// optionalKey maps nil and "" to different keys.
+func optionalKey(text *string) string {
 	if text == nil {
 		return ""
 	}
@@ -139,7 +141,7 @@ func known(text *string) string {
 }
 
 func (k *Kind) add(letter Letter) {
-	offset := letter.Offset // a pointer into letter would keep its record in memory
+	offset := letter.Offset // a pointer into letter would retain its record
 	one := Kind{Letters: 1, First: letter.Written, Last: letter.Written, Example: Place{Partition: letter.Partition, Offset: &offset}}
 	if letter.Replays > 0 {
 		one.Replayed = 1

@@ -51,11 +51,11 @@ func TestErrorsOfOneKindAreCountedTogether(t *testing.T) {
 // However many kinds there are, a few are kept.
 func TestKindsAreBounded(t *testing.T) {
 	k := kinds{families: map[familyKey]*family{}}
-	for i := range 3 * mostKinds {
+	for i := range 3 * maxKinds {
 		text := fmt.Sprintf("%c%c%c", 'a'+i%26, 'a'+i/26%26, 'a'+i/676)
 		k.add(Letter{Error: &text})
 	}
-	if n := len(k.list()); n != mostKinds || len(k.families) != mostKinds || k.others != 2*mostKinds {
+	if n := len(k.list()); n != maxKinds || len(k.families) != maxKinds || k.others != 2*maxKinds {
 		t.Errorf("%d kinds, %d families, %d others", n, len(k.families), k.others)
 	}
 }

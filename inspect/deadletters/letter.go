@@ -43,8 +43,9 @@ type Origin struct {
 	Time      *time.Time `json:"time"`
 }
 
-// The headers of Spring Kafka's DeadLetterPublishingRecoverer (KafkaHeaders). Numbers are big-endian:
-// partitions of 4 bytes, offsets and timestamps of 8. The others are text.
+// Headers of Spring Kafka's DeadLetterPublishingRecoverer (KafkaHeaders).
+// Partitions are big-endian int32, offsets and timestamps are big-endian int64,
+// and the rest are text.
 const (
 	springGroup = "kafka_dlt-original-consumer-group"
 
@@ -78,10 +79,10 @@ func springPrefixOf(r *kgo.Record) string {
 // Read parses the groupkit or Spring Kafka headers of a dead-letter record. If the record was
 // dead-lettered several times, the latest headers apply.
 func Read(r *kgo.Record) Letter {
-	letter := Letter{Partition: r.Partition, Offset: r.Offset, Written: usable(r.Timestamp.UnixMilli()), Record: r}
+	letter := Letter{Partition: r.Partition, Offset: r.Offset, Written: timeOrNil(r.Timestamp.UnixMilli()), Record: r}
 	last := map[string][]byte{}
 	for _, h := range r.Headers {
-		if h.Key == memberbytes.LetterTopic { // the first that a Member adds
+		if h.Key == memberbytes.LetterTopic { // starts a new set of headers
 			for _, older := range []string{memberbytes.LetterGroup, memberbytes.LetterAttempts, memberbytes.LetterTime} {
 				delete(last, older)
 			}
@@ -99,7 +100,6 @@ func Read(r *kgo.Record) Letter {
 	return letter
 }
 
-// headers are those of a letter, by key.
 type headers map[string][]byte
 
 func (h headers) text(key string) *string {
@@ -111,7 +111,8 @@ func (h headers) text(key string) *string {
 	return &text
 }
 
-// decimal returns a number that is written as text, nil if there is none or it is negative.
+// decimal parses a decimal header. It returns nil if the value is missing,
+// malformed or negative.
 func (h headers) decimal(key string) *int64 {
 	n, err := strconv.ParseInt(string(h[key]), 10, 64)
 	if err != nil {
@@ -120,7 +121,7 @@ func (h headers) decimal(key string) *int64 {
 	return notNegative(n)
 }
 
-// binary returns a number of so many bytes, nil if there is none or it is negative.
+// binary is like decimal for a big-endian integer of size bytes.
 func (h headers) binary(key string, size int) *int64 {
 	value := h[key]
 	if len(value) != size {
@@ -146,7 +147,7 @@ func (l *Letter) readSpring(h headers, prefix string) {
 	l.Origin = originOf(*h.text(prefix + springTopic), h.binary(prefix+springPartition, 4), h.binary(prefix+springOffset, 8), h.binary(prefix+springTime, 8))
 	l.Group = h.text(springGroup)
 	class, message := h.text(prefix+springCause), h.text(prefix+springMessage)
-	if class == nil { // the class alone is that of Spring's own wrapper
+	if class == nil { // prefer the cause: the class is usually Spring's wrapper exception
 		class = h.text(prefix + springClass)
 	}
 	if class == nil && message == nil {
@@ -163,7 +164,8 @@ func (l *Letter) readSpring(h headers, prefix string) {
 	}
 }
 
-// readReplay adds how often the record was sent back, and where it came from before that.
+// readReplay sets Replays, and restores the origin from before the first
+// replay.
 func (l *Letter) readReplay() {
 	replay, ok := memberbytes.ReadReplay(l.Record.Headers)
 	if !ok || l.Origin == nil {
@@ -171,7 +173,7 @@ func (l *Letter) readReplay() {
 	}
 	partition := int64(replay.Partition)
 	first := originOf(replay.Topic, notNegative(partition), notNegative(replay.Offset), notNegative(replay.Time))
-	if replay.To == l.Origin.Topic || l.Origin.isPlace(first) { // else the headers were copied to another record
+	if replay.To == l.Origin.Topic || l.Origin.samePosition(first) { // otherwise the headers were copied from another record
 		l.Origin, l.Replays = first, replay.Count
 	}
 }
@@ -190,22 +192,23 @@ func originOf(topic string, partition, offset, millis *int64) *Origin {
 		o.Partition = &number
 	}
 	if millis != nil {
-		o.Time = usable(*millis)
+		o.Time = timeOrNil(*millis)
 	}
 	return o
 }
 
-func (o *Origin) isPlace(p *Origin) bool {
+func (o *Origin) samePosition(p *Origin) bool {
 	return o.Topic == p.Topic && o.Partition != nil && p.Partition != nil && *o.Partition == *p.Partition &&
 		o.Offset != nil && p.Offset != nil && *o.Offset == *p.Offset
 }
 
-// latest is the last millisecond that JSON can hold as a time.
-var latest = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC).UnixMilli()
+// maxTimestamp is the latest time that JSON can encode, in Unix milliseconds.
+var maxTimestamp = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC).UnixMilli()
 
-// usable returns a timestamp of Kafka as a time, nil if it is none: clients may write any number.
-func usable(millis int64) *time.Time {
-	if millis < 0 || millis > latest {
+// timeOrNil converts a record timestamp, which a client can set to any value.
+// It returns nil if the value is out of range.
+func timeOrNil(millis int64) *time.Time {
+	if millis < 0 || millis > maxTimestamp {
 		return nil
 	}
 	at := time.UnixMilli(millis).UTC()
@@ -220,7 +223,7 @@ func (l *Letter) Headers() []kgo.RecordHeader {
 			own = append(own, h)
 		}
 	}
-	if springPrefixOf(l.Record) == retryablePrefix { // or Spring would count the attempts as used up
+	if springPrefixOf(l.Record) == retryablePrefix { // otherwise Spring would consider the retries exhausted
 		return memberbytes.WithoutRetry(own)
 	}
 	return own

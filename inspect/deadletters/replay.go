@@ -24,11 +24,10 @@ import (
 const (
 	// CodeNotSent means that a replay stopped before all records were sent.
 	CodeNotSent inspect.Code = "NOT_SENT"
-	// replayBatch is how many letters are sent before the progress is noted.
+	// replayBatch is the maximum number of records between progress commits.
 	replayBatch = 500
-	// replayPatience bounds how long a batch may take. An interrupted replay finishes the one that it
-	// has begun.
-	replayPatience = 30 * time.Second
+	// batchTimeout bounds a batch, which is completed even after cancellation.
+	batchTimeout = 30 * time.Second
 )
 
 // Replay applies a plan from [Topic.PlanReplay] unchanged. It sends rate records per second, or as
@@ -51,19 +50,19 @@ func (t *Topic) Replay(ctx context.Context, plan inspect.Answer[*Replay], rate f
 	}
 	answer, data := plan, *plan.Data
 	answer.Data, data.done = &data, maps.Clone(data.done)
-	// A broker may die with letters of which nobody knows whether it took them. They fail in time, and
-	// may be sent again.
+	// If a broker dies, the outcome of in-flight records is unknown. Let them
+	// time out, at the risk of duplicates in the next replay.
 	writer := sideclient.NewWriter(t.client, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.AllowIdempotentProduceCancellation())
 	defer writer.Close()
-	s := &sender{t: t, plan: &data, writer: writer, rate: rate, run: noted{rand.Text(), &data.request.Filter, data.request.MaxReplays}.String(), next: time.Now(), matches: data.request.Filter.matcher()}
+	s := &sender{t: t, plan: &data, writer: writer, rate: rate, run: progressMetadata{rand.Text(), &data.request.Filter, data.request.MaxReplays}.String(), next: time.Now(), matches: data.request.Filter.matcher()}
 	for _, part := range data.log.spans {
 		if err := s.send(ctx, part); err != nil {
 			p := problem.From(err, t.name, fmt.Sprintf("replay all records of %q", t.name), fmt.Sprintf("WRITE on the destination topics, and READ on %q and on the group %q", t.name, data.Progress))
-			refused, isRefused := errors.AsType[*tooLargeError](err)
+			tooLarge, isTooLarge := errors.AsType[*tooLargeError](err)
 			switch {
-			case isRefused:
-				p.Message = refused.Error()
-			case errors.Is(err, errTaken):
+			case isTooLarge:
+				p.Message = tooLarge.Error()
+			case errors.Is(err, errConcurrentReplay):
 				p.Message = fmt.Sprintf("stopped, because another replay of the same records of %q is running", t.name)
 			case ctx.Err() != nil:
 				p.Message = fmt.Sprintf("the replay of %q was interrupted", t.name)
@@ -85,25 +84,24 @@ func (t *Topic) Replay(ctx context.Context, plan inspect.Answer[*Replay], rate f
 	return answer, nil
 }
 
-// sender sends the letters of a plan.
 type sender struct {
 	t       *Topic
 	plan    *Replay
 	writer  *sideclient.Writer
 	rate    float64
-	run     string    // as noted, which tells this replay from others of the same request
-	next    time.Time // when the next batch may go
+	run     string    // the encoded progressMetadata, unique to this replay
+	next    time.Time // earliest time for the next batch
 	matches func(Letter) bool
 }
 
-// send sends the letters in a part of a partition.
+// send replays the matching records in one span.
 func (s *sender) send(ctx context.Context, part span) error {
 	if part.from >= part.to {
 		return nil
 	}
-	most := replayBatch
+	limit := replayBatch
 	if s.rate > 0 {
-		most = min(max(int(s.rate/10), 1), replayBatch)
+		limit = min(max(int(s.rate/10), 1), replayBatch)
 	}
 	err := s.plan.log.reader.Read(ctx, rpc.PartitionID{Topic: s.t.name, Partition: part.partition}, part.from, part.to, func(records []*kgo.Record, next int64) error {
 		var batch []Letter
@@ -111,7 +109,7 @@ func (s *sender) send(ctx context.Context, part span) error {
 			if letter := Read(r); s.matches(letter) && letter.Origin != nil && letter.Replays < s.plan.request.MaxReplays {
 				batch = append(batch, letter)
 			}
-			if len(batch) == most || len(batch) > 0 && i == len(records)-1 {
+			if len(batch) == limit || len(batch) > 0 && i == len(records)-1 {
 				if err := s.write(ctx, batch, part.partition, r.Offset+1); err != nil {
 					return err
 				}
@@ -123,10 +121,11 @@ func (s *sender) send(ctx context.Context, part span) error {
 	if err != nil || ctx.Err() != nil {
 		return errors.Join(err, ctx.Err())
 	}
-	return s.note(ctx, part.partition, part.to)
+	return s.commitProgress(ctx, part.partition, part.to)
 }
 
-// write sends a batch when its time has come, and notes that everything before next is done.
+// write waits for the rate limit, sends a batch, and commits next as the
+// progress.
 func (s *sender) write(ctx context.Context, batch []Letter, partition int32, next int64) error {
 	if !rpc.Sleep(ctx, time.Until(s.next)) || ctx.Err() != nil {
 		return ctx.Err()
@@ -134,13 +133,14 @@ func (s *sender) write(ctx context.Context, batch []Letter, partition int32, nex
 	if s.rate > 0 {
 		s.next = time.Now().Add(time.Duration(float64(len(batch)) / s.rate * float64(time.Second)))
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), replayPatience)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), batchTimeout)
 	defer cancel()
 	records := make([]*kgo.Record, len(batch))
 	for i, letter := range batch {
 		records[i] = s.plan.record(letter)
 	}
-	// The first record goes alone. If an earlier replay stopped at it, its successors are not sent again.
+	// Send the first record alone. If it stopped an earlier replay and fails
+	// again, the records after it are not duplicated.
 	first := 0
 	if s.plan.Sent == 0 {
 		first = 1
@@ -161,7 +161,7 @@ func (s *sender) write(ctx context.Context, batch []Letter, partition int32, nex
 	}
 	s.plan.Sent += int64(sent)
 	s.t.progress(s.plan.Sent, s.plan.Letters)
-	return cmp.Or(err, s.note(ctx, partition, next))
+	return cmp.Or(err, s.commitProgress(ctx, partition, next))
 }
 
 // A tooLargeError reports a dead-letter record that its destination topic rejects.
@@ -178,8 +178,8 @@ func (e *tooLargeError) Error() string {
 
 func (e *tooLargeError) Unwrap() error { return e.cause }
 
-// record returns what is sent of a letter. It keeps to the partition that the record came from, so that
-// the order of each key stays.
+// record builds the record to replay. It keeps the original partition, to
+// preserve per-key order.
 func (r *Replay) record(letter Letter) *kgo.Record {
 	route, _ := r.request.route(letter)
 	back := memberbytes.Replay{Count: letter.Replays + 1, To: route.To, Topic: letter.Origin.Topic, Partition: -1, Offset: -1, Time: -1}
@@ -200,23 +200,23 @@ func (r *Replay) record(letter Letter) *kgo.Record {
 	}
 }
 
-// progress is what is committed for a partition of the dead letter topic.
+// progress is a replay's committed position in one partition.
 type progress struct {
 	offset int64
-	run    string // that committed it, as noted
+	run    string // the commit metadata
 }
 
-// errTaken says that another replay has gone on.
-var errTaken = errors.New("another replay is running")
+var errConcurrentReplay = errors.New("another replay is running")
 
-// note commits how far the replay is in a partition, unless another one has done so since.
-func (s *sender) note(ctx context.Context, partition int32, next int64) error {
+// commitProgress commits next, or returns errConcurrentReplay if another replay
+// has committed since this one last did.
+func (s *sender) commitProgress(ctx context.Context, partition int32, next int64) error {
 	now, err := s.t.readProgress(ctx, s.plan.Progress)
 	if err != nil {
 		return err
 	}
 	if now[partition] != s.plan.done[partition] {
-		return errTaken
+		return errConcurrentReplay
 	}
 	offsets := kadm.Offsets{}
 	offsets.Add(kadm.Offset{Topic: s.t.name, Partition: partition, At: next, LeaderEpoch: -1, Metadata: s.run})
@@ -229,7 +229,7 @@ func (s *sender) note(ctx context.Context, partition int32, next int64) error {
 	return err
 }
 
-// readProgress returns how far a replay is, by partition.
+// readProgress returns a replay's committed progress by partition.
 func (t *Topic) readProgress(ctx context.Context, group string) (map[int32]progress, error) {
 	fetched, err := exchange.Await(ctx, func() (kadm.OffsetResponses, error) {
 		return kadm.NewClient(t.client).FetchOffsets(ctx, group)

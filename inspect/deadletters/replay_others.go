@@ -17,27 +17,31 @@ import (
 // CodeSentBefore means that another replay has already sent some of the same records.
 const CodeSentBefore inspect.Code = "SENT_BEFORE"
 
-// mostNoted bounds what is noted of a request, in bytes. Brokers take 4096 by default.
-const mostNoted = 2000
+// maxMetadataBytes stays below offset.metadata.max.bytes, which defaults to
+// 4096.
+const maxMetadataBytes = 2000
 
-// noted is what a replay commits beside its offsets, so that others can tell what it has sent.
-type noted struct {
-	Run string `json:"run"` // tells it from others of the same request
-	// Filter and MaxReplays are those of its request. Filter is nil if it was too long.
+// progressMetadata is committed with a replay's offsets, so that other replays
+// can tell which records it sent.
+type progressMetadata struct {
+	Run string `json:"run"` // distinguishes runs of the same request
+	// Filter and MaxReplays are from the request. Filter is nil if it was too
+	// long.
 	Filter     *Filter `json:"filter,omitempty"`
 	MaxReplays int64   `json:"maxReplays,omitempty"`
 }
 
-func (n noted) String() string {
-	text, _ := json.Marshal(n) // of texts, numbers and times that were parsed
-	if len(text) > mostNoted {
-		text, _ = json.Marshal(noted{Run: n.Run})
+func (n progressMetadata) String() string {
+	text, _ := json.Marshal(n) // cannot fail for parsed values
+	if len(text) > maxMetadataBytes {
+		text, _ = json.Marshal(progressMetadata{Run: n.Run})
 	}
 	return string(text)
 }
 
-// otherReplays returns a function that reports whether a letter was sent by a replay of another
-// request. If it is not known which letters one chose, it is taken to have sent all.
+// otherReplays returns a predicate for the records that replays of other
+// requests have sent. A replay with an unknown filter is assumed to match all
+// records.
 func (t *Topic) otherReplays(ctx context.Context, own string) (func(Letter) bool, error) {
 	admin := kadm.NewClient(t.client)
 	listed, err := exchange.Await(ctx, func() (kadm.ListedGroups, error) { return admin.ListGroups(ctx) })
@@ -57,7 +61,7 @@ func (t *Topic) otherReplays(ctx context.Context, own string) (func(Letter) bool
 			if r.Topic != t.name || r.At <= 0 || r.Err != nil {
 				return
 			}
-			var n noted
+			var n progressMetadata
 			if json.Unmarshal([]byte(r.Metadata), &n) != nil || n.Filter == nil {
 				n.Filter, n.MaxReplays = &Filter{}, math.MaxInt64
 			}
@@ -74,7 +78,8 @@ func (t *Topic) otherReplays(ctx context.Context, own string) (func(Letter) bool
 
 var progressName = regexp.MustCompile(`^(.+)\.replay-[0-9a-f]{12}$`)
 
-// progressOf returns the topic of whose replay a group could have the progress, or nothing.
+// progressOf returns the topic in the name of a progress group, or "" for other
+// names.
 func progressOf(group string) string {
 	if found := progressName.FindStringSubmatch(group); found != nil {
 		return found[1]

@@ -68,7 +68,7 @@ type Replay struct {
 	request Request
 	log     *log
 	done    map[int32]progress // by partition
-	// partitions is how many each topic has to which letters are sent.
+	// partitions is the partition count of each destination topic.
 	partitions map[string]int32
 }
 
@@ -84,8 +84,8 @@ type Route struct {
 	Others []string `json:"others"`
 }
 
-// mostRoutes bounds how many ways letters go.
-const mostRoutes = 1000
+// maxRoutes bounds the size of a plan.
+const maxRoutes = 1000
 
 // PlanReplay plans a replay without sending anything. The plan starts where the same request last
 // finished or was interrupted, and ends at the current end of the topic.
@@ -106,13 +106,13 @@ func (t *Topic) PlanReplay(ctx context.Context, request Request) (inspect.Answer
 	request.MaxReplays = cmp.Or(request.MaxReplays, DefaultReplays)
 	plan := &Replay{Topic: t.name, Progress: t.progressGroup(request), Routes: []Route{}, request: request, log: l, partitions: map[string]int32{}}
 	answer.Data = plan
-	refuse := func(p inspect.Problem) (inspect.Answer[*Replay], error) {
+	reject := func(p inspect.Problem) (inspect.Answer[*Replay], error) {
 		answer.Errors = append(answer.Errors, p)
 		return answer, p
 	}
 	plan.done, err = t.readProgress(ctx, plan.Progress)
 	if err != nil {
-		return refuse(problem.From(err, plan.Progress, fmt.Sprintf("read the replay's progress from the offsets of the group %q", plan.Progress), "DESCRIBE on that group"))
+		return reject(problem.From(err, plan.Progress, fmt.Sprintf("read the replay's progress from the offsets of the group %q", plan.Progress), "DESCRIBE on that group"))
 	}
 	for i := range l.spans {
 		s := &l.spans[i]
@@ -122,7 +122,7 @@ func (t *Topic) PlanReplay(ctx context.Context, request Request) (inspect.Answer
 	if err != nil {
 		answer.Warnings = append(answer.Warnings, problem.From(err, t.name, fmt.Sprintf("determine whether other replays of %q have sent the same records", t.name), fmt.Sprintf("DESCRIBE on the groups %s.replay-*", t.name)))
 	}
-	unnamed, unplaced, again := int64(0), int64(0), int64(0)
+	noGroup, noOrigin, duplicates := int64(0), int64(0), int64(0)
 	routes := map[string]*Route{}
 	unread := t.visit(ctx, l, &request.Filter, func(letter Letter) bool {
 		route, ok := request.route(letter)
@@ -131,15 +131,15 @@ func (t *Topic) PlanReplay(ctx context.Context, request Request) (inspect.Answer
 			plan.CameBack++
 			return true
 		case letter.Origin == nil:
-			unplaced++
+			noOrigin++
 			return true
 		case !ok:
-			unnamed++
+			noGroup++
 			return true
 		}
-		key := known(route.Group) + "\x00" + route.From
+		key := optionalKey(route.Group) + "\x00" + route.From
 		if routes[key] == nil {
-			if len(routes) == mostRoutes {
+			if len(routes) == maxRoutes {
 				return false
 			}
 			routes[key] = &route
@@ -147,7 +147,7 @@ func (t *Topic) PlanReplay(ctx context.Context, request Request) (inspect.Answer
 		routes[key].Letters++
 		plan.Letters++
 		if wasSent(letter) {
-			again++
+			duplicates++
 		}
 		return true
 	})
@@ -156,27 +156,27 @@ func (t *Topic) PlanReplay(ctx context.Context, request Request) (inspect.Answer
 		plan.Routes = append(plan.Routes, *route)
 	}
 	slices.SortFunc(plan.Routes, func(a, b Route) int {
-		return cmp.Or(cmp.Compare(known(a.Group), known(b.Group)), cmp.Compare(a.From, b.From))
+		return cmp.Or(cmp.Compare(optionalKey(a.Group), optionalKey(b.Group)), cmp.Compare(a.From, b.From))
 	})
-	if len(routes) == mostRoutes {
-		return refuse(inspect.Problem{Code: CodeManyKinds, Target: t.name, Message: fmt.Sprintf("records from %d groups and topics are too many for one replay; filter by group or origin", mostRoutes)})
+	if len(routes) == maxRoutes {
+		return reject(inspect.Problem{Code: CodeManyKinds, Target: t.name, Message: fmt.Sprintf("records from %d groups and topics are too many for one replay; filter by group or origin", maxRoutes)})
 	}
-	if unnamed > 0 {
+	if noGroup > 0 {
 		answer.Errors = append(answer.Errors, inspect.Problem{
 			Code: CodeGroupUnknown, Target: t.name,
-			Message: fmt.Sprintf("%d records do not name the group that failed, as is the case for those from the first release; name it with --unnamed-to, or exclude them with --group", unnamed),
+			Message: fmt.Sprintf("%d records do not name the group that failed, as is the case for those from the first release; name it with --unnamed-to, or exclude them with --group", noGroup),
 		})
 	}
-	if again > 0 {
+	if duplicates > 0 {
 		answer.Warnings = append(answer.Warnings, inspect.Problem{
 			Code: CodeSentBefore, Target: t.name,
-			Message: fmt.Sprintf("%d of these records were already sent by a replay of %q with other filters or another destination, and would be sent again; select other records, or repeat the earlier command to resume it", again, t.name),
+			Message: fmt.Sprintf("%d of these records were already sent by a replay of %q with other filters or another destination, and would be sent again; select other records, or repeat the earlier command to resume it", duplicates, t.name),
 		})
 	}
-	if unplaced > 0 {
+	if noOrigin > 0 {
 		answer.Warnings = append(answer.Warnings, inspect.Problem{
 			Code: CodeOriginUnknown, Target: t.name,
-			Message: fmt.Sprintf("%d records do not name their origin topic, and are skipped", unplaced),
+			Message: fmt.Sprintf("%d records do not name their origin topic, and are skipped", noOrigin),
 		})
 	}
 	if plan.CameBack > 0 {
@@ -189,13 +189,13 @@ func (t *Topic) PlanReplay(ctx context.Context, request Request) (inspect.Answer
 	return answer, t.findReaders(ctx, &answer)
 }
 
-// progressGroup is the name of the group that has the progress of a request.
+// progressGroup derives the name of the progress group from a request.
 func (t *Topic) progressGroup(request Request) string {
-	text, _ := json.Marshal(request) // of texts, numbers and times that were parsed
+	text, _ := json.Marshal(request) // cannot fail for parsed values
 	return fmt.Sprintf("%s.replay-%x", t.name, sha256.Sum256(text))[:len(t.name)+len(".replay-")+12]
 }
 
-// route returns where a letter is to be sent, and false if that is not known.
+// route returns a record's destination, and false if it is unknown.
 func (r *Request) route(letter Letter) (Route, bool) {
 	route := Route{Group: letter.Group, Others: []string{}}
 	if letter.Origin != nil {
@@ -215,7 +215,7 @@ func (r *Request) route(letter Letter) (Route, bool) {
 	return route, true
 }
 
-// findReaders looks up who reads the topics to which letters are sent.
+// findReaders checks which groups consume the destination topics.
 func (t *Topic) findReaders(ctx context.Context, answer *inspect.Answer[*Replay]) error {
 	plan := answer.Data
 	var topics []string
@@ -243,8 +243,8 @@ func (t *Topic) findReaders(ctx context.Context, answer *inspect.Answer[*Replay]
 			answer.Errors = append(answer.Errors, described.Errors...)
 			return err
 		}
-		for _, p := range described.Errors { // mostly about groups of which it is not known what they read
-			if plan.goesTo(p.Target) {
+		for _, p := range described.Errors { // mostly groups with unknown subscriptions
+			if plan.hasRoute(p.Target) {
 				answer.Errors = append(answer.Errors, p)
 			} else {
 				answer.Warnings = append(answer.Warnings, p)
@@ -283,13 +283,13 @@ func (t *Topic) findReaders(ctx context.Context, answer *inspect.Answer[*Replay]
 	return nil
 }
 
-// goesTo reports whether letters of a group are sent back.
-func (r *Replay) goesTo(group string) bool {
+// hasRoute reports whether the plan replays records of a group.
+func (r *Replay) hasRoute(group string) bool {
 	return slices.ContainsFunc(r.Routes, func(route Route) bool { return route.Group != nil && *route.Group == group })
 }
 
-// isReading reports whether a group that has committed in a topic, or has members there, still reads
-// it: a group without members may come back.
+// isReading reports whether a group still consumes a topic. An empty group
+// counts, because its members may restart.
 func isReading(group inspect.Group, topic string) bool {
 	of := func(tp inspect.TopicPartitions) bool { return tp.Topic == topic }
 	return len(group.Members) == 0 || slices.ContainsFunc(group.Members, func(m inspect.Member) bool {
@@ -297,11 +297,11 @@ func isReading(group inspect.Group, topic string) bool {
 	})
 }
 
-// few names the first of many.
+// few joins the first names and counts the rest.
 func few(names []string) string {
-	const most = 10
-	if len(names) <= most {
+	const limit = 10
+	if len(names) <= limit {
 		return strings.Join(names, ", ")
 	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], ", "), len(names)-limit)
 }

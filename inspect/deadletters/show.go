@@ -18,7 +18,7 @@ type Letters struct {
 
 // Find returns the first records that match a filter, up to the given limit. Records without
 // dead-letter headers are included, with a warning. Otherwise it behaves like [Topic.Count].
-func (t *Topic) Find(ctx context.Context, filter Filter, most int) (inspect.Answer[*Letters], error) {
+func (t *Topic) Find(ctx context.Context, filter Filter, limit int) (inspect.Answer[*Letters], error) {
 	var answer inspect.Answer[*Letters]
 	l, err := find(ctx, t, &filter, &answer)
 	if l == nil {
@@ -27,7 +27,7 @@ func (t *Topic) Find(ctx context.Context, filter Filter, most int) (inspect.Answ
 	found := &Letters{Topic: t.name, Letters: []Letter{}}
 	answer.Data = found
 	answer.Errors = append(answer.Errors, t.visit(ctx, l, &filter, func(letter Letter) bool {
-		if found.More = len(found.Letters) == most; found.More {
+		if found.More = len(found.Letters) == limit; found.More {
 			return false
 		}
 		found.Letters = append(found.Letters, letter)

@@ -42,20 +42,20 @@ func In(client *kgo.Client, topic string, options ...Option) *Topic {
 	return t
 }
 
-// span is a part of a partition.
+// span is the offset range [from, to) of a partition.
 type span struct {
 	partition int32
 	from, to  int64
 }
 
-// log is what there is to read of a topic.
+// log holds the offset ranges to read.
 type log struct {
 	reader *rpc.RecordsReader
-	spans  []span // by partition, without empty ones
+	spans  []span // sorted by partition; none is empty
 }
 
-// find returns the parts of the topic in which letters can match. Partitions that cannot be read are
-// among the Errors. It returns nil if there is no such topic.
+// find returns the offset ranges in which the filter can match, or nil if the
+// topic cannot be read. It adds unreadable partitions to the answer's Errors.
 func find[T any](ctx context.Context, t *Topic, filter *Filter, answer *inspect.Answer[T]) (*log, error) {
 	answer.ObservedAt, answer.Warnings, answer.Errors = time.Now().UTC(), []inspect.Problem{}, []inspect.Problem{}
 	fail := func(p inspect.Problem) (*log, error) {
@@ -116,11 +116,11 @@ func find[T any](ctx context.Context, t *Topic, filter *Filter, answer *inspect.
 	return l, nil
 }
 
-// errEnough ends a visit of letters.
+// errEnough stops a visit early.
 var errEnough = errors.New("enough was read")
 
-// visit passes the letters that match to each, partition by partition and in order, until that returns
-// false. It returns what could not be read.
+// visit calls each for the matching records, in partition and offset order,
+// until it returns false. It returns the read failures.
 func (t *Topic) visit(ctx context.Context, l *log, filter *Filter, each func(Letter) bool) (unread []inspect.Problem) {
 	matches := filter.matcher()
 	all, read := int64(0), int64(0)

@@ -5,13 +5,12 @@ import (
 	"fmt"
 )
 
-// An advice says what to change, with the names of the settings: those of Kafka's Java client, of
-// kgo, and of package member if it has its own. kgo's options work in package member as they are.
-// Kafka Connect, Kafka Streams and elections of package member have other settings; an empty text
-// means that the one for consumers fits.
+// advice is a recommendation with a variant for each kind of application,
+// because their settings differ. The consumers text names Java, kgo and
+// groupkit settings, and is the fallback for empty variants.
 type advice struct{ consumers, candidates, connect, streams string }
 
-// advise returns the text that fits the group.
+// advise returns the variant for the group's application.
 func (h *history) advise(a advice) string {
 	switch h.software {
 	case candidates:
@@ -24,12 +23,12 @@ func (h *history) advise(a advice) string {
 	return a.consumers
 }
 
-// fewestRepeated is how often something has to happen to be called repeated. Twice may be two
-// deployments, or a deployment and a crash.
-const fewestRepeated = 3
+// minRepeats is how often something must happen to count as repeated. Twice
+// could be two deployments, or a deployment and a crash.
+const minRepeats = 3
 
-// unlessOften returns the advice for something that happens often or not. If it is rare, it may
-// have an ordinary reason, and then there is nothing to change.
+// unlessOften softens the advice for a rare event, which may have a harmless
+// explanation.
 func unlessOften(often bool, ordinary, do string) string {
 	if often {
 		return do
@@ -37,7 +36,7 @@ func unlessOften(often bool, ordinary, do string) string {
 	return fmt.Sprintf("Nothing, if %s. Otherwise: %s", ordinary, lowerFirst(do))
 }
 
-// What to change if members leave and come back.
+// Advice for members that leave and return.
 var (
 	doFindCrash = advice{
 		consumers:  "Check that member's logs from just before it leaves. Either it keeps restarting or failing (a crash loop, a liveness probe, a handler error), or it takes too long between polls. In that case a Java consumer leaves the group (max.poll.interval.ms), and so does a groupkit member with StallLeave (member.Config.StallTimeout).",
@@ -65,24 +64,24 @@ var (
 	}
 	doCheckThatOften = "If you do not deploy that often, check these members' logs from just before they leave: they may be crashing."
 
-	doNothingIfMeant = "Nothing, if that was a planned restart."
+	doNothingIfPlanned = "Nothing, if that was a planned restart."
 
 	doStayStatic = "A static member restarts without a rebalance only if it stops without leaving the group, and returns within its session timeout."
 
 	doNothingForRestart = advice{
-		consumers:  doNothingIfMeant + " To restart without rebalances, use static membership (group.instance.id, kgo.InstanceID) and a session timeout longer than a restart.",
-		candidates: doNothingIfMeant,
-		connect:    doNothingIfMeant,
-		streams:    doNothingIfMeant + " To restart without rebalances, use static membership (group.instance.id) and a session.timeout.ms longer than a restart.",
+		consumers:  doNothingIfPlanned + " To restart without rebalances, use static membership (group.instance.id, kgo.InstanceID) and a session timeout longer than a restart.",
+		candidates: doNothingIfPlanned,
+		connect:    doNothingIfPlanned,
+		streams:    doNothingIfPlanned + " To restart without rebalances, use static membership (group.instance.id) and a session.timeout.ms longer than a restart.",
 	}
-	doSeeHowItGoes = "It is unknown whether the member leaves, or is evicted because it is slow or misses heartbeats. Observe the group for a minute or more while it happens (--for 2m)."
+	doObserveDeparture = "It is unknown whether the member leaves, or is evicted because it is slow or misses heartbeats. Observe the group for a minute or more while it happens (--for 2m)."
 
-	doSeeWhyItWent = "Otherwise, check the member's logs from just before it went away."
+	doCheckDeparture = "Otherwise, check the member's logs from just before it went away."
 
 	doNothingForJob = "Nothing, if this is a job, a console consumer or an autoscaled instance that runs only occasionally. Otherwise: "
 )
 
-// What to change if a member is silent or slow.
+// Advice for unresponsive or slow members.
 var (
 	doKeepSession = advice{
 		consumers: "Find out why the member stopped sending heartbeats: a crash or kill, a host or GC pause, the network, or a slow assignor if it was the group leader. If such pauses are normal, raise the session timeout (session.timeout.ms, kgo.SessionTimeout; at most the brokers' group.max.session.timeout.ms). Close the client on shutdown, so that the member leaves immediately.",
@@ -107,23 +106,23 @@ var (
 		connect:    "Check that worker's logs at that time. A worker rejoins only after starting and stopping its connectors, so one slow connector delays the whole cluster. The other workers wait up to rebalance.timeout.ms (1 minute by default).",
 		streams:    "Make the instance rejoin sooner: process fewer records per poll (max.poll.records), or shorten slow calls in its processors. The group waits up to max.poll.interval.ms.",
 	}
-	doGiveUpSooner = advice{
+	doRevokeSooner = advice{
 		consumers: "Make the member release revoked partitions sooner. Process fewer records per poll (max.poll.records, the argument of kgo's PollRecords, member.Config.MaxBatch), or stop in-flight work when partitions are revoked (member.Config.DrainTimeout bounds that). The group waits up to the member's rebalance timeout (max.poll.interval.ms, kgo.RebalanceTimeout).",
 		streams:   "Make the instance release revoked tasks sooner: process fewer records per poll (max.poll.records). The group waits up to max.poll.interval.ms.",
 	}
-	doPlanFaster = advice{
+	doAssignFaster = advice{
 		consumers: "Speed up the leader's assignor, including any requests that it makes: the whole group waits for it. The leader sends no heartbeats in the meantime, so it is evicted if the assignor takes longer than its session timeout (session.timeout.ms, kgo.SessionTimeout). A groupkit leader sends a safe fallback assignment after member.HooksConfig.PlanTimeout, by default a third of the session timeout.",
 		connect:   "Check the leader's logs at that time, and whether its host is overloaded: the whole cluster waits for its assignment.",
 		streams:   "Check the leader's logs at that time. Its assignor fetches the end offsets of changelog topics and creates missing topics, so slow brokers slow it down. The whole group waits for its assignment.",
 	}
 )
 
-// What to change if members do not fit together.
+// Advice for incompatible members.
 var (
 	doRepair = advice{
 		consumers: "Stop or fix these members: check that their client library, version and assignor are compatible with the group. A groupkit leader isolates such members, so that the others can continue.",
 	}
-	doStayAway = advice{
+	doCheckBeforeReturn = advice{
 		consumers: "Nothing, unless it returns. Before it does, check that its client library, version and assignor are compatible with the group.",
 	}
 	doAgree = advice{
@@ -146,7 +145,7 @@ var (
 	doAllowMigration = "Change the assignor first, or stop all members and restart them with the new protocol. A classic group accepts KIP-848 members only if the brokers allow it (group.consumer.migration.policy) and none of its assignments has user data. Kafka Streams and some custom assignors send user data; groupkit does not. Groups of other protocol types, such as elections and Kafka Connect, never accept KIP-848 members."
 )
 
-// What to change if topics differ, or if nothing is wrong or known.
+// Advice for topic changes, healthy groups and missing data.
 var (
 	doSubscribeAlike = advice{
 		consumers: "Give all members the same subscription, and change it in a single deployment. A regex subscription (a Pattern in Java, kgo.ConsumeRegex) changes whenever a matching topic is created or deleted: use a narrower pattern, or list the topics.",
@@ -163,14 +162,14 @@ var (
 
 	doSlowAutoscaler = "Nothing, unless an autoscaler adds and removes members that often. In that case, lengthen its cooldown."
 
-	doSeeWhoAsks = advice{
+	doFindTrigger = advice{
 		consumers: "Find out what triggers rebalances that often: the evidence has the leader's reasons.",
 		connect:   "Find out which connectors are created, changed, restarted or deleted that often: each change causes a rebalance.",
 		streams:   "Kafka Streams rebalances every probing.rebalance.interval.ms (10 minutes by default) while warmup replicas restore state. If that never ends, check the lag of the warmup replicas, and raise max.warmup.replicas.",
 	}
 	doAwaitDeployment = "Nothing, if members were just deployed or added: the group becomes stable soon after the last one joins. Otherwise observe it for longer (--for 2m)."
 
-	doWatchAndHear = advice{
+	doObserveWithLogs = advice{
 		consumers: "Observe the group for longer (--for 2m), and pass its members' logs (--events): one member is slow, or keeps rejoining.",
 		connect:   "Observe the group for longer (--for 2m), and check the workers' logs: one worker is slow, or keeps rejoining.",
 		streams:   "Observe the group for longer (--for 2m), and check the instances' logs: one instance is slow, or keeps rejoining.",

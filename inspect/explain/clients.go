@@ -7,26 +7,26 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// lateness is a time in which a group waited for a member.
-type lateness struct {
+// delay is a period in which the group waited for a member.
+type delay struct {
 	member string
 	Span
 }
 
-// clients puts together the stays of each client, and what happened in them.
-func (h *history) clients(t *Timeline, stays []*stay, all []*finding) []Client {
-	c := clientele{t: t, gone: map[string]bool{}, byID: map[string]int{}, byName: map[who][]int{}}
-	next := map[string]string{} // member ID → the client's next one
+// clients groups memberships and events by client.
+func (h *history) clients(t *Timeline, memberships []*membership, all []*finding) []Client {
+	c := clientBuilder{t: t, gone: map[string]bool{}, byID: map[string]int{}, byName: map[identity][]int{}}
+	next := map[string]string{} // member ID → the same client's next ID
 	for _, d := range h.gone {
 		if d.next != "" {
 			next[d.member.ID] = d.next
 		}
 	}
-	for _, l := range stays {
+	for _, l := range memberships {
 		if l.To.Before(t.From) || l.From.After(t.To) {
 			continue
 		}
-		c.addStay(l)
+		c.addMembership(l)
 		if id := next[l.member.ID]; id != "" {
 			if _, known := c.byID[id]; !known {
 				c.byID[id] = c.byID[l.member.ID]
@@ -38,11 +38,11 @@ func (h *history) clients(t *Timeline, stays []*stay, all []*finding) []Client {
 			c.add(i, ClientSlow, late.From, late.To, "")
 		}
 	}
-	for _, o := range h.said {
+	for _, o := range h.events {
 		if o.Said.Error == "" || o.Said.Kind != "lost" && o.Said.Kind != "fenced" || h.recovered(o) {
 			continue
 		}
-		c.refused(saidBy(*o.Said), o)
+		c.rejected(refOf(*o.Said), o)
 	}
 	for i, f := range all {
 		if f.Cause == Fine || f.Cause == Empty {
@@ -62,43 +62,44 @@ func (h *history) clients(t *Timeline, stays []*stay, all []*finding) []Client {
 	return c.clients
 }
 
-// clientele is the clients while they are put together.
-type clientele struct {
+// clientBuilder accumulates the clients of a timeline.
+type clientBuilder struct {
 	t       *Timeline
 	clients []Client
-	ended   []time.Time     // of each client's last stay
-	gone    map[string]bool // IDs of members whose end is an event
+	ended   []time.Time     // end of each client's last membership
+	gone    map[string]bool // member IDs that already have a departure event
 	byID    map[string]int  // member ID → index in clients
-	byName  map[who][]int
+	byName  map[identity][]int
 }
 
-// find returns the clients that a name is about: one, unless it has no ID.
-func (c *clientele) find(m watch.MemberRef) []int {
+// find returns the client with m's ID, or all clients with its name if it has
+// no ID.
+func (c *clientBuilder) find(m watch.MemberRef) []int {
 	if i, known := c.byID[m.ID]; known && m.ID != "" {
 		return []int{i}
 	}
 	if m.ID != "" {
 		return nil
 	}
-	return c.byName[whoIs(m)]
+	return c.byName[identityOf(m)]
 }
 
-func (c *clientele) new(m watch.MemberRef) int {
-	i, name := len(c.clients), whoIs(m)
+func (c *clientBuilder) new(m watch.MemberRef) int {
+	i, name := len(c.clients), identityOf(m)
 	c.clients, c.ended = append(c.clients, Client{MemberRef: m}), append(c.ended, time.Time{})
 	c.byName[name] = append(c.byName[name], i)
 	return i
 }
 
-// addStay adds a stay to its client: the one that came back with this ID, or one of the same name
-// that is not there any more.
-func (c *clientele) addStay(l *stay) {
+// addMembership adds a membership to the client known to own its ID, or else to
+// a departed client of the same name, or else to a new client.
+func (c *clientBuilder) addMembership(l *membership) {
 	ref := l.member.MemberRef
 	i, known := c.byID[ref.ID]
 	if !known {
-		i = slices.IndexFunc(c.byName[whoIs(ref)], func(i int) bool { return !c.ended[i].IsZero() && !c.ended[i].After(l.From) })
+		i = slices.IndexFunc(c.byName[identityOf(ref)], func(i int) bool { return !c.ended[i].IsZero() && !c.ended[i].After(l.From) })
 		if i >= 0 {
-			i = c.byName[whoIs(ref)][i]
+			i = c.byName[identityOf(ref)][i]
 		} else {
 			i = c.new(ref)
 		}
@@ -110,7 +111,7 @@ func (c *clientele) addStay(l *stay) {
 	}
 	until := l.To
 	if d := l.departure; d != nil && d.how != howDropped {
-		until = l.lastHeard // the coordinator did not know yet
+		until = l.lastHeard // the coordinator noticed only later
 	}
 	for _, had := range l.had {
 		if had.To.After(until) {
@@ -150,18 +151,20 @@ func (c *clientele) addStay(l *stay) {
 	}
 }
 
-func (c *clientele) add(i int, kind EventKind, from, to time.Time, err string) {
+func (c *clientBuilder) add(i int, kind EventKind, from, to time.Time, err string) {
 	if to.Before(c.t.From) || from.After(c.t.To) {
 		return
 	}
 	c.clients[i].Events = append(c.clients[i].Events, ClientEvent{c.t.clip(from, to), kind, err})
 }
 
-// refusedAgain is how long after an error the same one belongs to the same event.
-const refusedAgain = time.Minute
+// rejectionMergeWindow is how soon an identical error must follow to extend the
+// same event.
+const rejectionMergeWindow = time.Minute
 
-// refused adds an error that a client logged, unless it is part of how a member went away.
-func (c *clientele) refused(m watch.MemberRef, o Observation) {
+// rejected adds an error that a client logged, unless its departure event
+// covers it.
+func (c *clientBuilder) rejected(m watch.MemberRef, o Observation) {
 	if c.gone[m.ID] {
 		return
 	}
@@ -174,7 +177,7 @@ func (c *clientele) refused(m watch.MemberRef, o Observation) {
 	}
 	events := c.clients[found[0]].Events
 	for i := range events {
-		if e := &events[i]; e.Kind == ClientRefused && e.Error == o.Said.Error && o.At.Sub(e.To) <= refusedAgain {
+		if e := &events[i]; e.Kind == ClientRefused && e.Error == o.Said.Error && o.At.Sub(e.To) <= rejectionMergeWindow {
 			e.To = c.t.clip(o.At, o.At).To
 			return
 		}

@@ -11,58 +11,59 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// how is the way in which a member left the group.
-type how int
+// departureKind is the way in which a member left the group.
+type departureKind int
 
 const (
-	// howUnknown: it left, or its session expired.
-	howUnknown how = iota
+	// howUnknown: it either left or its session expired.
+	howUnknown departureKind = iota
 	howLeft
 	howExpired
-	// howDropped: it did not join again while the group waited for it.
+	// howDropped: it did not rejoin within the rebalance timeout.
 	howDropped
-	// howReplaced: it is a static member and came back under another ID, in the same round.
+	// howReplaced: a static member rejoined with a new ID in the same rebalance.
 	howReplaced
 )
 
-// departure is a member that went away.
+// departure is a member that was removed in a rebalance.
 type departure struct {
-	round  *round
-	member watch.Member
-	// began is the round in which it joined, nil if it was there from the beginning.
-	began *round
-	// returned is the round in which the same client came back under another ID, or nil.
-	returned *round
-	// successor is the round in which the same client had joined under another ID before this
-	// member was gone, or nil.
-	successor *round
-	next      string // the client's next member ID, by returned or successor; empty if there is none
-	how       how
-	saysOut   bool // the member itself logged that its session was over
-	sure      Sureness
-	why       []Evidence
+	rebalance *rebalance
+	member    watch.Member
+	// began is the rebalance in which it joined, or nil if that was not observed.
+	began *rebalance
+	// returned is the rebalance in which the client rejoined with a new ID, or
+	// nil.
+	returned *rebalance
+	// successor is an earlier rebalance in which the client had already joined
+	// with a new ID, or nil.
+	successor    *rebalance
+	next         string // the member ID from returned or successor, if any
+	how          departureKind
+	loggedExpiry bool // the member logged that its session expired
+	sure         Sureness
+	why          []Evidence
 }
 
-// departures finds out which members went away, when and how.
+// departures finds and classifies all departures.
 func (h *history) departures() []*departure {
 	var all []*departure
-	claimed := map[string]bool{} // IDs of members that are the return of another one
-	arrivals := map[who][]arrival{}
-	for i, r := range h.rounds {
+	claimed := map[string]bool{} // member IDs already matched to a departure
+	arrivals := map[identity][]arrival{}
+	for i, r := range h.rebalances {
 		for _, m := range r.joined {
-			name := whoIs(m.MemberRef)
+			name := identityOf(m.MemberRef)
 			arrivals[name] = append(arrivals[name], arrival{i, m.ID})
 		}
 	}
-	began := map[string]*round{} // the last one in which a member joined, by ID
-	for i, r := range h.rounds {
+	began := map[string]*rebalance{} // latest join, by member ID
+	for i, r := range h.rebalances {
 		for _, m := range r.left {
-			d := &departure{round: r, member: m, began: began[m.ID]}
-			alike := arrivals[whoIs(m.MemberRef)]
-			if h.findSuccessor(i, d, alike, claimed); d.successor == nil {
-				h.findReturn(i, d, alike, claimed)
+			d := &departure{rebalance: r, member: m, began: began[m.ID]}
+			sameName := arrivals[identityOf(m.MemberRef)]
+			if h.findSuccessor(i, d, sameName, claimed); d.successor == nil {
+				h.findReturn(i, d, sameName, claimed)
 			}
-			h.findHow(d)
+			h.classify(d)
 			all = append(all, d)
 		}
 		for _, m := range r.joined {
@@ -72,29 +73,29 @@ func (h *history) departures() []*departure {
 	return all
 }
 
-// arrival is a member that joined in a round, by its place.
+// arrival is a member that joined in the rebalance with the given index.
 type arrival struct {
-	round int
-	id    string
+	rebalance int
+	id        string
 }
 
-// overlapWithin is how long the coordinator keeps a member that died before its successor
-// joined, if its session timeout is not known: the longest one that brokers allow for KIP-848
-// by default, plus the rounds before and after.
+// overlapWithin is how long a dead member can coexist with its successor if the
+// session timeout is unknown: the default maximum for KIP-848, plus time for
+// the rebalances before and after.
 const overlapWithin = 75 * time.Second
 
-// findSuccessor looks for the same client in a round shortly before, while no other member had
-// that name. If more time passed, the group was scaled up and then down.
-func (h *history) findSuccessor(i int, d *departure, alike []arrival, claimed map[string]bool) {
+// findSuccessor looks for a member of the same name that joined shortly before,
+// while the name was unique. A longer gap suggests scaling up and then down.
+func (h *history) findSuccessor(i int, d *departure, sameName []arrival, claimed map[string]bool) {
 	m, within := d.member, overlapWithin
 	if session := h.sessionOf(m); session > 0 {
 		within = session + 15*time.Second
 	}
-	for _, a := range alike {
-		if a.round >= i {
+	for _, a := range sameName {
+		if a.rebalance >= i {
 			return
 		}
-		if r := h.rounds[a.round]; !claimed[a.id] && h.rounds[i].at.Sub(r.at) <= within && r.was(m.ID) != nil && r.alike(m) == 1 {
+		if r := h.rebalances[a.rebalance]; !claimed[a.id] && h.rebalances[i].at.Sub(r.at) <= within && r.was(m.ID) != nil && r.sameName(m) == 1 {
 			claimed[a.id] = true
 			d.successor, d.next = r, a.id
 			return
@@ -102,25 +103,26 @@ func (h *history) findSuccessor(i int, d *departure, alike []arrival, claimed ma
 	}
 }
 
-// sessionOf returns the session timeout of a member, or 0 if it is not known.
+// sessionOf returns a member's session timeout, or 0 if unknown.
 func (h *history) sessionOf(m watch.Member) time.Duration {
 	return max(h.timeouts[m.ID].session, m.SessionTimeout.Duration())
 }
 
-func (h *history) findReturn(i int, d *departure, alike []arrival, claimed map[string]bool) {
-	for _, a := range alike {
-		if a.round >= i && !claimed[a.id] {
+func (h *history) findReturn(i int, d *departure, sameName []arrival, claimed map[string]bool) {
+	for _, a := range sameName {
+		if a.rebalance >= i && !claimed[a.id] {
 			claimed[a.id] = true
-			d.returned, d.next = h.rounds[a.round], a.id
+			d.returned, d.next = h.rebalances[a.rebalance], a.id
 			return
 		}
 	}
 }
 
-// findHow finds out how a member went away, first by its own log.
-func (h *history) findHow(d *departure) {
+// classify sets how a member departed. It tries the strongest evidence first,
+// starting with the member's own log.
+func (h *history) classify(d *departure) {
 	d.sure = Possible
-	r := d.round
+	r := d.rebalance
 	if _, back := r.replaced()[d.member.ID]; back {
 		d.how = howReplaced
 		if r.unseen == 0 {
@@ -128,18 +130,18 @@ func (h *history) findHow(d *departure) {
 		}
 		return
 	}
-	if h.saidToLeave(d) {
+	if h.loggedLeave(d) {
 		return
 	}
-	if h.saidOut(d) || h.wasDropped(d) {
+	if h.loggedExpiry(d) || h.wasDropped(d) {
 		return
 	}
-	if said := h.saidOf(d.member, r.waitedOr(r.at).Add(-10*time.Second), r.at.Add(2*time.Minute), "lost"); said != nil && strings.Contains(said.Said.Error, "UNKNOWN_MEMBER_ID") {
+	if said := h.firstEvent(d.member, r.waitedOr(r.at).Add(-10*time.Second), r.at.Add(2*time.Minute), "lost"); said != nil && strings.Contains(said.Said.Error, "UNKNOWN_MEMBER_ID") {
 		d.how, d.sure = howExpired, Certain
 		d.quote(said.At, SourceMember, fmt.Sprintf("%s reported that it had lost its membership: %s", named(d.member.MemberRef), said.Said.Error))
 		return
 	}
-	if h.saidItIsOut(d) || h.wasPlanning(d) || h.fellSilent(d) {
+	if h.loggedEviction(d) || h.wasAssigning(d) || h.classifyByCommits(d) {
 		return
 	}
 	if d.successor != nil && !h.outlived(d) {
@@ -147,7 +149,7 @@ func (h *history) findHow(d *departure) {
 		d.quote(r.at, r.source, fmt.Sprintf("%s went away after a member of the same name had joined: it did not leave, so its session expired", named(d.member.MemberRef)))
 		return
 	}
-	if h.handedOver(d) || h.wentEarly(d) {
+	if h.handedOver(d) || h.leftEarly(d) {
 		return
 	}
 	if d.member.Instance != nil {
@@ -155,24 +157,24 @@ func (h *history) findHow(d *departure) {
 		d.quote(r.at, r.source, fmt.Sprintf("%s is a static member, so after stopping it stays in the group until its session expires", named(d.member.MemberRef)))
 		return
 	}
-	h.saidNothing(d)
+	h.assumeExpired(d)
 }
 
-// handOverTakes is how long a member that stops gives the others to take over what it has, at most.
-const handOverTakes = time.Minute
+// maxHandover is how long before leaving a member may hand over its partitions.
+const maxHandover = time.Minute
 
-// handedOver reports whether the member's partitions had gone to others just before it went away. A
-// session that ends takes the partitions with it.
+// handedOver reports whether the member's partitions moved to others shortly
+// before it departed. A member whose session expires keeps them until the end.
 func (h *history) handedOver(d *departure) bool {
-	if len(d.member.Assigned) > 0 { // it got partitions again, as after a live reset
+	if len(d.member.Assigned) > 0 { // it may have regained partitions, as after a live reset
 		return false
 	}
-	var last *round
-	for _, r := range h.rounds {
-		if r == d.round {
+	var last *rebalance
+	for _, r := range h.rebalances {
+		if r == d.rebalance {
 			break
 		}
-		if d.round.at.Sub(r.at) > handOverTakes { // most rounds of a long record
+		if d.rebalance.at.Sub(r.at) > maxHandover { // skips most of a long history cheaply
 			continue
 		}
 		was, is := r.was(d.member.ID), r.is(d.member.ID)
@@ -186,20 +188,21 @@ func (h *history) handedOver(d *departure) bool {
 	}
 	last.handedOver = &d.member
 	d.how, d.sure = howLeft, Likely
-	d.quote(d.round.at, d.round.source, fmt.Sprintf("%s handed its partitions over before it went away, so it left gracefully", named(d.member.MemberRef)))
+	d.quote(d.rebalance.at, d.rebalance.source, fmt.Sprintf("%s handed its partitions over before it went away, so it left gracefully", named(d.member.MemberRef)))
 	return true
 }
 
-// wentEarly reports whether a static member was gone before its session could have ended. In a classic
-// group all sessions begin anew with each generation.
-func (h *history) wentEarly(d *departure) bool {
-	r, session := d.round, h.sessionOf(d.member)
+// leftEarly reports whether a static member departed before its session could
+// have expired. In a classic group, every generation restarts all sessions.
+func (h *history) leftEarly(d *departure) bool {
+	r, session := d.rebalance, h.sessionOf(d.member)
 	if d.member.Instance == nil || r.before.Type != "classic" || r.previous == nil {
 		return false
 	}
-	// A dead one that the generation still has is dropped after the rebalance timeout, for want of its SyncGroup.
+	// A dead member in the new generation sends no SyncGroup, so the rebalance
+	// timeout can remove it sooner.
 	stayed, kept := r.at.Sub(r.previous.at), min(session, h.longestBefore(r))
-	if stayed+r.previous.planned >= kept*8/10 {
+	if stayed+r.previous.assignTime >= kept*8/10 {
 		return false
 	}
 	d.how, d.sure = howLeft, Likely
@@ -207,13 +210,14 @@ func (h *history) wentEarly(d *departure) bool {
 	return true
 }
 
-// outlived reports whether the member was alive when its successor had joined. In a classic
-// group it was, because it had to join again for that round.
+// outlived reports whether the member was still alive after its successor
+// joined. In a classic group it must have been, since it rejoined for that
+// rebalance.
 func (h *history) outlived(d *departure) bool {
 	if modern := d.member.Classic != nil || d.successor.after.Type != "classic"; !modern {
 		return true
 	}
-	times := h.commitTimes(d.member, d.round)
+	times := h.commitTimes(d.member, d.rebalance)
 	return len(times) > 0 && times[len(times)-1].After(d.successor.at.Add(2*time.Second))
 }
 
@@ -221,40 +225,43 @@ func (d *departure) quote(at time.Time, source Source, text string) {
 	d.why = append(d.why, Evidence{At: at.UTC(), Source: source, Text: text})
 }
 
-// waitedOr returns when the coordinator began to wait, or other if that was not seen.
-func (r *round) waitedOr(other time.Time) time.Time {
+// waitedOr returns when the coordinator began waiting, or other if that was not
+// observed.
+func (r *rebalance) waitedOr(other time.Time) time.Time {
 	if r.waitedSince.IsZero() {
 		return other
 	}
 	return r.waitedSince
 }
 
-// saidOut reports whether the group waited until the member's session ended, and the member
-// logged that it was out at that time. Nobody is dropped that early.
-func (h *history) saidOut(d *departure) bool {
-	r := d.round
+// loggedExpiry reports whether the group waited for about the member's session
+// timeout, and the member logged its removal. The wait must be shorter than the
+// rebalance timeout, to rule out a slow rejoin.
+func (h *history) loggedExpiry(d *departure) bool {
+	r := d.rebalance
 	longest, session := h.longestBefore(r), h.sessionOf(d.member)
 	early := longest == 0 || session < longest && r.waited < longest-time.Second
 	if r.waited < h.limits.Slow || session == 0 || r.waited > session+3*time.Second || !early {
 		return false
 	}
 	from, to := r.waitedOr(r.at).Add(-10*time.Second), r.at.Add(2*time.Minute)
-	said := h.saidOf(d.member, from, to, "fenced")
+	said := h.firstEvent(d.member, from, to, "fenced")
 	if said == nil {
-		said = h.saidOf(d.member, from, to, "lost")
+		said = h.firstEvent(d.member, from, to, "lost")
 		if said == nil || !strings.Contains(said.Said.Error, "UNKNOWN_MEMBER_ID") {
 			return false
 		}
 	}
-	d.how, d.sure, d.saysOut = howExpired, Certain, true
+	d.how, d.sure, d.loggedExpiry = howExpired, Certain, true
 	d.quote(said.At, SourceMember, fmt.Sprintf("%s reported that it was out of the group: %s", named(d.member.MemberRef), said.Said.Error))
 	d.quote(r.waitedSince, r.waitSource, fmt.Sprintf("the group waited for at least %s and continued without it; its session timeout is %s", about.Duration(r.waited), about.Duration(session)))
 	return true
 }
 
-// wasDropped reports whether the group waited for the member in vain.
+// wasDropped reports whether the group waited for the member and then continued
+// without it.
 func (h *history) wasDropped(d *departure) bool {
-	r := d.round
+	r := d.rebalance
 	if r.waited < h.limits.Slow {
 		return false
 	}
@@ -263,7 +270,8 @@ func (h *history) wasDropped(d *departure) bool {
 	}
 	longest, session := h.longestBefore(r), h.sessionOf(d.member)
 	if session > 0 && r.waited+h.limits.Slow < longest {
-		// Nobody is dropped that early: the member left, or its session ended.
+		// Too early for the rebalance timeout: the member left, or its session
+		// expired.
 		if r.waited < session*8/10 {
 			return false
 		}
@@ -282,22 +290,24 @@ func (h *history) wasDropped(d *departure) bool {
 	return true
 }
 
-// wasAwaited reports whether the group waited for the member until its wait ended.
+// wasAwaited reports whether the group was still waiting for the member when
+// the wait ended.
 func (h *history) wasAwaited(d *departure) bool {
-	if d.round.waitSource == SourceMember {
+	if d.rebalance.waitSource == SourceMember {
 		// The wait continued after all others had joined.
-		return d.round.expectedInVain
+		return d.rebalance.waitedForAbsent
 	}
-	w := h.waitOf(d.round)
-	// If the wait had begun before the first look, only the log shows who was there before.
-	if w == nil || w.before == nil && d.round.source != SourceLog || w.before != nil && len(w.before.Members) == 0 {
+	w := h.waitOf(d.rebalance)
+	// If the wait began before the first poll, only the log shows the earlier
+	// members.
+	if w == nil || w.before == nil && d.rebalance.source != SourceLog || w.before != nil && len(w.before.Members) == 0 {
 		return false
 	}
 	_, there := w.last[d.member.ID]
 	return there
 }
 
-func (h *history) waitOf(r *round) *wait {
+func (h *history) waitOf(r *rebalance) *wait {
 	for i := range h.waits {
 		if h.waits[i].from.Equal(r.waitedSince) {
 			return &h.waits[i]
@@ -306,8 +316,8 @@ func (h *history) waitOf(r *round) *wait {
 	return nil
 }
 
-// longestRebalance returns the longest rebalance timeout of a group's members, which is how
-// long the group waits for any of them. It returns 0 if that is not known.
+// longestRebalance returns the group's effective rebalance timeout, the longest
+// among its members, or 0 if unknown.
 func (h *history) longestRebalance(g watch.Group) time.Duration {
 	var longest time.Duration
 	for _, m := range g.Members {
@@ -316,21 +326,22 @@ func (h *history) longestRebalance(g watch.Group) time.Duration {
 	return longest
 }
 
-// longestBefore is longestRebalance of the group before a round.
-func (h *history) longestBefore(r *round) time.Duration {
+// longestBefore caches longestRebalance for the group before r.
+func (h *history) longestBefore(r *rebalance) time.Duration {
 	if r.longest == nil {
 		r.longest = new(h.longestRebalance(r.before))
 	}
 	return *r.longest
 }
 
-// fellSilent reports whether commits show how the member went away. It stopped committing long
-// before that, or it committed until then. Most clients commit only what they have handled, so
-// silence counts only if there was something to handle.
-func (h *history) fellSilent(d *departure) bool {
-	r := d.round
+// classifyByCommits infers an expired session if commits stopped long before
+// the departure, and a leave if they continued until then. Most clients commit
+// only after processing records, so silence counts only if records were
+// waiting.
+func (h *history) classifyByCommits(d *departure) bool {
+	r := d.rebalance
 	mine := h.commitTimes(d.member, r)
-	if distinct(mine) < 4 {
+	if countBursts(mine) < 4 {
 		return false
 	}
 	every, longest := gaps(mine)
@@ -351,7 +362,7 @@ func (h *history) fellSilent(d *departure) bool {
 	case silent >= enough:
 		why := h.whyNotIdle(d.member, r, last, silent)
 		if why == "" {
-			return false // it may have had nothing to commit
+			return false // it may have been idle
 		}
 		d.how, d.sure = howExpired, Likely
 		text := fmt.Sprintf("%s committed every %s, but nothing in the last %s before it went away, although %s", named(d.member.MemberRef), about.Duration(every), about.Duration(silent), why)
@@ -375,17 +386,17 @@ func (h *history) commitSource() Source {
 	return SourcePoll
 }
 
-// commitsWithin is how far back commits before a round count.
+// commitsWithin is how far before a rebalance commits are considered.
 const commitsWithin = 2 * time.Minute
 
-func sameAssignment(r *round, m watch.Member) bool {
+func sameAssignment(r *rebalance, m watch.Member) bool {
 	was := r.was(m.ID)
 	return was != nil && reflect.DeepEqual(was.Assigned, m.Assigned)
 }
 
-// commitTimes returns when the partitions that a member had before a round were committed,
-// since the member got them.
-func (h *history) commitTimes(m watch.Member, r *round) []time.Time {
+// commitTimes returns the sorted commit times of a member's partitions, from
+// their assignment until r.
+func (h *history) commitTimes(m watch.Member, r *rebalance) []time.Time {
 	since := h.assignedSince(m, r)
 	var times []time.Time
 	for _, topic := range m.Assigned {
@@ -401,8 +412,9 @@ func (h *history) commitTimes(m watch.Member, r *round) []time.Time {
 	return times
 }
 
-// othersCommitted returns when a member other than this one last committed before a round, or zero.
-func (h *history) othersCommitted(id string, r *round) time.Time {
+// othersCommitted returns the last commit before r by any other member, or
+// zero.
+func (h *history) othersCommitted(id string, r *rebalance) time.Time {
 	if !r.hasCommits {
 		r.hasCommits = true
 		for _, m := range r.before.Members {
@@ -424,7 +436,8 @@ func (h *history) othersCommitted(id string, r *round) time.Time {
 	return r.lastCommit
 }
 
-// gaps returns the usual and the longest time between commits that are not together.
+// gaps returns the median and the longest interval between commits, ignoring
+// intervals within one burst.
 func gaps(times []time.Time) (usual, longest time.Duration) {
 	var all []time.Duration
 	for i := 1; i < len(times); i++ {
@@ -439,11 +452,11 @@ func gaps(times []time.Time) (usual, longest time.Duration) {
 	return all[len(all)/2], all[len(all)-1]
 }
 
-// saidOf returns an event of this kind that the member logged within this time, or nil.
-func (h *history) saidOf(m watch.Member, from, to time.Time, kind string) *Observation {
-	first := firstOf(h.saidBy[m.ID], from, to, kind)
+// firstEvent returns the member's first event of a kind in [from, to], or nil.
+func (h *history) firstEvent(m watch.Member, from, to time.Time, kind string) *Observation {
+	first := firstOf(h.eventsBy[m.ID], from, to, kind)
 	if m.Instance != nil {
-		if other := firstOf(h.saidByInstance[*m.Instance], from, to, kind); first == nil || other != nil && other.At.Before(first.At) {
+		if other := firstOf(h.eventsByInstance[*m.Instance], from, to, kind); first == nil || other != nil && other.At.Before(first.At) {
 			first = other
 		}
 	}
@@ -459,7 +472,7 @@ func firstOf(said []Observation, from, to time.Time, kind string) *Observation {
 	return nil
 }
 
-// firstFrom returns the index of the first observation that is not before from.
+// firstFrom returns the index of the first observation at or after from.
 func firstFrom(inOrder []Observation, from time.Time) int {
 	i, _ := slices.BinarySearchFunc(inOrder, from, func(o Observation, at time.Time) int { return o.At.Compare(at) })
 	return i

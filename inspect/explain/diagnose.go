@@ -17,9 +17,9 @@ func Diagnose(group string, observations []Observation, limits Limits) Diagnosis
 	return d
 }
 
-// diagnose also returns the findings that the verdicts are made of.
+// diagnose returns the diagnosis and the findings for its verdicts.
 func (h *history) diagnose() (Diagnosis, []*finding) {
-	d := Diagnosis{Group: h.group, Sources: []Source{}, Rebalances: len(h.rounds), Unknown: []string{}}
+	d := Diagnosis{Group: h.group, Sources: []Source{}, Rebalances: len(h.rebalances), Unknown: []string{}}
 	if len(h.all) > 0 {
 		d.From, d.To = h.all[0].At.UTC(), h.all[len(h.all)-1].At.UTC()
 	}
@@ -28,15 +28,15 @@ func (h *history) diagnose() (Diagnosis, []*finding) {
 			d.Sources = append(d.Sources, source)
 		}
 	}
-	for _, r := range h.rounds {
+	for _, r := range h.rebalances {
 		d.Unseen += r.unseen
 	}
 	for _, w := range h.waits {
 		d.NotStable += watch.Millis(w.to.Sub(w.from))
 	}
-	if n := len(h.looks); n > 0 {
-		members := len(h.looks[n-1].Look.Members)
-		d.State, d.Members = h.looks[n-1].Look.State, &members
+	if n := len(h.polls); n > 0 {
+		members := len(h.polls[n-1].Look.Members)
+		d.State, d.Members = h.polls[n-1].Look.State, &members
 	}
 	all := h.findings()
 	d.Verdicts, d.Accounts = make([]Verdict, 0, len(all)), h.accounts(all)
@@ -47,13 +47,14 @@ func (h *history) diagnose() (Diagnosis, []*finding) {
 	return d, all
 }
 
-// findings looks for each cause. Causes that explain a round more closely come first.
+// findings runs every detector. The most specific run first, because the first
+// finding to claim a rebalance keeps it.
 func (h *history) findings() []*finding {
 	departures := h.departures()
 	h.gone = departures
 	loops := h.crashLoops(departures)
 	var all []*finding
-	for _, ask := range []func() []*finding{
+	for _, detect := range []func() []*finding{
 		h.unreadable,
 		h.betweenTypes,
 		h.protocols,
@@ -64,20 +65,20 @@ func (h *history) findings() []*finding {
 		func() []*finding { return h.repeated(loops) },
 		h.subscriptions,
 		h.partitions,
-		h.slowPlans,
+		h.slowAssignments,
 	} {
-		all = append(all, ask()...)
+		all = append(all, detect()...)
 	}
 	past := h.undecoded(false)
 	if replaced := h.replacedByOthers(departures); replaced != nil {
 		all = append(all, replaced)
 	}
-	ordinary := h.takeOrdinary()
-	h.followers()
+	ordinary := h.claimOrdinary()
+	h.attributeFollowUps()
 	if rest := h.unexplained(); rest != nil {
 		all = append(all, rest)
 	}
-	inOrder(all)
+	sortFindings(all)
 	switch {
 	case h.deserted(departures):
 		all = slices.Insert(all, 0, h.ordinary)
@@ -86,7 +87,7 @@ func (h *history) findings() []*finding {
 		all = append(all, h.ordinary)
 	}
 	if past != nil {
-		all = append(all, past) // at most Possible
+		all = append(all, past) // at most Possible, so it goes last
 	}
 	for _, f := range all {
 		finish(f)
@@ -99,18 +100,18 @@ func finish(v *finding) {
 		v.Members = []watch.MemberRef{}
 	}
 	slices.SortStableFunc(v.Evidence, func(a, b Evidence) int { return a.At.Compare(b.At) })
-	v.Evidence = gather(v.Evidence)
-	if n := len(v.Evidence); n > mostEvidence {
-		// The first and the last ones are the most useful.
-		v.Evidence = append(slices.Clone(v.Evidence[:mostEvidence/2]), v.Evidence[n-mostEvidence/2:]...)
+	v.Evidence = mergeDuplicates(v.Evidence)
+	if n := len(v.Evidence); n > maxEvidence {
+		// Keep the earliest and the latest evidence.
+		v.Evidence = append(slices.Clone(v.Evidence[:maxEvidence/2]), v.Evidence[n-maxEvidence/2:]...)
 	}
 	if v.Evidence == nil {
 		v.Evidence = []Evidence{}
 	}
 }
 
-// gather merges evidence with the same text.
-func gather(all []Evidence) []Evidence {
+// mergeDuplicates merges evidence with the same text.
+func mergeDuplicates(all []Evidence) []Evidence {
 	first := map[string]int{}
 	counts := map[string]int{}
 	var gathered []Evidence
@@ -128,48 +129,49 @@ func gather(all []Evidence) []Evidence {
 	return gathered
 }
 
-// followers attributes rounds in which nothing changed to the round just before them, because a
-// cooperative group rebalances twice for one change. An eager group does not.
-func (h *history) followers() {
-	for i, r := range h.rounds {
-		if r.isQuiet() && len(r.toldOf("revoked")) > 0 {
-			r.follows = true // by the leader's own log
-			if i > 0 && h.rounds[i-1].by != nil {
-				h.rounds[i-1].by.takes(r)
+// attributeFollowUps attributes a rebalance without membership changes to the
+// cause of the previous one, because a cooperative group rebalances twice per
+// change.
+func (h *history) attributeFollowUps() {
+	for i, r := range h.rebalances {
+		if r.isQuiet() && len(r.causesOf("revoked")) > 0 {
+			r.follows = true // according to the leader's log
+			if i > 0 && h.rebalances[i-1].by != nil {
+				h.rebalances[i-1].by.claim(r)
 			}
-			h.ordinary.takes(r)
+			h.ordinary.claim(r)
 		}
 		if r.after.Assignor != nil && isEager(*r.after.Assignor) {
 			continue
 		}
 		if i == 0 {
-			// Only the result of the previous round is known.
+			// The previous rebalance was not observed, only its result.
 			if r.isQuiet() && !r.beforeAt.IsZero() && r.at.Sub(r.beforeAt) < followWithin {
-				h.ordinary.takes(r)
+				h.ordinary.claim(r)
 				r.follows = true
 			}
 			continue
 		}
-		before := h.rounds[i-1]
-		if r.by == nil && !r.partly && before.by != nil && !before.follows && r.isQuiet() && r.at.Sub(before.at) < followWithin {
-			before.by.takes(r)
+		before := h.rebalances[i-1]
+		if r.by == nil && !r.partial && before.by != nil && !before.follows && r.isQuiet() && r.at.Sub(before.at) < followWithin {
+			before.by.claim(r)
 			r.follows = true
 		}
 	}
 }
 
-func (r *round) isQuiet() bool { return len(r.joined)+len(r.left) == 0 }
+func (r *rebalance) isQuiet() bool { return len(r.joined)+len(r.left) == 0 }
 
 func (h *history) unexplained() *finding {
 	v := find(Unexplained, Possible, h.advise(doReadLogs))
-	for _, r := range h.rounds {
+	for _, r := range h.rebalances {
 		if r.by != nil {
 			continue
 		}
 		v.Explains++
-		if words := r.toldInWords(); words != "" && r.isQuiet() {
+		if words := r.describeCauses(); words != "" && r.isQuiet() {
 			v.quote(r.at, SourceMember, fmt.Sprintf("%s: the same members rejoined; the leader's reason: %s", generationOf(r), words))
-		} else if r.partly {
+		} else if r.partial {
 			v.quote(r.at, r.source, generationOf(r)+": none of the given member logs shows a join or leave at that time")
 		} else if r.isQuiet() {
 			v.quote(r.at, r.source, generationOf(r)+": the same members rejoined with the same subscriptions")
@@ -180,17 +182,17 @@ func (h *history) unexplained() *finding {
 	if v.Explains == 0 {
 		return nil
 	}
-	v.Says = fmt.Sprintf("%d of %s cannot be explained.", v.Explains, many(len(h.rounds), "rebalance"))
+	v.Says = fmt.Sprintf("%d of %s cannot be explained.", v.Explains, many(len(h.rebalances), "rebalance"))
 	return v
 }
 
-// takeOrdinary takes the rounds in which members came or went, and those that a member asked
-// for. It returns all ordinary rounds.
-func (h *history) takeOrdinary() []*round {
-	var taken []*round
-	for _, r := range h.rounds {
-		if r.by == nil && (!r.isQuiet() || r.isAskedFor()) {
-			h.ordinary.takes(r)
+// claimOrdinary claims the remaining rebalances that changed membership or were
+// requested, and returns all ordinary rebalances.
+func (h *history) claimOrdinary() []*rebalance {
+	var taken []*rebalance
+	for _, r := range h.rebalances {
+		if r.by == nil && (!r.isQuiet() || r.isRequested()) {
+			h.ordinary.claim(r)
 		}
 		if r.by == h.ordinary {
 			taken = append(taken, r)
@@ -199,22 +201,22 @@ func (h *history) takeOrdinary() []*round {
 	return taken
 }
 
-// isAskedFor reports whether a member brought the round about: by its leader's log, because a
-// static member was back or a member handed over what it had, or because candidates, Connect and
-// Streams do so as a matter of course.
-func (r *round) isAskedFor() bool {
-	return r.software != consumers || r.restarted != nil || r.handedOver != nil || len(r.toldOf("forced"))+len(r.toldOf("traits"))+len(r.toldOf("restarted")) > 0
+// isRequested reports whether a member triggered the rebalance on purpose: the
+// leader logged it, a static member restarted, or a member handed over its
+// partitions. Elections, Connect and Streams do so routinely.
+func (r *rebalance) isRequested() bool {
+	return r.software != consumers || r.restarted != nil || r.handedOver != nil || len(r.causesOf("forced"))+len(r.causesOf("traits"))+len(r.causesOf("restarted")) > 0
 }
 
 // addLosses lowers a [Fine] verdict to [Possible] if members logged that they were out of the
 // group.
 func (h *history) addLosses(v *finding) {
 	out := map[string]bool{}
-	for _, o := range h.said {
+	for _, o := range h.events {
 		if o.Said.Error == "" || o.Said.Kind != "lost" && o.Said.Kind != "fenced" || h.recovered(o) {
 			continue
 		}
-		ref := saidBy(*o.Said)
+		ref := refOf(*o.Said)
 		out[cmp.Or(ref.ID, ref.ClientID)] = true
 		v.quote(o.At, o.Source, fmt.Sprintf("%s logged %q: %s", named(ref), o.Said.Kind, o.Said.Error))
 	}
@@ -225,35 +227,34 @@ func (h *history) addLosses(v *finding) {
 	}
 }
 
-// acknowledgedWithin is how long a coordinator may take to come back, on another broker or
-// after a restart.
+// acknowledgedWithin is the time allowed for a coordinator failover or restart.
 const acknowledgedWithin = 5 * time.Minute
 
-// recovered reports whether the coordinator soon acknowledged the member again, as after the
-// restart of a broker.
+// recovered reports whether the coordinator soon acknowledged a fenced member
+// again, as after a broker restart.
 func (h *history) recovered(o Observation) bool {
 	if o.Said.Kind != "fenced" || o.Said.Member == "" {
 		return false
 	}
-	said := h.saidBy[o.Said.Member]
+	said := h.eventsBy[o.Said.Member]
 	return slices.ContainsFunc(said[firstFrom(said, o.At):], func(later Observation) bool {
 		return later.Said.Kind == "acknowledged" && later.At.Sub(o.At) <= acknowledgedWithin
 	})
 }
 
-// waitsNotSeen counts the rounds for which it is not known how long the group waited for its
-// members.
-func (h *history) waitsNotSeen() int {
+// unobservedWaits counts the rebalances whose wait for members was not
+// observed.
+func (h *history) unobservedWaits() int {
 	n := 0
-	for _, r := range h.rounds {
-		if len(r.before.Members) > 0 && r.waitedSince.IsZero() && r.source != SourcePoll && !h.lookedBefore(r) {
+	for _, r := range h.rebalances {
+		if len(r.before.Members) > 0 && r.waitedSince.IsZero() && r.source != SourcePoll && !h.polledBefore(r) {
 			n++
 		}
 	}
 	return n
 }
 
-func changes(r *round) string {
+func changes(r *rebalance) string {
 	var parts []string
 	if n := len(r.joined); n > 0 {
 		parts = append(parts, fmt.Sprintf("%s joined", namedAll(refsOf(r.joined))))
@@ -262,7 +263,7 @@ func changes(r *round) string {
 		parts = append(parts, fmt.Sprintf("%s went away", namedAll(refsOf(r.left))))
 	}
 	if len(parts) == 0 {
-		if words := r.toldInWords(); words != "" {
+		if words := r.describeCauses(); words != "" {
 			return "the same members; the leader's reason: " + words
 		}
 		if r.handedOver != nil {
@@ -292,7 +293,7 @@ func refsOf(members []watch.Member) []watch.MemberRef {
 	return refs
 }
 
-// unknown lists what could not be seen.
+// unknown lists what could not be observed.
 func (h *history) unknown() []string {
 	missing := []string{}
 	// Connect and Streams log nothing that --events reads.
@@ -300,18 +301,18 @@ func (h *history) unknown() []string {
 	if hasEvents {
 		orLogs = ", or pass its members' logs (--events)"
 	}
-	if !h.isLogged && !h.isTold {
+	if !h.isLogged && !h.isReported {
 		why := "grant READ on the topic __consumer_offsets, if that is missing" + orLogs
 		if h.isRead {
 			why = "__consumer_offsets has no record of them"
 		}
 		missing = append(missing, "the group's earlier generations, leaders and timeouts: "+why)
 	}
-	if n := h.waitsNotSeen(); n > 0 {
-		missing = append(missing, fmt.Sprintf("how long the group waited for its members in %d of %s: observe the group while it rebalances (--for 2m)%s", n, many(len(h.rounds), "rebalance"), orLogs))
+	if n := h.unobservedWaits(); n > 0 {
+		missing = append(missing, fmt.Sprintf("how long the group waited for its members in %d of %s: observe the group while it rebalances (--for 2m)%s", n, many(len(h.rebalances), "rebalance"), orLogs))
 	}
 	switch {
-	case len(h.said) > 0:
+	case len(h.events) > 0:
 	case hasEvents:
 		missing = append(missing, "rejected clients: they appear only in their own logs (--events)")
 	default:

@@ -11,20 +11,20 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// duplicates finds processes that share an instance id. The coordinator takes the newer process
-// for a restart of the older one, and fences the older one.
+// duplicates finds processes that share an instance ID. A classic coordinator
+// treats the newer process as a restart, and fences the older one.
 func (h *history) duplicates() []*finding {
 	v := find(DuplicateInstance, Certain, doGiveOwnInstance)
 	fenced := map[string]watch.MemberRef{}
 	instances := map[string]bool{}
 	var last time.Time
-	isFenced := false // by a newer process; in KIP-848, the newer one is refused instead
-	for _, o := range h.said {
-		out, refused := strings.Contains(o.Said.Error, "FENCED_INSTANCE_ID"), strings.Contains(o.Said.Error, "UNRELEASED_INSTANCE_ID")
-		if !out && !refused {
+	isFenced := false // KIP-848 rejects the newer process instead
+	for _, o := range h.events {
+		out, rejected := strings.Contains(o.Said.Error, "FENCED_INSTANCE_ID"), strings.Contains(o.Said.Error, "UNRELEASED_INSTANCE_ID")
+		if !out && !rejected {
 			continue
 		}
-		ref := saidBy(*o.Said)
+		ref := refOf(*o.Said)
 		what := "was fenced"
 		if isFenced = isFenced || out; !out {
 			what = "was rejected"
@@ -36,7 +36,7 @@ func (h *history) duplicates() []*finding {
 	if len(fenced) == 0 {
 		return nil
 	}
-	v.Sure = h.stillRefused(last)
+	v.Sure = h.stillRejected(last)
 	if !isFenced && v.Sure == Certain {
 		v.Sure = Likely
 	}
@@ -48,7 +48,7 @@ func (h *history) duplicates() []*finding {
 	var says []string
 	for _, instance := range slices.Sorted(maps.Keys(instances)) {
 		clients := map[string]bool{}
-		for _, o := range h.said {
+		for _, o := range h.events {
 			if o.Said.Instance == instance && instance != "" && o.Said.ClientID != "" {
 				clients[o.Said.ClientID] = true
 			}
@@ -69,9 +69,9 @@ func (h *history) duplicates() []*finding {
 	text := strings.Join(says, "; ")
 	v.Says = upperFirst(text) + or
 	shares := func(m watch.Member) bool { return m.Instance != nil && instances[*m.Instance] }
-	for _, r := range h.rounds {
+	for _, r := range h.rebalances {
 		if slices.ContainsFunc(r.joined, shares) || slices.ContainsFunc(r.left, shares) {
-			v.takes(r)
+			v.claim(r)
 		}
 	}
 	return []*finding{v}

@@ -7,28 +7,27 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// expired finds members that the coordinator removed because it heard nothing from them for their
-// session timeout.
+// expired finds members that were removed after a session timeout.
 func (h *history) expired(departures []*departure) []*finding {
 	v := find(SessionExpired, Possible, "")
 	members := map[string]watch.MemberRef{}
-	names := map[who][]*departure{}
+	names := map[identity][]*departure{}
 	var at []time.Time
 	static, modern := true, true
 	for _, d := range departures {
-		if d.how != howExpired || d.round.by != nil && d.round.by != v && d.sure != Certain {
+		if d.how != howExpired || d.rebalance.by != nil && d.rebalance.by != v && d.sure != Certain {
 			continue
 		}
 		if d.sure.rank() < v.Sure.rank() {
 			v.Sure = d.sure
 		}
-		at = append(at, d.round.at)
+		at = append(at, d.rebalance.at)
 		members[d.member.ID] = d.member.MemberRef
-		names[whoIs(d.member.MemberRef)] = append(names[whoIs(d.member.MemberRef)], d)
-		static, modern = static && d.member.Instance != nil, modern && d.round.after.Type != "classic"
+		names[identityOf(d.member.MemberRef)] = append(names[identityOf(d.member.MemberRef)], d)
+		static, modern = static && d.member.Instance != nil, modern && d.rebalance.after.Type != "classic"
 		v.Evidence = append(v.Evidence, d.why...)
-		v.quote(d.round.at, d.round.source, fmt.Sprintf("%s: %s", generationOf(d.round), changes(d.round)))
-		v.takes(d.round, d.returned)
+		v.quote(d.rebalance.at, d.rebalance.source, fmt.Sprintf("%s: %s", generationOf(d.rebalance), changes(d.rebalance)))
+		v.claim(d.rebalance, d.returned)
 	}
 	if len(members) == 0 {
 		return nil
@@ -36,9 +35,9 @@ func (h *history) expired(departures []*departure) []*finding {
 	v.Members = sortedRefs(members)
 	called := namedAll(v.Members)
 	if len(names) == 1 {
-		called = calledWho(v.Members[0])
+		called = describeClient(v.Members[0])
 	}
-	v.Says = fmt.Sprintf("The coordinator removed %s after a session timeout, %s.", called, rhythm(at))
+	v.Says = fmt.Sprintf("The coordinator removed %s after a session timeout, %s.", called, frequency(at))
 	ordinary := "a process was killed on purpose, or a host was suspended or rebooted"
 	do := doKeepSession
 	switch {

@@ -336,7 +336,7 @@ func TestWhateverIsSeenIsJudged(t *testing.T) {
 		accounted := 0
 		for _, a := range d.Accounts {
 			accounted += a.Rebalances
-			if a.Rebalances == 0 || len(a.At) != min(a.Rebalances, mostTimes) || a.Verdict == nil && a.Cause != Fine {
+			if a.Rebalances == 0 || len(a.At) != min(a.Rebalances, maxAccountTimes) || a.Verdict == nil && a.Cause != Fine {
 				t.Errorf("%+v", a)
 			}
 			if a.Verdict == nil {

@@ -9,63 +9,63 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// fates records what became of the members that went away in some rounds.
-type fates struct {
-	rounds []*round
-	gone   map[*round][]fate
-	end    time.Time // of the observations
-	joined int       // members that had not gone away before
-	asked  int       // rounds that a member asked for
+// outcomes records what happened to the members that departed in some
+// rebalances.
+type outcomes struct {
+	rebalances []*rebalance
+	gone       map[*rebalance][]outcome
+	end        time.Time // time of the last observation
+	joined     int       // new members, excluding returns
+	requested  int       // rebalances that a member requested
 }
 
-// fate is what became of one member.
-type fate struct {
+// outcome is a departure and the client's return, if any.
+type outcome struct {
 	*departure
-	// back is when the client was back, or zero if it never was. shared means that others had
-	// the same name, so that one of those may have joined instead.
+	// back is when the client returned, or zero. shared means that its name was
+	// not unique, so another client may have joined instead.
 	back   time.Time
 	shared bool
 }
 
-// away returns how long the client was away.
-func (f fate) away() time.Duration { return f.back.Sub(f.round.at) }
+func (f outcome) away() time.Duration { return f.back.Sub(f.rebalance.at) }
 
-func (h *history) fatesOf(rounds []*round, departures []*departure) fates {
-	all := fates{rounds: rounds, gone: map[*round][]fate{}}
+func (h *history) outcomesOf(rebalances []*rebalance, departures []*departure) outcomes {
+	all := outcomes{rebalances: rebalances, gone: map[*rebalance][]outcome{}}
 	if n := len(h.all); n > 0 {
 		all.end = h.all[n-1].At
 	}
-	returns := map[*round]int{}
+	returns := map[*rebalance]int{}
 	for _, d := range departures {
-		one := fate{departure: d, back: h.founded(d), shared: d.round.alike(d.member) > 1}
+		one := outcome{departure: d, back: h.refounded(d), shared: d.rebalance.sameName(d.member) > 1}
 		if d.returned != nil {
 			one.back = d.returned.at
 			returns[d.returned]++
 		}
-		all.gone[d.round] = append(all.gone[d.round], one)
+		all.gone[d.rebalance] = append(all.gone[d.rebalance], one)
 	}
-	for _, r := range rounds {
+	for _, r := range rebalances {
 		all.joined += max(0, len(r.joined)-returns[r])
-		if r.isQuiet() && r.isAskedFor() {
-			all.asked++
+		if r.isQuiet() && r.isRequested() {
+			all.requested++
 		}
 	}
 	return all
 }
 
-// founded returns when a client that had gone away was among the first members of the group
-// after the group had been deleted, or zero.
-func (h *history) founded(d *departure) time.Time {
-	for _, at := range h.founders[whoIs(d.member.MemberRef)] {
-		if at.After(d.round.at) {
+// refounded returns when a departed client joined the group after it was
+// deleted and recreated, or zero.
+func (h *history) refounded(d *departure) time.Time {
+	for _, at := range h.founders[identityOf(d.member.MemberRef)] {
+		if at.After(d.rebalance.at) {
 			return at
 		}
 	}
 	return time.Time{}
 }
 
-// changes describes a round, and what became of the members that went away in it.
-func (f fates) changes(r *round) string {
+// changes describes a rebalance and the outcomes of its departures.
+func (f outcomes) changes(r *rebalance) string {
 	parts := []string{changes(r)}
 	var gone []watch.MemberRef
 	for _, one := range f.gone[r] {
@@ -90,20 +90,20 @@ func (f fates) changes(r *round) string {
 	return few(parts, "; ")
 }
 
-// tally counts what became of members.
+// tally counts departures by outcome.
 type tally struct {
 	back, gone, replaced, restarted int
-	longest                         time.Duration // that a member was away before it was back
-	left                            time.Duration // from the last departure without a return until the record ends
-	// soon counts members that were back within [restartWithin]. Of these, unseen counts those
-	// of which it is not known how they left, and candidates and static count those of that
-	// kind.
+	longest                         time.Duration // longest absence before a return
+	left                            time.Duration // from the last final departure to the end of the observations
+	// soon counts returns within [restartWithin]. unseen, candidates and static
+	// count those among them with an unknown departure kind, in an election, and
+	// of static members.
 	soon, unseen, candidates, static int
 }
 
-func (f fates) count() tally {
+func (f outcomes) count() tally {
 	var n tally
-	for _, r := range f.rounds {
+	for _, r := range f.rebalances {
 		for _, one := range f.gone[r] {
 			switch {
 			case one.how == howReplaced:
@@ -136,8 +136,8 @@ func (f fates) count() tally {
 	return n
 }
 
-// in describes the tally, one clause for each kind.
-func (n tally) in() []string {
+// clauses describes the tally with one clause per outcome.
+func (n tally) clauses() []string {
 	var parts []string
 	switch {
 	case n.back == 1:
@@ -166,25 +166,25 @@ func (n tally) in() []string {
 	return parts
 }
 
-// summarize makes the verdict on ordinary rounds: what happened, and what to do about members
-// that went away and were soon back.
-func (h *history) summarize(f fates, v *finding) {
+// summarize writes the verdict on ordinary rebalances, with advice if members
+// restarted.
+func (h *history) summarize(f outcomes, v *finding) {
 	n := f.count()
 	var parts []string
 	if f.joined > 0 {
 		parts = append(parts, many(f.joined, "member")+" joined")
 	}
-	parts = append(parts, n.in()...)
+	parts = append(parts, n.clauses()...)
 	switch {
-	case f.asked == 0:
+	case f.requested == 0:
 	case v.Explains == 1 && (h.software == consumers || h.software == candidates):
 		parts = append(parts, "a member requested it")
 	default:
-		parts = append(parts, h.askedFor(f.asked))
+		parts = append(parts, h.describeRequested(f.requested))
 	}
-	if followed := v.Explains - len(f.rounds); followed > 0 && len(parts) > 0 {
+	if followed := v.Explains - len(f.rebalances); followed > 0 && len(parts) > 0 {
 		what := many(followed, "rebalance") + " followed from an earlier one"
-		if f.rounds[0].after.Type == "classic" {
+		if f.rebalances[0].after.Type == "classic" {
 			what += ", because cooperative groups rebalance twice"
 		}
 		parts = append(parts, what)
@@ -197,33 +197,33 @@ func (h *history) summarize(f fates, v *finding) {
 	default:
 		v.Says = fmt.Sprintf("The group rebalanced %s: %s.", times(v.Explains), strings.Join(parts, "; "))
 	}
-	if h.waitsNotSeen() > 0 || n.gone > 0 && n.left < restartWithin {
+	if h.unobservedWaits() > 0 || n.gone > 0 && n.left < restartWithin {
 		v.Sure = Likely
 	}
 	switch {
 	case n.soon == 0:
 	case n.soon == n.candidates+n.static && n.static > 0:
-		v.Do = doNothingIfMeant + " " + doStayStatic
+		v.Do = doNothingIfPlanned + " " + doStayStatic
 	default:
 		v.Do = h.advise(doNothingForRestart)
 	}
 	if n.unseen > 0 {
 		v.Sure = Possible
-		v.Do += " " + doSeeWhyItWent
+		v.Do += " " + doCheckDeparture
 	}
-	if f.areMany() {
+	if f.areFrequent() {
 		v.Sure = Possible
 		switch {
-		case f.asked > 0:
-			v.Do = strings.TrimPrefix(v.Do+" "+h.advise(doSeeWhoAsks), doNothing+" ")
+		case f.requested > 0:
+			v.Do = strings.TrimPrefix(v.Do+" "+h.advise(doFindTrigger), doNothing+" ")
 		case v.Do == doNothing:
 			v.Do = doSlowAutoscaler
 		}
 	}
 }
 
-// askedFor describes n rounds that members asked for.
-func (h *history) askedFor(n int) string {
+// describeRequested describes n rebalances that members requested.
+func (h *history) describeRequested(n int) string {
 	rebalances := many(n, "rebalance")
 	switch h.software {
 	case connect:
@@ -234,8 +234,9 @@ func (h *history) askedFor(n int) string {
 	return fmt.Sprintf("%s %s requested by a member", rebalances, plural(n, "was", "were"))
 }
 
-// areMany reports whether ordinary rounds come so often that something should change.
-func (f fates) areMany() bool {
-	n := len(f.rounds)
-	return n > mostOrdinary && f.rounds[n-1].at.Sub(f.rounds[0].at) < time.Duration(n-1)*restartWithin
+// areFrequent reports whether ordinary rebalances are frequent enough to need
+// attention.
+func (f outcomes) areFrequent() bool {
+	n := len(f.rebalances)
+	return n > maxOrdinary && f.rebalances[n-1].at.Sub(f.rebalances[0].at) < time.Duration(n-1)*restartWithin
 }

@@ -6,18 +6,17 @@ import (
 	"time"
 )
 
-// finding is a verdict that is not finished. Rounds point to the finding that explains them, so
-// that none counts twice.
+// finding is a verdict under construction. Each rebalance points to at most one
+// finding, so it is never counted twice.
 type finding struct{ Verdict }
 
 func find(cause Cause, sure Sureness, do string) *finding {
 	return &finding{Verdict{Cause: cause, Sure: sure, Do: do}}
 }
 
-// takes attributes rounds to the finding, except those that have one already. Rounds may be
-// nil.
-func (f *finding) takes(rounds ...*round) {
-	for _, r := range rounds {
+// claim attributes rebalances to f, skipping nil and already claimed ones.
+func (f *finding) claim(rebalances ...*rebalance) {
+	for _, r := range rebalances {
 		if r != nil && r.by == nil {
 			r.by = f
 			f.Explains++
@@ -29,22 +28,22 @@ func (v *Verdict) quote(at time.Time, source Source, text string) {
 	v.Evidence = append(v.Evidence, Evidence{At: at.UTC(), Source: source, Text: text})
 }
 
-// inOrder sorts findings, the most likely first, and then by the number of rebalances.
-func inOrder(all []*finding) {
+// sortFindings sorts by confidence, and then by the number of rebalances.
+func sortFindings(all []*finding) {
 	slices.SortStableFunc(all, func(a, b *finding) int {
 		return cmp.Or(cmp.Compare(a.Sure.rank(), b.Sure.rank()), cmp.Compare(max(b.Explains, b.Prolongs), max(a.Explains, a.Prolongs)))
 	})
 }
 
-// mostTimes is how many times an account lists at most.
-const mostTimes = 20
+// maxAccountTimes limits Account.At.
+const maxAccountTimes = 20
 
-// accounts counts the rounds of each finding, in their order, then ordinary rounds, and then
-// those without a known cause.
+// accounts counts the rebalances of each finding in order, followed by the
+// ordinary and the unexplained ones.
 func (h *history) accounts(all []*finding) []Account {
 	accounts := []Account{}
 	add := func(by *finding, of Account) {
-		for _, r := range h.rounds {
+		for _, r := range h.rebalances {
 			if r.by == by {
 				of.Rebalances++
 				of.At = append(of.At, r.at.UTC())
@@ -54,8 +53,8 @@ func (h *history) accounts(all []*finding) []Account {
 			return
 		}
 		slices.SortFunc(of.At, time.Time.Compare)
-		if n := len(of.At); n > mostTimes {
-			of.At = slices.Concat(of.At[:mostTimes/2], of.At[n-mostTimes/2:])
+		if n := len(of.At); n > maxAccountTimes {
+			of.At = slices.Concat(of.At[:maxAccountTimes/2], of.At[n-maxAccountTimes/2:])
 		}
 		accounts = append(accounts, of)
 	}

@@ -12,12 +12,11 @@ import (
 	"time"
 )
 
-// Limits of what is kept: how many events, how long a line may be, and how many other groups
-// are counted separately.
+// Memory limits: events kept, bytes per line, and other groups counted by name.
 const (
-	mostSaid   = 1_000_000
-	mostLine   = 1 << 20
-	mostOthers = 100
+	maxEvents      = 1_000_000
+	maxLineBytes   = 1 << 20
+	maxOtherGroups = 100
 )
 
 // Heard is the result of reading a member event log for one group.
@@ -36,7 +35,7 @@ type Heard struct {
 // Without explains in one sentence why the log has no events for the group, or returns "" if it has
 // some.
 func (h Heard) Without(group string) string {
-	const most = 5
+	const limit = 5
 	lines := many(h.Lines, "line")
 	switch {
 	case len(h.Said) > 0:
@@ -52,7 +51,7 @@ func (h Heard) Without(group string) string {
 		return cmp.Or(cmp.Compare(h.Others[b], h.Others[a]), cmp.Compare(a, b))
 	})
 	var quoted []string
-	for _, name := range names[:min(most, len(names))] {
+	for _, name := range names[:min(limit, len(names))] {
 		quoted = append(quoted, fmt.Sprintf("%q", name))
 	}
 	if more := len(names) - len(quoted); more > 0 || h.MoreOthers > 0 {
@@ -80,7 +79,7 @@ func (h Heard) Without(group string) string {
 // If r fails or there are more than a million events, ReadSaid returns an error together with the
 // events read so far.
 func ReadSaid(r io.Reader, group string, since time.Time) (heard Heard, err error) {
-	lines := bufio.NewReaderSize(r, mostLine)
+	lines := bufio.NewReaderSize(r, maxLineBytes)
 	for {
 		raw, err := readLine(lines)
 		if err == io.EOF {
@@ -98,8 +97,8 @@ func ReadSaid(r io.Reader, group string, since time.Time) (heard Heard, err erro
 			Msg   string    `json:"msg"`
 			Err   string    `json:"err"`
 		}
-		// A field of another type belongs to another program.
-		if err := json.Unmarshal(raw, &line); err != nil && !isOfAnotherType(err) || line.Time.IsZero() {
+		// Tolerate type mismatches: other loggers may use the same field names.
+		if err := json.Unmarshal(raw, &line); err != nil && !isTypeMismatch(err) || line.Time.IsZero() {
 			heard.Skipped++
 			continue
 		}
@@ -110,16 +109,16 @@ func ReadSaid(r io.Reader, group string, since time.Time) (heard Heard, err erro
 			said.Kind = kindIn(line.Msg)
 		}
 		said.nameByID()
-		if named := said.Member != "" || said.ClientID != "" || said.Instance != ""; !named && !namesError(said.Error) || !saidKinds[said.Kind] && !namesError(said.Error) {
-			continue // not about membership, or about no member
+		if named := said.Member != "" || said.ClientID != "" || said.Instance != ""; !named && !hasMembershipError(said.Error) || !membershipKinds[said.Kind] && !hasMembershipError(said.Error) {
+			continue // not a membership event, or it names no member
 		}
 		switch {
 		case line.Group != "" && line.Group != group:
 			heard.other(line.Group)
 		case line.Time.Before(since):
 			heard.Early++
-		case len(heard.Said) == mostSaid:
-			return heard, fmt.Errorf("the log has more than %d member events; select a shorter period", mostSaid)
+		case len(heard.Said) == maxEvents:
+			return heard, fmt.Errorf("the log has more than %d member events; select a shorter period", maxEvents)
 		default:
 			heard.Said = append(heard.Said, Observation{At: line.Time, Source: SourceMember, Said: &said})
 		}
@@ -127,7 +126,7 @@ func ReadSaid(r io.Reader, group string, since time.Time) (heard Heard, err erro
 }
 
 func (h *Heard) other(group string) {
-	if _, known := h.Others[group]; !known && len(h.Others) == mostOthers {
+	if _, known := h.Others[group]; !known && len(h.Others) == maxOtherGroups {
 		h.MoreOthers++
 		return
 	}
@@ -137,26 +136,26 @@ func (h *Heard) other(group string) {
 	h.Others[group]++
 }
 
-// kindIn returns the kind of event in a log message of package member.
+// kindIn extracts the event kind from a log message of package member.
 func kindIn(message string) string {
 	message = strings.ToLower(message)
-	for _, who := range []string{"group member ", "election "} {
-		if kind, found := strings.CutPrefix(message, who); found {
+	for _, prefix := range []string{"group member ", "election "} {
+		if kind, found := strings.CutPrefix(message, prefix); found {
 			return kind
 		}
 	}
 	return message
 }
 
-// readLine returns the next line, or nothing if the line is too long. It is valid until the
-// next call.
+// readLine returns the next line, or nil if it is too long. The result is valid
+// until the next call.
 func readLine(lines *bufio.Reader) ([]byte, error) {
-	line, goesOn, err := lines.ReadLine()
-	if !goesOn {
+	line, isPrefix, err := lines.ReadLine()
+	if !isPrefix {
 		return line, err
 	}
-	for goesOn && err == nil {
-		_, goesOn, err = lines.ReadLine()
+	for isPrefix && err == nil {
+		_, isPrefix, err = lines.ReadLine()
 	}
 	return nil, err
 }

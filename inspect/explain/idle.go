@@ -8,16 +8,16 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// caughtUpWithin is how soon after a rebalance the new owner of a partition has committed the
-// records that had waited in it. Java's client commits every five seconds.
+// caughtUpWithin is the time allowed after a rebalance for a partition's new
+// owner to commit its backlog. The Java client commits every five seconds.
 const caughtUpWithin = 15 * time.Second
 
-// whyNotIdle returns why a member that had stopped committing before a round did have something
-// to commit, or "" if it may have had nothing. Either it usually commits even without new
-// records, or as many records waited in its partitions as usually arrive in that time. Commits
-// of previous owners do not count.
-func (h *history) whyNotIdle(m watch.Member, r *round, last time.Time, silent time.Duration) string {
-	most := 0 // commits of one partition without new records
+// whyNotIdle returns evidence that a member that stopped committing before r
+// had work to do, or "" if it may have been idle. Either it usually commits
+// even without new records, or its partitions built up a backlog at their usual
+// rate. Commits of previous owners are ignored.
+func (h *history) whyNotIdle(m watch.Member, r *rebalance, last time.Time, silent time.Duration) string {
+	most := 0 // highest count of unchanged commits in one partition
 	since := h.assignedSince(m, r)
 	var waited, expected float64
 	for _, topic := range m.Assigned {
@@ -27,7 +27,7 @@ func (h *history) whyNotIdle(m watch.Member, r *round, last time.Time, silent ti
 			for i := firstFrom(all, since.Add(1)); i < len(all) && all[i].At.Before(r.at); i++ {
 				if was < 0 {
 					was = i
-				} else if all[i].Commit.Offset == all[i-1].Commit.Offset && !h.isForRound(all[i].At) {
+				} else if all[i].Commit.Offset == all[i-1].Commit.Offset && !h.isRebalanceCommit(all[i].At) {
 					repeated++
 				}
 				before = i
@@ -45,7 +45,8 @@ func (h *history) whyNotIdle(m watch.Member, r *round, last time.Time, silent ti
 			}
 			rate := float64(all[before].Commit.Offset-all[was].Commit.Offset) / took
 			waited += float64(all[after].Commit.Offset - all[before].Commit.Offset)
-			// If nothing had arrived until the round, there would only be what arrived since.
+			// Require about half of the silent period's records: an idle partition
+			// would have only those that arrived afterwards.
 			expected += rate * (all[after].At.Sub(last) - silent/2).Seconds()
 		}
 	}
@@ -58,11 +59,11 @@ func (h *history) whyNotIdle(m watch.Member, r *round, last time.Time, silent ti
 	return ""
 }
 
-// assignedSince returns since when a member has the partitions that it had before a round, but
-// no earlier than commits count.
-func (h *history) assignedSince(m watch.Member, r *round) time.Time {
+// assignedSince returns when a member got the assignment that it had before r,
+// at most commitsWithin earlier.
+func (h *history) assignedSince(m watch.Member, r *rebalance) time.Time {
 	since := r.at.Add(-commitsWithin)
-	for _, earlier := range h.rounds {
+	for _, earlier := range h.rebalances {
 		if earlier == r {
 			break
 		}
@@ -76,19 +77,19 @@ func (h *history) assignedSince(m watch.Member, r *round) time.Time {
 	return since
 }
 
-// isForRound reports whether a commit may be part of a rebalance: just before clients join,
-// they commit even what they have committed already.
-func (h *history) isForRound(at time.Time) bool {
-	i, _ := slices.BinarySearchFunc(h.rounds, at.Add(-time.Second), func(r *round, at time.Time) int { return r.at.Compare(at) })
-	if i == len(h.rounds) {
+// isRebalanceCommit reports whether a commit may belong to a rebalance. Clients
+// commit before rejoining even if their offsets are unchanged.
+func (h *history) isRebalanceCommit(at time.Time) bool {
+	i, _ := slices.BinarySearchFunc(h.rebalances, at.Add(-time.Second), func(r *rebalance, at time.Time) int { return r.at.Compare(at) })
+	if i == len(h.rebalances) {
 		return false
 	}
-	r := h.rounds[i] // the first round that it may belong to
+	r := h.rebalances[i] // the earliest candidate
 	return !at.Before(r.waitedOr(r.at).Add(-h.limits.Slow))
 }
 
-// distinct counts times that are not together.
-func distinct(times []time.Time) int {
+// countBursts counts sorted times, treating those in quick succession as one.
+func countBursts(times []time.Time) int {
 	n := 0
 	for i, at := range times {
 		if i == 0 || at.Sub(times[i-1]) > 50*time.Millisecond {

@@ -8,13 +8,13 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// saidToLeave reports whether the member logged that it left. A static member that closes stays
-// in the group until its session ends.
-func (h *history) saidToLeave(d *departure) bool {
-	from, to := d.round.waitedOr(d.round.at).Add(-2*time.Minute), d.round.at.Add(2*time.Minute)
-	said := h.saidOf(d.member, from, to, "left")
+// loggedLeave reports whether the member logged that it left. Closing does not
+// count for a static member, which stays until its session expires.
+func (h *history) loggedLeave(d *departure) bool {
+	from, to := d.rebalance.waitedOr(d.rebalance.at).Add(-2*time.Minute), d.rebalance.at.Add(2*time.Minute)
+	said := h.firstEvent(d.member, from, to, "left")
 	if said == nil && d.member.Instance == nil {
-		said = h.saidOf(d.member, from, to, "closed")
+		said = h.firstEvent(d.member, from, to, "closed")
 	}
 	if said == nil {
 		return false
@@ -24,54 +24,53 @@ func (h *history) saidToLeave(d *departure) bool {
 	return true
 }
 
-// saidItIsOut reports whether a member of KIP-848 logged that it was out of the group, around
-// the time when the coordinator removed it. Its client has lost all its partitions by then,
-// because its heartbeats were not answered or were refused.
-func (h *history) saidItIsOut(d *departure) bool {
-	r := d.round
+// loggedEviction reports whether a KIP-848 member logged that it was fenced or
+// lost its partitions around the time of its removal. That means that its
+// heartbeats timed out or were rejected.
+func (h *history) loggedEviction(d *departure) bool {
+	r := d.rebalance
 	if r.after.Type == "classic" || len(r.before.Members) == 0 {
 		return false
 	}
 	from, to := r.at.Add(-overlapWithin), r.at.Add(2*time.Minute)
-	said := h.saidOf(d.member, from, to, "fenced")
+	said := h.firstEvent(d.member, from, to, "fenced")
 	if said == nil {
-		said = h.saidOf(d.member, from, to, "lost")
+		said = h.firstEvent(d.member, from, to, "lost")
 	}
 	if said == nil {
 		return false
 	}
 	d.how, d.sure = howExpired, Likely
 	if r.source == SourceMember {
-		d.sure = Possible // it is not known whether the coordinator removed it
+		d.sure = Possible // the removal itself was not observed
 	}
 	d.quote(said.At, SourceMember, fmt.Sprintf("%s reported that it was out of the group: %s", named(d.member.MemberRef), said.Said.Error))
 	return true
 }
 
-// saidNothing assumes that the member's session expired if the member logged what it does, but
-// not that it left, or if it logged that the coordinator does not acknowledge it any more. A
-// process that dies or is cut off logs no more than that. But a log may also be incomplete, so
-// this is never certain.
-func (h *history) saidNothing(d *departure) {
-	said := h.saidBy[d.member.ID]
-	tells := false
+// assumeExpired infers an expired session if the member has a log that shows no
+// leave, as for a crashed or disconnected process. The log may be incomplete,
+// so the result is never certain.
+func (h *history) assumeExpired(d *departure) {
+	said := h.eventsBy[d.member.ID]
+	hasLog := false
 	for _, o := range said {
-		tells = tells || o.Said.Kind == "joining" || o.Said.Kind == "assigned"
+		hasLog = hasLog || o.Said.Kind == "joining" || o.Said.Kind == "assigned"
 	}
-	last := lastBefore(said, d.round.at, func(s Said) bool {
+	last := lastBefore(said, d.rebalance.at, func(s Said) bool {
 		switch s.Kind {
 		case "syncing", "elected", "planned", "assigned":
-			return true // the coordinator had answered the member
+			return true // these events follow a coordinator response
 		}
 		return false
 	})
 	session := h.sessionOf(d.member)
-	if !tells || last == nil || session == 0 || d.round.at.Sub(last.At) < session*8/10 {
-		return // its session cannot have ended yet
+	if !hasLog || last == nil || session == 0 || d.rebalance.at.Sub(last.At) < session*8/10 {
+		return // no usable log, or too early for a session timeout
 	}
 	d.how = howExpired
 	isOut := func(s Said) bool { return s.Kind == "fenced" || s.Kind == "lost" }
-	if o := lastBefore(said, d.round.at.Add(2*time.Minute), isOut); o != nil && o.At.After(d.round.at.Add(-2*time.Minute)) {
+	if o := lastBefore(said, d.rebalance.at.Add(2*time.Minute), isOut); o != nil && o.At.After(d.rebalance.at.Add(-2*time.Minute)) {
 		d.sure = Likely
 		d.quote(o.At, SourceMember, fmt.Sprintf("%s reported that it was out of the group: %s", named(d.member.MemberRef), o.Said.Error))
 	} else {
@@ -80,7 +79,7 @@ func (h *history) saidNothing(d *departure) {
 	}
 }
 
-// lastBefore returns the last observation up to a time for which fits is true, or nil.
+// lastBefore returns the last matching observation at or before by, or nil.
 func lastBefore(all []Observation, by time.Time, fits func(Said) bool) *Observation {
 	var last *Observation
 	for i := range all {
@@ -94,10 +93,10 @@ func lastBefore(all []Observation, by time.Time, fits func(Said) bool) *Observat
 	return last
 }
 
-// toldOf returns the causes of this kind that the leader logged for the round.
-func (r *round) toldOf(kind string) []SaidCause {
+// causesOf returns the causes of one kind that the leader logged.
+func (r *rebalance) causesOf(kind string) []SaidCause {
 	var of []SaidCause
-	for _, c := range r.told {
+	for _, c := range r.causes {
 		if c.Kind == kind {
 			of = append(of, c)
 		}
@@ -105,16 +104,16 @@ func (r *round) toldOf(kind string) []SaidCause {
 	return of
 }
 
-// toldInWords returns the leader's reasons for the round.
-func (r *round) toldInWords() string {
+// describeCauses formats the causes that the leader logged.
+func (r *rebalance) describeCauses() string {
 	var words []string
-	for _, c := range r.told {
+	for _, c := range r.causes {
 		words = append(words, c.String())
 	}
 	return few(words, ", ")
 }
 
-// refIn returns the member's names, by the group if it has the member.
+// refIn returns the group's reference to a member, or one derived from its ID.
 func refIn(g watch.Group, id string) watch.MemberRef {
 	for i := range g.Members {
 		if g.Members[i].ID == id {

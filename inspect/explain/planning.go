@@ -9,26 +9,26 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// planning is the time in which a leader made a plan, by its log.
-type planning struct {
+// assignorRun is one run of a leader's assignor, according to its log.
+type assignorRun struct {
 	member     string
 	generation int32
 	from, to   time.Time
 }
 
-// slowPlannings returns the plans that took long, by leaders' logs, including those of
-// generations that never came to be.
-func (h *history) slowPlannings() []planning {
-	var all []planning
-	elected := map[string]planning{}
-	for _, o := range h.said {
+// slowAssignorRuns returns the slow runs in leaders' logs, including those for
+// generations that never completed.
+func (h *history) slowAssignorRuns() []assignorRun {
+	var all []assignorRun
+	elected := map[string]assignorRun{}
+	for _, o := range h.events {
 		s := o.Said
 		if s.Member == "" {
 			continue
 		}
 		switch s.Kind {
 		case "elected":
-			elected[s.Member] = planning{s.Member, s.Generation, o.At, o.At}
+			elected[s.Member] = assignorRun{s.Member, s.Generation, o.At, o.At}
 		case "planned":
 			p, ok := elected[s.Member]
 			delete(elected, s.Member)
@@ -40,10 +40,10 @@ func (h *history) slowPlannings() []planning {
 	return all
 }
 
-// waitedForPlanner reports whether, before the round, the group waited for a leader that was
-// still planning the previous generation. Another member's joining had ended that generation.
-func (h *history) waitedForPlanner(r *round) bool {
-	for _, p := range h.plannings {
+// waitedForAssignor reports whether most of the wait before r was for a leader
+// still computing an earlier generation, which a new join had aborted.
+func (h *history) waitedForAssignor(r *rebalance) bool {
+	for _, p := range h.assignorRuns {
 		from, to := p.from, p.to
 		if from.Before(r.waitedSince) {
 			from = r.waitedSince
@@ -58,12 +58,12 @@ func (h *history) waitedForPlanner(r *round) bool {
 	return false
 }
 
-// wasPlanning reports whether the member was the leader, and the group waited for its plan when
-// it went away. That wait ends when the leader leaves or its session ends.
-func (h *history) wasPlanning(d *departure) bool {
-	w := h.waitOf(d.round)
-	leader, session := d.round.before.Leader, h.sessionOf(d.member)
-	if w == nil || leader == nil || *leader != d.member.ID || session == 0 || w.planFails() || w.completing() < session*8/10 {
+// wasAssigning reports whether the member was the leader, and the group waited
+// for its assignment until its session expired.
+func (h *history) wasAssigning(d *departure) bool {
+	w := h.waitOf(d.rebalance)
+	leader, session := d.rebalance.before.Leader, h.sessionOf(d.member)
+	if w == nil || leader == nil || *leader != d.member.ID || session == 0 || w.assignorFails() || w.completing() < session*8/10 {
 		return false
 	}
 	d.how, d.sure = howExpired, Likely
@@ -71,48 +71,48 @@ func (h *history) wasPlanning(d *departure) bool {
 	return true
 }
 
-// slowPlans finds plans that took long.
-func (h *history) slowPlans() []*finding {
+// slowAssignments finds slow assignor runs.
+func (h *history) slowAssignments() []*finding {
 	v := find(SlowPlan, Certain, "")
-	who := map[string]watch.MemberRef{}
+	involved := map[string]watch.MemberRef{}
 	var longest time.Duration
 	plans := 0
-	for _, r := range h.rounds {
-		if r.planned < h.limits.SlowPlan || r.failed {
+	for _, r := range h.rebalances {
+		if r.assignTime < h.limits.SlowPlan || r.failed {
 			continue
 		}
-		longest = max(longest, r.planned)
+		longest = max(longest, r.assignTime)
 		plans++
 		v.Prolongs++
 		leader := "the leader"
 		if r.after.Leader != nil {
 			if m := r.is(*r.after.Leader); m != nil {
-				who[m.ID] = m.MemberRef
-				h.late = append(h.late, lateness{m.ID, Span{r.at.Add(-r.planned), r.at}})
+				involved[m.ID] = m.MemberRef
+				h.late = append(h.late, delay{m.ID, Span{r.at.Add(-r.assignTime), r.at}})
 				leader = named(m.MemberRef)
 			}
 		}
-		v.quote(r.at, r.source, fmt.Sprintf("%s: the assignment from %[3]s arrived %[2]s after all members had joined", generationOf(r), about.Duration(r.planned), leader))
+		v.quote(r.at, r.source, fmt.Sprintf("%s: the assignment from %[3]s arrived %[2]s after all members had joined", generationOf(r), about.Duration(r.assignTime), leader))
 	}
-	for _, p := range h.plannings {
-		if slices.ContainsFunc(h.rounds, func(r *round) bool {
-			return r.after.Generation != nil && *r.after.Generation == p.generation && r.planned >= h.limits.SlowPlan
+	for _, p := range h.assignorRuns {
+		if slices.ContainsFunc(h.rebalances, func(r *rebalance) bool {
+			return r.after.Generation != nil && *r.after.Generation == p.generation && r.assignTime >= h.limits.SlowPlan
 		}) {
-			continue // is in the evidence already
+			continue // already in the evidence
 		}
-		ref := saidBy(*h.saidBy[p.member][0].Said)
-		who[p.member] = ref
-		h.late = append(h.late, lateness{p.member, Span{p.from, p.to}})
+		ref := refOf(*h.eventsBy[p.member][0].Said)
+		involved[p.member] = ref
+		h.late = append(h.late, delay{p.member, Span{p.from, p.to}})
 		longest = max(longest, p.to.Sub(p.from))
 		plans++
 		v.quote(p.from, SourceMember, fmt.Sprintf("%s took %[3]s to compute the assignment of generation %[2]d, according to its log", named(ref), p.generation, about.Duration(p.to.Sub(p.from))))
 	}
-	if !slices.ContainsFunc(h.waits, wait.planFails) {
+	if !slices.ContainsFunc(h.waits, wait.assignorFails) {
 		for _, w := range h.waits {
-			// Waits that are over are rounds, except for one that had begun before the first
-			// look.
+			// Completed waits were counted above, unless they began before the first
+			// poll.
 			begun := w.over && w.before == nil && !h.isLogged
-			if w.over && !begun || w.turns() > 0 || w.completing() < h.limits.SlowPlan {
+			if w.over && !begun || w.failedSyncs() > 0 || w.completing() < h.limits.SlowPlan {
 				continue
 			}
 			longest = max(longest, w.completing())
@@ -124,7 +124,7 @@ func (h *history) slowPlans() []*finding {
 	if plans == 0 {
 		return nil
 	}
-	v.Members, v.Do = sortedRefs(who), unlessOften(plans >= fewestRepeated, "this is rare", h.advise(doPlanFaster))
+	v.Members, v.Do = sortedRefs(involved), unlessOften(plans >= minRepeats, "this is rare", h.advise(doAssignFaster))
 	v.Says = fmt.Sprintf("The leader took up to %s to compute the assignment, %s.", about.Duration(longest), times(plans))
 	return []*finding{v}
 }

@@ -8,46 +8,45 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// heartbeatOfBroker is how long a member of KIP-848 may take to learn what it has to do: the
-// default of group.consumer.heartbeat.interval.ms.
-const heartbeatOfBroker = 5 * time.Second
+// defaultHeartbeat is the default of group.consumer.heartbeat.interval.ms, the
+// time that a KIP-848 member may take to learn of a new assignment.
+const defaultHeartbeat = 5 * time.Second
 
-// heldUp is a time in which a member of KIP-848 stayed behind its group.
-type heldUp struct {
+// stall is a period in which a KIP-848 member lagged behind the group epoch.
+type stall struct {
 	since, last time.Time
 	epoch       int32
-	member      watch.Member // at the first look
-	// told is when the member was first seen to have to give something up, or zero. what is
-	// that.
-	told time.Time
-	what []string
+	member      watch.Member // as first observed
+	// revokingSince is when a pending revocation was first observed, or zero.
+	// revoking lists its partitions.
+	revokingSince time.Time
+	revoking      []string
 }
 
-// tooLong returns how long the others had to wait for the member, or 0 if that was not too
-// long.
-func (u heldUp) tooLong(limits Limits) time.Duration {
-	if !u.told.IsZero() {
-		if lasted := u.last.Sub(u.told); lasted >= limits.Slow {
+// tooLong returns how long others waited for the member, or 0 if that is within
+// the limits.
+func (u stall) tooLong(limits Limits) time.Duration {
+	if !u.revokingSince.IsZero() {
+		if lasted := u.last.Sub(u.revokingSince); lasted >= limits.Slow {
 			return lasted
 		}
 		return 0
 	}
-	if lasted := u.last.Sub(u.since); lasted >= limits.Slow+heartbeatOfBroker {
+	if lasted := u.last.Sub(u.since); lasted >= limits.Slow+defaultHeartbeat {
 		return lasted
 	}
 	return 0
 }
 
-// heldUps finds the members of a KIP-848 group that stay behind its epoch. A member reaches the
-// epoch by a heartbeat, after it has given up its revoked partitions. No description lists
-// partitions that a member still has to give up, so they are those that it had before and does
-// not have any more while it is behind
-// (org.apache.kafka.coordinator.group.modern.consumer.CurrentAssignmentBuilder).
-func (h *history) heldUps() []*heldUp {
-	var all []*heldUp
-	open := map[string]*heldUp{}
-	had := map[string][]watch.TopicPartitions{} // at the look before
-	for _, o := range h.looks {
+// stalls finds KIP-848 members that lag behind the group epoch, which a member
+// reaches only after revoking partitions. Describe responses omit pending
+// revocations, so they are inferred: the partitions that disappear from a
+// member while it lags (see Kafka's CurrentAssignmentBuilder).
+func (h *history) stalls() []*stall {
+	var all []*stall
+	open := map[string]*stall{}
+	had := map[string][]watch.TopicPartitions{} // at the previous poll
+	for _, o := range h.polls {
 		if o.Look.Type != "consumer" || o.Look.Generation == nil {
 			clear(open)
 			clear(had)
@@ -62,14 +61,14 @@ func (h *history) heldUps() []*heldUp {
 			}
 			u := open[m.ID]
 			if u == nil || u.epoch != *m.Epoch {
-				u = &heldUp{since: o.At, epoch: *m.Epoch, member: m}
+				u = &stall{since: o.At, epoch: *m.Epoch, member: m}
 				open[m.ID] = u
 				all = append(all, u)
 			}
 			u.last = o.At
-			if u.told.IsZero() {
-				if u.what = without(before, m.Owned); len(u.what) > 0 {
-					u.told = o.At
+			if u.revokingSince.IsZero() {
+				if u.revoking = without(before, m.Owned); len(u.revoking) > 0 {
+					u.revokingSince = o.At
 				}
 			}
 		}
@@ -96,53 +95,52 @@ func without(list, others []watch.TopicPartitions) []string {
 	return rest
 }
 
-// slowReconciliation finds members of KIP-848 that are slow to give up partitions for which
-// others wait.
+// slowReconciliation finds KIP-848 members that are slow to revoke partitions.
 func (h *history) slowReconciliation(departures []*departure) []*finding {
-	v := find(SlowToRejoin, Likely, h.advise(doGiveUpSooner))
-	who := map[string]watch.MemberRef{}
+	v := find(SlowToRejoin, Likely, h.advise(doRevokeSooner))
+	involved := map[string]watch.MemberRef{}
 	var longest time.Duration
 	waits := 0
-	prolonged := map[*round]bool{}
-	for _, u := range h.heldUps() {
+	prolonged := map[*rebalance]bool{}
+	for _, u := range h.stalls() {
 		lasted := u.tooLong(h.limits)
 		if lasted == 0 {
 			continue
 		}
-		who[u.member.ID] = u.member.MemberRef
-		h.late = append(h.late, lateness{u.member.ID, Span{u.last.Add(-lasted), u.last}})
+		involved[u.member.ID] = u.member.MemberRef
+		h.late = append(h.late, delay{u.member.ID, Span{u.last.Add(-lasted), u.last}})
 		longest = max(longest, lasted)
 		waits++
-		for _, r := range h.rounds {
+		for _, r := range h.rebalances {
 			if !r.at.Before(u.since.Add(-2*time.Second)) && !r.at.After(u.last) {
 				prolonged[r] = true
 			}
 		}
-		if u.told.IsZero() {
+		if u.revokingSince.IsZero() {
 			v.quote(u.since, SourcePoll, fmt.Sprintf("%s stayed at epoch %d, behind its group, for at least %s", named(u.member.MemberRef), u.epoch, about.Duration(lasted)))
 			continue
 		}
 		v.Sure = Certain
-		v.quote(u.told, SourcePoll, fmt.Sprintf("%s had to revoke %s, and had not done so after %s", named(u.member.MemberRef), few(u.what, ", "), about.Duration(lasted)))
+		v.quote(u.revokingSince, SourcePoll, fmt.Sprintf("%s had to revoke %s, and had not done so after %s", named(u.member.MemberRef), few(u.revoking, ", "), about.Duration(lasted)))
 	}
-	if len(who) == 0 {
+	if len(involved) == 0 {
 		return nil
 	}
-	// A member that is removed at its rebalance timeout went away for this.
-	h.alsoDropped(departures, who, v)
-	if last := h.looks[len(h.looks)-1]; last.Look.Settled() {
-		v.Do = unlessOften(waits >= fewestRepeated, "such slow batches are rare", v.Do)
+	// This also explains members that were removed at their rebalance timeout.
+	h.alsoDropped(departures, involved, v)
+	if last := h.polls[len(h.polls)-1]; last.Look.Settled() {
+		v.Do = unlessOften(waits >= minRepeats, "such slow batches are rare", v.Do)
 	}
-	v.Members, v.Prolongs = sortedRefs(who), len(prolonged)
-	v.Says = fmt.Sprintf("The group waited up to %s for %s to revoke partitions, %s.", about.Duration(longest), calledAll(v.Members), times(waits))
+	v.Members, v.Prolongs = sortedRefs(involved), len(prolonged)
+	v.Says = fmt.Sprintf("The group waited up to %s for %s to revoke partitions, %s.", about.Duration(longest), describeMembers(v.Members), times(waits))
 	return []*finding{v}
 }
 
-// calledAll names members. A single member of KIP-848 is named by its client as well, because
-// its ID is a UUID.
-func calledAll(members []watch.MemberRef) string {
+// describeMembers names members. For a single dynamic member it adds the
+// client, because a KIP-848 member ID is only a UUID.
+func describeMembers(members []watch.MemberRef) string {
 	if len(members) == 1 && members[0].Instance == nil {
-		return fmt.Sprintf("%s (%s)", named(members[0]), calledWho(members[0]))
+		return fmt.Sprintf("%s (%s)", named(members[0]), describeClient(members[0]))
 	}
 	return namedAll(members)
 }

@@ -9,31 +9,31 @@ import (
 )
 
 const (
-	// replacedWithin is the longest time between a member's departure and the arrival, before or
-	// after it, of the member with another name that takes its place.
+	// replacedWithin is the longest time between a departure and the arrival of
+	// its replacement, in either order.
 	replacedWithin = time.Minute
-	// fewestReplaced is how many such pairs are no accident.
-	fewestReplaced = 3
+	// minReplacements is how many replacements rule out a coincidence.
+	minReplacements = 3
 )
 
-// replacement is a member that went away while one of another name joined.
+// replacement pairs a departure with the arrival of a differently named member.
 type replacement struct {
 	*departure
-	id     string // of the new member
-	joined *round
+	id     string // the new member's ID
+	joined *rebalance
 }
 
 // replacedByOthers finds deployments in which new members have new names, like the pods of a
 // Kubernetes Deployment.
 func (h *history) replacedByOthers(departures []*departure) *finding {
 	pairs := h.replacements(departures)
-	if len(pairs) < fewestReplaced {
+	if len(pairs) < minReplacements {
 		return nil
 	}
-	// An autoscaler adds and removes members, too, but rarely as many as it adds.
-	first, last := pairs[0].round.at.Add(-replacedWithin), pairs[len(pairs)-1].round.at.Add(replacedWithin)
+	// An autoscaler also adds and removes members, but rarely in equal numbers.
+	first, last := pairs[0].rebalance.at.Add(-replacedWithin), pairs[len(pairs)-1].rebalance.at.Add(replacedWithin)
 	joined, left := 0, 0
-	for _, r := range h.rounds {
+	for _, r := range h.rebalances {
 		if !r.at.Before(first) && !r.at.After(last) {
 			joined += len(r.joined)
 			left += len(r.left)
@@ -48,36 +48,36 @@ func (h *history) replacedByOthers(departures []*departure) *finding {
 	}
 	members := map[string]watch.MemberRef{}
 	var at []time.Time
-	taken := map[*round]bool{}
+	taken := map[*rebalance]bool{}
 	for _, p := range pairs {
 		members[p.member.ID] = p.member.MemberRef
-		at = append(at, p.round.at)
-		taken[p.joined], taken[p.round] = true, true
-		v.quote(p.round.at, p.round.source, generationOf(p.round)+": "+changes(p.round))
-		if p.joined != p.round {
+		at = append(at, p.rebalance.at)
+		taken[p.joined], taken[p.rebalance] = true, true
+		v.quote(p.rebalance.at, p.rebalance.source, generationOf(p.rebalance)+": "+changes(p.rebalance))
+		if p.joined != p.rebalance {
 			v.quote(p.joined.at, p.joined.source, generationOf(p.joined)+": "+changes(p.joined))
 		}
 	}
 	for r := range taken {
-		v.takes(r)
+		v.claim(r)
 	}
 	v.Members = sortedRefs(members)
 	v.Says = fmt.Sprintf("%s were replaced by members with other names, %s, with %s: most likely a deployment, or a drained node.", many(len(at), "member"), within(at), many(v.Explains, "rebalance"))
 	return v
 }
 
-// replacements pairs members that went away with members of other names that joined at about the
-// same time. A new member has to stay, or to be replaced itself by a later deployment: an
-// autoscaler removes what it has added.
+// replacements pairs departures with differently named members that joined at
+// about the same time. To exclude autoscaling, the new member must remain, or
+// be replaced in turn by a later deployment.
 func (h *history) replacements(departures []*departure) []replacement {
 	var pairs []replacement
 	taken := map[string]bool{}
 	for _, d := range departures {
-		if d.round.by != nil || d.returned != nil || d.how == howReplaced || d.began != nil && d.round.at.Sub(d.began.at) <= replacedWithin {
+		if d.rebalance.by != nil || d.returned != nil || d.how == howReplaced || d.began != nil && d.rebalance.at.Sub(d.began.at) <= replacedWithin {
 			continue
 		}
-		for _, r := range h.rounds {
-			if len(r.before.Members) == 0 || r.by != nil || r.at.Sub(d.round.at).Abs() > replacedWithin {
+		for _, r := range h.rebalances {
+			if len(r.before.Members) == 0 || r.by != nil || r.at.Sub(d.rebalance.at).Abs() > replacedWithin {
 				continue
 			}
 			i := slices.IndexFunc(r.joined, func(m watch.Member) bool { return !taken[m.ID] && m.ID != d.member.ID })
@@ -92,7 +92,7 @@ func (h *history) replacements(departures []*departure) []replacement {
 		return nil
 	}
 	stays := map[string]bool{}
-	for _, m := range h.rounds[len(h.rounds)-1].after.Members {
+	for _, m := range h.rebalances[len(h.rebalances)-1].after.Members {
 		stays[m.ID] = true
 	}
 	var valid []replacement

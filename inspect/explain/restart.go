@@ -6,8 +6,8 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// restart is when a static member took its place again under another ID, for which the
-// group does not rebalance by itself.
+// restart is the latest return of a static member with a new ID, which does not
+// itself trigger a rebalance.
 type restart struct {
 	at     time.Time
 	member *watch.Member
@@ -17,13 +17,14 @@ func (b *restart) note(at time.Time, before, after watch.Group) {
 	for _, m := range replaced(before, after) {
 		b.at, b.member = at, &m
 		if after.Leader != nil && *after.Leader == m.ID {
-			return // it matters most
+			return // the leader is the likeliest to request a rebalance
 		}
 	}
 }
 
-// before is who did so right before a rebalance, nil if nobody did. A leader of package
-// member asks for one when it is back, and so does a member that subscribes to other topics.
+// before returns the member that restarted shortly before at, or nil. A
+// restarted member requests a rebalance if it is a groupkit leader or its
+// subscription changed.
 func (b *restart) before(at time.Time) *watch.Member {
 	if b.member == nil || at.Sub(b.at) > followWithin {
 		return nil

@@ -11,21 +11,22 @@ import (
 )
 
 const (
-	// restartWithin is how long a restart may take, and how much later the next member may be
-	// restarted in the same deployment. A member that comes back later was away.
+	// restartWithin is the longest absence that counts as a restart, and the
+	// longest time between two restarts of one deployment.
 	restartWithin = 10 * time.Minute
-	// betweenDeployments is the least time between deployments if there are three or more.
+	// betweenDeployments is the shortest plausible mean interval of three or more
+	// deployments.
 	betweenDeployments = 5 * time.Minute
-	// crashedWithin is how long a process that crashed is mostly gone. Kubernetes waits longer only
-	// from the fourth crash in a row.
+	// crashedWithin is how soon a crashed process usually returns. Kubernetes
+	// backs off for longer only from the fourth consecutive crash.
 	crashedWithin = time.Minute
-	// betweenCrashes is the longest time between the departures of a client that are called
-	// repeated if there are only a few.
+	// betweenCrashes is the longest mean interval at which a few departures count
+	// as repeated.
 	betweenCrashes = time.Hour
 )
 
-// clientsIn groups departures by client: a member's, and those of the members that took its place
-// under the same name.
+// clientsIn groups departures by client, following each client across its
+// member IDs.
 func clientsIn(departures []*departure) [][]*departure {
 	var clients [][]*departure
 	client := map[string]int{} // member ID → index in clients
@@ -43,9 +44,9 @@ func clientsIn(departures []*departure) [][]*departure {
 	return clients
 }
 
-// crashLoops returns the departures of clients that leave and come back again and again. A
-// deployment makes all members leave once, so only what a client does more often than another one
-// counts.
+// crashLoops returns the departures of clients that repeatedly leave and
+// return. A deployment restarts every member, so only departures in excess of
+// another client's count.
 func (h *history) crashLoops(departures []*departure) [][]*departure {
 	clients := clientsIn(departures)
 	for i := range clients {
@@ -55,23 +56,25 @@ func (h *history) crashLoops(departures []*departure) [][]*departure {
 	deployments := 0
 	if len(clients) > 1 {
 		deployments = len(clients[1])
-		if deployments >= fewestRepeated && meanGap(clients[1]) < betweenDeployments {
+		if deployments >= minRepeats && meanGap(clients[1]) < betweenDeployments {
 			deployments = 0 // several clients are in a crash loop
 		}
 	}
 	return slices.DeleteFunc(clients, func(all []*departure) bool {
-		return len(all)-deployments < fewestRepeated || !isOften(len(all), meanGap(all))
+		return len(all)-deployments < minRepeats || !isOften(len(all), meanGap(all))
 	})
 }
 
-// isOften reports whether something that happened n times, this long apart on average, needs a
-// reason. Twice may be two deployments, and a few times a day may be a laptop that sleeps.
+// isOften reports whether n events at the given mean interval need an
+// explanation. Twice could be two deployments, and a few times a day a sleeping
+// laptop.
 func isOften(n int, apart time.Duration) bool {
-	return n >= fewestRepeated && apart <= betweenCrashes || n > mostOrdinary
+	return n >= minRepeats && apart <= betweenCrashes || n > maxOrdinary
 }
 
-// mayBeRestart reports whether a member may have left to be restarted: nothing shows that it was
-// silent for its session timeout before its successor joined, or too slow.
+// mayBeRestart reports whether a departure is consistent with a restart: there
+// is no evidence of a slow rejoin, or of a session expiry before a successor
+// joined.
 func (d *departure) mayBeRestart() bool {
 	switch d.how {
 	case howUnknown, howLeft:
@@ -82,9 +85,9 @@ func (d *departure) mayBeRestart() bool {
 	return false
 }
 
-// mayBeKilled reports whether the member's process may have been killed to be restarted: its
-// session ended, and the same client was soon back. If the process itself logged that its session
-// was over, it was alive.
+// mayBeKilled reports whether the process may have been killed for a restart:
+// its session expired and the client returned. A process that logged the expiry
+// itself was still alive.
 func (d *departure) mayBeKilled() bool {
 	return d.how == howExpired && d.returned != nil && d.sure != Certain
 }
@@ -94,18 +97,18 @@ func meanGap(all []*departure) time.Duration {
 	if len(all) < 2 {
 		return 0
 	}
-	return all[len(all)-1].round.at.Sub(all[0].round.at) / time.Duration(len(all)-1)
+	return all[len(all)-1].rebalance.at.Sub(all[0].rebalance.at) / time.Duration(len(all)-1)
 }
 
-// rolling finds members that are restarted one after the other.
+// rolling finds rolling restarts.
 func (h *history) rolling(departures []*departure, loops [][]*departure) []*finding {
 	inLoop := map[*departure]bool{}
 	for _, d := range slices.Concat(loops...) {
 		inLoop[d] = true
 	}
 	deployments := deploymentsIn(slices.DeleteFunc(slices.Clone(departures), func(d *departure) bool {
-		isSoonBack := d.successor != nil || d.returned != nil && d.returned.at.Sub(d.round.at) <= restartWithin
-		return inLoop[d] || d.round.by != nil || d.member.Instance != nil || !isSoonBack || !d.mayBeRestart() && !d.mayBeKilled()
+		isSoonBack := d.successor != nil || d.returned != nil && d.returned.at.Sub(d.rebalance.at) <= restartWithin
+		return inLoop[d] || d.rebalance.by != nil || d.member.Instance != nil || !isSoonBack || !d.mayBeRestart() && !d.mayBeKilled()
 	}))
 	if len(deployments) == 0 {
 		return nil
@@ -117,20 +120,20 @@ func (h *history) rolling(departures []*departure, loops [][]*departure) []*find
 		var at []time.Time
 		for _, d := range deployment {
 			members[d.member.ID] = d.member.MemberRef
-			at = append(at, d.round.at)
+			at = append(at, d.rebalance.at)
 			if all++; d.mayBeKilled() {
 				killed++
 				v.Evidence = append(v.Evidence, d.why...)
 			}
 			back := "another member of the same name had already joined"
 			switch {
-			case d.returned == d.round:
+			case d.returned == d.rebalance:
 				back = "a member of the same name had replaced it"
 			case d.returned != nil:
 				back = "a member of the same name joined in " + generationOf(d.returned)
 			}
-			v.quote(d.round.at, d.round.source, fmt.Sprintf("%s: %s went away; %s", generationOf(d.round), named(d.member.MemberRef), back))
-			v.takes(d.round, d.returned, d.successor)
+			v.quote(d.rebalance.at, d.rebalance.source, fmt.Sprintf("%s: %s went away; %s", generationOf(d.rebalance), named(d.member.MemberRef), back))
+			v.claim(d.rebalance, d.returned, d.successor)
 		}
 		if len(deployment) > most {
 			most, longest = len(deployment), within(at)
@@ -142,29 +145,29 @@ func (h *history) rolling(departures []*departure, loops [][]*departure) []*find
 	} else {
 		v.Says = fmt.Sprintf("%d rolling restarts: members were restarted one after the other, up to %d of them %s.", len(deployments), most, longest)
 	}
-	if 2*killed > all && h.software != streams { // which never leaves when it stops
+	if 2*killed > all && h.software != streams { // Streams does not leave the group on shutdown
 		v.Sure = Possible
 		v.Says += " The processes ended without leaving the group."
 		v.Do = h.advise(doLeaveAtStop)
 	}
-	if len(deployments) >= fewestRepeated {
+	if len(deployments) >= minRepeats {
 		v.Do += " " + doCheckThatOften
 	}
 	return []*finding{v}
 }
 
-// deploymentsIn divides departures, in order of time, into deployments. In each one, several
-// members leave, one soon after the other and not all in one rebalance. A member that joined
-// during a deployment and leaves again belongs to the next one.
+// deploymentsIn splits time-ordered departures into deployments: runs of
+// closely spaced departures that span several rebalances. The departure of a
+// member that joined during a deployment starts the next one.
 func deploymentsIn(departures []*departure) [][]*departure {
 	var all [][]*departure
-	var joined map[string]bool // in the last deployment
+	var joined map[string]bool // IDs that joined in the current deployment
 	for _, d := range departures {
 		n := len(all)
 		if n > 0 {
 			last := all[n-1]
-			isSoon := d.round.at.Sub(last[len(last)-1].round.at) <= restartWithin
-			isNew := joined[d.member.ID] || d.began != nil && !d.began.at.Before(last[0].round.at)
+			isSoon := d.rebalance.at.Sub(last[len(last)-1].rebalance.at) <= restartWithin
+			isNew := joined[d.member.ID] || d.began != nil && !d.began.at.Before(last[0].rebalance.at)
 			if isSoon && !isNew {
 				all[n-1] = append(last, d)
 				joined[d.next] = true
@@ -174,19 +177,19 @@ func deploymentsIn(departures []*departure) [][]*departure {
 		all = append(all, []*departure{d})
 		joined = map[string]bool{d.next: true}
 	}
-	return slices.DeleteFunc(all, func(one []*departure) bool { return one[0].round == one[len(one)-1].round })
+	return slices.DeleteFunc(all, func(one []*departure) bool { return one[0].rebalance == one[len(one)-1].rebalance })
 }
 
-// repeated makes the verdicts on clients that are in a crash loop: one for each, or one for all of
-// them if they are many.
+// repeated returns a finding per crash-looping client, or a single finding if
+// there are many.
 func (h *history) repeated(loops [][]*departure) []*finding {
 	var open [][]*departure
 	for _, all := range loops {
-		if all = slices.DeleteFunc(slices.Clone(all), func(d *departure) bool { return d.round.by != nil }); len(all) > 0 {
+		if all = slices.DeleteFunc(slices.Clone(all), func(d *departure) bool { return d.rebalance.by != nil }); len(all) > 0 {
 			open = append(open, all)
 		}
 	}
-	if len(open) < fewestRepeated {
+	if len(open) < minRepeats {
 		var found []*finding
 		for _, all := range open {
 			found = append(found, h.crashLoop(all))
@@ -204,7 +207,7 @@ func (h *history) repeated(loops [][]*departure) []*finding {
 	return []*finding{v}
 }
 
-// crashLoop makes a verdict on departures of one client, or of several.
+// crashLoop builds a finding from the departures of one or more clients.
 func (h *history) crashLoop(all []*departure) *finding {
 	v := find(LeavesRepeatedly, Certain, h.advise(doFindCrash))
 	if all[0].member.Instance == nil && h.software != candidates {
@@ -214,36 +217,38 @@ func (h *history) crashLoop(all []*departure) *finding {
 	var at []time.Time
 	for _, d := range all {
 		members[d.member.ID] = d.member.MemberRef
-		at = append(at, d.round.at)
+		at = append(at, d.rebalance.at)
 		lived := ""
 		if d.began != nil {
-			lived = fmt.Sprintf(", %s after it had joined", about.Duration(d.round.at.Sub(d.began.at)))
+			lived = fmt.Sprintf(", %s after it had joined", about.Duration(d.rebalance.at.Sub(d.began.at)))
 		}
 		back := ""
 		if d.returned != nil {
 			back = "; it was back at once"
-			if away := d.returned.at.Sub(d.round.at); away > 0 {
+			if away := d.returned.at.Sub(d.rebalance.at); away > 0 {
 				back = fmt.Sprintf("; it was back %s later", about.Duration(away))
 			}
-			if d.returned != d.round && d.returned.after.Generation != nil {
+			if d.returned != d.rebalance && d.returned.after.Generation != nil {
 				back += ", in " + generationOf(d.returned)
 			}
 		}
-		v.quote(d.round.at, d.round.source, fmt.Sprintf("%s: %s went away%s%s", generationOf(d.round), named(d.member.MemberRef), lived, back))
+		v.quote(d.rebalance.at, d.rebalance.source, fmt.Sprintf("%s: %s went away%s%s", generationOf(d.rebalance), named(d.member.MemberRef), lived, back))
 		v.Evidence = append(v.Evidence, d.why...)
-		v.takes(d.began, d.round, d.returned)
+		v.claim(d.began, d.rebalance, d.returned)
 	}
 	v.Members = sortedRefs(members)
 	leaves := "leaves the group and comes back"
 	if !slices.ContainsFunc(all, func(d *departure) bool { return d.how != howUnknown }) {
 		v.Sure = Likely
 		leaves = "goes away and comes back"
-		v.Do += " " + doSeeHowItGoes
+		v.Do += " " + doObserveDeparture
 	}
-	v.Says = fmt.Sprintf("%s %s, %s.", upperFirst(calledWho(all[0].member.MemberRef)), leaves, rhythm(at))
-	if !slices.ContainsFunc(all, func(d *departure) bool { return len(d.round.after.Members) > 0 || len(d.round.before.Members) > 1 }) {
+	v.Says = fmt.Sprintf("%s %s, %s.", upperFirst(describeClient(all[0].member.MemberRef)), leaves, frequency(at))
+	if !slices.ContainsFunc(all, func(d *departure) bool {
+		return len(d.rebalance.after.Members) > 0 || len(d.rebalance.before.Members) > 1
+	}) {
 		v.Sure = Possible
-		v.Says = fmt.Sprintf("%s is alone in the group, and %s, %s.", upperFirst(calledWho(all[0].member.MemberRef)), leaves, rhythm(at))
+		v.Says = fmt.Sprintf("%s is alone in the group, and %s, %s.", upperFirst(describeClient(all[0].member.MemberRef)), leaves, frequency(at))
 		v.Do = doNothingForJob + lowerFirst(v.Do)
 	} else if mostStayedAway(all) {
 		v.Sure = Possible
@@ -252,8 +257,8 @@ func (h *history) crashLoop(all []*departure) *finding {
 	return v
 }
 
-// mostStayedAway reports whether most of those who came back had been away for longer than a
-// process that crashed: it seems that somebody, or an autoscaler, starts them when they are needed.
+// mostStayedAway reports whether most returns took longer than a restart after
+// a crash, which suggests that the client is started on demand.
 func mostStayedAway(all []*departure) bool {
 	back, late := 0, 0
 	for _, d := range all {
@@ -261,7 +266,7 @@ func mostStayedAway(all []*departure) bool {
 			continue
 		}
 		back++
-		if d.returned.at.Sub(d.round.at) > crashedWithin {
+		if d.returned.at.Sub(d.rebalance.at) > crashedWithin {
 			late++
 		}
 	}

@@ -10,119 +10,127 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// round is a rebalance that completed.
-type round struct {
+// rebalance is a completed rebalance.
+type rebalance struct {
 	at     time.Time
 	source Source
-	// before and after are the group before and after the rebalance. before has no members if
-	// the group is new.
+	// before and after are the group's states. before has no members if the group
+	// is new.
 	before, after watch.Group
-	// beforeAt is when the previous generation was written, or zero if that is not known.
+	// beforeAt is when the previous generation was written, or zero if unknown.
 	beforeAt     time.Time
 	joined, left []watch.Member
-	// previous is the round before this one in the log, or nil. A generation may be written again after it.
-	previous *round
-	// waited is how long the coordinator was seen to wait for members, and planned how long it
-	// waited for the leader's plan.
-	waited, planned time.Duration
-	waitedSince     time.Time
-	waitSource      Source
-	// expectedInVain means that the group continued to wait long after the last member had
-	// joined, by members' logs. Somebody else did not come.
-	expectedInVain bool
-	// told is why the round happened, by the leader's log.
-	told []SaidCause
-	// failed means that the leader's plan had failed before.
+	// previous is the preceding rebalance in the log, or nil. Its time can be
+	// earlier than beforeAt, because a generation can be rewritten.
+	previous *rebalance
+	// waited is the observed wait for members, and assignTime the wait for the
+	// leader's assignment.
+	waited, assignTime time.Duration
+	waitedSince        time.Time
+	waitSource         Source
+	// waitedForAbsent means that, according to member logs, the wait continued
+	// long after the last join, so some member never rejoined.
+	waitedForAbsent bool
+	// causes are the reasons that the leader logged.
+	causes []SaidCause
+	// failed means that an earlier attempt of the leader's assignor failed.
 	failed bool
-	// allJoined is when all members had joined, by their logs, or zero.
+	// allJoined is when the last member had joined according to member logs, or
+	// zero.
 	allJoined time.Time
 	unseen    int
-	// partly means that only members with logs are known, and none of them came or went.
-	partly bool
-	// restarted is a static member that took its place again just before, or nil.
+	// partial means that only members with logs are known, and none of them
+	// joined or left.
+	partial bool
+	// restarted is a static member that restarted just before, or nil.
 	restarted *watch.Member
-	// handedOver is a member whose partitions went to others, and that left soon after, or nil.
+	// handedOver is a member that lost its partitions here and left soon after,
+	// or nil.
 	handedOver *watch.Member
 	software   software
-	// by is the finding that explains the round, or nil. follows means that the round belongs
-	// to the previous one.
+	// by is the finding that explains the rebalance, or nil. follows means that
+	// it is the second phase of the previous one.
 	by      *finding
 	follows bool
 
-	// What follows is found out when it is first needed, once for all members: the members by ID, how
-	// many had each name, and who was the last to commit before the round.
+	// The remaining fields are lazily computed caches, which keep the analysis of
+	// large groups from being quadratic.
 	wereByID, areByID map[string]*watch.Member
-	names             map[who]int
+	names             map[identity]int
 	back              map[string]watch.Member
-	longest           *time.Duration // that the group waited for any member
+	longest           *time.Duration // the rebalance timeout
 	hasCommits        bool
 	lastCommitter     string
-	// lastCommit is that member's last commit, and secondCommit the last one of all others.
+	// lastCommit is lastCommitter's last commit, and secondCommit the last one by
+	// any other member.
 	lastCommit, secondCommit time.Time
 }
 
-// was returns a member as it was before the round, nil if it was not there.
-func (r *round) was(id string) *watch.Member {
+// was returns a member's state before the rebalance, or nil.
+func (r *rebalance) was(id string) *watch.Member {
 	if r.wereByID == nil {
 		r.wereByID = refsByID(r.before)
 	}
 	return r.wereByID[id]
 }
 
-// is returns a member as it was after the round, nil if it was not there.
-func (r *round) is(id string) *watch.Member {
+// is returns a member's state after the rebalance, or nil.
+func (r *rebalance) is(id string) *watch.Member {
 	if r.areByID == nil {
 		r.areByID = refsByID(r.after)
 	}
 	return r.areByID[id]
 }
 
-// alike counts the members before the round that had the same name as m.
-func (r *round) alike(m watch.Member) int {
+// sameName counts the members before the rebalance that share m's client
+// identity.
+func (r *rebalance) sameName(m watch.Member) int {
 	if r.names == nil {
-		r.names = make(map[who]int, len(r.before.Members))
+		r.names = make(map[identity]int, len(r.before.Members))
 		for _, other := range r.before.Members {
-			r.names[whoIs(other.MemberRef)]++
+			r.names[identityOf(other.MemberRef)]++
 		}
 	}
-	return r.names[whoIs(m.MemberRef)]
+	return r.names[identityOf(m.MemberRef)]
 }
 
-// replaced returns the static members that are back under another ID, by their old ID.
-func (r *round) replaced() map[string]watch.Member {
+// replaced returns the static members that rejoined with a new ID, by old ID.
+func (r *rebalance) replaced() map[string]watch.Member {
 	if r.back == nil {
 		r.back = replaced(r.before, r.after)
 	}
 	return r.back
 }
 
-// history is all observations of a group, in order.
+// history holds a group's observations in time order, and what is derived from
+// them.
 type history struct {
-	group   string
-	limits  Limits
-	all     []Observation
-	rounds  []*round
-	looks   []Observation // with Look
-	waits   []wait
-	commits map[partition][]Observation
-	said    []Observation
-	saidBy  map[string][]Observation // the same, by member
-	// saidByInstance is what static members logged before they had an ID.
-	saidByInstance map[string][]Observation
-	// hosting is when members logged that the broker assigns partitions, or that it no longer
-	// does.
-	hosting   map[string][]Observation
-	plannings []planning // plans that took long
-	sizes     map[string][]Observation
-	timeouts  map[string]timeouts // by member
-	founders  map[who][]time.Time // when a client was among the first members of a group that had been deleted
-	software  software
-	gone      []*departure // of findings
-	late      []lateness   // of findings
-	ordinary  *finding     // explains ordinary rounds
-	isLogged  bool         // there are records of generations
-	isRead    bool         // the log was read, and holds something of the group
-	isTold    bool         // members logged generations
+	group      string
+	limits     Limits
+	all        []Observation
+	rebalances []*rebalance
+	polls      []Observation // observations with Look
+	waits      []wait
+	commits    map[partition][]Observation
+	events     []Observation
+	eventsBy   map[string][]Observation // events, by member ID
+	// eventsByInstance holds events that static members logged before they had an
+	// ID.
+	eventsByInstance map[string][]Observation
+	// assignorSwitches holds each member's switches to and from server-side
+	// assignment.
+	assignorSwitches map[string][]Observation
+	assignorRuns     []assignorRun // slow runs only
+	sizes            map[string][]Observation
+	timeouts         map[string]timeouts      // by member
+	founders         map[identity][]time.Time // when each client was an initial member of a new or recreated group
+	software         software
+	gone             []*departure // set by findings
+	late             []delay      // set by findings
+	ordinary         *finding     // claims the ordinary rebalances
+	isLogged         bool         // __consumer_offsets has generations of the group
+	isRead           bool         // __consumer_offsets has any record of the group
+	isReported       bool         // member logs have generations or epochs
 }
 
 type partition struct {
@@ -130,41 +138,41 @@ type partition struct {
 	partition int32
 }
 
-// timeouts are what a member joined with.
+// timeouts are the values that a member sent when it joined.
 type timeouts struct{ session, rebalance time.Duration }
 
 func newHistory(group string, observations []Observation, limits Limits) *history {
 	h := &history{
 		group: group, ordinary: find(Fine, Certain, doNothing), limits: limits.withDefaults(),
-		commits: map[partition][]Observation{}, sizes: map[string][]Observation{}, timeouts: map[string]timeouts{}, saidBy: map[string][]Observation{}, saidByInstance: map[string][]Observation{}, hosting: map[string][]Observation{},
-		founders: map[who][]time.Time{},
+		commits: map[partition][]Observation{}, sizes: map[string][]Observation{}, timeouts: map[string]timeouts{}, eventsBy: map[string][]Observation{}, eventsByInstance: map[string][]Observation{}, assignorSwitches: map[string][]Observation{},
+		founders: map[identity][]time.Time{},
 	}
 	h.all = slices.Clone(observations)
 	slices.SortStableFunc(h.all, func(a, b Observation) int { return a.At.Compare(b.At) })
-	// The log has the time of each commit. Polls only have the time at which a commit was seen.
+	// Prefer commits from the log: a poll shows only when a commit was noticed.
 	logged := slices.ContainsFunc(h.all, func(o Observation) bool { return o.Commit != nil && o.Source == SourceLog })
 	for _, o := range h.all {
 		h.isRead = h.isRead || o.Source == SourceLog
 		switch {
 		case o.Look != nil:
-			h.looks = append(h.looks, o)
+			h.polls = append(h.polls, o)
 		case o.Commit != nil && (o.Source == SourceLog || !logged):
 			key := partition{o.Commit.Topic, o.Commit.Partition}
 			h.commits[key] = append(h.commits[key], o)
 		case o.Topic != nil:
 			h.sizes[o.Topic.Topic] = append(h.sizes[o.Topic.Topic], o)
 		case o.Said != nil:
-			h.said = append(h.said, o)
+			h.events = append(h.events, o)
 			if s := o.Said; s.Member != "" {
-				h.saidBy[s.Member] = append(h.saidBy[s.Member], o)
+				h.eventsBy[s.Member] = append(h.eventsBy[s.Member], o)
 				if s.Kind == "leaderless" || s.Kind == "led" {
-					h.hosting[s.Member] = append(h.hosting[s.Member], o)
+					h.assignorSwitches[s.Member] = append(h.assignorSwitches[s.Member], o)
 				}
 				if s.RebalanceTimeout > 0 {
 					h.timeouts[s.Member] = timeouts{s.SessionTimeout.Duration(), s.RebalanceTimeout.Duration()}
 				}
 			} else if s.Instance != "" {
-				h.saidByInstance[s.Instance] = append(h.saidByInstance[s.Instance], o)
+				h.eventsByInstance[s.Instance] = append(h.eventsByInstance[s.Instance], o)
 			}
 		case o.Record != nil:
 			h.isLogged = true
@@ -174,31 +182,32 @@ func newHistory(group string, observations []Observation, limits Limits) *histor
 		}
 	}
 	h.findSoftware()
-	h.plannings = h.slowPlannings()
+	h.assignorRuns = h.slowAssignorRuns()
 	h.findWaits()
-	told := h.toldRounds()
+	reported := h.reportedGenerations()
 	if h.isLogged {
-		h.roundsFromLog()
+		h.rebalancesFromLog()
 	} else {
-		h.roundsFromLooks()
+		h.rebalancesFromPolls()
 		var from, to time.Time
-		if n := len(h.looks); n > 0 {
-			from, to = h.looks[0].At, h.looks[n-1].At
+		if n := len(h.polls); n > 0 {
+			from, to = h.polls[0].At, h.polls[n-1].At
 		}
-		h.roundsFromSaid(told, from, to)
-		h.roundsFromEpochs(from, to)
+		h.rebalancesFromEvents(reported, from, to)
+		h.rebalancesFromEpochs(from, to)
 	}
-	h.takeWhatWasSaid(told)
-	h.isTold = h.isTold || len(told) > 0
-	for _, r := range h.rounds {
+	h.annotateFromEvents(reported)
+	h.isReported = h.isReported || len(reported) > 0
+	for _, r := range h.rebalances {
 		r.joined, r.left = compare(r.before, r.after)
 		r.software = h.software
 	}
 	return h
 }
 
-// roundsFromLog makes a round of each two successive generations in the log.
-func (h *history) roundsFromLog() {
+// rebalancesFromLog derives a rebalance from each pair of consecutive
+// generations.
+func (h *history) rebalancesFromLog() {
 	var last *watch.Group
 	var lastAt time.Time
 	var back restart
@@ -215,10 +224,10 @@ func (h *history) roundsFromLog() {
 		switch {
 		case last == nil:
 			for _, m := range now.Members {
-				h.founders[whoIs(m.MemberRef)] = append(h.founders[whoIs(m.MemberRef)], o.At)
+				h.founders[identityOf(m.MemberRef)] = append(h.founders[identityOf(m.MemberRef)], o.At)
 			}
 		case len(now.Members) == 0:
-			now.Type = last.Type // which the record of an empty group does not have
+			now.Type = last.Type // the record of an empty group has no type
 		case len(last.Members) == 0:
 			last.Type = now.Type
 		}
@@ -231,17 +240,17 @@ func (h *history) roundsFromLog() {
 			back.note(o.At, *before, now)
 			continue
 		}
-		r := &round{at: o.At, source: SourceLog, before: *before, after: now, beforeAt: beforeAt, restarted: back.before(o.At)}
+		r := &rebalance{at: o.At, source: SourceLog, before: *before, after: now, beforeAt: beforeAt, restarted: back.before(o.At)}
 		r.unseen = int(max(0, record.Generation-*before.Generation-1))
-		r.planned = h.plannedBy(record, *before, now)
-		if n := len(h.rounds); n > 0 {
-			r.previous = h.rounds[n-1]
+		r.assignTime = h.assignTimeOf(record, *before, now)
+		if n := len(h.rebalances); n > 0 {
+			r.previous = h.rebalances[n-1]
 		}
-		h.rounds = append(h.rounds, r)
+		h.rebalances = append(h.rebalances, r)
 	}
-	// Polls show how long the group waited before a record.
+	// Only polls show how long the group waited before each record.
 	for _, w := range h.waits {
-		for _, r := range h.rounds {
+		for _, r := range h.rebalances {
 			if !r.at.Before(w.from) && (r.waitedSince.IsZero() && r.at.Sub(w.to) < 2*time.Second) {
 				r.waited, r.waitedSince, r.waitSource = w.preparing(), w.from, SourcePoll
 				break
@@ -250,7 +259,7 @@ func (h *history) roundsFromLog() {
 	}
 }
 
-// groupOf returns the group in a record.
+// groupOf converts a record to a group.
 func groupOf(name string, record *watch.GroupRecord) watch.Group {
 	g := watch.Group{
 		Group: name, Type: "classic", State: "Stable", Assignor: record.Protocol,
@@ -265,12 +274,11 @@ func groupOf(name string, record *watch.GroupRecord) watch.Group {
 	return g
 }
 
-// plannedBy returns how long the leader took to plan: from when all members had joined until
-// the record was written. If a static member was replaced, the record has the time at which the
-// group became stable, which may be long ago. The record of the generation itself may have been
-// compacted away, so a time that is longer than the coordinator waits for a plan does not count
-// either.
-func (h *history) plannedBy(record *watch.GroupRecord, before, after watch.Group) time.Duration {
+// assignTimeOf returns the time from the end of the join phase until the record
+// was written, or 0 if unknown. When a static member is replaced, the record is
+// rewritten with the old state timestamp. Compaction may have removed the
+// original, so a time beyond the rebalance timeout is discarded too.
+func (h *history) assignTimeOf(record *watch.GroupRecord, before, after watch.Group) time.Duration {
 	if record.Entered.IsZero() || len(replaced(before, after)) > 0 {
 		return 0
 	}
@@ -281,7 +289,7 @@ func (h *history) plannedBy(record *watch.GroupRecord, before, after watch.Group
 	return planned
 }
 
-// replaced returns the static members that are back under another ID, by their old ID.
+// replaced returns the static members that rejoined with a new ID, by old ID.
 func replaced(before, after watch.Group) map[string]watch.Member {
 	joined, left := compare(before, after)
 	instances := map[string]watch.Member{}
@@ -302,9 +310,8 @@ func replaced(before, after watch.Group) map[string]watch.Member {
 	return back
 }
 
-// replacedInPlace reports whether the only difference is that static members are back under
-// other IDs, with the same partitions. The coordinator then gives them their places back
-// without a rebalance.
+// replacedInPlace reports whether the only change is that static members have
+// new IDs and the same partitions, which needs no rebalance.
 func replacedInPlace(before, after watch.Group) bool {
 	joined, left := compare(before, after)
 	back := replaced(before, after)
@@ -319,13 +326,13 @@ func sameMembers(a, b watch.Group) bool {
 	return len(joined)+len(left) == 0
 }
 
-// roundsFromLooks makes rounds of the changes between looks.
-func (h *history) roundsFromLooks() {
+// rebalancesFromPolls derives rebalances from the differences between polls.
+func (h *history) rebalancesFromPolls() {
 	differ := watch.NewDiffer(watch.Config{})
 	var settled *watch.Group
 	var back restart
-	for i := range h.looks {
-		o := h.looks[i]
+	for i := range h.polls {
+		o := h.polls[i]
 		events := differ.Groups(watch.GroupsLook{At: o.At, Groups: []watch.Group{*o.Look}})
 		for _, e := range events {
 			if e.Kind != watch.KindGeneration || settled == nil {
@@ -335,17 +342,17 @@ func (h *history) roundsFromLooks() {
 				back.note(o.At, *settled, *o.Look)
 				continue
 			}
-			r := &round{at: o.At, source: SourcePoll, before: *settled, after: *o.Look, restarted: back.before(o.At)}
+			r := &rebalance{at: o.At, source: SourcePoll, before: *settled, after: *o.Look, restarted: back.before(o.At)}
 			if e.Generation.Unseen != nil {
 				r.unseen = int(*e.Generation.Unseen)
 			}
 			for _, w := range h.waits {
 				if w.over && w.after == o.Look {
-					r.waited, r.waitedSince, r.planned, r.failed = w.preparing(), w.from, w.completing(), w.turns() > 0 || w.planFails()
+					r.waited, r.waitedSince, r.assignTime, r.failed = w.preparing(), w.from, w.completing(), w.failedSyncs() > 0 || w.assignorFails()
 					r.waitSource = SourcePoll
 				}
 			}
-			h.rounds = append(h.rounds, r)
+			h.rebalances = append(h.rebalances, r)
 		}
 		if o.Look.Settled() {
 			settled = o.Look
@@ -353,9 +360,9 @@ func (h *history) roundsFromLooks() {
 	}
 }
 
-// waitedFor reports whether the group was not settled just before the look.
-func (h *history) waitedFor(look *watch.Group) bool {
-	return slices.ContainsFunc(h.waits, func(w wait) bool { return w.over && w.after == look })
+// waitedFor reports whether the group was unstable just before this poll.
+func (h *history) waitedFor(poll *watch.Group) bool {
+	return slices.ContainsFunc(h.waits, func(w wait) bool { return w.over && w.after == poll })
 }
 
 func compare(before, after watch.Group) (joined, left []watch.Member) {
@@ -389,17 +396,18 @@ func refsByID(g watch.Group) map[string]*watch.Member {
 	return members
 }
 
-// who is the name of a client over all its member IDs: its instance, or its client ID and host.
-type who struct{ instance, client, host string }
+// identity identifies a client across member IDs: by instance ID, or by client
+// ID and host.
+type identity struct{ instance, client, host string }
 
-func whoIs(m watch.MemberRef) who {
+func identityOf(m watch.MemberRef) identity {
 	if m.Instance != nil {
-		return who{instance: *m.Instance}
+		return identity{instance: *m.Instance}
 	}
 	if m.ClientID == "" && m.Host == "" {
-		return who{client: m.ID} // nothing else is known of it
+		return identity{client: m.ID} // nothing else identifies it
 	}
-	return who{client: m.ClientID, host: m.Host}
+	return identity{client: m.ClientID, host: m.Host}
 }
 
 func sortedRefs(refs map[string]watch.MemberRef) []watch.MemberRef {

@@ -64,19 +64,19 @@ func (c SaidCause) String() string {
 	return words
 }
 
-func isOfAnotherType(err error) bool {
+func isTypeMismatch(err error) bool {
 	_, is := errors.AsType[*json.UnmarshalTypeError](err)
 	return is
 }
 
-// saidKinds are the kinds of events that are about membership.
-var saidKinds = map[string]bool{
+// membershipKinds are the event kinds that the analysis uses.
+var membershipKinds = map[string]bool{
 	"joining": true, "syncing": true, "elected": true, "planned": true, "assigned": true, "isolated": true,
 	"fenced": true, "acknowledged": true, "lost": true, "leaderless": true, "led": true, "closed": true, "left": true,
 }
 
-// namesError reports whether a text has one of Kafka's error names that are about membership.
-func namesError(text string) bool {
+// hasMembershipError reports whether text names a Kafka error about membership.
+func hasMembershipError(text string) bool {
 	for _, name := range []string{"INCONSISTENT_GROUP_PROTOCOL", "UNKNOWN_MEMBER_ID", "FENCED_INSTANCE_ID", "UNRELEASED_INSTANCE_ID", "GROUP_ID_NOT_FOUND", "custom assignor"} {
 		if strings.Contains(text, name) {
 			return true
@@ -93,8 +93,8 @@ func (s *Said) nameByID() {
 	}
 }
 
-// nameIn returns the name in the ID of a classic member: the coordinator makes it of the
-// instance, or else of the client ID, and a UUID (GroupMetadataManager.generateMemberId). It
+// nameIn returns the prefix of a classic member ID, which is the instance ID or
+// client ID followed by a UUID (GroupMetadataManager.generateMemberId). It
 // returns "" for other IDs.
 func nameIn(id string) string {
 	const uuid = len("-00000000-0000-0000-0000-000000000000")

@@ -11,20 +11,20 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// slow finds rounds in which the group waited long for members to join again.
+// slow finds rebalances that waited a long time for members to rejoin.
 func (h *history) slow(departures []*departure) []*finding {
 	v := find(SlowToRejoin, Likely, "")
-	who := map[string]watch.MemberRef{}
+	involved := map[string]watch.MemberRef{}
 	var longest time.Duration
 	waits, isDropped := 0, false
-	for _, r := range h.rounds {
-		if r.waited < h.limits.Slow || len(r.before.Members) == 0 || h.waitedForPlanner(r) {
+	for _, r := range h.rebalances {
+		if r.waited < h.limits.Slow || len(r.before.Members) == 0 || h.waitedForAssignor(r) {
 			continue
 		}
 		if slices.ContainsFunc(departures, func(d *departure) bool {
-			return d.round == r && d.how == howExpired && (d.saysOut || h.wasAwaited(d) || d.returned == r)
+			return d.rebalance == r && d.how == howExpired && (d.loggedExpiry || h.wasAwaited(d) || d.returned == r)
 		}) {
-			continue // the group waited for a session to end
+			continue // the group waited for a session to expire
 		}
 		waits++
 		v.Prolongs++
@@ -32,23 +32,23 @@ func (h *history) slow(departures []*departure) []*finding {
 		v.quote(r.waitedSince, r.waitSource, fmt.Sprintf("before %s the group waited for its members for at least %s%s", generationOf(r), about.Duration(r.waited), h.bound(r.before)))
 		found := false
 		for _, d := range departures {
-			if d.round == r && d.how == howDropped {
-				who[d.member.ID] = d.member.MemberRef
+			if d.rebalance == r && d.how == howDropped {
+				involved[d.member.ID] = d.member.MemberRef
 				v.Evidence = append(v.Evidence, d.why...)
 				if d.sure == Certain {
 					v.Sure = Certain
 				}
 				found, isDropped = true, true
-				v.takes(r, d.returned)
+				v.claim(r, d.returned)
 			}
 		}
 		if !found {
-			h.lateBySigns(r, who, v)
+			h.findLateMember(r, involved, v)
 		}
 	}
-	h.alsoDropped(departures, who, v)
+	h.alsoDropped(departures, involved, v)
 	if w := h.waiting(); w != nil {
-		last := h.looks[len(h.looks)-1]
+		last := h.polls[len(h.polls)-1]
 		before := last.Look
 		if w.before != nil {
 			before = w.before
@@ -56,19 +56,19 @@ func (h *history) slow(departures []*departure) []*finding {
 		waits++
 		longest = max(longest, w.preparing())
 		v.quote(w.from, SourcePoll, fmt.Sprintf("the group has waited for its members since then, for at least %s%s", about.Duration(w.preparing()), h.bound(*before)))
-		open := &round{at: last.At, waitedSince: w.from, before: *before, waited: w.preparing()}
-		h.lateBySigns(open, who, v)
+		open := &rebalance{at: last.At, waitedSince: w.from, before: *before, waited: w.preparing()}
+		h.findLateMember(open, involved, v)
 	}
 	if waits == 0 {
-		if waits = h.slowByCommits(who, v, &longest); waits == 0 {
+		if waits = h.slowByCommits(involved, v, &longest); waits == 0 {
 			return h.slowReconciliation(departures)
 		}
 	}
-	v.Members, v.Do = sortedRefs(who), h.advise(doRejoinSooner)
+	v.Members, v.Do = sortedRefs(involved), h.advise(doRejoinSooner)
 	if !isDropped && h.waiting() == nil {
-		v.Do = unlessOften(waits >= fewestRepeated, "such slow batches are rare", v.Do)
+		v.Do = unlessOften(waits >= minRepeats, "such slow batches are rare", v.Do)
 	}
-	if len(who) > 0 {
+	if len(involved) > 0 {
 		v.Says = fmt.Sprintf("The group waited up to %s for %s to rejoin, %s.", about.Duration(longest), namedAll(v.Members), times(waits))
 	} else {
 		v.Sure = Possible
@@ -77,19 +77,19 @@ func (h *history) slow(departures []*departure) []*finding {
 	return []*finding{v}
 }
 
-// alsoDropped assumes that a member that was dropped once went away for the same reason at
-// other times, if no reason was seen.
+// alsoDropped attributes the unclassified departures of a client that was
+// dropped once to the same cause.
 func (h *history) alsoDropped(departures []*departure, dropped map[string]watch.MemberRef, v *finding) {
-	names := map[who]bool{}
+	names := map[identity]bool{}
 	for _, ref := range dropped {
-		names[whoIs(ref)] = true
+		names[identityOf(ref)] = true
 	}
 	for _, d := range departures {
-		if d.how != howUnknown || !names[whoIs(d.member.MemberRef)] || d.round.alike(d.member) > 1 {
+		if d.how != howUnknown || !names[identityOf(d.member.MemberRef)] || d.rebalance.sameName(d.member) > 1 {
 			continue
 		}
 		d.how = howDropped
-		v.takes(d.round, d.returned)
+		v.claim(d.rebalance, d.returned)
 	}
 }
 
@@ -100,10 +100,10 @@ func (h *history) bound(g watch.Group) string {
 	return ""
 }
 
-// waiting returns the wait for members that has not ended, or nil. If the wait had begun before
-// the first look, the group may be starting: then it waits three seconds for each new member by
-// default (group.initial.rebalance.delay.ms), so the wait counts only if no member joined for
-// longer than Slow.
+// waiting returns the current wait for members if it is slow, or nil. A
+// starting group waits for each new member (group.initial.rebalance.delay.ms),
+// so if the group may be starting, the wait counts only if no member joined for
+// Slow.
 func (h *history) waiting() *wait {
 	if len(h.waits) == 0 {
 		return nil
@@ -112,20 +112,20 @@ func (h *history) waiting() *wait {
 	if w.over || w.preparing() < h.limits.Slow || w.completing() > w.preparing() {
 		return nil
 	}
-	if starts := w.before == nil || len(w.before.Members) == 0; starts && w.still < h.limits.Slow {
+	if starts := w.before == nil || len(w.before.Members) == 0; starts && w.longestQuiet < h.limits.Slow {
 		return nil
 	}
 	return w
 }
 
-// lateBySigns finds out which member was late, by members' logs, or by commits while the others
-// waited.
-func (h *history) lateBySigns(r *round, who map[string]watch.MemberRef, v *finding) {
+// findLateMember identifies the member that rejoined late, from member logs or
+// else from commits.
+func (h *history) findLateMember(r *rebalance, involved map[string]watch.MemberRef, v *finding) {
 	members := byID(r.before)
-	until := cmp.Or(r.allJoined, r.at.Add(time.Second)) // later events belong to the next round
-	joins := map[string]*Observation{}                  // the last one of each member
-	for i := firstFrom(h.said, r.waitedSince.Add(-time.Second)); i < len(h.said) && !h.said[i].At.After(until); i++ {
-		o := &h.said[i]
+	until := cmp.Or(r.allJoined, r.at.Add(time.Second)) // later events belong to the next rebalance
+	joins := map[string]*Observation{}                  // each member's last join
+	for i := firstFrom(h.events, r.waitedSince.Add(-time.Second)); i < len(h.events) && !h.events[i].At.After(until); i++ {
+		o := &h.events[i]
 		if _, ok := members[o.Said.Member]; ok && o.Said.Kind == "joining" {
 			joins[o.Said.Member] = o
 		}
@@ -135,14 +135,14 @@ func (h *history) lateBySigns(r *round, who map[string]watch.MemberRef, v *findi
 	since := r.waitedSince
 	if n := len(inOrder); n > 0 {
 		last = inOrder[n-1]
-		// If most members were late, no single one was the reason.
+		// Measure from the median: if most members were late, none is to blame.
 		if usual := inOrder[(n-1)/2].At; n > 1 && usual.After(since) {
 			since = usual
 		}
 	}
 	if last != nil && last.At.Sub(since) >= h.limits.Slow/2 {
-		who[last.Said.Member] = members[last.Said.Member].MemberRef
-		h.late = append(h.late, lateness{last.Said.Member, Span{r.waitedSince, last.At}})
+		involved[last.Said.Member] = members[last.Said.Member].MemberRef
+		h.late = append(h.late, delay{last.Said.Member, Span{r.waitedSince, last.At}})
 		v.Sure = Certain
 		v.quote(last.At, SourceMember, fmt.Sprintf("%s was the last to report joining, %s after the group began to wait", named(members[last.Said.Member].MemberRef), about.Duration(last.At.Sub(r.waitedSince))))
 		return
@@ -150,13 +150,13 @@ func (h *history) lateBySigns(r *round, who map[string]watch.MemberRef, v *findi
 	if r.waitedSince.IsZero() {
 		return
 	}
-	h.lateByCommits(r, who, v)
+	h.lateByCommits(r, involved, v)
 }
 
-// lateByCommits finds out which member was late, by commits. A member that has joined again
-// commits nothing until the group is stable, and a member that takes long between two polls
+// lateByCommits identifies late members from commits. A member that has
+// rejoined commits nothing until the group is stable, and one that polls slowly
 // commits rarely.
-func (h *history) lateByCommits(r *round, who map[string]watch.MemberRef, v *finding) {
+func (h *history) lateByCommits(r *rebalance, involved map[string]watch.MemberRef, v *finding) {
 	counted := 0
 	var active, busy []watch.Member
 	texts := map[string]string{}
@@ -165,7 +165,7 @@ func (h *history) lateByCommits(r *round, who map[string]watch.MemberRef, v *fin
 	for _, m := range r.before.Members {
 		times := h.commitTimes(m, r)
 		if len(times) < 2 {
-			continue // it may have nothing to commit
+			continue // it may be idle
 		}
 		counted++
 		if last := times[len(times)-1]; last.Sub(r.waitedSince) > max(r.waited/3, time.Second) {
@@ -196,8 +196,8 @@ func (h *history) lateByCommits(r *round, who map[string]watch.MemberRef, v *fin
 		return
 	}
 	for _, m := range late {
-		who[m.ID] = m.MemberRef
-		h.late = append(h.late, lateness{m.ID, Span{r.waitedSince, r.at}})
+		involved[m.ID] = m.MemberRef
+		h.late = append(h.late, delay{m.ID, Span{r.waitedSince, r.at}})
 		v.quote(r.at, h.commitSource(), texts[m.ID])
 	}
 }
@@ -210,12 +210,12 @@ func isEager(assignor string) bool {
 	return false
 }
 
-// slowByCommits finds rounds before which some members committed long after others had stopped,
-// if the coordinator was not asked during that time.
-func (h *history) slowByCommits(who map[string]watch.MemberRef, v *finding, longest *time.Duration) int {
+// slowByCommits finds eager rebalances that no poll observed, in which one
+// member kept committing long after another had stopped.
+func (h *history) slowByCommits(involved map[string]watch.MemberRef, v *finding, longest *time.Duration) int {
 	found := 0
-	for _, r := range h.rounds {
-		if r.before.Assignor == nil || !isEager(*r.before.Assignor) || r.source != SourceLog || !r.waitedSince.IsZero() || h.lookedBefore(r) {
+	for _, r := range h.rebalances {
+		if r.before.Assignor == nil || !isEager(*r.before.Assignor) || r.source != SourceLog || !r.waitedSince.IsZero() || h.polledBefore(r) {
 			continue
 		}
 		var early, late time.Time
@@ -240,25 +240,25 @@ func (h *history) slowByCommits(who map[string]watch.MemberRef, v *finding, long
 		}
 		stopped := early
 		if r.previous != nil && early.Before(r.previous.at) {
-			early = r.previous.at // no round waits before the last one has ended
+			early = r.previous.at // a wait cannot start before the previous rebalance
 		}
 		gap := late.Sub(early)
 		if counted < 2 || gap < h.limits.Slow || gap < 4*every || h.whyNotIdle(first, r, stopped, late.Sub(stopped)) == "" {
-			continue // the others may have had nothing to commit
+			continue // the others may have been idle
 		}
 		found++
 		v.Prolongs++
 		*longest = max(*longest, gap)
-		who[slowest.ID] = slowest.MemberRef
-		h.late = append(h.late, lateness{slowest.ID, Span{early, late}})
+		involved[slowest.ID] = slowest.MemberRef
+		h.late = append(h.late, delay{slowest.ID, Span{early, late}})
 		v.quote(late, SourceLog, fmt.Sprintf("before %s, %s continued to commit for %s after another member had stopped%s", generationOf(r), named(slowest.MemberRef), about.Duration(gap), h.bound(r.before)))
 	}
 	return found
 }
 
-// lookedBefore reports whether the coordinator was asked shortly before the round.
-func (h *history) lookedBefore(r *round) bool {
-	return slices.ContainsFunc(h.looks, func(o Observation) bool {
+// polledBefore reports whether the coordinator was polled shortly before r.
+func (h *history) polledBefore(r *rebalance) bool {
+	return slices.ContainsFunc(h.polls, func(o Observation) bool {
 		return o.At.Before(r.at) && r.at.Sub(o.At) < h.limits.Slow
 	})
 }

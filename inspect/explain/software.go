@@ -6,21 +6,22 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// software is what the members of a group run, as far as that changes the advice.
+// software is the kind of application in a group, which selects the advice.
 type software int
 
 const (
 	consumers  software = iota
-	candidates          // of an election of package member (member.Elect)
-	connect             // workers of Kafka Connect
-	streams             // instances of Kafka Streams
+	candidates          // an election (member.Elect)
+	connect             // Kafka Connect workers
+	streams             // Kafka Streams instances
 )
 
-// electionProtocol begins the protocol name of elections, which are groups without topics.
+// electionProtocol is the prefix of an election's protocol name.
 const electionProtocol = "groupkit-election"
 
-// softwareOf returns what a group's members run. The log names only the assignor: "sessioned" and
-// "compatible" are those of Connect (ConnectProtocolCompatibility), "stream" is that of Streams
+// softwareOf identifies a group's application. Log records name only the
+// assignor: Connect uses "sessioned" or "compatible"
+// (ConnectProtocolCompatibility), and Streams uses "stream"
 // (StreamsPartitionAssignor).
 func softwareOf(g watch.Group) software {
 	assignor := ""
@@ -38,7 +39,7 @@ func softwareOf(g watch.Group) software {
 	return consumers
 }
 
-// findSoftware finds out what the members run, by the latest observation that shows it.
+// findSoftware sets h.software from the latest observation that reveals it.
 func (h *history) findSoftware() {
 	for _, o := range h.all {
 		switch {
@@ -52,11 +53,11 @@ func (h *history) findSoftware() {
 	}
 }
 
-// inElection reports whether a candidate of an election said it.
+// inElection reports whether an election candidate logged the event.
 func (s Said) inElection() bool { return strings.HasPrefix(s.Protocol, electionProtocol) }
 
-// adviceOnProtocols returns what to change if clients were refused for their protocols. One of the
-// two sides may be an election.
+// adviceOnProtocols returns the advice for a protocol mismatch, where either
+// the client or the group may be an election.
 func (h *history) adviceOnProtocols(fromElection bool) string {
 	switch {
 	case fromElection:

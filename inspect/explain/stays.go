@@ -10,22 +10,23 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// state is the group as it was from a time on. If a member's partitions are not shown during a
-// rebalance, it has those from before.
+// state is the group's membership from a given time. A member whose partitions
+// are hidden during a rebalance keeps its previous ones.
 type state struct {
 	at      time.Time
 	members []watch.Member
-	// isNew means that the group had no members before, so that these have joined.
+	// isNew means that the group was empty before, so all members have just
+	// joined.
 	isNew bool
 }
 
-// states returns the states of the group, in order. If the log was read, looks do not count,
-// because they may have another clock and may be late. But the log of a classic group has nothing
-// of a rebalance that has not ended.
+// states returns the group's states in time order. Log records take precedence
+// over polls, which are late and use another clock. Polls still cover a classic
+// rebalance in progress, which has no record yet.
 func (h *history) states() []state {
 	var all []state
 	if !h.isLogged {
-		for _, r := range h.rounds {
+		for _, r := range h.rebalances {
 			if r.source != SourceMember {
 				continue
 			}
@@ -35,7 +36,7 @@ func (h *history) states() []state {
 			all = append(all, state{at: r.at, members: r.after.Members})
 		}
 	}
-	var open time.Time // when a wait began that has not ended
+	var open time.Time // start of the wait in progress
 	if n := len(h.waits); n > 0 && !h.waits[n-1].over {
 		open = h.waits[n-1].from
 	}
@@ -71,24 +72,24 @@ func (h *history) states() []state {
 	return all
 }
 
-// stay is the time in which there was a member with one ID.
-type stay struct {
+// membership is the lifetime of one member ID.
+type membership struct {
 	Span
 	member watch.Member
-	// joined means that it was not there from the beginning, and isGone that it ended.
+	// joined and isGone report whether its start and its end were observed.
 	joined, isGone bool
 	had            []Had
-	// departure is how it ended, nil if that is not known.
+	// departure is how it ended, or nil if unknown.
 	departure *departure
 	// lastHeard is when the member was last known to be alive.
 	lastHeard time.Time
 }
 
-// stays returns the stays of all members, in order of their beginning. A new member waits for
-// its first partitions from when it was seen first.
-func (h *history) stays(states []state, end time.Time) []*stay {
-	var all []*stay
-	open := map[string]*stay{}
+// memberships returns all memberships by start time. A new member's starts when
+// it is first observed, before it has partitions.
+func (h *history) memberships(states []state, end time.Time) []*membership {
+	var all []*membership
+	open := map[string]*membership{}
 	waits := h.waitingMembers()
 	for i, s := range states {
 		are := make(map[string]bool, len(s.members))
@@ -96,7 +97,7 @@ func (h *history) stays(states []state, end time.Time) []*stay {
 			are[m.ID] = true
 			l := open[m.ID]
 			if l == nil {
-				l = &stay{Span: Span{From: s.at}, member: m, joined: i > 0 || s.isNew}
+				l = &membership{Span: Span{From: s.at}, member: m, joined: i > 0 || s.isNew}
 				open[m.ID], all = l, append(all, l)
 				if w := waits[m.ID]; w != nil && l.joined && w.From.Before(s.at) {
 					l.From, l.had = w.From, []Had{{Span: Span{From: w.From}, Member: m.ID, Partitions: []watch.TopicPartitions{}}}
@@ -122,9 +123,9 @@ func (h *history) stays(states []state, end time.Time) []*stay {
 		l.end(end)
 	}
 	for _, id := range slices.Sorted(maps.Keys(waits)) {
-		all = append(all, waits[id]) // it was gone before it had any
+		all = append(all, waits[id]) // it left before getting an assignment
 	}
-	slices.SortStableFunc(all, func(a, b *stay) int { return a.From.Compare(b.From) })
+	slices.SortStableFunc(all, func(a, b *membership) int { return a.From.Compare(b.From) })
 	departed := map[string][]*departure{}
 	for _, d := range h.gone {
 		departed[d.member.ID] = append(departed[d.member.ID], d)
@@ -132,7 +133,7 @@ func (h *history) stays(states []state, end time.Time) []*stay {
 	for _, l := range all {
 		l.lastHeard = l.To
 		for _, d := range departed[l.member.ID] {
-			if l.isGone && d.round.at.After(l.From) && l.departure == nil {
+			if l.isGone && d.rebalance.at.After(l.From) && l.departure == nil {
 				l.departure, l.lastHeard = d, h.lastHeard(d, *l)
 			}
 		}
@@ -140,18 +141,18 @@ func (h *history) stays(states []state, end time.Time) []*stay {
 	return all
 }
 
-// waitingMembers returns the members that looks show while a classic group waits for members, and
-// what they would be if they never got any partitions.
-func (h *history) waitingMembers() map[string]*stay {
-	all := map[string]*stay{}
+// waitingMembers returns a membership without partitions for each member that
+// polls show during a classic rebalance.
+func (h *history) waitingMembers() map[string]*membership {
+	all := map[string]*membership{}
 	for _, w := range h.waits {
-		for _, o := range h.looks {
+		for _, o := range h.polls {
 			if o.At.Before(w.from) || o.At.After(w.to) || o.Look.Type != "classic" {
 				continue
 			}
 			for _, m := range o.Look.Members {
 				if all[m.ID] == nil {
-					l := &stay{Span: Span{From: o.At}, member: m, joined: true, isGone: true}
+					l := &membership{Span: Span{From: o.At}, member: m, joined: true, isGone: true}
 					l.had = []Had{{Span: l.Span, Member: m.ID, Partitions: []watch.TopicPartitions{}}}
 					all[m.ID] = l
 				}
@@ -162,23 +163,24 @@ func (h *history) waitingMembers() map[string]*stay {
 	return all
 }
 
-func (l *stay) end(at time.Time) { l.To, l.had[len(l.had)-1].To = at, at }
+func (l *membership) end(at time.Time) { l.To, l.had[len(l.had)-1].To = at, at }
 
-// sessionOfBroker is the default of group.consumer.session.timeout.ms, which no record has.
-const sessionOfBroker = 45 * time.Second
+// defaultSession is the default of group.consumer.session.timeout.ms, which
+// records do not contain.
+const defaultSession = 45 * time.Second
 
-// lastHeard returns when a member that went away was alive last, as far as that is known.
-func (h *history) lastHeard(d *departure, l stay) time.Time {
-	r := d.round
+// lastHeard estimates when a departed member was last alive.
+func (h *history) lastHeard(d *departure, l membership) time.Time {
+	r := d.rebalance
 	at := r.waitedOr(l.To)
 	switch {
 	case d.how == howLeft && d.why[0].Source == SourceMember:
-		at = d.why[0].At // by its own log
+		at = d.why[0].At // from its own log
 	case d.how == howExpired:
 		if r.waited >= h.limits.Slow {
-			at = r.at // the group waited until the session ended
+			at = r.at // the group waited until the session expired
 		}
-		at = at.Add(-cmp.Or(h.sessionOf(d.member), sessionOfBroker))
+		at = at.Add(-cmp.Or(h.sessionOf(d.member), defaultSession))
 		if last := h.lastCommit(l); last.After(at) {
 			at = last
 		}
@@ -192,8 +194,9 @@ func (h *history) lastHeard(d *departure, l stay) time.Time {
 	return at
 }
 
-// lastCommit returns when a partition was last committed that the member had, or zero.
-func (h *history) lastCommit(l stay) time.Time {
+// lastCommit returns the last commit in a partition that the member owned, or
+// zero.
+func (h *history) lastCommit(l membership) time.Time {
 	var last time.Time
 	for _, had := range slices.Backward(l.had) {
 		for _, topic := range had.Partitions {

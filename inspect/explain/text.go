@@ -10,7 +10,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// named returns the name of a member.
+// named formats a member's name for a message.
 func named(m watch.MemberRef) string {
 	switch {
 	case m.Instance != nil:
@@ -23,8 +23,8 @@ func named(m watch.MemberRef) string {
 	return fmt.Sprintf("%q", m.ID)
 }
 
-// calledWho returns the name of a client over all its member IDs.
-func calledWho(m watch.MemberRef) string {
+// describeClient names a client independently of its member ID.
+func describeClient(m watch.MemberRef) string {
 	if m.Instance != nil {
 		return fmt.Sprintf("%q", *m.Instance)
 	}
@@ -38,11 +38,11 @@ func calledWho(m watch.MemberRef) string {
 }
 
 func namedAll(members []watch.MemberRef) string {
-	const most = 4
+	const limit = 4
 	var names []string
 	for i, m := range members {
-		if i == most {
-			names = append(names, fmt.Sprintf("%d more", len(members)-most))
+		if i == limit {
+			names = append(names, fmt.Sprintf("%d more", len(members)-limit))
 			break
 		}
 		names = append(names, named(m))
@@ -75,8 +75,9 @@ func many(n int, what string) string {
 	return fmt.Sprintf("%d %ss", n, what)
 }
 
-// rhythm describes how often something happened, with "every 45s" if it was regular.
-func rhythm(at []time.Time) string {
+// frequency describes how often something happened, such as "every 45s, 4
+// times".
+func frequency(at []time.Time) string {
 	n := len(at)
 	if n < 2 {
 		return times(n)
@@ -100,8 +101,9 @@ func rhythm(at []time.Time) string {
 	return fmt.Sprintf("%s within %s", times(n), about.Duration(span))
 }
 
-// generationOf names a round by its generation, or by its epoch if the broker plans.
-func generationOf(r *round) string {
+// generationOf names a rebalance by its generation, or by its epoch with
+// KIP-848.
+func generationOf(r *rebalance) string {
 	switch {
 	case r.after.Generation == nil:
 		return "a rebalance"
@@ -113,14 +115,14 @@ func generationOf(r *round) string {
 
 // few lists the first names and counts the others.
 func few(names []string, between string) string {
-	const most = 3
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], between), len(names)-most)
+	const limit = 3
+	if len(names) > limit {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], between), len(names)-limit)
 	}
 	return strings.Join(names, between)
 }
 
-// within describes the time from the first to the last of these moments.
+// within describes the time between the earliest and the latest of at.
 func within(at []time.Time) string {
 	return fmt.Sprintf("within %s", about.Duration(slices.MaxFunc(at, time.Time.Compare).Sub(slices.MinFunc(at, time.Time.Compare))))
 }

@@ -137,7 +137,7 @@ func (h *history) timeline(all []*finding, period Period) *Timeline {
 		}
 	}
 	t.From, t.To = t.From.UTC(), t.To.UTC()
-	for _, r := range h.rounds {
+	for _, r := range h.rebalances {
 		if r.at.Before(t.From) || r.at.After(t.To) {
 			continue
 		}
@@ -148,14 +148,14 @@ func (h *history) timeline(all []*finding, period Period) *Timeline {
 		t.Rebalances = append(t.Rebalances, one)
 	}
 	states := h.states()
-	stays := h.stays(states, t.To)
-	t.Clients = h.clients(t, stays, all)
-	t.Unowned = h.unowned(t, states, stays)
+	memberships := h.memberships(states, t.To)
+	t.Clients = h.clients(t, memberships, all)
+	t.Unowned = h.unowned(t, states, memberships)
 	t.Unseen = h.unseen(t, period.Seen)
 	return t
 }
 
-// clip returns the part of a time that the timeline has.
+// clip clamps a period to the timeline.
 func (t *Timeline) clip(from, to time.Time) Span {
 	within := func(at time.Time) time.Time {
 		if at.Before(t.From) {
@@ -169,18 +169,20 @@ func (t *Timeline) clip(from, to time.Time) Span {
 	return Span{within(from), within(to)}
 }
 
-// leastUnseen is the shortest time that counts as not seen: looks are apart, too.
-const leastUnseen = 2 * betweenLooks
+// minUnseen is the shortest gap that counts as unobserved. It must exceed the
+// poll interval.
+const minUnseen = 2 * pollInterval
 
-// unseen returns the times that are not seen, and those between two generations of which others
-// between them are lost. Members' logs show each generation that they have.
+// unseen returns the periods outside seen, and those in which generations are
+// missing. The time between consecutive generations in member logs counts as
+// observed.
 func (h *history) unseen(t *Timeline, seen []Span) []Span {
 	var lost []Span
 	first := slices.IndexFunc(h.all, func(o Observation) bool { return o.Record != nil })
 	if first >= 0 && (h.all[first].Record.Tombstone || h.all[first].Record.Generation > 1) {
-		lost = append(lost, Span{t.From, h.all[first].At}) // the log is compacted
+		lost = append(lost, Span{t.From, h.all[first].At}) // earlier records were compacted
 	}
-	for _, r := range h.rounds {
+	for _, r := range h.rebalances {
 		switch {
 		case r.beforeAt.IsZero():
 		case r.unseen > 0:
@@ -198,10 +200,10 @@ func (h *history) unseen(t *Timeline, seen []Span) []Span {
 	for i := range lost {
 		lost[i] = t.clip(lost[i].From, lost[i].To)
 	}
-	return union(slices.DeleteFunc(lost, func(s Span) bool { return s.To.Sub(s.From) < leastUnseen }))
+	return union(slices.DeleteFunc(lost, func(s Span) bool { return s.To.Sub(s.From) < minUnseen }))
 }
 
-// union merges times that overlap.
+// union merges overlapping spans.
 func union(spans []Span) []Span {
 	var merged []Span
 	for _, s := range slices.SortedFunc(slices.Values(spans), func(a, b Span) int { return a.From.Compare(b.From) }) {

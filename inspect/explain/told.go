@@ -9,33 +9,35 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// toldRound is what members logged about one generation of a classic group.
-type toldRound struct {
+// reportedGeneration is what members logged about one generation of a classic
+// group.
+type reportedGeneration struct {
 	generation int32
-	// at is when a member first logged that the plan was made or had arrived. elected is when
-	// the leader was asked to plan, or zero.
+	// at is the first event that shows a completed assignment. elected is when
+	// the leader began computing it, or zero.
 	at, elected time.Time
 	assigned    map[string]*Said  // members that logged their assignment, by ID
 	instances   map[string]string // instance → member ID
-	// causes are why the round happened, by its leader. knows means that the leader can tell.
-	causes   []SaidCause
-	knows    bool
-	leader   string
-	protocol string
-	group    watch.Group // as far as it is known
+	// causes are the leader's reasons. causesKnown is false if it logged none, or
+	// had no previous assignment to compare with.
+	causes      []SaidCause
+	causesKnown bool
+	leader      string
+	protocol    string
+	group       watch.Group // possibly incomplete
 }
 
-// sameRound is how far apart members may log the same generation.
-const sameRound = 5 * time.Minute
+// sameGenerationWithin is how far apart members may log the same generation.
+const sameGenerationWithin = 5 * time.Minute
 
-// toldRounds puts together what members logged about each generation. If the broker assigns
-// partitions, members have no generation in common.
-func (h *history) toldRounds() []*toldRound {
-	var all []*toldRound
-	for i := range h.said {
-		o := &h.said[i]
+// reportedGenerations groups member events by generation. It skips members with
+// server-side assignment, which share no generation.
+func (h *history) reportedGenerations() []*reportedGeneration {
+	var all []*reportedGeneration
+	for i := range h.events {
+		o := &h.events[i]
 		s := o.Said
-		if s.Generation <= 0 || s.Member == "" || s.Protocol == "" || h.hostedAt(s.Member, o.At) {
+		if s.Generation <= 0 || s.Member == "" || s.Protocol == "" || h.serverSideAt(s.Member, o.At) {
 			continue
 		}
 		switch s.Kind {
@@ -43,22 +45,22 @@ func (h *history) toldRounds() []*toldRound {
 		default:
 			continue
 		}
-		var r *toldRound
+		var r *reportedGeneration
 		for _, earlier := range slices.Backward(all) {
-			if earlier.generation == s.Generation && o.At.Sub(cmp.Or(earlier.at, earlier.elected)) < sameRound {
+			if earlier.generation == s.Generation && o.At.Sub(cmp.Or(earlier.at, earlier.elected)) < sameGenerationWithin {
 				r = earlier
 				break
 			}
 		}
 		if r == nil {
-			r = &toldRound{generation: s.Generation, assigned: map[string]*Said{}, instances: map[string]string{}, protocol: s.Protocol}
+			r = &reportedGeneration{generation: s.Generation, assigned: map[string]*Said{}, instances: map[string]string{}, protocol: s.Protocol}
 			all = append(all, r)
 		}
 		if s.Instance != "" {
 			if r.instances[s.Instance] == "" {
 				r.instances[s.Instance] = s.Member
 			} else if r.instances[s.Instance] != s.Member {
-				continue // it is back under another ID, without a rebalance
+				continue // a static member's restart, without a rebalance
 			}
 		}
 		switch s.Kind {
@@ -67,7 +69,7 @@ func (h *history) toldRounds() []*toldRound {
 			continue
 		case "planned":
 			r.leader, r.causes = s.Member, s.Causes
-			r.knows = len(s.Causes) > 0 && !slices.ContainsFunc(s.Causes, func(c SaidCause) bool { return c.Kind == "first" })
+			r.causesKnown = len(s.Causes) > 0 && !slices.ContainsFunc(s.Causes, func(c SaidCause) bool { return c.Kind == "first" })
 		case "assigned":
 			r.assigned[s.Member] = s
 		}
@@ -75,56 +77,57 @@ func (h *history) toldRounds() []*toldRound {
 			r.at = o.At
 		}
 	}
-	all = slices.DeleteFunc(all, func(r *toldRound) bool { return r.at.IsZero() })
-	slices.SortStableFunc(all, func(a, b *toldRound) int { return a.at.Compare(b.at) })
-	h.tellMembers(all)
+	all = slices.DeleteFunc(all, func(r *reportedGeneration) bool { return r.at.IsZero() })
+	slices.SortStableFunc(all, func(a, b *reportedGeneration) int { return a.at.Compare(b.at) })
+	h.inferMembers(all)
 	return all
 }
 
-// hostedAt reports whether the member had logged by then that the broker assigns partitions.
-func (h *history) hostedAt(member string, at time.Time) bool {
-	hosted := false
-	for _, o := range h.hosting[member] {
+// serverSideAt reports whether the member's log shows server-side assignment at
+// a time.
+func (h *history) serverSideAt(member string, at time.Time) bool {
+	serverSide := false
+	for _, o := range h.assignorSwitches[member] {
 		if o.At.After(at) {
 			break
 		}
-		hosted = o.Said.Kind == "leaderless"
+		serverSide = o.Said.Kind == "leaderless"
 	}
-	return hosted
+	return serverSide
 }
 
-// tellsWithin is how long after the others a member may log its assignment.
-const tellsWithin = 5 * time.Second
+// logDelay is how much later than the others a member may log its assignment.
+const logDelay = 5 * time.Second
 
-// tellMembers finds out who was in each generation: members that logged it, and others that
-// joined and did not leave, by the leader's log. If a leader makes its first plan, it knows of
-// no change. Then members that logged generations before, but not this one, are gone.
-func (h *history) tellMembers(all []*toldRound) {
+// inferMembers sets each generation's members: those that logged it, and those
+// that joined and have not left according to the leader. A new leader reports
+// no changes, so in that case members whose logs stop before this generation
+// are removed.
+func (h *history) inferMembers(all []*reportedGeneration) {
 	if len(all) == 0 {
 		return
 	}
 	end := h.all[len(h.all)-1].At
-	tells, ended := map[string]time.Time{}, map[string]time.Time{} // when a member last logged an assignment, and when it logged its end
-	for _, o := range h.said {
+	lastAssigned, ended := map[string]time.Time{}, map[string]time.Time{} // each member's last assignment and first exit
+	for _, o := range h.events {
 		switch o.Said.Kind {
 		case "assigned":
-			tells[o.Said.Member] = o.At
+			lastAssigned[o.Said.Member] = o.At
 		case "closed", "left", "lost":
 			ended[o.Said.Member] = cmp.Or(ended[o.Said.Member], o.At)
 		}
 	}
 	ref := func(id string) watch.MemberRef {
-		if said := h.saidBy[id]; len(said) > 0 {
-			return saidBy(*said[len(said)-1].Said)
+		if said := h.eventsBy[id]; len(said) > 0 {
+			return refOf(*said[len(said)-1].Said)
 		}
 		return watch.MemberRef{ID: id, ClientID: nameIn(id)}
 	}
 	isGone := func(id string, at time.Time) bool {
 		saidEnd := !ended[id].IsZero() && !ended[id].After(at.Add(time.Second))
-		last, told := tells[id]
-		// A member that logs a later generation under this ID is still there: this generation
-		// was over too soon.
-		return told && !last.After(at) && (end.Sub(at) >= tellsWithin || saidEnd)
+		last, reported := lastAssigned[id]
+		// A member that logs a later generation only missed a short-lived one.
+		return reported && !last.After(at) && (end.Sub(at) >= logDelay || saidEnd)
 	}
 	members := map[string]bool{}
 	for _, r := range all {
@@ -137,7 +140,7 @@ func (h *history) tellMembers(all []*toldRound) {
 			}
 		}
 		for id := range members {
-			if r.assigned[id] == nil && !r.knows && isGone(id, r.at) {
+			if r.assigned[id] == nil && !r.causesKnown && isGone(id, r.at) {
 				delete(members, id)
 			}
 		}
@@ -156,9 +159,9 @@ func (h *history) tellMembers(all []*toldRound) {
 	}
 }
 
-// subscribed returns the topics that the member logged when it last joined, or nil.
+// subscribed returns the topics of the member's last join up to a time, or nil.
 func (h *history) subscribed(id string, by time.Time) []string {
-	said := h.saidBy[id]
+	said := h.eventsBy[id]
 	for _, o := range slices.Backward(said[:firstFrom(said, by.Add(1))]) {
 		if o.Said.Kind == "joining" && o.Said.Topics != nil {
 			return o.Said.Topics
@@ -167,71 +170,71 @@ func (h *history) subscribed(id string, by time.Time) []string {
 	return nil
 }
 
-// roundsFromSaid makes rounds of what members logged, except for the time in which the
-// coordinator itself was asked.
-func (h *history) roundsFromSaid(told []*toldRound, from, to time.Time) {
-	for i, t := range told {
+// rebalancesFromEvents derives rebalances from member logs, outside the polled
+// period [from, to].
+func (h *history) rebalancesFromEvents(reported []*reportedGeneration, from, to time.Time) {
+	for i, t := range reported {
 		if i == 0 || !from.IsZero() && !t.at.Before(from) && !t.at.After(to) {
 			continue
 		}
-		before := told[i-1]
-		r := &round{at: t.at, source: SourceMember, before: before.group, after: t.group, beforeAt: before.at}
+		before := reported[i-1]
+		r := &rebalance{at: t.at, source: SourceMember, before: before.group, after: t.group, beforeAt: before.at}
 		r.unseen = int(max(0, t.generation-before.generation-1))
-		h.rounds = append(h.rounds, r)
+		h.rebalances = append(h.rebalances, r)
 	}
-	slices.SortStableFunc(h.rounds, func(a, b *round) int { return a.at.Compare(b.at) })
+	slices.SortStableFunc(h.rebalances, func(a, b *rebalance) int { return a.at.Compare(b.at) })
 }
 
-// takeWhatWasSaid adds to each round what members logged about it: why it happened, how long
-// they waited for each other, and how long the leader planned.
-func (h *history) takeWhatWasSaid(told []*toldRound) {
-	for _, r := range h.rounds {
-		i := slices.IndexFunc(told, func(t *toldRound) bool { return t.isOf(r) })
+// annotateFromEvents adds the causes, wait time and assignment time from member
+// logs to each rebalance.
+func (h *history) annotateFromEvents(reported []*reportedGeneration) {
+	for _, r := range h.rebalances {
+		i := slices.IndexFunc(reported, func(t *reportedGeneration) bool { return t.isOf(r) })
 		if i < 0 {
 			continue
 		}
-		t := told[i]
-		r.told, r.allJoined = t.causes, cmp.Or(t.elected, t.at)
+		t := reported[i]
+		r.causes, r.allJoined = t.causes, cmp.Or(t.elected, t.at)
 		if r.after.Generation == nil {
 			r.after.Generation = &t.generation
 		}
-		if !t.elected.IsZero() && t.at.Sub(t.elected) > r.planned {
-			r.planned = t.at.Sub(t.elected)
+		if !t.elected.IsZero() && t.at.Sub(t.elected) > r.assignTime {
+			r.assignTime = t.at.Sub(t.elected)
 		}
 		if i == 0 || !r.waitedSince.IsZero() {
 			continue
 		}
-		first, last := h.joinedBetween(told[i-1], t)
+		first, last := h.joinedBetween(reported[i-1], t)
 		if first.IsZero() {
 			continue
 		}
 		ended := cmp.Or(t.elected, t.at)
 		r.waitedSince, r.waited, r.waitSource = first, max(0, ended.Sub(first)), SourceMember
-		r.expectedInVain = ended.Sub(last) >= h.limits.Slow/2
+		r.waitedForAbsent = ended.Sub(last) >= h.limits.Slow/2
 	}
 }
 
-// isOf reports whether the members' events are about this round.
-func (t *toldRound) isOf(r *round) bool {
+// isOf reports whether t describes r.
+func (t *reportedGeneration) isOf(r *rebalance) bool {
 	apart := r.at.Sub(t.at).Abs()
 	if r.source == SourcePoll {
-		// A look comes later than the members' events, and does not have the generation.
+		// Polls of a classic group have no generation, so match by time.
 		return apart < 2*time.Second
 	}
-	return r.after.Generation != nil && *r.after.Generation == t.generation && apart < sameRound
+	return r.after.Generation != nil && *r.after.Generation == t.generation && apart < sameGenerationWithin
 }
 
-// joinedBetween returns when the first and the last member logged that it joins, between two
-// generations. Only members of the second one count, because a client that is refused or cut
-// off joins again and again.
-func (h *history) joinedBetween(before, after *toldRound) (first, last time.Time) {
+// joinedBetween returns the first and the last join logged between two
+// generations. Only members of the later one count, because a rejected or
+// disconnected client keeps retrying.
+func (h *history) joinedBetween(before, after *reportedGeneration) (first, last time.Time) {
 	members := byID(after.group)
-	for _, o := range h.said[firstFrom(h.said, before.at):] {
+	for _, o := range h.events[firstFrom(h.events, before.at):] {
 		if o.At.After(after.at) {
 			break
 		}
 		if g := o.Said.Generation; (o.Said.Kind == "elected" || o.Said.Kind == "syncing") && g > before.generation && g < after.generation {
-			first, last = time.Time{}, time.Time{} // that generation never came to be
+			first, last = time.Time{}, time.Time{} // that generation never completed
 		}
 		if _, ok := members[o.Said.Member]; !ok || o.Said.Kind != "joining" || !o.At.After(before.at) {
 			continue
@@ -244,22 +247,22 @@ func (h *history) joinedBetween(before, after *toldRound) (first, last time.Time
 	return first, last
 }
 
-// saidHosted returns, for each member of the classic protocol, the last event that says that
-// the broker assigns its partitions, unless the member left the group later.
-func (h *history) saidHosted() []Observation {
+// serverSideEvents returns, for each classic member that currently has
+// server-side assignment, its last event that shows it.
+func (h *history) serverSideEvents() []Observation {
 	var all []Observation
-	for _, id := range slices.Sorted(maps.Keys(h.saidBy)) {
-		var hosted *Observation
-		for i, o := range h.saidBy[id] {
+	for _, id := range slices.Sorted(maps.Keys(h.eventsBy)) {
+		var serverSide *Observation
+		for i, o := range h.eventsBy[id] {
 			switch o.Said.Kind {
 			case "leaderless":
-				hosted = &h.saidBy[id][i]
+				serverSide = &h.eventsBy[id][i]
 			case "led", "closed", "left", "lost":
-				hosted = nil
+				serverSide = nil
 			}
 		}
-		if hosted != nil {
-			all = append(all, *hosted)
+		if serverSide != nil {
+			all = append(all, *serverSide)
 		}
 	}
 	return all

@@ -12,41 +12,41 @@ import (
 // subscriptions finds members that changed their subscription while they were in the group.
 func (h *history) subscriptions() []*finding {
 	v := find(SubscriptionChanged, Certain, h.advise(doSubscribeAlike))
-	who := map[string]watch.MemberRef{}
-	for _, r := range h.rounds {
+	involved := map[string]watch.MemberRef{}
+	for _, r := range h.rebalances {
 		were, seen := byID(r.before), map[string]bool{}
 		for _, m := range r.after.Members {
 			was, stayed := were[m.ID]
 			if !stayed || was.Topics == nil || m.Topics == nil || slices.Equal(was.Topics, m.Topics) {
 				continue
 			}
-			v.takes(r)
-			who[m.ID] = m.MemberRef
+			v.claim(r)
+			involved[m.ID] = m.MemberRef
 			seen[m.ID] = true
 			v.quote(r.at, r.source, fmt.Sprintf("%s: %s now subscribes to %s instead of %s", generationOf(r), named(m.MemberRef), topics(m.Topics), topics(was.Topics)))
 		}
-		for _, c := range r.toldOf("subscription") {
+		for _, c := range r.causesOf("subscription") {
 			if seen[c.Member] {
 				continue
 			}
-			v.takes(r)
+			v.claim(r)
 			ref := refIn(r.after, c.Member)
-			who[c.Member] = ref
+			involved[c.Member] = ref
 			v.quote(r.at, SourceMember, fmt.Sprintf("%s: the leader reports that %s changed its subscription", generationOf(r), named(ref)))
 		}
 	}
-	if len(who) == 0 {
+	if len(involved) == 0 {
 		return nil
 	}
-	v.Members = sortedRefs(who)
-	v.Says = fmt.Sprintf("%s changed %s.", namedAll(v.Members), plural(len(who), "its subscription", "their subscriptions"))
+	v.Members = sortedRefs(involved)
+	v.Says = fmt.Sprintf("%s changed %s.", namedAll(v.Members), plural(len(involved), "its subscription", "their subscriptions"))
 	return []*finding{v}
 }
 
 func topics(names []string) string {
-	const most = 3
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	const limit = 3
+	if len(names) > limit {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], ", "), len(names)-limit)
 	}
 	if len(names) == 0 {
 		return "nothing"
@@ -54,7 +54,7 @@ func topics(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-// partitions finds topics that got another number of partitions.
+// partitions finds topics whose partition count changed.
 func (h *history) partitions() []*finding {
 	v := find(PartitionsChanged, Certain, doExpectPartitions)
 	for topic, sizes := range h.sizes {
@@ -64,31 +64,31 @@ func (h *history) partitions() []*finding {
 				continue
 			}
 			v.quote(sizes[i].At, sizes[i].Source, fmt.Sprintf("%s has %s; it had %d before", topic, many(is, "partition"), was))
-			for _, r := range h.rounds {
-				// Clients look for new partitions every few minutes, so the rebalance may come
+			for _, r := range h.rebalances {
+				// Clients refresh metadata every few minutes, so the rebalance may come
 				// late.
 				if r.at.After(sizes[i-1].At) && r.by == nil && r.isQuiet() {
-					v.takes(r)
+					v.claim(r)
 					v.quote(r.at, r.source, generationOf(r)+" followed that change")
 					break
 				}
 			}
 		}
 	}
-	for _, r := range h.rounds {
-		for _, c := range r.toldOf("topic") {
+	for _, r := range h.rebalances {
+		for _, c := range r.causesOf("topic") {
 			if len(h.sizes[c.Topic]) > 1 {
-				continue // the topic itself was looked at
+				continue // already covered by the topic's own observations
 			}
-			v.takes(r)
+			v.claim(r)
 			v.quote(r.at, SourceMember, fmt.Sprintf("%s: the leader reports that %s has %s", generationOf(r), c.Topic, c.Detail))
 		}
 	}
-	whole := map[string]int32{} // topic → number of partitions, if all up to a number were assigned
-	for i, r := range h.rounds {
-		// A cooperative group withholds some partitions for one round, and a new member may be
-		// the first one to subscribe.
-		mayBeWithheld := i > 0 && r.at.Sub(h.rounds[i-1].at) < followWithin
+	whole := map[string]int32{} // highest partition count inferred from assignments, by topic
+	for i, r := range h.rebalances {
+		// More assigned partitions prove nothing if a cooperative group had
+		// withheld some, or if a new member is the first to subscribe.
+		mayBeWithheld := i > 0 && r.at.Sub(h.rebalances[i-1].at) < followWithin
 		for topic, size := range wholeTopics(r.before) {
 			whole[topic] = max(whole[topic], size)
 		}
@@ -99,13 +99,13 @@ func (h *history) partitions() []*finding {
 			}
 			whole[topic] = size
 			if sizes := h.sizes[topic]; len(sizes) > 0 && !sizes[0].At.After(r.at) || !r.isQuiet() || mayBeWithheld {
-				continue // the topic itself was looked at, or this does not prove anything
+				continue // already covered, or inconclusive
 			}
 			v.Sure = Likely
 			if i == 0 && h.mayFollowUnseen(r) {
 				v.Sure = Possible
 			}
-			v.takes(r)
+			v.claim(r)
 			v.quote(r.at, r.source, fmt.Sprintf("%s: %s of %s are assigned; there were %d before", generationOf(r), many(int(size), "partition"), topic, was))
 		}
 	}
@@ -120,17 +120,18 @@ func (h *history) partitions() []*finding {
 	return []*finding{v}
 }
 
-// mayFollowUnseen reports whether the first round that was seen may give out what the one before it withheld.
-func (h *history) mayFollowUnseen(r *round) bool {
+// mayFollowUnseen reports whether the first observed rebalance may be the
+// second phase of a cooperative one.
+func (h *history) mayFollowUnseen(r *rebalance) bool {
 	since := r.beforeAt
-	if since.IsZero() && len(h.looks) > 0 {
-		since = h.looks[0].At // that round may have ended just then
+	if since.IsZero() && len(h.polls) > 0 {
+		since = h.polls[0].At // the first phase may have ended just then
 	}
 	return r.before.Assignor != nil && !isEager(*r.before.Assignor) && r.at.Sub(since) < followWithin
 }
 
-// wholeTopics returns the topics of which all partitions up to the highest one are assigned,
-// with their number.
+// wholeTopics returns the partition count of each topic whose assigned
+// partitions are contiguous from 0.
 func wholeTopics(g watch.Group) map[string]int32 {
 	seen := map[string]map[int32]bool{}
 	for _, m := range g.Members {

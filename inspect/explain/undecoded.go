@@ -8,8 +8,8 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// undecoded finds members whose metadata does not decode: those that are in the group, or those
-// that are gone. It returns nil if there are none.
+// undecoded finds members with undecodable metadata: current members if present
+// is true, and otherwise former ones. It returns nil if there are none.
 func (h *history) undecoded(present bool) *finding {
 	bad := map[string]watch.MemberRef{}
 	v := find(UnreadableMetadata, Certain, h.advise(doRepair))
@@ -22,7 +22,7 @@ func (h *history) undecoded(present bool) *finding {
 		for _, m := range g {
 			if m.Unreadable != "" && wanted(m.ID) {
 				bad[m.ID] = m.MemberRef
-				v.quote(at, source, fmt.Sprintf("%s (%s): %s", named(m.MemberRef), calledWho(m.MemberRef), m.Unreadable))
+				v.quote(at, source, fmt.Sprintf("%s (%s): %s", named(m.MemberRef), describeClient(m.MemberRef), m.Unreadable))
 			}
 		}
 	}
@@ -45,11 +45,11 @@ func (h *history) undecoded(present bool) *finding {
 	if !present {
 		v.Sure = Possible
 		v.Says = fmt.Sprintf("The metadata of %s could not be decoded; %s gone.", namedAll(v.Members), plural(len(bad), "it is", "they are"))
-		v.Do = h.advise(doStayAway)
+		v.Do = h.advise(doCheckBeforeReturn)
 		isBad := func(m watch.Member) bool { _, is := bad[m.ID]; return is }
-		for _, r := range h.rounds {
+		for _, r := range h.rebalances {
 			if r.by == nil && (slices.ContainsFunc(r.joined, isBad) || slices.ContainsFunc(r.left, isBad)) {
-				v.takes(r)
+				v.claim(r)
 				v.quote(r.at, r.source, generationOf(r)+": "+changes(r))
 			}
 		}
@@ -57,8 +57,8 @@ func (h *history) undecoded(present bool) *finding {
 	return v
 }
 
-// present returns the members that were in the group at the last observation, or nil if there
-// is none.
+// present returns the member IDs in the last observation of the group, or nil
+// if there is none.
 func (h *history) present() map[string]bool {
 	for _, o := range slices.Backward(h.all) {
 		members := []watch.Member(nil)

@@ -7,20 +7,20 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// unowned finds the times in which partitions had no owner: nobody had them, their owner was
-// gone already, or an eager group had given up all of them for a rebalance.
-func (h *history) unowned(t *Timeline, states []state, stays []*stay) []Unowned {
+// unowned finds the periods in which partitions were unassigned, had a dead
+// owner, or were revoked for an eager rebalance.
+func (h *history) unowned(t *Timeline, states []state, memberships []*membership) []Unowned {
 	counts := countOwned(states)
 	cuts := []time.Time{t.From, t.To}
 	for _, s := range states {
 		cuts = append(cuts, s.at)
 	}
-	still := h.stoodStill(t.To)
-	for _, s := range still {
+	pauses := h.eagerPauses(t.To)
+	for _, s := range pauses {
 		cuts = append(cuts, s.From, s.To)
 	}
-	var dying []*stay // members that had partitions after they were last heard from
-	for _, l := range stays {
+	var dying []*membership // members that held partitions after their last sign of life
+	for _, l := range memberships {
 		if l.lastHeard.Before(l.To) {
 			dying = append(dying, l)
 			cuts = append(cuts, l.lastHeard)
@@ -43,7 +43,7 @@ func (h *history) unowned(t *Timeline, states []state, stays []*stay) []Unowned 
 				u.Partitions += hadAt(l, from)
 			}
 		}
-		if slices.ContainsFunc(still, func(s Span) bool { return !from.Before(s.From) && from.Before(s.To) }) {
+		if slices.ContainsFunc(pauses, func(s Span) bool { return !from.Before(s.From) && from.Before(s.To) }) {
 			u.Partitions = u.Of
 		}
 		u.Partitions = min(u.Partitions, u.Of)
@@ -56,13 +56,13 @@ func (h *history) unowned(t *Timeline, states []state, stays []*stay) []Unowned 
 	return all
 }
 
-// stoodStill returns the times in which an eager group waited for members or for its plan.
-func (h *history) stoodStill(end time.Time) []Span {
+// eagerPauses returns the periods in which an eager group was rebalancing.
+func (h *history) eagerPauses(end time.Time) []Span {
 	var all []Span
 	isEagerGroup := func(g *watch.Group) bool { return g != nil && g.Assignor != nil && isEager(*g.Assignor) }
-	for _, r := range h.rounds {
+	for _, r := range h.rebalances {
 		from := r.waitedOr(r.at)
-		if planned := r.at.Add(-r.planned); planned.Before(from) {
+		if planned := r.at.Add(-r.assignTime); planned.Before(from) {
 			from = planned
 		}
 		if len(r.before.Members) > 0 && from.Before(r.at) && isEagerGroup(&r.before) {
@@ -75,7 +75,7 @@ func (h *history) stoodStill(end time.Time) []Span {
 	return all
 }
 
-func hadAt(l *stay, at time.Time) int {
+func hadAt(l *membership, at time.Time) int {
 	for _, had := range l.had {
 		if !at.Before(had.From) && at.Before(had.To) {
 			return countPartitions(had.Partitions)
@@ -92,17 +92,18 @@ func countPartitions(topics []watch.TopicPartitions) int {
 	return n
 }
 
-// owned counts the partitions that a group had to give out, and those of them that it had not.
+// owned counts a group's partitions, and the unassigned ones among them.
 type owned struct{ all, unowned int }
 
-// countOwned counts for each state the partitions that had an owner before and have none now, as
-// long as anybody subscribes to their topic, or the group has no members.
+// countOwned counts, for each state, the previously assigned partitions and
+// those now without an owner. It forgets a topic once the members stop
+// subscribing to it.
 func countOwned(states []state) []owned {
 	counts := make([]owned, len(states))
 	known := map[string]map[int32]bool{} // by topic
 	for i, s := range states {
 		subscribed, has := map[string]bool{}, 0
-		isUnknown := len(s.members) == 0 // what is subscribed to
+		isUnknown := len(s.members) == 0 // subscriptions are unknown
 		for _, m := range s.members {
 			isUnknown = isUnknown || m.Topics == nil
 			for _, topic := range m.Topics {

@@ -133,5 +133,5 @@ type Evidence struct {
 	Text   string    `json:"text"`
 }
 
-// mostEvidence is how many pieces of evidence a verdict has at most.
-const mostEvidence = 8
+// maxEvidence limits Verdict.Evidence.
+const maxEvidence = 8

@@ -7,20 +7,20 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// wait is a time in which the coordinator was seen not to be stable.
+// wait is a period in which polls showed an unstable group.
 type wait struct {
-	from, to time.Time // the first and the last look during that time
+	from, to time.Time // the first and the last poll
 	states   []stateAt
-	members  map[string]watch.Member // at any of the looks
-	last     map[string]watch.Member // at the last look at which the coordinator waited for members
-	before   *watch.Group            // the last settled group, nil if never seen
+	members  map[string]watch.Member // seen in any poll
+	last     map[string]watch.Member // at the last poll in PreparingRebalance
+	before   *watch.Group            // the previous stable state, or nil
 	over     bool
-	after    *watch.Group // the settled group that ended it
-	// grew is when the coordinator began to wait for members, or when the group last got a new
-	// member during that time. still is the longest time without a new member.
-	grew  time.Time
-	still time.Duration
-	most  map[who]int // the most members of a name at one time
+	after    *watch.Group // the stable state that ended the wait
+	// grew is the start of the join phase, or the latest arrival in it.
+	// longestQuiet is the longest time without an arrival.
+	grew         time.Time
+	longestQuiet time.Duration
+	peak         map[identity]int // peak member count by identity
 }
 
 type stateAt struct {
@@ -28,15 +28,15 @@ type stateAt struct {
 	state string
 }
 
-// betweenLooks is the time between two looks. If several looks show the same, only the first
-// and the last are observations.
-const betweenLooks = 500 * time.Millisecond
+// pollInterval is the time between polls. Of a run of identical polls, only the
+// first and the last become observations.
+const pollInterval = 500 * time.Millisecond
 
-// findWaits finds the times in which the group was not settled.
+// findWaits sets h.waits.
 func (h *history) findWaits() {
 	var open *wait
 	var settled, last *watch.Group
-	var generation time.Time // of a generation that ended a wait, if there was no look since
+	var generation time.Time // time of a record that ended a wait, until the next poll
 	end := func(by *watch.Group) {
 		if open != nil {
 			open.over, open.after = true, by
@@ -47,8 +47,9 @@ func (h *history) findWaits() {
 	}
 	for _, o := range h.all {
 		if o.Record != nil && !o.Record.Tombstone {
-			// A classic group that rebalances again at once may be settled between two looks.
-			// In KIP-848, a record is where a reconciliation begins.
+			// A classic group can become stable and rebalance again between two
+			// polls, so a record ends the wait. With KIP-848, a record starts a
+			// reconciliation instead.
 			if open != nil && last.Type == "classic" {
 				open.add(o.At, open.states[len(open.states)-1].state)
 				now := groupOf(h.group, o.Record)
@@ -57,32 +58,32 @@ func (h *history) findWaits() {
 			}
 			continue
 		}
-		look := o.Look
-		if look == nil {
+		poll := o.Look
+		if poll == nil {
 			continue
 		}
-		if look.Settled() {
-			end(look)
-			generation, last = time.Time{}, look
+		if poll.Settled() {
+			end(poll)
+			generation, last = time.Time{}, poll
 			continue
 		}
 		if open == nil {
-			open = &wait{from: o.At, before: settled, members: map[string]watch.Member{}, most: map[who]int{}}
-			again := generation.Add(betweenLooks)
-			if !generation.IsZero() && again.Before(o.At) && reflect.DeepEqual(*last, *look) {
-				open.from = again // the looks in between showed the same
-				open.grow(again, look)
-				open.add(again, look.State)
+			open = &wait{from: o.At, before: settled, members: map[string]watch.Member{}, peak: map[identity]int{}}
+			again := generation.Add(pollInterval)
+			if !generation.IsZero() && again.Before(o.At) && reflect.DeepEqual(*last, *poll) {
+				open.from = again // the polls in between were identical
+				open.grow(again, poll)
+				open.add(again, poll.State)
 			}
 		}
-		generation, last = time.Time{}, look
-		open.grow(o.At, look)
-		open.add(o.At, look.State)
-		for _, m := range look.Members {
+		generation, last = time.Time{}, poll
+		open.grow(o.At, poll)
+		open.add(o.At, poll.State)
+		for _, m := range poll.Members {
 			open.members[m.ID] = m
 		}
-		if look.State == "PreparingRebalance" {
-			open.last = byID(*look)
+		if poll.State == "PreparingRebalance" {
+			open.last = byID(*poll)
 		}
 	}
 	if open != nil {
@@ -95,28 +96,28 @@ func (w *wait) add(at time.Time, state string) {
 	w.states = append(w.states, stateAt{at, state})
 }
 
-// grow takes the members of one look.
-func (w *wait) grow(at time.Time, look *watch.Group) {
+// grow records the arrivals in one poll.
+func (w *wait) grow(at time.Time, poll *watch.Group) {
 	grew := len(w.states) == 0 || w.states[len(w.states)-1].state != "PreparingRebalance"
-	counts := map[who]int{}
-	for _, m := range look.Members {
-		name := whoIs(m.MemberRef)
-		if counts[name]++; counts[name] > w.most[name] {
-			w.most[name], grew = counts[name], true
+	counts := map[identity]int{}
+	for _, m := range poll.Members {
+		name := identityOf(m.MemberRef)
+		if counts[name]++; counts[name] > w.peak[name] {
+			w.peak[name], grew = counts[name], true
 		}
 	}
 	if grew {
 		w.grew = at
 	}
-	if look.State == "PreparingRebalance" {
-		w.still = max(w.still, at.Sub(w.grew))
+	if poll.State == "PreparingRebalance" {
+		w.longestQuiet = max(w.longestQuiet, at.Sub(w.grew))
 	}
 }
 
-// preparing returns how long the group was seen to wait for its members, at least.
+// preparing returns a lower bound on the wait for members.
 func (w wait) preparing() time.Duration { return w.in("PreparingRebalance") }
 
-// completing returns how long the group was seen to wait for its leader's plan, at least.
+// completing returns a lower bound on the wait for the leader's assignment.
 func (w wait) completing() time.Duration { return w.in("CompletingRebalance") }
 
 func (w wait) in(state string) time.Duration {
@@ -129,8 +130,9 @@ func (w wait) in(state string) time.Duration {
 	return sum
 }
 
-// turns returns how often the group began to wait for its members again.
-func (w wait) turns() int {
+// failedSyncs counts the returns from CompletingRebalance to
+// PreparingRebalance.
+func (w wait) failedSyncs() int {
 	n := 0
 	for i := 1; i < len(w.states); i++ {
 		if w.states[i].state == "PreparingRebalance" && w.states[i-1].state == "CompletingRebalance" {

@@ -8,9 +8,9 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 )
 
-// lag makes each partition as heavy as the group lags in it, in records: from what it
-// committed, or where it committed nothing from the start of the log, to the end. A
-// partition of which the lag is not known weighs the median of its topic.
+// lag weights each partition by the group's lag in records, counted from the
+// log start if nothing is committed. A partition with unknown lag gets its
+// topic's median.
 func (r *reader) lag(ctx context.Context, g *Group) bool {
 	answer, err := r.in.DescribeGroups(ctx, inspect.GroupDetails{Lag: true}, g.Seen.Group)
 	if err != nil || len(answer.Data) == 0 || answer.Data[0].Lag == nil {
@@ -19,7 +19,7 @@ func (r *reader) lag(ctx context.Context, g *Group) bool {
 	}
 	rows := answer.Data[0].Lag.Partitions
 	for _, p := range answer.Errors {
-		// Without what the group committed, nothing is known of how it lags.
+		// Without the committed offsets, no lag is known.
 		if p.Target == g.Seen.Group {
 			r.errors = append(r.errors, p)
 			return false
@@ -72,7 +72,7 @@ func (r *reader) lag(ctx context.Context, g *Group) bool {
 	return true
 }
 
-// toConsume is how many records of a partition the group has before it.
+// toConsume returns the number of unconsumed records in a partition, if known.
 func toConsume(p *inspect.PartitionLag) (float64, bool) {
 	switch {
 	case p.Lag != nil:

@@ -43,7 +43,7 @@ type Group struct {
 	Problem assign.Group
 }
 
-// reader reads one group.
+// reader collects the problems of one Read call.
 type reader struct {
 	in       *inspect.Inspector
 	warnings []inspect.Problem
@@ -87,17 +87,16 @@ func Read(ctx context.Context, in *inspect.Inspector, group string, options Opti
 	return answer, answer.Err()
 }
 
-// read reads the group. What is wrong is among r.errors; without a group, nothing can be
-// planned.
+// read returns a nil group if no assignment can be computed. r.errors says why.
 func (r *reader) read(ctx context.Context, id string) (answer inspect.Answer[[]inspect.Group], group *Group) {
 	answer, err := r.settledGroup(ctx, id)
-	r.warnings, r.errors = slices.DeleteFunc(slices.Clone(answer.Warnings), ofLeader), answer.Errors
+	r.warnings, r.errors = slices.DeleteFunc(slices.Clone(answer.Warnings), isLeaderWarning), answer.Errors
 	if err != nil || len(answer.Data) == 0 {
 		return answer, nil
 	}
 	seen := answer.Data[0]
 	if seen.Members == nil && len(r.errors) > 0 {
-		return answer, nil // they say why its members are not known
+		return answer, nil // the errors explain the missing members
 	}
 	if problem := cannotPlan(seen); problem != nil {
 		r.errors = append(r.errors, *problem)
@@ -117,9 +116,9 @@ func (r *reader) read(ctx context.Context, id string) (answer inspect.Answer[[]i
 	return answer, g
 }
 
-// ofLeader tells whether a warning is of the leader and generation of a classic group, which
-// no plan depends on.
-func ofLeader(p inspect.Problem) bool {
+// isLeaderWarning reports whether p concerns a classic group's leader or
+// generation, which assignors do not need.
+func isLeaderWarning(p inspect.Problem) bool {
 	switch p.Code {
 	case inspect.CodeRecordNotFound, inspect.CodeRecordUnreadable, inspect.CodeRecordStale, inspect.CodeOffsetsTopicAbsent, inspect.CodeOffsetsTopicConcealed:
 		return true
@@ -129,11 +128,11 @@ func ofLeader(p inspect.Problem) bool {
 	return false
 }
 
-// settledGroup describes the group, again as long as a rebalance hides what members want.
+// settledGroup describes the group, retrying while a rebalance hides the
+// subscriptions.
 func (r *reader) settledGroup(ctx context.Context, id string) (inspect.Answer[[]inspect.Group], error) {
 	for {
-		// Without the partitions of its topics a group is no problem to solve: they
-		// get some of the time in any case.
+		// Reserve time for reading the topics, which are also required.
 		once, cancel := share(ctx, 2.0/3)
 		answer, err := r.in.Groups(once, id)
 		cancel()
@@ -152,8 +151,8 @@ func (r *reader) settledGroup(ctx context.Context, id string) (inspect.Answer[[]
 	}
 }
 
-// share gives one step of several a share of the time that is left, so that the steps
-// after it have some too.
+// share returns a context with a fraction of the remaining time, so that later
+// steps can still run.
 func share(ctx context.Context, part float64) (context.Context, context.CancelFunc) {
 	deadline, bounded := ctx.Deadline()
 	if !bounded {
@@ -162,8 +161,8 @@ func share(ctx context.Context, part float64) (context.Context, context.CancelFu
 	return context.WithTimeout(ctx, time.Duration(float64(time.Until(deadline))*part))
 }
 
-// rebalancing tells whether the coordinator does not tell what members of a classic group
-// subscribe to and own.
+// rebalancing reports whether a classic group is rebalancing, during which the
+// coordinator omits subscriptions and assignments.
 func rebalancing(g inspect.Group) bool {
 	return g.Type != nil && *g.Type == "classic" && g.State != nil &&
 		(*g.State == "PreparingRebalance" || *g.State == "CompletingRebalance")
@@ -190,8 +189,8 @@ func cannotPlan(g inspect.Group) *inspect.Problem {
 	return nil
 }
 
-// member reads one member. Where its subscription is not told, by a pattern for one, what
-// it is assigned stands for it.
+// member converts a member. If its subscription is unknown, as with a regex,
+// its assigned topics are used instead.
 func (r *reader) member(g inspect.Group, m inspect.Member) assign.Member {
 	member := assign.Member{ID: m.ID, Topics: slices.Clone(m.Topics)}
 	if m.Instance != nil {

@@ -12,9 +12,9 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 )
 
-// details reads what a plan takes beside the members: the topics and the racks of their
-// replicas. It returns false where a topic is not
-// known, since a plan without it would take partitions from those who own them.
+// details reads the topics and their replicas' racks. It returns false if a
+// topic cannot be read, because an assignment without it would revoke its
+// partitions.
 func (r *reader) details(ctx context.Context, g *Group) bool {
 	names := subscribed(g.Problem)
 	var answer inspect.Answer[[]inspect.Partition]
@@ -31,8 +31,8 @@ func (r *reader) details(ctx context.Context, g *Group) bool {
 	return r.topics(g, names, answer)
 }
 
-// noTopics tells that the topics of a group could not be read at all. A broker has told of
-// the group just before, so it is not for a wrong address.
+// noTopics reports that no topic could be read. A broker has just described the
+// group, so the message does not suggest a wrong address.
 func noTopics(group string, topics []string, err error) inspect.Problem {
 	which := fmt.Sprintf("the topic %q", topics[0])
 	if more := len(topics) - 1; more > 0 {
@@ -52,23 +52,24 @@ func noTopics(group string, topics []string, err error) inspect.Problem {
 				err = problem.Cause
 			}
 		}
-		why = fmt.Sprintf("the request failed (%s); try again", inWords(err))
+		why = fmt.Sprintf("the request failed (%s); try again", describeFailure(err))
 	}
 	p.Message = fmt.Sprintf("cannot compute a plan for the group %q without the partition count of %s: %s", group, which, why)
 	return p
 }
 
-// inWords tells of a failed request without the client's guesses about TLS and SASL: in
-// planning, a broker has answered before.
-func inWords(err error) string {
+// describeFailure formats an error without kgo's hints about TLS and SASL,
+// which cannot apply after a successful request.
+func describeFailure(err error) string {
 	if _, ok := errors.AsType[*kgo.ErrFirstReadEOF](err); ok {
 		return "the broker closed the connection"
 	}
 	return err.Error()
 }
 
-// topics takes over the topics as they were read. It returns false where one is not known
-// for any reason but that it does not exist: a subscription may be ahead of its topic.
+// topics adds the topics to g, and returns false if one cannot be read. A
+// missing topic is accepted, because members can subscribe before it is
+// created.
 func (r *reader) topics(g *Group, names []string, answer inspect.Answer[[]inspect.Partition]) bool {
 	byName := make(map[string]*assign.Topic, len(names))
 	for _, row := range answer.Data {
@@ -123,7 +124,7 @@ func (r *reader) topics(g *Group, names []string, answer inspect.Answer[[]inspec
 	return known
 }
 
-// ownedOf counts the partitions of a topic that members say they own.
+// ownedOf counts the partitions of a topic that members own.
 func ownedOf(g assign.Group, topic string) int {
 	n := 0
 	for i := range g.Members {
@@ -136,8 +137,8 @@ func ownedOf(g assign.Group, topic string) int {
 	return n
 }
 
-// replicaRacks lists the racks of a partition's replicas, the leader's first; nil where
-// none of them has one.
+// replicaRacks returns the racks of a partition's replicas, leader first, or
+// nil if none has a rack.
 func replicaRacks(p inspect.Partition) []string {
 	list := make([]string, 0, len(p.Replicas))
 	some := false

@@ -41,14 +41,15 @@ type Options struct {
 
 const (
 	defaultRate = 2
-	// share is the part of the rate that Watch has, and all other requests as well. The rest is
-	// for what comes on top, such as looking for a coordinator.
-	share            = 0.475
+	// rateShare is the fraction of the rate that Watch and the lag polls each
+	// get. The remainder covers overhead such as FindCoordinator.
+	rateShare        = 0.475
 	defaultEvery     = 30 * time.Second
 	defaultMaxSeries = 50_000
-	// leastPatience is how long a look may take at least.
-	leastPatience = time.Minute
-	// hangsAfter is how long no look may end until the exporter counts as hanging.
+	// minPollTimeout is the lower bound of a poll's timeout.
+	minPollTimeout = time.Minute
+	// hangsAfter is how long without a finished poll makes the exporter
+	// unhealthy.
 	hangsAfter = 5 * time.Minute
 )
 
@@ -58,16 +59,16 @@ type Exporter struct {
 	options Options
 	named   map[string]bool // options.Groups
 	in      *inspect.Inspector
-	logged  map[logged]bool // for the goroutine that looks
+	logged  map[logged]bool // used only by the polling goroutine
 
-	mu     sync.Mutex // guards what follows
+	mu     sync.Mutex // guards the fields below
 	groups map[string]*group
-	// problems counts what the last look could not find out.
+	// problems counts the failures of the last poll.
 	problems map[problemKey]int
-	// blind is what Watch cannot look at.
-	blind map[sightKey]inspect.Code
-	// goodAt is when the last look began to which the cluster answered, and endedAt when the
-	// last one ended, however it did.
+	// outages holds the parts that Watch currently fails to poll.
+	outages map[outageKey]inspect.Code
+	// goodAt is the start of the last poll that got a response. endedAt is the
+	// end of the last poll, successful or not.
 	goodAt, endedAt time.Time
 }
 
@@ -93,9 +94,9 @@ func New(client *kgo.Client, options Options) *Exporter {
 	}
 	return &Exporter{
 		options: options, named: named,
-		// Verdicts need the newest part of the log alone.
-		in:     inspect.New(client, inspect.Rate(options.Rate*share), inspect.LogBudget(20_000, 4<<20, inLogWithin/3)),
-		groups: map[string]*group{}, problems: map[problemKey]int{}, blind: map[sightKey]inspect.Code{},
+		// Verdicts need only the tail of the log.
+		in:     inspect.New(client, inspect.Rate(options.Rate*rateShare), inspect.LogBudget(20_000, 4<<20, logReadTimeout/3)),
+		groups: map[string]*group{}, problems: map[problemKey]int{}, outages: map[outageKey]inspect.Code{},
 		endedAt: time.Now(),
 	}
 }
@@ -108,20 +109,20 @@ func (e *Exporter) Run(ctx context.Context) error {
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		for event, err := range e.in.Watch(ctx, inspect.Watched{
-			Groups: true, GroupNames: e.options.Groups, Rate: e.options.Rate * share, StallAfter: e.options.StallAfter,
+			Groups: true, GroupNames: e.options.Groups, Rate: e.options.Rate * rateShare, StallAfter: e.options.StallAfter,
 		}) {
 			if err != nil {
 				cancel(err)
 				return
 			}
 			if event.Sight != nil {
-				e.logSight(event.Sight)
+				e.logOutage(event.Sight)
 			}
-			e.takeEvent(event)
+			e.applyEvent(event)
 		}
 	})
 	for next := time.Now(); ctx.Err() == nil; {
-		e.look(ctx)
+		e.poll(ctx)
 		next = next.Add(e.options.Every)
 		if now := time.Now(); next.Before(now) {
 			next = now
@@ -139,39 +140,40 @@ func (e *Exporter) Run(ctx context.Context) error {
 	return nil
 }
 
-// look asks for the groups, their lag and its age.
-func (e *Exporter) look(ctx context.Context) {
+// poll refreshes the groups, their lag and its age.
+func (e *Exporter) poll(ctx context.Context) {
 	began := time.Now()
-	within, cancel := context.WithTimeout(ctx, max(leastPatience, 2*e.options.Every))
+	bounded, cancel := context.WithTimeout(ctx, max(minPollTimeout, 2*e.options.Every))
 	defer cancel()
-	answer, err := e.in.DescribeGroups(within, inspect.GroupDetails{Lag: true, Age: !e.options.NoAge}, e.options.Groups...)
+	answer, err := e.in.DescribeGroups(bounded, inspect.GroupDetails{Lag: true, Age: !e.options.NoAge}, e.options.Groups...)
 	if ctx.Err() != nil {
-		return // interrupted
+		return // shutting down
 	}
-	e.logLook(answer.Errors)
+	e.logPoll(answer.Errors)
 	e.mu.Lock()
 	e.endedAt = time.Now()
 	if err == nil {
 		e.goodAt = began
 	}
-	missing := e.takeAnswer(began, answer)
+	missing := e.applyPoll(began, answer)
 	e.mu.Unlock()
-	e.lookForMissing(ctx, missing)
+	e.checkMissing(ctx, missing)
 }
 
-// mostMissing is how many groups are looked for at once that are not listed.
-const mostMissing = 1000
+// maxMissing limits how many unlisted groups are checked per poll.
+const maxMissing = 1000
 
-// lookForMissing forgets groups that do not exist any more. Only their coordinators know: after a
-// start brokers list no groups for a while.
-func (e *Exporter) lookForMissing(ctx context.Context, names []string) {
+// checkMissing describes unlisted groups and forgets the deleted ones. A
+// listing is not enough, because a broker lists no groups for a while after it
+// starts.
+func (e *Exporter) checkMissing(ctx context.Context, names []string) {
 	names = slices.DeleteFunc(names, func(name string) bool { return !utf8.ValidString(name) })
 	if len(names) == 0 {
 		return
 	}
-	within, cancel := context.WithTimeout(ctx, leastPatience)
+	bounded, cancel := context.WithTimeout(ctx, minPollTimeout)
 	defer cancel()
-	answer, err := e.in.DescribeGroups(within, inspect.GroupDetails{}, names[:min(len(names), mostMissing)]...)
+	answer, err := e.in.DescribeGroups(bounded, inspect.GroupDetails{}, names[:min(len(names), maxMissing)]...)
 	if ctx.Err() != nil {
 		return
 	}
@@ -214,7 +216,7 @@ func (e *Exporter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Type", ContentType)
-	_, _ = w.Write(e.Text()) // whoever asked is gone
+	_, _ = w.Write(e.Text()) // fails only if the scraper has disconnected
 }
 
 // Text returns the metrics in Prometheus's text format.
@@ -224,8 +226,8 @@ func (e *Exporter) Text() []byte {
 	return e.render(time.Now())
 }
 
-// takeEvent counts what happened in a group.
-func (e *Exporter) takeEvent(event watch.Event) {
+// applyEvent updates the state from a Watch event.
+func (e *Exporter) applyEvent(event watch.Event) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	switch {
@@ -242,15 +244,15 @@ func (e *Exporter) takeEvent(event watch.Event) {
 		}
 		e.group(event.Group.Group).joined += len(event.Group.Joined)
 	case event.Generation != nil:
-		e.group(event.Generation.Group).takeGeneration(event.Generation, event.At)
+		e.group(event.Generation.Group).applyGeneration(event.Generation, event.At)
 	case event.Lag != nil:
-		e.group(event.Lag.Group).takeStall(event.Lag, event.At)
+		e.group(event.Lag.Group).applyStall(event.Lag, event.At)
 	case event.Sight != nil:
-		key := sightKeyOf(event.Sight)
+		key := outageKeyOf(event.Sight)
 		if event.Sight.Lost {
-			e.blind[key] = inspect.Code(event.Sight.Code)
+			e.outages[key] = inspect.Code(event.Sight.Code)
 		} else {
-			delete(e.blind, key)
+			delete(e.outages, key)
 		}
 	}
 }
@@ -258,13 +260,14 @@ func (e *Exporter) takeEvent(event watch.Event) {
 func (e *Exporter) group(name string) *group {
 	g := e.groups[name]
 	if g == nil {
-		g = &group{name: name, since: time.Now(), partitions: map[partitionKey]*partition{}, stalled: map[partitionKey]time.Time{}, silent: map[silence]time.Time{}}
+		g = &group{name: name, since: time.Now(), partitions: map[partitionKey]*partition{}, stalled: map[partitionKey]time.Time{}, expired: map[expiry]time.Time{}}
 		e.groups[name] = g
 	}
 	return g
 }
 
-// forget drops a group that is gone. One that was named goes on as one that does not exist.
+// forget drops a deleted group. A group named in Options stays, marked as not
+// found.
 func (e *Exporter) forget(name string) {
 	delete(e.groups, name)
 	if e.named[name] {
@@ -272,20 +275,19 @@ func (e *Exporter) forget(name string) {
 	}
 }
 
-// sightKey is what Watch cannot look at: a part of the cluster, of one broker or of any.
-type sightKey struct {
+// outageKey identifies a polled part of the cluster. node is -1 for any broker.
+type outageKey struct {
 	part string
 	node int32
 }
 
-func sightKeyOf(sight *watch.SightChange) sightKey {
+func outageKeyOf(sight *watch.SightChange) outageKey {
 	if sight.Node == nil {
-		return sightKey{sight.Part, -1}
+		return outageKey{sight.Part, -1}
 	}
-	return sightKey{sight.Part, *sight.Node}
+	return outageKey{sight.Part, *sight.Node}
 }
 
-// partitionKey names a partition.
 type partitionKey struct {
 	topic  string
 	number int32

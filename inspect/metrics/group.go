@@ -9,66 +9,69 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// group is what is known of one group. A failed look changes none of it but failed.
+// group is the last known state of a group. A failed poll changes only failed.
 type group struct {
 	name string
-	// described has what coordinators said last. Its lag is in partitions.
+	// described is the latest description, without its lag, which is in
+	// partitions.
 	described  inspect.Group
-	isProgress bool // of a replay of dead letters, in which nobody is behind
+	isProgress bool // a dead-letter replay's progress group, whose lag is meaningless
 	partitions map[partitionKey]*partition
-	// stalled is since when the committed offsets of partitions stand still.
+	// stalled is when each stalled partition last made progress.
 	stalled map[partitionKey]time.Time
-	// lostIn is how soon retention may delete a record that the group has not handled, nil if it is
-	// not known or does not.
+	// lostIn is the time until retention may delete an unprocessed record, or nil
+	// if unknown or not applicable.
 	lostIn *time.Duration
-	// lost and uncommitted are as in [inspect.GroupLag], and unknown is how many partitions have
-	// a lag that the last look did not find out. No look ever did for unseen of them.
+	// lost and uncommitted are as in [inspect.GroupLag]. unknown counts the
+	// partitions whose lag the last poll missed, and unseen those that every poll
+	// missed.
 	lost                         int64
 	uncommitted, unknown, unseen int
-	counted                      bool // whether these are known
+	counted                      bool // the counts above are set
 
-	goodAt time.Time    // when the last look began that found everything out
-	failed inspect.Code // why the last look did not, or empty
+	goodAt time.Time    // start of the last fully successful poll
+	failed inspect.Code // why the last poll failed, or empty
 
-	// These follow from events.
+	// Set from events.
 	generation               *int32
-	looked                   bool // for the generation in the log
+	searched                 bool // the log was searched for the generation
 	rebalances, joined, left int
 	rebalancedAt             time.Time
 
-	// These follow from diagnoses. explained is the value of rebalances at the last one, and
-	// unexplainedSince is when the first rebalance after that came.
+	// Set from diagnoses. explained is the value of rebalances at the last
+	// diagnosis, and unexplainedSince is the time of the first rebalance after
+	// it.
 	explained        int
 	explainedAt      time.Time
 	unexplainedSince time.Time
 	verdict          string
 	timedOut         int
-	silent           map[silence]time.Time // what timedOut has, and when that was last seen
-	since            time.Time             // since when the group is watched
+	expired          map[expiry]time.Time // timeouts already counted, and when each was last seen
+	since            time.Time            // when monitoring began
 }
 
-// partition is how far a group is behind in one partition.
+// partition is a group's lag in one partition.
 type partition struct {
 	committed *int64
 	lag       int64
 	stable    *int64
-	// age is how old the oldest record was at agedAt, nil if that is not known.
+	// age is the oldest unprocessed record's age at agedAt, or nil if unknown.
 	age    *time.Duration
 	agedAt time.Time
 }
 
-// problemKey is a class of things that could not be found out.
+// problemKey holds the labels of groupkit_look_problems.
 type problemKey struct {
 	part   string
 	reason inspect.Code
 }
 
-// takeAnswer keeps what a look found out, and returns the groups that brokers did not list although
-// all answered. The caller holds the lock.
-func (e *Exporter) takeAnswer(at time.Time, answer inspect.Answer[[]inspect.Group]) (missing []string) {
+// applyPoll stores a poll's result, and returns the known groups that are
+// absent from it without an error. The caller holds e.mu.
+func (e *Exporter) applyPoll(at time.Time, answer inspect.Answer[[]inspect.Group]) (missing []string) {
 	e.problems = map[problemKey]int{}
 	about := map[string]inspect.Code{} // by target
-	var general inspect.Code           // of what is not about one group
+	var general inspect.Code           // a cluster or broker failure
 	for _, p := range answer.Errors {
 		e.problems[problemKey{"groups", p.Code}]++
 		if about[p.Target] == "" {
@@ -83,7 +86,7 @@ func (e *Exporter) takeAnswer(at time.Time, answer inspect.Answer[[]inspect.Grou
 	for _, found := range answer.Data {
 		seen[found.Group] = true
 		g := e.group(found.Group)
-		whole := g.take(found, at, about[found.Group] == "")
+		whole := g.update(found, at, about[found.Group] == "")
 		switch {
 		case about[found.Group] != "":
 			g.failed = about[found.Group]
@@ -117,9 +120,9 @@ func (e *Exporter) takeAnswer(at time.Time, answer inspect.Answer[[]inspect.Grou
 	return missing
 }
 
-// take keeps what a look found out of the group, and reports whether that is everything.
-// hasCommits is whether the answer has all that the group committed.
-func (g *group) take(found inspect.Group, at time.Time, hasCommits bool) bool {
+// update stores a polled group, and reports whether the data is complete.
+// hasCommits is whether found includes all committed offsets.
+func (g *group) update(found inspect.Group, at time.Time, hasCommits bool) bool {
 	before := g.described
 	g.described = found
 	g.isProgress = deadletters.IsProgress(found)
@@ -149,7 +152,7 @@ func (g *group) take(found inspect.Group, at time.Time, hasCommits bool) bool {
 		key := partitionKey{row.Topic, row.Partition}
 		switch {
 		case row.Committed != nil && row.End != nil && *row.Committed > *row.End:
-			g.uncommitted++ // it is of another log, and auto.offset.reset decides too
+			g.uncommitted++ // past the log end, so auto.offset.reset applies too
 			continue
 		case row.Lag != nil:
 			g.partitions[key] = measured(row, g.partitions[key], at)
@@ -162,7 +165,7 @@ func (g *group) take(found inspect.Group, at time.Time, hasCommits bool) bool {
 	}
 	for key := range g.partitions {
 		if !seen[key] && hasCommits {
-			delete(g.partitions, key) // its topic or its offset is gone
+			delete(g.partitions, key) // the topic or the offset was deleted
 		}
 	}
 	for key := range g.stalled {
@@ -173,8 +176,8 @@ func (g *group) take(found inspect.Group, at time.Time, hasCommits bool) bool {
 	return whole
 }
 
-// measured returns a row of which the lag is known. If the age could not be read and nothing was
-// committed since it was, the same record is the oldest one.
+// measured converts a row with known lag. If the age is missing and the
+// committed offset is unchanged, it extrapolates the previous age.
 func measured(row inspect.PartitionLag, before *partition, at time.Time) *partition {
 	now := &partition{committed: row.Committed, lag: *row.Lag, stable: row.StableLag}
 	if row.Age != nil {
@@ -185,8 +188,8 @@ func measured(row inspect.PartitionLag, before *partition, at time.Time) *partit
 	return now
 }
 
-// reasonsOfTopics returns the first problem that there is with each topic, or with one of its
-// partitions.
+// reasonsOfTopics returns the first error code for each topic, including errors
+// of its partitions.
 func reasonsOfTopics(problems []inspect.Problem) map[string]inspect.Code {
 	reasons := map[string]inspect.Code{}
 	add := func(topic string, code inspect.Code) {
@@ -203,8 +206,8 @@ func reasonsOfTopics(problems []inspect.Problem) map[string]inspect.Code {
 	return reasons
 }
 
-// reasonFor returns why something of a group is not known that has no problem of its own: that of one
-// of its topics, or the first.
+// reasonFor picks an error code for an incomplete group without its own error:
+// that of one of its topics, or else the poll's first.
 func reasonFor(found inspect.Group, ofTopics map[string]inspect.Code, problems []inspect.Problem) inspect.Code {
 	if found.Lag != nil {
 		for _, row := range found.Lag.Partitions {
@@ -219,15 +222,15 @@ func reasonFor(found inspect.Group, ofTopics map[string]inspect.Code, problems [
 	return inspect.CodeRequestFailed
 }
 
-// takeGeneration counts a rebalance, and who joined and left.
-func (g *group) takeGeneration(change *watch.GenerationChange, at time.Time) {
+// applyGeneration counts a rebalance and its membership changes.
+func (g *group) applyGeneration(change *watch.GenerationChange, at time.Time) {
 	g.joined += len(change.Joined)
 	g.left += len(change.Left)
 	if change.To != nil {
 		g.generation = change.To
 	}
 	if change.From != nil && change.To != nil && *change.From == *change.To {
-		return // a static member is back in its place, without a rebalance
+		return // a static member restarted without a rebalance
 	}
 	if g.rebalances == g.explained {
 		g.unexplainedSince = at
@@ -239,8 +242,8 @@ func (g *group) takeGeneration(change *watch.GenerationChange, at time.Time) {
 	g.rebalancedAt = at
 }
 
-// takeStall notes that a partition stalled, or that its commits go on.
-func (g *group) takeStall(change *watch.LagChange, at time.Time) {
+// applyStall records that a partition stalled or resumed.
+func (g *group) applyStall(change *watch.LagChange, at time.Time) {
 	key := partitionKey{change.Topic, change.Partition}
 	if change.Stalled {
 		g.stalled[key] = at.Add(-change.For.Duration())
@@ -249,8 +252,8 @@ func (g *group) takeStall(change *watch.LagChange, at time.Time) {
 	}
 }
 
-// sums returns the lag of all partitions, up to the end and up to the last stable offset, and the
-// largest age. If some partitions are not known, a sum is at least that, and one of 0 is nil.
+// sums returns the total lag, the total stable lag and the largest age. With
+// unknown partitions these are lower bounds, and a bound of 0 becomes nil.
 func (g *group) sums() (lag, stable *int64, age *time.Duration) {
 	if !g.hasLag() {
 		return nil, nil, nil

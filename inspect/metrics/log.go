@@ -7,30 +7,30 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// mostLogged bounds the lines about one look.
-const mostLogged = 10
+// maxLogged limits the log lines per poll.
+const maxLogged = 10
 
-// logged is a problem that was logged and goes on.
+// logged identifies an ongoing problem that was already logged.
 type logged struct {
 	code   inspect.Code
 	target string
 }
 
-// logLook logs problems that the look before did not have, and those that are over.
-func (e *Exporter) logLook(problems []inspect.Problem) {
+// logPoll logs new problems, and the recovery from the last one.
+func (e *Exporter) logPoll(problems []inspect.Problem) {
 	now := make(map[logged]bool, len(problems))
 	fresh := 0
 	for _, p := range problems {
 		key := logged{p.Code, p.Target}
 		if !now[key] && !e.logged[key] {
-			if fresh++; fresh <= mostLogged {
+			if fresh++; fresh <= maxLogged {
 				e.options.Logger.Warn(p.Message, "reason", p.Code)
 			}
 		}
 		now[key] = true
 	}
-	if fresh > mostLogged {
-		e.options.Logger.Warn("more polls failed; see groupkit_group_look_failed for the affected groups", "problems", fresh-mostLogged)
+	if fresh > maxLogged {
+		e.options.Logger.Warn("more polls failed; see groupkit_group_look_failed for the affected groups", "problems", fresh-maxLogged)
 	}
 	if len(e.logged) > 0 && len(now) == 0 {
 		e.options.Logger.Info("polling recovered for all groups")
@@ -38,8 +38,8 @@ func (e *Exporter) logLook(problems []inspect.Problem) {
 	e.logged = now
 }
 
-// logSight logs that a part of the cluster cannot be looked at, or can be again.
-func (e *Exporter) logSight(sight *watch.SightChange) {
+// logOutage logs that polling a part of the cluster failed or recovered.
+func (e *Exporter) logOutage(sight *watch.SightChange) {
 	about := []any{"part", sight.Part}
 	if sight.Node != nil {
 		about = append(about, "broker", *sight.Node)

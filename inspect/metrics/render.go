@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// perGroup and perPartition are how many series a group and a partition have at most.
+	// perGroup and perPartition are the maximum numbers of series of each.
 	perGroup     = 17
 	perPartition = 3
 )
@@ -18,11 +18,11 @@ const (
 // groupRow is a group with its sums.
 type groupRow struct {
 	*group
-	lag, stable *int64 // nil if not known
+	lag, stable *int64 // nil if unknown
 	age         *time.Duration
 }
 
-// known is the lag that is known.
+// known returns the lag, or 0 if unknown.
 func (g groupRow) known() int64 {
 	if g.lag == nil {
 		return 0
@@ -30,30 +30,29 @@ func (g groupRow) known() int64 {
 	return *g.lag
 }
 
-// partitionRow is a partition of a group.
 type partitionRow struct {
 	group string
 	partitionKey
 	*partition
-	stalled time.Time // since when its commits stand still, or zero
+	stalled time.Time // when progress stopped, or zero
 }
 
 // render writes all metrics. The caller holds the lock.
 func (e *Exporter) render(now time.Time) []byte {
 	groups, partitions, left := e.rows()
 	t := &text{}
-	e.renderLooks(t, left)
+	e.renderPolls(t, left)
 	e.renderGroups(t, groups, now)
 	renderPartitions(t, partitions, now)
 	return t.out.Bytes()
 }
 
-// leftOut counts what has no series.
-type leftOut struct{ groups, partitions, names int }
+// omitted counts what is not exported.
+type omitted struct{ groups, partitions, names int }
 
-// rows returns what has series, sorted: as much as the bound allows.
-func (e *Exporter) rows() ([]groupRow, []partitionRow, leftOut) {
-	var left leftOut
+// rows returns the sorted groups and partitions that fit within MaxSeries.
+func (e *Exporter) rows() ([]groupRow, []partitionRow, omitted) {
+	var left omitted
 	groups := make([]groupRow, 0, len(e.groups))
 	for _, name := range slices.Sorted(maps.Keys(e.groups)) {
 		if e.groups[name].isProgress && !e.named[name] {
@@ -67,8 +66,8 @@ func (e *Exporter) rows() ([]groupRow, []partitionRow, leftOut) {
 		row.lag, row.stable, row.age = row.sums()
 		groups = append(groups, row)
 	}
-	if most := max(1, e.options.MaxSeries/perGroup); len(groups) > most {
-		left.groups = len(groups) - most
+	if limit := max(1, e.options.MaxSeries/perGroup); len(groups) > limit {
+		left.groups = len(groups) - limit
 		idle := func(g groupRow) int {
 			if g.lag == nil || *g.lag > 0 || len(g.described.Members) > 0 {
 				return 0
@@ -78,7 +77,7 @@ func (e *Exporter) rows() ([]groupRow, []partitionRow, leftOut) {
 		slices.SortStableFunc(groups, func(a, b groupRow) int {
 			return cmp.Or(cmp.Compare(idle(a), idle(b)), cmp.Compare(b.known(), a.known()))
 		})
-		groups = groups[:most]
+		groups = groups[:limit]
 		slices.SortFunc(groups, func(a, b groupRow) int { return strings.Compare(a.name, b.name) })
 	}
 	var partitions []partitionRow
@@ -91,10 +90,10 @@ func (e *Exporter) rows() ([]groupRow, []partitionRow, leftOut) {
 			partitions = append(partitions, partitionRow{g.name, key, g.partitions[key], g.stalled[key]})
 		}
 	}
-	if most := max(0, e.options.MaxSeries-perGroup*len(groups)) / perPartition; len(partitions) > most {
-		left.partitions = len(partitions) - most
+	if limit := max(0, e.options.MaxSeries-perGroup*len(groups)) / perPartition; len(partitions) > limit {
+		left.partitions = len(partitions) - limit
 		slices.SortStableFunc(partitions, func(a, b partitionRow) int {
-			if stalled := !a.stalled.IsZero(); stalled == b.stalled.IsZero() { // an alert needs them
+			if stalled := !a.stalled.IsZero(); stalled == b.stalled.IsZero() { // keep stalled partitions, which alerts need
 				if stalled {
 					return -1
 				}
@@ -102,7 +101,7 @@ func (e *Exporter) rows() ([]groupRow, []partitionRow, leftOut) {
 			}
 			return cmp.Compare(b.lag, a.lag)
 		})
-		partitions = partitions[:most]
+		partitions = partitions[:limit]
 		slices.SortFunc(partitions, func(a, b partitionRow) int {
 			return cmp.Or(strings.Compare(a.group, b.group), a.compare(b.partitionKey))
 		})
@@ -110,14 +109,14 @@ func (e *Exporter) rows() ([]groupRow, []partitionRow, leftOut) {
 	return groups, partitions, left
 }
 
-// renderLooks writes how well the exporter sees.
-func (e *Exporter) renderLooks(t *text, left leftOut) {
+// renderPolls writes the metrics about the exporter's own polling.
+func (e *Exporter) renderPolls(t *text, left omitted) {
 	t.metric("groupkit_look_timestamp_seconds", gauge, "Start time of the last poll of the groups to which the cluster responded. 0 before the first.")
 	t.sample(seconds(e.goodAt))
 
 	problems := maps.Clone(e.problems)
-	for key, code := range e.blind {
-		part, _, _ := strings.Cut(key.part, " ") // without the name of a topic or group
+	for key, code := range e.outages {
+		part, _, _ := strings.Cut(key.part, " ") // drop the topic or group name
 		problems[problemKey{part, code}]++
 	}
 	t.metric("groupkit_look_problems", gauge, "Current poll failures, by part of the cluster and error code.")
@@ -242,7 +241,7 @@ func renderPartitions(t *text, partitions []partitionRow, now time.Time) {
 	})
 }
 
-// seconds returns a time as Prometheus counts it.
+// seconds returns Unix seconds, or 0 for the zero time.
 func seconds(at time.Time) float64 {
 	if at.IsZero() {
 		return 0

@@ -23,18 +23,18 @@ type text struct {
 	name    string
 	help    string
 	kind    string
-	started bool // the head of the metric is written
+	started bool // the HELP and TYPE lines are written
 }
 
-// metric begins a metric. Its head is written with the first sample, so that there is none
-// without samples.
+// metric starts a metric. Its header is written with the first sample, so a
+// metric without samples is omitted.
 func (t *text) metric(name, kind, help string) {
 	t.name, t.kind, t.help, t.started = name, kind, help, false
 }
 
 var helpEscapes = strings.NewReplacer(`\`, `\\`, "\n", `\n`)
 
-// sample writes one value. labels are names and values in turn.
+// sample writes one value. labels alternates names and values.
 func (t *text) sample(value float64, labels ...string) {
 	if !t.started {
 		t.started = true
@@ -55,7 +55,7 @@ func (t *text) sample(value float64, labels ...string) {
 	t.out.WriteByte('\n')
 }
 
-// writeLabel escapes what ends a label or its line.
+// writeLabel writes an escaped label value.
 func writeLabel(out *bytes.Buffer, value string) {
 	for i := range len(value) {
 		switch c := value[i]; c {
@@ -70,8 +70,8 @@ func writeLabel(out *bytes.Buffer, value string) {
 	}
 }
 
-// canBeLabel reports whether Prometheus takes a value. One that it does not take makes it drop
-// everything that was scraped.
+// canBeLabel reports whether Prometheus accepts a label value. One invalid
+// value fails the whole scrape.
 func canBeLabel(value string) bool {
 	return utf8.ValidString(value) && !strings.Contains(value, "\x00")
 }

@@ -12,36 +12,37 @@ import (
 )
 
 const (
-	// verdictWindow is for how long rebalances count.
+	// verdictWindow is the period that a verdict covers.
 	verdictWindow = 15 * time.Minute
-	// A group is explained when it has not rebalanced for settledAfter, so that a deployment is
-	// judged as a whole, or after explainedAgain if it goes on.
+	// A group is diagnosed once it has been stable for settledAfter, so that a
+	// deployment is judged as a whole, or every explainedAgain if it keeps
+	// rebalancing.
 	settledAfter   = 20 * time.Second
 	explainedAgain = time.Minute
-	// inLogWithin bounds how long it may take to look a group up in the log.
-	inLogWithin = 90 * time.Second
-	// noVerdict is that of groups of which too little can be seen.
+	// logReadTimeout bounds one lookup in __consumer_offsets.
+	logReadTimeout = 90 * time.Second
+	// noVerdict is the label for a group with too little data.
 	noVerdict = "unknown"
 )
 
-// explainNext finds out why one group rebalanced, and returns false if there is none to explain.
+// explainNext diagnoses one group, and returns false if none is due.
 func (e *Exporter) explainNext(ctx context.Context) bool {
 	name, rebalances := e.toExplain(time.Now())
 	if rebalances == 0 {
 		return false
 	}
-	within, cancel := context.WithTimeout(ctx, inLogWithin)
+	within, cancel := context.WithTimeout(ctx, logReadTimeout)
 	defer cancel()
 	began := time.Now()
 	answer, err := e.in.Explain(within, name, inspect.Explaining{For: time.Nanosecond, Since: verdictWindow, Timeline: true})
 	if ctx.Err() == nil {
-		e.takeDiagnosis(name, rebalances, began, answer.Data, err)
+		e.applyDiagnosis(name, rebalances, began, answer.Data, err)
 	}
 	return true
 }
 
-// toExplain returns the group with the most rebalances that no verdict is about, and how many it
-// had in all. That is 0 if there is no such group.
+// toExplain returns the due group with the most undiagnosed rebalances, and its
+// total number of rebalances, which is 0 if no group is due.
 func (e *Exporter) toExplain(now time.Time) (name string, rebalances int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -52,22 +53,23 @@ func (e *Exporter) toExplain(now time.Time) (name string, rebalances int) {
 	for _, g := range e.groups {
 		fresh := g.rebalances - g.explained
 		settled := now.Sub(g.rebalancedAt) >= settledAfter
-		goesOn := now.Sub(g.unexplainedSince) >= explainedAgain && now.Sub(g.explainedAt) >= explainedAgain
-		if fresh > most && (settled || goesOn) {
+		overdue := now.Sub(g.unexplainedSince) >= explainedAgain && now.Sub(g.explainedAt) >= explainedAgain
+		if fresh > most && (settled || overdue) {
 			name, rebalances, most = g.name, g.rebalances, fresh
 		}
 	}
 	return name, rebalances
 }
 
-// isLogHidden reports whether __consumer_offsets may not be read. The caller holds the lock.
+// isLogHidden reports whether __consumer_offsets is inaccessible. The caller
+// holds e.mu.
 func (e *Exporter) isLogHidden() bool {
-	code := e.blind[sightKey{"log", -1}]
+	code := e.outages[outageKey{"log", -1}]
 	return code == inspect.CodeNotAuthorized || code == inspect.CodeOffsetsTopicConcealed
 }
 
-// takeDiagnosis keeps the most likely verdict, and counts members that fell silent.
-func (e *Exporter) takeDiagnosis(name string, rebalances int, began time.Time, found explain.Diagnosis, err error) {
+// applyDiagnosis stores the main cause and counts new session timeouts.
+func (e *Exporter) applyDiagnosis(name string, rebalances int, began time.Time, found explain.Diagnosis, err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	g := e.groups[name]
@@ -82,39 +84,40 @@ func (e *Exporter) takeDiagnosis(name string, rebalances int, began time.Time, f
 		return
 	}
 	g.verdict = string(mainCause(found))
-	maps.DeleteFunc(g.silent, func(_ silence, at time.Time) bool { return began.Sub(at) > 2*verdictWindow })
-	for _, key := range silences(found.Timeline) {
-		if _, counted := g.silent[key]; !counted {
+	maps.DeleteFunc(g.expired, func(_ expiry, at time.Time) bool { return began.Sub(at) > 2*verdictWindow })
+	for _, key := range expiries(found.Timeline) {
+		if _, counted := g.expired[key]; !counted {
 			g.timedOut++
 		}
-		g.silent[key] = began
+		g.expired[key] = began
 	}
 }
 
-// silence is a member that the coordinator removed, and when.
-type silence struct {
+// expiry identifies one session timeout across diagnoses.
+type expiry struct {
 	clientID, host string
 	removed        time.Time
 }
 
-// silences returns the members that fell silent.
-func silences(t *explain.Timeline) []silence {
-	var all []silence
+// expiries returns the session timeouts in a timeline.
+func expiries(t *explain.Timeline) []expiry {
+	var all []expiry
 	if t == nil {
 		return nil
 	}
 	for _, client := range t.Clients {
 		for _, event := range client.Events {
 			if event.Kind == explain.ClientSilent {
-				all = append(all, silence{client.ClientID, client.Host, event.To.UTC()})
+				all = append(all, expiry{client.ClientID, client.Host, event.To.UTC()})
 			}
 		}
 	}
 	return all
 }
 
-// mainCause returns the cause of most rebalances, so that one crash within a deployment does not
-// hide the deployment. If most are ordinary, it is what made as many of them long.
+// mainCause returns the cause of the most rebalances, so that one crash does
+// not hide a deployment. If those are ordinary, it prefers a cause that
+// prolonged more than half as many.
 func mainCause(d explain.Diagnosis) explain.Cause {
 	if len(d.Accounts) == 0 {
 		return d.Verdicts[0].Cause
@@ -130,8 +133,8 @@ func mainCause(d explain.Diagnosis) explain.Cause {
 	return most.Cause
 }
 
-// verdictOf returns why the group rebalances, in the words of package explain. The caller holds the
-// lock.
+// verdictOf returns the verdict label, usually an explain.Cause. The caller
+// holds e.mu.
 func (e *Exporter) verdictOf(g *group, now time.Time) string {
 	switch {
 	case g.described.Members != nil && len(g.described.Members) == 0:
@@ -144,7 +147,7 @@ func (e *Exporter) verdictOf(g *group, now time.Time) string {
 		}
 		return g.verdict
 	case now.Sub(g.since) <= verdictWindow:
-		return noVerdict // it may have rebalanced before
+		return noVerdict // it may have rebalanced before monitoring began
 	}
 	return string(explain.Fine)
 }

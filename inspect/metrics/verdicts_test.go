@@ -52,7 +52,7 @@ func TestAMemberThatFellSilentCountsOnce(t *testing.T) {
 		return explain.ClientEvent{Kind: explain.ClientSilent, Span: explain.Span{From: at.Add(-10 * time.Second), To: at}}
 	}
 	diagnose := func(events ...explain.ClientEvent) int {
-		e.takeDiagnosis("orders", 1, began, explain.Diagnosis{
+		e.applyDiagnosis("orders", 1, began, explain.Diagnosis{
 			Sources: []explain.Source{explain.SourceLog}, Verdicts: []explain.Verdict{{Cause: explain.LeavesRepeatedly}},
 			Timeline: &explain.Timeline{Clients: []explain.Client{{MemberRef: watch.MemberRef{ClientID: "web"}, Events: events}}},
 		}, nil)

@@ -5,10 +5,9 @@ import (
 	"iter"
 )
 
-// What the answer to a fetch holds, as it lies there (DefaultRecordBatch in
-// Kafka): the first offset in 8 bytes, the length of all that follows in 4, and
-// more, of which the magic number and the number of records are read here. Older
-// formats begin alike.
+// Byte offsets in a record batch (Kafka's DefaultRecordBatch). It starts with
+// an 8-byte base offset and a 4-byte length. Older message formats have the
+// same layout up to the magic byte.
 const (
 	batchHead    = 12
 	batchMagic   = 16

@@ -14,7 +14,8 @@ import (
 const (
 	ProtocolConsumer = "consumer"
 	ProtocolConnect  = "connect"
-	// protocolSticky is the assignor that tells what is owned in the user data.
+	// protocolSticky is the assignor that reports owned partitions in its user
+	// data.
 	protocolSticky = "sticky"
 )
 
@@ -81,7 +82,7 @@ func readSubscription(assignor string, raw []byte, exactly bool) (ClassicMember,
 		}
 		member.Owned = owned.Sorted()
 	case assignor == protocolSticky:
-		// It owns nothing that it can say, or says it in another way.
+		// The user data is empty or in another format, so ownership is unknown.
 	case metadata.Version >= 1:
 		for _, tp := range metadata.OwnedPartitions {
 			owned.Add(tp.Topic, tp.Partitions...)
@@ -100,9 +101,8 @@ func readSubscription(assignor string, raw []byte, exactly bool) (ClassicMember,
 	return member, nil
 }
 
-// readAssignment adds the assignment.
 func (m *ClassicMember) readAssignment(raw []byte, exactly bool) error {
-	// A leader may leave a member out of its plan, which gives it no bytes.
+	// A member that the leader omitted gets an empty assignment.
 	if len(raw) == 0 {
 		m.Assigned = []watch.TopicPartitions{}
 		return nil

@@ -11,8 +11,8 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// valueReader opens a value, which begins with its version. newest is the last one
-// that is known: Kafka refuses newer ones too, for their fields may lie elsewhere.
+// valueReader reads a value's version and returns a reader for the rest. Like
+// Kafka, it rejects versions after newest, whose layout may differ.
 func valueReader(value []byte, newest, firstFlexible int16) (recordReader, error) {
 	reader := recordReader{Reader: kbin.Reader{Src: value}}
 	reader.version = reader.Int16()
@@ -50,8 +50,8 @@ func Read(r *kgo.Record, key Key, ids map[[16]byte]bool) Entry {
 	return entry
 }
 
-// decodeValue fills in what the value of a record says. ids collects the IDs of
-// topics that stand for their names.
+// decodeValue decodes a record's value into entry, and adds unresolved topic
+// IDs to ids.
 func decodeValue(entry *Entry, key Key, value []byte, ids map[[16]byte]bool) error {
 	switch key.Kind {
 	case KindCommit:
@@ -67,7 +67,7 @@ func decodeValue(entry *Entry, key Key, value []byte, ids map[[16]byte]bool) err
 		}
 		epoch := reader.Int32()
 		if !reader.Ok() {
-			return errRecordEnds
+			return errTruncated
 		}
 		entry.Epoch = &epoch
 		return nil
@@ -109,30 +109,29 @@ func decodeCommit(commit *Commit, number int16, value []byte) error {
 	metadata := reader.string()
 	at := reader.Int64()
 	if !reader.Ok() {
-		return errRecordEnds
+		return errTruncated
 	}
 	commit.Offset, commit.LeaderEpoch = wire.Known(offset), wire.Known(epoch)
 	commit.Metadata, commit.CommittedAt = metadata, wire.TimeOf(at)
 	return nil
 }
 
-// decodeTopics reads what kinds of records tell of topics: a
-// ConsumerGroupPartitionMetadataValue, a ConsumerGroupRegularExpressionValue or a
-// StreamsGroupTopologyValue.
+// decodeTopics reads a ConsumerGroupPartitionMetadataValue, a
+// ConsumerGroupRegularExpressionValue or a StreamsGroupTopologyValue.
 func decodeTopics(entry *Entry, key Key, value []byte) error {
 	reader, err := valueReader(value, 0, 0)
 	if err != nil {
 		return err
 	}
 	var topics []string
-	var told Topics
+	var decoded Topics
 	switch key.Kind {
 	case KindTopics:
 		for range reader.list(22) {
 			reader.Uuid()
 			topics = append(topics, reader.string())
-			reader.Int32()             // how many partitions
-			for range reader.list(6) { // racks of each
+			reader.Int32()             // partition count
+			for range reader.list(6) { // racks by partition
 				reader.Int32()
 				reader.strings()
 				reader.tags(nil)
@@ -144,7 +143,7 @@ func decodeTopics(entry *Entry, key Key, value []byte) error {
 		}
 	case KindPattern:
 		pattern := strings.Clone(key.Name)
-		told.Pattern = &pattern
+		decoded.Pattern = &pattern
 		topics = reader.strings()
 	case KindTopology:
 		epoch := reader.Int32()
@@ -158,22 +157,22 @@ func decodeTopics(entry *Entry, key Key, value []byte) error {
 	}
 	if !reader.Ok() {
 		entry.Epoch = nil
-		return errRecordEnds
+		return errTruncated
 	}
-	told.Topics = wire.SortedTopics(topics)
-	entry.Topics = &told
+	decoded.Topics = wire.SortedTopics(topics)
+	entry.Topics = &decoded
 	return nil
 }
 
-// subtopologySources reads a subtopology, and returns what it consumes.
+// subtopologySources reads a subtopology and returns its source topics.
 func subtopologySources(reader *recordReader) []string {
-	reader.string() // its ID
+	reader.string() // ID
 	sources := reader.strings()
 	reader.strings() // patterns
 	topicInfos(reader)
 	reader.strings() // sinks
 	sources = append(sources, topicInfos(reader)...)
-	for range reader.list(4) { // groups of topics with as many partitions
+	for range reader.list(4) { // copartition groups
 		for range 3 {
 			reader.Span(2 * reader.list(2))
 		}
@@ -186,7 +185,7 @@ func subtopologySources(reader *recordReader) []string {
 	return sources
 }
 
-// topicInfos reads topics that a streams group creates, and returns their names.
+// topicInfos reads a list of internal topics and returns their names.
 func topicInfos(reader *recordReader) []string {
 	var names []string
 	for range reader.list(9) {
@@ -241,7 +240,7 @@ func decodeShareState(value []byte) (*ShareState, error) {
 	}
 	state.Deleting = wire.SortedTopics(deleting)
 	if !reader.Ok() {
-		return nil, errRecordEnds
+		return nil, errTruncated
 	}
 	return state, nil
 }

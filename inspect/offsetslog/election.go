@@ -28,7 +28,6 @@ type Candidacy struct {
 // IsElection reports whether a group is a member.Elect election.
 func IsElection(protocolType string) bool { return protocolType == memberbytes.ElectionProtocolType }
 
-// readCandidacy reads what a member of an election sent.
 func readCandidacy(raw []byte) (*Candidacy, error) {
 	c, err := memberbytes.ParseCandidacy(raw)
 	if err != nil {
@@ -43,7 +42,7 @@ func readCandidacy(raw []byte) (*Candidacy, error) {
 // VerdictReader determines the winner of an election from its members' assignments, which should
 // all hold the same result.
 type VerdictReader struct {
-	raw     []byte // what was read first
+	raw     []byte // the first assignment that was decoded
 	verdict memberbytes.Verdict
 	differ  bool
 }
@@ -78,7 +77,7 @@ func (r *VerdictReader) Elected() *watch.Elected {
 	}
 }
 
-// asText returns bytes as text, nil for none and for what is not UTF-8.
+// asText returns raw as a string, or nil if it is empty or not valid UTF-8.
 func asText(raw []byte) *string {
 	if len(raw) == 0 || !utf8.Valid(raw) {
 		return nil

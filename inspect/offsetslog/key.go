@@ -40,7 +40,7 @@ type RecordType struct {
 	Kind Kind
 	// GroupType is the group type, or "" if several types share the record type.
 	GroupType string
-	// rest is what follows the group in the key.
+	// rest identifies the key fields after the group.
 	rest keyRest
 }
 
@@ -53,7 +53,7 @@ const (
 	restPattern           // a regular expression
 )
 
-// recordTypeOf returns false for numbers that stand for no type of record.
+// recordTypeOf returns false for an unknown type number.
 func recordTypeOf(number int16) (RecordType, bool) {
 	switch number {
 	case recordLegacyCommit, recordCommit:

@@ -7,8 +7,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 )
 
-// newestGroupMetadata is the last version of a classic group's record that is
-// known.
+// newestGroupMetadata is the highest supported version of GroupMetadataValue.
 const newestGroupMetadata = 4
 
 // DecodeGeneration reads a GroupMetadataValue with its members.
@@ -36,11 +35,11 @@ func DecodeGeneration(value []byte) (*Generation, error) {
 		subscription, assignment := reader.bytes(), reader.bytes()
 		reader.tags(nil)
 		if !reader.Ok() {
-			return nil, errRecordEnds
+			return nil, errTruncated
 		}
-		told, _ := ReadMember(wire.OrEmpty(generation.ProtocolType), wire.OrEmpty(generation.Assignor), subscription, assignment)
-		member.Rack, member.Traits = told.Rack, told.Traits
-		member.Topics, member.Owned, member.Assigned = told.Topics, told.Owned, told.Assigned
+		decoded, _ := ReadMember(wire.OrEmpty(generation.ProtocolType), wire.OrEmpty(generation.Assignor), subscription, assignment)
+		member.Rack, member.Traits = decoded.Rack, decoded.Traits
+		member.Topics, member.Owned, member.Assigned = decoded.Topics, decoded.Owned, decoded.Assigned
 		generation.Members = append(generation.Members, member)
 		if IsElection(wire.OrEmpty(generation.ProtocolType)) {
 			_ = verdict.Read(assignment)
@@ -48,7 +47,7 @@ func DecodeGeneration(value []byte) (*Generation, error) {
 	}
 	generation.Elected = verdict.Elected()
 	if !reader.Ok() {
-		return nil, errRecordEnds
+		return nil, errTruncated
 	}
 	slices.SortFunc(generation.Members, func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
 	return generation, nil
@@ -76,7 +75,8 @@ func decodeMember(number int16, value []byte) (*Member, error) {
 		member.RebalanceTimeout = wire.Known(reader.Int32())
 		member.Assignor = wire.NilIfEmpty(reader.nullableString())
 		reader.tags(func(tag uint32, field *recordReader) {
-			// The struct of a classic member, behind a number that is 0 for null.
+			// Tag 0 is the classic member's metadata, after a marker that is 0 for
+			// null.
 			if tag == 0 && field.Uvarint() > 0 {
 				member.Classic = true
 				member.SessionTimeout = wire.Known(field.Int32())
@@ -102,7 +102,7 @@ func decodeMember(number int16, value []byte) (*Member, error) {
 		}
 	}
 	if !reader.Ok() {
-		return nil, errRecordEnds
+		return nil, errTruncated
 	}
 	return member, nil
 }
@@ -118,11 +118,11 @@ func DecodeAssignment(number int16, value []byte, ids map[[16]byte]bool) (*Assig
 	case RecordConsumerCurrent, recordShareCurrent, recordStreamsCurrent:
 		epoch, previous := reader.Int32(), reader.Int32()
 		assignment.Epoch, assignment.PreviousEpoch = &epoch, &previous
-		counted := reader.Int8()
+		rawState := reader.Int8()
 		if number == recordStreamsCurrent {
-			counted-- // streams.MemberState begins at 1, modern.MemberState at 0
+			rawState-- // streams.MemberState begins at 1, modern.MemberState at 0
 		}
-		state := memberState(counted)
+		state := memberState(rawState)
 		assignment.State = &state
 	}
 	switch number {
@@ -139,7 +139,7 @@ func DecodeAssignment(number int16, value []byte, ids map[[16]byte]bool) (*Assig
 		}
 	}
 	if !reader.Ok() {
-		return nil, errRecordEnds
+		return nil, errTruncated
 	}
 	return assignment, nil
 }
@@ -179,7 +179,8 @@ func DecodeHead(value []byte) (Head, error) {
 	return head, err
 }
 
-// readHead reads a GroupMetadataValue up to its members, and returns the reader that is there.
+// readHead reads a GroupMetadataValue up to its members, and returns a reader
+// positioned there.
 func readHead(value []byte) (Head, recordReader, error) {
 	reader, err := valueReader(value, newestGroupMetadata, 4)
 	if err != nil {
@@ -192,7 +193,7 @@ func readHead(value []byte) (Head, recordReader, error) {
 		head.Since = reader.Int64()
 	}
 	if !reader.Ok() {
-		return Head{}, reader, errRecordEnds
+		return Head{}, reader, errTruncated
 	}
 	return head, reader, nil
 }
@@ -209,7 +210,7 @@ func DecodeEpoch(value []byte) (Head, error) {
 	}
 	record := Head{Generation: reader.Int32(), Since: -1}
 	if !reader.Ok() {
-		return Head{}, errRecordEnds
+		return Head{}, errTruncated
 	}
 	return record, nil
 }

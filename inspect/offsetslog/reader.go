@@ -9,14 +9,14 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-var errRecordEnds = errors.New("it is truncated, or a length field exceeds the remaining bytes")
+var errTruncated = errors.New("it is truncated, or a length field exceeds the remaining bytes")
 
-// recordReader reads a key or a value of __consumer_offsets. Its strings and
-// lists are compact, and its structs end in tags, in the versions that Kafka calls
-// flexible. After an error, all it reads is zero.
+// recordReader reads a key or a value of __consumer_offsets. In flexible
+// versions, strings and lists are compact and structs end with tagged fields.
+// After an error, every read returns zero.
 type recordReader struct {
 	kbin.Reader
-	version  int16 // of a value
+	version  int16 // the value's schema version
 	flexible bool
 }
 
@@ -36,7 +36,7 @@ func (r *recordReader) nullableString() *string {
 	return r.NullableString()
 }
 
-// bytes returns what lies in the record; it is not copied.
+// bytes returns a slice that aliases the record.
 func (r *recordReader) bytes() []byte {
 	if r.flexible {
 		return r.CompactNullableBytes()
@@ -44,8 +44,8 @@ func (r *recordReader) bytes() []byte {
 	return r.NullableBytes()
 }
 
-// list returns the length of a list whose elements take so many bytes at least,
-// before anything is allocated for it.
+// list reads a list length. element is the minimum size of one element in
+// bytes, so that an impossible length fails before anything is allocated.
 func (r *recordReader) list(element int) int {
 	n := 0
 	if r.flexible {
@@ -98,8 +98,7 @@ func (r *recordReader) tags(each func(tag uint32, field *recordReader)) {
 	}
 }
 
-// partitionsByID reads a list of topics, by their IDs, with partitions. ids
-// collects the IDs.
+// partitionsByID reads partitions grouped by topic ID, and adds the IDs to ids.
 func (r *recordReader) partitionsByID(ids map[[16]byte]bool) []watch.TopicPartitions {
 	read := wire.Partitions{}
 	for range r.list(18) {
@@ -115,7 +114,7 @@ func (r *recordReader) partitionsByID(ids map[[16]byte]bool) []watch.TopicPartit
 	return read.Sorted()
 }
 
-// tasks reads the tasks of subtopologies.
+// tasks reads partitions grouped by subtopology.
 func (r *recordReader) tasks() []watch.TopicPartitions {
 	read := wire.Partitions{}
 	for range r.list(3) {

@@ -2,7 +2,7 @@ package predict
 
 import "slices"
 
-// election is how far a choice of a leader may go (PartitionChangeBuilder.Election).
+// election is the type of an election (PartitionChangeBuilder.Election).
 type election int
 
 const (
@@ -11,28 +11,28 @@ const (
 	unclean
 )
 
-// state is what elections change of a partition. Its slices are never written to, so
-// states share them.
+// state is the part of a partition that elections change. Its slices are
+// immutable, so states can share them.
 type state struct {
 	leader         int32
 	isr, elr, last []int32
-	rule           Rule // what last decided the leader, empty if nothing did
+	rule           Rule // the rule that last chose the leader, if any
 }
 
-// terms are what an election of one partition depends on and does not change.
-type terms struct {
+// electionContext holds the fixed inputs of a partition's election.
+type electionContext struct {
 	replicas []int32
-	minISR   int // as the controller has it, see simulated
+	minISR   int // the controller's value; see simulated
 	elr      bool
-	// alive is whether a replica may be elected: unfenced, not shutting down, and
-	// on a disk that works (ReplicationControlManager.LeaderAcceptor).
+	// alive reports whether a replica is electable: unfenced, not shutting down,
+	// and on a working disk (ReplicationControlManager.LeaderAcceptor).
 	alive func(int32) bool
 }
 
-// alter is PartitionChangeBuilder.build: it makes targetISR the ISR, with what
-// follows for the ELR and the leader, and says whether that changes anything.
-// crashed is a broker that registers after a crash, or NoLeader.
-func (t terms) alter(s state, targetISR []int32, kind election, crashed int32) (state, bool) {
+// alter models PartitionChangeBuilder.build: it applies targetISR, updates the
+// ELR and the leader, and reports whether anything changed. crashed is a broker
+// that is registering after an unclean shutdown, or NoLeader.
+func (t electionContext) alter(s state, targetISR []int32, kind election, crashed int32) (state, bool) {
 	// maybePopulateTargetElr
 	targetELR := s.elr
 	switch {
@@ -54,8 +54,8 @@ func (t terms) alter(s state, targetISR []int32, kind election, crashed int32) (
 		}
 	}
 
-	// The rest of build: an ISR may be empty only with ELR, and a lossy election
-	// leaves nobody but the leader.
+	// The rest of build: the ISR can be empty only with ELR enabled, and a lossy
+	// election leaves only the leader in it.
 	changesLeader := leader != s.leader
 	switch {
 	case changesLeader && lossy:
@@ -80,8 +80,8 @@ func (t terms) alter(s state, targetISR []int32, kind election, crashed int32) (
 	return next, !next.same(s)
 }
 
-// choose is PartitionChangeBuilder.electLeader.
-func (t terms) choose(s state, isr, elr []int32, kind election) (int32, Rule) {
+// choose models PartitionChangeBuilder.electLeader.
+func (t electionContext) choose(s state, isr, elr []int32, kind election) (int32, Rule) {
 	valid := func(replica int32) bool {
 		return (slices.Contains(isr, replica) || len(isr) == 0 && slices.Contains(elr, replica)) && t.alive(replica)
 	}
@@ -114,7 +114,7 @@ func (t terms) choose(s state, isr, elr []int32, kind election) (int32, Rule) {
 	return NoLeader, RuleNoLeader
 }
 
-// same compares what the metadata holds; sets are compared as such.
+// same compares the metadata fields, ignoring the order within sets.
 func (s state) same(other state) bool {
 	return s.leader == other.leader && sameSet(s.isr, other.isr) && sameSet(s.elr, other.elr) && sameSet(s.last, other.last)
 }
@@ -141,7 +141,7 @@ func union(a, b []int32) []int32 {
 	return all
 }
 
-// without returns s itself where nothing is to be taken out.
+// without returns s minus out. It does not copy s if nothing is removed.
 func without(s []int32, out ...int32) []int32 {
 	if !slices.ContainsFunc(s, func(v int32) bool { return slices.Contains(out, v) }) {
 		return s

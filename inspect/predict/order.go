@@ -2,16 +2,15 @@ package predict
 
 import "slices"
 
-// mostAtOnce is up to how many replicas of one partition all orders are tried in
-// which their brokers may go or come. For more, the order given, its reverse, and the
-// rotations of both are.
-const mostAtOnce = 4
+// maxPermuted is the largest number of brokers for which every order is tried.
+// Beyond it, only the rotations of the given order and of its reverse are.
+const maxPermuted = 4
 
-// inAnyOrder applies what happens to brokers that go or come at once to each
-// partition, in every order that the controller may take them in. alive in the terms
-// counts those handled so far, and the one that is being handled, as gone or, with
-// joining, as come.
-func (s *simulation) inAnyOrder(nodes []int32, handle func(*simulated, terms, state, int32) state, joining bool) {
+// inAnyOrder applies handle to each partition for brokers that change
+// simultaneously, in every order in which the controller might process them.
+// The brokers handled so far, including the current one, count as alive if
+// joining is true, and as down otherwise.
+func (s *simulation) inAnyOrder(nodes []int32, handle func(*simulated, electionContext, state, int32) state, joining bool) {
 	if len(nodes) == 0 {
 		return
 	}
@@ -33,7 +32,7 @@ func (s *simulation) inAnyOrder(nodes []int32, handle func(*simulated, terms, st
 				leader, rule := one.leader, one.rule
 				for k, node := range order {
 					handled := order[:k+1]
-					t := s.terms(p, func(id int32) bool {
+					t := s.electionContext(p, func(id int32) bool {
 						if slices.Contains(handled, id) {
 							return joining
 						}
@@ -42,9 +41,9 @@ func (s *simulation) inAnyOrder(nodes []int32, handle func(*simulated, terms, st
 					one = handle(p, t, one, node)
 				}
 				if one.leader == leader && leader != NoLeader {
-					one.rule = rule // others led in between, at most
+					one.rule = rule // any leader in between was transient
 				}
-				if len(states) < mostStates && !slices.ContainsFunc(states, one.same) {
+				if len(states) < maxStates && !slices.ContainsFunc(states, one.same) {
 					states = append(states, one)
 				}
 			}
@@ -57,18 +56,18 @@ func (s *simulation) inAnyOrder(nodes []int32, handle func(*simulated, terms, st
 	}
 }
 
-// concerns tells whether it matters to the partition that a broker goes or comes: it is a
-// replica, or still eligible although it was one before a reassignment, of which the
-// controller's index of brokers in ELRs knows (BrokersToIsrs).
+// concerns reports whether a broker affects the partition: as a replica, or as
+// a former replica that is still in the ELR after a reassignment
+// (BrokersToIsrs).
 func (p *simulated) concerns(node int32) bool {
 	return slices.Contains(p.fixed.Replicas, node) ||
 		slices.ContainsFunc(p.states, func(one state) bool { return slices.Contains(one.elr, node) })
 }
 
-// settleAmong is settle before the brokers that go or come are marked as such.
+// settleAmong calls settle as if nodes were already fenced.
 func (p *simulated) settleAmong(s *simulation, nodes []int32, joining bool) {
 	if joining {
-		return // register lets them catch up
+		return // register handles catching up
 	}
 	was := make(map[int32]bool, len(nodes))
 	for _, node := range nodes {
@@ -80,9 +79,9 @@ func (p *simulated) settleAmong(s *simulation, nodes []int32, joining bool) {
 	}
 }
 
-// orders returns the orders of a few nodes, the one given first.
+// orders returns the orders to try, starting with the given one.
 func orders(nodes []int32) [][]int32 {
-	if len(nodes) > mostAtOnce {
+	if len(nodes) > maxPermuted {
 		reversed := slices.Clone(nodes)
 		slices.Reverse(reversed)
 		var all [][]int32

@@ -134,11 +134,10 @@ func broker(id int32) *int32 {
 	return &id
 }
 
-// serves is whether clients reach the broker.
+// serves reports whether the broker accepts requests.
 func (b *Broker) serves() bool { return b != nil && !b.Down && !b.Stale }
 
-// serving is the leader whom clients reach: a leader in the metadata whose broker does
-// not serve is none.
+// serving returns leader, or NoLeader if that broker does not accept requests.
 func serving(leader int32, brokers map[int32]*Broker) int32 {
 	if !brokers[leader].serves() {
 		return NoLeader
@@ -225,7 +224,7 @@ func (s *simulation) controller() Controller {
 	switch {
 	case !kept:
 		c.Candidates = []int32{}
-	case c.From != nil && !s.controllerFell:
+	case c.From != nil && !s.controllerFailed:
 		c.Candidates = []int32{*c.From}
 	default:
 		c.Candidates = slices.Clone(c.Quorum.Up)
@@ -233,7 +232,7 @@ func (s *simulation) controller() Controller {
 	return c
 }
 
-// after is the cluster as the steps left it.
+// after returns the cluster after all steps.
 func (s *simulation) after() Cluster {
 	after := s.before
 	after.Brokers = slices.Clone(after.Brokers)
@@ -249,8 +248,8 @@ func (s *simulation) after() Cluster {
 		p, one := &after.Partitions[i], s.partitions[i].states[0]
 		p.Leader, p.ISR, p.ELR, p.LastKnownELR = one.leader, one.isr, one.elr, one.last
 	}
-	if s.controllerFell {
-		after.Controller = nil // chance decides among several
+	if s.controllerFailed {
+		after.Controller = nil // unpredictable with several candidates
 		if candidates := s.controller().Candidates; len(candidates) == 1 {
 			after.Controller = &candidates[0]
 		}

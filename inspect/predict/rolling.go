@@ -39,7 +39,7 @@ func Roll(c Cluster, steps ...Step) (Rolling, error) {
 		if err != nil {
 			return Rolling{}, fmt.Errorf("round %d: %w", i+1, err)
 		}
-		step.racks = nil // whose brokers are among the nodes
+		step.racks = nil // already resolved to nodes
 		while, err := Run(now, step)
 		if err != nil {
 			return Rolling{}, err

@@ -15,8 +15,8 @@ var ErrUnknownNode = errors.New("no such node")
 // ErrUnknownRack is wrapped by the error of [Run] if a step names a rack without brokers.
 var ErrUnknownRack = errors.New("no such rack")
 
-// mostNamed is how many nodes or racks an error names.
-const mostNamed = 20
+// maxNamed limits the nodes or racks listed in an error.
+const maxNamed = 20
 
 // Run applies the steps in order and returns the outcome. It does not modify its input.
 //
@@ -39,8 +39,8 @@ func Run(c Cluster, steps ...Step) (Outcome, error) {
 	return s.outcome(), nil
 }
 
-// resolve puts the brokers of racks in their place, and refuses what is not there. A
-// node that is named twice is there once.
+// resolve expands racks to their brokers, removes duplicates, and rejects
+// unknown nodes and racks.
 func (s *simulation) resolve(step Step) (Step, error) {
 	named := step.nodes
 	for _, rack := range step.racks {
@@ -64,10 +64,10 @@ func (s *simulation) resolve(step Step) (Step, error) {
 	return step, nil
 }
 
-// list names the first, and counts the others.
+// list formats the first items and counts the rest.
 func list[T any](all []T, verb string) string {
 	var texts []string
-	for _, one := range all[:min(len(all), mostNamed)] {
+	for _, one := range all[:min(len(all), maxNamed)] {
 		texts = append(texts, fmt.Sprintf(verb, one))
 	}
 	text := strings.Join(texts, ", ")
@@ -80,7 +80,7 @@ func list[T any](all []T, verb string) string {
 	return text
 }
 
-// noteIdle notes the nodes that a step finds as it would make them.
+// noteIdle records the nodes that are already in the step's target state.
 func (s *simulation) noteIdle(number int, step Step) {
 	down := step.kind == crash || step.kind == stop
 	if !down && step.kind != comeBack {
@@ -94,7 +94,7 @@ func (s *simulation) noteIdle(number int, step Step) {
 	}
 }
 
-// simulation is a cluster while steps are applied to it.
+// simulation is the mutable cluster state during a Run.
 type simulation struct {
 	before     Cluster
 	brokers    map[int32]*Broker
@@ -103,28 +103,29 @@ type simulation struct {
 	partitions []simulated
 	elections  []Election
 	idle       []Idle
-	// controllerFell is whether the node that was the controller went down.
-	controllerFell bool
+	// controllerFailed is whether the active controller went down or lost its
+	// majority.
+	controllerFailed bool
 }
 
-// simulated is a partition in each of the states that it may be in. The first is that
-// of nodes that went and came in the order in which the steps name them.
+// simulated holds all possible states of a partition. The first results from
+// handling nodes in the order in which the steps name them.
 type simulated struct {
 	fixed *Partition
-	// minISR is what the leader asks for, since Kafka 3.7 at most the replicas
-	// (kafka.cluster.Partition.effectiveMinIsr). The controller, which decides by it
-	// who is eligible, asks for at most the replicas of the topic's partition 0
+	// minISR is the leader's minimum, capped at the replica count since Kafka 3.7
+	// (kafka.cluster.Partition.effectiveMinIsr). controllerMinISR decides ELR
+	// membership, and is capped at the replica count of the topic's partition 0
 	// (ReplicationControlManager.getTopicEffectiveMinIsr).
 	minISR, controllerMinISR int
 	states                   []state
 }
 
-// mostStates bounds the states of one partition. It takes many nodes at once, again
-// and again, to get there.
-const mostStates = 64
+// maxStates bounds the states of one partition. Only many steps with many
+// simultaneous nodes reach it.
+const maxStates = 64
 
 func newSimulation(c Cluster) *simulation {
-	// Kafka's ids are not negative; -1 stands for none.
+	// Negative IDs mean "none" in Kafka.
 	c.Brokers = slices.DeleteFunc(slices.Clone(c.Brokers), func(b Broker) bool { return b.ID < 0 })
 	s := &simulation{before: c, brokers: map[int32]*Broker{}, voters: map[int32]*Voter{}, elr: c.ELR}
 	for _, b := range c.Brokers {
@@ -170,8 +171,8 @@ func (s *simulation) ids() []int32 {
 	return slices.Compact(ids)
 }
 
-// hasQuorum is whether more than half of the voters run. Voters that are not known
-// are taken to.
+// hasQuorum reports whether a majority of voters is up, and assumes so if the
+// voters are unknown.
 func (s *simulation) hasQuorum() bool {
 	up := 0
 	for _, v := range s.voters {
@@ -187,7 +188,7 @@ func (s *simulation) apply(step Step) {
 	case crash:
 		s.takeDown(step.nodes, false)
 	case stop:
-		// The brokers hand over while the voters among the nodes still vote.
+		// Brokers shut down before the voters do, so the current quorum applies.
 		s.takeDown(step.nodes, s.hasQuorum())
 	case comeBack:
 		s.bringBack(step.nodes)
@@ -196,7 +197,7 @@ func (s *simulation) apply(step Step) {
 	}
 }
 
-// takeDown ends nodes. handOver is whether their brokers get to hand over first.
+// takeDown stops nodes, with a controlled shutdown if handOver is true.
 func (s *simulation) takeDown(nodes []int32, handOver bool) {
 	var ended []int32
 	for _, node := range nodes {
@@ -215,18 +216,18 @@ func (s *simulation) takeDown(nodes []int32, handOver bool) {
 			v.Down = true
 		}
 		if c := s.before.Controller; c != nil && *c == node {
-			s.controllerFell = true
+			s.controllerFailed = true
 		}
 	}
 	if s.hasQuorum() {
 		s.fence(s.unnoticed(nodes))
 	} else {
-		s.controllerFell = true
+		s.controllerFailed = true
 	}
 }
 
-// unnoticed are the brokers that went down and are not fenced yet, those of the step
-// first.
+// unnoticed returns the brokers that are down or stale but not yet fenced,
+// starting with those in first.
 func (s *simulation) unnoticed(first []int32) []int32 {
 	var ids []int32
 	for _, id := range append(slices.Clone(first), s.ids()...) {
@@ -237,7 +238,8 @@ func (s *simulation) unnoticed(first []int32) []int32 {
 	return ids
 }
 
-// bringBack starts nodes. Without a majority their brokers wait to register.
+// bringBack starts nodes. Without a majority, their brokers cannot register
+// yet.
 func (s *simulation) bringBack(nodes []int32) {
 	for _, node := range nodes {
 		if v := s.voters[node]; v != nil {
@@ -260,10 +262,10 @@ func (s *simulation) bringBack(nodes []int32) {
 	s.register(waiting)
 }
 
-// fence is ReplicationControlManager.handleBrokerFenced, and
-// handleBrokerInControlledShutdown, which does the same to partitions.
+// fence models ReplicationControlManager.handleBrokerFenced and
+// handleBrokerInControlledShutdown, which affect partitions alike.
 func (s *simulation) fence(nodes []int32) {
-	s.inAnyOrder(nodes, func(p *simulated, t terms, one state, node int32) state {
+	s.inAnyOrder(nodes, func(p *simulated, t electionContext, one state, node int32) state {
 		if slices.Contains(one.isr, node) {
 			one, _ = t.alter(one, without(one.isr, node), p.allowed(), NoLeader)
 		}
@@ -274,11 +276,10 @@ func (s *simulation) fence(nodes []int32) {
 	}
 }
 
-// register is ClusterControlManager.registerBroker, with
-// ReplicationControlManager.handleBrokerShutdown and, once the broker is unfenced,
-// handleBrokerUnfenced.
+// register models ClusterControlManager.registerBroker, followed by
+// ReplicationControlManager.handleBrokerShutdown and handleBrokerUnfenced.
 func (s *simulation) register(nodes []int32) {
-	s.inAnyOrder(nodes, func(p *simulated, t terms, one state, node int32) state {
+	s.inAnyOrder(nodes, func(p *simulated, t electionContext, one state, node int32) state {
 		before := t
 		before.alive = func(replica int32) bool { return replica != node && t.alive(replica) }
 		switch inISR, inELR := slices.Contains(one.isr, node), slices.Contains(one.elr, node); {
@@ -298,7 +299,7 @@ func (s *simulation) register(nodes []int32) {
 	s.catchUp(nodes)
 }
 
-// allowed is the election that the controller holds by itself.
+// allowed returns the type of the controller's automatic elections.
 func (p *simulated) allowed() election {
 	if p.fixed.Unclean {
 		return unclean
@@ -335,7 +336,7 @@ func (s *simulation) elect(step Step) {
 	}
 	for _, tp := range step.partitions {
 		if !found[tp] {
-			found[tp] = true // told once
+			found[tp] = true // report it once
 			s.elections = append(s.elections, Election{TopicPartition: tp, Result: ElectionUnknownPartition})
 		}
 	}
@@ -348,11 +349,11 @@ func reasonOf(before, after state) Rule {
 	return after.rule
 }
 
-// electOne is ReplicationControlManager.electLeader.
+// electOne models ReplicationControlManager.electLeader.
 func (s *simulation) electOne(p *simulated, one state, kind stepKind) (state, ElectionResult) {
-	how, refused := preferred, ElectionPreferredUnavailable
+	how, failure := preferred, ElectionPreferredUnavailable
 	if kind == electUnclean {
-		how, refused = unclean, ElectionNobodyEligible
+		how, failure = unclean, ElectionNobodyEligible
 	}
 	switch {
 	case !s.hasQuorum():
@@ -361,15 +362,15 @@ func (s *simulation) electOne(p *simulated, one state, kind stepKind) (state, El
 		kind == electUnclean && one.leader != NoLeader:
 		return one, ElectionNotNeeded
 	}
-	next, changed := s.terms(p, s.isActive).alter(one, one.isr, how, NoLeader)
+	next, changed := s.electionContext(p, s.isActive).alter(one, one.isr, how, NoLeader)
 	if !changed {
-		return one, refused
+		return one, failure
 	}
 	return next, ElectionDone
 }
 
-func (s *simulation) terms(p *simulated, active func(int32) bool) terms {
-	return terms{
+func (s *simulation) electionContext(p *simulated, active func(int32) bool) electionContext {
+	return electionContext{
 		replicas: p.fixed.Replicas, minISR: p.controllerMinISR, elr: s.elr,
 		alive: func(replica int32) bool {
 			return active(replica) && !slices.Contains(p.fixed.FailedReplicas, replica)
@@ -377,14 +378,14 @@ func (s *simulation) terms(p *simulated, active func(int32) bool) terms {
 	}
 }
 
-// isActive is ClusterControlManager.isActive.
+// isActive models ClusterControlManager.isActive.
 func (s *simulation) isActive(id int32) bool {
 	b := s.brokers[id]
 	return b != nil && !b.Fenced
 }
 
-// catchUp lets replicas join the ISR that have a reason to: their broker came back, or
-// the partition has a new leader.
+// catchUp expands the ISR of every partition with a replica on a returned
+// broker.
 func (s *simulation) catchUp(returned []int32) {
 	for i := range s.partitions {
 		p := &s.partitions[i]
@@ -394,10 +395,10 @@ func (s *simulation) catchUp(returned []int32) {
 	}
 }
 
-// settle is the AlterPartition request of a leader whose followers have all caught up
-// (ReplicationControlManager.alterPartition).
+// settle models the AlterPartition request of a leader whose followers have all
+// caught up (ReplicationControlManager.alterPartition).
 func (p *simulated) settle(s *simulation) {
-	t := s.terms(p, s.isActive)
+	t := s.electionContext(p, s.isActive)
 	for j, one := range p.states {
 		if one.leader == NoLeader || !t.alive(one.leader) {
 			continue

@@ -193,7 +193,7 @@ func From(err error, target, doing, acl string) Problem {
 	return p
 }
 
-// isReadTimeout says whether the client's own patience for an answer was over.
+// isReadTimeout reports whether the client's read deadline expired.
 func isReadTimeout(err error) bool {
 	network, ok := errors.AsType[*net.OpError](err)
 	return ok && network.Op == "read" && network.Timeout()
@@ -216,7 +216,7 @@ func UnreachableCluster(client *kgo.Client, err error) Problem {
 	kafka, isKafka := errors.AsType[*kerr.Error](err)
 	late, isLate := errors.AsType[exchange.Late](err)
 	of, isAdvertised := errors.AsType[BrokerError](err)
-	why := err // of a connection that was closed: at its first read, or with the request unread
+	why := err // why a connection was closed
 	if isFirstRead {
 		why = firstRead
 	}
@@ -229,7 +229,7 @@ func UnreachableCluster(client *kgo.Client, err error) Problem {
 	case isLate:
 		p.Message = fmt.Sprintf("no broker could be reached before the timeout, although %s may be reachable; check the brokers' advertised addresses (%v)", where, late.Last)
 	case errors.Is(err, context.DeadlineExceeded):
-		p.Message = fmt.Sprintf("no broker responded at %s before the timeout; check the address, and whether the listener requires TLS or SASL (%s)", where, speaks(client))
+		p.Message = fmt.Sprintf("no broker responded at %s before the timeout; check the address, and whether the listener requires TLS or SASL (%s)", where, describeSecurity(client))
 	case isKafka:
 		p.Code = Code(kafka.Message)
 		p.Message = fmt.Sprintf("the broker at %s rejected the connection: %s (%s)", where, kafka.Message, strings.TrimSuffix(kafka.Description, "."))
@@ -250,10 +250,10 @@ func UnreachableCluster(client *kgo.Client, err error) Problem {
 	case isTLSAlert(err):
 		p.Message = fmt.Sprintf("the broker at %s rejected the TLS handshake; check the client certificate (%v)", where, err)
 	case isFirstRead, errors.Is(err, syscall.ECONNRESET):
-		p.Message = fmt.Sprintf("the broker at %s closed the connection immediately; check whether its listener requires TLS or SASL (%s; %v)", where, speaks(client), why)
-	case errors.Is(err, io.EOF) && logsIn(client):
+		p.Message = fmt.Sprintf("the broker at %s closed the connection immediately; check whether its listener requires TLS or SASL (%s; %v)", where, describeSecurity(client), why)
+	case errors.Is(err, io.EOF) && usesSASL(client):
 		p.Message = fmt.Sprintf("the broker at %s closed the connection during authentication; check the user, password and SASL mechanism (%v)", where, err)
-	case isAdvertised && of.Node >= 0: // the client's own addresses have negative numbers
+	case isAdvertised && of.Node >= 0: // seed brokers have negative IDs
 		p.Message = fmt.Sprintf("broker %d cannot be reached; check that it is up, and that its advertised address is reachable from here (%v)", of.Node, of.Err)
 	default:
 		p.Message = fmt.Sprintf("no broker responded at %s; check the address, and that a Kafka broker listens there (%v)", where, err)
@@ -261,7 +261,7 @@ func UnreachableCluster(client *kgo.Client, err error) Problem {
 	return p
 }
 
-// isCertificate says whether a broker's certificate was not accepted.
+// isCertificate reports whether a broker's certificate failed verification.
 func isCertificate(err error) bool {
 	_, verification := errors.AsType[*tls.CertificateVerificationError](err)
 	_, authority := errors.AsType[x509.UnknownAuthorityError](err)
@@ -270,38 +270,39 @@ func isCertificate(err error) bool {
 	return verification || authority || host || invalid
 }
 
-// hasOnlyCommonName reports whether a broker's certificate was refused because it has no subject
-// alternative name. Java falls back to the Common Name, and Go has not since 1.15.
+// hasOnlyCommonName reports whether a certificate was rejected for lacking a
+// subject alternative name. Java falls back to the Common Name; Go has not
+// since 1.15.
 func hasOnlyCommonName(err error) bool {
 	host, ok := errors.AsType[x509.HostnameError](err)
 	return ok && host.Certificate.Subject.CommonName == host.Host && len(host.Certificate.DNSNames)+len(host.Certificate.IPAddresses) == 0
 }
 
-// wantsTLS reports whether a client without TLS was answered by a TLS alert. kgo has no type for
-// that error.
+// wantsTLS reports whether a plaintext client received a TLS alert. kgo has no
+// error type for that.
 func wantsTLS(err error) bool { return err != nil && strings.Contains(err.Error(), "tls alert record") }
 
-// isTLSAlert says whether the other side ended the handshake.
+// isTLSAlert reports whether the peer aborted the handshake.
 func isTLSAlert(err error) bool {
 	network, ok := errors.AsType[*net.OpError](err)
 	return ok && network.Op == "remote error"
 }
 
-func logsIn(client *kgo.Client) bool {
+func usesSASL(client *kgo.Client) bool {
 	mechanisms, _ := client.OptValue(kgo.SASL).([]sasl.Mechanism)
 	return len(mechanisms) > 0
 }
 
-// speaks says what the client is set up to speak.
-func speaks(client *kgo.Client) string {
+// describeSecurity says whether the client uses TLS and SASL.
+func describeSecurity(client *kgo.Client) string {
 	withTLS, _ := client.OptValue(kgo.DialTLS).(bool)
 	how := "neither"
 	switch {
-	case withTLS && logsIn(client):
+	case withTLS && usesSASL(client):
 		how = "both"
 	case withTLS:
 		how = "TLS only"
-	case logsIn(client):
+	case usesSASL(client):
 		how = "SASL only"
 	}
 	return "this client is set up for " + how

@@ -44,13 +44,13 @@ func (r *Reasons) Problems(problem func(err error, which, target string) Problem
 
 // FewOf formats the first three names, and counts the rest.
 func FewOf(names []string) string {
-	const most = 3
+	const limit = 3
 	var quoted []string
-	for _, name := range names[:min(most, len(names))] {
+	for _, name := range names[:min(limit, len(names))] {
 		quoted = append(quoted, fmt.Sprintf("%q", name))
 	}
 	text := strings.Join(quoted, ", ")
-	if rest := len(names) - most; rest > 0 {
+	if rest := len(names) - limit; rest > 0 {
 		text += fmt.Sprintf(" and %d more", rest)
 	}
 	return text

@@ -8,42 +8,42 @@ import (
 	"time"
 )
 
-// evidence is what was seen, a sentence each.
+// evidence is a list of observations, one sentence each.
 type evidence []string
 
 func (e *evidence) note(format string, args ...any) { *e = append(*e, fmt.Sprintf(format, args...)) }
 
-// election is one partition before and after an election, and which brokers were
-// live then.
+// election holds a partition and the live brokers, before and after an
+// election.
 type election struct {
 	before, after Partition
 	wereLive      []int32
 	areLive       []int32
 	unseen        int32
-	gap           time.Duration // between the looks
-	// lost is who led last, where the partition has been without a leader since although
-	// replicas could lead; nil if that is not so.
+	gap           time.Duration // between the two polls
+	// lost is the last leader of a partition that has been leaderless despite
+	// electable replicas, or nil.
 	lost *lostLeader
 }
 
-// lostLeader led a partition in an epoch.
+// lostLeader is a former leader and its epoch.
 type lostLeader struct {
 	node  int32
 	epoch *int32
 }
 
-// longestGap is how far apart two looks may lie for what was not seen between them to
-// be ruled out: that a broker went and came back.
+// longestGap is the longest time between polls that rules out an unobserved
+// broker restart.
 const longestGap = 5 * time.Second
 
-// cause follows the rules by which the controller elects
-// (PartitionChangeBuilder.electLeader): it keeps a leader that is live and in sync,
-// unless a preferred election is held or the replicas are moved.
+// cause infers the cause from the controller's rules
+// (PartitionChangeBuilder.electLeader): it keeps a live, in-sync leader except
+// in a preferred election or a reassignment.
 func (e election) cause() (Cause, []string) {
 	before, after := e.before, e.after
 	var seen evidence
 	if e.unseen > 0 {
-		seen.note("the epoch went from %d to %d: %s", *before.LeaderEpoch, *after.LeaderEpoch, passed(e.unseen))
+		seen.note("the epoch went from %d to %d: %s", *before.LeaderEpoch, *after.LeaderEpoch, describeUnseen(e.unseen))
 		if left := slices.DeleteFunc(without(before.ISR, after.ISR), func(n int32) bool { return before.Leader != nil && n == *before.Leader }); len(left) > 0 {
 			seen.note("or fewer: with ZooKeeper, and before Kafka 3.6, the epoch also increases when a follower leaves the ISR, as brokers %s did", list(left))
 		}
@@ -81,8 +81,8 @@ func (e election) cause() (Cause, []string) {
 		return e.fromLive(moved, &seen)
 	}
 	if after.Leader == nil {
-		if able := e.able(); len(able) > 0 {
-			seen.note("brokers %s are live and in sync, but none has been elected yet", list(able))
+		if electable := e.electable(); len(electable) > 0 {
+			seen.note("brokers %s are live and in sync, but none has been elected yet", list(electable))
 		} else {
 			seen.note("no in-sync replica could take over")
 		}
@@ -91,16 +91,16 @@ func (e election) cause() (Cause, []string) {
 	return e.mayBeUnclean(CauseBrokerGone, &seen)
 }
 
-// able are the replicas that are live and in sync. A partition without a leader that has
-// some is about to get one: a broker with ZooKeeper tells of none from when the leader is
-// gone until another is elected.
-func (e election) able() []int32 {
+// electable returns the live, in-sync replicas. A leaderless partition that has
+// any is about to get a leader: in ZooKeeper mode, brokers report none until
+// the election completes.
+func (e election) electable() []int32 {
 	return slices.DeleteFunc(slices.Clone(e.after.ISR), func(node int32) bool {
 		return !slices.Contains(e.areLive, node) || slices.Contains(e.after.Offline, node)
 	})
 }
 
-// fromLive is an election away from a leader that is live and in sync.
+// fromLive handles an election that replaced a live, in-sync leader.
 func (e election) fromLive(moved bool, seen *evidence) (Cause, []string) {
 	before, after := e.before, e.after
 	seen.note("broker %d is live and in sync", *before.Leader)
@@ -115,7 +115,7 @@ func (e election) fromLive(moved bool, seen *evidence) (Cause, []string) {
 	return CauseUnknown, *seen
 }
 
-// fromNone is an election of a partition that had no leader.
+// fromNone handles a partition that had no leader.
 func (e election) fromNone(seen *evidence) (Cause, []string) {
 	before, after := e.before, e.after
 	if after.Leader == nil {
@@ -150,8 +150,9 @@ func (e election) fromNone(seen *evidence) (Cause, []string) {
 	return CauseBrokerBack, *seen
 }
 
-// mayBeUnclean tells an unclean election from a clean one. The new leader alone is
-// in sync after either, where nobody else was.
+// mayBeUnclean returns CauseUnclean if the new leader was not eligible, and
+// otherwise the given cause. An ISR of only the new leader is not proof,
+// because a clean election can also leave one.
 func (e election) mayBeUnclean(otherwise Cause, seen *evidence) (Cause, []string) {
 	before, after := e.before, e.after
 	to := *after.Leader
@@ -176,7 +177,7 @@ func inEpoch(epoch *int32) string {
 	return fmt.Sprintf(" (epoch %d)", *epoch)
 }
 
-func passed(unseen int32) string {
+func describeUnseen(unseen int32) string {
 	if unseen == 1 {
 		return "one intermediate election was not observed"
 	}

@@ -104,14 +104,14 @@ func TestAnElectionThatFollowsLateHasItsCause(t *testing.T) {
 			d.Partitions(PartitionsLook{At: at, Brokers: []int32{1, 2, 3}, Partitions: []Partition{part(1, 5, 1, 2, 3)}})
 			for i, look := range test.looks {
 				at = at.Add(time.Second)
-				var told []*LeaderChange
+				var reported []*LeaderChange
 				for _, e := range d.Partitions(PartitionsLook{At: at, Brokers: look.brokers, Partitions: []Partition{look.part}}) {
 					if e.Leader != nil {
-						told = append(told, e.Leader)
+						reported = append(reported, e.Leader)
 					}
 				}
-				if len(told) != 1 || told[0].Cause != look.cause || !strings.Contains(strings.Join(told[0].Evidence, "; "), look.says) {
-					t.Fatalf("look %d: %+v, want %s with %q", i, told, look.cause, look.says)
+				if len(reported) != 1 || reported[0].Cause != look.cause || !strings.Contains(strings.Join(reported[0].Evidence, "; "), look.says) {
+					t.Fatalf("look %d: %+v, want %s with %q", i, reported, look.cause, look.says)
 				}
 			}
 			if len(d.lost) != 0 {
@@ -147,14 +147,14 @@ func TestARisingEpochIsNoElection(t *testing.T) {
 			d := NewDiffer(Config{})
 			d.Partitions(PartitionsLook{At: start, Brokers: []int32{1, 2, 3}, Partitions: []Partition{test.before}})
 			events := d.Partitions(PartitionsLook{At: start.Add(time.Second), Brokers: []int32{1, 2, 3}, Partitions: []Partition{test.after}})
-			told := map[Kind]int{}
+			reported := map[Kind]int{}
 			for _, e := range events {
-				told[e.Kind]++
+				reported[e.Kind]++
 			}
-			if elected := told[KindLeader] > 0; elected != test.elected {
+			if elected := reported[KindLeader] > 0; elected != test.elected {
 				t.Errorf("an election is reported: %v", elected)
 			}
-			if left := told[KindISR] > 0; left != !slices.Equal(test.before.ISR, test.after.ISR) {
+			if left := reported[KindISR] > 0; left != !slices.Equal(test.before.ISR, test.after.ISR) {
 				t.Errorf("a change of the ISR is reported: %v", left)
 			}
 		})

@@ -11,22 +11,21 @@ type Differ struct {
 	config Config
 	named  map[string]bool // config.Topics
 
-	brokers      []int32
-	addresses    map[int32]string
-	topics       map[string]*topicState // nil before the first look
-	partitionsAt time.Time
-	// partitionLooks counts the looks at partitions.
-	partitionLooks int
-	// lost are the last leaders of partitions that are without one, although replicas
-	// could lead.
+	brokers        []int32
+	addresses      map[int32]string
+	topics         map[string]*topicState // nil before the first poll
+	partitionsAt   time.Time
+	partitionPolls int
+	// lost holds the last leaders of partitions that are leaderless despite
+	// electable replicas.
 	lost map[partitionKey]lostLeader
 
 	controller   *Controller
 	controllerAt time.Time
 
-	groups groups
-	lags   map[string]map[partitionKey]*lagState // by group
-	blind  map[sightKey]*blindness
+	groups  groups
+	lags    map[string]map[partitionKey]*lagState // by group
+	outages map[outageKey]*outage
 }
 
 // Config configures a [Differ]. The zero value is ready to use.
@@ -58,10 +57,10 @@ func NewDiffer(config Config) *Differ {
 	config.Patience = cmp.Or(config.Patience, defaultPatience)
 	return &Differ{
 		config: config, named: setOf(config.Topics),
-		lost:   map[partitionKey]lostLeader{},
-		groups: groups{known: map[string]*groupState{}, held: map[string]*heldGroup{}},
-		lags:   map[string]map[partitionKey]*lagState{},
-		blind:  map[sightKey]*blindness{},
+		lost:    map[partitionKey]lostLeader{},
+		groups:  groups{known: map[string]*groupState{}, held: map[string]*heldGroup{}},
+		lags:    map[string]map[partitionKey]*lagState{},
+		outages: map[outageKey]*outage{},
 	}
 }
 
@@ -69,11 +68,11 @@ func NewDiffer(config Config) *Differ {
 func (d *Differ) Controller(look ControllerLook) []Event {
 	before, after := d.controller, d.controllerAt
 	if before != nil && look.Epoch < before.Epoch {
-		return nil // from a node that has not heard of the last election
+		return nil // a stale response
 	}
 	if before != nil && look.Epoch == before.Epoch && look.Node == nil {
-		// The epoch had a leader: who says otherwise has not heard of it, or has lost
-		// it, and then a new epoch follows.
+		// This epoch already had a leader. Either the response is stale, or a new
+		// epoch will follow.
 		return nil
 	}
 	now := look.Controller

@@ -21,7 +21,8 @@ type Elected struct {
 	PayloadText *string `json:"payloadText"`
 }
 
-// sameElected says whether nothing changed between two verdicts, as far as both are known.
+// sameElected reports whether two election results are equal, or either is
+// unknown.
 func sameElected(a, b *Elected) bool {
 	return a == nil || b == nil || a.Ballot == b.Ballot && equal(a.Member, b.Member) && a.HandsOver == b.HandsOver &&
 		a.Priority == b.Priority && bytes.Equal(a.Payload, b.Payload)

@@ -17,7 +17,7 @@ func (d *Differ) Eligible(partitions []Partition) {
 	}
 }
 
-// isSame says that nothing that matters to elections differs.
+// isSame compares the fields that matter to elections.
 func isSame(a, b Partition) bool {
 	return a.TopicID == b.TopicID && equal(a.LeaderEpoch, b.LeaderEpoch) && equal(a.Leader, b.Leader) && slices.Equal(a.ISR, b.ISR)
 }

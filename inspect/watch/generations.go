@@ -6,16 +6,16 @@ import (
 	"time"
 )
 
-// generationByLooks finds a rebalance that completed between two looks at a settled
-// group, nil if there is no trace of one. A classic group that rebalances faster than
-// it is looked at, with nothing changed, leaves none, unless its members tell the
-// generation that they joined with. An election in which somebody else leads does.
-func generationByLooks(state *groupState, now Group, after, at time.Time) *GenerationChange {
-	before := state.told
+// generationFromPolls detects a rebalance between two polls of a stable group,
+// or returns nil. A quick classic rebalance that changes nothing is visible
+// only if members report their previous generation, or an election has a new
+// result.
+func generationFromPolls(state *groupState, now Group, after, at time.Time) *GenerationChange {
+	before := state.reported
 	change := changeOf(before, now, SourcePoll)
 	notSettled := !state.unsettledAt.IsZero()
 	advanced := !equal(change.From, change.To) && change.To != nil && change.From != nil
-	rejoined := joinedAnew(before, now)
+	rejoined := anyRejoined(before, now)
 	voted := !sameElected(before.Elected, now.Elected)
 	if !notSettled && !advanced && !rejoined && !voted && len(change.Joined)+len(change.Left) == 0 && (change.Moved == nil || *change.Moved == 0) {
 		return nil
@@ -32,7 +32,7 @@ func generationByLooks(state *groupState, now Group, after, at time.Time) *Gener
 	return change
 }
 
-// notStable bounds how long a group that is settled at a time was not, from the looks.
+// notStable bounds, from polls, how long a now stable group was unstable.
 func notStable(state *groupState, after, at time.Time) Span {
 	if state.unsettledAt.IsZero() {
 		return Span{AtMost: Millis(at.Sub(after))}
@@ -40,13 +40,13 @@ func notStable(state *groupState, after, at time.Time) Span {
 	span := Span{AtLeast: Millis(max(0, after.Sub(state.unsettledAt)))}
 	from := state.settledAt
 	if from.IsZero() {
-		from = state.unsettledAt // it never was, as far as is known
+		from = state.unsettledAt // it was never observed stable
 	}
 	span.AtMost = Millis(at.Sub(from))
 	return span
 }
 
-// changeOf says what differs between two generations.
+// changeOf compares two generations.
 func changeOf(before, now Group, source Source) *GenerationChange {
 	change := &GenerationChange{
 		Group: now.Group, From: before.Generation, To: now.Generation,
@@ -81,8 +81,8 @@ func membersByID(g Group) map[string]Member {
 	return members
 }
 
-// moved counts the partitions whose owner is another one or none, nil if not all
-// assignments are known.
+// moved counts the partitions whose owner changed, or returns nil if an
+// assignment is unknown.
 func moved(before, now Group) *int {
 	were, known := owners(before)
 	are, knownNow := owners(now)
@@ -118,8 +118,8 @@ func owners(g Group) (map[partitionKey]string, bool) {
 	return all, true
 }
 
-// joinedWith is the highest generation that members say they had when they joined the
-// present one, nil if none does.
+// joinedWith returns the highest previous generation that members reported when
+// joining, or nil.
 func joinedWith(g Group) *int32 {
 	var highest *int32
 	for _, m := range g.Members {
@@ -130,8 +130,8 @@ func joinedWith(g Group) *int32 {
 	return highest
 }
 
-// joinedAnew says whether a member that stayed has joined again.
-func joinedAnew(before, now Group) bool {
+// anyRejoined reports whether an existing member has rejoined.
+func anyRejoined(before, now Group) bool {
 	were := membersByID(before)
 	for _, m := range now.Members {
 		if was, stayed := were[m.ID]; stayed && was.JoinedWith != nil && m.JoinedWith != nil && *was.JoinedWith != *m.JoinedWith {

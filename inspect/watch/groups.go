@@ -6,67 +6,69 @@ import (
 	"time"
 )
 
-// groups is what is known of the groups.
+// groups is the state of all watched groups.
 type groups struct {
 	known map[string]*groupState
-	// held are groups that were seen for the first time, and are told when it is known
-	// which of their records come after that look.
+	// held are newly observed groups. They are reported once their log records
+	// can be ordered relative to the poll.
 	held map[string]*heldGroup
-	// logged are the partitions of __consumer_offsets whose records come in.
+	// logged holds the partitions of __consumer_offsets that are being tailed.
 	logged map[int32]bool
 }
 
-// groupState is one group.
+// groupState reconciles the polls and the log records of one group.
 type groupState struct {
-	// seen is the last look, at which the group was there or absent.
+	// seen is the result of the last poll.
 	seen   Group
 	at     time.Time
 	absent bool
-	// told is the group as the last event or snapshot of it told.
-	told Group
-	// settledAt is the last time at which it was seen settled, and unsettledAt the
-	// first after that at which it was not; zero while it is settled.
+	// reported is the group as of the last event or snapshot.
+	reported Group
+	// settledAt is when it was last observed stable. unsettledAt is the first
+	// unstable observation after that, or zero.
 	settledAt, unsettledAt time.Time
 
-	// placed: it is known which of its records come after told, so they tell what
-	// changes. Else looks do.
-	placed bool
-	// answered is when the last look was answered, zero once the log was read after
-	// that, or tells of something else.
-	answered time.Time
-	// pending is a rebalance that looks show and the log has yet to tell, and passed
-	// how often it was read to its end since and did not.
-	pending *Event
-	passed  int
-	// owed: told is from looks, and a record of the same may follow.
-	owed bool
-	// ended: the log has its end, and nothing after that so far.
-	ended bool
-	// endOwed is when it was seen to be gone, which was told, while the log has yet to say
-	// so; else zero.
-	endOwed time.Time
+	// followsLog means that new records are known to be later than reported, so
+	// events come from the log. Otherwise they come from polls.
+	followsLog bool
+	// respondedAt is when the last poll's response arrived. It is cleared by a
+	// later read of the log, or by a record of the group.
+	respondedAt time.Time
+	// pending is a polled rebalance that the log has not shown yet. emptyReads
+	// counts the complete log reads since then.
+	pending    *Event
+	emptyReads int
+	// recordExpected means that reported came from polls, so a duplicate record
+	// may follow.
+	recordExpected bool
+	// tombstoned means that the group's latest record is a tombstone.
+	tombstoned bool
+	// awaitsTombstone is when the group's deletion was reported, until the log
+	// confirms it. Otherwise it is zero.
+	awaitsTombstone time.Time
 }
 
-// heldGroup is a group that is not told yet.
+// heldGroup is a group that has not been reported yet.
 type heldGroup struct {
 	group Group
-	// at is when it was looked at last, since when first.
+	// at is its last poll, and since its first.
 	at, since time.Time
-	// answered is as in groupState.
-	answered time.Time
-	appeared bool
+	// respondedAt is as in groupState.
+	respondedAt time.Time
+	appeared    bool
 }
 
 const (
 	typeClassic = "classic"
 	partLog     = "log"
 
-	// logDelay is how long what looks show waits for a log that is not read to its end.
+	// logDelay is how long a polled change waits for a lagging log reader.
 	logDelay = 12 * time.Second
-	// mostPassed is how often the log is read to its end until what it did not tell is
-	// told from looks. Coordinators show an empty group a moment before its record can
-	// be read; servers that are not Kafka may not write any.
-	mostPassed = 2
+	// maxEmptyReads is how many complete log reads may lack a record before the
+	// polled change is reported instead. A coordinator shows an empty group
+	// slightly before its record is readable, and other Kafka implementations may
+	// write none.
+	maxEmptyReads = 2
 )
 
 // Groups processes a poll of one coordinator's groups, and returns the resulting events.
@@ -74,7 +76,7 @@ func (d *Differ) Groups(look GroupsLook) []Event {
 	if look.Answered.IsZero() {
 		look.Answered = look.At
 	}
-	var fresh firstLooks
+	var fresh newGroups
 	var events []Event
 	isNew, forgotten := setOf(look.Appeared), setOf(look.Forgotten)
 	sorted := slices.SortedFunc(slices.Values(look.Groups), func(a, b Group) int { return cmp.Compare(a.Group, b.Group) })
@@ -89,7 +91,7 @@ func (d *Differ) Groups(look GroupsLook) []Event {
 		default:
 			delete(d.groups.held, now.Group)
 			d.groups.known[now.Group] = newGroupState(now, look.At)
-			d.groups.known[now.Group].answered = look.Answered
+			d.groups.known[now.Group].respondedAt = look.Answered
 			fresh.add(now, appeared, look.At)
 		}
 	}
@@ -98,7 +100,7 @@ func (d *Differ) Groups(look GroupsLook) []Event {
 		state, known := d.groups.known[name]
 		switch {
 		case !known && forgotten[name]:
-			continue // it was listed, and is not to be seen
+			continue // it was listed, but never described
 		case !known:
 			d.groups.known[name] = &groupState{absent: true, at: look.At}
 			fresh.absent = append(fresh.absent, name)
@@ -106,8 +108,8 @@ func (d *Differ) Groups(look GroupsLook) []Event {
 		case !state.absent:
 			events = append(events, vanished(state.seen, state.at, look.At))
 			gone := groupState{absent: true, at: look.At, seen: Group{OffsetsPartition: state.seen.OffsetsPartition}}
-			if state.placed && !state.ended {
-				gone.endOwed = look.Answered
+			if state.followsLog && !state.tombstoned {
+				gone.awaitsTombstone = look.Answered
 			}
 			*state = gone
 		default:
@@ -131,18 +133,18 @@ func setOf(names []string) map[string]bool {
 	return set
 }
 
-// forget leaves nothing of a group, so that a long watch of groups that come and go does
-// not grow.
+// forget drops all state of a group, so that short-lived groups do not leak
+// memory.
 func (d *Differ) forget(name string) {
 	delete(d.groups.known, name)
 	delete(d.lags, name)
-	delete(d.blind, keyOf("group "+name, nil))
+	delete(d.outages, keyOf("group "+name, nil))
 }
 
-// hold keeps a group that is seen for the first time until the log was read after it
-// was looked at, and says whether it does.
+// hold defers a newly observed group until the log has been read past the poll,
+// and reports whether it did.
 func (d *Differ) hold(now Group, appeared bool, look GroupsLook) bool {
-	if now.Type != typeClassic || !d.isLogged(now) || d.isBlind(partLog, look.Node) {
+	if now.Type != typeClassic || !d.isLogged(now) || d.hasOutage(partLog, look.Node) {
 		return false
 	}
 	held := d.groups.held[now.Group]
@@ -153,19 +155,19 @@ func (d *Differ) hold(now Group, appeared bool, look GroupsLook) bool {
 	if look.At.Sub(held.since) >= logDelay {
 		return false
 	}
-	held.group, held.at, held.answered = now, look.At, look.Answered
+	held.group, held.at, held.respondedAt = now, look.At, look.Answered
 	held.appeared = held.appeared || appeared
 	return true
 }
 
-// firstLooks are groups that are told for the first time.
-type firstLooks struct {
+// newGroups collects the groups that are reported for the first time.
+type newGroups struct {
 	groups   []Group
 	absent   []string
 	appeared []Event
 }
 
-func (f *firstLooks) add(now Group, isNew bool, at time.Time) {
+func (f *newGroups) add(now Group, isNew bool, at time.Time) {
 	if isNew {
 		f.appeared = append(f.appeared, appearedWith(now, time.Time{}, at))
 	} else {
@@ -173,7 +175,7 @@ func (f *firstLooks) add(now Group, isNew bool, at time.Time) {
 	}
 }
 
-func (f *firstLooks) events(at time.Time) []Event {
+func (f *newGroups) events(at time.Time) []Event {
 	if len(f.groups)+len(f.absent) == 0 {
 		return f.appeared
 	}
@@ -182,7 +184,7 @@ func (f *firstLooks) events(at time.Time) []Event {
 }
 
 func newGroupState(now Group, at time.Time) *groupState {
-	state := &groupState{seen: now, told: now, at: at, settledAt: at}
+	state := &groupState{seen: now, reported: now, at: at, settledAt: at}
 	if !now.Settled() {
 		state.settledAt, state.unsettledAt = time.Time{}, at
 	}
@@ -196,7 +198,8 @@ func appeared(now Group, after, at time.Time) Event {
 	}}
 }
 
-// appearedWith is a group that appeared of whose members nothing else tells.
+// appearedWith is like appeared, but lists the members because no generation
+// event will.
 func appearedWith(now Group, after, at time.Time) Event {
 	event := appeared(now, after, at)
 	for _, m := range now.Members {
@@ -209,9 +212,10 @@ func vanished(was Group, after, at time.Time) Event {
 	return Event{Kind: KindGroup, At: at, After: after, Group: &GroupChange{Group: was.Group, From: &was.State, FromType: &was.Type}}
 }
 
-// begunAnew says whether a group that has epochs is another one than before: epochs only
-// grow, unless the log of the coordinator lost its end, and then members stay.
-func begunAnew(before, now Group) bool {
+// wasRecreated reports whether a group with epochs was deleted and recreated.
+// Its epoch can otherwise decrease only if the coordinator's log was truncated,
+// in which case members remain.
+func wasRecreated(before, now Group) bool {
 	if before.Type != now.Type || before.Type == typeClassic || before.Generation == nil || now.Generation == nil || *now.Generation >= *before.Generation {
 		return false
 	}
@@ -219,24 +223,24 @@ func begunAnew(before, now Group) bool {
 	return !slices.ContainsFunc(now.Members, func(m Member) bool { _, was := were[m.ID]; return was })
 }
 
-// groupEvents compares a group with what was known of it.
+// groupEvents compares a polled group with its known state.
 func (d *Differ) groupEvents(state *groupState, now Group, look GroupsLook) []Event {
 	at := look.At
 	if state.absent {
-		after, endOwed := state.at, state.endOwed
+		after, awaitsTombstone := state.at, state.awaitsTombstone
 		*state = *newGroupState(now, at)
-		state.answered = look.Answered
+		state.respondedAt = look.Answered
 		if now.Type == typeClassic && d.isLogged(now) {
-			// All of its records come after it was absent.
-			state.told, state.endOwed, state.placed = Group{}, endOwed, true
+			// The group was absent, so all of its records are new.
+			state.reported, state.awaitsTombstone, state.followsLog = Group{}, awaitsTombstone, true
 			return []Event{appeared(now, after, at)}
 		}
 		return []Event{appearedWith(now, after, at)}
 	}
 	if at.Before(state.settledAt) {
-		return nil // the log has told more than this look could see
+		return nil // the log is ahead of this poll
 	}
-	if begunAnew(state.told, now) {
+	if wasRecreated(state.reported, now) {
 		was, after := state.seen, state.at
 		if now.OffsetsPartition == nil {
 			now.OffsetsPartition = was.OffsetsPartition
@@ -248,11 +252,11 @@ func (d *Differ) groupEvents(state *groupState, now Group, look GroupsLook) []Ev
 	if now.OffsetsPartition == nil {
 		now.OffsetsPartition = before.OffsetsPartition
 	}
-	state.seen, state.at, state.answered = now, at, look.Answered
+	state.seen, state.at, state.respondedAt = now, at, look.Answered
 	var events []Event
 	members := len(now.Members)
 	if before.Type != now.Type {
-		state.unplace()
+		state.usePolls()
 		events = append(events, Event{Kind: KindGroup, At: at, After: after, Group: &GroupChange{
 			Group: now.Group, From: &before.State, To: &now.State, FromType: &before.Type, ToType: &now.Type, Members: &members,
 		}})
@@ -268,53 +272,55 @@ func (d *Differ) groupEvents(state *groupState, now Group, look GroupsLook) []Ev
 		}
 		return events
 	}
-	if change := generationByLooks(state, now, after, at); change != nil && state.pending == nil {
-		state.pending, state.passed = &Event{Kind: KindGeneration, At: at, After: after, Generation: change}, 0
+	if change := generationFromPolls(state, now, after, at); change != nil && state.pending == nil {
+		state.pending, state.emptyReads = &Event{Kind: KindGeneration, At: at, After: after, Generation: change}, 0
 	}
-	if state.settledAt, state.unsettledAt = at, (time.Time{}); !d.waitsForTheLog(state, look) {
-		events = append(events, state.tellFromLooks()...)
+	if state.settledAt, state.unsettledAt = at, (time.Time{}); !d.waitsForLog(state, look) {
+		events = append(events, state.reportFromPolls()...)
 	}
 	return events
 }
 
-// waitsForTheLog says whether what looks show of a group is left to the log to tell.
-func (d *Differ) waitsForTheLog(state *groupState, look GroupsLook) bool {
-	if !state.placed {
+// waitsForLog reports whether polled changes should be left for the log to
+// report.
+func (d *Differ) waitsForLog(state *groupState, look GroupsLook) bool {
+	if !state.followsLog {
 		return false
 	}
 	if state.pending == nil {
 		return true
 	}
-	if late := look.At.Sub(state.pending.At) >= logDelay; late || d.isBlind(partLog, look.Node) {
-		state.unplace()
+	if late := look.At.Sub(state.pending.At) >= logDelay; late || d.hasOutage(partLog, look.Node) {
+		state.usePolls()
 		return false
 	}
-	return state.passed < mostPassed
+	return state.emptyReads < maxEmptyReads
 }
 
-// tellFromLooks takes a group that is settled for what it looks like.
-func (s *groupState) tellFromLooks() []Event {
+// reportFromPolls accepts the polled state of a stable group, and returns any
+// pending event.
+func (s *groupState) reportFromPolls() []Event {
 	event := s.pending
 	if event != nil {
-		s.owed = true
-		// More may have happened since it was first seen.
-		moved := changeOf(s.told, s.seen, SourcePoll)
+		s.recordExpected = true
+		// Include the changes since the event became pending.
+		moved := changeOf(s.reported, s.seen, SourcePoll)
 		g := event.Generation
 		g.Joined, g.Left, g.Moved, g.Members, g.Assignor, g.ToElected = moved.Joined, moved.Left, moved.Moved, moved.Members, moved.Assignor, moved.ToElected
 	}
-	s.told, s.pending, s.passed = s.seen, nil, 0
+	s.reported, s.pending, s.emptyReads = s.seen, nil, 0
 	if event == nil {
 		return nil
 	}
 	return []Event{*event}
 }
 
-// unplace leaves it to looks to tell of a group. Which generation it is in is not
-// known then.
-func (s *groupState) unplace() {
-	s.placed, s.ended, s.endOwed = false, false, time.Time{}
-	if s.told.Type == typeClassic {
-		s.told.Generation, s.told.Leader = nil, nil
+// usePolls switches a group's events to polling, which has no classic
+// generation or leader.
+func (s *groupState) usePolls() {
+	s.followsLog, s.tombstoned, s.awaitsTombstone = false, false, time.Time{}
+	if s.reported.Type == typeClassic {
+		s.reported.Generation, s.reported.Leader = nil, nil
 	}
 }
 

@@ -72,7 +72,7 @@ func TestARebalanceBetweenTwoLooksShows(t *testing.T) {
 	for name, test := range map[string]struct {
 		before, after Group
 		unseen        *int32
-		told          bool
+		reported      bool
 	}{
 		"nothing":               {group("Stable", member("a", 0)), group("Stable", member("a", 0)), nil, false},
 		"another member":        {group("Stable", member("a", 0)), group("Stable", member("b", 0)), nil, true},
@@ -84,11 +84,11 @@ func TestARebalanceBetweenTwoLooksShows(t *testing.T) {
 		d := NewDiffer(Config{})
 		looks(d, 0, test.before)
 		e := looks(d, time.Second, test.after)
-		if (len(e) > 0) != test.told || len(e) > 1 {
+		if (len(e) > 0) != test.reported || len(e) > 1 {
 			t.Errorf("%s: %+v", name, e)
 			continue
 		}
-		if test.told && !equal(e[0].Generation.Unseen, test.unseen) {
+		if test.reported && !equal(e[0].Generation.Unseen, test.unseen) {
 			t.Errorf("%s: unseen %v", name, e[0].Generation.Unseen)
 		}
 	}
@@ -223,16 +223,16 @@ func TestWhatIsLostAtABrokerThatGoesIsOverWhereBrokersAreNotTold(t *testing.T) {
 		t.Fatalf("a moment is told: %+v", e)
 	}
 	events := d.Gone([]int32{1}, after(4*time.Second))
-	var told []string
+	var reported []string
 	for _, e := range events {
 		if e.Kind != KindSight || !e.At.Equal(after(4*time.Second)) || !e.After.Equal(start) || e.Sight.Lost || e.Sight.Node == nil || e.Sight.For.Duration() != 4*time.Second {
 			t.Errorf("%+v %+v", e, e.Sight)
 			continue
 		}
-		told = append(told, fmt.Sprint(e.Sight.Part, " ", *e.Sight.Node))
+		reported = append(reported, fmt.Sprint(e.Sight.Part, " ", *e.Sight.Node))
 	}
-	if !slices.Equal(told, []string{"groups 1", "log 1"}) {
-		t.Errorf("of %v it is told that it is over", told)
+	if !slices.Equal(reported, []string{"groups 1", "log 1"}) {
+		t.Errorf("of %v it is told that it is over", reported)
 	}
 	if e := d.Saw("groups", node(1), "list", after(10*time.Second)); len(e) > 0 {
 		t.Errorf("it is told twice that it is over: %+v", e)

@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// lagForgotten is after how long a partition is forgotten that a group does not tell of any
-// more: its topic or its offset is gone.
-const lagForgotten = 10 * time.Minute
+// lagExpiry is how long a partition may be missing from polls before it is
+// forgotten, as when its topic or offset is deleted.
+const lagExpiry = 10 * time.Minute
 
-// lagState is how far a group is with one partition.
+// lagState is a group's progress in one partition.
 type lagState struct {
 	committed int64
 	lag       int64
-	since     time.Time // when committed was first seen with something left to read
+	since     time.Time // when committed was first observed with lag
 	at        time.Time
 	stalled   bool
 	owner     string
@@ -31,7 +31,7 @@ func (d *Differ) Offsets(look OffsetsLook) []Event {
 	if !known || state.absent {
 		return nil
 	}
-	owned, assignmentsKnown := owners(state.told)
+	owned, assignmentsKnown := owners(state.reported)
 	settled := state.unsettledAt.IsZero()
 	lags := d.lags[look.Group]
 	if lags == nil {
@@ -54,17 +54,17 @@ func (d *Differ) Offsets(look OffsetsLook) []Event {
 		case was.lag <= 0:
 			was.since = look.At
 		case !was.stalled && (!settled || !assignmentsKnown || owner == "" || owner != was.owner):
-			// Nobody has been told for so long to read it.
+			// A stall requires one owner for the whole period.
 			was.since, was.owner = look.At, owner
 		case !was.stalled && look.At.Sub(later(was.since, o.Due)) >= d.config.StallAfter:
 			was.since = later(was.since, o.Due)
-			event := lagEvent(look, o, lag, true, look.At.Sub(was.since), memberRef(state.told, owner), was.at)
+			event := lagEvent(look, o, lag, true, look.At.Sub(was.since), memberRef(state.reported, owner), was.at)
 			was.stalled, was.event = true, event.Lag
 			events = append(events, event)
 		}
 		was.at, was.lag = look.At, lag
 	}
-	maps.DeleteFunc(lags, func(_ partitionKey, s *lagState) bool { return look.At.Sub(s.at) > lagForgotten })
+	maps.DeleteFunc(lags, func(_ partitionKey, s *lagState) bool { return look.At.Sub(s.at) > lagExpiry })
 	return events
 }
 

@@ -227,12 +227,12 @@ func TestGroupsOfManyLivesAreToldOnce(t *testing.T) {
 			t.Fatalf("logged %v: %d rebalances were told to begin, and %d did", logged, r.rebalances, w.began)
 		}
 		for name, g := range w.groups {
-			told := r.groups[name]
-			if told == nil || told.groupType != g.groupType || !told.settled || !maps.Equal(told.members, g.members) {
-				t.Fatalf("logged %v: the events lead to %+v of %s, and there is %+v", logged, told, name, g)
+			reported := r.groups[name]
+			if reported == nil || reported.groupType != g.groupType || !reported.settled || !maps.Equal(reported.members, g.members) {
+				t.Fatalf("logged %v: the events lead to %+v of %s, and there is %+v", logged, reported, name, g)
 			}
-			if logged && g.groupType == typeClassic && told.generation != nil && *told.generation != g.generation {
-				t.Fatalf("generation %d of %s is told last, and there is %d", *told.generation, name, g.generation)
+			if logged && g.groupType == typeClassic && reported.generation != nil && *reported.generation != g.generation {
+				t.Fatalf("generation %d of %s is told last, and there is %d", *reported.generation, name, g.generation)
 			}
 		}
 		if len(r.groups) != len(w.groups) {

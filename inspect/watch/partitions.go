@@ -7,14 +7,14 @@ import (
 	"time"
 )
 
-// topicState is what is known of one topic.
+// topicState is the known state of one topic.
 type topicState struct {
 	id         [16]byte
-	partitions []Partition // by number
-	look       int         // the last look that showed it
+	partitions []Partition // sorted by number
+	look       int         // the last poll that included it
 }
 
-// find returns a partition that is known, nil if it is not.
+// find returns a known partition, or nil.
 func (t *topicState) find(number int32) *Partition {
 	i, ok := slices.BinarySearchFunc(t.partitions, number, func(p Partition, n int32) int { return cmp.Compare(p.Partition, n) })
 	if !ok {
@@ -23,10 +23,10 @@ func (t *topicState) find(number int32) *Partition {
 	return &t.partitions[i]
 }
 
-// isAnother says whether what was seen is of another topic of the same name. Partitions
-// are never taken away from a topic: where IDs are not told, fewer of them are another
-// one's; where they are, the broker has yet to hear of the new ones.
-func (t *topicState) isAnother(seen []Partition) bool {
+// isRecreated reports whether seen belongs to a new topic of the same name.
+// Without topic IDs, it relies on the partition count, which never decreases.
+// With them, a lower count is only stale metadata.
+func (t *topicState) isRecreated(seen []Partition) bool {
 	if none := [16]byte{}; t.id == none || seen[0].TopicID == none {
 		return len(seen) < len(t.partitions)
 	}
@@ -44,7 +44,7 @@ func (d *Differ) Partitions(look PartitionsLook) []Event {
 	d.brokers = slices.Sorted(slices.Values(look.Brokers))
 	d.addresses = maps.Clone(look.Addresses)
 	d.partitionsAt = look.At
-	d.partitionLooks++
+	d.partitionPolls++
 	var events []Event
 	if !first && !d.config.OnlyCoordinators {
 		events = d.brokerEvents(wereLive, wereAt, at, look.At)
@@ -75,8 +75,8 @@ func byName(a, b Partition) int {
 	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }
 
-// sortedPartitions returns partitions by topic and number, each once. It copies them only
-// if they are not.
+// sortedPartitions sorts and deduplicates partitions, copying them only if
+// necessary.
 func sortedPartitions(all []Partition) []Partition {
 	if !slices.IsSortedFunc(all, byName) {
 		all = slices.Clone(all)
@@ -104,25 +104,25 @@ func (d *Differ) firstPartitions(sorted []Partition) *Snapshot {
 	return snapshot
 }
 
-// topicEvents compares the partitions of one topic with what was known of it.
+// topicEvents compares a polled topic with its known state.
 func (d *Differ) topicEvents(seen []Partition, first bool, wereLive []int32, after, at time.Time) []Event {
 	name := seen[0].Topic
 	state, known := d.topics[name]
-	anew := known && state.isAnother(seen)
-	if !known || anew {
+	recreated := known && state.isRecreated(seen)
+	if !known || recreated {
 		var from *int
 		if known {
 			n := len(state.partitions)
 			from = &n
 			d.forgetTopic(name)
 		}
-		d.topics[name] = &topicState{id: seen[0].TopicID, partitions: slices.Clone(seen), look: d.partitionLooks}
+		d.topics[name] = &topicState{id: seen[0].TopicID, partitions: slices.Clone(seen), look: d.partitionPolls}
 		if first || !d.watches(name) {
 			return nil
 		}
-		return []Event{topicEvent(name, from, len(seen), anew, seen, after, at)}
+		return []Event{topicEvent(name, from, len(seen), recreated, seen, after, at)}
 	}
-	state.look = d.partitionLooks
+	state.look = d.partitionPolls
 	var events []Event
 	var added []Partition
 	for _, now := range seen {
@@ -151,19 +151,19 @@ func (d *Differ) topicEvents(seen []Partition, first bool, wereLive []int32, aft
 	return append([]Event{topicEvent(name, &from, len(state.partitions), false, added, after, at)}, events...)
 }
 
-func topicEvent(name string, from *int, to int, anew bool, added []Partition, after, at time.Time) Event {
+func topicEvent(name string, from *int, to int, recreated bool, added []Partition, after, at time.Time) Event {
 	return Event{Kind: KindTopic, At: at, After: after, Topic: &TopicChange{
-		Topic: name, From: from, To: &to, Anew: anew, Partitions: slices.Clone(added),
+		Topic: name, From: from, To: &to, Anew: recreated, Partitions: slices.Clone(added),
 	}}
 }
 
-// deleted forgets the topics that the last look did not show, but for those of which it
-// says nothing.
+// deleted forgets and reports the topics missing from the last poll, except
+// those that had an error.
 func (d *Differ) deleted(unanswered []string, after, at time.Time) []Event {
 	var gone []string
 	stay := setOf(unanswered)
 	for name, state := range d.topics {
-		if state.look != d.partitionLooks && !stay[name] {
+		if state.look != d.partitionPolls && !stay[name] {
 			gone = append(gone, name)
 		}
 	}
@@ -179,7 +179,6 @@ func (d *Differ) deleted(unanswered []string, after, at time.Time) []Event {
 	return events
 }
 
-// forgetTopic drops what is known of a topic.
 func (d *Differ) forgetTopic(topic string) {
 	for _, p := range d.topics[topic].partitions {
 		delete(d.lost, partitionKey{topic, p.Partition})
@@ -187,8 +186,8 @@ func (d *Differ) forgetTopic(topic string) {
 	delete(d.topics, topic)
 }
 
-// isOlder says that a look is of before what is known already: brokers do not hear of
-// an election all at once.
+// isOlder reports whether now is stale. Brokers learn of an election at
+// different times.
 func isOlder(now, known Partition) bool {
 	return now.LeaderEpoch != nil && known.LeaderEpoch != nil && *now.LeaderEpoch < *known.LeaderEpoch
 }
@@ -199,19 +198,19 @@ func (d *Differ) watches(topic string) bool {
 
 func (d *Differ) brokerEvents(were []int32, wereAt map[int32]string, after, at time.Time) []Event {
 	var events []Event
-	tell := func(change BrokerChange) {
+	emit := func(change BrokerChange) {
 		events = append(events, Event{Kind: KindBroker, At: at, After: after, Broker: &change})
 	}
 	for _, node := range without(were, d.brokers) {
-		tell(BrokerChange{Node: node, Address: wereAt[node]})
+		emit(BrokerChange{Node: node, Address: wereAt[node]})
 	}
 	for _, node := range d.brokers {
 		was, is := wereAt[node], d.addresses[node]
 		switch {
 		case !slices.Contains(were, node):
-			tell(BrokerChange{Node: node, Up: true, Address: is})
+			emit(BrokerChange{Node: node, Up: true, Address: is})
 		case was != "" && is != "" && was != is:
-			tell(BrokerChange{Node: node, Up: true, Address: is, WasAt: was})
+			emit(BrokerChange{Node: node, Up: true, Address: is, WasAt: was})
 		}
 	}
 	return events
@@ -245,12 +244,12 @@ func (d *Differ) partitionEvents(before, now Partition, wereLive []int32, after,
 	return events
 }
 
-// lastLeader returns who led a partition that has been without a leader since, although
-// replicas could lead, and remembers that until one does.
+// lastLeader tracks and returns the previous leader of a partition that is
+// leaderless despite electable replicas.
 func (d *Differ) lastLeader(e election) *lostLeader {
 	key := partitionKey{e.after.Topic, e.after.Partition}
 	if e.before.Leader != nil {
-		if e.after.Leader == nil && len(e.able()) > 0 {
+		if e.after.Leader == nil && len(e.electable()) > 0 {
 			d.lost[key] = lostLeader{*e.before.Leader, e.before.LeaderEpoch}
 		}
 		return nil
@@ -259,18 +258,17 @@ func (d *Differ) lastLeader(e election) *lostLeader {
 	if !ok {
 		return nil
 	}
-	if e.after.Leader != nil || len(e.able()) == 0 {
-		delete(d.lost, key) // it is led, or waits for a broker and not for an election
+	if e.after.Leader != nil || len(e.electable()) == 0 {
+		delete(d.lost, key) // no election is pending any more
 	}
 	return &lost
 }
 
-// wasElected reports whether a partition with the same leader as before had an election.
-//
-// With ZooKeeper, and with KRaft below metadata.version 3.6, the leader epoch also rises by one
-// for each follower that leaves the ISR (ReplicaStateMachine.doRemoveReplicasFromIsr,
-// PartitionChangeBuilder.triggerLeaderEpochBumpForIsrShrinkIfNeeded). An election that ends with
-// the same leader raises it by two at least, because another one, or none, led in between.
+// wasElected reports whether a partition with an unchanged leader had an
+// election, which takes at least two epochs. With ZooKeeper, and with KRaft
+// below metadata.version 3.6, the epoch also increases for each follower that
+// leaves the ISR (ReplicaStateMachine.doRemoveReplicasFromIsr,
+// PartitionChangeBuilder.triggerLeaderEpochBumpForIsrShrinkIfNeeded).
 func wasElected(before, now Partition) bool {
 	rise := int(*now.LeaderEpoch - *before.LeaderEpoch)
 	if before.Leader == nil || !slices.Equal(before.Replicas, now.Replicas) {

@@ -25,7 +25,7 @@ func (d *Differ) Records(look RecordsLook) []Event {
 	d.groups.logged = logged
 	for _, state := range d.groups.known {
 		if slices.ContainsFunc(look.Gaps, state.hasLog) {
-			state.lose()
+			state.skipRecords()
 		}
 	}
 	touched := map[string]*GroupRecord{} // the last record of each group
@@ -34,48 +34,48 @@ func (d *Differ) Records(look RecordsLook) []Event {
 	}
 	events, caughtUp := d.release(look, touched)
 	for _, record := range look.Records {
-		if state, known := d.groups.known[record.Group]; known && !caughtUp[record.Group] && (state.placed || state.absent) {
+		if state, known := d.groups.known[record.Group]; known && !caughtUp[record.Group] && (state.followsLog || state.absent) {
 			events = append(events, recordEvents(state, record, look.Answered)...)
 		}
 	}
 	for name, state := range d.groups.known {
-		if !state.endOwed.After(look.At) && slices.ContainsFunc(look.Partitions, state.hasLog) {
-			state.endOwed = time.Time{} // the log does not say so: the group had no records
+		if !state.awaitsTombstone.After(look.At) && slices.ContainsFunc(look.Partitions, state.hasLog) {
+			state.awaitsTombstone = time.Time{} // no tombstone will come: the group had no records
 		}
 		if touched[name] != nil {
-			state.answered = time.Time{} // it may be older than the record
+			state.respondedAt = time.Time{} // the poll may predate the record
 		}
-		if state.seen.Type != typeClassic || state.answered.IsZero() || state.answered.After(look.At) || !slices.ContainsFunc(look.Partitions, state.isIn) {
+		if state.seen.Type != typeClassic || state.respondedAt.IsZero() || state.respondedAt.After(look.At) || !slices.ContainsFunc(look.Partitions, state.isIn) {
 			continue
 		}
-		state.answered = time.Time{}
-		state.placed = true
+		state.respondedAt = time.Time{}
+		state.followsLog = true
 		if state.pending != nil {
-			state.passed++
+			state.emptyReads++
 		}
 	}
 	return events
 }
 
-// release tells of the groups that were held, as far as the log was read to its end
-// without a record of theirs, or has a gap. Of a group that has a record the log tells how it is,
-// and no earlier record counts any more: it is among caughtUp. So a group is told of at once also if
-// it rebalances all the time. The others are looked at again.
+// release reports the held groups whose partition was read to its end or has a
+// gap. If a group has new records, the last one becomes its state and it is
+// added to caughtUp, so that even a constantly rebalancing group is reported
+// promptly. Other groups wait for another poll.
 func (d *Differ) release(look RecordsLook, touched map[string]*GroupRecord) (events []Event, caughtUp map[string]bool) {
-	var fresh firstLooks
+	var fresh newGroups
 	var at time.Time
 	caughtUp = map[string]bool{}
 	for _, name := range slices.Sorted(maps.Keys(d.groups.held)) {
 		held := d.groups.held[name]
 		partition := *held.group.OffsetsPartition
 		lost := slices.Contains(look.Gaps, partition)
-		read := slices.Contains(look.Partitions, partition) && !held.answered.IsZero() && !held.answered.After(look.At)
+		read := slices.Contains(look.Partitions, partition) && !held.respondedAt.IsZero() && !held.respondedAt.After(look.At)
 		switch last := touched[name]; {
 		case lost || last == nil && read:
 		case last == nil:
 			continue
 		case last.Tombstone || last.Generation == 0:
-			held.answered = time.Time{} // it may be older than the record, so it is looked at again
+			held.respondedAt = time.Time{} // the poll may predate the record, so wait for another
 			continue
 		default:
 			was := held.group
@@ -85,7 +85,7 @@ func (d *Differ) release(look RecordsLook, touched map[string]*GroupRecord) (eve
 		}
 		delete(d.groups.held, name)
 		state := newGroupState(held.group, held.at)
-		state.placed = !lost
+		state.followsLog = !lost
 		d.groups.known[name] = state
 		fresh.add(held.group, held.appeared, held.at)
 		if held.at.After(at) {
@@ -95,7 +95,7 @@ func (d *Differ) release(look RecordsLook, touched map[string]*GroupRecord) (eve
 	return fresh.events(at), caughtUp
 }
 
-// groupOf is the group of a record when that was written.
+// groupOf converts a record to a group.
 func groupOf(record GroupRecord, partition *int32) Group {
 	g := Group{
 		Group: record.Group, Type: typeClassic, State: "Stable",
@@ -108,40 +108,41 @@ func groupOf(record GroupRecord, partition *int32) Group {
 	return g
 }
 
-// hasLog says whether a partition has the records of a group, also of one that is
-// absent.
+// hasLog reports whether a partition holds the group's records, even if the
+// group is absent.
 func (s *groupState) hasLog(partition int32) bool {
 	return s.seen.OffsetsPartition != nil && *s.seen.OffsetsPartition == partition
 }
 
-// lose leaves out records of a group.
-func (s *groupState) lose() {
+// skipRecords handles a gap in the group's log.
+func (s *groupState) skipRecords() {
 	if s.absent {
-		s.told = Group{}
+		s.reported = Group{}
 	}
-	s.unplace()
+	s.usePolls()
 }
 
-// recordEvents compares a record with what was told last of its group. There are none
-// for records that tell nothing new: one that is written again, or the first of a group,
-// which is written before a member has joined.
+// recordEvents compares a record with the group's reported state. It returns no
+// events for a rewritten record, or for the initial record that precedes the
+// first join.
 func recordEvents(state *groupState, record GroupRecord, at time.Time) []Event {
 	if record.Tombstone {
-		// Whether it was deleted or converted is not known yet, and then its members stay.
-		state.told.Generation, state.told.Leader = nil, nil
-		if state.ended = state.endOwed.IsZero() && !state.absent; !state.ended {
-			state.told = Group{OffsetsPartition: state.told.OffsetsPartition}
+		// The group may have been converted rather than deleted, so keep its
+		// members.
+		state.reported.Generation, state.reported.Leader = nil, nil
+		if state.tombstoned = state.awaitsTombstone.IsZero() && !state.absent; !state.tombstoned {
+			state.reported = Group{OffsetsPartition: state.reported.OffsetsPartition}
 		}
-		state.endOwed = time.Time{}
+		state.awaitsTombstone = time.Time{}
 		return nil
 	}
-	if !state.endOwed.IsZero() {
+	if !state.awaitsTombstone.IsZero() {
 		if record.Generation > 0 {
-			return nil // of a group of which it was told that it is gone
+			return nil // an old record of a group already reported as deleted
 		}
-		state.endOwed = time.Time{}
+		state.awaitsTombstone = time.Time{}
 	}
-	before := state.told
+	before := state.reported
 	if before.Generation != nil && record.Generation < *before.Generation {
 		return nil
 	}
@@ -151,43 +152,43 @@ func recordEvents(state *groupState, record GroupRecord, at time.Time) []Event {
 	if after.After(at) {
 		after = time.Time{}
 	}
-	if state.ended {
-		// It was made again before a look could show that it was gone.
+	if state.tombstoned {
+		// The group was deleted and recreated between two polls.
 		events = append(events, vanished(state.seen, after, at), appeared(now, after, at))
 		state.seen.State, state.unsettledAt = now.State, time.Time{}
 		before = Group{OffsetsPartition: before.OffsetsPartition}
 	}
-	state.ended = false
+	state.tombstoned = false
 	change := changeOf(before, now, SourceLog)
 	same := len(change.Joined)+len(change.Left) == 0 && (change.Moved == nil || *change.Moved == 0) && sameElected(before.Elected, now.Elected)
 	if same && equal(change.From, change.To) && equal(change.FromLeader, change.ToLeader) {
 		return events
 	}
-	// The record of an empty group may follow on the look that showed it.
+	// Polls may already have reported this state.
 	empty := len(now.Members) == 0 && (record.Generation == 0 || state.pending == nil && state.unsettledAt.IsZero())
-	if same && before.Generation == nil && (state.owed || empty) {
-		state.told, state.owed = now, false
+	if same && before.Generation == nil && (state.recordExpected || empty) {
+		state.reported, state.recordExpected = now, false
 		return events
 	}
 	if state.absent {
 		events = append(events, appeared(now, after, at))
-		*state = groupState{seen: now, at: at, settledAt: state.at, placed: true}
+		*state = groupState{seen: now, at: at, settledAt: state.at, followsLog: true}
 	}
 	if !replacedOnly(change) || change.From == nil && !state.unsettledAt.IsZero() {
 		change.NotStable = notStableByRecord(state, record, at)
 	}
-	state.told, state.seen.Generation, state.seen.Leader, state.seen.State = now, now.Generation, now.Leader, now.State
+	state.reported, state.seen.Generation, state.seen.Leader, state.seen.State = now, now.Generation, now.Leader, now.State
 	if state.settledAt = at; state.pending == nil {
-		// Else the rebalance of which this tells was seen to end, and the next one to begin.
+		// With a pending event, unsettledAt already belongs to the next rebalance.
 		state.unsettledAt = time.Time{}
 	}
-	state.pending, state.passed, state.owed = nil, 0, false
+	state.pending, state.emptyReads, state.recordExpected = nil, 0, false
 	return append(events, Event{Kind: KindGeneration, At: at, After: after, Generation: change})
 }
 
-// replacedOnly says whether all that a record tells is that static members are back
-// under other IDs, for which the group was stable all the while: the record says since
-// when. Where the generation before is not known, the members tell.
+// replacedOnly reports whether a record only gives static members new IDs. The
+// group stayed stable then, and the record has the old state timestamp. If the
+// previous generation is unknown, it compares instance IDs.
 func replacedOnly(change *GenerationChange) bool {
 	if change.From != nil {
 		return equal(change.From, change.To)
@@ -207,9 +208,9 @@ func replacedOnly(change *GenerationChange) bool {
 	return back > 0 && back == len(change.Joined) && back == len(change.Left)
 }
 
-// notStableByRecord bounds how long the group was not stable before a record: at
-// least from when all had joined until the plan was there, by the coordinator's clock,
-// and as long as looks saw it, by this machine's. The two are not compared.
+// notStableByRecord bounds how long the group was unstable before a record. The
+// lower bound is the longer of the record's sync phase and the polled period.
+// They use different clocks, so only durations are compared.
 func notStableByRecord(state *groupState, record GroupRecord, at time.Time) Span {
 	var span Span
 	if !record.Entered.IsZero() && record.Written.After(record.Entered) {
@@ -226,8 +227,8 @@ func notStableByRecord(state *groupState, record GroupRecord, at time.Time) Span
 	return span
 }
 
-// coordinatorEvents tells of all groups in a partition of __consumer_offsets that has
-// another leader.
+// coordinatorEvents returns an event for each group in a partition of
+// __consumer_offsets whose leader changed.
 func (d *Differ) coordinatorEvents(change *LeaderChange, after, at time.Time) []Event {
 	var moved []string
 	for name, state := range d.groups.known {

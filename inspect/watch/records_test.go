@@ -116,7 +116,7 @@ func (g *loggedGroup) read(d *Differ, from, most int) ([]Event, int) {
 // while looks and readings of the log go on, and expects of what is told that it follows
 // on the first look: nothing from before it, nothing left out, and nothing twice.
 func TestTheLogTellsEachGenerationAfterTheFirstLookOnce(t *testing.T) {
-	told := 0
+	reported := 0
 	for random := range randomtest.Cases(t, 200) {
 		g := newLoggedGroup(random)
 		d := NewDiffer(Config{})
@@ -165,13 +165,13 @@ func TestTheLogTellsEachGenerationAfterTheFirstLookOnce(t *testing.T) {
 				t.Fatalf("%+v", c)
 			}
 			last = *c.To
-			told++
+			reported++
 		}
 		if last != g.generation() {
 			t.Fatalf("told up to %d of %d", last, g.generation())
 		}
 	}
-	randomtest.Showed(t, "a generation", told, 1000)
+	randomtest.Showed(t, "a generation", reported, 1000)
 }
 
 // quiet has nothing happen any more.
@@ -279,16 +279,16 @@ func TestALogThatIsNotReadIsNotWaitedForLong(t *testing.T) {
 			t.Fatalf("%s: %+v", name, e)
 		}
 		seen.Members = append(seen.Members, member("b", 1))
-		var told []Event
+		var reported []Event
 		at := time.Second
-		for ; len(told) == 0 && at < time.Minute; at += time.Second {
+		for ; len(reported) == 0 && at < time.Minute; at += time.Second {
 			if test.fails {
 				d.Failed(FailedLook{At: after(at), Part: "log", Node: node(1)})
 			}
-			told = looks(d, at, seen)
+			reported = looks(d, at, seen)
 		}
-		if len(told) != 1 || told[0].Generation.Source != SourcePoll || len(told[0].Generation.Joined) != 1 || at > test.until {
-			t.Errorf("%s: at %v %+v", name, at, told)
+		if len(reported) != 1 || reported[0].Generation.Source != SourcePoll || len(reported[0].Generation.Joined) != 1 || at > test.until {
+			t.Errorf("%s: at %v %+v", name, at, reported)
 		}
 		record := GroupRecord{Group: "g", Generation: 2, Leader: &seen.Members[0].ID, Members: seen.Members}
 		if e := d.Records(RecordsLook{At: after(at), Records: []GroupRecord{record}, Partitions: []int32{7}}); len(e) > 0 {
@@ -319,7 +319,7 @@ func TestALogThatIsNotWrittenIsNotWaitedFor(t *testing.T) {
 	seen.Members = append(seen.Members, member("b", 1))
 	for n := range time.Duration(3) {
 		e := looks(d, (2*n+3)*time.Second, seen)
-		if told := len(e) > 0; told != (n == 2) {
+		if reported := len(e) > 0; reported != (n == 2) {
 			t.Fatalf("look %d: %+v", n, e)
 		}
 		d.Records(RecordsLook{At: after((2*n + 4) * time.Second), Partitions: []int32{7}})

@@ -6,26 +6,26 @@ import (
 	"time"
 )
 
-type sightKey struct {
+type outageKey struct {
 	part string
 	node int32
 }
 
-// blindness is a part that cannot be looked at.
-type blindness struct {
+// outage is a period in which polls of one part fail.
+type outage struct {
 	since time.Time
-	// failing is since when which of its looks fail.
-	failing map[string]time.Time
-	told    bool
+	// failing holds the start of each ongoing failure, by FailedLook.Of.
+	failing  map[string]time.Time
+	reported bool
 }
 
 const anyNode = -1
 
-func keyOf(part string, node *int32) sightKey {
+func keyOf(part string, node *int32) outageKey {
 	if node == nil {
-		return sightKey{part, anyNode}
+		return outageKey{part, anyNode}
 	}
-	return sightKey{part, *node}
+	return outageKey{part, *node}
 }
 
 // Failed processes a failed poll. It returns one event once polls of the same part have been
@@ -35,20 +35,20 @@ func (d *Differ) Failed(look FailedLook) []Event {
 		look.Began = look.At
 	}
 	key := keyOf(look.Part, look.Node)
-	blind, ok := d.blind[key]
+	current, ok := d.outages[key]
 	if !ok {
-		blind = &blindness{since: look.Began, failing: map[string]time.Time{}}
-		d.blind[key] = blind
+		current = &outage{since: look.Began, failing: map[string]time.Time{}}
+		d.outages[key] = current
 	}
-	since, fails := blind.failing[look.Of]
+	since, fails := current.failing[look.Of]
 	if !fails {
 		since = look.Began
-		blind.failing[look.Of] = since
+		current.failing[look.Of] = since
 	}
-	if blind.told || look.At.Sub(since) < d.config.Patience {
+	if current.reported || look.At.Sub(since) < d.config.Patience {
 		return nil
 	}
-	blind.told = true
+	current.reported = true
 	return []Event{{Kind: KindSight, At: look.At, After: since, Sight: &SightChange{
 		Part: look.Part, Node: look.Node, Lost: true, Code: look.Code, Message: look.Message,
 	}}}
@@ -58,55 +58,55 @@ func (d *Differ) Failed(look FailedLook) []Event {
 // before passing the poll's result, so that the recovery event comes first.
 func (d *Differ) Saw(part string, node *int32, of string, at time.Time) []Event {
 	key := keyOf(part, node)
-	blind, ok := d.blind[key]
+	current, ok := d.outages[key]
 	if !ok {
 		return nil
 	}
-	if delete(blind.failing, of); len(blind.failing) > 0 {
+	if delete(current.failing, of); len(current.failing) > 0 {
 		return nil
 	}
-	if !blind.told {
-		delete(d.blind, key)
+	if !current.reported {
+		delete(d.outages, key)
 		return nil
 	}
-	return []Event{d.seen(key, at)}
+	return []Event{d.recovered(key, at)}
 }
 
-// isBlind says whether it was told that a part of a node cannot be looked at.
-func (d *Differ) isBlind(part string, node int32) bool {
-	blind := d.blind[keyOf(part, &node)]
-	return blind != nil && blind.told
+// hasOutage reports whether an outage of a part on a node has been reported.
+func (d *Differ) hasOutage(part string, node int32) bool {
+	current := d.outages[keyOf(part, &node)]
+	return current != nil && current.reported
 }
 
 // Gone discards the poll failures of brokers that went down, because broker events already report
 // those. With [Config.OnlyCoordinators], which suppresses broker events, it returns recovery events
 // instead.
 func (d *Differ) Gone(nodes []int32, at time.Time) []Event {
-	var over []sightKey
-	for key, blind := range d.blind {
+	var over []outageKey
+	for key, current := range d.outages {
 		if !slices.Contains(nodes, key.node) {
 			continue
 		}
-		if d.config.OnlyCoordinators && blind.told {
+		if d.config.OnlyCoordinators && current.reported {
 			over = append(over, key)
 			continue
 		}
-		delete(d.blind, key)
+		delete(d.outages, key)
 	}
-	slices.SortFunc(over, func(a, b sightKey) int {
+	slices.SortFunc(over, func(a, b outageKey) int {
 		return cmp.Or(cmp.Compare(a.part, b.part), cmp.Compare(a.node, b.node))
 	})
 	var events []Event
 	for _, key := range over {
-		events = append(events, d.seen(key, at))
+		events = append(events, d.recovered(key, at))
 	}
 	return events
 }
 
-// seen forgets what was told as lost, and tells that it is not.
-func (d *Differ) seen(key sightKey, at time.Time) Event {
-	since := d.blind[key].since
-	delete(d.blind, key)
+// recovered ends a reported outage and returns its recovery event.
+func (d *Differ) recovered(key outageKey, at time.Time) Event {
+	since := d.outages[key].since
+	delete(d.outages, key)
 	change := &SightChange{Part: key.part, For: Millis(max(0, at.Sub(since)))}
 	if key.node != anyNode {
 		change.Node = &key.node

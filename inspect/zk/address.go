@@ -7,11 +7,11 @@ import (
 	"strings"
 )
 
-// defaultPort is where ZooKeeper listens if nobody says otherwise.
+// defaultPort is ZooKeeper's default client port.
 const defaultPort = "2181"
 
-// parseConnect reads servers as Kafka's zookeeper.connect has them: host:port with commas
-// between, and after the last a path, the chroot, below which Kafka keeps its nodes.
+// parseConnect parses Kafka's zookeeper.connect format: comma-separated
+// host:port pairs, followed by an optional chroot path.
 func parseConnect(connect string) (servers []string, chroot string, err error) {
 	hosts, path, _ := strings.Cut(connect, "/")
 	if path = strings.TrimRight(path, "/"); path != "" {
@@ -41,8 +41,8 @@ func parseConnect(connect string) (servers []string, chroot string, err error) {
 	return servers, chroot, nil
 }
 
-// roundRobin gives the servers to the client, one after the other. Names are looked up when
-// they are dialed, so that the lookup ends with the context.
+// roundRobin is a zk.HostProvider that leaves DNS lookups to the dialer, so
+// that they respect the context.
 type roundRobin struct {
 	servers []string
 	next    int
@@ -56,7 +56,8 @@ func (r *roundRobin) Init(servers []string) error {
 
 func (r *roundRobin) Len() int { return len(r.servers) }
 
-// Next returns the server to try, and whether all were tried since one last answered.
+// Next returns the next server, and whether all have been tried since the last
+// connection.
 func (r *roundRobin) Next() (server string, allTried bool) {
 	server = r.servers[r.next%len(r.servers)]
 	r.next++

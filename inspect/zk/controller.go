@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	// target is what a Problem of the whole ensemble is about.
+	// target is the Problem target for the whole ensemble.
 	target = "zookeeper"
-	// consistencyReads is how often the controller is read while its epoch is another's.
+	// consistencyReads limits the attempts to read a matching controller and
+	// epoch.
 	consistencyReads = 3
 )
 
@@ -44,7 +45,7 @@ func Controller(ctx context.Context, connect string, options ...Option) (inspect
 		return fail(err)
 	}
 	defer s.close()
-	if err := s.logIn(); err != nil {
+	if err := s.authenticate(); err != nil {
 		return fail(s.problem(ctx, err))
 	}
 	var found nodes
@@ -57,8 +58,8 @@ func Controller(ctx context.Context, connect string, options ...Option) (inspect
 	return answerFrom(found, observedAt), nil
 }
 
-// readElection reads the epoch and then the controller, again if there was an election
-// between the two.
+// readElection reads the epoch and the controller, and retries if an election
+// happened in between.
 func (s *session) readElection(found *nodes) error {
 	for range consistencyReads {
 		epoch, written, err := s.get(epochPath)
@@ -77,7 +78,7 @@ func (s *session) readElection(found *nodes) error {
 	return nil
 }
 
-// readRest reads what does not change with the controller.
+// readRest reads the znodes that are independent of the election.
 func (s *session) readRest(found *nodes) error {
 	for path, into := range map[string]*node{migrationPath: &found.migration, clusterIDPath: &found.clusterID} {
 		content, stat, err := s.get(path)
@@ -86,7 +87,7 @@ func (s *session) readRest(found *nodes) error {
 		}
 		*into = nodeOf(content, stat)
 	}
-	brokers, _, err := ifThere(s.conn.Children(s.chroot + brokersPath))
+	brokers, _, err := ifExists(s.conn.Children(s.chroot + brokersPath))
 	found.brokers = brokers
 	return err
 }

@@ -49,7 +49,7 @@ type Event struct {
 	Problem *inspect.Problem `json:"problem"`
 }
 
-// changes are the events that lead from one state to the next.
+// changes returns the events between two states.
 func changes(before, after inspect.Controller, at time.Time) []Event {
 	var events []Event
 	event := func(kind Kind) *Event {
@@ -69,7 +69,7 @@ func changes(before, after inspect.Controller, at time.Time) []Event {
 		e.From, e.To = before.Node, after.Node
 		e.Missed = max(0, elections-1)
 		if after.Node == nil {
-			e.Missed = max(0, elections) // those who were elected are gone, too
+			e.Missed = max(0, elections) // the last winner is gone too
 		}
 	}
 	if migrationOf(before) != migrationOf(after) {
@@ -85,7 +85,7 @@ func brokersOf(c inspect.Controller) []int32 {
 	return c.ZooKeeper.Brokers
 }
 
-// less returns those of a that are not in b; both are sorted.
+// less returns the elements of a that are not in b. Both are sorted.
 func less(a, b []int32) []int32 {
 	var rest []int32
 	for _, id := range a {
@@ -100,8 +100,9 @@ func same(a, b *int32) bool {
 	return a == nil && b == nil || a != nil && b != nil && *a == *b
 }
 
-// migrationState is what tells one stage of a migration from another. Offsets, which grow
-// all the time, do not, nor does silence, which ends nothing that was told.
+// migrationState holds the fields whose change is a migration event. It
+// excludes the offset, which grows constantly, and treats MigrationSilent as
+// MigrationWritesBoth.
 type migrationState struct {
 	stage                 string
 	controller, atEpoch   int32

@@ -8,40 +8,40 @@ import (
 )
 
 const (
-	// leastFrame is a response without anything but its header. The first frame has in
-	// as many bytes its version, the session timeout and the session.
-	leastFrame = 16
-	// mostFrame is four times what ZooKeeper sends by default (jute.maxbuffer).
-	mostFrame = 4 << 20
-	// leastSession and mostSession bound the session timeout that a server may set.
-	leastSession = 100 * time.Millisecond
-	mostSession  = 10 * time.Minute
+	// minFrame is the size of a response header, and also of the connect
+	// response's version, session timeout and session ID.
+	minFrame = 16
+	// maxFrame is four times ZooKeeper's default limit (jute.maxbuffer).
+	maxFrame = 4 << 20
+	// minSession and maxSession bound the session timeout that a server may set.
+	minSession = 100 * time.Millisecond
+	maxSession = 10 * time.Minute
 )
 
-// frames is a connection to what should be a ZooKeeper server. The client library trusts
-// the length of a frame, and the session timeout in the first, with which a server, or
-// what is none, could make it allocate gigabytes or panic. Here such a frame is an error.
+// frames validates what a server sends. The client library trusts frame lengths
+// and the negotiated session timeout, so a faulty or non-ZooKeeper server could
+// make it allocate gigabytes or panic.
 type frames struct {
 	net.Conn
-	// greeted bounds the wait for the first frame, so that a server that hangs leaves
-	// time for another.
-	greeted time.Time
+	// handshakeDeadline bounds the wait for the first frame, so that a hung
+	// server leaves time to try another.
+	handshakeDeadline time.Time
 
 	first bool   // the first frame is not yet read
-	head  []byte // of the frame being read: its length, and of the first as much as is looked at
-	left  int    // bytes of the frame still to come
+	head  []byte // the current frame's length and, for the first frame, its header
+	left  int    // unread bytes of the current frame
 }
 
-func newFrames(conn net.Conn, greeted time.Time) *frames {
-	f := &frames{Conn: conn, greeted: greeted, first: true}
-	_ = conn.SetReadDeadline(greeted)
+func newFrames(conn net.Conn, handshakeDeadline time.Time) *frames {
+	f := &frames{Conn: conn, handshakeDeadline: handshakeDeadline, first: true}
+	_ = conn.SetReadDeadline(handshakeDeadline)
 	return f
 }
 
-// SetReadDeadline keeps to the bound of the first frame.
+// SetReadDeadline never extends the handshake deadline.
 func (f *frames) SetReadDeadline(deadline time.Time) error {
-	if f.first && (deadline.IsZero() || deadline.After(f.greeted)) {
-		deadline = f.greeted
+	if f.first && (deadline.IsZero() || deadline.After(f.handshakeDeadline)) {
+		deadline = f.handshakeDeadline
 	}
 	return f.Conn.SetReadDeadline(deadline)
 }
@@ -58,15 +58,15 @@ func (f *frames) Read(p []byte) (int, error) {
 				break
 			}
 			length := binary.BigEndian.Uint32(f.head)
-			if length > mostFrame || length < leastFrame {
+			if length > maxFrame || length < minFrame {
 				return 0, fmt.Errorf("not a ZooKeeper server: it sent a frame of %d bytes", length)
 			}
 			f.left = int(length)
 		default:
 			take = min(take, f.left)
-			if room := 4 + leastFrame - len(f.head); f.first && room > 0 {
+			if room := 4 + minFrame - len(f.head); f.first && room > 0 {
 				f.head = append(f.head, seen[:min(take, room)]...)
-				if err := f.greeting(); err != nil {
+				if err := f.checkHandshake(); err != nil {
 					return 0, err
 				}
 			}
@@ -80,15 +80,15 @@ func (f *frames) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// greeting looks at the session timeout once it is there. A session that is refused has
-// none.
-func (f *frames) greeting() error {
-	if len(f.head) < 4+leastFrame {
+// checkHandshake validates the session timeout once it has been read. A
+// rejected session has none.
+func (f *frames) checkHandshake() error {
+	if len(f.head) < 4+minFrame {
 		return nil
 	}
 	timeout := time.Duration(int32(binary.BigEndian.Uint32(f.head[8:]))) * time.Millisecond
-	refused := binary.BigEndian.Uint64(f.head[12:]) == 0
-	if !refused && (timeout < leastSession || timeout > mostSession) {
+	rejected := binary.BigEndian.Uint64(f.head[12:]) == 0
+	if !rejected && (timeout < minSession || timeout > maxSession) {
 		return fmt.Errorf("not a ZooKeeper server: it set a session timeout of %v", timeout)
 	}
 	return nil

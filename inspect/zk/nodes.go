@@ -11,7 +11,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 )
 
-// The nodes of Kafka that are read, below the chroot.
+// Kafka's znodes, relative to the chroot.
 const (
 	controllerPath = "/controller"
 	epochPath      = "/controller_epoch"
@@ -20,26 +20,25 @@ const (
 	clusterIDPath  = "/cluster/id"
 )
 
-// migrationSilence is much longer than a KRaft controller that writes to ZooKeeper is
-// quiet for, and than clocks differ by.
+// migrationSilence is well above both the write interval of a migrating KRaft
+// controller and the expected clock skew.
 const migrationSilence = 30 * time.Second
 
-// node is the content of a node of ZooKeeper, when it was made and last written; nil
-// content stands for a node that is not there.
+// node is a znode. content is nil if it does not exist.
 type node struct {
 	content          []byte
 	created, written time.Time
 }
 
-// nodes are all that the answer is made of.
+// nodes holds the znodes that an answer is built from.
 type nodes struct {
 	controller, epoch, migration, clusterID node
-	// brokers are the names of the nodes in /brokers/ids; nil if that is not there.
+	// brokers are the children of /brokers/ids, or nil if it does not exist.
 	brokers []string
 }
 
-// answerFrom reads what the nodes hold. Each is read by itself, so that one that cannot be
-// read costs no other.
+// answerFrom decodes each znode independently, so that a malformed one does not
+// hide the others.
 func answerFrom(n nodes, observedAt time.Time) inspect.Answer[inspect.Controller] {
 	mode, source := inspect.ModeZooKeeper, controllerPath
 	zk := &inspect.ZooKeeper{}
@@ -124,7 +123,7 @@ func readController(n node, c *inspect.Controller) error {
 	return nil
 }
 
-// timeOf leaves out the times that JSON does not have.
+// timeOf returns nil for a time outside the years 1970 to 9999.
 func timeOf(at time.Time) *time.Time {
 	if at = at.UTC(); at.Year() < 1970 || at.Year() > 9999 {
 		return nil
@@ -146,7 +145,7 @@ func readMigration(n node) (*inspect.Migration, error) {
 	return &inspect.Migration{Controller: known(m.ID), ControllerEpoch: known(m.Epoch), MetadataOffset: known(m.Offset), MetadataEpoch: known(m.LogEpoch), Written: timeOf(n.written)}, nil
 }
 
-// stageOf tells how far a migration is.
+// stageOf returns the stage of a migration.
 func stageOf(c inspect.Controller, m *inspect.Migration, at time.Time) string {
 	switch {
 	case c.ZooKeeper.KRaftEpoch == nil && m.MetadataOffset != nil && c.Node != nil:
@@ -161,7 +160,8 @@ func stageOf(c inspect.Controller, m *inspect.Migration, at time.Time) string {
 	return inspect.MigrationWritesBoth
 }
 
-// migrationWarning says which of the two holds where KRaft has been.
+// migrationWarning says whether ZooKeeper or KRaft is in control, once a
+// migration has started.
 func migrationWarning(c inspect.Controller) []inspect.Problem {
 	if c.ZooKeeper.Migration == nil && c.ZooKeeper.KRaftEpoch == nil {
 		return nil
@@ -186,7 +186,7 @@ func migrationWarning(c inspect.Controller) []inspect.Problem {
 	return []inspect.Problem{p}
 }
 
-// known returns nil for the negative numbers by which Kafka says "none".
+// known returns nil for a negative number, which means "none" in Kafka.
 func known[T int32 | int64](n T) *T {
 	if n < 0 {
 		return nil

@@ -12,7 +12,7 @@ type Option func(*options)
 
 type options struct {
 	tls    *tls.Config // nil for plaintext
-	digest []byte      // user:password, nil for nobody
+	digest []byte      // user:password, or nil for no authentication
 }
 
 func optionsFrom(given []Option) options {
@@ -41,8 +41,8 @@ func Digest(user, password string) Option {
 	return func(o *options) { o.digest = []byte(user + ":" + password) }
 }
 
-// dial opens a connection, with TLS also shaken hands on, until the deadline or the end of
-// ctx.
+// dial connects, including any TLS handshake, before until and while ctx is not
+// done.
 func (o *options) dial(ctx context.Context, network, address string, until time.Time) (net.Conn, error) {
 	dialer := &net.Dialer{Deadline: until}
 	if o.tls == nil {
@@ -52,7 +52,7 @@ func (o *options) dial(ctx context.Context, network, address string, until time.
 	return secured.DialContext(ctx, network, address)
 }
 
-// transport is how connections are made, in words.
+// transport describes the connection type for error messages.
 func (o *options) transport() string {
 	if o.tls == nil {
 		return "in plaintext"

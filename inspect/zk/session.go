@@ -14,64 +14,65 @@ import (
 )
 
 const (
-	// sessionTimeout is asked for; servers hold it to bounds of their own.
+	// sessionTimeout is the requested timeout, which servers may clamp.
 	sessionTimeout = 10 * time.Second
-	// longestGreeting bounds the wait for one server to open the session.
-	longestGreeting = 5 * time.Second
+	// maxHandshake bounds the wait for one server to open the session.
+	maxHandshake = 5 * time.Second
 )
 
-// session is a connection for as long as its context lasts.
+// session is a ZooKeeper session bound to a context.
 type session struct {
-	connect string // as it was given
+	connect string // the original connect string
 	options options
 	chroot  string
 	conn    *zk.Conn
-	ended   chan struct{} // closed when no connection is open any more
+	ended   chan struct{} // closed after the last connection closes
 	stop    func() bool
 
 	mu      sync.Mutex
-	lastErr error // what kept the last server from being reached
+	lastErr error // the latest connection error
 }
 
-// open begins to connect; calls wait until that has happened. The session ends with ctx, or
-// by close.
+// open starts connecting in the background; requests block until it is
+// connected. The session ends when ctx is done or close is called.
 func open(ctx context.Context, connect string, given []Option) (*session, error) {
 	servers, chroot, err := parseConnect(connect)
 	if err != nil {
 		return nil, inspect.Problem{Code: inspect.CodeInvalidName, Target: target, Message: err.Error()}
 	}
 	s := &session{connect: connect, options: optionsFrom(given), chroot: chroot, ended: make(chan struct{})}
-	greeting := longestGreeting
+	handshakeTimeout := maxHandshake
 	if deadline, ok := ctx.Deadline(); ok {
-		greeting = min(greeting, time.Until(deadline)/time.Duration(min(len(servers)+1, 4)))
+		handshakeTimeout = min(handshakeTimeout, time.Until(deadline)/time.Duration(min(len(servers)+1, 4)))
 	}
 	dial := func(network, address string, _ time.Duration) (net.Conn, error) {
-		greeted := time.Now().Add(greeting)
-		conn, err := s.options.dial(ctx, network, address, greeted)
+		handshakeDeadline := time.Now().Add(handshakeTimeout)
+		conn, err := s.options.dial(ctx, network, address, handshakeDeadline)
 		if err != nil {
 			s.failed(err)
 			return nil, err
 		}
-		// What the library waits for knows nothing of ctx.
+		// The library's reads ignore ctx.
 		unblock := context.AfterFunc(ctx, func() { conn.Close() })
-		return &watched{Conn: newFrames(conn, greeted), s: s, unblock: unblock}, nil
+		return &watched{Conn: newFrames(conn, handshakeDeadline), s: s, unblock: unblock}, nil
 	}
 	conn, events, err := zk.Connect(servers, sessionTimeout, zk.WithDialer(dial), zk.WithHostProvider(&roundRobin{}),
-		zk.WithLogger(silent{}), zk.WithLogInfo(false), zk.WithMaxBufferSize(mostFrame))
+		zk.WithLogger(silent{}), zk.WithLogInfo(false), zk.WithMaxBufferSize(maxFrame))
 	if err != nil {
 		return nil, inspect.Problem{Code: inspect.CodeRequestFailed, Target: target, Message: fmt.Sprintf("cannot connect to ZooKeeper: %v", err), Cause: err}
 	}
 	s.conn = conn
 	go func() {
 		defer close(s.ended)
-		for range events { // the library closes it last
+		for range events { // the library closes this channel last
 		}
 	}()
 	s.stop = context.AfterFunc(ctx, conn.Close)
 	return s, nil
 }
 
-// close ends the session, and waits until nothing of it is left but a timer of a second.
+// close ends the session and waits for the library's goroutines. Only a
+// one-second timer may outlive it.
 func (s *session) close() {
 	if s.stop() {
 		s.conn.Close()
@@ -79,9 +80,9 @@ func (s *session) close() {
 	<-s.ended
 }
 
-// logIn gives user and password where there are any. The library gives them again whenever
-// it connects again.
-func (s *session) logIn() error {
+// authenticate sends the digest credentials, if any. The library resends them
+// on every reconnect.
+func (s *session) authenticate() error {
 	if s.options.digest == nil {
 		return nil
 	}
@@ -94,13 +95,13 @@ func (s *session) failed(err error) {
 	s.lastErr = err
 }
 
-// get reads a node; its content is nil if there is none.
+// get reads a znode. The content is nil if it does not exist.
 func (s *session) get(path string) ([]byte, *zk.Stat, error) {
 	content, stat, err := s.conn.Get(s.chroot + path)
-	return ifThere(content, stat, err)
+	return ifExists(content, stat, err)
 }
 
-func ifThere[T any](content T, stat *zk.Stat, err error) (T, *zk.Stat, error) {
+func ifExists[T any](content T, stat *zk.Stat, err error) (T, *zk.Stat, error) {
 	var none T
 	switch {
 	case errors.Is(err, zk.ErrNoNode):
@@ -111,7 +112,8 @@ func ifThere[T any](content T, stat *zk.Stat, err error) (T, *zk.Stat, error) {
 	return content, stat, nil
 }
 
-// problem names what failed.
+// problem converts err to a Problem, preferring the underlying connection
+// error.
 func (s *session) problem(ctx context.Context, err error) inspect.Problem {
 	s.mu.Lock()
 	if s.lastErr != nil && (errors.Is(err, zk.ErrNoServer) || errors.Is(err, zk.ErrConnectionClosed)) {
@@ -137,7 +139,7 @@ func (s *session) problem(ctx context.Context, err error) inspect.Problem {
 	return p
 }
 
-// watched remembers why a connection ended, which the library only logs.
+// watched records a connection's read error, which the library only logs.
 type watched struct {
 	net.Conn
 	s       *session

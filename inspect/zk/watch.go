@@ -11,7 +11,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 )
 
-// retryPause is the time between two attempts to read, where ZooKeeper does not answer.
+// retryPause is the delay between reads while ZooKeeper is unreachable.
 const retryPause = time.Second
 
 // Watch follows controller elections. It yields a Snapshot, and then one event per change in the
@@ -35,7 +35,7 @@ func Watch(ctx context.Context, connect string, options ...Option) iter.Seq2[Eve
 			return
 		}
 		defer s.close()
-		if err := s.logIn(); err != nil {
+		if err := s.authenticate(); err != nil {
 			yield(Event{}, s.problem(ctx, err))
 			return
 		}
@@ -46,17 +46,17 @@ func Watch(ctx context.Context, connect string, options ...Option) iter.Seq2[Eve
 	}
 }
 
-// watch is one run of Watch.
+// watch is the state of one Watch call.
 type watch struct {
 	*session
 	yield func(Event) bool
 
 	found nodes
-	// Each is nil when it has to be set anew.
+	// Each channel is nil when its watch must be set again.
 	controller, brokers, migration <-chan zk.Event
 }
 
-// run returns an error only if it could not begin.
+// run returns an error only if the initial read fails.
 func (w *watch) run(ctx context.Context) error {
 	var last inspect.Controller
 	begun, connected := false, true
@@ -119,8 +119,8 @@ func (w *watch) run(ctx context.Context) error {
 	}
 }
 
-// refresh reads again what changed, and watches it anew. The watch is set before the
-// node is read, so that no change falls between the two.
+// refresh resets the triggered watches and rereads their znodes. Each watch is
+// set before the read, so that no change is missed.
 func (w *watch) refresh() error {
 	if w.controller == nil {
 		_, _, changed, err := w.conn.ExistsW(w.chroot + controllerPath)
@@ -135,7 +135,7 @@ func (w *watch) refresh() error {
 	if w.brokers == nil {
 		names, _, changed, err := w.conn.ChildrenW(w.chroot + brokersPath)
 		if err == zk.ErrNoNode {
-			// Before Kafka has ever run there, there is nothing to watch but its making.
+			// Kafka has never run here, so watch for the znode's creation.
 			_, _, changed, err = w.conn.ExistsW(w.chroot + brokersPath)
 			names = nil
 		}

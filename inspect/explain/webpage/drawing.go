@@ -11,29 +11,32 @@ import (
 	"github.com/groupkit/groupkit/inspect/explain/internal/about"
 )
 
-// drawing is the members over time. Positions of [box] and [mark] are in percent, and those of
-// paths in units of [across].
+// drawing is the timeline chart. [box] and [mark] positions are percentages,
+// and SVG paths range from 0 to [chartWidth].
 type drawing struct {
-	// Narrow and Wide are the labels of the time axis for a phone and for a screen.
+	// Narrow and Wide are the time axis labels for phone and desktop screens.
 	Narrow, Wide []tick
 	LeftOut      []string
-	// Unseen and Breaks lie behind each row, as well as the paths Unowned and Rebalances.
+	// Unseen, Breaks and the paths Unowned and Rebalances form each row's
+	// background.
 	Unseen              []box
 	Breaks              []gap
 	Unowned, Rebalances string
-	// Still is a path of the times in which no partition had an owner. It covers what members had.
+	// Still is the path of the periods in which no partition had an owner. It is
+	// drawn over the members' bars.
 	Still string
-	// Has says which signs the legend has to explain.
+	// Has selects the symbols in the legend.
 	Has map[string]bool
-	// Without is the row of partitions that had no owner, in words.
+	// Without is the summary of the unowned partitions row.
 	Without string
-	Sizes   string // its path
+	Sizes   string // that row's path
 	Groups  []rows
 	Log     []entry
 	LogMore int
 }
 
-// rows are members that belong together. Title is empty for those that are always shown.
+// rows is a collapsible section of members. It is always expanded if Title is
+// empty.
 type rows struct {
 	Title string
 	Rows  []row
@@ -41,7 +44,7 @@ type rows struct {
 
 type box struct{ X, Width float64 }
 
-// gap is a time that is left out.
+// gap is a period omitted from the time axis.
 type gap struct {
 	box
 	IsUnseen bool
@@ -52,7 +55,7 @@ type mark struct {
 	Kind explain.EventKind
 }
 
-// Sign is the sign that the mark is drawn with.
+// Sign returns the mark's symbol.
 func (m mark) Sign() string {
 	switch m.Kind {
 	case explain.ClientSilent, explain.ClientDropped, explain.ClientRefused:
@@ -66,15 +69,16 @@ type label struct {
 	Text string
 }
 
-// percent has two digits, which is enough for a screen.
-func percent(x float64) float64 { return math.Round(x*10_000/across) / 100 }
+// percent converts chart units to a percentage with two decimals.
+func percent(x float64) float64 { return math.Round(x*10_000/chartWidth) / 100 }
 
 func (s scale) box(t explain.Span) box {
 	from, to := s.x(t.From), s.x(t.To)
 	return box{percent(from), max(percent(to-from), 0.2)}
 }
 
-// rectangle is a part of a path, as high as asked for at the bottom of a row that is 100 high.
+// rectangle returns an SVG path segment, aligned to the bottom of a row of
+// height 100.
 func (s scale) rectangle(t explain.Span, height int) string {
 	from := int(s.x(t.From))
 	width := max(int(s.x(t.To))-from, 12)
@@ -84,8 +88,8 @@ func (s scale) rectangle(t explain.Span, height int) string {
 func draw(c Content) *drawing {
 	t := c.Timeline
 	s := newScale(t)
-	d := &drawing{Narrow: s.ticks(across * 0.18), Wide: s.ticks(across * 0.13), Has: map[string]bool{}}
-	for _, out := range s.leftOut() {
+	d := &drawing{Narrow: s.ticks(chartWidth * 0.18), Wide: s.ticks(chartWidth * 0.13), Has: map[string]bool{}}
+	for _, out := range s.omitted() {
 		why := "nothing changed"
 		if out.isUnseen {
 			why = "not observed"
@@ -100,13 +104,13 @@ func draw(c Content) *drawing {
 	var lines strings.Builder
 	last := -1
 	for _, r := range t.Rebalances {
-		if x := int(s.x(r.To)); x-last >= across/200 || last < 0 {
+		if x := int(s.x(r.To)); x-last >= chartWidth/200 || last < 0 {
 			fmt.Fprintf(&lines, "M%d 0v100", x)
 			last = x
 		}
 	}
 	d.Rebalances = lines.String()
-	founded := t.To // when there were members first
+	founded := t.To // when the group first had members
 	for _, c := range t.Clients {
 		if len(c.Had) > 0 && c.Had[0].From.Before(founded) {
 			founded = c.Had[0].From
@@ -156,16 +160,17 @@ func (d *drawing) drawUnowned(t *explain.Timeline, s scale) {
 	}
 }
 
-// entry is a line of what happened.
+// entry is a row of the rebalance table.
 type entry struct {
 	At, Name string
 	Text     string
 }
 
-// mostEntries is how many lines the table of rebalances has at most.
-const mostEntries = 200
+// maxEntries limits the rebalance table.
+const maxEntries = 200
 
-// writeLog lists the rebalances, each with what happened to members since the one before.
+// writeLog lists the rebalances, each with the member events since the previous
+// one.
 func (d *drawing) writeLog(t *explain.Timeline, all []row) {
 	type happened struct {
 		explain.ClientEvent
@@ -188,7 +193,7 @@ func (d *drawing) writeLog(t *explain.Timeline, all []row) {
 		var parts []string
 		for _, kind := range kinds {
 			if len(names[kind]) > 0 {
-				parts = append(parts, few(names[kind], 4)+" "+did(kind, len(names[kind])))
+				parts = append(parts, few(names[kind], 4)+" "+verbPhrase(kind, len(names[kind])))
 			}
 		}
 		return strings.Join(parts, "; ")
@@ -233,8 +238,8 @@ func (d *drawing) writeLog(t *explain.Timeline, all []row) {
 		}
 		d.Log = append(d.Log, entry{clock(rest[0].To, t.From, t.To), name, describe(rest)})
 	}
-	if over := len(d.Log) - mostEntries; over > 0 {
-		d.Log = slices.Concat(d.Log[:mostEntries/2], d.Log[len(d.Log)-mostEntries/2:])
+	if over := len(d.Log) - maxEntries; over > 0 {
+		d.Log = slices.Concat(d.Log[:maxEntries/2], d.Log[len(d.Log)-maxEntries/2:])
 		d.LogMore = over
 	}
 }

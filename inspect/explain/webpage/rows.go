@@ -12,40 +12,40 @@ import (
 	"github.com/groupkit/groupkit/inspect/explain/internal/about"
 )
 
-// row is one member.
+// row is one client in the chart.
 type row struct {
-	// Name is short and its own. Note says what became of the member in a few words.
+	// Name is short and unique. Note summarizes the member's events.
 	Name, Note string
-	Facts      []line // its whole names
+	Facts      []line // full identifiers
 	Events     []line
-	More       int // events that are left out
+	More       int // number of omitted events
 
-	// Held and Idle are paths of the times in which it had partitions, or was there without.
+	// Held and Idle are the paths of the periods with and without partitions.
 	Held, Idle string
-	Splits     string // where its partitions changed
+	Splits     string // path of the assignment changes
 	Counts     []label
 	Silent     []box
 	Slow       []box
 	Marks      []mark
 
 	client   explain.Client
-	severity int // 0 for a verdict's or an unlucky member, 1 if it came or went, 2 if nothing happened
+	severity int // troubled, joinedOrLeft or uneventful
 }
 
 const (
-	inTrouble = iota
-	onTheMove
-	calm
+	troubled = iota
+	joinedOrLeft
+	uneventful
 )
 
-// kinds are the events in the order in which texts have them.
+// kinds lists the event kinds in display order.
 var kinds = []explain.EventKind{
 	explain.ClientSilent, explain.ClientDropped, explain.ClientRefused, explain.ClientSlow,
 	explain.ClientLeft, explain.ClientWent, explain.ClientRestarted, explain.ClientJoined,
 }
 
-// did says what a number of members did.
-func did(kind explain.EventKind, n int) string {
+// verbPhrase describes an event of n members.
+func verbPhrase(kind explain.EventKind, n int) string {
 	was := "was"
 	if n > 1 {
 		was = "were"
@@ -65,7 +65,7 @@ func did(kind explain.EventKind, n int) string {
 	return string(kind)
 }
 
-// isEnd reports whether a client was no member after the event.
+// isEnd reports whether an event ends a membership.
 func isEnd(kind explain.EventKind) bool {
 	switch kind {
 	case explain.ClientSilent, explain.ClientDropped, explain.ClientLeft, explain.ClientWent:
@@ -75,28 +75,28 @@ func isEnd(kind explain.EventKind) bool {
 }
 
 const (
-	// mostFacts is how many events of one member are listed.
-	mostFacts = 40
-	// mostMarks is how many marks a row has. Beyond that they would cover each other.
-	mostMarks = 60
+	// maxEvents limits the events listed per member.
+	maxEvents = 40
+	// maxMarks limits the marks per row, which would otherwise overlap.
+	maxMarks = 60
 )
 
-// newRow makes the row of a client. Those who joined when the group was founded did not come
-// later than others.
+// newRow builds a client's row. A join at or before founded is not a notable
+// event.
 func newRow(c explain.Client, t *explain.Timeline, s scale, founded time.Time) row {
-	r := row{client: c, severity: calm, Name: nameOf(c)}
+	r := row{client: c, severity: uneventful, Name: nameOf(c)}
 	r.draw(s)
-	r.tell(t)
+	r.describe(t)
 	switch {
 	case len(c.Verdicts) > 0:
-		r.severity = inTrouble
+		r.severity = troubled
 	case slices.ContainsFunc(c.Events, func(e explain.ClientEvent) bool { return e.Kind != explain.ClientJoined || e.To.After(founded) }):
-		r.severity = onTheMove
+		r.severity = joinedOrLeft
 	}
 	if slices.ContainsFunc(c.Events, func(e explain.ClientEvent) bool {
 		return e.Kind == explain.ClientSilent || e.Kind == explain.ClientDropped || e.Kind == explain.ClientRefused || e.Kind == explain.ClientSlow
 	}) {
-		r.severity = inTrouble
+		r.severity = troubled
 	}
 	return r
 }
@@ -108,7 +108,7 @@ func nameOf(c explain.Client) string {
 	}
 	name := cmp.Or(instance, c.ClientID, c.ID, "an unidentified client")
 	if strings.TrimSpace(name) != name {
-		name = strconv.Quote(name) // so that its end can be seen
+		name = strconv.Quote(name) // make the whitespace visible
 	}
 	return short(visible(name))
 }
@@ -134,7 +134,7 @@ func (r *row) draw(s scale) {
 	for _, e := range r.client.Events {
 		switch e.Kind {
 		case explain.ClientSilent:
-			// In KIP-848, the client may be back before its old member is removed.
+			// With KIP-848, the client may return before its old member is removed.
 			for _, had := range r.client.Had {
 				if had.From.After(e.From) && had.From.Before(e.To) {
 					e.To = had.From
@@ -146,7 +146,7 @@ func (r *row) draw(s scale) {
 		case explain.ClientSlow, explain.ClientDropped:
 			r.Slow = append(r.Slow, s.box(e.Span))
 		}
-		if e.Kind != explain.ClientSlow && len(r.Marks) < mostMarks {
+		if e.Kind != explain.ClientSlow && len(r.Marks) < maxMarks {
 			at := e.To
 			if e.Kind == explain.ClientSilent {
 				at = e.From
@@ -156,8 +156,8 @@ func (r *row) draw(s scale) {
 	}
 }
 
-// tell says in words what the drawing shows.
-func (r *row) tell(t *explain.Timeline) {
+// describe sets the row's text, which has the same information as the chart.
+func (r *row) describe(t *explain.Timeline) {
 	var notes []string
 	for _, kind := range kinds {
 		n := 0
@@ -171,9 +171,9 @@ func (r *row) tell(t *explain.Timeline) {
 		if n == 0 || kind == explain.ClientJoined && len(notes) > 0 {
 			continue
 		}
-		text := did(kind, 1) + " " + times(n)
+		text := verbPhrase(kind, 1) + " " + times(n)
 		if n == 1 {
-			text = did(kind, 1) + " at " + clock(last.To, t.From, t.To)
+			text = verbPhrase(kind, 1) + " at " + clock(last.To, t.From, t.To)
 		}
 		if kind == explain.ClientSlow {
 			text += ", by up to " + about.Duration(longest)
@@ -213,13 +213,13 @@ func (r *row) tell(t *explain.Timeline) {
 	fact("Host", strings.TrimPrefix(r.client.Host, "/"))
 	fact("Member ID", r.client.ID)
 	r.Events = r.history(t)
-	if over := len(r.Events) - mostFacts; over > 0 {
-		r.Events = slices.Concat(r.Events[:mostFacts/2], r.Events[len(r.Events)-mostFacts/2:])
+	if over := len(r.Events) - maxEvents; over > 0 {
+		r.Events = slices.Concat(r.Events[:maxEvents/2], r.Events[len(r.Events)-maxEvents/2:])
 		r.More = over
 	}
 }
 
-// history lists what happened to a member and what it had, in order.
+// history lists a member's events and assignments in time order.
 func (r *row) history(t *explain.Timeline) []line {
 	type moment struct {
 		at   time.Time
@@ -227,7 +227,7 @@ func (r *row) history(t *explain.Timeline) []line {
 	}
 	var all []moment
 	for _, e := range r.client.Events {
-		text := did(e.Kind, 1)
+		text := verbPhrase(e.Kind, 1)
 		if took := e.To.Sub(e.From); took > 0 {
 			switch e.Kind {
 			case explain.ClientSilent:
@@ -260,7 +260,8 @@ func (r *row) history(t *explain.Timeline) []line {
 	return lines
 }
 
-// distinguish adds to equal names what tells the members apart.
+// distinguish makes equal names unique by adding the host or the end of the
+// member ID.
 func distinguish(all []row) {
 	for _, more := range []func(explain.Client) string{
 		func(c explain.Client) string { return strings.TrimPrefix(c.Host, "/") },
@@ -286,18 +287,18 @@ func distinguish(all []row) {
 }
 
 const (
-	// mostShown is how many rows of members in trouble are shown at once.
-	mostShown = 20
-	// fewRows is how many rows are shown whatever they are.
+	// maxShown limits the troubled members that are shown expanded.
+	maxShown = 20
+	// fewRows is the size up to which no rows are collapsed.
 	fewRows = 8
 )
 
-// groupsOf puts members in trouble first, and folds those that had no part in it.
+// groupsOf puts troubled members first and collapses the others.
 func groupsOf(all []row) []rows {
 	all = slices.Clone(all)
 	if len(all) <= fewRows {
 		for i := range all {
-			all[i].severity = min(all[i].severity, onTheMove) // those that are not folded are in the order of names
+			all[i].severity = min(all[i].severity, joinedOrLeft) // nothing is collapsed, so sort the untroubled by name
 		}
 	}
 	first := func(r row) int {
@@ -312,19 +313,19 @@ func groupsOf(all []row) []rows {
 	if len(all) <= fewRows {
 		return []rows{{Rows: all}}
 	}
-	var by [calm + 1][]row
+	var by [uneventful + 1][]row
 	for _, r := range all {
 		by[r.severity] = append(by[r.severity], r)
 	}
-	shown, more := by[inTrouble], []row(nil)
-	if len(shown) > mostShown+2 {
-		shown, more = shown[:mostShown], shown[mostShown:]
+	shown, more := by[troubled], []row(nil)
+	if len(shown) > maxShown+2 {
+		shown, more = shown[:maxShown], shown[maxShown:]
 	}
 	groups := []rows{{Rows: shown}}
 	for _, fold := range []rows{
 		{counted(len(more), "more member") + " involved", more},
-		{counted(len(by[onTheMove]), "member") + " that joined or left normally", by[onTheMove]},
-		{counted(len(by[calm]), "member") + " without events", by[calm]},
+		{counted(len(by[joinedOrLeft]), "member") + " that joined or left normally", by[joinedOrLeft]},
+		{counted(len(by[uneventful]), "member") + " without events", by[uneventful]},
 	} {
 		if len(fold.Rows) > 0 {
 			groups = append(groups, fold)

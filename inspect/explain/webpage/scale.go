@@ -9,34 +9,34 @@ import (
 )
 
 const (
-	// across is the width of a drawing in its own units.
-	across = 10_000
-	// breakWidth is how wide a time that is left out is drawn, and unseenWidth one of which
-	// nothing is known, so that it does not look like a small matter.
+	// chartWidth is the width of the chart in SVG units.
+	chartWidth = 10_000
+	// breakWidth is the width of an omitted period. An unobserved one gets
+	// unseenWidth, so that it is not overlooked.
 	breakWidth  = 300
 	unseenWidth = 1200
-	// mostBreaks is how many times are left out at most.
-	mostBreaks = 4
-	// leastPad is how much of a calm time is drawn before and after something happens.
-	leastPad = 5 * time.Second
+	// maxBreaks limits the number of omitted periods.
+	maxBreaks = 4
+	// minPad is the quiet time that is kept on each side of an omitted period.
+	minPad = 5 * time.Second
 )
 
-// scale places times in a drawing. Long times in which nothing changes are left out, because an
-// incident may take a minute of an hour.
+// scale maps times to chart positions. It omits long quiet periods, because an
+// incident may take one minute of an hour.
 type scale struct{ parts []part }
 
 type part struct {
 	explain.Span
 	x, width  float64
-	isLeftOut bool
-	isUnseen  bool // and left out
+	isOmitted bool
+	isUnseen  bool // implies isOmitted
 }
 
 func newScale(t *explain.Timeline) scale {
 	changes := changesIn(t)
 	total := t.To.Sub(t.From)
 	if total <= 0 {
-		return scale{[]part{{Span: t.Span, width: across}}}
+		return scale{[]part{{Span: t.Span, width: chartWidth}}}
 	}
 	var gaps []explain.Span
 	for i, at := range changes[1:] {
@@ -46,12 +46,12 @@ func newScale(t *explain.Timeline) scale {
 	rest := total
 	var out []explain.Span
 	for _, gap := range gaps {
-		if long := gap.To.Sub(gap.From); len(out) < mostBreaks && long > rest/3 {
+		if long := gap.To.Sub(gap.From); len(out) < maxBreaks && long > rest/3 {
 			rest -= long
 			out = append(out, gap)
 		}
 	}
-	pad := max(rest/10, leastPad)
+	pad := max(rest/10, minPad)
 	out = slices.DeleteFunc(out, func(gap explain.Span) bool { return gap.To.Sub(gap.From) < 6*pad })
 	slices.SortFunc(out, func(a, b explain.Span) int { return a.From.Compare(b.From) })
 	drawn, widths := total, 0.0
@@ -62,7 +62,7 @@ func newScale(t *explain.Timeline) scale {
 		return breakWidth
 	}
 	for i := range out {
-		if !isUnseen(t, out[i]) { // of which there is nothing to draw
+		if !isUnseen(t, out[i]) { // an unobserved period needs no padding
 			out[i].From, out[i].To = out[i].From.Add(pad).Truncate(time.Second), out[i].To.Add(-pad).Truncate(time.Second)
 		}
 		drawn -= out[i].To.Sub(out[i].From)
@@ -70,14 +70,14 @@ func newScale(t *explain.Timeline) scale {
 	}
 	var s scale
 	x, from := 0.0, t.From
-	add := func(to time.Time, width float64, isLeftOut bool) {
+	add := func(to time.Time, width float64, isOmitted bool) {
 		if to.After(from) {
 			span := explain.Span{From: from, To: to}
-			s.parts = append(s.parts, part{span, x, width, isLeftOut, isLeftOut && isUnseen(t, span)})
+			s.parts = append(s.parts, part{span, x, width, isOmitted, isOmitted && isUnseen(t, span)})
 			x, from = x+width, to
 		}
 	}
-	perNano := (across - widths) / float64(max(drawn, 1))
+	perNano := (chartWidth - widths) / float64(max(drawn, 1))
 	for _, gap := range out {
 		add(gap.From, float64(gap.From.Sub(from))*perNano, false)
 		add(gap.To, widthOf(gap), true)
@@ -86,12 +86,12 @@ func newScale(t *explain.Timeline) scale {
 	return s
 }
 
-// isUnseen reports whether nothing is known of any part of a time.
+// isUnseen reports whether any part of s is unobserved.
 func isUnseen(t *explain.Timeline, s explain.Span) bool {
 	return slices.ContainsFunc(t.Unseen, func(u explain.Span) bool { return u.From.Before(s.To) && u.To.After(s.From) })
 }
 
-// changesIn returns the times at which something changes, with the first and the last of the
+// changesIn returns the sorted times of all changes, including both ends of the
 // timeline.
 func changesIn(t *explain.Timeline) []time.Time {
 	all := []time.Time{t.From, t.To}
@@ -114,19 +114,18 @@ func changesIn(t *explain.Timeline) []time.Time {
 	return slices.CompactFunc(all, time.Time.Equal)
 }
 
-// x returns where a time is, from 0 to across.
+// x returns a time's position, from 0 to chartWidth.
 func (s scale) x(at time.Time) float64 {
 	for _, p := range s.parts {
 		if !at.After(p.To) {
 			return p.x + p.width*float64(max(0, at.Sub(p.From)))/float64(max(1, p.To.Sub(p.From)))
 		}
 	}
-	return across
+	return chartWidth
 }
 
-// leftOut returns the times that the drawing leaves out.
-func (s scale) leftOut() []part {
-	return slices.DeleteFunc(slices.Clone(s.parts), func(p part) bool { return !p.isLeftOut })
+func (s scale) omitted() []part {
+	return slices.DeleteFunc(slices.Clone(s.parts), func(p part) bool { return !p.isOmitted })
 }
 
 // tick is a label of the time axis.
@@ -141,8 +140,8 @@ var steps = []time.Duration{
 	time.Hour, 2 * time.Hour, 3 * time.Hour, 6 * time.Hour, 12 * time.Hour, 24 * time.Hour,
 }
 
-// ticks returns labels that are at least so far apart: one where each part begins, if there is
-// room, and others at round times.
+// ticks returns labels at least apart units from each other: at the start of
+// each part if there is room, and otherwise at round times.
 func (s scale) ticks(apart float64) []tick {
 	from, to := s.parts[0].From, s.parts[len(s.parts)-1].To
 	layout := time.TimeOnly
@@ -152,19 +151,19 @@ func (s scale) ticks(apart float64) []tick {
 	var placed []float64
 	var all []tick
 	place := func(at time.Time, x float64) {
-		if x+apart*0.95 > across || slices.ContainsFunc(placed, func(other float64) bool { return max(x-other, other-x) < apart }) {
+		if x+apart*0.95 > chartWidth || slices.ContainsFunc(placed, func(other float64) bool { return max(x-other, other-x) < apart }) {
 			return
 		}
 		placed = append(placed, x)
 		all = append(all, tick{percent(x), at.Format(layout)})
 	}
 	for _, p := range s.parts {
-		if !p.isLeftOut {
+		if !p.isOmitted {
 			place(p.From, p.x)
 		}
 	}
 	for _, p := range s.parts {
-		if p.isLeftOut || p.width == 0 {
+		if p.isOmitted || p.width == 0 {
 			continue
 		}
 		i := slices.IndexFunc(steps, func(step time.Duration) bool {

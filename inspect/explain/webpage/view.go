@@ -14,7 +14,8 @@ import (
 	"github.com/groupkit/groupkit/inspect/explain/internal/about"
 )
 
-// view is what the template shows. Its texts are plain, and the template escapes them.
+// view is the template's data. Its strings are plain text, which the template
+// escapes.
 type view struct {
 	Policy string
 	Style  template.CSS
@@ -30,11 +31,11 @@ type view struct {
 type verdict struct {
 	Name, Sure, Shares, Says, Do string
 	Evidence                     []line
-	// IsFine means that nothing has to change.
+	// IsFine means that no action is needed.
 	IsFine bool
 }
 
-// line is something that happened, with its time.
+// line is a timestamped or labeled text.
 type line struct{ At, Text string }
 
 func newView(c Content) view {
@@ -94,10 +95,10 @@ func newView(c Content) view {
 	return v
 }
 
-// shares says what a verdict has to do with how many of some rebalances.
+// shares describes how many of the rebalances a verdict explains or prolonged.
 func shares(v explain.Verdict, of int) string {
 	var parts []string
-	if v.Explains > 0 && v.Cause != explain.Empty { // the rebalances did not make it so
+	if v.Explains > 0 && v.Cause != explain.Empty { // rebalances do not cause an empty group
 		parts = append(parts, fmt.Sprintf("accounts for %s", thousands(v.Explains)))
 	}
 	if v.Prolongs > 0 {
@@ -109,7 +110,7 @@ func shares(v explain.Verdict, of int) string {
 	return fmt.Sprintf("%s of %s", strings.Join(parts, " and "), counted(of, "rebalance"))
 }
 
-// sentence begins a text with a capital letter.
+// sentence capitalizes the first letter.
 func sentence(s string) string {
 	first, size := utf8.DecodeRuneInString(s)
 	if size == 0 {
@@ -118,7 +119,7 @@ func sentence(s string) string {
 	return string(unicode.ToUpper(first)) + s[size:]
 }
 
-// period is a time with its date and zone.
+// period formats a time range with its date and zone.
 func period(from, to time.Time) string {
 	if sameDay(from, to) {
 		return fmt.Sprintf("%s, %s to %s UTC", from.Format("2 January 2006"), from.Format(time.TimeOnly), to.Format(time.TimeOnly))
@@ -130,8 +131,8 @@ func sameDay(a, b time.Time) bool {
 	return a.UTC().Format(time.DateOnly) == b.UTC().Format(time.DateOnly)
 }
 
-// clock is a time of the page, which names the zone once. The date is left out if all is of one
-// day.
+// clock formats a UTC time without the zone. It omits the date if the whole
+// period is within one day.
 func clock(at, from, to time.Time) string {
 	if sameDay(at, to) && sameDay(from, to) {
 		return at.UTC().Format(time.TimeOnly)

@@ -39,7 +39,8 @@ var (
 	style string
 
 	document = template.Must(template.New("page").Parse(markup))
-	// policy allows the style and nothing else.
+	// policy is a Content-Security-Policy that allows only the embedded style
+	// sheet.
 	policy = fmt.Sprintf("default-src 'none'; style-src 'sha256-%s'; base-uri 'none'; form-action 'none'", hashOf(style))
 )
 

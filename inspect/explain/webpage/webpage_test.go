@@ -248,25 +248,25 @@ func TestScale(t *testing.T) {
 				line.Rebalances = append(line.Rebalances, rebalance(minutes))
 			}
 			s := newScale(line)
-			if n := len(s.leftOut()); n != test.breaks {
+			if n := len(s.omitted()); n != test.breaks {
 				t.Errorf("%d times are left out, want %d: %+v", n, test.breaks, s)
 			}
 			last := -1.0
 			for minutes := 0.0; minutes <= 60; minutes += 0.25 {
 				x := s.x(at(minutes))
-				if x <= last || x > across+0.001 {
+				if x <= last || x > chartWidth+0.001 {
 					t.Fatalf("minute %v is at %v, after %v", minutes, x, last)
 				}
 				last = x
 			}
-			for _, out := range s.leftOut() {
+			for _, out := range s.omitted() {
 				for _, minutes := range test.changes {
 					if !at(minutes).Before(out.From) && !at(minutes).After(out.To) {
 						t.Errorf("minute %v is left out, and something happened", minutes)
 					}
 				}
 			}
-			for _, apart := range []float64{across * 0.18, across * 0.13} {
+			for _, apart := range []float64{chartWidth * 0.18, chartWidth * 0.13} {
 				ticks := s.ticks(apart)
 				for i := range ticks {
 					if i > 0 && ticks[i].X-ticks[i-1].X < apart/100-0.1 {

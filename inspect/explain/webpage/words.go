@@ -11,7 +11,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// visible escapes characters that do not show, or that reorder the text around them.
+// visible escapes invisible and bidirectional control characters.
 func visible(s string) string {
 	var b strings.Builder
 	for _, r := range s {
@@ -24,7 +24,7 @@ func visible(s string) string {
 	return b.String()
 }
 
-// short leaves out the middle of a long name, which tells less than its ends.
+// short elides the middle of a long name, because its ends identify it best.
 func short(name string) string {
 	const most, end = 40, 14
 	runes := []rune(name)
@@ -88,7 +88,7 @@ func partitionsOf(topics []watch.TopicPartitions) string {
 	return few(all, 12)
 }
 
-// few lists the first of some words, and counts the others.
+// few joins the first items and counts the rest.
 func few(all []string, most int) string {
 	if len(all) > most+1 {
 		return fmt.Sprintf("%s and %s more", strings.Join(all[:most], ", "), thousands(len(all)-most))
@@ -125,7 +125,7 @@ func naturally(a, b string) int {
 	return cmp.Compare(len(a), len(b))
 }
 
-// digits cuts off the number with which a text begins.
+// digits splits off the leading digits.
 func digits(s string) (number, rest string) {
 	n := 0
 	for n < len(s) && s[n] >= '0' && s[n] <= '9' {
