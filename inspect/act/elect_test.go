@@ -21,23 +21,24 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// hiddenTopic may not be seen.
+// hiddenTopic is a topic that the client is not authorized to describe.
 const hiddenTopic = "secrets"
 
-// newCluster is a fake of which orders-0 is led by its second replica, orders-1 by its
-// first, and orders-2 by nobody; or, if so many are given, of which that many partitions
-// are like orders-0. answer is called for each request for an election.
+// newCluster returns an actor for a fake cluster in which orders-0 is led by
+// its second replica, orders-1 by its first, and orders-2 is offline. If many
+// is given, there are that many partitions like orders-0 instead. answer
+// handles each ElectLeaders request.
 func newCluster(t *testing.T, answer func(*kmsg.ElectLeadersRequest, *kmsg.ElectLeadersResponse), many ...int) (*act.Actor, *atomic.Int32) {
 	t.Helper()
 	fake, elected := newFake(t, answer, many...)
 	return act.New(fake.NewClient(t)), elected
 }
 
-// newFake is the cluster itself.
+// newFake is like newCluster, but returns the cluster.
 func newFake(t *testing.T, answer func(*kmsg.ElectLeadersRequest, *kmsg.ElectLeadersResponse), many ...int) (*kafkatest.Cluster, *atomic.Int32) {
 	t.Helper()
 	fake := kafkatest.NewCluster(t, kfake.SeedTopics(3, "orders"))
-	var elected atomic.Int32 // how many requests there were
+	var elected atomic.Int32 // ElectLeaders requests received
 	fake.ControlKey(int16(kmsg.ElectLeaders), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
 		elected.Add(1)
@@ -81,7 +82,7 @@ func newFake(t *testing.T, answer func(*kmsg.ElectLeadersRequest, *kmsg.ElectLea
 	return fake, &elected
 }
 
-// grant answers as a controller that grants all that it is asked for.
+// grant responds with success for every requested partition.
 func grant(req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeadersResponse) {
 	for _, requested := range req.Topics {
 		topic := kmsg.NewElectLeadersResponseTopic()
@@ -115,42 +116,42 @@ func TestPreviewChangesNothing(t *testing.T) {
 		for _, partitions := range [][]predict.TopicPartition{nil, orders(predict.AllPartitions), orders(2, 0)} {
 			answer, err := actor.Preview(within(t, 10*time.Second), act.Unclean(""), partitions...)
 			if err != nil || answer.Err() != nil {
-				t.Fatal(err, answer.Err())
+				t.Fatalf("got errors %v and %v, want none", err, answer.Err())
 			}
 			row := answer.Data[0]
 			if row.String() != "orders-2" || row.From != nil || *row.Predicted != 2 || row.Reason != predict.RuleUnclean || row.Result != predict.ElectionDone || row.Done || row.To != nil {
-				t.Errorf("%+v", row)
+				t.Errorf("got row %+v, want orders-2 predicted to elect broker 2 uncleanly, and not done", row)
 			}
 			if named := len(partitions) == 2; named != (len(answer.Data) == 2) {
-				t.Errorf("%d rows for %v", len(answer.Data), partitions)
+				t.Errorf("got %d rows for %v, want a row for each named partition, or only for the offline one", len(answer.Data), partitions)
 			}
 		}
 		if elected.Load() > 0 {
-			t.Error("a preview asked for an election")
+			t.Error("got an ElectLeaders request from a preview, want none")
 		}
 	})
 }
 
-func TestAnUncleanElectionTakesConsent(t *testing.T) {
+func TestUncleanElectionRequiresConsent(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		actor, elected := newCluster(t, grant)
 		for _, consent := range []act.Consent{"", "yes"} {
 			answer, err := actor.Elect(within(t, 10*time.Second), act.Unclean(consent), orders(2)...)
 			if problem, ok := errors.AsType[inspect.Problem](err); !ok || problem.Code != act.CodeConsent || !errors.Is(err, act.ErrConsent) || len(answer.Errors) != 1 {
-				t.Errorf("%q: %v, %+v", consent, err, answer)
+				t.Errorf("consent %q: got %v, %+v, want ErrConsent", consent, err, answer)
 			}
 		}
 		if elected.Load() > 0 {
-			t.Fatal("an election was asked for without consent")
+			t.Fatal("got an ElectLeaders request without consent, want none")
 		}
 		answer, err := actor.Elect(within(t, 10*time.Second), act.Unclean(act.RecordsMayBeLost))
 		if err != nil || answer.Err() != nil || len(answer.Data) != 1 || !answer.Data[0].Done || *answer.Data[0].To != 2 {
-			t.Errorf("%v, %+v", err, answer)
+			t.Errorf("got %v, %+v, want broker 2 elected", err, answer)
 		}
 	})
 }
 
-func TestOnlyWhatNeedsAnElectionIsAskedFor(t *testing.T) {
+func TestElectRequestsOnlyNeededPartitions(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		var requested []int32
 		actor, _ := newCluster(t, func(req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeadersResponse) {
@@ -161,21 +162,21 @@ func TestOnlyWhatNeedsAnElectionIsAskedFor(t *testing.T) {
 		})
 		answer, err := actor.Elect(within(t, 10*time.Second), act.Preferred(), orders(1, 0, 7)...)
 		if err != nil || len(answer.Data) != 2 || !slices.Equal(requested, []int32{0}) {
-			t.Fatalf("%v, %v was asked for, %+v", err, requested, answer)
+			t.Fatalf("got error %v, requested partitions %v and %+v, want two rows and a request for partition 0 only", err, requested, answer)
 		}
 		if row := answer.Data[0]; row.Partition != 1 || row.Done || row.Result != predict.ElectionNotNeeded {
-			t.Errorf("%+v", row)
+			t.Errorf("got row %+v, want partition 1 with ELECTION_NOT_NEEDED", row)
 		}
 		if row := answer.Data[1]; *row.From != 1 || *row.To != 0 || !row.Done || row.Reason != predict.RulePreferred {
-			t.Errorf("%+v", row)
+			t.Errorf("got row %+v, want a preferred election from broker 1 to 0", row)
 		}
 		if len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeTopicNotFound || answer.Errors[0].Target != "orders-7" {
-			t.Errorf("%+v", answer.Errors)
+			t.Errorf("got errors %+v, want TOPIC_NOT_FOUND for orders-7", answer.Errors)
 		}
 	})
 }
 
-func TestWhatTheControllerRefuses(t *testing.T) {
+func TestElectReportsRejections(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		actor, _ := newCluster(t, func(req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeadersResponse) {
 			grant(req, resp)
@@ -186,7 +187,7 @@ func TestWhatTheControllerRefuses(t *testing.T) {
 		})
 		answer, err := actor.Elect(within(t, 10*time.Second), act.Preferred(), orders(0)...)
 		if err != nil || len(answer.Data) != 1 || answer.Data[0].Result != predict.ElectionPreferredUnavailable || len(answer.Errors) != 1 || !strings.Contains(answer.Errors[0].Message, "stays with broker 1") {
-			t.Errorf("%v, %+v", err, answer)
+			t.Errorf("got %v, %+v, want one row and one error for the unavailable preferred leader", err, answer)
 		}
 
 		actor, _ = newCluster(t, func(_ *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeadersResponse) {
@@ -194,46 +195,46 @@ func TestWhatTheControllerRefuses(t *testing.T) {
 		})
 		answer, err = actor.Elect(within(t, 10*time.Second), act.Preferred())
 		if problem, ok := errors.AsType[inspect.Problem](err); !ok || problem.Code != inspect.CodeNotAuthorized || !strings.Contains(problem.Message, "ALTER on the cluster") || len(answer.Errors) != 1 {
-			t.Errorf("%v, %+v", err, answer)
+			t.Errorf("got %v, %+v, want NOT_AUTHORIZED naming ALTER on the cluster", err, answer)
 		}
 	})
 }
 
-// TestALeaderThatWasNotPredicted has brokers that never hear of the election.
-func TestALeaderThatWasNotPredicted(t *testing.T) {
+// The brokers' metadata never reflects the election.
+func TestElectWarnsOfUnpredictedLeader(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		actor, elected := newCluster(t, grant)
 		began := time.Now()
-		elected.Store(-1) // the fake never tells of new leaders
+		elected.Store(-1) // the fake keeps reporting the old leaders
 		answer, err := actor.Elect(within(t, 2*time.Second), act.Preferred(), orders(0)...)
 		if err != nil || answer.Err() != nil || len(answer.Warnings) == 0 {
-			t.Fatalf("%v, %+v", err, answer)
+			t.Fatalf("got %v, %+v, want a warning and no error", err, answer)
 		}
 		last := answer.Warnings[len(answer.Warnings)-1]
 		if last.Code != act.CodeNotAsPredicted || !strings.Contains(last.Message, "led by broker 1 after the election, but broker 0 was predicted") {
-			t.Errorf("%+v", last)
+			t.Errorf("got warning %+v, want LEADER_NOT_AS_PREDICTED with brokers 1 and 0", last)
 		}
 		if took := time.Since(began); took > 2*time.Second {
-			t.Errorf("it took %v of 2 s", took)
+			t.Errorf("Elect took %v, want at most 2s", took)
 		}
 	})
 }
 
-// TestWhatTheControllerDoesNotTell has a controller that leaves partitions out of its
-// answer, and one that answers the first of two requests alone.
-func TestWhatTheControllerDoesNotTell(t *testing.T) {
+// One controller omits partitions from its response, and another fails the
+// second of two requests.
+func TestElectWithIncompleteResponses(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		actor, elected := newCluster(t, func(*kmsg.ElectLeadersRequest, *kmsg.ElectLeadersResponse) {})
 		elected.Store(-1) // nothing is elected
 		answer, err := actor.Elect(within(t, 10*time.Second), act.Preferred(), orders(0, 1)...)
 		if err != nil || len(answer.Data) != 2 || len(answer.Errors) != 1 || answer.Errors[0].Target != "orders-0" || !strings.Contains(answer.Errors[0].Message, "omits the preferred election of orders-0") {
-			t.Fatalf("%v, %+v", err, answer)
+			t.Fatalf("got %v, %+v, want two rows and an error that orders-0 was omitted", err, answer)
 		}
 		if row := answer.Data[0]; row.Done || row.Result != act.ResultUnknown || row.To == nil || *row.To != 1 {
-			t.Errorf("%+v", row)
+			t.Errorf("got row %+v, want UNKNOWN with broker 1 still leading", row)
 		}
 		if row := answer.Data[1]; row.Result != predict.ElectionNotNeeded {
-			t.Errorf("%+v", row)
+			t.Errorf("got row %+v, want ELECTION_NOT_NEEDED", row)
 		}
 
 		const many = 1001
@@ -247,35 +248,35 @@ func TestWhatTheControllerDoesNotTell(t *testing.T) {
 		}, many)
 		answer, err = actor.Elect(within(t, 10*time.Second), act.Preferred())
 		if err != nil || len(answer.Data) != many || len(answer.Errors) != 1 || answer.Errors[0].Code != "NOT_CONTROLLER" {
-			t.Fatalf("%v, %d rows, %+v", err, len(answer.Data), answer.Errors)
+			t.Fatalf("got %v, %d rows and errors %+v, want 1001 rows and one NOT_CONTROLLER", err, len(answer.Data), answer.Errors)
 		}
 		if first, last := answer.Data[0], answer.Data[many-1]; !first.Done || first.Result != predict.ElectionDone || last.Done || last.Result != act.ResultUnknown {
-			t.Errorf("%+v, %+v", first, last)
+			t.Errorf("got first row %+v and last row %+v, want ELECTED and UNKNOWN", first, last)
 		}
 	})
 }
 
-// TestATopicThatMayNotBeSeen is told once, and is not taken for one that does not exist.
-func TestATopicThatMayNotBeSeen(t *testing.T) {
+// An unauthorized topic is reported once, and not as missing.
+func TestElectWithUnauthorizedTopic(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		actor, elected := newCluster(t, grant)
 		named := append(orders(0), predict.TopicPartition{Topic: hiddenTopic}, predict.TopicPartition{Topic: hiddenTopic, Partition: 1})
-		for what, ask := range map[string]func(context.Context, act.Kind, ...predict.TopicPartition) (inspect.Answer[[]act.Election], error){"preview": actor.Preview, "election": actor.Elect} {
-			answer, err := ask(within(t, 10*time.Second), act.Preferred(), named...)
+		for what, call := range map[string]func(context.Context, act.Kind, ...predict.TopicPartition) (inspect.Answer[[]act.Election], error){"preview": actor.Preview, "election": actor.Elect} {
+			answer, err := call(within(t, 10*time.Second), act.Preferred(), named...)
 			if err != nil || len(answer.Data) != 1 || answer.Data[0].Topic != "orders" {
-				t.Errorf("%s: %v, %+v", what, err, answer.Data)
+				t.Errorf("%s: got %v, %+v, want one row for orders", what, err, answer.Data)
 			}
 			if len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeNotAuthorized || !strings.Contains(answer.Errors[0].Message, `DESCRIBE on the topic "secrets"`) {
-				t.Errorf("%s: %+v", what, answer.Errors)
+				t.Errorf("%s: got errors %+v, want one NOT_AUTHORIZED for secrets", what, answer.Errors)
 			}
 		}
 		if elected.Load() > 1 {
-			t.Errorf("%d elections", elected.Load())
+			t.Errorf("got %d ElectLeaders requests, want at most 1", elected.Load())
 		}
 	})
 }
 
-// TestElectionThatTheClientDoesNotSend: no answer is blamed where there was none.
+// A request that was never sent must not be reported as a malformed response.
 func TestElectionThatTheClientDoesNotSend(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -285,24 +286,24 @@ func TestElectionThatTheClientDoesNotSend(t *testing.T) {
 		_, err := act.New(fake.NewClient(t, kgo.MaxVersions(versions))).Elect(t.Context(), act.Preferred(), orders(0)...)
 		problem, ok := errors.AsType[inspect.Problem](err)
 		if !ok || problem.Code != inspect.CodeRequestFailed || strings.Contains(problem.Message, "is malformed") || !strings.Contains(problem.Message, "the outcome is unknown") {
-			t.Errorf("%v", err)
+			t.Errorf("got error %v, want REQUEST_FAILED with an unknown outcome", err)
 		}
 		if n := elected.Load(); n > 0 {
-			t.Errorf("%d elections were asked for", n)
+			t.Errorf("got %d ElectLeaders requests, want 0", n)
 		}
 	})
 }
 
-// TestOldBrokersHoldNoUncleanElection: ElectLeaders v0 of Kafka 2.2 and 2.3 has no type, so a
-// preferred election would be held instead. Java's client refuses too.
-func TestOldBrokersHoldNoUncleanElection(t *testing.T) {
+// ElectLeaders v0 (Kafka 2.2 and 2.3) has no election type, so it would run a
+// preferred election instead. The Java client rejects this too.
+func TestUncleanElectionIsRejectedOnOldBrokers(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake, elected := newFake(t, grant)
 		versions := fake.NewClient(t)
-		asking := kmsg.NewPtrApiVersionsRequest()
-		asking.ClientSoftwareName, asking.ClientSoftwareVersion = "test", "1"
-		known, err := asking.RequestWith(t.Context(), versions)
+		request := kmsg.NewPtrApiVersionsRequest()
+		request.ClientSoftwareName, request.ClientSoftwareVersion = "test", "1"
+		known, err := request.RequestWith(t.Context(), versions)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -320,10 +321,10 @@ func TestOldBrokersHoldNoUncleanElection(t *testing.T) {
 		actor := act.New(fake.NewClient(t))
 		answer, err := actor.Elect(t.Context(), act.Unclean(act.RecordsMayBeLost), orders(2)...)
 		if problem, ok := errors.AsType[inspect.Problem](err); !ok || problem.Code != inspect.CodeUnsupported {
-			t.Errorf("%v: %+v", err, answer)
+			t.Errorf("got %v, %+v, want UNSUPPORTED", err, answer)
 		}
 		if n := elected.Load(); n != 0 {
-			t.Errorf("%d elections were requested", n)
+			t.Errorf("got %d ElectLeaders requests, want 0", n)
 		}
 		if _, err = actor.Elect(t.Context(), act.Preferred(), orders(0)...); err != nil {
 			t.Error(err)

@@ -16,10 +16,10 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// TestElectionsAtBrokersThatMisbehave has all brokers misbehave at each request that an
-// election takes: it ends in bounded time, an election that may have been held is not told
-// as refused, and nothing is asked for again and again.
-func TestElectionsAtBrokersThatMisbehave(t *testing.T) {
+// Injects each fault into each request of an election. Elect must return in
+// time, retry only a few times, and never report an election that may have run
+// as rejected.
+func TestElectWithFaultyBrokers(t *testing.T) {
 	t.Parallel()
 	const allowed = 10 * time.Second
 	for _, key := range []kmsg.Key{kmsg.Metadata, kmsg.DescribeTopicPartitions, kmsg.ElectLeaders} {
@@ -36,28 +36,28 @@ func TestElectionsAtBrokersThatMisbehave(t *testing.T) {
 					began := time.Now()
 					answer, err := act.New(client).Elect(ctx, act.Preferred(), orders(0)...)
 					if took := time.Since(began); took > allowed {
-						t.Errorf("it took %v of %v", took, allowed)
+						t.Errorf("Elect took %v, want at most %v", took, allowed)
 					}
 					if how == kafkatest.AnswersLate {
 						if err != nil || len(answer.Data) != 1 || !answer.Data[0].Done || answer.Data[0].To == nil || *answer.Data[0].To != 0 {
-							t.Errorf("%v, %+v", err, answer)
+							t.Errorf("got %v, %+v, want broker 0 elected", err, answer)
 						}
 						return
 					}
 					problem, ok := errors.AsType[inspect.Problem](err)
 					if !ok || problem.Message == "" || len(answer.Errors) == 0 {
-						t.Fatalf("%v, %+v", err, answer)
+						t.Fatalf("got %v, %+v, want a Problem that is also in Errors", err, answer)
 					}
 					t.Log(problem.Code, problem.Message)
 					if key == kmsg.ElectLeaders {
 						if len(answer.Data) != 1 || answer.Data[0].Done || answer.Data[0].Result != act.ResultUnknown || !strings.Contains(problem.Message, "the election may still have run") && !strings.Contains(problem.Message, "the outcome is unknown") {
-							t.Errorf("%s, %+v", problem.Message, answer.Data)
+							t.Errorf("got %q, %+v, want an unknown outcome", problem.Message, answer.Data)
 						}
 					} else if n := elected.Load(); n > 0 {
-						t.Errorf("%d elections were asked for without a preview", n)
+						t.Errorf("got %d ElectLeaders requests after a failed preview, want 0", n)
 					}
 					if hits := m.Hits(); hits > 20 {
-						t.Errorf("it was asked for %d times", hits)
+						t.Errorf("got %d requests, want at most 20", hits)
 					}
 				})
 			})

@@ -35,7 +35,7 @@ func newGroup(t *testing.T) (*kafkatest.Cluster, *kgo.Client) {
 	return fake, client
 }
 
-// join has a member read a topic until stop is called, or the test ends.
+// join runs a member that consumes topic until stop is called or the test ends.
 func join(t *testing.T, fake *kafkatest.Cluster, topic string, options ...kgo.Opt) (stop func()) {
 	t.Helper()
 	client := fake.NewClient(t, append(options, kgo.ConsumerGroup("workers"), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit())...)
@@ -72,38 +72,38 @@ func TestDeleteGroup(t *testing.T) {
 		actor := act.New(client)
 		preview, err := actor.PreviewDeleteGroup(t.Context(), "workers")
 		if err != nil || len(preview.Errors) > 0 || preview.Data.Done || len(preview.Data.Offsets) != 3 || committed(t, client) != 3 {
-			t.Fatalf("preview: %v, %+v", err, preview)
+			t.Fatalf("preview: got %v, %+v, want 3 offsets and nothing deleted", err, preview)
 		}
 		answer, err := actor.DeleteGroup(t.Context(), "workers")
 		if err != nil || !answer.Data.Done || !answer.Data.Offsets[0].Done {
-			t.Errorf("%v, %+v", err, answer)
+			t.Errorf("got %v, %+v, want the group and its offsets deleted", err, answer)
 		}
 		answer, err = actor.DeleteGroup(t.Context(), "workers")
 		if err != nil || answer.Data != nil || len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeGroupNotFound {
-			t.Errorf("deleted twice: %v, %+v", err, answer)
+			t.Errorf("second deletion: got %v, %+v, want GROUP_NOT_FOUND", err, answer)
 		}
 	})
 }
 
-func TestMembersAreInTheWay(t *testing.T) {
+func TestMembersBlockDeletion(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake, client := newGroup(t)
 		join(t, fake, "orders", kgo.InstanceID("web-1"))
 		actor := act.New(client)
 		_, err := actor.DeleteGroup(t.Context(), "workers")
 		if p, ok := errors.AsType[inspect.Problem](err); !ok || p.Code != act.CodeGroupNotEmpty || !strings.Contains(p.Message, "--instance web-1") {
-			t.Errorf("delete the group: %v", err)
+			t.Errorf("DeleteGroup: got %v, want NON_EMPTY_GROUP naming web-1", err)
 		}
 		_, err = actor.DeleteOffsets(t.Context(), "workers", predict.TopicPartition{Topic: "orders", Partition: 1})
 		if p, ok := errors.AsType[inspect.Problem](err); !ok || p.Code != act.CodeSubscribed {
-			t.Errorf("delete offsets of a topic that is subscribed to: %v", err)
+			t.Errorf("DeleteOffsets of a subscribed topic: got %v, want GROUP_SUBSCRIBED_TO_TOPIC", err)
 		}
 		if n := committed(t, client); n != 3 {
-			t.Errorf("%d offsets are left of 3", n)
+			t.Errorf("got %d offsets, want 3", n)
 		}
 		answer, err := actor.DeleteOffsets(t.Context(), "workers", predict.TopicPartition{Topic: "returns", Partition: predict.AllPartitions})
 		if err != nil || !answer.Data.Done || committed(t, client) != 2 {
-			t.Errorf("delete offsets of another topic: %v, %+v", err, answer)
+			t.Errorf("DeleteOffsets of another topic: got %v, %+v, want its offset deleted", err, answer)
 		}
 	})
 }
@@ -114,13 +114,13 @@ func TestDeleteOffsets(t *testing.T) {
 		answer, err := act.New(client).DeleteOffsets(t.Context(), "workers",
 			predict.TopicPartition{Topic: "orders", Partition: 1}, predict.TopicPartition{Topic: "orders", Partition: 7})
 		if err != nil || len(answer.Data.Offsets) != 1 || answer.Data.Offsets[0].Offset != 4 || !answer.Data.Offsets[0].Done {
-			t.Errorf("%v, %+v", err, answer)
+			t.Errorf("got %v, %+v, want offset 4 deleted", err, answer)
 		}
 		if len(answer.Errors) != 1 || answer.Errors[0].Code != act.CodeNotCommitted || answer.Errors[0].Target != "orders-7" {
-			t.Errorf("errors: %+v", answer.Errors)
+			t.Errorf("got errors %+v, want NOTHING_COMMITTED for orders-7", answer.Errors)
 		}
 		if n := committed(t, client); n != 2 {
-			t.Errorf("%d offsets are left of 3", n)
+			t.Errorf("got %d offsets, want 2", n)
 		}
 	})
 }
@@ -129,25 +129,25 @@ func TestRemoveMembers(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake, client := newGroup(t)
 		actor := act.New(client)
-		join(t, fake, "orders", kgo.InstanceID("web-1"))() // it stops, and keeps its place
+		join(t, fake, "orders", kgo.InstanceID("web-1"))() // a stopped static member stays in the group
 		preview, err := actor.PreviewRemoveMembers(t.Context(), "workers", act.Instance("web-1"))
 		if err != nil || len(preview.Data.Members) != 1 || preview.Data.Members[0].Done {
-			t.Fatalf("preview: %v, %+v", err, preview)
+			t.Fatalf("preview: got %v, %+v, want one member, not removed", err, preview)
 		}
 		answer, err := actor.RemoveMembers(t.Context(), "workers", act.MemberID(preview.Data.Members[0].ID), act.Instance("web-1"), act.Instance("web-2"))
 		if err != nil || !answer.Data.Done || len(answer.Data.Members) != 1 {
-			t.Errorf("%v, %+v", err, answer)
+			t.Errorf("got %v, %+v, want one member removed", err, answer)
 		}
 		if len(answer.Errors) != 1 || answer.Errors[0].Code != act.CodeMemberNotFound || !strings.Contains(answer.Errors[0].Message, "web-2") {
-			t.Errorf("errors: %+v", answer.Errors)
+			t.Errorf("got errors %+v, want MEMBER_NOT_FOUND for web-2", answer.Errors)
 		}
 		if deleted, err := actor.DeleteGroup(t.Context(), "workers"); err != nil || !deleted.Data.Done {
-			t.Errorf("the member is still in the way: %v", err)
+			t.Errorf("DeleteGroup after the removal: got error %v, want the group deleted", err)
 		}
 	})
 }
 
-// TestSubscriptionsCountWithoutCommits names first a partition in which nothing is committed.
+// The first named partition has no committed offset.
 func TestSubscriptionsCountWithoutCommits(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake, client := newGroup(t)
@@ -155,18 +155,17 @@ func TestSubscriptionsCountWithoutCommits(t *testing.T) {
 		answer, err := act.New(client).DeleteOffsets(t.Context(), "workers",
 			predict.TopicPartition{Topic: "orders", Partition: 5}, predict.TopicPartition{Topic: "orders"}, predict.TopicPartition{Topic: "returns", Partition: predict.AllPartitions})
 		if p, ok := errors.AsType[inspect.Problem](err); !ok || p.Code != act.CodeSubscribed || p.Target != "orders" {
-			t.Errorf("%v", err)
+			t.Errorf("got error %v, want GROUP_SUBSCRIBED_TO_TOPIC for orders", err)
 		}
 		if len(answer.Errors) != 2 || answer.Errors[1].Code != act.CodeNotCommitted || answer.Errors[1].Target != "orders-5" {
-			t.Errorf("errors: %+v", answer.Errors)
+			t.Errorf("got errors %+v, want two, the second NOTHING_COMMITTED for orders-5", answer.Errors)
 		}
 		if n := committed(t, client); n != 3 {
-			t.Errorf("%d offsets are left of 3", n)
+			t.Errorf("got %d offsets, want 3", n)
 		}
 	})
 }
 
-// TestOffsetsThatCannotBeReadAreNotDeleted has a coordinator that refuses to return offsets.
 func TestOffsetsThatCannotBeReadAreNotDeleted(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake, client := newGroup(t)
@@ -188,13 +187,13 @@ func TestOffsetsThatCannotBeReadAreNotDeleted(t *testing.T) {
 			})
 			answer, err := remove()
 			if p, ok := errors.AsType[inspect.Problem](err); !ok || p.Code != inspect.CodeNotAuthorized || !strings.Contains(p.Message, "read the offsets") {
-				t.Errorf("%s: %v", name, err)
+				t.Errorf("%s: got error %v, want NOT_AUTHORIZED for reading the offsets", name, err)
 			}
 			if len(answer.Errors) != 1 || answer.Data.Done {
-				t.Errorf("%s: %+v", name, answer)
+				t.Errorf("%s: got %+v, want one error and nothing deleted", name, answer)
 			}
 			if n := committed(t, client); n != 3 {
-				t.Errorf("%s: %d offsets are left of 3", name, n)
+				t.Errorf("%s: got %d offsets, want 3", name, n)
 			}
 		}
 	})
@@ -210,18 +209,18 @@ func TestDeleteShareGroup(t *testing.T) {
 		sharing.Close()
 		answer, err := act.New(client).DeleteGroup(t.Context(), "queue")
 		if err != nil || !answer.Data.Done || len(answer.Data.Offsets) != 1 || answer.Data.Offsets[0].Topic != "returns" {
-			t.Errorf("%v, %+v", err, answer)
+			t.Errorf("got %v, %+v, want the group deleted with its offset in returns", err, answer)
 		}
 	})
 }
 
-func TestCommandsToPasteAreQuoted(t *testing.T) {
+func TestSuggestedCommandsAreQuoted(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake, client := newGroup(t)
 		join(t, fake, "orders", kgo.InstanceID("web 1; date"))
 		_, err := act.New(client).DeleteGroup(t.Context(), "workers")
 		if command := "group remove-member workers --instance 'web 1; date' --execute"; err == nil || !strings.HasSuffix(err.Error(), command) {
-			t.Errorf("%v\nlacks %s", err, command)
+			t.Errorf("got error %v, want it to end with %q", err, command)
 		}
 	})
 }

@@ -23,7 +23,7 @@ import (
 
 const liveParts = 6
 
-// A liveGroup is a group of running members, and how often they have handled each record.
+// liveGroup is a running group that counts how often each record is processed.
 type liveGroup struct {
 	fake    *kafkatest.Cluster
 	client  *kgo.Client
@@ -33,7 +33,8 @@ type liveGroup struct {
 	handled map[int32]map[int64]int
 }
 
-// newLiveGroup starts members of "workers" on "orders", to which records are written all the time.
+// newLiveGroup starts the group "workers" and a continuous producer on
+// "orders".
 func newLiveGroup(t *testing.T, configs ...member.Config) *liveGroup {
 	t.Helper()
 	g := &liveGroup{fake: kafkatest.NewCluster(t, kfake.SeedTopics(liveParts, "orders")), handled: map[int32]map[int64]int{}}
@@ -80,7 +81,7 @@ func newLiveGroup(t *testing.T, configs ...member.Config) *liveGroup {
 	return g
 }
 
-// times returns how often the record at an offset was handled.
+// times returns how often a record was processed.
 func (g *liveGroup) times(partition int32, offset int64) int {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -129,19 +130,19 @@ func TestResetLive(t *testing.T) {
 				began := time.Now()
 				answer, err := actor.ResetLive(t.Context(), plan, func(before act.SavedOffsets) error { saved = before; return nil })
 				if err != nil || len(answer.Errors) > 0 || !answer.Data.Done {
-					t.Fatalf("%v, %+v", err, answer)
+					t.Fatalf("got %v, %+v, want a completed reset", err, answer)
 				}
 				t.Logf("the group was paused for %s at most", time.Since(began))
 				if len(saved.Offsets) != liveParts {
-					t.Errorf("saved %+v", saved)
+					t.Errorf("got saved offsets %+v, want one per partition", saved)
 				}
 				time.Sleep(20 * time.Second)
 				if now := g.owned(); !slices.Equal(now, owned) {
-					t.Errorf("members have %v, and had %v", now, owned)
+					t.Errorf("got assignments %v after the reset, want %v as before", now, owned)
 				}
 				for _, row := range answer.Data.Partitions {
 					if row.From.Offset < 40 || *row.Again != row.From.Offset-10 {
-						t.Errorf("%+v, from %s", row, row.From)
+						t.Errorf("got row %+v from offset %s, want From at least 40 and Again = From-10", row, row.From)
 					}
 					for _, at := range []int64{0, 9, 10, 11, row.From.Offset - 1, row.From.Offset, row.From.Offset + 5} {
 						want := 1
@@ -162,12 +163,12 @@ func TestResetLive(t *testing.T) {
 					undo, err = actor.ResetLive(t.Context(), undo, save)
 				}
 				if err != nil || !undo.Data.Done {
-					t.Fatalf("undo: %v, %+v", err, undo)
+					t.Fatalf("undo: got %v, %+v, want a completed reset", err, undo)
 				}
 				time.Sleep(20 * time.Second)
 				for _, row := range answer.Data.Partitions {
 					if before, from := g.times(row.Partition, row.From.Offset-1), g.times(row.Partition, row.From.Offset); before != 2 || from != 2 {
-						t.Errorf("%s-%d: after the undo the record before %s was handled %d times, and that there %d times", row.Topic, row.Partition, row.From, before, from)
+						t.Errorf("%s-%d: after the undo, the records before and at offset %s were processed %d and %d times, want 2 and 2", row.Topic, row.Partition, row.From, before, from)
 					}
 				}
 			})
@@ -175,7 +176,7 @@ func TestResetLive(t *testing.T) {
 	}
 }
 
-func TestResetLiveRefuses(t *testing.T) {
+func TestResetLiveRejectsUnpausableGroups(t *testing.T) {
 	for name, c := range map[string]struct {
 		cfg  member.Config
 		join []kgo.Opt
@@ -183,7 +184,7 @@ func TestResetLiveRefuses(t *testing.T) {
 	}{
 		"KIP-848":            {cfg: member.Config{GroupProtocol: member.ConsumerProtocol}, why: "KIP-848"},
 		"sticky":             {cfg: member.Config{HooksConfig: member.HooksConfig{Protocols: []member.Protocol{{Assignor: assign.Balanced{}, Name: "sticky"}}}}, why: `"sticky"`},
-		"a client of others": {cfg: member.Config{HooksConfig: member.HooksConfig{Protocols: []member.Protocol{{Assignor: assign.Balanced{}, Name: "cooperative-sticky"}}}}, join: []kgo.Opt{kgo.ClientID("other")}, why: "other-"},
+		"a plain kgo client": {cfg: member.Config{HooksConfig: member.HooksConfig{Protocols: []member.Protocol{{Assignor: assign.Balanced{}, Name: "cooperative-sticky"}}}}, join: []kgo.Opt{kgo.ClientID("other")}, why: "other-"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -197,26 +198,25 @@ func TestResetLiveRefuses(t *testing.T) {
 				generation := g.generation(t)
 				plan := plannedLive(t, actor, act.ToStart())
 				if len(plan.Errors) != 1 || plan.Errors[0].Code != act.CodeCannotPause || !strings.Contains(plan.Errors[0].Message, c.why) {
-					t.Errorf("the plan says %v", plan.Errors)
+					t.Errorf("got plan errors %v, want CANNOT_PAUSE mentioning %q", plan.Errors, c.why)
 				}
-				plan.Errors = nil // of a plan that was made before
+				plan.Errors = nil // simulate an outdated plan
 				_, err := actor.ResetLive(t.Context(), plan, func(act.SavedOffsets) error {
-					t.Error("offsets are saved")
+					t.Error("save was called, want the reset rejected first")
 					return nil
 				})
 				if err == nil || !strings.Contains(err.Error(), c.why) {
-					t.Errorf("ResetLive returned %v", err)
+					t.Errorf("ResetLive returned %v, want an error mentioning %q", err, c.why)
 				}
 				time.Sleep(30 * time.Second)
 				if now := g.generation(t); now != generation {
-					t.Errorf("the group went from generation %d to %d", generation, now)
+					t.Errorf("got generation %d, want %d unchanged", now, generation)
 				}
 			})
 		})
 	}
 }
 
-// generation counts the rounds of the group.
 func (g *liveGroup) generation(t *testing.T) int32 {
 	t.Helper()
 	_, generation := g.members[0].Client().GroupMetadata()
@@ -230,15 +230,15 @@ func TestResetLiveWithoutMembers(t *testing.T) {
 		actor := act.New(client)
 		answer, err := actor.ResetLive(t.Context(), plannedLive(t, actor, act.ToStart()), save)
 		if err != nil || !answer.Data.Done {
-			t.Errorf("%v, %+v", err, answer)
+			t.Errorf("got %v, %+v, want a completed reset", err, answer)
 		}
 		if got := offsetsOf(t, client); !slices.Equal(got, []string{"orders-0:0", "orders-1:0", "returns-0:0"}) {
-			t.Errorf("committed: %v", got)
+			t.Errorf("got offsets %v, want 0 in all three partitions", got)
 		}
 	})
 }
 
-func TestAResetNeedsNobodyWhoSavesTheOffsets(t *testing.T) {
+func TestResetWithNilSave(t *testing.T) {
 	for name, reset := range map[string]func(*act.Actor, context.Context, inspect.Answer[*act.Reset], func(act.SavedOffsets) error) (inspect.Answer[*act.Reset], error){
 		"without members": (*act.Actor).Reset,
 		"live":            (*act.Actor).ResetLive,
@@ -254,29 +254,29 @@ func TestAResetNeedsNobodyWhoSavesTheOffsets(t *testing.T) {
 				actor := act.New(client)
 				answer, err := reset(actor, t.Context(), plannedLive(t, actor, act.ToStart()), nil)
 				if err != nil || !answer.Data.Done {
-					t.Errorf("%v, %+v", err, answer)
+					t.Errorf("got %v, %+v, want a completed reset", err, answer)
 				}
 			})
 		})
 	}
 }
 
-// If what is committed cannot be saved, members go on from where they were.
-func TestResetLiveChangesNothingUnsaved(t *testing.T) {
+// If the offsets cannot be saved, the members resume where they were.
+func TestResetLiveChangesNothingIfSaveFails(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		g := newLiveGroup(t, member.Config{}, member.Config{})
 		actor := act.New(g.client)
 		_, err := actor.ResetLive(t.Context(), plannedLive(t, actor, act.ToStart()), func(act.SavedOffsets) error { return errors.New("the disk is full") })
 		if err == nil || !strings.Contains(err.Error(), "the disk is full; nothing was changed") {
-			t.Errorf("it returned %v", err)
+			t.Errorf("got error %v, want the save error and that nothing was changed", err)
 		}
 		time.Sleep(20 * time.Second)
 		if n := g.times(0, 5); n != 1 {
-			t.Errorf("a record was handled %d times", n)
+			t.Errorf("offset 5 was processed %d times, want 1", n)
 		}
 		committed, err := kadm.NewClient(g.client).FetchOffsets(t.Context(), "workers")
 		if o, ok := committed.Lookup("orders", 0); err != nil || !ok || o.At < 100 {
-			t.Errorf("%v; the group is at %+v", err, o)
+			t.Errorf("got error %v and commit %+v, want offset 100 or later", err, o)
 		}
 	})
 }

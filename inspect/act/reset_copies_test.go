@@ -12,7 +12,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-func TestAResetWarnsOfCopiesThatNobodyNamed(t *testing.T) {
+func TestResetWarnsOfUnnamedRetryTopics(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		copies := []string{"orders-retry", "orders-retry-0", "orders-workers-retry-10000", "workers.replay"}
 		topics := append([]string{"orders", "orders-2", "payments-retry"}, copies...)
@@ -21,16 +21,16 @@ func TestAResetWarnsOfCopiesThatNobodyNamed(t *testing.T) {
 			if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: topic}).FirstErr(); err != nil {
 				t.Fatal(err)
 			}
-			commitNoted(t, client, topic, 0, 1, "")
+			commitWithMetadata(t, client, topic, 0, 1, "")
 		}
 		for name, test := range map[string]struct {
 			to    act.Position
 			named []predict.TopicPartition
 			want  []string
 		}{
-			"all go back":    {to: act.ToStart(), want: copies},
-			"none goes back": {to: act.ToOffset(1)},
-			"it was named":   {to: act.ToStart(), named: []predict.TopicPartition{{Topic: "workers.replay"}}},
+			"all rewound":  {to: act.ToStart(), want: copies},
+			"none rewound": {to: act.ToOffset(1)},
+			"it was named": {to: act.ToStart(), named: []predict.TopicPartition{{Topic: "workers.replay"}}},
 		} {
 			plan, err := act.New(client).PlanReset(t.Context(), "workers", test.to, test.named...)
 			var got []string
@@ -40,7 +40,7 @@ func TestAResetWarnsOfCopiesThatNobodyNamed(t *testing.T) {
 				}
 			}
 			if err != nil || !slices.Equal(got, test.want) {
-				t.Errorf("%s: it warns of %v, want %v; error: %v", name, got, test.want, err)
+				t.Errorf("%s: got warnings for %v, want %v; error: %v", name, got, test.want, err)
 			}
 		}
 	})

@@ -30,24 +30,24 @@ func TestReadOffsets(t *testing.T) {
 		want map[predict.TopicPartition]int64
 		err  string
 	}{
-		"by hand":             {"# after the incident\n\norders 0 7\n orders\t1  0 \n", map[predict.TopicPartition]int64{inOrders(0): 7, inOrders(1): 0}, ""},
-		"as Kafka exports it": {"\"orders\",0,7\norders,1,8\n", map[predict.TopicPartition]int64{inOrders(0): 7, inOrders(1): 8}, ""},
-		"of several groups":   {"others,orders,0,1\nworkers,orders,0,7\n", map[predict.TopicPartition]int64{inOrders(0): 7}, ""},
-		"of other groups":     {"others,orders,0,1\n", nil, `none for "workers"`},
-		"nothing":             {"# later\n", nil, "there are no offsets"},
-		"a word":              {"orders,0,7\norders,1\n", nil, "line 2 has 2 values"},
-		"no partition":        {"topic,partition,offset\n", nil, "line 1 has no valid partition"},
-		"no offset":           {"orders,0,-1\n", nil, `line 1 has the invalid offset "-1"`},
-		"an open quote":       {"\"orders,0,7\n", nil, "line 1 is not CSV"},
-		"twice":               {"orders,0,7\norders,0,8\n", nil, "line 2 repeats orders-0"},
-		"too large":           {"orders,0,9223372036854775808\n", nil, "line 1 has the invalid offset"},
+		"whitespace and comments": {"# after the incident\n\norders 0 7\n orders\t1  0 \n", map[predict.TopicPartition]int64{inOrders(0): 7, inOrders(1): 0}, ""},
+		"as Kafka exports it":     {"\"orders\",0,7\norders,1,8\n", map[predict.TopicPartition]int64{inOrders(0): 7, inOrders(1): 8}, ""},
+		"of several groups":       {"others,orders,0,1\nworkers,orders,0,7\n", map[predict.TopicPartition]int64{inOrders(0): 7}, ""},
+		"of other groups":         {"others,orders,0,1\n", nil, `none for "workers"`},
+		"nothing":                 {"# later\n", nil, "there are no offsets"},
+		"too few values":          {"orders,0,7\norders,1\n", nil, "line 2 has 2 values"},
+		"no partition":            {"topic,partition,offset\n", nil, "line 1 has no valid partition"},
+		"no offset":               {"orders,0,-1\n", nil, `line 1 has the invalid offset "-1"`},
+		"an open quote":           {"\"orders,0,7\n", nil, "line 1 is not CSV"},
+		"twice":                   {"orders,0,7\norders,0,8\n", nil, "line 2 repeats orders-0"},
+		"too large":               {"orders,0,9223372036854775808\n", nil, "line 1 has the invalid offset"},
 	} {
 		got, err := act.ReadOffsets(strings.NewReader(test.text), "workers")
 		if test.err != "" && (err == nil || !strings.Contains(err.Error(), test.err)) || test.err == "" && err != nil {
-			t.Errorf("%s: the error is %v, want %q", name, err, test.err)
+			t.Errorf("%s: got error %v, want %q", name, err, test.err)
 		}
 		if !maps.Equal(got, test.want) {
-			t.Errorf("%s: %v, want %v", name, got, test.want)
+			t.Errorf("%s: got %v, want %v", name, got, test.want)
 		}
 	}
 }
@@ -68,9 +68,9 @@ func TestPlanResetToOffsetsFromElsewhere(t *testing.T) {
 			errors   []inspect.Code
 			warnings []inspect.Code
 		}{
-			"another group": {"workers", act.ToGroup("others"), nil, map[predict.TopicPartition]int64{inOrders(0): 8}, nil, []inspect.Code{act.CodeKeepsState, act.CodeNotCommitted}},
-			"a new group":   {"new", act.ToGroup("others"), nil, map[predict.TopicPartition]int64{inOrders(0): 8}, nil, []inspect.Code{inspect.CodeGroupNotFound}},
-			"nobody":        {"workers", act.ToGroup("nobody"), nil, nil, []inspect.Code{inspect.CodeGroupNotFound}, []inspect.Code{act.CodeKeepsState}},
+			"another group":   {"workers", act.ToGroup("others"), nil, map[predict.TopicPartition]int64{inOrders(0): 8}, nil, []inspect.Code{act.CodeKeepsState, act.CodeNotCommitted}},
+			"a new group":     {"new", act.ToGroup("others"), nil, map[predict.TopicPartition]int64{inOrders(0): 8}, nil, []inspect.Code{inspect.CodeGroupNotFound}},
+			"a missing group": {"workers", act.ToGroup("nobody"), nil, nil, []inspect.Code{inspect.CodeGroupNotFound}, []inspect.Code{act.CodeKeepsState}},
 			"another group has nothing there": {
 				"workers", act.ToGroup("others"), []predict.TopicPartition{inOrders(0), inOrders(1)}, map[predict.TopicPartition]int64{inOrders(0): 8},
 				[]inspect.Code{act.CodeNotCommitted}, []inspect.Code{act.CodeKeepsState},
@@ -112,7 +112,8 @@ func codesOf(problems []inspect.Problem) []inspect.Code {
 	return codes
 }
 
-// TestPlanAgain carries out a plan that was written to JSON, after the group or its topic changed.
+// A plan is stored as JSON and applied after the group or its topic has
+// changed.
 func TestPlanAgain(t *testing.T) {
 	for name, test := range map[string]struct {
 		between func(t *testing.T, client *kgo.Client)
@@ -120,13 +121,13 @@ func TestPlanAgain(t *testing.T) {
 		errors  []inspect.Code
 		after   string
 	}{
-		"nothing happened":           {after: "orders-0:2"},
-		"records came":               {between: func(t *testing.T, client *kgo.Client) { fillOrders(t, client, time.Now()) }, after: "orders-0:2"},
-		"it committed":               {between: commitSix, errors: []inspect.Code{act.CodeOffsetsMoved}, after: "orders-0:6"},
-		"it committed, anyway":       {between: commitSix, anyway: true, after: "orders-0:2"},
-		"records were deleted":       {between: deleteFive, errors: []inspect.Code{act.CodeOutOfRange}, after: "orders-0:3"},
-		"they were deleted, anyway":  {between: deleteFive, anyway: true, after: "orders-0:5"},
-		"an offset was made, anyway": {between: func(t *testing.T, client *kgo.Client) { commitSix(t, client); deleteFive(t, client) }, anyway: true, after: "orders-0:5"},
+		"nothing happened":              {after: "orders-0:2"},
+		"new records":                   {between: func(t *testing.T, client *kgo.Client) { fillOrders(t, client, time.Now()) }, after: "orders-0:2"},
+		"it committed":                  {between: commitSix, errors: []inspect.Code{act.CodeOffsetsMoved}, after: "orders-0:6"},
+		"it committed, anyway":          {between: commitSix, anyway: true, after: "orders-0:2"},
+		"records were deleted":          {between: deleteFive, errors: []inspect.Code{act.CodeOutOfRange}, after: "orders-0:3"},
+		"they were deleted, anyway":     {between: deleteFive, anyway: true, after: "orders-0:5"},
+		"committed and deleted, anyway": {between: func(t *testing.T, client *kgo.Client) { commitSix(t, client); deleteFive(t, client) }, anyway: true, after: "orders-0:5"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -155,7 +156,7 @@ func TestPlanAgain(t *testing.T) {
 					t.Errorf("the errors are %v, want %v", again.Errors, test.errors)
 				}
 				if _, err := actor.Reset(t.Context(), again, save); (err != nil) != (len(test.errors) > 0) {
-					t.Errorf("the reset returns %v", err)
+					t.Errorf("Reset returned %v, want failure = %t", err, len(test.errors) > 0)
 				}
 				if now := offsetsOf(t, client)[0]; now != test.after {
 					t.Errorf("the group is at %s, want %s", now, test.after)
@@ -165,32 +166,32 @@ func TestPlanAgain(t *testing.T) {
 	}
 }
 
-// A part that could not be planned is not left out without a word.
-func TestPlanAgainWithoutAPart(t *testing.T) {
+// The error for a partition that could not be planned carries over.
+func TestPlanAgainKeepsPartitionErrors(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		_, client, _ := newFilledGroup(t)
 		actor := act.New(client)
 		plan, err := actor.PlanReset(t.Context(), "workers", act.ToStart(), inOrders(0), predict.TopicPartition{Topic: "nothing"})
 		if err != nil || len(plan.Data.Partitions) != 1 {
-			t.Fatal(err, plan.Data)
+			t.Fatalf("got %v, %+v, want a plan with one partition", err, plan.Data)
 		}
 		again, err := actor.PlanAgain(t.Context(), plan, true)
 		if got := codesOf(again.Errors); err != nil || !slices.Equal(got, []inspect.Code{inspect.CodeTopicNotFound}) {
-			t.Errorf("%v, %v", err, again.Errors)
+			t.Errorf("got %v, %v, want only TOPIC_NOT_FOUND in Errors", err, again.Errors)
 		}
 		if _, err := actor.Reset(t.Context(), again, save); err == nil {
-			t.Error("it was carried out")
+			t.Error("Reset succeeded, want the plan rejected")
 		}
-		plan.Errors = []inspect.Problem{{Code: act.CodeGroupNotEmpty}, {Code: act.CodeCannotPause}} // who have gone
+		plan.Errors = []inspect.Problem{{Code: act.CodeGroupNotEmpty}, {Code: act.CodeCannotPause}} // the members have left since
 		if again, err = actor.PlanAgain(t.Context(), plan, false); err != nil || len(again.Errors) > 0 {
-			t.Errorf("%v, %v", err, again.Errors)
+			t.Errorf("got %v, %v, want no errors", err, again.Errors)
 		}
 	})
 }
 
 func commitSix(t *testing.T, client *kgo.Client) {
 	t.Helper()
-	commitNoted(t, client, "orders", 0, 6, "")
+	commitWithMetadata(t, client, "orders", 0, 6, "")
 }
 
 func deleteFive(t *testing.T, client *kgo.Client) {
@@ -202,12 +203,12 @@ func deleteFive(t *testing.T, client *kgo.Client) {
 	}
 }
 
-func TestProgramsWithAStateAreRecognised(t *testing.T) {
+func TestStatefulApplicationsAreDetected(t *testing.T) {
 	for name, test := range map[string]struct {
 		topics  []string
 		consume string // a topic in which the group committed
-		others  string // another group
-		client  string // the id of a member, if there is one
+		others  string // the name of another group
+		client  string // the client ID of a member, if any
 		says    string
 	}{
 		"a changelog":                    {topics: []string{"workers-counts-changelog"}, says: "Kafka Streams"},
@@ -222,9 +223,9 @@ func TestProgramsWithAStateAreRecognised(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
 				fake := kafkatest.NewCluster(t, kfake.SeedTopics(1, append(test.topics, "orders")...))
 				client := fake.NewClient(t)
-				commitNoted(t, client, "orders", 0, 0, "")
+				commitWithMetadata(t, client, "orders", 0, 0, "")
 				if test.consume != "" {
-					commitNoted(t, client, test.consume, 0, 0, "")
+					commitWithMetadata(t, client, test.consume, 0, 0, "")
 				}
 				if test.others != "" {
 					offsets := kadm.Offsets{}
@@ -260,20 +261,20 @@ func TestAwaitEmpty(t *testing.T) {
 		err := actor.AwaitEmpty(ctx, "workers", func(left []inspect.Member) { seen = append(seen, len(left)) })
 		problem, ok := errors.AsType[inspect.Problem](err)
 		if !ok || problem.Code != act.CodeGroupNotEmpty {
-			t.Errorf("with a member it returns %v", err)
+			t.Errorf("with a member: got %v, want NON_EMPTY_GROUP", err)
 		}
 		if advice := "with: groupctl -b kafka:9092 group remove-member workers --instance web-1 --execute"; !strings.Contains(problem.Message, advice) {
-			t.Errorf("%s\nlacks %s", problem.Message, advice)
+			t.Errorf("got message %q, want it to contain %q", problem.Message, advice)
 		}
 		if !slices.Equal(seen, []int{1}) {
-			t.Errorf("it called waiting with %v members", seen)
+			t.Errorf("waiting was called with %v members, want [1]", seen)
 		}
 		time.AfterFunc(3*time.Second, stop)
 		if err := actor.AwaitEmpty(t.Context(), "workers", nil); err != nil {
-			t.Errorf("after the member left it returns %v", err)
+			t.Errorf("after the member left: got %v, want nil", err)
 		}
 		if err := actor.AwaitEmpty(t.Context(), "nobody", nil); err != nil {
-			t.Errorf("of a group that does not exist it returns %v", err)
+			t.Errorf("missing group: got %v, want nil", err)
 		}
 	})
 }
@@ -284,7 +285,7 @@ func TestLiveIsNotAdvisedWhereNoMemberCanPause(t *testing.T) {
 		join(t, fake, "orders", kgo.Balancers(kgo.StickyBalancer()))
 		plan, _ := act.New(fake.NewClient(t)).PlanReset(t.Context(), "workers", act.ToStart(), inOrders(0))
 		if len(plan.Errors) != 1 || plan.Errors[0].Code != act.CodeGroupNotEmpty || strings.Contains(plan.Errors[0].Message, "--live") {
-			t.Errorf("the errors are %v", plan.Errors)
+			t.Errorf("got errors %v, want NON_EMPTY_GROUP without --live", plan.Errors)
 		}
 	})
 }

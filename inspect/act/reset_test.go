@@ -19,8 +19,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// fillOrders writes ten records to orders-0, a minute apart from a time on. The group "workers"
-// is at 3 there, and at 4 in orders-1 and 5 in returns-0, which are empty.
+// fillOrders writes ten records to orders-0, one minute apart starting at from.
 func fillOrders(t *testing.T, client *kgo.Client, from time.Time) {
 	t.Helper()
 	for i := range 10 {
@@ -41,7 +40,7 @@ func newFilledGroup(t *testing.T) (*kafkatest.Cluster, *kgo.Client, time.Time) {
 
 func save(act.SavedOffsets) error { return nil }
 
-// offsetsOf lists what the group has committed.
+// offsetsOf returns the group's committed offsets, sorted.
 func offsetsOf(t *testing.T, client *kgo.Client) []string {
 	t.Helper()
 	offsets, err := kadm.NewClient(client).FetchOffsets(t.Context(), "workers")
@@ -75,23 +74,23 @@ func TestPlanReset(t *testing.T) {
 			{"an offset beyond the end", act.ToOffset(99), 10, 0, 7},
 			{"back", act.ShiftBy(-2), 1, 2, 0},
 			{"back beyond the start", act.ShiftBy(-9), 0, 3, 0},
-			{"forth", act.ShiftBy(4), 7, 0, 4},
-			{"forth beyond all numbers", act.ShiftBy(1<<63 - 1), 10, 0, 7},
+			{"forward", act.ShiftBy(4), 7, 0, 4},
+			{"forward with overflow", act.ShiftBy(1<<63 - 1), 10, 0, 7},
 		} {
 			plan, err := act.New(client).PlanReset(t.Context(), "workers", test.position)
 			if err != nil || len(plan.Errors) > 0 || len(plan.Data.Partitions) != 3 {
-				t.Fatalf("%s: %v, %+v", test.name, err, plan)
+				t.Fatalf("%s: got %v, %+v, want a plan with 3 partitions", test.name, err, plan)
 			}
 			p := plan.Data.Partitions[0]
 			if p.To.Offset != test.to || *p.Again != test.again || *p.Skipped != test.skipped {
 				t.Errorf("%s: to %v, again %d, skipped %d, want %d, %d, %d", test.name, p.To, *p.Again, *p.Skipped, test.to, test.again, test.skipped)
 			}
 			if empty := plan.Data.Partitions[1]; empty.To.Offset != 0 {
-				t.Errorf("%s: an empty partition is put to %v", test.name, empty.To)
+				t.Errorf("%s: got target %v for an empty partition, want 0", test.name, empty.To)
 			}
 		}
 		if now := offsetsOf(t, client); !slices.Equal(now, before) {
-			t.Errorf("a plan changed the offsets to %v", now)
+			t.Errorf("got offsets %v after planning, want %v", now, before)
 		}
 	})
 }
@@ -108,24 +107,24 @@ func TestResetAndUndo(t *testing.T) {
 		answer, err := actor.Reset(t.Context(), plan, func(s act.SavedOffsets) error {
 			saved = s
 			if now := offsetsOf(t, client); !slices.Equal(now, before) {
-				t.Errorf("changed before it was saved: %v", now)
+				t.Errorf("got offsets %v while saving, want %v", now, before)
 			}
 			return nil
 		})
 		if err != nil || !answer.Data.Done || !answer.Data.Partitions[0].Done || len(answer.Errors) > 0 {
-			t.Fatalf("%v, %+v", err, answer)
+			t.Fatalf("got %v, %+v, want a completed reset", err, answer)
 		}
 		if now := offsetsOf(t, client); !slices.Equal(now, []string{"orders-0:10", "orders-1:4", "returns-0:5"}) {
-			t.Errorf("after the reset: %v", now)
+			t.Errorf("got offsets %v after the reset, want only orders-0 changed, to 10", now)
 		}
 		if plan, err = actor.PlanUndo(t.Context(), saved); err != nil {
 			t.Fatal(err)
 		}
 		if answer, err = actor.Reset(t.Context(), plan, save); err != nil || !answer.Data.Done {
-			t.Errorf("undo: %v, %+v", err, answer)
+			t.Errorf("undo: got %v, %+v, want a completed reset", err, answer)
 		}
 		if now := offsetsOf(t, client); !slices.Equal(now, before) {
-			t.Errorf("after it was undone: %v", now)
+			t.Errorf("got offsets %v after the undo, want %v", now, before)
 		}
 	})
 }
@@ -141,17 +140,17 @@ func TestUndoOfAFirstCommit(t *testing.T) {
 			t.Fatal(err)
 		}
 		if answer, err := actor.Reset(t.Context(), plan, save); err != nil || !answer.Data.Done {
-			t.Errorf("%v, %+v", err, answer)
+			t.Errorf("got %v, %+v, want a completed reset", err, answer)
 		}
 		if now := offsetsOf(t, client); !slices.Equal(now, before[:2]) {
-			t.Errorf("left are %v", now)
+			t.Errorf("got offsets %v, want %v", now, before[:2])
 		}
 	})
 }
 
-func TestARefusedResetChangesNothing(t *testing.T) {
+func TestRejectedResetChangesNothing(t *testing.T) {
 	for name, test := range map[string]struct {
-		// between happens after the plan, and save before the commit.
+		// between runs after planning, and save just before the commit.
 		between func(t *testing.T, fake *kafkatest.Cluster, client *kgo.Client)
 		save    func(t *testing.T, fake *kafkatest.Cluster) error
 		code    inspect.Code
@@ -180,7 +179,7 @@ func TestARefusedResetChangesNothing(t *testing.T) {
 		},
 		"it committed the same offset in a later term": {
 			between: func(t *testing.T, _ *kafkatest.Cluster, client *kgo.Client) {
-				commitNoted(t, client, "orders", 0, 3, "b groupkit.fence=9")
+				commitWithMetadata(t, client, "orders", 0, 3, "b groupkit.fence=9")
 			},
 			code: act.CodeOffsetsMoved, says: "orders-0", after: before,
 		},
@@ -207,7 +206,7 @@ func TestARefusedResetChangesNothing(t *testing.T) {
 					return test.save(t, fake)
 				})
 				if len(answer.Errors) == 0 || answer.Errors[0].Code != test.code || !strings.Contains(answer.Errors[0].Message, test.says) {
-					t.Errorf("errors: %+v", answer.Errors)
+					t.Errorf("got errors %+v, want %s mentioning %q", answer.Errors, test.code, test.says)
 				}
 				if now := offsetsOf(t, client); !slices.Equal(now, test.after) {
 					t.Errorf("the offsets are %v, want %v", now, test.after)
@@ -217,8 +216,8 @@ func TestARefusedResetChangesNothing(t *testing.T) {
 	}
 }
 
-// TestOffsetsThatWereNotCommittedFailByName has a coordinator that refuses one partition.
-func TestOffsetsThatWereNotCommittedFailByName(t *testing.T) {
+// The coordinator rejects every partition of the commit.
+func TestResetReportsEachFailedPartition(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake, client, _ := newFilledGroup(t)
 		actor := act.New(client)
@@ -242,18 +241,18 @@ func TestOffsetsThatWereNotCommittedFailByName(t *testing.T) {
 		})
 		answer, err := actor.Reset(t.Context(), plan, save)
 		if err != nil || answer.Data.Done || len(answer.Errors) != 3 {
-			t.Fatalf("%v, %+v", err, answer)
+			t.Fatalf("got %v, %+v, want 3 partition errors", err, answer)
 		}
 		if p := answer.Errors[2]; p.Target != "returns-0" || !strings.Contains(p.Message, "INVALID_COMMIT_OFFSET_SIZE") {
-			t.Errorf("%+v", p)
+			t.Errorf("got error %+v, want INVALID_COMMIT_OFFSET_SIZE for returns-0", p)
 		}
 		if advice := "group reset workers --to 10 --topic orders:0 --execute"; !strings.HasSuffix(answer.Errors[0].Message, advice) {
-			t.Errorf("%s\nlacks %s", answer.Errors[0].Message, advice)
+			t.Errorf("got message %q, want it to end with %q", answer.Errors[0].Message, advice)
 		}
 	})
 }
 
-func TestPlansThatCannotBe(t *testing.T) {
+func TestInvalidPlans(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		_, client, _ := newFilledGroup(t)
 		actor := act.New(client)
@@ -270,17 +269,17 @@ func TestPlansThatCannotBe(t *testing.T) {
 		} {
 			plan, _ := actor.PlanReset(t.Context(), test.group, test.position, test.at...)
 			if len(plan.Errors) != 1 || plan.Errors[0].Code != test.code {
-				t.Errorf("%s %v: %+v", test.group, test.at, plan.Errors)
+				t.Errorf("%s %v: got errors %+v, want %s", test.group, test.at, plan.Errors, test.code)
 			}
-			if _, err := actor.Reset(t.Context(), plan, func(act.SavedOffsets) error { t.Error("it is carried out"); return nil }); err == nil {
-				t.Errorf("%s %v: Reset takes the plan", test.group, test.at)
+			if _, err := actor.Reset(t.Context(), plan, func(act.SavedOffsets) error { t.Error("save was called, want the plan rejected"); return nil }); err == nil {
+				t.Errorf("%s %v: Reset succeeded, want the plan rejected", test.group, test.at)
 			}
 		}
 	})
 }
 
-// commitNoted commits with metadata, as members do.
-func commitNoted(t *testing.T, client *kgo.Client, topic string, partition int32, at int64, metadata string) {
+// commitWithMetadata commits with metadata, as members do.
+func commitWithMetadata(t *testing.T, client *kgo.Client, topic string, partition int32, at int64, metadata string) {
 	t.Helper()
 	offsets := kadm.Offsets{}
 	offsets.Add(kadm.Offset{Topic: topic, Partition: partition, At: at, LeaderEpoch: -1, Metadata: metadata})
@@ -299,15 +298,15 @@ func metadataOf(t *testing.T, client *kgo.Client, topic string, partition int32)
 	return at.Metadata
 }
 
-// TestResetKeepsWhatMembersNote has a group whose members noted fences and partitions, and an
-// offset of another client, whose metadata belongs to that offset.
-func TestResetKeepsWhatMembersNote(t *testing.T) {
+// A reset keeps groupkit's commit metadata, and drops that of other clients,
+// which describes the old offset.
+func TestResetKeepsMemberMetadata(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		_, client, _ := newFilledGroup(t)
 		actor := act.New(client)
-		commitNoted(t, client, "orders", 0, 3, "a groupkit.fence=7 groupkit.partitions=2")
-		commitNoted(t, client, "orders", 1, 4, "a groupkit.fence=6")
-		commitNoted(t, client, "returns", 0, 5, "AgAAAZ")
+		commitWithMetadata(t, client, "orders", 0, 3, "a groupkit.fence=7 groupkit.partitions=2")
+		commitWithMetadata(t, client, "orders", 1, 4, "a groupkit.fence=6")
+		commitWithMetadata(t, client, "returns", 0, 5, "AgAAAZ")
 		var saved act.SavedOffsets
 		reset := func(plan inspect.Answer[*act.Reset], err error) {
 			t.Helper()
@@ -316,7 +315,7 @@ func TestResetKeepsWhatMembersNote(t *testing.T) {
 			}
 			answer, err := actor.Reset(t.Context(), plan, func(s act.SavedOffsets) error { saved = s; return nil })
 			if err != nil || !answer.Data.Done {
-				t.Fatalf("%v, %+v", err, answer)
+				t.Fatalf("got %v, %+v, want a completed reset", err, answer)
 			}
 		}
 		expect := func(when string, want ...string) {
@@ -329,13 +328,13 @@ func TestResetKeepsWhatMembersNote(t *testing.T) {
 		reset(actor.PlanReset(t.Context(), "workers", act.ToEnd()))
 		expect("after the reset", "a groupkit.fence=7 groupkit.partitions=2", "a groupkit.fence=6", "")
 
-		commitNoted(t, client, "orders", 1, 0, "b groupkit.fence=9") // a later term
+		commitWithMetadata(t, client, "orders", 1, 0, "b groupkit.fence=9") // a later term
 		reset(actor.PlanUndo(t.Context(), saved))
 		expect("after it was undone", "a groupkit.fence=9 groupkit.partitions=2", "a groupkit.fence=9", "AgAAAZ groupkit.fence=9")
 	})
 }
 
-// leaveWithoutLeader has all brokers say that a partition has no leader.
+// leaveWithoutLeader makes metadata report a partition as leaderless.
 func leaveWithoutLeader(t *testing.T, fake *kafkatest.Cluster, client *kgo.Client, topic string, partition int32) {
 	t.Helper()
 	all, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), client)
@@ -357,8 +356,8 @@ func leaveWithoutLeader(t *testing.T, fake *kafkatest.Cluster, client *kgo.Clien
 	})
 }
 
-// TestOnePartitionWithoutLeaderFailsAlone plans for the other partitions of its topic, which can
-// then be named.
+// The topic's other partitions are still planned, and can be reset by naming
+// them.
 func TestOnePartitionWithoutLeaderFailsAlone(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake, client, _ := newFilledGroup(t)
@@ -379,10 +378,10 @@ func TestOnePartitionWithoutLeaderFailsAlone(t *testing.T) {
 				t.Fatalf("%s: %v", name, err)
 			}
 			if len(plan.Errors) != 1 || plan.Errors[0].Target != "orders-1" || !strings.Contains(plan.Errors[0].Message, "LEADER_NOT_AVAILABLE") {
-				t.Errorf("%s: errors: %+v", name, plan.Errors)
+				t.Errorf("%s: got errors %+v, want LEADER_NOT_AVAILABLE for orders-1", name, plan.Errors)
 			}
 			if len(plan.Data.Partitions) != 1 || plan.Data.Partitions[0].End != 10 {
-				t.Errorf("%s: partitions: %+v", name, plan.Data.Partitions)
+				t.Errorf("%s: got partitions %+v, want one with end offset 10", name, plan.Data.Partitions)
 			}
 		}
 		saved.Offsets = saved.Offsets[:1]
@@ -391,10 +390,10 @@ func TestOnePartitionWithoutLeaderFailsAlone(t *testing.T) {
 			t.Fatal(err)
 		}
 		if answer, err := actor.Reset(t.Context(), plan, save); err != nil || !answer.Data.Done {
-			t.Errorf("%v, %+v", err, answer)
+			t.Errorf("got %v, %+v, want a completed reset", err, answer)
 		}
 		if now := offsetsOf(t, client); !slices.Equal(now, []string{"orders-0:1", "orders-1:4", "returns-0:5"}) {
-			t.Errorf("the offsets are %v", now)
+			t.Errorf("got offsets %v, want only orders-0 changed, to 1", now)
 		}
 	})
 }

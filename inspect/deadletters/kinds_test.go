@@ -34,11 +34,11 @@ func TestErrorsOfOneKindAreCountedTogether(t *testing.T) {
 		for _, kind := range k.list() {
 			got = append(got, fmt.Sprintf("%d %s", kind.Letters, *kind.Error))
 			if kind.Last.Sub(*kind.First) != time.Duration(*kind.Example.Offset)*time.Millisecond-kind.First.Sub(time.UnixMilli(0)) {
-				t.Errorf("%s: the example %d is not the newest of %v to %v", name, *kind.Example.Offset, kind.First, kind.Last)
+				t.Errorf("%s: got example offset %d, want the newest record of %v to %v", name, *kind.Example.Offset, kind.First, kind.Last)
 			}
 			for _, text := range test.errors {
 				if len(test.want) == 1 && !patternOf(*kind.Error).MatchString(text) && text != "\xff 1" {
-					t.Errorf("%s: %q does not find %q", name, *kind.Error, text)
+					t.Errorf("%s: pattern %q does not match %q, want a match", name, *kind.Error, text)
 				}
 			}
 		}
@@ -48,7 +48,6 @@ func TestErrorsOfOneKindAreCountedTogether(t *testing.T) {
 	}
 }
 
-// However many kinds there are, a few are kept.
 func TestKindsAreBounded(t *testing.T) {
 	k := kinds{families: map[familyKey]*family{}}
 	for i := range 3 * maxKinds {
@@ -56,6 +55,6 @@ func TestKindsAreBounded(t *testing.T) {
 		k.add(Letter{Error: &text})
 	}
 	if n := len(k.list()); n != maxKinds || len(k.families) != maxKinds || k.others != 2*maxKinds {
-		t.Errorf("%d kinds, %d families, %d others", n, len(k.families), k.others)
+		t.Errorf("got %d kinds, %d families and %d others, want %d, %d and %d", n, len(k.families), k.others, maxKinds, maxKinds, 2*maxKinds)
 	}
 }

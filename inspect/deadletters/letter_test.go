@@ -12,7 +12,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/deadletters"
 )
 
-// letterWith has headers given as key, value, key, value.
+// letterWith returns a record with headers from alternating keys and values.
 func letterWith(headers ...string) *kgo.Record {
 	r := &kgo.Record{Partition: 2, Offset: 7, Timestamp: time.UnixMilli(1_800_000_000_000)}
 	for i := 0; i < len(headers); i += 2 {
@@ -21,7 +21,7 @@ func letterWith(headers ...string) *kgo.Record {
 	return r
 }
 
-// oldLetter are the headers that the first release wrote.
+// oldLetter holds the headers that the first release wrote.
 var oldLetter = []string{
 	"own", "1",
 	"groupkit.dead-letter.topic", "orders", "groupkit.dead-letter.partition", "3",
@@ -74,23 +74,23 @@ func TestRead(t *testing.T) {
 		headers []string
 		want    string
 	}{
-		"of the first release": {oldLetter, `"origin":{"topic":"orders","partition":3,"offset":1500,"time":null},"group":null,"attempts":null,"error":"no such customer","replays":0`},
-		"of today":             {newLetter, origin + `"group":"billing","attempts":5,"error":"no such customer","replays":0`},
-		"of Spring":            {springLetter, origin + `"group":"billing","attempts":null,"error":"java.lang.IllegalStateException: Listener failed; no such customer","replays":0`},
-		"of Spring, by a key that does not decode": {[]string{"kafka_dlt-key-exception-fqcn", "DeserializationException", "kafka_dlt-key-exception-message", "failed", "kafka_dlt-original-topic", "orders"},
+		"the first release": {oldLetter, `"origin":{"topic":"orders","partition":3,"offset":1500,"time":null},"group":null,"attempts":null,"error":"no such customer","replays":0`},
+		"current release":   {newLetter, origin + `"group":"billing","attempts":5,"error":"no such customer","replays":0`},
+		"Spring":            {springLetter, origin + `"group":"billing","attempts":null,"error":"java.lang.IllegalStateException: Listener failed; no such customer","replays":0`},
+		"Spring, by a key that does not decode": {[]string{"kafka_dlt-key-exception-fqcn", "DeserializationException", "kafka_dlt-key-exception-message", "failed", "kafka_dlt-original-topic", "orders"},
 			`"origin":{"topic":"orders","partition":null,"offset":null,"time":null},"group":null,"attempts":null,"error":"DeserializationException: failed","replays":0`},
-		"of today, then of the first release": {with(newLetter, oldLetter...), `"origin":{"topic":"orders","partition":3,"offset":1500,"time":null},"group":null,"attempts":null,"error":"no such customer","replays":0`},
-		"of Spring, then of today":            {with(springLetter, newLetter...), origin + `"group":"billing","attempts":5,"error":"no such customer","replays":0`},
-		"of today, then of Spring":            {with(newLetter, springLetter...), origin + `"group":"billing","attempts":null,"error":"java.lang.IllegalStateException: Listener failed; no such customer","replays":0`},
-		"without headers":                     {nil, `"origin":null,"group":null,"attempts":null,"error":null,"replays":0`},
-		"with numbers that are none": {[]string{"kafka_dlt-original-topic", "orders", "kafka_dlt-original-partition", "3", "kafka_dlt-original-offset", big(1<<63, 8), "kafka_dlt-original-timestamp", big(1<<62, 8)},
+		"current release, then the first release": {with(newLetter, oldLetter...), `"origin":{"topic":"orders","partition":3,"offset":1500,"time":null},"group":null,"attempts":null,"error":"no such customer","replays":0`},
+		"Spring, then current release":            {with(springLetter, newLetter...), origin + `"group":"billing","attempts":5,"error":"no such customer","replays":0`},
+		"current release, then Spring":            {with(newLetter, springLetter...), origin + `"group":"billing","attempts":null,"error":"java.lang.IllegalStateException: Listener failed; no such customer","replays":0`},
+		"without headers":                         {nil, `"origin":null,"group":null,"attempts":null,"error":null,"replays":0`},
+		"invalid numbers": {[]string{"kafka_dlt-original-topic", "orders", "kafka_dlt-original-partition", "3", "kafka_dlt-original-offset", big(1<<63, 8), "kafka_dlt-original-timestamp", big(1<<62, 8)},
 			`"origin":{"topic":"orders","partition":null,"offset":null,"time":null},"group":null,"attempts":null,"error":null,"replays":0`},
-		"sent back, by a member that restores the topic": {with(replayed, with(newLetter, "groupkit.replay.to", "billing.replay")...), origin + `"group":"billing","attempts":5,"error":"no such customer","replays":2`},
-		"sent back, by another client": {with(replayed, "groupkit.replay.to", "billing.replay", "kafka_dlt-original-topic", "billing.replay", "kafka_dlt-original-partition", big(0, 4)),
+		"replayed, by a member that restores the topic": {with(replayed, with(newLetter, "groupkit.replay.to", "billing.replay")...), origin + `"group":"billing","attempts":5,"error":"no such customer","replays":2`},
+		"replayed, by another client": {with(replayed, "groupkit.replay.to", "billing.replay", "kafka_dlt-original-topic", "billing.replay", "kafka_dlt-original-partition", big(0, 4)),
 			origin + `"group":null,"attempts":null,"error":null,"replays":2`},
-		"sent back to its topic": {with(replayed, "groupkit.replay.to", "orders", "kafka_dlt-original-topic", "orders", "kafka_dlt-original-partition", big(1, 4)),
+		"replayed to its topic": {with(replayed, "groupkit.replay.to", "orders", "kafka_dlt-original-topic", "orders", "kafka_dlt-original-partition", big(1, 4)),
 			origin + `"group":null,"attempts":null,"error":null,"replays":2`},
-		"made from a record that was sent back": {with(replayed, "groupkit.replay.to", "billing.replay", "kafka_dlt-original-topic", "invoices"),
+		"made from a record that was replayed": {with(replayed, "groupkit.replay.to", "billing.replay", "kafka_dlt-original-topic", "invoices"),
 			`"origin":{"topic":"invoices","partition":null,"offset":null,"time":null},"group":null,"attempts":null,"error":null,"replays":0`},
 	} {
 		got, err := json.Marshal(deadletters.Read(letterWith(test.headers...)))
@@ -103,6 +103,6 @@ func TestRead(t *testing.T) {
 func TestHeadersOfARecord(t *testing.T) {
 	letter := deadletters.Read(letterWith(append(newLetter[:len(newLetter):len(newLetter)], springLetter...)...))
 	if own := letter.Headers(); len(own) != 1 || own[0].Key != "own" {
-		t.Errorf("got %v", own)
+		t.Errorf("got original headers %v, want only own", own)
 	}
 }

@@ -22,12 +22,12 @@ import (
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
-// billing is a group that sets all of its n orders aside until it is mended.
+// billing is a group that dead-letters every order until fixed is set.
 type billing struct {
 	*membertest.Member
 	kafka  *membertest.Kafka
 	client *kgo.Client
-	mended atomic.Bool
+	fixed  atomic.Bool
 }
 
 func newBilling(t *testing.T, kafka *membertest.Kafka, n int, topics ...string) *billing {
@@ -50,7 +50,7 @@ func newBilling(t *testing.T, kafka *membertest.Kafka, n int, topics ...string) 
 		Group: "billing", Topics: []string{"orders"}, DeadLetterTopic: "dead", ReplayTopic: "billing.replay", Attempts: 1,
 		OnFailure: func(context.Context, member.Failure) member.Decision { return member.DeadLetter },
 	}, member.Each(func(_ context.Context, r *kgo.Record) error {
-		if b.mended.Load() {
+		if b.fixed.Load() {
 			return nil
 		}
 		return errors.New("not ready for " + string(r.Value))
@@ -90,17 +90,17 @@ func TestReplayReachesTheGroupThatFailed(t *testing.T) {
 		b := newBilling(t, kafka, n, "billing.replay")
 		audit := kafka.Start(member.Config{Group: "audit", Topics: []string{"orders"}}, member.Each(func(context.Context, *kgo.Record) error { return nil }))
 		audit.WaitCommitted()
-		b.mended.Store(true)
+		b.fixed.Store(true)
 		plan := b.plan(t, deadletters.Request{})
 		if len(plan.Errors)+len(plan.Warnings) > 0 || plan.Data.Letters != n || len(plan.Data.Routes) != 1 || plan.Data.Routes[0].To != "billing.replay" {
-			t.Fatalf("the plan is %+v", plan)
+			t.Fatalf("got plan %+v, want all records routed to billing.replay without problems", plan)
 		}
 		if len(kafka.Records("billing.replay")) > 0 {
-			t.Error("the plan sent something")
+			t.Error("planning sent records, want none")
 		}
 		answer := b.replay(t, deadletters.Request{})
 		if !answer.Data.Done || answer.Data.Sent != n || len(answer.Errors) > 0 {
-			t.Fatalf("the replay is %+v, %v", answer.Data, answer.Errors)
+			t.Fatalf("got replay %+v, %v, want all records sent", answer.Data, answer.Errors)
 		}
 		b.WaitCommitted()
 		got, last := map[string]int{}, map[string]int{}
@@ -108,31 +108,32 @@ func TestReplayReachesTheGroupThatFailed(t *testing.T) {
 			var number int
 			_, _ = fmt.Sscanf(string(r.Value), "order %d", &number)
 			if got[string(r.Value)]++; number < last[string(r.Key)] {
-				t.Errorf("%s comes after %d", r.Value, last[string(r.Key)])
+				t.Errorf("got %s after order %d, want per-key order", r.Value, last[string(r.Key)])
 			}
 			last[string(r.Key)] = number
 			if r.Topic != "orders" || time.Since(r.Timestamp) < time.Hour {
-				t.Fatalf("the handler got %s of %v", r.Topic, r.Timestamp)
+				t.Fatalf("the handler got topic %s and timestamp %v, want the original ones", r.Topic, r.Timestamp)
 			}
 		}
 		if len(got) != n || len(b.Handled()) != n {
-			t.Errorf("%d different letters were handled, %d in all", len(got), len(b.Handled()))
+			t.Errorf("got %d distinct records and %d in total, want %d of each", len(got), len(b.Handled()), n)
 		}
 		if len(audit.Handled()) != n {
 			t.Errorf("another group handled %d records, want the %d orders only", len(audit.Handled()), n)
 		}
 		if again := b.plan(t, deadletters.Request{}); again.Data.Letters != 0 {
-			t.Errorf("the same replay would send %d letters again", again.Data.Letters)
+			t.Errorf("repeating the replay would send %d records, want 0", again.Data.Letters)
 		}
 	})
 }
 
-// A replay that was killed after a batch was written, and before that was noted, sends that batch twice.
-func TestReplayGoesOnAfterItWasKilled(t *testing.T) {
+// A replay killed between writing a batch and committing its progress sends
+// that batch twice.
+func TestReplayResumesAfterKill(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		const n = 1600
 		b := newBilling(t, kafka, 0, "billing.replay")
-		b.mended.Store(true)
+		b.fixed.Store(true)
 		letters := make([]*kgo.Record, n)
 		for i := range letters {
 			letters[i] = &kgo.Record{Topic: "dead", Key: fmt.Appendf(nil, "k%d", i%7), Value: fmt.Appendf(nil, "order %d", i), Headers: letterWith(newLetter...).Headers}
@@ -155,11 +156,11 @@ func TestReplayGoesOnAfterItWasKilled(t *testing.T) {
 			fault.Remove()
 			kill()
 			if err != nil || answer.Data.Done || !slices.Equal(codes(answer.Errors), []string{"NOT_SENT"}) {
-				t.Fatalf("after it was killed: %v, %+v, %v", err, answer.Data, answer.Errors)
+				t.Fatalf("killed replay: got %v, %+v, %v, want NOT_SENT", err, answer.Data, answer.Errors)
 			}
 		}
 		if answer := b.replay(t, deadletters.Request{}); !answer.Data.Done {
-			t.Fatalf("the last replay: %+v", answer)
+			t.Fatalf("final replay: got %+v, want it done", answer)
 		}
 		b.WaitCommitted()
 		different := map[string]bool{}
@@ -167,17 +168,17 @@ func TestReplayGoesOnAfterItWasKilled(t *testing.T) {
 			different[string(r.Value)] = true
 		}
 		if len(different) != n || len(b.Handled()) > n+2*500 || len(b.Handled()) == n {
-			t.Errorf("%d of %d letters came back, %d in all", len(different), n, len(b.Handled()))
+			t.Errorf("got %d of %d distinct records and %d in total, want all, with duplicates from at most two batches", len(different), n, len(b.Handled()))
 		}
 	})
 }
 
-// A broker dies with letters of which nobody knows whether it took them. The replay ends, and the next
-// one goes on.
+// A broker dies with records in flight. The replay must stop, and the next one
+// resume.
 func TestReplayWhileABrokerIsDead(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		b := newBilling(t, kafka, 20, "billing.replay")
-		b.mended.Store(true)
+		b.fixed.Store(true)
 		var dead atomic.Bool
 		dead.Store(true)
 		kafka.Fake().ControlKey(int16(kmsg.Produce), func(kmsg.Request) (kmsg.Response, error, bool) {
@@ -187,53 +188,54 @@ func TestReplayWhileABrokerIsDead(t *testing.T) {
 		began := time.Now()
 		answer := b.replay(t, deadletters.Request{})
 		if took := time.Since(began); took > time.Minute || answer.Data.Done || !slices.Equal(codes(answer.Errors), []string{"NOT_SENT"}) {
-			t.Errorf("after %s: %+v, %v", took, answer.Data, answer.Errors)
+			t.Errorf("after %s: got %+v, %v, want NOT_SENT within a minute", took, answer.Data, answer.Errors)
 		}
 		dead.Store(false)
 		if answer := b.replay(t, deadletters.Request{}); !answer.Data.Done || answer.Data.Sent != 20 {
-			t.Errorf("once the broker is back: %+v, %v", answer.Data, answer.Errors)
+			t.Errorf("after recovery: got %+v, %v, want 20 records sent", answer.Data, answer.Errors)
 		}
 	})
 }
 
-// An interrupted replay finishes its batch and notes it, so that nothing is sent twice.
+// An interrupted replay finishes and commits its batch, so that nothing is sent
+// twice.
 func TestReplayIsInterruptedBetweenBatches(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		b := newBilling(t, kafka, 100, "billing.replay")
-		b.mended.Store(true)
+		b.fixed.Store(true)
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		began := time.Now()
 		answer, err := deadletters.In(b.client, "dead").Replay(ctx, b.plan(t, deadletters.Request{}), 10)
 		if err != nil || answer.Data.Sent < 40 || answer.Data.Sent > 51 || !strings.Contains(answer.Errors[0].Message, "interrupted") {
-			t.Errorf("at 10 a second %d letters were sent in %v: %v, %v", answer.Data.Sent, time.Since(began), err, answer.Errors)
+			t.Errorf("at 10 per second, sent %d records in %v with %v, %v; want 40 to 51 and an interruption", answer.Data.Sent, time.Since(began), err, answer.Errors)
 		}
 		if rest := b.plan(t, deadletters.Request{}).Data.Letters; rest != 100-answer.Data.Sent {
-			t.Errorf("%d letters are left after %d", rest, answer.Data.Sent)
+			t.Errorf("got %d records left after %d were sent, want 100 in total", rest, answer.Data.Sent)
 		}
 	})
 }
 
-func TestWhatKeepsComingBackIsLeft(t *testing.T) {
+func TestReplayLimit(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		b := newBilling(t, kafka, 5, "billing.replay")
 		for round := range 3 {
 			if answer := b.replay(t, deadletters.Request{}); answer.Data.Sent != 5 {
-				t.Fatalf("round %d sent %d letters", round, answer.Data.Sent)
+				t.Fatalf("replay %d sent %d records, want 5", round, answer.Data.Sent)
 			}
 			b.WaitCommitted()
 		}
 		plan := b.plan(t, deadletters.Request{})
 		if plan.Data.Letters != 0 || plan.Data.CameBack != 5 || !slices.Equal(codes(plan.Warnings), []string{"CAME_BACK"}) {
-			t.Errorf("after three rounds: %+v, %v", plan.Data, plan.Warnings)
+			t.Errorf("after three replays: got %+v, %v, want 5 records skipped with CAME_BACK", plan.Data, plan.Warnings)
 		}
 		found, err := deadletters.In(b.client, "dead").Find(t.Context(), deadletters.Filter{MinReplays: 3, Topic: "orders", Group: "billing"}, 10)
 		if err != nil || len(found.Data.Letters) != 5 {
-			t.Errorf("%v, %+v", err, found)
+			t.Errorf("got %v, %+v, want 5 records", err, found)
 		}
 		request := deadletters.Request{Filter: deadletters.Filter{MinReplays: 3}, MaxReplays: 9}
 		if answer := b.replay(t, request); answer.Data.Sent != 5 {
-			t.Errorf("with a higher limit %d were sent", answer.Data.Sent)
+			t.Errorf("with a higher limit: sent %d records, want 5", answer.Data.Sent)
 		}
 	})
 }
@@ -243,20 +245,20 @@ func TestReplayToTheTopicOfOrigin(t *testing.T) {
 		b := newBilling(t, kafka, 20)
 		audit := kafka.Start(member.Config{Group: "audit", Topics: []string{"orders"}}, member.Each(func(context.Context, *kgo.Record) error { return nil }))
 		audit.WaitCommitted()
-		b.mended.Store(true)
+		b.fixed.Store(true)
 		answer := b.replay(t, deadletters.Request{ToOrigin: true})
 		if answer.Data.Sent != 20 || !slices.Equal(codes(answer.Warnings), []string{"OTHER_READERS"}) || !slices.Equal(answer.Data.Routes[0].Others, []string{"audit"}) {
-			t.Errorf("%+v, %v", answer.Data, answer.Warnings)
+			t.Errorf("got %+v, %v, want 20 records sent and OTHER_READERS for audit", answer.Data, answer.Warnings)
 		}
 		b.WaitCommitted()
 		audit.WaitCommitted()
 		if len(b.Handled()) != 20 || len(audit.Handled()) != 40 {
-			t.Errorf("%d and %d were handled", len(b.Handled()), len(audit.Handled()))
+			t.Errorf("billing and audit processed %d and %d records, want 20 and 40", len(b.Handled()), len(audit.Handled()))
 		}
 	})
 }
 
-func TestReplayIsRefusedIfItWouldNotArrive(t *testing.T) {
+func TestUndeliverableReplayIsRejected(t *testing.T) {
 	for name, test := range map[string]struct {
 		topics  []string
 		request deadletters.Request
@@ -265,7 +267,7 @@ func TestReplayIsRefusedIfItWouldNotArrive(t *testing.T) {
 	}{
 		"there is no topic":          {nil, deadletters.Request{}, nil, "TOPIC_NOT_FOUND"},
 		"the group does not read it": {[]string{"other"}, deadletters.Request{ReplayTopic: "other"}, nil, "NOT_READ"},
-		"a letter does not name its group": {[]string{"billing.replay"}, deadletters.Request{}, func(b *billing) {
+		"a record does not name its group": {[]string{"billing.replay"}, deadletters.Request{}, func(b *billing) {
 			b.kafka.ProduceRecords(&kgo.Record{Topic: "dead", Headers: letterWith(oldLetter...).Headers})
 		}, "GROUP_UNKNOWN"},
 		"the group given does not read it": {[]string{"billing.replay", "audit.replay"}, deadletters.Request{Group: "audit"}, func(b *billing) {
@@ -280,14 +282,14 @@ func TestReplayIsRefusedIfItWouldNotArrive(t *testing.T) {
 				}
 				plan := b.plan(t, test.request)
 				if !slices.Equal(codes(plan.Errors), []string{test.want}) {
-					t.Fatalf("got %v", plan.Errors)
+					t.Fatalf("got errors %v, want %s", plan.Errors, test.want)
 				}
 				if _, err := deadletters.In(b.client, "dead").Replay(t.Context(), plan, 0); err == nil {
-					t.Error("it was carried out")
+					t.Error("Replay succeeded, want the plan rejected")
 				}
 				for _, topic := range test.topics {
 					if n := len(kafka.Records(topic)); n > 0 {
-						t.Errorf("%d letters were sent to %s", n, topic)
+						t.Errorf("sent %d records to %s, want 0", n, topic)
 					}
 				}
 			})
@@ -295,11 +297,11 @@ func TestReplayIsRefusedIfItWouldNotArrive(t *testing.T) {
 	}
 }
 
-// The second of two replays of the same letters stops after a batch at most.
-func TestTwoReplaysOfTheSameLetters(t *testing.T) {
+// One of two concurrent replays of the same records stops within a few records.
+func TestConcurrentReplays(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		b := newBilling(t, kafka, 100, "billing.replay")
-		b.mended.Store(true)
+		b.fixed.Store(true)
 		first, second := b.plan(t, deadletters.Request{}), b.plan(t, deadletters.Request{})
 		done := make(chan inspect.Answer[*deadletters.Replay])
 		for _, plan := range []inspect.Answer[*deadletters.Replay]{first, second} {
@@ -310,39 +312,40 @@ func TestTwoReplaysOfTheSameLetters(t *testing.T) {
 		}
 		answers := []inspect.Answer[*deadletters.Replay]{<-done, <-done}
 		if answers[0].Data.Done || !answers[1].Data.Done || !strings.Contains(answers[0].Errors[0].Message, "another replay") || answers[0].Data.Sent > 3 {
-			t.Errorf("the first to end: %+v, %v; the other: %+v, %v", answers[0].Data, answers[0].Errors, answers[1].Data, answers[1].Errors)
+			t.Errorf("first to finish: %+v, %v; second: %+v, %v; want the first stopped by the second, which completes", answers[0].Data, answers[0].Errors, answers[1].Data, answers[1].Errors)
 		}
 	})
 }
 
-func TestAPlanSaysWhatOtherReplaysHaveSent(t *testing.T) {
+func TestPlanWarnsOfEarlierReplays(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		b := newBilling(t, kafka, 20, "billing.replay")
-		b.mended.Store(true)
+		b.fixed.Store(true)
 		one := deadletters.Request{Filter: deadletters.Filter{Error: "order 7"}}
 		b.replay(t, one)
 		if plan := b.plan(t, deadletters.Request{Filter: deadletters.Filter{Error: "order 8"}}); len(plan.Warnings) > 0 {
-			t.Errorf("no other letter was sent: %v", plan.Warnings)
+			t.Errorf("disjoint filter: got warnings %v, want none", plan.Warnings)
 		}
 		all := b.plan(t, deadletters.Request{})
 		if !slices.Equal(codes(all.Warnings), []string{"SENT_BEFORE"}) || !strings.HasPrefix(all.Warnings[0].Message, "1 of these records") || len(all.Errors) > 0 {
-			t.Errorf("%v, %v", all.Warnings, all.Errors)
+			t.Errorf("got warnings %v and errors %v, want only SENT_BEFORE for 1 record", all.Warnings, all.Errors)
 		}
-		// What was too long to be noted may have been any letter.
+		// A filter too long for the commit metadata is assumed to match every
+		// record.
 		b.replay(t, deadletters.Request{Filter: deadletters.Filter{Error: "order 9", Topic: "orders", At: slices.Repeat([]deadletters.Place{{Partition: 0}, {Partition: 1}}, 500)}})
 		if all = b.plan(t, deadletters.Request{}); !strings.HasPrefix(all.Warnings[0].Message, "20 of these records") {
-			t.Errorf("%v", all.Warnings)
+			t.Errorf("got warnings %v, want SENT_BEFORE for 20 records", all.Warnings)
 		}
 		if rest := b.plan(t, one); len(rest.Warnings)+len(rest.Errors) > 0 || rest.Data.Letters != 0 {
-			t.Errorf("the first one again: %+v, %v, %v", rest.Data, rest.Warnings, rest.Errors)
+			t.Errorf("repeating the first request: got %+v, %v, %v, want an empty plan", rest.Data, rest.Warnings, rest.Errors)
 		}
 	})
 }
 
-func TestLettersThatAreDeletedBeforeTheyAreSent(t *testing.T) {
+func TestRecordsDeletedBeforeReplay(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		b := newBilling(t, kafka, 100, "billing.replay")
-		b.mended.Store(true)
+		b.fixed.Store(true)
 		plan := b.plan(t, deadletters.Request{})
 		found, err := deadletters.In(b.client, "dead").Find(t.Context(), deadletters.Filter{At: []deadletters.Place{{Partition: 1}}}, 100)
 		if err != nil {
@@ -352,11 +355,11 @@ func TestLettersThatAreDeletedBeforeTheyAreSent(t *testing.T) {
 		until.AddOffset("dead", 1, 5, -1)
 		deleted, err := kadm.NewClient(b.client).DeleteRecords(t.Context(), until)
 		if err = errors.Join(err, deleted.Error()); err != nil || len(found.Data.Letters) < 5 {
-			t.Fatal(err, len(found.Data.Letters))
+			t.Fatalf("setup: got error %v and %d records in partition 1, want at least 5", err, len(found.Data.Letters))
 		}
 		answer, err := deadletters.In(b.client, "dead").Replay(t.Context(), plan, 0)
 		if err != nil || answer.Data.Done || answer.Data.Sent != 95 || !slices.Equal(codes(answer.Errors), []string{"NOT_SENT"}) {
-			t.Errorf("%v, %+v, %v", err, answer.Data, answer.Errors)
+			t.Errorf("got %v, %+v, %v, want 95 records sent and NOT_SENT", err, answer.Data, answer.Errors)
 		}
 	})
 }

@@ -15,8 +15,9 @@ import (
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
-// withLetters returns a client with the options, for a cluster that has a dead letter for each value. Their keys
-// count from 0, and they came from alternating partitions of "orders".
+// withLetters writes a dead-letter record for each value, and returns a client
+// with opts. The keys count from 0, and the origins cycle through the
+// partitions of "orders".
 func withLetters(t *testing.T, kafka *membertest.Kafka, partitions int, values [][]byte, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	if err := kafka.Fake().CreateTopic("dead", 1, map[string]string{"max.message.bytes": "5000000"}); err != nil {

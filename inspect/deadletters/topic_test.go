@@ -16,8 +16,9 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// fill writes letters to "dead", which has two partitions: an hour ago six that are alike beside
-// their ids, one by one in both, and now one of Spring and one without headers in the second.
+// fill writes eight records to "dead". Six are an hour old, differ only in IDs,
+// and alternate between the two partitions. Then partition 1 gets a Spring
+// record and one without headers.
 func fill(t *testing.T, fake *kafkatest.Cluster) *kgo.Client {
 	t.Helper()
 	client := fake.NewClient(t, kgo.RecordPartitioner(kgo.ManualPartitioner()))
@@ -59,7 +60,7 @@ func TestCount(t *testing.T) {
 		read, all := int64(0), int64(0)
 		answer, err := deadletters.In(client, "dead", deadletters.OnProgress(func(r, a int64) { read, all = r, a })).Count(t.Context(), deadletters.Filter{})
 		if err != nil || len(answer.Errors) > 0 || len(answer.Warnings) != 1 || answer.Warnings[0].Code != deadletters.CodeOriginUnknown {
-			t.Fatalf("%v, %+v", err, answer)
+			t.Fatalf("got %v, %+v, want only the warning ORIGIN_UNKNOWN", err, answer)
 		}
 		var kinds []string
 		for _, k := range answer.Data.Kinds {
@@ -69,10 +70,10 @@ func TestCount(t *testing.T) {
 			"6 orders billing 1:2 status 503 for order # of #",
 			"1 orders billing 1:3 java.lang.IllegalStateException: Listener failed; no such customer",
 		}; answer.Data.Letters != 7 || answer.Data.Ordinary != 1 || !slices.Equal(kinds, want) {
-			t.Errorf("%d letters and %d other records: %s", answer.Data.Letters, answer.Data.Ordinary, strings.Join(kinds, "\n"))
+			t.Errorf("got %d dead-letter and %d ordinary records in kinds %q, want 7 and 1 in %q", answer.Data.Letters, answer.Data.Ordinary, kinds, want)
 		}
 		if read != 8 || all != 8 {
-			t.Errorf("the progress ends with %d of %d", read, all)
+			t.Errorf("got final progress %d of %d, want 8 of 8", read, all)
 		}
 	})
 }
@@ -97,14 +98,14 @@ func TestFilters(t *testing.T) {
 			"since":                  {deadletters.Filter{Since: time.Now().Add(-time.Minute)}, "1:3 1:4"},
 			"until":                  {deadletters.Filter{Until: time.Now().Add(-time.Minute)}, "0:0 0:1 0:2 1:0 1:1 1:2"},
 			"a partition":            {deadletters.Filter{At: []deadletters.Place{{Partition: 0}}}, "0:0 0:1 0:2"},
-			"places":                 {deadletters.Filter{At: []deadletters.Place{{Partition: 1, Offset: number(4)}, {Partition: 1, Offset: number(1)}}}, "1:1 1:4"},
-			"a place that is none":   {deadletters.Filter{At: []deadletters.Place{{Partition: 1, Offset: number(99)}, {Partition: 9}}}, ""},
-			"those that came back":   {deadletters.Filter{MinReplays: 1}, ""},
+			"positions":              {deadletters.Filter{At: []deadletters.Place{{Partition: 1, Offset: number(4)}, {Partition: 1, Offset: number(1)}}}, "1:1 1:4"},
+			"positions out of range": {deadletters.Filter{At: []deadletters.Place{{Partition: 1, Offset: number(99)}, {Partition: 9}}}, ""},
+			"replayed records":       {deadletters.Filter{MinReplays: 1}, ""},
 			"a partition and a time": {deadletters.Filter{At: []deadletters.Place{{Partition: 0}}, Since: time.Now().Add(-time.Minute)}, ""},
 		} {
 			answer, err := deadletters.In(client, "dead").Find(t.Context(), test.filter, 100)
 			if err != nil || len(answer.Errors) > 0 || answer.Data.More {
-				t.Errorf("%s: %v, %+v", name, err, answer)
+				t.Errorf("%s: got %v, %+v, want a complete result", name, err, answer)
 				continue
 			}
 			var found []string
@@ -112,18 +113,19 @@ func TestFilters(t *testing.T) {
 				found = append(found, fmt.Sprintf("%d:%d", l.Partition, l.Offset))
 			}
 			if got := strings.Join(found, " "); got != test.want {
-				t.Errorf("%s: %q, want %q", name, got, test.want)
+				t.Errorf("%s: got %q, want %q", name, got, test.want)
 			}
 		}
 		answer, err := deadletters.In(client, "dead").Find(t.Context(), deadletters.Filter{}, 2)
 		if err != nil || len(answer.Data.Letters) != 2 || !answer.Data.More {
-			t.Errorf("the first two: %v, %+v", err, answer)
+			t.Errorf("limit 2: got %v, %+v, want 2 records and More", err, answer)
 		}
 	})
 }
 
-// What was counted when the time was over is shown, and the answer says that there is more.
-func TestCountInTime(t *testing.T) {
+// After a timeout, the answer has the partial counts and says that they are
+// incomplete.
+func TestCountTimeout(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake, client := newDead(t)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -131,7 +133,7 @@ func TestCountInTime(t *testing.T) {
 		answer, err := deadletters.In(client, "dead", deadletters.OnProgress(func(int64, int64) { fake.Hang() })).Count(ctx, deadletters.Filter{})
 		fake.Recover()
 		if err != nil || answer.Data.Letters != 3 || len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeLogTruncated || !strings.Contains(answer.Errors[0].Message, "3 of 8 offsets") {
-			t.Errorf("%v, %+v, %+v", err, answer.Data, answer.Errors)
+			t.Errorf("got %v, %+v, %+v, want 3 records and LOG_TRUNCATED", err, answer.Data, answer.Errors)
 		}
 	})
 }
@@ -141,10 +143,10 @@ func TestCountWithoutATopic(t *testing.T) {
 		_, client := newDead(t)
 		answer, err := deadletters.In(client, "nothing").Count(t.Context(), deadletters.Filter{})
 		if err != nil || answer.Data != nil || len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeTopicNotFound {
-			t.Errorf("a topic that does not exist: %v, %+v", err, answer)
+			t.Errorf("missing topic: got %v, %+v, want TOPIC_NOT_FOUND", err, answer)
 		}
 		if _, err = deadletters.In(client, "no topic").Count(t.Context(), deadletters.Filter{}); err == nil {
-			t.Error("a name that no topic can have is no error")
+			t.Error("invalid topic name: got nil, want an error")
 		}
 	})
 }

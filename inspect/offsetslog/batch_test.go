@@ -15,28 +15,28 @@ func TestBatchesOf(t *testing.T) {
 		raw  []byte
 		want []int
 	}{
-		"nothing":        {nil, nil},
-		"one":            {batch(70), []int{70}},
-		"three":          {append(append(batch(70), batch(61)...), batch(90)...), []int{70, 61, 90}},
-		"cut off":        {append(batch(70), batch(80)[:40]...), []int{70, 40}},
-		"a stub":         {append(batch(70), 1, 2), []int{70, 2}},
-		"no length":      {make([]byte, 50), []int{50}},
-		"a length below": {append([]byte{0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff}, make([]byte, 50)...), []int{62}},
+		"nothing":         {nil, nil},
+		"one":             {batch(70), []int{70}},
+		"three":           {append(append(batch(70), batch(61)...), batch(90)...), []int{70, 61, 90}},
+		"truncated":       {append(batch(70), batch(80)[:40]...), []int{70, 40}},
+		"a stub":          {append(batch(70), 1, 2), []int{70, 2}},
+		"no length":       {make([]byte, 50), []int{50}},
+		"negative length": {append([]byte{0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff}, make([]byte, 50)...), []int{62}},
 	} {
 		var got []int
 		for b := range Batches(test.raw) {
 			got = append(got, len(b))
 			if RecordsIn(b) != 0 {
-				t.Errorf("%s: %d records", name, RecordsIn(b))
+				t.Errorf("%s: got %d records, want 0", name, RecordsIn(b))
 			}
 		}
 		if !reflect.DeepEqual(got, test.want) {
-			t.Errorf("%s: %v, want %v", name, got, test.want)
+			t.Errorf("%s: got batch sizes %v, want %v", name, got, test.want)
 		}
 	}
 	full := make([]byte, batchRecords+4)
 	full[batchMagic], full[batchRecords+2], full[batchRecords+3] = 2, 1, 2
 	if got := RecordsIn(full); got != 258 {
-		t.Errorf("%d records, want 258", got)
+		t.Errorf("got %d records, want 258", got)
 	}
 }

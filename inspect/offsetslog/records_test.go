@@ -35,10 +35,10 @@ func TestGroupRecordsOfEachVersion(t *testing.T) {
 		for _, leader := range []*string{nil, kmsg.StringPtr(""), kmsg.StringPtr("a-1")} {
 			record, err := DecodeHead(recordBytes(version, leader, 42, 3))
 			if err != nil || record.Generation != 42 || record.Tombstone {
-				t.Errorf("version %d: %+v, %v", version, record, err)
+				t.Errorf("version %d: got %+v, %v, want generation 42", version, record, err)
 			}
 			if hasLeader := leader != nil && *leader != ""; (record.Leader != nil) != hasLeader || hasLeader && *record.Leader != *leader {
-				t.Errorf("version %d: leader %v", version, record.Leader)
+				t.Errorf("version %d: got leader %q, want %q", version, wire.OrEmpty(record.Leader), wire.OrEmpty(leader))
 			}
 		}
 	}
@@ -60,7 +60,7 @@ func kafkaRecords(t testing.TB) []kafkaRecord {
 	for line := range strings.Lines(string(text)) {
 		var r kafkaRecord
 		if _, err := fmt.Sscanf(line, "%d\t%x\t%x", &r.number, &r.key, &r.value); err != nil {
-			t.Fatalf("%v in %q", err, line)
+			t.Fatalf("cannot parse %q: %v", line, err)
 		}
 		records = append(records, r)
 	}
@@ -73,7 +73,7 @@ func TestEveryRecordThatKafkaWritesIsDecoded(t *testing.T) {
 	for _, r := range kafkaRecords(t) {
 		key, err := ParseKey(r.key)
 		if err != nil || key.Number != r.number || key.Group != "g" {
-			t.Fatalf("type %d: %+v, %v", r.number, key, err)
+			t.Fatalf("type %d: got key %+v, %v, want that type and group g", r.number, key, err)
 		}
 		seen[r.number] = true
 		entry := Entry{Kind: key.Kind, Type: wire.NonEmpty(key.GroupType)}
@@ -89,8 +89,8 @@ func TestEveryRecordThatKafkaWritesIsDecoded(t *testing.T) {
 		}
 		fmt.Fprintf(&out, "%d %s\n", r.number, line)
 
-		// A value that is cut off is an error, or is whole without what is missing:
-		// tags, and what nothing is read of.
+		// Truncated values must not panic. Some decode, because trailing fields are
+		// ignored.
 		for n := range r.value {
 			entry := Entry{Commit: &Commit{}}
 			_ = decodeValue(&entry, key, r.value[:n], map[[16]byte]bool{})
@@ -98,7 +98,7 @@ func TestEveryRecordThatKafkaWritesIsDecoded(t *testing.T) {
 	}
 	for number := range int16(24) {
 		if _, known := recordTypeOf(number); known != seen[number] {
-			t.Errorf("type %d: known %v, and Kafka wrote one: %v", number, known, seen[number])
+			t.Errorf("type %d: got known = %v, want %v", number, known, seen[number])
 		}
 	}
 	golden := "testdata/records.decoded.txt"
@@ -124,16 +124,16 @@ func FuzzRecordKey(f *testing.F) {
 		if err != nil || key.Number != recordClassicGroup {
 			return
 		}
-		// What is taken for a key is what kmsg takes for the same one.
+		// Compare with kmsg.
 		twin := kmsg.NewGroupMetadataKey()
 		if err := twin.ReadFrom(raw); err != nil || twin.Version != 2 || twin.Group != key.Group {
-			t.Errorf("%x is %q, and to kmsg %+v, %v", raw, key.Group, twin, err)
+			t.Errorf("key %x: got group %q, want kmsg's %+v, %v", raw, key.Group, twin, err)
 		}
 	})
 }
 
-// FuzzRecord holds the decoders to what they may allocate for bytes that claim more
-// than there is, and classic groups and commits to kmsg.
+// FuzzRecord checks that the decoders survive inflated lengths, and agree with
+// kmsg on classic groups and commits.
 func FuzzRecord(f *testing.F) {
 	for _, r := range kafkaRecords(f) {
 		f.Add(r.key, r.value)
@@ -146,20 +146,20 @@ func FuzzRecord(f *testing.F) {
 		entry := Entry{Commit: &Commit{}}
 		if err := decodeValue(&entry, key, value, map[[16]byte]bool{}); err != nil {
 			if entry.Generation != nil || entry.Details != nil || entry.Assignment != nil || entry.Epoch != nil || entry.Topics != nil || entry.ShareState != nil {
-				t.Fatalf("%v, and something is told all the same: %+v", err, entry)
+				t.Fatalf("got error %v with %+v, want no decoded fields", err, entry)
 			}
 			return
 		}
 		if key.Kind == KindCommit {
 			twin := kmsg.NewOffsetCommitValue()
 			if err := twin.ReadFrom(value); err == nil && twin.Version < 4 && entry.Commit.Offset != nil && twin.Offset != *entry.Commit.Offset {
-				t.Fatalf("%x: offset %d, and to kmsg %d", value, *entry.Commit.Offset, twin.Offset)
+				t.Fatalf("value %x: got offset %d, want kmsg's %d", value, *entry.Commit.Offset, twin.Offset)
 			}
 		}
 		if key.Kind == KindGeneration {
 			twin := kmsg.NewGroupMetadataValue()
 			if err := twin.ReadFrom(value); err == nil && (twin.Generation != entry.Generation.Generation || len(twin.Members) != len(entry.Generation.Members)) {
-				t.Fatalf("%x: %+v, and to kmsg %+v", value, entry.Generation, twin)
+				t.Fatalf("value %x: got %+v, want kmsg's %+v", value, entry.Generation, twin)
 			}
 		}
 	})
@@ -176,10 +176,10 @@ func FuzzGroupRecord(f *testing.F) {
 		record, err := DecodeHead(raw)
 		twin := kmsg.NewGroupMetadataValue()
 		if twinErr := twin.ReadFrom(raw); twinErr != nil || len(raw) == 0 || twin.Version < 0 || twin.Version > newestGroupMetadata {
-			return // the head may be whole where the rest is not
+			return // the head can be valid when the rest is not
 		}
 		if err != nil || record.Generation != twin.Generation {
-			t.Fatalf("%x: %+v, %v, and to kmsg %+v", raw, record, err, twin)
+			t.Fatalf("value %x: got %+v, %v, want kmsg's %+v", raw, record, err, twin)
 		}
 		leader, twinLeader := "", ""
 		if record.Leader != nil {
@@ -189,7 +189,7 @@ func FuzzGroupRecord(f *testing.F) {
 			twinLeader = *twin.Leader
 		}
 		if leader != twinLeader {
-			t.Fatalf("%x: leader %q, and to kmsg %q", raw, leader, twinLeader)
+			t.Fatalf("value %x: got leader %q, want kmsg's %q", raw, leader, twinLeader)
 		}
 	})
 }
@@ -203,13 +203,13 @@ func FuzzReadMember(f *testing.F) {
 	f.Fuzz(func(t *testing.T, protocolType, assignor string, metadata, assignment []byte) {
 		member, err := ReadMember(protocolType, assignor, metadata, assignment)
 		if err != nil && member.Topics != nil && member.Assigned != nil {
-			t.Errorf("error %v although all is decoded", err)
+			t.Errorf("got error %v with both parts decoded, want nil", err)
 		}
 	})
 }
 
-// TestStatesOfStreamsMembers is held to bytes that StreamsGroupCurrentMemberAssignmentValue of
-// Kafka 4.3 wrote, one for each value of streams.MemberState.
+// The values were written by Kafka 4.3's
+// StreamsGroupCurrentMemberAssignmentValue, one per streams.MemberState.
 func TestStatesOfStreamsMembers(t *testing.T) {
 	for raw, want := range map[string]string{
 		"000000000009000000080101010101010100": "Stable",
