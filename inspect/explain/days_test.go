@@ -16,13 +16,13 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// TestDays plays the days in testdata/days, and writes the verdicts below each "explain". A day
-// begins with "group" and has a command a line, with its time:
+// TestDays runs the transcripts in testdata/days, and checks the verdicts below
+// each "explain". A day starts with "group", followed by one timed command per line:
 //
 //	group orders range               a group and its assignor; or "kip848" for the assignor
 //	09:00 start a b every 20s        members join, one every 20 seconds
 //	09:00 stop a b                   members leave
-//	09:00 kill a                     a process dies; its session ends 45 seconds later
+//	09:00 kill a                     a process dies; its session expires 45 seconds later
 //	09:00 kill a back 5s             the same, and a new one is started 5 seconds after it died
 //	09:00 sleep a for 20m            its machine sleeps
 //	09:00 restart a b down 5s        members leave, and are back 5 seconds later
@@ -31,16 +31,16 @@ import (
 //	09:00 rebalance                  the same members join again
 //	09:00 partitions 12              the topic gets more partitions
 //	09:00 traffic off                no new records, and therefore no commits
-//	09:00 broker                     the coordinator does not answer for 10 seconds
+//	09:00 broker                     the coordinator does not respond for 10 seconds
 //	10:00 explain
 //
-// A member is a client ID, or a client ID and its host, as in a@1. The verdicts are those from the
-// group's log, and from members' logs as well. In the days of the files that do not begin with
-// "trouble" nothing is wrong, so no verdict may blame anybody.
+// A member is a client ID with an optional host, as in a@1. Each day is diagnosed
+// without and with member logs. Only files named trouble* describe faults; in the
+// others, no verdict may recommend a change.
 func TestDays(t *testing.T) {
 	files, err := filepath.Glob("testdata/days/*.txt")
 	if err != nil || len(files) == 0 {
-		t.Fatal(err, "no days")
+		t.Fatalf("got no files in testdata/days (error: %v), want at least one", err)
 	}
 	for _, file := range files {
 		name := strings.TrimSuffix(filepath.Base(file), ".txt")
@@ -60,7 +60,7 @@ func TestDays(t *testing.T) {
 			for _, d := range diagnoses {
 				for _, v := range d.Verdicts {
 					if !strings.HasPrefix(name, "trouble") && blames(v) {
-						t.Errorf("%s: %s\n%s", v.Cause, v.Says, v.Do)
+						t.Errorf("got verdict %s (%s) with advice %q, want no action for a healthy group", v.Cause, v.Says, v.Do)
 					}
 				}
 			}
@@ -68,7 +68,7 @@ func TestDays(t *testing.T) {
 	}
 }
 
-// blames reports whether a verdict says that something should change.
+// blames reports whether a verdict recommends a change.
 func blames(v Verdict) bool { return !strings.HasPrefix(v.Do, "Nothing") }
 
 func playDays(t *testing.T, text string) (out []byte, diagnoses []Diagnosis) {
@@ -106,7 +106,7 @@ func playDays(t *testing.T, text string) (out []byte, diagnoses []Diagnosis) {
 				}
 				diagnosis := Diagnose(d.group, seen, Limits{})
 				diagnoses = append(diagnoses, diagnosis)
-				answer := verdictsInWords(diagnosis)
+				answer := formatVerdicts(diagnosis)
 				if answer == last {
 					answer = "  the same\n"
 				} else {
@@ -119,7 +119,7 @@ func playDays(t *testing.T, text string) (out []byte, diagnoses []Diagnosis) {
 	return b.Bytes(), diagnoses
 }
 
-func verdictsInWords(d Diagnosis) string {
+func formatVerdicts(d Diagnosis) string {
 	var b strings.Builder
 	for _, v := range d.Verdicts {
 		do, _, more := strings.Cut(v.Do, ". ")
@@ -131,8 +131,8 @@ func verdictsInWords(d Diagnosis) string {
 	return b.String()
 }
 
-// day is a group whose members do what a transcript says. It makes the observations that Kafka's
-// log and members' logs would give.
+// day simulates a group from a transcript, and generates the matching log
+// records and member events.
 type day struct {
 	t               *testing.T
 	group, assignor string
@@ -148,12 +148,12 @@ type day struct {
 	offset     int64
 	traffic    bool
 	isPending  bool          // a rebalance has begun
-	slow       string        // client@host that is late for the next rebalance
+	slow       string        // client@host that rejoins the next rebalance late
 	late       time.Duration // by how much
 	committing bool
 }
 
-// newDay begins a day by the words of its "group" line.
+// newDay creates a day from the fields of its "group" line.
 func newDay(t *testing.T, words []string) *day {
 	return &day{t: t, now: start, group: words[1], assignor: words[2], partitions: 6, traffic: true, members: map[string]*life{}, owner: map[int32]string{}}
 }
@@ -166,7 +166,7 @@ type scheduled struct {
 type life struct {
 	watch.Member
 	isSilent bool
-	ends     time.Time // its session, if it is silent
+	ends     time.Time // when a silent member's session expires
 }
 
 func (d *day) isModern() bool { return d.assignor == "kip848" }
@@ -175,7 +175,7 @@ func (d *day) after(wait time.Duration, do func()) {
 	d.queue = append(d.queue, scheduled{d.now.Add(wait), do})
 }
 
-// runUntil does what is due, in order of time.
+// runUntil runs the scheduled actions up to at, in time order.
 func (d *day) runUntil(at time.Time) {
 	for len(d.queue) > 0 {
 		next := slices.MinFunc(d.queue, func(a, b scheduled) int { return a.at.Compare(b.at) })
@@ -269,16 +269,16 @@ func (d *day) perform(words []string) {
 			d.after(10*time.Second, func() { d.say(m, Said{Kind: "acknowledged"}) })
 		}
 	case "explain":
-		// The coordinator is asked at the end.
+		// Poll the coordinator at the end.
 		for _, wait := range []time.Duration{-5 * time.Second, 0} {
 			d.seen = append(d.seen, Observation{At: d.now.Add(wait), Source: SourcePoll, Look: d.describe()})
 		}
 	default:
-		d.t.Fatalf("no such command: %v", words)
+		d.t.Fatalf("unknown command %v", words)
 	}
 }
 
-// describe is the group as its coordinator shows it.
+// describe returns the group as a poll would.
 func (d *day) describe() *watch.Group {
 	g := &watch.Group{Group: d.group, Type: "classic", State: "Stable", ProtocolType: "consumer", Assignor: &d.assignor, Members: d.list()}
 	switch {
@@ -326,7 +326,7 @@ func (d *day) join(name string) {
 		Topics:    []string{"orders"}, SessionTimeout: watch.Millis(45 * time.Second), RebalanceTimeout: watch.Millis(5 * time.Minute),
 	}}
 	if d.assignor == "sessioned" {
-		m.Topics = nil // of Connect
+		m.Topics = nil // Connect workers have no subscription
 	}
 	if d.isModern() {
 		classic := false
@@ -354,7 +354,7 @@ func (d *day) kill(name string) {
 	m := d.members[name]
 	m.isSilent, m.ends = true, d.now.Add(45*time.Second)
 	delete(d.members, name)
-	gone := fmt.Sprintf("%s, silent %s", name, m.ID) // the coordinator keeps it until its session ends
+	gone := fmt.Sprintf("%s, silent %s", name, m.ID) // it stays until its session expires
 	d.members[gone] = m
 	d.after(45*time.Second, func() { d.remove(gone, m) })
 }
@@ -366,8 +366,8 @@ func (d *day) remove(name string, m *life) {
 	}
 }
 
-// rebalance begins a rebalance if none has begun. Members learn of it by their heartbeats, within
-// three seconds.
+// rebalance starts a rebalance unless one is in progress. Members learn of it
+// from their heartbeats, within three seconds.
 func (d *day) rebalance() {
 	if d.isModern() {
 		d.complete()
@@ -383,7 +383,7 @@ func (d *day) rebalance() {
 		if name == d.slow {
 			joins, wait = d.late, d.late
 		}
-		wait = max(wait, m.ends.Sub(d.now)) // the group waits until its session ends
+		wait = max(wait, m.ends.Sub(d.now)) // the group waits for its session to expire
 		d.after(joins, func() {
 			if !m.isSilent {
 				d.say(m, Said{Kind: "joining", Topics: m.Topics, SessionTimeout: m.SessionTimeout, RebalanceTimeout: m.RebalanceTimeout})
@@ -418,12 +418,12 @@ func (d *day) complete() {
 		}
 	}
 	if moved && d.assignor == "cooperative-sticky" {
-		d.after(time.Second, d.rebalance) // what was given up can be given out
+		d.after(time.Second, d.rebalance) // the second phase assigns the revoked partitions
 	}
 }
 
-// assign gives partitions to the members with the fewest, and reports whether any left a member
-// that is still there.
+// assign balances the partitions, and reports whether any was revoked from a
+// remaining member.
 func (d *day) assign() (moved bool) {
 	counts := map[string]int{}
 	for _, m := range d.members {
@@ -464,7 +464,7 @@ func (d *day) assign() (moved bool) {
 	return moved
 }
 
-// commit has members commit every ten seconds what they have handled.
+// commit commits for every live member, and repeats every ten seconds.
 func (d *day) commit() {
 	d.offset++
 	for _, m := range d.members {

@@ -5,13 +5,13 @@ import (
 	"testing"
 )
 
-func TestWhetherTheSessionOfAStaticMemberExpired(t *testing.T) {
+func TestStaticMemberSessionExpiry(t *testing.T) {
 	a, b := static(member("a-1", 0, 1)), static(member("b-1", 2, 3))
 	restarted := static(member("a-2", 0, 1))
 	patient := b
 	patient.SessionTimeout *= 30
 	for name, test := range map[string]struct {
-		then    []Observation // b has joined at 20, with a session of 10 s
+		then    []Observation // b joined at 20s, with a 10s session timeout
 		expired bool
 	}{
 		"gone within its session":           {[]Observation{logged(23, 3, a)}, false},
@@ -26,7 +26,7 @@ func TestWhetherTheSessionOfAStaticMemberExpired(t *testing.T) {
 			seen := append([]Observation{logged(0, 1, a), logged(20, 2, a, b)}, test.then...)
 			causes := causesOf(Diagnose("g", seen, Limits{}))
 			if expired := slices.Contains(causes, SessionExpired); expired != test.expired {
-				t.Errorf("the causes are %v; want an expired session among them: %v", causes, test.expired)
+				t.Errorf("got causes %v, want SessionExpired among them = %v", causes, test.expired)
 			}
 		})
 	}

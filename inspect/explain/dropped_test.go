@@ -8,8 +8,9 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// TestWhoseSessionOutlastsTheWaitWasDropped, though looks saw less of the wait than it took.
-func TestWhoseSessionOutlastsTheWaitWasDropped(t *testing.T) {
+// The session timeout exceeds the wait, so the member was dropped, even though
+// polls saw only part of the wait.
+func TestMemberWithLongSessionIsDropped(t *testing.T) {
 	a, b, d := member("a-1", 0, 1), member("b-1", 2, 3), member("d-1")
 	seen := []Observation{
 		hurried(polled(0, "Stable", a, b)), hurried(polled(1.8, "PreparingRebalance", a, b, d)), hurried(polled(12.5, "PreparingRebalance", a, b, d)),
@@ -22,13 +23,13 @@ func TestWhoseSessionOutlastsTheWaitWasDropped(t *testing.T) {
 		}
 	}
 	if v := Diagnose("g", seen, Limits{}).Verdicts[0]; v.Cause != SlowToRejoin {
-		t.Errorf("%+v", v)
+		t.Errorf("got verdict %+v, want SlowToRejoin", v)
 	}
 }
 
-// TestWhoWasDroppedInAWaitThatHadBegunBefore the first look was not silent: the log tells
-// that it was there before.
-func TestWhoWasDroppedInAWaitThatHadBegunBefore(t *testing.T) {
+// The wait began before the first poll, so only the log shows that the member
+// was there.
+func TestMemberDroppedInPartlyObservedWait(t *testing.T) {
 	a, b, d := member("a-1", 0, 1), member("b-1", 2, 3), member("d-1")
 	for _, m := range []*watch.Member{&a, &b, &d} {
 		m.SessionTimeout, m.RebalanceTimeout = watch.Millis(5*time.Second), watch.Millis(12*time.Second)
@@ -38,12 +39,13 @@ func TestWhoWasDroppedInAWaitThatHadBegunBefore(t *testing.T) {
 		logged(22, 2, a, d), polled(22.5, "Stable", a, d), said(30, Said{Member: "b-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"}),
 	}, Limits{}).Verdicts[0]
 	if v.Cause != SlowToRejoin || len(v.Members) != 1 {
-		t.Errorf("%+v", v)
+		t.Errorf("got verdict %+v, want SlowToRejoin for one member", v)
 	}
 }
 
-// Of two rounds in a row, the time that the first one took is no wait in the second.
-func TestWhoCommitsBetweenTwoRoundsIsNotLate(t *testing.T) {
+// With back-to-back rebalances, the first one's duration is not a wait of the
+// second.
+func TestCommitBetweenRebalancesIsNotLate(t *testing.T) {
 	a, b, c := member("a-1", 0, 1), member("b-1", 2, 3), member("c-1", 4, 5)
 	seen := slices.Concat(
 		[]Observation{logged(0, 1, a, b), logged(28, 2, a, b, c), logged(30, 3, a, b, c)},
@@ -51,7 +53,7 @@ func TestWhoCommitsBetweenTwoRoundsIsNotLate(t *testing.T) {
 	)
 	for _, v := range Diagnose("g", seen, Limits{}).Verdicts {
 		if v.Cause == SlowToRejoin {
-			t.Errorf("%s: %v", v.Says, v.Evidence)
+			t.Errorf("got verdict %q with evidence %v, want no SlowToRejoin", v.Says, v.Evidence)
 		}
 	}
 }

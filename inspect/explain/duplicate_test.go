@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestTwoProcessesWithOneInstanceID are told by what they say alone: the group is quiet.
+// The group is stable, so only member logs reveal the duplicate.
 func TestTwoProcessesWithOneInstanceID(t *testing.T) {
 	a, b := member("a-1", 0, 1), member("b-1", 2, 3)
 	d := Diagnose("g", []Observation{
@@ -15,12 +15,11 @@ func TestTwoProcessesWithOneInstanceID(t *testing.T) {
 	}, Limits{})
 	want := `Two processes use the instance id "inst-a" (client ids "a" and "other").`
 	if v := d.Verdicts[0]; len(d.Verdicts) != 1 || v.Cause != DuplicateInstance || v.Sure != Certain || v.Says != want || !strings.Contains(v.Evidence[0].Text, `"a-1" was fenced`) {
-		t.Errorf("%+v", d.Verdicts)
+		t.Errorf("got verdicts %+v, want only a certain DuplicateInstance saying %q", d.Verdicts, want)
 	}
 }
 
-// TestAMemberOfKIP848ThatIsRefused for its instance's ID, or for the group's type.
-func TestAMemberOfKIP848ThatIsRefused(t *testing.T) {
+func TestRejectedKIP848Member(t *testing.T) {
 	for _, test := range []struct {
 		err   string
 		cause Cause
@@ -35,7 +34,7 @@ func TestAMemberOfKIP848ThatIsRefused(t *testing.T) {
 			said(3, Said{Member: "a-2", Instance: "inst-a", ClientID: "a", Kind: "lost", Error: test.err}),
 		}, Limits{})
 		if v := d.Verdicts[0]; v.Cause != test.cause || v.Sure != test.sure || v.Says != test.says {
-			t.Errorf("%+v", d.Verdicts)
+			t.Errorf("got verdicts %+v, want %s (%s) saying %q first", d.Verdicts, test.cause, test.sure, test.says)
 		}
 	}
 }

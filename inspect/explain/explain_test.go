@@ -15,7 +15,8 @@ var start = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 
 func at(seconds float64) time.Time { return start.Add(time.Duration(seconds * float64(time.Second))) }
 
-// member has a client's name before the dash, and so many partitions of "orders".
+// member returns a member with the given partitions of "orders". Its client ID
+// is the part of id before the dash.
 func member(id string, partitions ...int32) watch.Member {
 	client, _, _ := strings.Cut(id, "-")
 	m := watch.Member{
@@ -48,7 +49,7 @@ func polled(seconds float64, state string, members ...watch.Member) Observation 
 	return Observation{At: at(seconds), Source: SourcePoll, Look: &watch.Group{Group: "g", Type: "classic", State: state, Members: members}}
 }
 
-// commits are those of one partition, from one time to another.
+// commits returns regular commits of the partitions between two times.
 func commits(from, to, every float64, partitions ...int32) []Observation {
 	var all []Observation
 	for s := from; s <= to; s += every {
@@ -59,7 +60,7 @@ func commits(from, to, every float64, partitions ...int32) []Observation {
 	return all
 }
 
-// hurried has members with a rebalance timeout little longer than their session.
+// hurried sets the rebalance timeouts to just above the session timeout.
 func hurried(o Observation) Observation {
 	for i := range o.Look.Members {
 		o.Look.Members[i].RebalanceTimeout = watch.Millis(12 * time.Second)
@@ -106,11 +107,11 @@ func verdictCases() []verdictCase {
 		{"nothing", nil, []Cause{Unexplained}, Possible, "There are no observations", ""},
 		{"quiet and busy", slices.Concat([]Observation{logged(0, 1, a, b, c), polled(9, "Stable", a, b, c)}, commits(0, 60, 1, 0, 1, 2, 3, 4, 5)), []Cause{Fine}, Certain, "did not rebalance", "366 commits"},
 		{"scaled", []Observation{logged(0, 1, a), logged(10, 2, a, b), logged(20, 3, b, c), logged(30, 4, a, c)}, []Cause{Fine}, Possible, "rebalanced 3 times: 2 members joined; 1 member went away and was back 10s later; 1 member went away at the end of the observed period.", `"a-1" was back 10s later`},
-		{"scaled down, and the record goes on", []Observation{logged(0, 1, a, b, c), logged(10, 2, a, b), logged(20, 3, a), polled(65, "Stable", a)}, []Cause{Fine}, Likely, "2 members went away and were not back by the end of the observed period, 45s after the last one.", `"c-1" went away; it is not back at the end of the observed period, 55s later`},
+		{"scaled down, and observed afterwards", []Observation{logged(0, 1, a, b, c), logged(10, 2, a, b), logged(20, 3, a), polled(65, "Stable", a)}, []Cause{Fine}, Likely, "2 members went away and were not back by the end of the observed period, 45s after the last one.", `"c-1" went away; it is not back at the end of the observed period, 55s later`},
 		{"scaled down long ago", []Observation{logged(0, 1, a, b), polled(9, "Stable", a, b), polled(9.8, "Stable", a, b), logged(10, 2, a), polled(1000, "Stable", a)}, []Cause{Fine}, Certain, "not back by the end of the observed period, 16m30s later", ""},
 		{"gone, and back after the log of the group had ended", []Observation{logged(0, 1, a, b), logged(10, 2, a), {At: at(20), Source: SourceLog, Record: &watch.GroupRecord{Tombstone: true}}, logged(40, 1, a, member("b-2"))}, []Cause{Fine}, Possible, "was back 30s later", ""},
-		{"the last one left in order", []Observation{logged(0, 1, a, b), logged(60, 2, a), logged(90, 3), polled(800, "Empty")}, []Cause{Empty}, Certain, `has had no members for 11m50s: the last one, "a-1", went away.`, `generation 3: "a-1" went away`},
-		{"the last one left in order, and before that one crashed", []Observation{
+		{"the last one left gracefully", []Observation{logged(0, 1, a, b), logged(60, 2, a), logged(90, 3), polled(800, "Empty")}, []Cause{Empty}, Certain, `has had no members for 11m50s: the last one, "a-1", went away.`, `generation 3: "a-1" went away`},
+		{"the last one left gracefully, and before that one crashed", []Observation{
 			logged(0, 1, a, b), logged(80, 2, a), said(80, Said{Member: "b-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"}), said(1599, Said{Member: "a-1", Kind: "left"}), logged(1600, 3), polled(2400, "Empty"),
 		}, []Cause{Empty, SessionExpired}, Certain, `"a-1", went away.`, "reported that it left"},
 		{"the last one crashed", slices.Concat([]Observation{logged(0, 1, a), logged(80, 2), polled(90, "Empty")}, commits(1, 60, 1, 0, 1), []Observation{said(80, Said{Member: "a-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"})}), []Cause{SessionExpired}, Certain, "after a session timeout", ""},
@@ -158,7 +159,7 @@ func verdictCases() []verdictCase {
 			), []Cause{Fine}, Likely, "1 member went", "",
 		},
 		{
-			"commits also where nothing comes, and silent", slices.Concat(
+			"commits while idle, then silent", slices.Concat(
 				[]Observation{logged(0, 1, a, b), logged(40, 2, a)}, commits(1, 39, 1, 0, 1), commits(1, 25, 1, 2, 3), []Observation{
 					{At: at(26), Source: SourceLog, Commit: &Commit{"orders", 2, 250}}, {At: at(27), Source: SourceLog, Commit: &Commit{"orders", 2, 250}}, {At: at(28), Source: SourceLog, Commit: &Commit{"orders", 2, 250}},
 				},
@@ -179,7 +180,7 @@ func verdictCases() []verdictCase {
 		{"a static member replaced in its place", []Observation{logged(0, 1, static(a), static(b)), logged(20, 1, static(a), static(member("b-2", 2, 3))), polled(25, "Stable", static(a), static(member("b-2", 2, 3)))}, []Cause{Fine}, Certain, "", ""},
 		{"said that its session ended", []Observation{logged(0, 1, a, b), logged(20, 2, a), said(21, Said{Member: "b-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"})}, []Cause{SessionExpired}, Certain, `"b"`, "reported that it had lost its membership"},
 		{
-			"frozen, and out by its own words", []Observation{
+			"frozen, and logs its eviction", []Observation{
 				polled(0, "Stable", a, b), polled(1, "PreparingRebalance", a, b, member("d-1")), polled(11, "PreparingRebalance", a, b, member("d-1")),
 				polled(11.5, "CompletingRebalance", a, member("d-1")), polled(12, "Stable", a, member("d-1", 2)),
 				said(13, Said{Member: "b-1", Kind: "fenced", Error: "did not acknowledge in time"}), said(13.2, Said{Member: "b-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"}),
@@ -204,7 +205,7 @@ func verdictCases() []verdictCase {
 			}, []Cause{SlowToRejoin}, Certain, `for "b-1" to rejoin`, "the members' rebalance timeout is 1m",
 		},
 		{
-			"waited for, and who is said", []Observation{
+			"waited for, and identified by member logs", []Observation{
 				polled(0, "Stable", a, b), polled(1, "PreparingRebalance", a, b, c), polled(7, "PreparingRebalance", a, b, c), polled(9, "Stable", a, b, c),
 				said(1.5, Said{Member: "a-1", Kind: "joining"}), said(8, Said{Member: "b-1", Kind: "joining"}),
 			}, []Cause{SlowToRejoin}, Certain, `for "b-1" to rejoin`, "was the last to report joining",
@@ -215,41 +216,41 @@ func verdictCases() []verdictCase {
 			), []Cause{SlowToRejoin}, Likely, `for "b-1"`, "continued to commit for 9s",
 		},
 		{"a slow plan", []Observation{logged(0, 1, a, b), slowPlan}, []Cause{SlowPlan}, Certain, "up to 6s to compute the assignment", `the assignment from "a-1" arrived`},
-		{"a slow plan that had begun before the first look", []Observation{polled(0, "CompletingRebalance", a, b), polled(6, "CompletingRebalance", a, b), polled(6.5, "Stable", a, b)}, []Cause{SlowPlan}, Likely, "up to 6s to compute the assignment", "waited for the leader's assignment"},
-		{"a quick rebalance that had begun before the first look", []Observation{polled(0, "CompletingRebalance", a, b), polled(1, "Stable", a, b)}, []Cause{Fine}, Certain, "completed a rebalance that was already in progress", ""},
+		{"a slow plan that had begun before the first poll", []Observation{polled(0, "CompletingRebalance", a, b), polled(6, "CompletingRebalance", a, b), polled(6.5, "Stable", a, b)}, []Cause{SlowPlan}, Likely, "up to 6s to compute the assignment", "waited for the leader's assignment"},
+		{"a quick rebalance that had begun before the first poll", []Observation{polled(0, "CompletingRebalance", a, b), polled(1, "Stable", a, b)}, []Cause{Fine}, Certain, "completed a rebalance that was already in progress", ""},
 		{"another subscription", []Observation{logged(0, 1, a, b), logged(9, 2, other, b)}, []Cause{SubscriptionChanged}, Certain, `"a-1" changed its subscription`, "now subscribes to orders, payments instead of orders"},
 		{"more partitions", []Observation{logged(0, 1, member("a-1", 0, 1), member("b-1", 2, 3)), logged(9, 2, member("a-1", 0, 1, 4), member("b-1", 2, 3, 5))}, []Cause{PartitionsChanged}, Likely, "partition count of a subscribed topic changed", "6 partitions of orders are assigned; there were 4 before"},
 		{"metadata that does not decode", []Observation{polled(0, "Stable", a, unreadable)}, []Cause{UnreadableMetadata}, Certain, `The metadata of "x-1"`, "does not decode"},
 		{"metadata that did not decode, of one that is gone", []Observation{logged(0, 1, a), logged(10, 2, a, unreadable), logged(70, 3, a), polled(3000, "Stable", a)}, []Cause{Fine, UnreadableMetadata}, Likely, "Nothing else is wrong", ""},
 		{"metadata that did not decode, and the topics changed since", []Observation{logged(0, 1, a), logged(10, 2, a, unreadable), logged(70, 3, a), logged(80, 4, other)}, []Cause{SubscriptionChanged, UnreadableMetadata}, Certain, "changed its subscription", ""},
 		{
-			"a plan that fails", []Observation{
+			"a failing assignor", []Observation{
 				polled(0, "Stable", a, b), polled(1, "CompletingRebalance", a, b, c), polled(3, "CompletingRebalance", a, b, c), polled(4, "PreparingRebalance", a, b, c),
 				polled(5, "CompletingRebalance", a, b, c), polled(9, "CompletingRebalance", a, b, c), polled(10, "PreparingRebalance", a, b, c),
 				polled(11, "CompletingRebalance", a, b, c), polled(19, "CompletingRebalance", a, b, c), polled(20, "PreparingRebalance", a, b, c),
 			}, []Cause{UnreadableMetadata}, Likely, `since "c-1" joined`, "back to PreparingRebalance 3 times",
 		},
 		{
-			"waits for its members since before the first look", []Observation{
+			"waits for its members since before the first poll", []Observation{
 				polled(0, "PreparingRebalance", a, b), polled(3, "PreparingRebalance", a, b, member("x-1")), polled(6, "PreparingRebalance", a, b),
 				polled(8, "PreparingRebalance", a, b, member("x-2")), polled(11, "PreparingRebalance", a, b), polled(13, "PreparingRebalance", a, b, member("x-3")),
 			}, []Cause{SlowToRejoin}, Possible, "the member could not be identified", "for at least 13s",
 		},
 		{
-			"a generation between two looks ends a wait", []Observation{
+			"a generation between two polls ends a wait", []Observation{
 				logged(0, 1, a, b), polled(1, "PreparingRebalance", a, b), polled(14, "PreparingRebalance", a, b),
 				logged(8, 2, a, b), logged(14.1, 3, a, b), polled(14.5, "Stable", a, b),
 			}, []Cause{SlowToRejoin, Unexplained}, Possible, "up to 7s for a member to rejoin, twice", "before generation 3 the group waited for its members for at least 5.6s",
 		},
 		{
-			"what was not looked at after a generation is no wait", []Observation{
+			"unpolled time after a generation is not a wait", []Observation{
 				with("cooperative-sticky", logged(0, 1, a, b)), polled(1, "PreparingRebalance", a, b), polled(2, "PreparingRebalance", a, b),
 				with("cooperative-sticky", logged(2.1, 2, a, b)), polled(30, "PreparingRebalance", a, b, c), polled(31, "PreparingRebalance", a, b, c),
 				with("cooperative-sticky", logged(31.1, 3, a, b, c)), polled(31.5, "Stable", a, b, c),
 			}, []Cause{Fine}, Certain, "rebalanced twice: 1 member joined; 1 rebalance followed from an earlier one", "",
 		},
 		{"not stable, and no more is seen", []Observation{polled(0, "CompletingRebalance", a), polled(9, "PreparingRebalance", a, b)}, []Cause{Unexplained}, Possible, "not been stable for at least 9s", ""},
-		{"refused", []Observation{polled(0, "Stable", a), said(3, Said{ClientID: "new", Kind: "lost", Error: "INCONSISTENT_GROUP_PROTOCOL: no"})}, []Cause{ProtocolMismatch}, Certain, `"new"`, "was rejected"},
+		{"rejected", []Observation{polled(0, "Stable", a), said(3, Said{ClientID: "new", Kind: "lost", Error: "INCONSISTENT_GROUP_PROTOCOL: no"})}, []Cause{ProtocolMismatch}, Certain, `"new"`, "was rejected"},
 		{"between types", []Observation{mixed}, []Cause{BetweenTypes}, Certain, `"k-1" still uses the classic protocol`, "1 of 2 members"},
 		{"the same again, for no reason seen", []Observation{logged(0, 1, a, b), logged(60, 2, a, b), logged(120, 3, a, b)}, []Cause{Unexplained}, Possible, "2 of 2 rebalances", "the same members rejoined"},
 		{
@@ -265,26 +266,26 @@ func TestVerdicts(t *testing.T) {
 	for _, test := range verdictCases() {
 		t.Run(test.name, func(t *testing.T) {
 			d := Diagnose("g", test.seen, Limits{})
-			told := fmt.Sprintf("%+v", d.Verdicts)
+			got := fmt.Sprintf("%+v", d.Verdicts)
 			if !slices.Equal(causesOf(d), test.causes) {
-				t.Fatalf("%v, want %v: %s", causesOf(d), test.causes, told)
+				t.Fatalf("got causes %v, want %v; verdicts: %s", causesOf(d), test.causes, got)
 			}
 			v := d.Verdicts[0]
 			if v.Sure != test.sure || !strings.Contains(v.Says, test.says) || !strings.Contains(fmt.Sprint(v.Evidence), test.quotes) {
-				t.Errorf("want %s, %q and %q: %s", test.sure, test.says, test.quotes, told)
+				t.Errorf("want %s saying %q with evidence %q, got %s", test.sure, test.says, test.quotes, got)
 			}
 			shuffled := slices.Clone(test.seen)
 			slices.Reverse(shuffled)
-			if again := Diagnose("g", shuffled, Limits{}); fmt.Sprintf("%+v", again.Verdicts) != told {
-				t.Errorf("in another order: %+v, and before %s", again.Verdicts, told)
+			if again := Diagnose("g", shuffled, Limits{}); fmt.Sprintf("%+v", again.Verdicts) != got {
+				t.Errorf("reversed input: got %+v, want %s", again.Verdicts, got)
 			}
 		})
 	}
 }
 
-// TestWhateverIsSeenIsJudged feeds observations at random: every rebalance is accounted
-// for once at most, and each verdict says what to do.
-func TestWhateverIsSeenIsJudged(t *testing.T) {
+// For random observations, every rebalance is counted exactly once and every
+// verdict is complete.
+func TestRandomObservations(t *testing.T) {
 	for random := range randomtest.Cases(t, 700) {
 		pick := func() []watch.Member {
 			var members []watch.Member
@@ -331,30 +332,30 @@ func TestWhateverIsSeenIsJudged(t *testing.T) {
 		}
 		d := Diagnose("g", seen, Limits{})
 		if len(d.Verdicts) == 0 {
-			t.Fatalf("no verdict")
+			t.Fatal("got no verdict, want at least one")
 		}
 		accounted := 0
 		for _, a := range d.Accounts {
 			accounted += a.Rebalances
 			if a.Rebalances == 0 || len(a.At) != min(a.Rebalances, maxAccountTimes) || a.Verdict == nil && a.Cause != Fine {
-				t.Errorf("%+v", a)
+				t.Errorf("got account %+v, want rebalances, their times, and a verdict unless it is Fine", a)
 			}
 			if a.Verdict == nil {
 				continue
 			}
 			if v := d.Verdicts[*a.Verdict]; v.Explains != a.Rebalances || v.Cause != a.Cause && v.Cause != Empty {
-				t.Errorf("%+v, and the verdict %+v", a, v)
+				t.Errorf("got account %+v for verdict %+v, want the same cause and count", a, v)
 			}
 		}
 		if accounted != d.Rebalances {
-			t.Errorf("%d of %d rebalances are accounted for: %+v", accounted, d.Rebalances, d.Accounts)
+			t.Errorf("the accounts total %d rebalances, want %d: %+v", accounted, d.Rebalances, d.Accounts)
 		}
 		for i, v := range d.Verdicts {
-			if v.Says == "" || v.Do == "" || v.Sure == "" || v.Explains < 0 || len(v.Evidence) > mostEvidence {
-				t.Errorf("%+v", v)
+			if v.Says == "" || v.Do == "" || v.Sure == "" || v.Explains < 0 || len(v.Evidence) > maxEvidence {
+				t.Errorf("got verdict %+v, want all fields set and limited evidence", v)
 			}
 			if i > 0 && v.Sure.rank() < d.Verdicts[i-1].Sure.rank() {
-				t.Errorf("a surer verdict comes later: %v", causesOf(d))
+				t.Errorf("got order %v, want descending confidence", causesOf(d))
 			}
 		}
 	}

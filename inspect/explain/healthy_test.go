@@ -7,8 +7,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// modern is a look at a KIP-848 group: each member is of an epoch and has partitions of
-// "orders".
+// modern returns a poll of a KIP-848 group.
 func modern(seconds float64, state string, epoch int32, members ...watch.Member) Observation {
 	o := polled(seconds, state, members...)
 	o.Look.Type, o.Look.Generation = "consumer", &epoch
@@ -20,8 +19,7 @@ func atEpoch(m watch.Member, epoch int32, owned ...int32) watch.Member {
 	return m
 }
 
-// TestNothingIsWrongWithHealthyGroups has what happens to groups day by day, and nothing
-// but Fine said of it.
+// Everyday events must produce only a Fine verdict.
 func TestNothingIsWrongWithHealthyGroups(t *testing.T) {
 	one := member("a-1", 0, 1, 2, 3)
 	deploy := func(from int, seen func(n int, all []watch.Member) Observation) []Observation {
@@ -35,7 +33,7 @@ func TestNothingIsWrongWithHealthyGroups(t *testing.T) {
 		}
 		return observed
 	}
-	shares := func(n int) []watch.Member { // of one client's name
+	shares := func(n int) []watch.Member { // members with the same client ID
 		var all []watch.Member
 		for i := range n {
 			all = append(all, member(fmt.Sprintf("app-%d", i), int32(i)))
@@ -50,8 +48,8 @@ func TestNothingIsWrongWithHealthyGroups(t *testing.T) {
 		"ten are deployed at once, by polls": append(deploy(0, func(n int, all []watch.Member) Observation {
 			return polled(float64(n)*0.5, "PreparingRebalance", all...)
 		}), polled(5, "Stable", shares(10)...)),
-		"ten are deployed in one round": {logged(0, 1, shares(1)...), logged(4, 2, shares(10)...)},
-		"scaled from 3 to 10":           {logged(0, 5, shares(3)...), polled(8, "PreparingRebalance", shares(10)...), polled(10, "PreparingRebalance", shares(10)...), logged(11, 6, shares(10)...), polled(12, "Stable", shares(10)...)},
+		"ten are deployed in one rebalance": {logged(0, 1, shares(1)...), logged(4, 2, shares(10)...)},
+		"scaled from 3 to 10":               {logged(0, 5, shares(3)...), polled(8, "PreparingRebalance", shares(10)...), polled(10, "PreparingRebalance", shares(10)...), logged(11, 6, shares(10)...), polled(12, "Stable", shares(10)...)},
 		"ten are being deployed, one by one": deploy(0, func(n int, all []watch.Member) Observation {
 			return polled(float64(n)*2.9, "PreparingRebalance", all...)
 		}),
@@ -71,21 +69,21 @@ func TestNothingIsWrongWithHealthyGroups(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			d := Diagnose("g", seen, Limits{})
 			if len(d.Verdicts) != 1 || d.Verdicts[0].Cause != Fine {
-				t.Errorf("%+v", d.Verdicts)
+				t.Errorf("got verdicts %+v, want only Fine", d.Verdicts)
 			}
 		})
 	}
 }
 
-func TestWhoHoldsUpAGroupOfKIP848(t *testing.T) {
+func TestSlowKIP848Reconciliation(t *testing.T) {
 	a, b := member("a-1", 0, 1), member("b-1", 2, 3)
-	told := []Observation{
+	revoking := []Observation{
 		modern(0, "Stable", 3, atEpoch(a, 3, 0, 1, 2, 3)),
 		modern(1, "Reconciling", 4, atEpoch(a, 3, 0, 1, 2, 3), atEpoch(b, 4)),
 		modern(4, "Reconciling", 4, atEpoch(a, 3, 0, 1), atEpoch(b, 4)),
 		modern(12, "Reconciling", 4, atEpoch(a, 3, 0, 1), atEpoch(b, 4)),
 	}
-	deaf := []Observation{
+	unresponsive := []Observation{
 		modern(0, "Stable", 3, atEpoch(a, 3, 0, 1, 2, 3)),
 		modern(1, "Reconciling", 4, atEpoch(a, 3, 0, 1, 2, 3), atEpoch(b, 4)),
 		modern(12, "Reconciling", 4, atEpoch(a, 3, 0, 1, 2, 3), atEpoch(b, 4)),
@@ -96,13 +94,13 @@ func TestWhoHoldsUpAGroupOfKIP848(t *testing.T) {
 		sure   Sureness
 		quotes string
 	}{
-		{"told what to give up", told, Certain, `"a-1" had to revoke orders-2, orders-3, and had not done so after 8s`},
-		{"never seen to hear of it", deaf, Likely, `"a-1" stayed at epoch 3, behind its group, for at least 11s`},
+		{"revocation observed", revoking, Certain, `"a-1" had to revoke orders-2, orders-3, and had not done so after 8s`},
+		{"no revocation observed", unresponsive, Likely, `"a-1" stayed at epoch 3, behind its group, for at least 11s`},
 	} {
 		d := Diagnose("g", test.seen, Limits{})
 		v := d.Verdicts[0]
 		if len(d.Verdicts) != 1 || v.Cause != SlowToRejoin || v.Sure != test.sure || len(v.Members) != 1 || v.Members[0].ID != "a-1" || fmt.Sprint(v.Evidence[0].Text) != test.quotes {
-			t.Errorf("%s: %+v", test.name, d.Verdicts)
+			t.Errorf("%s: got verdicts %+v, want only SlowToRejoin (%s) for a-1 with evidence %q", test.name, d.Verdicts, test.sure, test.quotes)
 		}
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// pods are members of one deployment, each of a host and a client's name of its own, from
-// one number to before another; restarted ones have another ID.
+// pods returns the members numbered [from, to), each with its own host and
+// client ID. life distinguishes the member IDs of restarted pods.
 func pods(from, to int, life int) []watch.Member {
 	var all []watch.Member
 	for i := from; i < to; i++ {
@@ -21,7 +21,7 @@ func pods(from, to int, life int) []watch.Member {
 	return all
 }
 
-// shared are members that have one client ID and one host, as behind a NAT.
+// shared returns members with the same client ID and host, as behind a NAT.
 func shared(ids ...int) []watch.Member {
 	var all []watch.Member
 	for _, id := range ids {
@@ -47,7 +47,7 @@ type historyCase struct {
 	sure  Sureness
 	says  string
 	do    string
-	// never are causes that would accuse somebody who did nothing.
+	// never lists causes that would be false accusations.
 	never []Cause
 }
 
@@ -58,13 +58,13 @@ func historyCases() []historyCase {
 	var rolling, oneByOne []Observation
 	rolling = append(rolling, logged(0, 1, pods(0, 30, 1)...))
 	for i := range 30 {
-		// Each pod is stopped, and the next is up 4 s later.
+		// Each pod stops and is back 4s later.
 		when := 10 + float64(i)*20
 		rolling = append(rolling,
 			logged(when, int32(2+2*i), append(pods(0, i, 2), pods(i+1, 30, 1)...)...),
 			logged(when+4, int32(3+2*i), append(pods(0, i+1, 2), pods(i+1, 30, 1)...)...))
 	}
-	// The same of a Deployment: pods get new names, and surge.
+	// A Deployment starts a pod with a new name before it stops the old one.
 	oneByOne = append(oneByOne, logged(0, 1, pods(0, 10, 1)...))
 	for i := range 10 {
 		when := 10 + float64(i)*20
@@ -74,7 +74,7 @@ func historyCases() []historyCase {
 	}
 	var flapping []Observation
 	for i := range 12 {
-		// An autoscaler adds two pods of new names, and takes them away again.
+		// An autoscaler repeatedly adds and removes two pods with new names.
 		n := 3
 		if i%2 == 1 {
 			n = 5
@@ -152,7 +152,7 @@ func historyCases() []historyCase {
 			SessionExpired, Likely, "removed the client \"b\" at 10.0.0.1 after a session timeout", "session.timeout.ms", []Cause{LeavesRepeatedly},
 		},
 		{
-			"the leader dies in the middle of a round", join([]Observation{
+			"the leader dies during a rebalance", join([]Observation{
 				logged(0, 1, a, b, c), polled(1, "Stable", a, b, c), polled(60, "Stable", a, b, c),
 				polled(60.5, "PreparingRebalance", a, b, c), polled(61, "CompletingRebalance", a, b, c), polled(70.5, "CompletingRebalance", a, b, c),
 				polled(71, "PreparingRebalance", b, c), polled(71.5, "Stable", b, c), logged(71.4, 3, b, c),
@@ -186,7 +186,7 @@ func historyCases() []historyCase {
 		},
 		{"an empty group that a console consumer used", append(oneShot, polled(1300, "Empty")), LeavesRepeatedly, Possible, `The client "console" at 10.0.0.1 is alone in the group`, "console consumer", []Cause{RollingRestart, SessionExpired}},
 		{"rebalanced once, an hour ago", []Observation{logged(0, 1, a, b), logged(60, 2, a, b, c), polled(3660, "Stable", a, b, c), polled(3665, "Stable", a, b, c)}, Fine, Likely, "rebalanced once", "Nothing", nil},
-		{"waits for its members for three minutes, and does so yet", preparing, SlowToRejoin, Possible, "up to 3m", "max.poll.interval.ms", nil},
+		{"waits for its members for three minutes, and is still waiting", preparing, SlowToRejoin, Possible, "up to 3m", "max.poll.interval.ms", nil},
 		{
 			"a member crash-loops and a topic grows", append(slices.Clone(crashing),
 				Observation{At: at(1), Source: SourcePoll, Topic: &TopicSize{"orders", 4}}, Observation{At: at(400), Source: SourcePoll, Topic: &TopicSize{"orders", 8}},
@@ -209,7 +209,7 @@ func historyCases() []historyCase {
 			}, RollingRestart, Likely, "2 rolling restarts: members were restarted one after the other, up to 2 of them within 20s", "group.instance.id", nil,
 		},
 		{
-			"two are killed and started anew, days apart", []Observation{
+			"two are killed and restarted, days apart", []Observation{
 				logged(0, 1, ofKIP848(a), ofKIP848(b)), logged(10, 2, ofKIP848(a), ofKIP848(b), ofKIP848(member("a-2"))), logged(55, 3, ofKIP848(b), ofKIP848(member("a-2"))),
 				logged(3*day, 4, ofKIP848(b), ofKIP848(member("a-2")), ofKIP848(b2)), logged(3*day+45, 5, ofKIP848(member("a-2")), ofKIP848(b2)),
 			}, SessionExpired, Likely, "after a session timeout", "consumer.session.timeout.ms", []Cause{RollingRestart},
@@ -233,17 +233,17 @@ func historyCases() []historyCase {
 			Fine, Likely, "1 member went", "Nothing", []Cause{SessionExpired},
 		},
 		{
-			"one commits twice what it had, for a rebalance that takes a while, and leaves later", join([]Observation{logged(0, 1, a, b), logged(44, 2, a, b, member("d-1")), logged(64, 3, a, d)},
+			"a member repeats its commit for a rebalance that takes a while, and leaves later", join([]Observation{logged(0, 1, a, b), logged(44, 2, a, b, member("d-1")), logged(64, 3, a, d)},
 				commits(1, 63, 1, 0, 1), stopped, []Observation{idle(41, 2, 390), idle(41, 3, 390), idle(44.2, 2, 390)}),
 			Fine, Likely, "1 member went", "Nothing", []Cause{SessionExpired},
 		},
 		{
-			"each partition is committed once where nothing had come", join([]Observation{logged(0, 1, a, b), logged(70, 2, a)},
+			"each partition is committed once without new records", join([]Observation{logged(0, 1, a, b), logged(70, 2, a)},
 				commits(1, 69, 1, 0, 1), stopped, []Observation{idle(45, 2, 390), idle(45, 3, 390)}),
 			Fine, Likely, "1 member went", "Nothing", []Cause{SessionExpired},
 		},
 		{
-			"one that is idle leaves, and who had its partitions before committed also where nothing came", join([]Observation{
+			"one that is idle leaves, and the previous owner committed while idle", join([]Observation{
 				logged(0, 1, a, member("c-1", 2, 3), member("d-1")), logged(30, 2, a, b, member("d-1")), logged(75, 3, a, d),
 			}, commits(1, 74, 1, 0, 1), inherited),
 			Fine, Likely, "2 members", "Nothing", []Cause{SessionExpired},
@@ -251,36 +251,36 @@ func historyCases() []historyCase {
 		{"a network split takes half of the members, who return", join([]Observation{
 			logged(0, 1, a, b, c), logged(70, 2, a), logged(80, 3, a, member("b-2", 2, 3), member("c-2", 4, 5)),
 		}, commits(1, 58, 1, 2, 3, 4, 5), commits(70.5, 75, 1, 2, 3, 4, 5), commits(1, 69, 1, 0, 1)), SessionExpired, Likely, `"b-1" and "c-1"`, "session.timeout.ms", nil},
-		{"the same joins again and again for a reason that nobody tells", []Observation{logged(0, 1, a, b), logged(60, 2, a, b), logged(120, 3, a, b), logged(180, 4, a, b)}, Unexplained, Possible, "3 of 3 rebalances", "events", nil},
+		{"the same members keep rejoining for an unknown reason", []Observation{logged(0, 1, a, b), logged(60, 2, a, b), logged(120, 3, a, b), logged(180, 4, a, b)}, Unexplained, Possible, "3 of 3 rebalances", "events", nil},
 	}
 }
 
-// TestHistoriesOfRealGroups judges what whoever is on call meets: the first verdict, how
-// sure it is, what it says and does, and what it must not say of anybody.
+// Checks the first verdict for typical production incidents, and that no
+// verdict blames the wrong cause.
 func TestHistoriesOfRealGroups(t *testing.T) {
 	for _, test := range historyCases() {
 		t.Run(test.name, func(t *testing.T) {
 			d := Diagnose("g", test.seen, Limits{})
 			v := d.Verdicts[0]
 			if v.Cause != test.cause || v.Sure != test.sure || !strings.Contains(v.Says, test.says) || !strings.Contains(v.Do, test.do) {
-				t.Errorf("want %s, %s, %q and %q: %+v", test.cause, test.sure, test.says, test.do, d.Verdicts)
+				t.Errorf("want %s (%s) saying %q with advice %q first, got %+v", test.cause, test.sure, test.says, test.do, d.Verdicts)
 			}
 			for _, v := range d.Verdicts {
 				if softwareOf(lastRecorded(test.seen)) == candidates && strings.Contains(strings.ToLower(v.Do), "instance") {
-					t.Errorf("candidates have no instance ids: %q", v.Do)
+					t.Errorf("got advice %q, want no mention of instances for an election", v.Do)
 				}
 				if slices.Contains(test.never, v.Cause) && v.Sure != Possible {
-					t.Errorf("accuses somebody: %+v", v)
+					t.Errorf("got verdict %+v, want it absent or only possible", v)
 				}
 				if strings.Contains(v.Says+v.Do, "%!") || !strings.HasSuffix(v.Says, ".") || !strings.HasSuffix(v.Do, ".") {
-					t.Errorf("%q %q", v.Says, v.Do)
+					t.Errorf("got texts %q and %q, want well-formed sentences", v.Says, v.Do)
 				}
 			}
 		})
 	}
 }
 
-// lastRecorded is the group as the log has it last, without anything where it has none.
+// lastRecorded returns the group in the last log record, or the zero value.
 func lastRecorded(seen []Observation) watch.Group {
 	for _, o := range slices.Backward(seen) {
 		if o.Record != nil {

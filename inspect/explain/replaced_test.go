@@ -9,13 +9,14 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// entered has a record say when the coordinator entered its state.
+// entered sets a record's state timestamp.
 func entered(o Observation, seconds float64) Observation {
 	o.Record.Entered = at(seconds)
 	return o
 }
 
-// ofKIP848 is a member as the log of a group of KIP-848 has it, without a session timeout.
+// ofKIP848 converts a member to its form in KIP-848 records, which have no
+// session timeout.
 func ofKIP848(m watch.Member) watch.Member {
 	classic := false
 	m.Classic, m.SessionTimeout = &classic, 0
@@ -23,12 +24,11 @@ func ofKIP848(m watch.Member) watch.Member {
 }
 
 type replacedCase struct {
-	name  string
-	seen  []Observation
-	cause Cause
-	says  string
-	// rounds are how many rebalances there were.
-	rounds int
+	name       string
+	seen       []Observation
+	cause      Cause
+	says       string
+	rebalances int
 }
 
 func replacedCases() []replacedCase {
@@ -37,7 +37,7 @@ func replacedCases() []replacedCase {
 	modern, successor := ofKIP848(first), ofKIP848(second)
 	return []replacedCase{
 		{
-			// Kafka writes the record with the time at which the group became stable.
+			// Kafka rewrites the record with the old state timestamp.
 			"a static member restarts in a group that was long stable", []Observation{
 				entered(logged(0, 5, a, b), -0.01), entered(logged(3000, 5, a, b2), 0.005),
 			}, Fine, "did not rebalance", 0,
@@ -83,7 +83,7 @@ func replacedCases() []replacedCase {
 			}, Fine, "went away after another of the same name had joined", 2,
 		},
 		{
-			"killed and started anew in a group of KIP-848", []Observation{
+			"killed and restarted in a group of KIP-848", []Observation{
 				logged(0, 1, modern), logged(10, 2, modern, successor), logged(55, 3, successor),
 			}, SessionExpired, "after a session timeout", 2,
 		},
@@ -106,26 +106,24 @@ func replacedCases() []replacedCase {
 	}
 }
 
-// TestMembersThatAreReplaced has members come back, or not, under other IDs.
 func TestMembersThatAreReplaced(t *testing.T) {
 	for _, test := range replacedCases() {
 		t.Run(test.name, func(t *testing.T) {
 			d := Diagnose("g", test.seen, Limits{})
-			if !slices.Equal(causesOf(d), []Cause{test.cause}) || !strings.Contains(d.Verdicts[0].Says, test.says) || d.Rebalances != test.rounds {
-				t.Errorf("%d rebalances, want %d, %s and %q: %+v", d.Rebalances, test.rounds, test.cause, test.says, d.Verdicts)
+			if !slices.Equal(causesOf(d), []Cause{test.cause}) || !strings.Contains(d.Verdicts[0].Says, test.says) || d.Rebalances != test.rebalances {
+				t.Errorf("got %d rebalances, want %d and %s saying %q; verdicts: %+v", d.Rebalances, test.rebalances, test.cause, test.says, d.Verdicts)
 			}
 		})
 	}
 }
 
-// TestMembersOfWhichOnlyTheIDIsKnownAreNotTakenForOneAnother: the log may not reach back
-// to the record that names them.
-func TestMembersOfWhichOnlyTheIDIsKnownAreNotTakenForOneAnother(t *testing.T) {
+// The log may no longer have the records with the members' client IDs.
+func TestMembersWithOnlyAnIDStayDistinct(t *testing.T) {
 	nameless := func(id string) watch.Member { return ofKIP848(watch.Member{MemberRef: watch.MemberRef{ID: id}}) }
 	d := Diagnose("g", []Observation{
 		logged(0, 1, nameless("x")), logged(10, 2, nameless("x"), nameless("y")), logged(time.Minute.Seconds(), 3, nameless("y")),
 	}, Limits{})
 	if !slices.Equal(causesOf(d), []Cause{Fine}) {
-		t.Errorf("%+v", d.Verdicts)
+		t.Errorf("got verdicts %+v, want only Fine", d.Verdicts)
 	}
 }

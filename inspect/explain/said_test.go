@@ -28,34 +28,33 @@ not JSON
 	heard, err := ReadSaid(strings.NewReader(lines), "g", start)
 	all := heard.Said
 	if err != nil || heard.Lines != 11 || heard.Skipped != 2 || heard.Early != 1 || len(all) != 3 {
-		t.Fatalf("%v, %+v", err, heard)
+		t.Fatalf("got %v, %+v, want 11 lines: 2 skipped, 1 early and 3 events", err, heard)
 	}
 	if !reflect.DeepEqual(*all[0].Said, Said{Member: "m-1", Kind: "lost", Error: "UNKNOWN_MEMBER_ID"}) || all[1].Said.Kind != "joining" || all[2].Said.Kind != "left" || all[2].Said.Error != "closed" {
-		t.Errorf("%+v %+v %+v", all[0].Said, all[1].Said, all[2].Said)
+		t.Errorf("got events %+v, %+v, %+v, want lost, joining, and left with an error", all[0].Said, all[1].Said, all[2].Said)
 	}
 	long := strings.Repeat("x", 2<<20) + "\n" + lines
 	if heard, err := ReadSaid(strings.NewReader(long), "g", start); err != nil || heard.Skipped != 3 || len(heard.Said) != 3 {
-		t.Errorf("after a line of 2 MiB: %v, %+v", err, heard)
+		t.Errorf("after a 2 MiB line: got %v, %+v, want 3 skipped lines and 3 events", err, heard)
 	}
 }
 
-// TestReadSaidKeepsWhatItReadBeforeAnError has a file end in an error.
 func TestReadSaidKeepsWhatItReadBeforeAnError(t *testing.T) {
 	failed := errors.New("the disk is gone")
 	lines := io.MultiReader(strings.NewReader(line(1, `"kind":"lost","member":"a-1"`)+line(2, `"kind":"left","member":"a-1"`)), iotest.ErrReader(failed))
 	if heard, err := ReadSaid(lines, "g", start); !errors.Is(err, failed) || heard.Skipped != 0 || len(heard.Said) != 2 {
-		t.Errorf("%v, %+v", err, heard)
+		t.Errorf("got %v, %+v, want the read error and 2 events", err, heard)
 	}
 }
 
-// line is a line of a log at a time, with some fields.
+// line returns a JSON log line with a time and the given fields.
 func line(seconds float64, fields string) string {
 	return fmt.Sprintf(`{"time":%q,`, at(seconds).Format(time.RFC3339Nano)) + fields + "}\n"
 }
 
-// TestLinesThatNameNobodyAccuseNobody has whole logs of services, with fields of theirs, and
-// with members' own in a slog group, where they are not looked for.
-func TestLinesThatNameNobodyAccuseNobody(t *testing.T) {
+// A service's log has unrelated fields, and may nest member fields in a slog
+// group, where they are ignored.
+func TestLinesWithoutAMemberAreIgnored(t *testing.T) {
 	grouped := func(kind, fields string) string {
 		return fmt.Sprintf(`"msg":"group member %s","kafka":{"group":"g",%s}`, kind, fields)
 	}
@@ -67,21 +66,20 @@ func TestLinesThatNameNobodyAccuseNobody(t *testing.T) {
 	} {
 		heard, err := ReadSaid(strings.NewReader(lines), "g", start)
 		if err != nil || heard.Skipped != 0 || len(heard.Said) != 0 {
-			t.Errorf("%v, %+v of %s", err, heard, lines)
+			t.Errorf("got %v, %+v, want no events and no skipped lines for %s", err, heard, lines)
 		}
 	}
-	// A program may give such ones itself.
+	// A caller may also pass events without a member directly.
 	nameless := []Observation{
 		polled(0, "Stable", member("a-1", 0)), said(1, Said{Kind: "elected", Generation: 3}), said(6, Said{Kind: "planned", Generation: 3}),
 		said(7, Said{Member: "a-1", Kind: "isolated"}), polled(9, "Stable", member("a-1", 0)),
 	}
 	if d := Diagnose("g", nameless, Limits{}); d.Verdicts[0].Cause != Fine || len(d.Verdicts) != 1 {
-		t.Errorf("%+v", d.Verdicts)
+		t.Errorf("got verdicts %+v, want only Fine", d.Verdicts)
 	}
 }
 
-// TestWhyAFileHasNothingOfAGroup is said in one sentence each.
-func TestWhyAFileHasNothingOfAGroup(t *testing.T) {
+func TestHeardWithout(t *testing.T) {
 	of := func(group string) string {
 		return line(1, fmt.Sprintf(`"msg":"group member joining","member":"a-1","group":%q`, group))
 	}
@@ -100,22 +98,21 @@ func TestWhyAFileHasNothingOfAGroup(t *testing.T) {
 	} {
 		heard, err := ReadSaid(strings.NewReader(test.lines), "g", start)
 		if got := heard.Without("g"); err != nil || got != test.want {
-			t.Errorf("%v, %q, want %q", err, got, test.want)
+			t.Errorf("got error %v and %q, want %q", err, got, test.want)
 		}
 	}
 }
 
-// TestElectionsAreTold by their own logs, without a client's ID where it was refused before
-// it had one, and each with the advice that fits.
-func TestElectionsAreTold(t *testing.T) {
-	const refused = `"protocol":"groupkit-election-v1","err":"group \"g\" is no election: INCONSISTENT_GROUP_PROTOCOL"`
-	heard, err := ReadSaid(strings.NewReader(line(1, `"msg":"election lost","group":"g","member":"",`+refused)), "g", start)
+// Elections get their own advice. A rejected candidate may not have an ID yet.
+func TestElectionVerdicts(t *testing.T) {
+	const rejected = `"protocol":"groupkit-election-v1","err":"group \"g\" is no election: INCONSISTENT_GROUP_PROTOCOL"`
+	heard, err := ReadSaid(strings.NewReader(line(1, `"msg":"election lost","group":"g","member":"",`+rejected)), "g", start)
 	if err != nil || len(heard.Said) != 1 || heard.Said[0].Said.Kind != "lost" {
-		t.Fatalf("%v, %+v", err, heard)
+		t.Fatalf("got %v, %+v, want one lost event", err, heard)
 	}
 	v := Diagnose("g", append(heard.Said, polled(2, "Stable", member("a-1", 0))), Limits{}).Verdicts[0]
 	if v.Cause != ProtocolMismatch || v.Says != "An unidentified client is rejected: the group with this name is not an election." || !strings.Contains(v.Do, "the first argument of member.Elect") || strings.Contains(v.Do, "assignor") {
-		t.Errorf("%+v", v)
+		t.Errorf("got verdict %+v, want ProtocolMismatch advising to rename the election", v)
 	}
 
 	election := polled(2, "Stable", member("a-1"))
@@ -123,21 +120,20 @@ func TestElectionsAreTold(t *testing.T) {
 	election.Look.Assignor = &assignor
 	v = Diagnose("g", []Observation{election, said(1, Said{ClientID: "app", Kind: "lost", Error: "INCONSISTENT_GROUP_PROTOCOL"})}, Limits{}).Verdicts[0]
 	if v.Cause != ProtocolMismatch || !strings.Contains(v.Do, "Consumers cannot join an election") {
-		t.Errorf("%+v", v)
+		t.Errorf("got verdict %+v, want ProtocolMismatch saying that consumers cannot join an election", v)
 	}
 
-	// A term that is taken over takes two rounds of the same candidates.
+	// A takeover needs two rebalances with the same candidates.
 	again := []Observation{with(assignor, logged(0, 1, member("a-1"), member("b-1"))), with(assignor, logged(20, 2, member("a-1"), member("b-1"))), with(assignor, logged(21, 3, member("a-1"), member("b-1")))}
 	if v := Diagnose("g", again, Limits{}).Verdicts[0]; v.Cause != Fine || !strings.Contains(v.Says, "requested by a member") {
-		t.Errorf("%+v", v)
+		t.Errorf("got verdict %+v, want Fine with requested rebalances", v)
 	}
 }
 
-// TestWhoDoesNotTellOfAGenerationThatIsSoonOverIsThere: the next one came before it had its
-// part.
-func TestWhoDoesNotTellOfAGenerationThatIsSoonOverIsThere(t *testing.T) {
-	d := Diagnose("g", slices.Concat(rounds(0, 1, 1, 1, "a-1", "b-1"), []Observation{assigned(1, "a-1", 2)}, rounds(1.2, 3, 1, 1, "a-1", "b-1"), []Observation{polled(60, "Stable", member("a-1"), member("b-1"))}), Limits{})
+// The next generation started before the member received its assignment.
+func TestMissingAShortGenerationIsNoDeparture(t *testing.T) {
+	d := Diagnose("g", slices.Concat(loggedRebalances(0, 1, 1, 1, "a-1", "b-1"), []Observation{assigned(1, "a-1", 2)}, loggedRebalances(1.2, 3, 1, 1, "a-1", "b-1"), []Observation{polled(60, "Stable", member("a-1"), member("b-1"))}), Limits{})
 	if v := d.Verdicts[0]; v.Cause == SessionExpired || v.Cause == LeavesRepeatedly || strings.Contains(v.Says, "went") {
-		t.Errorf("%+v", d.Verdicts)
+		t.Errorf("got verdicts %+v, want no departure", d.Verdicts)
 	}
 }

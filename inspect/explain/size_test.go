@@ -9,7 +9,8 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/growthtest"
 )
 
-// A group of up to 200 members with 5,000 partitions is restarted at once, some crash, and one is slow.
+// Up to 200 members with 5,000 partitions restart at once; then some crash and
+// one is slow.
 func TestTenTimesTheMembersTakeTenTimesTheWork(t *testing.T) {
 	growthtest.TenTimes(t, 5, 20, func(t *testing.T, members int, work *growthtest.Work) {
 		var names []string
@@ -35,7 +36,7 @@ func TestTenTimesTheMembersTakeTenTimesTheWork(t *testing.T) {
 			found := Replay(d.group, seen, Limits{}, Period{})
 			work.Add("rebalances", found.Rebalances)
 			if causes := causesOf(found); !slices.Contains(causes, SessionExpired) {
-				t.Errorf("the causes are %v, and members were killed", causes)
+				t.Errorf("got causes %v, want SessionExpired among them", causes)
 			}
 		})
 	})

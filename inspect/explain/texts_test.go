@@ -14,7 +14,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the files in testdata")
 
-// allCases are histories in which everything is said that can be.
+// allCases returns inputs that together produce every text.
 func allCases() [][]Observation {
 	var all [][]Observation
 	for _, c := range verdictCases() {
@@ -23,7 +23,7 @@ func allCases() [][]Observation {
 	for _, c := range historyCases() {
 		all = append(all, c.seen)
 	}
-	for _, c := range chanceCases() {
+	for _, c := range ambiguousCases() {
 		all = append(all, slices.Concat(c.seen...))
 	}
 	for _, c := range replacedCases() {
@@ -35,13 +35,13 @@ func allCases() [][]Observation {
 	return append(all, rareCases()...)
 }
 
-// rareCases are those that no other table has.
+// rareCases produce the texts that no other table does.
 func rareCases() [][]Observation {
 	a, b, c := member("a-1", 0, 1), member("b-1", 2, 3), member("c-1", 4, 5)
 	quiet := polled(0, "Stable", static(a), b)
-	refused := func(s Said) []Observation { return []Observation{quiet, polled(9, "Stable", static(a), b), said(3, s)} }
+	rejected := func(s Said) []Observation { return []Observation{quiet, polled(9, "Stable", static(a), b), said(3, s)} }
 	planned := func(causes ...SaidCause) []Observation {
-		return slices.Concat(rounds(0, 1, 1, 1, "a-1", "b-1"), []Observation{
+		return slices.Concat(loggedRebalances(0, 1, 1, 1, "a-1", "b-1"), []Observation{
 			joining(20, "a-1"), joining(20.1, "b-1"), said(20.2, Said{Member: "a-1", Kind: "elected", Protocol: "range", Generation: 2}),
 			said(20.3, Said{Member: "a-1", Kind: "planned", Protocol: "range", Generation: 2, Causes: causes}), assigned(20.4, "a-1", 2), assigned(20.4, "b-1", 2),
 		})
@@ -57,12 +57,12 @@ func rareCases() [][]Observation {
 	name := "groupkit-election-v1"
 	election.Look.Assignor = &name
 	return [][]Observation{
-		refused(Said{Member: "a-1", Instance: "inst-a", ClientID: "a", Kind: "lost", Error: "FENCED_INSTANCE_ID"}),
-		refused(Said{Member: "a-2", Instance: "inst-a", ClientID: "a", Kind: "lost", Error: "UNRELEASED_INSTANCE_ID"}),
-		refused(Said{ClientID: "new", Kind: "lost", Error: "GROUP_ID_NOT_FOUND"}),
-		refused(Said{Kind: "lost", Protocol: name, Error: "INCONSISTENT_GROUP_PROTOCOL"}),
-		refused(Said{Member: "a-1", Kind: "isolated", Subject: "b-1", Error: "its subscription does not decode"}),
-		refused(Said{Member: "a-1", ClientID: "a", Kind: "leaderless"}),
+		rejected(Said{Member: "a-1", Instance: "inst-a", ClientID: "a", Kind: "lost", Error: "FENCED_INSTANCE_ID"}),
+		rejected(Said{Member: "a-2", Instance: "inst-a", ClientID: "a", Kind: "lost", Error: "UNRELEASED_INSTANCE_ID"}),
+		rejected(Said{ClientID: "new", Kind: "lost", Error: "GROUP_ID_NOT_FOUND"}),
+		rejected(Said{Kind: "lost", Protocol: name, Error: "INCONSISTENT_GROUP_PROTOCOL"}),
+		rejected(Said{Member: "a-1", Kind: "isolated", Subject: "b-1", Error: "its subscription does not decode"}),
+		rejected(Said{Member: "a-1", ClientID: "a", Kind: "leaderless"}),
 		{election, said(3, Said{ClientID: "app", Kind: "lost", Error: "INCONSISTENT_GROUP_PROTOCOL"})},
 		{said(1, Said{Member: "k-1", Kind: "leaderless"})},
 		planned(SaidCause{Kind: "subscription", Member: "b-1"}), planned(SaidCause{Kind: "topic", Topic: "orders", Detail: "8 partitions, and had 4"}),
@@ -91,10 +91,11 @@ func rareCases() [][]Observation {
 
 var quoted = regexp.MustCompile(`"[^"]*"|\d[\w.:+-]*`)
 
-// TestEveryText holds all that can be said to a file, each text once, so that one may read
-// them in one place. Texts that differ in names and numbers alone are one.
+// TestEveryText compares all texts with a golden file, so that they can be
+// reviewed in one place. Texts that differ only in names and numbers appear
+// once.
 func TestEveryText(t *testing.T) {
-	texts := map[string]map[string]string{} // by section, and without names and numbers
+	texts := map[string]map[string]string{} // by section, then by text without names and numbers
 	take := func(section, text string) {
 		if texts[section] == nil {
 			texts[section] = map[string]string{}
@@ -114,7 +115,7 @@ func TestEveryText(t *testing.T) {
 				take(cause+"\n\nseen", e.Text)
 			}
 			if strings.Contains(v.Says+v.Do, "%!") || !strings.HasSuffix(v.Says, ".") || !strings.HasSuffix(v.Do, ".") || upperFirst(v.Says) != v.Says {
-				t.Errorf("%q %q", v.Says, v.Do)
+				t.Errorf("got texts %q and %q, want well-formed sentences", v.Says, v.Do)
 			}
 		}
 		for _, u := range d.Unknown {
@@ -162,6 +163,6 @@ func TestEveryText(t *testing.T) {
 		t.Fatal(err)
 	}
 	if out.String() != string(want) {
-		t.Errorf("what is said differs from %s; see it, and run with -update:\n%s", golden, out.String())
+		t.Errorf("the texts differ from %s; if that is intended, run with -update. Got:\n%s", golden, out.String())
 	}
 }

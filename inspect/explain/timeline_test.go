@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// TestTimelines plays the days in testdata/timelines.txt, which are written like those of
-// [TestDays], and writes below each what became of its members.
+// TestTimelines compares the timelines of the transcripts in
+// testdata/timelines.txt with the output below each. See [TestDays] for the
+// format.
 func TestTimelines(t *testing.T) {
 	const file = "testdata/timelines.txt"
 	want, err := os.ReadFile(file)
@@ -22,7 +23,7 @@ func TestTimelines(t *testing.T) {
 		input, _, _ := strings.Cut(day, "----")
 		group, seen := playDay(t, input)
 		d := Replay(group, seen, Limits{}, Period{})
-		got = append(got, input+"----\n"+timelineInWords(d.Timeline))
+		got = append(got, input+"----\n"+formatTimeline(d.Timeline))
 	}
 	all := strings.Join(got, "\n")
 	if *update {
@@ -49,7 +50,7 @@ func playDay(t *testing.T, text string) (group string, seen []Observation) {
 	return d.group, d.seen
 }
 
-func timelineInWords(line *Timeline) string {
+func formatTimeline(line *Timeline) string {
 	var b strings.Builder
 	span := func(s Span) string {
 		text := s.From.Format(time.TimeOnly)
@@ -80,7 +81,7 @@ func timelineInWords(line *Timeline) string {
 	return strings.ReplaceAll(b.String(), " \n", "\n")
 }
 
-// TestTimelineOf has what no day of testdata has.
+// TestTimelineOf covers the cases that transcripts cannot express.
 func TestTimelineOf(t *testing.T) {
 	a, b := member("a-1", 0, 1), member("b-1", 2, 3)
 	back := static(member("a-2", 0, 1))
@@ -102,7 +103,7 @@ b, verdicts []
   03:04:05-03:05:05 partitions: 2
 `,
 		},
-		"a client is refused again and again": {
+		"a client is rejected repeatedly": {
 			[]Observation{
 				polled(0, "Stable", a), polled(60, "Stable", a),
 				said(5, Said{ClientID: "new", Kind: "lost", Error: "INCONSISTENT_GROUP_PROTOCOL"}), said(9, Said{ClientID: "new", Kind: "lost", Error: "INCONSISTENT_GROUP_PROTOCOL"}),
@@ -122,7 +123,7 @@ b, verdicts []
 not seen: 02:04:05-03:04:25
 `,
 		},
-		"a member that nobody lets in": {
+		"a member that is never admitted": {
 			[]Observation{polled(0, "Stable", a), polled(10, "PreparingRebalance", a, member("x-1")), polled(15, "PreparingRebalance", a, member("x-1")), polled(16, "Stable", a)}, Period{},
 			`a, verdicts []
   03:04:05-03:04:21 partitions: 2
@@ -132,10 +133,10 @@ x, verdicts []
   03:04:15-03:04:21 partitions: 0
 `,
 		},
-		"nobody looked": {nil, Period{Span: hour.Span, Seen: []Span{}}, "not seen: 02:04:05-03:05:05\n"},
+		"no observations": {nil, Period{Span: hour.Span, Seen: []Span{}}, "not seen: 02:04:05-03:05:05\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := timelineInWords(Replay("g", test.seen, Limits{}, test.period).Timeline); got != test.want {
+			if got := formatTimeline(Replay("g", test.seen, Limits{}, test.period).Timeline); got != test.want {
 				t.Errorf("got\n%s\nwant\n%s", got, test.want)
 			}
 		})

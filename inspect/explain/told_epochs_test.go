@@ -6,8 +6,9 @@ import (
 	"testing"
 )
 
-// takenIn, given and closed are what members of KIP-848 log, with their own epochs.
-func takenIn(seconds float64, id string, epoch int32) []Observation {
+// admitted, given and ends return the events of a KIP-848 member, with its own
+// epoch.
+func admitted(seconds float64, id string, epoch int32) []Observation {
 	client, _, _ := strings.Cut(id, "-")
 	return []Observation{
 		said(seconds, Said{Member: id, ClientID: client, Kind: "syncing", State: "syncing", Generation: epoch}),
@@ -35,16 +36,16 @@ type epochCase struct {
 }
 
 func epochCases() []epochCase {
-	began := slices.Concat(takenIn(0, "a-1", 2), takenIn(0.1, "b-1", 2), given(1, "a-1", 2), given(1, "b-1", 3))
+	began := slices.Concat(admitted(0, "a-1", 2), admitted(0.1, "b-1", 2), given(1, "a-1", 2), given(1, "b-1", 3))
 	return []epochCase{
 		{"two start, and remain", [][]Observation{began, given(60, "a-1", 3)}, Fine, Likely, "rebalanced once: 1 member joined", 1},
 		{"one leaves again and again", [][]Observation{began,
-			takenIn(10, "x-1", 4), ends(12, "x-1", "closed", 4), given(12.5, "a-1", 5), takenIn(14, "x-2", 5), given(14.5, "x-2", 6),
-			ends(16, "x-2", "closed", 6), given(16.5, "b-1", 7), takenIn(18, "x-3", 7), given(18.5, "x-3", 8),
-			ends(20, "x-3", "closed", 8), given(20.5, "b-1", 9), takenIn(22, "x-4", 9), given(22.5, "x-4", 10),
+			admitted(10, "x-1", 4), ends(12, "x-1", "closed", 4), given(12.5, "a-1", 5), admitted(14, "x-2", 5), given(14.5, "x-2", 6),
+			ends(16, "x-2", "closed", 6), given(16.5, "b-1", 7), admitted(18, "x-3", 7), given(18.5, "x-3", 8),
+			ends(20, "x-3", "closed", 8), given(20.5, "b-1", 9), admitted(22, "x-4", 9), given(22.5, "x-4", 10),
 		}, LeavesRepeatedly, Certain, `The client "x" leaves the group and comes back`, 8},
 		{"one is cut off", [][]Observation{began, ends(20, "b-1", "lost", 3), given(23, "a-1", 4)}, SessionExpired, Possible, `the client "b"`, 2},
-		{"an epoch of which nobody tells why", [][]Observation{began, given(60, "a-1", 4)}, Unexplained, Possible, "1 of 2 rebalances cannot", 2},
+		{"an unexplained epoch", [][]Observation{began, given(60, "a-1", 4)}, Unexplained, Possible, "1 of 2 rebalances cannot", 2},
 		{"a static member restarts", [][]Observation{began,
 			{said(2, Said{Member: "s-1", Instance: "s", Kind: "syncing", Generation: 4}), said(2, Said{Member: "s-1", Instance: "s", Kind: "assigned", State: "leaderless", Generation: 4})},
 			{said(9, Said{Member: "s-1", Instance: "s", Kind: "closed", Generation: 4})},
@@ -53,14 +54,14 @@ func epochCases() []epochCase {
 	}
 }
 
-// TestWhatMembersOfKIP848Say is judged by itself: each tells of an epoch of its own, that
-// of a newcomer being earlier than the one in which it joined.
-func TestWhatMembersOfKIP848Say(t *testing.T) {
+// Only member logs are available. A new member first logs an epoch earlier than
+// the one that its join created.
+func TestKIP848MemberLogs(t *testing.T) {
 	for _, test := range epochCases() {
 		d := Diagnose("g", slices.Concat(test.seen...), Limits{})
 		v := d.Verdicts[0]
 		if d.Rebalances != test.rebalances || v.Cause != test.cause || v.Sure != test.sure || !strings.Contains(v.Says, test.says) {
-			t.Errorf("%s: %d rebalances, want %d, %s, %s and %q: %+v", test.name, d.Rebalances, test.rebalances, test.sure, test.cause, test.says, d.Verdicts)
+			t.Errorf("%s: got %d rebalances, want %d and a %s %s saying %q; verdicts: %+v", test.name, d.Rebalances, test.rebalances, test.sure, test.cause, test.says, d.Verdicts)
 		}
 	}
 }

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// The first thing seen of a cooperative group may be a generation that withholds its highest partition.
+// The first observed generation of a cooperative group may withhold its highest
+// partition.
 func TestAPartitionThatWasWithheldAtFirstIsNotNew(t *testing.T) {
 	a, b, more := member("a-1", 0, 1), member("b-1", 2), member("b-1", 2, 3)
 	for seconds, want := range map[float64]bool{1: false, 60: true} {
@@ -15,7 +16,7 @@ func TestAPartitionThatWasWithheldAtFirstIsNotNew(t *testing.T) {
 		}
 		verdicts := Diagnose("g", seen, Limits{}).Verdicts
 		if got := slices.ContainsFunc(verdicts, func(v Verdict) bool { return v.Cause == PartitionsChanged && v.Sure == Likely }); got != want {
-			t.Errorf("given out after %g s, it is likely to be new: %t, want %t", seconds, got, want)
+			t.Errorf("partition assigned after %gs: got a likely PartitionsChanged = %t, want %t", seconds, got, want)
 		}
 	}
 }

@@ -18,8 +18,8 @@ import (
 
 func TestMain(m *testing.M) { leaktest.VerifyTestMain(m) }
 
-// newCluster is a fake cluster with a classic group of one member, "workers", on the two
-// partitions of "orders", and a client of it.
+// newCluster returns a client of a fake cluster in which the classic group
+// "workers" has one member on the two partitions of "orders".
 func newCluster(t *testing.T) (context.Context, *kgo.Client) {
 	t.Helper()
 	fake := kafkatest.NewCluster(t, kfake.SeedTopics(2, "orders"), kfake.SeedTopics(50, "__consumer_offsets"))
@@ -41,7 +41,7 @@ func newCluster(t *testing.T) (context.Context, *kgo.Client) {
 	return ctx, fake.NewClient(t)
 }
 
-func TestALiveGroupIsAProblemThatAnAssignorSolves(t *testing.T) {
+func TestReadGivesAValidAssignorInput(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		ctx, client := newCluster(t)
 		for range 3 {
@@ -49,27 +49,27 @@ func TestALiveGroupIsAProblemThatAnAssignorSolves(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		// Nothing is committed, so what there is to consume is all that there is.
+		// Nothing is committed, so the whole log counts as lag.
 		answer, err := Read(ctx, inspect.New(client, inspect.SkipMinISR()), "workers", Options{WeighLag: true})
 		if err != nil || answer.Data == nil {
-			t.Fatalf("%v %+v", err, answer)
+			t.Fatalf("got %v, %+v, want a group", err, answer)
 		}
 		problem := answer.Data.Problem
 		if answer.Data.Seen.Group != "workers" || len(problem.Members) != 1 || problem.Members[0].Instance != "one" || !slices.Equal(problem.Members[0].Topics, []string{"orders"}) ||
 			len(problem.Topics) != 1 || problem.Topics[0].Name != "orders" || problem.Topics[0].Partitions != 2 {
-			t.Fatalf("%+v", answer.Data)
+			t.Fatalf("got %+v, want workers with the instance one on 2 partitions of orders", answer.Data)
 		}
 		if w := problem.Topics[0].Weights; len(w) != 2 {
-			t.Errorf("weights %v", w)
+			t.Errorf("got weights %v, want 2", w)
 		}
 		plan, err := assign.Balanced{}.Assign(problem)
 		if err != nil || len(assign.Diff(problem.Ownership(), plan.Assignment)) > 0 {
-			t.Errorf("%v: %+v, and owned is %+v", err, plan, problem.Ownership())
+			t.Errorf("got error %v and plan %+v, want the current ownership %+v", err, plan, problem.Ownership())
 		}
 	})
 }
 
-func TestWithoutAProblemThereIsAnErrorThatSaysWhy(t *testing.T) {
+func TestReadErrors(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		ctx, client := newCluster(t)
 		admin := kadm.NewClient(client)
@@ -82,24 +82,24 @@ func TestWithoutAProblemThereIsAnErrorThatSaysWhy(t *testing.T) {
 		for group, want := range map[string]inspect.Code{"nobody": inspect.CodeGroupNotFound, "idle": CodeNoMembers} {
 			answer, err := Read(ctx, in, group, Options{})
 			if err == nil || answer.Data != nil || len(answer.Errors) != 1 || answer.Errors[0].Code != want {
-				t.Errorf("%s: %v %+v", group, err, answer)
+				t.Errorf("%s: got %v, %+v, want only the error %s", group, err, answer, want)
 			}
 		}
 		ended, cancel := context.WithCancel(ctx)
 		cancel()
 		if answer, err := Read(ended, in, "workers", Options{WeighLag: true}); err == nil || answer.Data != nil {
-			t.Errorf("%v %+v", err, answer)
+			t.Errorf("canceled context: got %v, %+v, want an error and no data", err, answer)
 		}
 	})
 }
 
-func TestOnlyWhatIsKnownToBeUncommittedWeighsTheWholeLog(t *testing.T) {
+func TestOnlyUncommittedPartitionsWeighTheWholeLog(t *testing.T) {
 	row := inspect.PartitionLag{Topic: "orders", Start: new(int64(10)), End: new(int64(50))}
 	if weight, known := toConsume(&row); known {
-		t.Errorf("what was committed is not known, and it weighs %v", weight)
+		t.Errorf("got weight %v with an unknown committed offset, want none", weight)
 	}
 	row.Uncommitted = true
 	if weight, known := toConsume(&row); !known || weight != 40 {
-		t.Errorf("%v, %v", weight, known)
+		t.Errorf("got %v, %v, want 40, true", weight, known)
 	}
 }

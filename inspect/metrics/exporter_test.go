@@ -43,13 +43,13 @@ func start(t *testing.T, client *kgo.Client, options metrics.Options) *metrics.E
 	return exporter
 }
 
-// scrape returns the values by their series.
+// scrape returns the current values by series.
 func scrape(t *testing.T, exporter *metrics.Exporter) map[string]float64 {
 	t.Helper()
 	answer := httptest.NewRecorder()
 	exporter.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	if answer.Code != http.StatusOK {
-		t.Fatal(answer.Code)
+		t.Fatalf("got HTTP status %d, want 200", answer.Code)
 	}
 	values := map[string]float64{}
 	for line := range strings.Lines(answer.Body.String()) {
@@ -59,17 +59,17 @@ func scrape(t *testing.T, exporter *metrics.Exporter) map[string]float64 {
 		at := strings.LastIndexByte(line, ' ')
 		value, err := strconv.ParseFloat(strings.TrimSpace(line[at+1:]), 64)
 		if err != nil {
-			t.Fatalf("%v in %q", err, line)
+			t.Fatalf("cannot parse %q: %v", line, err)
 		}
 		if _, twice := values[line[:at]]; twice {
-			t.Fatalf("%s comes twice", line[:at])
+			t.Fatalf("got the series %s twice, want it once", line[:at])
 		}
 		values[line[:at]] = value
 	}
 	return values
 }
 
-// await scrapes until a series has a value, and returns all.
+// await scrapes until a series has the wanted value, and returns that scrape.
 func await(t *testing.T, exporter *metrics.Exporter, series string, want float64) map[string]float64 {
 	t.Helper()
 	var all map[string]float64
@@ -79,11 +79,11 @@ func await(t *testing.T, exporter *metrics.Exporter, series string, want float64
 			return all
 		}
 	}
-	t.Fatalf("%s is not %v:\n%s", series, want, exporter.Text())
+	t.Fatalf("want %s = %v, got:\n%s", series, want, exporter.Text())
 	return nil
 }
 
-// join starts a consumer that handles nothing, and returns what stops it.
+// join starts a consumer that never commits.
 func join(t *testing.T, fake *kafkatest.Cluster, group string, options ...kgo.Opt) (stop func()) {
 	t.Helper()
 	client := fake.NewClient(t, append([]kgo.Opt{kgo.ConsumerGroup(group), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit()}, options...)...)
@@ -151,21 +151,21 @@ func TestAGroupWhoseLastMemberDiedKeepsItsGrowingLag(t *testing.T) {
 			}
 		}
 		if age := all[`groupkit_group_age_seconds{group="billing"}`]; age <= 0 || age > 600 {
-			t.Errorf("the oldest record is %v s old", age)
+			t.Errorf("got age %vs, want a value in (0, 600]", age)
 		}
-		time.Sleep(time.Minute) // events are of what changes after the first look at the log
+		time.Sleep(time.Minute) // only changes after the first log read produce events
 		stop()
 		await(t, exporter, `groupkit_group_members{group="billing"}`, 0)
 		await(t, exporter, `groupkit_group_members_left_total{group="billing"}`, 1)
 		produce(t, fake, 4)
 		all = await(t, exporter, `groupkit_group_lag{group="billing"}`, 7)
 		if all[`groupkit_group_state{group="billing",state="Empty"}`] != 1 {
-			t.Errorf("%s", exporter.Text())
+			t.Errorf("want the state Empty, got:\n%s", exporter.Text())
 		}
 	})
 }
 
-func TestAFailedLookKeepsWhatIsKnownAndSaysSo(t *testing.T) {
+func TestFailedPollKeepsLastValues(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t)
 		produce(t, fake, 5)
@@ -177,26 +177,25 @@ func TestAFailedLookKeepsWhatIsKnownAndSaysSo(t *testing.T) {
 		const failed = `groupkit_group_look_failed{group="billing",reason="BROKER_UNREACHABLE"}`
 		after := await(t, exporter, failed, 1)
 		if after[lag] != 3 || after[seen] < before[seen] || after[`groupkit_look_problems{part="groups",reason="BROKER_UNREACHABLE"}`] == 0 {
-			t.Errorf("%s", exporter.Text())
+			t.Errorf("want the last lag and a BROKER_UNREACHABLE problem, got:\n%s", exporter.Text())
 		}
 		time.Sleep(10 * time.Minute)
 		if err := exporter.Healthy(); err != nil {
-			t.Errorf("a restart of the exporter would not help: %v", err)
+			t.Errorf("Healthy returned %v during a broker outage, want nil", err)
 		}
 		if later := scrape(t, exporter); later[lag] != 3 || later[seen] != after[seen] {
-			t.Errorf("%s", exporter.Text())
+			t.Errorf("want the lag and the poll timestamp unchanged, got:\n%s", exporter.Text())
 		}
 		fake.Recover()
 		commit(t, fake, "billing", 4)
 		if now := await(t, exporter, lag, 1); now[failed] != 0 || now[seen] <= after[seen] {
-			t.Errorf("%s", exporter.Text())
+			t.Errorf("want no failure and a newer poll timestamp, got:\n%s", exporter.Text())
 		}
 	})
 }
 
-// TestWhatIsNotKnownIsNot0 has groups that handled all in one partition, and of which nothing is
-// known in another one.
-func TestWhatIsNotKnownIsNot0(t *testing.T) {
+// The groups have no lag in one partition, and unknown values in the other.
+func TestUnknownValuesAreNotZero(t *testing.T) {
 	// commitBoth commits in both partitions. There are 5 records in the first, and none in the second.
 	commitBoth := func(t *testing.T, fake *kafkatest.Cluster, group string, first, second int64) {
 		t.Helper()
@@ -211,7 +210,7 @@ func TestWhatIsNotKnownIsNot0(t *testing.T) {
 		t.Helper()
 		for _, one := range series {
 			if value, has := all[one]; has {
-				t.Errorf("%s is %v, although it is not known:\n%s", one, value, exporter.Text())
+				t.Errorf("got %s = %v, want no series for an unknown value:\n%s", one, value, exporter.Text())
 			}
 		}
 	}
@@ -231,7 +230,7 @@ func TestWhatIsNotKnownIsNot0(t *testing.T) {
 			absent(t, exporter, all, `groupkit_group_age_seconds{group="billing"}`)
 		})
 	})
-	t.Run("the topic was made anew", func(t *testing.T) {
+	t.Run("the topic was recreated", func(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			fake := newFake(t)
 			commitBoth(t, fake, "billing", 500, 500)
@@ -245,7 +244,7 @@ func TestWhatIsNotKnownIsNot0(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			fake := newFake(t)
 			produce(t, fake, 5)
-			const groups = 9 // coordinated by all brokers
+			const groups = 9 // enough to use every broker as a coordinator
 			for n := range groups {
 				commitBoth(t, fake, fmt.Sprintf("group-%d", n), 2, 0)
 			}
@@ -265,24 +264,24 @@ func TestWhatIsNotKnownIsNot0(t *testing.T) {
 				absent(t, exporter, all, fmt.Sprintf(`groupkit_group_lag{group="group-%d"}`, n), fmt.Sprintf(`groupkit_group_age_seconds{group="group-%d"}`, n))
 			}
 			if counted == 0 {
-				t.Errorf("no group has an unknown partition:\n%s", exporter.Text())
+				t.Errorf("want a group with an unknown partition, got:\n%s", exporter.Text())
 			}
 		})
 	})
 }
 
-// New dead letters are no group that died.
+// New dead-letter records must not look like a stuck consumer group.
 func TestTheProgressOfReplaysHasNoSeries(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t)
 		produce(t, fake, 5)
-		const progress, other = "orders.replay-0123456789ab", "payments.replay-0123456789ab" // which consumes orders
+		const progress, other = "orders.replay-0123456789ab", "payments.replay-0123456789ab" // other is a real consumer of orders
 		commit(t, fake, progress, 2)
 		commit(t, fake, other, 2)
 		exporter := start(t, fake.NewClient(t), metrics.Options{})
 		await(t, exporter, `groupkit_group_lag{group="`+other+`"}`, 3)
 		if text := string(exporter.Text()); strings.Contains(text, progress) {
-			t.Error(text)
+			t.Errorf("want no series for %s, got:\n%s", progress, text)
 		}
 		exporter = start(t, fake.NewClient(t), metrics.Options{Groups: []string{progress}})
 		await(t, exporter, `groupkit_group_lag{group="`+progress+`"}`, 3)
@@ -297,7 +296,7 @@ func TestGroupsThatAreNotListedForAWhileStay(t *testing.T) {
 		exporter := start(t, fake.NewClient(t), metrics.Options{})
 		const lag = `groupkit_group_lag{group="billing"}`
 		await(t, exporter, lag, 3)
-		// As brokers that were just started.
+		// Respond like brokers that have just started.
 		var loading atomic.Bool
 		loading.Store(true)
 		fake.ControlKey(int16(kmsg.ListGroups), func(req kmsg.Request) (kmsg.Response, error, bool) {
@@ -317,7 +316,7 @@ func TestGroupsThatAreNotListedForAWhileStay(t *testing.T) {
 		await(t, exporter, `groupkit_group_look_failed{group="billing",reason="COORDINATOR_LOAD_IN_PROGRESS"}`, 1)
 		time.Sleep(10 * time.Minute)
 		if now := scrape(t, exporter); now[lag] != 3 {
-			t.Errorf("%s", exporter.Text())
+			t.Errorf("want the lag to stay 3, got:\n%s", exporter.Text())
 		}
 		produce(t, fake, 1)
 		loading.Store(false)
@@ -335,20 +334,20 @@ func TestNamesOfGroupsAreText(t *testing.T) {
 		exporter := start(t, fake.NewClient(t), metrics.Options{})
 		all := await(t, exporter, `groupkit_group_lag{group="日本"}`, 1)
 		if left := all[`groupkit_left_out{what="names"}`]; left != 2 {
-			t.Errorf("%v names are left out, want 2", left)
+			t.Errorf("got %v omitted names, want 2", left)
 		}
 		for _, label := range []string{`a\"} 1\n# TYPE x gauge\nx 2`, `back\\slash\\`, "\r\t{,}", "日本"} {
 			if got, known := all[`groupkit_group_lag{group="`+label+`"}`]; !known || got != 1 {
-				t.Errorf("%q has the lag %v:\n%s", label, got, exporter.Text())
+				t.Errorf("group %q: got lag %v, want 1:\n%s", label, got, exporter.Text())
 			}
 		}
 	})
 }
 
-// hostile are names of groups. Prometheus cannot hold the last two.
+// hostile are unusual group names. The last two are invalid in Prometheus.
 var hostile = []string{"a\"} 1\n# TYPE x gauge\nx 2", `back\slash\`, "\r\t{,}", "日本", "zero\x00", "\xff\xfe"}
 
-func TestNamedGroupsThatDoNotExistSaySo(t *testing.T) {
+func TestMissingNamedGroupIsReported(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t)
 		produce(t, fake, 5)
@@ -356,12 +355,12 @@ func TestNamedGroupsThatDoNotExistSaySo(t *testing.T) {
 		exporter := start(t, fake.NewClient(t), metrics.Options{Groups: []string{"billing"}})
 		all := await(t, exporter, `groupkit_group_look_failed{group="billing",reason="GROUP_NOT_FOUND"}`, 1)
 		if _, has := all[`groupkit_group_lag{group="billing"}`]; has {
-			t.Errorf("a group that does not exist has lag")
+			t.Error("got a lag series for a missing group, want none")
 		}
 		commit(t, fake, "billing", 1)
 		all = await(t, exporter, `groupkit_group_lag{group="billing"}`, 4)
 		if strings.Contains(string(exporter.Text()), "others") || all[`groupkit_group_look_failed{group="billing",reason="GROUP_NOT_FOUND"}`] != 0 {
-			t.Errorf("%s", exporter.Text())
+			t.Errorf("want only billing, without GROUP_NOT_FOUND, got:\n%s", exporter.Text())
 		}
 	})
 }
@@ -377,15 +376,14 @@ func TestADeletedGroupHasNoSeries(t *testing.T) {
 		}
 		for deadline := time.Now().Add(5 * time.Minute); strings.Contains(string(exporter.Text()), "billing"); time.Sleep(time.Second) {
 			if time.Now().After(deadline) {
-				t.Fatalf("%s", exporter.Text())
+				t.Fatalf("want no series for the deleted group, got:\n%s", exporter.Text())
 			}
 		}
 	})
 }
 
-// TestItKeepsToItsRate counts what brokers are sent for a thousand groups that are behind, while
-// it is scraped all the time.
-func TestItKeepsToItsRate(t *testing.T) {
+// Counts broker requests for 1,000 lagging groups under constant scraping.
+func TestRequestRateIsLimited(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newFake(t)
 		produce(t, fake, 3)
@@ -409,7 +407,7 @@ func TestItKeepsToItsRate(t *testing.T) {
 			}
 		}
 		if lagging != groups {
-			t.Errorf("%d partitions have the lag, want %d", lagging, groups)
+			t.Errorf("got %d partitions with lag 2, want %d", lagging, groups)
 		}
 		stop()
 		for range 20 {
@@ -420,7 +418,7 @@ func TestItKeepsToItsRate(t *testing.T) {
 	})
 }
 
-// requestCounter notes when requests are handed to the client, but for greetings.
+// requestCounter records when requests were issued, except ApiVersions.
 type requestCounter struct {
 	mu   sync.Mutex
 	sent map[int32][]time.Time
@@ -436,14 +434,14 @@ func (c *requestCounter) OnBrokerWrite(meta kgo.BrokerMetadata, key int16, _ int
 	c.sent[meta.NodeID] = append(c.sent[meta.NodeID], time.Now().Add(-waited-took))
 }
 
-// check holds every window of time to the rate. Two more are let pass: the one with which the
-// window begins, and the client's own question for metadata.
+// check verifies the rate in every time window. It allows two extra requests:
+// the one at the window's start, and the client's own metadata refresh.
 func (c *requestCounter) check(t *testing.T, rate int) {
 	t.Helper()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.sent) != 3 {
-		t.Errorf("%d brokers were asked, want 3", len(c.sent))
+		t.Errorf("got requests to %d brokers, want 3", len(c.sent))
 	}
 	for node, sent := range c.sent {
 		slices.SortFunc(sent, time.Time.Compare)
@@ -471,16 +469,16 @@ func TestSeriesAreBounded(t *testing.T) {
 		exporter := start(t, fake.NewClient(t), metrics.Options{MaxSeries: 33 * 17})
 		all := await(t, exporter, `groupkit_left_out{what="groups"}`, 7)
 		if _, has := all[`groupkit_group_lag{group="group-9"}`]; !has || len(all) > 33*17+20 {
-			t.Errorf("%d series:\n%s", len(all), exporter.Text())
+			t.Errorf("got %d series, want about MaxSeries, including group-9:\n%s", len(all), exporter.Text())
 		}
 	})
 }
 
-func TestANameThatCannotBeOneEndsIt(t *testing.T) {
+func TestInvalidGroupNameStopsRun(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		err := metrics.New(newFake(t).NewClient(t), metrics.Options{Groups: []string{"\xff"}}).Run(t.Context())
 		if p, ok := err.(inspect.Problem); !ok || p.Code != inspect.CodeInvalidName {
-			t.Errorf("%v", err)
+			t.Errorf("got error %v, want INVALID_NAME", err)
 		}
 	})
 }

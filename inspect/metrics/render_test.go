@@ -20,6 +20,6 @@ func TestStalledPartitionsKeepTheirSeriesLongest(t *testing.T) {
 		}
 	}
 	if !strings.Contains(text, `groupkit_partition_stalled_seconds{group="orders",topic="orders",partition="1"} 60`) || !strings.Contains(text, `groupkit_left_out{what="partitions"} 2`) {
-		t.Error(text)
+		t.Errorf("want partition 1 stalled for 60s and 2 partitions omitted, got:\n%s", text)
 	}
 }

@@ -14,7 +14,8 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// denyEnds makes a fake cluster refuse to say where the logs of topics end, with a problem for each.
+// denyEnds makes ListOffsets fail with an authorization error for every user
+// topic.
 func denyEnds(fake *kafkatest.Cluster) {
 	fake.ControlKey(int16(kmsg.ListOffsets), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
@@ -39,7 +40,7 @@ func denyEnds(fake *kafkatest.Cluster) {
 func TestTenTimesTheGroupsTakeTheExporterTenTimesTheWork(t *testing.T) {
 	for name, prepare := range map[string]func(*kafkatest.Cluster, int, *metrics.Options){
 		"all": func(*kafkatest.Cluster, int, *metrics.Options) {},
-		"of topics that may not be seen": func(fake *kafkatest.Cluster, _ int, _ *metrics.Options) {
+		"unauthorized topics": func(fake *kafkatest.Cluster, _ int, _ *metrics.Options) {
 			denyEnds(fake)
 		},
 		"named, and some of them absent": func(_ *kafkatest.Cluster, groups int, options *metrics.Options) {
@@ -54,7 +55,7 @@ func TestTenTimesTheGroupsTakeTheExporterTenTimesTheWork(t *testing.T) {
 					crowd := kafkatest.Crowd{Groups: groups, Members: 1, Topics: groups / 5, Partitions: 10}
 					fake := newFake(t, crowd.Seed())
 					crowd.Serve(t, fake)
-					options := metrics.Options{MaxSeries: 1_000_000} // the default has no room for 10,000 groups
+					options := metrics.Options{MaxSeries: 1_000_000} // the default is too low for 10,000 groups
 					prepare(fake, groups, &options)
 					work.During(func() {
 						exporter := start(t, fake.NewClient(t, kgo.WithHooks(work)), options)
@@ -62,7 +63,7 @@ func TestTenTimesTheGroupsTakeTheExporterTenTimesTheWork(t *testing.T) {
 						text := string(exporter.Text())
 						work.Add("bytes of the answer", len(text))
 						if last := kafkatest.GroupName(groups - 1); !strings.Contains(text, `groupkit_group_members{group="`+last+`"} 1`) {
-							t.Errorf("the member of %s is not counted", last)
+							t.Errorf("want groupkit_group_members = 1 for %s, got no such sample", last)
 						}
 					})
 				})

@@ -39,12 +39,12 @@ func TestTheVerdictIsTheCauseOfMostRebalances(t *testing.T) {
 		}, explain.Fine},
 	} {
 		if got := mainCause(test.of); got != test.want {
-			t.Errorf("%s: %s, want %s", test.name, got, test.want)
+			t.Errorf("%s: got %s, want %s", test.name, got, test.want)
 		}
 	}
 }
 
-func TestAMemberThatFellSilentCountsOnce(t *testing.T) {
+func TestSessionTimeoutCountsOnce(t *testing.T) {
 	e := New(nil, Options{})
 	began := time.Now()
 	removed := func(minutes int) explain.ClientEvent {
@@ -60,12 +60,12 @@ func TestAMemberThatFellSilentCountsOnce(t *testing.T) {
 	}
 	e.group("orders")
 	if got := diagnose(removed(1), explain.ClientEvent{Kind: explain.ClientLeft}); got != 1 {
-		t.Errorf("after the first one: %d", got)
+		t.Errorf("after the first timeout: got %d, want 1", got)
 	}
 	if got := diagnose(removed(1), removed(2)); got != 2 {
-		t.Errorf("after the second one: %d", got)
+		t.Errorf("after the second timeout: got %d, want 2", got)
 	}
 	if got := diagnose(removed(2)); got != 2 {
-		t.Errorf("after the first one was too long ago: %d", got)
+		t.Errorf("after the first timeout left the window: got %d, want 2", got)
 	}
 }

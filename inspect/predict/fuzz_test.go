@@ -2,8 +2,8 @@ package predict
 
 import "testing"
 
-// FuzzRun makes metadata of any bytes: whatever a broker tells, Run ends, and what it
-// says of leaders holds together.
+// FuzzRun checks that Run terminates with a consistent outcome for arbitrary
+// metadata.
 func FuzzRun(f *testing.F) {
 	f.Add([]byte{3, 1, 2, 3, 0, 1, 2, 3, 1, 1, 2, 255, 1, 0, 1, 0, 2, 2, 1, 4, 0})
 	f.Add([]byte{})
@@ -56,12 +56,12 @@ func FuzzRun(f *testing.F) {
 			return
 		}
 		if len(o.After.Partitions) != len(c.Partitions) {
-			t.Fatal("partitions were lost")
+			t.Fatalf("got %d partitions afterwards, want %d", len(o.After.Partitions), len(c.Partitions))
 		}
 		for _, change := range o.Partitions {
 			same := change.From == change.To || change.From != nil && change.To != nil && *change.From == *change.To
 			if same && len(change.Alternatives) == 0 {
-				t.Errorf("no change is told as one: %+v", change)
+				t.Errorf("got change %+v, want a different leader or alternatives", change)
 			}
 		}
 	})

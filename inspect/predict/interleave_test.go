@@ -7,9 +7,8 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
-// TestRegisteringAndUnfencingInterleave has brokers that come back at once register and be
-// unfenced in every order in which each registers before it is unfenced: nobody leads then
-// whom the model does not name.
+// The model registers and unfences each returning broker in one step.
+// Interleaving those steps must not produce a leader that it does not list.
 func TestRegisteringAndUnfencingInterleave(t *testing.T) {
 	for random := range randomtest.Cases(t, 1000) {
 		c := randomCluster(random)
@@ -21,15 +20,15 @@ func TestRegisteringAndUnfencingInterleave(t *testing.T) {
 			}
 			if step.kind == comeBack && len(step.nodes) > 1 {
 				for i, before := range c.Partitions {
-					said := []int32{o.After.Partitions[i].Leader}
+					predicted := []int32{o.After.Partitions[i].Leader}
 					for _, change := range o.Partitions {
 						if change.Partition == before.Partition {
-							said = append(said, change.Alternatives...)
+							predicted = append(predicted, change.Alternatives...)
 						}
 					}
 					for _, leader := range interleaved(before, c, step.nodes) {
-						if !slices.Contains(said, leader) {
-							t.Fatalf("%+v may be led by %d after the return of %v, and the model names %v", before, leader, step.nodes, said)
+						if !slices.Contains(predicted, leader) {
+							t.Fatalf("%+v can be led by %d after %v return, want one of the predicted %v", before, leader, step.nodes, predicted)
 						}
 					}
 				}
@@ -39,7 +38,7 @@ func TestRegisteringAndUnfencingInterleave(t *testing.T) {
 	}
 }
 
-// interleaved returns who leads the partition after any such order.
+// interleaved returns the possible leaders over all interleavings.
 func interleaved(p Partition, c Cluster, nodes []int32) []int32 {
 	var leaders []int32
 	clean := map[int32]bool{}

@@ -9,7 +9,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
-func TestWhatHoldsAfterAnySteps(t *testing.T) {
+func TestInvariants(t *testing.T) {
 	for random := range randomtest.Cases(t, 1000) {
 		c := randomCluster(random)
 		for range 8 {
@@ -26,10 +26,10 @@ func TestWhatHoldsAfterAnySteps(t *testing.T) {
 				t.Fatal(err)
 			}
 			if !reflect.DeepEqual(before, kept) {
-				t.Fatalf("Run wrote to its argument")
+				t.Fatal("Run modified its input, want it unchanged")
 			}
 			if again, _ := Run(c, step); !reflect.DeepEqual(o, again) {
-				t.Fatalf("the same arguments gave another outcome")
+				t.Fatalf("got %+v and then %+v for the same input, want equal outcomes", o, again)
 			}
 			c = o.After
 			alive := func(id int32) bool {
@@ -38,35 +38,34 @@ func TestWhatHoldsAfterAnySteps(t *testing.T) {
 			for i, p := range c.Partitions {
 				switch {
 				case p.Leader != NoLeader && !alive(p.Leader):
-					t.Fatalf("%+v is led by a broker that is down", p)
+					t.Fatalf("got %+v, want a live leader", p)
 				case p.Leader != NoLeader && !slices.Contains(p.ISR, p.Leader):
-					t.Fatalf("%+v is led by a broker that is not in sync", p)
+					t.Fatalf("got %+v, want the leader in the ISR", p)
 				case !subset(p.ISR, p.Replicas), !subset(p.ELR, p.Replicas), intersects(p.ISR, p.ELR):
-					t.Fatalf("ISR and ELR do not fit: %+v", p)
+					t.Fatalf("got %+v, want the ISR and ELR to be disjoint subsets of the replicas", p)
 				case len(p.ISR) == 0 && !c.ELR:
-					t.Fatalf("an ISR is empty without ELR: %+v", p)
+					t.Fatalf("got %+v, want a non-empty ISR without ELR", p)
 				case p.Leader == NoLeader && slices.ContainsFunc(p.ISR, alive):
-					t.Fatalf("offline with a replica in sync: %+v", p)
+					t.Fatalf("got %+v, want a leader from the live ISR", p)
 				case p.Unclean && p.Leader == NoLeader && slices.ContainsFunc(p.Replicas, func(id int32) bool { return alive(id) && !slices.Contains(p.FailedReplicas, id) }) && step.kind != electPreferred:
-					t.Fatalf("offline though unclean election is allowed: %+v", p)
+					t.Fatalf("got %+v, want an unclean election", p)
 				}
 				if offline := slices.ContainsFunc(o.Offline, func(off OfflinePartition) bool { return off.TopicPartition == o.name(i) }); offline != (p.Leader == NoLeader) {
-					t.Fatalf("%+v among the offline ones: %v", p, offline)
+					t.Fatalf("%+v: got listed as offline = %v, want the opposite", p, offline)
 				}
 			}
 			for _, change := range o.Partitions {
 				p := before.Partitions[change.Partition]
 				if change.Reason == RuleUnclean && !p.Unclean && step.kind != electUnclean {
-					t.Fatalf("unclean election where it is not allowed: %+v", change)
+					t.Fatalf("got change %+v, want no unclean election", change)
 				}
 			}
 		}
 	}
 }
 
-// TestAllPartitionsLeadOnceEverybodyIsBack holds whatever crashed in which order, as
-// no disk failed.
-func TestAllPartitionsLeadOnceEverybodyIsBack(t *testing.T) {
+// Without disk failures, the order of earlier crashes does not matter.
+func TestAllPartitionsRecover(t *testing.T) {
 	for random := range randomtest.Cases(t, 1000) {
 		c := randomCluster(random)
 		for i := range c.Partitions {
@@ -88,7 +87,7 @@ func TestAllPartitionsLeadOnceEverybodyIsBack(t *testing.T) {
 		}
 		for _, p := range o.After.Partitions {
 			if p.Leader != p.Replicas[0] || len(p.ISR) != len(p.Replicas) || len(p.ELR)+len(p.LastKnownELR) > 0 && c.ELR {
-				t.Fatalf("%+v", p)
+				t.Fatalf("got %+v, want the preferred leader, a full ISR and no ELR", p)
 			}
 		}
 	}
@@ -110,22 +109,22 @@ func TestStepsMayBeRunOneByOne(t *testing.T) {
 			stepwise = o.After
 		}
 		if !reflect.DeepEqual(one.After, stepwise) {
-			t.Fatalf("at once %+v, one by one %+v", one.After, stepwise)
+			t.Fatalf("got %+v in one Run, want %+v as step by step", one.After, stepwise)
 		}
 	}
 }
 
-func TestANodeThatIsNotThere(t *testing.T) {
+func TestUnknownNode(t *testing.T) {
 	c := Cluster{Brokers: []Broker{{ID: 1}}, Voters: []Voter{{ID: 3000}}}
 	if _, err := Run(c, Crash(1), Crash(9)); !errors.Is(err, ErrUnknownNode) || err.Error() != "step 2: no such node as 9; choose from 1, 3000" {
-		t.Error(err)
+		t.Errorf("got error %v, want ErrUnknownNode for step 2, listing the nodes", err)
 	}
 	if _, err := Run(c, Crash(3000)); err != nil {
-		t.Error(err)
+		t.Errorf("crashing a voter: got error %v, want nil", err)
 	}
 }
 
-func TestARackGoesWithAllOfIts(t *testing.T) {
+func TestRackStepCoversItsBrokers(t *testing.T) {
 	c := Cluster{Brokers: []Broker{{ID: 1, Rack: "a"}, {ID: 2, Rack: "b"}, {ID: 3, Rack: "a"}, {ID: 4}}}
 	o, err := Run(c, CrashRacks("a"))
 	if err != nil {
@@ -133,11 +132,11 @@ func TestARackGoesWithAllOfIts(t *testing.T) {
 	}
 	for i, down := range []bool{true, false, true, false} {
 		if b := o.After.Brokers[i]; b.Down != down {
-			t.Errorf("%+v", b)
+			t.Errorf("got broker %+v, want Down = %t", b, down)
 		}
 	}
 	if _, err := Run(c, StopRacks("b"), StopRacks("c")); !errors.Is(err, ErrUnknownRack) || err.Error() != `step 2: no such rack as "c"; choose from "a", "b"` {
-		t.Error(err)
+		t.Errorf("got error %v, want ErrUnknownRack for step 2, listing the racks", err)
 	}
 }
 

@@ -9,9 +9,8 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
-// TestARollingRestartIsItsSteps rolls over all brokers of random clusters, and compares with
-// the steps one by one.
-func TestARollingRestartIsItsSteps(t *testing.T) {
+// Roll must equal running its steps individually.
+func TestRollMatchesRun(t *testing.T) {
 	for random := range randomtest.Cases(t, 500) {
 		c := randomCluster(random)
 		var rounds, steps []Step
@@ -29,13 +28,13 @@ func TestARollingRestartIsItsSteps(t *testing.T) {
 		}
 		end, err := Run(c, steps...)
 		if err != nil || !reflect.DeepEqual(r.Outcome, end) || len(r.Rounds) != len(c.Brokers) {
-			t.Fatalf("%v, %+v, one by one %+v", err, r.Outcome, end)
+			t.Fatalf("got %v, %+v, want %+v as from Run", err, r.Outcome, end)
 		}
 		before := c
 		for i, round := range r.Rounds {
 			while, err := Run(before, steps[2*i])
 			if err != nil || !reflect.DeepEqual(round.Outcome, while) || !slices.Equal(round.Nodes, []int32{c.Brokers[i].ID}) {
-				t.Fatalf("round %d: %v, %+v, by itself %+v", i, err, round, while)
+				t.Fatalf("round %d: got %v, %+v, want %+v as from Run", i, err, round, while)
 			}
 			back, err := Run(while.After, steps[2*i+1])
 			if err != nil {
@@ -62,19 +61,19 @@ func TestARollingRestartRackByRack(t *testing.T) {
 	}
 	first, second := r.Rounds[0], r.Rounds[1]
 	if !slices.Equal(first.Nodes, []int32{1, 3}) || len(first.Offline) != 2 || first.Offline[0].Already || !first.Offline[1].Already || len(first.UnderMinISR) != 3 {
-		t.Errorf("%+v", first)
+		t.Errorf("got first round %+v, want nodes 1 and 3, 2 partitions offline (one newly) and 3 under min ISR", first)
 	}
-	// 4 is down before its round, and so stays down.
+	// Broker 4 was already down, so it stays down.
 	if !slices.Equal(second.Nodes, []int32{2}) || len(second.Offline) != 1 || !slices.Equal(r.Idle, []Idle{{Step: 2, Node: 4, Down: true}}) {
-		t.Errorf("%+v, %+v", second, r.Idle)
+		t.Errorf("got second round %+v and idle nodes %+v, want node 2 restarted and node 4 idle", second, r.Idle)
 	}
 	if len(r.Offline) != 1 || !r.Offline[0].Already || r.After.Brokers[2].Down || !r.After.Brokers[3].Down {
-		t.Errorf("%+v", r.Outcome)
+		t.Errorf("got outcome %+v, want only broker 4 and its partition down", r.Outcome)
 	}
 	if _, err := Roll(c, StopRacks("a"), Crash(9)); !errors.Is(err, ErrUnknownNode) || err.Error() != "round 2: no such node as 9; choose from 1, 2, 3, 4" {
-		t.Error(err)
+		t.Errorf("got error %v, want ErrUnknownNode for round 2, listing the nodes", err)
 	}
 	if empty, err := Roll(c); err != nil || empty.Rounds == nil || empty.Partitions == nil {
-		t.Errorf("%v, %+v", err, empty)
+		t.Errorf("no steps: got %v, %+v, want empty non-nil slices", err, empty)
 	}
 }

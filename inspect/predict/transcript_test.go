@@ -14,19 +14,19 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the transcripts in testdata")
 
-// TestTranscripts plays the files in testdata: each command, and below a line of
+// TestTranscripts runs the files in testdata: each command, and below a line of
 // dashes what it does. Commands are
 //
 //	cluster brokers=5 voters=5 elr      a new cluster of brokers 1 to 5, all up
 //	partition orders-0 replicas=1,2,3   with everything in sync and the first leading,
-//	                                    if not said: leader=2|none isr= elr= last= min= unclean
+//	                                    unless given: leader=2|none isr= elr= last= min= unclean
 //	group billing=3                     a group in partition 3 of __consumer_offsets
 //	crash | stop | return 1 2           nodes at once
 //	preferred | unclean [orders-0 …]    elections
 func TestTranscripts(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
-		t.Fatal(err, "no transcripts")
+		t.Fatalf("got no files in testdata (error: %v), want at least one", err)
 	}
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
@@ -49,7 +49,7 @@ func TestTranscripts(t *testing.T) {
 	}
 }
 
-// replay plays a transcript, and returns it with what the commands do in this model.
+// replay runs a transcript and returns it with the model's output.
 func replay(transcript string) ([]byte, error) {
 	var out bytes.Buffer
 	var c Cluster
@@ -160,13 +160,13 @@ func parsePartition(words []string) (Partition, error) {
 	p := Partition{MinISR: 1}
 	name := named(words[:1])
 	p.Topic, p.Partition = name[0].Topic, name[0].Partition
-	said := map[string]string{}
+	fields := map[string]string{}
 	for _, word := range words[1:] {
 		key, value, _ := strings.Cut(word, "=")
-		said[key] = value
+		fields[key] = value
 	}
 	list := func(key string, otherwise []int32) []int32 {
-		if value, ok := said[key]; ok {
+		if value, ok := fields[key]; ok {
 			return ids(strings.Split(value, ","))
 		}
 		return otherwise
@@ -176,13 +176,13 @@ func parsePartition(words []string) (Partition, error) {
 	p.ELR = list("elr", nil)
 	p.LastKnownELR = list("last", nil)
 	p.FailedReplicas = list("failed", nil)
-	if p.Leader = NoLeader; said["leader"] != "none" {
+	if p.Leader = NoLeader; fields["leader"] != "none" {
 		p.Leader = list("leader", p.Replicas)[0]
 	}
-	if min, ok := said["min"]; ok {
+	if min, ok := fields["min"]; ok {
 		p.MinISR = int(ids([]string{min})[0])
 	}
-	_, p.Unclean = said["unclean"]
+	_, p.Unclean = fields["unclean"]
 	if len(p.Replicas) == 0 {
 		return p, fmt.Errorf("no replicas")
 	}

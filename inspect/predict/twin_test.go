@@ -10,8 +10,8 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
-// twin is one partition as the controller's event log has it, with sets and nothing
-// else: slow, and meant to be read beside KIP-966.
+// twin is a slow, set-based reference model of one partition, written to be
+// compared with KIP-966.
 type twin struct {
 	fixed    Partition
 	min      int
@@ -56,8 +56,8 @@ func (w twin) String() string {
 	return fmt.Sprintf("leader %d isr %v elr %v last %v", w.leader, w.isr, w.elr, w.last)
 }
 
-// shrinkOrGrow changes the ISR. Those who leave while too few remain become eligible,
-// but not one that crashed.
+// shrinkOrGrow changes the ISR. Replicas that leave an ISR below the minimum
+// become eligible, unless they crashed.
 func (w *twin) shrinkOrGrow(isr set, crashed int32) {
 	eligible := set{}
 	if len(isr) < w.min && w.elrOn {
@@ -73,8 +73,7 @@ func (w *twin) shrinkOrGrow(isr set, crashed int32) {
 	}
 }
 
-// lead gives the partition a leader if the one that it has may not go on, given who is
-// alive and what the ISR is to be.
+// lead elects a leader if the current one is dead or not in the target ISR.
 func (w *twin) lead(isr set, alive func(int32) bool, uncleanToo bool) {
 	may := func(id int32) bool {
 		return alive(id) && !slices.Contains(w.fixed.FailedReplicas, id)
@@ -173,7 +172,7 @@ func (w *twin) catchUp(alive func(int32) bool) {
 	w.shrinkOrGrow(isr, NoLeader)
 }
 
-// twinStep returns all partitions that one may become, by every order of the nodes.
+// twinStep returns the resulting state for every order of the step's nodes.
 func twinStep(w twin, step Step, brokers []Broker) []twin {
 	var all []twin
 	for _, order := range permutations(step.nodes) {
@@ -219,8 +218,8 @@ func permutations(ids []int32) [][]int32 {
 	return all
 }
 
-// TestTheModelDoesAsItsTwin compares both after each of some steps, on random clusters.
-func TestTheModelDoesAsItsTwin(t *testing.T) {
+// Compares the model with twin after each random step.
+func TestModelMatchesReference(t *testing.T) {
 	decided := map[Rule]int{}
 	for random := range randomtest.Cases(t, 1000) {
 		c := randomCluster(random)
@@ -239,7 +238,7 @@ func TestTheModelDoesAsItsTwin(t *testing.T) {
 			}
 			for i, before := range c.Partitions {
 				w := twin{
-					// The controller goes by the replicas of partition 0.
+					// The controller uses the replica count of partition 0.
 					min:   max(1, min(before.MinISR, len(c.Partitions[0].Replicas))),
 					fixed: before, elrOn: c.ELR,
 					leader: before.Leader, isr: newSet(before.ISR), elr: newSet(before.ELR), last: newSet(before.LastKnownELR),
@@ -248,14 +247,14 @@ func TestTheModelDoesAsItsTwin(t *testing.T) {
 				after := o.After.Partitions[i]
 				got := twin{leader: after.Leader, isr: newSet(after.ISR), elr: newSet(after.ELR), last: newSet(after.LastKnownELR)}
 				if got.String() != possible[0].String() {
-					t.Fatalf("%s: partition %+v\nbecomes   %v\nits twin  %v", strings.Join(played, ", "), before, got, possible[0])
+					t.Fatalf("%s: partition %+v\ngot  %v\nwant %v", strings.Join(played, ", "), before, got, possible[0])
 				}
-				leaders, said := set{}, newSet(changes[i].Alternatives).plus(after.Leader)
+				leaders, predicted := set{}, newSet(changes[i].Alternatives).plus(after.Leader)
 				for _, one := range possible {
 					leaders[one.leader] = true
 				}
-				if leaders.String() != said.String() {
-					t.Fatalf("%s: partition %+v is led by one of %v, and its twin by one of %v", strings.Join(played, ", "), before, said, leaders)
+				if leaders.String() != predicted.String() {
+					t.Fatalf("%s: partition %+v: got possible leaders %v, want %v", strings.Join(played, ", "), before, predicted, leaders)
 				}
 			}
 			c = o.After

@@ -45,16 +45,16 @@ func TestACertificateThatNamesItsHostOnlyAsTheCommonName(t *testing.T) {
 			}
 			p := problem.UnreachableCluster(client, refused)
 			if p.Code != problem.Unreachable {
-				t.Errorf("the code is %s", p.Code)
+				t.Errorf("got code %s, want %s", p.Code, problem.Unreachable)
 			}
 			if !strings.Contains(p.Message, test.says) {
-				t.Errorf("%q does not say %q", p.Message, test.says)
+				t.Errorf("got message %q, want it to contain %q", p.Message, test.says)
 			}
 		})
 	}
 }
 
-func TestWhichAddressDoesNotAnswer(t *testing.T) {
+func TestUnreachableAddressIsNamed(t *testing.T) {
 	client, err := kgo.NewClient(kgo.SeedBrokers("seed:9092"))
 	if err != nil {
 		t.Fatal(err)
@@ -67,12 +67,12 @@ func TestWhichAddressDoesNotAnswer(t *testing.T) {
 	} {
 		p := problem.UnreachableCluster(client, problem.BrokerError{Node: node, Err: refused})
 		if !strings.Contains(p.Message, says) {
-			t.Errorf("of broker %d: %q does not say %q", node, p.Message, says)
+			t.Errorf("broker %d: got message %q, want it to contain %q", node, p.Message, says)
 		}
 	}
 }
 
-func TestWhatToDoIfALoginIsRefused(t *testing.T) {
+func TestSASLFailureAdvice(t *testing.T) {
 	client, err := kgo.NewClient(kgo.SeedBrokers("seed:9092"))
 	if err != nil {
 		t.Fatal(err)
@@ -84,7 +84,7 @@ func TestWhatToDoIfALoginIsRefused(t *testing.T) {
 		kerr.IllegalSaslState:         "connect without SASL",
 	} {
 		if p := problem.UnreachableCluster(client, refusal); !strings.Contains(p.Message, says) {
-			t.Errorf("%q does not say %q", p.Message, says)
+			t.Errorf("got message %q, want it to contain %q", p.Message, says)
 		}
 	}
 }

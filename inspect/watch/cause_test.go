@@ -14,7 +14,7 @@ func node(n int32) *int32 {
 	return &n
 }
 
-// part is orders-0 with a leader, an epoch, replicas 1, 2, 3 and an ISR.
+// part returns orders-0 with the replicas 1, 2 and 3.
 func part(leader, epoch int32, isr ...int32) Partition {
 	return Partition{Topic: "orders", Leader: node(leader), LeaderEpoch: &epoch, Replicas: []int32{1, 2, 3}, ISR: isr}
 }
@@ -62,60 +62,60 @@ func TestCauses(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			change := leaderChange(election{before: test.before, after: test.after, wereLive: test.were, areLive: test.are, gap: test.gap})
 			if change == nil {
-				t.Fatal("nothing is told")
+				t.Fatalf("got no change, want %s", test.cause)
 			}
 			if change.Cause != test.cause || !strings.Contains(strings.Join(change.Evidence, "; "), test.says) {
-				t.Errorf("%s because %q, want %s with %q", change.Cause, change.Evidence, test.cause, test.says)
+				t.Errorf("got %s with evidence %q, want %s with %q", change.Cause, change.Evidence, test.cause, test.says)
 			}
 			if len(change.Evidence) == 0 || slices.Contains(change.Evidence, "") {
-				t.Errorf("evidence %q", change.Evidence)
+				t.Errorf("got evidence %q, want non-empty sentences", change.Evidence)
 			}
 		})
 	}
 }
 
-// TestAnElectionThatFollowsLateHasItsCause has brokers tell that a leader is gone before
-// another is elected, as with ZooKeeper: in the same epoch, in the next one, or in both.
-func TestAnElectionThatFollowsLateHasItsCause(t *testing.T) {
-	type look struct {
+// In ZooKeeper mode, brokers can report no leader before the next is elected:
+// in the same epoch, in the next, or in both.
+func TestDelayedElectionHasACause(t *testing.T) {
+	type poll struct {
 		brokers []int32
 		part    Partition
 		cause   Cause
 		says    string
 	}
 	gone := []int32{2, 3}
-	same := look{gone, part(-1, 5, 1, 2, 3), CauseBrokerGone, "brokers [2,3] are live and in sync, but none has been elected yet"}
-	next := look{gone, part(-1, 6, 2, 3), CauseBrokerGone, "none has been elected yet"}
+	same := poll{gone, part(-1, 5, 1, 2, 3), CauseBrokerGone, "brokers [2,3] are live and in sync, but none has been elected yet"}
+	next := poll{gone, part(-1, 6, 2, 3), CauseBrokerGone, "none has been elected yet"}
 	for _, test := range []struct {
 		name  string
-		looks []look
+		polls []poll
 	}{
-		{"then another is elected", []look{same, {gone, part(2, 6, 2, 3), CauseBrokerGone, "broker 1, the last leader (epoch 5), is not among the live brokers [2,3]"}}},
-		{"two epochs on", []look{same, {gone, part(2, 7, 2, 3), CauseBrokerGone, "one intermediate election was not observed"}}},
-		{"in the next epoch", []look{next, {gone, part(2, 7, 2, 3), CauseBrokerGone, "broker 1, the last leader (epoch 5)"}}},
-		{"in both", []look{same, {gone, part(-1, 6, 2, 3), CauseBrokerGone, "broker 1, the last leader, left the ISR"}, {gone, part(2, 7, 2, 3), CauseBrokerGone, "(epoch 5)"}}},
-		{"nobody can lead meanwhile", []look{same, {[]int32{3}, part(-1, 6, 2), CauseBrokerGone, "broker 1, the last leader, left the ISR"}, {gone, part(2, 7, 2), CauseBrokerBack, "broker 2 was down and is live again"}}},
-		{"it is back before", []look{same, {[]int32{1, 2, 3}, part(1, 5, 1, 2, 3), CauseBrokerBack, "broker 1 was down and is live again"}}},
-		{"it is back, and another leads", []look{same, {[]int32{1, 2, 3}, part(2, 6, 1, 2, 3), CauseUnknown, "broker 2 was already live"}}},
+		{"then another is elected", []poll{same, {gone, part(2, 6, 2, 3), CauseBrokerGone, "broker 1, the last leader (epoch 5), is not among the live brokers [2,3]"}}},
+		{"two epochs on", []poll{same, {gone, part(2, 7, 2, 3), CauseBrokerGone, "one intermediate election was not observed"}}},
+		{"in the next epoch", []poll{next, {gone, part(2, 7, 2, 3), CauseBrokerGone, "broker 1, the last leader (epoch 5)"}}},
+		{"in both", []poll{same, {gone, part(-1, 6, 2, 3), CauseBrokerGone, "broker 1, the last leader, left the ISR"}, {gone, part(2, 7, 2, 3), CauseBrokerGone, "(epoch 5)"}}},
+		{"nobody can lead meanwhile", []poll{same, {[]int32{3}, part(-1, 6, 2), CauseBrokerGone, "broker 1, the last leader, left the ISR"}, {gone, part(2, 7, 2), CauseBrokerBack, "broker 2 was down and is live again"}}},
+		{"it is back before", []poll{same, {[]int32{1, 2, 3}, part(1, 5, 1, 2, 3), CauseBrokerBack, "broker 1 was down and is live again"}}},
+		{"it is back, and another leads", []poll{same, {[]int32{1, 2, 3}, part(2, 6, 1, 2, 3), CauseUnknown, "broker 2 was already live"}}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			d := NewDiffer(Config{})
 			at := time.Unix(0, 0)
 			d.Partitions(PartitionsLook{At: at, Brokers: []int32{1, 2, 3}, Partitions: []Partition{part(1, 5, 1, 2, 3)}})
-			for i, look := range test.looks {
+			for i, poll := range test.polls {
 				at = at.Add(time.Second)
 				var reported []*LeaderChange
-				for _, e := range d.Partitions(PartitionsLook{At: at, Brokers: look.brokers, Partitions: []Partition{look.part}}) {
+				for _, e := range d.Partitions(PartitionsLook{At: at, Brokers: poll.brokers, Partitions: []Partition{poll.part}}) {
 					if e.Leader != nil {
 						reported = append(reported, e.Leader)
 					}
 				}
-				if len(reported) != 1 || reported[0].Cause != look.cause || !strings.Contains(strings.Join(reported[0].Evidence, "; "), look.says) {
-					t.Fatalf("look %d: %+v, want %s with %q", i, reported, look.cause, look.says)
+				if len(reported) != 1 || reported[0].Cause != poll.cause || !strings.Contains(strings.Join(reported[0].Evidence, "; "), poll.says) {
+					t.Fatalf("poll %d: got %+v, want %s with %q", i, reported, poll.cause, poll.says)
 				}
 			}
 			if len(d.lost) != 0 {
-				t.Errorf("it remembers %v", d.lost)
+				t.Errorf("got lost leaders %v, want none", d.lost)
 			}
 		})
 	}
@@ -125,11 +125,11 @@ func TestAnElectionThatFollowsLateHasItsCause(t *testing.T) {
 	remembered := len(d.lost)
 	d.Partitions(PartitionsLook{At: time.Unix(3, 0), Brokers: []int32{2, 3}})
 	if remembered != 1 || len(d.lost) != 0 {
-		t.Errorf("a topic was deleted: it remembered %d, and remembers %v", remembered, d.lost)
+		t.Errorf("got %d lost leaders before the topic's deletion and %v after, want 1 and none", remembered, d.lost)
 	}
 }
 
-// TestARisingEpochIsNoElection: it also rises when followers leave the ISR, with ZooKeeper and
+// The epoch also increases when followers leave the ISR, with ZooKeeper and
 // with KRaft below metadata.version 3.6.
 func TestARisingEpochIsNoElection(t *testing.T) {
 	for _, test := range []struct {
@@ -152,10 +152,10 @@ func TestARisingEpochIsNoElection(t *testing.T) {
 				reported[e.Kind]++
 			}
 			if elected := reported[KindLeader] > 0; elected != test.elected {
-				t.Errorf("an election is reported: %v", elected)
+				t.Errorf("got an election = %t, want %t", elected, test.elected)
 			}
 			if left := reported[KindISR] > 0; left != !slices.Equal(test.before.ISR, test.after.ISR) {
-				t.Errorf("a change of the ISR is reported: %v", left)
+				t.Errorf("got an ISR change = %t, want %t", left, !left)
 			}
 		})
 	}

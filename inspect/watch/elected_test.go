@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// electing is a group in which member a counts and somebody is elected.
+// electing returns an election group with the given winner.
 func electing(elected string, ballot int64) Group {
 	e := &Elected{Ballot: ballot}
 	if elected != "" {
@@ -17,15 +17,15 @@ func electing(elected string, ballot int64) Group {
 	}
 }
 
-// A leader that resigns leaves no trace among the members: what they were told shows it.
-func TestPollsTellThatSomebodyElseIsElected(t *testing.T) {
+// A resignation does not change the membership, only the election result.
+func TestPollsReportANewWinner(t *testing.T) {
 	d := NewDiffer(Config{})
-	e := looks(d, 0, electing("a", 5))
+	e := pollGroup(d, 0, electing("a", 5))
 	if len(e) != 1 || *e[0].Snapshot.Groups[0].Elected.Member != "a" {
-		t.Fatalf("%+v", e)
+		t.Fatalf("got %+v, want a snapshot with a elected", e)
 	}
-	if e := looks(d, 1*time.Second, electing("a", 5)); len(e) > 0 {
-		t.Fatalf("nothing changed: %+v", e)
+	if e := pollGroup(d, 1*time.Second, electing("a", 5)); len(e) > 0 {
+		t.Fatalf("got %+v, want no events", e)
 	}
 	asked := electing("a", 5)
 	asked.Elected.HandsOver = true
@@ -34,9 +34,9 @@ func TestPollsTellThatSomebodyElseIsElected(t *testing.T) {
 		from, to string
 		hands    bool
 	}{{asked, "a", "a", true}, {electing("b", 6), "a", "b", false}, {electing("", 6), "b", "", false}, {electing("b", 7), "", "b", false}} {
-		e := looks(d, time.Duration(2+i)*time.Second, c.now)
+		e := pollGroup(d, time.Duration(2+i)*time.Second, c.now)
 		if len(e) != 1 || e[0].Kind != KindGeneration {
-			t.Fatalf("step %d: %+v", i, e)
+			t.Fatalf("step %d: got %+v, want one generation event", i, e)
 		}
 		g := e[0].Generation
 		name := func(e *Elected) string {
@@ -46,49 +46,50 @@ func TestPollsTellThatSomebodyElseIsElected(t *testing.T) {
 			return *e.Member
 		}
 		if g.FromElected == nil || name(g.FromElected) != c.from || name(g.ToElected) != c.to || g.ToElected.HandsOver != c.hands || g.ToLeader != nil || len(g.Joined)+len(g.Left) > 0 {
-			t.Errorf("step %d: %+v", i, g)
+			t.Errorf("step %d: got %+v, want only an election change from %q to %q with HandsOver = %t", i, g, c.from, c.to, c.hands)
 		}
 	}
-	// During a round nobody is told anything, which is no change.
+	// The result is unknown during a rebalance, which is not a change of winner.
 	between := electing("b", 7)
 	between.State, between.Elected = "PreparingRebalance", nil
-	if e := looks(d, 7*time.Second, between); len(e) != 1 || e[0].Kind != KindGroup {
-		t.Fatalf("%+v", e)
+	if e := pollGroup(d, 7*time.Second, between); len(e) != 1 || e[0].Kind != KindGroup {
+		t.Fatalf("got %+v, want one group event", e)
 	}
-	e = looks(d, 8*time.Second, electing("b", 7))
+	e = pollGroup(d, 8*time.Second, electing("b", 7))
 	if len(e) != 1 || *e[0].Generation.FromElected.Member != "b" || *e[0].Generation.ToElected.Member != "b" {
-		t.Fatalf("%+v", e)
+		t.Fatalf("got %+v, want one generation event with b elected before and after", e)
 	}
 }
 
-// The log tells each round, once, with who counts and who is elected.
-func TestTheLogTellsWhoIsElected(t *testing.T) {
+// The log reports each rebalance once, with both the group leader and the
+// winner.
+func TestLogReportsTheWinner(t *testing.T) {
 	d := NewDiffer(Config{})
 	partition, counts := int32(3), "a"
 	seen := electing("a", 5)
 	seen.OffsetsPartition = &partition
 	d.Records(RecordsLook{At: after(0), Begun: []int32{partition}})
-	if e := looks(d, 1*time.Second, seen); len(e) > 0 {
-		t.Fatalf("told before the log was read: %+v", e)
+	if e := pollGroup(d, 1*time.Second, seen); len(e) > 0 {
+		t.Fatalf("got %+v before the log was read, want no events", e)
 	}
 	if e := d.Records(RecordsLook{At: after(2 * time.Second), Partitions: []int32{partition}}); len(e) != 1 || e[0].Kind != KindSnapshot {
-		t.Fatalf("%+v", e)
+		t.Fatalf("got %+v, want a snapshot", e)
 	}
 	now := electing("b", 6)
 	now.OffsetsPartition = &partition
 	record := GroupRecord{Group: "g", Written: after(3 * time.Second), Generation: 9, Leader: &counts, Elected: now.Elected, Members: now.Members}
 	e := d.Records(RecordsLook{At: after(3 * time.Second), Partitions: []int32{partition}, Records: []GroupRecord{record}})
 	if len(e) != 1 || e[0].Kind != KindGeneration {
-		t.Fatalf("%+v", e)
+		t.Fatalf("got %+v, want one generation event", e)
 	}
 	g := e[0].Generation
 	if *g.FromElected.Member != "a" || *g.ToElected.Member != "b" || g.ToElected.Ballot != 6 || *g.ToLeader != "a" || *g.To != 9 || g.Source != SourceLog {
-		t.Errorf("%+v", g)
+		t.Errorf("got %+v, want generation 9 from the log, led by a, electing b with ballot 6", g)
 	}
-	if e := looks(d, 4*time.Second, now); len(e) > 0 {
-		t.Errorf("told twice: %+v", e)
+	if e := pollGroup(d, 4*time.Second, now); len(e) > 0 {
+		t.Errorf("got %+v, want no duplicate", e)
 	}
 	if e := d.Records(RecordsLook{At: after(5 * time.Second), Partitions: []int32{partition}}); len(e) > 0 {
-		t.Errorf("told twice: %+v", e)
+		t.Errorf("got %+v, want no duplicate", e)
 	}
 }

@@ -11,35 +11,35 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/randomtest"
 )
 
-// walkedGroups is a coordinator with groups that begin, rebalance, are converted, end and
-// begin anew, at random, and the log that it writes.
-type walkedGroups struct {
+// randomGroups simulates a coordinator and its log. Its groups are created,
+// rebalanced, converted, deleted and recreated at random.
+type randomGroups struct {
 	random *rand.Rand
 	now    time.Time
-	groups map[string]*walkedGroup
+	groups map[string]*randomGroup
 	log    []GroupRecord
 	next   int // the number of the next member
 	rests  bool
-	began  int // rebalances of groups that were settled
+	began  int // rebalances started from a stable state
 }
 
-type walkedGroup struct {
+type randomGroup struct {
 	groupType  string
 	state      string
 	generation int32
 	members    map[string]bool
 }
 
-func newWalkedGroups(random *rand.Rand) *walkedGroups {
-	w := &walkedGroups{random: random, now: start, groups: map[string]*walkedGroup{}}
+func newRandomGroups(random *rand.Rand) *randomGroups {
+	w := &randomGroups{random: random, now: start, groups: map[string]*randomGroup{}}
 	for range 40 {
 		w.step()
 	}
 	return w
 }
 
-// step lets a moment pass, in which something may happen to one of the groups.
-func (w *walkedGroups) step() {
+// step advances the clock and may change one group.
+func (w *randomGroups) step() {
 	w.now = w.now.Add(time.Duration(1+w.random.IntN(300)) * time.Millisecond)
 	if w.rests {
 		return
@@ -49,7 +49,7 @@ func (w *walkedGroups) step() {
 	choice := w.random.IntN(16)
 	if g == nil {
 		if choice < 4 {
-			g = &walkedGroup{groupType: typeClassic, members: map[string]bool{}}
+			g = &randomGroup{groupType: typeClassic, members: map[string]bool{}}
 			if choice == 0 {
 				g.groupType = "consumer"
 			} else {
@@ -63,7 +63,7 @@ func (w *walkedGroups) step() {
 	switch {
 	case choice < 3:
 		w.join(g)
-	case choice < 6: // somebody leaves
+	case choice < 6: // a member leaves
 		if members := slices.Sorted(maps.Keys(g.members)); len(members) > 0 {
 			delete(g.members, members[w.random.IntN(len(members))])
 			w.rebalance(g)
@@ -75,7 +75,7 @@ func (w *walkedGroups) step() {
 		if w.random.IntN(2) == 0 {
 			w.step()
 		}
-	case choice == 13 && g.state == "Stable": // a member of the new protocol joins, or the last of them leaves
+	case choice == 13 && g.state == "Stable": // the first KIP-848 member joins, or the last one leaves
 		if g.groupType == typeClassic {
 			w.log = append(w.log, GroupRecord{Group: name, Tombstone: true})
 			g.groupType = "consumer"
@@ -87,20 +87,20 @@ func (w *walkedGroups) step() {
 	}
 }
 
-func (w *walkedGroups) delete(name string, g *walkedGroup) {
+func (w *randomGroups) delete(name string, g *randomGroup) {
 	if g.groupType == typeClassic {
 		w.log = append(w.log, GroupRecord{Group: name, Tombstone: true})
 	}
 	delete(w.groups, name)
 }
 
-func (w *walkedGroups) join(g *walkedGroup) {
+func (w *randomGroups) join(g *randomGroup) {
 	g.members[fmt.Sprint("m", w.next)] = true
 	w.next++
 	w.rebalance(g)
 }
 
-func (w *walkedGroups) rebalance(g *walkedGroup) {
+func (w *randomGroups) rebalance(g *randomGroup) {
 	if g.state == "Stable" || g.state == "Empty" {
 		w.began++
 	}
@@ -110,7 +110,7 @@ func (w *walkedGroups) rebalance(g *walkedGroup) {
 	}
 }
 
-func (w *walkedGroups) complete(name string, g *walkedGroup) {
+func (w *randomGroups) complete(name string, g *randomGroup) {
 	if g.state == "Stable" || g.state == "Empty" {
 		return
 	}
@@ -136,14 +136,14 @@ func memberList(members map[string]bool) []Member {
 	return all
 }
 
-// describe is what the coordinator says of all groups at this moment.
-func (w *walkedGroups) describe(look GroupsLook) GroupsLook {
-	look.Answered = w.now
+// describe returns the coordinator's current response for all groups.
+func (w *randomGroups) describe(poll GroupsLook) GroupsLook {
+	poll.Answered = w.now
 	for n := range 3 {
 		name := fmt.Sprint("g", n)
 		g := w.groups[name]
 		if g == nil {
-			look.Absent = append(look.Absent, name)
+			poll.Absent = append(poll.Absent, name)
 			continue
 		}
 		seen := Group{Group: name, Type: g.groupType, State: g.state, Members: memberList(g.members), OffsetsPartition: node(7)}
@@ -156,20 +156,19 @@ func (w *walkedGroups) describe(look GroupsLook) GroupsLook {
 				seen.Members[i].Topics, seen.Members[i].Assigned = nil, nil
 			}
 		}
-		look.Groups = append(look.Groups, seen)
+		poll.Groups = append(poll.Groups, seen)
 	}
-	return look
+	return poll
 }
 
-// TestGroupsOfManyLivesAreToldOnce has looks and readings of the log go on beside each
-// other, each asked for at one moment and answered at another, while groups begin,
-// rebalance, are converted, end and begin anew. What is told has to follow on what was told
-// before, and to lead to what is there.
-func TestGroupsOfManyLivesAreToldOnce(t *testing.T) {
+// Polls and log reads overlap, with delayed responses, while groups change at
+// random. Each event must follow from the previous ones, and together they must
+// reproduce the final state.
+func TestRandomGroupLifecycles(t *testing.T) {
 	kinds := map[string]int{}
 	for random := range randomtest.Cases(t, 250) {
 		logged := random.IntN(2) == 0
-		w := newWalkedGroups(random)
+		w := newRandomGroups(random)
 		d, r := NewDiffer(Config{}), newReplay(t)
 		fold := func(events []Event) {
 			t.Helper()
@@ -182,16 +181,16 @@ func TestGroupsOfManyLivesAreToldOnce(t *testing.T) {
 		if logged {
 			fold(d.Records(RecordsLook{At: w.now, Begun: []int32{7}}))
 		}
-		var looking *GroupsLook
+		var polling *GroupsLook
 		var reading *RecordsLook
 		move := func() {
 			switch choice := w.random.IntN(4); {
-			case choice == 0 && looking == nil:
-				looking = &GroupsLook{At: w.now, Node: 1}
-			case choice == 1 && looking != nil:
-				described := w.describe(*looking)
-				if looking = nil; w.random.IntN(2) == 0 {
-					w.step() // while the answer is under way
+			case choice == 0 && polling == nil:
+				polling = &GroupsLook{At: w.now, Node: 1}
+			case choice == 1 && polling != nil:
+				described := w.describe(*polling)
+				if polling = nil; w.random.IntN(2) == 0 {
+					w.step() // the response is in flight
 					described.Answered = w.now
 				}
 				fold(d.Groups(described))
@@ -224,19 +223,19 @@ func TestGroupsOfManyLivesAreToldOnce(t *testing.T) {
 			move()
 		}
 		if r.rebalances > w.began {
-			t.Fatalf("logged %v: %d rebalances were told to begin, and %d did", logged, r.rebalances, w.began)
+			t.Fatalf("logged %v: got %d rebalance starts, want at most %d", logged, r.rebalances, w.began)
 		}
 		for name, g := range w.groups {
 			reported := r.groups[name]
 			if reported == nil || reported.groupType != g.groupType || !reported.settled || !maps.Equal(reported.members, g.members) {
-				t.Fatalf("logged %v: the events lead to %+v of %s, and there is %+v", logged, reported, name, g)
+				t.Fatalf("logged %v: the events give %+v for %s, want %+v", logged, reported, name, g)
 			}
 			if logged && g.groupType == typeClassic && reported.generation != nil && *reported.generation != g.generation {
-				t.Fatalf("generation %d of %s is told last, and there is %d", *reported.generation, name, g.generation)
+				t.Fatalf("got last generation %d for %s, want %d", *reported.generation, name, g.generation)
 			}
 		}
 		if len(r.groups) != len(w.groups) {
-			t.Fatalf("logged %v: the events lead to %v, and there are %v", logged, slices.Sorted(maps.Keys(r.groups)), slices.Sorted(maps.Keys(w.groups)))
+			t.Fatalf("logged %v: the events give the groups %v, want %v", logged, slices.Sorted(maps.Keys(r.groups)), slices.Sorted(maps.Keys(w.groups)))
 		}
 	}
 	randomtest.Showed(t, "a group that changes", kinds["group"], 1000)

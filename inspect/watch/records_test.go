@@ -39,13 +39,13 @@ func (g *loggedGroup) join() {
 	g.state = "PreparingRebalance"
 }
 
-// step lets a moment pass, in which something may happen.
+// step advances the clock and may change the group.
 func (g *loggedGroup) step() {
 	g.now = g.now.Add(time.Duration(1+g.random.IntN(300)) * time.Millisecond)
 	switch g.random.IntN(6) {
 	case 0:
 		g.join()
-	case 1: // somebody leaves
+	case 1: // a member leaves
 		if members := slices.Sorted(maps.Keys(g.members)); len(members) > 0 {
 			delete(g.members, members[g.random.IntN(len(members))])
 			g.state = "PreparingRebalance"
@@ -83,9 +83,9 @@ func (g *loggedGroup) memberList() []Member {
 	return all
 }
 
-// look describes the group: what is true at one moment between question and answer.
-func (g *loggedGroup) look(d *Differ) (events []Event, generation int32) {
-	look := GroupsLook{At: g.now, Node: 1}
+// poll describes the group at a moment between request and response.
+func (g *loggedGroup) poll(d *Differ) (events []Event, generation int32) {
+	poll := GroupsLook{At: g.now, Node: 1}
 	g.step()
 	seen := Group{Group: "g", Type: "classic", State: g.state, Members: g.memberList(), OffsetsPartition: node(7)}
 	if !seen.Settled() {
@@ -93,29 +93,29 @@ func (g *loggedGroup) look(d *Differ) (events []Event, generation int32) {
 			seen.Members[i].Topics, seen.Members[i].Assigned = nil, nil
 		}
 	}
-	look.Groups, generation = []Group{seen}, g.generation()
+	poll.Groups, generation = []Group{seen}, g.generation()
 	g.step()
-	look.Answered = g.now
-	return d.Groups(look), generation
+	poll.Answered = g.now
+	return d.Groups(poll), generation
 }
 
-// read reads the log from an offset to its end, or not quite, and returns up to where.
-func (g *loggedGroup) read(d *Differ, from, most int) ([]Event, int) {
-	look := RecordsLook{At: g.now}
+// read reads at most limit records starting at from, and returns the next
+// offset.
+func (g *loggedGroup) read(d *Differ, from, limit int) ([]Event, int) {
+	poll := RecordsLook{At: g.now}
 	g.step()
-	to := min(len(g.records), from+most)
-	if look.Records = slices.Clone(g.records[from:to]); to == len(g.records) {
-		look.Partitions = []int32{7}
+	to := min(len(g.records), from+limit)
+	if poll.Records = slices.Clone(g.records[from:to]); to == len(g.records) {
+		poll.Partitions = []int32{7}
 	}
 	g.step()
-	look.Answered = g.now
-	return d.Records(look), to
+	poll.Answered = g.now
+	return d.Records(poll), to
 }
 
-// TestTheLogTellsEachGenerationAfterTheFirstLookOnce has a group rebalance at any moment
-// while looks and readings of the log go on, and expects of what is told that it follows
-// on the first look: nothing from before it, nothing left out, and nothing twice.
-func TestTheLogTellsEachGenerationAfterTheFirstLookOnce(t *testing.T) {
+// The group rebalances at random between polls and log reads. Every generation
+// after the snapshot must be reported exactly once, and no earlier one.
+func TestLogReportsEachGenerationOnce(t *testing.T) {
 	reported := 0
 	for random := range randomtest.Cases(t, 200) {
 		g := newLoggedGroup(random)
@@ -127,19 +127,19 @@ func TestTheLogTellsEachGenerationAfterTheFirstLookOnce(t *testing.T) {
 		var began int32 // the generation that the snapshot shows
 		var empty bool
 		for round := range 60 {
-			if round == 50 { // it comes to rest
+			if round == 50 { // stop changing
 				g.complete()
 				g.random = rand.New(quiet{})
 			}
-			more, generation := g.look(d)
+			more, generation := g.poll(d)
 			if len(more) > 0 && more[0].Snapshot != nil {
-				t.Fatalf("told before the log was read: %+v", more)
+				t.Fatalf("got %+v before the log was read, want no snapshot", more)
 			}
-			most := 99
+			limit := 99
 			if g.random.IntN(4) == 1 {
-				most = 1
+				limit = 1
 			}
-			logged, to := g.read(d, at, most)
+			logged, to := g.read(d, at, limit)
 			if at = to; len(logged) > 0 && logged[0].Snapshot != nil {
 				first := logged[0].Snapshot.Groups[0]
 				empty = len(first.Members) == 0
@@ -156,33 +156,33 @@ func TestTheLogTellsEachGenerationAfterTheFirstLookOnce(t *testing.T) {
 			}
 			c := e.Generation
 			if last == began && empty && *c.To == last+2 && len(g.recordOf(last+1).Members) == 0 {
-				last++ // that it stayed empty is not told: the first record may be of the snapshot
+				last++ // an empty generation may be merged with an empty snapshot
 			}
 			if c.Source != SourceLog || *c.To != last+1 || c.From == nil && last > began+1 || c.From != nil && *c.From != last {
-				t.Fatalf("after generation %d of %d: %+v", last, began, c)
+				t.Fatalf("after generation %d (snapshot %d): got %+v, want the next generation from the log", last, began, c)
 			}
 			if (c.ToLeader == nil) != (c.Members == 0) {
-				t.Fatalf("%+v", c)
+				t.Fatalf("got %+v, want a leader exactly if there are members", c)
 			}
 			last = *c.To
 			reported++
 		}
 		if last != g.generation() {
-			t.Fatalf("told up to %d of %d", last, g.generation())
+			t.Fatalf("got generations up to %d, want %d", last, g.generation())
 		}
 	}
 	randomtest.Showed(t, "a generation", reported, 1000)
 }
 
-// quiet has nothing happen any more.
+// quiet is a random source under which nothing happens.
 type quiet struct{}
 
 func (quiet) Uint64() uint64 { return 1<<64 - 1 }
 
-// TestWhatTheLogLeavesOutIsToldByLooks has the log fail for a while, with a gap
-// or without: the members that are told add up to those that there are, no
-// generation is told twice, and the log tells again in the end.
-func TestWhatTheLogLeavesOutIsToldByLooks(t *testing.T) {
+// The log fails at times, with or without a gap. The reported members must
+// match the real ones, no generation may repeat, and events must eventually
+// come from the log again.
+func TestPollsCoverLogGaps(t *testing.T) {
 	for random := range randomtest.Cases(t, 200) {
 		g := newLoggedGroup(random)
 		d := NewDiffer(Config{})
@@ -201,20 +201,20 @@ func TestWhatTheLogLeavesOutIsToldByLooks(t *testing.T) {
 				case e.Generation != nil:
 					c := e.Generation
 					if source = c.Source; c.To != nil && *c.To <= highest {
-						t.Fatalf("after generation %d: %+v", highest, c)
+						t.Fatalf("after generation %d: got %+v, want a later one", highest, c)
 					}
 					if c.To != nil {
 						highest = *c.To
 					}
 					for _, m := range c.Joined {
 						if members[m.ID] {
-							t.Fatalf("%s joined twice: %+v", m.ID, c)
+							t.Fatalf("got a second join of %s, want one: %+v", m.ID, c)
 						}
 						members[m.ID] = true
 					}
 					for _, m := range c.Left {
 						if !members[m.ID] {
-							t.Fatalf("%s left twice: %+v", m.ID, c)
+							t.Fatalf("got a second leave of %s, want one: %+v", m.ID, c)
 						}
 						delete(members, m.ID)
 					}
@@ -226,21 +226,21 @@ func TestWhatTheLogLeavesOutIsToldByLooks(t *testing.T) {
 			g.complete()
 			g.random = rand.New(quiet{})
 			for range rounds {
-				events, _ := g.look(d)
+				events, _ := g.poll(d)
 				fold(events)
 				events, at = g.read(d, at, 99)
 				fold(events)
 			}
 			if !maps.Equal(members, g.members) {
-				t.Fatalf("there are %v, and told were %v", g.members, members)
+				t.Fatalf("the events give the members %v, want %v", members, g.members)
 			}
 			g.random = busy
 		}
 		for range 40 {
-			events, _ := g.look(d)
+			events, _ := g.poll(d)
 			fold(events)
 			switch g.random.IntN(4) {
-			case 0: // it fails
+			case 0: // the read fails
 			case 1:
 				at = len(g.records)
 				fold(d.Records(RecordsLook{At: g.now, Gaps: []int32{7}}))
@@ -253,14 +253,14 @@ func TestWhatTheLogLeavesOutIsToldByLooks(t *testing.T) {
 		g.join()
 		rest(1)
 		if source != SourceLog {
-			t.Fatalf("told by %q in the end", source)
+			t.Fatalf("got final source %q, want the log", source)
 		}
 	}
 }
 
-// TestALogThatIsNotReadIsNotWaitedForLong: what looks show is told when it was said that
-// the log cannot be read, or after some time, and not again when it can be read.
-func TestALogThatIsNotReadIsNotWaitedForLong(t *testing.T) {
+// A polled change is reported once the log has an outage or logDelay has
+// passed, and not again when the log recovers.
+func TestUnreadableLogFallsBackToPolls(t *testing.T) {
 	for name, test := range map[string]struct {
 		fails bool
 		until time.Duration
@@ -272,11 +272,11 @@ func TestALogThatIsNotReadIsNotWaitedForLong(t *testing.T) {
 		seen := group("Stable", member("a", 0))
 		seen.OffsetsPartition = node(7)
 		d.Records(RecordsLook{At: after(0), Begun: []int32{7}})
-		if e := looks(d, 1, seen); len(e) > 0 {
-			t.Fatalf("%s: %+v", name, e)
+		if e := pollGroup(d, 1, seen); len(e) > 0 {
+			t.Fatalf("%s: got %+v before the log was read, want no events", name, e)
 		}
 		if e := d.Records(RecordsLook{At: after(2), Partitions: []int32{7}}); len(e) != 1 || e[0].Snapshot == nil {
-			t.Fatalf("%s: %+v", name, e)
+			t.Fatalf("%s: got %+v, want a snapshot", name, e)
 		}
 		seen.Members = append(seen.Members, member("b", 1))
 		var reported []Event
@@ -285,54 +285,55 @@ func TestALogThatIsNotReadIsNotWaitedForLong(t *testing.T) {
 			if test.fails {
 				d.Failed(FailedLook{At: after(at), Part: "log", Node: node(1)})
 			}
-			reported = looks(d, at, seen)
+			reported = pollGroup(d, at, seen)
 		}
 		if len(reported) != 1 || reported[0].Generation.Source != SourcePoll || len(reported[0].Generation.Joined) != 1 || at > test.until {
-			t.Errorf("%s: at %v %+v", name, at, reported)
+			t.Errorf("%s: at %v got %+v, want one polled join by %v", name, at, reported, test.until)
 		}
 		record := GroupRecord{Group: "g", Generation: 2, Leader: &seen.Members[0].ID, Members: seen.Members}
 		if e := d.Records(RecordsLook{At: after(at), Records: []GroupRecord{record}, Partitions: []int32{7}}); len(e) > 0 {
-			t.Errorf("%s: told twice: %+v", name, e)
+			t.Errorf("%s: got %+v, want no duplicate", name, e)
 		}
-		looks(d, at+time.Second, seen)
+		pollGroup(d, at+time.Second, seen)
 		d.Records(RecordsLook{At: after(at + 2*time.Second), Partitions: []int32{7}})
 		record.Generation = 3
 		if e := d.Records(RecordsLook{At: after(at + 3*time.Second), Records: []GroupRecord{record}, Partitions: []int32{7}}); len(e) != 0 {
-			// The record of generation 2 was passed over, so this may be the same.
-			t.Errorf("%s: %+v", name, e)
+			// The record of generation 2 was skipped, so this could be the same
+			// rebalance.
+			t.Errorf("%s: got %+v, want no events", name, e)
 		}
 		record.Generation, record.Members = 4, record.Members[:1]
 		if e := d.Records(RecordsLook{At: after(at + 4*time.Second), Records: []GroupRecord{record}, Partitions: []int32{7}}); len(e) != 1 || e[0].Generation.Source != SourceLog || *e[0].Generation.From != 3 {
-			t.Errorf("%s: %+v", name, e)
+			t.Errorf("%s: got %+v, want a change from generation 3, from the log", name, e)
 		}
 	}
 }
 
-// TestALogThatIsNotWrittenIsNotWaitedFor: some servers keep groups elsewhere.
-func TestALogThatIsNotWrittenIsNotWaitedFor(t *testing.T) {
+// Some Kafka implementations store groups elsewhere.
+func TestUnwrittenLogFallsBackToPolls(t *testing.T) {
 	d := NewDiffer(Config{})
 	seen := group("Stable", member("a", 0))
 	seen.OffsetsPartition = node(7)
 	d.Records(RecordsLook{At: after(0), Begun: []int32{7}})
-	looks(d, time.Second, seen)
+	pollGroup(d, time.Second, seen)
 	d.Records(RecordsLook{At: after(2 * time.Second), Partitions: []int32{7}})
 	seen.Members = append(seen.Members, member("b", 1))
 	for n := range time.Duration(3) {
-		e := looks(d, (2*n+3)*time.Second, seen)
+		e := pollGroup(d, (2*n+3)*time.Second, seen)
 		if reported := len(e) > 0; reported != (n == 2) {
-			t.Fatalf("look %d: %+v", n, e)
+			t.Fatalf("poll %d: got %+v, want an event only at poll 2", n, e)
 		}
 		d.Records(RecordsLook{At: after((2*n + 4) * time.Second), Partitions: []int32{7}})
 	}
 }
 
-// TestAGroupOfTheSameNameBeginsAnew has a group deleted and made again between two looks.
-func TestAGroupOfTheSameNameBeginsAnew(t *testing.T) {
+// The group is deleted and recreated between two polls.
+func TestRecreatedGroup(t *testing.T) {
 	d := NewDiffer(Config{})
 	seen := group("Stable", member("a", 0))
 	seen.OffsetsPartition = node(7)
 	d.Records(RecordsLook{At: after(0), Begun: []int32{7}})
-	looks(d, 1, seen)
+	pollGroup(d, 1, seen)
 	d.Records(RecordsLook{At: after(2), Partitions: []int32{7}})
 	records := []GroupRecord{
 		{Group: "g", Generation: 8, Members: []Member{}},
@@ -343,12 +344,12 @@ func TestAGroupOfTheSameNameBeginsAnew(t *testing.T) {
 	e := d.Records(RecordsLook{At: after(3), Records: records, Partitions: []int32{7}})
 	if len(e) != 4 || len(e[0].Generation.Left) != 1 || *e[0].Generation.To != 8 || e[1].Group.To != nil || e[2].Group.From != nil ||
 		len(e[3].Generation.Joined) != 1 || *e[3].Generation.From != 0 || *e[3].Generation.To != 1 {
-		t.Fatalf("%+v", e)
+		t.Fatalf("got %+v, want generation 8, a deletion, a creation and generation 1", e)
 	}
 }
 
-// TestAGroupThatTheLogShowsFirstWasNotStableSinceItWasAbsent, and not for ever.
-func TestAGroupThatTheLogShowsFirstWasNotStableSinceItWasAbsent(t *testing.T) {
+// The upper bound of NotStable starts when the group was last seen absent.
+func TestNotStableOfAGroupFirstSeenInTheLog(t *testing.T) {
 	d := NewDiffer(Config{})
 	d.Records(RecordsLook{At: after(0), Begun: []int32{7}})
 	d.Groups(GroupsLook{At: after(0), Node: 1, Absent: []string{"g"}})
@@ -357,13 +358,13 @@ func TestAGroupThatTheLogShowsFirstWasNotStableSinceItWasAbsent(t *testing.T) {
 	record := GroupRecord{Group: "g", Generation: 1, Leader: &seen.Members[0].ID, Members: seen.Members}
 	e := d.Records(RecordsLook{At: after(3 * time.Second), Answered: after(3 * time.Second), Records: []GroupRecord{record}, Partitions: []int32{7}})
 	if len(e) != 2 || e[0].Group == nil || e[1].Generation == nil || e[1].Generation.NotStable != (Span{AtMost: Millis(2 * time.Second)}) {
-		t.Fatalf("%+v", e)
+		t.Fatalf("got %+v, want a new group and a generation, unstable for at most 2s", e)
 	}
 }
 
-// TestTheLogSaysThatAStaticMemberWasReplaced: the record has the time at which the group
-// became stable, which may be long ago, and nobody was stopped.
-func TestTheLogSaysThatAStaticMemberWasReplaced(t *testing.T) {
+// The record keeps the old state timestamp, which must not count as unstable
+// time.
+func TestLogReportsReplacedStaticMember(t *testing.T) {
 	instance := "inst-b"
 	static := func(id string) Member {
 		m := member(id, 1)
@@ -385,39 +386,39 @@ func TestTheLogSaysThatAStaticMemberWasReplaced(t *testing.T) {
 		}
 		events := d.Records(RecordsLook{At: restart.Written, Partitions: []int32{7}, Records: []GroupRecord{restart}})
 		if len(events) != 1 || events[0].Generation == nil || len(events[0].Generation.Joined) != 1 || events[0].Generation.NotStable != (Span{}) {
-			t.Errorf("%+v", events)
+			t.Errorf("got %+v, want one join with a zero NotStable", events)
 		}
 	}
 }
 
-// TestAGroupThatAlwaysRebalancesIsToldOfAtOnce: there is no moment in which its log has nothing new, so
-// its first record tells how it is, and each that follows what changed.
-func TestAGroupThatAlwaysRebalancesIsToldOfAtOnce(t *testing.T) {
+// The log never goes quiet, so the first record becomes the snapshot and each
+// later one a change.
+func TestConstantlyRebalancingGroupIsReported(t *testing.T) {
 	d := NewDiffer(Config{})
 	d.Records(RecordsLook{At: after(0), Begun: []int32{7}})
 	seen := Group{Group: "g", Type: "classic", State: "PreparingRebalance", ProtocolType: "consumer", OffsetsPartition: node(7)}
 	members := []Member{member("a", 0), member("b", 1)}
 	for n := range int32(5) {
 		at := time.Duration(n) * time.Second
-		if e := looks(d, at, seen); n == 0 && len(e) > 0 {
-			t.Fatalf("told before the log was read: %+v", e)
+		if e := pollGroup(d, at, seen); n == 0 && len(e) > 0 {
+			t.Fatalf("got %+v before the log was read, want no events", e)
 		}
 		record := GroupRecord{Group: "g", Generation: 8 + n, Leader: &members[0].ID, Members: members[:1+n%2]}
 		e := d.Records(RecordsLook{At: after(at + time.Second/2), Records: []GroupRecord{record}, Partitions: []int32{7}})
 		if len(e) != 1 {
-			t.Fatalf("generation %d: %+v", record.Generation, e)
+			t.Fatalf("generation %d: got %+v, want one event", record.Generation, e)
 		}
 		if n > 0 {
 			if c := e[0].Generation; c == nil || c.From == nil || *c.From != record.Generation-1 || len(c.Joined)+len(c.Left) != 1 {
-				t.Errorf("generation %d: %+v", record.Generation, e[0])
+				t.Errorf("generation %d: got %+v, want one join or leave since the previous generation", record.Generation, e[0])
 			}
 			continue
 		}
 		if e[0].Snapshot == nil || len(e[0].Snapshot.Groups) != 1 {
-			t.Fatalf("the first is %+v", e[0])
+			t.Fatalf("got first event %+v, want a snapshot of one group", e[0])
 		}
 		if g := e[0].Snapshot.Groups[0]; *g.Generation != 8 || *g.Leader != "a" || len(g.Members) != 1 || g.ProtocolType != "consumer" {
-			t.Errorf("the snapshot has %+v", g)
+			t.Errorf("got snapshot %+v, want generation 8 of a consumer group with only the leader a", g)
 		}
 	}
 }

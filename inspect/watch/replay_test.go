@@ -7,18 +7,17 @@ import (
 	"testing"
 )
 
-// replay is what somebody knows who was told the events and nothing else. It fails at an
-// event that does not follow on those before: one that is told twice, or that begins
-// elsewhere than where the last one ended.
+// replay rebuilds the cluster's state from events alone. It fails the test on
+// an event that is a duplicate or does not follow from the previous ones.
 type replay struct {
 	t          *testing.T
 	brokers    map[int32]string
 	partitions map[string]map[int32]Partition
 	groups     map[string]*replayedGroup
 	absent     map[string]bool
-	// elections are those that were told or counted as unseen.
+	// elections counts reported and unseen elections.
 	elections int32
-	// rebalances are those that were told to begin.
+	// rebalances counts reported rebalance starts.
 	rebalances int
 }
 
@@ -26,7 +25,7 @@ type replayedGroup struct {
 	groupType  string
 	settled    bool
 	members    map[string]bool
-	generation *int32 // of the last event that told one
+	generation *int32 // from the last generation event
 }
 
 func newReplay(t *testing.T) *replay {
@@ -45,7 +44,7 @@ func (r *replay) fold(events []Event) {
 	r.t.Helper()
 	for _, e := range events {
 		if e.At.Before(e.After) {
-			r.fail(e, "it ends before it begins")
+			r.fail(e, "got At before After")
 		}
 		switch e.Kind {
 		case KindSnapshot:
@@ -54,7 +53,7 @@ func (r *replay) fold(events []Event) {
 			_, is := r.brokers[e.Broker.Node]
 			switch b := e.Broker; {
 			case b.Up == is && (b.WasAt == "" || b.WasAt != r.brokers[b.Node]):
-				r.fail(e, "the broker was so before")
+				r.fail(e, "got a broker event without a change")
 			case b.Up:
 				r.brokers[b.Node] = b.Address
 			default:
@@ -69,7 +68,7 @@ func (r *replay) fold(events []Event) {
 		case KindGeneration:
 			r.rebalance(e)
 		default:
-			r.fail(e, "nothing of that kind happened")
+			r.fail(e, "got an unexpected event kind")
 		}
 	}
 }
@@ -87,7 +86,7 @@ func (r *replay) snapshot(e Event) {
 	}
 	for _, g := range s.Groups {
 		if r.groups[g.Group] != nil || r.absent[g.Group] {
-			r.fail(e, "%s is in a snapshot, and was told of before", g.Group)
+			r.fail(e, "%s is in a snapshot, but was already reported", g.Group)
 		}
 		r.groups[g.Group] = &replayedGroup{groupType: g.Type, settled: g.Settled(), members: map[string]bool{}}
 		for _, m := range g.Members {
@@ -96,7 +95,7 @@ func (r *replay) snapshot(e Event) {
 	}
 	for _, name := range s.Absent {
 		if r.groups[name] != nil || r.absent[name] {
-			r.fail(e, "%s is absent in a snapshot, and was told of before", name)
+			r.fail(e, "%s is absent in a snapshot, but was already reported", name)
 		}
 		r.absent[name] = true
 	}
@@ -106,7 +105,7 @@ func (r *replay) topic(e Event) {
 	c := e.Topic
 	known := r.partitions[c.Topic]
 	if (c.From != nil) != (known != nil) || c.From != nil && *c.From != len(known) {
-		r.fail(e, "it had %d partitions", len(known))
+		r.fail(e, "want From = %d", len(known))
 	}
 	if c.To == nil {
 		delete(r.partitions, c.Topic)
@@ -118,12 +117,12 @@ func (r *replay) topic(e Event) {
 	}
 	for _, p := range c.Partitions {
 		if _, was := known[p.Partition]; was {
-			r.fail(e, "partition %d was there", p.Partition)
+			r.fail(e, "partition %d already existed", p.Partition)
 		}
 		known[p.Partition] = p
 	}
 	if len(known) != *c.To {
-		r.fail(e, "that leads to %d partitions", len(known))
+		r.fail(e, "want To = %d", len(known))
 	}
 }
 
@@ -131,7 +130,7 @@ func (r *replay) partition(e Event) {
 	if c := e.Leader; c != nil {
 		p, known := r.partitions[c.Topic][c.Partition]
 		if !known || !equal(p.Leader, c.From) || *c.FromEpoch < *p.LeaderEpoch || *c.ToEpoch <= *c.FromEpoch || c.Unseen != *c.ToEpoch-*c.FromEpoch-1 {
-			r.fail(e, "it does not follow on %+v", p)
+			r.fail(e, "want a change from %+v", p)
 		}
 		p.Leader, p.LeaderEpoch = c.To, c.ToEpoch
 		r.elections += 1 + c.Unseen
@@ -144,14 +143,14 @@ func (r *replay) partition(e Event) {
 	follows := slices.Equal(sorted(append(without(p.ISR, c.Left), c.Joined...)), sorted(c.ISR))
 	moved := c.WereReplicas != nil
 	if !known || !follows || moved == slices.Equal(p.Replicas, c.Replicas) || moved && !slices.Equal(p.Replicas, c.WereReplicas) || !moved && len(c.Left)+len(c.Joined) == 0 {
-		r.fail(e, "it does not follow on %+v", p)
+		r.fail(e, "want a change from %+v", p)
 	}
 	p.ISR, p.Replicas = c.ISR, c.Replicas
 	r.partitions[c.Topic][c.Partition] = p
 }
 
-// takeEpochs takes the epochs of partitions that have the same leader: they may have risen
-// without an election.
+// takeEpochs copies the epochs of partitions whose leader is unchanged, because
+// those can increase without an event.
 func (r *replay) takeEpochs(topics map[string]map[int32]Partition) {
 	for topic, partitions := range r.partitions {
 		for number, p := range partitions {
@@ -169,7 +168,7 @@ func (r *replay) group(e Event) {
 	switch {
 	case c.From == nil: // it appeared
 		if g != nil {
-			r.fail(e, "it was there")
+			r.fail(e, "got the creation of an existing group")
 		}
 		g = &replayedGroup{members: map[string]bool{}}
 		for _, m := range c.Joined {
@@ -178,9 +177,9 @@ func (r *replay) group(e Event) {
 		r.groups[c.Group] = g
 		delete(r.absent, c.Group)
 	case g == nil:
-		r.fail(e, "it was not there")
+		r.fail(e, "got a change of an unknown group")
 	case *c.FromType != g.groupType:
-		r.fail(e, "its type was %s", g.groupType)
+		r.fail(e, "want FromType = %s", g.groupType)
 	case c.To == nil:
 		delete(r.groups, c.Group)
 		r.absent[c.Group] = true
@@ -188,7 +187,7 @@ func (r *replay) group(e Event) {
 	case *c.ToType != g.groupType:
 		g.generation = nil
 	case !(Group{State: *c.From}).Settled() || (Group{State: *c.To}).Settled():
-		r.fail(e, "no rebalance begins")
+		r.fail(e, "want the start of a rebalance")
 	default:
 		r.rebalances++
 	}
@@ -199,7 +198,7 @@ func (r *replay) rebalance(e Event) {
 	c := e.Generation
 	g := r.groups[c.Group]
 	if g == nil {
-		r.fail(e, "there is no such group")
+		r.fail(e, "got a generation of an unknown group")
 	}
 	for _, m := range c.Joined {
 		if g.members[m.ID] {
@@ -209,19 +208,19 @@ func (r *replay) rebalance(e Event) {
 	}
 	for _, m := range c.Left {
 		if !g.members[m.ID] {
-			r.fail(e, "%s leaves and was not there", m.ID)
+			r.fail(e, "%s leaves without having joined", m.ID)
 		}
 		delete(g.members, m.ID)
 	}
 	if len(g.members) != c.Members {
-		r.fail(e, "there are %d members, by the events %v", c.Members, slices.Sorted(maps.Keys(g.members)))
+		r.fail(e, "got Members = %d, want the size of %v", c.Members, slices.Sorted(maps.Keys(g.members)))
 	}
 	if c.To != nil {
 		if g.generation != nil && (*c.To < *g.generation || c.Source == SourceLog && *c.To == *g.generation) {
-			r.fail(e, "generation %d was told", *g.generation)
+			r.fail(e, "want a generation after %d", *g.generation)
 		}
 		if c.From != nil && (g.generation != nil && *c.From != *g.generation || c.Unseen == nil || *c.Unseen != max(0, *c.To-*c.From-1)) {
-			r.fail(e, "it does not follow on %v", g.generation)
+			r.fail(e, "want a change from generation %v", g.generation)
 		}
 	}
 	g.generation, g.settled = c.To, true

@@ -14,15 +14,15 @@ import (
 
 var start = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 
-// walkedCluster changes at random.
-type walkedCluster struct {
+// randomCluster is a cluster that changes at random.
+type randomCluster struct {
 	random  *rand.Rand
 	brokers map[int32]string
 	topics  map[string]map[int32]Partition
 	next    byte // the ID of the next topic
 	last    PartitionsLook
 	shrinks bool // replicas leave the ISR
-	// first and highest are the epochs that looks showed.
+	// first and highest are the polled epochs of each partition.
 	first, highest map[seenPartition]int32
 }
 
@@ -31,8 +31,8 @@ type seenPartition struct {
 	partition int32
 }
 
-func newWalkedCluster(random *rand.Rand) *walkedCluster {
-	w := &walkedCluster{
+func newRandomCluster(random *rand.Rand) *randomCluster {
+	w := &randomCluster{
 		random: random, brokers: map[int32]string{}, topics: map[string]map[int32]Partition{},
 		first: map[seenPartition]int32{}, highest: map[seenPartition]int32{}, shrinks: random.IntN(2) == 0,
 	}
@@ -43,13 +43,13 @@ func newWalkedCluster(random *rand.Rand) *walkedCluster {
 	return w
 }
 
-func (w *walkedCluster) create(topic string, partitions int) {
+func (w *randomCluster) create(topic string, partitions int) {
 	w.next++
 	w.topics[topic] = map[int32]Partition{}
 	w.grow(topic, partitions, [16]byte{w.next})
 }
 
-func (w *walkedCluster) grow(topic string, partitions int, id [16]byte) {
+func (w *randomCluster) grow(topic string, partitions int, id [16]byte) {
 	for range partitions {
 		number, epoch := int32(len(w.topics[topic])), int32(w.random.IntN(9))
 		w.topics[topic][number] = Partition{
@@ -58,8 +58,8 @@ func (w *walkedCluster) grow(topic string, partitions int, id [16]byte) {
 	}
 }
 
-// step has something happen.
-func (w *walkedCluster) step() {
+// step makes one random change.
+func (w *randomCluster) step() {
 	topic := []string{"orders", "payments"}[w.random.IntN(2)]
 	partitions, exists := w.topics[topic]
 	number := int32(w.random.IntN(max(1, len(partitions))))
@@ -91,7 +91,7 @@ func (w *walkedCluster) step() {
 		epoch := *p.LeaderEpoch + 1
 		p.Leader, p.LeaderEpoch = node(others[w.random.IntN(len(others))]), &epoch
 		partitions[number] = p
-	case choice < 14: // the replicas are moved
+	case choice < 14: // a reassignment
 		p.Replicas = [][]int32{{1, 2, 3}, {3, 2, 1}, {2, 3, 4}}[w.random.IntN(3)]
 		partitions[number] = p
 	case w.shrinks:
@@ -101,13 +101,14 @@ func (w *walkedCluster) step() {
 				p.ISR = append(p.ISR, n)
 			}
 		}
-		slices.Sort(p.ISR) // another order is no change
+		slices.Sort(p.ISR) // a different order alone is not a change
 		partitions[number] = p
 	}
 }
 
-// look shows what is there, at times through a broker that has yet to hear of elections.
-func (w *walkedCluster) look(at time.Duration, mayLag bool) PartitionsLook {
+// poll returns the current state, with stale leaders at times if mayLag is
+// true.
+func (w *randomCluster) poll(at time.Duration, mayLag bool) PartitionsLook {
 	l := PartitionsLook{At: start.Add(at), Addresses: maps.Clone(w.brokers)}
 	for node := range w.brokers {
 		l.Brokers = append(l.Brokers, node)
@@ -131,8 +132,8 @@ func (w *walkedCluster) look(at time.Duration, mayLag bool) PartitionsLook {
 	return l
 }
 
-// elections counts those between the first look at each partition and the last.
-func (w *walkedCluster) elections() int32 {
+// elections counts the epochs between each partition's first and last poll.
+func (w *randomCluster) elections() int32 {
 	n := int32(0)
 	for key, highest := range w.highest {
 		n += highest - w.first[key]
@@ -140,14 +141,13 @@ func (w *walkedCluster) elections() int32 {
 	return n
 }
 
-// TestEventsAddUpToTheState walks a cluster at random, looks at it now and then, also
-// through brokers that lag behind, and replays the events: they must lead from the
-// snapshot to what is there, each told once, with every election told or counted, unless
-// replicas left the ISR meanwhile.
+// Polls a randomly changing cluster, at times with stale metadata. Replaying
+// the events must reproduce the final state, and account for every election
+// unless ISRs shrank.
 func TestEventsAddUpToTheState(t *testing.T) {
 	kinds := map[string]int{}
 	for random := range randomtest.Cases(t, 200) {
-		w := newWalkedCluster(random)
+		w := newRandomCluster(random)
 		d, r := NewDiffer(Config{}), newReplay(t)
 		fold := func(events []Event) {
 			t.Helper()
@@ -162,27 +162,27 @@ func TestEventsAddUpToTheState(t *testing.T) {
 			}
 			r.fold(events)
 		}
-		fold(d.Partitions(w.look(0, false)))
+		fold(d.Partitions(w.poll(0, false)))
 		maps.Copy(r.brokers, w.brokers) // a snapshot has no addresses
 		for tick := range 200 {
 			if w.step(); w.random.IntN(2) == 0 {
-				fold(d.Partitions(w.look(time.Duration(tick+1)*time.Second, true)))
+				fold(d.Partitions(w.poll(time.Duration(tick+1)*time.Second, true)))
 			}
 		}
-		fold(d.Partitions(w.look(time.Hour, false)))
+		fold(d.Partitions(w.poll(time.Hour, false)))
 		r.takeEpochs(w.topics)
 		if !reflect.DeepEqual(r.partitions, w.topics) {
-			t.Fatalf("the events lead to %+v, and there is %+v", r.partitions, w.topics)
+			t.Fatalf("the events give %+v, want %+v", r.partitions, w.topics)
 		}
 		if !maps.Equal(r.brokers, w.brokers) {
-			t.Fatalf("the events lead to the brokers %v, and there are %v", r.brokers, w.brokers)
+			t.Fatalf("the events give the brokers %v, want %v", r.brokers, w.brokers)
 		}
-		// An epoch that rises while replicas leave the ISR may mean no election.
+		// An epoch increase with a shrinking ISR may not be an election.
 		if n := w.elections(); r.elections > n || r.elections < n && !w.shrinks {
-			t.Fatalf("%d elections are told or counted, and there were %d", r.elections, n)
+			t.Fatalf("got %d reported or unseen elections, want %d", r.elections, n)
 		}
-		if again := d.Partitions(w.look(2*time.Hour, false)); len(again) > 0 {
-			t.Fatalf("told again: %+v", again)
+		if again := d.Partitions(w.poll(2*time.Hour, false)); len(again) > 0 {
+			t.Fatalf("got %+v from an unchanged poll, want no events", again)
 		}
 	}
 	for _, kind := range []string{"broker", "topic", "anew", "leader", "unseen", "isr"} {
@@ -190,8 +190,8 @@ func TestEventsAddUpToTheState(t *testing.T) {
 	}
 }
 
-// TestGenerationsAddUp walks a group at random and looks at it by polls and by the log,
-// each at times of its own: every generation is told, or counted as unseen, once.
+// With polls and log reads at random times, every generation must be reported,
+// or counted as unseen, exactly once.
 func TestGenerationsAddUp(t *testing.T) {
 	for random := range randomtest.Cases(t, 300) {
 		d := NewDiffer(Config{})
@@ -208,26 +208,26 @@ func TestGenerationsAddUp(t *testing.T) {
 				}
 				g := e.Generation
 				if g.Source != SourceLog {
-					t.Fatalf("told from polls although the log is read: %+v", g)
+					t.Fatalf("got %+v, want events from the log while it is readable", g)
 				}
 				for _, m := range g.Joined {
 					if members[m.ID] {
-						t.Fatalf("%s joins twice", m.ID)
+						t.Fatalf("got a second join of %s, want one", m.ID)
 					}
 					members[m.ID] = true
 				}
 				for _, m := range g.Left {
 					if !members[m.ID] {
-						t.Fatalf("%s leaves and was not there", m.ID)
+						t.Fatalf("got a leave of %s, want a join first", m.ID)
 					}
 					delete(members, m.ID)
 				}
 				if seen >= 0 && (g.From == nil || *g.From != seen || *g.Unseen != *g.To-*g.From-1) {
-					t.Fatalf("%+v does not follow on %d", g, seen)
+					t.Fatalf("got %+v, want a change from generation %d", g, seen)
 				}
 				seen = *g.To
 				if len(members) != g.Members {
-					t.Fatalf("%d members, and %v", g.Members, members)
+					t.Fatalf("got Members = %d, want the size of %v", g.Members, members)
 				}
 			}
 		}
@@ -241,7 +241,7 @@ func TestGenerationsAddUp(t *testing.T) {
 				choice = 3
 			}
 			switch choice {
-			case 0: // a rebalance, in which somebody joins or leaves or nobody does
+			case 0: // a rebalance with a join, a leave or neither
 				generation++
 				all := slices.Clone(group.Members)
 				switch random.IntN(3) {
@@ -262,17 +262,17 @@ func TestGenerationsAddUp(t *testing.T) {
 			case 3:
 				unread = 0
 				fold(d.Records(RecordsLook{At: at, Partitions: []int32{0}, Records: written}))
-				if random.IntN(3) > 0 { // at times the same is read again
+				if random.IntN(3) > 0 { // otherwise the same records are read again
 					written = nil
 				}
 			}
 		}
 		fold(d.Records(RecordsLook{At: at, Partitions: []int32{0}, Records: written}))
 		if generation > 7 && seen != generation {
-			t.Fatalf("the last one told is %d, and it is %d", seen, generation)
+			t.Fatalf("got last generation %d, want %d", seen, generation)
 		}
 		if len(members) != len(group.Members) {
-			t.Fatalf("events leave %v, and there are %v", members, group.Members)
+			t.Fatalf("the events give the members %v, want %v", members, group.Members)
 		}
 	}
 }

@@ -19,15 +19,15 @@ func TestConnectStrings(t *testing.T) {
 	} {
 		servers, chroot, err := parseConnect(connect)
 		if err != nil || !slices.Equal(servers, want.servers) || chroot != want.chroot {
-			t.Errorf("%q: %v, %q, %v", connect, servers, chroot, err)
+			t.Errorf("%q: got %v, %q, %v, want %v, %q", connect, servers, chroot, err, want.servers, want.chroot)
 		}
 	}
 }
 
-func TestWhatIsNoConnectString(t *testing.T) {
+func TestParseConnectErrors(t *testing.T) {
 	for _, connect := range []string{"", ",", "/kafka", "a b", "u@a", ":1", "a:", "a/x//y", "a/..", "a/./x", "a/x,b/x", "a/x y"} {
 		if servers, chroot, err := parseConnect(connect); err == nil {
-			t.Errorf("%q: %q, %q", connect, servers, chroot)
+			t.Errorf("%q: got %q, %q, want an error", connect, servers, chroot)
 		}
 	}
 }
@@ -45,6 +45,6 @@ func TestServersAreTriedInTurn(t *testing.T) {
 		got, all = append(got, server), append(all, allTried)
 	}
 	if !slices.Equal(got, []string{"a", "b", "a", "b", "a", "b"}) || !slices.Equal(all, []bool{false, false, true, false, false, true}) {
-		t.Errorf("%v %v", got, all)
+		t.Errorf("got servers %v and allTried %v, want a and b in turn, with allTried at the third and sixth", got, all)
 	}
 }

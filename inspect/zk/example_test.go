@@ -14,7 +14,7 @@ func ExampleController() {
 	defer cancel()
 	answer, err := zk.Controller(ctx, "zk-1:2181,zk-2:2181/kafka")
 	if err != nil {
-		log.Fatal(err) // ZooKeeper did not answer
+		log.Fatal(err) // ZooKeeper did not respond
 	}
 	if c := answer.Data; c.Node != nil {
 		fmt.Println("controller", *c.Node, "held by", *c.Mode, "of the brokers", c.ZooKeeper.Brokers)
@@ -24,7 +24,7 @@ func ExampleController() {
 func ExampleWatch() {
 	for event, err := range zk.Watch(context.Background(), "zk-1:2181") {
 		if err != nil {
-			log.Fatal(err) // there was no first answer
+			log.Fatal(err) // the initial read failed
 		}
 		if event.Kind == zk.ControllerChanged && event.To != nil {
 			fmt.Println("broker", *event.To, "is the controller;", event.Missed, "elections were not seen")

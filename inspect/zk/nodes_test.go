@@ -9,7 +9,7 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 )
 
-// What Kafka 3.9.2 writes, in the stages of a migration to KRaft.
+// Znode contents that Kafka 3.9.2 writes during a migration to KRaft.
 const (
 	heldByBroker = `{"version":2,"brokerid":1,"timestamp":"1763978000123","kraftControllerEpoch":-1}`
 	heldByKRaft  = `{"version":2,"brokerid":3000,"timestamp":"1763978100456","kraftControllerEpoch":7}`
@@ -32,7 +32,7 @@ func recorded(controller, epoch, migration string) nodes {
 	return nodes{controller: node(controller), epoch: node(epoch), migration: node(migration), clusterID: node(clusterID), brokers: []string{"10", "2", "1"}}
 }
 
-func TestWhoHolds(t *testing.T) {
+func TestControllerDuringMigration(t *testing.T) {
 	for name, test := range map[string]struct {
 		controller, migration string
 		after                 time.Duration // since the nodes were written
@@ -58,23 +58,23 @@ func TestWhoHolds(t *testing.T) {
 			answer := answerFrom(recorded(test.controller, "42", test.migration), made.Add(test.after))
 			c := answer.Data
 			if *c.Mode != test.mode || *c.Epoch != 42 || *c.Source != "/controller" || *answer.ClusterID != "Sfr7YvlkRHSHrmSrwq9mug" || !slices.Equal(c.ZooKeeper.Brokers, []int32{1, 2, 10}) {
-				t.Errorf("%+v", c)
+				t.Errorf("got %+v, want mode %s, epoch 42, the cluster ID and brokers 1, 2 and 10", c, test.mode)
 			}
 			if test.node < 0 {
 				if c.Node != nil || c.ZooKeeper.Since != nil || len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeNoLeader {
-					t.Errorf("%+v %v", c, answer.Errors)
+					t.Errorf("got %+v, %v, want no controller and LEADER_NOT_AVAILABLE", c, answer.Errors)
 				}
 			} else if *c.Node != test.node || !c.ZooKeeper.Since.Equal(made) || len(answer.Errors) > 0 {
-				t.Errorf("%+v %v", c, answer.Errors)
+				t.Errorf("got %+v, %v, want controller %d since %v", c, answer.Errors, test.node, made)
 			}
 			if (test.warns == "") != (len(answer.Warnings) == 0) || test.warns != "" && (!strings.Contains(answer.Warnings[0].Message, test.warns) || answer.Warnings[0].Code != inspect.CodeMigrating) {
-				t.Errorf("warnings %v", answer.Warnings)
+				t.Errorf("got warnings %v, want %q", answer.Warnings, test.warns)
 			}
 			if (test.mode == "kraft") != (c.ZooKeeper.KRaftEpoch != nil) || (test.migration != "") != (c.ZooKeeper.Migration != nil) {
-				t.Errorf("%+v", c.ZooKeeper)
+				t.Errorf("got %+v, want KRaftEpoch only in KRaft mode, and Migration only with that znode", c.ZooKeeper)
 			}
 			if m := c.ZooKeeper.Migration; m != nil && (m.Stage != test.stage || (m.Controller != nil) != (test.migration != begun) || (m.MetadataOffset != nil) != (test.migration == copied) || !m.Written.Equal(made)) {
-				t.Errorf("%+v", m)
+				t.Errorf("got migration %+v, want stage %q with the values of %s", m, test.stage, test.migration)
 			}
 		})
 	}
@@ -98,12 +98,12 @@ func TestNodesThatCannotBeRead(t *testing.T) {
 				targets = append(targets, p.Target)
 			}
 			if !slices.Equal(targets, test.targets) {
-				t.Errorf("errors %v", answer.Errors)
+				t.Errorf("got errors %v, want them for %v", answer.Errors, test.targets)
 			}
 		})
 	}
 	if answer := answerFrom(nodes{}, time.Now()); answer.Data.Mode != nil || answer.Data.ZooKeeper.Brokers != nil || !strings.Contains(answer.Errors[0].Message, "chroot") {
-		t.Errorf("%+v", answer)
+		t.Errorf("no znodes: got %+v, want no data and a hint about the chroot", answer)
 	}
 }
 
@@ -113,7 +113,7 @@ func FuzzNodes(f *testing.F) {
 		n := nodes{controller: node{content: controller}, epoch: node{content: epoch}, migration: node{content: migration}, clusterID: node{content: cluster}, brokers: []string{broker}}
 		answer := answerFrom(n, time.Now())
 		if c := answer.Data; c.Node != nil && *c.Node < 0 || c.Epoch != nil && *c.Epoch < 0 {
-			t.Errorf("%+v", c)
+			t.Errorf("got %+v, want no negative node or epoch", c)
 		}
 		_ = changes(answer.Data, answer.Data, time.Now())
 	})
@@ -146,26 +146,26 @@ func TestChanges(t *testing.T) {
 		for _, e := range events {
 			kinds = append(kinds, e.Kind)
 			if e.Kind == ControllerChanged && (*e.From != 1 || e.Missed != test.missed || !same(e.To, test.after.Node)) {
-				t.Errorf("%s: %+v", name, e)
+				t.Errorf("%s: got %+v, want a change from broker 1 to the new controller with %d missed", name, e, test.missed)
 			}
 			if e.Kind == BrokersChanged && len(e.Up)+len(e.Down) == 0 {
-				t.Errorf("%s: %+v", name, e)
+				t.Errorf("%s: got %+v, want brokers in Up or Down", name, e)
 			}
 		}
 		if !slices.Equal(kinds, test.kinds) {
-			t.Errorf("%s: %v, want %v", name, kinds, test.kinds)
+			t.Errorf("%s: got %v, want %v", name, kinds, test.kinds)
 		}
 	}
 	silent := recorded(heldByKRaft, "6", copied)
 	silent.brokers = []string{"1", "2", "3"}
 	if events := changes(state(heldByKRaft, "6", copied, "1", "2", "3"), answerFrom(silent, made.Add(time.Hour)).Data, time.Now()); len(events) > 0 {
-		t.Errorf("silence is told as %+v", events)
+		t.Errorf("silent migration: got %+v, want no events", events)
 	}
 	if events := changes(state(heldByKRaft, "6", copying, "1", "2", "3"), state(heldByKRaft, "6", copied, "1", "2", "3"), time.Now()); len(events) != 1 || events[0].Kind != MigrationChanged {
-		t.Errorf("the end of the copying is told as %+v", events)
+		t.Errorf("end of copying: got %+v, want MigrationChanged", events)
 	}
 	grown := state(heldByKRaft, "6", strings.Replace(copied, "812", "900", 1), "1", "2", "3")
 	if events := changes(state(heldByKRaft, "6", copied, "1", "2", "3"), grown, time.Now()); len(events) > 0 {
-		t.Errorf("an offset that grows is told as %+v", events)
+		t.Errorf("higher offset: got %+v, want no events", events)
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// TestTLSThatDoesNotComeAbout says why, in bounded time.
-func TestTLSThatDoesNotComeAbout(t *testing.T) {
+// A failed TLS connection is explained in bounded time.
+func TestTLSFailures(t *testing.T) {
 	authority, other := kafkatest.NewAuthority(t), kafkatest.NewAuthority(t)
 	certificate, key := authority.Issue(t, "zookeeper", "127.0.0.1")
 	pair, err := tls.X509KeyPair(certificate, key)
@@ -58,7 +58,7 @@ func TestTLSThatDoesNotComeAbout(t *testing.T) {
 			defer cancel()
 			_, err := zk.Controller(ctx, c.address, c.option)
 			if err == nil || !strings.Contains(err.Error(), "with TLS") || !strings.Contains(err.Error(), c.says) {
-				t.Errorf("%v", err)
+				t.Errorf("got error %v, want it to mention TLS and %q", err, c.says)
 			}
 			t.Log(err)
 		})

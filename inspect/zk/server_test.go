@@ -18,7 +18,7 @@ import (
 
 func TestMain(m *testing.M) { leaktest.VerifyTestMain(m) }
 
-func TestNoZooKeeperAnswers(t *testing.T) {
+func TestUnresponsiveOrFaultyServer(t *testing.T) {
 	bad := kafkatest.BadBrokers(t)
 	frame := func(words ...uint32) func(net.Conn) {
 		return func(conn net.Conn) {
@@ -32,10 +32,10 @@ func TestNoZooKeeperAnswers(t *testing.T) {
 		}
 	}
 	bad["sends a frame of gigabytes"] = kafkatest.Listen(t, frame(0xfffffff0))
-	bad["sends a frame of nothing"] = kafkatest.Listen(t, frame(0))
-	bad["sets a session of no time"] = kafkatest.Listen(t, frame(36, 0, 0, 1, 1, 0, 0, 0, 0, 0))
-	bad["answers with a short frame"] = kafkatest.Listen(t, frame(37, 0, 4000, 1, 1, 16, 0, 0, 0, 0, 0x00000000, 0x03000000))
-	bad["refuses the session"] = kafkatest.Listen(t, frame(36, 0, 0, 0, 0, 16, 0, 0, 0, 0))
+	bad["sends an empty frame"] = kafkatest.Listen(t, frame(0))
+	bad["sets a session timeout of 0"] = kafkatest.Listen(t, frame(36, 0, 0, 1, 1, 0, 0, 0, 0, 0))
+	bad["sends a short frame"] = kafkatest.Listen(t, frame(37, 0, 4000, 1, 1, 16, 0, 0, 0, 0, 0x00000000, 0x03000000))
+	bad["rejects the session"] = kafkatest.Listen(t, frame(36, 0, 0, 0, 0, 16, 0, 0, 0, 0))
 	for name, address := range bad {
 		t.Run(name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 700*time.Millisecond)
@@ -44,7 +44,7 @@ func TestNoZooKeeperAnswers(t *testing.T) {
 			answer, err := zk.Controller(ctx, address)
 			problem, ok := errors.AsType[inspect.Problem](err)
 			if !ok || problem.Code != inspect.CodeUnreachable || problem.Target != "zookeeper" || len(answer.Errors) != 1 || !strings.Contains(problem.Message, address) {
-				t.Errorf("%v, %+v", err, answer)
+				t.Errorf("got %v, %+v, want BROKER_UNREACHABLE naming the address", err, answer)
 			}
 			var errs []error
 			watching, stop := context.WithTimeout(t.Context(), 700*time.Millisecond)
@@ -53,26 +53,26 @@ func TestNoZooKeeperAnswers(t *testing.T) {
 				errs = append(errs, err)
 			}
 			if len(errs) != 1 || errs[0] == nil {
-				t.Errorf("the watch yields %v", errs)
+				t.Errorf("Watch yielded %v, want one error", errs)
 			}
 			if took := time.Since(start); took > 30*time.Second {
-				t.Errorf("took %v", took)
+				t.Errorf("took %v, want at most 30s", took)
 			}
 			t.Log(problem.Message, time.Since(start))
 		})
 	}
 }
 
-func TestConnectStringsThatMakeNoSense(t *testing.T) {
+func TestInvalidConnectStrings(t *testing.T) {
 	for _, connect := range []string{"", ",", "/kafka", "a b:1", "a:2181/b//c", ":2181", "http://a:1"} {
 		_, err := zk.Controller(t.Context(), connect)
 		if problem, ok := errors.AsType[inspect.Problem](err); !ok || problem.Code != inspect.CodeInvalidName {
-			t.Errorf("%q: %v", connect, err)
+			t.Errorf("%q: got error %v, want INVALID_NAME", connect, err)
 		}
 	}
 }
 
-func TestAWatchThatIsLeftAtOnce(t *testing.T) {
+func TestWatchWithCanceledContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	var codes []inspect.Code
@@ -81,6 +81,6 @@ func TestAWatchThatIsLeftAtOnce(t *testing.T) {
 		codes = append(codes, problem.Code)
 	}
 	if !slices.Equal(codes, []inspect.Code{inspect.CodeCanceled}) {
-		t.Errorf("%v", codes)
+		t.Errorf("got codes %v, want only CANCELED", codes)
 	}
 }

@@ -12,8 +12,8 @@ import (
 
 var noon = time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC)
 
-// incident is a group whose log is made up: a generation after the other, with commits every
-// five seconds in between.
+// incident builds a synthetic group log, with commits every five seconds
+// between generations.
 type incident struct {
 	now        time.Time
 	generation int32
@@ -36,7 +36,7 @@ func memberOf(client string, life int) watch.Member {
 	}
 }
 
-// rebalance deals out the partitions.
+// rebalance assigns the partitions round-robin and logs a generation.
 func (i *incident) rebalance() {
 	i.generation++
 	assignor := "cooperative-sticky"
@@ -68,7 +68,6 @@ func (i *incident) wait(d time.Duration) {
 	}
 }
 
-// remove takes a member out of the group, and add puts one in.
 func (i *incident) remove(n int) {
 	i.members = slices.Delete(slices.Clone(i.members), n, n+1)
 	i.rebalance()
@@ -86,7 +85,8 @@ func (i *incident) content(group string) Content {
 	return Content{Diagnosis: explain.Replay(group, i.seen, explain.Limits{}, explain.Period{}), ClusterID: "4L6g3nShT-eMCtK--X86sw"}
 }
 
-// crowd is a group of 200 members, of which one is killed and another crashes again and again.
+// crowd is a group of 200 members, of which one is killed and another
+// crash-loops.
 func crowd() Content {
 	var members []watch.Member
 	for n := range 200 {
@@ -108,13 +108,13 @@ func crowd() Content {
 	return i.content("orders")
 }
 
-// hostileNames are what clients may call themselves.
+// hostileNames are client IDs that try to break the page.
 var hostileNames = []string{
 	`<script>alert(1)</script>`, `"><img src=x onerror=alert(1)>`, `it's "quoted" & </bdi></summary>`,
 	"\u202egnp.exe\u200f", "שלום-1", strings.Repeat("x", 249), `{{.Group}}`, " ", "", "</style><!--", "a\x00b\xff",
 }
 
-// hostile is a group of such members, one of which is always gone for a while.
+// hostile is a group with hostileNames, whose members restart in turn.
 func hostile() Content {
 	var members []watch.Member
 	for n, name := range hostileNames {
@@ -138,7 +138,7 @@ func hostile() Content {
 	return c
 }
 
-// groupIn is the group of a record as its coordinator describes it.
+// groupIn converts a record to a polled group.
 func groupIn(record *watch.GroupRecord) *watch.Group {
 	return &watch.Group{Group: record.Group, Type: "classic", State: "Stable", Assignor: record.Protocol, Members: record.Members}
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// contents are pages of every kind.
+// contents returns one page of each kind.
 func contents() map[string]Content {
 	one := newIncident(6, memberOf("orders-0", 1), memberOf("orders-1", 1))
 	one.wait(time.Minute)
@@ -37,16 +37,15 @@ func render(t *testing.T, c Content) string {
 	return html.String()
 }
 
-// element is one of a page, with the text right in it.
+// element is an HTML element with its direct text.
 type element struct {
 	name     string
 	attrs    map[string]string
 	text     string
-	isFolded bool // in a <details> that is closed, and not in its summary
+	isFolded bool // inside a closed <details>, and not in its summary
 }
 
-// elementsOf parses a page, which is XML as well. A tag that does not close, or closes another
-// one, fails the test.
+// elementsOf parses a page as XML, so that unbalanced tags fail the test.
 func elementsOf(t *testing.T, html string) []*element {
 	t.Helper()
 	parser := xml.NewDecoder(strings.NewReader(html))
@@ -81,9 +80,9 @@ func elementsOf(t *testing.T, html string) []*element {
 	}
 }
 
-// TestPagesHaveNothingFromOutside holds each page to elements and attributes that load and run
-// nothing. The names in the hostile one try to add others.
-func TestPagesHaveNothingFromOutside(t *testing.T) {
+// Pages may use only elements and attributes that load and run nothing, even
+// with hostile names.
+func TestPagesLoadNothingExternal(t *testing.T) {
 	allowed := strings.Fields(`html head meta title style body main header footer section div span p b bdi h1 h2 h3 ul ol li dl dt dd
 		details summary table thead tbody tr th td svg defs pattern symbol g use rect path line circle text`)
 	for name, c := range contents() {
@@ -93,10 +92,10 @@ func TestPagesHaveNothingFromOutside(t *testing.T) {
 			elements := elementsOf(t, html)
 			for _, e := range elements {
 				if !slices.Contains(allowed, e.name) {
-					t.Errorf("there is a <%s>", e.name)
+					t.Errorf("got a <%s>, want only allowed elements", e.name)
 				}
 				if id := e.attrs["id"]; id != "" && ids[id] {
-					t.Errorf("two elements have the id %q", id)
+					t.Errorf("got the id %q twice, want unique ids", id)
 				} else if id != "" {
 					ids[id] = true
 				}
@@ -109,7 +108,7 @@ func TestPagesHaveNothingFromOutside(t *testing.T) {
 					target, isReference := strings.CutPrefix(value, "#")
 					switch {
 					case strings.HasPrefix(attr, "on"), attr == "style", attr == "src":
-						t.Errorf("<%s> has %s=%q", e.name, attr, value)
+						t.Errorf("<%s> has %s=%q, want no such attribute", e.name, attr, value)
 					case attr == "href" && (!isReference || !ids[target]), attr == "labelledby" && !ids[value]:
 						t.Errorf("<%s> has %s=%q, which is not in the page", e.name, attr, value)
 					case strings.Contains(value, "url(") && !ids[strings.TrimSuffix(strings.TrimPrefix(value, "url(#"), ")")]:
@@ -118,13 +117,13 @@ func TestPagesHaveNothingFromOutside(t *testing.T) {
 				}
 			}
 			if !strings.Contains(policy, "'sha256-"+hashOf(style)+"'") {
-				t.Error("the policy does not allow the page's style")
+				t.Errorf("got policy %q, want the hash of the page's style in it", policy)
 			}
 			if strings.Contains(style, "url(") || strings.Contains(style, "@import") {
-				t.Error("the style loads something")
+				t.Error("the style has url( or @import, want no external resources")
 			}
 			if n := slices.IndexFunc(elements, func(e *element) bool { return e.attrs["content"] == policy }); n < 0 || n > 4 {
-				t.Errorf("the policy is element %d, and has to come before what it is for", n)
+				t.Errorf("the policy is element %d, want it among the first five", n)
 			}
 		})
 	}
@@ -137,25 +136,25 @@ func TestNamesAreText(t *testing.T) {
 		texts[strings.TrimSpace(e.text)] = true
 	}
 	for name, want := range map[string]string{
-		"markup":              `<script>alert(1)</script>`,
-		"quotes and markup":   `"><img src=x onerror=alert(1)>`,
-		"a name from right":   "שלום-1",
-		"marks that reorder":  `\u202egnp.exe\u200f`,
-		"a template's action": `{{.Group}}`,
-		"a long name":         strings.Repeat("x", 249),
-		"its short form":      strings.Repeat("x", 25) + "…" + strings.Repeat("x", 14),
-		"bytes":               `a\x00b\ufffd`,
+		"markup":               `<script>alert(1)</script>`,
+		"quotes and markup":    `"><img src=x onerror=alert(1)>`,
+		"a right-to-left name": "שלום-1",
+		"marks that reorder":   `\u202egnp.exe\u200f`,
+		"a template's action":  `{{.Group}}`,
+		"a long name":          strings.Repeat("x", 249),
+		"its short form":       strings.Repeat("x", 25) + "…" + strings.Repeat("x", 14),
+		"bytes":                `a\x00b\ufffd`,
 	} {
 		if !texts[want] {
 			t.Errorf("%s: the page has no text %q", name, want)
 		}
 	}
 	if strings.ContainsAny(html, "\u202e\u200f\x00") {
-		t.Error("the page has characters that do not show")
+		t.Error("the page has invisible characters, want them escaped")
 	}
 }
 
-// TestTroubleComesFirst in a group of 200, and those who had no part in it are folded.
+// Members that are not involved are collapsed.
 func TestTroubleComesFirst(t *testing.T) {
 	var shown []string
 	folded := 0
@@ -170,29 +169,29 @@ func TestTroubleComesFirst(t *testing.T) {
 		}
 	}
 	if !slices.Equal(shown, []string{"orders-42", "orders-17"}) {
-		t.Errorf("shown at once: %v", shown)
+		t.Errorf("got expanded rows %v, want orders-42 and orders-17", shown)
 	}
 	if folded < 198 {
-		t.Errorf("only %d names are folded", folded)
+		t.Errorf("got %d collapsed names, want at least 198", folded)
 	}
 }
 
-// TestUnseenTimeIsNotCalm: a group whose log is hidden was seen for a few seconds of an hour.
-func TestUnseenTimeIsNotCalm(t *testing.T) {
+// Without access to the log, only a few seconds of the hour are observed.
+func TestUnobservedTimeIsMarked(t *testing.T) {
 	d := draw(hidden())
 	if len(d.Unseen) != 1 || d.Unseen[0].X != 0 {
-		t.Fatalf("drawn as not seen: %+v", d.Unseen)
+		t.Fatalf("got unobserved boxes %+v, want one at the start", d.Unseen)
 	}
 	if summary := newView(hidden()).Summary; !slices.Contains(summary, "1h of that not observed") {
-		t.Errorf("the page begins with %q", summary)
+		t.Errorf("got summary %q, want it to mention 1h not observed", summary)
 	}
 	if len(d.LeftOut) != 1 || !strings.HasSuffix(d.LeftOut[0], "not observed") {
-		t.Errorf("left out: %q", d.LeftOut)
+		t.Errorf("got omitted periods %q, want one that is not observed", d.LeftOut)
 	}
 }
 
-// TestNoteSaysWhoIsThere at the end, also of a member that went away at the last moment.
-func TestNoteSaysWhoIsThere(t *testing.T) {
+// The note gives a member's final state, even if it left at the last moment.
+func TestNoteGivesFinalState(t *testing.T) {
 	at := func(seconds int) time.Time { return noon.Add(time.Duration(seconds) * time.Second) }
 	line := &explain.Timeline{Span: explain.Span{From: at(0), To: at(60)}}
 	had := func(from, to int) explain.Had {
@@ -215,7 +214,7 @@ func TestNoteSaysWhoIsThere(t *testing.T) {
 	}
 }
 
-// hidden is a group of which the log may not be read.
+// hidden is a group whose log cannot be read.
 func hidden() Content {
 	i := newIncident(6, memberOf("orders-0", 1), memberOf("orders-1", 1))
 	record := i.seen[0].Record
@@ -249,20 +248,20 @@ func TestScale(t *testing.T) {
 			}
 			s := newScale(line)
 			if n := len(s.omitted()); n != test.breaks {
-				t.Errorf("%d times are left out, want %d: %+v", n, test.breaks, s)
+				t.Errorf("got %d omitted periods, want %d: %+v", n, test.breaks, s)
 			}
 			last := -1.0
 			for minutes := 0.0; minutes <= 60; minutes += 0.25 {
 				x := s.x(at(minutes))
 				if x <= last || x > chartWidth+0.001 {
-					t.Fatalf("minute %v is at %v, after %v", minutes, x, last)
+					t.Fatalf("minute %v is at x=%v, want it after %v and within the chart", minutes, x, last)
 				}
 				last = x
 			}
 			for _, out := range s.omitted() {
 				for _, minutes := range test.changes {
 					if !at(minutes).Before(out.From) && !at(minutes).After(out.To) {
-						t.Errorf("minute %v is left out, and something happened", minutes)
+						t.Errorf("minute %v is omitted, want every change shown", minutes)
 					}
 				}
 			}
@@ -270,11 +269,11 @@ func TestScale(t *testing.T) {
 				ticks := s.ticks(apart)
 				for i := range ticks {
 					if i > 0 && ticks[i].X-ticks[i-1].X < apart/100-0.1 {
-						t.Errorf("labels cover each other: %+v", ticks)
+						t.Errorf("got ticks %+v, want them at least %v%% apart", ticks, apart/100)
 					}
 				}
 				if len(ticks) == 0 {
-					t.Error("no labels")
+					t.Error("got no ticks, want at least one")
 				}
 			}
 		})
