@@ -144,7 +144,7 @@ func (a *Actor) Preview(ctx context.Context, kind Kind, partitions ...predict.To
 		return answer, err // unreachable: elections name no nodes
 	}
 	answer.Data = make([]Election, 0, len(outcome.Elections))
-	hidden := a.hidden(ctx, outcome.Elections)
+	hidden := a.unauthorizedTopics(ctx, outcome.Elections)
 	for _, e := range outcome.Elections {
 		row := Election{TopicPartition: e.TopicPartition, From: e.From, Predicted: e.To, Reason: e.Reason, Result: e.Result}
 		if p, rejected := row.problem(kind); rejected {
@@ -165,7 +165,7 @@ func (a *Actor) Preview(ctx context.Context, kind Kind, partitions ...predict.To
 
 // unauthorizedTopics tells unauthorized topics from missing ones. Metadata for
 // all topics omits both, so they must be requested by name.
-func (a *Actor) hidden(ctx context.Context, elections []predict.Election) map[string]inspect.Problem {
+func (a *Actor) unauthorizedTopics(ctx context.Context, elections []predict.Election) map[string]inspect.Problem {
 	var topics []string
 	for _, e := range elections {
 		if e.Result == predict.ElectionUnknownPartition && !slices.Contains(topics, e.Topic) {

@@ -1,4 +1,4 @@
-// Package about says quantities as people do, in verdicts and on the page about them.
+// Package about formats approximate quantities for verdicts and the HTML report.
 package about
 
 import (
@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Duration rounds a duration for people.
+// Duration formats a duration, rounded more coarsely the longer it is.
 func Duration(d time.Duration) string {
 	switch {
 	case d >= time.Hour:
