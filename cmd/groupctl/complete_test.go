@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
@@ -32,7 +33,7 @@ func TestCompletion(t *testing.T) {
 		} {
 			words := strings.Split(args, " ")
 			result := fake.run(t, append([]string{"__complete"}, words...)...)
-			if got := strings.Join(strings.Fields(result.stdout), " "); result.code != exitFound || got != want {
+			if got := strings.Join(strings.Fields(result.stdout), " "); result.code != exit.OK || got != want {
 				t.Errorf("%q is completed by %q, want %q; %s", args, got, want, result.stderr)
 			}
 		}
@@ -43,7 +44,7 @@ func TestCompletionDoesNotWaitForBrokers(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		began := time.Now()
 		result := runArgs(t, "__complete", "-b", "127.0.0.1:1", "group", "describe", "")
-		if took := time.Since(began); took > completionTimeout || strings.TrimSpace(result.stdout) != ":4" {
+		if took := time.Since(began); took > 2*time.Second || strings.TrimSpace(result.stdout) != ":4" {
 			t.Errorf("after %v: %+v", took, result)
 		}
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
@@ -41,14 +42,14 @@ func TestDeadLettersUsage(t *testing.T) {
 		"replay a --execute --read-only":               "forbids that",
 		"replay a --until 2026-01-31T12:00:00Z --at x": "invalid --at",
 	} {
-		if result := runArgs(t, strings.Fields("-b x dead-letters "+args)...); result.code != exitUsage || !strings.Contains(result.stderr, says) {
+		if result := runArgs(t, strings.Fields("-b x dead-letters "+args)...); result.code != exit.Usage || !strings.Contains(result.stderr, says) {
 			t.Errorf("%s: %+v", args, result)
 		}
 	}
 }
 
-// writeLetters writes one letter with text, and one with what is no text.
-func writeLetters(t *testing.T, fake *kafkatest.Cluster) {
+// writeDeadLetters writes one dead-letter record with text and one with control characters.
+func writeDeadLetters(t *testing.T, fake *kafkatest.Cluster) {
 	t.Helper()
 	headers := func(text string) []kgo.RecordHeader {
 		return []kgo.RecordHeader{
@@ -69,23 +70,23 @@ func writeLetters(t *testing.T, fake *kafkatest.Cluster) {
 func TestDeadLettersAreCountedAndShown(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := cluster{kafkatest.NewCluster(t, kfake.ClusterID("fake"), kfake.SeedTopics(1, "dead", "empty"))}
-		writeLetters(t, fake.Cluster)
+		writeDeadLetters(t, fake.Cluster)
 		for _, test := range []struct {
 			args       string
 			code       int
 			has, hides string
 		}{
-			{"list dead", exitFound, "1        orders  billing", "\x1b"},
-			{"list dead", exitFound, "0:0      no customer #\n", "REPLAYED"},
-			{"list empty", exitFound, "no dead letters", ""},
-			{"list nothing", exitNotFound, "", ""},
-			{"show dead", exitFound, `0:1  00:00:00Z  orders:3:1500  billing  5         0          8            \x1b[2Jno customer 4712`, "customer 7"},
-			{"show dead --at 0:0 --payload", exitFound, "KEY     customer 7\nHEADER  trace = abc\nVALUE   {\"name\":\\n\"ä\"}\n", "gone"},
-			{"show dead --at 0:1 --payload", exitFound, "KEY     null\nHEADER  trace = abc\nVALUE   base64 G1sySmdvbmU=\n", "customer 7"},
-			{"show dead --limit 1", exitFound, "more records match", "0:1"},
-			{"show dead --error other", exitFound, "no matching dead letters", ""},
-			{"-o json show dead", exitFound, `"valueBytes": 8`, "customer 7"},
-			{"-o json show dead --payload", exitFound, `"text": "customer 7"`, "\x1b"},
+			{"list dead", exit.OK, "1        orders  billing", "\x1b"},
+			{"list dead", exit.OK, "0:0      no customer #\n", "REPLAYED"},
+			{"list empty", exit.OK, "no dead letters", ""},
+			{"list nothing", exit.NotFound, "", ""},
+			{"show dead", exit.OK, `0:1  00:00:00Z  orders:3:1500  billing  5         0          8            \x1b[2Jno customer 4712`, "customer 7"},
+			{"show dead --at 0:0 --payload", exit.OK, "KEY     customer 7\nHEADER  trace = abc\nVALUE   {\"name\":\\n\"ä\"}\n", "gone"},
+			{"show dead --at 0:1 --payload", exit.OK, "KEY     null\nHEADER  trace = abc\nVALUE   base64 G1sySmdvbmU=\n", "customer 7"},
+			{"show dead --limit 1", exit.OK, "more records match", "0:1"},
+			{"show dead --error other", exit.OK, "no matching dead letters", ""},
+			{"-o json show dead", exit.OK, `"valueBytes": 8`, "customer 7"},
+			{"-o json show dead --payload", exit.OK, `"text": "customer 7"`, "\x1b"},
 		} {
 			args := strings.Fields(test.args)
 			if args[0] == "-o" {
@@ -98,18 +99,18 @@ func TestDeadLettersAreCountedAndShown(t *testing.T) {
 				t.Errorf("%s: %d\n%s%s", test.args, result.code, result.stdout, result.stderr)
 			}
 		}
-		keepsShapes(t, fake, map[string]string{
+		wantShapes(t, fake, map[string]string{
 			"dead-letters-list": "dead-letters list dead",
 			"dead-letters-show": "dead-letters show dead --payload",
 		})
 	})
 }
 
-// Ordinary records are not counted, and a warning says what they are.
+// Ordinary records are not counted, and cause a warning.
 func TestAnOrdinaryTopicHasNoDeadLetters(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := cluster{kafkatest.NewCluster(t, kfake.SeedTopics(1, "dead", "orders"))}
-		writeLetters(t, fake.Cluster)
+		writeDeadLetters(t, fake.Cluster)
 		client := fake.NewClient(t)
 		for _, topic := range []string{"dead", "orders", "orders"} {
 			if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Headers: []kgo.RecordHeader{{Key: "trace", Value: []byte("abc")}}}).FirstErr(); err != nil {
@@ -127,18 +128,18 @@ func TestAnOrdinaryTopicHasNoDeadLetters(t *testing.T) {
 			{"replay orders --to-origin", "no dead letters to send\n", "2 records do not name their origin topic", false},
 		} {
 			result := fake.run(t, append([]string{"dead-letters"}, strings.Fields(test.args)...)...)
-			if result.code != exitFound || !strings.Contains(result.stdout, test.stdout) || !strings.Contains(result.stderr, test.stderr) || strings.Contains(result.stderr, right) != test.advises {
+			if result.code != exit.OK || !strings.Contains(result.stdout, test.stdout) || !strings.Contains(result.stderr, test.stderr) || strings.Contains(result.stderr, right) != test.advises {
 				t.Errorf("%s: %+v", test.args, result)
 			}
 		}
 	})
 }
 
-// A topic that cannot be read is not one without letters.
-func TestDeadLettersThatMayNotBeRead(t *testing.T) {
+// An unreadable topic must not be reported as empty.
+func TestDeadLettersWithoutReadPermission(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := cluster{kafkatest.NewCluster(t, kfake.SeedTopics(1, "dead"))}
-		writeLetters(t, fake.Cluster)
+		writeDeadLetters(t, fake.Cluster)
 		fake.ControlKey(int16(kmsg.Fetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
 			fake.KeepControl()
 			resp := req.ResponseKind().(*kmsg.FetchResponse)
@@ -150,14 +151,14 @@ func TestDeadLettersThatMayNotBeRead(t *testing.T) {
 			"show dead":               "no matching dead letters so far; the topic was only partly read\n",
 			"replay dead --to-origin": "no dead letters can be sent\n",
 		} {
-			if result := fake.run(t, strings.Fields("dead-letters "+args)...); result.code != exitPartial || result.stdout != says || !strings.Contains(result.stderr, "READ on the topic") {
+			if result := fake.run(t, strings.Fields("dead-letters "+args)...); result.code != exit.Partial || result.stdout != says || !strings.Contains(result.stderr, "READ on the topic") {
 				t.Errorf("%s: %+v", args, result)
 			}
 		}
 	})
 }
 
-func TestDeadLettersAreSentBack(t *testing.T) {
+func TestDeadLettersReplay(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t) // "workers" reads "orders"
 		client := fake.NewClient(t)
@@ -174,28 +175,28 @@ func TestDeadLettersAreSentBack(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		keepsShapes(t, fake, map[string]string{"dead-letters-replay": "dead-letters replay dead --to-origin"})
+		wantShapes(t, fake, map[string]string{"dead-letters-replay": "dead-letters replay dead --to-origin"})
 		for _, test := range []struct {
 			args           string
 			code           int
 			stdout, stderr string
 		}{
-			{"replay nothing", exitNotFound, "", "does not exist"},
-			{"replay dead", exitPartial, "workers  orders  workers.replay  3", `"workers" does not read the topic "workers.replay"; set it as ReplayTopic`},
-			{"replay dead --execute", exitPartial, "workers.replay  3", "does not read"},
-			{"replay dead --to-origin", exitFound, "workers  orders  orders  3", "nothing was sent; add --execute to replay these records"},
-			{"replay dead --to-origin --error none", exitFound, "no dead letters to send", ""},
-			{"replay dead --to-origin --error a#b --execute", exitFound, "no dead letters to send", ""},
-			{"replay dead --to-origin --at 0:0 --at 0:2 --execute", exitFound, "workers  orders  orders  2", "replayed 2 of 2 dead letters with: dead-letters replay dead --at 0:0 --at 0:2 --execute --to-origin, requested by"},
-			{"replay dead --to-origin --at 0:0 --at 0:2 --execute", exitFound, "no dead letters to send", ""},
-			{"replay dead --to-origin", exitFound, "orders  3", "groupctl: warning: 2 of these records were already sent"},
+			{"replay nothing", exit.NotFound, "", "does not exist"},
+			{"replay dead", exit.Partial, "workers  orders  workers.replay  3", `"workers" does not read the topic "workers.replay"; set it as ReplayTopic`},
+			{"replay dead --execute", exit.Partial, "workers.replay  3", "does not read"},
+			{"replay dead --to-origin", exit.OK, "workers  orders  orders  3", "nothing was sent; add --execute to replay these records"},
+			{"replay dead --to-origin --error none", exit.OK, "no dead letters to send", ""},
+			{"replay dead --to-origin --error a#b --execute", exit.OK, "no dead letters to send", ""},
+			{"replay dead --to-origin --at 0:0 --at 0:2 --execute", exit.OK, "workers  orders  orders  2", "replayed 2 of 2 dead letters with: dead-letters replay dead --at 0:0 --at 0:2 --execute --to-origin, requested by"},
+			{"replay dead --to-origin --at 0:0 --at 0:2 --execute", exit.OK, "no dead letters to send", ""},
+			{"replay dead --to-origin", exit.OK, "orders  3", "groupctl: warning: 2 of these records were already sent"},
 		} {
 			result := fake.run(t, append([]string{"dead-letters"}, strings.Fields(test.args)...)...)
 			if result.code != test.code || !strings.Contains(result.stdout, test.stdout) || !strings.Contains(result.stderr, test.stderr) {
 				t.Errorf("%s: %+v", test.args, result)
 			}
 		}
-		// What cannot be taken back is said once, and before it is done.
+		// The warning about duplicates is printed once, before any record is sent.
 		result := fake.run(t, "dead-letters", "replay", "dead", "--to-origin", "--rate", "0.5", "--execute")
 		warned, sending := strings.Index(result.stderr, "were already sent"), strings.Index(result.stderr, "sent 2 of 3 records")
 		if warned < 0 || sending < warned || strings.Count(result.stderr, "were already sent") != 1 {
@@ -208,8 +209,8 @@ func TestDeadLettersAreSentBack(t *testing.T) {
 	})
 }
 
-// keepsShapes compares the names and kinds in the JSON of commands with those in testdata.
-func keepsShapes(t *testing.T, fake cluster, commands map[string]string) {
+// wantShapes compares the JSON field names and types of each command with testdata.
+func wantShapes(t *testing.T, fake cluster, commands map[string]string) {
 	t.Helper()
 	for name, args := range commands {
 		p := parse(t, fake.run(t, strings.Fields("-o json "+args)...).stdout)

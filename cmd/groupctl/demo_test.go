@@ -11,18 +11,22 @@ import (
 	"testing"
 	"time"
 
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/cmd/root"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/connection"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 func TestDemo(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
-		// Nothing listens at the address in the environment, which is not for the demo.
+		// The demo must ignore the bootstrap server in the environment.
 		getenv := func(name string) string {
-			return map[string]string{bootstrapVariable: "127.0.0.1:1"}[name]
+			return map[string]string{connection.BootstrapVariable: "127.0.0.1:1"}[name]
 		}
 		began := time.Now()
-		got := runIn(t, environment{getenv: getenv}, "demo")
-		if got.code != exitFound || got.stderr != "" {
+		got := runIn(t, session.Environment{Getenv: getenv}, "demo")
+		if got.code != exit.OK || got.stderr != "" {
 			t.Errorf("exit %d, stderr %q", got.code, got.stderr)
 		}
 		if took := time.Since(began); took > 15*time.Second {
@@ -97,9 +101,9 @@ func TestDemoEndsEarly(t *testing.T) {
 					}
 					return test.writeErr
 				}}
-				code := run(ctx, []string{"demo"}, environment{stdout: out, stderr: out, getenv: func(string) string { return "" }})
-				if code != exitFailed || !strings.HasSuffix(out.String(), test.want) {
-					t.Errorf("got exit code %d, want %d and %q at the end of:\n%s", code, exitFailed, test.want, out)
+				code := root.Run(ctx, []string{"demo"}, session.Environment{Stdout: out, Stderr: out, Getenv: func(string) string { return "" }})
+				if code != exit.Failure || !strings.HasSuffix(out.String(), test.want) {
+					t.Errorf("got exit code %d, want %d and %q at the end of:\n%s", code, exit.Failure, test.want, out)
 				}
 			})
 		})
@@ -114,24 +118,24 @@ func TestDemoWithoutBrokers(t *testing.T) {
 		} {
 			began := time.Now()
 			got := runArgs(t, args...)
-			if got.code != exitFailed || strings.Count(got.stderr, "\n") != 1 || !strings.Contains(got.stderr, "no broker responded at 127.0.0.1:1") {
+			if got.code != exit.Failure || strings.Count(got.stderr, "\n") != 1 || !strings.Contains(got.stderr, "no broker responded at 127.0.0.1:1") {
 				t.Errorf("%q: exit %d, stderr %q", args, got.code, got.stderr)
 			}
-			if took := time.Since(began); took > defaultTimeout {
+			if took := time.Since(began); took > session.DefaultTimeout {
 				t.Errorf("%q: it took %s", args, took)
 			}
 		}
 	})
 }
 
-func TestDemoOnAPage(t *testing.T) {
+func TestDemoWeb(t *testing.T) {
 	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
 	defer stop()
 	var stdout, stderr bytes.Buffer
 	var opened string
-	code := run(ctx, []string{"demo", "--web"}, environment{
-		stdout: &stdout, stderr: &stderr, getenv: func(string) string { return "" },
-		browse: func(url string) {
+	code := root.Run(ctx, []string{"demo", "--web"}, session.Environment{
+		Stdout: &stdout, Stderr: &stderr, Getenv: func(string) string { return "" },
+		Browse: func(url string) {
 			defer stop() // as Ctrl-C does
 			opened = url
 			answer, err := http.Get(url)
@@ -145,7 +149,7 @@ func TestDemoOnAPage(t *testing.T) {
 			}
 		},
 	})
-	if code != exitFound || stderr.Len() > 0 {
+	if code != exit.OK || stderr.Len() > 0 {
 		t.Errorf("exit %d, stderr %q", code, stderr.String())
 	}
 	if !strings.HasPrefix(opened, "http://127.0.0.1:") || !strings.Contains(stdout.String(), opened) {
@@ -164,7 +168,7 @@ func TestDemoUsage(t *testing.T) {
 		{"demo", "--web", "--brokers", "a:1"},
 		{"demo", "--web", "-b", "a:1"},
 	} {
-		if got := runArgs(t, args...); got.code != exitUsage || strings.Count(got.stderr, "\n") != 1 {
+		if got := runArgs(t, args...); got.code != exit.Usage || strings.Count(got.stderr, "\n") != 1 {
 			t.Errorf("%q: exit %d, stderr %q", args, got.code, got.stderr)
 		}
 	}

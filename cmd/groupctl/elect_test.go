@@ -5,13 +5,12 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/groupkit/groupkit/inspect/predict"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
@@ -28,23 +27,15 @@ func TestElectUsage(t *testing.T) {
 		"-b x elect unclean --execute":               "--records-may-be-lost",
 	} {
 		result := runArgs(t, strings.Fields(args)...)
-		if result.code != exitUsage || result.stdout != "" || strings.Count(result.stderr, "\n") != 1 || !strings.Contains(result.stderr, says) {
+		if result.code != exit.Usage || result.stdout != "" || strings.Count(result.stderr, "\n") != 1 || !strings.Contains(result.stderr, says) {
 			t.Errorf("%s: %+v", args, result)
 		}
 	}
 }
 
-func TestParsePartitions(t *testing.T) {
-	got, err := parsePartitions([]string{"orders:0,3", "payments", "a.b-c_d:2147483647"})
-	want := []predict.TopicPartition{{Topic: "orders"}, {Topic: "orders", Partition: 3}, {Topic: "payments", Partition: predict.AllPartitions}, {Topic: "a.b-c_d", Partition: 2147483647}}
-	if err != nil || !slices.Equal(got, want) {
-		t.Errorf("%v, %v", got, err)
-	}
-}
-
-// newUnbalancedCluster is a fake whose orders-0 is led by its second replica until an
-// election, and whose orders-1 has a first replica that is down. Whether it tells is
-// whether its controller says anything of what it is asked for.
+// newUnbalancedCluster returns a cluster in which orders-0 is led by its second replica until an
+// election, and the preferred replica of orders-1 is down. Unless tells is set, ElectLeaders
+// responses are empty.
 func newUnbalancedCluster(t *testing.T, tells bool) cluster {
 	t.Helper()
 	fake := newCluster(t)
@@ -91,19 +82,19 @@ func newUnbalancedCluster(t *testing.T, tells bool) cluster {
 	return fake
 }
 
-func TestElectPreferredShowsAndActs(t *testing.T) {
+func TestElectPreferred(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newUnbalancedCluster(t, true)
 		for range 2 { // a preview changes nothing
 			result := fake.run(t, "elect", "preferred")
-			if result.code != exitPartial || !strings.Contains(result.stdout, "orders  0          1     0           preferred  ELECTED") || !strings.Contains(result.stderr, "nothing was changed") ||
+			if result.code != exit.Partial || !strings.Contains(result.stdout, "orders  0          1     0           preferred  ELECTED") || !strings.Contains(result.stderr, "nothing was changed") ||
 				!strings.Contains(result.stderr, "orders-1 stays with broker 2") {
 				t.Errorf("%+v", result)
 			}
 			aligned(t, strings.TrimSuffix(result.stdout, "\n"))
 		}
 		result := fake.run(t, "-o", "json", "elect", "preferred", "orders", "--execute")
-		if result.code != exitPartial || !strings.Contains(result.stderr, "ran the preferred election for 1 partition, requested by ") {
+		if result.code != exit.Partial || !strings.Contains(result.stderr, "ran the preferred election for 1 partition, requested by ") {
 			t.Fatalf("%+v", result)
 		}
 		p := parse(t, result.stdout)
@@ -124,27 +115,25 @@ func TestElectPreferredShowsAndActs(t *testing.T) {
 		if want, err := os.ReadFile(golden); err != nil || !bytes.Equal(append(got, '\n'), want) {
 			t.Errorf("%v: the shape changed from\n%s\nto\n%s", err, want, got)
 		}
-		if result := fake.run(t, "elect", "preferred", "orders:0"); result.code != exitFound || !strings.Contains(result.stdout, "ELECTION_NOT_NEEDED") {
+		if result := fake.run(t, "elect", "preferred", "orders:0"); result.code != exit.OK || !strings.Contains(result.stdout, "ELECTION_NOT_NEEDED") {
 			t.Errorf("%+v", result)
 		}
 		for args, says := range map[string]string{"nothing:0": "partition nothing-0 does not exist", "nothing": `the topic "nothing" does not exist`} {
-			if result := fake.run(t, "elect", "preferred", args); result.code != exitNotFound || !strings.Contains(result.stderr, says) {
+			if result := fake.run(t, "elect", "preferred", args); result.code != exit.NotFound || !strings.Contains(result.stderr, says) {
 				t.Errorf("%+v", result)
 			}
 		}
-		if result := fake.run(t, "elect", "unclean"); result.code != exitFound || result.stdout != "" || !strings.Contains(result.stderr, "no partition needs the unclean election") {
+		if result := fake.run(t, "elect", "unclean"); result.code != exit.OK || result.stdout != "" || !strings.Contains(result.stderr, "no partition needs the unclean election") {
 			t.Errorf("%+v", result)
 		}
 	})
 }
 
-// TestElectTellsWhatTheControllerDidNot has a controller that leaves out of its answer what
-// it was asked for.
-func TestElectTellsWhatTheControllerDidNot(t *testing.T) {
+func TestElectReportsPartitionsMissingFromTheResponse(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newUnbalancedCluster(t, false)
 		result := fake.run(t, "elect", "preferred", "orders:0", "--execute")
-		if result.code != exitPartial || strings.Contains(result.stdout, "ELECTED") || !strings.Contains(result.stdout, "orders  0          1     1      preferred  UNKNOWN") ||
+		if result.code != exit.Partial || strings.Contains(result.stdout, "ELECTED") || !strings.Contains(result.stdout, "orders  0          1     1      preferred  UNKNOWN") ||
 			!strings.Contains(result.stderr, "omits the preferred election of orders-0") {
 			t.Errorf("%+v", result)
 		}

@@ -10,10 +10,9 @@ import (
 	"testing"
 )
 
-// A program that imports the packages pays nothing for groupctl: of the modules that
-// groupctl needs and they do not, no package is compiled and no source is downloaded. Only
-// their go.mod files are read, because this module's lists them.
-func TestProgramsPayNothingForGroupctl(t *testing.T) {
+// A program that imports the library neither compiles nor downloads the modules that only groupctl
+// needs. It reads only their go.mod files.
+func TestImportersDoNotDependOnGroupctlModules(t *testing.T) {
 	needed := []string{
 		"github.com/groupkit/groupkit", "github.com/klauspost/compress", "github.com/pierrec/lz4/v4",
 		"github.com/twmb/franz-go", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kmsg",
@@ -36,7 +35,7 @@ func TestProgramsPayNothingForGroupctl(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Its own cache of modules begins empty, and is filled from the one of this machine.
+	// The program's module cache starts empty, and uses the local cache as its proxy.
 	downloads := t.TempDir()
 	list := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}", ".")
 	list.Dir = folder

@@ -10,9 +10,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/cmd/root"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
 )
 
-// The sockets are real, so the clock is too.
+// This test uses real sockets, so it cannot use virtual time.
 func TestExporterServesMetrics(t *testing.T) {
 	fake := newCluster(t)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -20,8 +24,8 @@ func TestExporterServesMetrics(t *testing.T) {
 	log, stderr := io.Pipe()
 	code := make(chan int, 1)
 	go func() {
-		code <- run(ctx, []string{"-b", fake.address(), "exporter", "--listen", "127.0.0.1:0", "--rate", "1000", "--every", "100ms"},
-			environment{stdout: io.Discard, stderr: stderr, getenv: func(string) string { return "" }, dial: fake.Dial})
+		code <- root.Run(ctx, []string{"-b", fake.address(), "exporter", "--listen", "127.0.0.1:0", "--rate", "1000", "--every", "100ms"},
+			session.Environment{Stdout: io.Discard, Stderr: stderr, Getenv: func(string) string { return "" }, Dial: fake.Dial})
 		stderr.Close()
 	}()
 	lines := bufio.NewReader(log)
@@ -69,13 +73,13 @@ func TestExporterServesMetrics(t *testing.T) {
 		t.Errorf("%d", posted.StatusCode)
 	}
 	cancel()
-	if got := <-code; got != exitFound {
+	if got := <-code; got != exit.OK {
 		t.Errorf("interrupted, it exits with %d", got)
 	}
 }
 
-// Somebody pastes these at night.
-func TestCommandsOfTheRunbookExist(t *testing.T) {
+// Operators paste these commands during incidents.
+func TestRunbookCommandsExist(t *testing.T) {
 	text, err := os.ReadFile("../../docs/groupctl/runbook.md")
 	if err != nil {
 		t.Fatal(err)
@@ -85,7 +89,7 @@ func TestCommandsOfTheRunbookExist(t *testing.T) {
 	for line := range strings.Lines(string(text)) {
 		for _, match := range commands.FindAllStringSubmatch(line, -1) {
 			found++
-			if result := runArgs(t, append(strings.Fields(match[1]), "--help")...); result.code != exitFound || !strings.Contains(result.stdout, "groupctl "+strings.Fields(match[1])[0]) {
+			if result := runArgs(t, append(strings.Fields(match[1]), "--help")...); result.code != exit.OK || !strings.Contains(result.stdout, "groupctl "+strings.Fields(match[1])[0]) {
 				t.Errorf("groupctl %s: %+v", match[1], result)
 			}
 		}

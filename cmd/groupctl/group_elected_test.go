@@ -11,15 +11,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/inspect"
-	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member"
 )
 
-// TestDescribeShowsWhoIsElected has two candidates, of which the second takes over: the
-// first leads the group on, and counts.
-func TestDescribeShowsWhoIsElected(t *testing.T) {
+// The second candidate takes over, while the first remains Kafka's group leader.
+func TestDescribeShowsTheElectedMember(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
 		candidate := func(payload string, priority int32) *member.Election {
@@ -51,7 +50,7 @@ func TestDescribeShowsWhoIsElected(t *testing.T) {
 
 		result := fake.run(t, "group", "describe", "reports")
 		lines := strings.Split(result.stdout, "\n")
-		if result.code != exitFound || len(lines) < 6 || !strings.HasSuffix(lines[0], "PAYLOAD") || !strings.Contains(lines[0], "ELECTED") || !strings.HasSuffix(lines[1], "second") {
+		if result.code != exit.OK || len(lines) < 6 || !strings.HasSuffix(lines[0], "PAYLOAD") || !strings.Contains(lines[0], "ELECTED") || !strings.HasSuffix(lines[1], "second") {
 			t.Fatalf("%+v", result)
 		}
 		head, rows := strings.Fields(lines[3]), [][]string{strings.Fields(lines[4]), strings.Fields(lines[5])}
@@ -64,12 +63,12 @@ func TestDescribeShowsWhoIsElected(t *testing.T) {
 			}
 		}
 		wide := fake.run(t, "-o", "wide", "group", "describe", "reports", "workers")
-		if wide.code != exitFound || !strings.Contains(wide.stdout, "COUNTS") || !strings.Contains(wide.stdout, "LEADS") || !strings.Contains(wide.stdout, "CANDIDATE") || !strings.Contains(wide.stdout, "orders[0-1]") {
+		if wide.code != exit.OK || !strings.Contains(wide.stdout, "COUNTS") || !strings.Contains(wide.stdout, "LEADS") || !strings.Contains(wide.stdout, "CANDIDATE") || !strings.Contains(wide.stdout, "orders[0-1]") {
 			t.Errorf("%+v", wide)
 		}
 		result = fake.run(t, "-o", "json", "group", "describe", "reports")
 		var answer struct{ Data []inspect.Group }
-		if err := json.Unmarshal([]byte(result.stdout), &answer); err != nil || result.code != exitFound {
+		if err := json.Unmarshal([]byte(result.stdout), &answer); err != nil || result.code != exit.OK {
 			t.Fatalf("%v: %+v", err, result)
 		}
 		got, err := json.MarshalIndent(shape(parse(t, result.stdout).Data), "", "  ")
@@ -90,50 +89,4 @@ func TestDescribeShowsWhoIsElected(t *testing.T) {
 			t.Errorf("%+v, want %+v", g.Elected, leader)
 		}
 	})
-}
-
-func TestElectionsInWords(t *testing.T) {
-	who := "web-12345678-1234-1234-1234-123456789012"
-	elected := func(ballot int64, payload string) *inspect.Elected {
-		return &inspect.Elected{Member: &who, Ballot: ballot, Payload: []byte(payload)}
-	}
-	asked := elected(7, "x")
-	asked.HandsOver = true
-	nobody := &inspect.Elected{Ballot: 7}
-	for _, c := range []struct {
-		before, now *inspect.Elected
-		want        string
-	}{
-		{nil, elected(7, "10.0.0.7:8080"), "elected web-12345678, ballot 7, payload 10.0.0.7:8080"},
-		{elected(7, "x"), elected(7, "x"), "same member elected"},
-		{elected(7, "x"), asked, "same member elected, asked to hand over"},
-		{elected(7, "x"), elected(7, "y"), "elected web-12345678, ballot 7, payload y"},
-		{elected(7, ""), nobody, "nobody elected"},
-		{nobody, nobody, "nobody elected, as before"},
-		{nil, elected(7, "\xff\x1b"), "elected web-12345678, ballot 7, payload base64:/xs="},
-		{nil, elected(7, "a\x1b[31m"), `elected web-12345678, ballot 7, payload a\x1b[31m`},
-		{nil, elected(7, strings.Repeat("é", 200)), "elected web-12345678, ballot 7, payload " + strings.Repeat("é", 30) + "…"},
-	} {
-		if got := verdictText(c.before, c.now, shortName); got != c.want {
-			t.Errorf("%q, want %q", got, c.want)
-		}
-	}
-
-	counts := "other"
-	entry := inspect.LogEntry{Kind: inspect.LogGeneration, Generation: &inspect.LoggedGeneration{
-		Generation: 4, Leader: &counts, Elected: elected(7, "x"), Assignor: new("groupkit-election-v1"), Members: make([]inspect.LoggedMember, 2),
-	}}
-	if got, want := (historyWords{member: shortName}).entry(&entry), "4, 2 members, elected web-12345678, ballot 7, payload x, votes counted by other"; got != want {
-		t.Errorf("%q, want %q", got, want)
-	}
-	change := watch.Event{Kind: watch.KindGeneration, Generation: &watch.GenerationChange{
-		Group: "g", Members: 2, FromElected: elected(7, "x"), ToElected: elected(8, "x"), ToLeader: &counts, Source: watch.SourceLog,
-	}}
-	if got := watchLines(change)[0].text; !strings.HasSuffix(got, "2 members, elected web-12345678, ballot 8, payload x") {
-		t.Error(got)
-	}
-	first := watch.Event{Kind: watch.KindSnapshot, Snapshot: &watch.Snapshot{Groups: []watch.Group{{Group: "g", Type: "classic", State: "Stable", Elected: elected(7, "x")}}}}
-	if got := watchLines(first)[0].text; got != "g: classic, Stable, 0 members, elected web-12345678, ballot 7, payload x" {
-		t.Error(got)
-	}
 }

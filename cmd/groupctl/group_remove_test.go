@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
@@ -20,13 +21,13 @@ func TestRemovalUsage(t *testing.T) {
 		"-b x --read-only group delete a --execute":                   "forbids that",
 		"-b x --read-only group remove-member a --member b --execute": "forbids that",
 	} {
-		if result := runArgs(t, strings.Fields(args)...); result.code != exitUsage || !strings.Contains(result.stderr, says) {
+		if result := runArgs(t, strings.Fields(args)...); result.code != exit.Usage || !strings.Contains(result.stderr, says) {
 			t.Errorf("%s: %+v", args, result)
 		}
 	}
 }
 
-func TestRemovalsShowAndAct(t *testing.T) {
+func TestRemovalPreviewAndExecute(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
 		offsets := kadm.Offsets{}
@@ -40,17 +41,17 @@ func TestRemovalsShowAndAct(t *testing.T) {
 			code           int
 			stdout, stderr string
 		}{
-			{"group delete workers", exitPartial, "workers", "stop them and try again"},
-			{"group delete workers --execute", exitFailed, "", "--instance one"},
-			{"group delete-offsets old --topic nothing", exitNotFound, "", "no committed offset in nothing"},
-			{"group delete-offsets old --topic orders:1", exitFound, "orders  1          0", "nothing was changed; add --execute to delete"},
-			{"group delete-offsets old --topic orders:1 --execute", exitFound, "orders  1          0          yes", `deleted 1 of 1 committed offsets of the group "old", requested by `},
-			{"group delete old", exitFound, "orders  0          0", "nothing was changed"},
-			{"group delete old --execute", exitFound, "orders  0          0          yes", `deleted the group "old" with 1 committed offsets`},
-			{"group delete old --execute", exitNotFound, "", `"old" does not exist`},
-			{"group remove-member workers --instance two --execute", exitNotFound, "", `no instance "two"`},
-			{"group remove-member workers --instance one", exitFound, "one", "nothing was changed"},
-			{"group remove-member workers --instance one --execute", exitFound, "yes", `removed 1 of 1 members of the group "workers"`},
+			{"group delete workers", exit.Partial, "workers", "stop them and try again"},
+			{"group delete workers --execute", exit.Failure, "", "--instance one"},
+			{"group delete-offsets old --topic nothing", exit.NotFound, "", "no committed offset in nothing"},
+			{"group delete-offsets old --topic orders:1", exit.OK, "orders  1          0", "nothing was changed; add --execute to delete"},
+			{"group delete-offsets old --topic orders:1 --execute", exit.OK, "orders  1          0          yes", `deleted 1 of 1 committed offsets of the group "old", requested by `},
+			{"group delete old", exit.OK, "orders  0          0", "nothing was changed"},
+			{"group delete old --execute", exit.OK, "orders  0          0          yes", `deleted the group "old" with 1 committed offsets`},
+			{"group delete old --execute", exit.NotFound, "", `"old" does not exist`},
+			{"group remove-member workers --instance two --execute", exit.NotFound, "", `no instance "two"`},
+			{"group remove-member workers --instance one", exit.OK, "one", "nothing was changed"},
+			{"group remove-member workers --instance one --execute", exit.OK, "yes", `removed 1 of 1 members of the group "workers"`},
 		} {
 			result := fake.run(t, strings.Fields(test.args)...)
 			if result.code != test.code || !strings.Contains(result.stdout, test.stdout) || !strings.Contains(result.stderr, test.stderr) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member"
 )
@@ -42,11 +43,11 @@ func TestResetLive(t *testing.T) {
 			code           int
 			stdout, stderr string
 		}{
-			{"running --to 2", exitPartial, "5          2   3      0", "to reset running groupkit members, add --live"},
-			{"running --to 2 --live", exitFound, "5          2   3      0", "nothing was changed; add --execute"},
-			{"running --to 2 --live --execute --save " + file, exitFound, "5          2   3      0        yes", "group reset running --undo " + file + " --live --execute"},
-			{"workers --to end --topic orders --live", exitPartial, "orders", "do not support pausing"},
-			{"workers --to end --topic orders --live --execute", exitFailed, "", "do not support pausing"},
+			{"running --to 2", exit.Partial, "5          2   3      0", "to reset running groupkit members, add --live"},
+			{"running --to 2 --live", exit.OK, "5          2   3      0", "nothing was changed; add --execute"},
+			{"running --to 2 --live --execute --save " + file, exit.OK, "5          2   3      0        yes", "group reset running --undo " + file + " --live --execute"},
+			{"workers --to end --topic orders --live", exit.Partial, "orders", "do not support pausing"},
+			{"workers --to end --topic orders --live --execute", exit.Failure, "", "do not support pausing"},
 		} {
 			result := fake.run(t, append([]string{"group", "reset"}, strings.Fields(test.args)...)...)
 			if result.code != test.code || !strings.Contains(result.stdout, test.stdout) || !strings.Contains(result.stderr, test.stderr) {

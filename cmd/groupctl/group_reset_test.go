@@ -3,15 +3,13 @@ package main
 import (
 	"os"
 	"path/filepath"
-	"reflect"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/inspect/act"
-	"github.com/groupkit/groupkit/inspect/predict"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
@@ -55,13 +53,13 @@ func TestResetUsage(t *testing.T) {
 		"reset a --to end --execute --read-only":     "forbids that",
 	} {
 		args = strings.ReplaceAll(args, "FOLDER", folder)
-		if result := runArgs(t, strings.Fields("-b x group "+args)...); result.code != exitUsage || !strings.Contains(result.stderr, says) {
+		if result := runArgs(t, strings.Fields("-b x group "+args)...); result.code != exit.Usage || !strings.Contains(result.stderr, says) {
 			t.Errorf("%s: %+v", args, result)
 		}
 	}
 }
 
-func TestResetShowsActsAndUndoes(t *testing.T) {
+func TestResetPreviewExecuteAndUndo(t *testing.T) {
 	folder := t.TempDir()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
@@ -82,23 +80,23 @@ func TestResetShowsActsAndUndoes(t *testing.T) {
 			code           int
 			stdout, stderr string
 		}{
-			{"old --to end", exitFound, "orders  0          0      5    2          5   0      3", "nothing was changed"},
-			{"old --by -1", exitFound, "orders  0          0      5    2          1   1      0", "nothing was changed"},
-			{"old --to end --execute --save " + file, exitFound, "5   0      3        yes", "groupctl -b " + fake.address() + " group reset old --undo " + file + " --execute"},
-			{"old --to start --execute --save " + file, exitFailed, "", "choose a new file with --save; nothing was changed"},
-			{"old --undo " + file + " --execute --save " + file + "2", exitFound, "5          2   3      0        yes", `reset the group "old" in 1 of 1 partitions, requested by`},
-			{"old --undo " + file + " --topic orders:0", exitFound, "2          2   0      0", "nothing was changed"},
-			{"old --to end --save-plan " + file + "4", exitFound, "5   0      3", "--plan " + file + "4 --execute"},
-			{"old --to end --save-plan " + file + "4", exitFailed, "", "choose a new file with --save-plan"},
-			{"old --to end --topic orders:0 --topic nothing --save-plan " + file + "5", exitPartial, "5   0      3", "no plan was saved"},
-			{"old --plan " + file + "4", exitFound, "5   0      3", "nothing was changed; add --execute"},
-			{"old --from-group old --wait 1m", exitFound, "2   0      0", "nothing was changed; add --execute"},
-			{"workers --to end --topic orders --execute --wait 2s", exitFailed, "", "waiting for 1 member to leave"},
-			{"old --to end --topic nothing", exitNotFound, "", "no such topic"},
-			{"old --from-group nobody", exitNotFound, "", `"nobody" does not exist`},
-			{"old --from-group workers --execute", exitNotFound, "", `"workers" has no committed offsets`},
-			{"workers --to end --topic orders", exitPartial, "orders  0", "groupctl -b " + fake.address() + " group remove-member workers --instance one --execute"},
-			{"workers --to end --topic orders --execute --save " + file + "3", exitFailed, "", "--instance one"},
+			{"old --to end", exit.OK, "orders  0          0      5    2          5   0      3", "nothing was changed"},
+			{"old --by -1", exit.OK, "orders  0          0      5    2          1   1      0", "nothing was changed"},
+			{"old --to end --execute --save " + file, exit.OK, "5   0      3        yes", "groupctl -b " + fake.address() + " group reset old --undo " + file + " --execute"},
+			{"old --to start --execute --save " + file, exit.Failure, "", "choose a new file with --save; nothing was changed"},
+			{"old --undo " + file + " --execute --save " + file + "2", exit.OK, "5          2   3      0        yes", `reset the group "old" in 1 of 1 partitions, requested by`},
+			{"old --undo " + file + " --topic orders:0", exit.OK, "2          2   0      0", "nothing was changed"},
+			{"old --to end --save-plan " + file + "4", exit.OK, "5   0      3", "--plan " + file + "4 --execute"},
+			{"old --to end --save-plan " + file + "4", exit.Failure, "", "choose a new file with --save-plan"},
+			{"old --to end --topic orders:0 --topic nothing --save-plan " + file + "5", exit.Partial, "5   0      3", "no plan was saved"},
+			{"old --plan " + file + "4", exit.OK, "5   0      3", "nothing was changed; add --execute"},
+			{"old --from-group old --wait 1m", exit.OK, "2   0      0", "nothing was changed; add --execute"},
+			{"workers --to end --topic orders --execute --wait 2s", exit.Failure, "", "waiting for 1 member to leave"},
+			{"old --to end --topic nothing", exit.NotFound, "", "no such topic"},
+			{"old --from-group nobody", exit.NotFound, "", `"nobody" does not exist`},
+			{"old --from-group workers --execute", exit.NotFound, "", `"workers" has no committed offsets`},
+			{"workers --to end --topic orders", exit.Partial, "orders  0", "groupctl -b " + fake.address() + " group remove-member workers --instance one --execute"},
+			{"workers --to end --topic orders --execute --save " + file + "3", exit.Failure, "", "--instance one"},
 		} {
 			result := fake.run(t, append([]string{"group", "reset"}, strings.Fields(test.args)...)...)
 			if result.code != test.code || !strings.Contains(result.stdout, test.stdout) || !strings.Contains(result.stderr, test.stderr) {
@@ -108,29 +106,11 @@ func TestResetShowsActsAndUndoes(t *testing.T) {
 		if _, err := os.Stat(file + "3"); err == nil {
 			t.Error("a reset that was refused saved a file")
 		}
-		keepsShapes(t, fake, map[string]string{
+		wantShapes(t, fake, map[string]string{
 			"group-reset":          "group reset old --to end",
 			"group-delete":         "group delete old",
 			"group-delete-offsets": "group delete-offsets old --topic orders",
 			"group-remove-member":  "group remove-member workers --instance one",
 		})
 	})
-}
-
-// TestLargeUndoFile reads back a file of more than 4 MiB.
-func TestLargeUndoFile(t *testing.T) {
-	saved := act.SavedOffsets{Group: "old"}
-	for i := range 2000 {
-		saved.Offsets = append(saved.Offsets, act.SavedOffset{
-			TopicPartition: predict.TopicPartition{Topic: "orders", Partition: int32(i)},
-			Commit:         &act.Commit{Offset: int64(i), LeaderEpoch: -1, Metadata: strings.Repeat("x", 4096)},
-		})
-	}
-	path, err := saveOffsets(filepath.Join(t.TempDir(), "before.json"), saved)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if read, err := readOffsets(path, "old"); err != nil || !reflect.DeepEqual(read, saved) {
-		t.Errorf("%v, %d offsets of %d", err, len(read.Offsets), len(saved.Offsets))
-	}
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/connection"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
@@ -21,11 +23,11 @@ func TestImpactUsage(t *testing.T) {
 		"-b x impact --brokers-down 1 --rolling --one-by-one":     "remove --one-by-one",
 		"-b x impact --brokers-down 1 --rolling --brokers-back 1": "remove --one-by-one",
 		"-b x impact --rolling":                                   "use --brokers-down",
-		"impact --brokers-down 1":                                 bootstrapVariable,
+		"impact --brokers-down 1":                                 connection.BootstrapVariable,
 		"-b x impact --brokers-down 1 --brokers-back 1,,2":        "brokers-back",
 	} {
 		result := runArgs(t, strings.Fields(args)...)
-		if result.code != exitUsage || result.stdout != "" || strings.Count(result.stderr, "\n") != 1 || !strings.Contains(result.stderr, says) {
+		if result.code != exit.Usage || result.stdout != "" || strings.Count(result.stderr, "\n") != 1 || !strings.Contains(result.stderr, says) {
 			t.Errorf("%s: %+v", args, result)
 		}
 	}
@@ -38,7 +40,7 @@ func TestImpactOfABroker(t *testing.T) {
 		leader := fake.LeaderFor("orders", 0)
 		id := string(rune('0' + leader))
 		result := fake.run(t, "impact", "--brokers-down", id)
-		if result.code != exitFound {
+		if result.code != exit.OK {
 			t.Fatalf("%+v", result)
 		}
 		for _, want := range []string{"LEADERS-CHANGE", "kept: ", "orders", "REASON"} {
@@ -49,20 +51,20 @@ func TestImpactOfABroker(t *testing.T) {
 		for table := range strings.SplitSeq(strings.TrimSuffix(result.stdout, "\n"), "\n\n") {
 			aligned(t, table)
 		}
-		if result := fake.run(t, "impact", "--brokers-back", id); result.code != exitFound || !strings.Contains(result.stderr, "warning: node "+id+" is already up, so its return has no effect") {
+		if result := fake.run(t, "impact", "--brokers-back", id); result.code != exit.OK || !strings.Contains(result.stderr, "warning: node "+id+" is already up, so its return has no effect") {
 			t.Errorf("%+v", result)
 		}
-		if result := fake.run(t, "impact", "--brokers-down", "77"); result.code != exitNotFound || !strings.Contains(result.stderr, "no such node as 77; choose from 0, 1, 2") {
+		if result := fake.run(t, "impact", "--brokers-down", "77"); result.code != exit.NotFound || !strings.Contains(result.stderr, "no such node as 77; choose from 0, 1, 2") {
 			t.Errorf("%+v", result)
 		}
-		if result := fake.run(t, "impact", "--racks-down", "moon"); result.code != exitNotFound || !strings.Contains(result.stderr, `no such rack as "moon"`) {
+		if result := fake.run(t, "impact", "--racks-down", "moon"); result.code != exit.NotFound || !strings.Contains(result.stderr, `no such rack as "moon"`) {
 			t.Errorf("%+v", result)
 		}
 	})
 }
 
-// TestImpactKeepsItsShape prints an outcome that has one of everything.
-func TestImpactKeepsItsShape(t *testing.T) {
+// The outcome has an entry in every list.
+func TestImpactJSONShape(t *testing.T) {
 	three := []int32{1, 2, 3}
 	o, err := predict.Run(predict.Cluster{
 		Brokers:    []predict.Broker{{ID: 1}, {ID: 2}, {ID: 3}},
@@ -99,19 +101,6 @@ func TestImpactKeepsItsShape(t *testing.T) {
 	if err != nil || !bytes.Equal(append(got, '\n'), want) {
 		t.Errorf("%v: the shape changed from\n%s\nto\n%s", err, want, got)
 	}
-	var text bytes.Buffer
-	if err := writeTable(&text, false, func(t *table) { impactTables(t, &predict.Rolling{Outcome: o}) }); err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{
-		"2               1 (1 new)  2 (2 new)      1                    1           2,3   kept: 2 of 3 up, 2 needed",
-		"TO  REASON\n", "\n\nOFFLINE  PARTITION  ALREADY\none      0          no\n\nUNDER-MIN-ISR", "one                 0          1     -   no-leader\n",
-		"g      0          1     2\n",
-	} {
-		if !strings.Contains(text.String(), want) {
-			t.Errorf("no %q in\n%s", want, &text)
-		}
-	}
 }
 
 func TestImpactOfARollingRestart(t *testing.T) {
@@ -121,7 +110,7 @@ func TestImpactOfARollingRestart(t *testing.T) {
 		result := fake.run(t, "impact", "--brokers-down", "0,1,2", "--rolling", "--clean")
 		rounds, changes, _ := strings.Cut(result.stdout, "\n\n")
 		lines := strings.Split(rounds, "\n")
-		if result.code != exitFound || len(lines) != 5 || !strings.HasPrefix(lines[0], "ROUND  DOWN  LEADERS-CHANGE") || !strings.HasPrefix(lines[3], "3      2     ") || !strings.HasPrefix(lines[4], "end    -     ") {
+		if result.code != exit.OK || len(lines) != 5 || !strings.HasPrefix(lines[0], "ROUND  DOWN  LEADERS-CHANGE") || !strings.HasPrefix(lines[3], "3      2     ") || !strings.HasPrefix(lines[4], "end    -     ") {
 			t.Errorf("%+v", result)
 		}
 		for table := range strings.SplitSeq(strings.TrimSuffix(result.stdout, "\n"), "\n\n") {
@@ -134,7 +123,7 @@ func TestImpactOfARollingRestart(t *testing.T) {
 		result = fake.run(t, "-o", "json", "impact", "--brokers-down", "0,1", "--rolling")
 		data := parse(t, result.stdout).Data.(map[string]any)
 		all, _ := data["rounds"].([]any)
-		if result.code != exitFound || data["partitions"] == nil || len(all) != 2 {
+		if result.code != exit.OK || data["partitions"] == nil || len(all) != 2 {
 			t.Fatalf("%+v", result)
 		}
 		first := all[0].(map[string]any)
@@ -148,22 +137,4 @@ func TestImpactOfARollingRestart(t *testing.T) {
 			t.Errorf("data that are not of a rolling restart: %v", data)
 		}
 	})
-}
-
-func TestImpactStepsOneByOne(t *testing.T) {
-	for _, test := range []struct {
-		happens happening
-		steps   int
-	}{
-		{happening{down: []int32{1, 2}, racksDown: []string{"a"}, back: []int32{1, 2}, clean: true, oneByOne: true}, 5},
-		{happening{down: []int32{1, 2}, racksDown: []string{"a"}, back: []int32{1, 2}, clean: true}, 2},
-		{happening{racksDown: []string{"a", "b"}, racksBack: []string{"b", "a"}, oneByOne: true}, 4},
-		{happening{racksDown: []string{"a", "b"}, racksBack: []string{"b"}}, 2},
-		{happening{back: []int32{1, 2}}, 1},
-		{happening{down: []int32{1, 2}, racksDown: []string{"a"}, rolling: true}, 3},
-	} {
-		if steps := test.happens.steps(); len(steps) != test.steps {
-			t.Errorf("%+v: %d steps", test.happens, len(steps))
-		}
-	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
@@ -44,38 +45,38 @@ func TestExitCodesOfLimits(t *testing.T) {
 				if !strings.Contains(result.stderr, says) {
 					t.Errorf("%s: %q, want %q in it", args, result.stderr, says)
 				}
-				if code == exitBehind && !strings.Contains(result.stdout, "stopped") {
+				if code == exit.LimitExceeded && !strings.Contains(result.stdout, "stopped") {
 					t.Errorf("%s: the answer is not printed: %q", args, result.stdout)
 				}
 			}
 		}
-		check("group describe stopped --max-lag 7", exitFound, "")
-		check("group describe stopped --max-lag 6", exitBehind, `"stopped" is more than 6 records behind: 7`)
-		check("group describe stopped nobody --max-lag 6", exitBehind, `"nobody" does not exist`)
-		check("group describe stopped nobody --max-lag 7", exitPartial, `"nobody" does not exist`)
-		check("group describe nobody --max-lag 7", exitNotFound, `"nobody" does not exist`)
-		check("group describe stopped", exitFound, "")
-		check("group list --max-lag 0 --state empty", exitBehind, `"stopped" is more than 0 records behind: 7`)
-		check("group list --max-lag 7 --state empty", exitFound, "")
-		produceAndCommit(t, fake, "orders.replay-0123456789ab", 0, 0, 0) // new dead letters are not late
-		check("group list --max-lag 7 --state empty", exitFound, "")
-		check("group list --max-lag 7 --type share", exitNotFound, "no group was found")
+		check("group describe stopped --max-lag 7", exit.OK, "")
+		check("group describe stopped --max-lag 6", exit.LimitExceeded, `"stopped" is more than 6 records behind: 7`)
+		check("group describe stopped nobody --max-lag 6", exit.LimitExceeded, `"nobody" does not exist`)
+		check("group describe stopped nobody --max-lag 7", exit.Partial, `"nobody" does not exist`)
+		check("group describe nobody --max-lag 7", exit.NotFound, `"nobody" does not exist`)
+		check("group describe stopped", exit.OK, "")
+		check("group list --max-lag 0 --state empty", exit.LimitExceeded, `"stopped" is more than 0 records behind: 7`)
+		check("group list --max-lag 7 --state empty", exit.OK, "")
+		produceAndCommit(t, fake, "orders.replay-0123456789ab", 0, 0, 0) // replay progress is not consumer lag
+		check("group list --max-lag 7 --state empty", exit.OK, "")
+		check("group list --max-lag 7 --type share", exit.NotFound, "no group was found")
 		// The member of "workers" has committed nothing, and 10 records are there.
-		check("group describe workers --max-lag 10", exitFound, "")
-		check("group describe workers --max-lag 9", exitPartial, `whether the group "workers" is more than 9 records behind`)
-		check("group describe workers --max-age 1h", exitPartial, "it has no committed offset for 1 partition")
+		check("group describe workers --max-lag 10", exit.OK, "")
+		check("group describe workers --max-lag 9", exit.Partial, `whether the group "workers" is more than 9 records behind`)
+		check("group describe workers --max-age 1h", exit.Partial, "it has no committed offset for 1 partition")
 		time.Sleep(5 * time.Minute)
-		check("group list --max-age 4m59s --state empty", exitBehind, `"stopped" has unprocessed records older than 4m59s: 5m`)
-		check("group describe stopped --max-age 5m1s", exitFound, "")
-		check("group describe stopped --max-age 5m1s --max-lag 6", exitBehind, "more than 6 records")
+		check("group list --max-age 4m59s --state empty", exit.LimitExceeded, `"stopped" has unprocessed records older than 4m59s: 5m`)
+		check("group describe stopped --max-age 5m1s", exit.OK, "")
+		check("group describe stopped --max-age 5m1s --max-lag 6", exit.LimitExceeded, "more than 6 records")
 
 		produceAndCommit(t, fake, "last", 0, 0, 9)
 		fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: "orders", Err: kerr.TopicAuthorizationFailed, Count: -1})
-		check("group describe stopped --max-age 1h", exitFound, "")
-		check("group describe last --max-age 1h", exitPartial, "needs READ on their topics")
-		check("group describe stopped", exitFound, "")
+		check("group describe stopped --max-age 1h", exit.OK, "")
+		check("group describe last --max-age 1h", exit.Partial, "needs READ on their topics")
+		check("group describe stopped", exit.OK, "")
 		fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "orders", Err: kerr.KafkaStorageError, Count: -1})
-		check("group describe stopped --max-lag 1000000", exitPartial, "partitions could not be read")
-		check("group list --max-lag 1000000", exitPartial, "partitions could not be read")
+		check("group describe stopped --max-lag 1000000", exit.Partial, "partitions could not be read")
+		check("group list --max-lag 1000000", exit.Partial, "partitions could not be read")
 	})
 }

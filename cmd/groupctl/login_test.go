@@ -9,10 +9,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
 )
 
-// serveLogin has a fake cluster take a mechanism that kfake does not have. accepts judges the
-// client's first message.
+// serveLogin starts a fake cluster with a SASL mechanism that kfake does not implement. accepts
+// validates the client's first message.
 func serveLogin(t *testing.T, mechanism string, accepts func(message string) bool) string {
 	t.Helper()
 	fake, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"))
@@ -41,7 +44,7 @@ func serveLogin(t *testing.T, mechanism string, accepts func(message string) boo
 	return fake.ListenAddrs()[0]
 }
 
-func TestLoggingInWithTokens(t *testing.T) {
+func TestOAuthBearerAuthentication(t *testing.T) {
 	broker := serveLogin(t, "OAUTHBEARER", func(message string) bool {
 		return strings.Contains(message, "\x01auth=Bearer good-token\x01") && (!strings.Contains(message, "logicalCluster") || strings.Contains(message, "\x01logicalCluster=lkc-1\x01"))
 	})
@@ -72,32 +75,32 @@ func TestLoggingInWithTokens(t *testing.T) {
 		code int
 		says string
 	}{
-		{"--sasl oauthbearer --token-file @token", exitFound, "the token is sent unencrypted"},
-		{"--sasl oauthbearer --token-file @token --sasl-extensions logicalCluster=lkc-1", exitFound, ""},
-		{"--sasl oauthbearer --token-command cat<@token", exitFound, ""},
-		{"--sasl oauthbearer --token-url " + endpoint.URL + " --user ops --password-file @secret", exitFound, ""},
-		{"--config @conf", exitFound, "the client secret is sent unencrypted"},
-		{"--config @newer", exitFound, ""},
-		{"--config " + ofFile + "/conf", exitFound, ""},
-		{"--config @nowhere --token-file @token", exitFound, ""},
-		{"--config @conf --token-file @bad", exitFailed, "SASL_AUTHENTICATION_FAILED"},
-		{"--sasl oauthbearer --token-file @missing", exitFailed, "cannot authenticate: cannot read the token file"},
-		{"--sasl oauthbearer --token-command false", exitFailed, "cannot authenticate: the token command failed"},
-		{"--sasl oauthbearer --token-url " + endpoint.URL + " --user ops --password-file @wrong", exitFailed, "rejected the request: invalid_client"},
-		{"--sasl oauthbearer --token-url " + endpoint.URL, exitUsage, "pass --user"},
-		{"--sasl oauthbearer --token-url nowhere --user ops --password-file @secret", exitUsage, "not of the form https://host/path"},
-		{"--sasl oauthbearer", exitUsage, "pass --token-url, --token-file or --token-command"},
-		{"--sasl oauthbearer --token-file a --token-command b", exitUsage, "use only one of"},
-		{"--sasl oauthbearer --token-file @token --sasl-extensions x", exitUsage, "name=value"},
-		{"--sasl plain --user a --token-file @token", exitUsage, "need --sasl oauthbearer"},
-		{"--token-file @token", exitUsage, "need --sasl"},
-		{"--config @nowhere", exitUsage, "sasl.oauthbearer.token.endpoint.url"},
-		{"--config @slip", exitUsage, "(lines 5 to 6, joined by a backslash at the end) is not a valid URL"},
-		{"--config @azure", exitUsage, "names a Java class, which groupctl cannot run; use a copy of the file without it, and pass --token-url"},
+		{"--sasl oauthbearer --token-file @token", exit.OK, "the token is sent unencrypted"},
+		{"--sasl oauthbearer --token-file @token --sasl-extensions logicalCluster=lkc-1", exit.OK, ""},
+		{"--sasl oauthbearer --token-command cat<@token", exit.OK, ""},
+		{"--sasl oauthbearer --token-url " + endpoint.URL + " --user ops --password-file @secret", exit.OK, ""},
+		{"--config @conf", exit.OK, "the client secret is sent unencrypted"},
+		{"--config @newer", exit.OK, ""},
+		{"--config " + ofFile + "/conf", exit.OK, ""},
+		{"--config @nowhere --token-file @token", exit.OK, ""},
+		{"--config @conf --token-file @bad", exit.Failure, "SASL_AUTHENTICATION_FAILED"},
+		{"--sasl oauthbearer --token-file @missing", exit.Failure, "cannot authenticate: cannot read the token file"},
+		{"--sasl oauthbearer --token-command false", exit.Failure, "cannot authenticate: the token command failed"},
+		{"--sasl oauthbearer --token-url " + endpoint.URL + " --user ops --password-file @wrong", exit.Failure, "rejected the request: invalid_client"},
+		{"--sasl oauthbearer --token-url " + endpoint.URL, exit.Usage, "pass --user"},
+		{"--sasl oauthbearer --token-url nowhere --user ops --password-file @secret", exit.Usage, "not of the form https://host/path"},
+		{"--sasl oauthbearer", exit.Usage, "pass --token-url, --token-file or --token-command"},
+		{"--sasl oauthbearer --token-file a --token-command b", exit.Usage, "use only one of"},
+		{"--sasl oauthbearer --token-file @token --sasl-extensions x", exit.Usage, "name=value"},
+		{"--sasl plain --user a --token-file @token", exit.Usage, "need --sasl oauthbearer"},
+		{"--token-file @token", exit.Usage, "need --sasl"},
+		{"--config @nowhere", exit.Usage, "sasl.oauthbearer.token.endpoint.url"},
+		{"--config @slip", exit.Usage, "(lines 5 to 6, joined by a backslash at the end) is not a valid URL"},
+		{"--config @azure", exit.Usage, "names a Java class, which groupctl cannot run; use a copy of the file without it, and pass --token-url"},
 	} {
 		t.Run(test.args, func(t *testing.T) {
 			t.Parallel()
-			result := runIn(t, environment{}, append(inFolder(folder, test.args), "-b", broker, "--timeout", "1m", "topic", "leaders")...)
+			result := runIn(t, session.Environment{}, append(inFolder(folder, test.args), "-b", broker, "--timeout", "1m", "topic", "leaders")...)
 			if result.code != test.code || !strings.Contains(result.stderr, test.says) {
 				t.Errorf("want exit %d and %q: %+v", test.code, test.says, result)
 			}
@@ -108,14 +111,14 @@ func TestLoggingInWithTokens(t *testing.T) {
 	}
 }
 
-func TestNothingToLogInWithIsShownAsJSONToo(t *testing.T) {
+func TestMissingCredentialsAreReportedAsJSON(t *testing.T) {
 	result := runArgs(t, "-b", "127.0.0.1:1", "-o", "json", "--sasl", "oauthbearer", "--token-file", t.TempDir()+"/missing", "topic", "leaders")
-	if p := parse(t, result.stdout); result.code != exitFailed || len(p.Errors) != 1 || p.Errors[0]["code"] != "LOGIN_FAILED" || p.Data != nil {
+	if p := parse(t, result.stdout); result.code != exit.Failure || len(p.Errors) != 1 || p.Errors[0]["code"] != "LOGIN_FAILED" || p.Data != nil {
 		t.Errorf("%+v", result)
 	}
 }
 
-func TestLoggingInWithAWS(t *testing.T) {
+func TestAWSAuthentication(t *testing.T) {
 	broker := serveLogin(t, "AWS_MSK_IAM", func(message string) bool {
 		return strings.Contains(message, `"x-amz-credential":"good-key/`) && strings.Contains(message, "/eu-west-1/kafka-cluster/")
 	})
@@ -125,7 +128,7 @@ func TestLoggingInWithAWS(t *testing.T) {
 		"keys": start + "awsRoleAccessKeyId=good-key awsRoleSecretAccessKey=hunter2;\n", "profile": start + `awsProfileName="prod";` + "\n",
 		"plain": start + ";\n", "aws": "[profile prod]\naws_access_key_id=good-key\naws_secret_access_key=hunter2\n",
 	})
-	// Nothing but files is asked for credentials.
+	// Restrict the AWS SDK to credentials from files.
 	for name, value := range map[string]string{
 		"AWS_EC2_METADATA_DISABLED": "true", "AWS_ENDPOINT_URL": "http://127.0.0.1:1", "AWS_ENDPOINT_URL_STS": "http://127.0.0.1:1",
 		"AWS_CONTAINER_CREDENTIALS_FULL_URI": "", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI": "", "AWS_WEB_IDENTITY_TOKEN_FILE": "",
@@ -138,15 +141,15 @@ func TestLoggingInWithAWS(t *testing.T) {
 		code          int
 		says          string
 	}{
-		{"--sasl aws_msk_iam", "prod", exitFound, "unencrypted"},
-		{"--config @plain", "prod", exitFound, ""},
-		{"--config @profile", "", exitFound, ""},
-		{"--config @keys", "", exitFound, ""},
-		{"--sasl aws_msk_iam", "", exitFailed, "cannot authenticate: no AWS credentials found"},
-		{"--sasl aws_msk_iam --user a", "prod", exitUsage, "set AWS_PROFILE"},
+		{"--sasl aws_msk_iam", "prod", exit.OK, "unencrypted"},
+		{"--config @plain", "prod", exit.OK, ""},
+		{"--config @profile", "", exit.OK, ""},
+		{"--config @keys", "", exit.OK, ""},
+		{"--sasl aws_msk_iam", "", exit.Failure, "cannot authenticate: no AWS credentials found"},
+		{"--sasl aws_msk_iam --user a", "prod", exit.Usage, "set AWS_PROFILE"},
 	} {
 		t.Setenv("AWS_PROFILE", test.profile)
-		result := runIn(t, environment{}, append(inFolder(folder, test.args), "-b", broker, "--timeout", "1m", "topic", "leaders")...)
+		result := runIn(t, session.Environment{}, append(inFolder(folder, test.args), "-b", broker, "--timeout", "1m", "topic", "leaders")...)
 		if result.code != test.code || !strings.Contains(result.stderr, test.says) || strings.Contains(result.stderr, "hunter2") {
 			t.Errorf("%s as %q: want exit %d and %q: %+v", test.args, test.profile, test.code, test.says, result)
 		}

@@ -25,11 +25,15 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/cmd/demo"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/cmd/root"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
 )
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	code := run(ctx, os.Args[1:], environment{stdout: os.Stdout, stderr: os.Stderr, getenv: os.Getenv, browse: openBrowser})
+	code := root.Run(ctx, os.Args[1:], session.Environment{Stdout: os.Stdout, Stderr: os.Stderr, Getenv: os.Getenv, Browse: demo.OpenBrowser})
 	stop()
 	os.Exit(code)
 }

@@ -17,6 +17,8 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/assign/offline"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/connection"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member"
 )
@@ -29,9 +31,9 @@ func TestPlanReadsProblems(t *testing.T) {
 		lines  []string
 		stderr string
 	}{
-		{"", exitFound, nil, ""},
-		{good, exitFound, []string{`"id":"a","results"`}, ""},
-		{good + "\nnonsense\n\n" + good + "\n", exitFailed, []string{`"id":"a","results"`, `{"id":null,"error":`, `"id":"a","results"`}, "1 of 3 problems failed"},
+		{"", exit.OK, nil, ""},
+		{good, exit.OK, []string{`"id":"a","results"`}, ""},
+		{good + "\nnonsense\n\n" + good + "\n", exit.Failure, []string{`"id":"a","results"`, `{"id":null,"error":`, `"id":"a","results"`}, "1 of 3 problems failed"},
 	} {
 		file := filepath.Join(t.TempDir(), "problems.jsonl")
 		if err := os.WriteFile(file, []byte(test.in), 0o600); err != nil {
@@ -55,7 +57,7 @@ func TestPlanReadsProblems(t *testing.T) {
 		}
 	}
 	got := runArgs(t, "plan", "--input", filepath.Join(t.TempDir(), "no\nfile"))
-	if got.code != exitUsage || strings.Count(got.stderr, "\n") != 1 || !strings.Contains(got.stderr, "use an existing file") {
+	if got.code != exit.Usage || strings.Count(got.stderr, "\n") != 1 || !strings.Contains(got.stderr, "use an existing file") {
 		t.Errorf("%+v", got)
 	}
 }
@@ -82,53 +84,16 @@ func TestPlanUsage(t *testing.T) {
 		{"plan -b x:1 g --pin t:3-1=instance:i", "use TOPIC=instance:NAME"},
 		{"plan -b x:1 g --pin t:0-2147483646=instance:i", "use TOPIC=instance:NAME"},
 		{"plan -b x:1 g --pin t=label:gold", "use TOPIC=instance:NAME"},
-		{"plan g", bootstrapVariable},
+		{"plan g", connection.BootstrapVariable},
 	} {
 		got := runArgs(t, strings.Fields(test.args)...)
-		if got.code != exitUsage || got.stdout != "" || strings.Count(got.stderr, "\n") != 1 || !strings.Contains(got.stderr, test.says) {
+		if got.code != exit.Usage || got.stdout != "" || strings.Count(got.stderr, "\n") != 1 || !strings.Contains(got.stderr, test.says) {
 			t.Errorf("%s: %+v", test.args, got)
 		}
 	}
 }
 
-func TestPinFlags(t *testing.T) {
-	for text, want := range map[string]assign.Pin{
-		"t=instance:i":              {Topic: "t", Instance: "i"},
-		"t=label:tier=gold":         {Topic: "t", Label: "tier=gold"},
-		"t:0,2-4=instance:i:j=k":    {Topic: "t", Partitions: []int32{0, 2, 3, 4}, Instance: "i:j=k"},
-		"orders.eu:7=label:a=b=c:d": {Topic: "orders.eu", Partitions: []int32{7}, Label: "a=b=c:d"},
-	} {
-		if got, ok := parsePin(text); !ok || !reflect.DeepEqual(got, want) {
-			t.Errorf("%s: %+v, %v", text, got, ok)
-		}
-	}
-}
-
-func TestMovesInWords(t *testing.T) {
-	from := func(ids ...string) (moves []assign.Move) {
-		for _, id := range ids {
-			moves = append(moves, assign.Move{From: id, To: "x"})
-		}
-		return moves
-	}
-	for _, test := range []struct {
-		moves []assign.Move
-		moved int
-		want  string
-	}{
-		{nil, 0, "nothing moves"},
-		{from(""), 0, "nothing moves"},
-		{from("a"), 1, "1 partition moves"},
-		{from("a", "b", "left"), 2, "2 partitions move, 1 partition is taken over"},
-		{from("left", "left"), 0, "2 partitions are taken over"},
-	} {
-		if got := movesInWords(test.moves, test.moved); got != test.want {
-			t.Errorf("%v: %s, want %s", test.moves, got, test.want)
-		}
-	}
-}
-
-// planned is the data of the envelope, as its readers see it.
+// planned is the JSON data of plan.
 type planned struct {
 	ID      string
 	Results map[string]offline.Outcome
@@ -136,12 +101,12 @@ type planned struct {
 	Problem json.RawMessage
 }
 
-// planJSON runs plan with -o json. What it answers has to be a plan that holds for the
-// problem it answers with, and the plan that --input gives for that.
-func planJSON(t *testing.T, fake cluster, args ...string) (planned, offline.Problem, printed) {
+// planJSON runs plan with -o json. It checks that each assignment is valid for the reported problem,
+// and that --input reproduces it.
+func planJSON(t *testing.T, fake cluster, args ...string) (planned, offline.Problem, envelope) {
 	t.Helper()
 	got := fake.run(t, append([]string{"-o", "json", "plan"}, args...)...)
-	if got.code != exitFound {
+	if got.code != exit.OK {
 		t.Fatalf("%q: %+v", args, got)
 	}
 	envelope := parse(t, got.stdout)
@@ -247,14 +212,14 @@ func TestPlanOfALiveGroup(t *testing.T) {
 					t.Errorf("no %q in\n%s", want, got.stdout)
 				}
 			}
-			if got.code != exitFound || strings.ContainsAny(got.stdout, "\t\x1b") {
+			if got.code != exit.OK || strings.ContainsAny(got.stdout, "\t\x1b") {
 				t.Errorf("%+v", got)
 			}
 			svg, err := os.ReadFile(file)
 			if err != nil || !bytes.Contains(svg, []byte("After balanced: 1 partition moves")) || !bytes.Contains(svg, []byte("After failover: nothing moves")) {
 				t.Errorf("%v, %.200s", err, svg)
 			}
-			if got := fake.run(t, "plan", "workers", "--svg", filepath.Join(file, "x")); got.code != exitFailed || !strings.Contains(got.stderr, "cannot write --svg") {
+			if got := fake.run(t, "plan", "workers", "--svg", filepath.Join(file, "x")); got.code != exit.Failure || !strings.Contains(got.stderr, "cannot write --svg") {
 				t.Errorf("%+v", got)
 			}
 		})
@@ -288,7 +253,7 @@ func TestPlanOfALiveGroup(t *testing.T) {
 	})
 }
 
-func TestPlanSaysWhyThereIsNone(t *testing.T) {
+func TestPlanErrors(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
 		offsets := kadm.Offsets{}
@@ -301,10 +266,10 @@ func TestPlanSaysWhyThereIsNone(t *testing.T) {
 			code int
 			says string
 		}{
-			{"nobody", exitNotFound, `"nobody" does not exist`},
-			{"empty", exitFailed, "has no members"},
-			{"workers --remove two", exitNotFound, `no member "two" to remove; it has`},
-			{"workers --remove one", exitUsage, "leaves no member"},
+			{"nobody", exit.NotFound, `"nobody" does not exist`},
+			{"empty", exit.Failure, "has no members"},
+			{"workers --remove two", exit.NotFound, `no member "two" to remove; it has`},
+			{"workers --remove one", exit.Usage, "leaves no member"},
 		} {
 			got := fake.run(t, append([]string{"-o", "json", "plan"}, strings.Fields(test.args)...)...)
 			p := parse(t, got.stdout)
@@ -318,7 +283,7 @@ func TestPlanSaysWhyThereIsNone(t *testing.T) {
 	})
 }
 
-func TestPlanHeedsWhatMembersTell(t *testing.T) {
+func TestPlanUsesMemberTraits(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
 		start := func(id string, traits member.Traits) {
@@ -362,7 +327,7 @@ func TestPlanHeedsWhatMembersTell(t *testing.T) {
 	})
 }
 
-func TestPlanOfAConsumerGroupByItsLag(t *testing.T) {
+func TestPlanWeightsAConsumerGroupByLag(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
 		producer := fake.NewClient(t, kgo.RecordPartitioner(kgo.ManualPartitioner()))
@@ -384,7 +349,7 @@ func TestPlanOfAConsumerGroupByItsLag(t *testing.T) {
 		if got := fmt.Sprint(problem.Group.Topics[0].Weights); got != "[25 10]" {
 			t.Errorf("weights %s", got)
 		}
-		// What members own is for the tests on real brokers: kfake tells it by the topic's id alone.
+		// Ownership is tested on real brokers, because kfake reports only topic IDs.
 		if m := problem.Group.Members[0]; m.Rack != "r1" || !slices.Equal(m.Topics, []string{"orders"}) {
 			t.Errorf("%+v", m)
 		}
@@ -410,7 +375,7 @@ func TestPlanReadsProblemsFromStandardInput(t *testing.T) {
 	defer file.Close()
 	defer func(stdin *os.File) { os.Stdin = stdin }(os.Stdin)
 	os.Stdin = file
-	if got := runArgs(t, "plan", "--input", "-"); got.code != exitFound || !strings.Contains(got.stdout, `"id":"a","results"`) {
+	if got := runArgs(t, "plan", "--input", "-"); got.code != exit.OK || !strings.Contains(got.stdout, `"id":"a","results"`) {
 		t.Errorf("%+v", got)
 	}
 }

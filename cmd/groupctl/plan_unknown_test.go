@@ -10,10 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// partitionsOf has requests for the partitions of the topic answered by answer.
+// partitionsOf overrides the DescribeTopicPartitions response for a topic.
 func partitionsOf(fake cluster, topic string, answer func(*kmsg.DescribeTopicPartitionsRequest) (kmsg.Response, error)) {
 	fake.ControlKey(int16(kmsg.DescribeTopicPartitions), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		req := r.(*kmsg.DescribeTopicPartitionsRequest)
@@ -26,7 +27,7 @@ func partitionsOf(fake cluster, topic string, answer func(*kmsg.DescribeTopicPar
 	})
 }
 
-func topicRefused(code int16) func(*kmsg.DescribeTopicPartitionsRequest) (kmsg.Response, error) {
+func topicError(code int16) func(*kmsg.DescribeTopicPartitionsRequest) (kmsg.Response, error) {
 	return func(req *kmsg.DescribeTopicPartitionsRequest) (kmsg.Response, error) {
 		resp := req.ResponseKind().(*kmsg.DescribeTopicPartitionsResponse)
 		for _, asked := range req.Topics {
@@ -38,16 +39,16 @@ func topicRefused(code int16) func(*kmsg.DescribeTopicPartitionsRequest) (kmsg.R
 	}
 }
 
-func TestNoPlanWithoutTheTopics(t *testing.T) {
+func TestPlanFailsWithoutTopicMetadata(t *testing.T) {
 	for name, test := range map[string]struct {
 		answer func(*kmsg.DescribeTopicPartitionsRequest) (kmsg.Response, error)
 		code   string
 		says   string
 	}{
 		"no answer":   {func(*kmsg.DescribeTopicPartitionsRequest) (kmsg.Response, error) { return nil, errors.New("gone") }, "", `partition count of the topic "orders": `},
-		"no leader":   {topicRefused(kerr.LeaderNotAvailable.Code), "LEADER_NOT_AVAILABLE", `partition count of the topic "orders": cannot read the leaders`},
-		"may not":     {topicRefused(kerr.TopicAuthorizationFailed.Code), "NOT_AUTHORIZED", `the ACL DESCRIBE on the topic "orders"`},
-		"not a topic": {topicRefused(0), "REQUEST_FAILED", "the broker reported no partitions"},
+		"no leader":   {topicError(kerr.LeaderNotAvailable.Code), "LEADER_NOT_AVAILABLE", `partition count of the topic "orders": cannot read the leaders`},
+		"may not":     {topicError(kerr.TopicAuthorizationFailed.Code), "NOT_AUTHORIZED", `the ACL DESCRIBE on the topic "orders"`},
+		"not a topic": {topicError(0), "REQUEST_FAILED", "the broker reported no partitions"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -55,7 +56,7 @@ func TestNoPlanWithoutTheTopics(t *testing.T) {
 				partitionsOf(fake, "orders", test.answer)
 				got := fake.run(t, "-o", "json", "--timeout", "3s", "plan", "workers")
 				p := parse(t, got.stdout)
-				if got.code != exitFailed || p.Data != nil || len(p.Errors) != 1 || !strings.Contains(p.Errors[0]["message"], test.says) ||
+				if got.code != exit.Failure || p.Data != nil || len(p.Errors) != 1 || !strings.Contains(p.Errors[0]["message"], test.says) ||
 					test.code != "" && p.Errors[0]["code"] != test.code || strings.Contains(p.Errors[0]["message"], "SASL") {
 					t.Errorf("%+v", got)
 				}
@@ -65,16 +66,16 @@ func TestNoPlanWithoutTheTopics(t *testing.T) {
 	t.Run("a topic that was deleted", func(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			fake := newCluster(t)
-			partitionsOf(fake, "orders", topicRefused(kerr.UnknownTopicOrPartition.Code))
+			partitionsOf(fake, "orders", topicError(kerr.UnknownTopicOrPartition.Code))
 			got := fake.run(t, "plan", "workers")
-			if got.code != exitFound || !strings.Contains(got.stderr, "although members own 2 of its partitions") {
+			if got.code != exit.OK || !strings.Contains(got.stderr, "although members own 2 of its partitions") {
 				t.Errorf("%+v", got)
 			}
 		})
 	})
 }
 
-func TestLagOfWhatIsAnswered(t *testing.T) {
+func TestPlanWithPartialLag(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
 		producer := fake.NewClient(t, kgo.RecordPartitioner(kgo.ManualPartitioner()))
@@ -91,7 +92,7 @@ func TestLagOfWhatIsAnswered(t *testing.T) {
 			t.Errorf("%+v", got)
 		}
 
-		// Records that the group does not commit: what it lags is told by the end of the log.
+		// Without a committed offset, the lag comes from the log end offset.
 		for range 7 {
 			if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Partition: 1, Value: []byte("x")}).FirstErr(); err != nil {
 				t.Fatal(err)
@@ -107,7 +108,7 @@ func TestLagOfWhatIsAnswered(t *testing.T) {
 			return nil, nil, false
 		})
 		got := fake.run(t, plan...)
-		if got.code != exitFound || !strings.Contains(got.stderr, `the lag is unknown in 1 partitions of the topic "orders"`) || strings.Contains(got.stderr, "shard") {
+		if got.code != exit.OK || !strings.Contains(got.stderr, `the lag is unknown in 1 partitions of the topic "orders"`) || strings.Contains(got.stderr, "shard") {
 			t.Errorf("%+v", got)
 		}
 	})

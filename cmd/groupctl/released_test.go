@@ -13,19 +13,21 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 )
 
 var writeReleased = flag.String("write-released", "", "write the command line of today to this folder of testdata/released")
 
-// commandLine lists every command, flag and exit code, a line each, as scripts rely on them.
+// commandLine lists every command, flag and exit code, one per line.
 func commandLine() []string {
 	lines := []string{
-		fmt.Sprintf("exit %d found", exitFound), fmt.Sprintf("exit %d failed", exitFailed), fmt.Sprintf("exit %d usage", exitUsage),
-		fmt.Sprintf("exit %d not found", exitNotFound), fmt.Sprintf("exit %d behind", exitBehind), fmt.Sprintf("exit %d partial", exitPartial),
+		fmt.Sprintf("exit %d found", exit.OK), fmt.Sprintf("exit %d failed", exit.Failure), fmt.Sprintf("exit %d usage", exit.Usage),
+		fmt.Sprintf("exit %d not found", exit.NotFound), fmt.Sprintf("exit %d behind", exit.LimitExceeded), fmt.Sprintf("exit %d partial", exit.Partial),
 	}
-	s := &session{}
-	root := newRootCommand(s)
-	strict(s, root)
+	tree := commandTree()
+	tree.InitDefaultHelpCmd()
+	tree.InitDefaultCompletionCmd()
 	var list func(*cobra.Command)
 	list = func(c *cobra.Command) {
 		lines = append(lines, c.CommandPath())
@@ -36,13 +38,12 @@ func commandLine() []string {
 			list(child)
 		}
 	}
-	list(root)
+	list(tree)
 	slices.Sort(lines)
 	return lines
 }
 
-// A script that was written for an earlier version goes on working: its commands, flags, exit
-// codes and JSON fields are still there, and mean the same.
+// The commands, flags, exit codes and JSON fields of each release still exist unchanged.
 func TestScriptsOfEarlierVersionsWork(t *testing.T) {
 	if *writeReleased != "" {
 		folder := filepath.Join("testdata", "released", *writeReleased)
@@ -104,7 +105,7 @@ func readShape(t *testing.T, path string) any {
 	return shape
 }
 
-// missingFields lists what one shape has and the other has not, or has with another type.
+// missingFields lists the fields of was that are missing from is or have another type.
 func missingFields(at string, was, is any) (missing []string) {
 	switch was := was.(type) {
 	case map[string]any:

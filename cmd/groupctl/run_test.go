@@ -15,13 +15,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
 var update = flag.Bool("update", false, "rewrite the files in testdata")
 
-type printed struct {
+type envelope struct {
 	Schema           *string
 	ClusterID        *string `json:"clusterId"`
 	ObservedAt       time.Time
@@ -29,10 +29,10 @@ type printed struct {
 	Warnings, Errors []map[string]string
 }
 
-func parse(t *testing.T, out string) printed {
+func parse(t *testing.T, out string) envelope {
 	t.Helper()
 	decoder := json.NewDecoder(strings.NewReader(out))
-	var p printed
+	var p envelope
 	if err := decoder.Decode(&p); err != nil {
 		t.Fatalf("%v in %q", err, out)
 	}
@@ -57,7 +57,7 @@ func parse(t *testing.T, out string) printed {
 	return p
 }
 
-// shape reduces JSON to its names and kinds, so that it can be compared.
+// shape reduces JSON to its field names and types.
 func shape(v any) any {
 	switch v := v.(type) {
 	case map[string]any:
@@ -81,7 +81,7 @@ func shape(v any) any {
 	return fmt.Sprintf("%T", v)
 }
 
-func TestJSONKeepsItsShape(t *testing.T) {
+func TestJSONShapes(t *testing.T) {
 	for name, args := range map[string][]string{
 		"group-coordinator":  {"group", "coordinator", "workers"},
 		"group-describe":     {"group", "describe", "workers"},
@@ -97,7 +97,7 @@ func TestJSONKeepsItsShape(t *testing.T) {
 				fake := newCluster(t)
 				serveQuorum(t, fake.Cluster)
 				result := fake.run(t, append([]string{"-o", "json"}, args...)...)
-				if result.code != exitFound {
+				if result.code != exit.OK {
 					t.Fatalf("%+v", result)
 				}
 				p := parse(t, result.stdout)
@@ -149,7 +149,7 @@ func TestTablesAreAligned(t *testing.T) {
 			{[]string{"topic", "leaders", "orders"}, []string{"PREFERRED", "orders", "ok"}},
 		} {
 			result := fake.run(t, test.args...)
-			if result.code != exitFound {
+			if result.code != exit.OK {
 				t.Errorf("%v: %+v", test.args, result)
 			}
 			for _, want := range test.has {
@@ -187,19 +187,14 @@ func aligned(t *testing.T, table string) {
 	}
 }
 
-func TestDescribeNamesTheGroupInEachRowOnlyWhereThereAreSeveral(t *testing.T) {
+func TestDescribeOmitsTheGroupColumnForOneGroup(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
 		for _, partitions := range []string{"--partitions=false", "--partitions"} {
 			one := fake.run(t, "group", "describe", "workers", partitions)
-			if one.code != exitFound || strings.Count(one.stdout, "GROUP") != 1 || strings.Count(one.stdout, "workers") != 1 {
+			if one.code != exit.OK || strings.Count(one.stdout, "GROUP") != 1 || strings.Count(one.stdout, "workers") != 1 {
 				t.Errorf("%+v", one)
 			}
-		}
-		var b strings.Builder
-		groups := []inspect.Group{{Group: "a", Lag: &inspect.GroupLag{Partitions: []inspect.PartitionLag{{Topic: "t"}}}}, {Group: "b"}}
-		if err := writeTable(&b, false, func(t *table) { groupTables(t, groups, false) }); err != nil || !strings.Contains(b.String(), "\na      t      1 ") {
-			t.Errorf("%v\n%s", err, b.String())
 		}
 	})
 }
@@ -214,32 +209,32 @@ func TestExitCodes(t *testing.T) {
 			stderr string
 			data   bool
 		}{
-			{"group coordinator nobody", exitFound, "", true},
-			{"group coordinator secret", exitPartial, "DESCRIBE on the group", true},
-			{"group describe workers", exitFound, "", true},
-			{"group describe nobody", exitNotFound, `"nobody" does not exist`, false},
-			{"group describe nobody none", exitNotFound, `"none" does not exist`, false},
-			{"group describe workers nobody", exitPartial, `"nobody" does not exist`, true},
-			{"group describe secret", exitFailed, "not authorized", false},
-			{"group describe workers secret", exitPartial, "not authorized", true},
-			{"group list", exitFound, "", true},
-			{"group list --type share", exitFound, "", false},
-			{"group list --topic orders", exitFound, "", true},
-			{"group list --topic __consumer_offsets", exitFound, "", false},
-			{"group list --topic nothing", exitNotFound, `"nothing" does not exist`, false},
-			{"group list --type wrong", exitUsage, `unknown group type "wrong"`, false},
-			{"offsets dump nobody", exitNotFound, `no record of the group "nobody"`, false},
-			{"offsets dump workers --kind wrong", exitUsage, `unknown --kind "wrong"`, false},
-			{"offsets dump workers --since soon", exitUsage, "use a duration", false},
-			{"topic leaders", exitFound, "", true},
-			{"topic leaders orders", exitFound, "", true},
-			{"topic leaders nothing", exitNotFound, `"nothing" does not exist`, false},
-			{"topic leaders orders nothing", exitPartial, `"nothing" does not exist`, true},
-			{"topic leaders --offline", exitFound, "", false},
-			{"topic leaders --offline nothing", exitNotFound, `"nothing" does not exist`, false},
-			{"topic leaders --offline orders nothing", exitPartial, `"nothing" does not exist`, false},
-			{"cluster brokers", exitFound, "", true},
-			{"cluster controller", exitFailed, "DescribeQuorum", false},
+			{"group coordinator nobody", exit.OK, "", true},
+			{"group coordinator secret", exit.Partial, "DESCRIBE on the group", true},
+			{"group describe workers", exit.OK, "", true},
+			{"group describe nobody", exit.NotFound, `"nobody" does not exist`, false},
+			{"group describe nobody none", exit.NotFound, `"none" does not exist`, false},
+			{"group describe workers nobody", exit.Partial, `"nobody" does not exist`, true},
+			{"group describe secret", exit.Failure, "not authorized", false},
+			{"group describe workers secret", exit.Partial, "not authorized", true},
+			{"group list", exit.OK, "", true},
+			{"group list --type share", exit.OK, "", false},
+			{"group list --topic orders", exit.OK, "", true},
+			{"group list --topic __consumer_offsets", exit.OK, "", false},
+			{"group list --topic nothing", exit.NotFound, `"nothing" does not exist`, false},
+			{"group list --type wrong", exit.Usage, `unknown group type "wrong"`, false},
+			{"offsets dump nobody", exit.NotFound, `no record of the group "nobody"`, false},
+			{"offsets dump workers --kind wrong", exit.Usage, `unknown --kind "wrong"`, false},
+			{"offsets dump workers --since soon", exit.Usage, "use a duration", false},
+			{"topic leaders", exit.OK, "", true},
+			{"topic leaders orders", exit.OK, "", true},
+			{"topic leaders nothing", exit.NotFound, `"nothing" does not exist`, false},
+			{"topic leaders orders nothing", exit.Partial, `"nothing" does not exist`, true},
+			{"topic leaders --offline", exit.OK, "", false},
+			{"topic leaders --offline nothing", exit.NotFound, `"nothing" does not exist`, false},
+			{"topic leaders --offline orders nothing", exit.Partial, `"nothing" does not exist`, false},
+			{"cluster brokers", exit.OK, "", true},
+			{"cluster controller", exit.Failure, "DescribeQuorum", false},
 		} {
 			result := fake.run(t, append([]string{"-o", "json"}, strings.Fields(test.args)...)...)
 			if result.code != test.code {
@@ -253,21 +248,20 @@ func TestExitCodes(t *testing.T) {
 				t.Errorf("%s: data %v", test.args, p.Data)
 			}
 			plain := fake.run(t, strings.Fields(test.args)...)
-			if plain.code != test.code || (plain.stdout != "") != (test.code == exitFound || test.code == exitPartial) {
+			if plain.code != test.code || (plain.stdout != "") != (test.code == exit.OK || test.code == exit.Partial) {
 				t.Errorf("%s: as a table: %+v", test.args, plain)
 			}
-			if (test.code == exitFound) != (len(p.Errors) == 0) {
+			if (test.code == exit.OK) != (len(p.Errors) == 0) {
 				t.Errorf("%s: exit %d with errors %v", test.args, test.code, p.Errors)
 			}
 		}
 	})
 }
 
-// TestDescribeTellsUnknownOffsetsFromNone has a coordinator that may not show them.
-func TestDescribeTellsUnknownOffsetsFromNone(t *testing.T) {
+func TestDescribeDistinguishesUnknownOffsetsFromNone(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
-		shows := func(want string) ran {
+		shows := func(want string) outcome {
 			t.Helper()
 			result := fake.run(t, "group", "describe", "workers", "--partitions")
 			sums := fake.run(t, "group", "describe", "workers")
@@ -276,7 +270,7 @@ func TestDescribeTellsUnknownOffsetsFromNone(t *testing.T) {
 			}
 			return result
 		}
-		if result := shows("orders  2           -    -     2"); result.code != exitFound || !strings.Contains(result.stdout, "orders  0          -    none ") {
+		if result := shows("orders  2           -    -     2"); result.code != exit.OK || !strings.Contains(result.stdout, "orders  0          -    none ") {
 			t.Errorf("%+v", result)
 		}
 		fake.ControlKey(int16(kmsg.OffsetFetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
@@ -289,7 +283,7 @@ func TestDescribeTellsUnknownOffsetsFromNone(t *testing.T) {
 			}
 			return resp, nil, true
 		})
-		if result := shows("orders  2           -    -     2\n"); result.code != exitPartial || !strings.Contains(result.stdout, "orders  0          -    -  ") {
+		if result := shows("orders  2           -    -     2\n"); result.code != exit.Partial || !strings.Contains(result.stdout, "orders  0          -    -  ") {
 			t.Errorf("%+v", result)
 		}
 	})

@@ -11,10 +11,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// files writes files into a folder of the test's own and returns it.
+// files writes the contents to a temporary directory and returns its path.
 func files(t *testing.T, contents map[string]string) string {
 	t.Helper()
 	folder := t.TempDir()
@@ -26,7 +28,7 @@ func files(t *testing.T, contents map[string]string) string {
 	return folder
 }
 
-// inFolder puts the folder where an argument has "@".
+// inFolder splits args, and replaces each "@" with the directory.
 func inFolder(folder, args string) []string {
 	return strings.Fields(strings.ReplaceAll(args, "@", folder+"/"))
 }
@@ -40,7 +42,7 @@ func withPassword(password string) func(string) string {
 	}
 }
 
-func TestLoggingIn(t *testing.T) {
+func TestPasswordAuthentication(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		const password = `it's "my" p\w=1;`
 		fake := cluster{kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"), kfake.EnableSASL(),
@@ -59,37 +61,37 @@ func TestLoggingIn(t *testing.T) {
 			password string // in the environment
 			says     string
 		}{
-			"--sasl plain --user p --password-file @password":              {exitFound, "", "sent unencrypted"},
-			"--sasl PLAIN --user p":                                        {exitFound, password, "sent unencrypted"},
-			"--sasl scram-sha-256 --user s --password-file @password":      {exitFound, "", ""},
-			"--sasl scram-sha-512 --user l":                                {exitFound, password, ""},
-			"--config @plain":                                              {exitFound, "", "sent unencrypted"},
-			"--config @scram":                                              {exitFound, "", ""},
-			"--config @scram --sasl scram-sha-256 --user s":                {exitFound, password, ""},
-			"--config @scram --password-file @wrong":                       {exitFailed, "", "check the user, password"},
-			"--sasl scram-sha-512 --user l --password-file @wrong":         {exitFailed, password, "check the user, password"},
-			"--sasl scram-sha-512 --user nobody --password-file @password": {exitFailed, "", "check the user, password"},
-			"": {exitFailed, "", "whether"},
-			"--sasl scram-sha-512 --user l --password-file @nothing": {exitUsage, "", "no such file"},
-			"--sasl scram-sha-512":                           {exitUsage, password, "--user"},
-			"--sasl scram-sha-512 --user q":                  {exitUsage, "", passwordVariable},
-			"--sasl gssapi --user q":                         {exitUsage, password, `"GSSAPI" is not supported`},
-			"--user q":                                       {exitUsage, password, "--sasl"},
-			"--tls-ca @password":                             {exitUsage, "", "need --tls"},
-			"--tls --tls-ca @password":                       {exitUsage, "", "has no PEM certificate"},
-			"--tls --tls-cert @password":                     {exitUsage, "", "must be used together"},
-			"--tls --tls-cert @password --tls-key @password": {exitUsage, "", "invalid client certificate or key"},
-			"--config @nothing":                              {exitUsage, "", "no such file"},
-			"--config @password":                             {exitUsage, "", ""},
-			"--config @scram --user q":                       {exitUsage, "", passwordVariable},
+			"--sasl plain --user p --password-file @password":              {exit.OK, "", "sent unencrypted"},
+			"--sasl PLAIN --user p":                                        {exit.OK, password, "sent unencrypted"},
+			"--sasl scram-sha-256 --user s --password-file @password":      {exit.OK, "", ""},
+			"--sasl scram-sha-512 --user l":                                {exit.OK, password, ""},
+			"--config @plain":                                              {exit.OK, "", "sent unencrypted"},
+			"--config @scram":                                              {exit.OK, "", ""},
+			"--config @scram --sasl scram-sha-256 --user s":                {exit.OK, password, ""},
+			"--config @scram --password-file @wrong":                       {exit.Failure, "", "check the user, password"},
+			"--sasl scram-sha-512 --user l --password-file @wrong":         {exit.Failure, password, "check the user, password"},
+			"--sasl scram-sha-512 --user nobody --password-file @password": {exit.Failure, "", "check the user, password"},
+			"": {exit.Failure, "", "whether"},
+			"--sasl scram-sha-512 --user l --password-file @nothing": {exit.Usage, "", "no such file"},
+			"--sasl scram-sha-512":                           {exit.Usage, password, "--user"},
+			"--sasl scram-sha-512 --user q":                  {exit.Usage, "", passwordVariable},
+			"--sasl gssapi --user q":                         {exit.Usage, password, `"GSSAPI" is not supported`},
+			"--user q":                                       {exit.Usage, password, "--sasl"},
+			"--tls-ca @password":                             {exit.Usage, "", "need --tls"},
+			"--tls --tls-ca @password":                       {exit.Usage, "", "has no PEM certificate"},
+			"--tls --tls-cert @password":                     {exit.Usage, "", "must be used together"},
+			"--tls --tls-cert @password --tls-key @password": {exit.Usage, "", "invalid client certificate or key"},
+			"--config @nothing":                              {exit.Usage, "", "no such file"},
+			"--config @password":                             {exit.Usage, "", ""},
+			"--config @scram --user q":                       {exit.Usage, "", passwordVariable},
 		} {
-			if want.code == exitUsage && args == "--config @password" {
-				want.code, want.says = exitFailed, "whether" // a file of other properties is no login
+			if want.code == exit.Usage && args == "--config @password" {
+				want.code, want.says = exit.Failure, "whether" // unrelated properties configure no authentication
 			}
 			start := time.Now()
-			result := runIn(t, environment{getenv: withPassword(want.password), dial: fake.Dial},
+			result := runIn(t, session.Environment{Getenv: withPassword(want.password), Dial: fake.Dial},
 				append(inFolder(folder, args), "-b", fake.address(), "--timeout", "2s", "topic", "leaders")...)
-			if result.code != want.code || !strings.Contains(result.stderr, want.says) || want.code != exitFound && want.says == "" {
+			if result.code != want.code || !strings.Contains(result.stderr, want.says) || want.code != exit.OK && want.says == "" {
 				t.Errorf("%q: exit %d, want %d and %q: %+v", args, result.code, want.code, want.says, result)
 			}
 			if strings.Contains(result.stderr+result.stdout, `p\w=1`) || strings.Contains(result.stderr, "nothing like it") {
@@ -99,24 +101,23 @@ func TestLoggingIn(t *testing.T) {
 				t.Errorf("%q took %v", args, took)
 			}
 		}
-		// The file may say where the brokers are, too, and may be named by the environment.
-		if result := runIn(t, environment{dial: fake.Dial}, inFolder(folder, "--config @scram topic leaders")...); result.code != exitFound {
+		// The file can provide the bootstrap servers, and its path can come from the environment.
+		if result := runIn(t, session.Environment{Dial: fake.Dial}, inFolder(folder, "--config @scram topic leaders")...); result.code != exit.OK {
 			t.Errorf("%+v", result)
 		}
 		named := func(name string) string {
-			if name == configVariable {
+			if name == "GROUPCTL_CONFIG" {
 				return filepath.Join(folder, "scram")
 			}
 			return ""
 		}
-		if result := runIn(t, environment{getenv: named, dial: fake.Dial}, "topic", "leaders"); result.code != exitFound {
+		if result := runIn(t, session.Environment{Getenv: named, Dial: fake.Dial}, "topic", "leaders"); result.code != exit.OK {
 			t.Errorf("%+v", result)
 		}
 	})
 }
 
-// TestConnectingWithTLS goes over sockets, because the client makes the connection and what
-// secures it by one and the same option.
+// This test uses real sockets, because kgo cannot combine a custom dialer with DialTLSConfig.
 func TestConnectingWithTLS(t *testing.T) {
 	authority, other := kafkatest.NewAuthority(t), kafkatest.NewAuthority(t)
 	listener := func(hosts ...string) *tls.Config {
@@ -145,11 +146,11 @@ func TestConnectingWithTLS(t *testing.T) {
 		"mutual":    serve(kfake.TLS(mutual)),
 	}
 	certificate, key := authority.Issue(t, "client")
-	stranger, strangersKey := other.Issue(t, "stranger")
+	untrusted, untrustedKey := other.Issue(t, "stranger")
 	inline := func(pem []byte) string { return strings.ReplaceAll(strings.TrimSpace(string(pem)), "\n", "\\n\\\n ") }
 	folder := files(t, map[string]string{
 		"ca": string(authority.PEM), "other": string(other.PEM), "cert": string(certificate), "key": string(key),
-		"stranger": string(stranger), "strangersKey": string(strangersKey), "both": string(certificate) + string(key),
+		"stranger": string(untrusted), "strangersKey": string(untrustedKey), "both": string(certificate) + string(key),
 		"conf":   "security.protocol=SSL\nssl.truststore.type=PEM\nssl.truststore.location=ca\nssl.keystore.type=PEM\nssl.keystore.location=both\n",
 		"inline": "security.protocol=SSL\nssl.truststore.type=PEM\nssl.truststore.certificates=" + inline(authority.PEM) + "\n",
 		"any":    "security.protocol=SSL\nssl.truststore.type=PEM\nssl.truststore.location=ca\nssl.endpoint.identification.algorithm=\n",
@@ -161,31 +162,31 @@ func TestConnectingWithTLS(t *testing.T) {
 		code     int
 		says     string
 	}{
-		{"tls", "--tls --tls-ca @ca", exitFound, ""},
-		{"tls", "--config @conf", exitFound, ""},
-		{"tls", "--config @inline", exitFound, ""},
-		{"tls", "--tls --tls-ca @other", exitFailed, "does not trust"},
-		{"tls", "--tls", exitFailed, "does not trust"},
-		{"tls", "", exitFailed, "whether"},
-		{"elsewhere", "--tls --tls-ca @ca", exitFailed, "127.0.0.1"},
-		{"elsewhere", "--config @any", exitFound, ""},
-		{"elsewhere", "--config @anyBad", exitFailed, "certificate"},
-		{"mutual", "--tls --tls-ca @ca --tls-cert @cert --tls-key @key", exitFound, ""},
-		{"mutual", "--config @conf", exitFound, ""},
-		{"mutual", "--tls --tls-ca @ca --tls-cert @both --tls-key @both", exitFound, ""},
-		{"mutual", "--tls --tls-ca @ca", exitFailed, "check the client certificate"},
-		{"mutual", "--tls --tls-ca @ca --tls-cert @stranger --tls-key @strangersKey", exitFailed, "certificate"},
-		{"plain", "--tls --tls-ca @ca", exitFailed, "whether"},
-		{"plain", "--tls --tls-ca @ca --sasl plain --user p --password-file @ca", exitFailed, "whether"},
-		{"tls", "--config @notype", exitFound, ""},
+		{"tls", "--tls --tls-ca @ca", exit.OK, ""},
+		{"tls", "--config @conf", exit.OK, ""},
+		{"tls", "--config @inline", exit.OK, ""},
+		{"tls", "--tls --tls-ca @other", exit.Failure, "does not trust"},
+		{"tls", "--tls", exit.Failure, "does not trust"},
+		{"tls", "", exit.Failure, "whether"},
+		{"elsewhere", "--tls --tls-ca @ca", exit.Failure, "127.0.0.1"},
+		{"elsewhere", "--config @any", exit.OK, ""},
+		{"elsewhere", "--config @anyBad", exit.Failure, "certificate"},
+		{"mutual", "--tls --tls-ca @ca --tls-cert @cert --tls-key @key", exit.OK, ""},
+		{"mutual", "--config @conf", exit.OK, ""},
+		{"mutual", "--tls --tls-ca @ca --tls-cert @both --tls-key @both", exit.OK, ""},
+		{"mutual", "--tls --tls-ca @ca", exit.Failure, "check the client certificate"},
+		{"mutual", "--tls --tls-ca @ca --tls-cert @stranger --tls-key @strangersKey", exit.Failure, "certificate"},
+		{"plain", "--tls --tls-ca @ca", exit.Failure, "whether"},
+		{"plain", "--tls --tls-ca @ca --sasl plain --user p --password-file @ca", exit.Failure, "whether"},
+		{"tls", "--config @notype", exit.OK, ""},
 	} {
 		t.Run(test.to+" "+test.args, func(t *testing.T) {
 			t.Parallel()
 			timeout := "1m"
 			if test.to == "plain" {
-				timeout = "1s" // a listener without TLS leaves the handshake unanswered
+				timeout = "1s" // a plaintext listener never completes the handshake
 			}
-			result := runIn(t, environment{}, append(inFolder(folder, test.args), "-b", addresses[test.to], "--timeout", timeout, "topic", "leaders")...)
+			result := runIn(t, session.Environment{}, append(inFolder(folder, test.args), "-b", addresses[test.to], "--timeout", timeout, "topic", "leaders")...)
 			if result.code != test.code || !strings.Contains(result.stderr, test.says) {
 				t.Errorf("want exit %d and %q: %+v", test.code, test.says, result)
 			}

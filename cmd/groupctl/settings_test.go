@@ -9,10 +9,14 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kfake"
+
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/settings"
 )
 
-// TestWhichSettingCounts asks one of several clusters, each of which has a topic of its own.
-func TestWhichSettingCounts(t *testing.T) {
+// Each source names a different cluster, identified by its topic.
+func TestSettingPrecedence(t *testing.T) {
 	names := []string{"flag", "environment", "profile", "file"}
 	addresses := make([]string, 0, 2*len(names))
 	for _, name := range names {
@@ -40,12 +44,12 @@ func TestWhichSettingCounts(t *testing.T) {
 		{"", map[string]string{"GROUPCTL_PROFILE": "brokers"}, "profile"},
 		{"--profile brokers", map[string]string{"GROUPCTL_PROFILE": "missing"}, "profile"},
 		{"--profile both", nil, "profile"},
-		// A client configuration ranks as the place that names it.
+		// A client configuration has the precedence of the source that names it.
 		{"--config @conf --profile brokers", map[string]string{brokers: "ENVIRONMENT"}, "file"},
 		{"-b FLAG --config @conf", nil, "flag"},
 		{"--profile brokers", map[string]string{config: "@conf"}, "file"},
 		{"", map[string]string{brokers: "ENVIRONMENT", config: "@conf"}, "environment"},
-		// So does what it says of security.
+		// So do its security settings.
 		{"--config @conf", map[string]string{"GROUPCTL_TLS": "true"}, "file"},
 		{"--profile tls", map[string]string{config: "@conf"}, "file"},
 		{"--profile file --tls=false", nil, "file"},
@@ -57,14 +61,14 @@ func TestWhichSettingCounts(t *testing.T) {
 			}
 			return strings.ReplaceAll(cluster.Replace(test.environment[name]), "@", folder+"/")
 		}
-		result := runIn(t, environment{getenv: getenv}, append(inFolder(folder, cluster.Replace(test.args)), "topic", "leaders")...)
-		if result.code != exitFound || !strings.Contains(result.stdout, "of-"+test.asked) {
+		result := runIn(t, session.Environment{Getenv: getenv}, append(inFolder(folder, cluster.Replace(test.args)), "topic", "leaders")...)
+		if result.code != exit.OK || !strings.Contains(result.stdout, "of-"+test.asked) {
 			t.Errorf("%s with %v does not ask the cluster of the %s: %+v", test.args, test.environment, test.asked, result)
 		}
 	}
 }
 
-func TestSettingsOfACommand(t *testing.T) {
+func TestCommandSettings(t *testing.T) {
 	profiles := files(t, map[string]string{"profiles": "[p]\ngroup-list-type=profiled\ntimeout=-2s\n"}) + "/profiles"
 	for _, test := range []struct {
 		args        string
@@ -85,34 +89,34 @@ func TestSettingsOfACommand(t *testing.T) {
 			}
 			return test.environment[name]
 		}
-		result := runIn(t, environment{getenv: getenv}, append([]string{"-b", "127.0.0.1:1"}, strings.Fields(test.args)...)...)
-		if result.code != exitUsage || !strings.Contains(result.stderr, test.says) {
+		result := runIn(t, session.Environment{Getenv: getenv}, append([]string{"-b", "127.0.0.1:1"}, strings.Fields(test.args)...)...)
+		if result.code != exit.Usage || !strings.Contains(result.stderr, test.says) {
 			t.Errorf("%s with %v: %+v, not %q", test.args, test.environment, result, test.says)
 		}
 	}
 }
 
-func TestHelpAndCompletionWorkWhateverIsSet(t *testing.T) {
+func TestHelpAndCompletionIgnoreInvalidSettings(t *testing.T) {
 	getenv := func(name string) string {
 		return map[string]string{"GROUPCTL_PROFILE": "missing", "GROUPCTL_TIMEOUT": "soon"}[name]
 	}
 	for _, args := range []string{"--help", "help watch", "watch --help", "completion bash", "__complete watch gr"} {
-		if result := runIn(t, environment{getenv: getenv}, strings.Fields(args)...); result.code != exitFound || result.stdout == "" {
+		if result := runIn(t, session.Environment{Getenv: getenv}, strings.Fields(args)...); result.code != exit.OK || result.stdout == "" {
 			t.Errorf("%s: %+v", args, result)
 		}
 	}
 }
 
-func TestNamesOfProfilesAreCompleted(t *testing.T) {
+func TestProfileCompletion(t *testing.T) {
 	profiles := files(t, map[string]string{"profiles": "[prod]\ntimeout=1s\n[dev]\n"}) + "/profiles"
 	getenv := func(name string) string { return map[string]string{profilesVariable: profiles}[name] }
-	result := runIn(t, environment{getenv: getenv}, "__complete", "topic", "leaders", "--profile", "")
+	result := runIn(t, session.Environment{Getenv: getenv}, "__complete", "topic", "leaders", "--profile", "")
 	if got := strings.Fields(result.stdout); !slices.Equal(got, []string{"dev", "prod", ":4"}) {
 		t.Errorf("%+v", result)
 	}
 }
 
-func TestReadOnlyForbidsWhateverActs(t *testing.T) {
+func TestReadOnlyRejectsChanges(t *testing.T) {
 	profiles := files(t, map[string]string{"profiles": "[prod]\nread-only=true\nbootstrap-server=127.0.0.1:1\n"}) + "/profiles"
 	getenv := func(name string) string { return map[string]string{profilesVariable: profiles}[name] }
 	for _, args := range []string{
@@ -120,50 +124,56 @@ func TestReadOnlyForbidsWhateverActs(t *testing.T) {
 		"demo --brokers 127.0.0.1:1", "demo -b 127.0.0.1:1",
 	} {
 		for _, by := range []string{"--profile prod", "--read-only"} {
-			result := runIn(t, environment{getenv: getenv}, strings.Fields(by+" "+args)...)
-			if result.code != exitUsage || !strings.Contains(result.stderr, "this command would change the cluster") {
+			result := runIn(t, session.Environment{Getenv: getenv}, strings.Fields(by+" "+args)...)
+			if result.code != exit.Usage || !strings.Contains(result.stderr, "this command would change the cluster") {
 				t.Errorf("%s %s: %+v", by, args, result)
 			}
 		}
 	}
 	for _, args := range []string{"--profile prod elect preferred", "--profile prod --read-only=false elect preferred --execute"} {
-		if result := runIn(t, environment{getenv: getenv}, strings.Fields(args)...); result.code != exitFailed {
+		if result := runIn(t, session.Environment{Getenv: getenv}, strings.Fields(args)...); result.code != exit.Failure {
 			t.Errorf("%s does not ask the broker: %+v", args, result)
 		}
 	}
 }
 
-// A flag that acts is given on the command line or not at all.
-func TestNothingActsBecauseOfAVariable(t *testing.T) {
-	all := func(string) string { return "true" }
-	s := &session{environment: environment{getenv: all}}
-	root := newRootCommand(s)
+func TestMutatingFlagsIgnoreTheEnvironment(t *testing.T) {
+	tree := commandTree()
 	for _, path := range [][]string{{"elect", "preferred"}, {"elect", "unclean"}, {"group", "coordinator"}, {"group", "reset"}, {"group", "delete"}, {"group", "delete-offsets"}, {"group", "remove-member"}} {
-		command, _, err := root.Find(path)
+		command, _, err := tree.Find(path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		names := fillable(command)
-		for _, name := range append([]string{"topic", "instance", "member", "to", "by", "undo", "save"}, actingFlags...) {
-			if slices.Contains(names, name) {
-				t.Errorf("%v takes --%s from the environment", path, name)
+		if err := command.ParseFlags(nil); err != nil {
+			t.Fatal(err)
+		}
+		err = settings.New(func(variable string) string {
+			for _, flag := range []string{"TOPIC", "INSTANCE", "MEMBER", "TO", "BY", "UNDO", "SAVE", "EXECUTE", "RECORDS_MAY_BE_LOST", "CREATE_INTERNAL_TOPIC"} {
+				if strings.HasSuffix(variable, "_"+flag) {
+					t.Errorf("%v reads %s, want that flag only on the command line", path, variable)
+				}
 			}
+			return ""
+		}).Fill(command)
+		if err != nil {
+			t.Fatal(err)
 		}
 	}
 }
 
-func TestEachFlagHasAVariableOfItsOwn(t *testing.T) {
-	root := newRootCommand(&session{})
+func TestVariableNamesAreUnique(t *testing.T) {
+	tree := commandTree()
 	owners := map[string]string{passwordVariable: "the password", profilesVariable: "the file with the profiles"}
 	count := 0
 	var visit func(*cobra.Command)
 	visit = func(command *cobra.Command) {
 		command.LocalFlags().VisitAll(func(flag *pflag.Flag) {
-			if !isSetting(flag) {
+			name := settings.Variable(command, flag)
+			if name == "" {
 				return
 			}
 			count++
-			name, owner := variableOf(settingName(command, flag)), command.CommandPath()+" --"+flag.Name
+			owner := command.CommandPath() + " --" + flag.Name
 			if other := owners[name]; other != "" {
 				t.Errorf("%s is for %s and for %s", name, other, owner)
 			}
@@ -173,13 +183,13 @@ func TestEachFlagHasAVariableOfItsOwn(t *testing.T) {
 			visit(child)
 		}
 	}
-	visit(root)
+	visit(tree)
 	if count < 50 {
 		t.Errorf("only %d flags were seen: %q", count, slices.Sorted(maps.Keys(owners)))
 	}
 }
 
-func TestProfilesThatCannotBeRead(t *testing.T) {
+func TestInvalidProfiles(t *testing.T) {
 	for text, says := range map[string]string{
 		"[prod]\npassword=hunter2":             "line 2 contains a password, and profiles must not contain secrets",
 		"[prod]\nhunter2=x":                    "line 2 has an unknown setting",
@@ -192,8 +202,11 @@ func TestProfilesThatCannotBeRead(t *testing.T) {
 		"[prod]\n[prod]":                       "line 2 is an invalid or duplicate profile header",
 		"[prod]\ntimeout=1s\ntimeout=hunter2":  "line 3 sets timeout a second time",
 	} {
-		if got, err := parseProfiles(text, settings(newRootCommand(&session{}))); err == nil || !strings.Contains(err.Error(), says) || strings.Contains(err.Error(), "hunter2") {
-			t.Errorf("%q: %v, %v", text, got, err)
+		profiles := files(t, map[string]string{"profiles": text}) + "/profiles"
+		getenv := func(name string) string { return map[string]string{profilesVariable: profiles}[name] }
+		result := runIn(t, session.Environment{Getenv: getenv}, "--profile", "prod", "topic", "leaders")
+		if result.code != exit.Usage || !strings.Contains(result.stderr, says) || strings.Contains(result.stderr, "hunter2") {
+			t.Errorf("%+v", result)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/internal/testutil/growthtest"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
@@ -29,7 +30,7 @@ func TestTenTimesTheMembersTakeTenTimesTheWork(t *testing.T) {
 					kafkatest.WriteLog(t, fake.Cluster, inspect.OffsetsPartition("group-0", 50), history(members)...)
 					work.During(func() {
 						result := fake.run(t, args...)
-						if result.code != exitFound {
+						if result.code != exit.OK {
 							t.Errorf("%+v", result)
 						}
 						work.Add("bytes printed", len(result.stdout))
@@ -40,8 +41,8 @@ func TestTenTimesTheMembersTakeTenTimesTheWork(t *testing.T) {
 	}
 }
 
-// history is what the log has of ten generations of a group. One by one its members are away, and once
-// all are replaced.
+// history returns ten generations of a group. A different member is missing from each, and one
+// generation replaces all members.
 func history(members int) []kgo.Record {
 	var records []kgo.Record
 	for generation := range int32(10) {

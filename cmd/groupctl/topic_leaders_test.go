@@ -9,11 +9,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// serveLeaders makes the partitions 0 to 4 of "orders" well, not led by the preferred
-// broker, under-replicated, under their min.insync.replicas, and offline.
+// serveLeaders returns a cluster in which partitions 0 to 4 of "orders" are healthy, not on their
+// preferred leader, under-replicated, below min.insync.replicas, and offline.
 func serveLeaders(t *testing.T) cluster {
 	t.Helper()
 	fake := cluster{kafkatest.NewCluster(t, kfake.ClusterID("fake"))}
@@ -40,7 +41,7 @@ func serveLeaders(t *testing.T) cluster {
 	return fake
 }
 
-func TestLeadersThatAreAskedFor(t *testing.T) {
+func TestLeaderFilters(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := serveLeaders(t)
 		for flags, want := range map[string]string{
@@ -60,24 +61,24 @@ func TestLeadersThatAreAskedFor(t *testing.T) {
 					got = append(got, cells[1]+" "+cells[len(cells)-1])
 				}
 			}
-			if result.code != exitFound || strings.Join(got, ",") != want {
+			if result.code != exit.OK || strings.Join(got, ",") != want {
 				t.Errorf("%q: %v, want %s: %+v", flags, got, want, result)
 			}
 		}
 	})
 }
 
-func TestLeadersWhoseMinISRMayNotBeRead(t *testing.T) {
+func TestLeadersWithoutDescribeConfigsPermission(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := serveLeaders(t)
 		fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeConfigs}, Err: kerr.TopicAuthorizationFailed, Count: -1})
-		for flags, code := range map[string]int{"": exitFound, "--offline": exitFound, "--under-min-isr": exitPartial} {
+		for flags, code := range map[string]int{"": exit.OK, "--offline": exit.OK, "--under-min-isr": exit.Partial} {
 			result := fake.run(t, append([]string{"-o", "json", "topic", "leaders"}, strings.Fields(flags)...)...)
 			p := parse(t, result.stdout)
 			if result.code != code || len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0]["message"], "DESCRIBE_CONFIGS") {
 				t.Errorf("%q: %+v", flags, result)
 			}
-			if code == exitPartial && (fmt.Sprint(p.Data) != "[]" || p.Errors[0]["code"] != "MIN_ISR_UNKNOWN") {
+			if code == exit.Partial && (fmt.Sprint(p.Data) != "[]" || p.Errors[0]["code"] != "MIN_ISR_UNKNOWN") {
 				t.Errorf("%q: %+v", flags, result)
 			}
 		}
@@ -89,7 +90,7 @@ func TestMonitoringCommandsFailWhileAListedBrokerIsDown(t *testing.T) {
 		fake := serveLeaders(t)
 		fake.Refuse(2)
 		for command, want := range map[string]int{
-			"topic leaders": exitFound, "topic leaders --offline --under-min-isr": exitPartial, "cluster brokers": exitPartial,
+			"topic leaders": exit.OK, "topic leaders --offline --under-min-isr": exit.Partial, "cluster brokers": exit.Partial,
 		} {
 			result := fake.run(t, strings.Fields(command)...)
 			if result.code != want || !strings.Contains(result.stderr, "broker 2 is listed as") {

@@ -8,10 +8,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/cmd/root"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-func TestBrokersThatDoNotAnswer(t *testing.T) {
+func TestUnresponsiveBrokers(t *testing.T) {
 	const address = "kafka:9092"
 	for name, dial := range kafkatest.BadNetworks() {
 		for _, command := range []string{"group coordinator x", "group describe x", "cluster brokers", "cluster controller", "topic leaders", "group list", "group explain x --for 1s", "offsets dump x", "plan x", "impact --brokers-down 1", "elect preferred --execute", "dead-letters list x", "dead-letters replay x --execute"} {
@@ -22,7 +25,7 @@ func TestBrokersThatDoNotAnswer(t *testing.T) {
 						limit += time.Second
 					}
 					start := time.Now()
-					result := runIn(t, environment{dial: dial}, append([]string{"-b", address, "-o", "json", "--timeout", "500ms"}, strings.Fields(command)...)...)
+					result := runIn(t, session.Environment{Dial: dial}, append([]string{"-b", address, "-o", "json", "--timeout", "500ms"}, strings.Fields(command)...)...)
 					if took := time.Since(start); took > limit {
 						t.Errorf("took %v", took)
 					}
@@ -33,7 +36,7 @@ func TestBrokersThatDoNotAnswer(t *testing.T) {
 	}
 	t.Run("watch", func(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
-			// Where looks fail for two seconds, it is known why.
+			// After polls have failed for two seconds, the error includes the cause.
 			hangUp := func(context.Context, string, string) (net.Conn, error) {
 				client, server := net.Pipe()
 				go func() {
@@ -42,8 +45,8 @@ func TestBrokersThatDoNotAnswer(t *testing.T) {
 				}()
 				return client, nil
 			}
-			result := runIn(t, environment{dial: hangUp}, "-b", address, "--timeout", "6s", "watch")
-			if result.code != exitFailed || !strings.Contains(result.stderr, "requires TLS or SASL") || strings.Count(result.stderr, "\n") != 1 {
+			result := runIn(t, session.Environment{Dial: hangUp}, "-b", address, "--timeout", "6s", "watch")
+			if result.code != exit.Failure || !strings.Contains(result.stderr, "requires TLS or SASL") || strings.Count(result.stderr, "\n") != 1 {
 				t.Errorf("%+v", result)
 			}
 		})
@@ -58,8 +61,8 @@ func TestBrokersThatDoNotAnswer(t *testing.T) {
 				}
 				return fake.Dial(ctx, network, to)
 			}
-			result := runIn(t, environment{dial: dial}, "-b", address+","+fake.ListenAddrs()[0], "--timeout", "4s", "topic", "leaders", "orders")
-			if result.code != exitFound {
+			result := runIn(t, session.Environment{Dial: dial}, "-b", address+","+fake.ListenAddrs()[0], "--timeout", "4s", "topic", "leaders", "orders")
+			if result.code != exit.OK {
 				t.Errorf("%+v", result)
 			}
 		})
@@ -67,17 +70,17 @@ func TestBrokersThatDoNotAnswer(t *testing.T) {
 	t.Run("with all the time of the world", func(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			result := runArgs(t, "-b", address, "--timeout", "1000h", "topic", "leaders")
-			if result.code != exitFailed || !strings.Contains(result.stderr, "no broker responded at "+address) {
+			if result.code != exit.Failure || !strings.Contains(result.stderr, "no broker responded at "+address) {
 				t.Errorf("%+v", result)
 			}
 		})
 	})
 }
 
-func checkUnreachable(t *testing.T, result ran, address string) {
+func checkUnreachable(t *testing.T, result outcome, address string) {
 	t.Helper()
 	p := parse(t, result.stdout)
-	if result.code != exitFailed || p.Data != nil || len(p.Errors) != 1 || p.Errors[0]["code"] != "BROKER_UNREACHABLE" || !strings.Contains(p.Errors[0]["message"], address) {
+	if result.code != exit.Failure || p.Data != nil || len(p.Errors) != 1 || p.Errors[0]["code"] != "BROKER_UNREACHABLE" || !strings.Contains(p.Errors[0]["message"], address) {
 		t.Errorf("%+v", result)
 	}
 	if strings.Count(result.stderr, "\n") != 1 || strings.Contains(result.stderr, "goroutine") {
@@ -85,18 +88,18 @@ func checkUnreachable(t *testing.T, result ran, address string) {
 	}
 }
 
-// TestSocketsAtWhichThereIsNoBroker has the same on the network of this machine.
-func TestSocketsAtWhichThereIsNoBroker(t *testing.T) {
+// This test uses real loopback sockets.
+func TestListenersThatAreNotBrokers(t *testing.T) {
 	for name, address := range kafkatest.BadBrokers(t) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			checkUnreachable(t, runIn(t, environment{}, "-b", address, "-o", "json", "--timeout", "1s", "topic", "leaders"), address)
+			checkUnreachable(t, runIn(t, session.Environment{}, "-b", address, "-o", "json", "--timeout", "1s", "topic", "leaders"), address)
 		})
 	}
 }
 
-// TestInterruptedWhileNobodyAnswers: every command ends at once.
-func TestInterruptedWhileNobodyAnswers(t *testing.T) {
+// Every command returns immediately.
+func TestInterruptWhileBrokersAreUnresponsive(t *testing.T) {
 	const address = "kafka:9092"
 	for _, command := range []string{
 		"group coordinator x", "group coordinator x --transactional-id", "group describe x", "group list", "group explain x --for 1m", "offsets dump x",
@@ -109,14 +112,14 @@ func TestInterruptedWhileNobodyAnswers(t *testing.T) {
 				time.AfterFunc(interrupted, cancel)
 				var stdout, stderr bytes.Buffer
 				start := time.Now()
-				code := run(ctx, append([]string{"-b", address, "--timeout", "1m"}, strings.Fields(command)...),
-					environment{stdout: &stdout, stderr: &stderr, getenv: func(string) string { return "" }, dial: kafkatest.BadNetworks()["says nothing"]})
+				code := root.Run(ctx, append([]string{"-b", address, "--timeout", "1m"}, strings.Fields(command)...),
+					session.Environment{Stdout: &stdout, Stderr: &stderr, Getenv: func(string) string { return "" }, Dial: kafkatest.BadNetworks()["says nothing"]})
 				if took := time.Since(start); took != interrupted {
 					t.Errorf("it took %v", took)
 				}
-				want, says := exitFailed, "canceled before a broker responded at "+address
+				want, says := exit.Failure, "canceled before a broker responded at "+address
 				if command == "watch" {
-					want, says = exitFound, "" // it is how it ends
+					want, says = exit.OK, "" // an interrupt is the normal way to stop
 				}
 				if code != want || !strings.Contains(stderr.String(), says) {
 					t.Errorf("code %d: %s", code, stderr.String())

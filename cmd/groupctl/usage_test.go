@@ -3,14 +3,27 @@ package main
 import (
 	"bytes"
 	"errors"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
 
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/cmd/root"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/connection"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
+
+func TestManNeedsADirectory(t *testing.T) {
+	for _, args := range [][]string{{"man"}, {"man", ""}, {"man", "a", "b"}} {
+		if result := runArgs(t, args...); result.code != exit.Usage || !strings.Contains(result.stderr, "needs one directory") {
+			t.Errorf("%q: %+v", args, result)
+		}
+	}
+}
 
 func TestUsage(t *testing.T) {
 	for _, test := range []struct {
@@ -124,39 +137,39 @@ func TestUsage(t *testing.T) {
 	} {
 		t.Run(test.args, func(t *testing.T) {
 			result := runArgs(t, strings.Fields(test.args)...)
-			if result.code != exitUsage || result.stdout != "" || strings.Count(result.stderr, "\n") != 1 || !strings.Contains(result.stderr, test.says) {
+			if result.code != exit.Usage || result.stdout != "" || strings.Count(result.stderr, "\n") != 1 || !strings.Contains(result.stderr, test.says) {
 				t.Errorf("%+v", result)
 			}
-			// With -o json at the front, the same comes as an envelope.
+			// With -o json, the error is also printed as an envelope.
 			if strings.Contains(test.args, "-o") {
 				return
 			}
 			result = runArgs(t, append([]string{"-o", "json"}, strings.Fields(test.args)...)...)
 			p := parse(t, result.stdout)
-			if result.code != exitUsage || len(p.Errors) != 1 || p.Errors[0]["code"] != "USAGE" || p.Data != nil {
+			if result.code != exit.Usage || len(p.Errors) != 1 || p.Errors[0]["code"] != "USAGE" || p.Data != nil {
 				t.Errorf("%+v", result)
 			}
 		})
 	}
 }
 
-func TestUsageErrorsComeAsJSONWhereverTheFlagIs(t *testing.T) {
+func TestUsageErrorsHonorJSONOutputInAnyPosition(t *testing.T) {
 	for _, args := range []string{
 		"--frob -o json", "group describe -o=json", "--frob --output json", "--frob --output=json", "--frob -ojson",
 		"-b x --frob -o table -o json", "group describe -o json", "help nosuch -o json",
 	} {
-		if result := runArgs(t, strings.Fields(args)...); result.code != exitUsage || len(parse(t, result.stdout).Errors) != 1 {
+		if result := runArgs(t, strings.Fields(args)...); result.code != exit.Usage || len(parse(t, result.stdout).Errors) != 1 {
 			t.Errorf("%s: %+v", args, result)
 		}
 	}
-	if result := runArgs(t, "cluster", "controller", "--zookeeper", "x", "--watch", "-o", "json"); result.code != exitUsage || !strings.Contains(result.stderr, "use -o jsonl") {
+	if result := runArgs(t, "cluster", "controller", "--zookeeper", "x", "--watch", "-o", "json"); result.code != exit.Usage || !strings.Contains(result.stderr, "use -o jsonl") {
 		t.Errorf("%+v", result)
 	}
 	for _, args := range []string{
 		"--frob -- -o json", "group describe -o json --output=table", "--frob -o json --output=table", "--frob -ojson -o=table",
 		"-b -o json group", "--frob -b -o json", "--frob --timeout --output=json -x", "--frob -o",
 	} {
-		if result := runArgs(t, strings.Fields(args)...); result.code != exitUsage || result.stdout != "" {
+		if result := runArgs(t, strings.Fields(args)...); result.code != exit.Usage || result.stdout != "" {
 			t.Errorf("%s: %+v", args, result)
 		}
 	}
@@ -172,53 +185,41 @@ func TestHelpAndCompletion(t *testing.T) {
 		"completion zsh":        "#compdef groupctl",
 		"__complete group desc": "describe",
 	} {
-		if result := runArgs(t, strings.Fields(args)...); result.code != exitFound || !strings.Contains(result.stdout, want) {
+		if result := runArgs(t, strings.Fields(args)...); result.code != exit.OK || !strings.Contains(result.stdout, want) {
 			t.Errorf("%s: exit %d, stderr %q, no %q in\n%s", args, result.code, result.stderr, want, result.stdout)
 		}
 	}
 }
 
-func TestErrorsThatCobraMakesAreUsage(t *testing.T) {
-	if result := runArgs(t, "__complete"); result.code != exitUsage || !strings.Contains(result.stderr, "requires at least 1 arg") || strings.Count(result.stderr, "\n") != 1 {
+func TestCobraErrorsAreUsageErrors(t *testing.T) {
+	if result := runArgs(t, "__complete"); result.code != exit.Usage || !strings.Contains(result.stderr, "requires at least 1 arg") || strings.Count(result.stderr, "\n") != 1 {
 		t.Errorf("%+v", result)
 	}
 }
 
-// full is a disk without space.
-type full struct{}
+// fullDisk fails every write.
+type fullDisk struct{}
 
-func (full) Write([]byte) (int, error) { return 0, errors.New("no space left\x1b[31m") }
+func (fullDisk) Write([]byte) (int, error) { return 0, errors.New("no space left\x1b[31m") }
 
-func TestWhatCannotBeWrittenIsAFailure(t *testing.T) {
+func TestWriteErrorsAreFailures(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
 		for _, args := range []string{"--help", "help", "help topic", "completion bash", "completion fish", "__complete group desc", "topic leaders", "topic leaders -o json", "group describe workers"} {
 			var stderr bytes.Buffer
-			code := run(t.Context(), append([]string{"-b", fake.address()}, strings.Fields(args)...), environment{stdout: full{}, stderr: &stderr, getenv: func(string) string { return "" }, dial: fake.Dial})
-			if code != exitFailed || !strings.Contains(stderr.String(), `no space left\x1b[31m`) || strings.Contains(stderr.String(), "\x1b") {
+			code := root.Run(t.Context(), append([]string{"-b", fake.address()}, strings.Fields(args)...), session.Environment{Stdout: fullDisk{}, Stderr: &stderr, Getenv: func(string) string { return "" }, Dial: fake.Dial})
+			if code != exit.Failure || !strings.Contains(stderr.String(), `no space left\x1b[31m`) || strings.Contains(stderr.String(), "\x1b") {
 				t.Errorf("%s: exit %d, stderr %q", args, code, stderr.String())
 			}
 		}
 	})
 }
 
-func TestAddresses(t *testing.T) {
-	got, err := addresses([]string{" a ", "", "b:9092", "10.0.0.1:1", "::1", "[::1]", "[::1]:65535", "grüße:1"})
-	if want := []string{"a", "b:9092", "10.0.0.1:1", "::1", "[::1]", "[::1]:65535", "grüße:1"}; err != nil || !slices.Equal(got, want) {
-		t.Errorf("%v, %v", got, err)
-	}
-	for _, bad := range []string{"a:", "a:9092x", "a:65536", "a:-1", "a:+1", "a:0", ":1", "a b:1", "a:1:2", "[::1", "[::1]x", "[::1]9", "[a]:1", "u@a:1", "http://a"} {
-		if got, err := addresses([]string{bad}); err == nil {
-			t.Errorf("%q is taken for %q", bad, got)
-		}
-	}
-}
-
 func TestNamesThatLookLikeFlags(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
 		result := fake.run(t, "-o", "json", "group", "coordinator", "--", "-a", "--help", "", "two words", "☕")
-		if result.code != exitFound {
+		if result.code != exit.OK {
 			t.Fatalf("%+v", result)
 		}
 		var got []string
@@ -231,19 +232,19 @@ func TestNamesThatLookLikeFlags(t *testing.T) {
 	})
 }
 
-func TestTheBrokersMayComeFromTheEnvironment(t *testing.T) {
+func TestBootstrapServerFromTheEnvironment(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
 		getenv := func(name string) string {
-			if name == bootstrapVariable {
+			if name == connection.BootstrapVariable {
 				return fake.address()
 			}
 			return ""
 		}
-		if result := runIn(t, environment{getenv: getenv, dial: fake.Dial}, "topic", "leaders"); result.code != exitFound {
+		if result := runIn(t, session.Environment{Getenv: getenv, Dial: fake.Dial}, "topic", "leaders"); result.code != exit.OK {
 			t.Errorf("%+v", result)
 		}
-		if result := runIn(t, environment{getenv: getenv, dial: fake.Dial}, "topic", "leaders", "-b", "127.0.0.1:1"); result.code != exitFailed {
+		if result := runIn(t, session.Environment{Getenv: getenv, Dial: fake.Dial}, "topic", "leaders", "-b", "127.0.0.1:1"); result.code != exit.Failure {
 			t.Errorf("the flag does not win: %+v", result)
 		}
 	})
@@ -252,7 +253,7 @@ func TestTheBrokersMayComeFromTheEnvironment(t *testing.T) {
 func TestHelpHasAnExample(t *testing.T) {
 	for _, args := range []string{"", "group", "cluster", "topic", "group coordinator", "group describe", "group explain", "watch", "cluster brokers", "cluster controller", "topic leaders", "impact", "elect", "elect preferred", "elect unclean"} {
 		result := runArgs(t, append(strings.Fields(args), "--help")...)
-		if result.code != exitFound || !strings.Contains(result.stdout, "Examples:") || !strings.Contains(result.stdout, "groupctl -b localhost:9092") || result.stderr != "" {
+		if result.code != exit.OK || !strings.Contains(result.stdout, "Examples:") || !strings.Contains(result.stdout, "groupctl -b localhost:9092") || result.stderr != "" {
 			t.Errorf("%q: %+v", args, result)
 		}
 		if strings.Contains(result.stdout, "true|false") {
@@ -261,8 +262,8 @@ func TestHelpHasAnExample(t *testing.T) {
 	}
 }
 
-// TestEveryCommandTellsWhatItDoesAndItsExamplesMakeSense parses each example, up to a pipe.
-func TestEveryCommandTellsWhatItDoesAndItsExamplesMakeSense(t *testing.T) {
+// Each example is parsed up to the first pipe.
+func TestEveryCommandHasHelpAndValidExamples(t *testing.T) {
 	var check func(*cobra.Command)
 	check = func(command *cobra.Command) {
 		for _, child := range command.Commands() {
@@ -283,8 +284,8 @@ func TestEveryCommandTellsWhatItDoesAndItsExamplesMakeSense(t *testing.T) {
 				t.Errorf("%s: the example %q", command.CommandPath(), line)
 				continue
 			}
-			root := newRootCommand(&session{})
-			named, rest, err := root.Find(words[1:])
+			tree := commandTree()
+			named, rest, err := tree.Find(words[1:])
 			if err == nil {
 				if err = named.ParseFlags(rest); err == nil {
 					err = named.ValidateArgs(named.Flags().Args())
@@ -295,14 +296,21 @@ func TestEveryCommandTellsWhatItDoesAndItsExamplesMakeSense(t *testing.T) {
 			}
 		}
 	}
-	check(newRootCommand(&session{}))
+	check(commandTree())
 }
 
-func TestAnEmptyNameOfATopic(t *testing.T) {
+func TestEmptyTopicName(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
-		if result := fake.run(t, "topic", "leaders", "orders", ""); result.code != exitUsage || !strings.Contains(result.stderr, "must not be empty") {
+		if result := fake.run(t, "topic", "leaders", "orders", ""); result.code != exit.Usage || !strings.Contains(result.stderr, "must not be empty") {
 			t.Errorf("%+v", result)
 		}
 	})
+}
+
+func TestVersion(t *testing.T) {
+	result := runArgs(t, "--version")
+	if result.code != exit.OK || result.stderr != "" || !strings.HasPrefix(result.stdout, "groupctl ") || !strings.HasSuffix(result.stdout, "; "+runtime.Version()+"\n") || strings.Count(result.stdout, "\n") != 1 {
+		t.Errorf("%+v", result)
+	}
 }

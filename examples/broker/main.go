@@ -8,7 +8,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"log"
@@ -16,7 +15,8 @@ import (
 	"os/signal"
 	"syscall"
 
-	"github.com/groupkit/groupkit/internal/playground"
+	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/internal/emulator"
 )
 
 func main() {
@@ -30,12 +30,15 @@ func main() {
 }
 
 func run(ctx context.Context, port int) error {
-	cluster, err := playground.Listen(port, "invoices", "orders.dead")
+	cluster, err := emulator.Listen(emulator.Config{
+		Brokers: 5, Topics: []string{"invoices", "orders.dead"}, OffsetsPartition: inspect.OffsetsPartition,
+	}, port)
 	if err != nil {
 		return fmt.Errorf("%w; choose another port with -port", err)
 	}
+	defer cluster.Close()
 	seed := cluster.Seeds()[0]
 	fmt.Printf("Emulated Kafka cluster at %s (five brokers in memory, not Apache Kafka).\n", seed)
 	fmt.Println("Producing one record per second to the topic orders. Press Ctrl-C to stop.")
-	return errors.Join(playground.ProduceOrders(ctx, seed), cluster.Close())
+	return emulator.ProduceOrders(ctx, seed)
 }

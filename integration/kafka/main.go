@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/integration/cluster"
-	"github.com/groupkit/groupkit/internal/playground"
+	"github.com/groupkit/groupkit/internal/emulator"
 )
 
 var topics = []string{"orders", "invoices", "orders.dead"}
@@ -59,7 +59,7 @@ func run(ctx context.Context, port int) (err error) {
 	}
 	fmt.Printf("Apache Kafka is ready at %s.\n", c.Seeds()[0])
 	fmt.Println("Producing one record per second to the topic orders. Press Ctrl-C to stop.")
-	return playground.ProduceOrders(ctx, c.Seeds()...)
+	return emulator.ProduceOrders(ctx, c.Seeds()...)
 }
 
 func createTopics(ctx context.Context, c *cluster.Cluster) error {

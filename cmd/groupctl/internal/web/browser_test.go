@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/groupkit/groupkit/internal/playground"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/playground"
 	"github.com/groupkit/groupkit/internal/testutil/browsertest"
 )
 

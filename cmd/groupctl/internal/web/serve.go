@@ -12,7 +12,7 @@ import (
 	"path"
 	"time"
 
-	"github.com/groupkit/groupkit/internal/playground"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/playground"
 )
 
 // The page's way to its engine is page/engine.js, and nothing else of it knows where that runs.

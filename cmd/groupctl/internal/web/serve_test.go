@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/groupkit/groupkit/internal/playground"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/playground"
 )
 
 func start(t *testing.T) *playground.Engine {

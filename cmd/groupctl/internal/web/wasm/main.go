@@ -10,7 +10,7 @@ import (
 	"syscall/js"
 	"time"
 
-	"github.com/groupkit/groupkit/internal/playground"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/playground"
 )
 
 func main() {

@@ -1,0 +1,88 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/cmd/root"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+)
+
+func TestExplainReadsTheLogAfterAnInterrupt(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newCluster(t)
+		var read atomic.Bool
+		ctx, interrupt := context.WithCancel(t.Context())
+		defer interrupt()
+		fake.ControlKey(int16(kmsg.ListOffsets), func(kmsg.Request) (kmsg.Response, error, bool) {
+			fake.KeepControl()
+			read.Store(read.Load() || ctx.Err() != nil)
+			return nil, nil, false
+		})
+		var polls atomic.Int32
+		fake.ControlKey(int16(kmsg.DescribeGroups), func(kmsg.Request) (kmsg.Response, error, bool) {
+			fake.KeepControl()
+			if polls.Add(1) == 3 { // two polls have completed
+				time.AfterFunc(200*time.Millisecond, interrupt)
+			}
+			return nil, nil, false
+		})
+		var stdout, stderr bytes.Buffer
+		code := root.Run(ctx, []string{"-b", fake.address(), "group", "explain", "workers", "--for", "1h"}, session.Environment{Stdout: &stdout, Stderr: &stderr, Getenv: func(string) string { return "" }, Dial: fake.Dial})
+		if strings.Contains(stderr.String(), "cancel") || strings.Contains(stderr.String(), "interrupted") || !read.Load() {
+			t.Errorf("code %d, the log was read: %v: %s%s", code, read.Load(), stdout.String(), stderr.String())
+		}
+	})
+}
+
+func TestExplainWritesHTML(t *testing.T) {
+	folder := files(t, map[string]string{"old.html": "what was there", "kept.html": "what was there"})
+	at := func(name string) string { return filepath.Join(folder, name) }
+	if err := os.Symlink(at("old.html"), at("link.html")); err != nil {
+		t.Fatal(err)
+	}
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newCluster(t)
+		for _, test := range []struct {
+			group, file string
+			code        int
+			says, holds string
+		}{
+			{"workers", "new.html", exit.OK, "wrote the report to " + at("new.html"), "<bdi>workers</bdi>"},
+			{"workers", "link.html", exit.OK, "wrote the report to", "<bdi>workers</bdi>"},
+			{"nobody", "kept.html", exit.NotFound, "does not exist", "what was there"},
+			{"workers", "no/folder.html", exit.Usage, "cannot write --html", ""},
+			{"workers", ".", exit.Usage, "is a directory; use a file name", ""},
+		} {
+			result := fake.run(t, "group", "explain", test.group, "--for", "1s", "--html", at(test.file))
+			if result.code != test.code || !strings.Contains(result.stderr, test.says) {
+				t.Errorf("%s: %+v", test.file, result)
+			}
+			if test.holds == "" {
+				continue
+			}
+			if text, err := os.ReadFile(at(test.file)); err != nil || !strings.Contains(string(text), test.holds) {
+				t.Errorf("%s has no %q: %v %s", test.file, test.holds, err, text)
+			}
+		}
+	})
+	if info, err := os.Lstat(at("link.html")); err != nil || info.Mode().Type() != os.ModeSymlink {
+		t.Errorf("the link was replaced, and not the file that it names: %v, %v", info, err)
+	}
+	if info, err := os.Stat(at("old.html")); err != nil || info.Mode() != 0o600 {
+		t.Errorf("the file has another mode: %v, %v", info, err)
+	}
+	if left, err := os.ReadDir(folder); err != nil || len(left) != 4 {
+		t.Errorf("got files %v and error %v, want 4 and no temporary file", left, err)
+	}
+}

@@ -1,0 +1,102 @@
+package deadletters
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/cmdline"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
+	"github.com/groupkit/groupkit/inspect/deadletters"
+)
+
+// filterFlags select dead-letter records. All three commands share them.
+type filterFlags struct {
+	text, origin, group string
+	since, until        string
+	at                  []string
+	replayed            int64
+}
+
+const filterHelp = `Dead-letter records written by groupkit and by Spring Kafka are supported. Filters can be
+combined. --error matches a substring of the error, in which # stands for any number or word,
+as in the output of 'dead-letters list'.`
+
+func (f *filterFlags) addTo(command *cobra.Command) {
+	flags := command.Flags()
+	flags.StringVar(&f.text, "error", "", "only records whose error contains this text")
+	flags.StringVar(&f.origin, "origin", "", "only records from this original topic, partition or offset: TOPIC[:PARTITION[:OFFSET]]")
+	flags.StringVar(&f.group, "group", "", "only records that failed in this group")
+	flags.StringVar(&f.since, "since", "", "only records dead-lettered since this time, or this long ago, such as 2h")
+	flags.StringVar(&f.until, "until", "", "only records dead-lettered before this time, or more than this long ago, such as 2h")
+	flags.StringArrayVar(&f.at, "at", nil, "only this position in the dead-letter topic: PARTITION[:OFFSET]; repeatable")
+	flags.Int64Var(&f.replayed, "replayed", 0, "only records that failed again after at least this many replays")
+	cmdline.CommandLineOnly(command, "error", "origin", "group", "since", "until", "at", "replayed")
+}
+
+func (f *filterFlags) filter(now time.Time) (deadletters.Filter, error) {
+	filter := deadletters.Filter{Error: f.text, Group: f.group, MinReplays: f.replayed}
+	var err error
+	if filter.Since, err = parseTime("since", f.since, now); err != nil {
+		return filter, err
+	}
+	if filter.Until, err = parseTime("until", f.until, now); err != nil {
+		return filter, err
+	}
+	if f.origin != "" {
+		topic, place, some := strings.Cut(f.origin, ":")
+		if filter.Topic = topic; some {
+			at, ok := parsePosition(place)
+			if !ok || topic == "" {
+				return filter, exit.Usagef("invalid --origin %q: use TOPIC[:PARTITION[:OFFSET]], such as orders:3 or orders:3:1500", f.origin)
+			}
+			filter.Partition, filter.Offset = &at.Partition, at.Offset
+		}
+	}
+	for _, text := range f.at {
+		at, ok := parsePosition(text)
+		if !ok {
+			return filter, exit.Usagef("invalid --at %q: use PARTITION[:OFFSET] of the dead-letter topic, such as 3:1500", text)
+		}
+		filter.At = append(filter.At, at)
+	}
+	return filter, nil
+}
+
+func parseTime(flag, text string, now time.Time) (time.Time, error) {
+	at, err := cmdline.ParseSince(text, now)
+	if err != nil {
+		return at, exit.Usagef("invalid --%s %q: use a duration such as 30m, or a time such as 2026-01-31T12:00:00Z", flag, text)
+	}
+	return at, nil
+}
+
+// parsePosition parses PARTITION[:OFFSET].
+func parsePosition(text string) (at deadletters.Place, ok bool) {
+	number, offset, some := strings.Cut(text, ":")
+	partition, err := strconv.ParseUint(number, 10, 31)
+	if err != nil {
+		return at, false
+	}
+	at.Partition = int32(partition)
+	if some {
+		n, err := strconv.ParseUint(offset, 10, 63)
+		if err != nil {
+			return at, false
+		}
+		signed := int64(n)
+		at.Offset = &signed
+	}
+	return at, true
+}
+
+// positionText is the inverse of parsePosition.
+func positionText(at deadletters.Place) string {
+	if at.Offset == nil {
+		return strconv.Itoa(int(at.Partition))
+	}
+	return fmt.Sprintf("%d:%d", at.Partition, *at.Offset)
+}

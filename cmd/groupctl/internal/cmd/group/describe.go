@@ -1,0 +1,229 @@
+package group
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/cmdline"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/output"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
+	"github.com/groupkit/groupkit/inspect"
+)
+
+func newDescribeCommand(s *session.Session) *cobra.Command {
+	var partitions bool
+	var limits limits
+	command := &cobra.Command{
+		Use:   "describe GROUP...",
+		Short: "Show groups with their leader, members and lag",
+		Long: `Show each group's type (classic, consumer, share or streams), state, assignor, coordinator,
+generation, consumer lag, members and assignments. SINCE is when the generation began, in UTC.
+
+For a classic group, the leader and generation are read from __consumer_offsets. The other
+types have no leader, and GENERATION is the group epoch. While such a group is reconciling,
+HELD-UP-BY lists the members that others are waiting for.
+
+For a groupkit election (member.Elect), ELECTED is the winner, BALLOT is its fencing token,
+and PAYLOAD is the data that it published, such as its address. Kafka's group leader only
+counts the votes, and is shown under COUNTS with -o wide. In JSON, the winner is
+.elected.member and the group leader is .leader.
+
+Tables shorten member ids. They show the client id only if the member id does not start with
+it, and the subscription only if it differs from the assignment. -o wide and -o json show
+everything.
+
+Lag is the high watermark minus the committed offset, or minus the log start offset if that
+is higher. These columns appear only when they have a value:
+
+  AGE          age of the oldest unprocessed record, counted from its due time in a retry
+               topic; a trailing + means that it is unknown for some partitions
+  DUE-IN       with --partitions: time until that record is due, in a retry topic
+  LOST-IN      time until retention can delete that record
+  UNCOMMITTED  partitions without a committed offset; they have no lag, because the start
+               position depends on the consumer's auto.offset.reset
+  UNKNOWN      partitions whose lag could not be read; totals then end in +
+  LOST         records that were deleted before the group consumed them
+
+--partitions shows each partition's committed offset ("none", or - if unknown), and its log
+start and end offsets. STABLE is the last stable offset, the limit for read_committed
+consumers.
+
+` + limitsHelp + `
+
+Needs DESCRIBE on each group and its topics. A precise AGE also needs READ on the topics, and
+LOST-IN needs DESCRIBE_CONFIGS. The leader and generation of a classic group need DESCRIBE
+and READ on __consumer_offsets.`,
+		Example: `  groupctl -b localhost:9092 group describe orders
+  groupctl -b localhost:9092 group describe orders --partitions
+  groupctl -b localhost:9092 group describe orders --max-lag 10000 --max-age 5m
+  groupctl -b localhost:9092 -o wide group describe orders
+  groupctl -b localhost:9092 -o json group describe orders | jq -r '.data[].leader'
+  groupctl -b localhost:9092 -o json group describe billing-reports | jq -r '.data[].elected.payloadText'`,
+		Annotations: map[string]string{output.SchemaAnnotation: "group-describe"},
+		Args:        cmdline.NeedArguments("group"),
+	}
+	command.Flags().BoolVar(&partitions, "partitions", false, "show lag per partition instead of per topic (JSON always includes partitions)")
+	limits.addTo(command)
+	command.RunE = func(command *cobra.Command, groups []string) error {
+		if err := limits.check(); err != nil {
+			return err
+		}
+		return limits.setExitCode(s, session.Run(command, s, session.Query[[]inspect.Group]{
+			Inspect: func(ctx context.Context, in *inspect.Inspector) (inspect.Answer[[]inspect.Group], error) {
+				answer, err := in.DescribeGroups(ctx, inspect.GroupDetails{Log: true, Lag: true, Age: true}, groups...)
+				if err == nil {
+					limits.evaluate(&answer)
+				}
+				return answer, err
+			},
+			HasData: func(rows []inspect.Group) bool { return len(rows) > 0 },
+			Table:   func(t *output.Table, groups []inspect.Group) { groupTables(t, groups, partitions) },
+		}))
+	}
+	return command
+}
+
+func groupTables(t *output.Table, groups []inspect.Group, partitions bool) {
+	who := output.Name
+	if !t.Wide() {
+		who = output.ShortIDs(memberIDs(groups))
+	}
+	t.OmitIfAll("0s", "AGE")
+	t.OmitIfAll(output.Unknown, "LOST-IN", "ASSIGNOR", "LEADER", "ELECTED", "BALLOT", "PAYLOAD")
+	head := []string{"GROUP", "TYPE", "STATE", "MEMBERS", "LAG", "AGE", "LOST-IN", "GENERATION", "SINCE", "ASSIGNOR", "COORDINATOR"}
+	if t.Wide() {
+		head = append(head, "OFFSETS-PARTITION")
+	}
+	t.Row(append(head, "LEADER", "ELECTED", "BALLOT", "PAYLOAD")...)
+	for _, g := range groups {
+		cells := []string{output.Name(g.Group), output.OptionalName(g.Type), output.OptionalName(g.State), memberCount(g), groupLag(g), groupAge(g), groupLostIn(g),
+			output.Number(g.Generation), t.Time(g.Since), output.OptionalName(g.Assignor), output.Number(g.Coordinator)}
+		if t.Wide() {
+			cells = append(cells, output.Number(g.OffsetsPartition))
+		}
+		t.Row(append(append(cells, groupLeader(t, g, who)), electedCells(t, g, who)...)...)
+	}
+	memberTable(t, groups, who)
+	row := groupRows(t, len(groups) > 1)
+	holdUpTable(t, row, groups, who)
+	if partitions {
+		partitionLagTable(t, row, groups, who)
+	} else {
+		topicLagTable(t, row, groups)
+	}
+}
+
+// groupLeader returns the LEADER cell, which is empty if the member table already shows the leader.
+func groupLeader(t *output.Table, g inspect.Group, who func(string) string) string {
+	if g.Leader == nil || isElection(g) || !t.Wide() && slices.ContainsFunc(g.Members, func(m inspect.Member) bool { return m.ID == *g.Leader }) {
+		return output.Unknown
+	}
+	return who(*g.Leader)
+}
+
+// groupRows returns a function that adds a row, with a leading group column only if many is set.
+func groupRows(t *output.Table, many bool) func(group string, cells ...string) {
+	return func(group string, cells ...string) {
+		if many {
+			cells = append([]string{group}, cells...)
+		}
+		t.Row(cells...)
+	}
+}
+
+func holdUpTable(t *output.Table, row func(string, ...string), groups []inspect.Group, who func(string) string) {
+	first := true
+	for _, g := range groups {
+		for _, h := range g.HeldUpBy {
+			if first {
+				t.Gap()
+				row("GROUP", "HELD-UP-BY", "EPOCH", "OF", "WAITING", "TO-GIVE-UP")
+				first = false
+			}
+			waiting := make([]string, len(h.Waiting))
+			for i, id := range h.Waiting {
+				waiting[i] = who(id)
+			}
+			row(output.Name(g.Group), who(h.Member), output.Number(h.Epoch), output.Number(g.TargetEpoch), cmp.Or(strings.Join(waiting, ","), output.Unknown), output.Assignment(h.Revoke))
+		}
+	}
+}
+
+// topicLagTable aggregates the lag of each topic's partitions.
+func topicLagTable(t *output.Table, row func(string, ...string), groups []inspect.Group) {
+	first := true
+	for _, g := range groups {
+		if g.Lag == nil {
+			continue
+		}
+		for rows := g.Lag.Partitions; len(rows) > 0; {
+			n := 1
+			for n < len(rows) && rows[n].Topic == rows[0].Topic {
+				n++
+			}
+			var lag, most, lost int64
+			uncommitted, unknownLag := 0, 0
+			for _, p := range rows[:n] {
+				lost += p.Lost
+				switch {
+				case p.Lag != nil:
+					lag += *p.Lag
+					most = max(most, *p.Lag)
+				case p.Uncommitted:
+					uncommitted++
+				default:
+					unknownLag++
+				}
+			}
+			if first {
+				t.Gap()
+				t.OmitIfAll("0", "UNCOMMITTED", "UNKNOWN", "LOST")
+				row("GROUP", "TOPIC", "PARTITIONS", "LAG", "MOST", "UNCOMMITTED", "UNKNOWN", "LOST")
+				first = false
+			}
+			sum, largest := strconv.FormatInt(lag, 10), strconv.FormatInt(most, 10)
+			if uncommitted+unknownLag == n {
+				sum, largest = output.Unknown, output.Unknown
+			}
+			row(output.Name(g.Group), output.Name(rows[0].Topic), strconv.Itoa(n), sum, largest, strconv.Itoa(uncommitted), strconv.Itoa(unknownLag), strconv.FormatInt(lost, 10))
+			rows = rows[n:]
+		}
+	}
+}
+
+func partitionLagTable(t *output.Table, row func(string, ...string), groups []inspect.Group, who func(string) string) {
+	first := true
+	for _, g := range groups {
+		if g.Lag == nil {
+			continue
+		}
+		for _, p := range g.Lag.Partitions {
+			if first {
+				t.Gap()
+				t.OmitIfAll("0", "LOST")
+				t.OmitIfAll("0s", "AGE")
+				t.OmitIfAll(output.Unknown, "DUE-IN", "LOST-IN")
+				row("GROUP", "TOPIC", "PARTITION", "LAG", "COMMITTED", "START", "STABLE", "END", "AGE", "DUE-IN", "LOST-IN", "LOST", "MEMBER")
+				first = false
+			}
+			owner := output.Unknown
+			if p.Member != nil {
+				owner = who(*p.Member)
+			}
+			row(output.Name(g.Group), output.Name(p.Topic), strconv.Itoa(int(p.Partition)), output.Number(p.Lag), committed(p), output.Number(p.Start), output.Number(p.Stable), output.Number(p.End), output.Duration(p.Age), output.Duration(p.DueIn), output.Duration(p.LostIn),
+				strconv.FormatInt(p.Lost, 10), owner)
+		}
+	}
+}
+
+func committed(p inspect.PartitionLag) string {
+	if p.Uncommitted {
+		return "none"
+	}
+	return output.Number(p.Committed)
+}

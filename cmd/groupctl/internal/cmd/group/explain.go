@@ -1,0 +1,137 @@
+package group
+
+import (
+	"context"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/cmdline"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/output"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
+	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/inspect/explain"
+)
+
+func newExplainCommand(s *session.Session) *cobra.Command {
+	var duration time.Duration
+	var since, html string
+	var events []string
+	command := &cobra.Command{
+		Use:   "explain GROUP",
+		Short: "Diagnose why a group keeps rebalancing",
+		Long: `Diagnose why a group keeps rebalancing. The verdicts are listed most likely first, each with
+evidence and a recommended fix.
+
+The command reads the group's last hour (--since) from __consumer_offsets, and polls the
+coordinator for five seconds (--for). If that topic is not readable, or if no rebalance
+completes, polling is the only source, so poll longer, such as --for 2m. Ctrl-C stops polling
+and prints the diagnosis so far. A second Ctrl-C exits immediately.
+
+--events FILE adds a member's log, and can be repeated. Only these logs reveal a client that
+the coordinator rejects. The file is the output of a groupkit member with slog's JSON handler,
+or has one JSON object per line, such as {"time": "2026-01-02T15:04:05Z", "member": "...",
+"kind": "lost", "error": "..."}. These fields must be at the top level, so do not put the
+member's logger in a slog group.
+
+--html FILE also writes a self-contained HTML report with the verdicts and a timeline of the
+members. It contains group ids, client ids and hosts. An existing file is replaced atomically.
+
+Needs DESCRIBE on the group and its topics. The history needs DESCRIBE and READ on
+__consumer_offsets.`,
+		Example: `  groupctl -b localhost:9092 group explain orders
+  groupctl -b localhost:9092 group explain orders --events pod-1.jsonl --events pod-2.jsonl
+  groupctl -b localhost:9092 group explain orders --since 2026-01-31T12:00:00Z
+  groupctl -b localhost:9092 group explain orders --html orders.html
+  groupctl -b localhost:9092 -o json group explain orders | jq -r '.data.verdicts[0].says'`,
+		Annotations: map[string]string{output.SchemaAnnotation: "group-explain"},
+		Args:        cmdline.OneGroup,
+	}
+	command.Flags().DurationVar(&duration, "for", 5*time.Second, "how long to poll the coordinator, such as 2m")
+	command.Flags().StringVar(&since, "since", "1h", "start of the history and of --events: a duration such as 30m, or a time such as 2026-01-31T12:00:00Z")
+	command.Flags().StringArrayVar(&events, "events", nil, "a member's log file, with one JSON object per line; repeatable")
+	command.Flags().StringVar(&html, "html", "", "also write an HTML report with a member timeline to this file")
+	command.RunE = func(command *cobra.Command, args []string) error {
+		if duration <= 0 {
+			return exit.Usagef("--for must be positive, such as --for 2m")
+		}
+		now := time.Now()
+		from, err := cmdline.ParseSince(since, now)
+		if err != nil {
+			return err
+		}
+		if !from.Before(now) {
+			return cmdline.NotPast(since)
+		}
+		how := inspect.Explaining{For: duration, Since: now.Sub(from), Timeline: html != ""}
+		for _, path := range events {
+			if _, err := os.Stat(path); err != nil {
+				return exit.Usagef("cannot read --events: %v", err)
+			}
+		}
+		if html != "" {
+			if err := canReplace(html); err != nil {
+				return exit.Usagef("cannot write --html: %v", err)
+			}
+		}
+		files := eventFiles{paths: events}
+		if len(events) > 0 {
+			how.Said = func(ctx context.Context, since time.Time) ([]explain.Observation, error) {
+				return files.read(ctx, args[0], since)
+			}
+		}
+		usual := s.Timeout()
+		s.SetTimeout(usual + duration)
+		how.Stop = command.Context().Done()
+		ctx, done := withGracePeriod(command.Context(), usual)
+		defer done()
+		command.SetContext(ctx)
+		var seen inspect.Answer[explain.Diagnosis]
+		err = session.Run(command, s, session.Query[explain.Diagnosis]{
+			Inspect: func(ctx context.Context, in *inspect.Inspector) (inspect.Answer[explain.Diagnosis], error) {
+				reply, err := in.Explain(ctx, args[0], how)
+				reply.Warnings = append(reply.Warnings, files.warnings...)
+				seen = reply
+				return reply, err
+			},
+			HasData: func(d explain.Diagnosis) bool {
+				return d.State != "" || d.Rebalances > 0 || len(d.Verdicts) > 0 && isProblem(d.Verdicts[0].Cause)
+			},
+			Table: diagnosisText,
+		})
+		if html != "" && err == nil && s.HasResult() {
+			return writeReport(s, html, seen)
+		}
+		return err
+	}
+	return command
+}
+
+// withGracePeriod returns a context that is canceled the given time after parent, or on a second
+// interrupt signal.
+func withGracePeriod(parent context.Context, within time.Duration) (ctx context.Context, done context.CancelFunc) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
+	stop := context.AfterFunc(parent, func() {
+		again := make(chan os.Signal, 1)
+		signal.Notify(again, os.Interrupt, syscall.SIGTERM)
+		defer signal.Stop(again)
+		late := time.NewTimer(within)
+		defer late.Stop()
+		select {
+		case <-again:
+		case <-late.C:
+		case <-ctx.Done():
+		}
+		cancel()
+	})
+	return ctx, func() { stop(); cancel() }
+}
+
+// isProblem reports whether a cause is a fault. Member logs alone can reveal one.
+func isProblem(c explain.Cause) bool {
+	return c != explain.Fine && c != explain.Empty && c != explain.Unexplained
+}

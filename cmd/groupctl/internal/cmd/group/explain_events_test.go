@@ -1,0 +1,63 @@
+package group
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestReadingAPipeHonorsCancellation(t *testing.T) {
+	r, w, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	defer w.Close()
+	ctx, interrupt := context.WithCancel(t.Context())
+	now := time.Now()
+	fmt.Fprintf(w, "{\"time\":%q,\"kind\":\"left\",\"member\":\"a-1\"}\n", now.Format(time.RFC3339Nano))
+	fmt.Fprintf(w, "{\"time\":%q,\"kind\":\"left\",\"member\":\"a-1\"}\n", now.Add(-time.Hour).Format(time.RFC3339Nano))
+	time.AfterFunc(100*time.Millisecond, interrupt)
+	files := eventFiles{paths: []string{fmt.Sprintf("/dev/fd/%d", r.Fd())}}
+	said, err := files.read(ctx, "g", now.Add(-time.Minute))
+	if !errors.Is(err, context.Canceled) || len(said) > 1 {
+		t.Errorf("%v, %d read", err, len(said))
+	}
+}
+
+func TestUnreadableEventFileDoesNotHideOthers(t *testing.T) {
+	folder := t.TempDir()
+	good := filepath.Join(folder, "good.jsonl")
+	if err := os.WriteFile(good, []byte(`{"time":"2026-01-02T03:04:05Z","kind":"left","member":"a-1"}`), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	files := eventFiles{paths: []string{folder, good}}
+	said, err := files.read(t.Context(), "g", time.Time{})
+	if err == nil || len(said) != 1 {
+		t.Errorf("%v, %d read", err, len(said))
+	}
+}
+
+// Warnings report skipped lines, and files that have no events of the group.
+func TestEventFileWarnings(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "pod-1.jsonl")
+	lines := `{"time":"2026-01-02T03:04:05Z","msg":"group member left","member":"a-1","group":"billing"}` + "\nno JSON\n"
+	if err := os.WriteFile(path, []byte(lines), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	files := eventFiles{paths: []string{path}}
+	said, err := files.read(t.Context(), "orders", time.Time{})
+	if err != nil || len(said) != 0 || len(files.warnings) != 2 {
+		t.Fatalf("%v, %d read, %v", err, len(said), files.warnings)
+	}
+	for i, want := range []string{"1 of its 2 lines were skipped: not a JSON object", `none of its 2 lines is about group "orders"; 1 is about "billing"`} {
+		if !strings.Contains(files.warnings[i].Message, want) {
+			t.Errorf("%q, want %q", files.warnings[i].Message, want)
+		}
+	}
+}

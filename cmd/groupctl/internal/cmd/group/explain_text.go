@@ -1,0 +1,126 @@
+package group
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/output"
+	"github.com/groupkit/groupkit/inspect/explain"
+)
+
+// textWidth is the column at which a diagnosis wraps.
+const textWidth = 88
+
+// diagnosisText prints a diagnosis as paragraphs rather than columns.
+func diagnosisText(t *output.Table, d explain.Diagnosis) {
+	short := func(text string) string { return text }
+	if !t.Wide() {
+		short = shortNames(d)
+	}
+	members := ""
+	if d.Members != nil {
+		members = ", " + output.Count(*d.Members, "member")
+	}
+	state := d.State
+	if state == "" {
+		state = "state unknown"
+	}
+	lasted := strings.Replace(d.To.Sub(d.From).Round(time.Second).String(), "m0s", "m", 1)
+	t.Row(fmt.Sprintf("%s: %s%s; %s seen in %s", output.Name(d.Group), output.Printable(state), members, output.Count(d.Rebalances, "rebalance"), lasted))
+	accounts(t, d)
+	for i, v := range d.Verdicts {
+		t.Gap()
+		t.Row(fmt.Sprintf("%d. %s (%s%s)", i+1, strings.ToUpper(causeText(v.Cause)), v.Sure, shares(v, d.Rebalances)))
+		paragraph(t, "   ", "   ", short(v.Says))
+		for _, e := range v.Evidence {
+			paragraph(t, fmt.Sprintf("   %s  ", output.Clock(e.At, "")), "              ", short(e.Text))
+		}
+		paragraph(t, "   → ", "     ", short(v.Do))
+	}
+	if len(d.Unknown) > 0 {
+		t.Gap()
+		for _, u := range d.Unknown {
+			paragraph(t, "not seen: ", "          ", short(u))
+		}
+	}
+}
+
+// quoted matches a quoted name in the text of a diagnosis.
+var quoted = regexp.MustCompile(`"[^"\\\s]+"`)
+
+// shortNames returns a function that shortens the member IDs in a diagnosis, as tables do.
+func shortNames(d explain.Diagnosis) func(text string) string {
+	var ids []string
+	for _, v := range d.Verdicts {
+		for _, m := range v.Members {
+			ids = append(ids, m.ID)
+		}
+	}
+	who := output.ShortIDs(ids)
+	return func(text string) string {
+		return quoted.ReplaceAllStringFunc(text, func(word string) string {
+			id := word[1 : len(word)-1]
+			if output.IsClassicID(id) || slices.Contains(ids, id) {
+				return `"` + who(id) + `"`
+			}
+			return word
+		})
+	}
+}
+
+// shares describes how many of the rebalances a verdict explains or prolongs.
+func shares(v explain.Verdict, of int) string {
+	rebalances := output.Count(of, "rebalance")
+	switch {
+	case v.Cause == explain.Empty: // the rebalances attributed to it did not empty the group
+	case v.Explains > 0 && v.Cause == explain.Unexplained:
+		return fmt.Sprintf(", %d of %s", v.Explains, rebalances)
+	case v.Explains > 0 && v.Prolongs > 0:
+		return fmt.Sprintf(", accounts for %d and prolonged %d of %s", v.Explains, v.Prolongs, rebalances)
+	case v.Explains > 0:
+		return fmt.Sprintf(", accounts for %d of %s", v.Explains, rebalances)
+	case v.Prolongs > 0:
+		return fmt.Sprintf(", prolonged %d of %s", v.Prolongs, rebalances)
+	}
+	return ""
+}
+
+// accounts prints the number of rebalances per cause, if there is more than one cause.
+func accounts(t *output.Table, d explain.Diagnosis) {
+	if len(d.Accounts) < 2 && d.Unseen == 0 || d.Rebalances == 0 {
+		return
+	}
+	line := func(n int, what string) { t.Row(fmt.Sprintf("%6d  %s", n, what)) }
+	for _, a := range d.Accounts {
+		switch {
+		case a.Cause == explain.Fine:
+			line(a.Rebalances, "normal: members joined, left or requested a rebalance")
+		case a.Verdict != nil:
+			line(a.Rebalances, fmt.Sprintf("verdict %d, %s", *a.Verdict+1, causeText(a.Cause)))
+		}
+	}
+	if d.Unseen > 0 {
+		line(d.Unseen, "more, inferred from gaps in the generation numbers")
+	}
+}
+
+func causeText(c explain.Cause) string { return strings.ReplaceAll(string(c), "-", " ") }
+
+// paragraph wraps text at textWidth. first and other indent the first and the remaining lines.
+func paragraph(t *output.Table, first, other, text string) {
+	line, indent := "", first
+	for _, word := range strings.Fields(output.Printable(text)) {
+		if line != "" && len(indent)+len(line)+1+len(word) > textWidth {
+			t.Row(indent + line)
+			line, indent = "", other
+		}
+		if line != "" {
+			line += " "
+		}
+		line += word
+	}
+	t.Row(indent + line)
+}

@@ -1,0 +1,85 @@
+package group
+
+import (
+	"bytes"
+	"flag"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/output"
+	"github.com/groupkit/groupkit/inspect/explain"
+	"github.com/groupkit/groupkit/inspect/watch"
+)
+
+var update = flag.Bool("update", false, "rewrite the files in testdata")
+
+// The golden file covers every part of a diagnosis.
+func TestDiagnosisText(t *testing.T) {
+	begin := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
+	var seen []explain.Observation
+	record := func(after time.Duration, generation int32, ids ...string) {
+		g := &watch.GroupRecord{Group: "orders", Written: begin.Add(after), Generation: generation}
+		for _, id := range ids {
+			client, _, _ := strings.Cut(id, "-")
+			g.Members = append(g.Members, watch.Member{MemberRef: watch.MemberRef{ID: id, ClientID: client, Host: "/10.0.0.1"}, Topics: []string{"orders"}, RebalanceTimeout: watch.Millis(time.Minute)})
+		}
+		seen = append(seen, explain.Observation{At: g.Written, Source: explain.SourceLog, Record: g})
+	}
+	record(0, 1, "a-1", "b-1")
+	for i := range int32(3) {
+		after := time.Duration(i) * time.Minute
+		record(after+10*time.Second, 2+2*i, "a-1", "b-1", "x-"+string('1'+i))
+		record(after+40*time.Second, 3+2*i, "a-1", "b-1")
+	}
+	record(4*time.Minute, 8, "a-1", "b-1", "c-1")
+	for i := range int32(8) {
+		record(5*time.Minute+time.Duration(i)*time.Minute, 10+i, "a-1", "b-1", "c-1")
+	}
+	look := &watch.Group{Group: "orders", Type: "classic", State: "Stable"}
+	seen = append(seen, explain.Observation{At: begin.Add(14 * time.Minute), Source: explain.SourcePoll, Look: look})
+	var out bytes.Buffer
+	if err := output.WriteTable(&out, false, func(t *output.Table) { diagnosisText(t, explain.Diagnose("orders", seen, explain.Limits{})) }); err != nil {
+		t.Fatal(err)
+	}
+	const golden = "testdata/group-explain.txt"
+	if *update {
+		if err := os.WriteFile(golden, out.Bytes(), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want, err := os.ReadFile(golden)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if out.String() != string(want) {
+		t.Errorf("%s differs; see it, and run with -update:\n%s", golden, out.String())
+	}
+}
+
+// Member IDs are shortened as in tables. Other names are not, even if they resemble a member ID.
+func TestDiagnosisShortensMemberIDs(t *testing.T) {
+	const classic, modern, topic = "x-310c3349-77fe-4156-9d32-602b2dead304", "cHds_vRHSoKdAQU_D3mJaQ", "OrdersOfCustomers-2026"
+	diagnosis := explain.Diagnosis{Group: "orders", Unknown: []string{`whether "` + classic + `" left`}, Verdicts: []explain.Verdict{{
+		Cause: explain.LeavesRepeatedly, Members: []watch.MemberRef{{ID: modern}}, Says: `"` + modern + `" goes away`, Do: `ask "` + classic + `"`,
+		Evidence: []explain.Evidence{{Text: `"` + classic + `" reads "` + topic + `"`}},
+	}}}
+	for _, wide := range []bool{false, true} {
+		var out bytes.Buffer
+		if err := output.WriteTable(&out, wide, func(t *output.Table) { diagnosisText(t, diagnosis) }); err != nil {
+			t.Fatal(err)
+		}
+		for _, id := range []string{classic, modern} {
+			if complete := strings.Contains(out.String(), id); complete != wide {
+				t.Errorf("wide: %v, and the id %s is whole: %v", wide, id, complete)
+			}
+			if !strings.Contains(out.String(), output.ShortID(id)) {
+				t.Errorf("%s is missing", output.ShortID(id))
+			}
+		}
+		if !strings.Contains(out.String(), topic) {
+			t.Errorf("the name of a topic is shortened:\n%s", out.String())
+		}
+	}
+}

@@ -1,0 +1,131 @@
+package group
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/output"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
+	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/inspect/deadletters"
+)
+
+// limits implements --max-lag and --max-age.
+type limits struct {
+	command *cobra.Command
+	lag     int64
+	age     time.Duration
+	// allGroups is set when listing groups. The groups that track replay progress are then ignored.
+	allGroups bool
+	// exceeded is set if a group is known to exceed a limit.
+	exceeded bool
+}
+
+const limitsHelp = `With --max-lag or --max-age, the exit code is 4 if any group exceeds a limit. Otherwise it is
+5 if a limit could not be checked, and 3 if no group was found.`
+
+func (l *limits) addTo(command *cobra.Command) {
+	l.command = command
+	command.Flags().Int64Var(&l.lag, "max-lag", 0, "exit with 4 if a group's lag exceeds this many records")
+	command.Flags().DurationVar(&l.age, "max-age", 0, "exit with 4 if a group has an unprocessed record older than this, such as 5m")
+}
+
+// isSet reports whether any limit was given. Zero is a valid limit.
+func (l *limits) isSet() bool  { return l.hasLag() || l.hasAge() }
+func (l *limits) hasLag() bool { return l.command.Flags().Changed("max-lag") }
+func (l *limits) hasAge() bool { return l.command.Flags().Changed("max-age") }
+
+func (l *limits) check() error {
+	if l.lag < 0 {
+		return exit.Usagef("invalid --max-lag %d: use 0 or more records", l.lag)
+	}
+	if l.age < 0 {
+		return exit.Usagef("invalid --max-age %v: use 0 or more, such as 5m", l.age)
+	}
+	return nil
+}
+
+// evaluate adds a warning for each group that exceeds a limit, and an error for each group that
+// cannot be checked.
+func (l *limits) evaluate(answer *inspect.Answer[[]inspect.Group]) {
+	if !l.isSet() {
+		return
+	}
+	if len(answer.Data)+len(answer.Errors) == 0 {
+		answer.Errors = append(answer.Errors, inspect.Problem{
+			Code: inspect.CodeGroupNotFound, Target: "cluster",
+			Message: "no group was found to check against the limit; brokers omit groups that you are not authorized to describe",
+		})
+	}
+	for _, g := range answer.Data {
+		if l.allGroups && deadletters.IsProgress(g) {
+			continue
+		}
+		if l.hasLag() {
+			l.record(answer, g, g.Lag.Exceeds(l.lag), "is more than "+output.Count(int(l.lag), "record")+" behind", groupLag(g), whyLagUnknown(g.Lag))
+		}
+		if l.hasAge() {
+			l.record(answer, g, g.Lag.Older(l.age), fmt.Sprintf("has unprocessed records older than %v", l.age), groupAge(g), whyAgeUnknown(g.Lag))
+		}
+	}
+}
+
+// record adds the result of one check. exceeds is nil if it is unknown.
+func (l *limits) record(answer *inspect.Answer[[]inspect.Group], g inspect.Group, exceeds *bool, beyond, is, why string) {
+	switch {
+	case exceeds == nil:
+		answer.Errors = append(answer.Errors, inspect.Problem{
+			Code: "LIMIT_UNKNOWN", Target: g.Group,
+			Message: fmt.Sprintf("cannot determine whether the group %q %s: %s", g.Group, beyond, why),
+		})
+	case *exceeds:
+		l.exceeded = true
+		answer.Warnings = append(answer.Warnings, inspect.Problem{
+			Code: "LIMIT_EXCEEDED", Target: g.Group,
+			Message: fmt.Sprintf("the group %q %s: %s", g.Group, beyond, is),
+		})
+	}
+}
+
+func whyLagUnknown(lag *inspect.GroupLag) string {
+	switch {
+	case lag == nil:
+		return "its lag could not be read"
+	case lag.Unknown > 0:
+		return fmt.Sprintf("the lag of %d partitions could not be read", lag.Unknown)
+	case lag.Uncommitted > 0:
+		return "it has no committed offset for " + output.Count(lag.Uncommitted, "partition")
+	}
+	return "a committed offset is past the log end offset"
+}
+
+func whyAgeUnknown(lag *inspect.GroupLag) string {
+	if lag == nil {
+		return "its lag could not be read"
+	}
+	uncommitted, unread := 0, 0
+	for _, p := range lag.Partitions {
+		switch {
+		case p.Age != nil:
+		case p.Uncommitted:
+			uncommitted++
+		default:
+			unread++
+		}
+	}
+	if unread > 0 {
+		return fmt.Sprintf("the next record of %d partitions could not be read, which needs READ on their topics", unread)
+	}
+	return "it has no committed offset for " + output.Count(uncommitted, "partition")
+}
+
+// setExitCode overrides a successful or partial exit code if a limit is exceeded. It returns err.
+func (l *limits) setExitCode(s *session.Session, err error) error {
+	if err == nil && l.exceeded && s.HasResult() {
+		s.SetExitCode(exit.LimitExceeded)
+	}
+	return err
+}

@@ -1,0 +1,194 @@
+package group
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/cmdline"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/output"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
+	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/inspect/watch"
+)
+
+// The group types and states as of Kafka 4.4.
+var (
+	groupTypes  = []string{"classic", "consumer", "share", "streams"}
+	groupStates = []string{"Stable", "Empty", "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling", "NotReady", "Dead", "Unknown"}
+)
+
+func newListCommand(s *session.Session) *cobra.Command {
+	var types, states []string
+	var lag bool
+	var topic string
+	limits := limits{allGroups: true}
+	command := &cobra.Command{
+		Use:   "list",
+		Short: "List groups of all types",
+		Long: `List all groups with their type (classic, consumer, share or streams), state, assignor, member
+count and coordinator. Filter with --type, --state and --topic. --topic matches groups that
+have committed offsets or assigned partitions in that topic.
+
+--lag adds consumer lag in records. If any group has lag, it also shows the AGE of the oldest
+unprocessed record, and the time until retention can delete that record (LOST-IN). A trailing
++ means that the value is unknown for some partitions.
+
+` + limitsHelp + `
+
+Needs DESCRIBE on the groups or on the cluster; brokers silently omit unauthorized groups.
+--lag, --max-lag, --max-age and --topic also need DESCRIBE on the groups' topics. A precise
+AGE needs READ on those topics, and LOST-IN needs DESCRIBE_CONFIGS.`,
+		Example: `  groupctl -b localhost:9092 group list
+  groupctl -b localhost:9092 group list --type consumer,share --state Empty
+  groupctl -b localhost:9092 group list --topic orders
+  groupctl -b localhost:9092 group list --max-age 5m
+  groupctl -b localhost:9092 -o json group list --lag | jq -r '.data[] | select(.lag.records > 1000) | .group'`,
+		Annotations: map[string]string{output.SchemaAnnotation: "group-list"},
+		Args:        cmdline.NoArguments,
+	}
+	command.Flags().StringSliceVar(&types, "type", nil, "only groups of these types: classic, consumer, share, streams")
+	command.Flags().StringSliceVar(&states, "state", nil, "only groups in these states, such as Stable or Empty")
+	command.Flags().StringVar(&topic, "topic", "", "only groups that consume this topic")
+	command.Flags().BoolVar(&lag, "lag", false, "show consumer lag, in records and as the age of the oldest record")
+	cmdline.CompleteValues(command, "type", groupTypes...)
+	cmdline.CompleteValues(command, "state", groupStates...)
+	limits.addTo(command)
+	command.RunE = func(command *cobra.Command, _ []string) error {
+		for _, t := range types {
+			if !oneOf(&t, groupTypes) {
+				return exit.Usagef("unknown group type %q; use one or more of %s", t, strings.Join(groupTypes, ", "))
+			}
+		}
+		for _, state := range states {
+			if !oneOf(&state, groupStates) {
+				return exit.Usagef("unknown group state %q; use one or more of %s", state, strings.Join(groupStates, ", "))
+			}
+		}
+		if topic == "" && command.Flags().Changed("topic") {
+			return exit.Usagef("--topic is empty; pass a topic name, or omit the flag")
+		}
+		if err := limits.check(); err != nil {
+			return err
+		}
+		lag = lag || limits.isSet()
+		return limits.setExitCode(s, session.Run(command, s, session.Query[[]inspect.Group]{
+			Inspect: func(ctx context.Context, in *inspect.Inspector) (inspect.Answer[[]inspect.Group], error) {
+				answer, err := in.DescribeGroups(ctx, inspect.GroupDetails{Lag: lag, Age: lag, Topic: topic})
+				answer.Data = slices.DeleteFunc(answer.Data, func(g inspect.Group) bool {
+					return !oneOf(g.Type, types) || !oneOf(g.State, states)
+				})
+				if err == nil {
+					limits.evaluate(&answer)
+				}
+				return answer, err
+			},
+			HasData: func(rows []inspect.Group) bool { return len(rows) > 0 },
+			Table: func(t *output.Table, groups []inspect.Group) {
+				switch {
+				case len(groups) > 0:
+				case len(types)+len(states)+len(topic) > 0:
+					s.Say("no matching group was found; brokers omit groups that you are not authorized to describe")
+				default:
+					s.Say("no group was found; brokers omit groups that you are not authorized to describe, and list none briefly after a restart")
+				}
+				groupListTable(t, groups, lag)
+			},
+		}))
+	}
+	return command
+}
+
+// oneOf reports whether value is in wanted, ignoring case. An empty list matches everything.
+func oneOf(value *string, wanted []string) bool {
+	if len(wanted) == 0 {
+		return true
+	}
+	return value != nil && slices.ContainsFunc(wanted, func(w string) bool { return strings.EqualFold(w, *value) })
+}
+
+func groupListTable(t *output.Table, groups []inspect.Group, lag bool) {
+	head := []string{"GROUP", "TYPE", "STATE", "MEMBERS", "ASSIGNOR", "PROTOCOL", "COORDINATOR"}
+	if lag {
+		head = slices.Insert(head, 4, "LAG", "AGE", "LOST-IN")
+		t.OmitIfAll("0s", "AGE")
+		t.OmitIfAll(output.Unknown, "LOST-IN")
+	}
+	usual := !slices.ContainsFunc(groups, func(g inspect.Group) bool { return !usualProtocol(g) })
+	row := func(cells []string) {
+		if protocol := slices.Index(head, "PROTOCOL"); usual && !t.Wide() {
+			cells = slices.Concat(cells[:protocol], cells[protocol+1:])
+		}
+		t.Row(cells...)
+	}
+	row(head)
+	for _, g := range groups {
+		cells := []string{output.Name(g.Group), output.OptionalName(g.Type), output.OptionalName(g.State), memberCount(g), output.OptionalName(g.Assignor), output.OptionalName(g.ProtocolType), output.Number(g.Coordinator)}
+		if lag {
+			cells = slices.Insert(cells, 4, groupLag(g), groupAge(g), groupLostIn(g))
+		}
+		row(cells)
+	}
+}
+
+// usualProtocol reports whether a group's protocol type is implied by its group type.
+func usualProtocol(g inspect.Group) bool {
+	switch {
+	case g.Type == nil || g.ProtocolType == nil:
+		return true
+	case *g.Type == "classic":
+		return *g.ProtocolType == "consumer" || *g.ProtocolType == ""
+	}
+	return *g.ProtocolType == *g.Type
+}
+
+func memberCount(g inspect.Group) string {
+	if g.Members == nil {
+		return output.Unknown
+	}
+	return strconv.Itoa(len(g.Members))
+}
+
+// groupLag formats the total lag, with a trailing + if it is unknown for some partitions.
+func groupLag(g inspect.Group) string {
+	switch {
+	case g.Lag == nil:
+		return output.Unknown
+	case len(g.Lag.Partitions) > 0 && !slices.ContainsFunc(g.Lag.Partitions, func(p inspect.PartitionLag) bool { return p.Lag != nil }):
+		return output.Unknown
+	case g.Lag.Unknown > 0:
+		return strconv.FormatInt(g.Lag.Records, 10) + "+"
+	}
+	return strconv.FormatInt(g.Lag.Records, 10)
+}
+
+// groupAge formats the highest known age, with a trailing + if it is unknown for some partitions.
+func groupAge(g inspect.Group) string {
+	if g.Lag == nil {
+		return output.Unknown
+	}
+	if g.Lag.Age != nil {
+		return output.Duration(g.Lag.Age)
+	}
+	var most *watch.Millis
+	for _, p := range g.Lag.Partitions {
+		if p.Age != nil && (most == nil || *p.Age > *most) {
+			most = p.Age
+		}
+	}
+	if most == nil {
+		return output.Unknown
+	}
+	return output.Duration(most) + "+"
+}
+
+func groupLostIn(g inspect.Group) string {
+	if g.Lag == nil {
+		return output.Unknown
+	}
+	return output.Duration(g.Lag.LostIn)
+}

@@ -1,0 +1,285 @@
+package group
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/cmdline"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/output"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
+	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/inspect/act"
+)
+
+type resetFlags struct {
+	to, by, fromGroup, fromFile, plan, undo string // exactly one is set
+	save, savePlan                          string
+	topics                                  []string
+	wait                                    time.Duration
+	execute, anyway, live                   bool
+}
+
+func newResetCommand(s *session.Session) *cobra.Command {
+	var flags resetFlags
+	command := &cobra.Command{
+		Use:   "reset GROUP (--to | --by | --from-group | --from-file | --plan | --undo) VALUE",
+		Short: "Reset a group's offsets (dry run without --execute)",
+		Long: `Preview an offset reset, with the number of records that each partition would reprocess
+(AGAIN) or skip (SKIPPED). Add --execute to commit the new offsets and verify them.
+
+  --to start, --to end       the log start offset or the log end offset
+  --to 2026-01-31T12:00:00Z  the first record at or after that time, or else the log end
+  --to 2h                    the same, for two hours ago
+  --to 1500                  that offset
+  --by -100, --by 100        relative to the committed offset
+  --from-group billing       the committed offsets of another group
+  --from-file offsets.csv    lines of topic,partition,offset, such as orders,0,1500; this is
+                             the format of kafka-consumer-groups.sh
+
+Without --topic, the reset covers every partition in the source group or file, or else every
+partition that the group has committed. An out-of-range offset is clamped to the log. AGAIN
+and SKIPPED count offsets, which can exceed the number of records.
+
+The group must be empty; otherwise nothing changes, and the error lists its members. Stop
+them first, and remove stopped static members with 'group remove-member'. --wait 5m waits for
+them to leave.
+
+--live resets a running group. groupctl joins the group and pauses it for a few seconds:
+members finish their in-flight records, and then resume from the new offsets. Every member
+must be a groupkit member.Member that supports this, and the group must not use KIP-848.
+Otherwise nothing changes, and the error says why.
+
+--save-plan FILE saves the preview, and --plan FILE --execute later commits exactly those
+offsets. It fails if the group has committed since, or if an offset is now out of range,
+unless you add --anyway.
+
+--execute first saves the current offsets to a file (--save) and prints its name. --undo FILE
+restores them. Add --topic to restore only some, for example if a topic was deleted since.
+
+A reset does not rewind the state of applications such as Kafka Streams and Flink. groupctl
+warns if it recognizes one.
+
+The exit code is 5 if some offsets were not reset.
+
+Needs DESCRIBE on the group and its topics. --execute also needs READ on both. Undoing a
+partition's first commit needs DELETE on the group.`,
+		Example: `  groupctl -b localhost:9092 group reset orders --to 2h
+  groupctl -b localhost:9092 group reset orders --to start --topic orders:0,3 --execute
+  groupctl -b localhost:9092 group reset orders --to 2h --save-plan plan.json
+  groupctl -b localhost:9092 group reset orders --plan plan.json --execute --wait 5m
+  groupctl -b localhost:9092 group reset orders --to 2h --live --execute
+  groupctl -b localhost:9092 group reset orders --undo orders-20260131T120000.000Z.json --execute`,
+		Annotations: map[string]string{output.SchemaAnnotation: "group-reset"},
+		Args:        cmdline.OneGroup,
+	}
+	cmdline.ExecuteFlag(command, &flags.execute, "commit the new offsets")
+	command.Flags().StringVar(&flags.to, "to", "", "reset to start, end, an offset, a time, or a duration ago such as 2h")
+	command.Flags().StringVar(&flags.by, "by", "", "shift the committed offsets by this number, such as -100")
+	command.Flags().StringVar(&flags.fromGroup, "from-group", "", "copy the committed offsets of this group")
+	command.Flags().StringVar(&flags.fromFile, "from-file", "", "read the offsets from this file, with topic,partition,offset on each line")
+	command.Flags().StringVar(&flags.plan, "plan", "", "read the offsets from a plan saved by --save-plan or -o json")
+	command.Flags().BoolVar(&flags.anyway, "anyway", false, "with --plan, proceed even if the group has committed since")
+	command.Flags().StringVar(&flags.savePlan, "save-plan", "", "save the plan to this new file, for --plan")
+	command.Flags().DurationVar(&flags.wait, "wait", 0, "how long to wait for members to leave, such as 5m; with --live, for their handlers to finish (default 1m)")
+	command.Flags().BoolVar(&flags.live, "live", false, "reset a running group, pausing its members for a few seconds")
+	command.Flags().StringVar(&flags.undo, "undo", "", "restore the offsets that an earlier reset saved in this file")
+	command.Flags().StringVar(&flags.save, "save", "", "save the current offsets to this new file (default: ./GROUP-TIME.json)")
+	command.Flags().StringArrayVar(&flags.topics, "topic", nil, "only this topic, or some of its partitions as TOPIC:0,3; repeatable")
+	cmdline.CommandLineOnly(command, "to", "by", "from-group", "from-file", "plan", "anyway", "save-plan", "wait", "live", "undo", "save", "topic")
+	command.RunE = func(command *cobra.Command, args []string) error { return reset(command, s, flags, args[0]) }
+	return command
+}
+
+func reset(command *cobra.Command, s *session.Session, flags resetFlags, group string) error {
+	plan, err := flags.planner(group, time.Now())
+	if err != nil {
+		return err
+	}
+	plan = flags.allowLive(plan)
+	planned, saved, acted := false, false, ""
+	err = session.Run(command, s, session.Query[*act.Reset]{
+		Request: func(ctx context.Context, client *kgo.Client) (inspect.Answer[*act.Reset], error) {
+			actor := s.Actor(client)
+			reply, err := plan(ctx, actor)
+			if err == nil && flags.wait > 0 && slices.ContainsFunc(reply.Errors, func(p inspect.Problem) bool { return p.Code == act.CodeGroupNotEmpty }) {
+				if err := awaitEmpty(command.Context(), s, actor, group, flags.wait); err != nil {
+					return withError(reply, err)
+				}
+				var cancel context.CancelFunc
+				ctx, cancel = context.WithTimeout(command.Context(), s.Timeout()) // the first timeout may have expired
+				defer cancel()
+				reply, err = plan(ctx, actor)
+			}
+			if err == nil && flags.savePlan != "" {
+				if saved, err = savePlan(flags.savePlan, output.Schema(command), reply); err != nil {
+					return withError(reply, err)
+				}
+			}
+			if err != nil || reply.Data == nil || len(reply.Data.Partitions) == 0 || !flags.execute {
+				planned = err == nil && len(reply.Errors) == 0
+				return reply, err
+			}
+			reply, err = flags.apply(ctx, command, actor, reply, func(before act.SavedOffsets) error {
+				path, err := saveOffsets(flags.save, before)
+				if err == nil {
+					s.Say("saved the current offsets; to restore them: " + s.GroupCommand("reset", group, flags.executeFlags("--undo", path)...))
+					acted = fmt.Sprintf("tried to reset the group %q", group)
+				}
+				return err
+			})
+			if err == nil && acted != "" {
+				done := 0
+				for _, p := range reply.Data.Partitions {
+					if p.Done {
+						done++
+					}
+				}
+				acted = fmt.Sprintf("reset the group %q in %d of %d partitions", group, done, len(reply.Data.Partitions))
+			}
+			return reply, err
+		},
+		HasData: func(r *act.Reset) bool { return r != nil && len(r.Partitions) > 0 },
+		Table:   func(t *output.Table, r *act.Reset) { resetTable(t, r, flags.execute) },
+	})
+	switch {
+	case acted != "":
+		s.LogAction(acted)
+	case err == nil && saved:
+		s.Say("nothing was changed; to commit these offsets later: " + s.GroupCommand("reset", group, flags.executeFlags("--plan", flags.savePlan)...))
+	case err == nil && flags.savePlan != "":
+		s.Say("no plan was saved, because of the errors")
+	case err == nil && planned && s.ExitCode() == exit.OK:
+		s.Say("nothing was changed; add --execute to commit these offsets")
+	}
+	return err
+}
+
+// withError replaces the errors of a reply with a local error or a timeout.
+func withError(reply inspect.Answer[*act.Reset], err error) (inspect.Answer[*act.Reset], error) {
+	problem, ok := errors.AsType[inspect.Problem](err)
+	if !ok {
+		problem = inspect.Problem{Code: inspect.CodeRequestFailed, Target: "group", Message: err.Error(), Cause: err}
+	}
+	reply.Errors = []inspect.Problem{problem}
+	return reply, err
+}
+
+// awaitEmpty waits until the group has no members, and prints the remaining members meanwhile.
+func awaitEmpty(ctx context.Context, s *session.Session, actor *act.Actor, group string, most time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, most)
+	defer cancel()
+	return actor.AwaitEmpty(ctx, group, func(left []inspect.Member) {
+		const most = 3
+		var ids []string
+		for _, m := range left[:min(most, len(left))] {
+			ids = append(ids, m.ID)
+		}
+		more := ""
+		if len(left) > most {
+			more = fmt.Sprintf(" and %d more", len(left)-most)
+		}
+		s.Say(fmt.Sprintf("waiting for %s to leave: %s%s", output.Count(len(left), "member"), output.Names(ids), more))
+	})
+}
+
+type resetPlanner func(context.Context, *act.Actor) (inspect.Answer[*act.Reset], error)
+
+// planner validates the flags and reads the file that they name.
+func (f resetFlags) planner(group string, now time.Time) (resetPlanner, error) {
+	given := 0
+	for _, value := range []string{f.to, f.by, f.fromGroup, f.fromFile, f.plan, f.undo} {
+		if value != "" {
+			given++
+		}
+	}
+	switch {
+	case given != 1:
+		return nil, exit.Usagef("use exactly one of --to, --by, --from-group, --from-file, --plan and --undo; see 'groupctl group reset --help'")
+	case f.anyway && f.plan == "":
+		return nil, exit.Usagef("--anyway needs --plan; add --plan or remove --anyway")
+	case f.savePlan != "" && f.execute:
+		return nil, exit.Usagef("--save-plan saves a plan to execute later; remove --execute")
+	case f.wait < 0:
+		return nil, exit.Usagef("--wait cannot be negative; use a duration such as 5m")
+	}
+	partitions, err := cmdline.ParsePartitions(f.topics)
+	if err != nil {
+		return nil, err
+	}
+	if f.undo != "" {
+		before, err := readOffsets(f.undo, group)
+		if err == nil && len(partitions) > 0 {
+			before.Offsets, err = pickOffsets(before.Offsets, partitions)
+		}
+		return func(ctx context.Context, a *act.Actor) (inspect.Answer[*act.Reset], error) {
+			return a.PlanUndo(ctx, before)
+		}, err
+	}
+	if f.plan != "" {
+		plan, err := readPlan(f.plan, group)
+		if err == nil && len(partitions) > 0 {
+			err = exit.Usagef("--plan cannot be limited to some partitions; remove --topic, or save a new plan for them")
+		}
+		return func(ctx context.Context, a *act.Actor) (inspect.Answer[*act.Reset], error) {
+			return a.PlanAgain(ctx, plan, f.anyway || f.live) // a running group has always committed since
+		}, err
+	}
+	position, err := f.position(group, now)
+	return func(ctx context.Context, a *act.Actor) (inspect.Answer[*act.Reset], error) {
+		return a.PlanReset(ctx, group, position, partitions...)
+	}, err
+}
+
+func (f resetFlags) position(group string, now time.Time) (act.Position, error) {
+	if f.fromGroup != "" {
+		return act.ToGroup(f.fromGroup), nil
+	}
+	if f.fromFile != "" {
+		return readPositions(f.fromFile, group)
+	}
+	if f.by != "" {
+		n, err := strconv.ParseInt(f.by, 10, 64)
+		if err != nil {
+			return act.Position{}, exit.Usagef("invalid --by %q: use an integer, such as -100", f.by)
+		}
+		return act.ShiftBy(n), nil
+	}
+	switch f.to {
+	case "start":
+		return act.ToStart(), nil
+	case "end":
+		return act.ToEnd(), nil
+	}
+	if offset, err := strconv.ParseUint(f.to, 10, 63); err == nil {
+		return act.ToOffset(int64(offset)), nil
+	}
+	at, err := cmdline.ParseSince(f.to, now)
+	if err != nil {
+		return act.Position{}, exit.Usagef("invalid --to %q: use start, end, an offset such as 1500, a time such as 2026-01-31T12:00:00Z, or a duration such as 2h; for a relative offset, use --by", f.to)
+	}
+	return act.ToTime(at), nil
+}
+
+func resetTable(t *output.Table, r *act.Reset, executed bool) {
+	head := []string{"TOPIC", "PARTITION", "START", "END", "COMMITTED", "TO", "AGAIN", "SKIPPED"}
+	if executed {
+		head = append(head, "DONE")
+	}
+	t.Row(head...)
+	for _, p := range r.Partitions {
+		cells := []string{output.Name(p.Topic), strconv.Itoa(int(p.Partition)), strconv.FormatInt(p.Start, 10), strconv.FormatInt(p.End, 10),
+			p.From.String(), p.To.String(), output.Number(p.Again), output.Number(p.Skipped)}
+		if executed {
+			cells = append(cells, output.YesNo(&p.Done))
+		}
+		t.Row(cells...)
+	}
+}

@@ -1,0 +1,47 @@
+package group
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/inspect/act"
+)
+
+// defaultLiveWait is how long a reset with --live waits for handlers to finish.
+const defaultLiveWait = time.Minute
+
+// allowLive makes the plan accept running members if --live is set and they support pausing.
+func (f resetFlags) allowLive(plan resetPlanner) resetPlanner {
+	if !f.live {
+		return plan
+	}
+	return func(ctx context.Context, a *act.Actor) (inspect.Answer[*act.Reset], error) {
+		reply, err := plan(ctx, a)
+		if err != nil {
+			return reply, err
+		}
+		return a.PlanLive(ctx, reply)
+	}
+}
+
+// apply executes a plan.
+func (f resetFlags) apply(ctx context.Context, command *cobra.Command, a *act.Actor, plan inspect.Answer[*act.Reset], save func(act.SavedOffsets) error) (inspect.Answer[*act.Reset], error) {
+	if !f.live {
+		return a.Reset(ctx, plan, save)
+	}
+	ctx, cancel := context.WithTimeout(command.Context(), cmp.Or(f.wait, defaultLiveWait)) // --timeout is too short for handlers
+	defer cancel()
+	return a.ResetLive(ctx, plan, save)
+}
+
+// executeFlags appends the flags that a suggested command needs to execute the plan.
+func (f resetFlags) executeFlags(flags ...string) []string {
+	if f.live {
+		flags = append(flags, "--live")
+	}
+	return append(flags, "--execute")
+}

@@ -1,0 +1,146 @@
+// Package impact implements 'groupctl impact', which predicts the effect of broker failures and
+// restarts.
+package impact
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/cmdline"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/output"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
+	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/inspect/predict"
+)
+
+// NewCommand returns the impact command.
+func NewCommand(s *session.Session) *cobra.Command {
+	var h scenario
+	var crash bool
+	command := &cobra.Command{
+		Use:   "impact",
+		Short: "Predict the effect of broker failures and restarts",
+		Long: `Predict the effect of brokers going down or coming back, without changing anything. The result
+shows new partition leaders, offline partitions, partitions below min.insync.replicas (which
+reject acks=all writes), coordinator moves, and whether the controller quorum survives.
+
+By default, the brokers crash at the same time. --clean models a controlled shutdown
+(SIGTERM), in which brokers hand over leadership first. --brokers-back and --racks-back name
+the brokers that come back afterwards, including brokers that are down now.
+
+With --one-by-one, the cluster settles after each step: first the brokers in the order given,
+then each rack as a whole. They all stay down until the last is down, and then come back in
+the same way.
+
+--rolling models a rolling restart: each broker or rack is back and in sync before the next
+goes down. One table shows the cluster during each round, and the others show the changes that
+remain at the end.
+
+  REASON             NEW LEADER
+  in-sync            the first in-sync replica, in replica order
+  elr                if the ISR is empty, the first eligible leader replica (KIP-966)
+  last-known-leader  if the ELR is empty too, the previous leader
+  unclean            the first live replica, if the topic allows it; records are lost
+  no-leader          none; the partition is offline
+  no-quorum          none; the controllers have no majority
+
+The outcome of simultaneous changes can depend on the order in which the controller sees them.
+The OR column lists the other possible leaders (-1 for none).
+
+The prediction follows the KRaft controller of Kafka 4.4, and includes internal topics.
+
+Needs DESCRIBE on the cluster, the topics and the groups, and DESCRIBE_CONFIGS on the topics.`,
+		Example: `  groupctl -b localhost:9092 impact --brokers-down 2,3
+  groupctl -b localhost:9092 impact --brokers-down 1,2,3 --clean --one-by-one
+  groupctl -b localhost:9092 impact --racks-down zone-a,zone-b,zone-c --clean --rolling
+  groupctl -b localhost:9092 impact --racks-down zone-a -o json | jq .data.offline`,
+		Annotations: map[string]string{output.SchemaAnnotation: "impact"},
+		Args:        cmdline.NoArguments,
+	}
+	flags := command.Flags()
+	flags.Int32SliceVar(&h.down, "brokers-down", nil, "the `ids` of nodes that go down, such as 2,3; a combined broker and controller loses both roles")
+	flags.StringSliceVar(&h.racksDown, "racks-down", nil, "the `names` of racks that go down, such as zone-a; includes every broker in them")
+	flags.Int32SliceVar(&h.back, "brokers-back", nil, "the `ids` of nodes that come back afterwards")
+	flags.StringSliceVar(&h.racksBack, "racks-back", nil, "the `names` of racks that come back afterwards; includes every broker in them")
+	flags.BoolVar(&crash, "crash", false, "the brokers crash (the default)")
+	flags.BoolVar(&h.clean, "clean", false, "the brokers do a controlled shutdown")
+	flags.BoolVar(&h.oneByOne, "one-by-one", false, "the brokers go down, and come back, one after another")
+	flags.BoolVar(&h.rolling, "rolling", false, "rolling restart: each broker or rack is back before the next goes down")
+	command.RunE = func(command *cobra.Command, _ []string) error {
+		if len(h.down)+len(h.racksDown)+len(h.back)+len(h.racksBack) == 0 {
+			return exit.Usagef("'groupctl impact' needs a broker that goes down or comes back; use --brokers-down, --racks-down, --brokers-back or --racks-back")
+		}
+		if crash && h.clean {
+			return exit.Usagef("use --crash or --clean, not both")
+		}
+		if h.rolling && (h.oneByOne || len(h.back)+len(h.racksBack) > 0) {
+			return exit.Usagef("--rolling already restarts one broker at a time; remove --one-by-one, --brokers-back and --racks-back")
+		}
+		steps := h.steps()
+		return session.Run(command, s, session.Query[*predict.Rolling]{
+			Inspect: func(ctx context.Context, in *inspect.Inspector) (inspect.Answer[*predict.Rolling], error) {
+				if h.rolling {
+					reply, err := in.PredictRolling(ctx, steps...)
+					return orNull(reply, reply.Data), err
+				}
+				reply, err := in.Predict(ctx, steps...)
+				return orNull(reply, predict.Rolling{Outcome: reply.Data}), err
+			},
+			HasData: func(r *predict.Rolling) bool { return r != nil },
+			Table:   impactTables,
+		})
+	}
+	return command
+}
+
+// scenario holds the failures and restarts that the flags describe.
+type scenario struct {
+	down, back           []int32
+	racksDown, racksBack []string
+	clean, oneByOne      bool
+	rolling              bool
+}
+
+func (h scenario) steps() []predict.Step {
+	brokersDown, racksDown := predict.Crash, predict.CrashRacks
+	if h.clean {
+		brokersDown, racksDown = predict.Stop, predict.StopRacks
+	}
+	var steps []predict.Step
+	if h.oneByOne || h.rolling {
+		for _, broker := range h.down {
+			steps = append(steps, brokersDown(broker))
+		}
+		for _, rack := range h.racksDown {
+			steps = append(steps, racksDown(rack))
+		}
+		for _, broker := range h.back {
+			steps = append(steps, predict.Return(broker))
+		}
+		for _, rack := range h.racksBack {
+			steps = append(steps, predict.ReturnRacks(rack))
+		}
+		return steps
+	}
+	if len(h.down)+len(h.racksDown) > 0 {
+		steps = append(steps, predict.Both(brokersDown(h.down...), racksDown(h.racksDown...)))
+	}
+	if len(h.back)+len(h.racksBack) > 0 {
+		steps = append(steps, predict.Both(predict.Return(h.back...), predict.ReturnRacks(h.racksBack...)))
+	}
+	return steps
+}
+
+// orNull converts a reply so that its JSON data is null, rather than an object of nulls, if there is
+// no prediction.
+func orNull[T any](reply inspect.Answer[T], data predict.Rolling) inspect.Answer[*predict.Rolling] {
+	pointed := inspect.Answer[*predict.Rolling]{
+		ClusterID: reply.ClusterID, ObservedAt: reply.ObservedAt, Warnings: reply.Warnings, Errors: reply.Errors,
+	}
+	if data.Partitions != nil {
+		pointed.Data = &data
+	}
+	return pointed
+}

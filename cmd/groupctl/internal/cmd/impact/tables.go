@@ -1,0 +1,119 @@
+package impact
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/output"
+	"github.com/groupkit/groupkit/inspect/predict"
+)
+
+// impactTables prints a prediction: first the unavailable partitions, then the leader changes.
+func impactTables(t *output.Table, r *predict.Rolling) {
+	if len(r.Rounds) > 0 {
+		roundsTables(t, r)
+		changesTables(t, r.Outcome)
+		return
+	}
+	t.Row(summaryHead...)
+	t.Row(summary(r.Outcome)...)
+	var below, without [][]string
+	for _, p := range r.UnderMinISR {
+		below = append(below, underMinISRCells(p))
+	}
+	for _, p := range r.Offline {
+		without = append(without, offlineCells(p))
+	}
+	t.Section(without, offlineHead...)
+	t.Section(below, underMinISRHead...)
+	changesTables(t, r.Outcome)
+}
+
+// roundsTables prints the state of the cluster during each round of a rolling restart.
+func roundsTables(t *output.Table, r *predict.Rolling) {
+	t.Row(append([]string{"ROUND", "DOWN"}, summaryHead...)...)
+	var below, without [][]string
+	round := func(number, down string, o predict.Outcome) {
+		t.Row(append([]string{number, down}, summary(o)...)...)
+		for _, p := range o.UnderMinISR {
+			below = append(below, append([]string{number}, underMinISRCells(p)...))
+		}
+		for _, p := range o.Offline {
+			without = append(without, append([]string{number}, offlineCells(p)...))
+		}
+	}
+	for i, one := range r.Rounds {
+		round(strconv.Itoa(i+1), output.Numbers(one.Nodes), one.Outcome)
+	}
+	round("end", output.Unknown, r.Outcome)
+	t.Section(without, append([]string{"ROUND"}, offlineHead...)...)
+	t.Section(below, append([]string{"ROUND"}, underMinISRHead...)...)
+}
+
+var (
+	summaryHead     = []string{"LEADERS-CHANGE", "OFFLINE", "UNDER-MIN-ISR", "COORDINATORS-CHANGE", "CONTROLLER", "THEN", "QUORUM"}
+	underMinISRHead = []string{"UNDER-MIN-ISR", "PARTITION", "IN-SYNC", "MIN-ISR", "ALREADY"}
+	offlineHead     = []string{"OFFLINE", "PARTITION", "ALREADY"}
+)
+
+func summary(o predict.Outcome) []string {
+	newlyOffline, newlyBelow := 0, 0
+	for _, p := range o.Offline {
+		if !p.Already {
+			newlyOffline++
+		}
+	}
+	for _, p := range o.UnderMinISR {
+		if !p.Already {
+			newlyBelow++
+		}
+	}
+	return []string{
+		strconv.Itoa(len(o.Partitions)), countWithNew(len(o.Offline), newlyOffline), countWithNew(len(o.UnderMinISR), newlyBelow),
+		strconv.Itoa(len(o.Coordinators)), output.Number(o.Controller.From), output.Numbers(o.Controller.Candidates), quorum(o.Controller.Quorum),
+	}
+}
+
+func changesTables(t *output.Table, o predict.Outcome) {
+	if len(o.Partitions) > 0 {
+		t.Gap()
+		t.OmitIfAll(output.Unknown, "OR")
+		t.Row("TOPIC", "PARTITION", "FROM", "TO", "REASON", "OR")
+		for _, p := range o.Partitions {
+			t.Row(output.Name(p.Topic), strconv.Itoa(int(p.Partition)), output.Number(p.From), output.Number(p.To), string(p.Reason), output.Numbers(p.Alternatives))
+		}
+	}
+	if len(o.Coordinators) > 0 {
+		t.Gap()
+		t.OmitIfAll(output.Unknown, "OR")
+		t.Row("GROUP", "PARTITION", "FROM", "TO", "OR")
+		for _, c := range o.Coordinators {
+			t.Row(output.Name(c.Group), strconv.Itoa(int(c.Partition)), output.Number(c.From), output.Number(c.To), output.Numbers(c.Alternatives))
+		}
+	}
+}
+
+func underMinISRCells(p predict.UnderMinISR) []string {
+	return []string{output.Name(p.Topic), strconv.Itoa(int(p.Partition)), strconv.Itoa(p.InSync), strconv.Itoa(p.MinISR), output.YesNo(&p.Already)}
+}
+
+func offlineCells(p predict.OfflinePartition) []string {
+	return []string{output.Name(p.Topic), strconv.Itoa(int(p.Partition)), output.YesNo(&p.Already)}
+}
+
+func countWithNew(all, fresh int) string {
+	if all == 0 {
+		return "0"
+	}
+	return fmt.Sprintf("%d (%d new)", all, fresh)
+}
+
+func quorum(q predict.Quorum) string {
+	switch {
+	case q.Kept == nil:
+		return output.Unknown
+	case *q.Kept:
+		return fmt.Sprintf("kept: %d of %d up, %d needed", len(q.Up), len(q.Voters), *q.Majority)
+	}
+	return fmt.Sprintf("LOST: %d of %d up, %d needed", len(q.Up), len(q.Voters), *q.Majority)
+}

@@ -1,0 +1,218 @@
+// Package plan implements 'groupctl plan', which previews partition assignments for a live group or
+// from a file.
+package plan
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/assign/offline"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/output"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
+)
+
+type planFlags struct {
+	input  string
+	settle bool
+
+	assignors  []string
+	weights    string
+	addMembers int
+	remove     []string
+	svg        string
+
+	perTopic, racks, followers bool
+	tolerance                  float64
+	maxMoves                   int
+	coPartition, pins          []string
+}
+
+// maxAddedMembers limits --add-members. It is larger than any real group.
+const maxAddedMembers = 10_000
+
+// NewCommand returns the plan command.
+func NewCommand(s *session.Session) *cobra.Command {
+	var flags planFlags
+	command := &cobra.Command{
+		Use:   "plan GROUP | --input FILE",
+		Short: "Preview a partition assignment, for a live group or from a file",
+		Long: `Preview a partition assignment: which member would own each partition, which partitions would
+move, and how balanced the result is. Nothing is changed.
+
+With a GROUP, the input is the live group: its members, subscriptions, current assignment, and
+the racks of members and replicas. Classic and KIP-848 groups are supported. --add-members and
+--remove simulate membership changes, --weights lag weights each partition by its consumer
+lag, and --svg draws the assignment before and after.
+
+With --input, the command reads one problem per line (JSON Lines) and writes one result per
+line, in the same order and without the -o json envelope. docs/groupctl/plan.md describes the
+format. An invalid line produces a result with an "error" field; processing continues, and the
+exit code is 1.
+
+--pin restricts partitions to a static member, or to members with a label. For example,
+--pin orders=label:tier=gold keeps all of orders on members labeled tier=gold, and
+--pin orders:0,2-5=instance:worker-a keeps those five partitions on worker-a.
+
+Assignors:
+` + strings.Join(offline.Assignors(), ", ") + `.
+--per-topic, --racks, --follower-fetching, --tolerance, --max-moves, --co-partition and
+--pin apply only to balanced.
+
+Needs DESCRIBE on the group and on the topics.`,
+		Example: `  groupctl -b localhost:9092 plan orders --add-members 2
+  groupctl -b localhost:9092 plan orders --assignor balanced --assignor range --weights lag --svg orders.svg
+  groupctl -b localhost:9092 plan orders --pin 'orders:0-3=label:tier=gold'
+  groupctl plan --input problems.jsonl --settle`,
+		Annotations: map[string]string{output.SchemaAnnotation: "plan"},
+		Args:        cobra.ArbitraryArgs,
+	}
+	set := command.Flags()
+	set.StringVar(&flags.input, "input", "", "read problems as JSON Lines from this file, or from standard input with -")
+	set.BoolVar(&flags.settle, "settle", false, "also show a cooperative group's final assignment, and how many rebalances it takes")
+	set.StringArrayVar(&flags.assignors, "assignor", []string{"balanced"}, "the assignor to run; repeatable")
+	set.StringVar(&flags.weights, "weights", "", "partition weights: lag, in records (default: equal weights)")
+	set.IntVar(&flags.addMembers, "add-members", 0, "simulate this many new members, subscribed to all of the group's topics")
+	set.StringArrayVar(&flags.remove, "remove", nil, "simulate this member leaving, by full or shortened member id or by instance id; repeatable")
+	set.StringVar(&flags.svg, "svg", "", "write an SVG of the assignment before and after to this file")
+	set.BoolVar(&flags.perTopic, "per-topic", true, "also balance each topic separately")
+	set.BoolVar(&flags.racks, "racks", true, "prefer partitions whose leader is in the member's rack")
+	set.BoolVar(&flags.followers, "follower-fetching", false, "members fetch from any replica in their rack (KIP-392)")
+	set.Float64Var(&flags.tolerance, "tolerance", assign.DefaultTolerance, "how far a member's load may deviate from its fair share before partitions move, as a fraction; 0 is exact")
+	set.IntVar(&flags.maxMoves, "max-moves", 0, "maximum number of partitions to move (default: unlimited)")
+	set.StringArrayVar(&flags.coPartition, "co-partition", nil, "topics whose same-numbered partitions go to the same member, such as orders,payments; repeatable")
+	set.StringArrayVar(&flags.pins, "pin", nil, "restrict partitions to some members, such as orders:0,2-5=instance:worker-a or orders=label:tier=gold; repeatable")
+	command.RunE = func(command *cobra.Command, args []string) error {
+		if command.Flags().Changed("input") {
+			if err := checkOfflineFlags(command, args); err != nil {
+				return err
+			}
+			return planOffline(command.Context(), s, flags)
+		}
+		if len(args) != 1 {
+			return exit.Usagef("'%s' needs one group or --input, not %d groups; see '%s --help'", command.CommandPath(), len(args), command.CommandPath())
+		}
+		if err := flags.check(command); err != nil {
+			return err
+		}
+		options, err := flags.options()
+		if err != nil {
+			return err
+		}
+		return planLive(command, s, args[0], flags, options)
+	}
+	return command
+}
+
+// checkOfflineFlags rejects the arguments and flags that do not apply to --input.
+func checkOfflineFlags(command *cobra.Command, args []string) error {
+	if len(args) > 0 {
+		return exit.Usagef("use a group or --input, not both; got the group %q", args[0])
+	}
+	for _, name := range []string{
+		"assignor", "weights", "add-members", "remove", "svg", "per-topic", "racks", "follower-fetching",
+		"tolerance", "max-moves", "co-partition", "pin",
+	} {
+		if command.Flags().Changed(name) {
+			return exit.Usagef("--%s is for a live group; with --input, set it in each input line", name)
+		}
+	}
+	return nil
+}
+
+func (f planFlags) check(command *cobra.Command) error {
+	if f.weights != "" && f.weights != "lag" {
+		return exit.Usagef("invalid --weights %q: use --weights lag, or omit it", f.weights)
+	}
+	if f.addMembers < 0 || f.addMembers > maxAddedMembers {
+		return exit.Usagef("invalid --add-members %d: use a number from 0 to %d", f.addMembers, maxAddedMembers)
+	}
+	if command.Flags().Changed("max-moves") && f.maxMoves < 1 {
+		return exit.Usagef("invalid --max-moves %d: use 1 or more, or omit it for no limit", f.maxMoves)
+	}
+	if command.Flags().Changed("svg") && f.svg == "" {
+		return exit.Usagef("--svg is empty; pass a file name")
+	}
+	return nil
+}
+
+// options validates the flags and converts them to assignor options.
+func (f planFlags) options() (offline.Options, error) {
+	o := offline.Options{
+		PerTopic: f.perTopic, Racks: f.racks, FollowerFetching: f.followers,
+		Tolerance: f.tolerance, MaxMoves: f.maxMoves,
+	}
+	for _, group := range f.coPartition {
+		topics := strings.Split(group, ",")
+		if len(topics) < 2 || slices.Contains(topics, "") {
+			return o, exit.Usagef("--co-partition %q needs two topics or more, such as orders,payments", group)
+		}
+		o.CoPartition = append(o.CoPartition, topics)
+	}
+	for _, text := range f.pins {
+		pin, ok := parsePin(text)
+		if !ok {
+			return o, exit.Usagef("invalid --pin %q: use TOPIC=instance:NAME or TOPIC=label:KEY=VALUE, with TOPIC:0,2-5 for some partitions", text)
+		}
+		o.Pins = append(o.Pins, pin)
+	}
+	for _, assignor := range f.assignors {
+		if _, err := offline.Build(assignor, o); err != nil {
+			return o, exit.Usagef("%v", err)
+		}
+	}
+	return o, nil
+}
+
+// parsePin parses TOPIC[:PARTITIONS]=instance:NAME or TOPIC[:PARTITIONS]=label:KEY=VALUE. Topic names
+// cannot contain a colon or an equals sign.
+func parsePin(text string) (assign.Pin, bool) {
+	what, whom, found := strings.Cut(text, "=")
+	topic, partitions, some := strings.Cut(what, ":")
+	pin := assign.Pin{Topic: topic}
+	if !found || topic == "" {
+		return pin, false
+	}
+	if some {
+		var ok bool
+		if pin.Partitions, ok = parseRanges(partitions); !ok {
+			return pin, false
+		}
+	}
+	kind, name, _ := strings.Cut(whom, ":")
+	switch kind {
+	case "instance":
+		pin.Instance = name
+	case "label":
+		pin.Label = name
+		if !strings.Contains(name, "=") {
+			return pin, false
+		}
+	}
+	return pin, pin.Instance != "" || pin.Label != ""
+}
+
+// parseRanges parses a list such as 0,2-5. A range spans at most a million partitions.
+func parseRanges(text string) ([]int32, bool) {
+	var all []int32
+	for part := range strings.SplitSeq(text, ",") {
+		first, last, isRange := strings.Cut(part, "-")
+		if !isRange {
+			last = first
+		}
+		low, err := strconv.ParseUint(first, 10, 31)
+		high, err2 := strconv.ParseUint(last, 10, 31)
+		if err != nil || err2 != nil || high < low || high-low > 1_000_000 || high == math.MaxInt32 {
+			return nil, false
+		}
+		for p := low; p <= high; p++ {
+			all = append(all, int32(p))
+		}
+	}
+	return all, true
+}

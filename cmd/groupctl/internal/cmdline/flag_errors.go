@@ -1,0 +1,91 @@
+package cmdline
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
+)
+
+// FlagError converts an error from pflag to a usage error that says what to pass instead.
+func FlagError(command *cobra.Command, err error) error {
+	help := fmt.Sprintf("; see '%s --help'", command.CommandPath())
+	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
+		flag, large := invalid.GetFlag(), ""
+		if errors.Is(err, strconv.ErrRange) {
+			large = " (out of range)"
+		}
+		return exit.Usagef("invalid --%s %q%s: use %s%s", flag.Name, invalid.GetValue(), large, ExpectedValue(flag), help)
+	}
+	if missing, ok := errors.AsType[*pflag.ValueRequiredError](err); ok {
+		flag := missing.GetFlag()
+		if strings.HasPrefix(flag.Value.Type(), "string") {
+			return exit.Usagef("--%s needs a value: %s%s", flag.Name, flag.Usage, help)
+		}
+		return exit.Usagef("--%s needs a value; use %s%s", flag.Name, ExpectedValue(flag), help)
+	}
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
+		name := "--" + unknown.GetSpecifiedName()
+		if root := command.Root().Name(); name == "--version" {
+			return exit.Usagef("--version takes no command: '%s --version'; see '%s --help'", root, root)
+		}
+		if letters := unknown.GetSpecifiedShortnames(); letters != "" {
+			if name = "-" + unknown.GetSpecifiedName(); "-"+letters != name {
+				name += " in -" + letters
+			}
+		}
+		if near := similarFlags(command, unknown.GetSpecifiedName()); len(near) > 0 && unknown.GetSpecifiedShortnames() == "" {
+			return exit.Usagef("unknown flag %s; did you mean %s? See '%s --help'", name, strings.Join(near, " or "), command.CommandPath())
+		}
+		return exit.Usagef("unknown flag %s; put -- before a name that begins with a dash%s", name, help)
+	}
+	return exit.Usagef("%v%s", err, help)
+}
+
+// similarFlags suggests flags for an unknown name, using cobra's rules for commands. As a fallback it
+// suggests flags that are a prefix of the name: Kafka's tools have --to-earliest and --to-offset
+// where groupctl has --to.
+func similarFlags(command *cobra.Command, name string) []string {
+	names := &cobra.Command{SuggestionsMinimumDistance: 2}
+	command.Flags().VisitAll(func(flag *pflag.Flag) {
+		if !flag.Hidden {
+			names.AddCommand(&cobra.Command{Use: flag.Name, Run: func(*cobra.Command, []string) {}})
+		}
+	})
+	near := names.SuggestionsFor(name)
+	if len(near) == 0 {
+		for _, flag := range names.Commands() {
+			if strings.HasPrefix(name, flag.Name()+"-") {
+				near = append(near, flag.Name())
+			}
+		}
+	}
+	for i := range near {
+		near[i] = "--" + near[i]
+	}
+	return near
+}
+
+// ExpectedValue describes the values that a flag accepts, such as "an integer".
+func ExpectedValue(flag *pflag.Flag) string {
+	switch flag.Value.Type() {
+	case "int32Slice":
+		return "integers, such as 2,3"
+	case "int", "int32", "int64":
+		return "an integer"
+	case "float64":
+		return "a number"
+	case "duration":
+		return "a duration with a unit, such as 500ms, 30s or 5m"
+	case "bool":
+		return "true or false, or no value for true"
+	case "stringSlice":
+		return "comma-separated values, such as a,b, with balanced quotes"
+	}
+	return "a valid value"
+}

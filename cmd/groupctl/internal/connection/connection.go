@@ -1,0 +1,214 @@
+// Package connection turns groupctl's connection flags and client properties file into Kafka clients
+// and ZooKeeper options. It owns the bootstrap, TLS and SASL flags.
+//
+// Invalid flags and files are usage errors, and credentials that cannot be obtained are a
+// [*LoginError]. No error or warning includes a password or token.
+package connection
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/clientfile"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/settings"
+)
+
+// BootstrapVariable is the environment variable for --bootstrap-server.
+const BootstrapVariable = "GROUPCTL_BOOTSTRAP_SERVER"
+
+// The range of request timeouts that kgo accepts.
+const (
+	minBrokerTimeout = 100 * time.Millisecond
+	maxBrokerTimeout = 15 * time.Minute
+)
+
+// Config holds the dependencies of a [Connector]. Only Dial may be nil.
+type Config struct {
+	// Dial connects to brokers; nil means TCP.
+	Dial   func(ctx context.Context, network, address string) (net.Conn, error)
+	Getenv func(string) string
+	Stderr io.Writer
+	// Settings decides between a bootstrap address in a flag and one in the properties file.
+	Settings *settings.Settings
+	// Warn receives warnings about the configuration. The same text can occur more than once.
+	Warn func(text string)
+}
+
+// Connector creates clients from the connection flags. It is not safe for concurrent use.
+type Connector struct {
+	deps      Config
+	bootstrap string
+	security  securityFlags
+	loginHint string
+}
+
+// New returns a Connector. Call [Connector.AddFlags] before the command line is parsed.
+func New(config Config) *Connector { return &Connector{deps: config} }
+
+// AddFlags adds --bootstrap-server, --config, and the TLS and SASL flags.
+func (c *Connector) AddFlags(flags *pflag.FlagSet) {
+	flags.StringVarP(&c.bootstrap, "bootstrap-server", "b", "", "bootstrap brokers: host:port,host:port (default: the environment variable "+BootstrapVariable+")")
+	c.security.addTo(flags)
+}
+
+// Bootstrap returns the value of --bootstrap-server.
+func (c *Connector) Bootstrap() string { return c.bootstrap }
+
+// HasSecurityFlags reports whether --config or any TLS or SASL flag is set.
+func (c *Connector) HasSecurityFlags() bool { return c.security != securityFlags{} }
+
+// TakeLoginHint returns advice for a failed SASL authentication, if there is any. Later calls return "".
+func (c *Connector) TakeLoginHint() string {
+	hint := c.loginHint
+	c.loginHint = ""
+	return hint
+}
+
+// Connect returns a client for the bootstrap brokers. timeout is the time for a whole command.
+func (c *Connector) Connect(ctx context.Context, timeout time.Duration) (*kgo.Client, error) {
+	config, err := c.clientConfig()
+	if err != nil {
+		return nil, err
+	}
+	bootstrap := c.bootstrap
+	if bootstrap == "" || config.Brokers != "" && c.deps.Settings.Source("config") > c.deps.Settings.Source("bootstrap-server") {
+		bootstrap = config.Brokers
+	}
+	seeds, err := ParseAddresses(strings.Split(bootstrap, ","))
+	if err != nil && bootstrap == config.Brokers {
+		return nil, exit.Usagef("bootstrap.servers in the client configuration has an entry that is not host:port; check that line, and whether it ends in a backslash")
+	}
+	if err != nil {
+		return nil, err
+	}
+	if len(seeds) == 0 {
+		return nil, exit.Usagef("no bootstrap broker; pass -b host:port or set " + BootstrapVariable)
+	}
+	return c.clientFor(ctx, config, seeds, timeout)
+}
+
+// ConnectTo is like [Connector.Connect], but for other comma-separated addresses.
+func (c *Connector) ConnectTo(ctx context.Context, addresses string, timeout time.Duration) (*kgo.Client, error) {
+	config, err := c.clientConfig()
+	if err != nil {
+		return nil, err
+	}
+	seeds, err := ParseAddresses(strings.Split(addresses, ","))
+	if err != nil {
+		return nil, err
+	}
+	if len(seeds) == 0 {
+		return nil, exit.Usagef("%q contains no address; use host:port", addresses)
+	}
+	return c.clientFor(ctx, config, seeds, timeout)
+}
+
+// clientFor creates a client. It contacts the brokers only if the encoding of the credentials is ambiguous.
+func (c *Connector) clientFor(ctx context.Context, config clientfile.Config, seeds []string, timeout time.Duration) (*kgo.Client, error) {
+	switch {
+	case config.Mechanism == "PLAIN" && !config.TLS:
+		c.warnOfPassword("use --tls, or scram-sha-512")
+	case !config.TLS && (config.Mechanism == "OAUTHBEARER" || config.Mechanism == "AWS_MSK_IAM"):
+		c.deps.Warn("the token is sent unencrypted, so anyone who intercepts it can authenticate with it; use --tls")
+	}
+	if config.Mechanism == "OAUTHBEARER" && strings.HasPrefix(config.OAuth.Endpoint, "http:") {
+		c.deps.Warn("the client secret is sent unencrypted to the token endpoint; use https")
+	}
+	client, err := c.newClient(ctx, config, seeds, timeout)
+	if err != nil || config.AsKafkaReads == nil {
+		return client, err
+	}
+	pingCtx, cancel := context.WithTimeout(ctx, brokerTimeout(timeout))
+	defer cancel()
+	if err := client.Ping(pingCtx); !errors.Is(err, kerr.SaslAuthenticationFailed) {
+		return client, nil
+	}
+	// Kafka's tools decode the file differently, and the brokers may have stored those characters.
+	client.Close()
+	config.Credentials = *config.AsKafkaReads
+	c.loginHint = `the user or password has non-ASCII characters, which depend on the encoding of the client configuration; write them as \u escapes, such as \u00e4 for ä`
+	return c.newClient(ctx, config, seeds, timeout)
+}
+
+// warnOfPassword warns, for each connection, that its password is not encrypted.
+func (c *Connector) warnOfPassword(remedy string) {
+	fmt.Fprintf(c.deps.Stderr, "groupctl: warning: the password is sent unencrypted; %s\n", remedy)
+}
+
+// brokerTimeout limits one broker to a third of the timeout, which leaves time to try another. It
+// matches the Inspector's first attempt: a client that retried for longer would be canceled before it
+// reports the cause.
+func brokerTimeout(timeout time.Duration) time.Duration {
+	return min(max(timeout/3, minBrokerTimeout), maxBrokerTimeout)
+}
+
+func (c *Connector) newClient(ctx context.Context, config clientfile.Config, seeds []string, timeout time.Duration) (*kgo.Client, error) {
+	var options []kgo.Opt
+	if config.TLS {
+		secured, err := tlsConfig(config)
+		if err != nil {
+			return nil, exit.Usagef("%v", err)
+		}
+		options = append(options, kgo.DialTLSConfig(secured))
+	}
+	if config.Mechanism != "" {
+		mechanism, err := checkedMechanism(ctx, config, seeds[0], timeout)
+		if err != nil {
+			return nil, err
+		}
+		options = append(options, kgo.SASL(mechanism))
+	}
+	if c.deps.Dial != nil {
+		options = append(options, kgo.Dialer(c.deps.Dial))
+	}
+	perBroker := brokerTimeout(timeout)
+	client, err := kgo.NewClient(append(options,
+		kgo.SeedBrokers(seeds...),
+		kgo.ClientID("groupctl"),
+		kgo.DialTimeout(perBroker),
+		kgo.RequestTimeoutOverhead(perBroker),
+		kgo.RetryTimeout(perBroker),
+		kgo.RequestRetries(4),
+		kgo.DisableClientMetrics(),
+	)...)
+	if err != nil {
+		return nil, exit.Usagef("cannot create a client for %q: %v", strings.Join(seeds, ","), err)
+	}
+	return client, nil
+}
+
+// Args returns the flags with which another command reaches the same cluster. It omits flags that may
+// hold a secret, and those from the environment or a profile, which apply anyway.
+func (c *Connector) Args() []string {
+	var args []string
+	f := &c.security
+	for _, flag := range []struct{ name, value string }{
+		{"bootstrap-server", c.bootstrap}, {"profile", c.deps.Settings.Profile()}, {"config", f.config},
+		{"tls", strconv.FormatBool(f.tls)}, {"tls-ca", f.ca}, {"tls-cert", f.cert}, {"tls-key", f.key},
+		{"sasl", f.mechanism}, {"user", f.user}, {"password-file", f.passwordFile},
+		{"token-file", f.token.file}, {"token-url", f.token.url}, {"token-scope", f.token.scope},
+	} {
+		endpoint, err := url.Parse(flag.value)
+		switch {
+		case c.deps.Settings.Source(flag.name) != settings.FromCommandLine:
+		case flag.name == "bootstrap-server":
+			args = append(args, "-b", flag.value)
+		case flag.name == "token-url" && (err != nil || endpoint.User != nil || endpoint.RawQuery != ""): // may contain a password
+		default:
+			args = append(args, "--"+flag.name+"="+flag.value)
+		}
+	}
+	return args
+}

@@ -1,0 +1,192 @@
+package connection
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/oauth"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/clientfile"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/msk"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/textfile"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/token"
+)
+
+// tokenFlags configure the token source for OAUTHBEARER.
+type tokenFlags struct {
+	url, file, command, scope, extensions string
+}
+
+func (f *tokenFlags) addTo(flags *pflag.FlagSet) {
+	flags.StringVar(&f.url, "token-url", "", "with --sasl oauthbearer: the token endpoint; --user is the client id and --password-file has the client secret")
+	flags.StringVar(&f.file, "token-file", "", "with --sasl oauthbearer: a file with the token, read again for each authentication")
+	flags.StringVar(&f.command, "token-command", "", "with --sasl oauthbearer: a command that prints a token, or a token endpoint's JSON response")
+	flags.StringVar(&f.scope, "token-scope", "", "the scope to request from --token-url")
+	flags.StringVar(&f.extensions, "sasl-extensions", "", "with --sasl oauthbearer: SASL extensions, as name=value,name=value")
+}
+
+// applyTo overrides the client configuration with the flags.
+func (f *tokenFlags) applyTo(o *clientfile.OAuth) error {
+	sources := 0
+	for _, source := range []string{f.url, f.file, f.command} {
+		if source != "" {
+			sources++
+		}
+	}
+	switch sources {
+	case 0:
+	case 1:
+		o.Endpoint, o.File, o.Command = f.url, f.file, f.command
+	default:
+		return exit.Usagef("use only one of --token-url, --token-file and --token-command")
+	}
+	o.Scope = cmp.Or(f.scope, o.Scope)
+	if f.extensions == "" {
+		return nil
+	}
+	o.Extensions = map[string]string{}
+	for _, extension := range strings.Split(f.extensions, ",") {
+		name, value, found := strings.Cut(extension, "=")
+		if !found {
+			return exit.Usagef("invalid --sasl-extensions: use name=value,name=value")
+		}
+		o.Extensions[strings.TrimSpace(name)] = strings.TrimSpace(value)
+	}
+	return nil
+}
+
+// applyLogin overrides the SASL settings of the client configuration with the flags.
+func (c *Connector) applyLogin(config *clientfile.Config) error {
+	f := &c.security
+	switch {
+	case f.mechanism == "" && f.user == "" && f.passwordFile == "" && f.token == (tokenFlags{}):
+		return nil
+	case f.mechanism == "" && config.Mechanism == "":
+		return exit.Usagef("%s", "--user, --password-file and --token-… need --sasl; add --sasl "+mechanisms())
+	}
+	config.AsKafkaReads = nil
+	if f.mechanism != "" {
+		config.Mechanism = strings.ToUpper(f.mechanism)
+		if !slices.Contains(clientfile.Mechanisms, strings.ToLower(f.mechanism)) {
+			return unsupported(config.Mechanism)
+		}
+	}
+	switch {
+	case config.Mechanism == "OAUTHBEARER":
+		if err := f.token.applyTo(&config.OAuth); err != nil || config.OAuth.Endpoint == "" {
+			return err
+		}
+	case f.token != (tokenFlags{}):
+		return exit.Usagef("--token-… and --sasl-extensions need --sasl oauthbearer")
+	case config.Mechanism == "AWS_MSK_IAM" && f.user == "" && f.passwordFile == "":
+		return nil
+	case config.Mechanism == "AWS_MSK_IAM":
+		return exit.Usagef("--sasl aws_msk_iam uses your AWS credentials; remove --user and --password-file, and set AWS_PROFILE")
+	}
+	if f.user != "" {
+		config.Credentials = clientfile.Credentials{User: f.user}
+	}
+	if config.User == "" {
+		return exit.Usagef("no user to authenticate as; pass --user")
+	}
+	switch {
+	case f.passwordFile != "":
+		text, err := textfile.Read(f.passwordFile)
+		if err != nil {
+			return exit.Usagef("cannot read --password-file: %v; use a file that contains only the password", err)
+		}
+		config.Password = strings.TrimRight(text, "\n")
+	case config.Password == "":
+		config.Password = c.deps.Getenv(passwordVariable)
+	}
+	if config.Password == "" {
+		return exit.Usagef("no password for %q; set %s or pass --password-file", config.User, passwordVariable)
+	}
+	return nil
+}
+
+// mechanisms lists the values of --sasl.
+func mechanisms() string {
+	last := len(clientfile.Mechanisms) - 1
+	return strings.Join(clientfile.Mechanisms[:last], ", ") + " or " + clientfile.Mechanisms[last]
+}
+
+func saslMechanism(ctx context.Context, c clientfile.Config, broker string) (sasl.Mechanism, error) {
+	switch c.Mechanism {
+	case "PLAIN":
+		return plain.Auth{User: c.User, Pass: c.Password}.AsMechanism(), nil
+	case "SCRAM-SHA-256":
+		return scram.Auth{User: c.User, Pass: c.Password, IsToken: c.Token}.AsSha256Mechanism(), nil
+	case "SCRAM-SHA-512":
+		return scram.Auth{User: c.User, Pass: c.Password, IsToken: c.Token}.AsSha512Mechanism(), nil
+	case "OAUTHBEARER":
+		return oauthBearer(c)
+	case "AWS_MSK_IAM":
+		mechanism, err := msk.Mechanism(ctx, c.AWS, broker)
+		if err != nil {
+			return nil, &LoginError{err}
+		}
+		return mechanism, nil
+	}
+	return nil, unsupported(c.Mechanism)
+}
+
+func unsupported(mechanism string) error {
+	return exit.Usagef("the SASL mechanism %q is not supported; use %s", mechanism, mechanisms())
+}
+
+// oauthBearer returns a mechanism that requests a token from its source for each authentication.
+func oauthBearer(c clientfile.Config) (sasl.Mechanism, error) {
+	var source token.Source
+	switch {
+	case c.OAuth.File != "":
+		source = token.FromFile(c.OAuth.File)
+	case c.OAuth.Command != "":
+		source = token.FromCommand(c.OAuth.Command)
+	case c.OAuth.Endpoint == "":
+		return nil, exit.Usagef("OAUTHBEARER needs a token; pass --token-url, --token-file or --token-command, or set sasl.oauthbearer.token.endpoint.url in the client configuration")
+	default:
+		client := token.Client{URL: c.OAuth.Endpoint, ID: c.User, Secret: c.Password, Scope: c.OAuth.Scope, CA: append(c.OAuth.CA, c.CA...)}
+		if err := client.Check(); err != nil {
+			return nil, exit.Usagef("%v", err)
+		}
+		source = client.Source()
+	}
+	return oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
+		text, err := source(ctx)
+		return oauth.Auth{Token: text, Extensions: c.OAuth.Extensions}, err
+	}), nil
+}
+
+// LoginError means that credentials, such as a token, could not be obtained.
+type LoginError struct{ cause error }
+
+func (e *LoginError) Error() string { return "cannot authenticate: " + e.cause.Error() }
+func (e *LoginError) Unwrap() error { return e.cause }
+
+// checkedMechanism returns the SASL mechanism. It fetches token-based credentials once up front, because kgo
+// would report a failure of the token endpoint only as an unreachable broker.
+func checkedMechanism(ctx context.Context, config clientfile.Config, seed string, timeout time.Duration) (sasl.Mechanism, error) {
+	if _, _, err := net.SplitHostPort(seed); err != nil {
+		seed = net.JoinHostPort(strings.Trim(seed, "[]"), "9092") // as kgo does
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	mechanism, err := saslMechanism(ctx, config, seed)
+	if err != nil || config.Mechanism != "OAUTHBEARER" && config.Mechanism != "AWS_MSK_IAM" {
+		return mechanism, err
+	}
+	if _, _, err := mechanism.Authenticate(ctx, seed); err != nil {
+		return nil, &LoginError{err}
+	}
+	return mechanism, nil
+}

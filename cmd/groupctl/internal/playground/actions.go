@@ -1,0 +1,308 @@
+package playground
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/groupkit/groupkit/inspect/predict"
+)
+
+// Verb is the kind of an [Action].
+type Verb string
+
+// The verbs, and which fields of an Action they need.
+const (
+	Kill           Verb = "kill"     // Broker, or Member
+	Stop           Verb = "stop"     // Member: a graceful shutdown
+	Cut            Verb = "cut"      // Broker, or Member
+	Revive         Verb = "start"    // Broker, or Member: restarts or reconnects it
+	AddMember      Verb = "add"      // Group; the name is given by the engine
+	AddGroup       Verb = "group"    // Group: a new one, with one member
+	Rename         Verb = "rename"   // Group, To
+	Choose         Verb = "assignor" // Group, To: one of Assignors
+	AllowUnclean   Verb = "unclean"  // On
+	ElectPreferred Verb = "prefer"   // runs a preferred leader election
+	Visit          Verb = "visit"    // To: the ID of one of Steps; restarts every stopped broker and member
+	Advance        Verb = "go"       // the tour's next action
+)
+
+// Action is a change to the cluster or its members.
+type Action struct {
+	Do     Verb   `json:"do"`
+	Broker int32  `json:"broker,omitempty"`
+	Member string `json:"member,omitempty"`
+	Group  string `json:"group,omitempty"`
+	To     string `json:"to,omitempty"`
+	On     bool   `json:"on,omitempty"`
+}
+
+const (
+	maxGroups     = 3
+	maxNameLength = 100 // in bytes
+)
+
+// ErrAction is wrapped by the error of [Engine.Do] for an invalid action.
+var ErrAction = errors.New("invalid action")
+
+func invalidAction(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", ErrAction, fmt.Sprintf(format, args...))
+}
+
+// Do applies one action at a time. It returns before the elections that follow. The error wraps
+// [ErrAction], or is that of ctx or [ErrClosed].
+func (e *Engine) Do(ctx context.Context, a Action) error {
+	select {
+	case e.acting <- struct{}{}:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	defer func() { <-e.acting }()
+	e.mu.Lock()
+	ended := e.ended
+	e.mu.Unlock()
+	if ended {
+		return ErrClosed
+	}
+	return e.do(a)
+}
+
+func (e *Engine) do(a Action) error {
+	if e.real != nil && (a.Broker != 0 || a.Do == AllowUnclean || a.Do == ElectPreferred) {
+		return invalidAction("the demo does not change the brokers of a real cluster")
+	}
+	switch a.Do {
+	case Advance:
+		return e.advance()
+	case Visit:
+		return e.visit(a.To)
+	case Stop:
+		return e.changeMember(a)
+	case Kill, Cut, Revive:
+		if a.Member != "" {
+			return e.changeMember(a)
+		}
+		return e.changeBroker(a)
+	case AddMember, Rename, Choose:
+		e.mu.Lock()
+		g := e.groupLocked(a.Group)
+		e.mu.Unlock()
+		switch {
+		case g == nil:
+			return invalidAction("there is no group %q", a.Group)
+		case a.Do == AddMember:
+			return e.addMember(g)
+		}
+		return e.restart(g, a)
+	case AddGroup:
+		return e.addGroup(a.Group)
+	case AllowUnclean:
+		e.allowUnclean(a.On)
+		return nil
+	case ElectPreferred:
+		e.mu.Lock()
+		e.applyLocked(predict.ElectPreferred())
+		e.mu.Unlock()
+		e.emulated.DisconnectClients() // clients reconnect to the new leaders
+		return nil
+	}
+	return invalidAction("there is no action %q", a.Do)
+}
+
+func (e *Engine) changeBroker(a Action) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	was, ok := e.conditions[a.Broker]
+	switch {
+	case !ok:
+		return invalidAction("there is no broker %d", a.Broker)
+	case (a.Do == Revive) == (was == Up):
+		return invalidAction("broker %d is %s", a.Broker, was)
+	case a.Do == Revive:
+		e.conditions[a.Broker] = Up
+		e.emulated.Restart(a.Broker)
+		e.emitLocked(AboutAction, fmt.Sprintf("Broker %d restarts and catches up with the partition leaders.", a.Broker))
+		e.applyLocked(predict.Return(a.Broker))
+		return nil
+	case a.Do == Kill:
+		e.conditions[a.Broker] = Killed
+		e.emitLocked(AboutAction, fmt.Sprintf("Broker %d is killed; the failure is detected when its session times out.", a.Broker))
+	default:
+		e.conditions[a.Broker] = CutOff
+		e.emitLocked(AboutAction, fmt.Sprintf("Broker %d is disconnected from the network; the cluster treats it as failed.", a.Broker))
+	}
+	e.replicated[a.Broker] = e.written
+	for i := range e.cluster.Voters { // it stops voting immediately
+		if e.cluster.Voters[i].ID == a.Broker {
+			e.cluster.Voters[i].Down = true
+		}
+	}
+	e.after(brokerSession, func() {
+		if e.conditions[a.Broker] != Up {
+			e.applyLocked(predict.Crash(a.Broker))
+		}
+	})
+	e.emulated.Stop(a.Broker)
+	return nil
+}
+
+// after calls f with the lock held once d has passed, unless the engine is closed first.
+func (e *Engine) after(d time.Duration, f func()) {
+	e.running.Go(func() {
+		timer := time.NewTimer(d)
+		defer timer.Stop()
+		select {
+		case <-timer.C:
+			e.mu.Lock()
+			defer e.mu.Unlock()
+			f()
+		case <-e.closed:
+		}
+	})
+}
+
+func (e *Engine) changeMember(a Action) error {
+	e.mu.Lock()
+	var g *consumerGroup
+	var p *participant
+	for _, group := range e.groups {
+		for _, member := range group.members {
+			if member.name == a.Member {
+				g, p = group, member
+			}
+		}
+	}
+	if p == nil {
+		e.mu.Unlock()
+		return invalidAction("there is no member %q", a.Member)
+	}
+	was := p.condition
+	if (a.Do == Revive) == (was == Up) {
+		e.mu.Unlock()
+		return invalidAction("%s is %s", p.name, was)
+	}
+	switch {
+	case a.Do == Revive:
+		p.host.reconnect()
+		p.condition = Up
+		e.emitLocked(AboutAction, fmt.Sprintf("%s rejoins %s.", p.name, g.name))
+	case a.Do == Stop:
+		p.condition = Stopped
+		e.emitLocked(AboutAction, fmt.Sprintf("%s shuts down gracefully: it commits its offsets and leaves the group.", p.name))
+	case a.Do == Kill:
+		p.condition = Killed
+		e.emitLocked(AboutAction, fmt.Sprintf("%s is killed; the coordinator evicts it after the session timeout of %.0f seconds.", p.name, e.session.Seconds()))
+	default:
+		p.condition = CutOff
+		e.emitLocked(AboutAction, fmt.Sprintf("%s is disconnected from the network; it keeps running, but its heartbeats fail.", p.name))
+	}
+	e.mu.Unlock()
+	switch {
+	case a.Do == Revive && was != CutOff:
+		return e.join(g, p.name)
+	case a.Do == Kill, a.Do == Cut:
+		p.host.disconnect()
+	}
+	if a.Do == Kill || a.Do == Stop {
+		e.running.Go(p.close)
+	}
+	return nil
+}
+
+func (e *Engine) addMember(g *consumerGroup) error {
+	e.mu.Lock()
+	used := map[string]bool{}
+	for _, group := range e.groups {
+		for _, p := range group.members {
+			used[p.name] = true
+		}
+	}
+	i := slices.IndexFunc(names, func(name string) bool { return !used[name] })
+	if i < 0 {
+		e.mu.Unlock()
+		return invalidAction("the demo has at most %d members", len(names))
+	}
+	e.emitLocked(AboutAction, fmt.Sprintf("%s joins %s.", names[i], g.name))
+	e.mu.Unlock()
+	return e.join(g, names[i])
+}
+
+func (e *Engine) checkNameLocked(name string) error {
+	switch {
+	case name == "" || len(name) > maxNameLength:
+		return invalidAction("a group name must have 1 to %d bytes", maxNameLength)
+	case e.groupLocked(name) != nil:
+		return invalidAction("group %q already exists", name)
+	}
+	return nil
+}
+
+func (e *Engine) addGroup(name string) error {
+	e.mu.Lock()
+	err := e.checkNameLocked(name)
+	if err == nil && len(e.groups) == maxGroups {
+		err = invalidAction("the demo has at most %d groups", maxGroups)
+	}
+	if err != nil {
+		e.mu.Unlock()
+		return err
+	}
+	g := &consumerGroup{name: name, assignor: Assignors()[0]}
+	e.groups = append(e.groups, g)
+	if len(e.groups) > 1 {
+		e.emitLocked(AboutAction, fmt.Sprintf("%s is a separate group, so it also receives every record.", name))
+	}
+	e.emitCoordinatorLocked(name)
+	e.mu.Unlock()
+	return e.addMember(g)
+}
+
+func (e *Engine) emitCoordinatorLocked(name string) {
+	partition := e.offsetsPartitionLocked(name).Partition
+	text := fmt.Sprintf("The group id %s hashes to partition %d of %s, which has no leader, so the group has no coordinator.", name, partition, predict.OffsetsTopic)
+	if id := e.offsetsPartitionLocked(name).Leader; id != predict.NoLeader {
+		text = fmt.Sprintf("Broker %d is the coordinator of %s, because the group id hashes to partition %d of %s, which it leads.", id, name, partition, predict.OffsetsTopic)
+	}
+	e.emitLocked(AboutCoordinator, text)
+}
+
+// restart restarts all members of a group with a new group ID or assignor.
+func (e *Engine) restart(g *consumerGroup, a Action) error {
+	e.mu.Lock()
+	var err error
+	switch {
+	case a.Do == Rename:
+		err = e.checkNameLocked(a.To)
+	case !slices.Contains(Assignors(), a.To):
+		err = invalidAction("there is no assignor %q; use one of %s", a.To, enumerate(Assignors()))
+	}
+	e.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	e.stopMembers(g)
+	e.mu.Lock()
+	if a.Do == Rename {
+		e.emitLocked(AboutAction, fmt.Sprintf("%s is renamed to %s. To Kafka that is a new group, with no committed offsets.", g.name, a.To))
+		g.name, g.read = a.To, [partitions]int64{}
+		e.emitCoordinatorLocked(g.name)
+	} else {
+		g.assignor = a.To
+		e.emitLocked(AboutAction, fmt.Sprintf("The members of %s restart with the %s assignor.", g.name, a.To))
+	}
+	g.generation, g.leader = 0, "" // the group is empty
+	name := g.name
+	members := slices.Clone(g.members)
+	e.mu.Unlock()
+	if e.emulated != nil {
+		e.emulated.ResetGroup(name)
+	}
+	for _, p := range members {
+		if p.condition == Up {
+			err = errors.Join(err, e.join(g, p.name))
+		}
+	}
+	return err
+}

@@ -1,0 +1,238 @@
+package playground
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+)
+
+// play runs f in virtual time, with five brokers and three members in the group billing.
+func play(t *testing.T, f func(t *testing.T, e *Engine)) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		e, err := Start(5)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer e.Close()
+		if err := e.Produce(); err != nil {
+			t.Fatal(err)
+		}
+		defer func() {
+			if t.Failed() {
+				for _, event := range snapshot(t, e).Events {
+					t.Logf("%6.2fs  %-11s  %s", event.After.Seconds(), event.About, event.Text)
+				}
+			}
+		}()
+		do(t, e, Action{Do: AddGroup, Group: "billing"})
+		time.Sleep(time.Second)
+		do(t, e, Action{Do: AddMember, Group: "billing"})
+		time.Sleep(time.Second)
+		do(t, e, Action{Do: AddMember, Group: "billing"})
+		time.Sleep(10 * time.Second)
+		f(t, e)
+	})
+}
+
+func do(t *testing.T, e *Engine, a Action) {
+	t.Helper()
+	if err := e.Do(t.Context(), a); err != nil {
+		t.Fatalf("%+v: %v", a, err)
+	}
+}
+
+func snapshot(t *testing.T, e *Engine) Update {
+	t.Helper()
+	u, err := e.Next(t.Context(), 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return u
+}
+
+// leaderOf returns the leader of the first group, and checks that each partition has one owner.
+func leaderOf(t *testing.T, s State) string {
+	t.Helper()
+	var leaders []string
+	readers := map[int32][]string{}
+	for _, m := range s.Groups[0].Members {
+		if m.Leader {
+			leaders = append(leaders, m.Name)
+		}
+		for _, p := range m.Partitions {
+			readers[p] = append(readers[p], m.Name)
+		}
+	}
+	for p := range int32(partitions) {
+		if len(readers[p]) != 1 {
+			t.Errorf("partition %d is read by %q", p, readers[p])
+		}
+	}
+	if len(leaders) != 1 {
+		t.Fatalf("the group is led by %q", leaders)
+	}
+	return leaders[0]
+}
+
+func wantEvent(t *testing.T, e *Engine, want string) {
+	t.Helper()
+	for _, event := range snapshot(t, e).Events {
+		if strings.Contains(event.Text, want) {
+			return
+		}
+	}
+	t.Errorf("nothing says %q", want)
+}
+
+func TestGroupLeaderFailover(t *testing.T) {
+	for _, verb := range []Verb{Kill, Cut} {
+		t.Run(string(verb), func(t *testing.T) {
+			play(t, func(t *testing.T, e *Engine) {
+				if leader := leaderOf(t, snapshot(t, e).State); leader != "ann" {
+					t.Errorf("%s leads, want ann", leader)
+				}
+				do(t, e, Action{Do: verb, Member: "ann"})
+				time.Sleep(15 * time.Second)
+				if leader := leaderOf(t, snapshot(t, e).State); leader != "bob" {
+					t.Errorf("%s leads, want bob", leader)
+				}
+				wantEvent(t, e, "bob replaces ann as the leader of billing")
+				do(t, e, Action{Do: Revive, Member: "ann"})
+				time.Sleep(15 * time.Second)
+				s := snapshot(t, e).State
+				if leader := leaderOf(t, s); leader != "bob" {
+					t.Errorf("%s leads after ann is back, want bob", leader)
+				}
+				if len(s.Groups[0].Members[0].Partitions) == 0 {
+					t.Error("ann is back and reads nothing")
+				}
+			})
+		})
+	}
+}
+
+// Kills the controller, a partition leader and the coordinator in turn.
+func TestBrokerFailover(t *testing.T) {
+	play(t, func(t *testing.T, e *Engine) {
+		for _, find := range []struct {
+			what string
+			who  func(State) *int32
+		}{
+			{"the controller", func(s State) *int32 {
+				for _, b := range s.Brokers {
+					if b.Controller {
+						return &b.ID
+					}
+				}
+				return nil
+			}},
+			{"the leader of partition 2", func(s State) *int32 { return s.Partitions[2].Leader }},
+			{"the coordinator", func(s State) *int32 { return s.Groups[0].Coordinator }},
+		} {
+			before := find.who(snapshot(t, e).State)
+			do(t, e, Action{Do: Kill, Broker: *before})
+			time.Sleep(5 * time.Second)
+			s := snapshot(t, e).State
+			if after := find.who(s); after == nil || *after == *before {
+				t.Errorf("%s was broker %d, and nobody took over", find.what, *before)
+			}
+			if leader := leaderOf(t, s); leader != "ann" || s.Groups[0].Generation != snapshot(t, e).State.Groups[0].Generation {
+				t.Errorf("%s leads the group after %s was killed", leader, find.what)
+			}
+			time.Sleep(2 * time.Second)
+			for i, p := range snapshot(t, e).State.Partitions {
+				if p.Written <= s.Partitions[i].Written {
+					t.Errorf("no records are written to partition %d after %s was killed", i, find.what)
+				}
+			}
+			do(t, e, Action{Do: Revive, Broker: *before})
+			time.Sleep(5 * time.Second)
+		}
+	})
+}
+
+func TestNoElectionWithoutAQuorum(t *testing.T) {
+	play(t, func(t *testing.T, e *Engine) {
+		for id := range int32(3) {
+			do(t, e, Action{Do: Kill, Broker: id + 1})
+		}
+		time.Sleep(5 * time.Second)
+		wantEvent(t, e, "There is no controller: 2 of 5 voters are up and 3 are needed")
+		do(t, e, Action{Do: Revive, Broker: 1})
+		time.Sleep(20 * time.Second)
+		wantEvent(t, e, "is the new controller")
+		leaderOf(t, snapshot(t, e).State)
+	})
+}
+
+func TestAnUncleanElection(t *testing.T) {
+	play(t, func(t *testing.T, e *Engine) {
+		time.Sleep(produceInterval / 2) // between two records
+		first := snapshot(t, e).State.Partitions[0]
+		replicas := first.Replicas
+		for _, id := range replicas { // the second has records that the first lacks
+			do(t, e, Action{Do: Kill, Broker: id})
+			time.Sleep(3 * time.Second)
+		}
+		do(t, e, Action{Do: Revive, Broker: replicas[0]})
+		time.Sleep(3 * time.Second)
+		if leader := snapshot(t, e).State.Partitions[0].Leader; leader != nil {
+			t.Fatalf("broker %d leads without all records", *leader)
+		}
+		do(t, e, Action{Do: AllowUnclean, On: true})
+		if leader := snapshot(t, e).State.Partitions[0].Leader; leader == nil || *leader != replicas[0] {
+			t.Errorf("partition 0 is not led by broker %d", replicas[0])
+		}
+		lost := snapshot(t, e).State.Partitions[0].Written - first.Written
+		if lost == 0 {
+			t.Error("the other replica got no records")
+		}
+		wantEvent(t, e, fmt.Sprintf("because unclean election is enabled; %d records that it never replicated are lost", lost))
+	})
+}
+
+func TestGroupActions(t *testing.T) {
+	play(t, func(t *testing.T, e *Engine) {
+		do(t, e, Action{Do: Rename, Group: "billing", To: "invoices"})
+		do(t, e, Action{Do: Choose, Group: "invoices", To: "range"})
+		for range 2 {
+			do(t, e, Action{Do: AddMember, Group: "invoices"})
+		}
+		do(t, e, Action{Do: AddGroup, Group: "audit"})
+		time.Sleep(20*time.Second + produceInterval/2) // between two records
+		s := snapshot(t, e).State
+		leaderOf(t, s)
+		if g := s.Groups[0]; g.Name != "invoices" || g.Partition != 38 || g.Assignor != "range" || len(g.Members) != 5 {
+			t.Errorf("%+v", g)
+		}
+		wantEvent(t, e, "has no partition")
+		if audit := s.Groups[1].Members; len(audit) != 1 || len(audit[0].Partitions) != partitions {
+			t.Errorf("%+v", audit)
+		}
+		for _, g := range s.Groups {
+			for p, read := range g.Read {
+				if written := s.Partitions[p].Written; read == 0 || read > written {
+					t.Errorf("%s has read %d of %d records in partition %d", g.Name, read, written, p)
+				}
+			}
+		}
+	})
+}
+
+func TestInvalidActions(t *testing.T) {
+	play(t, func(t *testing.T, e *Engine) {
+		for _, a := range []Action{
+			{}, {Do: "dance"}, {Do: Kill}, {Do: Kill, Broker: 9}, {Do: Kill, Member: "zoe"}, {Do: Revive, Broker: 1}, {Do: Revive, Member: "ann"},
+			{Do: AddMember}, {Do: AddGroup}, {Do: AddGroup, Group: "billing"}, {Do: Rename, Group: "billing"},
+			{Do: Rename, Group: "billing", To: strings.Repeat("x", 101)}, {Do: Choose, Group: "billing", To: "best"},
+		} {
+			if err := e.Do(t.Context(), a); !errors.Is(err, ErrAction) {
+				t.Errorf("%+v: %v", a, err)
+			}
+		}
+	})
+}

@@ -1,0 +1,246 @@
+package playground
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/emulator"
+	"github.com/groupkit/groupkit/member"
+)
+
+// shutdownTimeout is the timeout for a member's graceful shutdown.
+const shutdownTimeout = 2 * time.Second
+
+// names are given to members in this order, whatever their group.
+var names = []string{"ann", "bob", "cid", "dan", "eve", "fay", "gus", "hal", "ida", "jon", "kim", "leo"}
+
+func assignors() []assign.Assignor {
+	return []assign.Assignor{assign.New("by-number", byNumber), assign.CooperativeSticky(), assign.Sticky(), assign.RoundRobin(), assign.Range()}
+}
+
+// byNumber is the demo's custom assignor, the same as in examples/quickstart: partition p goes to
+// member p modulo the member count.
+func byNumber(g assign.Group) (assign.Plan, error) {
+	members := slices.SortedFunc(slices.Values(g.Members), func(a, b assign.Member) int {
+		return cmp.Compare(a.ID, b.ID)
+	})
+	plan := assign.NewPlan(g)
+	for _, topic := range g.Topics {
+		for p := range topic.Partitions {
+			plan.Give(members[int(p)%len(members)].ID, topic.Name, p)
+		}
+	}
+	return plan, nil
+}
+
+// Assignors returns the names of the assignors that a group can use. The first is the default.
+func Assignors() []string {
+	var all []string
+	for _, a := range assignors() {
+		all = append(all, a.Name())
+	}
+	return all
+}
+
+// A consumerGroup holds the demo's members of one group. The engine's lock guards all fields.
+type consumerGroup struct {
+	name       string
+	assignor   string
+	members    []*participant
+	generation int32
+	leader     string
+	read       [partitions]int64 // the next offset of each partition
+}
+
+func (e *Engine) groupLocked(group string) *consumerGroup {
+	i := slices.IndexFunc(e.groups, func(c *consumerGroup) bool { return c.name == group })
+	if i < 0 {
+		return nil
+	}
+	return e.groups[i]
+}
+
+// A participant is one member. The engine's lock guards the fields that change.
+type participant struct {
+	name      string
+	host      *host
+	member    *member.Member
+	done      chan struct{} // closed when Run returns
+	condition Condition
+	leading   bool // Lead is running
+	assigned  []int32
+	handled   int64
+	id        string // the member ID
+}
+
+// join starts a member with the given name.
+func (e *Engine) join(g *consumerGroup, name string) error {
+	p := &participant{name: name, host: &host{dial: e.dial}, condition: Up, done: make(chan struct{})}
+	e.mu.Lock()
+	groupName, chosen := g.name, g.assignor
+	e.mu.Unlock()
+	all := assignors()
+	assignor := all[slices.IndexFunc(all, func(a assign.Assignor) bool { return a.Name() == chosen })]
+	m, err := member.New(member.Config{
+		Group: groupName, Topics: []string{e.topic}, StopTimeout: shutdownTimeout, CommitInterval: produceInterval,
+		HooksConfig: member.HooksConfig{
+			Protocols: []member.Protocol{{Assignor: assignor}},
+			Lead:      func(ctx context.Context, term member.Term) error { return e.lead(ctx, p, term) },
+			OnEvent:   func(event member.Event) { e.observe(g, p, event) },
+		},
+		Client: append(e.client(p.host.Dial, name),
+			kgo.SessionTimeout(e.session), kgo.HeartbeatInterval(e.session/20), kgo.RebalanceTimeout(2*e.session),
+			kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())),
+	})
+	if err != nil {
+		return fmt.Errorf("%s cannot join %s: %w", name, groupName, err)
+	}
+	p.member = m
+	e.mu.Lock()
+	if i := slices.IndexFunc(g.members, func(old *participant) bool { return old.name == name }); i >= 0 {
+		g.members[i] = p
+	} else {
+		g.members = append(g.members, p)
+	}
+	e.notifyLocked()
+	e.mu.Unlock()
+	e.running.Go(func() {
+		defer close(p.done)
+		// Run returns when the member is closed; the handler never fails.
+		_ = m.Run(context.Background(), func(_ context.Context, records []*kgo.Record) error {
+			e.mu.Lock()
+			defer e.mu.Unlock()
+			p.handled += int64(len(records))
+			for _, r := range records {
+				g.read[r.Partition] = max(g.read[r.Partition], r.Offset+1)
+			}
+			e.notifyLocked()
+			return nil
+		})
+	})
+	return nil
+}
+
+// lead is the Lead function of every member.
+func (e *Engine) lead(ctx context.Context, p *participant, term member.Term) error {
+	report := func(leading bool, text string) {
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		p.leading = leading
+		if p.condition != Killed && !e.ended { // a killed process reports nothing
+			e.emitLocked(AboutLead, text)
+		}
+	}
+	report(true, fmt.Sprintf("Lead starts on %s with fencing token %d.", p.name, term.Fence().Number))
+	<-ctx.Done()
+	report(false, fmt.Sprintf("Lead stops on %s: %v.", p.name, context.Cause(ctx)))
+	return nil
+}
+
+// observe is the OnEvent of every member.
+func (e *Engine) observe(g *consumerGroup, p *participant, event member.Event) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if p.condition == Killed || p.condition == Stopped || e.ended {
+		return
+	}
+	p.id = cmp.Or(event.Member, p.id)
+	switch event.Kind {
+	case member.EventAssigned:
+		if e.real != nil {
+			e.trackGenerationLocked(g, p, event)
+		}
+		var has []int32
+		for _, tp := range event.Assigned {
+			has = append(has, tp.Partitions...)
+		}
+		slices.Sort(has)
+		if slices.Equal(has, p.assigned) && (len(has) > 0 || len(g.members) <= partitions) {
+			return
+		}
+		p.assigned = has
+		if len(has) > 0 {
+			e.emitLocked(AboutGroup, fmt.Sprintf("%s is assigned %s.", p.name, partitionList(has)))
+		} else {
+			e.emitLocked(AboutGroup, fmt.Sprintf("%s has no partition in this generation.", p.name))
+		}
+	case member.EventFenced:
+		e.emitLocked(AboutGroup, fmt.Sprintf("%s stops consuming, because its lease expired and its partitions may have been reassigned.", p.name))
+	}
+}
+
+func partitionList(list []int32) string {
+	if len(list) == 1 {
+		return fmt.Sprintf("partition %d", list[0])
+	}
+	return "partitions " + enumerate(list)
+}
+
+// enumerate returns "1", "1 and 2" or "1, 2 and 3".
+func enumerate[T any](list []T) string {
+	texts := make([]string, len(list))
+	for i, v := range list {
+		texts[i] = fmt.Sprint(v)
+	}
+	if len(texts) < 2 {
+		return strings.Join(texts, "")
+	}
+	return strings.Join(texts[:len(texts)-1], ", ") + " and " + texts[len(texts)-1]
+}
+
+// stopMembers closes all members of a group and waits for them.
+func (e *Engine) stopMembers(g *consumerGroup) {
+	e.mu.Lock()
+	members := slices.Clone(g.members)
+	e.mu.Unlock()
+	var closing sync.WaitGroup
+	for _, p := range members {
+		closing.Go(func() { p.close() })
+	}
+	closing.Wait()
+}
+
+func (p *participant) close() {
+	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
+	defer cancel()
+	_ = p.member.Close(ctx) // a disconnected member cannot send LeaveGroup
+	<-p.done
+}
+
+// setLeaderLocked records and reports a group's new leader.
+func (e *Engine) setLeaderLocked(g *consumerGroup, leader string) {
+	text := fmt.Sprintf("%s is the leader of %s, because it joined first.", leader, g.name)
+	if g.leader != "" {
+		text = fmt.Sprintf("%s replaces %s as the leader of %s, because the coordinator picks one of the remaining members.", leader, g.leader, g.name)
+	}
+	g.leader = leader
+	e.emitLocked(AboutGroup, text)
+}
+
+// onGeneration records a rebalance on the emulated cluster.
+func (e *Engine) onGeneration(generation emulator.Generation) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	g := e.groupLocked(generation.Group)
+	if g == nil {
+		return
+	}
+	g.generation = generation.Number
+	for _, p := range g.members {
+		if !slices.Contains(generation.Clients, p.name) {
+			p.assigned = nil // its partitions are reassigned
+		}
+	}
+	if generation.NewLeader {
+		e.setLeaderLocked(g, generation.Clients[0])
+	}
+	e.notifyLocked()
+}

@@ -1,0 +1,248 @@
+package playground
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/inspect/predict"
+)
+
+// State is a snapshot of the cluster. Its slices are never nil in the result of [Engine.Next].
+type State struct {
+	Brokers    []Broker    `json:"brokers"`
+	Voters     int         `json:"voters"` // of the controller's quorum
+	Partitions []Partition `json:"partitions"`
+	Groups     []Group     `json:"groups"`
+	Unclean    bool        `json:"unclean"` // whether unclean elections are allowed
+	Tour       Tour        `json:"tour"`
+}
+
+// Condition is the status of a broker or member.
+type Condition string
+
+// The conditions.
+const (
+	Up      Condition = "up"
+	Killed  Condition = "killed"
+	Stopped Condition = "stopped"
+	CutOff  Condition = "disconnected"
+)
+
+// Broker is a combined broker and controller node.
+type Broker struct {
+	ID         int32     `json:"id"`
+	Condition  Condition `json:"condition"`
+	Controller bool      `json:"controller"`
+}
+
+// Partition is a partition of the topic.
+type Partition struct {
+	Topic    string  `json:"topic"`
+	Number   int32   `json:"number"`
+	Leader   *int32  `json:"leader"` // nil if the partition is offline
+	Replicas []int32 `json:"replicas"`
+	InSync   []int32 `json:"inSync"`
+	Written  int64   `json:"written"` // records
+}
+
+// Group is a consumer group and the derivation of its coordinator.
+type Group struct {
+	Name        string   `json:"name"`
+	Hash        int32    `json:"hash"`
+	Partition   int32    `json:"partition"` // of __consumer_offsets
+	Of          int32    `json:"of"`
+	Coordinator *int32   `json:"coordinator"` // nil if that partition is offline
+	Replicas    []int32  `json:"replicas"`    // of that partition
+	InSync      []int32  `json:"inSync"`
+	Read        []int64  `json:"read"` // records of each partition of the topic
+	Generation  int32    `json:"generation"`
+	Assignor    string   `json:"assignor"`
+	Members     []Member `json:"members"`
+}
+
+// Member is a member of a group.
+type Member struct {
+	Name       string    `json:"name"`
+	Condition  Condition `json:"condition"`
+	Leader     bool      `json:"leader"`
+	Leading    bool      `json:"leading"` // its Lead function is running
+	Partitions []int32   `json:"partitions"`
+	Handled    int64     `json:"handled"` // records
+}
+
+// Subject is the category of an event.
+type Subject string
+
+// The subjects: the four elections, the Lead function, and actions.
+const (
+	AboutController  Subject = "controller"
+	AboutPartition   Subject = "partition"
+	AboutCoordinator Subject = "coordinator"
+	AboutGroup       Subject = "group"
+	AboutLead        Subject = "lead"
+	AboutAction      Subject = "action"
+)
+
+// Event is something that happened, in one sentence.
+type Event struct {
+	After time.Duration `json:"after"` // since the start, in nanoseconds
+	About Subject       `json:"about"`
+	Text  string        `json:"text"`
+
+	version int64
+}
+
+// Update is the state, and the events since an earlier one.
+type Update struct {
+	Version int64   `json:"version"`
+	Since   int64   `json:"since"` // the earlier version, or 0
+	State   State   `json:"state"`
+	Events  []Event `json:"events"`
+
+	// Steps and Assignors are constant, so they are set only if Since is 0.
+	Steps     []Step   `json:"steps,omitempty"`
+	Assignors []string `json:"assignors,omitempty"`
+}
+
+// Pace is the minimum interval between two updates of a page.
+const Pace = 200 * time.Millisecond
+
+// maxEvents is the number of events retained for late subscribers.
+const maxEvents = 500
+
+// Next waits until the version is higher than the given one, and returns the state with the
+// events since then. With 0 it returns at once, with all events that are kept. A slow caller
+// builds up no backlog. The error is that of ctx, or [ErrClosed].
+func (e *Engine) Next(ctx context.Context, version int64) (Update, error) {
+	for {
+		e.mu.Lock()
+		if e.version > version {
+			defer e.mu.Unlock()
+			update := Update{Version: e.version, Since: version, State: e.stateLocked(), Events: []Event{}}
+			if version == 0 {
+				update.Steps, update.Assignors = e.steps(), Assignors()
+			}
+			for _, event := range e.events {
+				if event.version > version {
+					update.Events = append(update.Events, event)
+				}
+			}
+			return update, nil
+		}
+		changed := e.changed
+		e.mu.Unlock()
+		select {
+		case <-changed:
+		case <-e.closed:
+			return Update{}, ErrClosed
+		case <-ctx.Done():
+			return Update{}, ctx.Err()
+		}
+	}
+}
+
+// Await waits until the state meets the condition, and returns it with all events that are kept.
+// The error is that of ctx, or [ErrClosed].
+func (e *Engine) Await(ctx context.Context, condition func(State) bool) (Update, error) {
+	for {
+		u, err := e.Next(ctx, 0)
+		if err != nil || condition(u.State) {
+			return u, err
+		}
+		if _, err := e.Next(ctx, u.Version); err != nil {
+			return Update{}, err
+		}
+	}
+}
+
+// Settled reports whether every group has finished rebalancing.
+func (s State) Settled() bool {
+	return !slices.ContainsFunc(s.Groups, func(g Group) bool { return !g.settled() })
+}
+
+// settled reports whether each partition has one running owner, as many members as possible own a
+// partition, and Lead is running.
+func (g Group) settled() bool {
+	running, leading := 0, false
+	var owned []int32
+	for _, m := range g.Members {
+		if m.Condition == Up {
+			running, leading, owned = running+1, leading || m.Leading, append(owned, m.Partitions...)
+		}
+	}
+	slices.Sort(owned)
+	return leading && len(owned) == partitions && len(slices.Compact(owned)) == partitions && len(readers(g)) == min(running, partitions)
+}
+
+// notifyLocked increments the version and wakes the callers of Next.
+func (e *Engine) notifyLocked() {
+	e.version++
+	close(e.changed)
+	e.changed = make(chan struct{})
+}
+
+func (e *Engine) emitLocked(about Subject, text string) {
+	e.events = append(e.events, Event{After: time.Since(e.began), About: about, Text: text, version: e.version + 1})
+	e.events = e.events[max(0, len(e.events)-maxEvents):]
+	e.notifyLocked()
+}
+
+func (e *Engine) stateLocked() State {
+	s := State{Brokers: []Broker{}, Voters: len(e.cluster.Voters), Partitions: []Partition{}, Groups: []Group{}, Unclean: e.unclean}
+	for _, b := range e.cluster.Brokers {
+		s.Brokers = append(s.Brokers, Broker{b.ID, e.conditions[b.ID], e.cluster.Controller != nil && *e.cluster.Controller == b.ID})
+	}
+	for _, p := range e.cluster.Partitions {
+		if p.Topic == e.topic {
+			s.Partitions = append(s.Partitions, Partition{
+				Topic: p.Topic, Number: p.Partition, Leader: node(p.Leader), Replicas: p.Replicas,
+				InSync: append([]int32{}, p.ISR...), Written: e.written[p.Partition],
+			})
+		}
+	}
+	for _, g := range e.groups {
+		home := e.offsetsPartitionLocked(g.name)
+		group := Group{
+			Name: g.name, Hash: inspect.Hash(g.name), Partition: home.Partition, Of: e.offsetsPartitionCountLocked(),
+			Coordinator: node(home.Leader), Replicas: home.Replicas, InSync: append([]int32{}, home.ISR...), Read: slices.Clone(g.read[:]),
+			Generation: g.generation, Assignor: g.assignor, Members: []Member{},
+		}
+		for _, p := range g.members {
+			group.Members = append(group.Members, Member{
+				Name: p.name, Condition: p.condition, Leader: g.leader == p.name, Leading: p.leading,
+				Partitions: append([]int32{}, p.assigned...), Handled: p.handled,
+			})
+		}
+		s.Groups = append(s.Groups, group)
+	}
+	if len(s.Groups) > 0 {
+		s.Tour = e.guide.progressLocked(e.steps(), s, e.events)
+	}
+	return s
+}
+
+func node(id int32) *int32 {
+	if id == predict.NoLeader {
+		return nil
+	}
+	return &id
+}
+
+// offsetsPartitionLocked returns the group's partition of __consumer_offsets, whose leader is the
+// coordinator.
+func (e *Engine) offsetsPartitionLocked(group string) predict.Partition {
+	number := inspect.OffsetsPartition(group, e.offsetsPartitionCountLocked())
+	i := slices.IndexFunc(e.cluster.Partitions, func(p predict.Partition) bool { return p.Topic == predict.OffsetsTopic && p.Partition == number })
+	return e.cluster.Partitions[i]
+}
+
+func (e *Engine) offsetsPartitionCountLocked() (n int32) {
+	for _, p := range e.cluster.Partitions {
+		if p.Topic == predict.OffsetsTopic {
+			n++
+		}
+	}
+	return n
+}

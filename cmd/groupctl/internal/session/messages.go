@@ -1,0 +1,60 @@
+package session
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/user"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/output"
+	"github.com/groupkit/groupkit/inspect"
+)
+
+// Say prints a message to stderr. The caller must escape untrusted text.
+func (s *Session) Say(text string) { fmt.Fprintln(s.Stderr, "groupctl: "+text) }
+
+// Warn prints a warning to stderr, once per session.
+func (s *Session) Warn(text string) {
+	if !slices.Contains(s.warned, text) {
+		s.warned = append(s.warned, text)
+		s.Say("warning: " + output.Printable(text))
+	}
+}
+
+// LogAction prints an audit line for a change to the cluster, with the time, the user and the host.
+func (s *Session) LogAction(action string) {
+	who := "an unknown user"
+	if u, err := user.Current(); err == nil {
+		who = u.Username
+	}
+	if host, err := os.Hostname(); err == nil {
+		who += " at " + host
+	}
+	s.Say(output.Printable(fmt.Sprintf("%s %s, requested by %s", time.Now().UTC().Format(time.RFC3339), action, who)))
+}
+
+// printProblems prints warnings or errors to stderr, even if the JSON output includes them.
+func (s *Session) printProblems(kind string, problems []inspect.Problem) {
+	const limit = 20
+	problems = slices.DeleteFunc(slices.Clone(problems), func(p inspect.Problem) bool { return kind == "warning" && slices.Contains(s.warned, p.Message) })
+	for i, p := range problems {
+		if i == limit {
+			where := "; -o json shows all"
+			if s.format == output.FormatJSON {
+				where = " in the JSON output"
+			}
+			s.Say(fmt.Sprintf("and %d more%s", len(problems)-limit, where))
+			return
+		}
+		s.Say(kind + ": " + output.Printable(p.Message))
+		if errors.Is(p.Cause, kerr.SaslAuthenticationFailed) {
+			if hint := s.connector.TakeLoginHint(); hint != "" {
+				s.Say(hint)
+			}
+		}
+	}
+}
