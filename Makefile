@@ -42,7 +42,7 @@ test: ## unit tests, simulations and tests on a real Kafka; on Debian as root it
 TAGS := -tags synctests
 
 # Packages without I/O and goroutines, in which the race detector would find nothing.
-PURE := ./assign/... ./inspect/predict ./inspect/watch ./inspect/explain ./internal/memberbytes ./internal/testutil/randomtest ./internal/released/...
+PURE := ./assign/... ./inspect/predict ./inspect/watch ./inspect/explain ./internal/memberbytes ./internal/testutil/randomtest
 
 # With a second processor the race detector crashes if two timers of a bubble end at once
 # (github.com/golang/go/issues/78156). Packages still run side by side.
@@ -57,6 +57,7 @@ unit: export GOGC ?= 400
 unit: ## tests that need no Kafka, with the race detector
 	scripts/c-compiler.sh
 	scripts/gotest.sh $(TAGS) -timeout 20m $(PURE)
+	cd integration && ../scripts/gotest.sh $(TAGS) ./released/...
 	@$(MAKE) --no-print-directory -j2 unit-race unit-modules
 
 unit-race:

@@ -1,11 +1,11 @@
-// Released writes a test that uses every exported name of some packages, as a program could
-// that was written against them: functions, variables, constants with their values, fields
-// with their tags, methods, and interfaces that users implement. The test compiles and passes
-// for as long as such programs do, whatever moved behind aliases.
+// Released generates a test that uses every exported name of the library: functions, variables,
+// constants with their values, fields with their tags, methods, and interfaces that users implement.
+// The test compiles and passes as long as programs written against that version do, even if a name
+// becomes an alias.
 //
 //	go -C tools run ./released VERSION
 //
-// It writes internal/released/VERSION/api_test.go from the packages that are checked out.
+// It writes integration/released/VERSION/api_test.go from the packages that are checked out.
 package main
 
 import (
@@ -56,9 +56,9 @@ func main() {
 	if err != nil {
 		log.Fatal("the test does not parse: ", err)
 	}
-	folder := filepath.Join("../internal/released", os.Args[1])
+	folder := filepath.Join("../integration/released", os.Args[1])
 	if err := os.Mkdir(folder, 0o755); err != nil {
-		log.Fatal(err) // a recorded version stays as it is
+		log.Fatal(err) // never overwrite a recorded version
 	}
 	if err := os.WriteFile(filepath.Join(folder, "api_test.go"), source, 0o644); err != nil {
 		log.Fatal(err)
@@ -69,7 +69,7 @@ const helpers = `
 func same[T comparable](t *testing.T, name string, got, want T) {
 	t.Helper()
 	if got != want {
-		t.Errorf("%s is %v, and was %v", name, got, want)
+		t.Errorf("%s: got %v, want the released value %v", name, got, want)
 	}
 }
 
@@ -77,7 +77,7 @@ func tagged(t *testing.T, of any, field, want string) {
 	t.Helper()
 	f, found := reflect.TypeOf(of).FieldByName(field)
 	if !found || string(f.Tag) != want {
-		t.Errorf("%T.%s has the tag %q, and had %q", of, field, f.Tag, want)
+		t.Errorf("%T.%s: got tag %q, want the released tag %q", of, field, f.Tag, want)
 	}
 }
 `
@@ -103,7 +103,7 @@ func (w *writer) name(p *types.Package) string {
 
 func (w *writer) text(t types.Type) string { return types.TypeString(t, w.name) }
 
-// nameable reports whether another package can write the type down.
+// nameable reports whether another package can name the type.
 func nameable(t types.Type) bool {
 	s := types.TypeString(t, func(p *types.Package) string { return "\x00" })
 	for i, part := range strings.Split(s, "\x00.") {
@@ -227,7 +227,7 @@ func (w *writer) typeOf(as string, o *types.TypeName) {
 	}
 }
 
-// implemented writes a type of a user's own that implements the interface.
+// implemented writes a user-defined type that implements the interface.
 func (w *writer) implemented(as string, iface *types.Interface) {
 	fmt.Fprintf(&w.body, "var _ %s\n", as)
 	for m := range iface.Methods() {
