@@ -8,7 +8,7 @@ BIN := $(CURDIR)/.cache/bin
 PLUGINS := plugin/otel plugin/prom
 
 # Modules whose code is checked.
-MODULES := . integration simulate bench tools $(PLUGINS)
+MODULES := . integration integration/browser simulate bench tools $(PLUGINS)
 
 .PHONY: help demo kafka playground test unit unit-race unit-modules simulate fuzz integration full predict soak lint bench bench-deploy bench-inspect cost
 
@@ -80,7 +80,7 @@ integration: ## tests on a real Kafka in containers
 
 full: ## all tests on a real Kafka, including older versions, ZooKeeper and other clients, and browser tests (30 minutes)
 	scripts/debian-packages.sh chromium=chromium
-	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run InABrowser ./inspect/explain/webpage ./cmd/groupctl/internal/web
+	go -C integration/browser test -count=1 .
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run TestWatchToleratesBrokerFaults ./inspect
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run TestTenTimes ./assign ./member ./inspect/... ./cmd/groupctl
 	GROUPKIT_FULL=1 simulate/test.sh -run TestALargeGroup
