@@ -1,15 +1,13 @@
 package integration
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
-	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,140 +18,116 @@ import (
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
 	"github.com/groupkit/groupkit/member"
+	"github.com/groupkit/groupkit/simulate/explaintest"
 )
 
-// running is a member of KIP-848 that Run has handle records, and that logs what happens to
-// it.
-type running struct {
-	end    func() // stops it as one should
-	frozen chan struct{}
-	path   string // of its log
+// A loggingMember is a KIP-848 member that uses Run and logs its events.
+type loggingMember struct {
+	stop func() // graceful, unless the member is cut off
+	cut  atomic.Bool
+	log  *explaintest.Log
 }
 
-// startRunning starts one, and waits until the coordinator has taken it in.
-func (g *trouble) startRunning(name string) *running {
-	g.t.Helper()
-	w := g.tryRunning(name)
-	awaitLine(g.t, w.path, "group member assigned")
+// joinLogging starts a member and waits for its first assignment.
+func joinLogging(t *testing.T, c *cluster.Cluster, g *explaintest.Group, name string) *loggingMember {
+	t.Helper()
+	w := startLogging(t, c, g, name)
+	awaitLine(t, w.log, "group member assigned")
 	return w
 }
 
-// tryRunning starts one.
-func (g *trouble) tryRunning(name string) *running {
-	g.t.Helper()
-	w := &running{frozen: make(chan struct{})}
-	file, err := os.CreateTemp(g.logs, name+"-*.jsonl")
-	if err != nil {
-		g.t.Fatal(err)
-	}
-	w.path = file.Name()
-	file.Close()
-	cfg := member.Config{Group: g.group, Topics: []string{g.topic}, GroupProtocol: member.ConsumerProtocol}
-	cfg.Logger = g.logTo(w.path)
+func startLogging(t *testing.T, c *cluster.Cluster, g *explaintest.Group, name string) *loggingMember {
+	t.Helper()
+	w := &loggingMember{log: g.NewLog()}
+	cfg := member.Config{Group: g.Name, Topics: []string{g.Topic}, GroupProtocol: member.ConsumerProtocol}
+	cfg.Logger = w.log.Logger()
 	cfg.Client = []kgo.Opt{
-		kgo.SeedBrokers(g.c.Seeds()...), kgo.ClientID(name), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
-		kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
-			conn, err := (&net.Dialer{}).DialContext(ctx, network, address)
-			if err != nil {
-				return nil, err
-			}
-			return &freezing{conn, w.frozen}, nil
-		}),
+		kgo.SeedBrokers(c.Seeds()...), kgo.ClientID(name), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), cuttableDialer(&w.cut),
 	}
 	m, err := member.New(cfg)
 	if err != nil {
-		g.t.Fatal(err)
+		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		if err := m.Run(ctx, func(context.Context, []*kgo.Record) error { return nil }); err != nil && !errors.Is(err, context.Canceled) && !errors.Is(err, member.ErrClosed) {
-			g.t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: Run: %v", name, err)
 		}
 	}()
-	var once sync.Once
-	w.end = func() {
-		once.Do(func() {
+	w.stop = sync.OnceFunc(func() {
+		if !w.cut.Load() {
 			closing, stop := context.WithTimeout(context.Background(), harness.Patience)
 			defer stop()
-			select {
-			case <-w.frozen:
-			default:
-				_ = m.Close(closing)
-			}
-			cancel()
-			<-done
-		})
-	}
-	g.t.Cleanup(w.end)
+			_ = m.Close(closing)
+		}
+		cancel()
+		<-done
+	})
+	t.Cleanup(w.stop)
 	return w
 }
 
-// awaitLine waits until a log has a line with some words.
-func awaitLine(t *testing.T, path, words string) {
+// awaitLine waits until a log contains text.
+func awaitLine(t *testing.T, log *explaintest.Log, text string) {
 	t.Helper()
-	harness.Eventually(t, fmt.Sprintf("%s says %q", path, words), func() (bool, string) {
-		raw, err := os.ReadFile(path)
-		return err == nil && bytes.Contains(raw, []byte(words)), string(raw)
+	harness.Eventually(t, fmt.Sprintf("the log contains %q", text), func() (bool, string) {
+		lines := log.String()
+		return strings.Contains(lines, text), lines
 	})
 }
 
-// TestWhatMembersOfKIP848SayExplainsTheirGroup has members of KIP-848 go and come, and be
-// cut off, and the group explained from their logs alone, and together with
-// __consumer_offsets.
-func TestWhatMembersOfKIP848SayExplainsTheirGroup(t *testing.T) {
+// The logs of KIP-848 members explain their group, both alone and with __consumer_offsets.
+func TestExplainFromTheLogsOfKIP848Members(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	c := cluster.Shared(t)
 	for _, test := range []struct {
-		name  string
-		bring func(g *trouble, b *running)
-		cause explain.Cause
-		says  string
+		name    string
+		provoke func(t *testing.T, g *explaintest.Group, b *loggingMember)
+		cause   explain.Cause
+		says    string
 	}{
-		{"one leaves again and again", func(g *trouble, _ *running) {
+		{"a member leaves repeatedly", func(t *testing.T, g *explaintest.Group, _ *loggingMember) {
 			for range 3 {
-				g.startRunning("flapper").end()
+				joinLogging(t, c, g, "flapper").stop()
 			}
 		}, explain.LeavesRepeatedly, `The client "flapper"`},
-		{"one is cut off", func(g *trouble, b *running) {
-			close(b.frozen)
-			awaitLine(g.t, b.path, "group member lost")
-			g.awaitMembers(1)
+		{"a member is cut off", func(t *testing.T, g *explaintest.Group, b *loggingMember) {
+			b.cut.Store(true)
+			awaitLine(t, b.log, "group member lost")
+			g.AwaitMembers(1)
 		}, explain.SessionExpired, `the client "b"`},
-		{"it is scaled", func(g *trouble, b *running) {
-			g.startRunning("c")
-			b.end()
+		{"the group is scaled", func(t *testing.T, g *explaintest.Group, b *loggingMember) {
+			joinLogging(t, c, g, "c")
+			b.stop()
 		}, explain.Fine, "joined"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			g := newTrouble(t, c)
-			harness.SetGroupConfig(t, c, g.group, "consumer.heartbeat.interval.ms", "500")
+			g := newExplainGroup(t, c)
+			harness.SetGroupConfig(t, c, g.Name, "consumer.heartbeat.interval.ms", "500")
 			if test.cause == explain.SessionExpired {
-				harness.SetGroupConfig(t, c, g.group, "consumer.session.timeout.ms", "10000")
+				harness.SetGroupConfig(t, c, g.Name, "consumer.session.timeout.ms", "10000")
 			}
-			g.startRunning("a")
-			b := g.startRunning("b")
-			g.awaitMembers(2)
-			test.bring(g, b)
+			joinLogging(t, c, g, "a")
+			b := joinLogging(t, c, g, "b")
+			g.AwaitMembers(2)
+			test.provoke(t, g, b)
 			in := inspect.New(harness.NewClient(t, c))
-			for _, how := range []inspect.Explaining{
-				{For: time.Millisecond, NoLog: true, Said: g.heard, Limits: busyMachine},
-				{For: time.Millisecond, Said: g.heard, Limits: busyMachine},
-			} {
-				answer, err := in.Explain(t.Context(), g.group, how)
-				told, _ := json.MarshalIndent(answer.Data, "", " ")
+			for _, noLog := range []bool{true, false} {
+				answer, err := in.Explain(t.Context(), g.Name, inspect.Explaining{For: time.Millisecond, NoLog: noLog, Said: g.ReadLogs, Limits: busyMachine})
+				got, _ := json.MarshalIndent(answer.Data, "", " ")
 				if err != nil || len(answer.Errors) > 0 || len(answer.Data.Verdicts) == 0 {
-					t.Fatalf("%v, %v: %s", err, answer.Errors, told)
+					t.Fatalf("NoLog=%t: want a verdict and no errors, got %v, %v: %s", noLog, err, answer.Errors, got)
 				}
 				if v := answer.Data.Verdicts[0]; v.Cause != test.cause || !strings.Contains(v.Says, test.says) || len(v.Evidence) == 0 {
-					t.Errorf("without the log: %v, want %s with %q: %s", how.NoLog, test.cause, test.says, told)
+					t.Errorf("NoLog=%t: want %s with %q and evidence, got %s", noLog, test.cause, test.says, got)
 				}
 				for _, v := range answer.Data.Verdicts[1:] {
 					if v.Sure != explain.Possible {
-						t.Errorf("without the log: %v, a verdict too many: %s: %s", how.NoLog, v.Cause, told)
+						t.Errorf("NoLog=%t: got the extra verdict %s, want only %s: %s", noLog, v.Cause, test.cause, got)
 					}
 				}
 			}
@@ -161,52 +135,47 @@ func TestWhatMembersOfKIP848SayExplainsTheirGroup(t *testing.T) {
 	}
 }
 
-// TestWhoIsRefusedByAGroupOfAnotherKindIsToldWhy has a group be an election, and a member
-// of KIP-848 refused by it, and another be one of consumers, and a candidate refused.
-func TestWhoIsRefusedByAGroupOfAnotherKindIsToldWhy(t *testing.T) {
+// An election rejects a KIP-848 consumer, and a consumer group rejects a candidate.
+func TestExplainARejectionByAGroupOfAnotherType(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	c := cluster.Shared(t)
-	elect := func(g *trouble) (path string) {
-		file, err := os.CreateTemp(g.logs, "candidate-*.jsonl")
-		if err != nil {
-			t.Fatal(err)
-		}
-		file.Close()
-		election, err := member.Elect(g.group, member.ElectionConfig{
-			Client: []kgo.Opt{kgo.SeedBrokers(c.Seeds()...), kgo.ClientID("candidate")}, Logger: g.logTo(file.Name()),
+	elect := func(g *explaintest.Group) *explaintest.Log {
+		log := g.NewLog()
+		election, err := member.Elect(g.Name, member.ElectionConfig{
+			Client: []kgo.Opt{kgo.SeedBrokers(c.Seeds()...), kgo.ClientID("candidate")}, Logger: log.Logger(),
 			Lead: func(ctx context.Context, _ member.Term) error { <-ctx.Done(); return nil },
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = election.Close(context.Background()) })
-		return file.Name()
+		return log
 	}
 	for _, test := range []struct {
-		name  string
-		bring func(*trouble)
-		cause explain.Cause
-		do    string
+		name    string
+		provoke func(*explaintest.Group)
+		cause   explain.Cause
+		advice  string
 	}{
-		{"an election, and a member of KIP-848", func(g *trouble) {
+		{"a KIP-848 member joins an election", func(g *explaintest.Group) {
 			awaitLine(t, elect(g), "election leading")
-			awaitLine(t, g.tryRunning("consumer").path, "GROUP_ID_NOT_FOUND")
+			awaitLine(t, startLogging(t, c, g, "consumer").log, "GROUP_ID_NOT_FOUND")
 		}, explain.BetweenTypes, "such as elections"},
-		{"consumers, and a candidate", func(g *trouble) {
-			g.startRunning("consumer")
+		{"a candidate joins a consumer group", func(g *explaintest.Group) {
+			joinLogging(t, c, g, "consumer")
 			awaitLine(t, elect(g), "election lost")
 		}, explain.ProtocolMismatch, "member.Elect"},
 	} {
-		g := newTrouble(t, c)
-		test.bring(g)
-		answer, err := inspect.New(harness.NewClient(t, c)).Explain(t.Context(), g.group, inspect.Explaining{For: time.Millisecond, Said: g.heard, Limits: busyMachine})
-		told, _ := json.MarshalIndent(answer.Data, "", " ")
+		g := newExplainGroup(t, c)
+		test.provoke(g)
+		answer, err := inspect.New(harness.NewClient(t, c)).Explain(t.Context(), g.Name, inspect.Explaining{For: time.Millisecond, Said: g.ReadLogs, Limits: busyMachine})
+		got, _ := json.MarshalIndent(answer.Data, "", " ")
 		if err != nil || len(answer.Data.Verdicts) == 0 {
-			t.Fatalf("%s: %v, %v: %s", test.name, err, answer.Errors, told)
+			t.Fatalf("%s: want a verdict, got %v, %v: %s", test.name, err, answer.Errors, got)
 		}
-		if v := answer.Data.Verdicts[0]; v.Cause != test.cause || !strings.Contains(v.Do, test.do) {
-			t.Errorf("%s: want %s, and %q to do: %s", test.name, test.cause, test.do, told)
+		if v := answer.Data.Verdicts[0]; v.Cause != test.cause || !strings.Contains(v.Do, test.advice) {
+			t.Errorf("%s: want %s with the advice %q, got %s", test.name, test.cause, test.advice, got)
 		}
 	}
 }

@@ -1,146 +1,126 @@
 package integration
 
 import (
-	"cmp"
+	"bytes"
 	"context"
-	"encoding/json"
+	"errors"
+	"net"
 	"os"
-	"slices"
+	"path/filepath"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/groupkit/groupkit/inspect"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/groupkit/groupkit/inspect/explain"
+	"github.com/groupkit/groupkit/inspect/explain/webpage"
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/simulate/explaintest"
 )
 
-// recording is how long the groups of TestExplainFindsTheCause are recorded, but for those
-// that say otherwise; all at the same time.
-const recording = 30 * time.Second
+// busyMachine are limits that healthy members stay within, even on an overloaded machine.
+var busyMachine = explain.Limits{Slow: 8 * time.Second, SlowPlan: 5 * time.Second}
 
-// source is what an explanation is drawn from.
-type source string
-
-const (
-	// fromAll is all that there is, while it goes on.
-	fromAll source = "all"
-	// fromPolls is a recording, for those who may not read __consumer_offsets.
-	fromPolls source = "polls"
-	// fromLog and fromEvents are looked at when all is over.
-	fromLog    source = "log"
-	fromEvents source = "events"
-)
-
-// TestExplainFindsTheCause brings about, in a group each and all at the same time, what
-// makes groups rebalance, and has each explained from all that there is together, and from
-// each source alone: __consumer_offsets, a recording, and the logs of its members, where
-// these have hooks of package member. GROUPKIT_CAUSE names a part of them; with GROUPKIT_DOCS=1
-// what groupctl prints of each is written into the page on it, and GROUPKIT_REPORTS names a folder
-// for the HTML of each.
+// TestExplainFindsTheCause runs the cases of the simulation on real brokers, which adds
+// __consumer_offsets as a source. GROUPKIT_DOCS=1 writes groupctl's output into the manual.
+// GROUPKIT_REPORTS names a directory for the HTML reports and the members' logs.
 func TestExplainFindsTheCause(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	c := cluster.Shared(t)
-	only, shown := os.Getenv("GROUPKIT_CAUSE"), os.Getenv("GROUPKIT_DOCS") == "1"
-	var ctl groupctl
-	if shown {
-		ctl = buildGroupctl(t, c)
-	}
-	for _, test := range causes() {
-		if only != "" && !strings.Contains(test.name, only) {
-			continue
-		}
-		t.Run(test.name, func(t *testing.T) {
+	for _, test := range explaintest.Cases() {
+		t.Run(test.Name, func(t *testing.T) {
 			t.Parallel()
-			g := newTrouble(t, c)
-			ctx, cancel := context.WithCancel(t.Context())
-			var working sync.WaitGroup
-			defer working.Wait()
-			defer cancel()
-			working.Go(func() { g.produce(ctx) })
-			test.set(g)
-			began := time.Now()
-			working.Go(func() { test.bring(ctx, g) })
+			g := newExplainGroup(t, c)
+			opts := explaintest.Options{OffsetsLog: true, Limits: busyMachine}
+			if os.Getenv("GROUPKIT_DOCS") == "1" {
+				ctl := buildGroupctl(t, c)
+				opts.During = func(d time.Duration) { documentExplain(t, ctl, g, test.Name, d) }
+			}
+			diagnoses := test.Run(g, opts)
 
-			lasts, limits := cmp.Or(test.lasts, recording), busyMachine
-			if test.byDefault {
-				limits = explain.Limits{}
+			dir := os.Getenv("GROUPKIT_REPORTS")
+			if dir == "" {
+				return
 			}
-			var mu sync.Mutex
-			found := map[source]explain.Diagnosis{}
-			in := inspect.New(harness.NewClient(t, c))
-			ask := func(from source, how inspect.Explaining) {
-				how.Limits, how.Timeline = limits, true
-				answer, err := in.Explain(t.Context(), g.group, how)
-				if err != nil {
-					t.Errorf("from %s: %v", from, err)
+			prefix := filepath.Join(dir, strings.ReplaceAll(test.Name, " ", "-"))
+			writeLogs(t, prefix+".jsonl", g.Logs()...)
+			for source, d := range diagnoses {
+				var html bytes.Buffer
+				err := webpage.Write(&html, webpage.Content{Diagnosis: d})
+				if err := errors.Join(err, os.WriteFile(prefix+"."+string(source)+".html", html.Bytes(), 0o644)); err != nil {
+					t.Error(err)
 				}
-				g.keepReport(string(from), test.name, answer.Data)
-				mu.Lock()
-				found[from] = answer.Data
-				mu.Unlock()
-			}
-			var asking sync.WaitGroup
-			asking.Go(func() {
-				ask(fromAll, inspect.Explaining{For: lasts, Since: time.Millisecond, Said: g.heard})
-			})
-			asking.Go(func() { ask(fromPolls, inspect.Explaining{For: lasts, NoLog: true}) })
-			if shown {
-				asking.Go(func() { g.document(ctl, test.name, lasts) })
-			}
-			asking.Wait()
-			ask(fromLog, inspect.Explaining{For: time.Millisecond, Since: time.Since(began)})
-			ask(fromEvents, inspect.Explaining{For: time.Millisecond, NoLog: true, Said: g.heard})
-			for _, from := range []source{fromAll, fromPolls, fromLog, fromEvents} {
-				test.judge(t, from, found[from])
 			}
 		})
 	}
 }
 
-// judge holds what was found from one source to what is the matter.
-func (test causeCase) judge(t *testing.T, from source, d explain.Diagnosis) {
-	told, _ := json.MarshalIndent(d, "", " ")
-	want, differs := test.found[from]
-	if !differs {
-		want = test.cause
+func newExplainGroup(t *testing.T, c *cluster.Cluster) *explaintest.Group {
+	return explaintest.NewGroup(t, explainEnv{t, c}, harness.UniqueName(t, "group"), harness.NewTopic(t, c, explaintest.Partitions))
+}
+
+// writeLogs concatenates logs into a file.
+func writeLogs(t *testing.T, path string, logs ...*explaintest.Log) {
+	var lines bytes.Buffer
+	for _, l := range logs {
+		lines.WriteString(l.String())
 	}
-	if len(test.also) > 0 && !differs {
-		// Either may come first. Of a group that hardly ever gets stable, each source shows
-		// few rebalances, so that one of the causes is enough.
-		found := 0
-		for _, v := range d.Verdicts {
-			switch {
-			case v.Cause == want, slices.Contains(test.also, v.Cause):
-				found++
-			case v.Sure != explain.Possible:
-				t.Errorf("from %s, a verdict too many: %s: %s", from, v.Cause, told)
-			}
+	if err := os.WriteFile(path, lines.Bytes(), 0o644); err != nil {
+		t.Error(err)
+	}
+}
+
+// explainEnv implements [explaintest.Env].
+type explainEnv struct {
+	t *testing.T
+	c *cluster.Cluster
+}
+
+func (e explainEnv) Client(id string, opts ...kgo.Opt) (*kgo.Client, func(bool)) {
+	var cut atomic.Bool
+	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(e.c.Seeds()...), kgo.ClientID(id), cuttableDialer(&cut)}, opts...)...)
+	if err != nil {
+		e.t.Fatal(err)
+	}
+	return client, cut.Store
+}
+
+func (e explainEnv) NewTopic(partitions int32) string { return harness.NewTopic(e.t, e.c, partitions) }
+
+func (e explainEnv) SetPartitions(topic string, partitions int32) {
+	if _, err := kadm.NewClient(harness.NewClient(e.t, e.c)).UpdatePartitions(e.t.Context(), int(partitions), topic); err != nil {
+		e.t.Error(err)
+	}
+}
+
+func (e explainEnv) Await(what string, cond func() (bool, string)) {
+	harness.Eventually(e.t, what, cond)
+}
+
+// cuttableDialer makes all writes of a client fail while cut is true.
+func cuttableDialer(cut *atomic.Bool) kgo.Opt {
+	return kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := (&net.Dialer{}).DialContext(ctx, network, address)
+		if err != nil {
+			return nil, err
 		}
-		if found == 0 || from == fromAll && found <= len(test.also) {
-			t.Errorf("from %s, want %s and %v: %s", from, want, test.also, told)
-		}
-		return
+		return cuttableConn{conn, cut}, nil
+	})
+}
+
+type cuttableConn struct {
+	net.Conn
+	cut *atomic.Bool
+}
+
+func (c cuttableConn) Write(b []byte) (int, error) {
+	if c.cut.Load() {
+		return 0, errors.New("the test cut the connection")
 	}
-	// For whom a group waits does not always show in polls.
-	mustSay := !differs && (from != fromPolls || want != explain.SlowToRejoin)
-	if from == fromEvents && want == explain.Fine {
-		mustSay = false // members tell of how their group came to be, too
-	}
-	if len(d.Verdicts) == 0 || d.Verdicts[0].Cause != want || mustSay && !strings.Contains(d.Verdicts[0].Says, test.says) {
-		t.Errorf("from %s, want %s with %q: %s", from, want, test.says, told)
-		return
-	}
-	v := d.Verdicts[0]
-	if v.Do == "" || len(v.Evidence) == 0 {
-		t.Errorf("from %s, the verdict has no evidence or says nothing to do: %s", from, told)
-	}
-	for _, v := range d.Verdicts[1:] {
-		if v.Sure != explain.Possible {
-			t.Errorf("from %s, a verdict too many: %s: %s", from, v.Cause, told)
-		}
-	}
+	return c.Conn.Write(b)
 }

@@ -5,6 +5,7 @@ go 1.26.0
 replace (
 	github.com/groupkit/groupkit => ../
 	github.com/groupkit/groupkit/plugin/otel => ../plugin/otel
+	github.com/groupkit/groupkit/simulate => ../simulate
 )
 
 require (
@@ -13,6 +14,7 @@ require (
 	github.com/go-zookeeper/zk v1.0.4
 	github.com/groupkit/groupkit v0.0.0-20261225205026-1107a547b258
 	github.com/groupkit/groupkit/plugin/otel v0.0.0-00010101000000-000000000000
+	github.com/groupkit/groupkit/simulate v0.0.0-00010101000000-000000000000
 	github.com/moby/docker-image-spec v1.3.1
 	github.com/moby/moby/api v1.57.1
 	github.com/moby/moby/client v0.6.4

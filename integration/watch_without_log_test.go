@@ -2,6 +2,7 @@ package integration
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -67,16 +68,19 @@ func TestWatchAndExplainWithoutTheLog(t *testing.T) {
 // membersTellWhatTheLogHides has a member leave again and again before anybody looks: where
 // the log may not be read, the logs of the members tell of it.
 func membersTellWhatTheLogHides(t *testing.T, c *cluster.Cluster) {
-	g := newTrouble(t, c)
-	steady(g, "a")
+	g := newExplainGroup(t, c)
+	g.Start("a")
+	g.AwaitMembers(1)
 	for range 3 {
-		flapper := g.start("flapper")
-		g.awaitMembers(2)
-		flapper.once.Do(flapper.leave)
-		g.awaitMembers(1)
+		flapper := g.Start("flapper")
+		g.AwaitMembers(2)
+		flapper.Leave()
+		g.AwaitMembers(1)
 	}
-	args := []string{"group", "explain", g.group, "--for", "1s"}
-	for _, path := range g.files() {
+	args := []string{"group", "explain", g.Name, "--for", "1s"}
+	for _, log := range g.Logs() {
+		path := filepath.Join(t.TempDir(), "member.jsonl")
+		writeLogs(t, path, log)
 		args = append(args, "--events", path)
 	}
 	var found explain.Diagnosis
@@ -85,7 +89,7 @@ func membersTellWhatTheLogHides(t *testing.T, c *cluster.Cluster) {
 		t.Fatalf("%+v", found)
 	}
 	v := found.Verdicts[0]
-	if v.Cause != explain.LeavesRepeatedly || v.Sure != explain.Certain || !strings.Contains(v.Says, `The client "flapper" leaves the group and comes back`) || len(v.Evidence) == 0 || len(g.files()) != 4 {
+	if v.Cause != explain.LeavesRepeatedly || v.Sure != explain.Certain || !strings.Contains(v.Says, `The client "flapper" leaves the group and comes back`) || len(v.Evidence) == 0 || len(g.Logs()) != 4 {
 		t.Errorf("%+v", found)
 	}
 	if len(answer.Warnings) == 0 || answer.Warnings[0].Code != inspect.CodeNotAuthorized {

@@ -54,7 +54,7 @@ type command struct {
 const (
 	doDrain       = "drain"     // take For to handle the next records; a client with hooks cannot rejoin meanwhile
 	doSlow        = "slow"      // delay the next return of Lead by For
-	doRebalance   = "rebalance"     // trigger a rebalance
+	doRebalance   = "rebalance" // trigger a rebalance
 	doResign      = "resign"    // resign and stand again
 	doKillJoining = "kill-join" // SIGKILL itself on the next JoinGroup response
 	doStopJoining = "stop-join" // SIGSTOP itself on the next JoinGroup response
