@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"compress/gzip"
 	"encoding/json"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -12,20 +13,21 @@ import (
 	"testing"
 )
 
-// oldVersion has the packages of the first release, without their tests. Members of it have to get
-// on with those of today. It is not taken from the history, which a checkout may lack:
-//
-//	git archive 153a1e2 assign member internal
-const oldVersion = "testdata/versions/153a1e2.tar.gz"
+// releasedCommits each have an archive in testdata/versions, because a checkout may lack the
+// history. It holds package member and the packages that it imports, without their tests.
+var releasedCommits = []string{"153a1e2", "59eaf87"}
 
-// During each deploy members of two versions share a group, and either may lead. The scenarios are
-// in testdata/versions: they use the old package member beside today's, which is renamed, and so run
-// in a process of their own.
+// During a deploy, members of two versions share a group, and either may lead. Each release is
+// unpacked as a module with its own path, so that one binary can import all of them. That needs
+// another go.mod, so the scenarios in testdata/versions run in a child process.
 func TestMembersOfTwoVersionsShareAGroup(t *testing.T) {
 	work := t.TempDir()
 	write := func(name, content string) string {
 		t.Helper()
 		path := filepath.Join(work, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			t.Fatal(err)
+		}
 		if err := os.WriteFile(path, []byte(content), 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -39,40 +41,47 @@ func TestMembersOfTwoVersionsShareAGroup(t *testing.T) {
 		}
 		return string(content)
 	}
-
-	old := filepath.Join(work, "old")
-	for path, source := range unpack(t, oldVersion) {
-		source = strings.ReplaceAll(source, `"github.com/groupkit/groupkit/`, `"github.com/groupkit/old/`)
-		// A sync.Mutex that is held over a request stops the clock: see doc.go.
-		source = strings.ReplaceAll(source, "committing sync.Mutex", "committing requestLock")
-		if err := os.MkdirAll(filepath.Join(old, filepath.Dir(path)), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		write(filepath.Join("old", path), source)
-	}
-	write("old/member/requestlock.go", read("../member/requestlock.go"))
-
-	mod := read("go.mod")
-	_, requires, _ := strings.Cut(mod, "require (")
-	requires = strings.ReplaceAll(requires, "github.com/groupkit/groupkit v", "// v")
-	write("old/go.mod", "module github.com/groupkit/old\n\ngo 1.26.0\n\nrequire ("+requires)
-	write("go.sum", read("go.sum"))
-	modfile := write("go.mod", mod+"\nrequire github.com/groupkit/old v0.0.0\nreplace github.com/groupkit/old => "+old+"\n")
-
 	here, err := os.Getwd()
 	if err != nil {
 		t.Fatal(err)
 	}
-	overlay, err := json.Marshal(map[string]map[string]string{"Replace": {
-		filepath.Join(here, "together_test.go"): filepath.Join(here, "testdata/versions/together_test.go"),
-	}})
+
+	sources := map[string]map[string]string{}
+	for _, commit := range releasedCommits {
+		sources[commit] = unpack(t, "testdata/versions/"+commit+".tar.gz")
+	}
+	// 153a1e2 holds a sync.Mutex across a request, which stops the virtual clock: see doc.go.
+	for path, source := range sources["153a1e2"] {
+		sources["153a1e2"][path] = strings.ReplaceAll(source, "committing sync.Mutex", "committing requestLock")
+	}
+	sources["153a1e2"]["member/requestlock.go"] = sources["59eaf87"]["member/requestlock.go"]
+
+	mod := read("go.mod")
+	added := map[string]string{filepath.Join(here, "together_test.go"): filepath.Join(here, "testdata/versions/together_test.go")}
+	for _, commit := range releasedCommits {
+		module := "github.com/groupkit/release-" + commit
+		for path, source := range sources[commit] {
+			write(filepath.Join(commit, path), strings.ReplaceAll(source, `"github.com/groupkit/groupkit/`, `"`+module+`/`))
+		}
+		write(commit+"/go.mod", "module "+module+"\n\ngo 1.26.0\n") // it uses today's franz-go
+		mod += fmt.Sprintf("\nrequire %s v0.0.0\nreplace %[1]s => %s\n", module, filepath.Join(work, commit))
+		adapter := "release" + commit + "_test.go"
+		added[filepath.Join(here, adapter)] = write(adapter, strings.ReplaceAll(read("testdata/versions/release_test.go"), "COMMIT", commit))
+	}
+	overlay, err := json.Marshal(map[string]map[string]string{"Replace": added})
 	if err != nil {
 		t.Fatal(err)
 	}
-	output, err := exec.Command("go", "test", "-mod=mod", "-modfile="+modfile, "-overlay="+write("overlay.json", string(overlay)),
+	write("go.sum", read("go.sum"))
+	output, err := exec.Command("go", "test", "-mod=mod", "-modfile="+write("go.mod", mod), "-overlay="+write("overlay.json", string(overlay)),
 		"-tags=synctests", "-count=1", "-timeout=15m", "-v", "-run=^TestTogether", ".").CombinedOutput()
 	if t.Logf("%s", output); err != nil {
 		t.Fatal(err)
+	}
+	for _, commit := range releasedCommits {
+		if want := "--- PASS: TestTogether/" + commit + " "; !strings.Contains(string(output), want) {
+			t.Errorf("the output lacks %q", want)
+		}
 	}
 }
 

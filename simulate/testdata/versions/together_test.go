@@ -6,167 +6,207 @@ import (
 	"testing"
 	"time"
 
-	oldassign "github.com/groupkit/old/assign"
-	old "github.com/groupkit/old/member"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/member"
 )
 
-// A process is a member or candidate of either version.
-type process struct {
-	leading func() bool
-	owned   func() int
-	close   func(context.Context) error
+// A libraryVersion starts members of the group "g" and candidates of the election "e".
+type libraryVersion struct {
+	name  string
+	join  func(*Host, memberSettings, member.Handler) versionProcess
+	elect func(*Host) versionProcess
 }
 
-// leadsOld is leads for the old version.
-func (h *Host) leadsOld() func(context.Context, old.Term) error {
-	return func(ctx context.Context, term old.Term) error {
-		h.c.terms.begin(ctx, "group "+term.Group, h.Name)
-		h.c.checkFence(member.Fence(term.Fence()))
-		<-ctx.Done()
+// releases is filled by the copies of release_test.go.
+var releases []libraryVersion
+
+type memberSettings struct {
+	traits, rangeAssignor bool
+	instance              string // "" for a dynamic member
+}
+
+func (s memberSettings) opts() []kgo.Opt {
+	if s.instance == "" {
 		return nil
 	}
+	return []kgo.Opt{kgo.InstanceID(s.instance)}
 }
 
-func startOld(c *Cluster, name string, cfg old.Config, handler member.Handler) process {
-	h := c.Host(name)
-	cfg.Group, cfg.Topics, cfg.Client, cfg.Lead = "g", []string{"t"}, append(h.Opts(), cfg.Client...), h.leadsOld()
-	cfg.OnEvent = func(e old.Event) {
-		c.t.Logf("%s (old): %s, generation %d, %v %v", name, e.Kind, e.Generation, e.Assigned, e.Err)
+// A versionProcess is a member or a candidate of any version.
+type versionProcess struct {
+	leading    func() bool
+	close      func(context.Context) error
+	owned      func() int    // of a member
+	generation func() int32  // of a member's last assignment
+	leader     func() string // the leader's payload, as a candidate sees it
+}
+
+func (p versionProcess) stop(t *T) {
+	if err := p.close(context.Background()); err != nil {
+		t.Errorf("Close: %v", err)
 	}
-	m, err := old.New(cfg)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	each := old.Each(func(ctx context.Context, r *kgo.Record) error { return handler(ctx, []*kgo.Record{r}) })
-	go func() { _ = m.Run(context.Background(), old.Handler(h.handles("g", member.Handler(each)))) }()
-	c.t.Cleanup(func() { h.closed(m.Close) })
-	return process{m.Leading, func() int { return m.Health().Owned }, m.Close}
 }
 
-func startNew(c *Cluster, name string, cfg member.Config, handler member.Handler) process {
-	m := c.Host(name).Join(cfg, handler)
-	return process{m.Leading, func() int { return m.Health().Owned }, m.Close}
+var currentVersion = libraryVersion{
+	name: "current",
+	join: func(h *Host, s memberSettings, handler member.Handler) versionProcess {
+		cfg := member.Config{Client: s.opts()}
+		if s.traits {
+			cfg.Traits = member.Traits{Capacity: 1, Labels: map[string]string{"zone": "a"}}
+		}
+		if s.rangeAssignor {
+			cfg.Protocols = []member.Protocol{{Assignor: assign.Range()}}
+		}
+		m := h.Join(cfg, handler)
+		return versionProcess{leading: m.Leading, close: m.Close, owned: func() int { return m.Health().Owned }}
+	},
+	elect: func(h *Host) versionProcess {
+		e := h.Elect("e", member.ElectionConfig{Payload: []byte(h.Name)})
+		return versionProcess{leading: e.Leading, close: e.Close, leader: func() string {
+			leader, _ := e.Leader()
+			return string(leader.Payload)
+		}}
+	},
 }
 
-// Members are replaced one after another, from the old version to today's and back. Each of them
-// leads at some time.
-func TestTogetherThroughADeploy(t *testing.T) {
-	for name, c := range map[string]struct {
-		old      old.Config
-		new      member.Config
-		instance bool
-	}{
-		"plain": {},
-		"with traits": {
-			old: old.Config{HooksConfig: old.HooksConfig{Traits: old.Traits{Capacity: 1, Labels: map[string]string{"zone": "a"}}}},
-			new: member.Config{HooksConfig: member.HooksConfig{Traits: member.Traits{Capacity: 1, Labels: map[string]string{"zone": "a"}}}},
-		},
-		"range": {
-			old: old.Config{HooksConfig: old.HooksConfig{Protocols: []old.Protocol{{Assignor: oldassign.Range()}}}},
-			new: member.Config{HooksConfig: member.HooksConfig{Protocols: []member.Protocol{{Assignor: assign.Range()}}}},
-		},
-		"static": {instance: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			simulate(t, Setup{Topics: map[string]int32{"t": 6}}, func(t *T, cluster *Cluster) {
-				cluster.Produce("t", 100*time.Millisecond)
-				var l ledger
-				led := map[bool]bool{}
-				started := 0
-				start := func(today bool, place int) process {
-					started++
-					host := fmt.Sprint("m", started)
-					var options []kgo.Opt
-					if c.instance {
-						options = append(options, kgo.InstanceID(fmt.Sprint("i", place)))
-					}
-					if today {
-						cfg := c.new
-						cfg.Client = options
-						return startNew(cluster, host, cfg, l.handler(50*time.Millisecond))
-					}
-					cfg := c.old
-					cfg.Client = options
-					return startOld(cluster, host, cfg, l.handler(50*time.Millisecond))
-				}
-				members := []process{start(false, 0), start(false, 1), start(false, 2)}
-				isToday := []bool{false, false, false}
-				settle := func() {
-					await(t, "the members have 2 partitions each, and one leads", func() (bool, string) {
-						even, leaders, seen := true, 0, ""
-						for i, m := range members {
-							even = even && m.owned() == 2
-							if m.leading() {
-								leaders++
-								led[isToday[i]] = true
-							}
-							seen += fmt.Sprint(" ", m.owned(), m.leading())
-						}
-						return even && leaders == 1, seen
-					})
-				}
-				settle()
-				for _, today := range []bool{true, false} {
-					for i := range members {
-						if err := members[i].close(context.Background()); err != nil {
-							t.Errorf("a member does not close: %v", err)
-						}
-						members[i], isToday[i] = start(today, i), today
-						settle()
-						time.Sleep(10 * time.Second)
-					}
-				}
-				if !led[true] || !led[false] {
-					t.Errorf("members of both versions should have led: %v", led)
-				}
-				total, twice := l.awaitHandled(t, cluster)
-				t.Logf("%d records, %d of them handled twice", total, twice)
-				if twice > 0 {
-					t.Errorf("%d records were handled twice", twice)
-				}
-			})
+func TestTogether(t *testing.T) {
+	for _, release := range releases {
+		t.Run(release.name, func(t *testing.T) {
+			for _, c := range []struct {
+				name     string
+				settings memberSettings
+				static   bool
+			}{
+				{name: "plain"},
+				{name: "traits", settings: memberSettings{traits: true}},
+				{name: "range", settings: memberSettings{rangeAssignor: true}},
+				{name: "static", static: true},
+			} {
+				t.Run("deploy/"+c.name, func(t *testing.T) { deployAndRollBack(t, release, c.settings, c.static) })
+			}
+			t.Run("election", func(t *testing.T) { shareAnElection(t, release) })
+			t.Run("static restart", func(t *testing.T) { restartUnderAnOldLeader(t, release) })
 		})
 	}
 }
 
-// Candidates of both versions elect a leader, and each of them leads at some time.
-func TestTogetherInAnElection(t *testing.T) {
-	simulate(t, Setup{}, func(t *T, c *Cluster) {
+// deployAndRollBack replaces three members one by one with the current version, and then with the
+// release again. The leader is replaced last, so that each version leads members of the other.
+func deployAndRollBack(t *testing.T, release libraryVersion, settings memberSettings, static bool) {
+	simulate(t, Setup{Topics: map[string]int32{"t": 6}}, func(t *T, c *Cluster) {
+		c.Produce("t", 100*time.Millisecond)
+		var l ledger
+		var members [3]versionProcess
+		var versions [3]string
 		started := 0
-		start := func(today bool) process {
+		start := func(v libraryVersion, i int) {
 			started++
-			h := c.Host(fmt.Sprint("m", started))
-			if today {
-				e := h.Elect("e", member.ElectionConfig{})
-				return process{leading: e.Leading, close: e.Close}
+			s := settings
+			if static {
+				s.instance = fmt.Sprint("i", i)
 			}
-			e, err := old.Elect("e", old.ElectionConfig{Client: h.Opts(), Lead: h.leadsOld()})
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(func() { h.closed(e.Close) })
-			return process{leading: e.Leading, close: e.Close}
+			members[i], versions[i] = v.join(c.Host(fmt.Sprint("m", started)), s, l.handler(50*time.Millisecond)), v.name
 		}
-		candidates := []process{start(false), start(true)}
-		for i := range 8 {
-			time.Sleep(time.Minute)
-			leaders := 0
-			for j, candidate := range candidates {
-				if candidate.leading() {
-					leaders++
-					if err := candidate.close(context.Background()); err != nil {
-						t.Error(err)
+		settle := func() (leader int) {
+			time.Sleep(10 * time.Second)
+			await(t, "each member owns 2 partitions, and one leads", func() (bool, string) {
+				even, leaders, seen := true, 0, ""
+				for i, m := range members {
+					even = even && m.owned() == 2
+					if m.leading() {
+						leader, leaders = i, leaders+1
 					}
-					candidates[j] = start((i/2)%2 == 0)
+					seen += fmt.Sprint(" ", m.owned(), m.leading())
+				}
+				return even && leaders == 1, seen
+			})
+			return leader
+		}
+		for i := range members {
+			start(release, i)
+		}
+		for _, to := range []libraryVersion{currentVersion, release} {
+			first := settle()
+			from, ledMixedGroup := versions[first], false
+			for _, i := range []int{(first + 1) % 3, (first + 2) % 3, first} {
+				members[i].stop(t)
+				start(to, i)
+				if leader := settle(); versions[leader] == from {
+					ledMixedGroup = true
 				}
 			}
-			if leaders != 1 {
-				t.Errorf("%d candidates lead", leaders)
+			if !ledMixedGroup {
+				t.Errorf("version %s never led a member of version %s", from, to.name)
 			}
+		}
+		if total, twice := l.awaitHandled(t, c); twice > 0 {
+			t.Errorf("got %d of %d records redelivered, want none", twice, total)
+		}
+	})
+}
+
+// shareAnElection has one candidate of each version, and restarts the leader repeatedly. The other
+// version must take over each time, and both must agree on the leader.
+func shareAnElection(t *testing.T, release libraryVersion) {
+	simulate(t, Setup{}, func(t *T, c *Cluster) {
+		versions := [2]libraryVersion{release, currentVersion}
+		var candidates [2]versionProcess
+		start := func(i int) {
+			candidates[i] = versions[i].elect(c.Host(versions[i].name))
+			time.Sleep(time.Minute)
+		}
+		start(0)
+		start(1)
+		for term := range 4 {
+			leader := term % 2
+			for i, candidate := range candidates {
+				if candidate.leading() != (i == leader) || candidate.leader() != versions[leader].name {
+					t.Errorf("term %d: version %s has Leading()=%t and sees the leader %q, want %t and %q",
+						term, versions[i].name, candidate.leading(), candidate.leader(), i == leader, versions[leader].name)
+				}
+			}
+			candidates[leader].stop(t)
+			time.Sleep(10 * time.Second)
+			start(leader)
+		}
+	})
+}
+
+// restartUnderAnOldLeader restarts a static member of the current version in a group that the release
+// leads. An unchanged restart causes no rebalance, and a restart with another topic gets that topic.
+func restartUnderAnOldLeader(t *testing.T, release libraryVersion) {
+	simulate(t, Setup{Topics: map[string]int32{"t": 6, "u": 3}}, func(t *T, c *Cluster) {
+		c.Produce("t", time.Second)
+		var l ledger
+		handler := l.handler(50 * time.Millisecond)
+		leader := release.join(c.Host("leader"), memberSettings{instance: "leader"}, handler)
+		time.Sleep(time.Minute)
+		start := func(topics ...string) *Member {
+			defer time.Sleep(time.Minute)
+			return c.Host("follower").Join(member.Config{Topics: topics, Client: []kgo.Opt{kgo.InstanceID("follower")}}, handler)
+		}
+		follower := start("t")
+		restart := func(wantRebalance bool, partitions int, topics ...string) {
+			before := leader.generation()
+			shut(t, follower)
+			follower = start(topics...)
+			if got := leader.generation(); (got != before) != wantRebalance {
+				t.Errorf("restart with %v: got generation %d after %d, want a rebalance: %t", topics, got, before, wantRebalance)
+			}
+			if ours, theirs := follower.Health().Owned, leader.owned(); ours == 0 || ours+theirs != partitions {
+				t.Errorf("restart with %v: the follower owns %d partitions and the leader %d, want a share of %d", topics, ours, theirs, partitions)
+			}
+			if !leader.leading() {
+				t.Errorf("restart with %v: the release no longer leads", topics)
+			}
+		}
+		restart(false, 6, "t")
+		restart(true, 9, "t", "u")
+		restart(false, 9, "t", "u")
+		if total, twice := l.awaitHandled(t, c); twice > 0 {
+			t.Errorf("got %d of %d records redelivered, want none", twice, total)
 		}
 	})
 }

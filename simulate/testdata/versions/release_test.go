@@ -1,0 +1,62 @@
+package simulate
+
+import (
+	"context"
+	"sync/atomic"
+
+	oldassign "github.com/groupkit/release-COMMIT/assign"
+	old "github.com/groupkit/release-COMMIT/member"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member"
+)
+
+// This file is compiled once for each release, with its commit in the import paths and the name.
+func init() {
+	// lead is Host.leads for the types of the release.
+	lead := func(h *Host) func(context.Context, old.Term) error {
+		return func(ctx context.Context, term old.Term) error {
+			h.c.terms.begin(ctx, "group "+term.Group, h.Name)
+			h.c.checkFence(member.Fence(term.Fence()))
+			<-ctx.Done()
+			return nil
+		}
+	}
+	join := func(h *Host, s memberSettings, handler member.Handler) versionProcess {
+		cfg := old.Config{Group: "g", Topics: []string{"t"}, Client: append(h.Opts(), s.opts()...)}
+		cfg.Lead = lead(h)
+		if s.traits {
+			cfg.Traits = old.Traits{Capacity: 1, Labels: map[string]string{"zone": "a"}}
+		}
+		if s.rangeAssignor {
+			cfg.Protocols = []old.Protocol{{Assignor: oldassign.Range()}}
+		}
+		var generation atomic.Int32
+		cfg.OnEvent = func(e old.Event) {
+			h.c.t.Logf("%s (COMMIT): %s, generation %d, %v %v", h.Name, e.Kind, e.Generation, e.Assigned, e.Err)
+			if e.Kind == old.EventAssigned {
+				generation.Store(e.Generation)
+			}
+		}
+		m, err := old.New(cfg)
+		if err != nil {
+			h.c.t.Fatal(err)
+		}
+		each := old.Each(func(ctx context.Context, r *kgo.Record) error { return handler(ctx, []*kgo.Record{r}) })
+		go func() { _ = m.Run(context.Background(), old.Handler(h.handles("g", member.Handler(each)))) }()
+		h.c.t.Cleanup(func() { h.closed(m.Close) })
+		return versionProcess{leading: m.Leading, close: m.Close, owned: func() int { return m.Health().Owned }, generation: generation.Load}
+	}
+	elect := func(h *Host) versionProcess {
+		e, err := old.Elect("e", old.ElectionConfig{Client: h.Opts(), Lead: lead(h), Payload: []byte(h.Name)})
+		if err != nil {
+			h.c.t.Fatal(err)
+		}
+		h.c.t.Cleanup(func() { h.closed(e.Close) })
+		return versionProcess{leading: e.Leading, close: e.Close, leader: func() string {
+			leader, _ := e.Leader()
+			return string(leader.Payload)
+		}}
+	}
+	releases = append(releases, libraryVersion{"COMMIT", join, elect})
+}
