@@ -14,8 +14,8 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// An administrator removes the leader, which no lease can see coming: the successor waits
-// for TakeoverDelay, until the term of the former leader has ended in any case.
+// No lease can anticipate that an administrator removes the leader. The successor waits for TakeoverDelay, by
+// which time the former term has ended.
 func TestALeaderThatIsRemovedIsSucceededAfterItsTerm(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		cfg := member.Config{HooksConfig: member.HooksConfig{TakeoverDelay: 10 * time.Second}}
@@ -32,16 +32,16 @@ func TestALeaderThatIsRemovedIsSucceededAfterItsTerm(t *testing.T) {
 		client := c.Host("administrator").Client()
 		defer client.Close()
 		if response, err := remove.RequestWith(t.Context(), client); err != nil || response.Members[0].ErrorCode != 0 {
-			t.Fatalf("a cannot be removed: %v %+v", err, response)
+			t.Fatalf("cannot remove a: %v %+v", err, response)
 		}
 		time.Sleep(time.Minute)
 		if !b.Leading() {
-			t.Errorf("b should lead after a was removed: it is %s", b.State())
+			t.Errorf("b is %s after a was removed, want it to lead", b.State())
 		}
 	})
 }
 
-// A group that is full takes nobody in until somebody leaves.
+// A full group admits no member until another leaves.
 func TestAGroupThatIsFull(t *testing.T) {
 	simulate(t, Setup{Config: map[string]string{"group.max.size": "2"}}, func(t *T, c *Cluster) {
 		a := c.Host("a").Join(member.Config{}, nil)
@@ -51,19 +51,19 @@ func TestAGroupThatIsFull(t *testing.T) {
 		time.Sleep(time.Minute)
 		lost := third.Events(member.EventLost)
 		if len(lost) == 0 || !errors.Is(lost[0].Err, kerr.GroupMaxSizeReached) {
-			t.Errorf("the third member should hear that the group is full: it heard %v", lost)
+			t.Errorf("the third member got the events %v, want GROUP_MAX_SIZE_REACHED", lost)
 		}
 		if err := a.Close(context.Background()); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute)
 		if third.State() != member.StateFollowing && !third.Leading() {
-			t.Errorf("the third member should be in the group after a left: it is %s", third.State())
+			t.Errorf("the third member is %s after a left, want it in the group", third.State())
 		}
 	})
 }
 
-// Partitions that a topic gets are handed out, and their records handled.
+// Added partitions are assigned, and their records are handled.
 func TestATopicThatGrows(t *testing.T) {
 	for _, protocol := range []member.GroupProtocol{member.ClassicProtocol, member.ConsumerProtocol} {
 		t.Run(protocol.String(), func(t *testing.T) {
@@ -80,14 +80,14 @@ func TestATopicThatGrows(t *testing.T) {
 				c.Produce("t", time.Minute)
 				time.Sleep(time.Minute)
 				if len(handled) != 9 {
-					t.Errorf("records of 9 partitions should be handled: they are of %v", handled)
+					t.Errorf("got records of the partitions %v, want all 9", handled)
 				}
 			})
 		})
 	}
 }
 
-// With replication of 2 s each round takes longer, and everything else is the same.
+// A replication delay of 2 s slows rebalances down and changes nothing else.
 func TestSlowReplication(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		c.SlowReplication(2 * time.Second)
@@ -97,16 +97,15 @@ func TestSlowReplication(t *testing.T) {
 		b := c.Host("b").Join(member.Config{}, nil)
 		time.Sleep(5 * time.Minute)
 		if !a.Leading() || b.State() != member.StateFollowing {
-			t.Errorf("a should lead and b follow: they are %s and %s", a.State(), b.State())
+			t.Errorf("a is %s and b is %s, want a to lead and b to follow", a.State(), b.State())
 		}
 		if failed := append(a.Events(member.EventCommitFailed), b.Events(member.EventCommitFailed)...); len(failed) > 0 {
-			t.Errorf("commits should wait for replication, not fail: %v", failed[0].Err)
+			t.Errorf("a commit failed with %v, want it to wait for replication", failed[0].Err)
 		}
 	})
 }
 
-// A static leader that restarts leads again. Requests before Kafka 3.2 have no place for the
-// coordinator to say so.
+// A static leader leads again after a restart. Before Kafka 3.2, the JoinGroup response has no field for that.
 func TestAStaticLeaderRestarts(t *testing.T) {
 	for _, requests := range []*kversion.Versions{kversion.V2_3_0(), kversion.V3_1_0(), kversion.V3_9_0()} {
 		t.Run(requests.VersionGuess(), func(t *testing.T) {
@@ -123,7 +122,7 @@ func TestAStaticLeaderRestarts(t *testing.T) {
 				a = join("a")
 				time.Sleep(time.Hour)
 				if !a.Leading() {
-					t.Errorf("a should lead again an hour after its restart: it is %s", a.State())
+					t.Errorf("a is %s an hour after its restart, want it to lead", a.State())
 				}
 			})
 		})

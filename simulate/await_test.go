@@ -8,8 +8,8 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// await waits until cond is true, and fails the scenario if it is not within an hour. cond
-// returns what it sees, for the failure to say.
+// await waits until cond is true, and fails the scenario after an hour. cond also returns the current state, for
+// the failure message.
 func await(t *T, what string, cond func() (ok bool, seen string)) {
 	t.Helper()
 	for deadline := time.Now().Add(time.Hour); ; time.Sleep(20 * time.Millisecond) {
@@ -18,12 +18,12 @@ func await(t *T, what string, cond func() (ok bool, seen string)) {
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("%s: not seen within an hour; last seen: %s", what, seen)
+			t.Fatalf("timed out after an hour waiting until %s; last state: %s", what, seen)
 		}
 	}
 }
 
-// owned returns the partitions of "t" that a client with hooks was given last.
+// owned returns the partitions of "t" that were last assigned to a client with hooks.
 func owned(k *Hooked) []int32 {
 	given := k.Events(member.EventAssigned)
 	if len(given) == 0 {
@@ -37,7 +37,7 @@ func owned(k *Hooked) []int32 {
 	return nil
 }
 
-// awaitShare waits until the members have each partition of "t" once, and each of them some.
+// awaitShare waits until each partition of "t" has exactly one owner, and each member owns at least one.
 func awaitShare(t *T, c *Cluster, members ...*Hooked) {
 	t.Helper()
 	partitions := len(c.PartitionInfos("t"))
@@ -53,7 +53,7 @@ func awaitShare(t *T, c *Cluster, members ...*Hooked) {
 	})
 }
 
-// awaitLeader waits until one of the members leads and the others do not, and returns it.
+// awaitLeader waits until exactly one of the members leads, and returns it.
 func awaitLeader(t *T, members ...*Hooked) (leader *Hooked) {
 	t.Helper()
 	await(t, "one member leads", func() (bool, string) {
@@ -81,7 +81,7 @@ func lastOf(k interface {
 	return events[len(events)-1]
 }
 
-// idOf returns the id that the coordinator gave a member.
+// idOf returns the member ID that the coordinator assigned.
 func idOf(k *Hooked) string {
 	id, _ := k.Client.GroupMetadata()
 	return id

@@ -11,9 +11,8 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// A handler that is slower than fetching has its partition paused again and again. It does not
-// wait each time until a fetch of partitions without records returns, which is under way to the
-// same broker: with kgo's default of 5 s for that, this would take a minute and more.
+// The partition of a slow handler is paused repeatedly. Resuming it must not wait for an in-flight fetch of empty
+// partitions on the same broker: with kgo's default FetchMaxWait of 5 s, this test would take over a minute.
 func TestAPausedPartitionIsFetchedAgainInTime(t *testing.T) {
 	const records, work = 400, 20 * time.Millisecond
 	simulate(t, Setup{Topics: map[string]int32{"t": 12}}, func(t *T, c *Cluster) {
@@ -28,14 +27,14 @@ func TestAPausedPartitionIsFetchedAgainInTime(t *testing.T) {
 		}
 		handled, calls := 0, 0
 		var began, ended time.Time
-		// A partition may hold 64 KiB, which a fetch exceeds.
+		// A partition may buffer 64 KiB, which is less than one fetch.
 		c.Host("slow").Join(member.Config{BufferBytes: 12 * 64 << 10, Client: []kgo.Opt{kgo.FetchMaxPartitionBytes(256 << 10)}}, func(_ context.Context, batch []*kgo.Record) error {
 			if calls++; handled == 0 {
 				began = time.Now()
 			}
 			for _, r := range batch {
 				if string(r.Key) != fmt.Sprint(handled) {
-					t.Errorf("record %s was handled, want %d", r.Key, handled)
+					t.Errorf("got record %s, want %d", r.Key, handled)
 				}
 				handled++
 			}
@@ -45,12 +44,12 @@ func TestAPausedPartitionIsFetchedAgainInTime(t *testing.T) {
 		})
 		time.Sleep(10 * time.Minute)
 		if handled != records {
-			t.Fatalf("%d of %d records were handled", handled, records)
+			t.Fatalf("handled %d records, want %d", handled, records)
 		}
 		waited := ended.Sub(began) - time.Duration(calls)*work
-		t.Logf("%d calls; records were waited for during %s", calls, waited)
+		t.Logf("%d calls; the handler waited for records for %s", calls, waited)
 		if waited > 5*time.Second {
-			t.Errorf("records were waited for during %s", waited)
+			t.Errorf("the handler waited for records for %s, want at most 5 s", waited)
 		}
 	})
 }

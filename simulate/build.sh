@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
-# Fetches Kafka's jars and compiles java/, if that was not done yet, and prints the folder
-# that has both.
+# Downloads Kafka's jars and compiles java/ if necessary, and prints the directory that holds both.
 set -euo pipefail
 cd "$(dirname "$0")"
 folder=$PWD/../.cache/simulate
@@ -15,7 +14,7 @@ if [ "$(cat "$folder/built" 2>/dev/null)" != "$sum" ]; then
   if [ "$(cat "$folder/fetched" 2>/dev/null)" != "$pom" ]; then
     rm -rf "$folder/coordinator" "$folder/clients"
     mvn -q -B -Dstyle.color=never -f java/pom.xml validate -Djars="$folder" >&2 || {
-      echo "Maven could not fetch Kafka's jars; what it says is above" >&2
+      echo "Maven could not fetch Kafka's jars; see its output above" >&2
       exit 1
     }
     echo "$pom" >"$folder/fetched"

@@ -16,8 +16,8 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// A Cluster is one of kfake, with topics and records, whose groups are coordinated by
-// Kafka's own code in a JVM. It lives in the bubble of one scenario.
+// A Cluster is a kfake cluster whose groups are coordinated by Kafka's own code in a JVM. It exists in the
+// synctest bubble of one scenario.
 type Cluster struct {
 	*kfake.Cluster
 	t       *T
@@ -27,41 +27,41 @@ type Cluster struct {
 	closed  chan struct{}
 
 	mu           sync.Mutex
-	timer        *time.Timer // fires when a coordinator has something to do
+	timer        *time.Timer // fires when a coordinator's next timer is due
 	waiting      map[int32]chan []byte
 	token        int32
 	coordinator  int32
 	frozen       map[int32]*frozenBroker
 	hosts        []*Host
-	config       map[string]string // of the brokers
+	config       map[string]string // broker config
 	groupConfigs map[string]map[string]string
 	topics       map[[16]byte]string
-	versions     map[int16][]byte        // kfake's responses to requests for them
-	fences       map[string]member.Fence // of the newest term of each group
+	versions     map[int16][]byte        // kfake's ApiVersions responses, by request version
+	fences       map[string]member.Fence // the latest fencing token of each group
 	converted    []time.Time             // see conversions
 	joined       map[string]time.Time    // by host, when its last JoinGroup arrived
 
-	produced atomic.Int64 // records, by Produce
+	produced atomic.Int64 // number of records written by Produce
 
-	terms    exclusive     // who leads each group
-	handling exclusive     // who handles each partition
-	calls    *callLedger   // what members report of their handlers
+	terms    exclusive     // checks that terms do not overlap
+	handling exclusive     // checks that handlers of a partition do not overlap
+	calls    *callLedger   // checks the handler calls that members report
 	ledger   *commitLedger // nil unless commits are checked
-	keys     *keyLedger    // nil unless the order by key is
+	keys     *keyLedger    // nil unless per-key order is checked
 
-	// These may be set before any client starts.
-	onAnswer func(exchange)
-	onStored func(*kgo.Record)
+	// Optional callbacks, to be set before any client starts.
+	onResponse func(exchange)
+	onStored   func(*kgo.Record)
 }
 
-const firstPort = 9092 // broker 0's; the others follow
+const firstPort = 9092 // of broker 0; the other brokers use the following ports
 
 // An exchange is a request to a coordinator, and its response.
 type exchange struct {
-	host              string
-	broker            int32
-	arrived, answered time.Time
-	request, response []byte
+	host               string
+	broker             int32
+	arrived, responded time.Time
+	request, response  []byte
 }
 
 func (e exchange) key() kmsg.Key { return keyOf(e.request) }
@@ -81,13 +81,13 @@ func newCluster(t *T, jvm *jvm, setup Setup) *Cluster {
 	var err error
 	c.Cluster, err = kfake.NewCluster(kfake.NumBrokers(setup.Brokers), kfake.Ports(ports...), kfake.ListenFn(c.network.Listen))
 	if err != nil {
-		t.Fatalf("kfake does not start: %v", err)
+		t.Fatalf("cannot start kfake: %v", err)
 	}
 	c.addrs = c.ListenAddrs()
 	c.ControlKey(int16(kmsg.DescribeConfigs), c.describeGroupConfigs)
-	c.timer = time.AfterFunc(time.Hour, func() { c.ask(askTick, 0, nil) })
+	c.timer = time.AfterFunc(time.Hour, func() { c.send(messageTick, 0, nil) })
 	start := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, setup.Seed), uint32(setup.Brokers))
-	c.ask(askStart, 0, appendConfig(start, setup.Config))
+	c.send(messageStart, 0, appendConfig(start, setup.Config))
 	for _, topic := range slices.Sorted(maps.Keys(setup.Topics)) {
 		c.SetPartitions(topic, setup.Topics[topic])
 	}
@@ -105,21 +105,21 @@ func (c *Cluster) close() {
 	c.Cluster.Close()
 }
 
-// ask sends a message to the JVM, and schedules a call for when its next timer fires. It
-// reports whether the message wrote to __consumer_offsets.
-func (c *Cluster) ask(what byte, token int32, body []byte) (wrote bool) {
+// send sends a message to the JVM, and schedules a tick for its next timer. It reports whether the message wrote
+// to __consumer_offsets.
+func (c *Cluster) send(kind byte, token int32, body []byte) (wrote bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	did, err := c.jvm.ask(what, token, body, func(token int32, response []byte) {
+	result, err := c.jvm.send(kind, token, body, func(token int32, response []byte) {
 		c.waiting[token] <- response
 		delete(c.waiting, token)
 	})
 	select {
 	case <-c.closed:
-		return did.wrote
+		return result.wrote
 	default:
 	}
-	if did.converted {
+	if result.converted {
 		c.converted = append(c.converted, time.Now())
 		c.t.Logf("the group is converted to KIP-848")
 	}
@@ -127,17 +127,17 @@ func (c *Cluster) ask(what byte, token int32, body []byte) (wrote bool) {
 	case err != nil:
 		c.t.T.Error(err)
 		for token, done := range c.waiting {
-			done <- nil // which ends the connection
+			done <- nil // closes the connection
 			delete(c.waiting, token)
 		}
-	case did.next >= 0:
-		c.timer.Reset(time.Until(time.UnixMilli(did.next)))
+	case result.next >= 0:
+		c.timer.Reset(time.Until(time.UnixMilli(result.next)))
 	}
-	return did.wrote
+	return result.wrote
 }
 
-// coordinate has a broker's coordinator handle a request of a host, and returns its response, or
-// nil if the cluster ends before.
+// coordinate passes a host's request to a broker's coordinator. It returns the response, or nil if the cluster
+// closes first.
 func (c *Cluster) coordinate(host string, broker int32, frame []byte) []byte {
 	done := make(chan []byte, 1)
 	c.mu.Lock()
@@ -149,13 +149,13 @@ func (c *Cluster) coordinate(host string, broker int32, frame []byte) []byte {
 		c.joined[host] = arrived
 	}
 	c.mu.Unlock()
-	if c.ask(askRequest, token, append(binary.BigEndian.AppendUint32(make([]byte, 0, 4+len(frame)), uint32(broker)), frame...)) {
+	if c.send(messageRequest, token, append(binary.BigEndian.AppendUint32(make([]byte, 0, 4+len(frame)), uint32(broker)), frame...)) {
 		c.ledger.written(c, host, frame)
 	}
 	select {
 	case response := <-done:
-		if response != nil && c.onAnswer != nil {
-			c.onAnswer(exchange{host: host, broker: broker, arrived: arrived, answered: time.Now(), request: frame, response: response})
+		if response != nil && c.onResponse != nil {
+			c.onResponse(exchange{host: host, broker: broker, arrived: arrived, responded: time.Now(), request: frame, response: response})
 		}
 		return response
 	case <-c.closed:
@@ -163,7 +163,8 @@ func (c *Cluster) coordinate(host string, broker int32, frame []byte) []byte {
 	}
 }
 
-// conversions returns how often a classic group with members was converted to KIP-848, and when last.
+// conversions returns how often a non-empty classic group was converted to KIP-848, and the time of the last
+// conversion.
 func (c *Cluster) conversions() (count int, last time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -180,7 +181,7 @@ func (c *Cluster) lastJoin(host string) time.Time {
 	return c.joined[host]
 }
 
-// heal ends all that was held up on the network.
+// heal ends all network delays.
 func (c *Cluster) heal() {
 	c.mu.Lock()
 	hosts := slices.Clone(c.hosts)
@@ -190,7 +191,7 @@ func (c *Cluster) heal() {
 	}
 }
 
-// checkFence checks that a term that begins has a higher fence than all before.
+// checkFence checks that a new term has a higher fencing token than all earlier terms.
 func (c *Cluster) checkFence(fence member.Fence) {
 	c.mu.Lock()
 	newest := c.fences[fence.Group]
@@ -199,7 +200,7 @@ func (c *Cluster) checkFence(fence member.Fence) {
 	}
 	c.mu.Unlock()
 	if fence.Compare(newest) <= 0 && fence != newest { // Lead is called again if it returns
-		c.t.Errorf("the fence of a new term is %s, and of an earlier one it was %s", fence, newest)
+		c.t.Errorf("a new term has the fencing token %s, want one above %s", fence, newest)
 	}
 }
 
@@ -214,7 +215,8 @@ func isCoordinated(frame []byte) bool {
 	return false
 }
 
-// findCoordinator answers for groups, and returns nil for transactions, which are kfake's.
+// findCoordinator responds to FindCoordinator for groups. It returns nil for transactions, which kfake
+// coordinates.
 func (c *Cluster) findCoordinator(frame []byte) []byte {
 	request := kmsg.NewPtrFindCoordinatorRequest()
 	if err := readRequest(frame, request); err != nil {
@@ -236,26 +238,26 @@ func (c *Cluster) findCoordinator(frame []byte) []byte {
 	return appendResponse(frame, response)
 }
 
-// describeGroupConfigs answers, as Kafka does, also with what no group config says: kfake
-// leaves that out.
+// describeGroupConfigs responds to DescribeConfigs for groups. Like Kafka, and unlike kfake, it includes the
+// defaults.
 func (c *Cluster) describeGroupConfigs(request kmsg.Request) (kmsg.Response, error, bool) {
 	c.KeepControl()
 	r := request.(*kmsg.DescribeConfigsRequest)
 	response := r.ResponseKind().(*kmsg.DescribeConfigsResponse)
-	for _, asked := range r.Resources {
-		if asked.ResourceType != kmsg.ConfigResourceTypeGroupConfig {
+	for _, requested := range r.Resources {
+		if requested.ResourceType != kmsg.ConfigResourceTypeGroupConfig {
 			return nil, nil, false
 		}
 		resource := kmsg.NewDescribeConfigsResponseResource()
-		resource.ResourceType, resource.ResourceName = asked.ResourceType, asked.ResourceName
+		resource.ResourceType, resource.ResourceName = requested.ResourceType, requested.ResourceName
 		for _, known := range []struct{ name, value string }{
 			{"consumer.session.timeout.ms", "45000"}, {"consumer.heartbeat.interval.ms", "5000"},
 		} {
-			if asked.ConfigNames != nil && !slices.Contains(asked.ConfigNames, known.name) {
+			if requested.ConfigNames != nil && !slices.Contains(requested.ConfigNames, known.name) {
 				continue
 			}
 			c.mu.Lock()
-			value := cmp.Or(c.groupConfigs[asked.ResourceName][known.name], c.config["group."+known.name], known.value)
+			value := cmp.Or(c.groupConfigs[requested.ResourceName][known.name], c.config["group."+known.name], known.value)
 			c.mu.Unlock()
 			config := kmsg.NewDescribeConfigsResponseResourceConfig()
 			config.Name, config.Value = known.name, &value
@@ -271,7 +273,7 @@ func (c *Cluster) SetPartitions(topic string, partitions int32) {
 	info := c.TopicInfo(topic)
 	if info == nil {
 		if err := c.CreateTopic(topic, partitions, nil); err != nil {
-			c.t.Fatalf("topic %s cannot be created: %v", topic, err)
+			c.t.Fatalf("cannot create topic %s: %v", topic, err)
 		}
 		info = c.TopicInfo(topic)
 	} else {
@@ -282,7 +284,7 @@ func (c *Cluster) SetPartitions(topic string, partitions int32) {
 	c.mu.Unlock()
 	c.electLeaders()
 	body := append(appendText(nil, topic), info.TopicID[:]...)
-	c.ask(askTopic, 0, binary.BigEndian.AppendUint32(body, uint32(partitions)))
+	c.send(messageTopic, 0, binary.BigEndian.AppendUint32(body, uint32(partitions)))
 }
 
 func (c *Cluster) topicName(id [16]byte) string {
@@ -292,10 +294,10 @@ func (c *Cluster) topicName(id [16]byte) string {
 }
 
 func (c *Cluster) grow(topic string, partitions int32) {
-	// Directly to kfake, whose controller may be a frozen broker.
+	// Bypass the simulated network, because the controller may be a frozen broker.
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.addrs...), kgo.Dialer(c.network.DialContext))
 	if err != nil {
-		c.t.Fatalf("the client cannot be made: %v", err)
+		c.t.Fatalf("cannot create a client: %v", err)
 	}
 	defer client.Close()
 	request := kmsg.NewPtrCreatePartitionsRequest()
@@ -305,13 +307,12 @@ func (c *Cluster) grow(topic string, partitions int32) {
 	request.TimeoutMillis = 1000
 	response, err := request.RequestWith(c.t.Context(), client)
 	if err != nil || response.Topics[0].ErrorCode != 0 {
-		c.t.Fatalf("topic %s cannot be given %d partitions: %v %+v", topic, partitions, err, response)
+		c.t.Fatalf("cannot grow topic %s to %d partitions: %v %+v", topic, partitions, err, response)
 	}
 }
 
-// Move makes a broker the coordinator of all groups, which takes so long to read them from
-// the log. Meanwhile, as Kafka does, it answers each heartbeat as if all were well, and
-// most else with COORDINATOR_LOAD_IN_PROGRESS. The broker may be the coordinator already.
+// Move makes a broker the coordinator of all groups; it may be the current coordinator. While it loads the groups,
+// it accepts every heartbeat, as Kafka does, and fails most other requests with COORDINATOR_LOAD_IN_PROGRESS.
 func (c *Cluster) Move(broker int32, loading time.Duration) {
 	c.mu.Lock()
 	c.coordinator = broker
@@ -320,16 +321,15 @@ func (c *Cluster) Move(broker int32, loading time.Duration) {
 	c.load(broker, loading)
 }
 
-// load has the coordinator in the JVM resign, and a broker load the groups.
+// load makes the current coordinator resign, and a broker load the groups.
 func (c *Cluster) load(broker int32, loading time.Duration) {
 	body := binary.BigEndian.AppendUint32(nil, uint32(broker))
-	c.ask(askMove, 0, binary.BigEndian.AppendUint32(body, uint32(loading.Milliseconds())))
+	c.send(messageMove, 0, binary.BigEndian.AppendUint32(body, uint32(loading.Milliseconds())))
 }
 
-// SlowReplication sets how long the coordinator has to wait for each of its writes to be
-// replicated; at first it is no time.
+// SlowReplication sets the replication delay of the coordinator's writes. The default is 0.
 func (c *Cluster) SlowReplication(delay time.Duration) {
-	c.ask(askReplication, 0, binary.BigEndian.AppendUint32(nil, uint32(delay.Milliseconds())))
+	c.send(messageReplication, 0, binary.BigEndian.AppendUint32(nil, uint32(delay.Milliseconds())))
 }
 
 // SetGroupConfig replaces the dynamic config of a group, such as consumer.session.timeout.ms.
@@ -337,7 +337,7 @@ func (c *Cluster) SetGroupConfig(group string, config map[string]string) {
 	c.mu.Lock()
 	c.groupConfigs[group] = config
 	c.mu.Unlock()
-	c.ask(askGroupConfig, 0, appendConfig(appendText(nil, group), config))
+	c.send(messageGroupConfig, 0, appendConfig(appendText(nil, group), config))
 }
 
 func appendText(b []byte, text string) []byte {

@@ -11,17 +11,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// resetter begins the names of hosts that reset the group's offsets: from what these commit on, each
-// record has to be handled again.
+// resetter is the name prefix of hosts that reset the group's offsets. All records from the new offsets on must be
+// handled again.
 const resetter = "groupctl"
 
-// A commitLedger checks the commits of members that have to handle each record: none is
-// committed that was not handled, and nobody sets back what another member committed, except for a
-// resetter or after Seek.
+// A commitLedger checks that only handled records are committed, and that no member rewinds another member's
+// commit, except in a reset or after Seek.
 type commitLedger struct {
 	t *T
 
-	// allowed reports whether somebody may set back what another one committed, never if nil.
+	// allowed reports whether a host may rewind another host's commit. If nil, none may.
 	allowed func(who, other string) bool
 
 	// onCommit, if set, is called for each offset that a member commits.
@@ -29,20 +28,20 @@ type commitLedger struct {
 
 	mu         sync.Mutex
 	partitions map[string]*handledPartition
-	resets     int // offsets that a resetter committed
-	excused    int // commits that were allowed
+	resets     int // number of offsets committed by resets
+	excused    int // number of allowed rewinds
 }
 
 type handledPartition struct {
-	handled   map[int64]bool // offsets from below on
-	below     int64          // all before it were handled
+	handled   map[int64]bool // handled offsets at or after below
+	below     int64          // all earlier offsets were handled
 	committed int64
 	by        string
-	seekers   []string // hosts that called Seek, and may therefore go back, until another host commits
+	seekers   []string // hosts that called Seek, and may rewind until another host commits
 }
 
-// CheckCommits has the scenario fail if a record is lost. It is for handlers whose records
-// are never skipped, and has to be called before members start.
+// CheckCommits fails the scenario if a record is lost. Call it before members start, and only if no records are
+// skipped.
 func (c *Cluster) CheckCommits() {
 	c.ledger = &commitLedger{t: c.t, partitions: map[string]*handledPartition{}}
 }
@@ -58,7 +57,7 @@ func (l *commitLedger) partition(group, topic string, partition int32) *handledP
 	return p
 }
 
-// handled notes records for which a handler returned nil.
+// handled marks the records for which a handler returned nil.
 func (l *commitLedger) handled(group string, records []*kgo.Record) {
 	if l == nil {
 		return
@@ -77,8 +76,8 @@ func (l *commitLedger) handled(group string, records []*kgo.Record) {
 	}
 }
 
-// written looks at a request of a host that had the coordinator write: was it a commit? It counts
-// whatever the answer will be, because one that times out is in the log all the same.
+// written checks a request that wrote to the log, if it is a commit. The response does not matter, because a
+// commit that times out is stored too.
 func (l *commitLedger) written(c *Cluster, host string, request []byte) {
 	if l == nil || kmsg.Key(binary.BigEndian.Uint16(request)) != kmsg.OffsetCommit {
 		return
@@ -118,20 +117,20 @@ func (l *commitLedger) commit(host, group, topic string, partition int32, offset
 	defer l.mu.Unlock()
 	p := l.partition(group, topic, partition)
 	if offset > p.below {
-		l.t.Errorf("%s committed %d of %s-%d, and the record at %d was not handled", host, offset, topic, partition, p.below)
+		l.t.Errorf("%s committed offset %d of %s-%d, but record %d was not handled", host, offset, topic, partition, p.below)
 	}
 	switch {
 	case offset >= p.committed || host == p.by || slices.Contains(p.seekers, host):
 	case l.allowed != nil && l.allowed(host, p.by):
 		l.excused++
 	default:
-		l.t.Errorf("%s committed %d of %s-%d over the %d of %s", host, offset, topic, partition, p.committed, p.by)
+		l.t.Errorf("%s committed offset %d of %s-%d, want at least %d, which %s committed", host, offset, topic, partition, p.committed, p.by)
 	}
 	p.committed, p.by = offset, host
 	p.seekers = slices.DeleteFunc(p.seekers, func(seeker string) bool { return seeker != host })
 }
 
-// committed returns how many records of a partition were committed last.
+// committed returns the last committed offset of a partition.
 func (l *commitLedger) committed(group, topic string, partition int32) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -7,8 +7,8 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// The coordinator moves to another broker, which takes a while to load: the members, the
-// generation and the leader stay.
+// The coordinator moves to another broker, which loads slowly. The members, the generation and the leader do not
+// change.
 func TestATermOutlivesItsCoordinator(t *testing.T) {
 	simulate(t, Setup{Brokers: 3}, func(t *T, c *Cluster) {
 		e := c.Host("a").Elect("e", member.ElectionConfig{})
@@ -18,7 +18,7 @@ func TestATermOutlivesItsCoordinator(t *testing.T) {
 			time.Sleep(time.Minute)
 		}
 		if terms := e.Events(member.EventLeading); len(terms) != 1 || !e.Leading() {
-			t.Errorf("one term should be on: there were %d, and it leads: %t", len(terms), e.Leading())
+			t.Errorf("got %d terms and leading %t, want one term that continues", len(terms), e.Leading())
 		}
 	})
 }

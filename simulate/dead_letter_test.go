@@ -10,8 +10,8 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// kgo's idempotent producer ignores the context of a record that is in flight. The member must not wait
-// for it, and then blame the handler.
+// kgo's idempotent producer ignores the context of an in-flight record. The member must not wait for that record
+// and then blame the handler.
 func TestAMemberStopsWhileADeadLetterIsInFlight(t *testing.T) {
 	simulate(t, Setup{Topics: map[string]int32{"t": 1, "dead-letters": 1}}, func(t *T, c *Cluster) {
 		c.CheckCommits()
@@ -25,12 +25,12 @@ func TestAMemberStopsWhileADeadLetterIsInFlight(t *testing.T) {
 			}
 			return member.Permanent(errDown)
 		})
-		c.ledger.handled("g", []*kgo.Record{{Topic: "t", Offset: 0}}) // only this dead letter is acknowledged
+		c.ledger.handled("g", []*kgo.Record{{Topic: "t", Offset: 0}}) // only this dead-letter record is acknowledged
 		time.Sleep(10 * time.Second)
 		c.Produce("t", 5*time.Second)
 		time.Sleep(7 * time.Second)
 		if stored := c.PartitionInfo("dead-letters", 0).HighWatermark; stored != 2 {
-			t.Errorf("%d dead letters are stored, want 2", stored)
+			t.Errorf("%d dead-letter records are stored, want 2", stored)
 		}
 		host.closed(m.Close)
 		if err := m.Wait(); err != nil || len(m.Events(member.EventAbandoned)) > 0 {

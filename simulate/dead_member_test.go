@@ -10,15 +10,16 @@ import (
 	"github.com/groupkit/groupkit/inspect/act"
 )
 
-// describeHosted returns the group "g", which has no members unless the coordinator assigns its partitions.
-func (c *Cluster) describeHosted() kmsg.ConsumerGroupDescribeResponseGroup {
+// describeConsumerGroup describes the group "g". The result has no members unless the group uses server-side
+// assignment.
+func (c *Cluster) describeConsumerGroup() kmsg.ConsumerGroupDescribeResponseGroup {
 	client := c.Host("administrator").Client()
 	defer client.Close()
 	request := kmsg.NewPtrConsumerGroupDescribeRequest()
 	request.Groups = []string{"g"}
 	response, err := request.RequestWith(c.t.Context(), client)
 	if err != nil {
-		c.t.Fatalf("the group cannot be described: %v", err)
+		c.t.Fatalf("cannot describe the group: %v", err)
 	}
 	return response.Groups[0]
 }
@@ -27,14 +28,14 @@ func (c *Cluster) describeHosted() kmsg.ConsumerGroupDescribeResponseGroup {
 func (c *Cluster) removeMember(id string) {
 	client := c.Host("administrator").Client()
 	defer client.Close()
-	answer, err := act.New(client).RemoveMembers(c.t.Context(), "g", act.MemberID(id))
-	if err != nil || len(answer.Errors) > 0 {
-		c.t.Fatalf("%s cannot be removed: %v %v", id, err, answer.Errors)
+	response, err := act.New(client).RemoveMembers(c.t.Context(), "g", act.MemberID(id))
+	if err != nil || len(response.Errors) > 0 {
+		c.t.Fatalf("cannot remove %s: %v %v", id, err, response.Errors)
 	}
 }
 
-// A fault of Kafka, shown with plain kgo clients. GroupMetadataManager.classicGroupJoinToConsumerGroup
-// begins the session of a member only if its records are replicated in time, and keeps the member in any case.
+// A Kafka bug, reproduced with plain kgo clients. GroupMetadataManager.classicGroupJoinToConsumerGroup starts a
+// member's session only if its records are replicated in time, but keeps the member either way.
 func TestKafkaKeepsAMemberWhoseJoinGroupTimedOut(t *testing.T) {
 	for name, mend := range map[string]func(c *Cluster, id string){
 		"until it is removed":         (*Cluster).removeMember,
@@ -45,7 +46,7 @@ func TestKafkaKeepsAMemberWhoseJoinGroupTimedOut(t *testing.T) {
 				defer startGuest(c).Close()
 				time.Sleep(time.Minute)
 
-				// The first JoinGroup brings an id, and does not wait for the log.
+				// The first JoinGroup only returns a member ID, and does not wait for the log.
 				c.SlowReplication(8 * time.Second)
 				dying := c.Host("dying")
 				defer dying.Client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t")).Close()
@@ -57,7 +58,7 @@ func TestKafkaKeepsAMemberWhoseJoinGroupTimedOut(t *testing.T) {
 				time.Sleep(10 * time.Minute)
 
 				look := func() (dead string, owned int) {
-					for _, m := range c.describeHosted().Members {
+					for _, m := range c.describeConsumerGroup().Members {
 						if m.ClientID == dying.Name {
 							dead = m.MemberID
 							continue
@@ -70,12 +71,12 @@ func TestKafkaKeepsAMemberWhoseJoinGroupTimedOut(t *testing.T) {
 				}
 				dead, owned := look()
 				if dead == "" || owned == 4 {
-					t.Fatalf("Kafka has mended this: take it out of README.md, docs and walks")
+					t.Fatalf("Kafka has fixed this bug: remove it from README.md, the docs and the randomized runs")
 				}
 				mend(c, dead)
 				time.Sleep(time.Minute)
 				if dead, owned := look(); dead != "" || owned != 4 {
-					t.Errorf("the member that lives has %d of 4 partitions, and the dead one is %q", owned, dead)
+					t.Errorf("the live member has %d partitions and the dead member is %q, want 4 and no dead member", owned, dead)
 				}
 			})
 		})

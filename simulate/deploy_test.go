@@ -16,14 +16,14 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// A cost is what members that go cost a group.
+// A cost is the impact of departing members on a group.
 type cost struct {
-	unhandled time.Duration // in which partitions had no handler, of all partitions together
-	twice     int           // records that were handled again
+	unhandled   time.Duration // time without a handler, summed over all partitions
+	redelivered int           // redelivered records
 }
 
-// unhandled measures a cost: a record is written to each partition every 100 ms, and what lies between
-// two that were handled counts if it is more than twice that time.
+// unhandled measures a cost. Each partition gets a record every 100 ms, and a gap between two handled records
+// counts if it exceeds twice that interval.
 type unhandled struct {
 	mu   sync.Mutex
 	last map[int32]time.Time
@@ -40,13 +40,13 @@ func (u *unhandled) handle(record *kgo.Record) {
 	}
 	u.last[record.Partition] = now
 	if record.Offset < u.next[record.Partition] {
-		u.cost.twice++
+		u.cost.redelivered++
 	} else {
 		u.next[record.Partition] = record.Offset + 1
 	}
 }
 
-// take returns the cost since it was last asked.
+// take returns the cost since the last call.
 func (u *unhandled) take() cost {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -55,16 +55,15 @@ func (u *unhandled) take() cost {
 	return c
 }
 
-// deployed is a process that can be killed: brokers find its connections closed, and nothing that it does from then on
-// counts.
+// deployed is a process that can be killed: its connections close, and its later actions are ignored.
 type deployed struct {
 	host   *Host
 	outage *deadBroker
-	stop   func() // in order
+	stop   func() // graceful shutdown
 	dead   atomic.Bool
 
 	mu    sync.Mutex
-	conns map[net.Conn]string // to addresses
+	conns map[net.Conn]string // values are broker addresses
 }
 
 // A deadBroker refuses connections.
@@ -100,7 +99,7 @@ func (p *deployed) kill() {
 	p.hangUp("")
 }
 
-// A deploySetup starts the member of a seat, and returns how to stop it.
+// A deploySetup starts one member of a deployment, and returns a function that stops it.
 type deploySetup struct {
 	name  string
 	start func(t *T, seat int, opts []kgo.Opt, handle func(*kgo.Record)) (stop func())
@@ -117,7 +116,7 @@ func ofMember(name string, configure func(cfg *member.Config, seat string)) depl
 		ctx, cancel := context.WithCancel(context.Background())
 		var running sync.WaitGroup
 		running.Go(func() {
-			_ = m.RunUntil(ctx, member.Each(func(_ context.Context, record *kgo.Record) error { // an error if it was killed
+			_ = m.RunUntil(ctx, member.Each(func(_ context.Context, record *kgo.Record) error { // fails if the process was killed
 				handle(record)
 				return nil
 			}))
@@ -143,15 +142,14 @@ func ofClient(name string, more ...kgo.Opt) deploySetup {
 	}}
 }
 
-// costs are those of a deploy, of a crash, and of a coordinator that dies.
+// costs holds the cost of a deploy, a crash, and a coordinator failure.
 type costs struct{ deploy, crash, coordinator cost }
 
-// measure measures what it costs to replace all members, one every 10 s, then if one is killed, and then
-// if the broker dies that coordinates the group: another does after 9 s, as by Kafka's defaults. The
-// next member is up 2 s after the end of the one before.
+// measure returns the costs of replacing all members, one every 10 s; of killing a member; and of a coordinator
+// failure with Kafka's default failover time of 9 s. A replacement starts 2 s after its predecessor has exited.
 func (s deploySetup) measure(t *testing.T, members int, partitions int32) (cost costs) {
 	simulate(t, Setup{Brokers: 2, Topics: map[string]int32{"t": partitions}, Last: 100}, func(t *T, c *Cluster) {
-		for partition := range partitions { // to the broker that stays
+		for partition := range partitions { // to the surviving broker
 			if err := c.MoveTopicPartition("t", partition, 1); err != nil {
 				t.Fatal(err)
 			}
@@ -225,8 +223,8 @@ func writeEvenly(t *T, c *Cluster, partitions int32) (stop func()) {
 	return func() { cancel(); writing.Wait(); producer.Close() }
 }
 
-// Members that hand over and have an instance id cost less than a third of what members of a bare kgo
-// client do, in a deploy and in a crash. With GROUPKIT_FULL it measures all setups, at full size.
+// Static members with HandOver cost less than a third of what plain kgo members do, in a deploy and in a crash.
+// With GROUPKIT_FULL, the test measures all setups at full size.
 func TestWhatADeployCosts(t *testing.T) {
 	recommended := ofMember("groupkit HandOver", func(cfg *member.Config, seat string) {
 		cfg.HandOver, cfg.Client = true, append(cfg.Client, kgo.InstanceID(seat))
@@ -248,28 +246,28 @@ func TestWhatADeployCosts(t *testing.T) {
 		}
 	}
 	measured := make(map[string]costs)
-	table := "\n| setup | a deploy | twice | a crash | twice | the coordinator dies | twice |\n|---|---|---|---|---|---|---|\n"
+	table := "\n| setup | deploy | redelivered | crash | redelivered | coordinator failure | redelivered |\n|---|---|---|---|---|---|---|\n"
 	for _, s := range setups {
 		c := s.measure(t, members, partitions)
 		measured[s.name] = c
 		table += "| " + s.name
 		for _, one := range []cost{c.deploy, c.crash, c.coordinator} {
-			table += fmt.Sprintf(" | %.0f | %d", one.unhandled.Seconds(), one.twice)
+			table += fmt.Sprintf(" | %.0f | %d", one.unhandled.Seconds(), one.redelivered)
 		}
 		table += " |\n"
 	}
 	t.Log(table)
 	ours, theirs := measured[recommended.name], measured[bare.name]
 	if theirs.deploy.unhandled == 0 || ours.deploy.unhandled >= theirs.deploy.unhandled/3 {
-		t.Errorf("in a deploy partitions have no handler for %s, and with a bare client for %s", ours.deploy.unhandled, theirs.deploy.unhandled)
+		t.Errorf("a deploy leaves partitions without a handler for %s, want above 0 and below a third of a plain client's %s", ours.deploy.unhandled, theirs.deploy.unhandled)
 	}
 	if ours.crash.unhandled >= theirs.crash.unhandled/3 {
-		t.Errorf("after a crash partitions have no handler for %s, and with a bare client for %s", ours.crash.unhandled, theirs.crash.unhandled)
+		t.Errorf("a crash leaves partitions without a handler for %s, want below a third of a plain client's %s", ours.crash.unhandled, theirs.crash.unhandled)
 	}
 	if ours.coordinator.unhandled > 0 {
-		t.Errorf("when the coordinator died partitions have no handler for %s", ours.coordinator.unhandled)
+		t.Errorf("a coordinator failure leaves partitions without a handler for %s, want 0", ours.coordinator.unhandled)
 	}
-	if ours.deploy.twice+ours.coordinator.twice > 0 {
-		t.Errorf("%d records were handled twice in a deploy, and %d when the coordinator died", ours.deploy.twice, ours.coordinator.twice)
+	if ours.deploy.redelivered+ours.coordinator.redelivered > 0 {
+		t.Errorf("%d records were redelivered in a deploy and %d in a coordinator failure, want 0", ours.deploy.redelivered, ours.coordinator.redelivered)
 	}
 }

@@ -1,27 +1,26 @@
-// Package simulate runs members of groupkit with Kafka's own group coordinator, by a clock of
-// its own: an hour of rebalances takes a second or two, nothing depends on how busy the machine is,
-// and a late answer is late by exactly as much as a scenario says.
+// Package simulate runs groupkit members against Kafka's own group coordinator in virtual time. An hour of
+// rebalances takes a second or two, results do not depend on machine load, and a response is delayed by
+// exactly as much as a scenario specifies.
 //
-// Members, kgo clients and kfake live in a testing/synctest bubble. Their group requests go
-// to the whole GroupCoordinatorService of Kafka 4.4.0, one for each broker, which runs in a
-// JVM beside the tests. Topics and records are kfake's.
+// Members, kgo clients and kfake run in a testing/synctest bubble. Their group requests go to the complete
+// GroupCoordinatorService of Kafka 4.4.0, one per broker, in a separate JVM. kfake stores topics and records.
 //
 // # Running
 //
-//	make simulate                                 # all scenarios, and random walks from fixed seeds
-//	simulate/test.sh -v -run TestATermOutlives    # one scenario, with all that happens in it
-//	make simulate SEED=$RANDOM WALKS=500 HOURS=2  # more walks
-//	make simulate SEED=4 EVENTS=1                 # one walk, and all that happens in it
-//	make simulate SEED=4 REQUESTS=55m             # and the requests to coordinators from then on
+//	make simulate                                 # all scenarios, and randomized runs with fixed seeds
+//	simulate/test.sh -v -run TestATermOutlives    # one scenario, with its event log
+//	make simulate SEED=$RANDOM WALKS=500 HOURS=2  # more randomized runs
+//	make simulate SEED=4 EVENTS=1                 # one run, with its event log
+//	make simulate SEED=4 REQUESTS=55m             # also print coordinator requests from that time on
 //	make simulate TIMEOUTS=usual HOURS=12         # with sessions of 45 s instead of 10 s
-//	make simulate RESULTS=walks.txt WALKS=100     # again, it goes on after the last seed and adds up
+//	make simulate RESULTS=runs.txt WALKS=100      # if repeated, continues after the last seed and sums up
 //
-// Arguments of test.sh go to go test. It needs Java 17 and Maven, which it installs on
-// Debian as root; Kafka's jars are fetched once, into .cache/simulate.
+// test.sh passes its arguments to go test. It needs Java 17 and Maven, and installs them if it runs as root
+// on Debian. Kafka's jars are downloaded once, into .cache/simulate.
 //
-// # A scenario
+// # Scenarios
 //
-// is a test that starts members on hosts, does something to them, and says what has to hold:
+// A scenario is a test that starts members on hosts, injects faults, and asserts the outcome:
 //
 //	func TestALeaderIsSucceeded(t *testing.T) {
 //		simulate(t, Setup{}, func(t *T, c *Cluster) {
@@ -33,35 +32,34 @@
 //			first.Cut(5 * time.Minute)
 //			time.Sleep(time.Minute)
 //			if a.Leading() || !b.Leading() {
-//				t.Errorf("b should lead a minute after a was cut off")
+//				t.Errorf("b is %s a minute after a was cut off, want it to lead", b.State())
 //			}
 //		})
 //	}
 //
-// time.Sleep takes no time. A scenario has this to work with:
+// time.Sleep takes no real time. A scenario can use:
 //
-//   - [Setup]: brokers, topics, the brokers' config, such as group.max.size.
-//   - [Host.Join], [Host.Elect] and [Host.Hook] start a member, a candidate, or a client with
-//     hooks, log their events, keep them for Events, and close them at the end.
-//     [Host.Client] is a kgo client for anything else, such as what an administrator does.
-//   - [Host.Cut], [Host.Clog], [Host.DelayJoins], Up.Hold and Down.Hold hold up what a host sends and is sent.
+//   - [Setup] for the brokers, the topics and broker config such as group.max.size.
+//   - [Host.Join], [Host.Elect] and [Host.Hook] to start a member, a candidate, or a client with hooks. Their
+//     events are logged and recorded, and the scenario closes them. [Host.Client] returns a plain kgo client,
+//     for example for admin requests.
+//   - [Host.Cut], [Host.Clog], [Host.DelayJoins], Up.Hold and Down.Hold to delay a host's traffic.
 //     [Host.RejectWrites] fails its Produce requests, and [Host.Kill] crashes its processes.
 //   - [Cluster.Move], [Cluster.Freeze], [Cluster.SlowReplication], [Cluster.SetPartitions]
-//     and [Cluster.SetGroupConfig] do something to the cluster.
-//   - [Cluster.Produce] gives members something to handle, [Work] takes its time for it.
+//     and [Cluster.SetGroupConfig] to change the cluster.
+//   - [Cluster.Produce] to write records, and [Work] as a slow handler.
 //
-// In each scenario it is checked that no two members lead a group at the same time, and that
-// no two handle a partition. Every second member has a [member.Monitor], to which the outcome of each
-// call of the handler has to be reported once. These checks also pass if nobody does any work, so a scenario
-// needs an assertion of its own, such as c.handling.wantTakeover.
+// Every scenario checks that no two members lead a group, or handle a partition, at the same time. Every
+// second member has a [member.Monitor], which must get the outcome of each handler call exactly once. These
+// checks also pass if no work is done, so a scenario needs its own assertion, such as c.handling.wantTakeover.
 //
-// # Random walks
+// # Randomized runs
 //
-// A walk starts and ends members with Run (five of every seven seeds), clients with Hooks, or candidates of
-// [member.Elect] at random, and injects the faults that the head of walks.sh lists. Only members with Run
-// consume. Every instance id belongs to one live process.
+// A randomized run starts and stops members with Run (five of every seven seeds), clients with Hooks, or
+// candidates of [member.Elect], and injects the faults listed at the top of walks.sh. Only members with Run
+// consume. Every instance ID belongs to one live process.
 //
-// The seed also selects the workload, which the walk's output line names:
+// The seed also selects the workload, which the run's output line names:
 //
 //	Hold         the leader holds the partitions of a static member for two sessions
 //	ByKey        five keys per partition, and one call in 20 fails
@@ -74,7 +72,7 @@
 // At all times:
 //
 //   - Run returns only when its process is stopped, and then without an error;
-//   - terms never overlap, and each has a higher fence than those before;
+//   - terms never overlap, and each has a higher fencing token than all earlier terms;
 //   - no partition is handled by two members;
 //   - a record is committed only after it was handled and a broker has stored its result, or a broker has
 //     stored it in a retry or dead-letter topic, or Seek has skipped it;
@@ -88,8 +86,8 @@
 // handler call at most, and either may commit last. The output counts the conversions, and the overlaps
 // and backward commits ("rewinds") that they excused.
 //
-// With "reset" in FAULTS the offsets of groups with Run are changed now and then while they run. Each
-// record from there on has to be handled again before it is committed. Such walks have no failing records,
+// With "reset" in FAULTS the offsets of groups with Run are reset occasionally while they run. Each
+// record from the new offset on has to be handled again before it is committed. Such runs have no failing records,
 // results, Pause or Seek.
 //
 // # Liveness
@@ -109,15 +107,15 @@
 // sessions and 20 s.
 //
 // A new partition is exempt until it is first assigned, for kgo.MetadataMaxAge (5 min) at most. If Kafka
-// has kept a dead member whose JoinGroup timed out, the walk removes it, as an operator has to, counts it,
+// has kept a dead member whose JoinGroup timed out, the run removes it, as an operator has to, counts it,
 // and waits again. Every 120 sessions the pause is longer: rebalances have to end within 2 min (5 min with
 // the usual timeouts), all records have to be committed and either handled or dead-lettered, and every member
 // has to be ready, with no error and no lag.
 //
 // A healthy, reachable leader keeps its term, whatever happens to other processes. A leader is healthy if
-// the walk is not stopping it. It is reachable if no fault has affected its network or the cluster for a
+// the run is not stopping it. It is reachable if no fault has affected its network or the cluster for a
 // session timeout plus a rebalance timeout. Its term may then end only by design: a candidate of higher
-// priority takes over, or a KIP-848 member joins. The line of each walk has the number of recoveries, the
+// priority takes over, or a KIP-848 member joins. The line of each run has the number of recoveries, the
 // slowest one, and the "tests of a healthy leader": the faults and crashes of other processes that such a
 // leader had to survive.
 //
@@ -126,23 +124,21 @@
 // almost the whole rebalance timeout, and another process had a fault in that time. The leader cannot tell
 // this from a lost JoinGroup; see TestAJoinPhaseThatTakesTheWholeTimeoutEndsATerm.
 //
-// # Repeating a walk
+// # Reproducing a run
 //
-// A failure prints the last events, and the command that repeats the walk exactly. For that
-// a walk runs in a process of its own, on a copy of Go's runtime in which the seed decides
-// what is otherwise left to chance (seeded.sh). To build the standard library with it takes 90 s of
-// processor time once; CI pays it too, so that a fixed seed is a fixed run, and never red by
-// accident. Scenarios run on the ordinary runtime. The same code, command and versions of Go and
-// Java are needed. Two runs are the same if the sums at the end of their lines are.
+// A failure prints the last events, and the command that reproduces the run exactly. For that, each run has its
+// own process, on a copy of Go's runtime in which the seed determines all randomness (seeded.sh). Building the
+// standard library with it takes 90 s of CPU time, once. CI does that too, so that a fixed seed never fails by
+// chance. Scenarios use the ordinary runtime. Reproducing a run needs the same code, command, and versions of
+// Go and Java. Two runs are identical if the log hashes at the end of their lines are equal.
 //
-// # What bubbles ask for
+// # Limits
 //
-// A sync.Mutex that is held over a request stops the clock for good once another goroutine
-// waits for it: the test hangs until its timeout. In the dump such a goroutine is in
-// "sync.Mutex.Lock, synctest". Use a channel of one place for such a lock. Whatever a
-// scenario starts has to end with it.
+// A sync.Mutex that is held during a request stops virtual time once another goroutine waits for it, and the
+// test hangs until its timeout. The stack dump shows that goroutine in "sync.Mutex.Lock, synctest". Use a
+// channel of capacity 1 for such a lock. Every goroutine that a scenario starts must exit with it.
 //
-// Not simulated: authorization, quotas, transactions that commit offsets, topics that are
-// deleted, and a client process that is stopped. Holding up its network is as near as it gets. Walks do not
-// cover ReplayTopic, Hold.Label, the creation of retry topics, or records large enough to trim the buffer.
+// Not simulated: authorization, quotas, transactional offset commits, topic deletion, and a suspended client
+// process, for which delaying its network is the closest substitute. Randomized runs do not cover ReplayTopic,
+// Hold.Label, the creation of retry topics, or records large enough to trim the buffer.
 package simulate

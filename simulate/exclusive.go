@@ -7,33 +7,33 @@ import (
 	"time"
 )
 
-// exclusive checks that whoever does a thing stops before another one begins.
+// exclusive checks that at most one host at a time holds a resource, such as a partition or the leadership.
 type exclusive struct {
 	t    *T
 	what string
 
-	// allowed is how long one may go on after another began, 0 if nil.
+	// allowed returns how long a host may overlap with its successor. If nil, it may not.
 	allowed func(who, successor string) time.Duration
 
 	mu        sync.Mutex
-	active    map[string][]*turn     // by what it is done to
-	failed    map[string]bool        // what two did it to, of which the first time is reported
-	excused   int                    // overlaps that were allowed
-	last      map[string]string      // who began last, by what it is done to
-	takeovers map[takeover]time.Time // when each last happened
+	active    map[string][]*turn     // by resource
+	failed    map[string]bool        // resources with an overlap; only the first is reported
+	excused   int                    // number of allowed overlaps
+	last      map[string]string      // the latest holder of each resource
+	takeovers map[takeover]time.Time // the latest time of each takeover
 }
 
-// A takeover is that one host begins what another did before it.
+// A takeover is a change of a resource's holder.
 type takeover struct{ from, to string }
 
-// A turn is the time in which one does the thing: until its context ends.
+// A turn is a period in which a host holds a resource. It ends when its context is canceled.
 type turn struct {
 	who       string
 	successor string
-	succeeded time.Time // when another one began
+	succeeded time.Time // when the successor began
 }
 
-// begin notes that somebody acts on something until ctx ends.
+// begin records that a host holds a resource until ctx is canceled.
 func (e *exclusive) begin(ctx context.Context, on, who string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -54,8 +54,8 @@ func (e *exclusive) begin(ctx context.Context, on, who string) {
 	context.AfterFunc(ctx, func() { e.end(on, now) })
 }
 
-// wantTakeover fails the scenario unless one host has taken over from another since the given time. A
-// scenario in which nobody does any work has no overlap either.
+// wantTakeover fails the scenario unless one host has taken over from another since the given time. The overlap
+// check alone also passes if no work is done.
 func (e *exclusive) wantTakeover(from, to string, since time.Time) {
 	e.mu.Lock()
 	at, happened := e.takeovers[takeover{from, to}]
@@ -70,7 +70,7 @@ func (e *exclusive) end(on string, ended *turn) {
 	i := slices.Index(e.active[on], ended)
 	e.active[on] = slices.Delete(e.active[on], i, i+1)
 	over := time.Since(ended.succeeded)
-	// Contexts that end in the same moment are noticed one after another.
+	// Contexts that are canceled at the same instant are noticed in any order.
 	allowed := time.Duration(0)
 	if e.allowed != nil && ended.successor != "" && over > 0 {
 		if allowed = e.allowed(ended.who, ended.successor); over <= allowed {
@@ -83,6 +83,6 @@ func (e *exclusive) end(on string, ended *turn) {
 	}
 	e.mu.Unlock()
 	if overlapped {
-		e.t.Errorf("%s went on %s %s for %s after %s had begun to", ended.who, e.what, on, over, ended.successor)
+		e.t.Errorf("%s continued %s %s for %s after %s began, want no overlap", ended.who, e.what, on, over, ended.successor)
 	}
 }

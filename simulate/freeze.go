@@ -101,7 +101,7 @@ func (c *Cluster) electLeaders() {
 				continue
 			}
 			if err := c.MoveTopicPartition(topic, p.Partition, c.running(p.Leader)); err != nil {
-				c.t.T.Errorf("%s-%d cannot get another leader: %v", topic, p.Partition, err)
+				c.t.T.Errorf("cannot elect another leader for %s-%d: %v", topic, p.Partition, err)
 			}
 		}
 	}

@@ -11,13 +11,13 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// A ledger counts how often each record was handled, whoever did it.
+// A ledger counts how often each record was handled, by any member.
 type ledger struct {
 	mu      sync.Mutex
 	handled map[int32]map[int64]int // by partition and offset
 }
 
-// handler handles one record after the other, each of which takes so long, and notes it.
+// handler returns a handler that counts records in order, and takes the given time for each.
 func (l *ledger) handler(takes time.Duration) member.Handler {
 	return member.Each(func(ctx context.Context, r *kgo.Record) error {
 		select {
@@ -40,7 +40,7 @@ func (l *ledger) handler(takes time.Duration) member.Handler {
 
 // counts returns how many records of "t" there are, were never handled, and were handled
 // repeatedly.
-func (l *ledger) counts(c *Cluster) (total, missing, twice int) {
+func (l *ledger) counts(c *Cluster) (total, missing, redelivered int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, p := range c.PartitionInfos("t") {
@@ -50,25 +50,25 @@ func (l *ledger) counts(c *Cluster) (total, missing, twice int) {
 			case n == 0:
 				missing++
 			case n > 1:
-				twice++
+				redelivered++
 			}
 		}
 	}
-	return total, missing, twice
+	return total, missing, redelivered
 }
 
-// awaitHandled waits until each record was handled. More may come meanwhile.
-func (l *ledger) awaitHandled(t *T, c *Cluster) (total, twice int) {
+// awaitHandled waits until every record was handled. More may be produced meanwhile.
+func (l *ledger) awaitHandled(t *T, c *Cluster) (total, redelivered int) {
 	t.Helper()
 	await(t, "all records are handled", func() (bool, string) {
 		var missing int
-		total, missing, twice = l.counts(c)
+		total, missing, redelivered = l.counts(c)
 		return total > 0 && missing == 0, fmt.Sprintf("%d of %d are missing", missing, total)
 	})
-	return total, twice
+	return total, redelivered
 }
 
-// awaitOwned waits until the members have so many partitions each.
+// awaitOwned waits until each member owns want partitions.
 func awaitOwned(t *T, want int, members ...*Member) {
 	t.Helper()
 	await(t, fmt.Sprintf("%d members have %d partitions each", len(members), want), func() (bool, string) {

@@ -32,9 +32,9 @@ func awaitElected(t *T, candidates ...*Election) (leader *Election) {
 	return leader
 }
 
-// An election needs no topic. Its leader resigns, and the next ones leave: each term begins
-// after the one before, which each scenario checks, with a higher fence.
-func TestAnElectionHandsOverWhenItsLeaderGoes(t *testing.T) {
+// An election needs no topic. Its leader resigns, and the following leaders leave. Terms do not overlap, and their
+// fencing tokens increase.
+func TestAnElectionHandsOverWhenItsLeaderLeaves(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		var candidates []*Election
 		for i := range 4 {
@@ -45,7 +45,7 @@ func TestAnElectionHandsOverWhenItsLeaderGoes(t *testing.T) {
 			leader := awaitElected(t, candidates...)
 			l, _ := leader.Leader()
 			if l.Fence.Compare(before) <= 0 {
-				t.Errorf("the fence %s does not come after %s", l.Fence, before)
+				t.Errorf("got the fencing token %s, want one above %s", l.Fence, before)
 			}
 			before = l.Fence
 			if len(candidates) == 4 {
@@ -53,7 +53,7 @@ func TestAnElectionHandsOverWhenItsLeaderGoes(t *testing.T) {
 					t.Fatal(err)
 				}
 				if awaitElected(t, candidates...) == leader {
-					t.Errorf("the candidate that resigned leads")
+					t.Errorf("the candidate that resigned leads, want another candidate")
 				}
 			} else if err := leader.Close(context.Background()); err != nil {
 				t.Fatal(err)
@@ -63,7 +63,7 @@ func TestAnElectionHandsOverWhenItsLeaderGoes(t *testing.T) {
 	})
 }
 
-// A candidate that an administrator removes comes back, and learns that its term is over.
+// A candidate that an administrator removes learns that its term has ended, and rejoins.
 func TestALeaderThatIsRemovedFromItsElectionStops(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		e := c.Host("candidate").Elect("g", member.ElectionConfig{})
@@ -72,15 +72,15 @@ func TestALeaderThatIsRemovedFromItsElectionStops(t *testing.T) {
 		removeMember(t, c, l.Member)
 		time.Sleep(time.Minute)
 		if again, ok := e.Leader(); !ok || again.Member == l.Member || !e.Leading() {
-			t.Errorf("it should lead again, under another id than %s: %+v", l.Member, again)
+			t.Errorf("after the removal of %s the leader is %+v, want the same candidate with a new member ID", l.Member, again)
 		}
 		if why := lastOf(e, member.EventResigned).Err; !errors.Is(why, member.ErrLost) {
-			t.Errorf("it resigned because of %v", why)
+			t.Errorf("the term ended with %v, want ErrLost", why)
 		}
 	})
 }
 
-// A consumer cannot join an election, nor a candidate a group of consumers.
+// A consumer cannot join an election, and a candidate cannot join a consumer group.
 func TestElectionsAndConsumersKeepEachOtherOut(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		e := c.Host("candidate").Elect("e", member.ElectionConfig{})
@@ -91,7 +91,7 @@ func TestElectionsAndConsumersKeepEachOtherOut(t *testing.T) {
 		join.Group, join.ProtocolType, join.SessionTimeoutMillis, join.RebalanceTimeoutMillis = "e", "consumer", 6000, 6000
 		join.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "range"}}
 		if resp, err := join.RequestWith(t.Context(), client); err != nil || !errors.Is(kerr.ErrorForCode(resp.ErrorCode), kerr.InconsistentGroupProtocol) {
-			t.Errorf("a consumer is answered with %v, %+v", err, resp)
+			t.Errorf("a consumer's JoinGroup returned %v, %+v, want INCONSISTENT_GROUP_PROTOCOL", err, resp)
 		}
 
 		awaitOwned(t, 4, c.Host("member").Join(member.Config{}, nil))
@@ -100,10 +100,10 @@ func TestElectionsAndConsumersKeepEachOtherOut(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if _, err := lost.WaitLeader(ctx); !errors.Is(err, kerr.InconsistentGroupProtocol) {
-			t.Errorf("the candidate says %v", err)
+			t.Errorf("WaitLeader returned %v, want INCONSISTENT_GROUP_PROTOCOL", err)
 		}
 		if !e.Leading() {
-			t.Errorf("the leader of the election did not stay")
+			t.Errorf("the election's leader lost its term, want it to continue")
 		}
 	})
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// The returning member has nothing to revoke, so nobody but the leader can complete the move.
+// The returning member has nothing to revoke, so only the leader can complete the move.
 func TestAPartitionMovesAwayFromAMemberThatReturnsFromHold(t *testing.T) {
 	simulate(t, Setup{Topics: map[string]int32{"t": 3}}, func(t *T, c *Cluster) {
 		join := func(instance string, most int32) *Member {

@@ -15,8 +15,8 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// A Java consumer leads, by the CooperativeStickyAssignor of its version. Members of groupkit
-// have to keep their partitions until they have given them up.
+// A Java consumer leads with the CooperativeStickyAssignor of its version. groupkit members must keep their
+// partitions until they have revoked them.
 func TestAJavaConsumerLeads(t *testing.T) {
 	for _, version := range []string{"3.3.2", "3.4.0"} {
 		t.Run(version, func(t *testing.T) {
@@ -42,8 +42,7 @@ func TestAJavaConsumerLeads(t *testing.T) {
 	}
 }
 
-// A javaConsumer joins the group "g" as a Java consumer does, and has a process with Java's
-// own assignor for what that decides.
+// A javaConsumer joins the group "g" like a Java consumer, and calls Java's own assignor in a separate process.
 type javaConsumer struct {
 	t          *T
 	process    *java
@@ -53,14 +52,14 @@ type javaConsumer struct {
 	owned      []int32
 }
 
-// What JavaAssignor.java is asked.
+// The request types of JavaAssignor.java.
 const (
-	askSubscription byte = iota
-	askAssignment
-	askAdoption
+	requestSubscription byte = iota
+	requestAssignment
+	requestAdoption
 )
 
-// run goes on until the client is closed.
+// run returns when the client is closed.
 func (j *javaConsumer) run() {
 	for {
 		mustRejoin, err := j.join()
@@ -68,9 +67,9 @@ func (j *javaConsumer) run() {
 			time.Sleep(time.Second)
 			beat := kmsg.NewPtrHeartbeatRequest()
 			beat.Group, beat.MemberID, beat.Generation = "g", j.id, j.generation
-			var answer *kmsg.HeartbeatResponse
-			if answer, err = beat.RequestWith(j.t.Context(), j.client); err == nil {
-				err = kerr.ErrorForCode(answer.ErrorCode)
+			var response *kmsg.HeartbeatResponse
+			if response, err = beat.RequestWith(j.t.Context(), j.client); err == nil {
+				err = kerr.ErrorForCode(response.ErrorCode)
 			}
 		}
 		switch {
@@ -83,14 +82,13 @@ func (j *javaConsumer) run() {
 	}
 }
 
-// join takes part in a round, and reports whether it gave up partitions, for which there has
-// to be another.
+// join takes part in a rebalance, and reports whether it revoked partitions, which requires another.
 func (j *javaConsumer) join() (mustRejoin bool, err error) {
 	join := kmsg.NewPtrJoinGroupRequest()
 	join.Group, join.MemberID, join.ProtocolType = "g", j.id, "consumer"
 	join.SessionTimeoutMillis, join.RebalanceTimeoutMillis = 45_000, 60_000
 	protocol := kmsg.NewJoinGroupRequestProtocol()
-	protocol.Name, protocol.Metadata = "cooperative-sticky", j.ask(askSubscription, j.owned)[4:]
+	protocol.Name, protocol.Metadata = "cooperative-sticky", j.send(requestSubscription, j.owned)[4:]
 	join.Protocols = append(join.Protocols, protocol)
 	joined, err := join.RequestWith(j.t.Context(), j.client)
 	if err != nil {
@@ -108,12 +106,12 @@ func (j *javaConsumer) join() (mustRejoin bool, err error) {
 	sync.Group, sync.MemberID, sync.Generation = "g", j.id, j.generation
 	sync.ProtocolType, sync.Protocol = joined.ProtocolType, joined.Protocol
 	if joined.LeaderID == j.id {
-		question := []int32{8}
+		request := []int32{8}
 		var members []byte
 		for _, m := range joined.Members {
 			members = appendBytes(appendBytes(members, []byte(m.MemberID)), m.ProtocolMetadata)
 		}
-		for plan := j.ask(askAssignment, question, members...); len(plan) > 0; {
+		for plan := j.send(requestAssignment, request, members...); len(plan) > 0; {
 			var one kmsg.SyncGroupRequestGroupAssignment
 			var id []byte
 			id, plan = cutBytes(plan)
@@ -130,7 +128,7 @@ func (j *javaConsumer) join() (mustRejoin bool, err error) {
 		return false, err
 	}
 	var now []int32
-	for given := j.ask(askAdoption, []int32{j.generation}, appendBytes(nil, synced.MemberAssignment)...); len(given) > 0; given = given[4:] {
+	for given := j.send(requestAdoption, []int32{j.generation}, appendBytes(nil, synced.MemberAssignment)...); len(given) > 0; given = given[4:] {
 		now = append(now, int32(binary.BigEndian.Uint32(given)))
 	}
 	j.t.Logf("java: generation %d, leads %t, %v", j.generation, joined.LeaderID == j.id, now)
@@ -141,19 +139,19 @@ func (j *javaConsumer) join() (mustRejoin bool, err error) {
 	return mustRejoin, nil
 }
 
-func (j *javaConsumer) ask(what byte, numbers []int32, more ...byte) []byte {
-	question := []byte{what}
+func (j *javaConsumer) send(what byte, numbers []int32, more ...byte) []byte {
+	request := []byte{what}
 	for _, n := range numbers {
-		question = binary.BigEndian.AppendUint32(question, uint32(n))
+		request = binary.BigEndian.AppendUint32(request, uint32(n))
 	}
-	if err := writeFrame(j.process.in, append(question, more...)); err != nil {
-		j.t.Fatalf("Java's assignor cannot be asked: %v", err)
+	if err := writeFrame(j.process.in, append(request, more...)); err != nil {
+		j.t.Fatalf("cannot write to Java's assignor: %v", err)
 	}
-	answer, err := readFrame(j.process.out)
+	response, err := readFrame(j.process.out)
 	if err != nil {
-		j.t.Fatalf("Java's assignor did not answer: %v", err)
+		j.t.Fatalf("cannot read from Java's assignor: %v", err)
 	}
-	return answer
+	return response
 }
 
 func appendBytes(b, more []byte) []byte {

@@ -78,7 +78,7 @@ func TestAJoinPhaseThatTakesTheWholeTimeoutEndsATerm(t *testing.T) {
 		t.Run(fmt.Sprint("JoinGroup arrives: ", arrives), func(t *testing.T) {
 			simulate(t, Setup{}, func(t *T, c *Cluster) {
 				phases := &joinPhases{c: c, session: 45 * time.Second, rebalance: 90 * time.Second, interval: 3 * time.Second, phases: map[string]joinPhase{}}
-				c.onAnswer = phases.observe
+				c.onResponse = phases.observe
 				timeout := kgo.RebalanceTimeout(phases.rebalance)
 				tolerated := make(chan bool, 1)
 				var first sync.Once

@@ -14,15 +14,15 @@ import (
 	"unsafe"
 )
 
-// What a message asks of the JVM; Simulation.java says what goes with each.
+// The types of messages to the JVM. Simulation.java documents their bodies.
 const (
-	askTick byte = iota
-	askStart
-	askRequest
-	askTopic
-	askMove
-	askReplication
-	askGroupConfig
+	messageTick byte = iota
+	messageStart
+	messageRequest
+	messageTopic
+	messageMove
+	messageReplication
+	messageGroupConfig
 )
 
 // A jvm is the process in which Kafka's coordinators run, one simulation at a time.
@@ -31,8 +31,8 @@ type jvm struct {
 	mu sync.Mutex
 }
 
-// startJVM starts the process with the classes of folder, which build.sh fills. If walks.sh has started
-// one, whose pipes are at running with .in and .out after it, it is that one.
+// startJVM starts the JVM with the classes that build.sh put in folder. If running is set, it connects to the JVM
+// of walks.sh instead, through the pipes running.in and running.out.
 func startJVM(folder, running string) (*jvm, error) {
 	if running != "" {
 		return joinJVM(running)
@@ -47,19 +47,18 @@ func joinJVM(running string) (*jvm, error) {
 	if err := errors.Join(errOut, errIn, syscall.SetNonblock(out, true)); err != nil {
 		return nil, err
 	}
-	// A walk that panicked may have left an answer.
+	// A run that panicked may have left a response in the pipe.
 	for n, left := 1, make([]byte, 1<<16); n > 0; {
 		n, _ = syscall.Read(out, left)
 	}
 	return &jvm{java: &java{in: pipe(in), out: bufio.NewReader(pipe(out))}}, syscall.SetNonblock(out, false)
 }
 
-// A java process answers messages by its stdin and stdout. It has to be started outside of
-// a bubble.
+// A java process reads messages from stdin and responds on stdout. Start it outside a synctest bubble.
 type java struct {
 	in  pipe
 	out *bufio.Reader
-	cmd *exec.Cmd // nil if somebody else started it
+	cmd *exec.Cmd // nil if walks.sh started it
 }
 
 func startJava(args ...string) (*java, error) {
@@ -78,7 +77,7 @@ func startJava(args ...string) (*java, error) {
 	return &java{in: pipe(in[1]), out: bufio.NewReader(pipe(out[0])), cmd: cmd}, cmd.Start()
 }
 
-// close ends the process, unless others use it.
+// close stops the process, unless it is shared.
 func (j *java) close() error {
 	_ = syscall.Close(int(j.in))
 	if j.cmd == nil {
@@ -87,49 +86,49 @@ func (j *java) close() error {
 	return j.cmd.Wait()
 }
 
-// An effect is what a message did to the coordinators.
+// An effect describes the coordinators after a message.
 type effect struct {
-	next      int64 // when they want to be called again, in ms since 1970, or -1 for never
+	next      int64 // when their next timer fires, in Unix milliseconds, or -1
 	wrote     bool  // to __consumer_offsets
 	converted bool  // a classic group with members became a KIP-848 group
 }
 
-// ask sends a message and hands on the responses that are complete by now.
+// send sends a message, and passes on the responses that have completed.
 //
-// The goroutine that waits here for the process is not durably blocked, as synctest calls
-// it: the bubble's clock stands still until Java has answered.
-func (j *jvm) ask(what byte, token int32, body []byte, respond func(token int32, response []byte)) (effect, error) {
+// The waiting goroutine is not durably blocked in synctest's sense, so virtual time does not advance until Java
+// has responded.
+func (j *jvm) send(kind byte, token int32, body []byte, respond func(token int32, response []byte)) (effect, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	message := binary.BigEndian.AppendUint32(make([]byte, 0, 17+len(body)), uint32(13+len(body)))
-	message = binary.BigEndian.AppendUint64(append(message, what), uint64(time.Now().UnixMilli()))
+	message = binary.BigEndian.AppendUint64(append(message, kind), uint64(time.Now().UnixMilli()))
 	message = append(binary.BigEndian.AppendUint32(message, uint32(token)), body...)
 	if _, err := j.in.Write(message); err != nil {
-		return effect{}, fmt.Errorf("the process of the coordinators has ended; its output says why: %w", err)
+		return effect{}, fmt.Errorf("the coordinator JVM has exited; see its output: %w", err)
 	}
-	answer, err := readFrame(j.out)
+	reply, err := readFrame(j.out)
 	if err != nil {
-		return effect{}, fmt.Errorf("the process of the coordinators has ended; its output says why: %w", err)
+		return effect{}, fmt.Errorf("the coordinator JVM has exited; see its output: %w", err)
 	}
-	did := effect{next: int64(binary.BigEndian.Uint64(answer)), wrote: answer[8] != 0, converted: answer[9] != 0}
-	for answer = answer[10:]; len(answer) > 0; {
-		end := 8 + binary.BigEndian.Uint32(answer[4:])
-		respond(int32(binary.BigEndian.Uint32(answer)), answer[8:end])
-		answer = answer[end:]
+	result := effect{next: int64(binary.BigEndian.Uint64(reply)), wrote: reply[8] != 0, converted: reply[9] != 0}
+	for reply = reply[10:]; len(reply) > 0; {
+		end := 8 + binary.BigEndian.Uint32(reply[4:])
+		respond(int32(binary.BigEndian.Uint32(reply)), reply[8:end])
+		reply = reply[end:]
 	}
-	return did, nil
+	return result, nil
 }
 
-// A pipe blocks without the knowledge of Go's scheduler. With GOMAXPROCS=1 no other
-// goroutine runs meanwhile, so what happens does not depend on how long Java takes.
+// A pipe blocks without notifying Go's scheduler. With GOMAXPROCS=1 no other goroutine runs meanwhile, so a run
+// does not depend on Java's speed.
 type pipe int
 
 func (p pipe) Read(b []byte) (int, error)  { return p.call(syscall.SYS_READ, b) }
 func (p pipe) Write(b []byte) (int, error) { return p.call(syscall.SYS_WRITE, b) }
 
-func (p pipe) call(what uintptr, b []byte) (int, error) {
+func (p pipe) call(kind uintptr, b []byte) (int, error) {
 	for {
-		n, _, errno := syscall.RawSyscall(what, uintptr(p), uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)))
+		n, _, errno := syscall.RawSyscall(kind, uintptr(p), uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)))
 		switch {
 		case errno == syscall.EINTR:
 		case errno != 0:
@@ -142,14 +141,14 @@ func (p pipe) call(what uintptr, b []byte) (int, error) {
 	}
 }
 
-// realTime is a clock that no bubble changes.
+// realTime reads the real clock, even inside a synctest bubble.
 func realTime() time.Duration {
 	var now syscall.Timeval
 	_ = syscall.Gettimeofday(&now)
 	return time.Duration(now.Nano())
 }
 
-// readFrame reads what Kafka's protocol, and the one to the JVM, put a size before.
+// readFrame reads a size-prefixed frame of Kafka's protocol, or of the JVM's.
 func readFrame(r io.Reader) ([]byte, error) {
 	var size [4]byte
 	if _, err := io.ReadFull(r, size[:]); err != nil {

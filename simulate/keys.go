@@ -7,8 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A keyLedger checks members that handle records by key: those of a key one after the other, in the
-// order of their offsets, whoever does it.
+// A keyLedger checks that the records of a key are handled one at a time and in offset order, across all members.
 type keyLedger struct {
 	t *T
 
@@ -17,14 +16,13 @@ type keyLedger struct {
 }
 
 type handledKey struct {
-	busy    map[string]int64 // hosts that handle a record of it now, and its offset
-	newest  int64            // of which a record was ever begun
+	busy    map[string]int64 // the offset that each host is handling
+	newest  int64            // the highest offset that was ever started
 	handled map[int64]bool
 }
 
-// CheckKeys has the scenario fail if records of a key are handled at the same time by one member, or
-// in another order. It has to be called before members start. That no two members have a partition at
-// the same time is checked anyway.
+// CheckKeys fails the scenario if a member handles records of one key concurrently or out of order. Call it before
+// members start. Overlaps between members are always checked.
 func (c *Cluster) CheckKeys() {
 	c.keys = &keyLedger{t: c.t, keys: map[string]*handledKey{}}
 }
@@ -50,7 +48,7 @@ func (l *keyLedger) key(group string, r *kgo.Record) (string, *handledKey) {
 	return name, l.keys[name]
 }
 
-// begin notes that a host handles a record until end is called.
+// begin records that a host handles a record until end is called.
 func (l *keyLedger) begin(host, group string, r *kgo.Record) (end func(handled bool)) {
 	if l == nil || r.Key == nil {
 		return func(bool) {}
@@ -59,10 +57,10 @@ func (l *keyLedger) begin(host, group string, r *kgo.Record) (end func(handled b
 	defer l.mu.Unlock()
 	name, k := l.key(group, r)
 	if other, busy := k.busy[host]; busy {
-		l.t.Errorf("%s handles the records at %d and %d at the same time: %s", host, other, r.Offset, name)
+		l.t.Errorf("%s handles records %d and %d of %s concurrently, want one at a time", host, other, r.Offset, name)
 	}
 	if r.Offset < k.newest && !k.handled[r.Offset] {
-		l.t.Errorf("%s begins the record at %d after that at %d: %s", host, r.Offset, k.newest, name)
+		l.t.Errorf("%s starts record %d after record %d of %s, want offset order", host, r.Offset, k.newest, name)
 	}
 	k.busy[host], k.newest = r.Offset, max(k.newest, r.Offset)
 	return func(handled bool) {

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A kfakeConnection answers what the coordinators in the JVM do not. Of that, most requests of clients
-// that are cut off again and again are about versions and coordinators, which need no kfake.
+// A kfakeConnection serves the requests that the JVM does not. ApiVersions and FindCoordinator, the most frequent
+// requests of clients that reconnect often, bypass kfake.
 type kfakeConnection struct {
 	c      *Cluster
 	broker int32
@@ -19,7 +19,7 @@ type kfakeConnection struct {
 	in     *bufio.Reader
 }
 
-// request returns nil if the cluster ends before.
+// request returns nil if the cluster closes first.
 func (k *kfakeConnection) request(frame []byte) []byte {
 	key, version := kmsg.Key(binary.BigEndian.Uint16(frame)), int16(binary.BigEndian.Uint16(frame[2:]))
 	switch key {
@@ -35,7 +35,7 @@ func (k *kfakeConnection) request(frame []byte) []byte {
 			return append(append(make([]byte, 0, len(known)), frame[4:8]...), known[4:]...)
 		}
 	}
-	response := k.ask(frame)
+	response := k.roundTrip(frame)
 	if key == kmsg.Metadata && response != nil {
 		return k.c.hideFenced(frame, response, version)
 	}
@@ -47,7 +47,7 @@ func (k *kfakeConnection) request(frame []byte) []byte {
 	return response
 }
 
-func (k *kfakeConnection) ask(frame []byte) []byte {
+func (k *kfakeConnection) roundTrip(frame []byte) []byte {
 	if k.conn == nil {
 		var err error
 		if k.conn, err = k.c.network.DialContext(context.Background(), "tcp", fmt.Sprint("localhost:", firstPort+k.broker)); err != nil {
@@ -71,18 +71,18 @@ func (k *kfakeConnection) close() {
 // readRequest reads a request as kgo sends it, without its size.
 func readRequest(frame []byte, request kmsg.Request) error {
 	request.SetVersion(int16(binary.BigEndian.Uint16(frame[2:])))
-	// Before the body are key, version, correlation id, client id, and tags, of which kgo sends none.
+	// The header has the key, version, correlation ID, client ID and tags. kgo sends no tags.
 	body := frame[10+max(0, int16(binary.BigEndian.Uint16(frame[8:]))):]
 	if request.IsFlexible() {
 		body = body[1:]
 	}
 	if err := request.ReadFrom(body); err != nil {
-		return fmt.Errorf("a request with key %d cannot be read: %w", request.Key(), err)
+		return fmt.Errorf("cannot decode a request with key %d: %w", request.Key(), err)
 	}
 	return nil
 }
 
-// appendResponse encodes a response, without its size; request is the frame that it answers.
+// appendResponse encodes the response to a request frame, without its size.
 func appendResponse(request []byte, response kmsg.Response) []byte {
 	frame := append([]byte(nil), request[4:8]...) // the correlation id
 	if response.IsFlexible() {
@@ -98,7 +98,7 @@ func readResponse(frame []byte, response kmsg.Response) error {
 		body = body[1:]
 	}
 	if err := response.ReadFrom(body); err != nil {
-		return fmt.Errorf("a response with key %d cannot be read: %w", response.Key(), err)
+		return fmt.Errorf("cannot decode a response with key %d: %w", response.Key(), err)
 	}
 	return nil
 }

@@ -9,10 +9,10 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// With ten times the members and partitions, each member sends no more requests until all have their
-// partitions, and until the others have those of one that leaves. With GROUPKIT_FULL these are 200
-// members with 5,000 partitions.
-func TestALargeGroupTakesNoMoreRequestsOfEachMember(t *testing.T) {
+// With ten times the members and partitions, each member needs no more requests for the initial assignment, or for
+// the reassignment after a member leaves. With GROUPKIT_FULL, the large group has 200 members and 5,000
+// partitions.
+func TestRequestsPerMemberDoNotGrowWithTheGroup(t *testing.T) {
 	const joining, leaving = 0, 1
 	requests := func(members int, partitions int32) (perMember [2]float64) {
 		simulate(t, Setup{Topics: map[string]int32{"t": partitions}, Last: 60}, func(t *T, c *Cluster) {
@@ -53,10 +53,10 @@ func TestALargeGroupTakesNoMoreRequestsOfEachMember(t *testing.T) {
 		size = 20
 	}
 	few, many := requests(size, int32(25*size)), requests(10*size, int32(250*size))
-	t.Logf("requests of each member: %.1f of %d, %.1f of %d", few, size, many, 10*size)
+	t.Logf("requests per member: %.1f with %d members, %.1f with %d", few, size, many, 10*size)
 	for i, what := range []string{"to join", "when one leaves"} {
 		if many[i] > 1.5*few[i] {
-			t.Errorf("%s, each of %d members sends %.1f requests, and each of %d sends %.1f", what, 10*size, many[i], size, few[i])
+			t.Errorf("%s, each of %d members sends %.1f requests, want at most 1.5 times as many as with %d members (%.1f)", what, 10*size, many[i], size, few[i])
 		}
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// The answer to a follower's JoinGroup arrives 8 s late, when the leader has synced long
-// ago. The coordinator counts the follower's session from that answer.
+// A follower's JoinGroup response arrives 8 s late, long after the leader has synced. The coordinator counts the
+// follower's session from when it sent that response.
 
 func TestAnElectedLeaderWhoseJoinGroupWasLate(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
@@ -22,7 +22,7 @@ func TestAnElectedLeaderWhoseJoinGroupWasLate(t *testing.T) {
 		late.Elect("e", member.ElectionConfig{Priority: 5, OnEvent: func(e member.Event) {
 			switch e.Kind {
 			case member.EventJoining:
-				if joins++; joins == 2 { // the first one brings the member's id
+				if joins++; joins == 2 { // the first JoinGroup only returns the member ID
 					late.Down.Hold(8 * time.Second)
 				}
 			case member.EventLeading:
@@ -46,7 +46,7 @@ func TestAFollowerWhoseJoinGroupWasLate(t *testing.T) {
 		late, joins := c.Host("b"), 0
 		cfg.OnEvent = func(e member.Event) {
 			if e.Kind == member.EventJoining {
-				if joins++; joins == 3 { // an id, a round that frees partitions, the one that gives them
+				if joins++; joins == 3 { // the member ID, the rebalance that revokes, the rebalance that assigns
 					late.Down.Hold(8 * time.Second)
 				}
 			}
@@ -61,8 +61,8 @@ func TestAFollowerWhoseJoinGroupWasLate(t *testing.T) {
 	})
 }
 
-// A commit hangs on a connection that the client gives up, and arrives after later ones. Kafka keeps
-// whichever comes last.
+// A commit hangs on a connection that the client abandons, and arrives after later commits. Kafka keeps the last
+// to arrive.
 func TestACommitThatWasOvertaken(t *testing.T) {
 	for name, then := range map[string]func(*Member){
 		"and no record follows": func(*Member) { time.Sleep(time.Minute) },
@@ -80,11 +80,11 @@ func TestACommitThatWasOvertaken(t *testing.T) {
 				time.Sleep(71 * time.Second)
 				end := c.PartitionInfos("t")[0].HighWatermark
 				if c.ledger.committed("g", "t", 0) == end {
-					t.Fatalf("no commit was overtaken")
+					t.Fatalf("no commit was overtaken, want the delayed commit to arrive last")
 				}
 				then(a)
 				if at := c.ledger.committed("g", "t", 0); at != end {
-					t.Errorf("%d of %d records are committed", at, end)
+					t.Errorf("got the committed offset %d, want %d", at, end)
 				}
 			})
 		})

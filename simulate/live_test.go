@@ -14,9 +14,9 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// resetLive puts the group "g" to an offset while it runs, as `groupctl group reset --live` does.
+// resetLive resets the running group "g" to an offset, as `groupctl group reset --live` does.
 func (h *Host) resetLive(ctx context.Context, to int64) (inspect.Answer[*act.Reset], error) {
-	client := h.Client(kgo.MaxVersions(kversion.V4_0_0())) // coordinators answer with names of topics
+	client := h.Client(kgo.MaxVersions(kversion.V4_0_0())) // responses have topic names
 	defer client.Close()
 	actor := act.New(client)
 	plan, err := actor.PlanReset(ctx, "g", act.ToOffset(to))
@@ -29,28 +29,28 @@ func (h *Host) resetLive(ctx context.Context, to int64) (inspect.Answer[*act.Res
 	return actor.ResetLive(ctx, plan, func(act.SavedOffsets) error { return nil })
 }
 
-// pausedBy reports whether a round pauses the group.
+// pausedBy reports whether a rebalance pauses the group.
 func pausedBy(e member.Event) bool {
 	return e.Kind == member.EventPlanned && slices.ContainsFunc(e.Causes, func(c member.Cause) bool { return c.Kind == member.CausePaused })
 }
 
-// A group that runs is reset whatever dies or moves meanwhile, and each record from there on is
-// handled again before anybody commits behind it: CheckCommits holds members to that.
+// A running group is reset despite crashes and failovers. CheckCommits verifies that all records from the new
+// offset on are handled again before they are committed.
 func TestAGroupIsResetWhileItRuns(t *testing.T) {
 	for name, trouble := range map[string]struct {
 		happens func(c *Cluster, leader, follower, groupctl *Host)
-		fails   bool // the reset, and then nothing may have changed
+		fails   bool // the reset fails, and must change nothing
 	}{
-		"nothing happens":     {happens: func(*Cluster, *Host, *Host, *Host) {}},
-		"the leader dies":     {happens: func(_ *Cluster, leader, _, _ *Host) { leader.Cut(time.Hour) }},
-		"a follower dies":     {happens: func(_ *Cluster, _, follower, _ *Host) { follower.Cut(time.Hour) }},
-		"both die":            {happens: func(_ *Cluster, leader, follower, _ *Host) { leader.Cut(time.Hour); follower.Cut(time.Hour) }},
-		"a member joins":      {happens: func(c *Cluster, _, _, _ *Host) { c.Host("late").Join(quick(), nil) }},
-		"another leads":       {happens: func(c *Cluster, _, _, _ *Host) { c.Move(1, 0) }},
-		"answers are late":    {happens: func(_ *Cluster, leader, follower, groupctl *Host) { groupctl.Down.Hold(3 * time.Second) }},
-		"connections break":   {happens: func(_ *Cluster, leader, follower, groupctl *Host) { leader.Break(); follower.Break(); groupctl.Break() }},
-		"groupctl dies":       {happens: func(_ *Cluster, _, _, groupctl *Host) { groupctl.Cut(time.Hour) }, fails: true},
-		"groupctl is cut off": {happens: func(_ *Cluster, _, _, groupctl *Host) { groupctl.Cut(15 * time.Second) }},
+		"nothing happens":       {happens: func(*Cluster, *Host, *Host, *Host) {}},
+		"the leader dies":       {happens: func(_ *Cluster, leader, _, _ *Host) { leader.Cut(time.Hour) }},
+		"a follower dies":       {happens: func(_ *Cluster, _, follower, _ *Host) { follower.Cut(time.Hour) }},
+		"both die":              {happens: func(_ *Cluster, leader, follower, _ *Host) { leader.Cut(time.Hour); follower.Cut(time.Hour) }},
+		"a member joins":        {happens: func(c *Cluster, _, _, _ *Host) { c.Host("late").Join(quick(), nil) }},
+		"the coordinator moves": {happens: func(c *Cluster, _, _, _ *Host) { c.Move(1, 0) }},
+		"responses are late":    {happens: func(_ *Cluster, leader, follower, groupctl *Host) { groupctl.Down.Hold(3 * time.Second) }},
+		"connections break":     {happens: func(_ *Cluster, leader, follower, groupctl *Host) { leader.Break(); follower.Break(); groupctl.Break() }},
+		"groupctl dies":         {happens: func(_ *Cluster, _, _, groupctl *Host) { groupctl.Cut(time.Hour) }, fails: true},
+		"groupctl is cut off":   {happens: func(_ *Cluster, _, _, groupctl *Host) { groupctl.Cut(15 * time.Second) }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, Setup{Brokers: 2, Topics: map[string]int32{"t": 6}}, func(t *T, c *Cluster) {
@@ -61,7 +61,7 @@ func TestAGroupIsResetWhileItRuns(t *testing.T) {
 				cfg.OnEvent = func(e member.Event) {
 					if pausedBy(e) && !once {
 						once = true
-						c.t.Logf("now %s", name)
+						c.t.Logf("injecting: %s", name)
 						trouble.happens(c, leader, follower, groupctl)
 					}
 				}
@@ -74,22 +74,22 @@ func TestAGroupIsResetWhileItRuns(t *testing.T) {
 
 				ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 				defer cancel()
-				answer, err := groupctl.resetLive(ctx, 10)
-				if done := err == nil && answer.Data.Done && len(answer.Errors) == 0; done == trouble.fails {
-					t.Errorf("the reset came to %v, %v", err, answer.Errors)
+				response, err := groupctl.resetLive(ctx, 10)
+				if done := err == nil && response.Data.Done && len(response.Errors) == 0; done == trouble.fails {
+					t.Errorf("the reset returned %v, %v, want the opposite outcome", err, response.Errors)
 				}
 				if !once {
-					t.Error("the leader saw no pause")
+					t.Error("the leader saw no pause, want one")
 				}
 				if c.ledger.resets == 0 != trouble.fails {
-					t.Errorf("%d offsets were reset", c.ledger.resets)
+					t.Errorf("%d offsets were reset, want some if and only if the reset succeeds", c.ledger.resets)
 				}
 				time.Sleep(time.Minute)
 				stop()
 				time.Sleep(time.Minute)
 				for _, p := range c.PartitionInfos("t") {
 					if at := c.ledger.committed("g", "t", p.Partition); at != p.HighWatermark {
-						t.Errorf("%d of the %d records of t-%d are committed in the end", at, p.HighWatermark, p.Partition)
+						t.Errorf("got the committed offset %d, want %d for t-%d", at, p.HighWatermark, p.Partition)
 					}
 				}
 			})
@@ -97,7 +97,7 @@ func TestAGroupIsResetWhileItRuns(t *testing.T) {
 	}
 }
 
-// quick is a member that notices soon what happens to others.
+// quick configures a member with short timeouts.
 func quick() member.Config {
 	return member.Config{Client: []kgo.Opt{kgo.SessionTimeout(10 * time.Second), kgo.HeartbeatInterval(time.Second), kgo.RebalanceTimeout(20 * time.Second)}}
 }

@@ -12,11 +12,12 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// A loading coordinator accepts any heartbeat. It begins to load just after it has shown that it is loaded.
+// A loading coordinator accepts any heartbeat. This one starts loading just after a response showed that it was
+// loaded.
 func TestAnEvictedLeaderIsNotConfirmedByACoordinatorThatBeginsToLoad(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		var armed atomic.Bool
-		c.onAnswer = func(e exchange) {
+		c.onResponse = func(e exchange) {
 			if e.key() == kmsg.OffsetFetch && armed.Swap(false) {
 				c.Move(0, time.Second)
 			}

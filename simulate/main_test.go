@@ -15,17 +15,17 @@ func TestMain(m *testing.M) {
 func run(m *testing.M) int {
 	folder := os.Getenv("GROUPKIT_SIMULATE") // test.sh sets it
 	if folder == "" {
-		fmt.Fprintln(os.Stderr, "these tests need Kafka's coordinator: run them by `make simulate`, or some of them by `simulate/test.sh -run NAME`")
+		fmt.Fprintln(os.Stderr, "these tests need Kafka's coordinator: run `make simulate`, or `simulate/test.sh -run NAME`")
 		return 1
 	}
 	var err error
 	if coordinators, err = startJVM(folder, os.Getenv("GROUPKIT_COORDINATORS")); err != nil {
-		fmt.Fprintln(os.Stderr, "the process of the coordinators does not start:", err)
+		fmt.Fprintln(os.Stderr, "cannot start the coordinator JVM:", err)
 		return 1
 	}
 	code := m.Run()
 	if err := coordinators.close(); err != nil {
-		fmt.Fprintln(os.Stderr, "the process of the coordinators failed:", err)
+		fmt.Fprintln(os.Stderr, "the coordinator JVM failed:", err)
 		return 1
 	}
 	return code

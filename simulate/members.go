@@ -15,11 +15,11 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// A Member is a member.Member that runs on a host, with what it was told.
+// A Member is a member.Member that runs on a host, with its recorded events.
 type Member struct {
 	*member.Member
 	recorder
-	closed chan error // gets what Run returned
+	closed chan error // receives the result of Run
 	end    context.CancelFunc
 	host   *Host
 
@@ -33,33 +33,33 @@ func (m *Member) Wait() error {
 	return m.err
 }
 
-// Stop ends a member with HandOver as a signal does. It fails the scenario if that takes longer than the
-// default of StopTimeout.
+// Stop shuts down a member with HandOver, as a signal does. It fails the scenario if that takes longer than the
+// default StopTimeout.
 func (m *Member) Stop(context.Context) error {
 	began := time.Now()
 	m.end()
 	err := <-m.closed
 	if took := time.Since(began); took > 25*time.Second {
-		m.host.c.t.Errorf("%s took %s to stop: %v", m.host.Name, took, err)
+		m.host.c.t.Errorf("%s took %s to stop (%v), want at most 25 s", m.host.Name, took, err)
 	}
 	return err
 }
 
-// An Election is a candidate of an election that runs on a host, with what it was told.
+// An Election is a candidate that runs on a host, with its recorded events.
 type Election struct {
 	*member.Election
 	recorder
 }
 
-// A Hooked is a client of its user's own with member.Hooks, with what they were told.
+// A Hooked is a kgo client with member.Hooks, with their recorded events.
 type Hooked struct {
 	*member.Hooks
 	Client *kgo.Client
 	recorder
 }
 
-// Join starts a member on the host. Without a Group it is in "g", without Topics it
-// consumes "t", without a handler it has one that takes no time. The scenario closes it.
+// Join starts a member on the host. The defaults are the group "g", the topic "t" and a handler that returns
+// immediately. The scenario closes the member.
 func (h *Host) Join(cfg member.Config, handler member.Handler) *Member {
 	h.c.t.Helper()
 	if handler == nil {
@@ -124,8 +124,8 @@ func (h *Host) Elect(name string, cfg member.ElectionConfig) *Election {
 	return e
 }
 
-// Hook starts a client with hooks on the host: in the group "g", with the topic "t", unless
-// opts say otherwise. It polls nothing. The scenario closes it.
+// Hook starts a client with hooks on the host, in the group "g" and with the topic "t" unless opts override them.
+// The client does not poll. The scenario closes it.
 func (h *Host) Hook(cfg member.HooksConfig, opts ...kgo.Opt) *Hooked {
 	h.c.t.Helper()
 	if cfg.Protocols == nil {
@@ -153,17 +153,17 @@ func (h *Host) closed(shut func(context.Context) error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
 	if err := shut(ctx); err != nil {
-		h.c.t.Logf("%s was closed: %v", h.Name, err)
+		h.c.t.Logf("closing %s returned %v", h.Name, err)
 	}
 }
 
-// leads is a Lead that notes its term, and then does what the scenario wants.
+// leads wraps a Lead function, which may be nil, with the checks of terms.
 func (h *Host) leads(lead func(context.Context, member.Term) error) func(context.Context, member.Term) error {
 	return func(ctx context.Context, term member.Term) error {
 		if h.killed() {
 			return member.ErrTermDone
 		}
-		alive, _ := h.whileAlive(ctx) // ends with the term, which may outlast this call
+		alive, _ := h.whileAlive(ctx) // canceled with the term, which may outlast this call
 		h.c.terms.begin(alive, "group "+term.Group, h.Name)
 		h.c.checkFence(term.Fence())
 		if lead != nil {
@@ -174,7 +174,7 @@ func (h *Host) leads(lead func(context.Context, member.Term) error) func(context
 	}
 }
 
-// handles is a handler that notes when it has a partition.
+// handles wraps a handler with the checks of ownership, commits and key order.
 func (h *Host) handles(group string, handler member.Handler) member.Handler {
 	return func(ctx context.Context, records []*kgo.Record) error {
 		if h.killed() {
@@ -200,7 +200,7 @@ type recorder struct {
 	events []member.Event
 }
 
-// on records what onEvent is called with, and then calls it.
+// on wraps onEvent so that it records each event first.
 func (r *recorder) on(h *Host, onEvent *func(member.Event)) {
 	then := *onEvent
 	*onEvent = func(e member.Event) {
@@ -214,7 +214,7 @@ func (r *recorder) on(h *Host, onEvent *func(member.Event)) {
 	}
 }
 
-// Events returns the events so far of these kinds, or all.
+// Events returns the recorded events of the given kinds, or all events if no kind is given.
 func (r *recorder) Events(kinds ...member.EventKind) []member.Event {
 	r.mu.Lock()
 	defer r.mu.Unlock()

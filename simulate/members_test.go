@@ -9,7 +9,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// A leader is cut off: its term ends within its session, and then the other member leads.
+// A leader is cut off. Its term ends within its session, and then the other member leads.
 func TestALeaderThatIsCutOffIsSucceeded(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		session := member.Config{Client: []kgo.Opt{kgo.SessionTimeout(10 * time.Second), kgo.HeartbeatInterval(time.Second)}}
@@ -19,17 +19,17 @@ func TestALeaderThatIsCutOffIsSucceeded(t *testing.T) {
 		b := c.Host("b").Join(session, nil)
 		time.Sleep(time.Minute)
 		if !a.Leading() || b.Leading() {
-			t.Errorf("a, who was first, should lead: a is %s, b is %s", a.State(), b.State())
+			t.Errorf("a is %s and b is %s, want a to lead because it joined first", a.State(), b.State())
 		}
 
 		first.Cut(time.Minute)
 		time.Sleep(20 * time.Second)
 		if a.Leading() || !b.Leading() {
-			t.Errorf("b should lead 20 s after a was cut off: a is %s, b is %s", a.State(), b.State())
+			t.Errorf("20 s after a was cut off, a is %s and b is %s, want b to lead", a.State(), b.State())
 		}
 		time.Sleep(2 * time.Minute)
 		if a.State() != member.StateFollowing {
-			t.Errorf("a should follow after it came back: it is %s", a.State())
+			t.Errorf("a is %s after it reconnected, want it to follow", a.State())
 		}
 	})
 }

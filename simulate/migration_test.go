@@ -12,7 +12,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// Static members go over from KIP-848 to the classic protocol, one after another.
+// Static members switch from KIP-848 to the classic protocol, one at a time.
 func TestStaticMembersGoBackToTheClassicProtocol(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		static := func(i int, protocol member.GroupProtocol) *Member {
@@ -30,13 +30,13 @@ func TestStaticMembersGoBackToTheClassicProtocol(t *testing.T) {
 		}
 		time.Sleep(time.Hour)
 		if !members[0].Leading() && !members[1].Leading() {
-			t.Errorf("an hour later nobody leads: the members are %s and %s", members[0].State(), members[1].State())
+			t.Errorf("an hour later the members are %s and %s, want a leader", members[0].State(), members[1].State())
 		}
 	})
 }
 
 // A group is stopped, runs with KIP-848, is stopped, and runs with the classic protocol again.
-func TestFencesOfAGroupThatWasEmptyBetweenProtocols(t *testing.T) {
+func TestFencingTokensOfAGroupThatWasEmptyBetweenProtocols(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		for i, protocol := range []member.GroupProtocol{member.ClassicProtocol, member.ConsumerProtocol, member.ClassicProtocol} {
 			m := c.Host(fmt.Sprint("m", i)).Join(member.Config{GroupProtocol: protocol}, nil)
@@ -48,10 +48,10 @@ func TestFencesOfAGroupThatWasEmptyBetweenProtocols(t *testing.T) {
 	})
 }
 
-// The last KIP-848 member leaves between the JoinGroup and the SyncGroup of others, and the coordinator
-// moves before the round that follows. The next one takes the group for settled.
+// The last KIP-848 member leaves between the JoinGroup and the SyncGroup of other members, and the coordinator
+// moves before the following rebalance. The new coordinator considers the group stable.
 func TestTheCoordinatorMovesAsAGroupGoesBackToTheClassicProtocol(t *testing.T) {
-	// syncsLate holds up the answer to the nth JoinGroup from now on.
+	// syncsLate delays the response to the nth JoinGroup from now.
 	syncsLate := func(h *Host, nth *atomic.Int32) func(member.Event) {
 		return func(e member.Event) {
 			if e.Kind == member.EventJoining && nth.Add(-1) == 0 {
@@ -59,18 +59,18 @@ func TestTheCoordinatorMovesAsAGroupGoesBackToTheClassicProtocol(t *testing.T) {
 			}
 		}
 	}
-	hosted := member.Config{GroupProtocol: member.ConsumerProtocol}
+	kip848 := member.Config{GroupProtocol: member.ConsumerProtocol}
 
 	t.Run("a new member takes nothing that another still has", func(t *testing.T) {
 		simulate(t, Setup{Topics: map[string]int32{"t": 6}}, func(t *T, c *Cluster) {
 			c.Produce("t", time.Second)
-			last := c.Host("hosted").Join(hosted, nil)
+			last := c.Host("kip848").Join(kip848, nil)
 			time.Sleep(10 * time.Second)
 			a := c.Host("a").Join(member.Config{}, Work(time.Hour))
 			time.Sleep(time.Minute)
 			a.host.Cut(20 * time.Second)
 			var nth atomic.Int32
-			nth.Store(2) // the first one brings the member's id
+			nth.Store(2) // the first JoinGroup only returns the member ID
 			h := c.Host("b")
 			b := h.Join(member.Config{HooksConfig: member.HooksConfig{OnEvent: syncsLate(h, &nth)}}, Work(time.Second))
 			time.Sleep(time.Second)
@@ -78,18 +78,18 @@ func TestTheCoordinatorMovesAsAGroupGoesBackToTheClassicProtocol(t *testing.T) {
 			c.Move(0, 0)
 			time.Sleep(2 * time.Minute)
 			if len(a.Partitions()) != 3 || len(b.Partitions()) != 3 || a.Leading() == b.Leading() {
-				t.Errorf("a is %s with %d partitions, b is %s with %d", a.State(), len(a.Partitions()), b.State(), len(b.Partitions()))
+				t.Errorf("a is %s with %d partitions and b is %s with %d, want one leader and 3 partitions each", a.State(), len(a.Partitions()), b.State(), len(b.Partitions()))
 			}
 		})
 	})
 	t.Run("somebody leads, and each partition has a member", func(t *testing.T) {
 		simulate(t, Setup{}, func(t *T, c *Cluster) {
-			last := c.Host("hosted").Join(hosted, nil)
+			last := c.Host("kip848").Join(kip848, nil)
 			time.Sleep(10 * time.Second)
 			var nth atomic.Int32
 			h := c.Host("a")
 			a := h.Hook(member.HooksConfig{OnEvent: syncsLate(h, &nth)})
-			time.Sleep(10 * time.Second) // later JoinGroup would need a new connection
+			time.Sleep(10 * time.Second) // a later JoinGroup would need a new connection
 			nth.Store(1)
 			a.Client.ForceRebalance()
 			time.Sleep(time.Second)
@@ -97,7 +97,7 @@ func TestTheCoordinatorMovesAsAGroupGoesBackToTheClassicProtocol(t *testing.T) {
 			c.Move(0, 0)
 			time.Sleep(2 * time.Minute)
 			if !a.Leading() || len(owned(a)) != 4 {
-				t.Errorf("a is %s with the partitions %v", a.State(), owned(a))
+				t.Errorf("a is %s with the partitions %v, want it to lead and own all 4", a.State(), owned(a))
 			}
 		})
 	})

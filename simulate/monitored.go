@@ -10,7 +10,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// A callLedger is a monitor of members that checks what they report of their handlers.
+// A callLedger is a member.Monitor that checks the reports of handler calls.
 type callLedger struct {
 	t *T
 
@@ -22,8 +22,7 @@ type callLedger struct {
 
 type callNumber struct{}
 
-// newCallLedger has the scenario fail if the outcome of a call is not reported although all members
-// are closed.
+// newCallLedger fails the scenario if a call has no reported outcome after all members are closed.
 func newCallLedger(t *T) *callLedger {
 	l := &callLedger{t: t, open: make(map[int]string)}
 	t.Cleanup(func() {
@@ -33,7 +32,7 @@ func newCallLedger(t *T) *callLedger {
 			}
 			time.Sleep(time.Minute)
 		}
-		t.Errorf("the outcomes of these calls were not reported: %v", l.unreported())
+		t.Errorf("the calls %v have no reported outcome, want one each", l.unreported())
 	})
 	return l
 }
@@ -47,7 +46,7 @@ func (l *callLedger) unreported() (calls []string) {
 	return calls
 }
 
-// joins counts a member, and reports whether it is to have a monitor.
+// joins counts a member, and reports whether it gets a monitor.
 func (l *callLedger) joins() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -67,11 +66,11 @@ func (l *callLedger) monitor(host string) member.Monitor {
 			l.mu.Lock()
 			defer l.mu.Unlock()
 			if _, open := l.open[number]; !open {
-				l.t.Errorf("%s reports a call twice: %+v", host, call)
+				l.t.Errorf("%s reports the call %+v twice, want once", host, call)
 			}
 			delete(l.open, number)
 			if call.Handled+call.Left != len(records) || call.Outcome == member.OutcomeHandled != (call.Left == 0) {
-				l.t.Errorf("%s reports of a call with %d records: %+v", host, len(records), call)
+				l.t.Errorf("%s reports a call of %d records as %+v, want consistent counts and outcome", host, len(records), call)
 			}
 		}
 	}

@@ -13,16 +13,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// latency is how long anything takes on the network, one way.
+// latency is the one-way network delay.
 const latency = time.Millisecond
 
-// A Host is a machine on which clients run. What they send (Up) and what they are sent
-// (Down) can be held up, and arrives later then, as with TCP.
+// A Host is a machine on which clients run. Its requests (Up) and responses (Down) can be delayed. As with TCP,
+// they still arrive in order.
 type Host struct {
 	Name     string
-	Up, Down Way
-	rejected Way // see RejectWrites
-	joins    Way // see DelayJoins
+	Up, Down Link
+	rejected Link // see RejectWrites
+	joins    Link // see DelayJoins
 	c        *Cluster
 	alive    context.Context // canceled by Kill
 	kill     context.CancelFunc
@@ -31,7 +31,7 @@ type Host struct {
 	connections []*connection
 }
 
-// Host returns a new machine. Its name is in the log, and is the client id of its clients.
+// Host returns a new machine. Its name appears in the log, and is the client ID of its clients.
 func (c *Cluster) Host(name string) *Host {
 	h := &Host{Name: name, c: c}
 	h.alive, h.kill = context.WithCancel(context.Background())
@@ -41,7 +41,7 @@ func (c *Cluster) Host(name string) *Host {
 	return h
 }
 
-// Opts are what a kgo client needs to run on the host.
+// Opts returns the options that make a kgo client run on the host.
 func (h *Host) Opts() []kgo.Opt {
 	return []kgo.Opt{kgo.SeedBrokers(h.c.addrs...), kgo.Dialer(h.dial), kgo.ClientID(h.Name)}
 }
@@ -50,19 +50,19 @@ func (h *Host) Opts() []kgo.Opt {
 func (h *Host) Client(opts ...kgo.Opt) *kgo.Client {
 	client, err := kgo.NewClient(slices.Concat(h.Opts(), opts)...)
 	if err != nil {
-		h.c.t.Fatalf("%s: the client cannot be made: %v", h.Name, err)
+		h.c.t.Fatalf("%s: cannot create a client: %v", h.Name, err)
 	}
 	return client
 }
 
-// Cut lets nothing through in either direction for so long.
+// Cut delays all traffic in both directions for d.
 func (h *Host) Cut(d time.Duration) {
 	h.c.t.Logf("%s is cut off for %s", h.Name, d)
 	h.Up.Hold(d)
 	h.Down.Hold(d)
 }
 
-// Clog holds up for so long what the host sends on the connections that it has. New ones overtake them.
+// Clog delays requests on the host's existing connections for d. New connections overtake them.
 func (h *Host) Clog(d time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -74,7 +74,7 @@ func (h *Host) Clog(d time.Duration) {
 // DelayJoins delays the host's JoinGroup requests for d. Its heartbeats use another connection, and arrive.
 func (h *Host) DelayJoins(d time.Duration) { h.joins.Hold(d) }
 
-// Heal lets everything through from now on.
+// Heal ends all delays and rejections.
 func (h *Host) Heal() {
 	h.Up.release()
 	h.Down.release()
@@ -87,7 +87,7 @@ func (h *Host) Heal() {
 	}
 }
 
-// Break ends all connections of the host. What is on its way is lost.
+// Break closes all connections of the host. Data in flight is lost.
 func (h *Host) Break() { h.breakIf(func(*connection) bool { return true }) }
 
 func (h *Host) breakIf(matches func(*connection) bool) {
@@ -123,7 +123,7 @@ func (h *Host) whileAlive(ctx context.Context) (context.Context, context.CancelF
 	return ctx, cancel
 }
 
-// BreakConnections ends all connections to a broker, as its restart does.
+// BreakConnections closes all connections to a broker, as a restart does.
 func (c *Cluster) BreakConnections(broker int32) {
 	c.mu.Lock()
 	hosts := slices.Clone(c.hosts)
@@ -133,15 +133,15 @@ func (c *Cluster) BreakConnections(broker int32) {
 	}
 }
 
-// A Way is one of the two directions.
-type Way struct {
+// A Link is one direction of a host's network.
+type Link struct {
 	mu       sync.Mutex
 	until    time.Time
-	released chan struct{} // closed when until was lowered
+	released chan struct{} // closed when a delay ends early
 }
 
-// Hold delivers nothing for so long, and then all of it.
-func (w *Way) Hold(d time.Duration) {
+// Hold delays all delivery for d.
+func (w *Link) Hold(d time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if until := time.Now().Add(d); until.After(w.until) {
@@ -149,13 +149,13 @@ func (w *Way) Hold(d time.Duration) {
 	}
 }
 
-func (w *Way) holds() bool {
+func (w *Link) holds() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return time.Now().Before(w.until)
 }
 
-func (w *Way) release() {
+func (w *Link) release() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.until = time.Time{}
@@ -165,9 +165,8 @@ func (w *Way) release() {
 	}
 }
 
-// wait returns when something arrives that was sent at the given time, and whether it does
-// before gone is closed.
-func (w *Way) wait(sent time.Time, gone <-chan struct{}) bool {
+// wait blocks until data that was sent at the given time arrives. It returns false if gone is closed first.
+func (w *Link) wait(sent time.Time, gone <-chan struct{}) bool {
 	time.Sleep(time.Until(sent.Add(latency)))
 	for {
 		w.mu.Lock()
@@ -197,13 +196,13 @@ func (w *Way) wait(sent time.Time, gone <-chan struct{}) bool {
 	}
 }
 
-// A connection of a client to a broker, over the host's network and past the coordinators.
+// A connection links a client to a broker through the host's network.
 type connection struct {
 	h        *Host
 	id       int32 // of the broker
 	client   *socket
 	up, down *queue
-	clogged  Way // up
+	clogged  Link // delays requests
 	broken   chan struct{}
 }
 
@@ -231,8 +230,8 @@ func (h *Host) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	return c.client, nil
 }
 
-// serve is the broker's side: one request of a connection at a time, as in Kafka, and all
-// that were sent before the client closed it.
+// serve is the broker's side. Like Kafka, it handles one request per connection at a time, including requests that
+// were sent before the client closed the connection.
 func (c *connection) serve() {
 	defer c.down.close()
 	kfake := &kfakeConnection{c: c.h.c, broker: c.id}
@@ -261,7 +260,7 @@ func (c *connection) serve() {
 	}
 }
 
-// deliver hands the client what it is sent.
+// deliver passes responses to the client.
 func (c *connection) deliver() {
 	defer func() {
 		c.client.end()

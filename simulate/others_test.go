@@ -13,9 +13,8 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// Whatever members of other clients say in their user data, they are served, under each
-// protocol's name.
-func TestTheUserDataOfOtherClientsIsPassedOver(t *testing.T) {
+// Members of other clients get partitions whatever their user data contains, under every protocol name.
+func TestTheUserDataOfOtherClientsIsIgnored(t *testing.T) {
 	connect := append(append([]byte{0, 2, 0, 18}, "http://worker:8083"...), 0, 0, 0, 0, 0, 0, 0, 7) // version, url, offset
 	sticky := kmsg.NewStickyMemberMetadata()
 	sticky.Generation = 5
@@ -53,14 +52,14 @@ func TestTheUserDataOfOtherClientsIsPassedOver(t *testing.T) {
 					}
 				}
 				if harm := leader.Events(member.EventIsolated, member.EventFallback); len(plan) != 1+len(all) || len(harm) > 0 {
-					t.Errorf("%d members are in the plan, and the leader reports %v", len(plan), harm)
+					t.Errorf("the assignment has %d members and the leader reports %v, want all members and no such events", len(plan), harm)
 				}
 			})
 		})
 	}
 }
 
-// Our members and plain kgo members lead each other, under the standard name.
+// groupkit members and plain kgo members can lead each other under a standard protocol name.
 func TestMembersOfKgoLeadAndAreLed(t *testing.T) {
 	for _, weLead := range []bool{true, false} {
 		t.Run(fmt.Sprintf("led by us %t", weLead), func(t *testing.T) {
@@ -73,7 +72,7 @@ func TestMembersOfKgoLeadAndAreLed(t *testing.T) {
 					other = startOther()
 					time.Sleep(time.Minute)
 				}
-				ours := c.Host("ours").Hook(member.HooksConfig{}) // by cooperative-sticky
+				ours := c.Host("ours").Hook(member.HooksConfig{}) // uses cooperative-sticky
 				time.Sleep(time.Minute)
 				if weLead {
 					other = startOther()
@@ -81,10 +80,10 @@ func TestMembersOfKgoLeadAndAreLed(t *testing.T) {
 				}
 				defer other.Close()
 				if len(owned(ours)) != 2 || ours.Leading() != weLead {
-					t.Errorf("our member has %v, want half; it leads: %t", owned(ours), ours.Leading())
+					t.Errorf("the groupkit member has %v and leading %t, want 2 partitions and the first member to lead", owned(ours), ours.Leading())
 				}
 				if got := describedAs(t, c); got != "cooperative-sticky" {
-					t.Errorf("the group goes by %q", got)
+					t.Errorf("got the protocol %q, want cooperative-sticky", got)
 				}
 			})
 		})

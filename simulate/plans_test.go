@@ -14,7 +14,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// The first member that joins leads, through all rounds that others bring about.
+// The first member to join leads through all rebalances that other members trigger.
 func TestTheFirstMemberLeadsWhoeverJoins(t *testing.T) {
 	simulate(t, Setup{Topics: map[string]int32{"t": 7}}, func(t *T, c *Cluster) {
 		first := c.Host("first").Hook(balanced)
@@ -28,15 +28,15 @@ func TestTheFirstMemberLeadsWhoeverJoins(t *testing.T) {
 			}
 		}
 		if terms := first.Events(member.EventLeading); awaitLeader(t, first, second, third) != first || len(terms) != 1 {
-			t.Errorf("the first member should lead in one term, and had %d", len(terms))
+			t.Errorf("the first member had %d terms, want it to lead in one", len(terms))
 		}
 		if elected := append(second.Events(member.EventElected), third.Events(member.EventElected)...); len(elected) > 0 {
-			t.Errorf("a follower was elected: %+v", elected)
+			t.Errorf("a follower was elected (%+v), want only the first member to be", elected)
 		}
 	})
 }
 
-// Members beyond the number of partitions are idle, and take over.
+// Members beyond the partition count are idle until they take over.
 func TestIdleMembersTakeOver(t *testing.T) {
 	simulate(t, Setup{Topics: map[string]int32{"t": 2}}, func(t *T, c *Cluster) {
 		var busy, idle []*Hooked
@@ -57,13 +57,12 @@ func TestIdleMembersTakeOver(t *testing.T) {
 		busy[0].Client.Close()
 		time.Sleep(time.Minute)
 		if !slices.Equal(owned(busy[1]), kept) || len(owned(idle[0]))+len(owned(idle[1])) != 1 {
-			t.Errorf("the other busy member had %v and has %v; the idle ones have %v and %v", kept, owned(busy[1]), owned(idle[0]), owned(idle[1]))
+			t.Errorf("the other busy member had %v and has %v, and the idle members have %v and %v; want only one partition to move, to an idle member", kept, owned(busy[1]), owned(idle[0]), owned(idle[1]))
 		}
 	})
 }
 
-// firstTakesAll gives every partition to the member whose id sorts first, which no assignor of
-// any client does.
+// firstTakesAll assigns every partition to the member whose ID sorts first, which no standard assignor does.
 var firstTakesAll = assign.New("first-takes-all", func(g assign.Group) (assign.Plan, error) {
 	plan := assign.NewPlan(g)
 	first := plan.Assignment.Members()[0]
@@ -75,7 +74,7 @@ var firstTakesAll = assign.New("first-takes-all", func(g assign.Group) (assign.P
 	return plan, nil
 })
 
-func TestMembersGetWhatACustomAssignorPlans(t *testing.T) {
+func TestMembersGetTheAssignmentOfACustomAssignor(t *testing.T) {
 	for name, protocol := range map[string]member.Protocol{
 		"cooperative": {Assignor: firstTakesAll},
 		"eager":       {Assignor: firstTakesAll, Eager: true},
@@ -89,14 +88,14 @@ func TestMembersGetWhatACustomAssignorPlans(t *testing.T) {
 				time.Sleep(time.Minute)
 				slices.SortFunc(members, func(a, b *Hooked) int { return strings.Compare(idOf(a), idOf(b)) })
 				if len(owned(members[0])) != 4 || len(owned(members[1]))+len(owned(members[2])) != 0 {
-					t.Errorf("the first by id should have all: %v, %v, %v", owned(members[0]), owned(members[1]), owned(members[2]))
+					t.Errorf("got %v, %v and %v, want the first member by ID to own all partitions", owned(members[0]), owned(members[1]), owned(members[2]))
 				}
 			})
 		})
 	}
 }
 
-// Partition 3 belongs to the member with a label, whatever the assignor says.
+// OnPlan assigns partition 3 to the labeled member, overriding the assignor.
 func TestMembersGetThePlanThatOnPlanChanged(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		cfg := balanced
@@ -141,10 +140,10 @@ func TestAVetoLeavesAssignmentsUntouched(t *testing.T) {
 		late := c.Host("late").Hook(cfg)
 		time.Sleep(time.Minute)
 		if after := fmt.Sprint(owned(leader), owned(other)); after != before || len(owned(late)) != 0 {
-			t.Errorf("members had %s and have %s, the late one %v", before, after, owned(late))
+			t.Errorf("the members had %s and have %s, and the late member has %v; want no change", before, after, owned(late))
 		}
 		if vetoed := leader.Events(member.EventVetoed); len(vetoed) == 0 || !errors.Is(vetoed[0].Err, member.ErrVeto) {
-			t.Errorf("the events of the veto are %v", vetoed)
+			t.Errorf("got the events %v, want one with ErrVeto", vetoed)
 		}
 	})
 }
@@ -153,18 +152,18 @@ func TestAPlanThatBreaksTheRulesIsNotSent(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		cfg := balanced
 		cfg.OnPlan = func(_ context.Context, round member.Round) (assign.Plan, error) {
-			return assign.NewPlan(round.Problem), nil // gives nothing to anybody
+			return assign.NewPlan(round.Problem), nil // assigns no partitions
 		}
 		leader := c.Host("leader").Hook(cfg)
 		awaitShare(t, c, leader)
 		if fallbacks := leader.Events(member.EventFallback); len(fallbacks) == 0 || !errors.Is(fallbacks[0].Err, assign.ErrInvalidPlan) {
-			t.Errorf("the events of the plan are %v", fallbacks)
+			t.Errorf("got the events %v, want one with ErrInvalidPlan", fallbacks)
 		}
 	})
 }
 
-// The group itself does not change: the leader calls a round because of the load alone.
-func TestALoadThatStaysUnevenBringsANewPlan(t *testing.T) {
+// The membership does not change: the load alone makes the leader trigger a rebalance.
+func TestAPersistentlyUnevenLoadTriggersARebalance(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		var heavy atomic.Pointer[[]int32]
 		heavy.Store(new([]int32))
@@ -182,21 +181,20 @@ func TestALoadThatStaysUnevenBringsANewPlan(t *testing.T) {
 		other := c.Host("other").Hook(cfg)
 		awaitShare(t, c, leader, other)
 		time.Sleep(10 * time.Minute)
-		rounds, both := len(leader.Events(member.EventPlanned)), slices.Clone(owned(other))
-		heavy.Store(&both) // all of the load is the other's from here on
+		rebalances, both := len(leader.Events(member.EventPlanned)), slices.Clone(owned(other))
+		heavy.Store(&both) // the other member has all the load from here on
 		time.Sleep(10 * time.Minute)
 		if its := owned(other); len(its) != 2 || slices.Contains(its, both[0]) == slices.Contains(its, both[1]) {
-			t.Errorf("each should have one of the heavy partitions %v: %v and %v", both, owned(leader), its)
+			t.Errorf("of the heavy partitions %v the members have %v and %v, want one each", both, owned(leader), its)
 		}
-		if planned := leader.Events(member.EventPlanned)[rounds:]; len(planned) == 0 || !strings.Contains(planned[0].Reason, "forced: the highest member load is") {
-			t.Errorf("the rounds of it are %+v", planned)
+		if planned := leader.Events(member.EventPlanned)[rebalances:]; len(planned) == 0 || !strings.Contains(planned[0].Reason, "forced: the highest member load is") {
+			t.Errorf("got the rebalances %+v, want one forced by the load", planned)
 		}
 	})
 }
 
-// A ceiling travels to the leader with the member's subscription. If all members are full, the
-// leader reports what is beyond.
-func TestAMemberHasNoMoreThanItSaysItTakes(t *testing.T) {
+// MaxPartitions is sent to the leader in the subscription. If all members are full, the leader reports the excess.
+func TestAMemberGetsAtMostMaxPartitions(t *testing.T) {
 	simulate(t, Setup{Topics: map[string]int32{"t": 6}}, func(t *T, c *Cluster) {
 		leader := c.Host("leader").Hook(balanced)
 		awaitLeader(t, leader)
@@ -206,17 +204,17 @@ func TestAMemberHasNoMoreThanItSaysItTakes(t *testing.T) {
 		awaitShare(t, c, leader, small)
 		time.Sleep(time.Minute)
 		if unmet := lastOf(leader, member.EventPlanned).Plan.Unmet; len(owned(small)) != 1 || len(owned(leader)) != 5 || len(unmet) > 0 {
-			t.Errorf("the small member has %v, the leader %v, and not kept are %v", owned(small), owned(leader), unmet)
+			t.Errorf("the small member has %v, the leader has %v, and %v are unmet; want 1, 5 and none", owned(small), owned(leader), unmet)
 		}
 
-		// The leader takes three itself from here on: two of six fit nowhere.
+		// The leader now accepts only three, so two of six partitions exceed the limits.
 		if err := leader.SetTraits(member.Traits{MaxPartitions: 3}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute)
 		unmet := lastOf(leader, member.EventPlanned).Plan.Unmet
 		if len(unmet) != 2 || slices.ContainsFunc(unmet, func(u assign.Unmet) bool { return u.Constraint != assign.ConstraintMaxPartitions }) {
-			t.Errorf("two partitions should be beyond the ceilings: %v", unmet)
+			t.Errorf("got the unmet constraints %v, want MaxPartitions for two partitions", unmet)
 		}
 		awaitShare(t, c, leader, small)
 	})

@@ -15,8 +15,8 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// onBoth runs a scenario on both protocols. On KIP-848 session and heartbeats are the
-// brokers' to set; members of either lose their session after 10 s.
+// onBoth runs a scenario on both protocols, with a session timeout of 10 s. With KIP-848, the brokers set the
+// session timeout and the heartbeat interval.
 func onBoth(t *testing.T, topics map[string]int32, scenario func(t *T, c *Cluster, on member.Config)) {
 	for _, protocol := range []member.GroupProtocol{member.ClassicProtocol, member.ConsumerProtocol} {
 		t.Run(protocol.String(), func(t *testing.T) {
@@ -31,7 +31,7 @@ func onBoth(t *testing.T, topics map[string]int32, scenario func(t *T, c *Cluste
 	}
 }
 
-// numbers returns the partitions that a member has.
+// numbers returns the partitions that a member owns.
 func numbers(m *Member) (all []int32) {
 	for _, p := range m.Partitions() {
 		all = append(all, p.Partition)
@@ -40,9 +40,9 @@ func numbers(m *Member) (all []int32) {
 	return all
 }
 
-// Members come and go while they work. A partition is drained and committed before it is given
-// up, so no record is handled twice.
-func TestPartitionsAreHandedOverWithoutARecordTwice(t *testing.T) {
+// Members join and leave while they consume. A partition is drained and committed before it is revoked, so no
+// record is redelivered.
+func TestPartitionsAreHandedOverWithoutRedelivery(t *testing.T) {
 	onBoth(t, map[string]int32{"t": 6}, func(t *T, c *Cluster, on member.Config) {
 		var l ledger
 		c.Produce("t", 50*time.Millisecond)
@@ -56,17 +56,17 @@ func TestPartitionsAreHandedOverWithoutARecordTwice(t *testing.T) {
 		left := time.Now()
 		awaitOwned(t, 3, second, third)
 		if took := time.Since(left); took > 5*time.Second {
-			t.Errorf("the partitions of a member that left were handed over after %s, as if its session had ended", took)
+			t.Errorf("the partitions of a member that left were reassigned after %s, want at most 5 s", took)
 		}
 		time.Sleep(time.Minute)
-		if total, twice := l.awaitHandled(t, c); twice > 0 {
-			t.Errorf("%d of %d records were handled twice", twice, total)
+		if total, redelivered := l.awaitHandled(t, c); redelivered > 0 {
+			t.Errorf("%d of %d records were redelivered, want 0", redelivered, total)
 		}
 	})
 }
 
-// A static member restarts within its session: the other gives nothing up. Leave hands its
-// partitions over at once.
+// A static member restarts within its session, and the other member revokes nothing. Leave releases its partitions
+// immediately.
 func TestAStaticMemberKeepsItsPlaceUntilItLeaves(t *testing.T) {
 	onBoth(t, nil, func(t *T, c *Cluster, on member.Config) {
 		start := func(instance string) *Member {
@@ -74,7 +74,7 @@ func TestAStaticMemberKeepsItsPlaceUntilItLeaves(t *testing.T) {
 			on.Client = append(slices.Clone(on.Client), kgo.InstanceID(instance))
 			return c.Host(instance).Join(on, nil)
 		}
-		other := start("other") // which leads: a leader that restarts calls a round
+		other := start("other") // the leader, whose restart would trigger a rebalance
 		awaitOwned(t, 4, other)
 		static := start("static")
 		awaitOwned(t, 2, other, static)
@@ -86,12 +86,12 @@ func TestAStaticMemberKeepsItsPlaceUntilItLeaves(t *testing.T) {
 		awaitOwned(t, 2, other, static)
 		time.Sleep(time.Minute)
 		if now := numbers(static); !slices.Equal(now, before) {
-			t.Errorf("it had %v and has %v", before, now)
+			t.Errorf("the member had %v and has %v, want no change", before, now)
 		}
 		for _, e := range other.Events()[told:] {
 			switch e.Kind {
 			case member.EventJoining, member.EventAssigned, member.EventRevoked:
-				t.Errorf("the other saw the restart: %s %v", e.Kind, e.Assigned)
+				t.Errorf("the other member got the event %s %v during the restart, want none", e.Kind, e.Assigned)
 			}
 		}
 		if err := static.Leave(t.Context()); err != nil {
@@ -100,18 +100,18 @@ func TestAStaticMemberKeepsItsPlaceUntilItLeaves(t *testing.T) {
 		left := time.Now()
 		awaitOwned(t, 4, other)
 		if took := time.Since(left); took > 5*time.Second {
-			t.Errorf("the other had the partitions after %s, as if the session had ended", took)
+			t.Errorf("the other member got the partitions after %s, want at most 5 s", took)
 		}
 	})
 }
 
-// A second process has the same instance id. On the classic protocol it takes the place of the
-// first; on KIP-848 it is refused as long as the first is there. The other one goes on.
+// A second process has the same instance ID. On the classic protocol it replaces the first; on KIP-848 it is
+// rejected while the first is alive. One process continues.
 func TestADuplicateInstanceFencesExactlyOne(t *testing.T) {
 	onBoth(t, nil, func(t *T, c *Cluster, on member.Config) {
 		on.Client = append(on.Client, kgo.InstanceID("double"))
 		if on.GroupProtocol == member.ClassicProtocol {
-			on.TakeoverDelay = 10 * time.Second // for who takes the leader's place leads at once otherwise
+			on.TakeoverDelay = 10 * time.Second // otherwise the replacement of a leader leads immediately
 		}
 		var l ledger
 		first := c.Host("first").Join(on, l.handler(0))
@@ -121,19 +121,19 @@ func TestADuplicateInstanceFencesExactlyOne(t *testing.T) {
 		if on.GroupProtocol == member.ConsumerProtocol {
 			fenced, stays = second, first
 		}
-		await(t, "one of them is fenced", func() (bool, string) {
+		await(t, "one process is fenced", func() (bool, string) {
 			h := fenced.Health()
 			return h.State == member.HealthFenced, h.String()
 		})
 		if err := <-fenced.closed; !errors.Is(err, member.ErrFenced) {
-			t.Errorf("Run returned %v", err)
+			t.Errorf("Run returned %v, want ErrFenced", err)
 		}
 		if refused := fenced.Events(member.EventLost); on.GroupProtocol == member.ConsumerProtocol &&
 			!slices.ContainsFunc(refused, func(e member.Event) bool { return errors.Is(e.Err, kerr.UnreleasedInstanceID) }) {
-			t.Errorf("no event says that it is refused: %v", refused)
+			t.Errorf("got the events %v, want one with UNRELEASED_INSTANCE_ID", refused)
 		}
 		if failed := fenced.Events(member.EventFetchFailed); len(failed) > 0 {
-			t.Errorf("it is reported as a fetch that failed: %v", failed)
+			t.Errorf("got the failed fetches %v, want none", failed)
 		}
 		awaitOwned(t, 4, stays)
 		c.Produce("t", time.Second)
@@ -141,14 +141,14 @@ func TestADuplicateInstanceFencesExactlyOne(t *testing.T) {
 		l.awaitHandled(t, c)
 		select {
 		case err := <-stays.closed:
-			t.Errorf("both are fenced: %v", err)
+			t.Errorf("Run of the other process returned %v, want it to continue", err)
 		default:
 		}
 	})
 }
 
-// A member is cut off while it works. It ends its handlers by itself before another member has
-// its partitions, which each scenario checks, and takes part again when it is back.
+// A member is cut off while it consumes. It cancels its handlers before another member gets its partitions, and
+// rejoins when the network heals.
 func TestHandlersOfAMemberThatIsCutOffEndInTime(t *testing.T) {
 	onBoth(t, nil, func(t *T, c *Cluster, on member.Config) {
 		var l ledger
@@ -161,7 +161,7 @@ func TestHandlersOfAMemberThatIsCutOffEndInTime(t *testing.T) {
 		host.Cut(time.Hour)
 		awaitOwned(t, 4, other)
 		if h := cut.Health(); h.State != member.HealthFenced {
-			t.Errorf("the health of the member that is cut off is %v", h)
+			t.Errorf("the disconnected member is %v, want fenced", h)
 		}
 		time.Sleep(time.Minute)
 		host.Heal()
@@ -170,13 +170,12 @@ func TestHandlersOfAMemberThatIsCutOffEndInTime(t *testing.T) {
 	})
 }
 
-// An administrator removes a member while it handles a record. Another member gets the
-// partition and commits; then the first hears of it, and joins anew. No commit goes back.
-func TestAMemberThatIsRemovedCommitsOverNobody(t *testing.T) {
+// An administrator removes a member while it handles a record. Another member gets the partition and commits. The
+// first member then learns of its removal and rejoins, without rewinding the offset.
+func TestARemovedMemberOverwritesNoCommit(t *testing.T) {
 	onBoth(t, map[string]int32{"t": 1}, func(t *T, c *Cluster, on member.Config) {
 		c.Produce("t", 100*time.Millisecond)
-		// It is not started by Join: no lease can see that it is removed, so that two have the
-		// partition for a while.
+		// Join would report an overlap, which is expected here: no lease can anticipate a removal.
 		var events recorder
 		host, handles, ended := c.Host("first"), make(chan struct{}), make(chan error, 1)
 		cfg := on
@@ -192,7 +191,7 @@ func TestAMemberThatIsRemovedCommitsOverNobody(t *testing.T) {
 				<-ctx.Done()
 				ended <- context.Cause(ctx)
 			}
-			return nil // what was under way is handled all the same
+			return nil // the in-flight record still completes
 		}))
 		defer first.Close(context.Background())
 		<-handles
@@ -205,30 +204,30 @@ func TestAMemberThatIsRemovedCommitsOverNobody(t *testing.T) {
 		} else {
 			removeMember(t, c, id)
 		}
-		await(t, "the other member commits what it handles", func() (bool, string) {
+		await(t, "the other member commits", func() (bool, string) {
 			ps := second.Partitions()
 			return len(ps) == 1 && ps[0].Committed > 100, fmt.Sprint(ps)
 		})
 		before := committedBy(t, c)
 		host.Heal()
 		if why := <-ended; !errors.Is(why, member.ErrLost) && !errors.Is(why, member.ErrLeaseExpired) {
-			t.Errorf("the handler's context ended because of %v", why)
+			t.Errorf("the handler's context was canceled with %v, want ErrLost or ErrLeaseExpired", why)
 		}
 		for range 600 {
 			time.Sleep(100 * time.Millisecond)
 			if now := committedBy(t, c); now < before {
-				t.Errorf("%d was committed after %d", now, before)
+				t.Errorf("got the committed offset %d, want at least %d", now, before)
 			} else {
 				before = now
 			}
 		}
 		if h := first.Health(); len(events.Events(member.EventLost)) == 0 || !h.Ready() {
-			t.Errorf("the first member should be in again: %v", h)
+			t.Errorf("the first member is %v, want it ready after EventLost", h)
 		}
 	})
 }
 
-// removeMemberOf848 does what removeMember does to a member that speaks KIP-848.
+// removeMemberOf848 is removeMember for a KIP-848 member.
 func removeMemberOf848(t *T, c *Cluster, id string) {
 	t.Helper()
 	client := c.Host("administrator").Client()
@@ -236,11 +235,11 @@ func removeMemberOf848(t *T, c *Cluster, id string) {
 	heartbeat := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	heartbeat.Group, heartbeat.MemberID, heartbeat.MemberEpoch = "g", id, -1
 	if resp, err := heartbeat.RequestWith(t.Context(), client); err != nil || resp.ErrorCode != 0 {
-		t.Fatalf("member %s cannot be removed: %v, %+v", id, err, resp)
+		t.Fatalf("cannot remove member %s: %v, %+v", id, err, resp)
 	}
 }
 
-// committedBy returns the offset that the group "g" has committed of partition 0.
+// committedBy returns the committed offset of group "g" for partition 0.
 func committedBy(t *T, c *Cluster) int64 {
 	t.Helper()
 	client := c.Host("observer").Client()
@@ -252,24 +251,24 @@ func committedBy(t *T, c *Cluster) int64 {
 	fetch.Groups = append(fetch.Groups, group)
 	resp, err := fetch.RequestWith(t.Context(), client)
 	if err != nil || len(resp.Groups) != 1 || len(resp.Groups[0].Topics) != 1 {
-		t.Fatalf("no offset: %v, %+v", err, resp)
+		t.Fatalf("cannot fetch the offset: %v, %+v", err, resp)
 	}
 	return resp.Groups[0].Topics[0].Partitions[0].Offset
 }
 
-// A handler hangs and heeds nothing. With StallLeave another member gets all that its member
-// has; with StallRelease, which takes a leader to ask, just that partition.
-func TestAHandlerThatHangsHoldsUpNobodyForLong(t *testing.T) {
-	for name, answer := range map[string]member.StallAction{"leave": member.StallLeave, "release": member.StallRelease} {
+// A handler hangs and ignores its context. With StallLeave another member gets all partitions. With StallRelease,
+// which needs a leader, it gets only the stalled partition.
+func TestTheStalledPartitionOfAHangingHandlerIsReassigned(t *testing.T) {
+	for name, action := range map[string]member.StallAction{"leave": member.StallLeave, "release": member.StallRelease} {
 		t.Run(name, func(t *testing.T) {
 			onBoth(t, nil, func(t *T, c *Cluster, on member.Config) {
-				if answer == member.StallRelease && on.GroupProtocol == member.ConsumerProtocol {
-					return // nobody leads
+				if action == member.StallRelease && on.GroupProtocol == member.ConsumerProtocol {
+					return // KIP-848 has no leader
 				}
 				c.Produce("t", time.Second)
 				release := make(chan struct{})
 				hangs := on
-				hangs.StallTimeout, hangs.DrainTimeout, hangs.OnStall = 10*time.Second, 10*time.Second, answer
+				hangs.StallTimeout, hangs.DrainTimeout, hangs.OnStall = 10*time.Second, 10*time.Second, action
 				stuck := c.Host("stuck").Join(hangs, func(_ context.Context, records []*kgo.Record) error {
 					if records[0].Partition == 0 {
 						<-release
@@ -277,14 +276,14 @@ func TestAHandlerThatHangsHoldsUpNobodyForLong(t *testing.T) {
 					return nil
 				})
 				awaitOwned(t, 4, stuck)
-				await(t, "the handler is found to hang", func() (bool, string) {
+				await(t, "the stall is detected", func() (bool, string) {
 					return len(stuck.Events(member.EventStalled)) > 0, stuck.Health().String()
 				})
 				var l ledger
 				other := c.Host("other").Join(on, l.handler(0))
-				if answer == member.StallLeave {
+				if action == member.StallLeave {
 					if err := <-stuck.closed; !errors.Is(err, member.ErrStalled) {
-						t.Errorf("Run returned %v", err)
+						t.Errorf("Run returned %v, want ErrStalled", err)
 					}
 					awaitOwned(t, 4, other)
 				} else {
@@ -293,7 +292,7 @@ func TestAHandlerThatHangsHoldsUpNobodyForLong(t *testing.T) {
 				if !slices.Contains(numbers(other), 0) {
 					t.Errorf("the other member has %v, want partition 0, whose handler hangs", numbers(other))
 				}
-				await(t, "the other member handles it", func() (bool, string) {
+				await(t, "the other member handles the partition", func() (bool, string) {
 					l.mu.Lock()
 					defer l.mu.Unlock()
 					return len(l.handled[0]) > 10, fmt.Sprint(len(l.handled[0]))

@@ -11,8 +11,8 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// Produce gives each partition of a topic a record, again after each interval, until stop
-// is called or the scenario ends. If there are keys, it is a record for each. Values are unique.
+// Produce writes a record to each partition of a topic every interval, until stop is called or the scenario ends.
+// With keys, it writes one record per key. Values are unique.
 func (c *Cluster) Produce(topic string, interval time.Duration, keys ...string) (stop func()) {
 	host, opts := c.Host("producer"), []kgo.Opt{
 		kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()),
@@ -43,7 +43,7 @@ func (c *Cluster) Produce(topic string, interval time.Duration, keys ...string) 
 				r.Value = strconv.AppendInt(nil, c.produced.Add(1), 10)
 			}
 			if err := client.ProduceSync(ctx, records...).FirstErr(); err != nil && ctx.Err() == nil {
-				c.t.T.Errorf("a record of %s cannot be produced: %v", topic, err)
+				c.t.T.Errorf("cannot produce to %s: %v", topic, err)
 			}
 			select {
 			case <-time.After(interval):
@@ -60,7 +60,7 @@ func (c *Cluster) Produce(topic string, interval time.Duration, keys ...string) 
 	return stop
 }
 
-// Work is a handler that takes so long for each batch, unless its context ends.
+// Work returns a handler that takes the given time per batch, unless its context is canceled.
 func Work(takes time.Duration) member.Handler {
 	return func(ctx context.Context, _ []*kgo.Record) error {
 		select {

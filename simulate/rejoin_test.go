@@ -8,7 +8,7 @@ import (
 )
 
 // The responses to kgo's heartbeat and to the leader's own arrive together, and each says that the
-// group is rebalancing. If the leader signals kgo after that has begun to join, it joins twice. kgo calls
+// group is rebalancing. If the leader signals kgo after kgo has begun to join, it joins twice. kgo calls
 // no hook as it begins, so a window of microseconds remains, which responses of the same instant hit
 // in about one join of 30. A window as long as a request is hit in half of them.
 func TestHeartbeatsInFlightRarelyCauseASecondRebalance(t *testing.T) {

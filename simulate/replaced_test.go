@@ -12,8 +12,8 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// Static members that hand over are replaced one after the other, the leader too. No record waits for
-// long, none is handled twice, and each member has its share again.
+// Static members with HandOver are replaced one at a time, including the leader. No record waits long or is
+// redelivered, and each member gets its share back.
 func TestMembersAreReplacedWithoutAPause(t *testing.T) {
 	simulate(t, Setup{Topics: map[string]int32{"t": 6}}, func(t *T, c *Cluster) {
 		var l ledger
@@ -54,8 +54,8 @@ func TestMembersAreReplacedWithoutAPause(t *testing.T) {
 			time.Sleep(5 * time.Second)
 			check(name + " is back")
 		}
-		if total, twice := l.awaitHandled(t, c); twice > 0 {
-			t.Errorf("%d of %d records were handled twice", twice, total)
+		if total, redelivered := l.awaitHandled(t, c); redelivered > 0 {
+			t.Errorf("%d of %d records were redelivered, want 0", redelivered, total)
 		}
 		for _, stop := range stops {
 			stop()
@@ -75,8 +75,8 @@ func awaitShares(t *T, members []*member.Member) {
 	})
 }
 
-// watch looks every 40 ms for partitions in which many records wait: one is written in that time. The
-// function that it returns fails the test if more than 7 waited since it was last called.
+// watch samples the backlog of each partition every 40 ms, the interval at which records are written. The returned
+// function fails the test if a backlog exceeded 7 records since its last call.
 func (l *ledger) watch(t *T, c *Cluster) (check func(what string)) {
 	worst := make(chan int64, 1)
 	worst <- 0
@@ -97,7 +97,7 @@ func (l *ledger) watch(t *T, c *Cluster) (check func(what string)) {
 	return func(what string) {
 		t.Helper()
 		if n := <-worst; n > 7 {
-			t.Errorf("%s: %d records of a partition waited", what, n)
+			t.Errorf("%s: a partition had a backlog of %d records, want at most 7", what, n)
 		}
 		worst <- 0
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// describedAs returns what the coordinator says of the group "g": the protocol that it chose.
+// describedAs returns the protocol that the coordinator selected for the group "g".
 func describedAs(t *T, c *Cluster) string {
 	t.Helper()
 	client := c.Host("observer").Client()
@@ -21,7 +21,7 @@ func describedAs(t *T, c *Cluster) string {
 	req.Groups = []string{"g"}
 	resp, err := req.RequestWith(t.Context(), client)
 	if err != nil || len(resp.Groups) != 1 {
-		t.Fatalf("the group is not described: %v, %+v", err, resp)
+		t.Fatalf("cannot describe the group: %v, %+v", err, resp)
 	}
 	return resp.Groups[0].Protocol
 }
@@ -29,14 +29,14 @@ func describedAs(t *T, c *Cluster) string {
 func shut(t *T, m *Member) {
 	t.Helper()
 	if err := m.Close(context.Background()); err != nil {
-		t.Errorf("a member does not close: %v", err)
+		t.Errorf("cannot close a member: %v", err)
 	}
 }
 
-// A group goes from an eager protocol to a cooperative one, and back: each member is restarted
-// once to offer both, and once to offer the new one alone, while it works.
+// A consuming group switches from an eager protocol to a cooperative one, and back. Each member restarts once to
+// offer both, and once to offer only the new protocol.
 func TestAGroupChangesItsProtocolByRollingRestart(t *testing.T) {
-	eager := member.Protocol{Assignor: assign.Range(), Name: "ranged", Eager: true} // which heeds no owner
+	eager := member.Protocol{Assignor: assign.Range(), Name: "ranged", Eager: true} // ignores current ownership
 	cooperative := member.Protocol{Assignor: assign.Balanced{}, Name: "balanced"}
 	for name, path := range map[string][2]member.Protocol{
 		"eager to cooperative": {eager, cooperative},
@@ -53,28 +53,28 @@ func TestAGroupChangesItsProtocolByRollingRestart(t *testing.T) {
 				members := []*Member{start("a", old), start("b", old), start("c", old)}
 				awaitOwned(t, 2, members...)
 				if got := describedAs(t, c); got != old.Name {
-					t.Errorf("the group begins with %q", got)
+					t.Errorf("got the initial protocol %q, want the old one", got)
 				}
 				for _, offered := range [][]member.Protocol{{next, old}, {next}} {
 					for i, name := range []string{"a", "b", "c"} {
 						shut(t, members[i])
-						time.Sleep(10 * time.Second) // so that partitions move when it is back
+						time.Sleep(10 * time.Second) // so that partitions move when it returns
 						members[i] = start(name, offered...)
 						awaitOwned(t, 2, members...)
 					}
 					if got := describedAs(t, c); got != next.Name {
-						t.Errorf("once all offer %q, the group goes by %q", next.Name, got)
+						t.Errorf("all members offer %q, but the group uses %q", next.Name, got)
 					}
 				}
-				if total, twice := l.awaitHandled(t, c); twice > 0 {
-					t.Errorf("%d of %d records were handled twice", twice, total)
+				if total, redelivered := l.awaitHandled(t, c); redelivered > 0 {
+					t.Errorf("%d of %d records were redelivered, want 0", redelivered, total)
 				}
 			})
 		})
 	}
 }
 
-// The members of a group change to KIP-848 and back, one at a time, while they work.
+// Members switch to KIP-848 and back, one at a time, while they consume.
 func TestNothingIsLostWhileAGroupMovesToKIP848AndBack(t *testing.T) {
 	simulate(t, Setup{Topics: map[string]int32{"t": 6}}, func(t *T, c *Cluster) {
 		var l ledger
@@ -92,29 +92,29 @@ func TestNothingIsLostWhileAGroupMovesToKIP848AndBack(t *testing.T) {
 				before, _, _ := l.counts(c)
 				time.Sleep(30 * time.Second)
 				if now, missing, _ := l.counts(c); now-missing < before+500 {
-					t.Errorf("the mixed group handled %d records in 30 s", now-missing-before)
+					t.Errorf("the mixed group handled %d records in 30 s, want at least 500", now-missing-before)
 				}
 			}
 			want := map[member.GroupProtocol]string{member.ConsumerProtocol: "", member.ClassicProtocol: "cooperative-sticky"}[protocol]
 			if got := describedAs(t, c); (got == "") != (want == "") {
-				t.Errorf("after all members speak %s, the coordinator describes a classic group by %q", protocol, got)
+				t.Errorf("all members use %s, but DescribeGroups returns the protocol %q", protocol, got)
 			}
 		}
-		total, twice := l.awaitHandled(t, c)
-		t.Logf("%d records, %d of them handled twice", total, twice)
+		total, redelivered := l.awaitHandled(t, c)
+		t.Logf("%d records, %d of them redelivered", total, redelivered)
 	})
 }
 
-// The coordinator hands a static leader that comes back the plan that there was (KIP-814),
-// whatever it subscribes to by now.
-func TestAStaticLeaderThatComesBackWithOtherTopicsLeadsForThem(t *testing.T) {
+// The coordinator gives a restarted static leader its previous assignment (KIP-814), even if its subscription
+// changed.
+func TestARestartedStaticLeaderAssignsItsNewTopics(t *testing.T) {
 	for _, protocol := range []member.Protocol{{Assignor: assign.Balanced{}}, {Assignor: assign.Balanced{}, Name: "cooperative-sticky"}} {
 		t.Run(protocol.Name, func(t *testing.T) {
 			simulate(t, Setup{Topics: map[string]int32{"t": 4, "u": 4}}, func(t *T, c *Cluster) {
 				var fences []member.Fence
 				start := func(instance string, topics ...string) *Hooked {
 					return c.Host(instance).Hook(member.HooksConfig{Protocols: []member.Protocol{protocol}, Lead: func(ctx context.Context, term member.Term) error {
-						fences = append(fences, term.Fence()) // in terms that do not overlap
+						fences = append(fences, term.Fence()) // terms do not overlap, so no lock is needed
 						<-ctx.Done()
 						return nil
 					}}, kgo.InstanceID(instance), kgo.ConsumeTopics(topics...))
@@ -135,10 +135,10 @@ func TestAStaticLeaderThatComesBackWithOtherTopicsLeadsForThem(t *testing.T) {
 					}
 				}
 				if others != 4 || awaitLeader(t, leader, follower) != leader {
-					t.Errorf("the leader should lead, and have the 4 partitions of the other topic: %d", others)
+					t.Errorf("the restarted leader has %d partitions of the other topic, want it to lead and own 4", others)
 				}
 				if len(fences) != 2 || fences[1].Compare(fences[0]) <= 0 {
-					t.Errorf("each term should have a higher fence: %v", fences)
+					t.Errorf("got the fencing tokens %v, want two that increase", fences)
 				}
 			})
 		})

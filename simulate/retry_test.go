@@ -18,17 +18,16 @@ import (
 
 var errDown = errors.New("the customer's service is down")
 
-// An outage is a handler that fails on one record of a hundred for as long as it lasts, and notes when
-// each record was tried.
+// An outage is a handler that fails one record in a hundred while the outage lasts, and records each attempt.
 type outage struct {
 	every  int64 // 0 for none
 	over   time.Time
 	delays []time.Duration
 
 	mu      sync.Mutex
-	tried   map[string][]time.Time // by where a record was first: when it failed
+	tried   map[string][]time.Time // failure times, by the record's origin
 	handled map[string]bool
-	late    []time.Duration // how long after it was written each record was handled that never failed
+	late    []time.Duration // latencies of the records that never failed
 	early   []string
 }
 
@@ -55,8 +54,8 @@ func (o *outage) handle(ctx context.Context, r *kgo.Record) error {
 	return ctx.Err()
 }
 
-// isEarly says what is wrong with the time at which a record of a retry topic is tried. It may have been written
-// twice, so what counts is the failure for which this copy was written.
+// isEarly returns an error text if a record of a retry topic is attempted too early. The record may have been
+// written twice, so the delay counts from the failure that produced this copy.
 func (o *outage) isEarly(r *kgo.Record, failed []time.Time, now time.Time) string {
 	var attempts, due int64
 	for _, h := range r.Headers {
@@ -68,7 +67,7 @@ func (o *outage) isEarly(r *kgo.Record, failed []time.Time, now time.Time) strin
 		}
 	}
 	if attempts < 2 || int(attempts) > len(o.delays)+1 {
-		return fmt.Sprintf("says that it was tried %d times", attempts)
+		return fmt.Sprintf("reports %d attempts", attempts)
 	}
 	at := time.UnixMilli(due)
 	since := at.Add(-o.delays[attempts-2])
@@ -100,9 +99,8 @@ func (o *outage) awaitHandled(t *T, c *Cluster) {
 	})
 }
 
-// One record of a hundred fails for a minute and waits in retry topics. All others are handled as soon
-// as if none had failed.
-func TestRecordsThatFailMakeNoOtherLate(t *testing.T) {
+// One record in a hundred fails for a minute and waits in retry topics. The other records are not delayed.
+func TestFailingRecordsDelayNoOtherRecords(t *testing.T) {
 	late := map[int64][]time.Duration{}
 	for _, every := range []int64{0, 100} {
 		t.Run(fmt.Sprintf("one of %d fails", every), func(t *testing.T) {
@@ -117,26 +115,26 @@ func TestRecordsThatFailMakeNoOtherLate(t *testing.T) {
 				stop()
 				o.awaitHandled(t, c)
 				if every > 0 && len(o.tried) < 50 {
-					t.Errorf("only %d records failed", len(o.tried))
+					t.Errorf("%d records failed, want at least 50", len(o.tried))
 				}
 				slices.Sort(o.late)
 				middle, most, last := o.late[len(o.late)/2], o.late[len(o.late)*99/100], o.late[len(o.late)-1]
-				t.Logf("%d records that did not fail were late by %s in the middle, %s in 99 %%, %s at most; %d failed", len(o.late), middle, most, last, len(o.tried))
+				t.Logf("latency of %d records that did not fail: median %s, p99 %s, maximum %s; %d failed", len(o.late), middle, most, last, len(o.tried))
 				late[every] = []time.Duration{middle, most, last}
 			})
 		})
 	}
-	const write = 20 * time.Millisecond // in which the record before is written to its retry topic
+	const write = 20 * time.Millisecond // the time to write the previous record to its retry topic
 	for i, of := range []string{"in the middle", "in 99 %", "at most"} {
 		if without, with := late[0][i], late[100][i]; with > without+write {
-			t.Errorf("%s the others were late by %s, and by %s if none fails", of, with, without)
+			t.Errorf("%s the other records have a latency of %s, want about the %s without failures", of, with, without)
 		}
 	}
 }
 
-// Members die, come back and join while records wait for their time.
+// Members crash, restart and join while records wait for their retry delay.
 func TestRecordsInRetryTopicsAreNeitherLostNorEarly(t *testing.T) {
-	topics := map[string]int32{"t": 4} // KIP-848's coordinator does not hear here of topics that members create
+	topics := map[string]int32{"t": 4} // the simulated coordinator does not learn of topics that members create
 	for _, delay := range newOutage(0, 0).delays {
 		topics[fmt.Sprintf("t-g-retry-%d", delay.Milliseconds())] = 4
 	}
@@ -159,7 +157,7 @@ func TestRecordsInRetryTopicsAreNeitherLostNorEarly(t *testing.T) {
 		stop()
 		o.awaitHandled(t, c)
 		if len(o.early) > 0 {
-			t.Errorf("%d records were tried early, the first: %s", len(o.early), o.early[0])
+			t.Errorf("%d records were retried early, want 0; the first: %s", len(o.early), o.early[0])
 		}
 		t.Logf("%d records failed, %d of them more than once", len(o.tried), len(slices.DeleteFunc(slices.Collect(maps.Values(o.tried)), func(times []time.Time) bool { return len(times) == 1 })))
 	})

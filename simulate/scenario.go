@@ -15,41 +15,38 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/virtualtime"
 )
 
-// A Setup says what a scenario begins with. The zero value is one broker and the topic "t"
-// with 4 partitions.
+// A Setup is the initial state of a scenario. The zero value is one broker and the topic "t" with 4 partitions.
 type Setup struct {
-	Brokers int               // broker 0 coordinates at first
-	Topics  map[string]int32  // numbers of partitions
-	Config  map[string]string // of the brokers, such as group.max.size
+	Brokers int               // broker 0 is the initial coordinator
+	Topics  map[string]int32  // partition counts
+	Config  map[string]string // broker config, such as group.max.size
 	Seed    uint64
 
-	// Last is how many lines of the log a failure prints. Without it every line is logged
-	// as it comes.
+	// Last is the number of log lines that a failure prints. If it is 0, every line is logged immediately.
 	Last int
 }
 
 // coordinators is the process that TestMain starts.
 var coordinators *jvm
 
-// simulate runs a scenario by a clock of its own, with a cluster that Kafka's coordinators
-// are part of. Whatever happens in it, at the end no two members may have led a group, or
-// handled a partition, at the same time.
+// simulate runs a scenario in virtual time, on a cluster with Kafka's coordinators. It fails if two members lead a
+// group, or handle a partition, at the same time.
 func simulate(t *testing.T, setup Setup, scenario func(t *T, c *Cluster)) {
 	t.Helper()
 	setup.Brokers = max(setup.Brokers, 1)
 	if setup.Topics == nil {
 		setup.Topics = map[string]int32{"t": 4}
 	}
-	runtime.GC() // none runs in a seeded scenario, whose order it would change
+	runtime.GC() // seeded runs disable the collector, which would change the scheduling
 	from := realTime()
-	cryptotest.SetGlobalRandom(t, setup.Seed) // for the ids of topics and of KIP-848 members
+	cryptotest.SetGlobalRandom(t, setup.Seed) // for topic IDs and KIP-848 member IDs
 	virtualtime.Test(t, "`make simulate`, or `simulate/test.sh -run NAME`", func(real *testing.T) {
-		seedChance(setup.Seed)
+		seedRuntime(setup.Seed)
 		t := &T{T: real, all: fnv.New64a(), began: time.Now(), last: setup.Last}
 		c := newCluster(t, coordinators, setup)
 		real.Cleanup(func() {
 			virtual, took := time.Since(t.began), realTime()-from
-			t.Logf("%s took %s, a %.0fth of it", virtual.Round(time.Second), took.Round(time.Millisecond), virtual.Seconds()/took.Seconds())
+			t.Logf("simulated %s in %s, %.0f times faster", virtual.Round(time.Second), took.Round(time.Millisecond), virtual.Seconds()/took.Seconds())
 		})
 		real.Cleanup(c.close)
 		real.Cleanup(c.heal)
@@ -57,7 +54,7 @@ func simulate(t *testing.T, setup Setup, scenario func(t *T, c *Cluster)) {
 	})
 }
 
-// A T is the testing.T of a scenario: its log begins with the virtual time.
+// A T is the testing.T of a scenario. It prefixes log lines with the virtual time.
 type T struct {
 	*testing.T
 	began time.Time
@@ -69,7 +66,7 @@ type T struct {
 	all    hash.Hash // of all lines
 }
 
-// Logf logs what happened, and when.
+// Logf logs a line with the virtual time.
 func (t *T) Logf(format string, args ...any) {
 	line := fmt.Sprintf("%10s  %s\n", time.Since(t.began).Round(time.Millisecond), fmt.Sprintf(format, args...))
 	if t.last == 0 {
@@ -85,7 +82,7 @@ func (t *T) Logf(format string, args ...any) {
 	t.lines = append(t.lines, line)
 }
 
-// Errorf says what is wrong, and when it was found.
+// Errorf fails the scenario, and logs the failure with the virtual time.
 func (t *T) Errorf(format string, args ...any) {
 	t.mu.Lock()
 	before := t.failed

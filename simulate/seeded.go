@@ -4,9 +4,9 @@ package simulate
 
 import _ "unsafe"
 
-// chance is the state of all that is random in a bubble, in the runtime that seeded.sh makes.
+// randomState is the source of all randomness in a synctest bubble, in the runtime that seeded.sh builds.
 //
-//go:linkname chance runtime.simState
-var chance uint64
+//go:linkname randomState runtime.simState
+var randomState uint64
 
-func seedChance(seed uint64) { chance = seed }
+func seedRuntime(seed uint64) { randomState = seed }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Makes a copy of Go's runtime in which a seed decides what is left to chance in a bubble:
-# select, the order of maps, math/rand, and timers of the same time. It prints the overlay
-# for `go build -overlay`, and fails where this version of Go has other lines than it edits.
+# Makes a copy of Go's runtime in which a seed determines all randomness in a synctest bubble:
+# select, map order, math/rand, and the order of simultaneous timers. It prints the overlay for
+# `go build -overlay`, and fails if this version of Go lacks a line that it edits.
 set -euo pipefail
 source=$(go env GOROOT)/src
 folder=$1/runtime-$(cat "$(go env GOROOT)/VERSION" "$0" | sha256sum | cut -c1-12)
@@ -11,7 +11,7 @@ if [ -e "$folder/overlay.json" ]; then
 fi
 rm -rf "$folder" && mkdir -p "$folder"/{runtime,context}
 
-# edit FILE OLD NEW replaces the only place that has OLD.
+# edit FILE OLD NEW replaces the only occurrence of OLD.
 edit() {
   [ -e "$folder/$1" ] || cp "$source/$1" "$folder/$1"
   local text
@@ -30,10 +30,10 @@ edit runtime/rand.go 'func rand() uint64 {' 'func rand() uint64 {
 	}'
 edit runtime/select.go 'cheaprandn(uint32(norder + 1))' 'simRandn(uint32(norder + 1))'
 edit runtime/time.go 't.rand = cheaprand()' 't.rand = uint32(simRand())'
-# Nobody is interrupted, nor overtaken by what the runtime does in the background.
+# No goroutine is preempted, or overtaken by the runtime's background goroutines.
 edit runtime/proc.go 'newm(sysmon, nil, -1)' ''
 edit runtime/proc.go 'runqput(mp.p.ptr(), gp, next)' 'runqput(mp.p.ptr(), gp, next && gp.bubble != nil)'
-# A context ends its children by their age. In their map they lie by their addresses, which no seed decides.
+# A context cancels its children in creation order. Their map order depends on addresses, which are not seeded.
 edit context/context.go '"sync/atomic"' '"sync/atomic"; "maps"; "slices"'
 edit context/context.go 'children map[canceler]struct{}' 'born int; children map[canceler]int'
 edit context/context.go 'make(map[canceler]struct{})' 'make(map[canceler]int)'
@@ -43,24 +43,24 @@ edit context/context.go 'for child := range c.children {' 'var children []cancel
 		children = slices.SortedFunc(maps.Keys(c.children), func(a, b canceler) int { return c.children[a] - c.children[b] })
 	}
 	for _, child := range children {'
-# select goes through its channels by their age too, because it starts their timers in that order.
+# select also orders its channels by creation, because it starts their timers in that order.
 edit runtime/chan.go 'lock mutex' 'lock mutex; born uintptr'
 edit runtime/chan.go 'c.dataqsiz = uint(size)' 'c.dataqsiz = uint(size); c.born = atomic.Xadduintptr(&simChannels, 1)'
 edit runtime/select.go 'return uintptr(unsafe.Pointer(c))' 'return c.born'
-# A lock goes to whoever waited for it for a millisecond, which has to be no matter of real time.
+# A mutex enters starvation mode after a millisecond, which must not depend on real time.
 edit runtime/sema.go 'func internal_sync_nanotime() int64 {' 'func internal_sync_nanotime() int64 {
 	if getg().bubble != nil {
 		return 1
 	}'
-# The clock goes on also while somebody waits for a lock that is held over a request.
+# Virtual time also advances while a goroutine waits for a mutex that is held during a request.
 edit runtime/runtime2.go 'isIdleInSynctest = [len(waitReasonStrings)]bool{' 'isIdleInSynctest = [len(waitReasonStrings)]bool{
 	waitReasonSyncMutexLock:    true,
 	waitReasonSyncRWMutexLock:  true,
 	waitReasonSyncRWMutexRLock: true,'
-# Not for the seed but for speed: most goroutines need more stack than they begin with, and without a
-# collector nobody learns how much.
+# For speed: most goroutines outgrow their initial stack, and without a collector the runtime does not
+# adapt that size.
 edit runtime/stack.go 'startingStackSize uint32 = fixedStack' 'startingStackSize uint32 = 16 * fixedStack'
-# All memory is new without a collector, and in small pages the kernel takes long to hand it out.
+# For speed: without a collector all memory is new, and small pages are slow to fault in.
 edit runtime/mem_linux.go '// Disable huge pages if the GODEBUG for it is set.' 'sysHugePageOS(v, n)'
 
 cat >>"$folder/runtime/rand.go" <<'END'

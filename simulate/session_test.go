@@ -11,8 +11,8 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// A member was cut off for longer than its session and lost its partitions. It comes back
-// while the coordinator, which was started again, loads the group and answers each heartbeat as if all were well.
+// A member was cut off for longer than its session and lost its partitions. It reconnects while the restarted
+// coordinator is loading the group, and so accepts every heartbeat.
 func TestALoadingCoordinatorAcknowledgesAnybody(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		cfg := member.Config{Client: []kgo.Opt{kgo.SessionTimeout(6 * time.Second), kgo.HeartbeatInterval(time.Second)}}
@@ -50,7 +50,7 @@ func TestTheSessionTimeoutIsLowered(t *testing.T) {
 	})
 }
 
-// Brokers on which KIP-848 is off say what its session timeout would be all the same.
+// Brokers with KIP-848 disabled still report its session timeout.
 func TestTheSessionTimeoutOfAMemberThatFellBack(t *testing.T) {
 	simulate(t, Setup{
 		Config: map[string]string{"group.coordinator.rebalance.protocols": "classic"},
@@ -72,14 +72,14 @@ func TestTheSessionTimeoutOfAMemberThatFellBack(t *testing.T) {
 	})
 }
 
-// A KIP-848 member is put out a rebalance timeout after the coordinator first wanted partitions back, however
-// many heartbeats it has sent since. It is cut off before it can say that it gave them up.
-func TestAMemberThatOwesPartitionsIsCutOff(t *testing.T) {
+// A KIP-848 member is evicted one rebalance timeout after the coordinator requested a revocation, regardless of
+// its heartbeats. It is cut off before it can acknowledge the revocation.
+func TestAMemberIsCutOffWhileItRevokes(t *testing.T) {
 	for name, trouble := range map[string]func(*Cluster){
 		"as it drains them": func(c *Cluster) {
 			time.Sleep(20 * time.Second)
 		},
-		"before it hears of it, because writes time out": func(c *Cluster) {
+		"before it learns of the revocation, because writes time out": func(c *Cluster) {
 			c.SlowReplication(8 * time.Second)
 			time.Sleep(45 * time.Second)
 			c.SlowReplication(0)
@@ -100,20 +100,20 @@ func TestAMemberThatOwesPartitionsIsCutOff(t *testing.T) {
 				b := c.Host("b").Join(cfg, Work(time.Second))
 				trouble(c)
 				if fenced := a.Events(member.EventFenced); len(fenced) > 0 {
-					t.Errorf("a stopped long before it could be put out: %v", fenced)
+					t.Errorf("a was fenced (%v), want it to continue until it could be evicted", fenced)
 				}
 				a.host.Cut(3 * time.Minute)
 				time.Sleep(2 * time.Minute)
 				if has := len(b.Partitions()); has != 4 {
-					t.Errorf("b has %d of 4 partitions", has)
+					t.Errorf("b has %d partitions, want 4", has)
 				}
 			})
 		})
 	}
 }
 
-// Who gives partitions back in time, or has a few heartbeats time out, goes on with the others.
-func TestAMemberThatOwesNothingGoesOn(t *testing.T) {
+// A member that revokes in time, or has a few heartbeats time out, keeps its other partitions.
+func TestAMemberThatRevokesInTimeIsNotFenced(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		cfg := member.Config{GroupProtocol: member.ConsumerProtocol, DrainTimeout: 20 * time.Second}
 		c.Produce("t", time.Second)
@@ -128,13 +128,13 @@ func TestAMemberThatOwesNothingGoesOn(t *testing.T) {
 		c.SlowReplication(0)
 		time.Sleep(2 * time.Minute)
 		if fenced := a.Events(member.EventFenced); len(fenced) > 0 || len(a.Partitions()) != 1 {
-			t.Errorf("a has %d partitions, not 1, or was fenced: %v", len(a.Partitions()), fenced)
+			t.Errorf("a has %d partitions and the fenced events %v, want 1 and none", len(a.Partitions()), fenced)
 		}
 	})
 }
 
-// One assignment follows the other, each with a drain, and the members look at their lease less
-// often than the brokers have them send heartbeats.
+// Assignments follow each other, each with a drain, and the members check their lease less often than they send
+// heartbeats.
 func TestAssignmentsInARowFenceNobody(t *testing.T) {
 	for _, interval := range []time.Duration{3 * time.Second, 10 * time.Second, 15 * time.Second} {
 		t.Run(interval.String(), func(t *testing.T) {
@@ -150,7 +150,7 @@ func TestAssignmentsInARowFenceNobody(t *testing.T) {
 				time.Sleep(time.Minute)
 				for _, m := range members {
 					if fenced := m.Events(member.EventFenced); len(fenced) > 0 {
-						t.Errorf("%s was fenced: %v", m.host.Name, fenced)
+						t.Errorf("%s got the fenced events %v, want none", m.host.Name, fenced)
 					}
 				}
 			})

@@ -9,17 +9,17 @@ import (
 	"time"
 )
 
-// A socket is a client's end of a connection. As with TCP, and unlike net.Pipe, what is written or
-// arrives is buffered, so that a request costs few switches between goroutines.
+// A socket is a client's end of a connection. Like TCP, and unlike net.Pipe, it buffers both directions, so that a
+// request needs few goroutine switches.
 type socket struct {
-	up *queue // gets each request that is complete
+	up *queue // receives each complete request
 
 	mu       sync.Mutex
-	changed  sync.Cond // whatever Read looks at
-	out      []byte    // the begin of a request that is not complete
-	in       []byte    // arrived, and not read yet
+	changed  sync.Cond // signals any change that affects Read
+	out      []byte    // the start of an incomplete request
+	in       []byte    // received, but not read yet
 	closed   bool      // by the client
-	ended    bool      // by the network: no more arrives
+	ended    bool      // by the network: no more data arrives
 	deadline time.Time // of Read, or zero
 	timer    *time.Timer
 }
@@ -68,7 +68,7 @@ func (s *socket) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// arrive hands the client a response.
+// arrive delivers a response to the client.
 func (s *socket) arrive(frame []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -79,7 +79,7 @@ func (s *socket) arrive(frame []byte) {
 	s.changed.Broadcast()
 }
 
-// end has the client read no more than what arrived.
+// end lets the client read the buffered data, but no more.
 func (s *socket) end() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -87,7 +87,7 @@ func (s *socket) end() {
 	s.changed.Broadcast()
 }
 
-// Close is the client's. What it sent before still gets to the broker.
+// Close closes the client's end. Requests that were already sent still reach the broker.
 func (s *socket) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -125,7 +125,7 @@ func (*socket) SetWriteDeadline(time.Time) error { return nil } // Write never w
 func (*socket) LocalAddr() net.Addr              { return &net.TCPAddr{} }
 func (*socket) RemoteAddr() net.Addr             { return &net.TCPAddr{} }
 
-// A queue holds what is on its way in one direction.
+// A queue holds the packets in flight in one direction.
 type queue struct {
 	mu      sync.Mutex
 	changed sync.Cond
@@ -151,7 +151,7 @@ func (q *queue) push(frame []byte) {
 	q.changed.Signal()
 }
 
-// close lets what is in the queue be taken, and no more come.
+// close rejects further packets. Queued packets can still be read.
 func (q *queue) close() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -159,7 +159,7 @@ func (q *queue) close() {
 	q.changed.Signal()
 }
 
-// next waits for a packet, and reports whether there is one before the queue is closed.
+// next waits for a packet. It returns false if the queue is closed and empty.
 func (q *queue) next() (packet, bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -9,7 +9,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// The only member of a group is static, and goes over from KIP-848 to the classic protocol.
+// The only member of a group is static, and switches from KIP-848 to the classic protocol.
 func TestTheOnlyMemberGoesBackToTheClassicProtocol(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		instance := []kgo.Opt{kgo.InstanceID("i")}
@@ -19,13 +19,13 @@ func TestTheOnlyMemberGoesBackToTheClassicProtocol(t *testing.T) {
 		m = c.Host("after").Join(member.Config{Client: instance}, nil)
 		time.Sleep(10 * time.Second)
 		if !m.Leading() {
-			t.Errorf("10 s later it should lead: it is %s", m.State())
+			t.Errorf("the member is %s 10 s later, want it to lead", m.State())
 		}
 	})
 }
 
-// The last member that spoke KIP-848 comes back by the classic protocol as a client that cares for
-// no leader. The member of groupkit that was there before finds out within two sessions.
+// The last KIP-848 member restarts on the classic protocol, as a client that does not check for a leader. The
+// existing groupkit member notices within two sessions.
 func TestAnotherClientIsTheLastToGoBackToTheClassicProtocol(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		m := c.Host("groupkit").Join(member.Config{}, nil)
@@ -37,12 +37,12 @@ func TestAnotherClientIsTheLastToGoBackToTheClassicProtocol(t *testing.T) {
 		defer last.Close()
 		time.Sleep(2 * time.Minute)
 		if m.State() == member.StateLeaderless {
-			t.Error("two minutes later nobody leads")
+			t.Error("the member is leaderless two minutes later, want a leader")
 		}
 	})
 }
 
-// The restart of a static member that follows calls no round.
+// The restart of a static follower triggers no rebalance.
 func TestAStaticFollowerRestarts(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		static := func(instance string) *Member {
@@ -53,8 +53,8 @@ func TestAStaticFollowerRestarts(t *testing.T) {
 		before := len(leader.Events(member.EventElected))
 		shut(t, follower)
 		static("b")
-		if rounds := len(leader.Events(member.EventElected)) - before; rounds > 0 {
-			t.Errorf("its restart called %d rounds", rounds)
+		if rebalances := len(leader.Events(member.EventElected)) - before; rebalances > 0 {
+			t.Errorf("the restart triggered %d rebalances, want 0", rebalances)
 		}
 	})
 }

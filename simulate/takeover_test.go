@@ -16,8 +16,8 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// A member that hears nothing does not hear either that a round began, in which the
-// coordinator puts it out long before its session ends.
+// A disconnected member does not learn of a rebalance, in which the coordinator evicts it long before its session
+// expires.
 func TestATermEndsBeforeAShortRebalanceTimeout(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		short := []kgo.Opt{kgo.SessionTimeout(25 * time.Second), kgo.RebalanceTimeout(3 * time.Second)}
@@ -28,16 +28,16 @@ func TestATermEndsBeforeAShortRebalanceTimeout(t *testing.T) {
 		cut := time.Now()
 		awaitLeader(t, c.Host("b").Hook(member.HooksConfig{}, short...))
 		if took := time.Since(cut); took > 10*time.Second {
-			t.Errorf("the next leader began after %s: the rebalance timeout did not put the former one out", took)
+			t.Errorf("the next leader began after %s, want the rebalance timeout to evict the former leader within 10 s", took)
 		}
 		if why := lastOf(former, member.EventResigned).Err; !errors.Is(why, member.ErrLeaseExpired) {
-			t.Errorf("the term ended because of %v", why)
+			t.Errorf("the term ended with %v, want ErrLeaseExpired", why)
 		}
 	})
 }
 
-// The former leader is cut off when it is replaced, so it does not hear of that. TakeoverDelay
-// has its successor wait until the lease of the former leader is over.
+// The former leader is cut off, so it does not learn that it was replaced. TakeoverDelay makes the successor wait
+// until the former leader's lease has expired.
 func TestASuccessorWaitsForALeaseThatItCannotSee(t *testing.T) {
 	const session = 10 * time.Second
 	for name, replaced := range map[string]struct {
@@ -62,7 +62,7 @@ func TestASuccessorWaitsForALeaseThatItCannotSee(t *testing.T) {
 					return len(successor.Events(member.EventElected)) > 0, string(successor.State())
 				})
 				if !former.Leading() || successor.Leading() {
-					t.Errorf("the former leader does not know yet: it is %s, the successor is %s", former.State(), successor.State())
+					t.Errorf("the former leader is %s and the successor is %s, want only the former to lead", former.State(), successor.State())
 				}
 				awaitLeader(t, former, successor)
 				awaitLeader(t, successor)
@@ -83,12 +83,11 @@ func removeMember(t *T, c *Cluster, id string) {
 		err = kerr.ErrorForCode(left.ErrorCode)
 	}
 	if err != nil || len(left.Members) != 1 || left.Members[0].ErrorCode != 0 {
-		t.Fatalf("member %s cannot be removed: %v, %+v", id, err, left)
+		t.Fatalf("cannot remove member %s: %v, %+v", id, err, left)
 	}
 }
 
-// The client leaves the group before the hooks are closed, while the leader's work takes its
-// time to stop.
+// The client leaves the group before the hooks are closed, and Lead is slow to return.
 func TestASuccessorWaitsForWorkThatOutlastsTheMembership(t *testing.T) {
 	const session = 10 * time.Second
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
@@ -96,7 +95,7 @@ func TestASuccessorWaitsForWorkThatOutlastsTheMembership(t *testing.T) {
 		opts := []kgo.Opt{kgo.SessionTimeout(session), kgo.HeartbeatInterval(200 * time.Millisecond)}
 		former := c.Host("former").Hook(member.HooksConfig{TakeoverDelay: session, Lead: func(ctx context.Context, _ member.Term) error {
 			<-ctx.Done()
-			time.Sleep(session / 20) // the lease leaves twice that
+			time.Sleep(session / 20) // half of the lease's margin
 			now := time.Now()
 			stopped.Store(&now)
 			return nil
@@ -111,13 +110,13 @@ func TestASuccessorWaitsForWorkThatOutlastsTheMembership(t *testing.T) {
 			t.Errorf("the term began %s after the election, want %s", waited, session)
 		}
 		if at := stopped.Load(); at == nil || !at.Before(began) {
-			t.Errorf("the term began at %s, and the work of the former leader stopped at %s", began, at)
+			t.Errorf("the term began at %s, want it after the former leader stopped at %s", began, at)
 		}
 	})
 }
 
-// A member that speaks KIP-848 joins and leaves at once. The coordinator then names any member
-// as the leader, by the hashes of their ids, while the former leader is in the group as before.
+// A KIP-848 member joins and immediately leaves. The coordinator then picks a leader by the hashes of the member
+// IDs, although the former leader is still in the group.
 func TestTermsDoNotOverlapWhenTheCoordinatorNamesAnotherLeader(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		start := func(i int) *Hooked {
@@ -127,16 +126,16 @@ func TestTermsDoNotOverlapWhenTheCoordinatorNamesAnotherLeader(t *testing.T) {
 		awaitShare(t, c, members...)
 		for changes, visits := 0, 0; changes < 3; visits++ {
 			if visits == 200 {
-				t.Fatalf("the leader changed %d times only", changes)
+				t.Fatalf("the leader changed only %d times in 200 attempts, want more", changes)
 			}
 			former := awaitLeader(t, members...)
-			rounds := len(former.Events(member.EventAssigned))
+			rebalances := len(former.Events(member.EventAssigned))
 			if message, err := visitAs848(t, c); err != nil {
 				t.Fatal(err, message)
 			}
-			await(t, "a round goes by", func() (bool, string) {
+			await(t, "a rebalance completes", func() (bool, string) {
 				n := len(former.Events(member.EventAssigned))
-				return n > rounds, fmt.Sprint(n)
+				return n > rebalances, fmt.Sprint(n)
 			})
 			leader := awaitLeader(t, members...)
 			awaitShare(t, c, members...)
@@ -144,7 +143,7 @@ func TestTermsDoNotOverlapWhenTheCoordinatorNamesAnotherLeader(t *testing.T) {
 				changes++
 				continue
 			}
-			// With the same ids it would be the same again.
+			// The same member IDs would select the same leader again.
 			i := slices.Index(members, leader)
 			members[i].Close()
 			members[i].Client.Close()

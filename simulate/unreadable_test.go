@@ -13,8 +13,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// speaker is a balancer of kgo under another name, which sends other metadata than kgo's once
-// it is given some.
+// speaker is a kgo balancer under another name, whose subscription metadata can be overridden.
 type speaker struct {
 	kgo.GroupBalancer
 	name     string
@@ -39,13 +38,13 @@ func startSpeaker(c *Cluster, metadata []byte) (*kgo.Client, *speaker) {
 	return c.Host("speaker").Client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.Balancers(s)), s
 }
 
-// balanced are hooks of members that a speaker can be in a group with.
+// balanced configures members that can share a group with a speaker.
 var balanced = member.HooksConfig{Protocols: []member.Protocol{{Assignor: assign.Balanced{}}}}
 
-// With a leader of kgo's own nobody would have a partition for as long as a member stays whose
-// metadata cannot be decoded. The coordinator reads metadata too, and up to Kafka 4.3 completes no
-// round with a member whose topics or user data are not as long as they claim to be.
-func TestAMemberThatCannotBeReadStopsNobody(t *testing.T) {
+// Under a plain kgo leader, one member with undecodable metadata leaves the whole group without partitions. The
+// coordinator also decodes metadata: up to Kafka 4.3, it completes no rebalance if a member's topics or user data
+// are shorter than their length prefix.
+func TestAnUndecodableMemberDoesNotBlockTheGroup(t *testing.T) {
 	for name, metadata := range map[string][]byte{
 		"three bytes":                    {1, 2, 3},
 		"a million topics":               {0, 1, 0, 0x0f, 0x42, 0x40, 0, 0, 0, 0, 0, 0, 0, 0},
@@ -62,12 +61,12 @@ func TestAMemberThatCannotBeReadStopsNobody(t *testing.T) {
 				defer client.Close()
 				time.Sleep(time.Minute)
 				if isolated := leader.Events(member.EventIsolated); len(isolated) == 0 || isolated[0].Err == nil || isolated[0].Subject != firstOf(client) {
-					t.Errorf("an event should name the member that cannot be read: %v", isolated)
+					t.Errorf("got the events %v, want one that names the undecodable member", isolated)
 				}
 				if len(owned(leader)) != 2 || len(owned(other)) != 2 {
-					t.Errorf("the others should have 2 partitions each: %v and %v", owned(leader), owned(other))
+					t.Errorf("the other members have %v and %v, want 2 partitions each", owned(leader), owned(other))
 				}
-				// The group goes on without it: another member takes over what one leaves behind.
+				// The group continues without it: the partitions of a departed member are reassigned.
 				other.Close()
 				other.Client.Close()
 				awaitShare(t, c, leader)
@@ -83,7 +82,7 @@ func firstOf(client *kgo.Client) string {
 
 // A member claims partitions that do not exist, are out of range, or belong to another. The
 // claims are dropped, and it gets its share.
-func TestClaimsThatCannotHoldAreDropped(t *testing.T) {
+func TestInvalidOwnershipClaimsAreDropped(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		leader := c.Host("leader").Hook(balanced)
 		awaitLeader(t, leader)
@@ -95,23 +94,22 @@ func TestClaimsThatCannotHoldAreDropped(t *testing.T) {
 			o.Topic, o.Partitions = name, numbers
 			claims.OwnedPartitions = append(claims.OwnedPartitions, o)
 		}
-		client, _ := startSpeaker(c, claims.AppendTo(nil)) // which claims the same in each round
+		client, _ := startSpeaker(c, claims.AppendTo(nil)) // claims the same partitions in every rebalance
 		defer client.Close()
 		time.Sleep(time.Minute)
 		plan := lastOf(leader, member.EventPlanned).Plan.Assignment
 		if plan.Count(idOf(leader)) != 2 || plan.Count(firstOf(client)) != 2 {
-			t.Errorf("both should have 2 partitions: %v", plan)
+			t.Errorf("got the assignment %v, want 2 partitions each", plan)
 		}
 		if isolated := leader.Events(member.EventIsolated); len(isolated) > 0 {
-			t.Errorf("a member that can be read was isolated: %v", isolated)
+			t.Errorf("got the isolation events %v, want none for a decodable member", isolated)
 		}
 	})
 }
 
-// A member that has partitions turns unreadable. The others keep what they have in the same
-// round; what the member may still hold is withheld in that round, and the leader calls the
-// next, which gives it out.
-func TestAMemberThatTurnsUnreadableKeepsItsPartitionsForOneRound(t *testing.T) {
+// The metadata of a member with partitions becomes undecodable. In that rebalance the other members keep their
+// partitions, and the member's partitions are withheld. The leader triggers a second rebalance to assign them.
+func TestAnUndecodableMemberKeepsItsPartitionsForOneRebalance(t *testing.T) {
 	simulate(t, Setup{Topics: map[string]int32{"t": 6}}, func(t *T, c *Cluster) {
 		leader := c.Host("leader").Hook(balanced)
 		awaitLeader(t, leader)
@@ -122,32 +120,32 @@ func TestAMemberThatTurnsUnreadableKeepsItsPartitionsForOneRound(t *testing.T) {
 		time.Sleep(time.Minute)
 		id, before := client.GroupMetadata()
 		if plan := lastOf(leader, member.EventPlanned); plan.Generation != before || plan.Plan.Assignment.Count(id) != 2 {
-			t.Fatalf("%s is in generation %d, and the last plan is %+v", id, before, plan)
+			t.Fatalf("%s is in generation %d and the last assignment is %+v, want the same generation and 2 partitions", id, before, plan)
 		}
 
 		speaker.metadata.Store(&[]byte{1, 2, 3})
 		client.ForceRebalance()
 		time.Sleep(time.Minute)
 		if len(owned(leader))+len(owned(other)) != 6 {
-			t.Errorf("the others should have all: %v and %v", owned(leader), owned(other))
+			t.Errorf("the other members have %v and %v, want all 6 partitions", owned(leader), owned(other))
 		}
 		planned := slices.DeleteFunc(leader.Events(member.EventPlanned), func(e member.Event) bool { return e.Generation <= before })
 		if len(planned) != 2 || planned[0].Generation != before+1 || planned[1].Generation != before+2 {
-			t.Fatalf("it took %d rounds, want two right after generation %d: %+v", len(planned), before, planned)
+			t.Fatalf("got %d rebalances, want two right after generation %d: %+v", len(planned), before, planned)
 		}
 		first, second := planned[0].Plan, planned[1].Plan
 		if len(first.Withheld) != 2 || first.Assignment.Count(id) != 0 || first.Assignment.Count(idOf(leader)) != 2 || first.Assignment.Count(idOf(other)) != 2 {
-			t.Errorf("the first plan should withhold what the member had: %+v", first)
+			t.Errorf("got the first assignment %+v, want it to withhold the member's partitions", first)
 		}
 		if len(second.Withheld) != 0 {
-			t.Errorf("the second plan should withhold nothing: %+v", second)
+			t.Errorf("got the second assignment %+v, want nothing withheld", second)
 		}
 		if isolated := leader.Events(member.EventIsolated); len(isolated) != 2 || isolated[0].Subject != id || isolated[0].Generation != before+1 || isolated[0].Err == nil {
-			t.Errorf("the events of the isolation are %+v", isolated)
+			t.Errorf("got the isolation events %+v, want the member to be isolated in the first rebalance", isolated)
 		}
 		for _, k := range []*Hooked{leader, other} {
 			if lost := k.Events(member.EventLost, member.EventFallback); len(lost) > 0 {
-				t.Errorf("the group did not go on: %+v", lost)
+				t.Errorf("got the events %+v, want no loss or fallback", lost)
 			}
 		}
 	})

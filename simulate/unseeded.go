@@ -2,4 +2,4 @@
 
 package simulate
 
-func seedChance(uint64) {} // the runtime is Go's own; see seeded.go
+func seedRuntime(uint64) {} // the runtime is unmodified; see seeded.go

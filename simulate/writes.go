@@ -12,8 +12,8 @@ import (
 // not retry.
 func (h *Host) RejectWrites(d time.Duration) { h.rejected.Hold(d) }
 
-// produce handles a Produce request of the host, and passes the records that were stored to c.onStored.
-// It returns nil if the cluster ends first.
+// produce handles a Produce request of the host, and passes the stored records to c.onStored. It returns nil if
+// the cluster closes first.
 func (h *Host) produce(kfake *kfakeConnection, frame []byte) []byte {
 	rejected := h.rejected.holds()
 	if !rejected && h.c.onStored == nil {

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Names the jars that the simulation runs on; build.sh has Maven copy them, once. -->
+<!-- The jars that the simulation needs; build.sh downloads them once with Maven. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>io.groupkit</groupId>
@@ -36,7 +36,7 @@
             </configuration>
           </execution>
           <execution>
-            <!-- Clients before and after the change of how a leader learns who owns what. -->
+            <!-- Clients before and after the change in how members report owned partitions. -->
             <id>older-clients</id>
             <phase>validate</phase>
             <goals><goal>copy</goal></goals>

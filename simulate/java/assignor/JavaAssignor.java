@@ -23,8 +23,8 @@ import org.apache.kafka.common.PartitionInfo;
 import org.apache.kafka.common.TopicPartition;
 
 /**
- * The CooperativeStickyAssignor of one Java consumer that subscribes to "t". It reads questions from
- * stdin and answers each on stdout, both behind their size; java_test.go is the rest of the consumer.
+ * The CooperativeStickyAssignor of one Java consumer that subscribes to "t". It reads requests from
+ * stdin and responds on stdout, both size-prefixed; java_test.go is the rest of the consumer.
  */
 public final class JavaAssignor {
     private static final byte SUBSCRIBE = 0; // int32 partitions that are owned... -> subscription
@@ -36,39 +36,39 @@ public final class JavaAssignor {
         var out = new DataOutputStream(new FileOutputStream(FileDescriptor.out));
         var assignor = new CooperativeStickyAssignor();
         while (true) {
-            ByteBuffer question;
+            ByteBuffer request;
             try {
-                question = ByteBuffer.wrap(in.readNBytes(in.readInt()));
+                request = ByteBuffer.wrap(in.readNBytes(in.readInt()));
             } catch (EOFException e) {
                 return;
             }
             var bytes = new ByteArrayOutputStream();
-            var answer = new DataOutputStream(bytes);
-            switch (question.get()) {
+            var response = new DataOutputStream(bytes);
+            switch (request.get()) {
                 case SUBSCRIBE -> {
                     List<TopicPartition> owned = new ArrayList<>();
-                    while (question.hasRemaining()) owned.add(new TopicPartition("t", question.getInt()));
+                    while (request.hasRemaining()) owned.add(new TopicPartition("t", request.getInt()));
                     var subscription = new Subscription(List.of("t"), assignor.subscriptionUserData(Set.of("t")), owned);
-                    write(answer, ConsumerProtocol.serializeSubscription(subscription));
+                    write(response, ConsumerProtocol.serializeSubscription(subscription));
                 }
                 case ASSIGN -> {
-                    var cluster = cluster(question.getInt());
+                    var cluster = cluster(request.getInt());
                     var subscriptions = new TreeMap<String, Subscription>();
-                    while (question.hasRemaining()) {
-                        var member = new String(read(question), StandardCharsets.UTF_8);
-                        subscriptions.put(member, ConsumerProtocol.deserializeSubscription(ByteBuffer.wrap(read(question))));
+                    while (request.hasRemaining()) {
+                        var member = new String(read(request), StandardCharsets.UTF_8);
+                        subscriptions.put(member, ConsumerProtocol.deserializeSubscription(ByteBuffer.wrap(read(request))));
                     }
                     var plan = new TreeMap<>(assignor.assign(cluster, new GroupSubscription(subscriptions)).groupAssignment());
                     for (var entry : plan.entrySet()) {
-                        write(answer, ByteBuffer.wrap(entry.getKey().getBytes(StandardCharsets.UTF_8)));
-                        write(answer, ConsumerProtocol.serializeAssignment(entry.getValue()));
+                        write(response, ByteBuffer.wrap(entry.getKey().getBytes(StandardCharsets.UTF_8)));
+                        write(response, ConsumerProtocol.serializeAssignment(entry.getValue()));
                     }
                 }
                 case ADOPT -> {
-                    int generation = question.getInt();
-                    Assignment assignment = ConsumerProtocol.deserializeAssignment(ByteBuffer.wrap(read(question)));
+                    int generation = request.getInt();
+                    Assignment assignment = ConsumerProtocol.deserializeAssignment(ByteBuffer.wrap(read(request)));
                     assignor.onAssignment(assignment, new ConsumerGroupMetadata("g", generation, "", Optional.empty()));
-                    for (var partition : assignment.partitions()) answer.writeInt(partition.partition());
+                    for (var partition : assignment.partitions()) response.writeInt(partition.partition());
                 }
                 default -> throw new IllegalArgumentException();
             }
@@ -86,14 +86,14 @@ public final class JavaAssignor {
         return new Cluster("simulated", List.of(node), topic, Set.of(), Set.of());
     }
 
-    private static byte[] read(ByteBuffer question) {
-        var bytes = new byte[question.getInt()];
-        question.get(bytes);
+    private static byte[] read(ByteBuffer request) {
+        var bytes = new byte[request.getInt()];
+        request.get(bytes);
         return bytes;
     }
 
-    private static void write(DataOutputStream answer, ByteBuffer bytes) throws Exception {
-        answer.writeInt(bytes.remaining());
-        answer.write(bytes.array(), bytes.arrayOffset() + bytes.position(), bytes.remaining());
+    private static void write(DataOutputStream response, ByteBuffer bytes) throws Exception {
+        response.writeInt(bytes.remaining());
+        response.write(bytes.array(), bytes.arrayOffset() + bytes.position(), bytes.remaining());
     }
 }

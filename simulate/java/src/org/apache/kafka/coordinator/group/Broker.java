@@ -38,17 +38,17 @@ import org.apache.kafka.image.MetadataImage;
 import org.apache.kafka.image.MetadataProvenance;
 import org.apache.kafka.server.share.persister.NoOpStatePersister;
 
-/** The part of a broker that coordinates groups: Kafka's GroupCoordinatorService, and what it needs around it. */
+/** The part of a broker that coordinates groups: Kafka's GroupCoordinatorService, and its dependencies. */
 final class Broker {
     final int id;
     final GroupCoordinatorService service;
-    private final boolean speaksKIP848;
+    private final boolean supportsKIP848;
     private final Map<Uuid, String> topics = new HashMap<>();
     private MetadataImage metadata = MetadataImage.EMPTY;
 
     Broker(int id, VirtualClock clock, VirtualTimer timers, OffsetsLog log, Map<String, String> properties) {
         this.id = id;
-        speaksKIP848 = List.of(properties.getOrDefault("group.coordinator.rebalance.protocols", "consumer").split(","))
+        supportsKIP848 = List.of(properties.getOrDefault("group.coordinator.rebalance.protocols", "consumer").split(","))
             .contains("consumer");
         var config = GroupCoordinatorConfig.fromProps(properties);
         var shares = ShareGroupConfig.fromProps(properties);
@@ -92,7 +92,7 @@ final class Broker {
         service.onResignation(0, OptionalInt.of(epoch));
     }
 
-    /** Tells the coordinator of a topic that is new, or has more partitions than before. */
+    /** Notifies the coordinator of a new topic, or of added partitions. */
     void setTopic(String name, Uuid topic, int partitions) {
         var delta = new MetadataDelta.Builder().setImage(metadata).build();
         var known = metadata.topics().getTopic(topic);
@@ -126,7 +126,7 @@ final class Broker {
             return service.heartbeat(context, r.data()).thenApply(HeartbeatResponse::new);
         if (request instanceof LeaveGroupRequest r)
             return service.leaveGroup(context, r.normalizedData()).thenApply(data -> new LeaveGroupResponse(data, version));
-        if (!speaksKIP848 && (request instanceof ConsumerGroupHeartbeatRequest || request instanceof ConsumerGroupDescribeRequest))
+        if (!supportsKIP848 && (request instanceof ConsumerGroupHeartbeatRequest || request instanceof ConsumerGroupDescribeRequest))
             return CompletableFuture.failedFuture(Errors.UNSUPPORTED_VERSION.exception());
         if (request instanceof ConsumerGroupHeartbeatRequest r)
             return service.consumerGroupHeartbeat(context, r.data()).thenApply(ConsumerGroupHeartbeatResponse::new);

@@ -33,7 +33,7 @@ final class OffsetsLog {
     private final VirtualClock clock;
     private final VirtualTimer timers;
     private final Map<ByteBuffer, Written> cleaned = new LinkedHashMap<>(); // the newest record of each key
-    private final List<Written> active = new ArrayList<>(); // the segment that is written to, which has all records
+    private final List<Written> active = new ArrayList<>(); // the active segment, which is not compacted
     private final LogConfig config = new LogConfig(Map.of());
     private final Map<Integer, Replica> replicas = new HashMap<>(); // by broker
     private long end;
@@ -48,7 +48,7 @@ final class OffsetsLog {
         this.timers = timers;
     }
 
-    /** Begins a new segment, and keeps of the last one what Kafka's log cleaner does. */
+    /** Starts a new segment, and compacts the last one as Kafka's log cleaner does. */
     private void clean() {
         for (var record : active) {
             cleaned.remove(record.key);
@@ -77,13 +77,13 @@ final class OffsetsLog {
         return end;
     }
 
-    /** Makes a broker the leader, which takes so long to read the log. */
+    /** Makes a broker the leader, and sets how long it takes to load the log. */
     void lead(int broker, int loadingMs) {
         this.leader = broker;
         this.loadingMs = loadingMs;
     }
 
-    /** Has the coordinators answer what waited for a write to be replicated, unless that takes its time. */
+    /** Completes the requests that wait for replication, unless replication is delayed. */
     void replicate() {
         while (replicationDelay == 0 && replicated < end) replicateTo(end);
     }
@@ -98,7 +98,7 @@ final class OffsetsLog {
         return replicas.computeIfAbsent(broker, Replica::new);
     }
 
-    /** The log as one broker has it. */
+    /** One broker's replica of the log. */
     final class Replica implements PartitionWriter, CoordinatorLoader<CoordinatorRecord> {
         private final int broker;
         private final Set<Listener> listeners = new LinkedHashSet<>();
@@ -130,7 +130,7 @@ final class OffsetsLog {
         @Override
         public long append(TopicPartition partition, VerificationGuard guard, MemoryRecords records, short version) {
             if (broker != leader) throw new NotLeaderOrFollowerException();
-            // The coordinator uses the buffer again.
+            // The coordinator reuses the buffer.
             var copy = ByteBuffer.allocate(records.sizeInBytes()).put(records.buffer().duplicate()).flip();
             int first = active.size();
             for (var record : MemoryRecords.readableRecords(copy).records())
@@ -142,7 +142,7 @@ final class OffsetsLog {
             return end;
         }
 
-        /** Reads the log, which takes a while. A broker that loses the lead meanwhile never gets to the end. */
+        /** Loads the log after a delay. If the broker loses the leadership meanwhile, loading never completes. */
         @Override
         public CompletableFuture<LoadSummary> load(TopicPartition partition, CoordinatorPlayback<CoordinatorRecord> to) {
             var loaded = new CompletableFuture<LoadSummary>();
@@ -156,7 +156,7 @@ final class OffsetsLog {
                         var value = record.value == null ? null : record.value.duplicate();
                         to.replay(record.offset, -1, (short) -1, serde.deserialize(record.key.duplicate(), value));
                     }
-                if (end > 0) { // a coordinator refuses to be told that it stays at 0
+                if (end > 0) { // a coordinator rejects an update to offset 0
                     to.updateLastWrittenOffset(end);
                     to.updateLastCommittedOffset(end);
                     replicated = end;
@@ -174,7 +174,7 @@ final class OffsetsLog {
 
         @Override
         public CompletableFuture<Void> deleteRecords(TopicPartition partition, long beforeOffset) {
-            return CompletableFuture.completedFuture(null); // the log keeps all
+            return CompletableFuture.completedFuture(null); // no records are deleted
         }
 
         @Override

@@ -8,7 +8,7 @@ import java.util.concurrent.TimeUnit;
 import org.apache.kafka.coordinator.common.runtime.CoordinatorEvent;
 import org.apache.kafka.coordinator.common.runtime.CoordinatorEventProcessor;
 
-/** Runs on the calling thread what a broker has threads for. */
+/** Replaces a broker's thread pools with the calling thread. */
 final class SameThread {
     private SameThread() { }
 

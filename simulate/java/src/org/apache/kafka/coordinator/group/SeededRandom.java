@@ -14,9 +14,9 @@ public final class SeededRandom extends Provider {
         put("SecureRandom.Seeded", Source.class.getName());
     }
 
-    /** Has Set.of and Map.of iterate in the same order each time, which Java chooses when it starts. */
+    /** Fixes the iteration order of Set.of and Map.of, which Java randomizes at startup. */
     static void fixOrderOfImmutableCollections() throws ReflectiveOperationException {
-        var type = Class.forName("sun.misc.Unsafe"); // named here, the compiler would warn of it
+        var type = Class.forName("sun.misc.Unsafe"); // a direct reference causes a compiler warning
         var instance = type.getDeclaredField("theUnsafe");
         instance.setAccessible(true);
         var unsafe = instance.get(null);
@@ -31,7 +31,7 @@ public final class SeededRandom extends Provider {
         }
     }
 
-    /** What java.security makes by its name. */
+    /** The implementation, which java.security instantiates by name. */
     public static final class Source extends SecureRandomSpi {
         @Override
         protected void engineSetSeed(byte[] seed) { }

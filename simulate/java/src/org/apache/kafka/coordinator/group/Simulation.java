@@ -20,24 +20,24 @@ import java.util.Properties;
 import org.apache.kafka.common.Uuid;
 
 /**
- * Kafka's own group coordinators, one for each broker, by a clock that another process moves.
+ * Kafka's own group coordinators, one per broker, on a virtual clock that another process advances.
  *
- * <p>It reads messages from stdin and answers each on stdout. Everything happens on one thread, so
- * that the same messages bring the same answers.
+ * <p>It reads messages from stdin and replies to each on stdout. Everything runs on one thread, so the
+ * same messages produce the same replies.
  *
  * <pre>
- * message: int32 size, byte what, int64 now (ms), int32 token, body
- * answer:  int32 size, int64 when the next timer fires (ms, -1: none), byte whether the message
+ * message: int32 size, byte type, int64 now (ms), int32 token, body
+ * reply:   int32 size, int64 when the next timer fires (ms, -1: none), byte whether the message
  *          wrote to the log, byte whether it converted a classic group to KIP-848,
  *          [int32 token, int32 size, response]...
  * </pre>
  *
- * An answer holds the responses to all requests that were completed meanwhile, by their tokens.
+ * A reply holds the responses to all requests that have completed since the last, with their tokens.
  * The other side of this protocol is jvm.go.
  */
 public final class Simulation {
-    // What a message asks for, and its body.
-    private static final byte TICK = 0; // to fire timers that are due; none
+    // The message types, and their bodies.
+    private static final byte TICK = 0; // no body; fires the timers that are due
     private static final byte START = 1; // int64 seed, int32 brokers, [string name, string value]... of the config
     private static final byte REQUEST = 2; // int32 broker, the request as it is on the wire, without its size
     private static final byte TOPIC = 3; // string name, int64 int64 id, int32 partitions
@@ -48,7 +48,7 @@ public final class Simulation {
     public static void main(String[] arguments) throws Exception {
         var in = new DataInputStream(new BufferedInputStream(new FileInputStream(FileDescriptor.in)));
         var out = new DataOutputStream(new BufferedOutputStream(new FileOutputStream(FileDescriptor.out)));
-        System.setOut(System.err); // what libraries print must not get among the answers
+        System.setOut(System.err); // library output must not mix with the replies
         Security.insertProviderAt(new SeededRandom(), 1);
         SeededRandom.fixOrderOfImmutableCollections();
         Simulation simulation = null;
@@ -59,17 +59,17 @@ public final class Simulation {
             } catch (EOFException e) {
                 return; // the other process is done
             }
-            byte what = message.get();
+            byte type = message.get();
             long now = message.getLong();
             int token = message.getInt();
-            if (what == START) {
+            if (type == START) {
                 if (simulation != null) simulation.shutDown();
                 simulation = new Simulation(now, message);
             }
             simulation.advance(now);
             long end = simulation.log.end();
             int conversions = simulation.log.conversions;
-            simulation.take(what, token, message);
+            simulation.handle(type, token, message);
             boolean wrote = simulation.log.end() > end;
             simulation.log.replicate();
 
@@ -106,7 +106,7 @@ public final class Simulation {
         for (var broker : brokers) broker.service.shutdown();
     }
 
-    /** Moves the clock, and fires on the way each timer at its own time. */
+    /** Advances the clock, and fires each timer at its deadline. */
     private void advance(long now) {
         for (long next; (next = timers.next()) >= 0 && next <= now; ) {
             clock.moveTo(next);
@@ -116,8 +116,8 @@ public final class Simulation {
         clock.moveTo(now);
     }
 
-    private void take(byte what, int token, ByteBuffer body) {
-        switch (what) {
+    private void handle(byte type, int token, ByteBuffer body) {
+        switch (type) {
             case TICK, START -> { }
             case REQUEST -> brokers.get(body.getInt()).handle(body, response -> respond(token, response));
             case TOPIC -> {
@@ -134,11 +134,11 @@ public final class Simulation {
                 config.putAll(properties(body));
                 for (var broker : brokers) broker.service.updateGroupConfig(group, config);
             }
-            default -> throw new IllegalArgumentException("message " + what);
+            default -> throw new IllegalArgumentException("unknown message type " + type);
         }
     }
 
-    /** Makes another broker the coordinator of all groups, or the same one anew. */
+    /** Makes a broker the coordinator of all groups. The current coordinator reloads them. */
     private void move(int to, int loadingMs) {
         brokers.get(coordinator).resign(++epoch);
         coordinator = to;

@@ -3,7 +3,7 @@ package org.apache.kafka.coordinator.group;
 import java.util.function.Supplier;
 import org.apache.kafka.common.utils.Time;
 
-/** The time that the other process tells. */
+/** The virtual time, which the Go process sets. */
 final class VirtualClock implements Time {
     private long now;
 

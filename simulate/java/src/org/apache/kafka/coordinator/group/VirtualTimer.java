@@ -6,7 +6,7 @@ import org.apache.kafka.server.util.timer.Timer;
 import org.apache.kafka.server.util.timer.TimerTask;
 import org.apache.kafka.server.util.timer.TimerTaskEntry;
 
-/** The timers of all coordinators. Those of the same millisecond fire in the order in which they were set. */
+/** The timers of all coordinators. Timers with the same deadline fire in the order in which they were set. */
 final class VirtualTimer implements Timer {
     private record Entry(long at, long number, TimerTaskEntry task) { }
 
@@ -25,7 +25,7 @@ final class VirtualTimer implements Timer {
         queue.add(new Entry(at, added++, new TimerTaskEntry(task, at)));
     }
 
-    /** Runs something after so many milliseconds. */
+    /** Runs a task after a delay in milliseconds. */
     void after(long ms, Runnable run) {
         add(new TimerTask(ms) {
             @Override
@@ -56,5 +56,5 @@ final class VirtualTimer implements Timer {
     }
 
     @Override
-    public void close() { } // one coordinator that shuts down leaves the timers of the others
+    public void close() { } // shared, so one coordinator must not cancel the timers of the others
 }

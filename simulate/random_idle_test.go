@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 )
 
-// checkRest stops the faults and, once the group is live, the producer. Then the leader has to stay, no
-// rebalances may happen, and all records have to be committed.
-func (w *walk) checkRest(stopProducing func()) {
+// checkIdle stops the faults and, once the group is live, the producer. Then the leader must not change, no
+// rebalance may happen, and all records must be committed.
+func (w *randomRun) checkIdle(stopProducing func()) {
 	w.stopFaults()
 	stopped := time.Now()
 	w.checkLiveness()
@@ -36,7 +36,7 @@ func (w *walk) checkRest(stopProducing func()) {
 	w.mu.Unlock()
 	for range 2 {
 		if problem := w.leaderProblem(); problem != "" {
-			w.t.Errorf("%s after the last fault %s", w.rest, problem)
+			w.t.Errorf("%s after the last fault, %s", w.rest, problem)
 		}
 		w.watch(time.Minute)
 	}
@@ -44,17 +44,17 @@ func (w *walk) checkRest(stopProducing func()) {
 	joins = w.joins - joins
 	w.mu.Unlock()
 	if joins > 0 {
-		w.t.Errorf("the group did not come to rest within %s after the last fault: members joined %d times", w.rest, joins)
+		w.t.Errorf("the group still rebalances %s after the last fault: members joined %d times, want 0", w.rest, joins)
 	}
 	if w.kind == "Run" {
 		stored := w.fetchOffsets()
 		for _, end := range w.logEnds(true) {
 			committed := stored[end.topic][end.partition].At
 			if noted := w.c.ledger.committed("g", end.topic, end.partition); noted != committed {
-				w.t.Errorf("the ledger has %d for %s-%d, and the coordinator %d", noted, end.topic, end.partition, committed)
+				w.t.Errorf("the ledger has offset %d for %s-%d, want the coordinator's %d", noted, end.topic, end.partition, committed)
 			}
 			if committed != end.offset {
-				w.t.Errorf("%d of the %d records of %s-%d are committed at rest%s", committed, end.offset, end.topic, end.partition, w.describeGroup())
+				w.t.Errorf("got the committed offset %d, want %d for %s-%d in the idle group%s", committed, end.offset, end.topic, end.partition, w.describeGroup())
 			}
 		}
 		if !w.resets {
@@ -65,22 +65,22 @@ func (w *walk) checkRest(stopProducing func()) {
 	w.calm = false
 }
 
-func (w *walk) fetchOffsets() kadm.OffsetResponses {
-	client := w.c.Host("administrator").Client(kgo.MaxVersions(kversion.V4_0_0())) // with names of topics
+func (w *randomRun) fetchOffsets() kadm.OffsetResponses {
+	client := w.c.Host("administrator").Client(kgo.MaxVersions(kversion.V4_0_0())) // responses have topic names
 	defer client.Close()
 	offsets, err := kadm.NewClient(client).FetchOffsets(w.t.Context(), "g")
 	if err != nil {
-		w.t.Fatalf("the group's offsets cannot be read: %v", err)
+		w.t.Fatalf("cannot fetch the group's offsets: %v", err)
 	}
 	return offsets
 }
 
-// answered notes what a coordinator has answered.
-func (w *walk) answered(e exchange) {
-	w.health.answered(e)
+// observe records a coordinator's response.
+func (w *randomRun) observe(e exchange) {
+	w.health.observe(e)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if *requests >= 0 && e.answered.Sub(w.t.began) >= *requests {
+	if *requests >= 0 && e.responded.Sub(w.t.began) >= *requests {
 		w.exchanges = append(w.exchanges, e)
 	}
 	if !w.mixed || e.key() != kmsg.JoinGroup {
@@ -98,10 +98,9 @@ func (w *walk) answered(e exchange) {
 	}
 }
 
-// removeDead does an operator's work, and reports whether there was any: it removes the members that
-// Kafka keeps because their process ended after a JoinGroup that timed out, and no others. See
-// TestKafkaKeepsAMemberWhoseJoinGroupTimedOut.
-func (w *walk) removeDead() (removed bool) {
+// removeDead acts as an operator. It removes the members that Kafka keeps because their process died after a
+// JoinGroup timed out, and reports whether there were any. See TestKafkaKeepsAMemberWhoseJoinGroupTimedOut.
+func (w *randomRun) removeDead() (removed bool) {
 	w.mu.Lock()
 	dead := maps.Clone(w.timedOut)
 	clear(w.timedOut)
@@ -113,9 +112,9 @@ func (w *walk) removeDead() (removed bool) {
 		return false
 	}
 	w.thawBroker() // the operator's client is not under test
-	for _, m := range w.c.describeHosted().Members {
+	for _, m := range w.c.describeConsumerGroup().Members {
 		if dead[m.ClientID] {
-			w.t.Logf("the coordinator still has %s, which is removed", m.ClientID)
+			w.t.Logf("removing %s, which the coordinator has kept", m.ClientID)
 			w.c.removeMember(m.MemberID)
 			w.removed++
 			removed = true
@@ -124,17 +123,17 @@ func (w *walk) removeDead() (removed bool) {
 	return removed
 }
 
-// describeGroup returns a line for each member as the coordinator has it, if that assigns the partitions.
-func (w *walk) describeGroup() (lines string) {
+// describeGroup returns a line for each member of a group with server-side assignment.
+func (w *randomRun) describeGroup() (lines string) {
 	partitions := func(a kmsg.Assignment) (all []int32) {
 		for _, topic := range a.TopicPartitions {
 			all = append(all, topic.Partitions...)
 		}
 		return all
 	}
-	g := w.c.describeHosted()
+	g := w.c.describeConsumerGroup()
 	for _, m := range g.Members {
-		lines += fmt.Sprintf("\n\t%s, epoch %d of %d: has %v, is to have %v", m.ClientID, m.MemberEpoch, g.Epoch, partitions(m.Assignment), partitions(m.TargetAssignment))
+		lines += fmt.Sprintf("\n\t%s, epoch %d of %d: assigned %v, target %v", m.ClientID, m.MemberEpoch, g.Epoch, partitions(m.Assignment), partitions(m.TargetAssignment))
 	}
 	return lines
 }

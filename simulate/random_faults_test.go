@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// defaultFaults is FAULTS if it is not set. The head of walks.sh describes each name.
+// defaultFaults is FAULTS if it is not set. The top of walks.sh describes each name.
 const defaultFaults = "cut,early,late,load,lost,reject,move,slow,mixed,freeze,grow,reconfigure,followers,crashloop"
 
 // hostFaults hit the network of one process for d.
@@ -22,18 +22,18 @@ var hostFaults = map[string]func(h *Host, d time.Duration){
 }
 
 // clusterFaults hit all processes.
-var clusterFaults = map[string]func(w *walk, d time.Duration){
-	"move": func(w *walk, _ time.Duration) { w.move(0) },
-	"load": (*walk).move,
-	"slow": func(w *walk, d time.Duration) { w.slowReplication(d / 10) },
+var clusterFaults = map[string]func(w *randomRun, d time.Duration){
+	"move": func(w *randomRun, _ time.Duration) { w.move(0) },
+	"load": (*randomRun).move,
+	"slow": func(w *randomRun, d time.Duration) { w.slowReplication(d / 10) },
 }
 
-// A selection is what FAULTS and the seed switch on in a walk.
+// A selection holds the features that FAULTS and the seed enable in a run.
 type selection struct {
 	faults   []string // of hostFaults and clusterFaults
-	episodes []func(*walk)
+	episodes []func(*randomRun)
 
-	mixed     bool // some members speak KIP-848, and the group converts between the protocols
+	mixed     bool // some members use KIP-848, and the group converts between the protocols
 	resets    bool // the group's offsets are changed while it runs
 	static    bool // some members have an instance id, and restart
 	topics    bool // members differ in their topics, and a restart may change them
@@ -42,11 +42,11 @@ type selection struct {
 }
 
 func selectFaults(names string, seed uint64, load workload) (selection, error) {
-	s := selection{episodes: []func(*walk){(*walk).checkLiveness}}
+	s := selection{episodes: []func(*randomRun){(*randomRun).checkLiveness}}
 	for name := range strings.SplitSeq(names, ",") {
 		switch name {
 		case "mixed":
-			s.mixed = seed%2 == 0 // the other walks have more rebalances
+			s.mixed = seed%2 == 0 // the other runs have more rebalances
 		case "reset":
 			s.resets = load.kind == "Run"
 		case "reject":
@@ -57,15 +57,15 @@ func selectFaults(names string, seed uint64, load workload) (selection, error) {
 			s.static = true
 		case "reconfigure":
 			s.static, s.topics, s.traits = true, true, seed%2 == 1 // Kafka's assignors ignore traits
-			s.episodes = append(s.episodes, (*walk).reconfigure)
+			s.episodes = append(s.episodes, (*randomRun).reconfigure)
 		case "freeze":
-			s.episodes = append(s.episodes, (*walk).freezeCoordinator)
+			s.episodes = append(s.episodes, (*randomRun).freezeCoordinator)
 		case "grow":
-			s.episodes = append(s.episodes, (*walk).growTopic)
+			s.episodes = append(s.episodes, (*randomRun).growTopic)
 		case "followers":
-			s.episodes = append(s.episodes, (*walk).disturbFollowers)
+			s.episodes = append(s.episodes, (*randomRun).disturbFollowers)
 		case "crashloop":
-			s.episodes, s.observers = append(s.episodes, (*walk).crashLoop), true
+			s.episodes, s.observers = append(s.episodes, (*randomRun).crashLoop), true
 		default:
 			if hostFaults[name] == nil && clusterFaults[name] == nil {
 				return s, fmt.Errorf("FAULTS has the unknown name %q; the head of walks.sh lists the names", name)
@@ -77,7 +77,7 @@ func selectFaults(names string, seed uint64, load workload) (selection, error) {
 }
 
 // disturb makes a process crash, leave or restart, or injects a fault.
-func (w *walk) disturb(p *walking) {
+func (w *randomRun) disturb(p *runProcess) {
 	switch n := w.roll(6); {
 	case n <= 2 && p.instance != "" && w.roll(2) == 0:
 		w.restartStatic(p)
@@ -93,7 +93,7 @@ func (w *walk) disturb(p *walking) {
 }
 
 // fault injects a random fault into the host's network or into the cluster.
-func (w *walk) fault(h *Host) {
+func (w *randomRun) fault(h *Host) {
 	if w.calm || len(w.faults) == 0 {
 		return
 	}
@@ -112,35 +112,36 @@ func (w *walk) fault(h *Host) {
 	w.count(h)
 }
 
-// count counts a fault of a host, or one of the cluster that w.health knows already.
-func (w *walk) count(h *Host) {
+// count counts a fault of a host, or a cluster fault that w.health has already recorded.
+func (w *randomRun) count(h *Host) {
 	w.mu.Lock()
 	w.faulty++
 	w.mu.Unlock()
 	w.health.count(h)
 }
 
-func (w *walk) move(loading time.Duration) {
+func (w *randomRun) move(loading time.Duration) {
 	w.health.clusterFault(loading)
 	broker := w.c.running(int32(w.roll(brokers)))
 	if broker == w.c.Coordinator() && w.static {
-		// A reload without a restart shows nothing to a static member that waits for its instance id.
+		// Model this reload as a broker restart. Moves to another broker and back cover reloads that members do
+		// not notice.
 		w.c.BreakConnections(broker)
 	}
 	w.c.Move(broker, loading)
 }
 
-func (w *walk) slowReplication(delay time.Duration) {
+func (w *randomRun) slowReplication(delay time.Duration) {
 	w.health.replication(delay)
 	w.c.SlowReplication(delay)
 }
 
-// resetOffsets moves the group to other offsets while it runs, and has something go wrong with who does
-// it. That may fail; what CheckCommits holds members to may not.
-func (w *walk) resetOffsets() {
+// resetOffsets resets the offsets of the running group, and injects a fault into the host that does so. The reset
+// may fail, but the checks of CheckCommits still apply.
+func (w *randomRun) resetOffsets() {
 	w.reset++
 	h, when := w.c.Host(fmt.Sprint(resetter, w.reset)), time.Duration(w.roll(int(w.session)))
-	// Not far back: all has to be handled again when the group comes to rest.
+	// Rewind only a little: all records must be handled again before the next idle check.
 	to := max(0, w.c.PartitionInfos("t")[0].HighWatermark-int64(w.roll(50)))
 	w.t.Logf("%s resets the group to %d", h.Name, to)
 	w.leaving.Go(func() {
@@ -150,7 +151,7 @@ func (w *walk) resetOffsets() {
 	w.leaving.Go(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
-		answer, err := h.resetLive(ctx, to)
-		w.t.Logf("%s is done: %v, %v", h.Name, err, answer.Errors)
+		response, err := h.resetLive(ctx, to)
+		w.t.Logf("%s is done: %v, %v", h.Name, err, response.Errors)
 	})
 }

@@ -17,13 +17,13 @@ import (
 
 // walks.sh sets these.
 var (
-	seed   = flag.Uint64("seed", 1, "what the walk does, and of which kind it is")
-	hours  = flag.Float64("hours", 1, "virtual hours of the walk")
-	faults = flag.String("faults", defaultFaults, "what goes wrong in it; see walks.sh")
-	events = flag.Bool("events", false, "log every event of the walk as it comes")
+	seed   = flag.Uint64("seed", 1, "selects the workload and the faults")
+	hours  = flag.Float64("hours", 1, "duration of the run in virtual hours")
+	faults = flag.String("faults", defaultFaults, "faults to inject; see walks.sh")
+	events = flag.Bool("events", false, "log every event immediately")
 
-	requests = flag.Duration("requests", -1, "print what coordinators were asked from this time of the walk on")
-	timeouts = flag.String("timeouts", "short", "of the members: short or usual")
+	requests = flag.Duration("requests", -1, "print coordinator requests from this virtual time on")
+	timeouts = flag.String("timeouts", "short", "timeouts of the members: short or usual")
 )
 
 const (
@@ -31,76 +31,76 @@ const (
 	longestWork = 3 * time.Second // on some records
 )
 
-// A pace is the timeouts of a walk. How often faults come and how long they last goes by the session.
+// A pace holds the timeouts of a run. The frequency and duration of faults scale with the session timeout.
 type pace struct {
 	session, rebalance time.Duration
 
-	// The time between heartbeats.
+	// Heartbeat intervals.
 	classic, consumer, candidate time.Duration
 
-	// Once nothing goes wrong any more, somebody leads and nothing moves after this time.
+	// The time after the last fault by which the group must be stable.
 	rest time.Duration
 }
 
 var paces = map[string]pace{
-	// More happens in an hour.
+	// More events per virtual hour.
 	"short": {
 		session: 10 * time.Second, rebalance: 30 * time.Second, rest: 2 * time.Minute,
 		classic: time.Second, consumer: time.Second, candidate: 500 * time.Millisecond,
 	},
-	// The defaults of a Member and of brokers. Faults outlast the timeouts of requests and of rounds.
+	// The defaults of a Member and of brokers. Faults can outlast request and rebalance timeouts.
 	"usual": {
 		session: 45 * time.Second, rebalance: 90 * time.Second, rest: 5 * time.Minute,
 		classic: 3 * time.Second, consumer: 5 * time.Second, candidate: 3 * time.Second,
 	},
 }
 
-// A walk starts and ends processes at random times and injects faults. Now and then it stops the
-// faults and checks that the group recovers.
-type walk struct {
+// A randomRun starts and stops processes at random times and injects faults. It periodically stops the faults and
+// checks that the group recovers.
+type randomRun struct {
 	pace
 	t *T
 	c *Cluster
 	workload
 	selection
 
-	// Only the goroutine of the walk changes these fields.
-	processes []*walking
+	// Only the run's goroutine changes these fields.
+	processes []*runProcess
 	started   int
-	last      *walking // whom something happened to last
+	last      *runProcess // the target of the last step
 	leaving   sync.WaitGroup
-	reset     int                      // how many resets have begun
-	calm      bool                     // nothing goes wrong
-	spared    *walking                 // if set, no fault hits this process or the cluster
-	thaw      func()                   // of the frozen broker, or nil
+	reset     int                      // number of resets started
+	calm      bool                     // no faults are injected
+	spared    *runProcess              // if set, no fault hits this process or the cluster
+	thaw      func()                   // thaws the frozen broker; nil if there is none
 	grown     time.Time                // when a topic last grew
-	removed   int                      // by removeDead
-	checks    int                      // of liveness
-	slowest   time.Duration            // recovery in these checks
+	removed   int                      // members removed by removeDead
+	checks    int                      // number of liveness checks
+	slowest   time.Duration            // the slowest recovery in these checks
 	paused    int                      // calls of Pause
 	resumes   []func()                 // end the pauses
-	still     map[standstill]time.Time // since when; see checkProgress
+	still     map[standstill]time.Time // when each standstill began; see checkProgress
 
 	health      *leaderHealth
 	conversions *conversions
 	outcomes    *outcomeLedger // with Run
 
-	mu     sync.Mutex
-	random *rand.Rand
-	joins  int
-	rounds int
-	faulty int // how many times something went wrong
-	sought int // calls of Seek
+	mu         sync.Mutex
+	random     *rand.Rand
+	joins      int
+	rebalances int
+	faulty     int // number of faults
+	sought     int // calls of Seek
 
-	elected *walking         // the group leader of the last rebalance
+	elected *runProcess      // the group leader of the last rebalance
 	noticed map[string]int32 // by topic, the highest partition that was ever assigned, plus one
 
-	exchanges []exchange      // those to be printed
+	exchanges []exchange      // to be printed
 	timedOut  map[string]bool // hosts with a JoinGroup that timed out, and none that succeeded since
 }
 
-// TestWalk is a random walk, which a seed repeats exactly.
-func TestWalk(t *testing.T) {
+// TestRandomizedRun is a randomized run, which its seed reproduces exactly.
+func TestRandomizedRun(t *testing.T) {
 	load := drawWorkload(*seed)
 	pace, known := paces[*timeouts]
 	if !known {
@@ -116,7 +116,7 @@ func TestWalk(t *testing.T) {
 	if load.kind == "Elect" {
 		pace.rebalance = 3 * pace.session // the default of ElectionConfig
 	}
-	setup := Setup{Seed: *seed, Brokers: brokers, Last: 60, Topics: walkPartitions, Config: map[string]string{
+	setup := Setup{Seed: *seed, Brokers: brokers, Last: 60, Topics: runPartitions, Config: map[string]string{
 		"group.consumer.session.timeout.ms":        fmt.Sprint(pace.session.Milliseconds()),
 		"group.consumer.min.session.timeout.ms":    fmt.Sprint(pace.session.Milliseconds()),
 		"group.consumer.heartbeat.interval.ms":     fmt.Sprint(pace.consumer.Milliseconds()),
@@ -125,37 +125,37 @@ func TestWalk(t *testing.T) {
 	if *events {
 		setup.Last = 0
 	}
-	w := new(walk) // in case the cluster does not start
-	defer func() { // not before, because to decode them would change what the seed decides
+	w := new(randomRun) // in case the cluster does not start
+	defer func() {      // deferred, because decoding earlier would change the seeded schedule
 		for _, e := range w.exchanges {
 			fmt.Println(e.describe(w.t.began))
 		}
 	}()
 	simulate(t, setup, func(t *T, c *Cluster) {
 		from := realTime()
-		w = &walk{
+		w = &randomRun{
 			pace: pace, t: t, c: c, workload: load, selection: selected, health: newLeaderHealth(c, pace),
 			random:  rand.New(rand.NewPCG(*seed, 0)),
 			noticed: map[string]int32{}, timedOut: map[string]bool{},
 			conversions: &conversions{c: c, session: pace.session, classic: map[string]assignments{}},
 		}
-		c.onAnswer = w.answered
-		w.walk()
+		c.onResponse = w.observe
+		w.execute()
 		w.report(realTime() - from)
 	})
 }
 
-// report prints the line that walks.sh adds up. Two runs are the same if their logs have the same sum.
-func (w *walk) report(took time.Duration) {
+// report prints the line that walks.sh sums up. Two runs are identical if their log hashes are equal.
+func (w *randomRun) report(took time.Duration) {
 	records := int64(0)
-	for _, topic := range walkTopics {
+	for _, topic := range runTopics {
 		for _, p := range w.c.PartitionInfos(topic) {
 			records += p.HighWatermark
 		}
 	}
 	parts := []string{
 		fmt.Sprintf("%s, %s timeouts, %.1f virtual hours", w.workload, *timeouts, time.Since(w.t.began).Hours()),
-		fmt.Sprintf("%d rounds, %d faults, %d processes, %d records", w.rounds, w.faulty, w.started, records),
+		fmt.Sprintf("%d rebalances, %d faults, %d processes, %d records", w.rebalances, w.faulty, w.started, records),
 		fmt.Sprintf("%d recoveries within %.0f s", w.checks, w.slowest.Seconds()),
 		w.health.summary(),
 	}
@@ -174,13 +174,13 @@ func (w *walk) report(took time.Duration) {
 	if w.removed > 0 {
 		parts = append(parts, fmt.Sprintf("%d dead members removed", w.removed))
 	}
-	fmt.Printf("walk %d: %s in %.1f s, log %x\n", *seed, strings.Join(parts, ", "), took.Seconds(), w.t.all.Sum(nil))
+	fmt.Printf("seed %d: %s in %.1f s, log %x\n", *seed, strings.Join(parts, ", "), took.Seconds(), w.t.all.Sum(nil))
 	if w.t.Failed() {
-		fmt.Printf("This repeats it exactly: make simulate SEED=%d HOURS=%g TIMEOUTS=%s FAULTS=%s\n", *seed, *hours, *timeouts, *faults)
+		fmt.Printf("To reproduce: make simulate SEED=%d HOURS=%g TIMEOUTS=%s FAULTS=%s\n", *seed, *hours, *timeouts, *faults)
 	}
 }
 
-func (w *walk) walk() {
+func (w *randomRun) execute() {
 	if w.kind == "Run" {
 		w.prepareConsumers()
 	}
@@ -188,13 +188,13 @@ func (w *walk) walk() {
 		w.keepGroup()
 	}
 	stop := w.produce("t")
-	troubled := 120 * w.session // between two rests
+	troubled := 120 * w.session // between two idle checks
 	next := troubled
 	for time.Since(w.t.began).Hours() < *hours && !w.t.Failed() {
 		w.step()
 		w.pause()
 		if time.Since(w.t.began) > next && !w.t.Failed() {
-			w.checkRest(stop)
+			w.checkIdle(stop)
 			stop = w.produce("t")
 			next = time.Since(w.t.began) + troubled
 		}
@@ -206,8 +206,8 @@ func (w *walk) walk() {
 	}
 }
 
-// produce writes records to a topic until stop is called, if the walk consumes.
-func (w *walk) produce(topic string) (stop func()) {
+// produce writes records to a topic until stop is called, if the run consumes.
+func (w *randomRun) produce(topic string) (stop func()) {
 	switch {
 	case w.kind != "Run":
 		return func() {}
@@ -217,8 +217,8 @@ func (w *walk) produce(topic string) (stop func()) {
 	return w.c.Produce(topic, w.session/2)
 }
 
-// step does one thing to one process, or runs one episode.
-func (w *walk) step() {
+// step acts on one process, or runs one episode.
+func (w *randomRun) step() {
 	if w.thaw != nil && w.roll(8) == 0 {
 		w.thawBroker()
 	}
@@ -236,7 +236,7 @@ func (w *walk) step() {
 	case w.roll(20) == 0:
 		w.episodes[w.roll(len(w.episodes))](w)
 	default:
-		if w.last == nil || w.roll(2) == 0 { // trouble comes in company
+		if w.last == nil || w.roll(2) == 0 { // correlated faults
 			w.last = w.processes[w.roll(len(w.processes))]
 		}
 		w.disturb(w.last)
@@ -244,24 +244,24 @@ func (w *walk) step() {
 }
 
 // pause waits between two steps.
-func (w *walk) pause() {
+func (w *randomRun) pause() {
 	w.sleepUpTo([]time.Duration{500 * time.Millisecond, w.session, 3 * w.session}[w.roll(3)])
 }
 
-func (w *walk) sleepUpTo(d time.Duration) { time.Sleep(time.Duration(w.roll(int(d)))) }
+func (w *randomRun) sleepUpTo(d time.Duration) { time.Sleep(time.Duration(w.roll(int(d)))) }
 
-// roll returns a number below n.
-func (w *walk) roll(n int) int {
+// roll returns a random number in [0, n).
+func (w *randomRun) roll(n int) int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.random.IntN(n)
 }
 
-// event is the OnEvent of all. Much that goes wrong does so right after something happened.
-func (w *walk) event(p *walking, e member.Event) {
+// event is the OnEvent of all processes. It injects many of the faults, because bugs cluster around state changes.
+func (w *randomRun) event(p *runProcess, e member.Event) {
 	w.health.event(p, e)
 	p.controls.event(e)
-	if panicked, ok := errors.AsType[*member.PanicError](e.Err); ok { // which the member survives
+	if panicked, ok := errors.AsType[*member.PanicError](e.Err); ok { // the member recovers from it
 		w.t.Errorf("%s: %v\n%s", p.host.Name, panicked, panicked.Stack)
 	}
 	w.mu.Lock()
@@ -269,7 +269,7 @@ func (w *walk) event(p *walking, e member.Event) {
 	case member.EventJoining:
 		w.joins++
 	case member.EventElected:
-		w.rounds++
+		w.rebalances++
 		w.elected = p
 	case member.EventAssigned:
 		if p.assigned = e.Assigned; !p.kip848 {

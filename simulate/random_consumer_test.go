@@ -24,7 +24,7 @@ var (
 )
 
 // prepareConsumers creates the topics that members write to, and enables the checks of records.
-func (w *walk) prepareConsumers() {
+func (w *randomRun) prepareConsumers() {
 	w.c.CheckCommits()
 	w.c.handling.allowed = w.conversions.overlap
 	w.c.ledger.allowed = w.conversions.rewind
@@ -41,7 +41,7 @@ func (w *walk) prepareConsumers() {
 	if w.deadLetters {
 		w.c.SetPartitions(deadLetterTopic, 1)
 	}
-	for _, topic := range walkTopics {
+	for _, topic := range runTopics {
 		for i, name := range w.retryTopics(topic) {
 			w.c.SetPartitions(name, 1) // the coordinators do not learn of topics that members create
 			w.outcomes.stages[name] = i + 1
@@ -49,21 +49,21 @@ func (w *walk) prepareConsumers() {
 	}
 }
 
-func (w *walk) retryDelays() []time.Duration {
+func (w *randomRun) retryDelays() []time.Duration {
 	if !w.retries {
 		return nil
 	}
 	return []time.Duration{w.session / 5, w.session}
 }
 
-func (w *walk) retryTopics(topic string) (names []string) {
+func (w *randomRun) retryTopics(topic string) (names []string) {
 	for _, delay := range w.retryDelays() {
 		names = append(names, fmt.Sprintf("%s-g-retry-%d", topic, delay.Milliseconds()))
 	}
 	return names
 }
 
-func (w *walk) memberConfig(p *walking) member.Config {
+func (w *randomRun) memberConfig(p *runProcess) member.Config {
 	cfg := member.Config{
 		Topics: p.topics, HandOver: p.handOver, Client: w.options(p), HooksConfig: w.hooksConfig(p),
 		BatchWait: p.tuning.BatchWait, MaxBatch: p.tuning.MaxBatch, Concurrency: p.tuning.Concurrency,
@@ -87,7 +87,7 @@ func (w *walk) memberConfig(p *walking) member.Config {
 }
 
 // run starts a process that consumes with Member.Run.
-func (w *walk) run(p *walking) {
+func (w *randomRun) run(p *runProcess) {
 	join := p.host.Join
 	if p.tuning.Each {
 		join = p.host.JoinEach
@@ -116,7 +116,7 @@ func (w *walk) run(p *walking) {
 }
 
 // handle is the handler of a process.
-func (w *walk) handle(ctx context.Context, p *walking, records []*kgo.Record) error {
+func (w *randomRun) handle(ctx context.Context, p *runProcess, records []*kgo.Record) error {
 	if most := p.tuning.MaxBatch; most > 0 && len(records) > most {
 		w.t.Errorf("the handler of %s got %d records, want at most MaxBatch %d", p.host.Name, len(records), most)
 	}
@@ -142,7 +142,7 @@ func (w *walk) handle(ctx context.Context, p *walking, records []*kgo.Record) er
 }
 
 // poison returns an error for one record in 40, which is permanent for half of them.
-func (w *walk) poison(records []*kgo.Record) error {
+func (w *randomRun) poison(records []*kgo.Record) error {
 	if !w.deadLetters {
 		return nil
 	}
@@ -157,8 +157,8 @@ func (w *walk) poison(records []*kgo.Record) error {
 	return nil
 }
 
-// forward produces a result for each record, and leaves it to the member to wait for them.
-func (w *walk) forward(ctx context.Context, p *walking, records []*kgo.Record) {
+// forward produces a result for each record, and leaves the waiting to the member.
+func (w *randomRun) forward(ctx context.Context, p *runProcess, records []*kgo.Record) {
 	// The member recognizes a handler by the values of its context or by its goroutine.
 	ctx = []context.Context{context.WithoutCancel(ctx), context.Background()}[w.roll(2)]
 	for _, r := range records {
@@ -168,7 +168,7 @@ func (w *walk) forward(ctx context.Context, p *walking, records []*kgo.Record) {
 
 // workTime returns how long a handler call takes. Long calls expose overlaps. A throttled member cannot
 // keep up with them, so it builds a backlog during faults and speeds up afterwards.
-func (w *walk) workTime(p *walking) time.Duration {
+func (w *randomRun) workTime(p *runProcess) time.Duration {
 	t := p.tuning
 	switch throttled := t.Each || t.MaxBatch > 0 || t.Concurrency > 0 || t.BufferBytes > 0 || w.deadLetters; {
 	case throttled && w.calm:

@@ -30,7 +30,7 @@ func newControls() *controls {
 	return &controls{paused: map[place]time.Time{}, sought: map[place]seek{}}
 }
 
-// called returns what is wrong with a handler call that begins with r, or "".
+// called returns an error text if a handler call must not begin with r, or "".
 func (c *controls) called(r *kgo.Record, byKey bool) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -68,9 +68,9 @@ func (c *controls) event(e member.Event) {
 }
 
 // control calls Pause or Seek for a random partition of a random process.
-func (w *walk) control() {
+func (w *randomRun) control() {
 	p := w.processes[w.roll(len(w.processes))]
-	owned := slices.DeleteFunc(p.member.Partitions(), func(s member.PartitionStatus) bool { return !slices.Contains(walkTopics, s.Topic) })
+	owned := slices.DeleteFunc(p.member.Partitions(), func(s member.PartitionStatus) bool { return !slices.Contains(runTopics, s.Topic) })
 	if len(owned) == 0 {
 		return
 	}
@@ -94,7 +94,7 @@ func (w *walk) control() {
 	}
 }
 
-func (w *walk) resumeAll() {
+func (w *randomRun) resumeAll() {
 	for _, resume := range w.resumes {
 		resume()
 	}
@@ -102,7 +102,7 @@ func (w *walk) resumeAll() {
 }
 
 // seek moves a partition a few records back or forward. Handlers call it too.
-func (w *walk) seek(p *walking, at place) {
+func (w *randomRun) seek(p *runProcess, at place) {
 	owned := p.member.Partitions()
 	i := slices.IndexFunc(owned, func(s member.PartitionStatus) bool { return place{s.Topic, s.Partition} == at })
 	if i < 0 || owned[i].Position < 0 {

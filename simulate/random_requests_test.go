@@ -20,18 +20,18 @@ func (e exchange) decode() (kmsg.Request, kmsg.Response, error) {
 	return request, response, readResponse(e.response, response)
 }
 
-// describe returns the exchange in one line, which begins with when the request arrived.
+// describe formats the exchange as one line that starts with the request's arrival time.
 func (e exchange) describe(began time.Time) string {
-	line := fmt.Sprintf("%10s  %s asks broker %d: %s", e.arrived.Sub(began).Round(time.Millisecond), e.host, e.broker, e.key().Name())
+	line := fmt.Sprintf("%10s  %s to broker %d: %s", e.arrived.Sub(began).Round(time.Millisecond), e.host, e.broker, e.key().Name())
 	request, response, err := e.decode()
 	if err != nil {
 		return fmt.Sprintf("%s: %v", line, err)
 	}
-	took := e.answered.Sub(e.arrived).Round(time.Millisecond)
+	took := e.responded.Sub(e.arrived).Round(time.Millisecond)
 	return fmt.Sprintf("%s %s; after %s %s", line, fields(reflect.ValueOf(request)), took, fields(reflect.ValueOf(response)))
 }
 
-// fields returns a message of kmsg without its bytes, and without what is null or the same in all.
+// fields formats a kmsg message, omitting byte fields, null fields and fields that never vary.
 func fields(v reflect.Value) string {
 	var parts []string
 	switch v = reflect.Indirect(v); v.Kind() {

@@ -8,11 +8,11 @@ import (
 )
 
 // restartStatic restarts a static member, in most cases within its session.
-func (w *walk) restartStatic(p *walking) {
+func (w *randomRun) restartStatic(p *runProcess) {
 	config := p.processConfig
 	w.terminate(p)
 	w.sleepUpTo([]time.Duration{time.Second, w.session / 2, 3 * w.session / 2}[w.roll(3)])
-	if w.roll(2) == 0 { // which changes nothing without "reconfigure"
+	if w.roll(2) == 0 { // has no effect without "reconfigure"
 		w.subscribe(&config)
 	}
 	w.start(config)
@@ -20,8 +20,8 @@ func (w *walk) restartStatic(p *walking) {
 
 // reconfigure restarts a static member of a stable group with other topics or traits. No fault causes
 // a rebalance meanwhile, which would hide that the restart caused none.
-func (w *walk) reconfigure() {
-	static := slices.DeleteFunc(slices.Clone(w.processes), func(p *walking) bool { return p.instance == "" })
+func (w *randomRun) reconfigure() {
+	static := slices.DeleteFunc(slices.Clone(w.processes), func(p *runProcess) bool { return p.instance == "" })
 	if len(static) == 0 {
 		return
 	}
@@ -39,7 +39,7 @@ func (w *walk) reconfigure() {
 }
 
 // terminate ends a process by a crash or by a graceful shutdown.
-func (w *walk) terminate(p *walking) {
+func (w *randomRun) terminate(p *runProcess) {
 	if w.roll(2) == 0 {
 		w.stop(p)
 	}
@@ -47,7 +47,7 @@ func (w *walk) terminate(p *walking) {
 }
 
 // freezeCoordinator freezes the coordinator's broker. A later step thaws it.
-func (w *walk) freezeCoordinator() {
+func (w *randomRun) freezeCoordinator() {
 	w.thawBroker()
 	// As on a real cluster with the default broker.session.timeout.ms.
 	failover, loading := 8*time.Second+time.Duration(w.roll(int(4*time.Second))), time.Duration(w.roll(int(time.Second)))
@@ -59,7 +59,7 @@ func (w *walk) freezeCoordinator() {
 	}
 }
 
-func (w *walk) thawBroker() {
+func (w *randomRun) thawBroker() {
 	if w.thaw != nil {
 		w.health.clusterFault(0) // a coordinator that was not fenced yet reloads
 		w.thaw()
@@ -69,7 +69,7 @@ func (w *walk) thawBroker() {
 
 // growTopic adds a partition to a topic. In half of the cases the leader notices before the other
 // members do, and then leaves.
-func (w *walk) growTopic() {
+func (w *randomRun) growTopic() {
 	const most = 12 // partitions; each costs processor time
 	topic := w.subscribed()[w.roll(len(w.subscribed()))]
 	partitions := int32(len(w.c.PartitionInfos(topic))) + 1
@@ -95,7 +95,7 @@ func (w *walk) growTopic() {
 
 // spareLeader lets the group recover, and then calls step repeatedly while no fault hits the leader or
 // the cluster. That lasts until the leader has been healthy for two rebalance timeouts.
-func (w *walk) spareLeader(step func()) {
+func (w *randomRun) spareLeader(step func()) {
 	w.checkLiveness()
 	if w.spared = w.leader(); w.spared == nil {
 		return
@@ -108,19 +108,19 @@ func (w *walk) spareLeader(step func()) {
 }
 
 // follower returns a process that is not spared.
-func (w *walk) follower() *walking {
-	others := slices.DeleteFunc(slices.Clone(w.processes), func(p *walking) bool { return p == w.spared })
+func (w *randomRun) follower() *runProcess {
+	others := slices.DeleteFunc(slices.Clone(w.processes), func(p *runProcess) bool { return p == w.spared })
 	return others[w.roll(len(others))]
 }
 
 // harmless changes a configuration so that its process has no right to end the spared leader's term.
-func (w *walk) harmless(config processConfig) processConfig {
+func (w *randomRun) harmless(config processConfig) processConfig {
 	config.priority, config.kip848 = min(config.priority, w.spared.priority), false
 	return config
 }
 
 // disturbFollowers aims all faults at processes other than the leader.
-func (w *walk) disturbFollowers() {
+func (w *randomRun) disturbFollowers() {
 	w.spareLeader(func() {
 		if len(w.processes) < 3 {
 			w.start(w.harmless(w.newConfig()))
@@ -132,8 +132,8 @@ func (w *walk) disturbFollowers() {
 }
 
 // crashLoop kills and restarts a process other than the leader, several times per session.
-func (w *walk) crashLoop() {
-	var p *walking
+func (w *randomRun) crashLoop() {
+	var p *runProcess
 	lifetime := w.session/5 + time.Duration(w.roll(int(w.session/2)))
 	w.spareLeader(func() {
 		if p == nil {

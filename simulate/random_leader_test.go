@@ -25,13 +25,13 @@ type leaderHealth struct {
 	quiet time.Duration
 
 	mu        sync.Mutex
-	cluster   time.Time           // when the last fault of the cluster ends
-	slow      time.Duration       // the delay of replication
-	hosts     map[*Host]time.Time // when the last fault of each host ends
-	processes map[string]*walking // by host name
-	joined    map[int32]time.Time // by priority, when a candidate last got a JoinGroup response
-	hosted    time.Time           // when a KIP-848 member last got a response
-	leader    *walking
+	cluster   time.Time              // when the last fault of the cluster ends
+	slow      time.Duration          // the delay of replication
+	hosts     map[*Host]time.Time    // when the last fault of each host ends
+	processes map[string]*runProcess // by host name
+	joined    map[int32]time.Time    // by priority, when a candidate last got a JoinGroup response
+	kip848    time.Time              // when a KIP-848 member last got a response
+	leader    *runProcess
 	applied   int       // faults of other processes while the leader was healthy
 	disturbed time.Time // when the last fault or crash of any process ends
 	excused   int       // terms that ended because other processes exhausted a join phase
@@ -41,17 +41,17 @@ func newLeaderHealth(c *Cluster, p pace) *leaderHealth {
 	return &leaderHealth{
 		t: c.t, c: c, quiet: p.session + p.rebalance,
 		phases: &joinPhases{c: c, session: p.session, rebalance: p.rebalance, interval: p.classic, phases: map[string]joinPhase{}},
-		hosts:  map[*Host]time.Time{}, processes: map[string]*walking{}, joined: map[int32]time.Time{},
+		hosts:  map[*Host]time.Time{}, processes: map[string]*runProcess{}, joined: map[int32]time.Time{},
 	}
 }
 
-func (l *leaderHealth) started(p *walking) {
+func (l *leaderHealth) started(p *runProcess) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.processes[p.host.Name] = p
 }
 
-// hostFault notes a fault of a host's network that lasts for d.
+// hostFault records a fault of a host's network that lasts for d.
 func (l *leaderHealth) hostFault(h *Host, d time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -68,7 +68,7 @@ func (l *leaderHealth) disturbUntil(end time.Time) {
 	}
 }
 
-// clusterFault notes a fault of the cluster that lasts for d.
+// clusterFault records a fault of the cluster that lasts for d.
 func (l *leaderHealth) clusterFault(d time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -77,7 +77,7 @@ func (l *leaderHealth) clusterFault(d time.Duration) {
 	}
 }
 
-// replication notes a new delay of replication. Writes in flight keep the former delay.
+// replication records a new replication delay. Writes in flight keep the former delay.
 func (l *leaderHealth) replication(delay time.Duration) {
 	l.mu.Lock()
 	former := l.slow
@@ -95,22 +95,22 @@ func (l *leaderHealth) clusterReady() time.Time {
 	return l.cluster
 }
 
-// answered notes the processes that have a right to end a term.
-func (l *leaderHealth) answered(e exchange) {
+// observe records the responses that can justify the end of a term.
+func (l *leaderHealth) observe(e exchange) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch p := l.processes[e.host]; {
 	case e.key() == kmsg.ConsumerGroupHeartbeat:
-		l.hosted = e.answered
+		l.kip848 = e.responded
 	case e.key() == kmsg.JoinGroup && p != nil && !p.observer:
-		l.joined[p.priority] = e.answered
+		l.joined[p.priority] = e.responded
 	case p != nil && p == l.leader:
 		l.phases.observe(e)
 	}
 }
 
 // healthy reports whether a process is healthy and reachable; l.mu is held.
-func (l *leaderHealth) healthy(p *walking) bool {
+func (l *leaderHealth) healthy(p *runProcess) bool {
 	return !p.stopping.Load() && !p.host.killed() && l.slow == 0 &&
 		time.Since(l.cluster) >= l.quiet && time.Since(l.hosts[p.host]) >= l.quiet
 }
@@ -125,7 +125,7 @@ func (l *leaderHealth) count(h *Host) {
 	}
 }
 
-func (l *leaderHealth) event(p *walking, e member.Event) {
+func (l *leaderHealth) event(p *runProcess, e member.Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch e.Kind {
@@ -150,8 +150,8 @@ func (l *leaderHealth) event(p *walking, e member.Event) {
 
 // displaced reports whether a term ended by design: a KIP-848 member converted the group, or a candidate
 // of higher priority took over; l.mu is held.
-func (l *leaderHealth) displaced(p *walking, why error) bool {
-	if errors.Is(why, member.ErrLeaderless) && time.Since(l.hosted) < l.quiet {
+func (l *leaderHealth) displaced(p *runProcess, why error) bool {
+	if errors.Is(why, member.ErrLeaderless) && time.Since(l.kip848) < l.quiet {
 		return true
 	}
 	for priority, joined := range l.joined {

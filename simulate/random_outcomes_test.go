@@ -66,7 +66,7 @@ func (l *outcomeLedger) of(r *kgo.Record) *outcome {
 	return l.outcomes[string(r.Value)]
 }
 
-// stored notes a record that a broker has accepted.
+// stored tracks a record that a broker has accepted.
 func (l *outcomeLedger) stored(r *kgo.Record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -93,7 +93,7 @@ func (l *outcomeLedger) stored(r *kgo.Record) {
 	o.failed = nil
 }
 
-// returned notes what a handler returned for its records.
+// returned tracks the result of a handler call.
 func (l *outcomeLedger) returned(records []*kgo.Record, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -112,7 +112,7 @@ func (l *outcomeLedger) returned(records []*kgo.Record, err error) {
 	}
 }
 
-// skip notes that Seek has passed over the records from one offset up to another.
+// skip marks the records that Seek has skipped.
 func (l *outcomeLedger) skip(at place, from, to int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -162,7 +162,7 @@ func (l *outcomeLedger) checkFinished(topics []string) {
 			}
 			for _, r := range log {
 				if missing := l.missing(r, deadLettered-1); missing != "" {
-					l.c.t.Errorf("at rest the record at %d of %s-%d %s", r.Offset, topic, p.Partition, missing)
+					l.c.t.Errorf("in the idle group, the record at %d of %s-%d %s", r.Offset, topic, p.Partition, missing)
 				}
 			}
 		}

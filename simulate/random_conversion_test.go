@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// conversions is the only exception to exclusive ownership. When a KIP-848 member converts a classic
-// group, Kafka gives away the partitions that the last assignment took from a cooperative member, which may
-// still drain them, or not have received that assignment: ConsumerGroup.fromClassicGroup goes by what
-// members were assigned, not by what they own. Such a member is told within its session, or loses it.
-// Until then it may also begin another record, and so looks like the successor of the new owner.
+// conversions is the only exception to exclusive ownership. When a KIP-848 member converts a classic group, Kafka
+// reassigns the partitions that the last assignment revoked from a cooperative member. That member may still be
+// draining them, or may not have received the assignment: ConsumerGroup.fromClassicGroup uses what members were
+// assigned, not what they own. The member finds out within its session, or loses the session. Until then it may
+// also start another record, and so look like the new owner's successor.
 type conversions struct {
 	c       *Cluster
 	session time.Duration
@@ -20,10 +20,10 @@ type conversions struct {
 	classic map[string]assignments // by host
 }
 
-// assignments are the times at which a classic member was first and last told its partitions.
+// assignments holds the times of a classic member's first and last assignment.
 type assignments struct{ first, last time.Time }
 
-// assigned notes that a classic member was told its partitions.
+// assigned records that a classic member got an assignment.
 func (v *conversions) assigned(host string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -34,7 +34,7 @@ func (v *conversions) assigned(host string) {
 	v.classic[host] = times
 }
 
-// overlap returns how long a member may still handle a partition after its successor began to.
+// overlap returns how long a member may still handle a partition after its successor started.
 func (v *conversions) overlap(who, successor string) time.Duration {
 	_, converted := v.c.conversions()
 	if time.Since(converted) >= 2*v.session {

@@ -17,11 +17,11 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// walkTopics are the topics of a walk. Every member subscribes to the first.
-var walkTopics = []string{"t", "u"}
+// walkTopics are the topics of a run. Every member subscribes to the first.
+var runTopics = []string{"t", "u"}
 
 // walkPartitions are their partition counts at the start.
-var walkPartitions = map[string]int32{"t": 4, "u": 1}
+var runPartitions = map[string]int32{"t": 4, "u": 1}
 
 // A processConfig is the configuration of a process, which a restart keeps or changes.
 type processConfig struct {
@@ -36,8 +36,8 @@ type processConfig struct {
 	observer bool
 }
 
-// A walking process is one that things happen to.
-type walking struct {
+// A runProcess is a process of a randomized run.
+type runProcess struct {
 	processConfig
 	host     *Host
 	client   *kgo.Client // nil in an election
@@ -48,10 +48,10 @@ type walking struct {
 	close    func(context.Context) error
 	stopping atomic.Bool
 
-	assigned []assign.TopicPartitions // by its last event; walk.mu guards it
+	assigned []assign.TopicPartitions // from its last event; guarded by randomRun.mu
 }
 
-func (w *walk) newConfig() (config processConfig) {
+func (w *randomRun) newConfig() (config processConfig) {
 	if w.kind == "Elect" {
 		return processConfig{priority: int32(w.roll(3)), observer: w.observers && w.roll(4) == 0}
 	}
@@ -68,40 +68,40 @@ func (w *walk) newConfig() (config processConfig) {
 }
 
 // subscribe chooses the topics and traits of a process that is not running.
-func (w *walk) subscribe(config *processConfig) {
-	config.topics, config.traits = walkTopics[:1], member.Traits{}
-	limited := func(p *walking) bool { return p.traits.MaxPartitions > 0 }
+func (w *randomRun) subscribe(config *processConfig) {
+	config.topics, config.traits = runTopics[:1], member.Traits{}
+	limited := func(p *runProcess) bool { return p.traits.MaxPartitions > 0 }
 	switch {
 	case w.topics && w.roll(3) == 0:
-		config.topics = walkTopics
+		config.topics = runTopics
 	case w.traits && w.roll(2) == 0 && !slices.ContainsFunc(w.processes, limited): // the others can take the rest
 		config.traits.MaxPartitions = 1
 	}
 }
 
 // subscribed returns the topics that running processes subscribe to.
-func (w *walk) subscribed() []string {
-	if slices.ContainsFunc(w.processes, func(p *walking) bool { return len(p.topics) > 1 }) {
-		return walkTopics
+func (w *randomRun) subscribed() []string {
+	if slices.ContainsFunc(w.processes, func(p *runProcess) bool { return len(p.topics) > 1 }) {
+		return runTopics
 	}
-	return walkTopics[:1]
+	return runTopics[:1]
 }
 
 // leader returns a process that leads, or nil.
-func (w *walk) leader() *walking {
-	if i := slices.IndexFunc(w.processes, func(p *walking) bool { return p.leading() }); i >= 0 {
+func (w *randomRun) leader() *runProcess {
+	if i := slices.IndexFunc(w.processes, func(p *runProcess) bool { return p.leading() }); i >= 0 {
 		return w.processes[i]
 	}
 	return nil
 }
 
 // start starts a process on a new host.
-func (w *walk) start(config processConfig) *walking {
+func (w *randomRun) start(config processConfig) *runProcess {
 	w.started++
-	p := &walking{processConfig: config, host: w.c.Host(fmt.Sprint("p", w.started)), controls: newControls()}
+	p := &runProcess{processConfig: config, host: w.c.Host(fmt.Sprint("p", w.started)), controls: newControls()}
 	w.t.Logf("%s starts: %s", p.host.Name, config)
 	w.health.started(p)
-	map[string]func(*walking){"Elect": w.elect, "Run": w.run, "Hooks": w.hook}[w.kind](p)
+	map[string]func(*runProcess){"Elect": w.elect, "Run": w.run, "Hooks": w.hook}[w.kind](p)
 	w.processes = append(w.processes, p)
 	return p
 }
@@ -114,9 +114,9 @@ func (c processConfig) String() string {
 		c.instance, c.topics, c.traits.MaxPartitions, c.kip848, c.handOver, c.tuning)
 }
 
-// remove takes a process out of the walk, and returns a function that shuts it down and waits for that.
-func (w *walk) remove(p *walking) (shutDown func()) {
-	w.processes, w.last = slices.DeleteFunc(w.processes, func(other *walking) bool { return other == p }), nil
+// remove takes a process out of the run, and returns a function that shuts it down and waits for that.
+func (w *randomRun) remove(p *runProcess) (shutDown func()) {
+	w.processes, w.last = slices.DeleteFunc(w.processes, func(other *runProcess) bool { return other == p }), nil
 	if p.stopping.Swap(true) {
 		return func() {}
 	}
@@ -128,25 +128,25 @@ func (w *walk) remove(p *walking) (shutDown func()) {
 }
 
 // leave begins the graceful shutdown of a process.
-func (w *walk) leave(p *walking) {
+func (w *randomRun) leave(p *runProcess) {
 	w.t.Logf("%s leaves", p.host.Name)
 	w.leaving.Go(w.remove(p))
 }
 
 // stop waits for the graceful shutdown of a process.
-func (w *walk) stop(p *walking) {
+func (w *randomRun) stop(p *runProcess) {
 	w.t.Logf("%s stops", p.host.Name)
 	w.remove(p)()
 }
 
 // kill ends a process at once. Nothing that it sent arrives later, so its instance id can be reused.
-func (w *walk) kill(p *walking) {
+func (w *randomRun) kill(p *runProcess) {
 	w.count(p.host)
 	p.host.Kill()
 	w.leaving.Go(w.remove(p))
 }
 
-func (w *walk) elect(p *walking) {
+func (w *randomRun) elect(p *runProcess) {
 	e := p.host.Elect("e", member.ElectionConfig{
 		Priority: p.priority, Observer: p.observer, SessionTimeout: w.session, HeartbeatInterval: w.candidate,
 		OnEvent: func(e member.Event) { w.event(p, e) },
@@ -154,10 +154,10 @@ func (w *walk) elect(p *walking) {
 	p.leading, p.close = e.Leading, e.Close
 }
 
-func (w *walk) options(p *walking) []kgo.Opt {
+func (w *randomRun) options(p *runProcess) []kgo.Opt {
 	options := []kgo.Opt{
 		kgo.SessionTimeout(w.session), kgo.HeartbeatInterval(w.classic), kgo.RebalanceTimeout(w.rebalance), kgo.FetchMaxWait(w.session / 2),
-		kgo.DisableClientMetrics(), // which only kfake would read
+		kgo.DisableClientMetrics(), // only kfake would read them
 	}
 	if p.instance != "" {
 		options = append(options, kgo.InstanceID(p.instance))
@@ -165,7 +165,7 @@ func (w *walk) options(p *walking) []kgo.Opt {
 	return options
 }
 
-func (w *walk) hooksConfig(p *walking) member.HooksConfig {
+func (w *randomRun) hooksConfig(p *runProcess) member.HooksConfig {
 	cfg := member.HooksConfig{Traits: p.traits, OnEvent: func(e member.Event) { w.event(p, e) }}
 	if !p.kip848 {
 		cfg.Hold.For = w.holdFor()
@@ -176,7 +176,7 @@ func (w *walk) hooksConfig(p *walking) member.HooksConfig {
 	return cfg
 }
 
-func (w *walk) hook(p *walking) {
+func (w *randomRun) hook(p *runProcess) {
 	k := p.host.Hook(w.hooksConfig(p), append(w.options(p), kgo.ConsumeTopics(p.topics...))...)
 	p.client, p.leading = k.Client, k.Leading
 	p.close = func(context.Context) error {
@@ -193,14 +193,14 @@ func (w *walk) hook(p *walking) {
 	}
 }
 
-// keepGroup commits an offset for clients that consume nothing. Kafka deletes a group that has neither
-// offsets nor members, and its fences then begin again, as [member.Fence] says.
-func (w *walk) keepGroup() {
-	client := w.c.Host("administrator").Client(kgo.MaxVersions(kversion.V4_0_0())) // with names of topics
+// keepGroup commits an offset for clients that consume nothing. Kafka deletes a group that has neither offsets nor
+// members, and its fencing tokens then restart; see [member.Fence].
+func (w *randomRun) keepGroup() {
+	client := w.c.Host("administrator").Client(kgo.MaxVersions(kversion.V4_0_0())) // responses have topic names
 	defer client.Close()
 	var offsets kadm.Offsets
 	offsets.AddOffset("t", 0, 0, -1)
 	if err := kadm.NewClient(client).CommitAllOffsets(w.t.Context(), "g", offsets); err != nil {
-		w.t.Fatalf("no offset can be committed: %v", err)
+		w.t.Fatalf("cannot commit an offset: %v", err)
 	}
 }

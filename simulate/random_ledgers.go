@@ -8,7 +8,7 @@ import (
 
 // Only randomized runs use these methods.
 
-// seek notes that a host has called Seek.
+// seek records that a host has called Seek.
 func (l *commitLedger) seek(group, topic string, partition int32, host string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -9,9 +9,9 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// A group without records is stopped and begins anew with the other protocol, again and again. Each
-// term has a higher fence than all before, as in every scenario.
-func TestFencesOfAGroupThatBeginsAnewAgainAndAgain(t *testing.T) {
+// A group without records is repeatedly stopped and restarted with the other protocol. As in every scenario,
+// fencing tokens must increase.
+func TestFencingTokensIncreaseWhenGenerationsRestart(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		started := 0
 		start := func(protocol member.GroupProtocol) *Member {
@@ -22,7 +22,7 @@ func TestFencesOfAGroupThatBeginsAnewAgainAndAgain(t *testing.T) {
 		for range 4 {
 			first := start(member.ClassicProtocol)
 			second := start(member.ClassicProtocol)
-			shut(t, first) // the second leads
+			shut(t, first) // the second member becomes the leader
 			time.Sleep(time.Minute)
 			third := start(member.ClassicProtocol)
 			shut(t, second)
@@ -35,9 +35,9 @@ func TestFencesOfAGroupThatBeginsAnewAgainAndAgain(t *testing.T) {
 	})
 }
 
-// A leader is cut off as soon as its term begins, so that it commits nothing from then on, and the
-// group begins anew before anybody else does. The fence of that term is not given to another.
-func TestTheFenceOfATermWithoutACommitIsNotGivenAgain(t *testing.T) {
+// A leader is cut off as soon as its term begins, and the group's generation restarts before any other member
+// commits. That term's fencing token must not be reused.
+func TestTheFencingTokenOfATermWithoutACommitIsNotReused(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		c.Produce("t", time.Second)
 		started := 0
@@ -49,7 +49,7 @@ func TestTheFenceOfATermWithoutACommitIsNotGivenAgain(t *testing.T) {
 		anew := func() { shut(t, start(member.Config{GroupProtocol: member.ConsumerProtocol})) }
 		for range 3 {
 			first := start(member.Config{})
-			for range 5 { // rounds
+			for range 5 { // rebalances
 				shut(t, start(member.Config{}))
 			}
 			host := c.Host("cut")
@@ -62,9 +62,9 @@ func TestTheFenceOfATermWithoutACommitIsNotGivenAgain(t *testing.T) {
 			}}}, nil)
 			time.Sleep(time.Minute)
 			shut(t, first)
-			time.Sleep(5 * time.Minute) // the session of the member that was cut off is over
+			time.Sleep(5 * time.Minute) // the disconnected member's session has expired
 			if !began {
-				t.Fatal("the member that is to be cut off never led")
+				t.Fatal("the member to be cut off never led, want a term")
 			}
 			anew()
 		}
@@ -72,12 +72,12 @@ func TestTheFenceOfATermWithoutACommitIsNotGivenAgain(t *testing.T) {
 	})
 }
 
-// The fence of a group that did not begin anew is the generation, whoever leads.
-func TestFencesAreGenerations(t *testing.T) {
+// Until a group's generation restarts, the fencing token is the generation, whichever member leads.
+func TestFencingTokensAreGenerations(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		c.Produce("t", time.Second)
 		var members []*Member
-		var terms []member.Term // which do not overlap
+		var terms []member.Term // terms do not overlap, so no lock is needed
 		cfg := member.Config{HooksConfig: member.HooksConfig{Lead: func(ctx context.Context, term member.Term) error {
 			terms = append(terms, term)
 			<-ctx.Done()
@@ -93,11 +93,11 @@ func TestFencesAreGenerations(t *testing.T) {
 		}
 		for _, term := range terms {
 			if term.Fence().Number != int64(term.Generation) {
-				t.Errorf("the term of generation %d has the fence %d", term.Generation, term.Fence().Number)
+				t.Errorf("the term of generation %d has the fencing token %d, want the generation", term.Generation, term.Fence().Number)
 			}
 		}
 		if len(terms) < 3 {
-			t.Errorf("there were %d terms", len(terms))
+			t.Errorf("got %d terms, want at least 3", len(terms))
 		}
 	})
 }

@@ -10,14 +10,14 @@ func (p pace) patience() time.Duration { return 3*p.session + 20*time.Second }
 
 // A standstill is a position of a ready member in a partition that has more records.
 type standstill struct {
-	process *walking
+	process *runProcess
 	place
 	position int64
 }
 
 // checkProgress takes a sample of all members, and fails the run if one is ready while a partition stands
 // still. The end of each partition is the broker's, not the one that the member reports.
-func (w *walk) checkProgress() {
+func (w *randomRun) checkProgress() {
 	still := map[standstill]time.Time{}
 	for _, p := range w.processes {
 		if p.member == nil || !p.member.Health().Ready() {
@@ -45,22 +45,22 @@ func (w *walk) checkProgress() {
 }
 
 // watch sleeps for d and checks progress meanwhile.
-func (w *walk) watch(d time.Duration) {
+func (w *randomRun) watch(d time.Duration) {
 	for end := time.Now().Add(d); time.Now().Before(end); {
 		time.Sleep(min(w.session, time.Until(end)))
 		w.checkProgress()
 	}
 }
 
-// checkHealthy requires of a group at rest that every member is ready, with no error and no lag.
-func (w *walk) checkHealthy() {
+// checkHealthy requires every member of an idle group to be ready, with no error and no lag.
+func (w *randomRun) checkHealthy() {
 	for _, p := range w.processes {
 		if health := p.member.Health(); !health.Ready() || health.Err != nil {
-			w.t.Errorf("the health of %s at rest is %q, want ready without an error", p.host.Name, health)
+			w.t.Errorf("the health of %s in the idle group is %q, want ready without an error", p.host.Name, health)
 		}
 		for _, status := range p.member.Partitions() {
 			if status.Lag != 0 {
-				w.t.Errorf("%s reports a lag of %d for %s-%d at rest, want 0", p.host.Name, status.Lag, status.Topic, status.Partition)
+				w.t.Errorf("%s reports a lag of %d for %s-%d in the idle group, want 0", p.host.Name, status.Lag, status.Topic, status.Partition)
 			}
 		}
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// visitAs848 asks to join the group "g" as a member that speaks KIP-848 does, and leaves again
-// if the coordinator lets it in. Otherwise it returns what the coordinator says.
+// visitAs848 joins the group "g" as a KIP-848 member, and leaves again. If the join is rejected, it returns the
+// coordinator's error.
 func visitAs848(t *T, c *Cluster) (message string, err error) {
 	t.Helper()
 	client := c.Host("visitor").Client()
@@ -44,14 +44,13 @@ func visitAs848(t *T, c *Cluster) (message string, err error) {
 	return message, nil
 }
 
-// A plain kgo member that speaks KIP-848.
+// startGuest starts a plain kgo member that uses KIP-848.
 func startGuest(c *Cluster) *kgo.Client {
 	return c.Host("guest").Client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.ServerSideBalancer(), kgo.Balancers(kgo.StickyBalancer()))
 }
 
-// While a member that speaks KIP-848 is in a group of the classic protocol, the coordinator
-// gives out the partitions and nobody leads.
-func TestNobodyLeadsWhileTheCoordinatorPlans(t *testing.T) {
+// While a KIP-848 member is in a classic group, the coordinator assigns the partitions and there is no leader.
+func TestServerSideAssignmentHasNoLeader(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		leader := c.Host("leader").Hook(member.HooksConfig{})
 		awaitLeader(t, leader)
@@ -61,24 +60,24 @@ func TestNobodyLeadsWhileTheCoordinatorPlans(t *testing.T) {
 		guest := startGuest(c)
 		defer guest.Close()
 		for _, k := range []*Hooked{leader, follower} {
-			await(t, "a member knows that nobody leads", func() (bool, string) {
+			await(t, "a member is leaderless", func() (bool, string) {
 				return k.State() == member.StateLeaderless && !k.Leading(), string(k.State())
 			})
 		}
 		time.Sleep(time.Minute)
 		if resigned := leader.Events(member.EventResigned); len(resigned) != 1 || !errors.Is(resigned[0].Err, member.ErrLeaderless) {
-			t.Errorf("the leader should resign once, because nobody leads: %v", resigned)
+			t.Errorf("the leader resigned with %v, want once with ErrLeaderless", resigned)
 		}
 		if leaderless := leader.Events(member.EventLeaderless); len(leaderless) != 1 || !errors.Is(leaderless[0].Err, member.ErrLeaderless) {
-			t.Errorf("one event should say that nobody leads: %v", leaderless)
+			t.Errorf("got the events %v, want one with ErrLeaderless", leaderless)
 		}
 		if resigned := follower.Events(member.EventResigned); len(resigned) > 0 {
-			t.Errorf("a follower resigned: %v", resigned)
+			t.Errorf("a follower resigned with %v, want no such event", resigned)
 		}
 
 		guest.Close()
 		awaitLeader(t, leader, follower)
-		await(t, "the other follows", func() (bool, string) {
+		await(t, "the other member follows", func() (bool, string) {
 			a, b := leader.State(), follower.State()
 			return a == member.StateFollowing || b == member.StateFollowing, fmt.Sprintf("%s and %s", a, b)
 		})
@@ -86,9 +85,9 @@ func TestNobodyLeadsWhileTheCoordinatorPlans(t *testing.T) {
 	})
 }
 
-// The former leader leaves while nobody leads. Once the last member that speaks KIP-848 has
-// left too, the member that stayed leads.
-func TestWhoStaysLeadsOnceTheCoordinatorPlansNoLonger(t *testing.T) {
+// The former leader leaves while the group is leaderless. After the last KIP-848 member has left too, the
+// remaining member leads.
+func TestTheRemainingMemberLeadsAfterServerSideAssignmentEnds(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		leader := c.Host("leader").Hook(member.HooksConfig{})
 		awaitLeader(t, leader)
@@ -96,7 +95,7 @@ func TestWhoStaysLeadsOnceTheCoordinatorPlansNoLonger(t *testing.T) {
 		defer guest.Close()
 		late := c.Host("late").Hook(member.HooksConfig{})
 		for _, k := range []*Hooked{leader, late} {
-			await(t, "a member knows that nobody leads", func() (bool, string) {
+			await(t, "a member is leaderless", func() (bool, string) {
 				return k.State() == member.StateLeaderless, string(k.State())
 			})
 		}
@@ -108,30 +107,30 @@ func TestWhoStaysLeadsOnceTheCoordinatorPlansNoLonger(t *testing.T) {
 	})
 }
 
-// HooksConfig.Announce promises that announcements keep members out that speak KIP-848, and
-// that one round without them lets these in.
-func TestAnnouncementsKeepMembersOfKIP848OutUntilARoundWithoutThem(t *testing.T) {
+// HooksConfig.Announce promises that announcements keep KIP-848 members out, and that one rebalance without
+// announcements admits them.
+func TestAnnouncementsKeepKIP848MembersOutUntilARebalanceWithoutThem(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		leader := c.Host("leader").Hook(member.HooksConfig{Announce: true})
 		awaitLeader(t, leader)
 		follower := c.Host("follower").Hook(member.HooksConfig{Announce: true})
 		awaitShare(t, c, leader, follower)
 		if heard := lastOf(follower, member.EventAssigned); heard.LeaderID != idOf(leader) || heard.Reason == "" || heard.Leader {
-			t.Errorf("the follower hears of leader %q and reason %q; %q leads", heard.LeaderID, heard.Reason, idOf(leader))
+			t.Errorf("the follower got leader %q and reason %q, want %q and a reason", heard.LeaderID, heard.Reason, idOf(leader))
 		}
 		if message, err := visitAs848(t, c); !errors.Is(err, kerr.GroupIDNotFound) || !strings.Contains(message, "assignor") {
-			t.Errorf("the coordinator answers a member that speaks KIP-848 with %v, %q", err, message)
+			t.Errorf("a KIP-848 join returned %v, %q, want GROUP_ID_NOT_FOUND because of the assignor", err, message)
 		}
 
 		before := len(follower.Events(member.EventAssigned))
 		follower.SetAnnounce(false)
 		leader.SetAnnounce(false)
-		await(t, "a round goes by", func() (bool, string) {
-			rounds := len(follower.Events(member.EventAssigned)) - before
-			return rounds > 0, fmt.Sprint(rounds)
+		await(t, "a rebalance completes", func() (bool, string) {
+			rebalances := len(follower.Events(member.EventAssigned)) - before
+			return rebalances > 0, fmt.Sprint(rebalances)
 		})
 		if message, err := visitAs848(t, c); err != nil {
-			t.Errorf("after a round without announcements the coordinator answers %v, %q", err, message)
+			t.Errorf("after a rebalance without announcements a KIP-848 join returned %v, %q, want success", err, message)
 		}
 		awaitLeader(t, leader, follower)
 		awaitShare(t, c, leader, follower)

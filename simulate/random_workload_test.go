@@ -54,7 +54,7 @@ func (l workload) String() string {
 }
 
 // holdFor returns Hold.For.
-func (w *walk) holdFor() time.Duration {
+func (w *randomRun) holdFor() time.Duration {
 	if !w.holds {
 		return 0
 	}
@@ -71,7 +71,7 @@ type tuning struct {
 	StallTimeout time.Duration
 }
 
-func (w *walk) drawTuning() (t tuning) {
+func (w *randomRun) drawTuning() (t tuning) {
 	if !w.tuned {
 		return t
 	}

@@ -15,7 +15,7 @@ const metadataMaxAge = 5 * time.Minute
 // recovery is the time that a group has to become live after the last fault: one session for requests
 // in flight to time out, one for dead members to expire, and one rebalance timeout each for the rebalance
 // in progress and for the two of a cooperative reassignment. Hold adds its time.
-func (w *walk) recovery() time.Duration { return 2*w.session + 3*w.rebalance + w.holdFor() }
+func (w *randomRun) recovery() time.Duration { return 2*w.session + 3*w.rebalance + w.holdFor() }
 
 // A logEnd is a partition and its high watermark at some time.
 type logEnd struct {
@@ -26,8 +26,8 @@ type logEnd struct {
 
 // stopFaults heals the network and waits for the coordinator. A broker that is frozen stays so: once it is
 // fenced, the cluster is healthy without it.
-func (w *walk) stopFaults() {
-	w.t.Logf("nothing goes wrong from now on")
+func (w *randomRun) stopFaults() {
+	w.t.Logf("faults stop")
 	w.calm, w.still = true, nil
 	w.resumeAll()
 	w.c.heal()
@@ -36,7 +36,7 @@ func (w *walk) stopFaults() {
 }
 
 // checkLiveness stops the faults until the group is live, which has to be within the recovery time.
-func (w *walk) checkLiveness() {
+func (w *randomRun) checkLiveness() {
 	defer func(calm bool) { w.calm = calm }(w.calm)
 	w.stopFaults()
 	for _, topic := range w.subscribed()[1:] { // only now, or a backlog would grow while nobody subscribes
@@ -56,7 +56,7 @@ func (w *walk) checkLiveness() {
 
 // awaitLive returns how long the group took to become live, or why it did not. The leader and the owners
 // have to last for a session, because a lease from before the last fault may still be running.
-func (w *walk) awaitLive() (took time.Duration, problem string) {
+func (w *randomRun) awaitLive() (took time.Duration, problem string) {
 	stopped := time.Now()
 	all := stopped.Sub(w.grown) >= metadataMaxAge
 	var since time.Time
@@ -83,13 +83,13 @@ func (w *walk) awaitLive() (took time.Duration, problem string) {
 }
 
 // logEnds returns the subscribed partitions. Unless all is set it omits those that were never assigned.
-func (w *walk) logEnds(all bool) (ends []logEnd) {
+func (w *randomRun) logEnds(all bool) (ends []logEnd) {
 	if w.kind == "Elect" {
 		return nil
 	}
 	for _, topic := range w.subscribed() {
 		w.mu.Lock()
-		noticed := max(w.noticed[topic], walkPartitions[topic])
+		noticed := max(w.noticed[topic], runPartitions[topic])
 		w.mu.Unlock()
 		for _, p := range w.c.PartitionInfos(topic) {
 			if all || p.Partition < noticed {
@@ -103,7 +103,7 @@ func (w *walk) logEnds(all bool) (ends []logEnd) {
 	return ends
 }
 
-func (w *walk) leaderProblem() string {
+func (w *randomRun) leaderProblem() string {
 	leading, want := 0, 0
 	for _, p := range w.processes {
 		if p.leading() {
@@ -113,8 +113,8 @@ func (w *walk) leaderProblem() string {
 			want = 1
 		}
 	}
-	if slices.ContainsFunc(w.processes, func(p *walking) bool { return p.kip848 }) {
-		want = 0 // the broker assigns, and nobody leads
+	if slices.ContainsFunc(w.processes, func(p *runProcess) bool { return p.kip848 }) {
+		want = 0 // server-side assignment has no leader
 	}
 	if leading != want {
 		return fmt.Sprintf("%d of %d processes lead, want %d", leading, len(w.processes), want)
@@ -123,8 +123,8 @@ func (w *walk) leaderProblem() string {
 }
 
 // ownerProblem requires one owner for each partition, which subscribes to it and keeps to its traits.
-func (w *walk) ownerProblem(partitions []logEnd) string {
-	owned := map[*walking]int32{}
+func (w *randomRun) ownerProblem(partitions []logEnd) string {
+	owned := map[*runProcess]int32{}
 	for _, end := range partitions {
 		owners := 0
 		for _, p := range w.processes {
@@ -143,9 +143,9 @@ func (w *walk) ownerProblem(partitions []logEnd) string {
 	return ""
 }
 
-// handlerProblem requires that the first record written after each log end was handled, if the walk consumes.
+// handlerProblem requires that the first record written after each log end was handled, if the run consumes.
 // A retry topic may get no new record, so it only has to be handled up to its end.
-func (w *walk) handlerProblem(ends []logEnd) string {
+func (w *randomRun) handlerProblem(ends []logEnd) string {
 	if w.kind != "Run" {
 		return ""
 	}
@@ -161,7 +161,7 @@ func (w *walk) handlerProblem(ends []logEnd) string {
 	return ""
 }
 
-func (w *walk) describeProcesses() (lines string) {
+func (w *randomRun) describeProcesses() (lines string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, p := range w.processes {
