@@ -64,6 +64,7 @@ func manPage(w io.Writer, command *cobra.Command) {
 	version, _, _ := strings.Cut(command.Root().Version, ";")
 	fmt.Fprintf(w, ".TH \"%s\" 1 \"\" \"groupctl %s\"\n", roff(strings.ToUpper(manName(command))), roff(version))
 	fmt.Fprintf(w, ".SH NAME\n%s \\- %s\n", roff(manName(command)), roff(command.Short))
+	command.InitDefaultHelpFlag() // before UseLine, which mentions flags only if there are some
 	use := command.UseLine()
 	if command.HasAvailableSubCommands() {
 		use = command.CommandPath() + " COMMAND [flags]"
@@ -72,7 +73,6 @@ func manPage(w io.Writer, command *cobra.Command) {
 	if command.Long != "" {
 		fmt.Fprintf(w, ".SH DESCRIPTION\n.nf\n%s\n.fi\n", roff(command.Long))
 	}
-	command.InitDefaultHelpFlag()
 	fmt.Fprint(w, ".SH OPTIONS\n")
 	command.LocalFlags().VisitAll(func(flag *pflag.Flag) { manFlag(w, flag) })
 	if command.HasParent() {
