@@ -45,7 +45,7 @@ func TestCompletionDoesNotWaitForBrokers(t *testing.T) {
 		began := time.Now()
 		result := runArgs(t, "__complete", "-b", "127.0.0.1:1", "group", "describe", "")
 		if took := time.Since(began); took > 2*time.Second || strings.TrimSpace(result.stdout) != ":4" {
-			t.Errorf("after %v: %+v", took, result)
+			t.Errorf("want no completions within 2s, got after %v: %v", took, result)
 		}
 	})
 }

@@ -1,10 +1,6 @@
 package main
 
 import (
-	"bytes"
-	"encoding/json"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -18,7 +14,7 @@ import (
 )
 
 func TestDeadLettersUsage(t *testing.T) {
-	for args, says := range map[string]string{
+	for args, wantText := range map[string]string{
 		"list":                         "needs one dead-letter topic",
 		"show a b":                     `needs one dead-letter topic; remove "b"`,
 		"list a --since soon":          `invalid --since "soon": use a duration`,
@@ -42,9 +38,7 @@ func TestDeadLettersUsage(t *testing.T) {
 		"replay a --execute --read-only":               "forbids that",
 		"replay a --until 2026-01-31T12:00:00Z --at x": "invalid --at",
 	} {
-		if result := runArgs(t, strings.Fields("-b x dead-letters "+args)...); result.code != exit.Usage || !strings.Contains(result.stderr, says) {
-			t.Errorf("%s: %+v", args, result)
-		}
+		runArgs(t, strings.Fields("-b x dead-letters "+args)...).wantCode(exit.Usage).wantStderr(wantText)
 	}
 }
 
@@ -95,8 +89,9 @@ func TestDeadLettersAreCountedAndShown(t *testing.T) {
 				args = append([]string{"dead-letters"}, args...)
 			}
 			result := fake.run(t, args...)
-			if result.code != test.code || !strings.Contains(result.stdout, test.has) || test.hides != "" && strings.Contains(result.stdout, test.hides) {
-				t.Errorf("%s: %d\n%s%s", test.args, result.code, result.stdout, result.stderr)
+			result.wantCode(test.code).wantStdout(test.has)
+			if test.hides != "" && strings.Contains(result.stdout, test.hides) {
+				t.Errorf("want no %q in stdout, got %v", test.hides, result)
 			}
 		}
 		wantShapes(t, fake, map[string]string{
@@ -120,7 +115,7 @@ func TestAnOrdinaryTopicHasNoDeadLetters(t *testing.T) {
 		const right = "name the group's dead-letter topic"
 		for _, test := range []struct {
 			args, stdout, stderr string
-			advises              bool
+			wantAdvice           bool
 		}{
 			{"list orders", "no dead letters\n", `"orders" has 2 ordinary records`, true},
 			{"list dead", "1        orders  billing", `"dead" has 1 ordinary record without the dead-letter headers`, false},
@@ -128,8 +123,9 @@ func TestAnOrdinaryTopicHasNoDeadLetters(t *testing.T) {
 			{"replay orders --to-origin", "no dead letters to send\n", "2 records do not name their origin topic", false},
 		} {
 			result := fake.run(t, append([]string{"dead-letters"}, strings.Fields(test.args)...)...)
-			if result.code != exit.OK || !strings.Contains(result.stdout, test.stdout) || !strings.Contains(result.stderr, test.stderr) || strings.Contains(result.stderr, right) != test.advises {
-				t.Errorf("%s: %+v", test.args, result)
+			result.wantCode(exit.OK).wantStdout(test.stdout).wantStderr(test.stderr)
+			if strings.Contains(result.stderr, right) != test.wantAdvice {
+				t.Errorf("want advice = %v, got %v", test.wantAdvice, result)
 			}
 		}
 	})
@@ -146,13 +142,13 @@ func TestDeadLettersWithoutReadPermission(t *testing.T) {
 			resp.ErrorCode = kerr.TopicAuthorizationFailed.Code
 			return resp, nil, true
 		})
-		for args, says := range map[string]string{
+		for args, wantText := range map[string]string{
 			"list dead":               "no dead letters so far; the topic was only partly read\n",
 			"show dead":               "no matching dead letters so far; the topic was only partly read\n",
 			"replay dead --to-origin": "no dead letters can be sent\n",
 		} {
-			if result := fake.run(t, strings.Fields("dead-letters "+args)...); result.code != exit.Partial || result.stdout != says || !strings.Contains(result.stderr, "READ on the topic") {
-				t.Errorf("%s: %+v", args, result)
+			if result := fake.run(t, strings.Fields("dead-letters "+args)...); result.code != exit.Partial || result.stdout != wantText || !strings.Contains(result.stderr, "READ on the topic") {
+				t.Errorf("want exit code 5, stdout %q and the missing ACL in stderr, got %v", wantText, result)
 			}
 		}
 	})
@@ -192,43 +188,17 @@ func TestDeadLettersReplay(t *testing.T) {
 			{"replay dead --to-origin", exit.OK, "orders  3", "groupctl: warning: 2 of these records were already sent"},
 		} {
 			result := fake.run(t, append([]string{"dead-letters"}, strings.Fields(test.args)...)...)
-			if result.code != test.code || !strings.Contains(result.stdout, test.stdout) || !strings.Contains(result.stderr, test.stderr) {
-				t.Errorf("%s: %+v", test.args, result)
-			}
+			result.wantCode(test.code).wantStdout(test.stdout).wantStderr(test.stderr)
 		}
 		// The warning about duplicates is printed once, before any record is sent.
 		result := fake.run(t, "dead-letters", "replay", "dead", "--to-origin", "--rate", "0.5", "--execute")
 		warned, sending := strings.Index(result.stderr, "were already sent"), strings.Index(result.stderr, "sent 2 of 3 records")
 		if warned < 0 || sending < warned || strings.Count(result.stderr, "were already sent") != 1 {
-			t.Errorf("%+v", result)
+			t.Errorf("want one warning before the first progress line, got %v", result)
 		}
 		result = fake.run(t, "-o", "json", "dead-letters", "replay", "dead", "--to-origin", "--error", "a", "--execute")
 		if p := parse(t, result.stdout); len(p.Warnings) != 1 {
-			t.Errorf("%+v", result)
+			t.Errorf("want one warning, got %v", result)
 		}
 	})
-}
-
-// wantShapes compares the JSON field names and types of each command with testdata.
-func wantShapes(t *testing.T, fake cluster, commands map[string]string) {
-	t.Helper()
-	for name, args := range commands {
-		p := parse(t, fake.run(t, strings.Fields("-o json "+args)...).stdout)
-		if *p.Schema != "groupctl/v1/"+name {
-			t.Errorf("%s has the schema %s", name, *p.Schema)
-		}
-		got, err := json.MarshalIndent(shape(p.Data), "", "  ")
-		if err != nil {
-			t.Fatal(err)
-		}
-		golden := filepath.Join("testdata", name+".shape.json")
-		if *update {
-			if err := os.WriteFile(golden, append(got, '\n'), 0o644); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if want, err := os.ReadFile(golden); err != nil || !bytes.Equal(append(got, '\n'), want) {
-			t.Errorf("%v: the shape changed from\n%s\nto\n%s", err, want, got)
-		}
-	}
 }

@@ -26,9 +26,7 @@ func TestDemo(t *testing.T) {
 		}
 		began := time.Now()
 		got := runIn(t, session.Environment{Getenv: getenv}, "demo")
-		if got.code != exit.OK || got.stderr != "" {
-			t.Errorf("exit %d, stderr %q", got.code, got.stderr)
-		}
+		got.wantCode(exit.OK).wantNoStderr()
 		if took := time.Since(began); took > 15*time.Second {
 			t.Errorf("took %s of virtual time, want at most 15s", took)
 		}
@@ -61,9 +59,7 @@ func TestDemo(t *testing.T) {
 		}
 		// Lead survives the failure of a broker, and no command prints a warning.
 		for _, unwanted := range []string{"Lead stops", "groupctl:", "\x1b"} {
-			if strings.Contains(got.stdout, unwanted) {
-				t.Errorf("the output contains %q:\n%s", unwanted, got.stdout)
-			}
+			got.wantNotInStdout(unwanted)
 		}
 	})
 }
@@ -118,11 +114,9 @@ func TestDemoWithoutBrokers(t *testing.T) {
 		} {
 			began := time.Now()
 			got := runArgs(t, args...)
-			if got.code != exit.Failure || strings.Count(got.stderr, "\n") != 1 || !strings.Contains(got.stderr, "no broker responded at 127.0.0.1:1") {
-				t.Errorf("%q: exit %d, stderr %q", args, got.code, got.stderr)
-			}
+			got.wantCode(exit.Failure).wantOneErrorLine().wantStderr("no broker responded at 127.0.0.1:1")
 			if took := time.Since(began); took > session.DefaultTimeout {
-				t.Errorf("%q: it took %s", args, took)
+				t.Errorf("%q: took %s, want at most %s", args, took, session.DefaultTimeout)
 			}
 		}
 	})
@@ -145,15 +139,15 @@ func TestDemoWeb(t *testing.T) {
 			}
 			defer answer.Body.Close()
 			if page, err := io.ReadAll(answer.Body); err != nil || !strings.Contains(string(page), "<title>Kafka's four elections</title>") {
-				t.Errorf("%v, %s", err, page)
+				t.Errorf("got error %v, want the elections page in:\n%s", err, page)
 			}
 		},
 	})
 	if code != exit.OK || stderr.Len() > 0 {
-		t.Errorf("exit %d, stderr %q", code, stderr.String())
+		t.Errorf("got exit code %d and stderr %q, want 0 and empty stderr", code, stderr.String())
 	}
 	if !strings.HasPrefix(opened, "http://127.0.0.1:") || !strings.Contains(stdout.String(), opened) {
-		t.Errorf("the page %q was opened, and this printed: %s", opened, stdout.String())
+		t.Errorf("got URL %q and stdout %q, want a loopback URL that is also printed", opened, stdout.String())
 	}
 }
 
@@ -168,8 +162,6 @@ func TestDemoUsage(t *testing.T) {
 		{"demo", "--web", "--brokers", "a:1"},
 		{"demo", "--web", "-b", "a:1"},
 	} {
-		if got := runArgs(t, args...); got.code != exit.Usage || strings.Count(got.stderr, "\n") != 1 {
-			t.Errorf("%q: exit %d, stderr %q", args, got.code, got.stderr)
-		}
+		runArgs(t, args...).wantCode(exit.Usage).wantOneErrorLine()
 	}
 }

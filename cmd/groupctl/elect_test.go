@@ -1,10 +1,6 @@
 package main
 
 import (
-	"bytes"
-	"encoding/json"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -15,7 +11,7 @@ import (
 )
 
 func TestElectUsage(t *testing.T) {
-	for args, says := range map[string]string{
+	for args, wantText := range map[string]string{
 		"elect":                                      "needs a command",
 		"elect clean":                                `no command "clean"`,
 		"-b x elect preferred :0":                    "has no topic",
@@ -27,16 +23,14 @@ func TestElectUsage(t *testing.T) {
 		"-b x elect unclean --execute":               "--records-may-be-lost",
 	} {
 		result := runArgs(t, strings.Fields(args)...)
-		if result.code != exit.Usage || result.stdout != "" || strings.Count(result.stderr, "\n") != 1 || !strings.Contains(result.stderr, says) {
-			t.Errorf("%s: %+v", args, result)
-		}
+		result.wantCode(exit.Usage).wantNoStdout().wantOneErrorLine().wantStderr(wantText)
 	}
 }
 
 // newUnbalancedCluster returns a cluster in which orders-0 is led by its second replica until an
-// election, and the preferred replica of orders-1 is down. Unless tells is set, ElectLeaders
+// election, and the preferred replica of orders-1 is down. Unless responds is set, ElectLeaders
 // responses are empty.
-func newUnbalancedCluster(t *testing.T, tells bool) cluster {
+func newUnbalancedCluster(t *testing.T, responds bool) cluster {
 	t.Helper()
 	fake := newCluster(t)
 	serveQuorum(t, fake.Cluster)
@@ -61,7 +55,7 @@ func newUnbalancedCluster(t *testing.T, tells bool) cluster {
 	fake.ControlKey(int16(kmsg.ElectLeaders), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		fake.KeepControl()
 		resp := req.ResponseKind().(*kmsg.ElectLeadersResponse)
-		if !tells {
+		if !responds {
 			return resp, nil, true
 		}
 		for _, asked := range req.(*kmsg.ElectLeadersRequest).Topics {
@@ -87,45 +81,25 @@ func TestElectPreferred(t *testing.T) {
 		fake := newUnbalancedCluster(t, true)
 		for range 2 { // a preview changes nothing
 			result := fake.run(t, "elect", "preferred")
-			if result.code != exit.Partial || !strings.Contains(result.stdout, "orders  0          1     0           preferred  ELECTED") || !strings.Contains(result.stderr, "nothing was changed") ||
-				!strings.Contains(result.stderr, "orders-1 stays with broker 2") {
-				t.Errorf("%+v", result)
-			}
+			result.wantCode(exit.Partial).wantStdout("orders  0          1     0           preferred  ELECTED").
+				wantStderr("nothing was changed").wantStderr("orders-1 stays with broker 2")
 			aligned(t, strings.TrimSuffix(result.stdout, "\n"))
 		}
 		result := fake.run(t, "-o", "json", "elect", "preferred", "orders", "--execute")
 		if result.code != exit.Partial || !strings.Contains(result.stderr, "ran the preferred election for 1 partition, requested by ") {
-			t.Fatalf("%+v", result)
+			t.Fatalf("want exit code 5 and an audit line for 1 partition, got %v", result)
 		}
 		p := parse(t, result.stdout)
 		rows := p.Data.([]any)
 		if row := rows[0].(map[string]any); *p.Schema != "groupctl/v1/elect-preferred" || len(rows) != 2 || row["to"] != float64(0) || row["done"] != true || row["result"] != "ELECTED" {
-			t.Errorf("%v", rows)
+			t.Errorf("got schema %s and rows %v, want elect-preferred with 2 rows, the first electing broker 0", *p.Schema, rows)
 		}
-		got, err := json.MarshalIndent(shape(p.Data), "", "  ")
-		if err != nil {
-			t.Fatal(err)
+		wantShape(t, "elect", shape(p.Data))
+		fake.run(t, "elect", "preferred", "orders:0").wantCode(exit.OK).wantStdout("ELECTION_NOT_NEEDED")
+		for args, wantText := range map[string]string{"nothing:0": "partition nothing-0 does not exist", "nothing": `the topic "nothing" does not exist`} {
+			fake.run(t, "elect", "preferred", args).wantCode(exit.NotFound).wantStderr(wantText)
 		}
-		golden := filepath.Join("testdata", "elect.shape.json")
-		if *update {
-			if err := os.WriteFile(golden, append(got, '\n'), 0o644); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if want, err := os.ReadFile(golden); err != nil || !bytes.Equal(append(got, '\n'), want) {
-			t.Errorf("%v: the shape changed from\n%s\nto\n%s", err, want, got)
-		}
-		if result := fake.run(t, "elect", "preferred", "orders:0"); result.code != exit.OK || !strings.Contains(result.stdout, "ELECTION_NOT_NEEDED") {
-			t.Errorf("%+v", result)
-		}
-		for args, says := range map[string]string{"nothing:0": "partition nothing-0 does not exist", "nothing": `the topic "nothing" does not exist`} {
-			if result := fake.run(t, "elect", "preferred", args); result.code != exit.NotFound || !strings.Contains(result.stderr, says) {
-				t.Errorf("%+v", result)
-			}
-		}
-		if result := fake.run(t, "elect", "unclean"); result.code != exit.OK || result.stdout != "" || !strings.Contains(result.stderr, "no partition needs the unclean election") {
-			t.Errorf("%+v", result)
-		}
+		fake.run(t, "elect", "unclean").wantCode(exit.OK).wantNoStdout().wantStderr("no partition needs the unclean election")
 	})
 }
 
@@ -133,9 +107,7 @@ func TestElectReportsPartitionsMissingFromTheResponse(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newUnbalancedCluster(t, false)
 		result := fake.run(t, "elect", "preferred", "orders:0", "--execute")
-		if result.code != exit.Partial || strings.Contains(result.stdout, "ELECTED") || !strings.Contains(result.stdout, "orders  0          1     1      preferred  UNKNOWN") ||
-			!strings.Contains(result.stderr, "omits the preferred election of orders-0") {
-			t.Errorf("%+v", result)
-		}
+		result.wantCode(exit.Partial).wantNotInStdout("ELECTED").wantStdout("orders  0          1     1      preferred  UNKNOWN").
+			wantStderr("omits the preferred election of orders-0")
 	})
 }

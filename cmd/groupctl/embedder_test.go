@@ -45,14 +45,14 @@ func TestImportersDoNotDependOnGroupctlModules(t *testing.T) {
 	list.Stderr = &complaints
 	out, err := list.Output()
 	if err != nil {
-		t.Fatalf("%v\n%s", err, &complaints)
+		t.Fatalf("go list: %v\n%s", err, &complaints)
 	}
 	compiled := slices.DeleteFunc(strings.Split(string(out), "\n"), func(module string) bool {
 		return module == "" || module == "example.org/program"
 	})
 	slices.Sort(compiled)
 	if compiled = slices.Compact(compiled); !slices.Equal(compiled, needed) {
-		t.Errorf("packages of these modules are compiled: %q", compiled)
+		t.Errorf("got compiled modules %q, want %q", compiled, needed)
 	}
 	var downloaded []string
 	root := filepath.Join(downloads, "cache", "download")
@@ -67,6 +67,6 @@ func TestImportersDoNotDependOnGroupctlModules(t *testing.T) {
 		t.Fatal(err)
 	}
 	if needed = needed[1:]; !slices.Equal(downloaded, needed) { // the first is the checkout
-		t.Errorf("the source of these modules is downloaded: %q", downloaded)
+		t.Errorf("got downloaded modules %q, want %q", downloaded, needed)
 	}
 }

@@ -40,7 +40,7 @@ func TestExplainReadsTheLogAfterAnInterrupt(t *testing.T) {
 		var stdout, stderr bytes.Buffer
 		code := root.Run(ctx, []string{"-b", fake.address(), "group", "explain", "workers", "--for", "1h"}, session.Environment{Stdout: &stdout, Stderr: &stderr, Getenv: func(string) string { return "" }, Dial: fake.Dial})
 		if strings.Contains(stderr.String(), "cancel") || strings.Contains(stderr.String(), "interrupted") || !read.Load() {
-			t.Errorf("code %d, the log was read: %v: %s%s", code, read.Load(), stdout.String(), stderr.String())
+			t.Errorf("got exit code %d and log read = %v, want the log read and no cancellation error:\n%s%s", code, read.Load(), stdout.String(), stderr.String())
 		}
 	})
 }
@@ -54,9 +54,9 @@ func TestExplainWritesHTML(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
 		for _, test := range []struct {
-			group, file string
-			code        int
-			says, holds string
+			group, file     string
+			code            int
+			wantText, holds string
 		}{
 			{"workers", "new.html", exit.OK, "wrote the report to " + at("new.html"), "<bdi>workers</bdi>"},
 			{"workers", "link.html", exit.OK, "wrote the report to", "<bdi>workers</bdi>"},
@@ -65,22 +65,20 @@ func TestExplainWritesHTML(t *testing.T) {
 			{"workers", ".", exit.Usage, "is a directory; use a file name", ""},
 		} {
 			result := fake.run(t, "group", "explain", test.group, "--for", "1s", "--html", at(test.file))
-			if result.code != test.code || !strings.Contains(result.stderr, test.says) {
-				t.Errorf("%s: %+v", test.file, result)
-			}
+			result.wantCode(test.code).wantStderr(test.wantText)
 			if test.holds == "" {
 				continue
 			}
 			if text, err := os.ReadFile(at(test.file)); err != nil || !strings.Contains(string(text), test.holds) {
-				t.Errorf("%s has no %q: %v %s", test.file, test.holds, err, text)
+				t.Errorf("%s: want %q, got error %v and content:\n%s", test.file, test.holds, err, text)
 			}
 		}
 	})
 	if info, err := os.Lstat(at("link.html")); err != nil || info.Mode().Type() != os.ModeSymlink {
-		t.Errorf("the link was replaced, and not the file that it names: %v, %v", info, err)
+		t.Errorf("got %v and error %v, want the symbolic link to remain", info, err)
 	}
 	if info, err := os.Stat(at("old.html")); err != nil || info.Mode() != 0o600 {
-		t.Errorf("the file has another mode: %v, %v", info, err)
+		t.Errorf("got %v and error %v, want mode 0600", info, err)
 	}
 	if left, err := os.ReadDir(folder); err != nil || len(left) != 4 {
 		t.Errorf("got files %v and error %v, want 4 and no temporary file", left, err)

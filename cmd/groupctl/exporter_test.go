@@ -32,7 +32,7 @@ func TestExporterServesMetrics(t *testing.T) {
 	said, err := lines.ReadString('\n')
 	_, address, found := strings.Cut(strings.TrimSpace(said), "serving metrics at ")
 	if err != nil || !found {
-		t.Fatalf("%v: %q", err, said)
+		t.Fatalf("got error %v and stderr %q, want the metrics URL", err, said)
 	}
 	go func() { _, _ = io.Copy(io.Discard, lines) }()
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
@@ -54,15 +54,15 @@ func TestExporterServesMetrics(t *testing.T) {
 			break
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("%d %s", status, body)
+			t.Fatalf("got status %d, want 200 and the group's member count:\n%s", status, body)
 		}
 	}
 	base := strings.TrimSuffix(address, "/metrics")
 	if status, body := get(base + "/healthz"); status != http.StatusOK || body != "ok\n" {
-		t.Errorf("%d %s", status, body)
+		t.Errorf("/healthz: got %d %q, want 200 and ok", status, body)
 	}
 	if status, _ := get(base + "/other"); status != http.StatusNotFound {
-		t.Errorf("%d", status)
+		t.Errorf("unknown path: got status %d, want 404", status)
 	}
 	posted, err := client.Post(address, "text/plain", nil)
 	if err != nil {
@@ -70,11 +70,11 @@ func TestExporterServesMetrics(t *testing.T) {
 	}
 	posted.Body.Close()
 	if posted.StatusCode != http.StatusMethodNotAllowed {
-		t.Errorf("%d", posted.StatusCode)
+		t.Errorf("POST: got status %d, want 405", posted.StatusCode)
 	}
 	cancel()
 	if got := <-code; got != exit.OK {
-		t.Errorf("interrupted, it exits with %d", got)
+		t.Errorf("got exit code %d after an interrupt, want 0", got)
 	}
 }
 
@@ -89,12 +89,11 @@ func TestRunbookCommandsExist(t *testing.T) {
 	for line := range strings.Lines(string(text)) {
 		for _, match := range commands.FindAllStringSubmatch(line, -1) {
 			found++
-			if result := runArgs(t, append(strings.Fields(match[1]), "--help")...); result.code != exit.OK || !strings.Contains(result.stdout, "groupctl "+strings.Fields(match[1])[0]) {
-				t.Errorf("groupctl %s: %+v", match[1], result)
-			}
+			runArgs(t, append(strings.Fields(match[1]), "--help")...).wantCode(exit.OK).
+				wantStdout("groupctl " + strings.Fields(match[1])[0])
 		}
 	}
 	if found < 15 {
-		t.Errorf("only %d commands are found", found)
+		t.Errorf("got %d commands in the runbook, want at least 15", found)
 	}
 }

@@ -11,7 +11,7 @@ import (
 )
 
 func TestRemovalUsage(t *testing.T) {
-	for args, says := range map[string]string{
+	for args, wantText := range map[string]string{
 		"-b x group delete":                                           "needs one group",
 		"-b x group delete a b":                                       "needs one group",
 		"-b x group delete-offsets a":                                 "--topic",
@@ -21,9 +21,7 @@ func TestRemovalUsage(t *testing.T) {
 		"-b x --read-only group delete a --execute":                   "forbids that",
 		"-b x --read-only group remove-member a --member b --execute": "forbids that",
 	} {
-		if result := runArgs(t, strings.Fields(args)...); result.code != exit.Usage || !strings.Contains(result.stderr, says) {
-			t.Errorf("%s: %+v", args, result)
-		}
+		runArgs(t, strings.Fields(args)...).wantCode(exit.Usage).wantStderr(wantText)
 	}
 }
 
@@ -54,9 +52,7 @@ func TestRemovalPreviewAndExecute(t *testing.T) {
 			{"group remove-member workers --instance one --execute", exit.OK, "yes", `removed 1 of 1 members of the group "workers"`},
 		} {
 			result := fake.run(t, strings.Fields(test.args)...)
-			if result.code != test.code || !strings.Contains(result.stdout, test.stdout) || !strings.Contains(result.stderr, test.stderr) {
-				t.Errorf("%s: %+v", test.args, result)
-			}
+			result.wantCode(test.code).wantStdout(test.stdout).wantStderr(test.stderr)
 		}
 	})
 }

@@ -50,13 +50,11 @@ func TestResetLive(t *testing.T) {
 			{"workers --to end --topic orders --live --execute", exit.Failure, "", "do not support pausing"},
 		} {
 			result := fake.run(t, append([]string{"group", "reset"}, strings.Fields(test.args)...)...)
-			if result.code != test.code || !strings.Contains(result.stdout, test.stdout) || !strings.Contains(result.stderr, test.stderr) {
-				t.Errorf("%s: %+v", test.args, result)
-			}
+			result.wantCode(test.code).wantStdout(test.stdout).wantStderr(test.stderr)
 		}
 		time.Sleep(10 * time.Second)
 		if n := len(handled); n != 8 {
-			t.Errorf("5 records were handled %d times, want 8: three of them again", n)
+			t.Errorf("got %d deliveries, want 8: 5 records and 3 redeliveries", n)
 		}
 		if err := m.Close(context.Background()); err != nil {
 			t.Error(err)

@@ -24,7 +24,7 @@ func TestResetUsage(t *testing.T) {
 		"bad.json":     `{"data": {"group": "a", "partitions": [{"topic": "t", "partition": 0, "to": {"offset": -1}}]}}`,
 		"bad.csv":      "t,0",
 	})
-	for args, says := range map[string]string{
+	for args, wantText := range map[string]string{
 		"reset":                                      "needs one group",
 		"reset a":                                    "one of --to, --by, --from-group, --from-file, --plan and --undo",
 		"reset a --to end --by 5":                    "one of --to, --by, --from-group, --from-file, --plan and --undo",
@@ -53,9 +53,7 @@ func TestResetUsage(t *testing.T) {
 		"reset a --to end --execute --read-only":     "forbids that",
 	} {
 		args = strings.ReplaceAll(args, "FOLDER", folder)
-		if result := runArgs(t, strings.Fields("-b x group "+args)...); result.code != exit.Usage || !strings.Contains(result.stderr, says) {
-			t.Errorf("%s: %+v", args, result)
-		}
+		runArgs(t, strings.Fields("-b x group "+args)...).wantCode(exit.Usage).wantStderr(wantText)
 	}
 }
 
@@ -99,12 +97,10 @@ func TestResetPreviewExecuteAndUndo(t *testing.T) {
 			{"workers --to end --topic orders --execute --save " + file + "3", exit.Failure, "", "--instance one"},
 		} {
 			result := fake.run(t, append([]string{"group", "reset"}, strings.Fields(test.args)...)...)
-			if result.code != test.code || !strings.Contains(result.stdout, test.stdout) || !strings.Contains(result.stderr, test.stderr) {
-				t.Errorf("%s: %+v", test.args, result)
-			}
+			result.wantCode(test.code).wantStdout(test.stdout).wantStderr(test.stderr)
 		}
 		if _, err := os.Stat(file + "3"); err == nil {
-			t.Error("a reset that was refused saved a file")
+			t.Error("got an undo file from a rejected reset, want none")
 		}
 		wantShapes(t, fake, map[string]string{
 			"group-reset":          "group reset old --to end",

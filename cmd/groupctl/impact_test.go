@@ -1,10 +1,7 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -15,7 +12,7 @@ import (
 )
 
 func TestImpactUsage(t *testing.T) {
-	for args, says := range map[string]string{
+	for args, wantText := range map[string]string{
 		"-b x impact":                                             "use --brokers-down",
 		"-b x impact --brokers-down one":                          "one",
 		"-b x impact --brokers-down 1 2":                          `"2"`,
@@ -27,9 +24,7 @@ func TestImpactUsage(t *testing.T) {
 		"-b x impact --brokers-down 1 --brokers-back 1,,2":        "brokers-back",
 	} {
 		result := runArgs(t, strings.Fields(args)...)
-		if result.code != exit.Usage || result.stdout != "" || strings.Count(result.stderr, "\n") != 1 || !strings.Contains(result.stderr, says) {
-			t.Errorf("%s: %+v", args, result)
-		}
+		result.wantCode(exit.Usage).wantNoStdout().wantOneErrorLine().wantStderr(wantText)
 	}
 }
 
@@ -40,26 +35,18 @@ func TestImpactOfABroker(t *testing.T) {
 		leader := fake.LeaderFor("orders", 0)
 		id := string(rune('0' + leader))
 		result := fake.run(t, "impact", "--brokers-down", id)
-		if result.code != exit.OK {
-			t.Fatalf("%+v", result)
-		}
+		result.mustSucceed()
 		for _, want := range []string{"LEADERS-CHANGE", "kept: ", "orders", "REASON"} {
-			if !strings.Contains(result.stdout, want) {
-				t.Errorf("no %q in\n%s", want, result.stdout)
-			}
+			result.wantStdout(want)
 		}
 		for table := range strings.SplitSeq(strings.TrimSuffix(result.stdout, "\n"), "\n\n") {
 			aligned(t, table)
 		}
-		if result := fake.run(t, "impact", "--brokers-back", id); result.code != exit.OK || !strings.Contains(result.stderr, "warning: node "+id+" is already up, so its return has no effect") {
-			t.Errorf("%+v", result)
-		}
-		if result := fake.run(t, "impact", "--brokers-down", "77"); result.code != exit.NotFound || !strings.Contains(result.stderr, "no such node as 77; choose from 0, 1, 2") {
-			t.Errorf("%+v", result)
-		}
-		if result := fake.run(t, "impact", "--racks-down", "moon"); result.code != exit.NotFound || !strings.Contains(result.stderr, `no such rack as "moon"`) {
-			t.Errorf("%+v", result)
-		}
+		fake.run(t, "impact", "--brokers-back", id).wantCode(exit.OK).
+			wantStderr("warning: node " + id + " is already up, so its return has no effect")
+		fake.run(t, "impact", "--brokers-down", "77").wantCode(exit.NotFound).
+			wantStderr("no such node as 77; choose from 0, 1, 2")
+		fake.run(t, "impact", "--racks-down", "moon").wantCode(exit.NotFound).wantStderr(`no such rack as "moon"`)
 	})
 }
 
@@ -87,20 +74,7 @@ func TestImpactJSONShape(t *testing.T) {
 	if err := json.Unmarshal(encoded, &plain); err != nil {
 		t.Fatal(err)
 	}
-	got, err := json.MarshalIndent(shape(plain), "", "  ")
-	if err != nil {
-		t.Fatal(err)
-	}
-	golden := filepath.Join("testdata", "impact.shape.json")
-	if *update {
-		if err := os.WriteFile(golden, append(got, '\n'), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	want, err := os.ReadFile(golden)
-	if err != nil || !bytes.Equal(append(got, '\n'), want) {
-		t.Errorf("%v: the shape changed from\n%s\nto\n%s", err, want, got)
-	}
+	wantShape(t, "impact", shape(plain))
 }
 
 func TestImpactOfARollingRestart(t *testing.T) {
@@ -110,31 +84,32 @@ func TestImpactOfARollingRestart(t *testing.T) {
 		result := fake.run(t, "impact", "--brokers-down", "0,1,2", "--rolling", "--clean")
 		rounds, changes, _ := strings.Cut(result.stdout, "\n\n")
 		lines := strings.Split(rounds, "\n")
-		if result.code != exit.OK || len(lines) != 5 || !strings.HasPrefix(lines[0], "ROUND  DOWN  LEADERS-CHANGE") || !strings.HasPrefix(lines[3], "3      2     ") || !strings.HasPrefix(lines[4], "end    -     ") {
-			t.Errorf("%+v", result)
+		result.wantCode(exit.OK)
+		if len(lines) != 5 || !strings.HasPrefix(lines[0], "ROUND  DOWN  LEADERS-CHANGE") || !strings.HasPrefix(lines[3], "3      2     ") || !strings.HasPrefix(lines[4], "end    -     ") {
+			t.Errorf("want a table of three rounds and the end state, got %v", result)
 		}
 		for table := range strings.SplitSeq(strings.TrimSuffix(result.stdout, "\n"), "\n\n") {
 			aligned(t, table)
 		}
 		if !strings.Contains(changes, "TOPIC") {
-			t.Errorf("no changes in\n%s", result.stdout)
+			t.Errorf("want a table of leader changes, got:\n%s", result.stdout)
 		}
 
 		result = fake.run(t, "-o", "json", "impact", "--brokers-down", "0,1", "--rolling")
 		data := parse(t, result.stdout).Data.(map[string]any)
 		all, _ := data["rounds"].([]any)
 		if result.code != exit.OK || data["partitions"] == nil || len(all) != 2 {
-			t.Fatalf("%+v", result)
+			t.Fatalf("want exit code 0, partitions and 2 rounds, got %v", result)
 		}
 		first := all[0].(map[string]any)
 		for _, field := range []string{"nodes", "partitions", "coordinators", "controller", "offline", "underMinIsr"} {
 			if first[field] == nil {
-				t.Errorf("no %s in a round: %v", field, first)
+				t.Errorf("want the field %s in a round, got %v", field, first)
 			}
 		}
 		result = fake.run(t, "-o", "json", "impact", "--brokers-down", "0")
 		if data := parse(t, result.stdout).Data.(map[string]any); len(data) != 5 {
-			t.Errorf("data that are not of a rolling restart: %v", data)
+			t.Errorf("got %v, want 5 fields and no rounds", data)
 		}
 	})
 }

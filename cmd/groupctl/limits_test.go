@@ -35,18 +35,14 @@ func TestExitCodesOfLimits(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
 		produceAndCommit(t, fake, "stopped", 0, 10, 3)
-		check := func(args string, code int, says string) {
+		check := func(args string, code int, wantText string) {
 			t.Helper()
 			for _, output := range []string{"table", "json"} {
 				result := fake.run(t, append([]string{"-o", output}, strings.Fields(args)...)...)
-				if result.code != code {
-					t.Errorf("%s: exit %d, want %d: %s", args, result.code, code, result.stderr)
-				}
-				if !strings.Contains(result.stderr, says) {
-					t.Errorf("%s: %q, want %q in it", args, result.stderr, says)
-				}
+				result.wantCode(code)
+				result.wantStderr(wantText)
 				if code == exit.LimitExceeded && !strings.Contains(result.stdout, "stopped") {
-					t.Errorf("%s: the answer is not printed: %q", args, result.stdout)
+					t.Errorf("%s: got stdout %q, want the group in it", args, result.stdout)
 				}
 			}
 		}

@@ -71,9 +71,9 @@ func TestOAuthBearerAuthentication(t *testing.T) {
 	})
 	ofFile := files(t, map[string]string{"conf": start + module + ";\nsasl.oauthbearer.jwks.endpoint.url=https://issuer/keys\nsasl.oauthbearer.token.endpoint.url=file://" + folder + "/token"})
 	for _, test := range []struct {
-		args string
-		code int
-		says string
+		args     string
+		code     int
+		wantText string
 	}{
 		{"--sasl oauthbearer --token-file @token", exit.OK, "the token is sent unencrypted"},
 		{"--sasl oauthbearer --token-file @token --sasl-extensions logicalCluster=lkc-1", exit.OK, ""},
@@ -101,12 +101,8 @@ func TestOAuthBearerAuthentication(t *testing.T) {
 		t.Run(test.args, func(t *testing.T) {
 			t.Parallel()
 			result := runIn(t, session.Environment{}, append(inFolder(folder, test.args), "-b", broker, "--timeout", "1m", "topic", "leaders")...)
-			if result.code != test.code || !strings.Contains(result.stderr, test.says) {
-				t.Errorf("want exit %d and %q: %+v", test.code, test.says, result)
-			}
-			if strings.Contains(result.stderr, "hunter2") || strings.Contains(result.stderr, "good-token") {
-				t.Errorf("a secret is shown: %s", result.stderr)
-			}
+			result.wantCode(test.code).wantStderr(test.wantText)
+			result.wantNotInStderr("hunter2").wantNotInStderr("good-token")
 		})
 	}
 }
@@ -114,7 +110,7 @@ func TestOAuthBearerAuthentication(t *testing.T) {
 func TestMissingCredentialsAreReportedAsJSON(t *testing.T) {
 	result := runArgs(t, "-b", "127.0.0.1:1", "-o", "json", "--sasl", "oauthbearer", "--token-file", t.TempDir()+"/missing", "topic", "leaders")
 	if p := parse(t, result.stdout); result.code != exit.Failure || len(p.Errors) != 1 || p.Errors[0]["code"] != "LOGIN_FAILED" || p.Data != nil {
-		t.Errorf("%+v", result)
+		t.Errorf("want exit code 1, one LOGIN_FAILED error and null data, got %v", result)
 	}
 }
 
@@ -139,7 +135,7 @@ func TestAWSAuthentication(t *testing.T) {
 	for _, test := range []struct {
 		args, profile string
 		code          int
-		says          string
+		wantText      string
 	}{
 		{"--sasl aws_msk_iam", "prod", exit.OK, "unencrypted"},
 		{"--config @plain", "prod", exit.OK, ""},
@@ -150,8 +146,6 @@ func TestAWSAuthentication(t *testing.T) {
 	} {
 		t.Setenv("AWS_PROFILE", test.profile)
 		result := runIn(t, session.Environment{}, append(inFolder(folder, test.args), "-b", broker, "--timeout", "1m", "topic", "leaders")...)
-		if result.code != test.code || !strings.Contains(result.stderr, test.says) || strings.Contains(result.stderr, "hunter2") {
-			t.Errorf("%s as %q: want exit %d and %q: %+v", test.args, test.profile, test.code, test.says, result)
-		}
+		result.wantCode(test.code).wantStderr(test.wantText).wantNotInStderr("hunter2")
 	}
 }

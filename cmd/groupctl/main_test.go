@@ -37,11 +37,6 @@ const (
 
 func commandTree() *cobra.Command { return root.NewCommand(session.New(session.Environment{})) }
 
-type outcome struct {
-	code           int
-	stdout, stderr string
-}
-
 // runIn runs a command line and captures its output. A nil env.Getenv means an empty environment.
 func runIn(t *testing.T, env session.Environment, args ...string) outcome {
 	t.Helper()
@@ -53,7 +48,7 @@ func runIn(t *testing.T, env session.Environment, args ...string) outcome {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
 	code := root.Run(ctx, args, env)
-	return outcome{code, stdout.String(), stderr.String()}
+	return outcome{t, args, code, stdout.String(), stderr.String()}
 }
 
 // runArgs runs a command line on a virtual network without brokers.

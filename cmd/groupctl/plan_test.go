@@ -46,24 +46,22 @@ func TestPlanReadsProblems(t *testing.T) {
 				lines = nil
 			}
 			if got.code != test.code || len(lines) != len(test.lines) || !strings.Contains(got.stderr, test.stderr) {
-				t.Errorf("%q: %+v", test.in, got)
+				t.Errorf("%q: want exit code %d, %d lines and %q in stderr, got %v", test.in, test.code, len(test.lines), test.stderr, got)
 				continue
 			}
 			for i, want := range test.lines {
 				if !strings.Contains(lines[i], want) || strings.Contains(want, "results") && !strings.Contains(lines[i], `"rounds":1`) {
-					t.Errorf("%q: line %d is %s", test.in, i, lines[i])
+					t.Errorf("%q: line %d: got %s, want %s in it, and 1 round if it has results", test.in, i, lines[i], want)
 				}
 			}
 		}
 	}
 	got := runArgs(t, "plan", "--input", filepath.Join(t.TempDir(), "no\nfile"))
-	if got.code != exit.Usage || strings.Count(got.stderr, "\n") != 1 || !strings.Contains(got.stderr, "use an existing file") {
-		t.Errorf("%+v", got)
-	}
+	got.wantCode(exit.Usage).wantOneErrorLine().wantStderr("use an existing file")
 }
 
 func TestPlanUsage(t *testing.T) {
-	for _, test := range []struct{ args, says string }{
+	for _, test := range []struct{ args, wantText string }{
 		{"plan", "needs one group"},
 		{"plan -b x:1 a b", "not 2 groups"},
 		{"plan --input f group", "not both"},
@@ -87,9 +85,7 @@ func TestPlanUsage(t *testing.T) {
 		{"plan g", connection.BootstrapVariable},
 	} {
 		got := runArgs(t, strings.Fields(test.args)...)
-		if got.code != exit.Usage || got.stdout != "" || strings.Count(got.stderr, "\n") != 1 || !strings.Contains(got.stderr, test.says) {
-			t.Errorf("%s: %+v", test.args, got)
-		}
+		got.wantCode(exit.Usage).wantNoStdout().wantOneErrorLine().wantStderr(test.wantText)
 	}
 }
 
@@ -106,9 +102,7 @@ type planned struct {
 func planJSON(t *testing.T, fake cluster, args ...string) (planned, offline.Problem, envelope) {
 	t.Helper()
 	got := fake.run(t, append([]string{"-o", "json", "plan"}, args...)...)
-	if got.code != exit.OK {
-		t.Fatalf("%q: %+v", args, got)
-	}
+	got.mustSucceed()
 	envelope := parse(t, got.stdout)
 	var data struct{ Data planned }
 	if err := json.Unmarshal([]byte(got.stdout), &data); err != nil {
@@ -116,7 +110,7 @@ func planJSON(t *testing.T, fake cluster, args ...string) (planned, offline.Prob
 	}
 	problem, err := offline.Parse(data.Data.Problem)
 	if err != nil {
-		t.Fatalf("%v: %s", err, data.Data.Problem)
+		t.Fatalf("got error %v, want a valid problem: %s", err, data.Data.Problem)
 	}
 	var line bytes.Buffer
 	if err := json.Compact(&line, data.Data.Problem); err != nil {
@@ -129,50 +123,50 @@ func planJSON(t *testing.T, fake cluster, args ...string) (planned, offline.Prob
 	again := runArgs(t, "plan", "--input", file)
 	var offlineLine planned
 	if err := json.Unmarshal([]byte(again.stdout), &offlineLine); err != nil {
-		t.Fatalf("%v: %+v", err, again)
+		t.Fatalf("want valid JSON, got error %v and %v", err, again)
 	}
 	for assignor, o := range data.Data.Results {
 		if err := assign.Validate(problem.Group, assign.Plan{Assignment: o.Assignment}); err != nil {
-			t.Errorf("%s: %v", assignor, err)
+			t.Errorf("%s: got error %v, want a valid assignment", assignor, err)
 		}
 		if !o.Assignment.Equal(offlineLine.Results[assignor].Assignment) {
-			t.Errorf("%s: %v live and %v from --input", assignor, o.Assignment, offlineLine.Results[assignor].Assignment)
+			t.Errorf("%s: got %v for the live group, want %v as from --input", assignor, o.Assignment, offlineLine.Results[assignor].Assignment)
 		}
 	}
 	return data.Data, problem, envelope
 }
 
 func TestPlanOfALiveGroup(t *testing.T) {
-	t.Run("as it is", func(t *testing.T) {
+	t.Run("unchanged", func(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			fake := newCluster(t)
 			p, problem, envelope := planJSON(t, fake, "workers", "--assignor", "range", "--assignor", "balanced", "--settle")
 			if *envelope.Schema != "groupctl/v1/plan" || p.ID != "workers" || len(p.Results) != 2 || len(problem.Group.Members) != 1 {
-				t.Errorf("%+v", p)
+				t.Errorf("got %+v, want the schema plan with 2 results for workers, which has 1 member", p)
 			}
 			if o := p.Results["balanced"]; o.Stats.MovedPartitions != 0 || o.Rounds != 1 || !o.Assignment.Equal(p.Before) || !o.Settled.Equal(p.Before) {
-				t.Errorf("%+v", o)
+				t.Errorf("got %+v, want an unchanged assignment in 1 round", o)
 			}
 			if m := problem.Group.Members[0]; m.Instance != "one" || !slices.Equal(m.Topics, []string{"orders"}) || len(m.Owned) != 1 {
-				t.Errorf("%+v", m)
+				t.Errorf("got %+v, want the instance one, subscribed to and owning orders", m)
 			}
 		})
 	})
-	t.Run("one more", func(t *testing.T) {
+	t.Run("added member", func(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			fake := newCluster(t)
 			p, _, _ := planJSON(t, fake, "workers", "--add-members", "1", "--settle")
 			if o := p.Results["balanced"]; o.Stats.MovedPartitions != 1 || o.Rounds != 2 || o.Assignment.Count("new-1") != 1 {
-				t.Errorf("%+v", o)
+				t.Errorf("got %+v, want 1 partition moved to new-1 in 2 rounds", o)
 			}
 		})
 	})
-	t.Run("another instead", func(t *testing.T) {
+	t.Run("replaced member", func(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			fake := newCluster(t)
 			p, problem, _ := planJSON(t, fake, "workers", "--add-members", "2", "--remove", "one")
 			if o := p.Results["balanced"]; o.Stats.MovedPartitions != 0 || o.Assignment.Count("new-1") != 1 || len(problem.Group.Members) != 2 {
-				t.Errorf("%+v", o)
+				t.Errorf("got %+v, want no moves and 1 partition for new-1, of 2 members", o)
 			}
 		})
 	})
@@ -180,51 +174,48 @@ func TestPlanOfALiveGroup(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			_, _, envelope := planJSON(t, newCluster(t), "workers", "--pin", "orders:0,99=instance:one")
 			if w := envelope.Warnings; len(w) != 1 || !strings.Contains(w[0]["message"], `--pin names partition 99 of the topic "orders"`) {
-				t.Errorf("%+v", w)
+				t.Errorf("got %+v, want one warning about partition 99", w)
 			}
 		})
 	})
-	t.Run("by its options", func(t *testing.T) {
+	t.Run("options", func(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			fake := newCluster(t)
 			p, problem, envelope := planJSON(t, fake, "workers", "--add-members", "1", "--pin", "orders:0=instance:gone", "--max-moves", "1",
 				"--tolerance", "0", "--per-topic=false", "--racks=false", "--follower-fetching", "--co-partition", "orders,payments")
 			if w := envelope.Warnings; len(w) != 1 || !strings.Contains(w[0]["message"], `--co-partition has no effect on the topic "payments"`) {
-				t.Errorf("%+v", w)
+				t.Errorf("got %+v, want one warning about payments", w)
 			}
 			if unmet := p.Results["balanced"].Unmet; len(unmet) != 1 || unmet[0].Constraint != assign.ConstraintPin {
-				t.Errorf("%+v", unmet)
+				t.Errorf("got %+v, want one unmet pin", unmet)
 			}
 			want := offline.Options{MaxMoves: 1, FollowerFetching: true, CoPartition: [][]string{{"orders", "payments"}}, Pins: []assign.Pin{{Topic: "orders", Partitions: []int32{0}, Instance: "gone"}}}
 			if !reflect.DeepEqual(problem.Options, want) {
-				t.Errorf("%+v", problem.Options)
+				t.Errorf("got %+v, want %+v", problem.Options, want)
 			}
 		})
 	})
-	t.Run("for people", func(t *testing.T) {
+	t.Run("table and SVG", func(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			fake := newCluster(t)
 			file := filepath.Join(t.TempDir(), "plan.svg")
 			got := fake.run(t, "plan", "workers", "--add-members", "1", "--settle", "--assignor", "balanced", "--assignor", "failover",
 				"--pin", "orders:0=instance:gone", "--svg", file)
 			for _, want := range []string{"workers  classic  Stable", "AFTER BALANCED", "AFTER FAILOVER", "████", "joins", "ROUNDS", "orders-1", "one   new-1", "no eligible member"} {
-				if !strings.Contains(got.stdout, want) {
-					t.Errorf("no %q in\n%s", want, got.stdout)
-				}
+				got.wantStdout(want)
 			}
-			if got.code != exit.OK || strings.ContainsAny(got.stdout, "\t\x1b") {
-				t.Errorf("%+v", got)
+			got.wantCode(exit.OK)
+			if strings.ContainsAny(got.stdout, "\t\x1b") {
+				t.Errorf("want no control characters, got %v", got)
 			}
 			svg, err := os.ReadFile(file)
 			if err != nil || !bytes.Contains(svg, []byte("After balanced: 1 partition moves")) || !bytes.Contains(svg, []byte("After failover: nothing moves")) {
-				t.Errorf("%v, %.200s", err, svg)
+				t.Errorf("got error %v and %.200s, want an SVG with a panel for each assignor", err, svg)
 			}
-			if got := fake.run(t, "plan", "workers", "--svg", filepath.Join(file, "x")); got.code != exit.Failure || !strings.Contains(got.stderr, "cannot write --svg") {
-				t.Errorf("%+v", got)
-			}
+			fake.run(t, "plan", "workers", "--svg", filepath.Join(file, "x")).wantCode(exit.Failure).wantStderr("cannot write --svg")
 		})
 	})
-	t.Run("its shape", func(t *testing.T) {
+	t.Run("JSON shape", func(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			fake := newCluster(t)
 			got := fake.run(t, "-o", "json", "plan", "workers", "--settle", "--pin", "orders:0=instance:gone")
@@ -235,20 +226,7 @@ func TestPlanOfALiveGroup(t *testing.T) {
 			for _, o := range data["results"].(map[string]any) {
 				o.(map[string]any)["assignment"], o.(map[string]any)["settled"] = "by member", "by member"
 			}
-			shaped, err := json.MarshalIndent(shape(data), "", "  ")
-			if err != nil {
-				t.Fatal(err)
-			}
-			golden := filepath.Join("testdata", "plan.shape.json")
-			if *update {
-				if err := os.WriteFile(golden, append(shaped, '\n'), 0o644); err != nil {
-					t.Fatal(err)
-				}
-			}
-			want, err := os.ReadFile(golden)
-			if err != nil || string(want) != string(shaped)+"\n" {
-				t.Errorf("%v: the shape changed from\n%s\nto\n%s", err, want, shaped)
-			}
+			wantShape(t, "plan", shape(data))
 		})
 	})
 }
@@ -262,9 +240,9 @@ func TestPlanErrors(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, test := range []struct {
-			args string
-			code int
-			says string
+			args     string
+			code     int
+			wantText string
 		}{
 			{"nobody", exit.NotFound, `"nobody" does not exist`},
 			{"empty", exit.Failure, "has no members"},
@@ -273,12 +251,12 @@ func TestPlanErrors(t *testing.T) {
 		} {
 			got := fake.run(t, append([]string{"-o", "json", "plan"}, strings.Fields(test.args)...)...)
 			p := parse(t, got.stdout)
-			if got.code != test.code || p.Data != nil || len(p.Errors) != 1 || !strings.Contains(p.Errors[0]["message"], test.says) {
-				t.Errorf("%s: %+v", test.args, got)
+			got.wantCode(test.code)
+			if p.Data != nil || len(p.Errors) != 1 || !strings.Contains(p.Errors[0]["message"], test.wantText) {
+				t.Errorf("want null data and one error with %q, got %v", test.wantText, got)
 			}
-			if got = fake.run(t, append([]string{"plan"}, strings.Fields(test.args)...)...); got.stdout != "" || got.code != test.code || strings.Count(got.stderr, "\n") != 1 {
-				t.Errorf("%s: as a table: %+v", test.args, got)
-			}
+			fake.run(t, append([]string{"plan"}, strings.Fields(test.args)...)...).wantNoStdout().wantCode(test.code).
+				wantOneErrorLine()
 		}
 	})
 }
@@ -319,10 +297,10 @@ func TestPlanUsesMemberTraits(t *testing.T) {
 			byInstance[m.Instance] = m
 		}
 		if m := byInstance["gold"]; m.Capacity != 3 || m.Labels["tier"] != "gold" || m.Draining || m.Rack != "rack-gold" {
-			t.Errorf("%+v", m)
+			t.Errorf("got %+v, want capacity 3, tier=gold and rack-gold, not draining", m)
 		}
 		if m := byInstance["old"]; !m.Draining || m.Rack != "rack-old" {
-			t.Errorf("%+v", m)
+			t.Errorf("got %+v, want a draining member in rack-old", m)
 		}
 	})
 }
@@ -347,19 +325,17 @@ func TestPlanWeightsAConsumerGroupByLag(t *testing.T) {
 		consume(t, fake, "new", kgo.ServerSideBalancer(), kgo.DisableAutoCommit(), kgo.Rack("r1"))
 		p, problem, _ := planJSON(t, fake, "new", "--weights", "lag", "--add-members", "1")
 		if got := fmt.Sprint(problem.Group.Topics[0].Weights); got != "[25 10]" {
-			t.Errorf("weights %s", got)
+			t.Errorf("got weights %s, want [25 10]", got)
 		}
 		// Ownership is tested on real brokers, because kfake reports only topic IDs.
 		if m := problem.Group.Members[0]; m.Rack != "r1" || !slices.Equal(m.Topics, []string{"orders"}) {
-			t.Errorf("%+v", m)
+			t.Errorf("got %+v, want rack r1 and the topic orders", m)
 		}
 		if o := p.Results["balanced"]; o.Stats.MaxLoad != 25 {
-			t.Errorf("%+v", o)
+			t.Errorf("got %+v, want a maximum load of 25", o)
 		}
 		table := fake.run(t, "plan", "new", "--weights", "lag", "--add-members", "1")
-		if !strings.Contains(table.stdout, "new    consumer") || !strings.Contains(table.stdout, "25 in 1") || !strings.Contains(table.stdout, "records of lag") {
-			t.Errorf("%+v", table)
-		}
+		table.wantStdout("new    consumer").wantStdout("25 in 1").wantStdout("records of lag")
 	})
 }
 
@@ -375,7 +351,5 @@ func TestPlanReadsProblemsFromStandardInput(t *testing.T) {
 	defer file.Close()
 	defer func(stdin *os.File) { os.Stdin = stdin }(os.Stdin)
 	os.Stdin = file
-	if got := runArgs(t, "plan", "--input", "-"); got.code != exit.OK || !strings.Contains(got.stdout, `"id":"a","results"`) {
-		t.Errorf("%+v", got)
-	}
+	runArgs(t, "plan", "--input", "-").wantCode(exit.OK).wantStdout(`"id":"a","results"`)
 }

@@ -41,14 +41,14 @@ func topicError(code int16) func(*kmsg.DescribeTopicPartitionsRequest) (kmsg.Res
 
 func TestPlanFailsWithoutTopicMetadata(t *testing.T) {
 	for name, test := range map[string]struct {
-		answer func(*kmsg.DescribeTopicPartitionsRequest) (kmsg.Response, error)
-		code   string
-		says   string
+		answer   func(*kmsg.DescribeTopicPartitionsRequest) (kmsg.Response, error)
+		code     string
+		wantText string
 	}{
-		"no answer":   {func(*kmsg.DescribeTopicPartitionsRequest) (kmsg.Response, error) { return nil, errors.New("gone") }, "", `partition count of the topic "orders": `},
-		"no leader":   {topicError(kerr.LeaderNotAvailable.Code), "LEADER_NOT_AVAILABLE", `partition count of the topic "orders": cannot read the leaders`},
-		"may not":     {topicError(kerr.TopicAuthorizationFailed.Code), "NOT_AUTHORIZED", `the ACL DESCRIBE on the topic "orders"`},
-		"not a topic": {topicError(0), "REQUEST_FAILED", "the broker reported no partitions"},
+		"no response":  {func(*kmsg.DescribeTopicPartitionsRequest) (kmsg.Response, error) { return nil, errors.New("gone") }, "", `partition count of the topic "orders": `},
+		"no leader":    {topicError(kerr.LeaderNotAvailable.Code), "LEADER_NOT_AVAILABLE", `partition count of the topic "orders": cannot read the leaders`},
+		"unauthorized": {topicError(kerr.TopicAuthorizationFailed.Code), "NOT_AUTHORIZED", `the ACL DESCRIBE on the topic "orders"`},
+		"not a topic":  {topicError(0), "REQUEST_FAILED", "the broker reported no partitions"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -56,9 +56,9 @@ func TestPlanFailsWithoutTopicMetadata(t *testing.T) {
 				partitionsOf(fake, "orders", test.answer)
 				got := fake.run(t, "-o", "json", "--timeout", "3s", "plan", "workers")
 				p := parse(t, got.stdout)
-				if got.code != exit.Failure || p.Data != nil || len(p.Errors) != 1 || !strings.Contains(p.Errors[0]["message"], test.says) ||
-					test.code != "" && p.Errors[0]["code"] != test.code || strings.Contains(p.Errors[0]["message"], "SASL") {
-					t.Errorf("%+v", got)
+				got.wantCode(exit.Failure)
+				if p.Data != nil || len(p.Errors) != 1 || !strings.Contains(p.Errors[0]["message"], test.wantText) || test.code != "" && p.Errors[0]["code"] != test.code || strings.Contains(p.Errors[0]["message"], "SASL") {
+					t.Errorf("want null data and one error %q with %q and no SASL advice, got %v", test.code, test.wantText, got)
 				}
 			})
 		})
@@ -68,9 +68,7 @@ func TestPlanFailsWithoutTopicMetadata(t *testing.T) {
 			fake := newCluster(t)
 			partitionsOf(fake, "orders", topicError(kerr.UnknownTopicOrPartition.Code))
 			got := fake.run(t, "plan", "workers")
-			if got.code != exit.OK || !strings.Contains(got.stderr, "although members own 2 of its partitions") {
-				t.Errorf("%+v", got)
-			}
+			got.wantCode(exit.OK).wantStderr("although members own 2 of its partitions")
 		})
 	})
 }
@@ -86,11 +84,9 @@ func TestPlanWithPartialLag(t *testing.T) {
 
 		_, problem, _ := planJSON(t, fake, "workers", "--weights", "lag")
 		if got := problem.Group.Topics[0].Weights; got != nil {
-			t.Errorf("it has no lag and weighs %v", got)
+			t.Errorf("got weights %v, want none without lag", got)
 		}
-		if got := fake.run(t, plan...); !strings.Contains(got.stdout, `"maxLoad": 2`) || !strings.Contains(got.stderr, "has no lag") {
-			t.Errorf("%+v", got)
-		}
+		fake.run(t, plan...).wantStdout(`"maxLoad": 2`).wantStderr("has no lag")
 
 		// Without a committed offset, the lag comes from the log end offset.
 		for range 7 {
@@ -108,8 +104,6 @@ func TestPlanWithPartialLag(t *testing.T) {
 			return nil, nil, false
 		})
 		got := fake.run(t, plan...)
-		if got.code != exit.OK || !strings.Contains(got.stderr, `the lag is unknown in 1 partitions of the topic "orders"`) || strings.Contains(got.stderr, "shard") {
-			t.Errorf("%+v", got)
-		}
+		got.wantCode(exit.OK).wantStderr(`the lag is unknown in 1 partitions of the topic "orders"`).wantNotInStderr("shard")
 	})
 }

@@ -66,7 +66,7 @@ func TestScriptsOfEarlierVersionsWork(t *testing.T) {
 	}
 	lists, err := filepath.Glob("testdata/released/*/commands.txt")
 	if err != nil || len(lists) == 0 {
-		t.Fatal("no earlier version is recorded", err)
+		t.Fatalf("got error %v, want at least one recorded commands.txt", err)
 	}
 	for _, path := range lists {
 		text, err := os.ReadFile(path)
@@ -76,18 +76,18 @@ func TestScriptsOfEarlierVersionsWork(t *testing.T) {
 		current := commandLine()
 		for line := range strings.Lines(string(text)) {
 			if line = strings.TrimSuffix(line, "\n"); !slices.Contains(current, line) {
-				t.Errorf("%s has this, and groupctl has not: %s", path, line)
+				t.Errorf("%s: missing from the current command line: %s", path, line)
 			}
 		}
 	}
 	shapes, err := filepath.Glob("testdata/released/*/*.shape.json")
 	if err != nil || len(shapes) == 0 {
-		t.Fatal("no JSON of an earlier version is recorded", err)
+		t.Fatalf("got error %v, want at least one recorded JSON shape", err)
 	}
 	for _, path := range shapes {
 		was, is := readShape(t, path), readShape(t, filepath.Join("testdata", filepath.Base(path)))
 		for _, missing := range missingFields("", was, is) {
-			t.Errorf("%s has this, and groupctl does not print it: %s", path, missing)
+			t.Errorf("%s: missing from the current JSON: %s", path, missing)
 		}
 	}
 }

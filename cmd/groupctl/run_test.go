@@ -34,10 +34,10 @@ func parse(t *testing.T, out string) envelope {
 	decoder := json.NewDecoder(strings.NewReader(out))
 	var p envelope
 	if err := decoder.Decode(&p); err != nil {
-		t.Fatalf("%v in %q", err, out)
+		t.Fatalf("got error %v, want valid JSON: %q", err, out)
 	}
 	if decoder.More() {
-		t.Fatalf("more than one object: %q", out)
+		t.Fatalf("got %q, want one JSON object", out)
 	}
 	var keys map[string]json.RawMessage
 	if err := json.Unmarshal([]byte(out), &keys); err != nil {
@@ -45,14 +45,14 @@ func parse(t *testing.T, out string) envelope {
 	}
 	for _, key := range []string{"schema", "clusterId", "observedAt", "data", "warnings", "errors"} {
 		if _, ok := keys[key]; !ok {
-			t.Errorf("the envelope has no %q: %s", key, out)
+			t.Errorf("want the key %q, got %s", key, out)
 		}
 	}
 	if len(keys) != 6 {
-		t.Errorf("the envelope has %d keys: %s", len(keys), out)
+		t.Errorf("got %d keys, want 6: %s", len(keys), out)
 	}
 	if p.Warnings == nil || p.Errors == nil {
-		t.Errorf("warnings or errors are null: %s", out)
+		t.Errorf("want lists of warnings and errors, got %s", out)
 	}
 	return p
 }
@@ -97,33 +97,13 @@ func TestJSONShapes(t *testing.T) {
 				fake := newCluster(t)
 				serveQuorum(t, fake.Cluster)
 				result := fake.run(t, append([]string{"-o", "json"}, args...)...)
-				if result.code != exit.OK {
-					t.Fatalf("%+v", result)
-				}
+				result.mustSucceed()
 				p := parse(t, result.stdout)
 				if *p.Schema != "groupctl/v1/"+name || *p.ClusterID != "fake" || time.Since(p.ObservedAt) > time.Minute {
-					t.Errorf("envelope %+v", p)
+					t.Errorf("got %+v, want the schema %s, the cluster ID fake and a recent time", p, name)
 				}
-				if strings.Contains(result.stdout, ": -1") {
-					t.Errorf("-1 is shown for unknown: %s", result.stdout)
-				}
-				got, err := json.MarshalIndent(shape(p.Data), "", "  ")
-				if err != nil {
-					t.Fatal(err)
-				}
-				golden := filepath.Join("testdata", name+".shape.json")
-				if *update {
-					if err := os.WriteFile(golden, append(got, '\n'), 0o644); err != nil {
-						t.Fatal(err)
-					}
-				}
-				want, err := os.ReadFile(golden)
-				if err != nil {
-					t.Fatal(err)
-				}
-				if !bytes.Equal(append(got, '\n'), want) {
-					t.Errorf("the shape changed from\n%s\nto\n%s", want, got)
-				}
+				result.wantNotInStdout(": -1")
+				wantShape(t, name, shape(p.Data))
 			})
 		})
 	}
@@ -149,16 +129,12 @@ func TestTablesAreAligned(t *testing.T) {
 			{[]string{"topic", "leaders", "orders"}, []string{"PREFERRED", "orders", "ok"}},
 		} {
 			result := fake.run(t, test.args...)
-			if result.code != exit.OK {
-				t.Errorf("%v: %+v", test.args, result)
-			}
+			result.wantCode(exit.OK)
 			for _, want := range test.has {
-				if !strings.Contains(result.stdout, want) {
-					t.Errorf("%v: no %q in\n%s", test.args, want, result.stdout)
-				}
+				result.wantStdout(want)
 			}
 			if strings.ContainsAny(result.stdout, "\t\x1b") {
-				t.Errorf("%v: control characters in %q", test.args, result.stdout)
+				t.Errorf("%v: got %q, want no control characters", test.args, result.stdout)
 			}
 			for table := range strings.SplitSeq(strings.TrimSuffix(result.stdout, "\n"), "\n\n") {
 				aligned(t, table)
@@ -172,7 +148,7 @@ func aligned(t *testing.T, table string) {
 	t.Helper()
 	head, rows, _ := strings.Cut(table, "\n")
 	if rows == "" {
-		t.Errorf("no rows in %q", table)
+		t.Errorf("got %q, want at least one row", table)
 	}
 	for row := range strings.SplitSeq(rows, "\n") {
 		for i := range head {
@@ -180,7 +156,7 @@ func aligned(t *testing.T, table string) {
 				continue
 			}
 			if i >= len(row) || row[i] == ' ' || i > 0 && row[i-1] != ' ' {
-				t.Errorf("not aligned at column %d:\n%s\n%s", i, head, row)
+				t.Errorf("want a cell at column %d, got:\n%s\n%s", i, head, row)
 				break
 			}
 		}
@@ -192,8 +168,9 @@ func TestDescribeOmitsTheGroupColumnForOneGroup(t *testing.T) {
 		fake := newCluster(t)
 		for _, partitions := range []string{"--partitions=false", "--partitions"} {
 			one := fake.run(t, "group", "describe", "workers", partitions)
-			if one.code != exit.OK || strings.Count(one.stdout, "GROUP") != 1 || strings.Count(one.stdout, "workers") != 1 {
-				t.Errorf("%+v", one)
+			one.wantCode(exit.OK)
+			if strings.Count(one.stdout, "GROUP") != 1 || strings.Count(one.stdout, "workers") != 1 {
+				t.Errorf("want the heading GROUP and the group ID once each, got %v", one)
 			}
 		}
 	})
@@ -237,22 +214,19 @@ func TestExitCodes(t *testing.T) {
 			{"cluster controller", exit.Failure, "DescribeQuorum", false},
 		} {
 			result := fake.run(t, append([]string{"-o", "json"}, strings.Fields(test.args)...)...)
-			if result.code != test.code {
-				t.Errorf("%s: exit %d, want %d: %s", test.args, result.code, test.code, result.stderr)
-			}
-			if !strings.Contains(result.stderr, test.stderr) {
-				t.Errorf("%s: stderr %q, want %q in it", test.args, result.stderr, test.stderr)
-			}
+			result.wantCode(test.code)
+			result.wantStderr(test.stderr)
 			p := parse(t, result.stdout)
 			if rows, ok := p.Data.([]any); ok && (len(rows) > 0) != test.data {
-				t.Errorf("%s: data %v", test.args, p.Data)
+				t.Errorf("%s: got data %v, want rows = %v", test.args, p.Data, test.data)
 			}
 			plain := fake.run(t, strings.Fields(test.args)...)
-			if plain.code != test.code || (plain.stdout != "") != (test.code == exit.OK || test.code == exit.Partial) {
-				t.Errorf("%s: as a table: %+v", test.args, plain)
+			plain.wantCode(test.code)
+			if (plain.stdout != "") != (test.code == exit.OK || test.code == exit.Partial) {
+				t.Errorf("want a table only for a complete or partial result, got %v", plain)
 			}
 			if (test.code == exit.OK) != (len(p.Errors) == 0) {
-				t.Errorf("%s: exit %d with errors %v", test.args, test.code, p.Errors)
+				t.Errorf("%s: got exit code %d with errors %v, want errors exactly if it is not 0", test.args, test.code, p.Errors)
 			}
 		}
 	})
@@ -265,14 +239,10 @@ func TestDescribeDistinguishesUnknownOffsetsFromNone(t *testing.T) {
 			t.Helper()
 			result := fake.run(t, "group", "describe", "workers", "--partitions")
 			sums := fake.run(t, "group", "describe", "workers")
-			if !strings.Contains(sums.stdout, want) {
-				t.Errorf("%+v", sums)
-			}
+			sums.wantStdout(want)
 			return result
 		}
-		if result := shows("orders  2           -    -     2"); result.code != exit.OK || !strings.Contains(result.stdout, "orders  0          -    none ") {
-			t.Errorf("%+v", result)
-		}
+		shows("orders  2           -    -     2").wantCode(exit.OK).wantStdout("orders  0          -    none ")
 		fake.ControlKey(int16(kmsg.OffsetFetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
 			fake.KeepControl()
 			resp := req.ResponseKind().(*kmsg.OffsetFetchResponse)
@@ -283,8 +253,37 @@ func TestDescribeDistinguishesUnknownOffsetsFromNone(t *testing.T) {
 			}
 			return resp, nil, true
 		})
-		if result := shows("orders  2           -    -     2\n"); result.code != exit.Partial || !strings.Contains(result.stdout, "orders  0          -    -  ") {
-			t.Errorf("%+v", result)
-		}
+		shows("orders  2           -    -     2\n").wantCode(exit.Partial).wantStdout("orders  0          -    -  ")
 	})
+}
+
+// wantShapes compares the JSON field names and types of each command with testdata.
+func wantShapes(t *testing.T, fake cluster, commands map[string]string) {
+	t.Helper()
+	for name, args := range commands {
+		p := parse(t, fake.run(t, strings.Fields("-o json "+args)...).stdout)
+		if *p.Schema != "groupctl/v1/"+name {
+			t.Errorf("got schema %s, want groupctl/v1/%s", *p.Schema, name)
+		}
+		wantShape(t, name, shape(p.Data))
+	}
+}
+
+// wantShape compares a shape with testdata/NAME.shape.json, which -update rewrites.
+func wantShape(t *testing.T, name string, shape any) {
+	t.Helper()
+	got, err := json.MarshalIndent(shape, "", "  ")
+	if err != nil {
+		t.Fatal(err)
+	}
+	got = append(got, '\n')
+	golden := filepath.Join("testdata", name+".shape.json")
+	if *update {
+		if err := os.WriteFile(golden, got, 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if want, err := os.ReadFile(golden); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("%s: got the shape\n%s\nwant\n%s(read error: %v)", golden, got, want, err)
+	}
 }

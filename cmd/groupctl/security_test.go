@@ -59,7 +59,7 @@ func TestPasswordAuthentication(t *testing.T) {
 		for args, want := range map[string]struct {
 			code     int
 			password string // in the environment
-			says     string
+			stderr   string
 		}{
 			"--sasl plain --user p --password-file @password":              {exit.OK, "", "sent unencrypted"},
 			"--sasl PLAIN --user p":                                        {exit.OK, password, "sent unencrypted"},
@@ -86,34 +86,32 @@ func TestPasswordAuthentication(t *testing.T) {
 			"--config @scram --user q":                       {exit.Usage, "", passwordVariable},
 		} {
 			if want.code == exit.Usage && args == "--config @password" {
-				want.code, want.says = exit.Failure, "whether" // unrelated properties configure no authentication
+				want.code, want.stderr = exit.Failure, "whether" // unrelated properties configure no authentication
 			}
 			start := time.Now()
 			result := runIn(t, session.Environment{Getenv: withPassword(want.password), Dial: fake.Dial},
 				append(inFolder(folder, args), "-b", fake.address(), "--timeout", "2s", "topic", "leaders")...)
-			if result.code != want.code || !strings.Contains(result.stderr, want.says) || want.code != exit.OK && want.says == "" {
-				t.Errorf("%q: exit %d, want %d and %q: %+v", args, result.code, want.code, want.says, result)
+			result.wantCode(want.code).wantStderr(want.stderr)
+			if want.code != exit.OK && want.stderr == "" {
+				t.Errorf("%q: the case expects exit code %d, so it needs an error message", args, want.code)
 			}
-			if strings.Contains(result.stderr+result.stdout, `p\w=1`) || strings.Contains(result.stderr, "nothing like it") {
-				t.Errorf("%q: the password is shown: %+v", args, result)
+			result.wantNotInStderr("nothing like it")
+			if strings.Contains(result.stderr+result.stdout, `p\w=1`) {
+				t.Errorf("want no password in the output, got %v", result)
 			}
 			if took := time.Since(start); took > 2*time.Second {
-				t.Errorf("%q took %v", args, took)
+				t.Errorf("%q: took %v, want at most 2s", args, took)
 			}
 		}
 		// The file can provide the bootstrap servers, and its path can come from the environment.
-		if result := runIn(t, session.Environment{Dial: fake.Dial}, inFolder(folder, "--config @scram topic leaders")...); result.code != exit.OK {
-			t.Errorf("%+v", result)
-		}
+		runIn(t, session.Environment{Dial: fake.Dial}, inFolder(folder, "--config @scram topic leaders")...).wantCode(exit.OK)
 		named := func(name string) string {
 			if name == "GROUPCTL_CONFIG" {
 				return filepath.Join(folder, "scram")
 			}
 			return ""
 		}
-		if result := runIn(t, session.Environment{Getenv: named, Dial: fake.Dial}, "topic", "leaders"); result.code != exit.OK {
-			t.Errorf("%+v", result)
-		}
+		runIn(t, session.Environment{Getenv: named, Dial: fake.Dial}, "topic", "leaders").wantCode(exit.OK)
 	})
 }
 
@@ -160,7 +158,7 @@ func TestConnectingWithTLS(t *testing.T) {
 	for _, test := range []struct {
 		to, args string
 		code     int
-		says     string
+		wantText string
 	}{
 		{"tls", "--tls --tls-ca @ca", exit.OK, ""},
 		{"tls", "--config @conf", exit.OK, ""},
@@ -187,9 +185,7 @@ func TestConnectingWithTLS(t *testing.T) {
 				timeout = "1s" // a plaintext listener never completes the handshake
 			}
 			result := runIn(t, session.Environment{}, append(inFolder(folder, test.args), "-b", addresses[test.to], "--timeout", timeout, "topic", "leaders")...)
-			if result.code != test.code || !strings.Contains(result.stderr, test.says) {
-				t.Errorf("want exit %d and %q: %+v", test.code, test.says, result)
-			}
+			result.wantCode(test.code).wantStderr(test.wantText)
 		})
 	}
 }

@@ -62,9 +62,7 @@ func TestSettingPrecedence(t *testing.T) {
 			return strings.ReplaceAll(cluster.Replace(test.environment[name]), "@", folder+"/")
 		}
 		result := runIn(t, session.Environment{Getenv: getenv}, append(inFolder(folder, cluster.Replace(test.args)), "topic", "leaders")...)
-		if result.code != exit.OK || !strings.Contains(result.stdout, "of-"+test.asked) {
-			t.Errorf("%s with %v does not ask the cluster of the %s: %+v", test.args, test.environment, test.asked, result)
-		}
+		result.wantCode(exit.OK).wantStdout("of-" + test.asked)
 	}
 }
 
@@ -73,7 +71,7 @@ func TestCommandSettings(t *testing.T) {
 	for _, test := range []struct {
 		args        string
 		environment map[string]string
-		says        string
+		wantText    string
 	}{
 		{"topic leaders", map[string]string{"GROUPCTL_TIMEOUT": "-1s"}, "invalid --timeout -1s"},
 		{"topic leaders", map[string]string{"GROUPCTL_TIMEOUT": "soon"}, "GROUPCTL_TIMEOUT is not a valid value for --timeout; use a duration with a unit"},
@@ -90,9 +88,7 @@ func TestCommandSettings(t *testing.T) {
 			return test.environment[name]
 		}
 		result := runIn(t, session.Environment{Getenv: getenv}, append([]string{"-b", "127.0.0.1:1"}, strings.Fields(test.args)...)...)
-		if result.code != exit.Usage || !strings.Contains(result.stderr, test.says) {
-			t.Errorf("%s with %v: %+v, not %q", test.args, test.environment, result, test.says)
-		}
+		result.wantCode(exit.Usage).wantStderr(test.wantText)
 	}
 }
 
@@ -102,7 +98,7 @@ func TestHelpAndCompletionIgnoreInvalidSettings(t *testing.T) {
 	}
 	for _, args := range []string{"--help", "help watch", "watch --help", "completion bash", "__complete watch gr"} {
 		if result := runIn(t, session.Environment{Getenv: getenv}, strings.Fields(args)...); result.code != exit.OK || result.stdout == "" {
-			t.Errorf("%s: %+v", args, result)
+			t.Errorf("want exit code 0 and output, got %v", result)
 		}
 	}
 }
@@ -112,7 +108,7 @@ func TestProfileCompletion(t *testing.T) {
 	getenv := func(name string) string { return map[string]string{profilesVariable: profiles}[name] }
 	result := runIn(t, session.Environment{Getenv: getenv}, "__complete", "topic", "leaders", "--profile", "")
 	if got := strings.Fields(result.stdout); !slices.Equal(got, []string{"dev", "prod", ":4"}) {
-		t.Errorf("%+v", result)
+		t.Errorf("want the profiles dev and prod, got %v", result)
 	}
 }
 
@@ -125,15 +121,11 @@ func TestReadOnlyRejectsChanges(t *testing.T) {
 	} {
 		for _, by := range []string{"--profile prod", "--read-only"} {
 			result := runIn(t, session.Environment{Getenv: getenv}, strings.Fields(by+" "+args)...)
-			if result.code != exit.Usage || !strings.Contains(result.stderr, "this command would change the cluster") {
-				t.Errorf("%s %s: %+v", by, args, result)
-			}
+			result.wantCode(exit.Usage).wantStderr("this command would change the cluster")
 		}
 	}
 	for _, args := range []string{"--profile prod elect preferred", "--profile prod --read-only=false elect preferred --execute"} {
-		if result := runIn(t, session.Environment{Getenv: getenv}, strings.Fields(args)...); result.code != exit.Failure {
-			t.Errorf("%s does not ask the broker: %+v", args, result)
-		}
+		runIn(t, session.Environment{Getenv: getenv}, strings.Fields(args)...).wantCode(exit.Failure)
 	}
 }
 
@@ -175,7 +167,7 @@ func TestVariableNamesAreUnique(t *testing.T) {
 			count++
 			owner := command.CommandPath() + " --" + flag.Name
 			if other := owners[name]; other != "" {
-				t.Errorf("%s is for %s and for %s", name, other, owner)
+				t.Errorf("got %s for both %s and %s, want unique variables", name, other, owner)
 			}
 			owners[name] = owner
 		})
@@ -185,12 +177,12 @@ func TestVariableNamesAreUnique(t *testing.T) {
 	}
 	visit(tree)
 	if count < 50 {
-		t.Errorf("only %d flags were seen: %q", count, slices.Sorted(maps.Keys(owners)))
+		t.Errorf("got %d variables, want at least 50: %q", count, slices.Sorted(maps.Keys(owners)))
 	}
 }
 
 func TestInvalidProfiles(t *testing.T) {
-	for text, says := range map[string]string{
+	for text, wantText := range map[string]string{
 		"[prod]\npassword=hunter2":             "line 2 contains a password, and profiles must not contain secrets",
 		"[prod]\nhunter2=x":                    "line 2 has an unknown setting",
 		"[prod]\nexecute=true":                 "line 2 has an unknown setting",
@@ -205,8 +197,6 @@ func TestInvalidProfiles(t *testing.T) {
 		profiles := files(t, map[string]string{"profiles": text}) + "/profiles"
 		getenv := func(name string) string { return map[string]string{profilesVariable: profiles}[name] }
 		result := runIn(t, session.Environment{Getenv: getenv}, "--profile", "prod", "topic", "leaders")
-		if result.code != exit.Usage || !strings.Contains(result.stderr, says) || strings.Contains(result.stderr, "hunter2") {
-			t.Errorf("%+v", result)
-		}
+		result.wantCode(exit.Usage).wantStderr(wantText).wantNotInStderr("hunter2")
 	}
 }

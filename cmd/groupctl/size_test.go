@@ -30,9 +30,7 @@ func TestTenTimesTheMembersTakeTenTimesTheWork(t *testing.T) {
 					kafkatest.WriteLog(t, fake.Cluster, inspect.OffsetsPartition("group-0", 50), history(members)...)
 					work.During(func() {
 						result := fake.run(t, args...)
-						if result.code != exit.OK {
-							t.Errorf("%+v", result)
-						}
+						result.wantCode(exit.OK)
 						work.Add("bytes printed", len(result.stdout))
 					})
 				})

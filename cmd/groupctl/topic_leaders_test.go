@@ -61,7 +61,8 @@ func TestLeaderFilters(t *testing.T) {
 					got = append(got, cells[1]+" "+cells[len(cells)-1])
 				}
 			}
-			if result.code != exit.OK || strings.Join(got, ",") != want {
+			result.wantCode(exit.OK)
+			if strings.Join(got, ",") != want {
 				t.Errorf("%q: %v, want %s: %+v", flags, got, want, result)
 			}
 		}
@@ -75,11 +76,12 @@ func TestLeadersWithoutDescribeConfigsPermission(t *testing.T) {
 		for flags, code := range map[string]int{"": exit.OK, "--offline": exit.OK, "--under-min-isr": exit.Partial} {
 			result := fake.run(t, append([]string{"-o", "json", "topic", "leaders"}, strings.Fields(flags)...)...)
 			p := parse(t, result.stdout)
-			if result.code != code || len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0]["message"], "DESCRIBE_CONFIGS") {
-				t.Errorf("%q: %+v", flags, result)
+			result.wantCode(code)
+			if len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0]["message"], "DESCRIBE_CONFIGS") {
+				t.Errorf("want one warning about DESCRIBE_CONFIGS, got %v", result)
 			}
 			if code == exit.Partial && (fmt.Sprint(p.Data) != "[]" || p.Errors[0]["code"] != "MIN_ISR_UNKNOWN") {
-				t.Errorf("%q: %+v", flags, result)
+				t.Errorf("want empty data and MIN_ISR_UNKNOWN, got %v", result)
 			}
 		}
 	})
@@ -93,9 +95,7 @@ func TestMonitoringCommandsFailWhileAListedBrokerIsDown(t *testing.T) {
 			"topic leaders": exit.OK, "topic leaders --offline --under-min-isr": exit.Partial, "cluster brokers": exit.Partial,
 		} {
 			result := fake.run(t, strings.Fields(command)...)
-			if result.code != want || !strings.Contains(result.stderr, "broker 2 is listed as") {
-				t.Errorf("%s: %+v, want exit code %d and a message about broker 2", command, result, want)
-			}
+			result.wantCode(want).wantStderr("broker 2 is listed as")
 		}
 	})
 }

@@ -27,7 +27,7 @@ func TestUnresponsiveBrokers(t *testing.T) {
 					start := time.Now()
 					result := runIn(t, session.Environment{Dial: dial}, append([]string{"-b", address, "-o", "json", "--timeout", "500ms"}, strings.Fields(command)...)...)
 					if took := time.Since(start); took > limit {
-						t.Errorf("took %v", took)
+						t.Errorf("took %v, want at most %v", took, limit)
 					}
 					checkUnreachable(t, result, address)
 				})
@@ -46,9 +46,7 @@ func TestUnresponsiveBrokers(t *testing.T) {
 				return client, nil
 			}
 			result := runIn(t, session.Environment{Dial: hangUp}, "-b", address, "--timeout", "6s", "watch")
-			if result.code != exit.Failure || !strings.Contains(result.stderr, "requires TLS or SASL") || strings.Count(result.stderr, "\n") != 1 {
-				t.Errorf("%+v", result)
-			}
+			result.wantCode(exit.Failure).wantStderr("requires TLS or SASL").wantOneErrorLine()
 		})
 	})
 	t.Run("one of two", func(t *testing.T) {
@@ -62,17 +60,13 @@ func TestUnresponsiveBrokers(t *testing.T) {
 				return fake.Dial(ctx, network, to)
 			}
 			result := runIn(t, session.Environment{Dial: dial}, "-b", address+","+fake.ListenAddrs()[0], "--timeout", "4s", "topic", "leaders", "orders")
-			if result.code != exit.OK {
-				t.Errorf("%+v", result)
-			}
+			result.wantCode(exit.OK)
 		})
 	})
-	t.Run("with all the time of the world", func(t *testing.T) {
+	t.Run("long timeout", func(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			result := runArgs(t, "-b", address, "--timeout", "1000h", "topic", "leaders")
-			if result.code != exit.Failure || !strings.Contains(result.stderr, "no broker responded at "+address) {
-				t.Errorf("%+v", result)
-			}
+			result.wantCode(exit.Failure).wantStderr("no broker responded at " + address)
 		})
 	})
 }
@@ -80,12 +74,11 @@ func TestUnresponsiveBrokers(t *testing.T) {
 func checkUnreachable(t *testing.T, result outcome, address string) {
 	t.Helper()
 	p := parse(t, result.stdout)
-	if result.code != exit.Failure || p.Data != nil || len(p.Errors) != 1 || p.Errors[0]["code"] != "BROKER_UNREACHABLE" || !strings.Contains(p.Errors[0]["message"], address) {
-		t.Errorf("%+v", result)
+	result.wantCode(exit.Failure)
+	if p.Data != nil || len(p.Errors) != 1 || p.Errors[0]["code"] != "BROKER_UNREACHABLE" || !strings.Contains(p.Errors[0]["message"], address) {
+		t.Errorf("want null data and one BROKER_UNREACHABLE error for %s, got %v", address, result)
 	}
-	if strings.Count(result.stderr, "\n") != 1 || strings.Contains(result.stderr, "goroutine") {
-		t.Errorf("stderr %q", result.stderr)
-	}
+	result.wantOneErrorLine().wantNotInStderr("goroutine")
 }
 
 // This test uses real loopback sockets.
@@ -115,14 +108,14 @@ func TestInterruptWhileBrokersAreUnresponsive(t *testing.T) {
 				code := root.Run(ctx, append([]string{"-b", address, "--timeout", "1m"}, strings.Fields(command)...),
 					session.Environment{Stdout: &stdout, Stderr: &stderr, Getenv: func(string) string { return "" }, Dial: kafkatest.BadNetworks()["says nothing"]})
 				if took := time.Since(start); took != interrupted {
-					t.Errorf("it took %v", took)
+					t.Errorf("took %v, want %v", took, interrupted)
 				}
-				want, says := exit.Failure, "canceled before a broker responded at "+address
+				want, wantText := exit.Failure, "canceled before a broker responded at "+address
 				if command == "watch" {
-					want, says = exit.OK, "" // an interrupt is the normal way to stop
+					want, wantText = exit.OK, "" // an interrupt is the normal way to stop
 				}
-				if code != want || !strings.Contains(stderr.String(), says) {
-					t.Errorf("code %d: %s", code, stderr.String())
+				if code != want || !strings.Contains(stderr.String(), wantText) {
+					t.Errorf("got exit code %d and stderr %q, want %d and %q", code, &stderr, want, wantText)
 				}
 			})
 		})

@@ -19,16 +19,14 @@ import (
 
 func TestManNeedsADirectory(t *testing.T) {
 	for _, args := range [][]string{{"man"}, {"man", ""}, {"man", "a", "b"}} {
-		if result := runArgs(t, args...); result.code != exit.Usage || !strings.Contains(result.stderr, "needs one directory") {
-			t.Errorf("%q: %+v", args, result)
-		}
+		runArgs(t, args...).wantCode(exit.Usage).wantStderr("needs one directory")
 	}
 }
 
 func TestUsage(t *testing.T) {
 	for _, test := range []struct {
-		args string
-		says string
+		args     string
+		wantText string
 	}{
 		{"", "needs a command"},
 		{"group", "needs a command"},
@@ -137,17 +135,16 @@ func TestUsage(t *testing.T) {
 	} {
 		t.Run(test.args, func(t *testing.T) {
 			result := runArgs(t, strings.Fields(test.args)...)
-			if result.code != exit.Usage || result.stdout != "" || strings.Count(result.stderr, "\n") != 1 || !strings.Contains(result.stderr, test.says) {
-				t.Errorf("%+v", result)
-			}
+			result.wantCode(exit.Usage).wantNoStdout().wantOneErrorLine().wantStderr(test.wantText)
 			// With -o json, the error is also printed as an envelope.
 			if strings.Contains(test.args, "-o") {
 				return
 			}
 			result = runArgs(t, append([]string{"-o", "json"}, strings.Fields(test.args)...)...)
 			p := parse(t, result.stdout)
-			if result.code != exit.Usage || len(p.Errors) != 1 || p.Errors[0]["code"] != "USAGE" || p.Data != nil {
-				t.Errorf("%+v", result)
+			result.wantCode(exit.Usage)
+			if len(p.Errors) != 1 || p.Errors[0]["code"] != "USAGE" || p.Data != nil {
+				t.Errorf("want null data and one USAGE error, got %v", result)
 			}
 		})
 	}
@@ -159,19 +156,16 @@ func TestUsageErrorsHonorJSONOutputInAnyPosition(t *testing.T) {
 		"-b x --frob -o table -o json", "group describe -o json", "help nosuch -o json",
 	} {
 		if result := runArgs(t, strings.Fields(args)...); result.code != exit.Usage || len(parse(t, result.stdout).Errors) != 1 {
-			t.Errorf("%s: %+v", args, result)
+			t.Errorf("want exit code 2 and one JSON error, got %v", result)
 		}
 	}
-	if result := runArgs(t, "cluster", "controller", "--zookeeper", "x", "--watch", "-o", "json"); result.code != exit.Usage || !strings.Contains(result.stderr, "use -o jsonl") {
-		t.Errorf("%+v", result)
-	}
+	runArgs(t, "cluster", "controller", "--zookeeper", "x", "--watch", "-o", "json").wantCode(exit.Usage).
+		wantStderr("use -o jsonl")
 	for _, args := range []string{
 		"--frob -- -o json", "group describe -o json --output=table", "--frob -o json --output=table", "--frob -ojson -o=table",
 		"-b -o json group", "--frob -b -o json", "--frob --timeout --output=json -x", "--frob -o",
 	} {
-		if result := runArgs(t, strings.Fields(args)...); result.code != exit.Usage || result.stdout != "" {
-			t.Errorf("%s: %+v", args, result)
-		}
+		runArgs(t, strings.Fields(args)...).wantCode(exit.Usage).wantNoStdout()
 	}
 }
 
@@ -185,16 +179,12 @@ func TestHelpAndCompletion(t *testing.T) {
 		"completion zsh":        "#compdef groupctl",
 		"__complete group desc": "describe",
 	} {
-		if result := runArgs(t, strings.Fields(args)...); result.code != exit.OK || !strings.Contains(result.stdout, want) {
-			t.Errorf("%s: exit %d, stderr %q, no %q in\n%s", args, result.code, result.stderr, want, result.stdout)
-		}
+		runArgs(t, strings.Fields(args)...).wantCode(exit.OK).wantStdout(want)
 	}
 }
 
 func TestCobraErrorsAreUsageErrors(t *testing.T) {
-	if result := runArgs(t, "__complete"); result.code != exit.Usage || !strings.Contains(result.stderr, "requires at least 1 arg") || strings.Count(result.stderr, "\n") != 1 {
-		t.Errorf("%+v", result)
-	}
+	runArgs(t, "__complete").wantCode(exit.Usage).wantStderr("requires at least 1 arg").wantOneErrorLine()
 }
 
 // fullDisk fails every write.
@@ -209,7 +199,7 @@ func TestWriteErrorsAreFailures(t *testing.T) {
 			var stderr bytes.Buffer
 			code := root.Run(t.Context(), append([]string{"-b", fake.address()}, strings.Fields(args)...), session.Environment{Stdout: fullDisk{}, Stderr: &stderr, Getenv: func(string) string { return "" }, Dial: fake.Dial})
 			if code != exit.Failure || !strings.Contains(stderr.String(), `no space left\x1b[31m`) || strings.Contains(stderr.String(), "\x1b") {
-				t.Errorf("%s: exit %d, stderr %q", args, code, stderr.String())
+				t.Errorf("%s: got exit code %d and stderr %q, want 1 and the escaped write error", args, code, stderr.String())
 			}
 		}
 	})
@@ -219,9 +209,7 @@ func TestNamesThatLookLikeFlags(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
 		result := fake.run(t, "-o", "json", "group", "coordinator", "--", "-a", "--help", "", "two words", "☕")
-		if result.code != exit.OK {
-			t.Fatalf("%+v", result)
-		}
+		result.mustSucceed()
 		var got []string
 		for _, row := range parse(t, result.stdout).Data.([]any) {
 			got = append(got, row.(map[string]any)["name"].(string))
@@ -241,24 +229,17 @@ func TestBootstrapServerFromTheEnvironment(t *testing.T) {
 			}
 			return ""
 		}
-		if result := runIn(t, session.Environment{Getenv: getenv, Dial: fake.Dial}, "topic", "leaders"); result.code != exit.OK {
-			t.Errorf("%+v", result)
-		}
-		if result := runIn(t, session.Environment{Getenv: getenv, Dial: fake.Dial}, "topic", "leaders", "-b", "127.0.0.1:1"); result.code != exit.Failure {
-			t.Errorf("the flag does not win: %+v", result)
-		}
+		runIn(t, session.Environment{Getenv: getenv, Dial: fake.Dial}, "topic", "leaders").wantCode(exit.OK)
+		runIn(t, session.Environment{Getenv: getenv, Dial: fake.Dial}, "topic", "leaders", "-b", "127.0.0.1:1").
+			wantCode(exit.Failure)
 	})
 }
 
 func TestHelpHasAnExample(t *testing.T) {
 	for _, args := range []string{"", "group", "cluster", "topic", "group coordinator", "group describe", "group explain", "watch", "cluster brokers", "cluster controller", "topic leaders", "impact", "elect", "elect preferred", "elect unclean"} {
 		result := runArgs(t, append(strings.Fields(args), "--help")...)
-		if result.code != exit.OK || !strings.Contains(result.stdout, "Examples:") || !strings.Contains(result.stdout, "groupctl -b localhost:9092") || result.stderr != "" {
-			t.Errorf("%q: %+v", args, result)
-		}
-		if strings.Contains(result.stdout, "true|false") {
-			t.Errorf("%q: the help says that a flag without a value may have one", args)
-		}
+		result.wantCode(exit.OK).wantStdout("Examples:").wantStdout("groupctl -b localhost:9092").wantNoStderr()
+		result.wantNotInStdout("true|false")
 	}
 }
 
@@ -270,18 +251,18 @@ func TestEveryCommandHasHelpAndValidExamples(t *testing.T) {
 			check(child)
 		}
 		if command.Short == "" || command.Example == "" || command.Long == "" && !command.HasSubCommands() {
-			t.Errorf("%s: a part of its help is missing", command.CommandPath())
+			t.Errorf("%s: want Short, Long and Example, got at least one empty", command.CommandPath())
 		}
 		for _, line := range strings.Split(command.Long+"\n"+command.Example, "\n") {
 			if len([]rune(line)) > 120 {
-				t.Errorf("%s: a line of its help is %d wide: %s", command.CommandPath(), len([]rune(line)), line)
+				t.Errorf("%s: got a help line of %d columns, want at most 120: %s", command.CommandPath(), len([]rune(line)), line)
 			}
 		}
 		for _, line := range strings.Split(command.Example, "\n") {
 			line, _, _ = strings.Cut(line, " | ")
 			words := strings.Fields(strings.ReplaceAll(line, "'", ""))
 			if len(words) == 0 || words[0] != "groupctl" {
-				t.Errorf("%s: the example %q", command.CommandPath(), line)
+				t.Errorf("%s: got the example %q, want one that starts with groupctl", command.CommandPath(), line)
 				continue
 			}
 			tree := commandTree()
@@ -292,7 +273,7 @@ func TestEveryCommandHasHelpAndValidExamples(t *testing.T) {
 				}
 			}
 			if err != nil || named.HasSubCommands() || !strings.HasPrefix(named.CommandPath(), command.CommandPath()) {
-				t.Errorf("%s: the example %q is of %s: %v", command.CommandPath(), line, named.CommandPath(), err)
+				t.Errorf("%s: want a valid example of this command, got %q, which runs %s (error: %v)", command.CommandPath(), line, named.CommandPath(), err)
 			}
 		}
 	}
@@ -302,15 +283,14 @@ func TestEveryCommandHasHelpAndValidExamples(t *testing.T) {
 func TestEmptyTopicName(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
-		if result := fake.run(t, "topic", "leaders", "orders", ""); result.code != exit.Usage || !strings.Contains(result.stderr, "must not be empty") {
-			t.Errorf("%+v", result)
-		}
+		fake.run(t, "topic", "leaders", "orders", "").wantCode(exit.Usage).wantStderr("must not be empty")
 	})
 }
 
 func TestVersion(t *testing.T) {
 	result := runArgs(t, "--version")
-	if result.code != exit.OK || result.stderr != "" || !strings.HasPrefix(result.stdout, "groupctl ") || !strings.HasSuffix(result.stdout, "; "+runtime.Version()+"\n") || strings.Count(result.stdout, "\n") != 1 {
-		t.Errorf("%+v", result)
+	result.wantCode(exit.OK).wantNoStderr()
+	if !strings.HasPrefix(result.stdout, "groupctl ") || !strings.HasSuffix(result.stdout, "; "+runtime.Version()+"\n") || strings.Count(result.stdout, "\n") != 1 {
+		t.Errorf("want one line from groupctl to the Go version, got %v", result)
 	}
 }

@@ -1,13 +1,10 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"net"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -27,47 +24,27 @@ func TestWatchPrintsJSONLines(t *testing.T) {
 		fake := newCluster(t)
 		serveQuorum(t, fake.Cluster)
 		fake.MoveTopicPartition("__consumer_offsets", inspect.OffsetsPartition("workers", 50), fake.CoordinatorFor("workers"))
-		shapesOf := func(printed outcome) []byte {
-			shapes := map[string]any{}
-			for line := range strings.SplitSeq(strings.TrimSuffix(printed.stdout, "\n"), "\n") {
-				var object map[string]any
-				if err := json.Unmarshal([]byte(line), &object); err != nil {
-					t.Fatalf("%v in %q", err, line)
-				}
-				if object["schema"] != "groupctl/v1/watch" {
-					t.Errorf("%s", line)
-				}
-				if object["kind"] != "snapshot" {
-					continue
-				}
-				for part, value := range object["snapshot"].(map[string]any) {
-					shapes[part] = shape(value)
-				}
-			}
-			shaped, err := json.MarshalIndent(shapes, "", "  ")
-			if err != nil {
-				t.Fatal(err)
-			}
-			return append(shaped, '\n')
-		}
 		result := fake.run(t, "-o", "jsonl", "watch", "--for", "6s")
 		if result.code != exit.OK || result.stderr != "" {
-			t.Fatalf("%+v", result)
+			t.Fatalf("want exit code 0 and empty stderr, got %v", result)
 		}
-		got := shapesOf(result)
-		golden := filepath.Join("testdata", "watch.shape.json")
-		if *update {
-			if err := os.WriteFile(golden, got, 0o644); err != nil {
-				t.Fatal(err)
+		shapes := map[string]any{}
+		for line := range strings.Lines(result.stdout) {
+			var object map[string]any
+			if err := json.Unmarshal([]byte(line), &object); err != nil {
+				t.Fatalf("got %q, want a JSON object: %v", line, err)
+			}
+			if object["schema"] != "groupctl/v1/watch" {
+				t.Errorf("got %s, want the schema groupctl/v1/watch", line)
+			}
+			if object["kind"] != "snapshot" {
+				continue
+			}
+			for part, value := range object["snapshot"].(map[string]any) {
+				shapes[part] = shape(value)
 			}
 		}
-		want, err := os.ReadFile(golden)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if !bytes.Equal(got, want) {
-			t.Errorf("the shape changed from\n%s\nto\n%s", want, got)
-		}
+		wantShape(t, "watch", shapes)
 	})
 }
 
@@ -85,13 +62,9 @@ func TestWatchQueriesTheGivenControllers(t *testing.T) {
 			return fake.Dial(ctx, network, to)
 		}
 		result := runIn(t, session.Environment{Dial: dial}, "-b", fake.address(), "watch", "elections", "--controllers", address, "--for", "4s")
-		if result.code != exit.OK || !strings.Contains(result.stdout, "controller   1, epoch 4") {
-			t.Errorf("%+v", result)
-		}
+		result.wantCode(exit.OK).wantStdout("controller   1, epoch 4")
 		for _, named := range []string{"kafka:port", " , "} {
-			if result := fake.run(t, "watch", "--controllers", named); result.code != exit.Usage || !strings.Contains(result.stderr, "use host:port") {
-				t.Errorf("%q: %+v", named, result)
-			}
+			fake.run(t, "watch", "--controllers", named).wantCode(exit.Usage).wantStderr("use host:port")
 		}
 	})
 }
@@ -99,17 +72,11 @@ func TestWatchQueriesTheGivenControllers(t *testing.T) {
 func TestWatchFailsIfNoBrokerResponds(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		result := runArgs(t, "-b", "127.0.0.1:1", "--timeout", "500ms", "watch")
-		if result.code != exit.Failure || !strings.Contains(result.stderr, "no broker responded at 127.0.0.1:1 within 500ms") {
-			t.Errorf("%+v", result)
-		}
+		result.wantCode(exit.Failure).wantStderr("no broker responded at 127.0.0.1:1 within 500ms")
 		result = runArgs(t, "-b", "127.0.0.1:1", "watch", "--for", "500ms")
-		if result.code != exit.Failure || !strings.Contains(result.stderr, "no broker responded at 127.0.0.1:1 within 500ms") {
-			t.Errorf("%+v", result)
-		}
+		result.wantCode(exit.Failure).wantStderr("no broker responded at 127.0.0.1:1 within 500ms")
 		result = runArgs(t, "-b", "127.0.0.1:1", "-o", "json", "watch")
-		if result.code != exit.Usage || !strings.Contains(result.stderr, "use -o jsonl") {
-			t.Errorf("%+v", result)
-		}
+		result.wantCode(exit.Usage).wantStderr("use -o jsonl")
 	})
 }
 
@@ -117,13 +84,10 @@ func TestWatchReportsMissingTopics(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
 		result := fake.run(t, "watch", "elections", "orders", "no-such", "--for", "2s")
-		if result.code != exit.OK || !strings.Contains(result.stdout, "topic        no-such: does not exist, or you are not authorized to describe it\n") || strings.Contains(result.stdout, "topic        orders") {
-			t.Errorf("%+v", result)
-		}
+		result.wantCode(exit.OK).wantStdout("topic        no-such: does not exist, or you are not authorized to describe it\n").
+			wantNotInStdout("topic        orders")
 		result = fake.run(t, "-o", "jsonl", "watch", "elections", "no-such", "--for", "2s")
-		if result.code != exit.OK || !strings.Contains(result.stdout, `"absentTopics":["no-such"]`) {
-			t.Errorf("%+v", result)
-		}
+		result.wantCode(exit.OK).wantStdout(`"absentTopics":["no-such"]`)
 	})
 }
 
@@ -131,8 +95,9 @@ func TestWatchContinuesWithoutEvents(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := cluster{kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(50, "__consumer_offsets"))}
 		result := fake.run(t, "--timeout", "2s", "watch", "groups", "--for", "4s")
-		if result.code != exit.OK || result.stdout != "" && result.stderr != "" || result.stdout == "" && !strings.Contains(result.stderr, "nothing to show yet") {
-			t.Errorf("without groups: %+v", result)
+		result.wantCode(exit.OK)
+		if result.stdout != "" && result.stderr != "" || result.stdout == "" && !strings.Contains(result.stderr, "nothing to show yet") {
+			t.Errorf("want either events or the notice that there is nothing to show, got %v", result)
 		}
 		fake.ControlKey(int16(kmsg.DescribeGroups), func(req kmsg.Request) (kmsg.Response, error, bool) {
 			fake.KeepControl()
@@ -145,9 +110,7 @@ func TestWatchContinuesWithoutEvents(t *testing.T) {
 			return resp, nil, true
 		})
 		result = fake.run(t, "--timeout", "30s", "watch", "groups", "secret", "--for", "5s")
-		if result.code != exit.OK || !strings.Contains(result.stdout, "not authorized") {
-			t.Errorf("a group that may not be seen: %+v", result)
-		}
+		result.wantCode(exit.OK).wantStdout("not authorized")
 	})
 }
 
@@ -170,7 +133,7 @@ func TestWatchSucceedsWhenInterrupted(t *testing.T) {
 		stdout, stderr := &interrupting{interrupt: interrupt}, &strings.Builder{}
 		code := root.Run(ctx, []string{"-b", fake.address(), "watch", "elections"}, session.Environment{Stdout: stdout, Stderr: stderr, Getenv: func(string) string { return "" }, Dial: fake.Dial})
 		if code != exit.OK || stderr.Len() > 0 || stdout.text.Len() == 0 {
-			t.Errorf("exit %d, %q, after %q", code, stderr, stdout.text.String())
+			t.Errorf("got exit code %d, stderr %q and stdout %q, want 0 and only stdout", code, stderr, stdout.text.String())
 		}
 	})
 }

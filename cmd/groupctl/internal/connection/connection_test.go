@@ -14,11 +14,11 @@ import (
 func TestAddresses(t *testing.T) {
 	got, err := ParseAddresses([]string{" a ", "", "b:9092", "10.0.0.1:1", "::1", "[::1]", "[::1]:65535", "grüße:1"})
 	if want := []string{"a", "b:9092", "10.0.0.1:1", "::1", "[::1]", "[::1]:65535", "grüße:1"}; err != nil || !slices.Equal(got, want) {
-		t.Errorf("%v, %v", got, err)
+		t.Errorf("got %v and error %v, want %v", got, err, want)
 	}
 	for _, bad := range []string{"a:", "a:9092x", "a:65536", "a:-1", "a:+1", "a:0", ":1", "a b:1", "a:1:2", "[::1", "[::1]x", "[::1]9", "[a]:1", "u@a:1", "http://a"} {
 		if got, err := ParseAddresses([]string{bad}); err == nil {
-			t.Errorf("%q is taken for %q", bad, got)
+			t.Errorf("ParseAddresses(%q) = %q, want an error", bad, got)
 		}
 	}
 }

@@ -21,9 +21,9 @@ func TestShortIDs(t *testing.T) {
 	const a, b = "w-310c3349-77fe-4156-9d32-602b2dead304", "w-310c3349-77fe-4156-9d32-602b2dead305"
 	shown := ShortIDs([]string{a, b, "w"})
 	if shown(a) != a || shown(b) != b || shown("w") != "w" {
-		t.Errorf("members that are alike are shown as %s and %s", shown(a), shown(b))
+		t.Errorf("got %s and %s, want full IDs, because the short ones are ambiguous", shown(a), shown(b))
 	}
 	if shown := ShortIDs([]string{a, a}); shown(a) != "w-310c3349" || shown(b) != b {
-		t.Errorf("%s, %s", shown(a), shown(b))
+		t.Errorf("got %s and %s, want the known ID shortened and the other in full", shown(a), shown(b))
 	}
 }

@@ -25,13 +25,13 @@ func TestPrintable(t *testing.T) {
 		}
 	}
 	if got := Name(`a\n`); got != `a\\n` {
-		t.Errorf("a backslash of the name's own shows as %s", got)
+		t.Errorf("got %s, want a doubled backslash", got)
 	}
 	if got := Name(" a b"); got != `" a b"` {
-		t.Errorf("a name that begins with a blank shows as %s", got)
+		t.Errorf("got %s, want quotes around a name with a leading space", got)
 	}
 	if got := Name(""); got != `""` {
-		t.Errorf("an empty name shows as %s", got)
+		t.Errorf("got %s, want quotes for an empty name", got)
 	}
 }
 
@@ -58,7 +58,7 @@ orders  Stable  2
 ` + long + `y  2
 `
 	if err != nil || out.String() != want {
-		t.Errorf("%v\n%s\nwant\n%s", err, out.String(), want)
+		t.Errorf("got error %v and\n%s\nwant\n%s", err, out.String(), want)
 	}
 }
 
@@ -90,7 +90,7 @@ func TestUniformColumnsAreOmitted(t *testing.T) {
 			t.Row(Unknown)
 		})
 		if err != nil || out.String() != want {
-			t.Errorf("%v, wide %v:\n%s\nwant\n%s", err, wide, out.String(), want)
+			t.Errorf("wide = %v: got error %v and\n%s\nwant\n%s", wide, err, &out, want)
 		}
 	}
 }
@@ -110,10 +110,10 @@ func TestJSONEscapesUnprintableCharacters(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !strings.Contains(out.String(), `"a\u007fb\u0085c\u202ed\u200be\udb40\udc41f\ufeffg\u2028 日本 😀 <&> é"`) {
-		t.Errorf("%+q", out.String())
+		t.Errorf("got %+q, want only the unprintable characters escaped", out.String())
 	}
 	var read struct{ Data []string }
 	if err := json.Unmarshal(out.Bytes(), &read); err != nil || len(read.Data) != 1 || read.Data[0] != name {
-		t.Errorf("%v: %+q", err, read.Data)
+		t.Errorf("got error %v and %+q, want %+q", err, read.Data, name)
 	}
 }

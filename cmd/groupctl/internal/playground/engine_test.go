@@ -69,11 +69,11 @@ func leaderOf(t *testing.T, s State) string {
 	}
 	for p := range int32(partitions) {
 		if len(readers[p]) != 1 {
-			t.Errorf("partition %d is read by %q", p, readers[p])
+			t.Errorf("partition %d: got owners %q, want one", p, readers[p])
 		}
 	}
 	if len(leaders) != 1 {
-		t.Fatalf("the group is led by %q", leaders)
+		t.Fatalf("got group leaders %q, want one", leaders)
 	}
 	return leaders[0]
 }
@@ -85,7 +85,7 @@ func wantEvent(t *testing.T, e *Engine, want string) {
 			return
 		}
 	}
-	t.Errorf("nothing says %q", want)
+	t.Errorf("got events %+v, want one with %q", snapshot(t, e).Events, want)
 }
 
 func TestGroupLeaderFailover(t *testing.T) {
@@ -93,22 +93,22 @@ func TestGroupLeaderFailover(t *testing.T) {
 		t.Run(string(verb), func(t *testing.T) {
 			play(t, func(t *testing.T, e *Engine) {
 				if leader := leaderOf(t, snapshot(t, e).State); leader != "ann" {
-					t.Errorf("%s leads, want ann", leader)
+					t.Errorf("got leader %s, want ann", leader)
 				}
 				do(t, e, Action{Do: verb, Member: "ann"})
 				time.Sleep(15 * time.Second)
 				if leader := leaderOf(t, snapshot(t, e).State); leader != "bob" {
-					t.Errorf("%s leads, want bob", leader)
+					t.Errorf("got leader %s, want bob", leader)
 				}
 				wantEvent(t, e, "bob replaces ann as the leader of billing")
 				do(t, e, Action{Do: Revive, Member: "ann"})
 				time.Sleep(15 * time.Second)
 				s := snapshot(t, e).State
 				if leader := leaderOf(t, s); leader != "bob" {
-					t.Errorf("%s leads after ann is back, want bob", leader)
+					t.Errorf("got leader %s after ann rejoined, want bob", leader)
 				}
 				if len(s.Groups[0].Members[0].Partitions) == 0 {
-					t.Error("ann is back and reads nothing")
+					t.Error("got no partition for ann after it rejoined, want at least one")
 				}
 			})
 		})
@@ -138,15 +138,15 @@ func TestBrokerFailover(t *testing.T) {
 			time.Sleep(5 * time.Second)
 			s := snapshot(t, e).State
 			if after := find.who(s); after == nil || *after == *before {
-				t.Errorf("%s was broker %d, and nobody took over", find.what, *before)
+				t.Errorf("%s: got no successor for broker %d, want another broker", find.what, *before)
 			}
 			if leader := leaderOf(t, s); leader != "ann" || s.Groups[0].Generation != snapshot(t, e).State.Groups[0].Generation {
-				t.Errorf("%s leads the group after %s was killed", leader, find.what)
+				t.Errorf("got leader %s after %s was killed, want ann in the same generation", leader, find.what)
 			}
 			time.Sleep(2 * time.Second)
 			for i, p := range snapshot(t, e).State.Partitions {
 				if p.Written <= s.Partitions[i].Written {
-					t.Errorf("no records are written to partition %d after %s was killed", i, find.what)
+					t.Errorf("partition %d: got no new records after %s was killed, want some", i, find.what)
 				}
 			}
 			do(t, e, Action{Do: Revive, Broker: *before})
@@ -181,15 +181,15 @@ func TestAnUncleanElection(t *testing.T) {
 		do(t, e, Action{Do: Revive, Broker: replicas[0]})
 		time.Sleep(3 * time.Second)
 		if leader := snapshot(t, e).State.Partitions[0].Leader; leader != nil {
-			t.Fatalf("broker %d leads without all records", *leader)
+			t.Fatalf("got leader %d, want none while only an out-of-sync replica is up", *leader)
 		}
 		do(t, e, Action{Do: AllowUnclean, On: true})
 		if leader := snapshot(t, e).State.Partitions[0].Leader; leader == nil || *leader != replicas[0] {
-			t.Errorf("partition 0 is not led by broker %d", replicas[0])
+			t.Errorf("got %+v, want leader %d", snapshot(t, e).State.Partitions[0], replicas[0])
 		}
 		lost := snapshot(t, e).State.Partitions[0].Written - first.Written
 		if lost == 0 {
-			t.Error("the other replica got no records")
+			t.Error("got no records written while the first replica was down, want some")
 		}
 		wantEvent(t, e, fmt.Sprintf("because unclean election is enabled; %d records that it never replicated are lost", lost))
 	})
@@ -207,16 +207,16 @@ func TestGroupActions(t *testing.T) {
 		s := snapshot(t, e).State
 		leaderOf(t, s)
 		if g := s.Groups[0]; g.Name != "invoices" || g.Partition != 38 || g.Assignor != "range" || len(g.Members) != 5 {
-			t.Errorf("%+v", g)
+			t.Errorf("got %+v, want invoices on partition 38 with range and 5 members", g)
 		}
 		wantEvent(t, e, "has no partition")
 		if audit := s.Groups[1].Members; len(audit) != 1 || len(audit[0].Partitions) != partitions {
-			t.Errorf("%+v", audit)
+			t.Errorf("got %+v, want one member with all partitions", audit)
 		}
 		for _, g := range s.Groups {
 			for p, read := range g.Read {
 				if written := s.Partitions[p].Written; read == 0 || read > written {
-					t.Errorf("%s has read %d of %d records in partition %d", g.Name, read, written, p)
+					t.Errorf("%s: got %d of %d records read in partition %d, want some but no more than were written", g.Name, read, written, p)
 				}
 			}
 		}
@@ -231,7 +231,7 @@ func TestInvalidActions(t *testing.T) {
 			{Do: Rename, Group: "billing", To: strings.Repeat("x", 101)}, {Do: Choose, Group: "billing", To: "best"},
 		} {
 			if err := e.Do(t.Context(), a); !errors.Is(err, ErrAction) {
-				t.Errorf("%+v: %v", a, err)
+				t.Errorf("%+v: got %v, want ErrAction", a, err)
 			}
 		}
 	})

@@ -30,7 +30,7 @@ func TestCleanupOnARealCluster(t *testing.T) {
 		}
 		for _, refused := range []Action{{Do: Kill, Broker: 1}, {Do: AllowUnclean, On: true}, {Do: ElectPreferred}} {
 			if err := e.Do(t.Context(), refused); !errors.Is(err, ErrAction) {
-				t.Errorf("%+v on a real cluster: %v", refused, err)
+				t.Errorf("%+v on a real cluster: got %v, want ErrAction", refused, err)
 			}
 		}
 		do(t, e, Action{Do: Visit, To: "group"})
@@ -49,7 +49,7 @@ func TestCleanupOnARealCluster(t *testing.T) {
 			t.Fatal(err)
 		}
 		if topics.Has(e.topic) || len(groups) > 0 {
-			t.Errorf("left behind: topics %v, groups %v", topics.Names(), groups.Groups())
+			t.Errorf("got topics %v and groups %v, want none of the demo's", topics.Names(), groups.Groups())
 		}
 	})
 }
@@ -57,11 +57,11 @@ func TestCleanupOnARealCluster(t *testing.T) {
 // If CreateTopics gets no response, the topic is deleted or named in the error.
 func TestUnconfirmedTopicCreation(t *testing.T) {
 	for name, test := range map[string]struct {
-		hanging []kmsg.Key
-		says    string
+		hanging  []kmsg.Key
+		wantText string
 	}{
-		"created, and removed":         {nil, "cannot create the topic groupctl-demo-"},
-		"neither answered nor removed": {[]kmsg.Key{kmsg.CreateTopics, kmsg.DeleteTopics}, "delete it manually"},
+		"created, then deleted":           {nil, "cannot create the topic groupctl-demo-"},
+		"no response to create or delete": {[]kmsg.Key{kmsg.CreateTopics, kmsg.DeleteTopics}, "delete it manually"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -84,15 +84,15 @@ func TestUnconfirmedTopicCreation(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 				defer cancel()
 				_, err := On(ctx, fake.ListenAddrs(), fake.Dial)
-				if err == nil || !strings.Contains(err.Error(), test.says) || strings.Contains(err.Error(), "\n") {
-					t.Errorf("%v", err)
+				if err == nil || !strings.Contains(err.Error(), test.wantText) || strings.Contains(err.Error(), "\n") {
+					t.Errorf("got error %v, want one line with %q", err, test.wantText)
 				}
 				if took := time.Since(began); took > time.Second+deleteTimeout {
-					t.Errorf("took %s", took)
+					t.Errorf("took %s, want at most %s", took, time.Second+deleteTimeout)
 				}
 				topics, err := kadm.NewClient(fake.NewClient(t)).ListTopics(t.Context())
 				if err != nil || len(topics) > 0 {
-					t.Errorf("%v, topics %v", err, topics.Names())
+					t.Errorf("got error %v and topics %v, want no topic", err, topics.Names())
 				}
 			})
 		})
@@ -105,7 +105,7 @@ func TestUnauthorizedTopicCreation(t *testing.T) {
 		fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.CreateTopics}, Err: kerr.ClusterAuthorizationFailed, Count: -1})
 		_, err := On(t.Context(), fake.ListenAddrs(), fake.Dial)
 		if !errors.Is(err, kerr.ClusterAuthorizationFailed) || strings.Count(err.Error(), "CLUSTER_AUTHORIZATION_FAILED") != 1 {
-			t.Errorf("%v", err)
+			t.Errorf("got %v, want CLUSTER_AUTHORIZATION_FAILED, named once", err)
 		}
 	})
 }

@@ -35,7 +35,7 @@ worker-1  yes    10.0.0.1  7    5           orders[0-2,5]
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 	if got := membersShown(t, true, g); strings.Count(got, "\n") != 3 || !strings.Contains(got, "orders,payments  orders[0-2,5] payments[1]") || !strings.Contains(got, "CLIENT") || !strings.Contains(got, "EPOCH") {
-		t.Errorf("wide\n%s", got)
+		t.Errorf("want one line per member with CLIENT, EPOCH and all topics, got:\n%s", got)
 	}
 
 	// An old epoch, a pending target and an unassigned subscription each add a column.
@@ -59,10 +59,10 @@ func TestLongPartitionListsAreTruncated(t *testing.T) {
 	}
 	all := output.Ranges(odd)
 	if got := truncateList(all); len(got) > 45 || !strings.HasSuffix(got, ",…") || !strings.HasPrefix(all, strings.TrimSuffix(got, "…")) {
-		t.Errorf("%s", got)
+		t.Errorf("got %q, want a short prefix that ends in ,…", got)
 	}
 	if got := truncateList("0-1999"); got != "0-1999" {
-		t.Errorf("%s", got)
+		t.Errorf("got %q, want 0-1999", got)
 	}
 }
 
@@ -70,6 +70,6 @@ func TestSeveralGroupsHaveAGroupColumn(t *testing.T) {
 	var b strings.Builder
 	groups := []inspect.Group{{Group: "a", Lag: &inspect.GroupLag{Partitions: []inspect.PartitionLag{{Topic: "t"}}}}, {Group: "b"}}
 	if err := output.WriteTable(&b, false, func(t *output.Table) { groupTables(t, groups, false) }); err != nil || !strings.Contains(b.String(), "\na      t      1 ") {
-		t.Errorf("%v\n%s", err, b.String())
+		t.Errorf("got error %v, want a lag row that starts with the group:\n%s", err, b.String())
 	}
 }

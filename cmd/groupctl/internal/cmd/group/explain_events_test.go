@@ -26,7 +26,7 @@ func TestReadingAPipeHonorsCancellation(t *testing.T) {
 	files := eventFiles{paths: []string{fmt.Sprintf("/dev/fd/%d", r.Fd())}}
 	said, err := files.read(ctx, "g", now.Add(-time.Minute))
 	if !errors.Is(err, context.Canceled) || len(said) > 1 {
-		t.Errorf("%v, %d read", err, len(said))
+		t.Errorf("got error %v and %d events, want context.Canceled and at most 1", err, len(said))
 	}
 }
 
@@ -39,7 +39,7 @@ func TestUnreadableEventFileDoesNotHideOthers(t *testing.T) {
 	files := eventFiles{paths: []string{folder, good}}
 	said, err := files.read(t.Context(), "g", time.Time{})
 	if err == nil || len(said) != 1 {
-		t.Errorf("%v, %d read", err, len(said))
+		t.Errorf("got error %v and %d events, want an error and 1", err, len(said))
 	}
 }
 
@@ -53,11 +53,11 @@ func TestEventFileWarnings(t *testing.T) {
 	files := eventFiles{paths: []string{path}}
 	said, err := files.read(t.Context(), "orders", time.Time{})
 	if err != nil || len(said) != 0 || len(files.warnings) != 2 {
-		t.Fatalf("%v, %d read, %v", err, len(said), files.warnings)
+		t.Fatalf("got error %v, %d events and warnings %v, want only 2 warnings", err, len(said), files.warnings)
 	}
 	for i, want := range []string{"1 of its 2 lines were skipped: not a JSON object", `none of its 2 lines is about group "orders"; 1 is about "billing"`} {
 		if !strings.Contains(files.warnings[i].Message, want) {
-			t.Errorf("%q, want %q", files.warnings[i].Message, want)
+			t.Errorf("got %q, want %q", files.warnings[i].Message, want)
 		}
 	}
 }

@@ -23,7 +23,7 @@ func TestOpeningANamedPipeHonorsCancellation(t *testing.T) {
 		said, err := (&eventFiles{paths: []string{path}}).read(ctx, "g", time.Time{})
 		interrupt()
 		if !errors.Is(err, context.DeadlineExceeded) || len(said) > 0 {
-			t.Errorf("%v, %d read", err, len(said))
+			t.Errorf("got error %v and %d events, want context.DeadlineExceeded and none", err, len(said))
 		}
 	}
 	wrote := make(chan error, 1)
@@ -37,7 +37,7 @@ func TestOpeningANamedPipeHonorsCancellation(t *testing.T) {
 	}()
 	said, err := (&eventFiles{paths: []string{path}}).read(t.Context(), "g", time.Time{})
 	if err != nil || len(said) != 1 {
-		t.Errorf("%v, %d read", err, len(said))
+		t.Errorf("got error %v and %d events, want 1 event", err, len(said))
 	}
 	if err := <-wrote; err != nil {
 		t.Error(err)

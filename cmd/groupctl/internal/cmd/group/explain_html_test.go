@@ -19,10 +19,10 @@ func TestReplaceFileIsAtomic(t *testing.T) {
 		return errors.Join(err, failure)
 	})
 	if !errors.Is(err, failure) {
-		t.Errorf("got %v", err)
+		t.Errorf("got error %v, want %v", err, failure)
 	}
 	if text, err := os.ReadFile(old); err != nil || string(text) != "what was there" {
-		t.Errorf("the file has %q, %v", text, err)
+		t.Errorf("got %q and error %v, want the original content", text, err)
 	}
 	if left, err := os.ReadDir(folder); err != nil || len(left) != 1 {
 		t.Errorf("got files %v and error %v, want only the original", left, err)

@@ -54,7 +54,7 @@ func TestDiagnosisText(t *testing.T) {
 		t.Fatal(err)
 	}
 	if out.String() != string(want) {
-		t.Errorf("%s differs; see it, and run with -update:\n%s", golden, out.String())
+		t.Errorf("output differs from %s (-update rewrites it): got\n%s\nwant\n%s", golden, &out, want)
 	}
 }
 
@@ -72,14 +72,14 @@ func TestDiagnosisShortensMemberIDs(t *testing.T) {
 		}
 		for _, id := range []string{classic, modern} {
 			if complete := strings.Contains(out.String(), id); complete != wide {
-				t.Errorf("wide: %v, and the id %s is whole: %v", wide, id, complete)
+				t.Errorf("%s: got full ID = %v, want %v", id, complete, wide)
 			}
 			if !strings.Contains(out.String(), output.ShortID(id)) {
-				t.Errorf("%s is missing", output.ShortID(id))
+				t.Errorf("want %s, got:\n%s", output.ShortID(id), &out)
 			}
 		}
 		if !strings.Contains(out.String(), topic) {
-			t.Errorf("the name of a topic is shortened:\n%s", out.String())
+			t.Errorf("want the full topic name, got:\n%s", out.String())
 		}
 	}
 }

@@ -24,6 +24,6 @@ func TestLargeUndoFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	if read, err := readOffsets(path, "old"); err != nil || !reflect.DeepEqual(read, saved) {
-		t.Errorf("%v, %d offsets of %d", err, len(read.Offsets), len(saved.Offsets))
+		t.Errorf("got error %v and %d offsets, want the %d saved offsets", err, len(read.Offsets), len(saved.Offsets))
 	}
 }

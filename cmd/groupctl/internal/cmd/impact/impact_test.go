@@ -11,8 +11,8 @@ import (
 
 func TestImpactStepsOneByOne(t *testing.T) {
 	for _, test := range []struct {
-		happens scenario
-		steps   int
+		scenario scenario
+		steps    int
 	}{
 		{scenario{down: []int32{1, 2}, racksDown: []string{"a"}, back: []int32{1, 2}, clean: true, oneByOne: true}, 5},
 		{scenario{down: []int32{1, 2}, racksDown: []string{"a"}, back: []int32{1, 2}, clean: true}, 2},
@@ -21,8 +21,8 @@ func TestImpactStepsOneByOne(t *testing.T) {
 		{scenario{back: []int32{1, 2}}, 1},
 		{scenario{down: []int32{1, 2}, racksDown: []string{"a"}, rolling: true}, 3},
 	} {
-		if steps := test.happens.steps(); len(steps) != test.steps {
-			t.Errorf("%+v: %d steps", test.happens, len(steps))
+		if steps := test.scenario.steps(); len(steps) != test.steps {
+			t.Errorf("%+v: got %d steps, want %d", test.scenario, len(steps), test.steps)
 		}
 	}
 }
@@ -52,7 +52,7 @@ func TestImpactTables(t *testing.T) {
 		"g      0          1     2\n",
 	} {
 		if !strings.Contains(text.String(), want) {
-			t.Errorf("no %q in\n%s", want, &text)
+			t.Errorf("want %q, got:\n%s", want, &text)
 		}
 	}
 }

@@ -14,6 +14,6 @@ func TestGenerationOfAnElection(t *testing.T) {
 		Assignor: new("groupkit-election-v1"), Members: make([]inspect.LoggedMember, 2),
 	}}
 	if got, want := (entryFormatter{member: output.ShortID}).entry(&entry), "4, 2 members, elected web-12345678, ballot 7, payload x, votes counted by other"; got != want {
-		t.Errorf("%q, want %q", got, want)
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

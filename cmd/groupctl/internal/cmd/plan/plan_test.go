@@ -15,7 +15,7 @@ func TestPinFlags(t *testing.T) {
 		"orders.eu:7=label:a=b=c:d": {Topic: "orders.eu", Partitions: []int32{7}, Label: "a=b=c:d"},
 	} {
 		if got, ok := parsePin(text); !ok || !reflect.DeepEqual(got, want) {
-			t.Errorf("%s: %+v, %v", text, got, ok)
+			t.Errorf("parsePin(%q) = %+v, %v, want %+v", text, got, ok, want)
 		}
 	}
 }

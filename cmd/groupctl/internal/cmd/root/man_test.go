@@ -25,10 +25,10 @@ func TestEachCommandHasAManPage(t *testing.T) {
 			t.Error(err)
 		}
 		if !strings.Contains(string(page), roff(command.Short)) {
-			t.Errorf("the page of %q does not say what it does", command.CommandPath())
+			t.Errorf("%s: want the summary in the page, got:\n%s", command.CommandPath(), page)
 		}
 		if !strings.Contains(string(page), roff(command.Example)) {
-			t.Errorf("the page of %q has no example", command.CommandPath())
+			t.Errorf("%s: want the example in the page, got:\n%s", command.CommandPath(), page)
 		}
 		for _, child := range command.Commands() {
 			if child.IsAvailableCommand() {
@@ -41,6 +41,6 @@ func TestEachCommandHasAManPage(t *testing.T) {
 
 func TestRoffEscaping(t *testing.T) {
 	if got, want := roff(".TH\n'x' --y\\z"), "\\&.TH\n\\(aqx\\(aq \\-\\-y\\ez"; got != want {
-		t.Errorf("%q, want %q", got, want)
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -18,7 +18,7 @@ func TestVersionLine(t *testing.T) {
 		"(unknown version: built without build information)":           versionLine(nil, false),
 	} {
 		if got != want {
-			t.Errorf("%q, want %q", got, want)
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

@@ -33,7 +33,7 @@ func TestElectionText(t *testing.T) {
 		{nil, elected(7, strings.Repeat("é", 200)), "elected web-12345678, ballot 7, payload " + strings.Repeat("é", 30) + "…"},
 	} {
 		if got := electionText(c.before, c.now, shortName); got != c.want {
-			t.Errorf("%q, want %q", got, c.want)
+			t.Errorf("got %q, want %q", got, c.want)
 		}
 	}
 
@@ -42,11 +42,11 @@ func TestElectionText(t *testing.T) {
 		Group: "g", Members: 2, FromElected: elected(7, "x"), ToElected: elected(8, "x"), ToLeader: &counts, Source: watch.SourceLog,
 	}}
 	if got := watchLines(change)[0].text; !strings.HasSuffix(got, "2 members, elected web-12345678, ballot 8, payload x") {
-		t.Error(got)
+		t.Errorf("got %q, want the elected member with ballot 8 at the end", got)
 	}
 	first := watch.Event{Kind: watch.KindSnapshot, Snapshot: &watch.Snapshot{Groups: []watch.Group{{Group: "g", Type: "classic", State: "Stable", Elected: elected(7, "x")}}}}
 	if got := watchLines(first)[0].text; got != "g: classic, Stable, 0 members, elected web-12345678, ballot 7, payload x" {
-		t.Error(got)
+		t.Errorf("got %q, want the group with the elected member and ballot 7", got)
 	}
 }
 
@@ -62,7 +62,7 @@ func TestSnapshotCountsLiveBrokers(t *testing.T) {
 	} {
 		lines := snapshotLines(&watch.Snapshot{Brokers: c.brokers})
 		if len(lines) == 0 || lines[0].text != c.want {
-			t.Errorf("brokers %v: %+v, want %q first", c.brokers, lines, c.want)
+			t.Errorf("brokers %v: got %+v, want %q first", c.brokers, lines, c.want)
 		}
 	}
 }
@@ -73,7 +73,7 @@ func TestSnapshotShowsTheGroupLeader(t *testing.T) {
 	g := watch.Group{Group: "orders", Type: "classic", State: "Stable", Assignor: &assignor, Members: make([]watch.Member, 2)}
 	for _, want := range []string{"orders: classic, Stable, 2 members, range", "orders: classic, Stable, 2 members, range, led by worker-a"} {
 		if lines := snapshotLines(&watch.Snapshot{Groups: []watch.Group{g}}); len(lines) != 1 || lines[0].text != want {
-			t.Errorf("%+v, want %q", lines, want)
+			t.Errorf("got %+v, want %q", lines, want)
 		}
 		g.Leader = &leader
 	}
@@ -87,7 +87,7 @@ func TestMemberText(t *testing.T) {
 		"pod-0@10.0.0.7":             {ID: "pod-0-310c3349-77fe-4156-9d32-602b2dead304", Instance: &instance, ClientID: "worker-a", Host: "/10.0.0.7"},
 	} {
 		if got := memberText(m); got != want {
-			t.Errorf("%s, want %s", got, want)
+			t.Errorf("got %s, want %s", got, want)
 		}
 	}
 }
@@ -122,7 +122,7 @@ func TestEventLines(t *testing.T) {
 			t.Fatal(err)
 		}
 		if want := "15:04:05.1Z  " + test.want + "\n"; out.String() != want {
-			t.Errorf("%q, want %q", out.String(), want)
+			t.Errorf("got %q, want %q", out.String(), want)
 		}
 	}
 }
@@ -140,6 +140,6 @@ func TestLineTimestampsAreMonotonic(t *testing.T) {
 	}
 	if want := "03:04:07.0Z  broker       0 is up\n03:04:07.0Z  broker       1 is up\n03:04:08.0Z  broker       2 is up\n" +
 		"02:04:05.0Z  broker       3 is up\n02:04:06.0Z  broker       4 is up\n"; out.String() != want {
-		t.Errorf("%q, want %q", &out, want)
+		t.Errorf("got %q, want %q", &out, want)
 	}
 }
