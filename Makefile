@@ -89,7 +89,7 @@ full: ## all tests on a real Kafka, including older versions, ZooKeeper and othe
 predict: ## compare predictions with Kafka for each broker and each pair of five brokers (20 minutes)
 	GROUPKIT_FULL=1 GROUPKIT_PREDICT_EVERY=1 integration/engine.sh run -- integration/test.sh -v -timeout 60m -parallel 2 -run TestPredictionsComeTrue .
 
-# How often each cause makes the leader change in the soak, and which parts of it run.
+# The number of leader changes per fault in the soak, and the tests to run.
 SOAK ?= 22
 SOAK_RUN ?= TestSoak
 
@@ -141,4 +141,4 @@ bench: ## Kafka's, kgo's and sarama's assignors compared with ours, into bench/R
 bench-inspect: ## the inspector's benchmarks, compared with kadm and Kafka's own tool
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -v -run 'TestMemoryOf|TestWatchKeepsToItsRate' ./inspect
 	GROUPKIT_FULL=1 GROUPKIT_FIGURES=1 integration/engine.sh run -- integration/test.sh -v -timeout 15m \
-	  -run 'TestLagOfAllGroups|TestTheLeaderIsFound|TestWatchOfAThousand|TestWatchTells(Every|Elections)' . ./bench
+	  -run 'TestLagOfAllGroups|TestTheLeaderIsFound|TestWatchOfAThousand|TestWatchReports(Every|Elections)' . ./bench

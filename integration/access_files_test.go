@@ -22,19 +22,19 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// clientFile is a client configuration as somebody has it. An @ stands for the folder with
-// the other files, and ADDRESS for the broker.
+// A clientFile is a client.properties file as users write it. @ stands for the directory of the
+// other files, and ADDRESS for the broker.
 type clientFile struct {
 	name, listener, text string
-	// refused is whether Kafka's own tool cannot log in with it, though groupctl can. The tool
-	// is then left out: it would try for a minute.
-	refused bool
-	// saved is what an editor makes of the text, if it is more than that.
-	saved func(string) string
+	// toolRejects means that Kafka's tool cannot log in with the file, although groupctl can. The tool
+	// is then skipped, because it would retry for a minute.
+	toolRejects bool
+	// encode, if set, re-encodes the text as an editor would.
+	encode func(string) string
 }
 
-// TestOneClientFileServesKafkasToolsAndGroupctl gives each file to both.
-func TestOneClientFileServesKafkasToolsAndGroupctl(t *testing.T) {
+// groupctl accepts every client file that Kafka's tools accept.
+func TestGroupctlAcceptsTheClientFilesOfKafkasTools(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	authority := kafkatest.NewAuthority(t)
@@ -53,8 +53,8 @@ func TestOneClientFileServesKafkasToolsAndGroupctl(t *testing.T) {
 		if !strings.Contains(text, "bootstrap.servers") {
 			text += "\nbootstrap.servers=" + address + "\n"
 		}
-		if file.saved != nil {
-			text = file.saved(text)
+		if file.encode != nil {
+			text = file.encode(text)
 		}
 		shared[fmt.Sprintf("%d.properties", i)] = text
 	}
@@ -65,7 +65,7 @@ func TestOneClientFileServesKafkasToolsAndGroupctl(t *testing.T) {
 		copyInto(t, c, folder, name, content)
 	}
 	var running sync.WaitGroup
-	slots := make(chan struct{}, 2) // a JVM each
+	slots := make(chan struct{}, 2) // each runs a JVM
 	for i, file := range files {
 		slots <- struct{}{}
 		running.Go(func() {
@@ -74,7 +74,7 @@ func TestOneClientFileServesKafkasToolsAndGroupctl(t *testing.T) {
 			if out, err := g.listsGroups(t.Context(), path); err != nil {
 				t.Errorf("%s: groupctl: %v\n%s", file.name, err, out)
 			}
-			if file.refused {
+			if file.toolRejects {
 				return
 			}
 			if out, err := kafkaListsGroups(t.Context(), c, file.listener, path); err != nil || !strings.Contains(out, "readers") {
@@ -85,7 +85,7 @@ func TestOneClientFileServesKafkasToolsAndGroupctl(t *testing.T) {
 	running.Wait()
 }
 
-// startForFiles starts one node, so that Kafka's tool reaches it from inside its container.
+// startForFiles starts a single node, so that Kafka's tool can reach it from inside its container.
 func startForFiles(t *testing.T, authority *kafkatest.Authority) *cluster.Cluster {
 	t.Helper()
 	certificate, key := authority.Issue(t, "broker", "127.0.0.1", "localhost")
@@ -108,7 +108,7 @@ func startForFiles(t *testing.T, authority *kafkatest.Authority) *cluster.Cluste
 	for _, listener := range []string{"login", "both"} {
 		prefix := "listener.name." + listener + "."
 		options = append(options,
-			// The password of saved is what a broker reads that has its own file in UTF-8.
+			// The password of the user "saved" is what a broker reads from a UTF-8 properties file.
 			cluster.WithProperty(prefix+"plain.sasl.jaas.config", `org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="secret" user_letters="pässwörd" user_saved="pÃ¤ssword";`),
 			cluster.WithProperty(prefix+"scram-sha-256.sasl.jaas.config", "org.apache.kafka.common.security.scram.ScramLoginModule required;"),
 			cluster.WithProperty(prefix+"scram-sha-512.sasl.jaas.config", "org.apache.kafka.common.security.scram.ScramLoginModule required;"))
@@ -132,7 +132,7 @@ func startForFiles(t *testing.T, authority *kafkatest.Authority) *cluster.Cluste
 	return c
 }
 
-// delegationToken has alice create one for herself.
+// delegationToken creates a token for the user alice.
 func delegationToken(t *testing.T, c *cluster.Cluster) kadm.DelegationToken {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.ListenerSeeds("LOGIN")...), kgo.SASL(scram.Auth{User: "alice", Pass: "secret"}.AsSha512Mechanism()))
@@ -149,15 +149,15 @@ func delegationToken(t *testing.T, c *cluster.Cluster) kadm.DelegationToken {
 	return token
 }
 
-// unsignedToken is a token as the broker takes it that was told of no issuer. Kafka's own tool
-// refuses to send one.
+// unsignedToken returns a JWT for a broker without a configured issuer. Kafka's tool refuses to
+// send such a token.
 func unsignedToken(user string) string {
 	now := time.Now()
 	claims := fmt.Sprintf(`{"sub":%q,"iat":%d,"exp":%d}`, user, now.Add(-time.Minute).Unix(), now.Add(time.Hour).Unix())
 	return base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"none"}`)) + "." + base64.RawURLEncoding.EncodeToString([]byte(claims)) + "."
 }
 
-// loginFiles have users, passwords and brokers in all forms that Kafka takes.
+// loginFiles returns files with every form of user, password and broker address that Kafka accepts.
 func loginFiles(token kadm.DelegationToken) []clientFile {
 	const plain = "org.apache.kafka.common.security.plain.PlainLoginModule required "
 	const start = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n"
@@ -176,16 +176,16 @@ func loginFiles(token kadm.DelegationToken) []clientFile {
 	}
 	return []clientFile{
 		{"a protocol before the broker", "OPEN", "bootstrap.servers=PLAINTEXT://ADDRESS", false, nil},
-		{"leftovers beside plaintext", "OPEN", "security.protocol=PLAINTEXT\nssl.truststore.location=/old.jks\nssl.truststore.password=changeit\nsasl.kerberos.service.name=kafka", false, nil},
-		{"blanks after all values", "LOGIN", strings.ReplaceAll(start+alice, "\n", " \t\n"), false, nil},
+		{"unused settings with plaintext", "OPEN", "security.protocol=PLAINTEXT\nssl.truststore.location=/old.jks\nssl.truststore.password=changeit\nsasl.kerberos.service.name=kafka", false, nil},
+		{"trailing blanks after all values", "LOGIN", strings.ReplaceAll(start+alice, "\n", " \t\n"), false, nil},
 		{"CR LF, and a protocol before the broker", "LOGIN", crlf("bootstrap.servers = SASL_PLAINTEXT://ADDRESS\n" + start + alice), false, nil},
 		{"lines that end in CR", "LOGIN", strings.ReplaceAll(start+alice+"bootstrap.servers=ADDRESS\n", "\n", "\r"), false, nil},
 		{"a byte-order mark before a comment", "LOGIN", "\xEF\xBB\xBF# for the tools\n" + start + alice, false, nil},
 		{"a byte-order mark before a setting", "LOGIN", "\xEF\xBB\xBF" + start + alice, true, nil},
 		{"UTF-16", "LOGIN", start + alice, true, utf16},
-		{"leftovers beside a login", "LOGIN", start + alice + "sasl.kerberos.service.name=kafka\nssl.truststore.location=/old.jks\nssl.truststore.password=changeit\nsasl.login.refresh.buffer.seconds=60", false, nil},
+		{"unused settings with a login", "LOGIN", start + alice + "sasl.kerberos.service.name=kafka\nssl.truststore.location=/old.jks\nssl.truststore.password=changeit\nsasl.login.refresh.buffer.seconds=60", false, nil},
 		{"a password from a file", "LOGIN", provider("file", "FileConfigProvider", "${file:@/secrets.properties:password}"), false, nil},
-		{"a password from a folder", "LOGIN", provider("dir", "DirectoryConfigProvider", "${dir:@:password}"), false, nil},
+		{"a password from a directory", "LOGIN", provider("dir", "DirectoryConfigProvider", "${dir:@:password}"), false, nil},
 		{"a password from the environment", "LOGIN", provider("env", "EnvVarConfigProvider", "${env:KAFKA_PASSWORD}"), false, nil},
 		{"accents in Latin-1", "LOGIN", start + "sasl.jaas.config=" + plain + "username=letters password=\"p\xE4ssw\xF6rd\";", false, nil},
 		{"accents, escaped", "LOGIN", start + "sasl.jaas.config=" + plain + `username=letters password="p\u00e4ssw\u00f6rd";`, false, nil},
@@ -199,7 +199,7 @@ func loginFiles(token kadm.DelegationToken) []clientFile {
 	}
 }
 
-// tlsFiles have certificates in all forms that Kafka takes.
+// tlsFiles returns files with every form of certificate that Kafka accepts.
 func tlsFiles(authority, certificate, key string) []clientFile {
 	const start = "security.protocol=SSL\nssl.truststore.type=PEM\n"
 	const located = start + "ssl.truststore.location=@/ca.pem\n"
@@ -213,9 +213,9 @@ func tlsFiles(authority, certificate, key string) []clientFile {
 			"\nssl.keystore.type=PEM\nssl.keystore.certificate.chain=" + form(certificate) + "\nssl.keystore.key=" + form(key) + "\n", name == "with '\\'", nil})
 	}
 	return append(files,
-		clientFile{"certificates in files, with blanks behind", "MUTUAL", located + "ssl.keystore.type=PEM \nssl.keystore.location=@/own.pem \n", false, nil},
+		clientFile{"certificates in files, with trailing blanks", "MUTUAL", located + "ssl.keystore.type=PEM \nssl.keystore.location=@/own.pem \n", false, nil},
 		clientFile{"versions and ciphers", "TLS", located + "ssl.protocol=TLSv1.3\nssl.enabled.protocols=TLSv1.2,TLSv1.3\nssl.client.auth=required\nssl.cipher.suites=TLS_AES_256_GCM_SHA384,TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384\n", false, nil},
-		clientFile{"no check of the host", "TLS", located + "ssl.endpoint.identification.algorithm= \n", false, nil},
+		clientFile{"no hostname verification", "TLS", located + "ssl.endpoint.identification.algorithm= \n", false, nil},
 		clientFile{"a login over TLS", "BOTH", "bootstrap.servers=SASL_SSL://ADDRESS\nsecurity.protocol=SASL_SSL\nssl.truststore.type=PEM\nssl.truststore.location=@/ca.pem\nsasl.mechanism=SCRAM-SHA-512\n" +
 			`sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="alice" password="secret";`, false, nil},
 	)
@@ -241,8 +241,7 @@ func kafkaListsGroups(ctx context.Context, c *cluster.Cluster, listener, config 
 		"sh", strings.Join(c.ListenerSeeds(listener), ","), config)
 }
 
-// copyInto writes a file inside the container of the first node. The image has no more for
-// that than a shell.
+// copyInto writes a file in the container of the first node. The image has only a shell for that.
 func copyInto(t *testing.T, c *cluster.Cluster, folder, name, content string) {
 	t.Helper()
 	var escaped strings.Builder

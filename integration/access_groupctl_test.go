@@ -17,8 +17,8 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// groupctlIsLetIn tries the listeners with one command, and then the commands.
-func groupctlIsLetIn(t *testing.T, c *cluster.Cluster, authority *kafkatest.Authority) {
+// groupctlLogsIn runs one command on every listener, and then every command.
+func groupctlLogsIn(t *testing.T, c *cluster.Cluster, authority *kafkatest.Authority) {
 	g := buildGroupctl(t, c)
 	folder := t.TempDir()
 	certificate, key := authority.Issue(t, "full")
@@ -86,19 +86,19 @@ func groupctlIsLetIn(t *testing.T, c *cluster.Cluster, authority *kafkatest.Auth
 	watchIsInterrupted(t, groupctlTest{"LOGIN", plainAs("offsetsRead"), "watch groups -o jsonl", 0, "READ on the topic __consumer_offsets"}, g, folder)
 }
 
-// groupctlTest is one run: how it logs in at a listener, with files by an @, what it asks,
-// its exit code, and what it has to say.
+// A groupctlTest is one run: the listener, the login flags (@ prefixes a file), the command, and
+// the expected exit code and output.
 type groupctlTest struct {
 	listener, login, args string
 	code                  int
-	says                  string
+	output                string
 }
 
 func plainAs(user string) string { return "--sasl plain --password-file @password --user " + user }
 
 func (test groupctlTest) command(ctx context.Context, g groupctl, folder string) *exec.Cmd {
 	args := strings.Fields(strings.ReplaceAll(test.login, "@", folder+"/"))
-	// A loaded machine is given more time than people are asked to wait.
+	// A loaded machine needs more than the default timeout.
 	args = append(args, "--timeout", "1m", "-b", strings.Join(g.c.ListenerSeeds(test.listener), ","))
 	return exec.CommandContext(ctx, g.path, append(args, strings.Fields(test.args)...)...)
 }
@@ -107,26 +107,25 @@ func (test groupctlTest) run(t *testing.T, g groupctl, folder string) {
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	out, err := test.command(ctx, g, folder).CombinedOutput()
-	test.judge(t, out, err)
+	test.check(t, out, err)
 }
 
-func (test groupctlTest) judge(t *testing.T, out []byte, err error) {
+func (test groupctlTest) check(t *testing.T, out []byte, err error) {
 	code := 0
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		code = exit.ExitCode()
 	} else if err != nil {
 		t.Error(err)
 	}
-	if code != test.code || !strings.Contains(string(out), test.says) || strings.Contains(string(out), secret) {
-		t.Errorf("%s %q %q: exit %d, want %d and %q:\n%s", test.listener, test.login, test.args, code, test.code, test.says, out)
+	if code != test.code || !strings.Contains(string(out), test.output) || strings.Contains(string(out), secret) {
+		t.Errorf("%s %q %q: got exit code %d, want %d and %q without the password in:\n%s", test.listener, test.login, test.args, code, test.code, test.output, out)
 	}
 	if test.code != 0 {
 		t.Logf("%s %q %q: %s", test.listener, test.login, test.args, out)
 	}
 }
 
-// watchIsInterrupted reads what a watch prints until it says what it has to, and
-// interrupts it.
+// watchIsInterrupted reads a watch until it prints the expected text, and then interrupts it.
 func watchIsInterrupted(t *testing.T, test groupctlTest, g groupctl, folder string) {
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
@@ -145,15 +144,15 @@ func watchIsInterrupted(t *testing.T, test groupctlTest, g groupctl, folder stri
 	for lines.Scan() {
 		var line struct{ Schema, Kind string }
 		if err := json.Unmarshal(lines.Bytes(), &line); err != nil || line.Schema != "groupctl/v1/watch" || line.Kind == "" {
-			t.Errorf("%q: %v, %s", test.args, err, lines.Bytes())
+			t.Errorf("%q: got error %v, want a watch event in %s", test.args, err, lines.Bytes())
 		}
 		out = append(append(out, lines.Bytes()...), '\n')
-		if !interrupted && strings.Contains(lines.Text(), test.says) {
+		if !interrupted && strings.Contains(lines.Text(), test.output) {
 			interrupted = true
 			if err := command.Process.Signal(os.Interrupt); err != nil {
 				t.Error(err)
 			}
 		}
 	}
-	test.judge(t, out, command.Wait())
+	test.check(t, out, command.Wait())
 }

@@ -19,9 +19,9 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// membersTellWhatKeepsThemOut holds members and elections to telling why they are not in
-// their group, and to joining once they may.
-func membersTellWhatKeepsThemOut(t *testing.T, c *cluster.Cluster) {
+// membersReportJoinErrors checks that members and candidates report why they cannot join, and
+// join once they are authorized.
+func membersReportJoinErrors(t *testing.T, c *cluster.Cluster) {
 	login := func(user, password string) kgo.Opt {
 		return kgo.SASL(plain.Auth{User: user, Pass: password}.AsMechanism())
 	}
@@ -51,7 +51,7 @@ func membersTellWhatKeepsThemOut(t *testing.T, c *cluster.Cluster) {
 					return e
 				}
 			case <-late:
-				t.Fatalf("no event %q", kind)
+				t.Fatalf("timed out waiting for the event %q", kind)
 			}
 		}
 	}
@@ -60,40 +60,40 @@ func membersTellWhatKeepsThemOut(t *testing.T, c *cluster.Cluster) {
 		opts     []kgo.Opt
 		says     string
 	}{
-		"wrong password":        {"LOGIN", []kgo.Opt{login("full", "wrong")}, "SASL_AUTHENTICATION_FAILED"},
-		"no login":              {"LOGIN", nil, "no broker responds"},
-		"no TLS":                {"BOTH", []kgo.Opt{login("full", secret)}, "no broker responds"},
-		"unknown authority":     {"BOTH", []kgo.Opt{login("full", secret), kgo.DialTLSConfig(&tls.Config{MinVersion: tls.VersionTLS12})}, "certificate signed by unknown authority"},
-		"TLS without need":      {"LOGIN", []kgo.Opt{login("full", secret), kgo.DialTLSConfig(&tls.Config{MinVersion: tls.VersionTLS12})}, "no broker responds"},
-		"topic not to describe": {"LOGIN", []kgo.Opt{login("topic", secret)}, `topic "orders" cannot be consumed: TOPIC_AUTHORIZATION_FAILED`},
+		"wrong password":           {"LOGIN", []kgo.Opt{login("full", "wrong")}, "SASL_AUTHENTICATION_FAILED"},
+		"no login":                 {"LOGIN", nil, "no broker responds"},
+		"no TLS":                   {"BOTH", []kgo.Opt{login("full", secret)}, "no broker responds"},
+		"unknown authority":        {"BOTH", []kgo.Opt{login("full", secret), kgo.DialTLSConfig(&tls.Config{MinVersion: tls.VersionTLS12})}, "certificate signed by unknown authority"},
+		"unexpected TLS":           {"LOGIN", []kgo.Opt{login("full", secret), kgo.DialTLSConfig(&tls.Config{MinVersion: tls.VersionTLS12})}, "no broker responds"},
+		"no DESCRIBE on the topic": {"LOGIN", []kgo.Opt{login("topic", secret)}, `topic "orders" cannot be consumed: TOPIC_AUTHORIZATION_FAILED`},
 	}
 	for name, test := range unreachable {
 		t.Run(name, func(t *testing.T) {
 			m, events := start(test.listener, "kept-out", test.opts...)
 			e := await(events, member.EventWaiting)
 			if !strings.Contains(e.Err.Error(), test.says) {
-				t.Errorf("it waits for %v; want it to say %q", e.Err, test.says)
+				t.Errorf("got the error %v, want one with %q", e.Err, test.says)
 			}
 			if h := m.Health(); h.State != member.HealthJoining || h.Err == nil || h.Ready() {
-				t.Errorf("health is %v", h)
+				t.Errorf("got health %v, want joining, not ready, and an error", h)
 			}
 		})
 	}
 
-	// READ on the group is asked for by JoinGroup and commits, READ on the topic by Fetch.
+	// JoinGroup and commits need READ on the group. Fetch needs READ on the topic.
 	m, events := start("LOGIN", "team", login("full", secret))
 	if e := await(events, member.EventLost); !errors.Is(e.Err, kerr.GroupAuthorizationFailed) {
-		t.Errorf("without READ on the group: %v", e.Err)
+		t.Errorf("without READ on the group: got %v, want GROUP_AUTHORIZATION_FAILED", e.Err)
 	}
 	if h := m.Health(); h.State != member.HealthJoining || !errors.Is(h.Err, kerr.GroupAuthorizationFailed) {
-		t.Errorf("without READ on the group its health is %v", h)
+		t.Errorf("without READ on the group: got health %v, want joining with GROUP_AUTHORIZATION_FAILED", h)
 	}
 	election, err := member.Elect("vote", member.ElectionConfig{Client: []kgo.Opt{kgo.SeedBrokers(c.ListenerSeeds("LOGIN")...), login("full", secret)}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer election.Close(context.Background())
-	harness.Eventually(t, "an election says that it may not READ its group", func() (bool, string) {
+	harness.Eventually(t, "the election reports the missing READ on its group", func() (bool, string) {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
 		_, err := election.WaitLeader(ctx)
@@ -109,7 +109,7 @@ func membersTellWhatKeepsThemOut(t *testing.T, c *cluster.Cluster) {
 	}
 	allow(kadm.NewACLs().Groups("team", "vote"))
 	if e := await(events, member.EventFetchFailed); !errors.Is(e.Err, kerr.TopicAuthorizationFailed) || e.Topic != "orders" {
-		t.Errorf("without READ on the topic: %+v", e)
+		t.Errorf("without READ on the topic: got %+v, want TOPIC_AUTHORIZATION_FAILED for orders", e)
 	}
 	if _, err := election.WaitLeader(t.Context()); err != nil {
 		t.Error(err)

@@ -19,10 +19,10 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// secret is the password of all users; it has what configurations have to escape.
+// secret is the password of all users. It contains characters that config files must escape.
 const secret = `p"w\ =;#`
 
-// rights are what a user of all views needs, by a name for who lacks them.
+// rights lists the ACLs that all views together need, keyed by the user who lacks them.
 var rights = map[string][]right{
 	"clusterDescribe": {{kmsg.ACLResourceTypeCluster, "kafka-cluster", kmsg.ACLOperationDescribe}},
 	"topic":           {{kmsg.ACLResourceTypeTopic, "orders", kmsg.ACLOperationDescribe}},
@@ -54,14 +54,14 @@ type right struct {
 	operation kmsg.ACLOperation
 }
 
-// noRights is a user who has none.
+// noRights is the user without any ACL.
 const noRights = "nothing"
 
-// users are one for each right, who lacks it, one who has all, and one who has none.
+// users returns one user per missing right, one with all rights, and one with none.
 func users() []string { return append(slices.Sorted(maps.Keys(rights)), "full", noRights) }
 
-// lacking are the rights that a user is without: READ and ALTER imply DESCRIBE, so whoever
-// lacks the latter lacks both.
+// lacking returns the rights that a user lacks. READ and ALTER imply DESCRIBE, so a user without
+// DESCRIBE must lack those too.
 func lacking(user string) []string {
 	switch user {
 	case "offsetsTopic":
@@ -74,23 +74,22 @@ func lacking(user string) []string {
 	return []string{user}
 }
 
-// TestSecurity has one cluster with an authorizer, and with listeners for TLS and SASL.
+// TestSecurity uses one cluster with an authorizer, and with TLS and SASL listeners.
 func TestSecurity(t *testing.T) {
 	t.Parallel()
 	authority := kafkatest.NewAuthority(t)
 	c := startSecured(t, authority)
-	t.Run("with all rights, all is told", func(t *testing.T) { allIsTold(t, c) })
+	t.Run("all views are complete with all rights", func(t *testing.T) { allViewsAreComplete(t, c) })
 	watches := startWatches(t, c)
-	t.Run("an election takes its right", func(t *testing.T) { electionsTakeTheirRight(t, c) })
-	watches.tellWhatChanges(t, c)
-	t.Run("each missing right is named, and the rest is told", func(t *testing.T) { rightsAreNamed(t, c) })
-	t.Run("groupctl is let in by TLS, PLAIN and SCRAM", func(t *testing.T) { groupctlIsLetIn(t, c, authority) })
-	t.Run("members tell what keeps them out", func(t *testing.T) { membersTellWhatKeepsThemOut(t, c) })
-	t.Run("watches tell what stands still, and name the rights", func(t *testing.T) { watches.tellWhatStandsStill(t) })
+	t.Run("an election requires ALTER", func(t *testing.T) { electionsRequireAlter(t, c) })
+	watches.awaitChanges(t, c)
+	t.Run("each missing right is named, and the rest is reported", func(t *testing.T) { rightsAreNamed(t, c) })
+	t.Run("groupctl logs in with TLS, PLAIN and SCRAM", func(t *testing.T) { groupctlLogsIn(t, c, authority) })
+	t.Run("members report why they cannot join", func(t *testing.T) { membersReportJoinErrors(t, c) })
+	t.Run("watches report stalls and missing rights", func(t *testing.T) { watches.checkAll(t) })
 }
 
-// startSecured starts the cluster, with all that the views look at, and a user for each
-// right who has all but that.
+// startSecured starts the cluster, and creates the users and everything that the views show.
 func startSecured(t *testing.T, authority *kafkatest.Authority) *cluster.Cluster {
 	t.Helper()
 	certificate, key := authority.Issue(t, "broker", "127.0.0.1", "localhost")
@@ -104,7 +103,7 @@ func startSecured(t *testing.T, authority *kafkatest.Authority) *cluster.Cluster
 		cluster.WithListeners(cluster.Listener{Name: "LOGIN", Protocol: "SASL_PLAINTEXT"}, cluster.Listener{Name: "BOTH", Protocol: "SASL_SSL"}, cluster.Listener{Name: "TLS", Protocol: "SSL"}),
 		cluster.WithProperty("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
 		cluster.WithProperty("super.users", "User:ANONYMOUS"),
-		cluster.WithProperty("auto.leader.rebalance.enable", "false"), // who holds elections here is the test
+		cluster.WithProperty("auto.leader.rebalance.enable", "false"), // only the test holds elections
 		cluster.WithProperty("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512"),
 		cluster.WithProperty("ssl.keystore.type", "PEM"),
 		cluster.WithProperty("ssl.keystore.certificate.chain", string(certificate)),
@@ -129,8 +128,8 @@ func startSecured(t *testing.T, authority *kafkatest.Authority) *cluster.Cluster
 		t.Fatal(err)
 	}
 	harness.WaitForTopic(t, c, "orders")
-	preferAnother(t, ctx, admin, "orders")
-	super := looker{inspect.New(client, inspect.CreateInternalTopics()), client}
+	demoteLeaders(t, ctx, admin, "orders")
+	super := viewer{inspect.New(client, inspect.CreateInternalTopics()), client}
 	harness.Eventually(t, "transactions and shares have coordinators", func() (bool, string) {
 		transactions, err := super.TransactionCoordinators(ctx, "writer")
 		shares, err2 := super.ShareCoordinators(ctx, inspect.ShareKey("jobs", [16]byte{1}, 0))
@@ -149,15 +148,14 @@ func startSecured(t *testing.T, authority *kafkatest.Authority) *cluster.Cluster
 	}
 	startStuck(t, c)
 	for _, view := range []string{"classic group", "consumer group", "share group", "streams group"} {
-		harness.Eventually(t, "the "+view+" is whole", func() (bool, string) {
-			// A share group begins at the end of the log, and has no offset before
-			// it was given a record.
+		harness.Eventually(t, "the "+view+" is complete", func() (bool, string) {
+			// A share group starts at the log end, and has no offset until it receives a record.
 			produceValues(t, c, "orders", "value", 2)
-			told, err := views[view](ctx, super)
-			return err == nil && told.holds == whole[view], fmt.Sprint(err, told)
+			reported, err := views[view](ctx, super)
+			return err == nil && reported.summary == complete[view], fmt.Sprint(err, reported)
 		})
 	}
-	for _, mechanism := range []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512} { // one a request
+	for _, mechanism := range []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512} { // one per request
 		altered, err := admin.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{{User: "full", Mechanism: mechanism, Iterations: 4096, Password: secret}})
 		if err != nil || altered.Error() != nil {
 			t.Fatal(err, altered.Error())
@@ -167,7 +165,7 @@ func startSecured(t *testing.T, authority *kafkatest.Authority) *cluster.Cluster
 	return c
 }
 
-// grant gives each user all rights but those that it is named for.
+// grant gives each user all rights except those that it is named after.
 func grant(t *testing.T, ctx context.Context, client *kgo.Client) {
 	t.Helper()
 	req := kmsg.NewPtrCreateACLsRequest()
@@ -196,8 +194,9 @@ func grant(t *testing.T, ctx context.Context, client *kgo.Client) {
 	}
 }
 
-// preferAnother has each partition of a topic led by a replica that is not its first.
-func preferAnother(t *testing.T, ctx context.Context, admin *kadm.Client, topic string) {
+// demoteLeaders reorders the replicas of each partition, so that its leader is not the preferred
+// replica.
+func demoteLeaders(t *testing.T, ctx context.Context, admin *kadm.Client, topic string) {
 	t.Helper()
 	topics, err := admin.ListTopics(ctx, topic)
 	if err != nil {
@@ -213,7 +212,7 @@ func preferAnother(t *testing.T, ctx context.Context, admin *kadm.Client, topic 
 	}
 }
 
-// startStuck starts a member of the group "stuck", which takes partitions and commits nothing.
+// startStuck starts a member of the group "stuck", which owns partitions and never commits.
 func startStuck(t *testing.T, c *cluster.Cluster) {
 	t.Helper()
 	startReader(t, c, "stuck", "orders", kgo.DisableAutoCommit())

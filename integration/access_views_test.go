@@ -20,63 +20,63 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// seen is what a view told.
-type seen struct {
-	holds    string
+// viewResult summarizes the result of a view.
+type viewResult struct {
+	summary  string
 	problems []inspect.Problem
 }
 
-// looker is who looks: one user.
-type looker struct {
+// A viewer is the inspector of one user.
+type viewer struct {
 	*inspect.Inspector
 	client *kgo.Client
 }
 
-// views are all of them, each with what it holds in short.
-var views = map[string]func(context.Context, looker) (seen, error){
-	"controller": func(ctx context.Context, in looker) (seen, error) {
+// views maps each view of the inspector to a function that summarizes it.
+var views = map[string]func(context.Context, viewer) (viewResult, error){
+	"controller": func(ctx context.Context, in viewer) (viewResult, error) {
 		a, err := in.Controller(ctx)
 		holds := "nothing"
 		if a.Data.Node != nil {
 			holds = fmt.Sprintf("a controller of %d voters", len(a.Data.Voters))
 		}
-		return seen{holds, slices.Concat(a.Errors, a.Warnings)}, err
+		return viewResult{holds, slices.Concat(a.Errors, a.Warnings)}, err
 	},
-	"partitions": func(ctx context.Context, in looker) (seen, error) {
+	"partitions": func(ctx context.Context, in viewer) (viewResult, error) {
 		a, err := in.Partitions(ctx, "orders")
-		return seen{partitionsHold(a.Data), slices.Concat(a.Errors, a.Warnings)}, err
+		return viewResult{summarizePartitions(a.Data), slices.Concat(a.Errors, a.Warnings)}, err
 	},
-	"all partitions": func(ctx context.Context, in looker) (seen, error) {
+	"all partitions": func(ctx context.Context, in viewer) (viewResult, error) {
 		a, err := in.Partitions(ctx)
-		return seen{partitionsHold(a.Data), slices.Concat(a.Errors, a.Warnings)}, err
+		return viewResult{summarizePartitions(a.Data), slices.Concat(a.Errors, a.Warnings)}, err
 	},
-	"brokers": func(ctx context.Context, in looker) (seen, error) {
+	"brokers": func(ctx context.Context, in viewer) (viewResult, error) {
 		a, err := in.Brokers(ctx)
 		led := 0
 		for _, b := range a.Data {
 			led += *b.Leads
 		}
-		return seen{fmt.Sprintf("%d brokers, some lead: %v", len(a.Data), led > 0), slices.Concat(a.Errors, a.Warnings)}, err
+		return viewResult{fmt.Sprintf("%d brokers, some lead: %v", len(a.Data), led > 0), slices.Concat(a.Errors, a.Warnings)}, err
 	},
-	"coordinators": func(ctx context.Context, in looker) (seen, error) {
+	"coordinators": func(ctx context.Context, in viewer) (viewResult, error) {
 		a, err := in.Coordinators(ctx, "workers")
-		return seen{coordinatorHolds(a.Data), slices.Concat(a.Errors, a.Warnings)}, err
+		return viewResult{summarizeCoordinator(a.Data), slices.Concat(a.Errors, a.Warnings)}, err
 	},
-	"transactions": func(ctx context.Context, in looker) (seen, error) {
+	"transactions": func(ctx context.Context, in viewer) (viewResult, error) {
 		a, err := in.TransactionCoordinators(ctx, "writer")
-		return seen{coordinatorHolds(a.Data), slices.Concat(a.Errors, a.Warnings)}, err
+		return viewResult{summarizeCoordinator(a.Data), slices.Concat(a.Errors, a.Warnings)}, err
 	},
-	"shares": func(ctx context.Context, in looker) (seen, error) {
+	"shares": func(ctx context.Context, in viewer) (viewResult, error) {
 		a, err := in.ShareCoordinators(ctx, inspect.ShareKey("jobs", [16]byte{1}, 0))
-		return seen{coordinatorHolds(a.Data), slices.Concat(a.Errors, a.Warnings)}, err
+		return viewResult{summarizeCoordinator(a.Data), slices.Concat(a.Errors, a.Warnings)}, err
 	},
 	"classic group":  groupView("workers"),
 	"consumer group": groupView("workers-848"),
 	"share group":    groupView("sharers"),
 	"streams group":  groupView("streamers"),
-	"all groups": func(ctx context.Context, in looker) (seen, error) {
+	"all groups": func(ctx context.Context, in viewer) (viewResult, error) {
 		a, err := in.DescribeGroups(ctx, inspect.GroupDetails{Log: true, Lag: true})
-		all, described, led, behind := 0, 0, 0, 0
+		all, described, led, lagging := 0, 0, 0, 0
 		for _, g := range a.Data {
 			if !slices.Contains(securedGroups, g.Group) {
 				continue
@@ -89,14 +89,14 @@ var views = map[string]func(context.Context, looker) (seen, error){
 				led++
 			}
 			if g.Lag != nil && len(g.Lag.Partitions) == 2 && g.Lag.Unknown+g.Lag.Uncommitted == 0 {
-				behind++
+				lagging++
 			}
 		}
-		return seen{fmt.Sprintf("%d groups, members: %d, leader: %d, lag: %d", all, described, led, behind), slices.Concat(a.Errors, a.Warnings)}, err
+		return viewResult{fmt.Sprintf("%d groups, members: %d, leader: %d, lag: %d", all, described, led, lagging), slices.Concat(a.Errors, a.Warnings)}, err
 	},
 	"explained":         explanation("workers"),
 	"explained streams": explanation("streamers"),
-	"impact": func(ctx context.Context, in looker) (seen, error) {
+	"impact": func(ctx context.Context, in viewer) (viewResult, error) {
 		a, err := in.Predict(ctx, predict.Crash(1, 2, 3))
 		quorum := "unknown"
 		if kept := a.Data.Controller.Quorum.Kept; kept != nil {
@@ -113,30 +113,30 @@ var views = map[string]func(context.Context, looker) (seen, error){
 				groups++
 			}
 		}
-		return seen{fmt.Sprintf("partitions: %d, coordinators: %d, quorum: %s", partitions, groups, quorum), slices.Concat(a.Errors, a.Warnings)}, err
+		return viewResult{fmt.Sprintf("partitions: %d, coordinators: %d, quorum: %s", partitions, groups, quorum), slices.Concat(a.Errors, a.Warnings)}, err
 	},
-	"elections": func(ctx context.Context, in looker) (seen, error) {
+	"elections": func(ctx context.Context, in viewer) (viewResult, error) {
 		a, err := act.New(in.client).Preview(ctx, act.Preferred(), predict.TopicPartition{Topic: "orders"}, predict.TopicPartition{Topic: "orders", Partition: 1})
-		return seen{fmt.Sprintf("partitions: %d", len(a.Data)), slices.Concat(a.Errors, a.Warnings)}, err
+		return viewResult{fmt.Sprintf("partitions: %d", len(a.Data)), slices.Concat(a.Errors, a.Warnings)}, err
 	},
-	"history": func(ctx context.Context, in looker) (seen, error) {
+	"history": func(ctx context.Context, in viewer) (viewResult, error) {
 		a, err := in.OffsetsLog(ctx, "workers", inspect.LogRange{})
-		return seen{fmt.Sprintf("records: %v", a.Data != nil && a.Data.Records > 0), slices.Concat(a.Errors, a.Warnings)}, err
+		return viewResult{fmt.Sprintf("records: %v", a.Data != nil && a.Data.Records > 0), slices.Concat(a.Errors, a.Warnings)}, err
 	},
 }
 
-// securedGroups are the groups that are looked at.
+// securedGroups are the groups that the views cover.
 var securedGroups = []string{"workers", "workers-848", "sharers", "streamers", "stuck"}
 
-func explanation(group string) func(context.Context, looker) (seen, error) {
-	return func(ctx context.Context, in looker) (seen, error) {
+func explanation(group string) func(context.Context, viewer) (viewResult, error) {
+	return func(ctx context.Context, in viewer) (viewResult, error) {
 		a, err := in.Explain(ctx, group, inspect.Explaining{For: time.Second})
-		return seen{fmt.Sprintf("state: %q, from: %v", a.Data.State, a.Data.Sources), slices.Concat(a.Errors, a.Warnings)}, err
+		return viewResult{fmt.Sprintf("state: %q, from: %v", a.Data.State, a.Data.Sources), slices.Concat(a.Errors, a.Warnings)}, err
 	}
 }
 
-func groupView(group string) func(context.Context, looker) (seen, error) {
-	return func(ctx context.Context, in looker) (seen, error) {
+func groupView(group string) func(context.Context, viewer) (viewResult, error) {
+	return func(ctx context.Context, in viewer) (viewResult, error) {
 		a, err := in.DescribeGroups(ctx, inspect.GroupDetails{Log: true, Lag: true}, group)
 		holds := "nothing"
 		if len(a.Data) == 1 {
@@ -153,11 +153,11 @@ func groupView(group string) func(context.Context, looker) (seen, error) {
 			}
 			holds = fmt.Sprintf("members: %d, leader: %v, since: %v, lag: %s", len(g.Members), g.Leader != nil, g.Since != nil, lag)
 		}
-		return seen{holds, slices.Concat(a.Errors, a.Warnings)}, err
+		return viewResult{holds, slices.Concat(a.Errors, a.Warnings)}, err
 	}
 }
 
-func partitionsHold(rows []inspect.Partition) string {
+func summarizePartitions(rows []inspect.Partition) string {
 	led, known := 0, 0
 	for _, p := range rows {
 		if p.Leader != nil && len(p.ISR) == 3 {
@@ -170,47 +170,47 @@ func partitionsHold(rows []inspect.Partition) string {
 	return fmt.Sprintf("%d partitions, %d led, %d with min ISR", len(rows), led, known)
 }
 
-func coordinatorHolds(rows []inspect.Coordinator) string {
+func summarizeCoordinator(rows []inspect.Coordinator) string {
 	r := rows[0]
 	return fmt.Sprintf("partition: %v, leader: %v, coordinator: %v", r.Partition != nil, r.Leader != nil, r.Coordinator != nil)
 }
 
 const (
-	wholePartitions  = "2 partitions, 2 led, 2 with min ISR"
-	wholeBrokerRun   = "members: 1, leader: false, since: true, lag: 2, uncommitted 0, unknown 0"
-	noDescription    = "members: 0, leader: false, since: true, lag: none"
-	noLog            = "members: 1, leader: false, since: false, lag: 2, uncommitted 0, unknown 0"
-	wholeGroups      = "5 groups, members: 5, leader: 2, lag: 5"
-	wholeExplanation = `state: "Stable", from: [log poll]`
-	wholeImpact      = "partitions: 2, coordinators: 5, quorum: false"
-	noCoordinator    = "partition: false, leader: false, coordinator: false"
-	wholeCoordinator = "partition: true, leader: true, coordinator: true"
+	completePartitions  = "2 partitions, 2 led, 2 with min ISR"
+	completeServerSide  = "members: 1, leader: false, since: true, lag: 2, uncommitted 0, unknown 0"
+	noDescription       = "members: 0, leader: false, since: true, lag: none"
+	noLog               = "members: 1, leader: false, since: false, lag: 2, uncommitted 0, unknown 0"
+	completeGroups      = "5 groups, members: 5, leader: 2, lag: 5"
+	completeExplanation = `state: "Stable", from: [log poll]`
+	completeImpact      = "partitions: 2, coordinators: 5, quorum: false"
+	noCoordinator       = "partition: false, leader: false, coordinator: false"
+	completeCoordinator = "partition: true, leader: true, coordinator: true"
 )
 
-// whole is what each view holds for somebody with all rights.
-var whole = map[string]string{
+// complete is the summary of each view for a user with all rights.
+var complete = map[string]string{
 	"controller":        "a controller of 3 voters",
-	"partitions":        wholePartitions,
-	"all partitions":    wholePartitions,
+	"partitions":        completePartitions,
+	"all partitions":    completePartitions,
 	"brokers":           "3 brokers, some lead: true",
-	"coordinators":      wholeCoordinator,
-	"transactions":      wholeCoordinator,
-	"shares":            wholeCoordinator,
+	"coordinators":      completeCoordinator,
+	"transactions":      completeCoordinator,
+	"shares":            completeCoordinator,
 	"classic group":     "members: 1, leader: true, since: true, lag: 2, uncommitted 0, unknown 0",
-	"consumer group":    wholeBrokerRun,
-	"share group":       wholeBrokerRun,
-	"streams group":     wholeBrokerRun,
-	"all groups":        wholeGroups,
-	"explained":         wholeExplanation,
-	"explained streams": wholeExplanation,
-	"impact":            wholeImpact,
+	"consumer group":    completeServerSide,
+	"share group":       completeServerSide,
+	"streams group":     completeServerSide,
+	"all groups":        completeGroups,
+	"explained":         completeExplanation,
+	"explained streams": completeExplanation,
+	"impact":            completeImpact,
 	"elections":         "partitions: 2",
 	"history":           "records: true",
 }
 
-// stillHolds is what a view still holds for who lacks a right, and the ACL that it names;
-// none where brokers silently leave out what may not be seen.
-var stillHolds = map[string]map[string]struct{ holds, acl string }{
+// withoutRight is the summary of each view for a user who lacks a right, and the ACL that the view
+// must name. The ACL is empty where brokers silently omit unauthorized resources.
+var withoutRight = map[string]map[string]struct{ holds, acl string }{
 	"clusterDescribe": {
 		"controller": {"nothing", "DESCRIBE on the cluster"},
 		"impact":     {"partitions: 2, coordinators: 5, quorum: unknown", "DESCRIBE on the cluster"},
@@ -224,7 +224,7 @@ var stillHolds = map[string]map[string]struct{ holds, acl string }{
 		"share group":       {noDescription, `DESCRIBE on all topics of the group "sharers"`},
 		"streams group":     {noDescription, `DESCRIBE on all topics of the group "streamers"`},
 		"all groups":        {"5 groups, members: 2, leader: 2, lag: 0", `DESCRIBE on the topic "orders"`},
-		"explained":         {wholeExplanation, `DESCRIBE on the topics "orders"`},
+		"explained":         {completeExplanation, `DESCRIBE on the topics "orders"`},
 		"explained streams": {`state: "", from: [log]`, `DESCRIBE on all topics of the group "streamers"`},
 		"impact":            {"partitions: 0, coordinators: 5, quorum: false", ""},
 		"elections":         {"partitions: 0", `DESCRIBE on the topic "orders"`},
@@ -232,7 +232,7 @@ var stillHolds = map[string]map[string]struct{ holds, acl string }{
 	"configs": {
 		"partitions":     {"2 partitions, 2 led, 0 with min ISR", "DESCRIBE_CONFIGS"},
 		"all partitions": {"2 partitions, 2 led, 0 with min ISR", "DESCRIBE_CONFIGS"},
-		"impact":         {wholeImpact, "DESCRIBE_CONFIGS"},
+		"impact":         {completeImpact, "DESCRIBE_CONFIGS"},
 		"elections":      {"partitions: 2", "DESCRIBE_CONFIGS"},
 	},
 	"offsetsTopic": {
@@ -294,82 +294,82 @@ var stillHolds = map[string]map[string]struct{ holds, acl string }{
 	},
 }
 
-// as is a user at the listener for SASL.
-func as(t *testing.T, c *cluster.Cluster, user string) looker {
+// loginAs logs in as a user on the SASL listener.
+func loginAs(t *testing.T, c *cluster.Cluster, user string) viewer {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.ListenerSeeds("LOGIN")...), kgo.SASL(plain.Auth{User: user, Pass: secret}.AsMechanism()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(client.Close)
-	return looker{inspect.New(client), client}
+	return viewer{inspect.New(client), client}
 }
 
-func (l looker) look(t *testing.T, view string) seen {
+func (l viewer) view(t *testing.T, view string) viewResult {
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
-	told, err := views[view](ctx, l)
+	reported, err := views[view](ctx, l)
 	if err != nil {
-		told.problems = append(told.problems, inspect.Problem{Message: "FAILED " + err.Error()})
+		reported.problems = append(reported.problems, inspect.Problem{Message: "FAILED " + err.Error()})
 	}
-	return told
+	return reported
 }
 
-// allIsTold waits until the ACLs and users have come to all brokers, one after the other.
-func allIsTold(t *testing.T, c *cluster.Cluster) {
-	full := as(t, c, "full")
+// allViewsAreComplete waits until the ACLs and users have propagated to all brokers.
+func allViewsAreComplete(t *testing.T, c *cluster.Cluster) {
+	full := loginAs(t, c, "full")
 	for _, view := range slices.Sorted(maps.Keys(views)) {
-		harness.Eventually(t, "with all rights, "+view+" are whole", func() (bool, string) {
-			told := full.look(t, view)
-			return told.holds == whole[view] && len(told.problems) == 0, fmt.Sprintf("%+v", told)
+		harness.Eventually(t, "with all rights, the view "+view+" is complete", func() (bool, string) {
+			reported := full.view(t, view)
+			return reported.summary == complete[view] && len(reported.problems) == 0, fmt.Sprintf("%+v", reported)
 		})
 	}
 }
 
 func rightsAreNamed(t *testing.T, c *cluster.Cluster) {
-	full := as(t, c, "full")
-	harness.Eventually(t, "no group rebalances", func() (bool, string) {
-		told := full.look(t, "all groups")
-		return told.holds == wholeGroups && len(told.problems) == 0, fmt.Sprintf("%+v", told)
+	full := loginAs(t, c, "full")
+	harness.Eventually(t, "no group is rebalancing", func() (bool, string) {
+		reported := full.view(t, "all groups")
+		return reported.summary == completeGroups && len(reported.problems) == 0, fmt.Sprintf("%+v", reported)
 	})
-	var looking sync.WaitGroup
+	var viewing sync.WaitGroup
 	slots := make(chan struct{}, 3)
 	for _, user := range users() {
-		in := as(t, c, user)
-		looking.Go(func() {
+		in := loginAs(t, c, user)
+		viewing.Go(func() {
 			slots <- struct{}{}
 			defer func() { <-slots }()
 			for _, view := range slices.Sorted(maps.Keys(views)) {
-				rightIsNamed(t, user, view, func() seen { return in.look(t, view) })
+				rightIsNamed(t, user, view, func() viewResult { return in.view(t, view) })
 			}
 		})
 	}
-	looking.Wait()
+	viewing.Wait()
 }
 
-// rightIsNamed looks again where a broker took too long to answer.
-func rightIsNamed(t *testing.T, user, view string, look func() seen) {
-	want, lacks := stillHolds[user][view]
+// rightIsNamed checks one view for one user. It retries after a broker timeout.
+func rightIsNamed(t *testing.T, user, view string, look func() viewResult) {
+	want, lacks := withoutRight[user][view]
 	if !lacks {
-		want.holds = whole[view]
+		want.holds = complete[view]
 	}
-	told := look()
+	reported := look()
 	for range 5 {
-		if !slices.ContainsFunc(told.problems, func(p inspect.Problem) bool { return p.Code == inspect.CodeTimeout }) {
+		if !slices.ContainsFunc(reported.problems, func(p inspect.Problem) bool { return p.Code == inspect.CodeTimeout }) {
 			break
 		}
-		told = look()
+		reported = look()
 	}
-	if told.holds != want.holds {
-		t.Errorf("user %s, %s hold %q, want %q; %+v", user, view, told.holds, want.holds, told.problems)
+	if reported.summary != want.holds {
+		t.Errorf("user %s, view %s: got %q, want %q; problems: %+v", user, view, reported.summary, want.holds, reported.problems)
 	}
-	named := slices.ContainsFunc(told.problems, func(p inspect.Problem) bool {
+	named := slices.ContainsFunc(reported.problems, func(p inspect.Problem) bool {
 		return p.Code == inspect.CodeNotAuthorized && strings.Contains(p.Message, want.acl)
 	})
-	if want.acl != "" && !named || want.acl == "" && len(told.problems) > 0 {
-		t.Errorf("user %s, %s name %+v, want %q", user, view, told.problems, want.acl)
+	if want.acl != "" && !named || want.acl == "" && len(reported.problems) > 0 {
+		t.Errorf("user %s, view %s: got problems %+v, want the ACL %q", user, view, reported.problems, want.acl)
 	}
-	for _, p := range told.problems {
+	for _, p := range reported.problems {
 		t.Logf("user %s, %s: %s", user, view, p.Message)
 	}
 }

@@ -18,46 +18,47 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// What a watch tells, in the order in which it comes about: what was there, what changes,
-// and what stands still. A group is told under its own name.
+// The facts that a watch reports, in order: the snapshot, the changes, and the stall. The fact for
+// a group in the snapshot is its name.
 const (
-	toldController = "controller"
-	toldPartitions = "partitions"
-	toldElection   = "election"
-	toldRebalance  = "rebalance"
-	toldGeneration = "generation and leader, from the log"
-	toldStall      = "stall"
+	factController = "controller"
+	factPartitions = "partitions"
+	factElection   = "election"
+	factRebalance  = "rebalance"
+	factGeneration = "generation and leader, from the log"
+	factStall      = "stall"
 )
 
 var (
-	toldOfGroups = append(slices.Clone(securedGroups), toldRebalance, toldGeneration, toldStall)
-	toldAtFirst  = append(slices.Clone(securedGroups), toldController, toldPartitions)
-	toldOfChange = []string{toldElection, toldRebalance, toldGeneration}
-	toldInAll    = slices.Concat(toldAtFirst, toldOfChange, []string{toldStall})
+	groupFacts    = append(slices.Clone(securedGroups), factRebalance, factGeneration, factStall)
+	snapshotFacts = append(slices.Clone(securedGroups), factController, factPartitions)
+	changeFacts   = []string{factElection, factRebalance, factGeneration}
+	allFacts      = slices.Concat(snapshotFacts, changeFacts, []string{factStall})
 )
 
-// lost are what a watch does not tell for who lacks a right, and what it cannot look at,
-// each with the ACL that it names.
-var lost = map[string]struct {
-	told  []string
-	sight map[string]string
+// hiddenFrom lists, for a user who lacks a right, the facts that the watch omits and the parts that it
+// cannot observe, each with the ACL that it must name.
+var hiddenFrom = map[string]struct {
+	reported []string
+	denied   map[string]string
 }{
-	"clusterDescribe":      {[]string{toldController}, map[string]string{"controller": "DESCRIBE on the cluster"}},
-	"topic":                {[]string{toldPartitions, toldElection, toldStall, "workers-848", "sharers", "streamers"}, topicHidden()},
-	"topic" + ofGroupsOnly: {[]string{toldController, toldPartitions, toldElection, toldStall, "workers-848", "sharers", "streamers"}, topicHidden()},
-	"offsetsTopic":         {[]string{toldGeneration}, map[string]string{"log": "READ on the topic __consumer_offsets"}},
-	"offsetsRead":          {[]string{toldGeneration}, map[string]string{"log": "READ on the topic __consumer_offsets"}},
-	"group":                {toldOfGroups, groupsHidden()},
+	"clusterDescribe":      {[]string{factController}, map[string]string{"controller": "DESCRIBE on the cluster"}},
+	"topic":                {[]string{factPartitions, factElection, factStall, "workers-848", "sharers", "streamers"}, topicHidden()},
+	"topic" + ofGroupsOnly: {[]string{factController, factPartitions, factElection, factStall, "workers-848", "sharers", "streamers"}, topicHidden()},
+	"offsetsTopic":         {[]string{factGeneration}, map[string]string{"log": "READ on the topic __consumer_offsets"}},
+	"offsetsRead":          {[]string{factGeneration}, map[string]string{"log": "READ on the topic __consumer_offsets"}},
+	"group":                {groupFacts, groupsHidden()},
 	noRights: {
-		append([]string{toldController, toldPartitions, toldElection}, toldOfGroups...),
+		append([]string{factController, factPartitions, factElection}, groupFacts...),
 		with(groupsHidden(), "controller", "DESCRIBE on the cluster", "topic orders", `DESCRIBE on the topic "orders"`),
 	},
 }
 
-// ofGroupsOnly ends the name of a watch of a user that does not watch elections.
+// ofGroupsOnly is the name suffix of a watch without elections.
 const ofGroupsOnly = ", of groups only"
 
-// watchers are one for each user, and one that sees a topic by its groups alone.
+// watchers returns one watch name per user, and one for a watch that sees a topic only through its
+// groups.
 func watchers() []string { return append(users(), "topic"+ofGroupsOnly) }
 
 func topicHidden() map[string]string {
@@ -84,17 +85,17 @@ func with(all map[string]string, pairs ...string) map[string]string {
 	return all
 }
 
-// watches are one for each of the watchers, all at the same time.
+// watches holds the concurrent watches by name.
 type watches map[string]*securedWatch
 
-// securedWatch is what the watch of one user told so far.
+// A securedWatch collects what the watch of one user has reported.
 type securedWatch struct {
-	mu    sync.Mutex
-	told  map[string]bool
-	sight map[string]string // what may not be looked at, by part
+	mu       sync.Mutex
+	reported map[string]bool
+	denied   map[string]string // the authorization error of each unobservable part
 }
 
-// startWatches waits until each told what was there.
+// startWatches starts all watches and waits for their snapshots.
 func startWatches(t *testing.T, c *cluster.Cluster) watches {
 	t.Helper()
 	all := watches{}
@@ -103,8 +104,8 @@ func startWatches(t *testing.T, c *cluster.Cluster) watches {
 	t.Cleanup(func() { cancel(); watching.Wait() })
 	for _, user := range watchers() {
 		name, groupsOnly := strings.CutSuffix(user, ofGroupsOnly)
-		in := as(t, c, name)
-		w := &securedWatch{told: map[string]bool{}, sight: map[string]string{}}
+		in := loginAs(t, c, name)
+		w := &securedWatch{reported: map[string]bool{}, denied: map[string]string{}}
 		all[user] = w
 		watching.Go(func() {
 			what := inspect.Watched{GroupNames: securedGroups, StallAfter: time.Second}
@@ -116,111 +117,111 @@ func startWatches(t *testing.T, c *cluster.Cluster) watches {
 					t.Error(err)
 					return
 				}
-				w.take(event)
+				w.record(event)
 			}
 		})
 	}
-	all.tell(t, toldAtFirst)
+	all.await(t, snapshotFacts)
 	return all
 }
 
-func (w *securedWatch) take(e watch.Event) {
+func (w *securedWatch) record(e watch.Event) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
 	case e.Snapshot != nil:
 		if e.Snapshot.Controller != nil {
-			w.told[toldController] = true
+			w.reported[factController] = true
 		}
 		if len(e.Snapshot.Partitions) == 2 {
-			w.told[toldPartitions] = true
+			w.reported[factPartitions] = true
 		}
 		for _, g := range e.Snapshot.Groups {
-			w.told[g.Group] = true
+			w.reported[g.Group] = true
 		}
 	case e.Leader != nil && e.Leader.Topic == "orders" && e.Leader.To != nil:
-		w.told[toldElection] = true
+		w.reported[factElection] = true
 	case e.Generation != nil && e.Generation.Group == "stuck":
-		w.told[toldRebalance] = true
+		w.reported[factRebalance] = true
 		if e.Generation.Source == watch.SourceLog && e.Generation.To != nil && e.Generation.ToLeader != nil {
-			w.told[toldGeneration] = true
+			w.reported[factGeneration] = true
 		}
 	case e.Lag != nil && e.Lag.Group == "stuck" && e.Lag.Stalled:
-		w.told[toldStall] = true
+		w.reported[factStall] = true
 	case e.Sight != nil && e.Sight.Lost && e.Sight.Code == string(inspect.CodeNotAuthorized):
-		w.sight[e.Sight.Part] = e.Sight.Message
+		w.denied[e.Sight.Part] = e.Sight.Message
 	}
 }
 
-// tell waits until each watch told those of some that its user may see.
-func (all watches) tell(t *testing.T, what []string) {
+// await waits until each watch has reported those of the facts that its user may see.
+func (all watches) await(t *testing.T, what []string) {
 	t.Helper()
 	for _, user := range watchers() {
 		w := all[user]
-		harness.Eventually(t, fmt.Sprintf("the watch of the user %s tells %q but %q", user, what, lost[user].told), func() (bool, string) {
+		harness.Eventually(t, fmt.Sprintf("the watch of user %s reports %q except %q", user, what, hiddenFrom[user].reported), func() (bool, string) {
 			w.mu.Lock()
 			defer w.mu.Unlock()
-			missing := slices.ContainsFunc(what, func(one string) bool { return !w.told[one] && !slices.Contains(lost[user].told, one) })
-			return !missing, fmt.Sprint(w.told, w.sight)
+			missing := slices.ContainsFunc(what, func(one string) bool { return !w.reported[one] && !slices.Contains(hiddenFrom[user].reported, one) })
+			return !missing, fmt.Sprint(w.reported, w.denied)
 		})
 	}
 }
 
-// tellWhatChanges has a group rebalance, and waits for that and for the election of
-// electionsTakeTheirRight. The member stays as long as t.
-func (all watches) tellWhatChanges(t *testing.T, c *cluster.Cluster) {
+// awaitChanges triggers a rebalance, and waits for it and for the election of
+// electionsRequireAlter. The new member stays until t ends.
+func (all watches) awaitChanges(t *testing.T, c *cluster.Cluster) {
 	t.Helper()
 	startStuck(t, c)
-	all.tell(t, toldOfChange)
+	all.await(t, changeFacts)
 }
 
-// tellWhatStandsStill looks at the whole in the end.
-func (all watches) tellWhatStandsStill(t *testing.T) {
-	all.tell(t, toldInAll)
+// checkAll waits for the stall, and then checks everything that was reported.
+func (all watches) checkAll(t *testing.T) {
+	all.await(t, allFacts)
 	for _, user := range watchers() {
 		w := all[user]
-		harness.Eventually(t, "the watch of the user "+user+" names what it takes", func() (bool, string) {
+		harness.Eventually(t, "the watch of user "+user+" names the missing ACLs", func() (bool, string) {
 			w.mu.Lock()
 			defer w.mu.Unlock()
-			for part, acl := range lost[user].sight {
-				if !strings.Contains(w.sight[part], acl) {
-					return false, fmt.Sprintf("%s: %q, want %q", part, w.sight[part], acl)
+			for part, acl := range hiddenFrom[user].denied {
+				if !strings.Contains(w.denied[part], acl) {
+					return false, fmt.Sprintf("%s: %q, want %q", part, w.denied[part], acl)
 				}
 			}
 			return true, ""
 		})
 		w.mu.Lock()
-		for _, told := range lost[user].told {
-			if w.told[told] {
-				t.Errorf("the watch of the user %s tells the %s", user, told)
+		for _, reported := range hiddenFrom[user].reported {
+			if w.reported[reported] {
+				t.Errorf("the watch of user %s reported the %s, want it omitted", user, reported)
 			}
 		}
-		for _, part := range slices.Sorted(maps.Keys(w.sight)) {
-			t.Logf("user %s, %s: %s", user, part, w.sight[part])
-			if lost[user].sight[part] == "" {
-				t.Errorf("the watch of the user %s cannot look at %s: %s", user, part, w.sight[part])
+		for _, part := range slices.Sorted(maps.Keys(w.denied)) {
+			t.Logf("user %s, %s: %s", user, part, w.denied[part])
+			if hiddenFrom[user].denied[part] == "" {
+				t.Errorf("the watch of user %s cannot observe %s, want it to: %s", user, part, w.denied[part])
 			}
 		}
 		w.mu.Unlock()
 	}
 }
 
-// electionsTakeTheirRight has an election refused, and then held.
-func electionsTakeTheirRight(t *testing.T, c *cluster.Cluster) {
+// electionsRequireAlter requests an election without ALTER, and then with it.
+func electionsRequireAlter(t *testing.T, c *cluster.Cluster) {
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	first := predict.TopicPartition{Topic: "orders", Partition: 0}
-	answer, err := act.New(as(t, c, "alter").client).Elect(ctx, act.Preferred(), first)
+	answer, err := act.New(loginAs(t, c, "alter").client).Elect(ctx, act.Preferred(), first)
 	if p, ok := err.(inspect.Problem); !ok || p.Code != inspect.CodeNotAuthorized || !strings.Contains(p.Message, "ALTER on the cluster") {
-		t.Errorf("without ALTER: %v, %+v", err, answer)
+		t.Errorf("without ALTER: got %v and %+v, want an error that names ALTER on the cluster", err, answer)
 	} else {
 		t.Log(err)
 	}
 	if len(answer.Data) != 1 || answer.Data[0].Done || answer.Data[0].Result != act.ResultUnknown || answer.Data[0].Predicted == nil {
-		t.Errorf("without ALTER: %+v", answer.Data)
+		t.Errorf("without ALTER: got %+v, want one predicted election that is not done", answer.Data)
 	}
-	answer, err = act.New(as(t, c, "full").client).Elect(ctx, act.Preferred(), first)
+	answer, err = act.New(loginAs(t, c, "full").client).Elect(ctx, act.Preferred(), first)
 	if err != nil || answer.Err() != nil || len(answer.Warnings) > 0 || len(answer.Data) != 1 || !answer.Data[0].Done || *answer.Data[0].From == *answer.Data[0].To {
-		t.Errorf("with all rights: %v, %+v", err, answer)
+		t.Errorf("with all rights: got %v and %+v, want one election that changed the leader", err, answer)
 	}
 }

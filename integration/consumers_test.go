@@ -15,19 +15,19 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// consumer is a member.Member in this process, and what it saw.
+// A consumer is a member.Member in this process, with its events and records.
 type consumer struct {
 	*member.Member
 	group string
 
 	mu      sync.Mutex
 	events  []member.Event
-	handled map[string]int // record value → how often
+	handled map[string]int // count by record value
 	done    chan struct{}  // closed when Run returned
-	failed  error          // what Run returned; to be read when done is closed
+	failed  error          // the result of Run; valid after done is closed
 }
 
-// startConsumer starts a member. More of its config is set by configure, which may be nil.
+// startConsumer starts a member. configure, if not nil, adjusts its config.
 func startConsumer(t *testing.T, c *cluster.Cluster, group, topic string, configure func(*member.Config)) *consumer {
 	t.Helper()
 	k := &consumer{group: group, handled: make(map[string]int), done: make(chan struct{})}
@@ -44,7 +44,7 @@ func startConsumer(t *testing.T, c *cluster.Cluster, group, topic string, config
 		},
 		Client: []kgo.Opt{
 			kgo.SeedBrokers(c.Seeds()...),
-			patient,
+			longSession,
 			kgo.HeartbeatInterval(200 * time.Millisecond),
 			kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		},
@@ -71,7 +71,7 @@ func startConsumer(t *testing.T, c *cluster.Cluster, group, topic string, config
 	return k
 }
 
-// leave closes the member; it may be called repeatedly.
+// leave closes the member. It may be called repeatedly.
 func (k *consumer) leave(t *testing.T) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
@@ -82,10 +82,10 @@ func (k *consumer) leave(t *testing.T) {
 	select {
 	case <-k.done:
 		if k.failed != nil {
-			t.Errorf("a member of %s stopped: %v", k.group, k.failed)
+			t.Errorf("member of %s: Run returned %v, want nil", k.group, k.failed)
 		}
 	case <-ctx.Done():
-		t.Errorf("Run of a member of %s does not return", k.group)
+		t.Errorf("member of %s: Run did not return", k.group)
 	}
 }
 
@@ -106,7 +106,7 @@ func (k *consumer) all(kind member.EventKind) []member.Event {
 	return found
 }
 
-// distinct returns how many different records were handled.
+// distinct returns the number of distinct records that the consumers handled.
 func distinct(consumers ...*consumer) int {
 	seen := make(map[string]bool)
 	for _, k := range consumers {
@@ -119,8 +119,8 @@ func distinct(consumers ...*consumer) int {
 	return len(seen)
 }
 
-// leads waits until the consumer leads its group.
-func (k *consumer) leads(t *testing.T) {
+// awaitLeading waits until the consumer leads its group.
+func (k *consumer) awaitLeading(t *testing.T) {
 	t.Helper()
 	harness.Eventually(t, "the member leads group "+k.group, func() (bool, string) {
 		return k.Leading(), fmt.Sprint(k.all(member.EventElected))

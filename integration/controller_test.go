@@ -16,22 +16,22 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// controllerDeadline is how long after its death a controller's successor may take to
-// be shown, if figures are asked for.
+// controllerDeadline limits the time from a controller's death until its successor is shown. It
+// applies only when benchmarking.
 const controllerDeadline = 20 * time.Second
 
-// controllerIsReplaced kills the node that is the active controller.
+// controllerIsReplaced kills the active controller.
 func controllerIsReplaced(t *testing.T, c *cluster.Cluster) {
 	in := inspect.New(harness.NewClient(t, c))
-	// A node that asks before it knows its place is shown as an observer for a moment.
+	// A node that fetches before it knows its role briefly appears as an observer.
 	before := controllerOf(t, in, func(c inspect.Controller) bool { return len(c.Voters) == 3 && len(c.Observers) == 0 }, harness.Patience)
 	before = sameAsTool(t, c, in, before)
 	if len(before.Voters) != 3 || len(before.Observers) != 0 || *before.Mode != "kraft" || *before.Source != "DescribeQuorum" {
-		t.Errorf("controller %+v", before)
+		t.Errorf("got %+v, want a KRaft quorum of 3 voters from DescribeQuorum", before)
 	}
 	for _, voter := range before.Voters {
 		if voter.Node == *before.Node && (voter.Lag == nil || *voter.Lag != 0 || voter.LogEndOffset == nil) {
-			t.Errorf("the controller lags behind itself: %+v", voter)
+			t.Errorf("got %+v for the controller's own replica, want lag 0", voter)
 		}
 	}
 	controllerOf(t, in, func(now inspect.Controller) bool {
@@ -47,20 +47,20 @@ func controllerIsReplaced(t *testing.T, c *cluster.Cluster) {
 	late := harness.MeasureDelays(t, c)
 	killing := time.Now()
 	kill(t, c, killed)
-	after, shown := successorOf(t, c, killed)
+	after, shown := awaitNextController(t, c, killed)
 	took := shown.Sub(killing)
 	busy := late.Between(killing, shown)
-	t.Logf("controller %d was replaced by %d, as shown after %v, of which brokers were late by %v", killed, *after.Node, took.Round(time.Millisecond), busy.Round(time.Millisecond))
+	t.Logf("controller %d was replaced by %d; shown after %v, including %v of broker delays", killed, *after.Node, took.Round(time.Millisecond), busy.Round(time.Millisecond))
 	if harness.Benchmarking() && took-busy > controllerDeadline {
-		t.Errorf("the new controller was shown after %v, and not within %v", took-busy, controllerDeadline)
+		t.Errorf("the new controller was shown after %v, want at most %v", took-busy, controllerDeadline)
 	}
 	if *after.Epoch <= *before.Epoch {
-		t.Errorf("epoch %d after %d", *after.Epoch, *before.Epoch)
+		t.Errorf("got epoch %d, want more than %d", *after.Epoch, *before.Epoch)
 	}
 	sameAsTool(t, c, inspect.New(harness.NewClient(t, c)), after)
 }
 
-// controllerOf asks until there is a controller that is as wanted.
+// controllerOf polls until there is a controller that satisfies wanted.
 func controllerOf(t *testing.T, in *inspect.Inspector, wanted func(inspect.Controller) bool, within time.Duration) inspect.Controller {
 	t.Helper()
 	deadline := time.Now().Add(within)
@@ -72,20 +72,18 @@ func controllerOf(t *testing.T, in *inspect.Inspector, wanted func(inspect.Contr
 			return answer.Data
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("no controller as wanted within %v; last seen: %v %s %v", within, err, show(answer.Data.Node), answer.Errors)
+			t.Fatalf("no matching controller within %v; last state: %v %s %v", within, err, show(answer.Data.Node), answer.Errors)
 		}
 	}
 }
 
-// successorOf asks again and again who is the controller, until somebody else is, and
-// says when that answer came. Each attempt has a client of its own, as a run of groupctl
-// has, and does not wait for the one before: brokers may hold a question back for as
-// long as they try to reach a controller that is dead.
+// awaitNextController polls until another node is the controller, and returns when that response arrived.
+// Like a run of groupctl, each attempt has its own client. Attempts overlap, because a broker may
+// hold a request while it tries to reach the dead controller.
 //
-// Nobody may ask while the controller is dying. A broker that has a question to forward
-// then fails to connect several times in a row, and waits longer each time: half a
-// minute in the end (socket.connection.setup.timeout.max.ms).
-func successorOf(t *testing.T, c *cluster.Cluster, dead int32) (inspect.Controller, time.Time) {
+// Send no request while the controller is dying. A broker that has one to forward fails to connect
+// repeatedly, and backs off for up to 30 s (socket.connection.setup.timeout.max.ms).
+func awaitNextController(t *testing.T, c *cluster.Cluster, dead int32) (inspect.Controller, time.Time) {
 	t.Helper()
 	type sighting struct {
 		controller inspect.Controller
@@ -94,10 +92,10 @@ func successorOf(t *testing.T, c *cluster.Cluster, dead int32) (inspect.Controll
 	const every, attempt = 500 * time.Millisecond, 15 * time.Second
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	first := make(chan sighting, 1)
-	var asking sync.WaitGroup
-	defer asking.Wait()
+	var polling sync.WaitGroup
+	defer polling.Wait()
 	defer cancel()
-	ask := func() {
+	query := func() {
 		client, err := kgo.NewClient(kgo.SeedBrokers(c.Seeds()...), kgo.DialTimeout(2*time.Second))
 		if err != nil {
 			t.Error(err)
@@ -117,31 +115,31 @@ func successorOf(t *testing.T, c *cluster.Cluster, dead int32) (inspect.Controll
 	ticks := time.NewTicker(every)
 	defer ticks.Stop()
 	for {
-		asking.Go(ask)
+		polling.Go(query)
 		select {
 		case seen := <-first:
 			return seen.controller, seen.at
 		case <-ticks.C:
 		case <-ctx.Done():
-			t.Fatalf("nobody but %d was shown as the controller within %v", dead, harness.Patience)
+			t.Fatalf("no controller other than %d was shown within %v", dead, harness.Patience)
 		}
 	}
 }
 
 var toolsLeader = regexp.MustCompile(`LeaderId:\s+(\d+)\s+LeaderEpoch:\s+(\d+)`)
 
-// sameAsTool compares with Kafka's own tool, run inside a node that is up, and returns what
-// both say. Where a busy machine has the controller change meanwhile, it looks again.
+// sameAsTool compares the controller with the output of Kafka's tool, and returns the result on
+// which both agree. It retries, because the controller can change on a busy machine.
 func sameAsTool(t *testing.T, c *cluster.Cluster, in *inspect.Inspector, controller inspect.Controller) inspect.Controller {
 	t.Helper()
-	harness.Eventually(t, "the controller is the one that Kafka's tool tells", func() (bool, string) {
+	harness.Eventually(t, "Kafka's tool reports the same controller", func() (bool, string) {
 		ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 		defer cancel()
 		out, err := c.Exec(ctx, *controller.Node, "java", "-cp", "/opt/kafka/libs/*", "org.apache.kafka.tools.MetadataQuorumCommand",
 			"--bootstrap-server", c.InternalSeeds()[slotOf(c, *controller.Node)], "describe", "--status")
 		match := toolsLeader.FindStringSubmatch(out)
 		same := err == nil && match != nil && match[1] == fmt.Sprint(*controller.Node) && match[2] == strconv.Itoa(int(*controller.Epoch))
-		seen := fmt.Sprintf("controller %d of epoch %d; %v, Kafka's tool says %q", *controller.Node, *controller.Epoch, err, out)
+		seen := fmt.Sprintf("controller %d of epoch %d; %v, Kafka's tool printed %q", *controller.Node, *controller.Epoch, err, out)
 		if !same {
 			controller = controllerOf(t, in, func(inspect.Controller) bool { return true }, harness.Patience)
 		}

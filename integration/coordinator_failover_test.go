@@ -40,7 +40,7 @@ func TestLeadershipSurvivesItsCoordinator(t *testing.T) {
 	produced := produceLive(t, c, topic)
 
 	var members []*runner
-	books := map[string]*book{classic.name: newBook()}
+	books := map[string]*recordLog{classic.name: newRecordLog()}
 	for i := range 2 {
 		members = append(members, startRunner(t, c, classic.name, topic, books[classic.name], func(cfg *member.Config) {
 			cfg.Protocols, cfg.Lead = []member.Protocol{{Assignor: byPartitionNumber}}, classic.lead(i)
@@ -51,7 +51,7 @@ func TestLeadershipSurvivesItsCoordinator(t *testing.T) {
 	if !harness.Benchmarking() {
 		harness.SetGroupConfig(t, c, serverSide, "consumer.session.timeout.ms", "60000") // the brokers' maximum
 	}
-	books[serverSide] = newBook()
+	books[serverSide] = newRecordLog()
 	members = append(members, startRunner(t, c, serverSide, topic, books[serverSide], func(cfg *member.Config) {
 		cfg.GroupProtocol = member.ConsumerProtocol
 	}))
@@ -118,7 +118,7 @@ func TestLeadershipSurvivesItsCoordinator(t *testing.T) {
 			time.Sleep(time.Until(began.Add(session)))
 		}
 		for _, m := range members {
-			for _, e := range m.told() {
+			for _, e := range m.allEvents() {
 				if e.Time.After(began) && slices.Contains([]member.EventKind{member.EventFenced, member.EventLost, member.EventRevoked, member.EventResigned}, e.Kind) {
 					t.Errorf("%s: a member of %s got the event %s (%v), want it undisturbed", fault, e.Group, e.Kind, e.Err)
 				}
@@ -153,7 +153,7 @@ func TestLeadershipSurvivesItsCoordinator(t *testing.T) {
 	classic.ledger.Check(t)
 	election.ledger.Check(t)
 	for group, b := range books {
-		if twice := b.twice(); len(twice) > 0 {
+		if twice := b.redelivered(); len(twice) > 0 {
 			t.Errorf("%s: %d records were redelivered, want none", group, len(twice))
 		}
 	}
@@ -184,7 +184,7 @@ func topicNotLedBy(t *testing.T, c *cluster.Cluster, broker int32) string {
 	req.Topics = append(req.Topics, topic)
 	resp, err := req.RequestWith(t.Context(), harness.NewClient(t, c))
 	if err != nil || resp.Topics[0].ErrorCode != 0 {
-		t.Fatalf("the topic cannot be created: %v %+v", err, resp)
+		t.Fatalf("creating the topic: %v %+v", err, resp)
 	}
 	harness.WaitForTopic(t, c, topic.Topic)
 	return topic.Topic

@@ -18,7 +18,7 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// groupNames returns at least 1,000 names of all kinds that a hash may trip over.
+// groupNames returns at least 1,000 names that cover the edge cases of the hash.
 func groupNames() []string {
 	random := rand.New(rand.NewPCG(1, 2))
 	from := func(alphabet string, length int) string {
@@ -30,9 +30,9 @@ func groupNames() []string {
 		return b.String()
 	}
 	const ascii = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
-	// The hash of each of these is MinInt32, whose absolute value is none.
+	// These hash to MinInt32, which has no absolute value.
 	names := []string{"polygenelubricants", "GydZG_", "DESIGNING WORKHOUSES"}
-	// Hardly any characters, and such as are easily lost.
+	// Very short names, and characters that are easily lost.
 	names = append(names, " ", "  ", ".", "-", "--help", "a", "0", "\t", "\n", "\\", "/", "\"", "a b", "\u200b", "\ufeff", "\uffff", "e\u0301", "é")
 	for i := range 250 {
 		names = append(names,
@@ -49,20 +49,20 @@ func groupNames() []string {
 	return names
 }
 
-func TestTheComputedCoordinatorIsTheOneThatTheBrokersName(t *testing.T) {
+func TestComputedCoordinatorMatchesFindCoordinator(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	client := harness.NewClient(t, c)
 	names := groupNames()
 	others := kadm.NewClient(harness.NewClient(t, c))
 	var answer inspect.Answer[[]inspect.Coordinator]
-	harness.Eventually(t, "all computed coordinators are those that the brokers name", func() (bool, string) {
+	harness.Eventually(t, "all computed coordinators match FindCoordinator", func() (bool, string) {
 		var err error
 		answer, err = inspect.New(client).Coordinators(t.Context(), names...)
 		if err != nil || answer.Err() != nil || len(answer.Warnings) > 0 {
 			return false, fmt.Sprint(err, answer.Err(), answer.Warnings)
 		}
-		// Asked for here again, by another way through another client.
+		// Cross-check with kadm and another client.
 		named := others.FindGroupCoordinators(t.Context(), names...)
 		for _, row := range answer.Data {
 			brokers := named[row.Name]
@@ -70,7 +70,7 @@ func TestTheComputedCoordinatorIsTheOneThatTheBrokersName(t *testing.T) {
 				return false, fmt.Sprintf("%q: %v", row.Name, brokers.Err)
 			}
 			if row.Leader == nil || *row.Leader != brokers.NodeID || row.Coordinator == nil || *row.Coordinator != brokers.NodeID || row.Agrees == nil || !*row.Agrees {
-				return false, fmt.Sprintf("%q of hash %d in partition %d: led by %v, named %d", row.Name, row.Hash, *row.Partition, show(row.Leader), brokers.NodeID)
+				return false, fmt.Sprintf("%q with hash %d in partition %d: leader %v, FindCoordinator %d", row.Name, row.Hash, *row.Partition, show(row.Leader), brokers.NodeID)
 			}
 		}
 		return true, ""
@@ -87,17 +87,17 @@ func TestTheComputedCoordinatorIsTheOneThatTheBrokersName(t *testing.T) {
 		}
 	}
 	if len(rows) < 1000 || negative < 300 || smallest < 3 {
-		t.Errorf("only %d names were tried, %d of negative hash and %d of the smallest", len(rows), negative, smallest)
+		t.Errorf("got %d names, %d negative hashes and %d of MinInt32; want at least 1000, 300 and 3", len(rows), negative, smallest)
 	}
 }
 
-func TestTheComputedPartitionIsWhereTheBrokersKeepTheGroup(t *testing.T) {
+func TestComputedOffsetsPartitionStoresTheGroup(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	topic := harness.NewTopic(t, c, 1)
 	suffix := harness.UniqueName(t, "")
-	// A name that hashes to the smallest number cannot be made unique, so these
-	// are as they are; a kept cluster has them from earlier, in the same place.
+	// Names that hash to MinInt32 cannot be made unique. On a reused cluster they already exist, in
+	// the same partition.
 	names := []string{"polygenelubricants", "GydZG_", "DESIGNING WORKHOUSES"}
 	for _, name := range []string{"orders", "日本", "😀🦜", strings.Repeat("z", 150)} {
 		for i := range 5 {
@@ -131,7 +131,7 @@ func TestTheComputedPartitionIsWhereTheBrokersKeepTheGroup(t *testing.T) {
 	for len(want) > 0 {
 		fetches := reader.PollFetches(ctx)
 		if err := fetches.Err0(); err != nil {
-			t.Fatalf("%v; not seen: %v", err, want)
+			t.Fatalf("%v; groups not yet seen: %v", err, want)
 		}
 		fetches.EachRecord(func(r *kgo.Record) {
 			key := kmsg.NewOffsetCommitKey()
@@ -140,21 +140,21 @@ func TestTheComputedPartitionIsWhereTheBrokersKeepTheGroup(t *testing.T) {
 			}
 			partition, ok := want[key.Group]
 			if ok && partition != r.Partition {
-				t.Errorf("the group %q is kept in partition %d, and %d was computed", key.Group, r.Partition, partition)
+				t.Errorf("group %q is stored in partition %d, want the computed %d", key.Group, r.Partition, partition)
 			}
 			delete(want, key.Group)
 		})
 	}
 }
 
-// deleteOffsetsTopic makes a cluster as if it never had a group.
+// deleteOffsetsTopic resets a cluster to the state before its first group.
 func deleteOffsetsTopic(t *testing.T, c *cluster.Cluster) {
 	client := harness.NewClient(t, c)
 	if _, err := kadm.NewClient(client).DeleteTopic(t.Context(), "__consumer_offsets"); err != nil {
 		t.Fatal(err)
 	}
-	// On every broker: one that has not heard of it yet would be asked for a
-	// coordinator, and the next would create the topic.
+	// Check every broker. One with stale metadata would allow a FindCoordinator request, which
+	// recreates the topic.
 	harness.Eventually(t, "the offsets topic is gone", func() (bool, string) {
 		for _, id := range c.NodeIDs() {
 			req := kmsg.NewPtrMetadataRequest()
@@ -168,7 +168,7 @@ func deleteOffsetsTopic(t *testing.T, c *cluster.Cluster) {
 			if code := resp.(*kmsg.MetadataResponse).Topics[0].ErrorCode; code != kerr.UnknownTopicOrPartition.Code {
 				return false, fmt.Sprintf("broker %d: %v", id, kerr.ErrorForCode(code))
 			}
-			// Coordinators forget their groups a moment later.
+			// Coordinators unload their groups slightly later.
 			resp, err = client.Broker(int(id)).RetriableRequest(t.Context(), kmsg.NewPtrListGroupsRequest())
 			if err != nil {
 				return false, err.Error()
@@ -181,7 +181,7 @@ func deleteOffsetsTopic(t *testing.T, c *cluster.Cluster) {
 	})
 }
 
-// offsetsTopicIsCreatedOnRequest asks for a coordinator in a cluster without the topic.
+// offsetsTopicIsCreatedOnRequest looks up a coordinator in a cluster without the offsets topic.
 func offsetsTopicIsCreatedOnRequest(t *testing.T, c *cluster.Cluster) {
 	client := harness.NewClient(t, c)
 	deleteOffsetsTopic(t, c)
@@ -192,17 +192,17 @@ func offsetsTopicIsCreatedOnRequest(t *testing.T, c *cluster.Cluster) {
 
 	answer, err := inspect.New(client).Coordinators(t.Context(), "orders")
 	if err != nil || len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeOffsetsTopicAbsent || len(answer.Data) != 1 {
-		t.Fatalf("%v: %+v", err, answer)
+		t.Fatalf("got %v, %+v; want one row and the error that the offsets topic is absent", err, answer)
 	}
 	if row := answer.Data[0]; row.Hash != inspect.Hash("orders") || row.Partition != nil || row.Coordinator != nil {
-		t.Errorf("row %+v", row)
+		t.Errorf("got %+v, want a hash but no partition or coordinator", row)
 	}
 	groups, err := inspect.New(client).Groups(t.Context(), "orders")
 	if err != nil || len(groups.Errors) != 1 || groups.Errors[0].Code != inspect.CodeGroupNotFound {
-		t.Errorf("%v: %+v", err, groups)
+		t.Errorf("got %v, %+v; want group not found", err, groups)
 	}
 	if exists() {
-		t.Fatal("the topic was created without being asked for")
+		t.Fatal("the offsets topic was created without CreateInternalTopics")
 	}
 
 	harness.Eventually(t, "the topic is created, and has a coordinator", func() (bool, string) {
@@ -221,7 +221,7 @@ func coordinatorIsReplaced(t *testing.T, c *cluster.Cluster) {
 	topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
 	in := inspect.New(harness.NewClient(t, c))
 	first, second := startReader(t, c, group, topic), startReader(t, c, group, topic)
-	harness.WaitStable(t, c, group, topic, 2, partitions) // or the first has read all before the second is in
+	harness.WaitStable(t, c, group, topic, 2, partitions) // or the first reads everything before the second joins
 	produceValues(t, c, topic, "before", batch)
 	harness.Eventually(t, "both readers read", func() (bool, string) {
 		return first.count()+second.count() >= batch && first.count() > 0 && second.count() > 0, fmt.Sprint(first.count(), second.count())
@@ -231,7 +231,7 @@ func coordinatorIsReplaced(t *testing.T, c *cluster.Cluster) {
 	replicas := partitionOf(t, in, "__consumer_offsets", *before.Partition)
 	killed := *before.Coordinator
 	if *before.Leader != killed || !*before.Agrees {
-		t.Fatalf("before: %+v", before)
+		t.Fatalf("got %+v, want the partition leader as the coordinator", before)
 	}
 	want := nextLeader(replicas, killed)
 	kill(t, c, killed)
@@ -246,11 +246,11 @@ func coordinatorIsReplaced(t *testing.T, c *cluster.Cluster) {
 		return after.Agrees != nil && *after.Agrees && *after.Leader != killed, fmt.Sprintf("%s %v", show(after.Leader), answer.Errors)
 	})
 	if *after.Leader != want || *after.Partition != *before.Partition || *after.LeaderEpoch <= *before.LeaderEpoch {
-		t.Errorf("partition %d went from %d in epoch %d to %d in epoch %d, want %d: replicas %v, in sync %v",
+		t.Errorf("partition %d moved from broker %d in epoch %d to %d in epoch %d, want %d: replicas %v, ISR %v",
 			*after.Partition, *before.Leader, *before.LeaderEpoch, *after.Leader, *after.LeaderEpoch, want, replicas.Replicas, replicas.ISR)
 	}
 	produceValues(t, c, topic, "after", batch)
-	harness.Eventually(t, "the members go on and read every record", func() (bool, string) {
+	harness.Eventually(t, "the members read every record", func() (bool, string) {
 		n := distinctValues(first, second)
 		return n == 2*batch, fmt.Sprintf("%d of %d", n, 2*batch)
 	})
@@ -277,7 +277,7 @@ func coordinatorOf(t *testing.T, in *inspect.Inspector, group string) inspect.Co
 
 func show(n *int32) string {
 	if n == nil {
-		return "nobody"
+		return "none"
 	}
 	return fmt.Sprint(*n)
 }

@@ -17,47 +17,47 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// TestDeadLettersGoBackToTheGroupThatFailed has a group set its records aside, and sends them back once
-// it is mended, by a process that is killed on the way.
-func TestDeadLettersGoBackToTheGroupThatFailed(t *testing.T) {
+// A group dead-letters its records. After its handler is fixed, groupctl replays them, and is
+// killed once during the replay.
+func TestDeadLettersAreReplayedOnlyToTheFailedGroup(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
-	const records, rate, batch = 60, 2, 1 // at this rate a batch is one letter, and all take 30 s
-	topic, letters, back, group := harness.NewTopic(t, c, 3), harness.NewTopic(t, c, 3), harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
+	const records, rate, batch = 60, 2, 1 // at this rate a batch is one record, and the replay takes 30 s
+	topic, deadLetters, back, group := harness.NewTopic(t, c, 3), harness.NewTopic(t, c, 3), harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
 	harness.Produce(t, c, topic, records)
 	configure := func(cfg *member.Config) {
-		cfg.DeadLetterTopic, cfg.ReplayTopic, cfg.Attempts = letters, back, 1
+		cfg.DeadLetterTopic, cfg.ReplayTopic, cfg.Attempts = deadLetters, back, 1
 		cfg.OnFailure = func(context.Context, member.Failure) member.Decision { return member.DeadLetter }
 	}
-	failing := newBook()
-	failing.first = func(_ context.Context, r *kgo.Record) error { return errors.New("not ready for " + string(r.Value)) }
+	failing := newRecordLog()
+	failing.before = func(_ context.Context, r *kgo.Record) error { return errors.New("not ready for " + string(r.Value)) }
 	r := startRunner(t, c, group, topic, failing, configure)
-	harness.Eventually(t, "all records are dead letters", func() (bool, string) {
+	harness.Eventually(t, "all records are dead-lettered", func() (bool, string) {
 		n := harness.CommittedSum(t, c, group)
 		return n == records, fmt.Sprint(n)
 	})
 	r.close(t)
 
-	mended, other := newBook(), newBook()
-	startRunner(t, c, group, topic, mended, func(cfg *member.Config) {
+	fixed, other := newRecordLog(), newRecordLog()
+	startRunner(t, c, group, topic, fixed, func(cfg *member.Config) {
 		configure(cfg)
 		cfg.OnFailure = nil
 	})
 	startRunner(t, c, harness.UniqueName(t, "group"), topic, other, nil)
-	other.complete(t, records)
+	other.awaitDistinct(t, records)
 	ctl := buildGroupctl(t, c)
-	args := []string{"dead-letters", "replay", letters, "--replay-topic", back, "--error", "not ready for #"}
+	args := []string{"dead-letters", "replay", deadLetters, "--replay-topic", back, "--error", "not ready for #"}
 	var plan deadletters.Replay
 	harness.Eventually(t, "the group reads its replay topic", func() (bool, string) {
-		a, err := ctl.ask(t, 0, &plan, args...)
+		a, err := ctl.tryJSON(t, 0, &plan, args...)
 		return err == nil && plan.Letters == records, fmt.Sprint(err, a.Errors)
 	})
 	kill := exec.Command(ctl.path, append([]string{"-b", strings.Join(c.Seeds(), ",")}, append(args, "--execute", "--rate", fmt.Sprint(rate))...)...)
 	if err := kill.Start(); err != nil {
 		t.Fatal(err)
 	}
-	harness.Eventually(t, "some letters are back", func() (bool, string) {
-		n := mended.distinct()
+	harness.Eventually(t, "some records are replayed", func() (bool, string) {
+		n := fixed.distinct()
 		return n > 2, fmt.Sprint(n)
 	})
 	if err := kill.Process.Kill(); err != nil {
@@ -66,14 +66,14 @@ func TestDeadLettersGoBackToTheGroupThatFailed(t *testing.T) {
 	_ = kill.Wait()
 	ctl.run(t, 0, &plan, append(args, "--execute")...)
 	if !plan.Done || plan.Letters >= records || plan.Sent != plan.Letters {
-		t.Errorf("after the kill: %+v", plan)
+		t.Errorf("after the kill: got %+v, want a completed replay of only the remaining records", plan)
 	}
-	mended.complete(t, records)
-	time.Sleep(time.Second) // more than is expected would come now
-	if twice := mended.twice(); len(twice) > batch {
-		t.Errorf("%d letters came back twice, more than a batch", len(twice))
+	fixed.awaitDistinct(t, records)
+	time.Sleep(time.Second) // gives duplicates time to arrive
+	if twice := fixed.redelivered(); len(twice) > batch {
+		t.Errorf("%d records were replayed twice, want at most one batch", len(twice))
 	}
-	if twice := other.twice(); len(twice) > 0 {
-		t.Errorf("another group got %d records again", len(twice))
+	if twice := other.redelivered(); len(twice) > 0 {
+		t.Errorf("another group got %d records again, want none", len(twice))
 	}
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// demoNames are what the names of the demo's topics and groups begin with.
-const demoNames = "groupctl-demo-"
+// demoPrefix is the prefix of the demo's topics and groups.
+const demoPrefix = "groupctl-demo-"
 
 func TestDemoOnRealBrokers(t *testing.T) {
 	t.Parallel()
@@ -29,14 +29,14 @@ func TestDemoOnRealBrokers(t *testing.T) {
 	command.Stdout, command.Stderr = &stdout, &stderr
 	began := time.Now()
 	if err := command.Run(); err != nil {
-		t.Errorf("%v: %s", err, &stderr)
+		t.Errorf("groupctl demo: %v: %s", err, &stderr)
 	}
 	t.Logf("it took %s", time.Since(began).Round(time.Millisecond))
 	for _, want := range []string{
 		"Lead starts on ann", "DescribeQuorum", "by-number", "[0,3]", "+ eve-", "+ fay-", "Completed all 3 steps",
 	} {
 		if !strings.Contains(stdout.String(), want) {
-			t.Errorf("it does not say %q", want)
+			t.Errorf("the output lacks %q", want)
 		}
 	}
 	nothingLeft(t, g.c)
@@ -45,8 +45,8 @@ func TestDemoOnRealBrokers(t *testing.T) {
 	}
 }
 
-// An interrupted demo removes what it made too, with a leader in the group who never
-// said that it leaves.
+// An interrupted demo also deletes its topics and groups, even though the killed leader never left
+// its group.
 func TestDemoInterrupted(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
@@ -54,15 +54,15 @@ func TestDemoInterrupted(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*harness.Patience)
 	defer cancel()
 	command := exec.CommandContext(ctx, g.path, "demo", "--brokers", strings.Join(g.c.Seeds(), ","))
-	told := &watched{word: "Kill ann", seen: make(chan struct{})}
-	command.Stdout, command.Stderr = told, told
+	reported := &wordWatcher{word: "Kill ann", seen: make(chan struct{})}
+	command.Stdout, command.Stderr = reported, reported
 	if err := command.Start(); err != nil {
 		t.Fatal(err)
 	}
 	select {
-	case <-told.seen:
+	case <-reported.seen:
 	case <-ctx.Done():
-		t.Error("the demo did not come to kill a leader")
+		t.Error("the demo never reached the step that kills the leader")
 	}
 	interrupted := time.Now()
 	if err := command.Process.Signal(os.Interrupt); err != nil {
@@ -70,23 +70,23 @@ func TestDemoInterrupted(t *testing.T) {
 	}
 	_ = command.Wait()
 	if code := command.ProcessState.ExitCode(); code != 1 {
-		t.Errorf("exit %d, want 1", code)
+		t.Errorf("got exit code %d, want 1", code)
 	}
 	// Members and the cluster get 30 seconds to clean up.
 	if took := time.Since(interrupted); took > time.Minute {
-		t.Errorf("it took %s to end", took)
+		t.Errorf("the demo exited after %s, want at most a minute", took)
 	}
 	nothingLeft(t, g.c)
 	if t.Failed() {
-		t.Log(told.all.String())
+		t.Log(reported.all.String())
 	}
 }
 
 func nothingLeft(t *testing.T, c *cluster.Cluster) {
 	t.Helper()
 	admin := kadm.NewClient(harness.NewClient(t, c))
-	// A broker that has not heard of the removal yet may be the one that answers.
-	harness.Eventually(t, "nothing of the demo is left", func() (ok bool, seen string) {
+	// The responding broker may not have seen the deletion yet.
+	harness.Eventually(t, "the demo's topics and groups are deleted", func() (ok bool, seen string) {
 		topics, err := admin.ListTopics(t.Context())
 		if err != nil {
 			return false, err.Error()
@@ -96,20 +96,20 @@ func nothingLeft(t *testing.T, c *cluster.Cluster) {
 			return false, err.Error()
 		}
 		left := slices.DeleteFunc(append(topics.Names(), groups.Groups()...), func(name string) bool {
-			return !strings.HasPrefix(name, demoNames)
+			return !strings.HasPrefix(name, demoPrefix)
 		})
 		return len(left) == 0, strings.Join(left, ", ")
 	})
 }
 
-// watched tells when a word was written.
-type watched struct {
+// wordWatcher is a writer that signals when it has received a word.
+type wordWatcher struct {
 	word string
 	seen chan struct{}
 	all  bytes.Buffer
 }
 
-func (w *watched) Write(p []byte) (int, error) {
+func (w *wordWatcher) Write(p []byte) (int, error) {
 	before := bytes.Contains(w.all.Bytes(), []byte(w.word))
 	w.all.Write(p)
 	if !before && bytes.Contains(w.all.Bytes(), []byte(w.word)) {

@@ -16,7 +16,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// team is the candidates of an election, or the members of a group, of which one leads.
+// A team is the candidates of an election, or the members of a group.
 type team struct {
 	t          *testing.T
 	name       string // of the election or group
@@ -25,10 +25,10 @@ type team struct {
 	members    []*hooked
 }
 
-// teamSize is also how many partitions a group has.
+// teamSize is also the number of partitions of a group.
 const teamSize = 3
 
-// lead acts for as long as it may, and tells the ledger.
+// lead returns a Lead function that writes to the ledger until its term ends.
 func (m *team) lead(process int) func(context.Context, member.Term) error {
 	return func(ctx context.Context, term member.Term) error {
 		for {
@@ -63,15 +63,14 @@ func startGroup(t *testing.T, c *cluster.Cluster, name string, session time.Dura
 	for i := range teamSize {
 		m.members = append(m.members, startHooked(t, c, name, []string{topic}, member.HooksConfig{Lead: m.lead(i)}, kgo.SessionTimeout(session)))
 	}
-	share(t, topic, teamSize, m.members...)
+	awaitShare(t, topic, teamSize, m.members...)
 	return m
 }
 
-// leading waits until somebody acts as leader after a time, and all who can know it know
-// who that is.
+// leading waits until a leader acts after since, and all members agree on it.
 func (m *team) leading(since int64) (first harness.Entry) {
 	m.t.Helper()
-	harness.Eventually(m.t, "somebody leads "+m.name, func() (bool, string) {
+	harness.Eventually(m.t, "a leader acts in "+m.name, func() (bool, string) {
 		for _, e := range m.ledger.Entries() {
 			if e.Kind == harness.Acted && e.At > since {
 				first = e
@@ -81,10 +80,10 @@ func (m *team) leading(since int64) (first harness.Entry) {
 		return false, ""
 	})
 	if len(m.candidates) > 0 {
-		agreed(m.t, m.candidates...)
+		awaitAgreement(m.t, m.candidates...)
 		return first
 	}
-	harness.Eventually(m.t, "all are members of "+m.name, func() (bool, string) {
+	harness.Eventually(m.t, "all members have joined "+m.name, func() (bool, string) {
 		var states []member.State
 		leaders := 0
 		for _, k := range m.members {
@@ -98,16 +97,16 @@ func (m *team) leading(since int64) (first harness.Entry) {
 	return first
 }
 
-// terms returns how many terms there were.
+// terms returns the number of terms so far.
 func (m *team) terms() int { return len(harness.Terms(m.ledger.Entries())) }
 
-// termsOutliveTheirCoordinator kills the broker that coordinates elections and groups,
-// brings it back, and has it elected again for their partition of __consumer_offsets. An
-// election's term of a long session goes on through both. One of a session that is shorter
-// than the brokers take ends, and the next one begins afterwards. None overlap.
+// termsOutliveTheirCoordinator kills the coordinator of two elections and two groups, restarts it,
+// and makes it their coordinator again. An election term with a long session survives both moves. A
+// term whose session is shorter than the failover ends, and a new term follows. Terms never
+// overlap.
 //
-// How many terms a group with a long session has is not asked: kgo gives its membership up if
-// the coordinator refuses connections for some two seconds.
+// The number of terms of the group with the long session is not checked, because kgo drops its
+// membership if the coordinator refuses connections for about two seconds.
 func termsOutliveTheirCoordinator(t *testing.T, c *cluster.Cluster) {
 	client := harness.NewClient(t, c)
 	admin, in := kadm.NewClient(client), inspect.New(client)
@@ -122,7 +121,7 @@ func termsOutliveTheirCoordinator(t *testing.T, c *cluster.Cluster) {
 	rows := leadersOf(t, in, "__consumer_offsets", func(rows []inspect.Partition) bool {
 		return !slices.ContainsFunc(rows, func(p inspect.Partition) bool { return len(p.ISR) < 3 })
 	})
-	// Names that one broker coordinates, which is the preferred leader of their partitions.
+	// Choose names whose offsets partitions have the same preferred leader.
 	killed := rows[0].Replicas[0]
 	var names []string
 	var partitions []int32
@@ -163,25 +162,25 @@ func termsOutliveTheirCoordinator(t *testing.T, c *cluster.Cluster) {
 					longest, last = max(longest, e.At-last), e.At
 				}
 			}
-			t.Logf("%s: %s: %d terms, nobody led for up to %s", what, kind[i], m.terms(), time.Duration(longest).Round(time.Millisecond))
+			t.Logf("%s: %s: %d terms, no leader for up to %s", what, kind[i], m.terms(), time.Duration(longest).Round(time.Millisecond))
 		}
 		if n := lasting[0].terms(); n != 1 {
-			t.Errorf("%s: %s: %d terms, and the first was to go on", what, kind[0], n)
+			t.Errorf("%s: %s: got %d terms, want 1", what, kind[0], n)
 		}
 	}
 
 	at := harness.Clock()
-	revive := kill(t, c, killed)
+	restart := kill(t, c, killed)
 	coordinates(false)
 	since("coordinator killed", at)
 	for i, m := range brief {
 		if n := m.terms(); n < 2 {
-			t.Errorf("%s: %d terms, and the first was to end", kind[2+i], n)
+			t.Errorf("%s: got %d terms, want at least 2", kind[2+i], n)
 		}
 	}
-	revive()
+	restart()
 	for _, partition := range partitions {
-		harness.Eventually(t, "the broker that was killed has caught up", func() (bool, string) {
+		harness.Eventually(t, "the restarted broker is in sync", func() (bool, string) {
 			p := partitionOf(t, in, "__consumer_offsets", partition)
 			return slices.Contains(p.ISR, killed), fmt.Sprint(p.ISR)
 		})
@@ -189,7 +188,7 @@ func termsOutliveTheirCoordinator(t *testing.T, c *cluster.Cluster) {
 	at = harness.Clock()
 	preferred(partitions...)
 	coordinates(true)
-	since("coordinator elected anew", at)
+	since("coordinator re-elected", at)
 	for _, m := range all {
 		m.ledger.Check(t)
 	}

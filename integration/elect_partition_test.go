@@ -16,8 +16,8 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// electPreferred holds the preferred election of all partitions: the preview, what was
-// seen afterwards and the controller's answers are the same, row by row.
+// electPreferred runs a preferred election for all partitions. The preview, the controller's
+// response and the resulting leaders must match.
 func (l *electionLab) electPreferred() {
 	l.t.Helper()
 	ctx, cancel := context.WithTimeout(l.t.Context(), harness.Patience)
@@ -33,18 +33,18 @@ func (l *electionLab) electPreferred() {
 	}
 	l.elected(preview.Data, answer.Data)
 	if (preview.Err() == nil) != (answer.Err() == nil) {
-		l.t.Errorf("previewed %v, answered %v", preview.Err(), answer.Err())
+		l.t.Errorf("got preview error %v and election error %v, want both or neither", preview.Err(), answer.Err())
 	}
 }
 
-// electUnclean holds the unclean election with groupctl: nothing happens without
-// --execute, nor without the word that it takes.
+// electUnclean runs an unclean election with groupctl, which requires both --execute and the
+// consent flag.
 func (l *electionLab) electUnclean() {
 	l.t.Helper()
 	ctx, cancel := context.WithTimeout(l.t.Context(), harness.Patience)
 	defer cancel()
 	if _, err := act.New(l.client).Elect(ctx, act.Unclean("")); !errors.Is(err, act.ErrConsent) {
-		l.t.Errorf("without consent: %v", err)
+		l.t.Errorf("without consent: got %v, want ErrConsent", err)
 	}
 	l.ctl.run(l.t, 2, nil, "elect", "unclean", "--execute")
 	code := 0
@@ -53,7 +53,7 @@ func (l *electionLab) electUnclean() {
 		l.t.Fatal(err)
 	}
 	if preview.Err() != nil {
-		code = 5 // some have no replica that is up
+		code = 5 // some partitions have no live replica
 	}
 	var before, after []act.Election
 	l.ctl.run(l.t, code, &before, "elect", "unclean")
@@ -67,20 +67,20 @@ func (l *electionLab) electUnclean() {
 func (l *electionLab) elected(before, after []act.Election) {
 	l.t.Helper()
 	if len(before) != len(after) {
-		l.t.Fatalf("%d partitions were shown, and %d elected", len(before), len(after))
+		l.t.Fatalf("the preview has %d partitions and the election %d, want the same", len(before), len(after))
 	}
 	for i, row := range after {
 		shown := before[i]
 		if !row.Done || row.TopicPartition != shown.TopicPartition || row.Result != shown.Result || show(row.Predicted) != show(shown.Predicted) || show(row.To) != show(shown.Predicted) {
-			l.t.Errorf("%+v was shown, and done %+v", shown, row)
+			l.t.Errorf("the preview was %+v and the result %+v, want the predicted leader", shown, row)
 		}
 	}
 }
 
-// partitionsAreGivenBack puts another replica first, which moves no leader, and then holds
-// the election for one partition, and for all of the topic. What one broker tells, another
-// may not know yet.
-func partitionsAreGivenBack(t *testing.T, c *cluster.Cluster) {
+// preferredLeadersAreRestored reorders replicas, which moves no leader, and then runs a preferred
+// election for some partitions and for the whole topic. Brokers learn of each change at different
+// times.
+func preferredLeadersAreRestored(t *testing.T, c *cluster.Cluster) {
 	topic := newPlacedTopic(t, c, [][]int32{{1, 2, 3}, {2, 3, 1}, {3, 1, 2}})
 	client := harness.NewClient(t, c)
 	in := inspect.New(client)
@@ -101,28 +101,28 @@ func partitionsAreGivenBack(t *testing.T, c *cluster.Cluster) {
 	shown := func(partitions int) {
 		t.Helper()
 		harness.Eventually(t, fmt.Sprintf("%d partitions need the election", partitions), func() (bool, string) {
-			_, err := ctl.ask(t, 0, &rows, "elect", "preferred", topic)
+			_, err := ctl.tryJSON(t, 0, &rows, "elect", "preferred", topic)
 			return err == nil && len(rows) == partitions, fmt.Sprintf("%v, %+v", err, rows)
 		})
 	}
 	shown(2)
 	if rows[0].Done || *rows[0].From != 1 || *rows[0].Predicted != 2 || rows[0].Reason != predict.RulePreferred {
-		t.Fatalf("%+v", rows)
+		t.Fatalf("got %+v, want a preview of the move from broker 1 to 2", rows)
 	}
 	ctl.run(t, 0, &rows, "elect", "preferred", topic+":2,1", "--execute")
 	if len(rows) != 2 || rows[0].Result != predict.ElectionNotNeeded || *rows[1].To != 3 || !rows[1].Done {
-		t.Fatalf("%+v", rows)
+		t.Fatalf("got %+v, want no election for partition 2, and leader 3 for partition 1", rows)
 	}
 	leadersOfAll(t, c, topic, func(rows []inspect.Partition) bool {
 		return rows[0].Leader != nil && rows[1].Leader != nil && *rows[1].Leader == 3
 	})
 	if p := partitionOf(t, in, topic, 0); *p.Leader != 1 {
-		t.Errorf("a partition was elected that was not named: %+v", p)
+		t.Errorf("got %+v, want leader 1 because the election did not name partition 0", p)
 	}
 	shown(1)
 	ctl.run(t, 0, &rows, "elect", "preferred", topic, "--execute")
 	if len(rows) != 1 || *rows[0].To != 2 {
-		t.Fatalf("%+v", rows)
+		t.Fatalf("got %+v, want one move to broker 2", rows)
 	}
 	shown(0)
 	ctl.run(t, 3, nil, "elect", "preferred", topic+":7")

@@ -21,7 +21,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// elector is a candidate in this process, and what it saw.
+// An elector is a candidate in this process, with its events.
 type elector struct {
 	*member.Election
 	name string
@@ -71,8 +71,8 @@ func (e *elector) leave(t *testing.T) {
 	}
 }
 
-// told returns when the candidate was last told of an event of the kind.
-func (e *elector) told(kind member.EventKind) (at time.Time, found member.Event) {
+// lastEvent returns the last event of a kind, and its time.
+func (e *elector) lastEvent(kind member.EventKind) (at time.Time, found member.Event) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, event := range e.events {
@@ -83,15 +83,15 @@ func (e *elector) told(kind member.EventKind) (at time.Time, found member.Event)
 	return at, found
 }
 
-// agreed waits until all candidates name the same leader, and returns it.
-func agreed(t *testing.T, candidates ...*elector) (leader *elector) {
+// awaitAgreement waits until all candidates report the same leader, and returns it.
+func awaitAgreement(t *testing.T, candidates ...*elector) (leader *elector) {
 	t.Helper()
-	harness.Eventually(t, "all candidates name the same leader", func() (bool, string) {
+	harness.Eventually(t, "all candidates report the same leader", func() (bool, string) {
 		leader = nil
 		seen := ""
 		for _, e := range candidates {
 			l, ok := e.Leader()
-			seen += fmt.Sprintf("%s says %q; ", e.name, l.Payload)
+			seen += fmt.Sprintf("%s sees %q; ", e.name, l.Payload)
 			if !ok {
 				return false, seen
 			}
@@ -107,18 +107,18 @@ func agreed(t *testing.T, candidates ...*elector) (leader *elector) {
 		if leader == nil {
 			return false, seen
 		}
-		began, _ := leader.told(member.EventLeading)
+		began, _ := leader.lastEvent(member.EventLeading)
 		return leader.Leading() && !began.IsZero(), seen
 	})
 	return leader
 }
 
-// TestACandidateOfHigherPriorityTakesOver looks at it from outside too: groupctl shows who
-// is elected, and not who leads the group, who counts the votes all the while.
+// The test also checks groupctl. It must show the elected candidate, not the group leader, which
+// counts the votes throughout.
 func TestACandidateOfHigherPriorityTakesOver(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
-	// Nothing has to expire, and a session that did would take a ballot more.
+	// A long session, because an expiry would add a ballot.
 	ofPriority := func(priority int32) func(*member.ElectionConfig) {
 		return func(cfg *member.ElectionConfig) { cfg.SessionTimeout, cfg.Priority = 30*time.Second, priority }
 	}
@@ -126,34 +126,34 @@ func TestACandidateOfHigherPriorityTakesOver(t *testing.T) {
 	ctl := buildGroupctl(t, c)
 	watched := ctl.watch(t, "-o", "jsonl", "watch", "groups", election)
 	low := elect(t, c, election, "low", ofPriority(0))
-	if agreed(t, low) != low {
+	if awaitAgreement(t, low) != low {
 		t.Fatal("the only candidate does not lead")
 	}
 	counts, _ := low.Leader()
-	isShown(t, ctl, election, low, counts.Member)
-	harness.Eventually(t, "the watch tells of the first leader", func() (bool, string) {
+	awaitShown(t, ctl, election, low, counts.Member)
+	harness.Eventually(t, "the watch reports the first leader", func() (bool, string) {
 		return strings.Contains(watched.text(), `"payloadText":"low"`), watched.text()
 	})
 	high := elect(t, c, election, "high", ofPriority(1))
 	harness.Eventually(t, "the candidate of higher priority leads", func() (bool, string) {
-		return agreed(t, low, high) == high, ""
+		return awaitAgreement(t, low, high) == high, ""
 	})
-	ended, resigned := low.told(member.EventResigned)
-	began, _ := high.told(member.EventLeading)
+	ended, resigned := low.lastEvent(member.EventResigned)
+	began, _ := high.lastEvent(member.EventLeading)
 	if !ended.Before(began) || !errors.Is(resigned.Err, member.ErrSucceeded) {
-		t.Errorf("the term ended %s after the next began, because of %v", ended.Sub(began), resigned.Err)
+		t.Errorf("the term ended %s after the next started, with %v; want it to end first, with ErrSucceeded", ended.Sub(began), resigned.Err)
 	}
 
-	isShown(t, ctl, election, high, counts.Member)
+	awaitShown(t, ctl, election, high, counts.Member)
 	var history inspect.OffsetsHistory
 	harness.Eventually(t, "the log shows the handover", func() (bool, string) {
-		if _, err := ctl.ask(t, 0, &history, "offsets", "dump", election, "--kind", "generation"); err != nil {
+		if _, err := ctl.tryJSON(t, 0, &history, "offsets", "dump", election, "--kind", "generation"); err != nil {
 			return false, err.Error()
 		}
-		told := verdictsIn(history)
-		return slices.Equal(told, []string{"low", "low, hands over", "high"}), fmt.Sprint(told)
+		reported := electionResults(history)
+		return slices.Equal(reported, []string{"low", "low, hands over", "high"}), fmt.Sprint(reported)
 	})
-	harness.Eventually(t, "the watch tells of the handover", func() (bool, string) {
+	harness.Eventually(t, "the watch reports the handover", func() (bool, string) {
 		return strings.Contains(watched.text(), `"payloadText":"high"`), watched.text()
 	})
 	leader, _ := high.Leader()
@@ -165,22 +165,22 @@ func TestACandidateOfHigherPriorityTakesOver(t *testing.T) {
 		}
 		handovers++
 		if *g.FromElected.PayloadText != "low" || *g.ToElected.Member != leader.Member || g.ToElected.Ballot != leader.Fence.Number || g.Source == watch.SourceLog && *g.ToLeader != counts.Member {
-			t.Errorf("%+v: from %+v to %+v", g, g.FromElected, g.ToElected)
+			t.Errorf("got %+v from %+v to %+v, want a handover from low to high", g, g.FromElected, g.ToElected)
 		}
 	}
 	if handovers != 1 {
-		t.Errorf("the watch tells of %d handovers", handovers)
+		t.Errorf("the watch reported %d handovers, want 1", handovers)
 	}
 }
 
-// isShown waits until groupctl shows a candidate as elected, with what all members were
-// told of it, and the member that counts the votes as the leader of the group.
-func isShown(t *testing.T, ctl groupctl, election string, elected *elector, counts string) {
+// awaitShown waits until groupctl shows a candidate as elected, with its ballot and payload, and the
+// member that counts the votes as the group leader.
+func awaitShown(t *testing.T, ctl groupctl, election string, elected *elector, counts string) {
 	t.Helper()
 	leader, _ := elected.Leader()
-	harness.Eventually(t, "groupctl shows who is elected", func() (bool, string) {
+	harness.Eventually(t, "groupctl shows the elected candidate", func() (bool, string) {
 		var rows []inspect.Group
-		a, err := ctl.ask(t, 0, &rows, "group", "describe", election)
+		a, err := ctl.tryJSON(t, 0, &rows, "group", "describe", election)
 		if err != nil {
 			return false, err.Error()
 		}
@@ -193,16 +193,16 @@ func isShown(t *testing.T, ctl groupctl, election string, elected *elector, coun
 		}
 		for _, m := range g.Members {
 			if m.Candidacy == nil || !m.Candidacy.Candidate || m.ID == leader.Member && *m.Candidacy.PayloadText != elected.name {
-				return false, fmt.Sprintf("%+v says %+v", m, m.Candidacy)
+				return false, fmt.Sprintf("member %+v has the candidacy %+v", m, m.Candidacy)
 			}
 		}
 		return true, ""
 	})
 }
 
-// verdictsIn are what the rounds of an election told, each once.
-func verdictsIn(history inspect.OffsetsHistory) []string {
-	var told []string
+// electionResults returns the results of an election's rebalances, without consecutive duplicates.
+func electionResults(history inspect.OffsetsHistory) []string {
+	var reported []string
 	for _, entry := range history.Entries {
 		if entry.Generation == nil || entry.Generation.Elected == nil {
 			continue
@@ -211,12 +211,12 @@ func verdictsIn(history inspect.OffsetsHistory) []string {
 		if entry.Generation.Elected.HandsOver {
 			text += ", hands over"
 		}
-		told = append(told, text)
+		reported = append(reported, text)
 	}
-	return slices.Compact(told)
+	return slices.Compact(reported)
 }
 
-func TestAnElectionWorksBesideConsumersOfEitherProtocolAndKeepsThemOut(t *testing.T) {
+func TestElectionCoexistsWithConsumerGroupsAndRejectsConsumers(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	c := cluster.Shared(t)
@@ -229,43 +229,43 @@ func TestAnElectionWorksBesideConsumersOfEitherProtocolAndKeepsThemOut(t *testin
 		t.Run(name, func(t *testing.T) {
 			consumer := harness.NewClient(t, c, append(opts, kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))...)
 			e := elect(t, c, election+"-"+name, name, nil)
-			agreed(t, e)
+			awaitAgreement(t, e)
 			ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 			defer cancel()
 			seen := 0
 			for seen == 0 && ctx.Err() == nil {
-				harness.Produce(t, c, topic, 20) // a share group begins at the end
+				harness.Produce(t, c, topic, 20) // a share group starts at the log end
 				short, cancel := context.WithTimeout(ctx, time.Second)
 				seen = consumer.PollFetches(short).NumRecords()
 				cancel()
 			}
 			if seen == 0 || !e.Leading() {
-				t.Errorf("%d records, leading %t", seen, e.Leading())
+				t.Errorf("got %d records and leading=%t, want some records and true", seen, e.Leading())
 			}
 		})
 	}
 
 	// A consumer cannot join an election, nor an election a consumer group.
 	e := elect(t, c, election, "candidate", nil)
-	agreed(t, e)
+	awaitAgreement(t, e)
 	intruder := harness.NewClient(t, c)
 	join := kmsg.NewPtrJoinGroupRequest()
 	join.Group, join.ProtocolType, join.SessionTimeoutMillis, join.RebalanceTimeoutMillis = election, "consumer", 6000, 6000
 	join.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "range"}}
 	resp, err := join.RequestWith(t.Context(), intruder)
 	if err != nil || !errors.Is(kerr.ErrorForCode(resp.ErrorCode), kerr.InconsistentGroupProtocol) {
-		t.Errorf("a consumer's JoinGroup was answered %v, %v", kerr.ErrorForCode(resp.ErrorCode), err)
+		t.Errorf("a consumer's JoinGroup: got %v, %v; want INCONSISTENT_GROUP_PROTOCOL", kerr.ErrorForCode(resp.ErrorCode), err)
 	}
 	startConsumer(t, c, group, topic, nil)
 	harness.WaitStable(t, c, group, topic, 1, 4)
 	lost := elect(t, c, group, "lost", nil)
-	harness.Eventually(t, "the election tells why it cannot be joined", func() (bool, string) {
+	harness.Eventually(t, "the candidate reports why it cannot join", func() (bool, string) {
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
 		_, err := lost.WaitLeader(ctx)
 		return errors.Is(err, kerr.InconsistentGroupProtocol), fmt.Sprint(err)
 	})
 	if !e.Leading() {
-		t.Error("the leader did not stay")
+		t.Error("the leader lost its term, want it undisturbed")
 	}
 }

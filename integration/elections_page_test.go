@@ -17,10 +17,9 @@ import (
 
 const electionsPage = "../docs/groupctl/leaders.md"
 
-// documented holds a block of the page on elections to what groupctl prints: with
-// GROUPKIT_DOCS=1 in the environment it is written anew, and otherwise it has to begin as
-// the output does, but for numbers.
-func documented(t *testing.T, block, command, output string) {
+// checkManual compares a block of the manual with groupctl's output. The first lines must match,
+// except for numbers. With GROUPKIT_DOCS=1 it rewrites the block instead.
+func checkManual(t *testing.T, block, command, output string) {
 	t.Helper()
 	page, err := os.ReadFile(electionsPage)
 	if err != nil {
@@ -45,12 +44,12 @@ func documented(t *testing.T, block, command, output string) {
 		return strings.Join(strings.Fields(regexp.MustCompile(`[0-9.:]+`).ReplaceAllString(line, "0")), " ")
 	}
 	if head(content) != head(fresh) {
-		t.Errorf("%s shows %q as\n%s\nand it is\n%s\nrun the test with GROUPKIT_DOCS=1", electionsPage, block, content, fresh)
+		t.Errorf("%s shows %q as\n%s\nwant\n%s\nrun the test with GROUPKIT_DOCS=1", electionsPage, block, content, fresh)
 	}
 }
 
-// page runs groupctl until it succeeds, and documents what it prints.
-func (g groupctl) page(t *testing.T, block string, args ...string) {
+// checkManual runs groupctl until it succeeds, and checks its output against the manual.
+func (g groupctl) checkManual(t *testing.T, block string, args ...string) {
 	t.Helper()
 	var out string
 	harness.Eventually(t, "groupctl "+strings.Join(args, " ")+" succeeds", func() (bool, string) {
@@ -58,11 +57,11 @@ func (g groupctl) page(t *testing.T, block string, args ...string) {
 		out, err = g.try(t, args...)
 		return err == nil, out
 	})
-	documented(t, block, "-b localhost:9092 "+strings.Join(args, " "), out)
+	checkManual(t, block, "-b localhost:9092 "+strings.Join(args, " "), out)
 }
 
-// electionsAreDocumented has all four elections happen at the death of one broker and one
-// member.
+// electionsAreDocumented triggers all four elections, with the failure of one broker and the
+// departure of one member.
 func electionsAreDocumented(t *testing.T, c *cluster.Cluster) {
 	if os.Getenv("GROUPKIT_DOCS") != "1" {
 		cluster.Full(t) // the other parts of TestElections cover each failover
@@ -82,26 +81,26 @@ func electionsAreDocumented(t *testing.T, c *cluster.Cluster) {
 		return !slices.ContainsFunc(rows, func(p inspect.Partition) bool { return p.NotPreferred() || len(p.ISR) != 3 })
 	})
 
-	g.page(t, "coordinator", "group", "coordinator", group)
-	g.page(t, "group", "group", "describe", group)
+	g.checkManual(t, "coordinator", "group", "coordinator", group)
+	g.checkManual(t, "group", "group", "describe", group)
 
-	revive := kill(t, c, controller)
-	successorOf(t, c, controller)
+	restart := kill(t, c, controller)
+	awaitNextController(t, c, controller)
 	leadersOf(t, in, "orders", func(rows []inspect.Partition) bool {
 		return rows[0].Leader != nil && *rows[0].Leader == second && len(rows[0].ISR) == 2
 	})
-	g.page(t, "controller after", "cluster", "controller")
-	g.page(t, "leaders after", "topic", "leaders", "orders")
+	g.checkManual(t, "controller after", "cluster", "controller")
+	g.checkManual(t, "leaders after", "topic", "leaders", "orders")
 
-	revive()
+	restart()
 	leadersOf(t, in, "orders", func(rows []inspect.Partition) bool {
 		return !slices.ContainsFunc(rows, func(p inspect.Partition) bool { return len(p.ISR) != 3 })
 	})
-	g.page(t, "elect", "elect", "preferred", "orders:0")
+	g.checkManual(t, "elect", "elect", "preferred", "orders:0")
 	other.leave()
 }
 
-// groupCoordinatedBy returns a name that would make a group be coordinated by the broker.
+// groupCoordinatedBy returns a group name that maps to the broker.
 func groupCoordinatedBy(t *testing.T, in *inspect.Inspector, broker int32) string {
 	t.Helper()
 	candidates := []string{"billing", "invoices", "shipping", "accounting", "mailing", "search", "audit", "reports"}

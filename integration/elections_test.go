@@ -13,31 +13,30 @@ import (
 	"github.com/groupkit/groupkit/integration/soak"
 )
 
-// TestElections kills brokers of one cluster, one after the other; each is back before the
-// next dies. All tests that do so use this cluster in turn. Its voters can change while it
-// runs, and do at the end.
+// TestElections runs all tests that kill brokers, one at a time on one cluster. Each broker is
+// restarted before the next is killed. The last tests change the dynamic quorum.
 func TestElections(t *testing.T) {
 	t.Parallel()
 	c := cluster.Start(t, cluster.WithDynamicQuorum(), cluster.WithProperty("auto.create.topics.enable", "true"),
-		// Every 5 minutes the controller would move leaders back by itself.
+		// Otherwise the controller moves leaders back every 5 minutes.
 		cluster.WithProperty("auto.leader.rebalance.enable", "false"))
 	for _, election := range []struct {
 		name string
 		run  func(*testing.T, *cluster.Cluster)
 	}{
-		{"asking for a topic does not create it", topicIsNotCreated},
-		{"all of them are as documented", electionsAreDocumented},
-		{"a controller that dies is replaced", controllerIsReplaced},
-		{"a coordinator that dies is replaced and members go on", coordinatorIsReplaced},
-		{"terms of leaders outlive their coordinator", termsOutliveTheirCoordinator},
-		{"a partition leader that dies is replaced in replica order", partitionLeaderIsReplaced},
-		{"processes are killed and stopped, and their coordinator with them", soak.CrashWithCoordinator},
-		{"a preferred election gives partitions back", partitionsAreGivenBack},
+		{"inspecting a topic does not create it", topicIsNotCreated},
+		{"the manual shows the real output", electionsAreDocumented},
+		{"a killed controller is replaced", controllerIsReplaced},
+		{"a killed coordinator is replaced and members continue", coordinatorIsReplaced},
+		{"terms outlive their coordinator", termsOutliveTheirCoordinator},
+		{"a killed partition leader is replaced in replica order", partitionLeaderIsReplaced},
+		{"members and their coordinator fail together", soak.CrashWithCoordinator},
+		{"a preferred election restores leaders", preferredLeadersAreRestored},
 		{"a preferred election is watched", preferredElectionIsWatched},
 		{"the transactions topic is created on request only", transactionsTopicIsCreatedOnRequest},
 		{"the offsets topic is created on request only", offsetsTopicIsCreatedOnRequest},
-		{"a controller without a vote observes", controllerObserves},
-		{"a voter whose broker is fenced votes", fencedBrokerVotes},
+		{"a removed voter becomes an observer", controllerObserves},
+		{"a voter whose broker is fenced still votes", fencedBrokerVotes},
 	} {
 		if !t.Run(election.name, func(t *testing.T) { election.run(t, c) }) {
 			return // the cluster may be in any state
@@ -45,9 +44,9 @@ func TestElections(t *testing.T) {
 	}
 }
 
-// kill ends a node and returns what brings it back, which happens at the end of
-// the test if not before.
-func kill(t *testing.T, c *cluster.Cluster, id int32) (revive func()) {
+// kill kills a node, and returns a function that restarts it. Otherwise it is restarted when the
+// test ends.
+func kill(t *testing.T, c *cluster.Cluster, id int32) (restart func()) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
@@ -55,7 +54,7 @@ func kill(t *testing.T, c *cluster.Cluster, id int32) (revive func()) {
 		t.Fatal(err)
 	}
 	dead := true
-	revive = func() {
+	restart = func() {
 		t.Helper()
 		if !dead {
 			return
@@ -69,13 +68,13 @@ func kill(t *testing.T, c *cluster.Cluster, id int32) (revive func()) {
 	}
 	t.Cleanup(func() {
 		if !t.Failed() {
-			revive()
+			restart()
 		}
 	})
-	return revive
+	return restart
 }
 
-// reader is a plain kgo consumer, without anything of this module.
+// A reader is a plain kgo consumer, without groupkit.
 type reader struct {
 	client *kgo.Client
 
@@ -105,19 +104,18 @@ func startReader(t *testing.T, c *cluster.Cluster, group, topic string, opts ...
 	return r
 }
 
-// leave has the reader leave its group. kgo waits without end where nobody coordinates it.
+// leave leaves the group, with a deadline because kgo waits forever for a missing coordinator.
 func (r *reader) leave() {
 	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
 	defer cancel()
-	_ = r.client.LeaveGroupContext(ctx) // who does not leave is put out
+	_ = r.client.LeaveGroupContext(ctx) // on failure the session expires
 }
 
-// is returns the id and generation under which the reader is in its group, which is stable:
-// brokers may say so before the answers have arrived. Members that speak the classic
-// protocol are in the generation of the others.
-func (r *reader) is(t *testing.T, others ...*reader) (id string, generation int32) {
+// awaitMembership waits until the reader knows its member ID and has the generation of the others, and returns
+// both. Brokers may report a stable group before the members have received their responses.
+func (r *reader) awaitMembership(t *testing.T, others ...*reader) (id string, generation int32) {
 	t.Helper()
-	harness.Eventually(t, "the member knows that it is one", func() (bool, string) {
+	harness.Eventually(t, "the reader has a member ID and the current generation", func() (bool, string) {
 		id, generation = r.client.GroupMetadata()
 		seen := fmt.Sprint(id, generation)
 		for _, other := range others {
@@ -137,7 +135,7 @@ func (r *reader) count() int {
 	return len(r.values)
 }
 
-// distinctValues returns how many different records the readers saw together.
+// distinctValues returns the number of distinct records that the readers consumed.
 func distinctValues(readers ...*reader) int {
 	all := map[string]bool{}
 	for _, r := range readers {
@@ -150,7 +148,7 @@ func distinctValues(readers ...*reader) int {
 	return len(all)
 }
 
-// produceValues writes records over all partitions, each of another value.
+// produceValues writes n records with distinct values, round-robin over all partitions.
 func produceValues(t *testing.T, c *cluster.Cluster, topic, prefix string, n int) {
 	t.Helper()
 	client := harness.NewClient(t, c, kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))

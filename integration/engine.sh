@@ -1,15 +1,14 @@
 #!/usr/bin/env bash
-# Runs a command with a working Docker engine, for the tests of this folder.
+# Runs a command with a working Docker engine, for the tests of this module.
 #
 #   engine.sh run -- CMD...   run CMD with DOCKER_HOST set; exit with CMD's code
 #   engine.sh start           start a private engine and leave it running
 #   engine.sh env             print the export line that reaches the engine
 #   engine.sh stop            stop the private engine that `start` left
 #
-# An engine that already answers, at DOCKER_HOST or at one of the usual sockets,
-# is used as it is and never stopped. Only where none does, and the system is
-# Debian-like and the user root, docker.io is installed and a private dockerd is
-# started. Several runs share it; the last one to end stops it.
+# An engine that already responds, at DOCKER_HOST or a usual socket, is used and never stopped.
+# Otherwise, as root on a Debian-like system, this installs docker.io and starts a private dockerd.
+# Concurrent runs share it, and the last one stops it.
 #
 #   GROUPKIT_ENGINE_DATA   its images, kept between runs (/var/cache/groupkit/engine)
 #   GROUPKIT_ENGINE_RUN    its socket, pid, locks and log (/run/groupkit)
@@ -21,18 +20,17 @@ SOCKET=$RUN/docker.sock
 PIDFILE=$RUN/dockerd.pid
 REAPERS=$RUN/reapers
 LOG=$RUN/dockerd.log
-LAUNCHED= # the dockerd that this process has started, as long as that may run
+LAUNCHED= # the PID of the dockerd that this process started
 DENIED=   # a socket that this user may not write to
 
 say() { printf 'engine.sh: %s\n' "$*" >&2; }
 die() { say "$*"; exit 1; }
 usage() { sed -n '2,/^set /{/^#/s/^# \{0,1\}//p}' "$0" >&2; exit 2; }
 
-# --- finding an engine that is there already --------------------------------
+# --- finding an existing engine ---------------------------------------------
 
-# ping URL: does an engine answer there? Needs no docker CLI. What it cannot ask,
-# for want of curl and perl (perl-base is on every Debian) or of certificates, is
-# taken to answer, and left to the client.
+# ping URL checks that an engine responds, without the docker CLI. If it cannot check, because curl
+# and perl or certificates are missing, it succeeds and leaves the error to the client.
 ping() {
   local url=$1
   case $url in
@@ -55,14 +53,14 @@ ping() {
   esac
 }
 
-# find_engine sets ENGINE to the address of an engine that is not ours to start
-# and stop. For who is not root, the private one of root is none of ours either.
+# find_engine sets ENGINE to the address of an engine that this script does not manage. For a
+# non-root user, that includes root's private engine.
 find_engine() {
   local candidate
   ENGINE=
   if [ -n "${DOCKER_HOST:-}" ] && { [ "$DOCKER_HOST" != "unix://$SOCKET" ] || [ "$(id -u)" != 0 ]; }; then
     if ping "$DOCKER_HOST"; then ENGINE=$DOCKER_HOST; return 0; fi
-    [ -n "$DENIED" ] || say "nothing answers at DOCKER_HOST=$DOCKER_HOST, looking elsewhere"
+    [ -n "$DENIED" ] || say "no engine responds at DOCKER_HOST=$DOCKER_HOST, trying the usual sockets"
   fi
   for candidate in /var/run/docker.sock "${XDG_RUNTIME_DIR:-/nonexistent}/docker.sock" \
     "${HOME:-/nonexistent}/.docker/run/docker.sock" "${HOME:-/nonexistent}/.docker/desktop/docker.sock"; do
@@ -73,12 +71,12 @@ find_engine() {
 
 # --- the private engine -----------------------------------------------------
 
-# require_debian_root ends the script where no engine can be started.
+# require_debian_root exits if no engine can be started here.
 require_debian_root() {
   [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null && return 0
   [ -z "$DENIED" ] ||
     die "you may not use the Docker engine at $DENIED: join the group that owns this socket (mostly by \`sudo usermod -aG docker $(id -un)\`) and log in again, or run this as root"
-  die "no Docker engine answers at DOCKER_HOST or the usual sockets: start Docker (or set DOCKER_HOST), or run this as root on Debian or Ubuntu, where it installs and starts one itself"
+  die "no Docker engine responds at DOCKER_HOST or the usual sockets: start Docker (or set DOCKER_HOST), or run this as root on Debian or Ubuntu, where it installs and starts one itself"
 }
 
 install_packages() {
@@ -92,15 +90,15 @@ install_packages() {
     apt-get -o DPkg::Lock::Timeout=300 -o Acquire::Retries=3 update &&
       apt-get -o DPkg::Lock::Timeout=300 -o Acquire::Retries=3 install -y --no-install-recommends "${missing[@]}"
   } >"$RUN/apt.log" 2>&1 7>&- 8>&- 9>&- ||
-    die "apt-get could not install ${missing[*]}: $(grep -m1 '^E:' "$RUN/apt.log" || tail -n1 "$RUN/apt.log") (all of it in $RUN/apt.log)"
+    die "apt-get could not install ${missing[*]}: $(grep -m1 '^E:' "$RUN/apt.log" || tail -n1 "$RUN/apt.log") (full log in $RUN/apt.log)"
 }
 
-# command_line PID: its words, or nothing when there is no such process. The order of
-# the redirections matters: the shell itself complains of a file that is not there.
+# command_line PID prints the arguments of a process, or nothing if it does not exist. The order of
+# the redirections matters, because the shell itself reports a missing file.
 command_line() { tr '\0' ' ' 2>/dev/null <"/proc/$1/cmdline" || true; }
 
-# engine_pid prints the pid of our dockerd. A pid alone may be another process
-# by now, so its command line has to name our pid file.
+# engine_pid prints the PID of our dockerd. PIDs are reused, so its command line must also name our
+# pid file.
 engine_pid() {
   local pid
   pid=$(cat "$PIDFILE" 2>/dev/null) || return 1
@@ -108,12 +106,11 @@ engine_pid() {
   echo "$pid"
 }
 
-# launch ARGS...: starts dockerd and waits up to 60 s until it answers.
+# launch ARGS... starts dockerd and waits up to 60 s until it responds.
 launch() {
   local deadline=$((SECONDS + 60))
   rm -f "$SOCKET" "$PIDFILE"
-  # A session of its own: Ctrl-C in the terminal must reach the tests, which
-  # still need the engine to remove what they started.
+  # A separate session, because after Ctrl-C the tests still need the engine to clean up.
   (
     exec 7>&- 8>&- 9>&-
     cd /
@@ -131,8 +128,8 @@ launch() {
   return 1
 }
 
-# start_private brings the private engine up unless it is already. What the
-# default start fails on decides what the next try changes.
+# start_private starts the private engine unless it is running. The error of a failed start selects
+# the options of the next attempt.
 start_private() {
   if engine_pid >/dev/null && ping "unix://$SOCKET"; then return 0; fi
   stop_private
@@ -141,22 +138,22 @@ start_private() {
   for _ in 1 2 3; do
     launch ${args[@]+"${args[@]}"} && return 0
     if grep -qi 'iptables' "$LOG" && ! [ -d "$RUN/bin" ] && command -v iptables-legacy >/dev/null; then
-      say "dockerd did not come up with this kernel's nftables, trying iptables-legacy"
+      say "dockerd did not start with this kernel's nftables, trying iptables-legacy"
       mkdir -p "$RUN/bin"
       ln -sf "$(command -v iptables-legacy)" "$RUN/bin/iptables"
       ln -sf "$(command -v ip6tables-legacy || command -v iptables-legacy)" "$RUN/bin/ip6tables"
       export PATH=$RUN/bin:$PATH
     elif grep -qiE 'graph ?driver|storage.driver|overlay' "$LOG" && [ ${#args[@]} = 0 ]; then
-      say "dockerd did not come up with its own choice of storage, trying vfs (slow, and large on disk)"
+      say "dockerd did not start with its own choice of storage, trying vfs (slow, and large on disk)"
       args=(--storage-driver=vfs)
     else
       break
     fi
   done
-  die "dockerd did not come up: $(grep -E 'level=(fatal|error)|failed to start|^dockerd' "$LOG" | tail -n1) (all of it in $LOG)"
+  die "dockerd did not start: $(grep -E 'level=(fatal|error)|failed to start|^dockerd' "$LOG" | tail -n1) (full log in $LOG)"
 }
 
-# end_process PID SECONDS: SIGTERM, and SIGKILL after that long.
+# end_process PID SECONDS sends SIGTERM, and SIGKILL after that time.
 end_process() {
   local pid=$1 deadline=$((SECONDS + $2))
   kill -TERM "$pid" 2>/dev/null || return 0
@@ -167,10 +164,10 @@ end_process() {
   done
 }
 
-# stop_private stops our dockerd, and its containerd where dockerd could not.
+# stop_private stops our dockerd, and its containerd if dockerd did not.
 stop_private() {
   local pid
-  # Just launched, it may not have written its pid yet.
+  # It may not have written its pid file yet.
   if pid=$(engine_pid) || pid=$LAUNCHED && [ -n "$pid" ]; then end_process "$pid" 30; fi
   LAUNCHED=
   pid=$(cat "$RUN/exec/containerd/containerd.pid" 2>/dev/null) || pid=
@@ -181,12 +178,12 @@ stop_private() {
 }
 
 # --- sharing it -------------------------------------------------------------
-# fd 9: held while the engine is started or stopped. fd 8: held in shared mode
-# for as long as a run lasts; the kernel drops it whatever ends the run. The
-# file `keep` stands for a `start` that no `stop` has answered. `reapers` is locked
-# in shared mode by processes that remove the clusters of a run that has ended.
+# fd 9 is locked while the engine starts or stops. fd 8 is locked in shared mode during a run, and
+# the kernel releases it however the run ends. The file `keep` marks a `start` without a matching
+# `stop`. Reapers lock the file `reapers` in shared mode while they remove the clusters of a
+# finished run.
 
-# lock [SECONDS]: fails after that long, if it is given.
+# lock [SECONDS] takes the lock, with an optional timeout.
 lock() {
   mkdir -p "$RUN" || die "cannot create $RUN"
   exec 9>>"$RUN/lock"
@@ -194,39 +191,37 @@ lock() {
 }
 unlock() { exec 9>&-; }
 
-# in_use: does any run hold the engine?
+# in_use succeeds if any run holds the engine.
 in_use() {
   exec 7>>"$RUN/users"
   if flock -n -x 7; then exec 7>&-; return 1; fi
   exec 7>&-
 }
 
-# stop_unused stops the private engine unless a run holds it, and waits for those
-# that still clean up on it.
+# stop_unused stops the private engine unless a run holds it. It first waits for the reapers.
 stop_unused() {
   if in_use; then return 1; fi
   exec 6>>"$REAPERS"
-  flock -x -w 60 6 || say "the clusters of a run that has ended are not all removed after 60 s, the engine is stopped nevertheless"
+  flock -x -w 60 6 || say "the clusters of a finished run are not removed after 60 s; stopping the engine anyway"
   exec 6>&-
   stop_private
 }
 
-# prepare_private takes the lock and leaves with the engine up, to be stopped at
-# the exit of this script. The engine that apt starts itself, where there is a
-# systemd, is preferred to one of ours.
+# prepare_private takes the lock and starts the engine, which is stopped when this script exits.
+# With systemd, it prefers the engine that apt starts.
 prepare_private() {
   require_debian_root
   lock
   install_packages
   if [ -d /run/systemd/system ] && find_engine; then unlock; return 0; fi
   trap release EXIT
-  trap 'exit 130' INT # bash goes on if its child takes Ctrl-C for success
+  trap 'exit 130' INT # otherwise bash continues if its child exits normally on Ctrl-C
   start_private
   ENGINE=unix://$SOCKET
 }
 
-# release gives the engine up. Who holds the lock for a minute is busy with it,
-# and is then the last to end.
+# release gives up this run's hold on the engine. If another run holds the lock for a minute, that
+# run is using the engine and will stop it.
 release() {
   trap '' INT TERM HUP
   trap - EXIT
@@ -236,8 +231,7 @@ release() {
   unlock
 }
 
-# in_group PGID: does any process of the group run? One that has ended and that
-# nobody waits for does not.
+# in_group PGID succeeds if the process group has a live process. Zombies do not count.
 in_group() {
   local stat fields
   kill -0 -- "-$1" 2>/dev/null || return 1
@@ -260,9 +254,8 @@ run() {
   flock -s 8
   unlock
 
-  # Job control gives CMD a process group of its own with default signals, so
-  # that this script can pass a signal on, wait for CMD's own clean-up, and only
-  # then take the engine away.
+  # Job control gives CMD its own process group with default signal handling. This script can then
+  # forward a signal, and wait for CMD's cleanup before it stops the engine.
   export GROUPKIT_CLUSTER_REAPER_LOCK=$REAPERS
   local s deadline child='' code=0 signal=''
   for s in INT TERM HUP; do
@@ -276,10 +269,10 @@ run() {
   [ -z "$signal" ] || kill "-$signal" -- "-$child" 2>/dev/null || true
   while :; do
     wait "$child" && code=0 || code=$?
-    # wait also returns, above 128, when a trap ran: CMD may still be there.
+    # wait also returns, with a code above 128, after a trap. CMD may still be running.
     kill -0 "$child" 2>/dev/null || break
   done
-  # What CMD has started may outlive it: `go` leaves its tests behind on SIGTERM.
+  # CMD's children may outlive it: on SIGTERM, `go` leaves its test binaries running.
   deadline=$((SECONDS + 30))
   while in_group "$child" && [ $SECONDS -lt $deadline ]; do sleep 0.1; done
   trap '' INT TERM HUP
@@ -290,7 +283,7 @@ run() {
 case ${1:-} in
 run) shift; run "$@" ;;
 start)
-  if find_engine; then say "an engine already answers at $ENGINE"; else
+  if find_engine; then say "an engine already responds at $ENGINE"; else
     prepare_private
     [ "$ENGINE" != "unix://$SOCKET" ] || touch "$RUN/keep"
     unlock
@@ -298,7 +291,7 @@ start)
   echo "export DOCKER_HOST=$ENGINE" ;;
 env)
   if find_engine; then :; elif ping "unix://$SOCKET"; then ENGINE=unix://$SOCKET; else
-    die "no engine answers: '$0 start' starts one"
+    die "no engine responds: '$0 start' starts one"
   fi
   echo "export DOCKER_HOST=$ENGINE" ;;
 stop)

@@ -19,8 +19,8 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// The programs under examples/, which have tests of what they do on a fake cluster, run
-// on a real one, and end well when they are asked to.
+// The programs in examples/ run on a real cluster and shut down gracefully. Their own tests check
+// their behavior on a fake cluster.
 func TestExamplesRunOnRealKafka(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
@@ -28,7 +28,7 @@ func TestExamplesRunOnRealKafka(t *testing.T) {
 	build := exec.Command("go", "build", "-buildvcs=false", "-o", binaries+string(filepath.Separator), "./examples/...")
 	build.Dir = ".."
 	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("the examples cannot be built: %v: %s", err, out)
+		t.Fatalf("building the examples: %v: %s", err, out)
 	}
 	topic := harness.NewTopic(t, c, 6)
 	harness.Produce(t, c, topic, 60)
@@ -39,7 +39,7 @@ func TestExamplesRunOnRealKafka(t *testing.T) {
 		"singleton":    {[]string{"-topic", topic}, []string{`^reporting with fencing token \d+$`, `^handled \d+ records$`}},
 		"elect":        {[]string{"-address", "here:1"}, []string{`^leading with fencing token \d{13}$`, `^the leader is at here:1$`}},
 		"canary":       {[]string{"-topic", topic, "-canary"}, []string{`^canary has .*\[0 1 2 3 4 5\]`}},
-		"lag":          {[]string{"-topic", topic}, []string{`^assigned: highest member load ([6-9]\d|1[01]\d|120),`}}, // 60 records, and as many again once they have waited
+		"lag":          {[]string{"-topic", topic}, []string{`^assigned: highest member load ([6-9]\d|1[01]\d|120),`}}, // 60 records, weighted up to twice by their age
 		"drain":        {[]string{"-topic", topic, "-limit", "100ms"}, []string{`^has .*\[0 1 2 3 4 5\]`}},
 		"transactions": {[]string{"-topic", topic, "-to", harness.NewTopic(t, c, 1), "-id", harness.UniqueName(t, "id")}, []string{`^leading `, `^records: \d+ committed: true$`}},
 	} {
@@ -65,22 +65,22 @@ func TestExamplesRunOnRealKafka(t *testing.T) {
 			for _, pattern := range example.says {
 				missing[pattern] = true
 			}
-			var said []string
-			asked := false
+			var output []string
+			requested := false
 			for lines := bufio.NewScanner(out); lines.Scan(); {
-				said = append(said, lines.Text())
+				output = append(output, lines.Text())
 				for pattern := range missing {
 					if regexp.MustCompile(pattern).MatchString(lines.Text()) {
 						delete(missing, pattern)
 					}
 				}
-				if len(missing) == 0 && !asked { // twice would end it at once
-					asked = true
+				if len(missing) == 0 && !requested { // a second signal would force an exit
+					requested = true
 					_ = command.Process.Signal(syscall.SIGTERM)
 				}
 			}
 			if err := command.Wait(); err != nil || len(missing) > 0 {
-				t.Errorf("it ended with %v, and never said %v, but:\n%s", err, missing, strings.Join(said, "\n"))
+				t.Errorf("got exit error %v and no match for %v, want a clean exit and all lines; output:\n%s", err, missing, strings.Join(output, "\n"))
 			}
 		})
 	}
@@ -151,7 +151,7 @@ func TestReadmeOnRealKafka(t *testing.T) {
 func runUntilCleanup(t *testing.T, ready, path string, args ...string) {
 	t.Helper()
 	command := exec.Command(path, args...)
-	out := &watched{word: ready, seen: make(chan struct{})}
+	out := &wordWatcher{word: ready, seen: make(chan struct{})}
 	command.Stdout, command.Stderr = out, out
 	if err := command.Start(); err != nil {
 		t.Fatal(err)

@@ -37,7 +37,7 @@ func documentExplain(t *testing.T, ctl groupctl, g *explaintest.Group, name stri
 	command.Stderr = &stderr
 	printed, err := command.Output()
 	if err != nil {
-		t.Errorf("%v: %s", err, stderr.String())
+		t.Errorf("groupctl group explain: %v: %s", err, stderr.String())
 		return
 	}
 	text := strings.ReplaceAll(strings.ReplaceAll(string(printed), g.Name, "orders"), g.Topic, "orders")

@@ -2,9 +2,7 @@ package integration
 
 import (
 	"bytes"
-	"context"
 	"errors"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -83,7 +81,7 @@ type explainEnv struct {
 
 func (e explainEnv) Client(id string, opts ...kgo.Opt) (*kgo.Client, func(bool)) {
 	var cut atomic.Bool
-	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(e.c.Seeds()...), kgo.ClientID(id), cuttableDialer(&cut)}, opts...)...)
+	client, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(e.c.Seeds()...), kgo.ClientID(id), kgo.Dialer(cutBy(&cut))}, opts...)...)
 	if err != nil {
 		e.t.Fatal(err)
 	}
@@ -100,27 +98,4 @@ func (e explainEnv) SetPartitions(topic string, partitions int32) {
 
 func (e explainEnv) Await(what string, cond func() (bool, string)) {
 	harness.Eventually(e.t, what, cond)
-}
-
-// cuttableDialer makes all writes of a client fail while cut is true.
-func cuttableDialer(cut *atomic.Bool) kgo.Opt {
-	return kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
-		conn, err := (&net.Dialer{}).DialContext(ctx, network, address)
-		if err != nil {
-			return nil, err
-		}
-		return cuttableConn{conn, cut}, nil
-	})
-}
-
-type cuttableConn struct {
-	net.Conn
-	cut *atomic.Bool
-}
-
-func (c cuttableConn) Write(b []byte) (int, error) {
-	if c.cut.Load() {
-		return 0, errors.New("the test cut the connection")
-	}
-	return c.Conn.Write(b)
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// A static member stops and does not come back, and then the last member leaves while records are
-// written in transactions.
+// A static member stops for good, and then the last member leaves while records are written in
+// transactions.
 func TestExporterFollowsAGroupUntilItIsDead(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
@@ -90,7 +90,7 @@ func TestExporterFollowsAGroupUntilItIsDead(t *testing.T) {
 	has("verdict", `,verdict="empty"`, 1)
 	before := exporter.Text()
 	write(100)
-	harness.Eventually(t, "the lag grows by 100 records and the end of their transaction", func() (bool, string) {
+	harness.Eventually(t, "the lag grows by 100 records and their transaction marker", func() (bool, string) {
 		text := exporter.Text()
 		return lagIn(t, text) >= lagIn(t, before)+101, string(text)
 	})
@@ -109,7 +109,7 @@ func lagIn(t *testing.T, text []byte) int {
 	_, after, _ = strings.Cut(after, "} ")
 	lag := 0
 	if _, err := fmt.Sscan(after, &lag); err != nil {
-		t.Fatalf("%v in %s", err, text)
+		t.Fatalf("parsing the lag: %v in %s", err, text)
 	}
 	return lag
 }

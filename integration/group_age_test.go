@@ -14,26 +14,26 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-func TestAgesAreThoseOfRecords(t *testing.T) {
+func TestLagAgeMatchesRecordTimestamps(t *testing.T) {
 	t.Parallel()
-	agesAreThoseOfRecords(t, cluster.Shared(t))
+	agesMatchTimestamps(t, cluster.Shared(t))
 }
 
-// TestOlderKafka holds ages and resets to a broker of Kafka 3.9.
+// TestOlderKafka checks record ages and offset resets on Kafka 3.9.
 func TestOlderKafka(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.WithNodes(1), cluster.WithVersion("3.9.2"))
-	t.Run("ages", func(t *testing.T) { agesAreThoseOfRecords(t, c) })
-	t.Run("resets", func(t *testing.T) { resetsAreThoseOfKafka(t, c) })
+	t.Run("ages", func(t *testing.T) { agesMatchTimestamps(t, c) })
+	t.Run("resets", func(t *testing.T) { resetsMatchKafkasTool(t, c) })
 }
 
-// agesAreThoseOfRecords has one group behind in topics of each kind, whose records were written at
-// known times.
-func agesAreThoseOfRecords(t *testing.T, c *cluster.Cluster) {
+// agesMatchTimestamps gives one group lag in topics of each kind, with records of known
+// timestamps.
+func agesMatchTimestamps(t *testing.T, c *cluster.Cluster) {
 	began, group := time.Now().Truncate(time.Millisecond), harness.UniqueName(t, "group")
 	admin, offsets := kadm.NewClient(harness.NewClient(t, c)), kadm.Offsets{}
-	behind := func(configs map[string]string) string {
+	lagging := func(configs map[string]string) string {
 		topic := harness.NewTopicWith(t, c, 1, configs)
 		offsets.AddOffset(topic, 0, 1, -1)
 		return topic
@@ -47,21 +47,21 @@ func agesAreThoseOfRecords(t *testing.T, c *cluster.Cluster) {
 	}
 
 	client := harness.NewClient(t, c)
-	plain := behind(map[string]string{"retention.ms": "36000000"})
-	appended := behind(map[string]string{"message.timestamp.type": "LogAppendTime"})
+	plain := lagging(map[string]string{"retention.ms": "36000000"})
+	appended := lagging(map[string]string{"message.timestamp.type": "LogAppendTime"})
 	for _, ago := range []time.Duration{3 * time.Hour, 2 * time.Hour, time.Hour} {
 		write(client, plain, "k", ago)
 		write(client, appended, "k", ago)
 	}
-	compacted := behind(map[string]string{"cleanup.policy": "compact", "segment.ms": "100", "min.cleanable.dirty.ratio": "0.01", "max.compaction.lag.ms": "100"})
+	compacted := lagging(map[string]string{"cleanup.policy": "compact", "segment.ms": "100", "min.cleanable.dirty.ratio": "0.01", "max.compaction.lag.ms": "100"})
 	for _, r := range []struct {
 		key string
 		ago time.Duration
 	}{{"a", 5 * time.Hour}, {"b", 4 * time.Hour}, {"c", 3 * time.Hour}, {"b", 2 * time.Hour}, {"d", time.Hour}} {
-		write(client, compacted, r.key, r.ago) // each begins a segment, and 1 is replaced by 3
+		write(client, compacted, r.key, r.ago) // each starts a segment, and offset 3 replaces offset 1
 	}
 
-	inTransactions := behind(map[string]string{"retention.ms": "-1"})
+	inTransactions := lagging(map[string]string{"retention.ms": "-1"})
 	for i, end := range []kgo.TransactionEndTry{kgo.TryCommit, kgo.TryAbort, kgo.TryCommit} {
 		client := harness.NewClient(t, c, kgo.TransactionalID(fmt.Sprintf("%s-%d", group, i)))
 		if err := client.BeginTransaction(); err != nil {
@@ -79,7 +79,7 @@ func agesAreThoseOfRecords(t *testing.T, c *cluster.Cluster) {
 	in := inspect.New(harness.NewClient(t, c))
 	for topic, want := range map[string]struct {
 		what   string
-		age    time.Duration // when it began, negative for less than that
+		age    time.Duration // at the start of the test; negative means newer than the start
 		lostIn time.Duration // negative for unknown
 	}{
 		plain:          {"a plain topic", 2 * time.Hour, 8 * time.Hour},
@@ -87,7 +87,7 @@ func agesAreThoseOfRecords(t *testing.T, c *cluster.Cluster) {
 		compacted:      {"a compacted topic", 3 * time.Hour, -1},
 		inTransactions: {"a topic with an aborted transaction", 3 * time.Hour, -1},
 	} {
-		harness.Eventually(t, "the age is right in "+want.what, func() (bool, string) { // compaction takes its time
+		harness.Eventually(t, "the age is correct in "+want.what, func() (bool, string) { // compaction takes time
 			ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 			defer cancel()
 			answer, err := in.DescribeGroups(ctx, inspect.GroupDetails{Lag: true, Age: true}, group)
@@ -108,7 +108,7 @@ func agesAreThoseOfRecords(t *testing.T, c *cluster.Cluster) {
 				} else {
 					right = right && p.LostIn == nil
 				}
-				return right, fmt.Sprintf("%v old, lost in %v, %v after the beginning", age, p.LostIn, since)
+				return right, fmt.Sprintf("age %v, lost in %v, %v after the start", age, p.LostIn, since)
 			}
 			return false, fmt.Sprintf("%+v, %v", answer.Data[0].Lag, answer.Warnings)
 		})

@@ -35,12 +35,12 @@ func withLag(t *testing.T, c *cluster.Cluster, groups ...string) inspect.Answer[
 	return answer
 }
 
-func TestLagHeedsTheStartOfTheLogAndOpenTransactions(t *testing.T) {
+func TestLagWithDeletedRecordsAndOpenTransactions(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	topic, group := harness.NewTopic(t, c, 4), harness.UniqueName(t, "group")
 	admin := kadm.NewClient(harness.NewClient(t, c))
-	harness.Produce(t, c, topic, 40) // 10 in each
+	harness.Produce(t, c, topic, 40) // 10 per partition
 	cut := kadm.Offsets{}
 	cut.Add(kadm.Offset{Topic: topic, Partition: 1, At: 6})
 	if _, err := admin.DeleteRecords(t.Context(), cut); err != nil {
@@ -78,11 +78,11 @@ func TestLagHeedsTheStartOfTheLogAndOpenTransactions(t *testing.T) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 	if len(answer.Warnings) != 1 || answer.Warnings[0].Code != inspect.CodeCommittedBeforeStart || answer.Err() != nil {
-		t.Errorf("%v %v", answer.Warnings, answer.Errors)
+		t.Errorf("got warnings %v and errors %v, want only the warning about a commit before the log start", answer.Warnings, answer.Errors)
 	}
 }
 
-func TestAMemberThatDoesNotLetGoHoldsUpTheReconciliation(t *testing.T) {
+func TestSlowRevocationBlocksReconciliation(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	topic, group := harness.NewTopic(t, c, 4), harness.UniqueName(t, "group")
@@ -96,13 +96,13 @@ func TestAMemberThatDoesNotLetGoHoldsUpTheReconciliation(t *testing.T) {
 			}
 		}))
 	defer close(release)
-	harness.Eventually(t, "the first member has all", func() (bool, string) {
+	harness.Eventually(t, "the first member owns all partitions", func() (bool, string) {
 		rows, seen := groupsIfAny(t, c, group)
 		return len(rows) == 1 && len(rows[0].Members) == 1 && len(rows[0].Members[0].Assigned) == 1 && len(rows[0].Members[0].Assigned[0].Partitions) == 4, seen
 	})
 	waiting := startReader(t, c, group, topic, kgo.ServerSideBalancer(), kgo.ClientID("waiting"))
 	var group848 inspect.Group
-	harness.Eventually(t, "the slow member holds up the other", func() (bool, string) {
+	harness.Eventually(t, "the slow member blocks the other", func() (bool, string) {
 		rows, seen := groupsIfAny(t, c, group)
 		if len(rows) != 1 {
 			return false, seen
@@ -115,20 +115,20 @@ func TestAMemberThatDoesNotLetGoHoldsUpTheReconciliation(t *testing.T) {
 	waitingID, _ := waiting.client.GroupMetadata()
 	held := group848.HeldUpBy[0]
 	if held.Member != slowID || held.Waiting[0] != waitingID || len(held.Revoke) != 1 || len(held.Revoke[0].Partitions) != 2 || held.Revoke[0].Topic != topic {
-		t.Errorf("held up by %+v; slow is %s, waiting %s", held, slowID, waitingID)
+		t.Errorf("got %+v, want %s to hold 2 partitions that %s waits for", held, slowID, waitingID)
 	}
 	if *held.Epoch >= *group848.TargetEpoch || group848.Since == nil {
-		t.Errorf("%+v", group848)
+		t.Errorf("got %+v, want a member epoch below the target epoch, and a start time", group848)
 	}
 	for _, m := range group848.Members {
 		if m.ID == slowID && (len(m.Owned) != 1 || len(m.Owned[0].Partitions) != 4 || len(m.Target[0].Partitions) != 2) {
-			t.Errorf("the slow member: %+v", m)
+			t.Errorf("got %+v for the slow member, want 4 owned partitions and a target of 2", m)
 		}
 	}
 }
 
-// groupViewsAreWhole looks at a classic group of a cluster of any version.
-func groupViewsAreWhole(t *testing.T, c *cluster.Cluster) {
+// groupViewsAreComplete checks the views of a classic group, on any Kafka version.
+func groupViewsAreComplete(t *testing.T, c *cluster.Cluster) {
 	topic, group := harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
 	produceValues(t, c, topic, "value", 20)
 	startReader(t, c, group, topic)
@@ -143,7 +143,7 @@ func groupViewsAreWhole(t *testing.T, c *cluster.Cluster) {
 	})
 	in := inspect.New(harness.NewClient(t, c))
 	var answer inspect.Answer[*inspect.OffsetsHistory]
-	harness.Eventually(t, "the history is whole", func() (bool, string) {
+	harness.Eventually(t, "the history is complete", func() (bool, string) {
 		var err error
 		answer, err = in.OffsetsLog(t.Context(), group, inspect.LogRange{})
 		return err == nil && answer.Err() == nil && len(answer.Warnings) == 0 && answer.Data.Complete, fmt.Sprintf("%v: %+v", err, answer)
@@ -151,16 +151,16 @@ func groupViewsAreWhole(t *testing.T, c *cluster.Cluster) {
 	kinds := map[inspect.LogKind]int{}
 	for _, e := range answer.Data.Entries {
 		if e.Unreadable != nil {
-			t.Errorf("at %d: %s", e.Offset, *e.Unreadable)
+			t.Errorf("the entry at offset %d is unreadable: %s", e.Offset, *e.Unreadable)
 		}
 		kinds[e.Kind]++
 	}
 	if kinds[inspect.LogGeneration] == 0 || kinds[inspect.LogCommit] < 2 {
-		t.Errorf("%v", kinds)
+		t.Errorf("got entries %v, want a generation and at least 2 commits", kinds)
 	}
 }
 
-// groupIsWatchedAndExplained has a member join a classic group of a cluster of any version.
+// groupIsWatchedAndExplained watches a member join a classic group, on any Kafka version.
 func groupIsWatchedAndExplained(t *testing.T, c *cluster.Cluster) {
 	topic, group := harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
 	startReader(t, c, group, topic, kgo.ClientID("first"))
@@ -170,11 +170,11 @@ func groupIsWatchedAndExplained(t *testing.T, c *cluster.Cluster) {
 		return e.Snapshot != nil && slices.ContainsFunc(e.Snapshot.Groups, has) || e.Generation != nil && e.Generation.Members == 1
 	})
 	startReader(t, c, group, topic, kgo.ClientID("second"))
-	e := w.await(t, "the second joined", func(e watch.Event) bool {
+	e := w.await(t, "the second member joined", func(e watch.Event) bool {
 		return e.Generation != nil && slices.ContainsFunc(e.Generation.Joined, func(m watch.MemberRef) bool { return m.ClientID == "second" })
 	})
 	if e.Generation.Source != watch.SourceLog || e.Generation.To == nil || e.Generation.ToLeader == nil {
-		t.Errorf("%+v", e.Generation)
+		t.Errorf("got %+v, want a generation and leader from the offsets log", e.Generation)
 	}
 	in := inspect.New(harness.NewClient(t, c))
 	harness.Eventually(t, "the group is explained", func() (bool, string) {

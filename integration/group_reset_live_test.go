@@ -13,8 +13,8 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// TestAGroupIsResetUnderLoad moves three members that run, while records are written as fast as the
-// brokers take them: each record from the new offset on is handled again, and none is passed by.
+// The test resets three running members under maximum produce load. Every record from the new
+// offset is redelivered, and none is skipped.
 func TestAGroupIsResetUnderLoad(t *testing.T) {
 	cluster.Full(t) // it keeps all brokers busy
 	t.Parallel()
@@ -37,7 +37,7 @@ func TestAGroupIsResetUnderLoad(t *testing.T) {
 			return nil
 		}))
 	}
-	own(t, []int{2, 2, 2}, members...)
+	awaitOwned(t, []int{2, 2, 2}, members...)
 	stop := startWriter(t, c, topic)
 	more := func(n int) {
 		t.Helper()
@@ -75,8 +75,8 @@ func TestAGroupIsResetUnderLoad(t *testing.T) {
 	more(30 * partitions)
 	move(func(ctx context.Context) (inspect.Answer[*act.Reset], error) { return actor.PlanUndo(ctx, before) })
 	written := stop()
-	harness.Eventually(t, "all is committed", func() (bool, string) { return harness.CommittedSum(t, c, group) == int64(written), "" })
-	own(t, []int{2, 2, 2}, members...)
+	harness.Eventually(t, "all records are committed", func() (bool, string) { return harness.CommittedSum(t, c, group) == int64(written), "" })
+	awaitOwned(t, []int{2, 2, 2}, members...)
 
 	mu.Lock()
 	defer mu.Unlock()
@@ -84,19 +84,19 @@ func TestAGroupIsResetUnderLoad(t *testing.T) {
 	for _, row := range reset.Partitions {
 		all += len(handled[row.Partition])
 		if row.From == nil || row.From.Offset <= to || !row.Done {
-			t.Errorf("partition %d: %+v", row.Partition, row)
+			t.Errorf("partition %d: got %+v, want a completed reset from a later offset", row.Partition, row)
 			continue
 		}
 		for offset, times := range handled[row.Partition] {
 			if offset >= to && offset < row.From.Offset && times < 2 {
-				t.Errorf("partition %d: offset %d was handled %d times, and the group was moved from %s to %d", row.Partition, offset, times, row.From, to)
+				t.Errorf("partition %d: offset %d was handled %d times, want at least 2 after a reset from %s to %d", row.Partition, offset, times, row.From, to)
 			}
 			if offset < to && times != 1 {
-				t.Errorf("partition %d: offset %d, before the new one, was handled %d times", row.Partition, offset, times)
+				t.Errorf("partition %d: offset %d precedes the reset and was handled %d times, want 1", row.Partition, offset, times)
 			}
 		}
 	}
 	if all != written {
-		t.Errorf("%d of %d records were handled", all, written)
+		t.Errorf("got %d handled records, want %d", all, written)
 	}
 }

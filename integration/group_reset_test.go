@@ -18,21 +18,21 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-func TestResetsAreThoseOfKafka(t *testing.T) {
+func TestResetsMatchKafkasTool(t *testing.T) {
 	t.Parallel()
-	resetsAreThoseOfKafka(t, cluster.Shared(t))
+	resetsMatchKafkasTool(t, cluster.Shared(t))
 }
 
-// resetsAreThoseOfKafka plans each kind of reset with Kafka's own tool too. One partition is
-// empty, one ends long before the others, and one has lost its first records.
-func resetsAreThoseOfKafka(t *testing.T, c *cluster.Cluster) {
+// resetsMatchKafkasTool compares each kind of reset with a dry run of Kafka's tool. One partition
+// is empty, one ends long before the others, and one has lost its first records.
+func resetsMatchKafkasTool(t *testing.T, c *cluster.Cluster) {
 	topic, group := harness.NewTopic(t, c, 4), harness.UniqueName(t, "group")
 	client := harness.NewClient(t, c, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	from := time.Now().Add(-10 * time.Hour).Truncate(time.Second)
 	for partition, count := range []int{100, 10, 0, 50} {
 		for i := range count {
 			at := time.Duration(i) * 5 * time.Minute
-			if i >= 50 { // hours later, so that "4.5 hours ago" is the same for as long as the test takes
+			if i >= 50 { // a gap of hours, so that "4.5 hours ago" selects the same offset throughout the test
 				at = 7*time.Hour + time.Duration(i)*time.Minute
 			}
 			client.Produce(t.Context(), &kgo.Record{Topic: topic, Partition: int32(partition), Value: []byte("x"), Timestamp: from.Add(at)}, nil)
@@ -56,13 +56,13 @@ func resetsAreThoseOfKafka(t *testing.T, c *cluster.Cluster) {
 		moment := from.Add(hours * time.Hour).UTC()
 		return act.ToTime(moment), "--to-datetime " + moment.Format("2006-01-02T15:04:05.000")
 	}
-	amid, amidFlag := at(3)
+	middle, middleFlag := at(3)
 	after, afterFlag := at(9)
 	early, earlyFlag := at(-1)
-	byHand := map[predict.TopicPartition]int64{}
+	explicit := map[predict.TopicPartition]int64{}
 	var lines strings.Builder
 	for partition, offset := range []int64{12, 99, 0, 5} { // two are out of range
-		byHand[predict.TopicPartition{Topic: topic, Partition: int32(partition)}] = offset
+		explicit[predict.TopicPartition{Topic: topic, Partition: int32(partition)}] = offset
 		fmt.Fprintf(&lines, "%s,%d,%d\n", topic, partition, offset)
 	}
 	file := "/tmp/" + group + ".csv"
@@ -73,9 +73,9 @@ func resetsAreThoseOfKafka(t *testing.T, c *cluster.Cluster) {
 		position act.Position
 		flag     string
 	}{
-		{amid, amidFlag},
+		{middle, middleFlag},
 		{after, afterFlag},
-		{act.ToOffsets(byHand), "--from-file " + file},
+		{act.ToOffsets(explicit), "--from-file " + file},
 		{act.ToStart(), "--to-earliest"},
 		{act.ToEnd(), "--to-latest"},
 		{early, earlyFlag},
@@ -86,7 +86,7 @@ func resetsAreThoseOfKafka(t *testing.T, c *cluster.Cluster) {
 		{act.ShiftBy(0), "--to-current"},
 	} {
 		if i == 3 && os.Getenv(cluster.FullVariable) == "" {
-			break // Kafka's tool takes seconds of processor time for each
+			break // each run of Kafka's tool takes seconds of CPU time
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 		plan, err := act.New(client).PlanReset(ctx, group, test.position, predict.TopicPartition{Topic: topic, Partition: predict.AllPartitions})
@@ -112,7 +112,7 @@ func resetsAreThoseOfKafka(t *testing.T, c *cluster.Cluster) {
 		}
 		slices.Sort(kafkas)
 		if !slices.Equal(ours, kafkas) {
-			t.Errorf("%s: groupkit plans %v, Kafka %v: %.500s", test.flag, ours, kafkas, out)
+			t.Errorf("%s: got %v, want Kafka's %v: %.500s", test.flag, ours, kafkas, out)
 		}
 	}
 }

@@ -24,9 +24,9 @@ func TestMembersOfOneGroupShareTheRecordsAndEveryGroupReadsThemAll(t *testing.T)
 		return shared == records && alone == records, fmt.Sprintf("%d and %d of %d", shared, alone, records)
 	})
 	if n := distinct(a) + distinct(b); n != records {
-		t.Errorf("the two members of one group handled %d records together, want %d: each once", n, records)
+		t.Errorf("the two members handled %d records together, want %d", n, records)
 	}
 	if distinct(a) == 0 || distinct(b) == 0 {
-		t.Errorf("the members of one group handled %d and %d records, want some each", distinct(a), distinct(b))
+		t.Errorf("the members handled %d and %d records, want some each", distinct(a), distinct(b))
 	}
 }

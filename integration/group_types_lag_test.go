@@ -16,8 +16,8 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// lagIs waits until the lag of a group is as wanted, by partition.
-func lagIs(t *testing.T, c *cluster.Cluster, group, topic string, want map[int32]int64) inspect.Group {
+// awaitLag waits until a group has the given lag per partition.
+func awaitLag(t *testing.T, c *cluster.Cluster, group, topic string, want map[int32]int64) inspect.Group {
 	t.Helper()
 	var shown inspect.Group
 	harness.Eventually(t, fmt.Sprintf("the lag of %s is %v", group, want), func() (bool, string) {
@@ -38,8 +38,8 @@ func lagIs(t *testing.T, c *cluster.Cluster, group, topic string, want map[int32
 	return shown
 }
 
-// kafkasLag is what the tool of Kafka itself tells: lines of group, topic, partition,
-// the offset (with the leader's epoch before it, in some) and the lag.
+// kafkasLag returns the lag that one of Kafka's tools reports. Its rows are group, topic,
+// partition, sometimes a leader epoch, offset and lag.
 func kafkasLag(t *testing.T, c *cluster.Cluster, tool, group, topic string) map[int32]int64 {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
@@ -54,7 +54,7 @@ func kafkasLag(t *testing.T, c *cluster.Cluster, tool, group, topic string) map[
 		lags[int32(partition)], _ = strconv.ParseInt(m[2], 10, 64)
 	}
 	if len(lags) == 0 {
-		t.Fatalf("%s says %q", tool, out)
+		t.Fatalf("%s printed %q, want rows with a lag", tool, out)
 	}
 	return lags
 }
@@ -71,12 +71,12 @@ func produceTo(t *testing.T, c *cluster.Cluster, topic string, counts map[int32]
 	}
 }
 
-func TestLagOfAShareGroupIsWhatKafkasOwnToolSays(t *testing.T) {
+func TestShareGroupLagMatchesKafkasTool(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	c := cluster.Shared(t)
 	topic, group := harness.NewTopic(t, c, 3), harness.UniqueName(t, "group")
-	fromTheStart(t, c, group)
+	shareFromEarliest(t, c, group)
 	produceTo(t, c, topic, map[int32]int{0: 5, 1: 3, 2: 1})
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
@@ -92,26 +92,26 @@ func TestLagOfAShareGroupIsWhatKafkasOwnToolSays(t *testing.T) {
 		}
 	}
 	sharer.LeaveGroup()
-	lagIs(t, c, group, topic, map[int32]int64{0: 0, 1: 0, 2: 0})
+	awaitLag(t, c, group, topic, map[int32]int64{0: 0, 1: 0, 2: 0})
 
 	produceTo(t, c, topic, map[int32]int{0: 4, 2: 7})
 	want := map[int32]int64{0: 4, 1: 0, 2: 7}
-	shown := lagIs(t, c, group, topic, want)
+	shown := awaitLag(t, c, group, topic, want)
 	if got := kafkasLag(t, c, "org.apache.kafka.tools.consumer.group.ShareGroupCommand", group, topic); !maps.Equal(got, want) {
-		t.Errorf("Kafka's own tool says %v, want %v", got, want)
+		t.Errorf("Kafka's tool reports %v, want %v", got, want)
 	}
 	if *shown.Type != "share" || *shown.State != "Empty" || shown.Lag.Unknown != 0 || shown.Lag.Uncommitted != 0 {
-		t.Errorf("%+v, lag %+v", shown, shown.Lag)
+		t.Errorf("got %+v with lag %+v, want an empty share group with a known lag in every partition", shown, shown.Lag)
 	}
 }
 
-// fromTheStart makes a share group read what was there before it.
-func fromTheStart(t *testing.T, c *cluster.Cluster, group string) {
+// shareFromEarliest makes a share group start at the earliest offset.
+func shareFromEarliest(t *testing.T, c *cluster.Cluster, group string) {
 	t.Helper()
 	harness.SetGroupConfig(t, c, group, "share.auto.offset.reset", "earliest")
 }
 
-func TestLagOfAStreamsGroupIsWhatKafkasOwnToolSays(t *testing.T) {
+func TestStreamsGroupLagMatchesKafkasTool(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	c := cluster.Shared(t)
@@ -122,19 +122,19 @@ func TestLagOfAStreamsGroupIsWhatKafkasOwnToolSays(t *testing.T) {
 		rows, seen := groupsIfAny(t, c, group)
 		return len(rows) == 1 && *rows[0].State == "Stable" && len(rows[0].Members) == 1 && len(rows[0].Members[0].Assigned) == 1, seen
 	})
-	harness.Eventually(t, "the member's commit is taken", func() (bool, string) {
+	harness.Eventually(t, "the member's commit is accepted", func() (bool, string) {
 		err := member.commit(t.Context(), topic, map[int32]int64{0: 1, 1: 3})
 		return err == nil, fmt.Sprint(err)
 	})
 	want := map[int32]int64{0: 4, 1: 0}
-	shown := lagIs(t, c, group, topic, want)
+	shown := awaitLag(t, c, group, topic, want)
 	if shown.Lag.Uncommitted != 1 || shown.Lag.Unknown != 0 || len(shown.Members) != 1 || *shown.Type != "streams" || time.Since(*shown.Since) > 5*harness.Patience {
-		t.Errorf("%+v, lag %+v", shown, shown.Lag)
+		t.Errorf("got %+v with lag %+v, want a streams group with one member and one uncommitted partition", shown, shown.Lag)
 	}
 	got := kafkasLag(t, c, "org.apache.kafka.tools.streams.StreamsGroupCommand", group, topic)
 	for partition, lag := range want {
 		if got[partition] != lag {
-			t.Errorf("Kafka's own tool says %v, want %v", got, want)
+			t.Errorf("Kafka's tool reports %v, want %v", got, want)
 		}
 	}
 }

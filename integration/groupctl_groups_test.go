@@ -21,8 +21,8 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// groupsOfAllTypes are four groups that read the same topic: two classic members, two
-// of KIP-848, a share group's, and a streams group's.
+// groupsOfAllTypes are four groups on one topic: a classic and a KIP-848 group of two members each,
+// a share group and a streams group.
 type groupsOfAllTypes struct {
 	topic                             string
 	classic, consumer, share, streams string
@@ -37,7 +37,7 @@ func startGroupsOfAllTypes(t *testing.T, c *cluster.Cluster) groupsOfAllTypes {
 	}
 	produceTo(t, c, g.topic, map[int32]int{0: 5, 1: 3})
 	lazy := kgo.DisableAutoCommit()
-	eager := kgo.Balancers(kgo.RangeBalancer()) // who joins then makes one generation, not two
+	eager := kgo.Balancers(kgo.RangeBalancer()) // so that a join causes one generation, not two
 	g.first = startReader(t, c, g.classic, g.topic, lazy, eager, kgo.ClientID("worker-a"), kgo.Rack("rack-1"))
 	harness.WaitStable(t, c, g.classic, g.topic, 1, 4)
 	g.second = startReader(t, c, g.classic, g.topic, lazy, eager, kgo.ClientID("worker-b"), kgo.Rack("rack-2"))
@@ -78,8 +78,7 @@ func startGroupsOfAllTypes(t *testing.T, c *cluster.Cluster) groupsOfAllTypes {
 	return g
 }
 
-// TestGroupctlShowsGroupsOfAllTypesInFull holds what is listed and described of groups of
-// the four types to what their members and kadm say, with the names that programs read.
+// The test compares the list and the descriptions with the members' own state and with kadm.
 func TestGroupctlShowsGroupsOfAllTypesInFull(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
@@ -87,8 +86,8 @@ func TestGroupctlShowsGroupsOfAllTypesInFull(t *testing.T) {
 	g := startGroupsOfAllTypes(t, c)
 	types := map[string]string{g.classic: "classic", g.consumer: "consumer", g.share: "share", g.streams: "streams"}
 
-	// Other tests delete groups while all are listed, which makes an answer partial.
-	harness.Eventually(t, "all are listed with their types", func() (bool, string) {
+	// Other tests delete groups concurrently, which makes a response partial.
+	harness.Eventually(t, "all groups are listed with their types", func() (bool, string) {
 		out, err := ctl.try(t, "group", "list", "--lag")
 		found := map[string]string{}
 		for line := range strings.Lines(out) {
@@ -98,7 +97,7 @@ func TestGroupctlShowsGroupsOfAllTypesInFull(t *testing.T) {
 		}
 		return err == nil && maps.Equal(found, types), out
 	})
-	harness.Eventually(t, "some are listed by type and state", func() (bool, string) {
+	harness.Eventually(t, "the groups are filtered by type and state", func() (bool, string) {
 		out, err := exec.CommandContext(t.Context(), ctl.path, "-b", strings.Join(c.Seeds(), ","), "-o", "json", "group", "list", "--type", "share,streams", "--state", "stable").Output()
 		var listed struct{ Data []inspect.Group }
 		if err := errors.Join(err, json.Unmarshal(out, &listed)); err != nil {
@@ -107,9 +106,9 @@ func TestGroupctlShowsGroupsOfAllTypesInFull(t *testing.T) {
 		found := map[string]string{}
 		for _, row := range listed.Data {
 			if *row.Type != "share" && *row.Type != "streams" {
-				t.Errorf("listed %+v", row)
+				t.Errorf("got %+v, want only share and streams groups", row)
 			}
-			if types[row.Group] != "" && *row.State == "Stable" { // others' may have changed since they were listed
+			if types[row.Group] != "" && *row.State == "Stable" { // the groups of other tests may have changed state
 				found[row.Group] = *row.Type
 			}
 		}
@@ -119,7 +118,7 @@ func TestGroupctlShowsGroupsOfAllTypesInFull(t *testing.T) {
 	commitAsMember(t, g.first, g.topic, g.classic, map[int32]int64{0: 2, 1: 3})
 	for group, kind := range types {
 		var fields map[string]any
-		// Reading the log is given up after a while, which a busy machine may exceed.
+		// Reading the offsets log can time out on a busy machine.
 		harness.Eventually(t, "the "+kind+" group is described in full", func() (bool, string) {
 			fields = ctl.fields(t, group)
 			for _, name := range []string{"type", "state", "since", "lag", "coordinator"} {
@@ -130,26 +129,26 @@ func TestGroupctlShowsGroupsOfAllTypesInFull(t *testing.T) {
 			return true, ""
 		})
 		if fields["type"] != kind || (fields["leader"] != nil) != (kind == "classic") || (fields["epoch"] != nil) == (kind == "classic") {
-			t.Errorf("the %s group: %v", kind, fields)
+			t.Errorf("%s group: got %v, want its type, and a leader if it is classic or else an epoch", kind, fields)
 		}
 		for _, m := range fields["members"].([]any) {
 			member := m.(map[string]any)
 			for _, name := range []string{"rack", "leader", "owned", "target", "lag"} {
 				if _, ok := member[name]; !ok {
-					t.Errorf("no %s of a member of the %s group: %v", name, kind, member)
+					t.Errorf("missing field %s in a member of the %s group: %v", name, kind, member)
 				}
 			}
 			rack, _ := member["rack"].(string)
 			if !strings.HasPrefix(rack, "rack-") || member["assigned"] == nil || kind == "consumer" && member["target"] == nil {
-				t.Errorf("a member of the %s group: %v", kind, member)
+				t.Errorf("member of the %s group: got %v, want a rack and an assignment", kind, member)
 			}
 		}
 	}
 
 	described, _ := ctl.describe(t, g.classic)
-	leader, generation := g.first.is(t, g.second)
+	leader, generation := g.first.awaitMembership(t, g.second)
 	if described.Leader == nil || *described.Leader != leader || *described.Generation != generation || *described.Assignor != "range" {
-		t.Errorf("%+v, want leader %s and generation %d", described, leader, generation)
+		t.Errorf("got %+v, want leader %s and generation %d", described, leader, generation)
 	}
 	lags, err := kadm.NewClient(harness.NewClient(t, c)).Lag(t.Context(), g.classic)
 	if err != nil {
@@ -166,16 +165,16 @@ func TestGroupctlShowsGroupsOfAllTypesInFull(t *testing.T) {
 			members += *m.Lag
 		}
 		if (m.ClientID == "worker-a") != *m.Leader || m.Rack == nil || (*m.Rack == "rack-1") != (m.ClientID == "worker-a") {
-			t.Errorf("member %+v", m)
+			t.Errorf("got %+v, want worker-a in rack-1 as the only leader", m)
 		}
 	}
 	if described.Lag.Records != want || members != want || want != 3 || described.Lag.Uncommitted != 2 {
-		t.Errorf("lag %d, of members %d, and kadm says %d: %+v", described.Lag.Records, members, want, described.Lag)
+		t.Errorf("got group lag %d, member lag %d and kadm's %d; want 3 each and 2 uncommitted partitions: %+v", described.Lag.Records, members, want, described.Lag)
 	}
 	ctl.fitsATerminal(t, g, leader)
 }
 
-// commitAsMember commits as a member of the classic group in its generation.
+// commitAsMember commits with the member ID and generation of a classic member.
 func commitAsMember(t *testing.T, member *reader, topic, group string, offsets map[int32]int64) {
 	t.Helper()
 	harness.Eventually(t, "the member commits", func() (bool, string) {
@@ -206,19 +205,19 @@ func commitAsMember(t *testing.T, member *reader, topic, group string, offsets m
 	})
 }
 
-// fields describes a group as programs see it.
+// fields returns the JSON description of a group.
 func (g groupctl) fields(t *testing.T, group string) map[string]any {
 	t.Helper()
 	var rows []map[string]any
 	g.run(t, 0, &rows, "group", "describe", group)
 	if len(rows) != 1 {
-		t.Fatalf("%v", rows)
+		t.Fatalf("got %v, want one group", rows)
 	}
 	return rows[0]
 }
 
-// fitsATerminal looks at the tables as a person does: the leader is marked, ids are
-// shortened to their beginnings, and nothing is wide but names.
+// fitsATerminal checks the tables: the leader is marked, member IDs are shortened, and only names
+// make a line wide.
 func (g groupctl) fitsATerminal(t *testing.T, of groupsOfAllTypes, leader string) {
 	t.Helper()
 	out, err := g.try(t, "group", "describe", of.classic)
@@ -227,40 +226,40 @@ func (g groupctl) fitsATerminal(t *testing.T, of groupsOfAllTypes, leader string
 	}
 	short := leader[:len("worker-a-12345678")]
 	if strings.Contains(out, leader) || !strings.Contains(out, short+"  yes    ") || slices.Contains(strings.Fields(out), "LOST") {
-		t.Errorf("the leader is %s:\n%s", leader, out)
+		t.Errorf("want the leader %s shortened and marked, and no LOST column; got:\n%s", leader, out)
 	}
 	for line := range strings.Lines(strings.NewReplacer(of.classic, "group", of.topic, "topic").Replace(out)) {
 		if len(strings.TrimRight(line, " \n")) > 100+len(of.classic) {
-			t.Errorf("a line of %d: %s", len(line), line)
+			t.Errorf("got a line of %d bytes, want it to fit a terminal: %s", len(line), line)
 		}
 	}
 	wide, err := g.try(t, "-o", "wide", "group", "describe", of.classic)
 	if err != nil || !strings.Contains(wide, leader) || !strings.Contains(wide, "OFFSETS-PARTITION") || !slices.Contains(strings.Fields(wide), "LOST") {
-		t.Errorf("%v, -o wide:\n%s", err, wide)
+		t.Errorf("-o wide: want the full leader ID and the extra columns; got error %v and:\n%s", err, wide)
 	}
 }
 
-// TestGroupctlDumpsTheHistoryOfGroups holds the history of groups to what their members saw.
+// The test compares the history of groups with the members' own state.
 func TestGroupctlDumpsTheHistoryOfGroups(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	ctl := buildGroupctl(t, c)
 	g := startGroupsOfAllTypes(t, c)
-	leader, last := g.first.is(t, g.second)
-	other, _ := g.second.is(t)
+	leader, last := g.first.awaitMembership(t, g.second)
+	other, _ := g.second.awaitMembership(t)
 	commitAsMember(t, g.second, g.topic, g.classic, map[int32]int64{1: 3})
 
 	history := func(group string) (inspect.OffsetsHistory, map[inspect.LogKind]int) {
 		t.Helper()
 		var h inspect.OffsetsHistory
 		if a := ctl.run(t, 0, &h, "offsets", "dump", group, "--limit", "0"); a.Schema != "groupctl/v1/offsets-dump" || len(a.Errors) > 0 {
-			t.Errorf("%+v", a)
+			t.Errorf("got %+v, want the offsets-dump schema and no errors", a)
 		}
 		kinds := map[inspect.LogKind]int{}
 		for i, e := range h.Entries {
 			kinds[e.Kind]++
 			if i > 0 && e.Offset <= h.Entries[i-1].Offset {
-				t.Errorf("entry %+v follows on %+v", e, h.Entries[i-1])
+				t.Errorf("got %+v after %+v, want increasing offsets", e, h.Entries[i-1])
 			}
 		}
 		return h, kinds
@@ -282,26 +281,26 @@ func TestGroupctlDumpsTheHistoryOfGroups(t *testing.T) {
 		ids = append(ids, m.ID)
 	}
 	if now.Generation != last || now.Leader == nil || *now.Leader != leader || !slices.Contains(ids, leader) || !slices.Contains(ids, other) || len(ids) != 2 {
-		t.Errorf("the last generation is %+v, want %d of %s and %s", now, last, leader, other)
+		t.Errorf("got the last generation %+v, want %d with %s and %s", now, last, leader, other)
 	}
 	joined := 0
 	for i, generation := range generations {
 		if i > 0 && generation.Generation < generations[i-1].Generation {
-			t.Errorf("generation %+v follows on %+v", generation, generations[i-1])
+			t.Errorf("got %+v after %+v, want generations in order", generation, generations[i-1])
 		}
 		if slices.Contains(generation.Joined, other) {
 			joined++
 		}
 	}
 	if joined != 1 || commit == nil || commit.Topic != g.topic || commit.Partition != 1 || commit.Offset == nil || *commit.Offset != 3 {
-		t.Errorf("the second member joined %d times, and committed %+v", joined, commit)
+		t.Errorf("got %d joins of the second member and the commit %+v, want 1 and offset 3 of partition 1", joined, commit)
 	}
 	for group, want := range map[string][]inspect.LogKind{
 		g.consumer: {inspect.LogEpoch, inspect.LogMember, inspect.LogTargetEpoch, inspect.LogTarget, inspect.LogCurrent},
 		g.share:    {inspect.LogEpoch, inspect.LogMember, inspect.LogTargetEpoch, inspect.LogTarget, inspect.LogCurrent, inspect.LogShareState},
 		g.streams:  {inspect.LogEpoch, inspect.LogMember, inspect.LogTargetEpoch, inspect.LogTarget, inspect.LogCurrent, inspect.LogTopology},
 	} {
-		harness.Eventually(t, "the whole history of "+group, func() (bool, string) {
+		harness.Eventually(t, "the history is complete for "+group, func() (bool, string) {
 			_, kinds := history(group)
 			return !slices.ContainsFunc(want, func(kind inspect.LogKind) bool { return kinds[kind] == 0 }), fmt.Sprint(kinds)
 		})
@@ -314,8 +313,7 @@ func TestGroupctlDumpsTheHistoryOfGroups(t *testing.T) {
 	ctl.run(t, 3, nil, "offsets", "dump", harness.UniqueName(t, "missing"))
 }
 
-// TestGroupctlNamesTheCoordinatorsOfTransactionsAndShares holds them to what the brokers
-// name when kadm asks.
+// The test compares the coordinators with kadm's FindCoordinator results.
 func TestGroupctlNamesTheCoordinatorsOfTransactionsAndShares(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
@@ -338,13 +336,13 @@ func TestGroupctlNamesTheCoordinatorsOfTransactionsAndShares(t *testing.T) {
 		{"--share", key, "share", admin.FindShareCoordinators, key},
 		{"--share", group + ":" + topic + ":1", "share", admin.FindShareCoordinators, key},
 	} {
-		harness.Eventually(t, test.flag+" "+test.name+" has the coordinator that the brokers name", func() (bool, string) {
+		harness.Eventually(t, test.flag+" "+test.name+" has the coordinator that FindCoordinator returns", func() (bool, string) {
 			named := test.ask(t.Context(), test.want)[test.want]
 			if named.Err != nil {
-				return false, named.Err.Error() // its partition is loaded
+				return false, named.Err.Error() // its partition is loading
 			}
 			var rows []inspect.Coordinator
-			if _, err := ctl.ask(t, 0, &rows, "group", "coordinator", "--create-internal-topic", test.flag, test.name); err != nil {
+			if _, err := ctl.tryJSON(t, 0, &rows, "group", "coordinator", "--create-internal-topic", test.flag, test.name); err != nil {
 				return false, err.Error()
 			}
 			return len(rows) == 1 && rows[0].Name == test.want && rows[0].Kind == test.kind && rows[0].Coordinator != nil && *rows[0].Coordinator == named.NodeID &&

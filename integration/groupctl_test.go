@@ -23,13 +23,13 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// groupctl is the program, built, and a cluster to ask.
+// groupctl is the built binary and a cluster to run it against.
 type groupctl struct {
 	path string
 	c    *cluster.Cluster
 }
 
-// built builds groupctl for all tests, and returns where it is.
+// built builds groupctl once for all tests, and returns its path.
 var built = sync.OnceValues(func() (string, error) {
 	path, err := filepath.Abs("../.cache/integration/groupctl")
 	if err != nil {
@@ -52,8 +52,8 @@ func buildGroupctl(t *testing.T, c *cluster.Cluster) groupctl {
 	return groupctl{path, c}
 }
 
-// answer is the envelope of one run.
-type answer struct {
+// envelope is the JSON envelope of one run.
+type envelope struct {
 	Schema     string
 	ClusterID  *string `json:"clusterId"`
 	ObservedAt time.Time
@@ -62,19 +62,19 @@ type answer struct {
 	Errors     []inspect.Problem
 }
 
-// run asks for JSON and checks what every run promises. data may be nil. A loaded machine
-// is given more time than people are asked to wait, unless args say how much.
-func (g groupctl) run(t *testing.T, code int, data any, args ...string) answer {
+// run runs a command with JSON output, and checks its exit code and the guarantees of every
+// command. data may be nil. The timeout is generous, unless args set one.
+func (g groupctl) run(t *testing.T, code int, data any, args ...string) envelope {
 	t.Helper()
-	a, err := g.ask(t, code, data, args...)
+	a, err := g.tryJSON(t, code, data, args...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return a
 }
 
-// ask is run where it may be too early for the answer: its error tells of another exit code.
-func (g groupctl) ask(t *testing.T, code int, data any, args ...string) (answer, error) {
+// tryJSON is run for polling: an unexpected exit code is returned as an error.
+func (g groupctl) tryJSON(t *testing.T, code int, data any, args ...string) (envelope, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
@@ -91,15 +91,15 @@ func (g groupctl) ask(t *testing.T, code int, data any, args ...string) (answer,
 		t.Fatal(err)
 	}
 	if got != code {
-		return answer{}, fmt.Errorf("%q: exit %d after %v, want %d: %s%s", args, got, took, code, &stdout, &stderr)
+		return envelope{}, fmt.Errorf("%q: got exit code %d after %v, want %d: %s%s", args, got, took, code, &stdout, &stderr)
 	}
-	var a answer
+	var a envelope
 	if err := json.Unmarshal(stdout.Bytes(), &a); err != nil {
 		t.Fatalf("%q: %v in %s", args, err, &stdout)
 	}
 	// A broker that leads nothing has a skew of -1.
 	if out := strings.ReplaceAll(stdout.String(), `"skew": -1`, ""); strings.Contains(out, ": -1,") || strings.Contains(out, ": -1\n") {
-		t.Errorf("%q: -1 for unknown in %s", args, &stdout)
+		t.Errorf("%q: got -1 for an unknown value, want null: %s", args, &stdout)
 	}
 	if data != nil {
 		if err := json.Unmarshal(a.Data, data); err != nil {
@@ -109,20 +109,20 @@ func (g groupctl) ask(t *testing.T, code int, data any, args ...string) (answer,
 	return a, nil
 }
 
-// describe describes a group, of which all is known: a busy machine may take longer to read its
-// log than that is waited for.
-func (g groupctl) describe(t *testing.T, group string) (inspect.Group, answer) {
+// describe returns the complete description of a group. It retries, because reading the offsets log
+// can time out on a busy machine.
+func (g groupctl) describe(t *testing.T, group string) (inspect.Group, envelope) {
 	t.Helper()
 	var rows []inspect.Group
-	var a answer
+	var a envelope
 	harness.Eventually(t, "group "+group+" is described", func() (bool, string) {
 		var err error
 		rows = nil
-		a, err = g.ask(t, 0, &rows, "group", "describe", "--", group)
+		a, err = g.tryJSON(t, 0, &rows, "group", "describe", "--", group)
 		return err == nil && len(a.Warnings) == 0, fmt.Sprint(err, a.Warnings)
 	})
 	if len(rows) != 1 || rows[0].Group != group || a.Schema != "groupctl/v1/group-describe" || a.ClusterID == nil {
-		t.Fatalf("%+v", a)
+		t.Fatalf("got %+v, want one group, the group-describe schema and a cluster ID", a)
 	}
 	return rows[0], a
 }
@@ -133,38 +133,38 @@ func TestGroupctlShowsTheLeaderThatTheMembersSee(t *testing.T) {
 	g := buildGroupctl(t, c)
 	topic, group := harness.NewTopic(t, c, 5), "-"+harness.UniqueName(t, "grüppe ☕")
 	first := startConsumer(t, c, group, topic, nil)
-	first.leads(t)
+	first.awaitLeading(t)
 	startConsumer(t, c, group, topic, nil)
 	harness.WaitStable(t, c, group, topic, 2, 5)
 
 	var shown inspect.Group
 	harness.Eventually(t, "groupctl shows the leader and the generation", func() (bool, string) {
-		var a answer
+		var a envelope
 		shown, a = g.describe(t, group)
 		id, generation := first.Client().GroupMetadata()
 		return len(a.Warnings) == 0 && shown.Leader != nil && *shown.Leader == id && shown.Generation != nil && *shown.Generation == generation, fmt.Sprintf("%+v", shown)
 	})
 	if *shown.Type != "classic" || *shown.State != "Stable" || *shown.ProtocolType != "consumer" || len(shown.Members) != 2 {
-		t.Errorf("group %+v", shown)
+		t.Errorf("got %+v, want a stable classic consumer group with 2 members", shown)
 	}
 	partitions := 0
 	for _, m := range shown.Members {
 		if !slices.Equal(m.Topics, []string{topic}) || m.Host == "" {
-			t.Errorf("member %+v", m)
+			t.Errorf("got %+v, want a member with the topic and a host", m)
 		}
 		for _, tp := range m.Assigned {
 			partitions += len(tp.Partitions)
 		}
 	}
 	if partitions != 5 {
-		t.Errorf("%d partitions are assigned: %+v", partitions, shown.Members)
+		t.Errorf("got %d assigned partitions, want 5: %+v", partitions, shown.Members)
 	}
 	if *shown.OffsetsPartition != inspect.OffsetsPartition(group, 50) {
-		t.Errorf("offsets partition %d", *shown.OffsetsPartition)
+		t.Errorf("got offsets partition %d, want %d", *shown.OffsetsPartition, inspect.OffsetsPartition(group, 50))
 	}
 	coordinator, err := inspect.New(harness.NewClient(t, c)).Coordinators(t.Context(), group)
 	if err != nil || coordinator.Err() != nil || *shown.Coordinator != *coordinator.Data[0].Coordinator {
-		t.Errorf("%v: coordinator %d, want %+v", err, *shown.Coordinator, coordinator)
+		t.Errorf("got error %v and coordinator %d, want %+v", err, *shown.Coordinator, coordinator)
 	}
 }
 
@@ -174,7 +174,7 @@ func TestGroupctlForgetsALeaderThatIsGone(t *testing.T) {
 	g := buildGroupctl(t, c)
 	topic, group := harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
 	only := startConsumer(t, c, group, topic, nil)
-	only.leads(t)
+	only.awaitLeading(t)
 	harness.WaitStable(t, c, group, topic, 1, 2)
 	_, generation := only.Client().GroupMetadata()
 	only.leave(t)
@@ -187,12 +187,12 @@ func TestGroupctlForgetsALeaderThatIsGone(t *testing.T) {
 	}
 	a := g.run(t, 3, nil, "group", "describe", group)
 	if string(a.Data) != "[]" || len(a.Errors) != 1 || a.Errors[0].Code != inspect.CodeGroupNotFound {
-		t.Errorf("a deleted group: %+v", a)
+		t.Errorf("deleted group: got %+v, want no data and group not found", a)
 	}
 	again := startConsumer(t, c, group, topic, nil)
-	again.leads(t)
+	again.awaitLeading(t)
 	harness.WaitStable(t, c, group, topic, 1, 2)
-	harness.Eventually(t, "the group made anew shows its own leader", func() (bool, string) {
+	harness.Eventually(t, "the recreated group shows its new leader", func() (bool, string) {
 		shown, _ := g.describe(t, group)
 		return shown.Leader != nil && *shown.Leader == again.id(), fmt.Sprintf("%+v", shown)
 	})
@@ -218,10 +218,10 @@ func TestGroupctlShowsGroupsByTheirRealType(t *testing.T) {
 		})
 		shown, a := g.describe(t, group)
 		if *shown.Type != "consumer" || shown.Leader != nil || *shown.ProtocolType != "consumer" || *shown.Assignor != "uniform" || len(a.Warnings) > 0 {
-			t.Errorf("group %+v, warnings %v", shown, a.Warnings)
+			t.Errorf("got %+v and warnings %v, want a KIP-848 group with the uniform assignor and no leader", shown, a.Warnings)
 		}
 		if m := shown.Members[0]; !slices.Equal(m.Topics, []string{topic}) || !slices.Equal(m.Assigned[0].Partitions, []int32{0, 1, 2, 3}) {
-			t.Errorf("member %+v", m)
+			t.Errorf("got %+v, want a member with all 4 partitions", m)
 		}
 	})
 	t.Run("share", func(t *testing.T) {
@@ -242,7 +242,7 @@ func TestGroupctlShowsGroupsByTheirRealType(t *testing.T) {
 		})
 		shown, a := g.describe(t, group)
 		if *shown.Type != "share" || shown.Leader != nil || *shown.ProtocolType != "share" || shown.Generation == nil || len(a.Warnings) > 0 {
-			t.Errorf("group %+v, warnings %v", shown, a.Warnings)
+			t.Errorf("got %+v and warnings %v, want a share group with an epoch and no leader", shown, a.Warnings)
 		}
 	})
 	t.Run("offsets only", func(t *testing.T) {
@@ -255,12 +255,13 @@ func TestGroupctlShowsGroupsByTheirRealType(t *testing.T) {
 		}
 		shown, a := g.describe(t, group)
 		if *shown.Type != "classic" || *shown.State != "Empty" || shown.Leader != nil || shown.Members == nil || len(a.Warnings) > 0 {
-			t.Errorf("group %+v, warnings %v", shown, a.Warnings)
+			t.Errorf("got %+v and warnings %v, want an empty classic group", shown, a.Warnings)
 		}
 	})
 }
 
-// groupsIfAny describes a group that may not exist yet, or of which not all can be told yet.
+// groupsIfAny describes a group. It returns nil if the group does not exist or the response is
+// partial.
 func groupsIfAny(t *testing.T, c *cluster.Cluster, group string) ([]inspect.Group, string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
@@ -286,36 +287,36 @@ func TestGroupctlShowsTheClusterAndItsTopics(t *testing.T) {
 
 	var controller inspect.Controller
 	if a := g.run(t, 0, &controller, "cluster", "controller"); a.Schema != "groupctl/v1/cluster-controller" || len(controller.Voters) != 3 || controller.Node == nil || *controller.Mode != "kraft" {
-		t.Errorf("%+v", a)
+		t.Errorf("got %+v, want a KRaft controller and 3 voters", a)
 	}
 	var partitions []inspect.Partition
 	g.run(t, 0, &partitions, "topic", "leaders", topic)
 	if len(partitions) != 3 || partitions[0].Leader == nil || *partitions[0].Preferred != partitions[0].Replicas[0] || len(partitions[0].Replicas) != 3 {
-		t.Errorf("%+v", partitions)
+		t.Errorf("got %+v, want 3 partitions with a leader and 3 replicas", partitions)
 	}
 	g.run(t, 0, &partitions, "topic", "leaders")
 	for _, p := range partitions {
 		if strings.HasPrefix(p.Topic, "__") {
-			t.Errorf("an internal topic is shown unasked: %+v", p)
+			t.Errorf("got %+v, want no internal topic by default", p)
 		}
 	}
 	g.run(t, 0, &partitions, "topic", "leaders", "__consumer_offsets")
 	if len(partitions) != 50 {
-		t.Errorf("__consumer_offsets has %d partitions", len(partitions))
+		t.Errorf("got %d partitions of __consumer_offsets, want 50", len(partitions))
 	}
 	var coordinators []inspect.Coordinator
 	g.run(t, 0, &coordinators, "group", "coordinator", "--", "no such group", "", "-x", "日本")
 	for _, row := range coordinators {
 		if row.Agrees == nil || !*row.Agrees || *row.PartitionCount != 50 {
-			t.Errorf("%+v", row)
+			t.Errorf("got %+v, want a confirmed coordinator and 50 offsets partitions", row)
 		}
 	}
 	if len(coordinators) != 4 {
-		t.Errorf("%+v", coordinators)
+		t.Errorf("got %+v, want 4 rows", coordinators)
 	}
 }
 
-func TestGroupctlSaysWhatIsMissing(t *testing.T) {
+func TestGroupctlReportsMissingResources(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	g := buildGroupctl(t, c)
@@ -334,7 +335,7 @@ func TestGroupctlSaysWhatIsMissing(t *testing.T) {
 		{2, []string{"group", "frobnicate"}, "USAGE"},
 	} {
 		if a := g.run(t, test.code, nil, test.args...); len(a.Errors) != 1 || a.Errors[0].Code != test.want {
-			t.Errorf("%q: %+v", test.args, a)
+			t.Errorf("%q: got %+v, want the error %s", test.args, a, test.want)
 		}
 	}
 	closed, err := net.Listen("tcp", "127.0.0.1:0")
@@ -344,6 +345,6 @@ func TestGroupctlSaysWhatIsMissing(t *testing.T) {
 	closed.Close()
 	a := g.run(t, 1, nil, "topic", "leaders", "-b", closed.Addr().String())
 	if len(a.Errors) != 1 || a.Errors[0].Code != inspect.CodeUnreachable || string(a.Data) != "null" {
-		t.Errorf("%+v", a)
+		t.Errorf("got %+v, want null data and the error unreachable", a)
 	}
 }

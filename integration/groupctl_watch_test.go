@@ -23,8 +23,8 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// watching is a run of groupctl watch and what it has printed so far.
-type watching struct {
+// runningWatch is a running groupctl watch and its output so far.
+type runningWatch struct {
 	command *exec.Cmd
 	stderr  bytes.Buffer
 
@@ -32,21 +32,21 @@ type watching struct {
 	stdout bytes.Buffer
 }
 
-func (w *watching) Write(p []byte) (int, error) {
+func (w *runningWatch) Write(p []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.stdout.Write(p)
 }
 
-func (w *watching) text() string {
+func (w *runningWatch) text() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.stdout.String()
 }
 
-func (g groupctl) watch(t *testing.T, args ...string) *watching {
+func (g groupctl) watch(t *testing.T, args ...string) *runningWatch {
 	t.Helper()
-	w := &watching{}
+	w := &runningWatch{}
 	w.command = exec.CommandContext(t.Context(), g.path, append([]string{"-b", strings.Join(g.c.Seeds(), ",")}, args...)...)
 	w.command.Stdout, w.command.Stderr = w, &w.stderr
 	if err := w.command.Start(); err != nil {
@@ -55,23 +55,23 @@ func (g groupctl) watch(t *testing.T, args ...string) *watching {
 	return w
 }
 
-// interrupt ends a watch as ^C does: it succeeds, and its last line is whole.
-func (w *watching) interrupt(t *testing.T) string {
+// interrupt sends SIGINT, and checks that the watch exits cleanly after a complete line.
+func (w *runningWatch) interrupt(t *testing.T) string {
 	t.Helper()
 	if err := w.command.Process.Signal(syscall.SIGINT); err != nil {
 		t.Fatal(err)
 	}
 	err := w.command.Wait()
 	out := w.text()
-	// It says so if the first look takes long.
-	said := strings.ReplaceAll(w.stderr.String(), "groupctl: connected; there is nothing to show yet\n", "")
-	if err != nil || said != "" || !strings.HasSuffix(out, "\n") {
-		t.Errorf("%q, interrupted: %v, %s, after\n%s", w.command.Args, err, said, out)
+	// The watch prints this if its first poll is slow.
+	output := strings.ReplaceAll(w.stderr.String(), "groupctl: connected; there is nothing to show yet\n", "")
+	if err != nil || output != "" || !strings.HasSuffix(out, "\n") {
+		t.Errorf("%q: want a clean exit after SIGINT, got error %v and stderr %s after\n%s", w.command.Args, err, output, out)
 	}
 	return out
 }
 
-// events are the lines that were printed, each of which has to be an object of its own.
+// events parses the output, which must have one JSON event per line.
 func events(t *testing.T, out string) []watch.Event {
 	t.Helper()
 	var all []watch.Event
@@ -81,39 +81,38 @@ func events(t *testing.T, out string) []watch.Event {
 			watch.Event
 		}
 		if err := json.Unmarshal([]byte(line), &object); err != nil || object.Schema != "groupctl/v1/watch" || object.Kind == "" || object.At.IsZero() {
-			t.Errorf("%v in %q", err, line)
+			t.Errorf("got error %v, want a watch event in %q", err, line)
 		}
 		all = append(all, object.Event)
 	}
 	return all
 }
 
-// TestGroupctlWatchesAMemberJoin watches a group as text and as objects, while a member
-// joins, until it is interrupted, and has it explained afterwards.
+// The test watches a join as text and as JSON lines, and then explains the group.
 func TestGroupctlWatchesAMemberJoin(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	ctl := buildGroupctl(t, c)
 	topic, group := harness.NewTopic(t, c, 4), harness.UniqueName(t, "group")
-	eager := kgo.Balancers(kgo.RangeBalancer()) // who joins then makes one generation, not two
+	eager := kgo.Balancers(kgo.RangeBalancer()) // so that a join causes one generation, not two
 	first := startReader(t, c, group, topic, eager, kgo.ClientID("first"))
 	harness.WaitStable(t, c, group, topic, 1, 4)
 	lines := ctl.watch(t, "watch", "groups", group)
 	objects := ctl.watch(t, "-o", "jsonl", "watch", "groups", group)
-	seen := func(w *watching, what string, text func() string) {
+	seen := func(w *runningWatch, what string, text func() string) {
 		t.Helper()
 		harness.Eventually(t, what, func() (bool, string) { return strings.Contains(w.text(), text()), text() + " in " + w.text() })
 	}
-	seen(lines, "the group is there", func() string { return group + ": classic, Stable, 1 member, range" })
-	seen(objects, "the group is there", func() string { return `"kind":"snapshot"` })
+	seen(lines, "the snapshot has the group", func() string { return group + ": classic, Stable, 1 member, range" })
+	seen(objects, "the snapshot has the group", func() string { return `"kind":"snapshot"` })
 
 	second := startReader(t, c, group, topic, eager, kgo.ClientID("second"))
 	harness.WaitStable(t, c, group, topic, 2, 4)
-	leader, _ := first.is(t, second)
-	joined, last := second.is(t)
+	leader, _ := first.awaitMembership(t, second)
+	joined, last := second.awaitMembership(t)
 	seen(lines, "the member joined", func() string { return ", +" + joined[:len("second-12345678")] + "@" })
-	seen(lines, "its generation", func() string { return fmt.Sprintf("%d, not stable for ", last) })
-	seen(objects, "its generation", func() string { return fmt.Sprintf(`"to":%d,`, last) })
+	seen(lines, "the new generation is reported", func() string { return fmt.Sprintf("%d, not stable for ", last) })
+	seen(objects, "the new generation is reported", func() string { return fmt.Sprintf(`"to":%d,`, last) })
 	lines.interrupt(t)
 	joins := 0
 	for _, e := range events(t, objects.interrupt(t)) {
@@ -129,22 +128,21 @@ func TestGroupctlWatchesAMemberJoin(t *testing.T) {
 		}
 	}
 	if joins != 1 {
-		t.Errorf("%d joins are told", joins)
+		t.Errorf("got %d joins, want 1", joins)
 	}
 
 	var found explain.Diagnosis
 	page := filepath.Join(t.TempDir(), "page.html")
 	ctl.run(t, 0, &found, "group", "explain", group, "--for", "1s", "--since", "1h", "--html", page)
 	if len(found.Verdicts) == 0 || found.Verdicts[0].Cause != explain.Fine || found.Members == nil || *found.Members != 2 || len(found.Sources) != 2 {
-		t.Errorf("a group that was joined once is explained by %+v", found)
+		t.Errorf("got %+v, want a healthy group of 2 members from 2 sources", found)
 	}
 	if html, err := os.ReadFile(page); err != nil || !strings.Contains(string(html), "<bdi>second</bdi>") {
 		t.Errorf("the page does not show the member that joined: %v\n%s", err, html)
 	}
 }
 
-// preferredElectionIsWatched watches a topic as text and as objects, while groupctl elects
-// the leader that is preferred.
+// preferredElectionIsWatched watches a preferred election as text and as JSON lines.
 func preferredElectionIsWatched(t *testing.T, c *cluster.Cluster) {
 	cluster.Full(t)
 	ctl := buildGroupctl(t, c)
@@ -162,37 +160,37 @@ func preferredElectionIsWatched(t *testing.T, c *cluster.Cluster) {
 		return len(rows) == 1 && rows[0].NotPreferred() && *rows[0].Leader == 1 && len(rows[0].ISR) == 3
 	})[0]
 	var notPreferred []inspect.Partition
-	harness.Eventually(t, "groupctl finds it", func() (bool, string) {
-		_, err := ctl.ask(t, 0, &notPreferred, "topic", "leaders", "--not-preferred", topic)
+	harness.Eventually(t, "groupctl lists the partition as not preferred", func() (bool, string) {
+		_, err := ctl.tryJSON(t, 0, &notPreferred, "topic", "leaders", "--not-preferred", topic)
 		return err == nil && len(notPreferred) == 1, fmt.Sprintf("%v, %+v", err, notPreferred)
 	})
 
 	lines := ctl.watch(t, "watch", "elections", topic)
 	objects := ctl.watch(t, "-o", "jsonl", "watch", "elections", topic)
-	for _, w := range []*watching{lines, objects} {
-		harness.Eventually(t, "the partition and the controller are there", func() (bool, string) {
+	for _, w := range []*runningWatch{lines, objects} {
+		harness.Eventually(t, "the snapshot has the partition and the controller", func() (bool, string) {
 			out := w.text()
 			return strings.Contains(out, "partition") && strings.Contains(out, "controller"), out
 		})
 	}
 	ctl.run(t, 0, nil, "elect", "preferred", topic, "--execute")
-	harness.Eventually(t, "the election is told", func() (bool, string) {
+	harness.Eventually(t, "the election is reported as text", func() (bool, string) {
 		return strings.Contains(lines.text(), topic+"-0: 1 → 2, epoch "), lines.text()
 	})
-	harness.Eventually(t, "the election is told", func() (bool, string) { return strings.Contains(objects.text(), `"kind":"leader"`), objects.text() })
+	harness.Eventually(t, "the election is reported as JSON", func() (bool, string) { return strings.Contains(objects.text(), `"kind":"leader"`), objects.text() })
 	if out := lines.interrupt(t); !strings.Contains(out, "preferred election") {
-		t.Errorf("the cause is not told:\n%s", out)
+		t.Errorf("want the cause \"preferred election\", got:\n%s", out)
 	}
 	elections := 0
 	for _, e := range events(t, objects.interrupt(t)) {
 		if l := e.Leader; l != nil {
 			elections++
 			if l.Topic != topic || *l.From != 1 || *l.To != 2 || l.Cause != watch.CausePreferred || l.FromEpoch == nil || *l.FromEpoch != *before.LeaderEpoch {
-				t.Errorf("%+v, of %+v", l, before)
+				t.Errorf("got %+v, want a preferred election from broker 1 to 2 of %+v", l, before)
 			}
 		}
 	}
 	if elections != 1 {
-		t.Errorf("%d elections are told", elections)
+		t.Errorf("got %d elections, want 1", elections)
 	}
 }

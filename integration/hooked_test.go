@@ -16,7 +16,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// hooked is a kgo client with hooks, and a poll loop of the test's.
+// hooked is a kgo client with member.Hooks and a poll loop.
 type hooked struct {
 	hooks  *member.Hooks
 	client *kgo.Client
@@ -24,7 +24,7 @@ type hooked struct {
 
 	mu      sync.Mutex
 	events  []member.Event
-	handled map[string]int // record value → how often
+	handled map[string]int // count by record value
 }
 
 func startHooked(t *testing.T, c *cluster.Cluster, group string, topics []string, cfg member.HooksConfig, opts ...kgo.Opt) *hooked {
@@ -44,7 +44,7 @@ func startHooked(t *testing.T, c *cluster.Cluster, group string, topics []string
 	}
 	k.client, err = kgo.NewClient(append(append(k.hooks.Opts(),
 		kgo.SeedBrokers(c.Seeds()...), kgo.ConsumerGroup(group), kgo.ConsumeTopics(topics...),
-		patient, kgo.HeartbeatInterval(200*time.Millisecond),
+		longSession, kgo.HeartbeatInterval(200*time.Millisecond),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.AutoCommitInterval(200*time.Millisecond),
 	), opts...)...)
 	if err != nil {
@@ -88,7 +88,7 @@ func (k *hooked) id() string {
 	return id
 }
 
-// all returns the events of a kind, or all where that is empty.
+// all returns the events of a kind, or all events if kind is empty.
 func (k *hooked) all(kind member.EventKind) []member.Event {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -101,7 +101,7 @@ func (k *hooked) all(kind member.EventKind) []member.Event {
 	return found
 }
 
-// last returns the last event of a kind, a zero one where there is none.
+// last returns the last event of a kind, or the zero Event.
 func (k *hooked) last(kind member.EventKind) member.Event {
 	all := k.all(kind)
 	if len(all) == 0 {
@@ -110,8 +110,8 @@ func (k *hooked) last(kind member.EventKind) member.Event {
 	return all[len(all)-1]
 }
 
-// has returns what the member was assigned of a topic.
-func (k *hooked) has(topic string) []int32 {
+// partitions returns the member's partitions of a topic.
+func (k *hooked) partitions(topic string) []int32 {
 	for _, tp := range k.last(member.EventAssigned).Assigned {
 		if tp.Topic == topic {
 			return tp.Partitions
@@ -120,24 +120,23 @@ func (k *hooked) has(topic string) []int32 {
 	return nil
 }
 
-func (k *hooked) leads(t *testing.T) {
+func (k *hooked) awaitLeading(t *testing.T) {
 	t.Helper()
-	harness.Eventually(t, "the member leads, and has told so", func() (bool, string) {
-		told := k.last(member.EventLeading).Time.After(k.last(member.EventResigned).Time)
-		return told && k.hooks.Leading(), string(k.hooks.State())
+	harness.Eventually(t, "the member leads and has reported that", func() (bool, string) {
+		reported := k.last(member.EventLeading).Time.After(k.last(member.EventResigned).Time)
+		return reported && k.hooks.Leading(), string(k.hooks.State())
 	})
 }
 
-// share waits until the members together have each partition of the topic once, and each
-// member some.
-func share(t *testing.T, topic string, partitions int, members ...*hooked) {
+// awaitShare waits until each partition of the topic has exactly one owner, and each member owns some.
+func awaitShare(t *testing.T, topic string, partitions int, members ...*hooked) {
 	t.Helper()
-	harness.Eventually(t, fmt.Sprintf("%d members have each of %d partitions once", len(members), partitions), func() (bool, string) {
+	harness.Eventually(t, fmt.Sprintf("%d members share %d partitions", len(members), partitions), func() (bool, string) {
 		var all []int32
 		some := true
 		for _, k := range members {
-			all = append(all, k.has(topic)...)
-			some = some && len(k.has(topic)) > 0
+			all = append(all, k.partitions(topic)...)
+			some = some && len(k.partitions(topic)) > 0
 		}
 		slices.Sort(all)
 		return some && len(all) == partitions && len(slices.Compact(slices.Clone(all))) == partitions, fmt.Sprint(all)

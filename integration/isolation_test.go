@@ -19,76 +19,78 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// says is a balancer whose member says of itself what it is told to.
-type says struct {
+// fixedMetadata is a balancer that joins with the given metadata.
+type fixedMetadata struct {
 	kgo.GroupBalancer
 	protocol string
 	metadata []byte
 }
 
-func (s says) ProtocolName() string { return s.protocol }
+func (s fixedMetadata) ProtocolName() string { return s.protocol }
 
-func (s says) JoinGroupMetadata([]string, map[string][]int32, int32) []byte { return s.metadata }
+func (s fixedMetadata) JoinGroupMetadata([]string, map[string][]int32, int32) []byte {
+	return s.metadata
+}
 
-// TestAMemberThatSaysALotIsServed: nearly as much as brokers keep of a group in one record.
-func TestAMemberThatSaysALotIsServed(t *testing.T) {
+// The metadata is just under the size that brokers can store for a group.
+func TestMemberWithLargeMetadataGetsPartitions(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	const partitions = 4
 	c := cluster.Shared(t)
 	topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
 	leader := startHooked(t, c, group, []string{topic}, member.HooksConfig{})
-	leader.leads(t)
+	leader.awaitLeading(t)
 	long := kmsg.NewConsumerMemberMetadata()
 	long.Version, long.Topics, long.UserData = 1, []string{topic}, make([]byte, 900<<10)
-	harness.NewClient(t, c, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.Balancers(says{kgo.CooperativeStickyBalancer(), "balanced", long.AppendTo(nil)}))
+	harness.NewClient(t, c, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.Balancers(fixedMetadata{kgo.CooperativeStickyBalancer(), "balanced", long.AppendTo(nil)}))
 	owned := harness.WaitStable(t, c, group, topic, 2, partitions)
 	if n := owned.Count(leader.id()); n != partitions/2 || !leader.hooks.Leading() {
-		t.Errorf("the leader has %d of %d partitions, leading %t", n, partitions, leader.hooks.Leading())
+		t.Errorf("the leader owns %d of %d partitions with leading=%t, want half and true", n, partitions, leader.hooks.Leading())
 	}
 }
 
-// sudden is a balancer of kgo's whose member turns to metadata that is not to be read.
-type sudden struct {
+// switchableBalancer is a kgo balancer that can switch to unreadable metadata.
+type switchableBalancer struct {
 	kgo.GroupBalancer
-	turned atomic.Pointer[[]byte]
+	metadata atomic.Pointer[[]byte]
 }
 
-func (*sudden) ProtocolName() string { return assign.Balanced{}.Name() }
+func (*switchableBalancer) ProtocolName() string { return assign.Balanced{}.Name() }
 
-func (s *sudden) JoinGroupMetadata(topics []string, owned map[string][]int32, generation int32) []byte {
-	if turned := s.turned.Load(); turned != nil {
+func (s *switchableBalancer) JoinGroupMetadata(topics []string, owned map[string][]int32, generation int32) []byte {
+	if turned := s.metadata.Load(); turned != nil {
 		return *turned
 	}
 	return s.GroupBalancer.JoinGroupMetadata(topics, owned, generation)
 }
 
-// turnsUnreadable has a member with partitions turn to such metadata. The group goes on in
-// the same round, in which the others keep what they have; what the member may still hold
-// is withheld in this one round, and the leader calls the next, which gives it out.
+// turnsUnreadable makes a member that owns partitions rejoin with the given metadata. The rebalance
+// completes, and the other members keep their partitions. The partitions that the member may still
+// own are withheld, and the leader triggers a second rebalance to assign them.
 func turnsUnreadable(t *testing.T, c *cluster.Cluster, metadata []byte) {
 	const partitions = 6
 	topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
 	leader := startHooked(t, c, group, []string{topic}, member.HooksConfig{})
-	leader.leads(t)
+	leader.awaitLeading(t)
 	other := startHooked(t, c, group, []string{topic}, member.HooksConfig{})
-	share(t, topic, partitions, leader, other)
-	balancer := &sudden{GroupBalancer: kgo.CooperativeStickyBalancer()}
+	awaitShare(t, topic, partitions, leader, other)
+	balancer := &switchableBalancer{GroupBalancer: kgo.CooperativeStickyBalancer()}
 	client := harness.NewClient(t, c, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.Balancers(balancer), kgo.HeartbeatInterval(200*time.Millisecond))
 	harness.WaitStable(t, c, group, topic, 3, partitions)
 	var name string
 	var before int32
-	harness.Eventually(t, "the member is in the generation that was planned last", func() (bool, string) {
+	harness.Eventually(t, "the member is in the latest generation", func() (bool, string) {
 		name, before = client.GroupMetadata()
 		planned := leader.last(member.EventPlanned).Generation
 		return name != "" && before == planned, fmt.Sprint(name, before, planned)
 	})
 
-	balancer.turned.Store(&metadata)
+	balancer.metadata.Store(&metadata)
 	client.ForceRebalance()
 	owned := harness.WaitStable(t, c, group, topic, 3, partitions)
-	harness.Eventually(t, "the leader gave its partitions out", func() (bool, string) {
-		return len(leader.has(topic))+len(other.has(topic)) == partitions, fmt.Sprint(leader.has(topic), other.has(topic), owned)
+	harness.Eventually(t, "the leader reassigned the member's partitions", func() (bool, string) {
+		return len(leader.partitions(topic))+len(other.partitions(topic)) == partitions, fmt.Sprint(leader.partitions(topic), other.partitions(topic), owned)
 	})
 	var planned []member.Event
 	for _, e := range leader.all(member.EventPlanned) {
@@ -97,26 +99,25 @@ func turnsUnreadable(t *testing.T, c *cluster.Cluster, metadata []byte) {
 		}
 	}
 	if len(planned) != 2 || planned[0].Generation != before+1 || planned[1].Generation != before+2 {
-		t.Fatalf("it took %d rounds, want two right after generation %d: %+v", len(planned), before, planned)
+		t.Fatalf("got %d rebalances, want two right after generation %d: %+v", len(planned), before, planned)
 	}
 	first, second := planned[0].Plan, planned[1].Plan
 	if len(first.Withheld) != 2 || len(second.Withheld) != 0 || first.Assignment.Count(name) != 0 || first.Assignment.Count(leader.id()) != 2 || first.Assignment.Count(other.id()) != 2 {
-		t.Errorf("the plans were %+v and %+v", first, second)
+		t.Errorf("got the plans %+v and %+v, want 2 partitions withheld in only the first", first, second)
 	}
 	isolated := leader.all(member.EventIsolated)
 	if len(isolated) != 2 || isolated[0].Subject != name || isolated[0].Generation != before+1 || isolated[0].Err == nil {
-		t.Errorf("the events of the isolation are %+v", isolated)
+		t.Errorf("got %+v, want an isolation event for the member in both rebalances", isolated)
 	}
 	for _, k := range []*hooked{leader, other} {
 		if lost := append(k.all(member.EventLost), k.all(member.EventFallback)...); len(lost) > 0 {
-			t.Errorf("the group did not go on: %+v", lost)
+			t.Errorf("got %+v, want no lost or fallback event", lost)
 		}
 	}
 }
 
-// TestAMemberThatSaysTooMuchIsIsolated: brokers refuse that much unless they are told to
-// take it.
-func TestAMemberThatSaysTooMuchIsIsolated(t *testing.T) {
+// Brokers accept this much metadata only with a higher max.message.bytes.
+func TestMemberWithOversizedMetadataIsIsolated(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.WithNodes(1))
@@ -131,26 +132,25 @@ func TestAMemberThatSaysTooMuchIsIsolated(t *testing.T) {
 	turnsUnreadable(t, c, long.AppendTo(nil))
 }
 
-// TestAGroupThatBrokersRefuseToKeepSaysWhoSendsMost: more than max.message.bytes of
-// __consumer_offsets stops a group whatever its leader does. It tells why, and the group
-// goes on once the member is gone.
-func TestAGroupThatBrokersRefuseToKeepSaysWhoSendsMost(t *testing.T) {
+// Metadata above max.message.bytes of __consumer_offsets stops a group, whatever its leader does.
+// The leader reports the cause, and the group recovers when the member leaves.
+func TestOversizedGroupReportsTheLargestMember(t *testing.T) {
 	t.Parallel()
 	const partitions = 4
 	c := cluster.Shared(t)
 	topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
 	leader := startHooked(t, c, group, []string{topic}, member.HooksConfig{})
-	leader.leads(t)
+	leader.awaitLeading(t)
 	long := kmsg.NewConsumerMemberMetadata()
 	long.Version, long.Topics, long.UserData = 1, []string{topic}, make([]byte, 1200<<10)
-	client := harness.NewClient(t, c, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.Balancers(says{kgo.CooperativeStickyBalancer(), "balanced", long.AppendTo(nil)}))
-	harness.Eventually(t, "the leader tells why the plan is refused", func() (bool, string) {
+	client := harness.NewClient(t, c, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.Balancers(fixedMetadata{kgo.CooperativeStickyBalancer(), "balanced", long.AppendTo(nil)}))
+	harness.Eventually(t, "the leader reports why the assignment was rejected", func() (bool, string) {
 		name, _ := client.GroupMetadata()
 		err := leader.last(member.EventLost).Err
 		return name != "" && errors.Is(err, kerr.UnknownServerError) && strings.Contains(err.Error(), "the metadata of member "+name) &&
 			strings.Contains(err.Error(), "max.message.bytes"), fmt.Sprint(err)
 	})
 	client.Close()
-	share(t, topic, partitions, leader)
+	awaitShare(t, topic, partitions, leader)
 	harness.Eventually(t, "the member leads again", func() (bool, string) { return leader.hooks.Leading(), string(leader.hooks.State()) })
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// javaAssignors are the classes of Kafka's own assignors, by the names of their protocols.
+// javaAssignors maps protocol names to the classes of Kafka's assignors.
 var javaAssignors = map[string]string{
 	"range":              "org.apache.kafka.clients.consumer.RangeAssignor",
 	"roundrobin":         "org.apache.kafka.clients.consumer.RoundRobinAssignor",
@@ -15,14 +15,14 @@ var javaAssignors = map[string]string{
 	"cooperative-sticky": "org.apache.kafka.clients.consumer.CooperativeStickyAssignor",
 }
 
-// renamedAssignors are the assignors of Kafka that tests run under a name of our own.
+// renamedAssignors maps our protocol names to the Kafka assignors that tests run under them.
 var renamedAssignors = map[string]string{
 	"balanced": "cooperative-sticky",
 	"ranged":   "range",
 }
 
-// assignorClass returns the class that plans for a protocol, and, where it is not Kafka's
-// own, a shell command that puts it into a folder, where it begins with the prefix.
+// assignorClass returns the assignor class of a protocol. For a renamed assignor it also returns a
+// shell command that writes the class file into folder, with a name that starts with prefix.
 func assignorClass(protocol, folder, prefix string) (class, install string) {
 	if class, ok := javaAssignors[protocol]; ok {
 		return class, ""
@@ -39,8 +39,7 @@ func assignorClass(protocol, folder, prefix string) (class, install string) {
 //
 //	public class CLASS extends PARENT { public String name() { return "NAME"; } }
 //
-// for no Java compiler can be counted on. See chapter 4 of the Java Virtual Machine
-// Specification.
+// because a Java compiler may be missing. See chapter 4 of the Java Virtual Machine Specification.
 func subclassWithName(class, parent, name string) []byte {
 	var b bytes.Buffer
 	var put func(values ...any)
@@ -50,7 +49,7 @@ func subclassWithName(class, parent, name string) []byte {
 				put(uint8(1), uint16(len(s)), []byte(s))
 				continue
 			}
-			_ = binary.Write(&b, binary.BigEndian, v) // which fails for no fixed size alone
+			_ = binary.Write(&b, binary.BigEndian, v) // fails only for values without a fixed size
 		}
 	}
 	put(uint32(0xCAFEBABE), uint16(0), uint16(52)) // of Java 8

@@ -15,16 +15,16 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// javaConsumer is Kafka's VerifiableConsumer, run beside a broker in its container.
+// javaConsumer is Kafka's VerifiableConsumer, running in a broker's container.
 type javaConsumer struct {
 	t     *testing.T
 	c     *cluster.Cluster
-	files string // path of its log and pid in the container, without the ends
+	files string // the path of its log and pid files in the container, without the extension
 	topic string
 	end   func()
 }
 
-// startJava starts a member of Kafka's own client.
+// startJava starts a member that uses the Java client.
 func startJava(t *testing.T, c *cluster.Cluster, group, topic string, protocols ...string) peer {
 	t.Helper()
 	name := harness.UniqueName(t, "java")
@@ -40,19 +40,19 @@ func startJava(t *testing.T, c *cluster.Cluster, group, topic string, protocols 
 	command := fmt.Sprintf("java -Xmx64m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp '/opt/kafka/libs/*:/tmp' org.apache.kafka.tools.VerifiableConsumer"+
 		" --bootstrap-server %s --topic %s --group-id %s --assignment-strategy %s --session-timeout 30000 --reset-policy earliest --command-config %s.properties --verbose",
 		c.InternalSeeds()[0], topic, group, strings.Join(assignors, ","), j.files)
-	j.sh(fmt.Sprintf("echo heartbeat.interval.ms=200 > %s.properties", j.files)) // learns of rounds at once
+	j.sh(fmt.Sprintf("echo heartbeat.interval.ms=200 > %s.properties", j.files)) // to notice rebalances quickly
 	j.sh(fmt.Sprintf("%s > %s.log 2>&1 & echo $! > %s.pid", command, j.files, j.files))
 	j.end = sync.OnceFunc(func() {
 		j.sh(fmt.Sprintf("kill $(cat %s.pid)", j.files))
-		harness.Eventually(t, "the Java consumer has ended", func() (bool, string) {
-			log := j.log() // the process itself stays as a zombie where the broker is its parent
+		harness.Eventually(t, "the Java consumer has exited", func() (bool, string) {
+			log := j.log() // the process remains a zombie, because the broker is its parent
 			return strings.Contains(log, "shutdown_complete"), lastLines(log, 1)
 		})
 	})
 	t.Cleanup(func() {
 		j.stop()
 		if t.Failed() {
-			t.Logf("the Java consumer said:\n%s", lastLines(j.log(), 30))
+			t.Logf("output of the Java consumer:\n%s", lastLines(j.log(), 30))
 		}
 		j.sh(fmt.Sprintf("rm -f %s.* /tmp/%s_*.class", j.files, strings.ReplaceAll(name, "-", "_")))
 	})
@@ -102,7 +102,7 @@ func (j *javaConsumer) events() (events []javaEvent) {
 
 func (j *javaConsumer) stop() { j.end() }
 
-func (j *javaConsumer) has() []int32 {
+func (j *javaConsumer) partitions() []int32 {
 	has := make(map[int32]bool)
 	for _, e := range j.events() {
 		for _, p := range e.Partitions {

@@ -3,7 +3,6 @@ package integration
 import (
 	"bufio"
 	"bytes"
-	"fmt"
 	"io"
 	"maps"
 	"os/exec"
@@ -16,14 +15,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/groupkit/groupkit/integration/cluster"
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// kcat is a member that runs on librdkafka: the program of that name, whose groups are
-// those of every client that is built on it.
+// kcat is a member that uses librdkafka, and so stands for every client built on it.
 type kcat struct {
 	t       *testing.T
 	process *exec.Cmd
@@ -32,17 +28,17 @@ type kcat struct {
 	mu       sync.Mutex
 	owned    map[int32]bool
 	consumed map[string]int
-	said     bytes.Buffer // standard error
+	stderr   bytes.Buffer // standard error
 }
 
-// startKcat starts one. Its librdkafka is that of the system.
+// startKcat starts a member with the system's kcat and librdkafka.
 func startKcat(t *testing.T, c *cluster.Cluster, group, topic string, protocols ...string) peer {
 	t.Helper()
 	path, err := exec.LookPath("kcat")
 	if err != nil {
-		t.Fatalf("this test needs a member that runs on librdkafka: install kcat (Debian: apt-get install kcat, macOS: brew install kcat); integration/test.sh does it on Debian as root: %v", err)
+		t.Fatalf("this test needs kcat for a librdkafka member: install it (Debian: apt-get install kcat, macOS: brew install kcat); as root on Debian, integration/test.sh does that: %v", err)
 	}
-	knownEverywhere(t, c, topic) // it ends when the broker that it asks first has not heard of the topic
+	harness.WaitForTopic(t, c, topic) // kcat exits if the first broker does not know the topic
 	k := &kcat{t: t, owned: make(map[int32]bool), consumed: make(map[string]int)}
 	k.process = exec.Command(path, "-b", strings.Join(c.Seeds(), ","), "-G", group, "-u", "-f", "%s\n",
 		"-X", "partition.assignment.strategy="+strings.Join(protocols, ","),
@@ -61,7 +57,7 @@ func startKcat(t *testing.T, c *cluster.Cluster, group, topic string, protocols 
 	}
 	var read sync.WaitGroup
 	read.Go(func() { eachLine(stdout, k.record) })
-	read.Go(func() { eachLine(stderr, k.say) })
+	read.Go(func() { eachLine(stderr, k.parseStderr) })
 	k.end = sync.OnceFunc(func() {
 		if err := k.process.Process.Signal(syscall.SIGTERM); err != nil {
 			t.Errorf("kcat: %v", err)
@@ -76,24 +72,10 @@ func startKcat(t *testing.T, c *cluster.Cluster, group, topic string, protocols 
 	t.Cleanup(func() {
 		k.stop()
 		if t.Failed() {
-			t.Logf("kcat said:\n%s", k.said.String())
+			t.Logf("stderr of kcat:\n%s", k.stderr.String())
 		}
 	})
 	return k
-}
-
-// knownEverywhere waits until all brokers know of a topic that was just created.
-func knownEverywhere(t *testing.T, c *cluster.Cluster, topic string) {
-	t.Helper()
-	client := harness.NewClient(t, c)
-	for _, id := range c.NodeIDs() {
-		harness.Eventually(t, fmt.Sprintf("broker %d knows of %s", id, topic), func() (bool, string) {
-			ask := kmsg.NewPtrMetadataRequest()
-			ask.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
-			answer, err := ask.RequestWith(t.Context(), client.Broker(int(id)))
-			return err == nil && answer.Topics[0].ErrorCode == 0, fmt.Sprint(err)
-		})
-	}
 }
 
 func eachLine(from io.Reader, do func(string)) {
@@ -115,14 +97,14 @@ var (
 	kcatPartition  = regexp.MustCompile(`\[(\d+)\]`)
 )
 
-// say takes a line of standard error. Of an eager and of a cooperative group:
+// parseStderr parses a line of standard error. In an eager and in a cooperative group these are:
 //
 //	% Group g rebalanced (memberid rdkafka-…): assigned: topic [0], topic [1]
 //	% Group g rebalanced: incremental revoke of 1 partition(s) (memberid rdkafka-…, COOPERATIVE rebalance protocol): topic [1]
-func (k *kcat) say(line string) {
+func (k *kcat) parseStderr(line string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.said.WriteString(time.Now().Format("05.000 ") + line + "\n")
+	k.stderr.WriteString(time.Now().Format("05.000 ") + line + "\n")
 	found := kcatRebalanced.FindStringSubmatch(line)
 	if found == nil {
 		return
@@ -136,14 +118,14 @@ func (k *kcat) say(line string) {
 		case "revoked", "revoke":
 			delete(k.owned, int32(n))
 		default:
-			k.t.Errorf("kcat says what is not understood: %s", line)
+			k.t.Errorf("unexpected output of kcat: %s", line)
 		}
 	}
 }
 
 func (k *kcat) stop() { k.end() }
 
-func (k *kcat) has() []int32 {
+func (k *kcat) partitions() []int32 {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return slices.Sorted(maps.Keys(k.owned))

@@ -20,21 +20,21 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// migrating is what is seen of a cluster that migrates, from its two sides.
+// migrating observes a migrating cluster through ZooKeeper and through its brokers.
 type migrating struct {
 	groupctl
 	kraft int32 // the KRaft controller
 }
 
-// zooKeeper waits until groupctl reads from ZooKeeper what is wanted.
+// zooKeeper waits until the controller that groupctl reads from ZooKeeper satisfies wanted.
 func (m migrating) zooKeeper(t *testing.T, stage string, wanted func(inspect.Controller) bool) inspect.Controller {
 	t.Helper()
 	var seen inspect.Controller
 	harness.Eventually(t, stage, func() (bool, string) {
-		// While the brokers elect, nobody is the controller, and the exit code says so.
+		// During an election there is no controller, and the exit code is not 0.
 		out, _ := exec.CommandContext(t.Context(), m.path, "-o", "json", "cluster", "controller", "--zookeeper", m.c.ZooKeeper()).Output()
 		seen = inspect.Controller{}
-		a := answer{}
+		a := envelope{}
 		err := json.Unmarshal(out, &a)
 		if err == nil {
 			err = json.Unmarshal(a.Data, &seen)
@@ -58,28 +58,28 @@ func (m migrating) zooKeeper(t *testing.T, stage string, wanted func(inspect.Con
 	return seen
 }
 
-// brokersTell is what the brokers themselves say of the controller, and that the other views hold.
-func (m migrating) brokersTell(t *testing.T, stage string, kraft bool) {
+// checkBrokers checks what the brokers report about the controller, and that the other views work.
+func (m migrating) checkBrokers(t *testing.T, stage string, kraft bool) {
 	t.Helper()
 	if !kraft {
 		if a := m.run(t, 1, nil, "cluster", "controller"); a.Errors[0].Code != inspect.CodeUnsupported {
-			t.Errorf("%s: %v", stage, a.Errors)
+			t.Errorf("%s: got %v, want the error unsupported", stage, a.Errors)
 		}
 	} else {
-		harness.Eventually(t, stage+", the brokers tell of the controller", func() (bool, string) {
+		harness.Eventually(t, stage+", the brokers report the controller", func() (bool, string) {
 			var c inspect.Controller
-			_, err := m.ask(t, 0, &c, "cluster", "controller")
+			_, err := m.tryJSON(t, 0, &c, "cluster", "controller")
 			return err == nil && *c.Mode == inspect.ModeKRaft && c.Node != nil && *c.Node == m.kraft && len(c.Voters) == 1 && c.ZooKeeper == nil, fmt.Sprintf("%v: %+v", err, c)
 		})
 	}
 	harness.Eventually(t, stage+", groups have coordinators", func() (bool, string) {
 		var coordinators []inspect.Coordinator
-		_, err := m.ask(t, 0, &coordinators, "group", "coordinator", "no such group", "日本")
+		_, err := m.tryJSON(t, 0, &coordinators, "group", "coordinator", "no such group", "日本")
 		disagrees := func(row inspect.Coordinator) bool { return row.Agrees == nil || !*row.Agrees }
 		return err == nil && !slices.ContainsFunc(coordinators, disagrees), fmt.Sprintf("%v: %+v", err, coordinators)
 	})
-	// The client may take a broker of either mode.
-	harness.Eventually(t, stage+", the brokers are as they are", func() (bool, string) {
+	// The client may pick a broker in either mode.
+	harness.Eventually(t, stage+", the broker list is complete", func() (bool, string) {
 		for range 8 {
 			client, err := kgo.NewClient(kgo.SeedBrokers(m.c.Seeds()...))
 			if err != nil {
@@ -109,9 +109,9 @@ func TestAClusterMigratesFromZooKeeperToKRaft(t *testing.T) {
 
 	before := m.zooKeeper(t, "before", func(inspect.Controller) bool { return true })
 	if *before.Mode != inspect.ModeZooKeeper || before.ZooKeeper.Migration != nil {
-		t.Fatalf("%+v", before)
+		t.Fatalf("got %+v, want ZooKeeper mode without a migration", before)
 	}
-	m.brokersTell(t, "before", false)
+	m.checkBrokers(t, "before", false)
 
 	answer, err := inspect.New(harness.NewClient(t, c)).Brokers(t.Context())
 	if err != nil {
@@ -122,7 +122,7 @@ func TestAClusterMigratesFromZooKeeperToKRaft(t *testing.T) {
 	}
 	begun := m.zooKeeper(t, "a KRaft controller waits", stage(inspect.MigrationBegun))
 	if *begun.Mode != inspect.ModeZooKeeper || *begun.Node != *before.Node || begun.ZooKeeper.KRaftEpoch != nil {
-		t.Errorf("%+v", begun)
+		t.Errorf("got %+v, want the unchanged ZooKeeper controller", begun)
 	}
 
 	restart := func(id int32, kraft bool) {
@@ -133,31 +133,31 @@ func TestAClusterMigratesFromZooKeeperToKRaft(t *testing.T) {
 	restart(1, false)
 	waits := m.zooKeeper(t, "one of two brokers is ready", stage(inspect.MigrationBegun))
 	if *waits.Mode != inspect.ModeZooKeeper || *waits.Node == m.kraft {
-		t.Errorf("%+v", waits)
+		t.Errorf("got %+v, want a ZooKeeper controller", waits)
 	}
-	m.brokersTell(t, "one of two brokers is ready", false)
+	m.checkBrokers(t, "one of two brokers is ready", false)
 
 	restart(2, false)
-	held := m.zooKeeper(t, "KRaft holds, and both brokers run with ZooKeeper", stage(inspect.MigrationWritesBoth))
+	held := m.zooKeeper(t, "the KRaft controller is active, and both brokers use ZooKeeper", stage(inspect.MigrationWritesBoth))
 	if *held.Mode != inspect.ModeKRaft || *held.Node != m.kraft || held.ZooKeeper.KRaftEpoch == nil || *held.ZooKeeper.Migration.Controller != m.kraft || !slices.Equal(held.ZooKeeper.Brokers, []int32{1, 2}) || *held.Epoch <= *waits.Epoch {
-		t.Errorf("%+v", held)
+		t.Errorf("got %+v, want the KRaft controller with a higher epoch, and brokers 1 and 2 in ZooKeeper", held)
 	}
-	m.brokersTell(t, "both brokers run with ZooKeeper", false)
+	m.checkBrokers(t, "both brokers run with ZooKeeper", false)
 
 	restart(1, true)
 	hybrid := m.zooKeeper(t, "hybrid: one broker in each mode", func(c inspect.Controller) bool {
 		return slices.Equal(c.ZooKeeper.Brokers, []int32{2}) && stage(inspect.MigrationWritesBoth)(c)
 	})
-	m.brokersTell(t, "hybrid", true)
+	m.checkBrokers(t, "hybrid", true)
 	restart(2, true)
-	dual := m.zooKeeper(t, "no broker with ZooKeeper, and still written to", func(c inspect.Controller) bool {
+	dual := m.zooKeeper(t, "no broker uses ZooKeeper, which still gets writes", func(c inspect.Controller) bool {
 		return len(c.ZooKeeper.Brokers) == 0 && stage(inspect.MigrationWritesBoth)(c) && *c.ZooKeeper.Migration.MetadataOffset > *hybrid.ZooKeeper.Migration.MetadataOffset
 	})
-	m.brokersTell(t, "no broker with ZooKeeper", true)
-	// Brokers that are no controllers observe.
+	m.checkBrokers(t, "no broker uses ZooKeeper", true)
+	// Brokers that are not controllers are observers.
 	harness.Eventually(t, "both brokers keep up with the controller", func() (bool, string) {
 		var q inspect.Controller
-		a, err := m.ask(t, 0, &q, "cluster", "controller")
+		a, err := m.tryJSON(t, 0, &q, "cluster", "controller")
 		if err != nil {
 			return false, err.Error()
 		}
@@ -170,43 +170,45 @@ func TestAClusterMigratesFromZooKeeperToKRaft(t *testing.T) {
 	if err := c.FinalizeMigration(t.Context(), m.kraft); err != nil {
 		t.Fatal(err)
 	}
-	// The metadata log grows by a record each half second, which nobody tells ZooKeeper.
-	over := m.zooKeeper(t, "over", func(inspect.Controller) bool { return true })
-	harness.Eventually(t, "the quorum has gone on without ZooKeeper", func() (bool, string) {
+	// The metadata log grows by a record every half second, which is no longer written to
+	// ZooKeeper.
+	over := m.zooKeeper(t, "finalized", func(inspect.Controller) bool { return true })
+	harness.Eventually(t, "the quorum has advanced without ZooKeeper", func() (bool, string) {
 		var q inspect.Controller
-		a, err := m.ask(t, 0, &q, "cluster", "controller")
+		a, err := m.tryJSON(t, 0, &q, "cluster", "controller")
 		if err != nil {
-			return false, err.Error() // the controller may not have come back yet
+			return false, err.Error() // the controller may still be restarting
 		}
 		return q.HighWatermark != nil && *q.HighWatermark > *over.ZooKeeper.Migration.MetadataOffset+10, string(a.Data)
 	})
-	m.brokersTell(t, "over", true)
-	silent := m.zooKeeper(t, "over, for a while", func(inspect.Controller) bool { return true })
+	m.checkBrokers(t, "finalized", true)
+	silent := m.zooKeeper(t, "finalized for a while", func(inspect.Controller) bool { return true })
 	if *silent.ZooKeeper.Migration.MetadataOffset != *over.ZooKeeper.Migration.MetadataOffset || !silent.ZooKeeper.Migration.Written.Equal(*over.ZooKeeper.Migration.Written) || silent.ZooKeeper.Migration.Written.Before(*dual.ZooKeeper.Migration.Written) {
-		t.Errorf("written after the end: %+v, %+v", *over.ZooKeeper.Migration, *silent.ZooKeeper.Migration)
+		t.Errorf("got %+v and then %+v, want no write after finalization", *over.ZooKeeper.Migration, *silent.ZooKeeper.Migration)
 	}
 
 	lines := printed()
-	t.Logf("groupctl followed:\n%s", lines)
-	documented(t, "migration watch", "cluster controller --zookeeper localhost:2181 --watch", lines)
+	t.Logf("output of the watch:\n%s", lines)
+	checkManual(t, "migration watch", "cluster controller --zookeeper localhost:2181 --watch", lines)
 	want := fmt.Sprintf(`(?s)controller %d, epoch \d+, held by zookeeper; brokers 1,2\n.*migration: begun\n.*→ %[2]d, epoch \d+, held by kraft[^\n]*\n.*migration: writes-both, by KRaft controller %[2]d, epoch \d+\n.*brokers down 1; now 2\n.*brokers down 2; now none`, *before.Node, m.kraft)
 	if !regexp.MustCompile(want).MatchString(lines) {
-		t.Errorf("the watch does not tell\n%s", want)
+		t.Errorf("the output of the watch does not match\n%s", want)
 	}
 
-	// Without a controller brokers go on, and know of none; ZooKeeper knows only the past.
+	// Without a controller the brokers keep running but report none, and ZooKeeper has only old
+	// state.
 	if err := c.Kill(t.Context(), m.kraft); err != nil {
 		t.Fatal(err)
 	}
 	if a := m.run(t, 1, nil, "--timeout", "8s", "cluster", "controller"); a.Errors[0].Code != inspect.CodeTimeout || !strings.Contains(a.Errors[0].Message, "a majority of the voters is not up") {
-		t.Errorf("without a controller: %v", a.Errors)
+		t.Errorf("without a controller: got %v, want a timeout that mentions the missing majority", a.Errors)
 	}
 	if c := m.zooKeeper(t, "silent", stage(inspect.MigrationSilent)); *c.Node != m.kraft || *c.Mode != inspect.ModeKRaft {
-		t.Errorf("%+v", c)
+		t.Errorf("got %+v, want the last KRaft controller", c)
 	}
 }
 
-// followZooKeeper runs a watch, and returns what ends it and returns what it printed.
+// followZooKeeper starts a watch, and returns a function that stops it and returns its output.
 func followZooKeeper(t *testing.T, g groupctl) func() string {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -223,7 +225,7 @@ func followZooKeeper(t *testing.T, g groupctl) func() string {
 	}
 	lines := bufio.NewScanner(out)
 	if !lines.Scan() {
-		t.Fatalf("groupctl shows nothing: %v", lines.Err())
+		t.Fatalf("groupctl printed nothing: %v", lines.Err())
 	}
 	fmt.Fprintln(&printed, lines.Text())
 	read := make(chan struct{})

@@ -18,8 +18,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// offsetsLog reads the whole history of a group, in which nothing may be unknown or
-// unreadable.
+// offsetsLog reads the complete history of a group, and fails on unknown or unreadable records.
 func offsetsLog(t *testing.T, c *cluster.Cluster, group string) []inspect.LogEntry {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
@@ -34,14 +33,14 @@ func offsetsLog(t *testing.T, c *cluster.Cluster, group string) []inspect.LogEnt
 		return nil
 	}
 	if answer.Err() != nil || !answer.Data.Complete {
-		return nil // who is slow to read gives up at some time
+		return nil // a slow read times out
 	}
 	if len(answer.Data.Unknown) > 0 {
-		t.Fatalf("%+v", answer)
+		t.Fatalf("got %+v, want no unknown record types", answer)
 	}
 	for _, e := range answer.Data.Entries {
 		if e.Unreadable != nil {
-			t.Fatalf("offset %d, %s: %s", e.Offset, e.Kind, *e.Unreadable)
+			t.Fatalf("the entry at offset %d (%s) is unreadable: %s", e.Offset, e.Kind, *e.Unreadable)
 		}
 	}
 	return answer.Data.Entries
@@ -55,7 +54,7 @@ func kindsOf(entries []inspect.LogEntry) map[inspect.LogKind]int {
 	return kinds
 }
 
-func TestTheLogTellsWhoLedJoinedAndLeft(t *testing.T) {
+func TestOffsetsLogHasLeadersJoinsAndLeaves(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	topic, group := harness.NewTopic(t, c, 4), harness.UniqueName(t, "group")
@@ -63,12 +62,12 @@ func TestTheLogTellsWhoLedJoinedAndLeft(t *testing.T) {
 	first := startConsumer(t, c, group, topic, func(cfg *member.Config) {
 		cfg.Traits = member.Traits{Capacity: 2, Labels: map[string]string{"tier": "gold"}}
 	})
-	first.leads(t)
+	first.awaitLeading(t)
 	harness.WaitStable(t, c, group, topic, 1, 4)
 	second := startConsumer(t, c, group, topic, nil)
 	harness.WaitStable(t, c, group, topic, 2, 4)
 	a, b := first.id(), second.id()
-	harness.Eventually(t, "all is handled", func() (bool, string) {
+	harness.Eventually(t, "all records are handled", func() (bool, string) {
 		n := distinct(first, second)
 		return n == 40, fmt.Sprint(n)
 	})
@@ -78,7 +77,7 @@ func TestTheLogTellsWhoLedJoinedAndLeft(t *testing.T) {
 	var joined, left, leaders []string
 	traits := false
 	committed := map[int32]int64{}
-	harness.Eventually(t, "the log tells of all rounds", func() (bool, string) {
+	harness.Eventually(t, "the log has all rebalances", func() (bool, string) {
 		joined, left, leaders, traits = nil, nil, nil, false
 		entries := offsetsLog(t, c, group)
 		for _, e := range entries {
@@ -96,7 +95,7 @@ func TestTheLogTellsWhoLedJoinedAndLeft(t *testing.T) {
 				}
 			}
 		}
-		sum := int64(0) // of all that is committed, which may be later
+		sum := int64(0) // the commits may arrive later
 		for _, at := range committed {
 			sum += at
 		}
@@ -104,16 +103,16 @@ func TestTheLogTellsWhoLedJoinedAndLeft(t *testing.T) {
 			fmt.Sprintf("joined %v, left %v, led %v, committed %v", joined, left, leaders, committed)
 	})
 	if leaders[0] != a || !traits {
-		t.Errorf("first leader %s, want %s; traits seen: %v", leaders[0], a, traits)
+		t.Errorf("got first leader %s, want %s; traits found: %v, want true", leaders[0], a, traits)
 	}
-	harness.Eventually(t, "what the history ends with is what describing shows", func() (bool, string) {
+	harness.Eventually(t, "the description matches the end of the history", func() (bool, string) {
 		rows, seen := groupsIfAny(t, c, group)
 		return len(rows) == 1 && rows[0].Since != nil && time.Since(*rows[0].Since) < 5*harness.Patience && rows[0].Leader != nil && *rows[0].Leader == b &&
 			len(rows[0].Members) == 1 && rows[0].Members[0].Leader != nil && *rows[0].Members[0].Leader, seen
 	})
 }
 
-func TestTheLogOfGroupsWhoseRebalancesTheBrokerRuns(t *testing.T) {
+func TestOffsetsLogOfGroupsWithServerSideAssignment(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	c := cluster.Shared(t)
@@ -139,7 +138,7 @@ func TestTheLogOfGroupsWhoseRebalancesTheBrokerRuns(t *testing.T) {
 				byPattern.PollFetches(ctx)
 			}
 		}()
-		harness.Eventually(t, "both members are told of, with the topic by name", func() (bool, string) {
+		harness.Eventually(t, "the log has both members, and the topic by name", func() (bool, string) {
 			entries := offsetsLog(t, c, group)
 			ok, seen := hasAll(entries)
 			named, racks := false, false
@@ -148,7 +147,7 @@ func TestTheLogOfGroupsWhoseRebalancesTheBrokerRuns(t *testing.T) {
 					named = e.Assignment.Assigned[0].Topic == topic
 				}
 				if e.Details != nil && e.Details.Classic {
-					return false, "a member that speaks the classic protocol"
+					return false, "a member uses the classic protocol"
 				}
 				racks = racks || e.Details != nil && e.Details.Rack != nil && *e.Details.Rack == "rack-2"
 			}
@@ -168,14 +167,14 @@ func TestTheLogOfGroupsWhoseRebalancesTheBrokerRuns(t *testing.T) {
 	t.Run("share", func(t *testing.T) {
 		group := harness.UniqueName(t, "group")
 		startSharer(t, c, group, topic)
-		harness.Eventually(t, "all kinds are told", func() (bool, string) {
+		harness.Eventually(t, "the log has all record kinds", func() (bool, string) {
 			return hasAll(offsetsLog(t, c, group), inspect.LogShareState)
 		})
 	})
 	t.Run("streams", func(t *testing.T) {
 		group := harness.UniqueName(t, "group")
 		startStreamsMember(t, c, group, topic)
-		harness.Eventually(t, "all kinds are told", func() (bool, string) {
+		harness.Eventually(t, "the log has all record kinds", func() (bool, string) {
 			return hasAll(offsetsLog(t, c, group), inspect.LogTopology)
 		})
 		harness.Eventually(t, "the group is described", func() (bool, string) {
@@ -189,7 +188,7 @@ func TestTheLogOfGroupsWhoseRebalancesTheBrokerRuns(t *testing.T) {
 	})
 }
 
-func TestCommitsInTransactionsTellTheirOutcome(t *testing.T) {
+func TestCommitsInTransactionsShowTheirOutcome(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	topic, group := harness.NewTopic(t, c, 1), harness.UniqueName(t, "group")
@@ -211,21 +210,20 @@ func TestCommitsInTransactionsTellTheirOutcome(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	var told []string
+	var reported []string
 	want := "commit committed, transactionEnd committed, commit aborted, transactionEnd aborted, commit open"
-	harness.Eventually(t, "all outcomes are told", func() (bool, string) {
-		told = nil
+	harness.Eventually(t, "the log has all outcomes", func() (bool, string) {
+		reported = nil
 		for _, e := range offsetsLog(t, c, group) {
 			if e.Transaction != nil {
-				told = append(told, fmt.Sprintf("%s %s", e.Kind, e.Transaction.Outcome))
+				reported = append(reported, fmt.Sprintf("%s %s", e.Kind, e.Transaction.Outcome))
 			}
 		}
-		return strings.Join(told, ", ") == want, strings.Join(told, ", ")
+		return strings.Join(reported, ", ") == want, strings.Join(reported, ", ")
 	})
 }
 
-// commitInTransaction does what a transactional consumer does before it ends a
-// transaction.
+// commitInTransaction commits an offset as a transactional consumer does.
 func commitInTransaction(t *testing.T, producer *kgo.Client, group, topic string, offset int64) {
 	t.Helper()
 	id, epoch, err := producer.ProducerID(t.Context())

@@ -20,8 +20,8 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// rawMember is a member of KIP-848 by requests alone, as kgo speaks that protocol from
-// Kafka 4.0 on only. It takes whatever it is assigned.
+// A rawMember is a KIP-848 member made of raw requests, because kgo uses that protocol only with
+// Kafka 4.0 or later. It accepts every assignment.
 type rawMember struct {
 	client *kgo.Client
 	group  string
@@ -35,7 +35,7 @@ type rawMember struct {
 func startRawMember(t *testing.T, c *cluster.Cluster, group, topic, clientID string) *rawMember {
 	t.Helper()
 	m := &rawMember{client: harness.NewClient(t, c, kgo.ClientID(clientID)), group: group}
-	harness.Eventually(t, "the coordinator lets a member join", func() (bool, string) {
+	harness.Eventually(t, "the coordinator admits the member", func() (bool, string) {
 		err := m.beat(t.Context(), func(req *kmsg.ConsumerGroupHeartbeatRequest) {
 			req.RebalanceTimeoutMillis, req.SubscribedTopicNames = 10_000, []string{topic}
 			req.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
@@ -62,7 +62,7 @@ func startRawMember(t *testing.T, c *cluster.Cluster, group, topic, clientID str
 	return m
 }
 
-// owns says what the member has, which is all that it was given.
+// owns reports the whole assignment as owned.
 func (m *rawMember) owns(req *kmsg.ConsumerGroupHeartbeatRequest) {
 	req.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 	for _, t := range m.owned {
@@ -96,7 +96,7 @@ func (m *rawMember) beat(ctx context.Context, fill func(*kmsg.ConsumerGroupHeart
 	return nil
 }
 
-// commit commits an offset of partition 0 to 1.
+// commit commits an offset for partitions 0 and 1.
 func (m *rawMember) commit(ctx context.Context, topic string, offset int64) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -122,7 +122,7 @@ func (m *rawMember) commit(ctx context.Context, topic string, offset int64) erro
 	return err
 }
 
-// uniqueGroupAt returns the name of a group that would be coordinated by a broker.
+// uniqueGroupAt returns a unique group name that maps to the broker.
 func uniqueGroupAt(t *testing.T, in *inspect.Inspector, broker int32) string {
 	t.Helper()
 	var group string
@@ -134,21 +134,21 @@ func uniqueGroupAt(t *testing.T, in *inspect.Inspector, broker int32) string {
 	return group
 }
 
-// consumerGroupsOfAnOlderKafka has groups of KIP-848 on the one broker that was told to
-// serve them, and looks for groups that do not exist on that and another.
+// consumerGroupsOfAnOlderKafka runs KIP-848 groups on the only broker that enables the protocol,
+// and looks up missing groups on that broker and another.
 func consumerGroupsOfAnOlderKafka(t *testing.T, c *cluster.Cluster, with, without int32) {
 	in := inspect.New(harness.NewClient(t, c))
 	g := buildGroupctl(t, c)
 	for _, broker := range []int32{with, without} {
 		absent := uniqueGroupAt(t, in, broker)
 		if a := g.run(t, 3, nil, "group", "describe", absent); len(a.Errors) != 1 || a.Errors[0].Code != inspect.CodeGroupNotFound {
-			t.Errorf("a group that broker %d does not have: %+v", broker, a)
+			t.Errorf("describing a missing group on broker %d: got %+v, want group not found", broker, a)
 		}
 		if a := g.run(t, 3, nil, "group", "explain", absent); len(a.Errors) != 1 || a.Errors[0].Code != inspect.CodeGroupNotFound {
-			t.Errorf("a group that broker %d does not have: %+v", broker, a)
+			t.Errorf("explaining a missing group on broker %d: got %+v, want group not found", broker, a)
 		}
 		w := startWatch(t, c, inspect.Watched{GroupNames: []string{absent}})
-		w.await(t, "the watch tells of no such group", func(e watch.Event) bool { return e.Snapshot != nil && slices.Contains(e.Snapshot.Absent, absent) })
+		w.await(t, "the watch reports the group as absent", func(e watch.Event) bool { return e.Snapshot != nil && slices.Contains(e.Snapshot.Absent, absent) })
 	}
 
 	topic, group := harness.NewTopic(t, c, 2), uniqueGroupAt(t, in, with)
@@ -156,7 +156,7 @@ func consumerGroupsOfAnOlderKafka(t *testing.T, c *cluster.Cluster, with, withou
 	w := startWatch(t, c, inspect.Watched{GroupNames: []string{group}})
 	w.await(t, "the group is absent", func(e watch.Event) bool { return e.Snapshot != nil && slices.Contains(e.Snapshot.Absent, group) })
 	first := startRawMember(t, c, group, topic, "first")
-	w.await(t, "the group is told of as one of KIP-848", func(e watch.Event) bool {
+	w.await(t, "the group is reported as a KIP-848 group", func(e watch.Event) bool {
 		return e.Group != nil && e.Group.From == nil && e.Group.ToType != nil && *e.Group.ToType == "consumer" && e.Group.Members != nil && *e.Group.Members == 1
 	})
 	harness.Eventually(t, "the member commits", func() (bool, string) {
@@ -164,14 +164,14 @@ func consumerGroupsOfAnOlderKafka(t *testing.T, c *cluster.Cluster, with, withou
 		return err == nil, fmt.Sprint(err)
 	})
 	startRawMember(t, c, group, topic, "second")
-	e := w.await(t, "the second joined", func(e watch.Event) bool {
+	e := w.await(t, "the second member joined", func(e watch.Event) bool {
 		return e.Generation != nil && slices.ContainsFunc(e.Generation.Joined, func(m watch.MemberRef) bool { return m.ClientID == "second" })
 	})
 	if e.Generation.To == nil || e.Generation.From == nil || *e.Generation.To <= *e.Generation.From || e.Generation.Members != 2 {
-		t.Errorf("%+v", e.Generation)
+		t.Errorf("got %+v, want a higher epoch and 2 members", e.Generation)
 	}
 
-	harness.Eventually(t, "the group is whole", func() (bool, string) {
+	harness.Eventually(t, "the description is complete", func() (bool, string) {
 		answer := withLag(t, c, group)
 		if len(answer.Data) != 1 || answer.Err() != nil || len(answer.Warnings) > 0 {
 			return false, fmt.Sprintf("%+v", answer)
@@ -187,12 +187,12 @@ func consumerGroupsOfAnOlderKafka(t *testing.T, c *cluster.Cluster, with, withou
 	})
 	var listed []inspect.Group
 	harness.Eventually(t, group+" is in the list of consumer groups", func() (bool, string) {
-		_, err := g.ask(t, 0, &listed, "group", "list", "--type", "consumer")
+		_, err := g.tryJSON(t, 0, &listed, "group", "list", "--type", "consumer")
 		return err == nil && slices.ContainsFunc(listed, func(l inspect.Group) bool { return l.Group == group && *l.Type == "consumer" }), fmt.Sprintf("%v: %+v", err, listed)
 	})
 
 	var history inspect.Answer[*inspect.OffsetsHistory]
-	harness.Eventually(t, "the history is whole", func() (bool, string) {
+	harness.Eventually(t, "the history is complete", func() (bool, string) {
 		var err error
 		history, err = in.OffsetsLog(t.Context(), group, inspect.LogRange{})
 		return err == nil && history.Err() == nil && len(history.Warnings) == 0 && history.Data.Complete, fmt.Sprintf("%v: %+v", err, history)
@@ -200,7 +200,7 @@ func consumerGroupsOfAnOlderKafka(t *testing.T, c *cluster.Cluster, with, withou
 	kinds := map[inspect.LogKind]int{}
 	for _, e := range history.Data.Entries {
 		if e.Unreadable != nil {
-			t.Errorf("at %d: %s", e.Offset, *e.Unreadable)
+			t.Errorf("the entry at offset %d is unreadable: %s", e.Offset, *e.Unreadable)
 		}
 		kinds[e.Kind]++
 	}

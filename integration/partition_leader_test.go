@@ -22,8 +22,7 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// nextLeader is the rule, written out: the first of the replicas, in order, that
-// is in sync and alive.
+// nextLeader restates Kafka's rule: the first replica in order that is alive and in sync.
 func nextLeader(p inspect.Partition, dead int32) int32 {
 	for _, replica := range p.Replicas {
 		if replica != dead && slices.Contains(p.ISR, replica) {
@@ -33,15 +32,15 @@ func nextLeader(p inspect.Partition, dead int32) int32 {
 	return -1
 }
 
-// partitionLeaderIsReplaced kills a broker that leads, and brings it back.
+// partitionLeaderIsReplaced kills a partition leader and restarts it.
 func partitionLeaderIsReplaced(t *testing.T, c *cluster.Cluster) {
-	// The orders differ, so that "the next by number" or "any" would show.
+	// The replica orders differ, so that "the next broker ID" or "any replica" would fail.
 	const killed = 1
 	placement := [][]int32{{1, 2, 3}, {1, 3, 2}, {2, 1, 3}, {3, 1, 2}}
 	topic := newPlacedTopic(t, c, placement)
-	// With min.insync.replicas of 2, the loss of a replica of this one leaves it eligible.
+	// With min.insync.replicas=2, the killed replica of this topic stays eligible (ELR).
 	pair := newPlacedTopic(t, c, [][]int32{{2, killed}})
-	// Nobody but the broker that dies has this one.
+	// Only the killed broker has this topic.
 	alone := newPlacedTopic(t, c, [][]int32{{killed}})
 	client := harness.NewClient(t, c)
 	in := inspect.New(client)
@@ -56,25 +55,25 @@ func partitionLeaderIsReplaced(t *testing.T, c *cluster.Cluster) {
 	})
 	for i, p := range before {
 		if !slices.Equal(p.Replicas, placement[i]) || *p.Preferred != placement[i][0] || p.Offline || len(p.OfflineReplicas) > 0 {
-			t.Fatalf("partition %+v, placed on %v", p, placement[i])
+			t.Fatalf("got %+v, want an online partition on %v", p, placement[i])
 		}
 	}
 	leadersOf(t, in, pair, func(rows []inspect.Partition) bool {
 		p := rows[0]
 		return len(p.ISR) == 2 && !p.UnderReplicated && *p.MinISR == 2 && !*p.UnderMinISR && p.ELR != nil && len(p.ELR) == 0 && *p.Racks[0] == "rack-2"
 	})
-	ledBefore, err := kadm.NewClient(client).ListTopics(fresh(t), topic, pair, alone)
+	ledBefore, err := kadm.NewClient(client).ListTopics(uncached(t), topic, pair, alone)
 	if err != nil {
 		t.Fatal(err)
 	}
 	prediction := ctl.impactOf(t, killed)
 	watched := startWatch(t, c, inspect.Watched{Elections: true, Topics: []string{topic}, GroupNames: []string{group}})
-	watched.await(t, "there are partitions", func(e watch.Event) bool { return e.Snapshot != nil && len(e.Snapshot.Partitions) == len(placement) })
-	watched.await(t, "there is the group", func(e watch.Event) bool { return e.Snapshot != nil && len(e.Snapshot.Groups) == 1 })
-	revive := kill(t, c, killed)
+	watched.await(t, "the snapshot has the partitions", func(e watch.Event) bool { return e.Snapshot != nil && len(e.Snapshot.Partitions) == len(placement) })
+	watched.await(t, "the snapshot has the group", func(e watch.Event) bool { return e.Snapshot != nil && len(e.Snapshot.Groups) == 1 })
+	restart := kill(t, c, killed)
 	next := nextLeader(before[0], killed)
 	if e := watched.await(t, "another broker leads", leaderChangeOf(topic, 0, &next)); e.Leader.Cause != watch.CauseBrokerGone {
-		t.Errorf("%+v", e.Leader)
+		t.Errorf("got %+v, want the cause broker gone", e.Leader)
 	}
 	watched.await(t, "another broker coordinates", func(e watch.Event) bool {
 		return e.Coordinator != nil && e.Coordinator.Group == group && e.Coordinator.To != nil
@@ -87,14 +86,14 @@ func partitionLeaderIsReplaced(t *testing.T, c *cluster.Cluster) {
 		if want == killed {
 			want = nextLeader(before[i], killed)
 			if *p.LeaderEpoch <= epoch {
-				t.Errorf("partition %d: epoch %d after %d, though its leader changed", i, *p.LeaderEpoch, epoch)
+				t.Errorf("partition %d: got epoch %d after a leader change, want more than %d", i, *p.LeaderEpoch, epoch)
 			}
 		}
 		if *p.Leader != want || p.Offline {
-			t.Errorf("partition %d of replicas %v is led by %d, want %d", i, p.Replicas, *p.Leader, want)
+			t.Errorf("partition %d with replicas %v: got leader %d, want %d", i, p.Replicas, *p.Leader, want)
 		}
 		if *p.Preferred != placement[i][0] || !slices.Equal(p.OfflineReplicas, []int32{killed}) {
-			t.Errorf("partition %d: %+v", i, p)
+			t.Errorf("partition %d: got %+v, want the same preferred leader and the killed replica offline", i, p)
 		}
 	}
 
@@ -103,21 +102,21 @@ func partitionLeaderIsReplaced(t *testing.T, c *cluster.Cluster) {
 		return slices.Equal(p.ISR, []int32{2}) && slices.Equal(p.ELR, []int32{killed}) && p.UnderReplicated && *p.UnderMinISR &&
 			*p.Leader == 2 && p.Racks[1] == nil && *p.Racks[0] == "rack-2"
 	})
-	brokersAre(t, in, killed)
-	ledAfter := ctl.findsWhatIsNotWell(t, topic, pair, alone)
-	prediction.happened(t, c, ledBefore, ledAfter, group, killed)
+	awaitBrokersDown(t, in, killed)
+	ledAfter := ctl.checkFilters(t, topic, pair, alone)
+	prediction.check(t, c, ledBefore, ledAfter, group, killed)
 
-	revive()
-	brokersAre(t, in)
+	restart()
+	awaitBrokersDown(t, in)
 	back := leadersOf(t, in, topic, func(rows []inspect.Partition) bool {
 		return !slices.ContainsFunc(rows, func(p inspect.Partition) bool { return len(p.ISR) != 3 })
 	})
 	if *back[0].Leader != *after[0].Leader {
-		t.Errorf("the broker that came back leads partition 0 without an election: %+v", back[0])
+		t.Errorf("got %+v, want the restarted broker not to lead before an election", back[0])
 	}
 	var partitions kadm.TopicsSet
 	partitions.Add(topic, 0, 1, 2, 3)
-	harness.Eventually(t, "the preferred election is held", func() (bool, string) {
+	harness.Eventually(t, "the preferred election succeeds", func() (bool, string) {
 		results, err := kadm.NewClient(client).ElectLeaders(t.Context(), kadm.ElectPreferredReplica, partitions)
 		if err != nil {
 			return false, err.Error()
@@ -134,27 +133,27 @@ func partitionLeaderIsReplaced(t *testing.T, c *cluster.Cluster) {
 	})
 }
 
-// topicIsNotCreated asks a cluster that creates topics for whoever asks carelessly.
+// topicIsNotCreated inspects a missing topic on a cluster with auto.create.topics.enable.
 func topicIsNotCreated(t *testing.T, c *cluster.Cluster) {
 	missing := harness.UniqueName(t, "missing")
 	client := harness.NewClient(t, c)
 	for range 3 {
 		answer, err := inspect.New(client).Partitions(t.Context(), missing)
 		if err != nil || len(answer.Data) > 0 || len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeTopicNotFound {
-			t.Fatalf("%v: %+v", err, answer)
+			t.Fatalf("got %v, %+v; want topic not found", err, answer)
 		}
 	}
 	topics, err := kadm.NewClient(client).ListTopics(t.Context())
 	if err != nil || topics.Has(missing) {
-		t.Errorf("%v: the topics are %v", err, topics.Names())
+		t.Errorf("got error %v and topics %v, want the topic not to be created", err, topics.Names())
 	}
 }
 
-// leadersOf waits until the partitions of a topic are as wanted.
+// leadersOf waits until the partitions of a topic satisfy wanted.
 func leadersOf(t *testing.T, in *inspect.Inspector, topic string, wanted func([]inspect.Partition) bool) []inspect.Partition {
 	t.Helper()
 	var rows []inspect.Partition
-	harness.Eventually(t, "the leaders of "+topic+" are as wanted", func() (bool, string) {
+	harness.Eventually(t, "the leaders of "+topic+" are as expected", func() (bool, string) {
 		answer, err := in.Partitions(t.Context(), topic)
 		if err != nil || answer.Err() != nil {
 			return false, fmt.Sprint(err, answer.Err())
@@ -169,8 +168,7 @@ func leadersOf(t *testing.T, in *inspect.Inspector, topic string, wanted func([]
 	return rows
 }
 
-// leadersOfAll waits until each of the brokers, all of which run, tells that the partitions
-// of a topic are as wanted.
+// leadersOfAll is leadersOf for every broker's own metadata. All brokers must be running.
 func leadersOfAll(t *testing.T, c *cluster.Cluster, topic string, wanted func([]inspect.Partition) bool) (rows []inspect.Partition) {
 	t.Helper()
 	for _, id := range c.NodeIDs() {
@@ -179,10 +177,11 @@ func leadersOfAll(t *testing.T, c *cluster.Cluster, topic string, wanted func([]
 	return rows
 }
 
-// onlyNode has a client ask that node, whatever others it hears of.
+// onlyNode returns options that send all requests to one node.
 func onlyNode(c *cluster.Cluster, id int32) []kgo.Opt {
 	address, dialer := c.Address(id), net.Dialer{Timeout: 2 * time.Second}
-	// From version 5 on the client names the node that it expects, and any other refuses it (KIP-1242).
+	// From ApiVersions v5 the client names the node that it expects, and other nodes reject it
+	// (KIP-1242).
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(int16(kmsg.ApiVersions), 4)
 	return []kgo.Opt{kgo.MaxVersions(versions), kgo.Dialer(func(ctx context.Context, network, _ string) (net.Conn, error) {
@@ -190,9 +189,8 @@ func onlyNode(c *cluster.Cluster, id int32) []kgo.Opt {
 	})}
 }
 
-// brokersAre waits until the view of all brokers shows which are down: one that is asked
-// may hear of it late.
-func brokersAre(t *testing.T, in *inspect.Inspector, down ...int32) {
+// awaitBrokersDown waits until exactly the given brokers are shown as down.
+func awaitBrokersDown(t *testing.T, in *inspect.Inspector, down ...int32) {
 	t.Helper()
 	harness.Eventually(t, fmt.Sprintf("the brokers %v are down", down), func() (bool, string) {
 		answer, err := in.Brokers(t.Context())
@@ -223,7 +221,7 @@ func partitionOf(t *testing.T, in *inspect.Inspector, topic string, partition in
 	return rows[partition]
 }
 
-// newPlacedTopic creates a topic whose replicas are where the test wants them.
+// newPlacedTopic creates a topic with the given replica assignment.
 func newPlacedTopic(t *testing.T, c *cluster.Cluster, placement [][]int32) string {
 	t.Helper()
 	name := harness.UniqueName(t, "topic")

@@ -29,17 +29,17 @@ func (g groupctl) plan(t *testing.T, group string, args ...string) planned {
 	var p planned
 	a := g.run(t, 0, &p, append([]string{"plan", group}, args...)...)
 	if a.Schema != "groupctl/v1/plan" || p.ID != group {
-		t.Fatalf("%+v", a)
+		t.Fatalf("got %+v, want the plan schema for this group", a)
 	}
 	for assignor, o := range p.Results {
 		if err := assign.Validate(p.Problem.Group, assign.Plan{Assignment: o.Assignment}); err != nil {
-			t.Errorf("%s: %v", assignor, err)
+			t.Errorf("%s: invalid assignment: %v", assignor, err)
 		}
 	}
 	return p
 }
 
-func TestPlanForetellsWhatAClassicGroupDoes(t *testing.T) {
+func TestPlanPredictsAClassicRebalance(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	g := buildGroupctl(t, c)
@@ -55,23 +55,23 @@ func TestPlanForetellsWhatAClassicGroupDoes(t *testing.T) {
 	drawing := filepath.Join(t.TempDir(), "plan.svg")
 	p := g.plan(t, group, "--add-members", "1", "--settle", "--svg", drawing)
 	if !p.Before.Equal(before) {
-		t.Errorf("plan takes %v to be owned, and the brokers report %v", p.Before, before)
+		t.Errorf("got the current assignment %v, want the brokers' %v", p.Before, before)
 	}
 	if svg, err := os.ReadFile(drawing); err != nil || !bytes.HasPrefix(svg, []byte("<svg ")) {
-		t.Errorf("the drawing: %v, %.40s", err, svg)
+		t.Errorf("got error %v and %.40s, want an SVG", err, svg)
 	}
 	for _, m := range p.Problem.Group.Members {
 		if m.ID != "new-1" && (m.Capacity != 2 || m.Labels["tier"] != "gold" || m.Rack != "here" || m.Generation < 1) {
-			t.Errorf("what the member tells of itself is lost: %+v", m)
+			t.Errorf("got %+v, want the member's traits, rack and generation", m)
 		}
 	}
 	for partition, racks := range p.Problem.Group.Topics[0].Racks {
 		if len(racks) != 3 || racks[0] == "" || racks[0] == racks[1] {
-			t.Errorf("partition %d has its replicas in the racks %q, want three", partition, racks)
+			t.Errorf("partition %d: got the racks %q, want three different racks", partition, racks)
 		}
 	}
 
-	foretold := p.Results["balanced"]
+	forecast := p.Results["balanced"]
 	third := startConsumer(t, c, group, topic, func(cfg *member.Config) { cfg.Traits = member.Traits{} })
 	after := harness.WaitStable(t, c, group, topic, 3, 7)
 	moved := 0
@@ -80,27 +80,27 @@ func TestPlanForetellsWhatAClassicGroupDoes(t *testing.T) {
 			moved++
 		}
 	}
-	if moved != foretold.Stats.MovedPartitions {
-		t.Errorf("%d partitions moved, and %d were foretold", moved, foretold.Stats.MovedPartitions)
+	if moved != forecast.Stats.MovedPartitions {
+		t.Errorf("%d partitions moved, want the predicted %d", moved, forecast.Stats.MovedPartitions)
 	}
-	if got, want := after.Count(third.id()), foretold.Assignment.Count("new-1"); got != want {
-		t.Errorf("the new member got %d partitions, and %d were foretold", got, want)
+	if got, want := after.Count(third.id()), forecast.Assignment.Count("new-1"); got != want {
+		t.Errorf("the new member got %d partitions, want the predicted %d", got, want)
 	}
-	if foretold.Rounds != 2 || !foretold.Settled.Equal(foretold.Assignment) {
-		t.Errorf("%d rounds, settled on %v", foretold.Rounds, foretold.Settled)
+	if forecast.Rounds != 2 || !forecast.Settled.Equal(forecast.Assignment) {
+		t.Errorf("got %d rebalances and the final assignment %v, want 2 and the target", forecast.Rounds, forecast.Settled)
 	}
 
-	// On paper the first one leaves again; what it has is free to go anywhere.
+	// A dry run removes the first member, whose partitions may go anywhere.
 	p = g.plan(t, group, "--remove", first.id(), "--assignor", "balanced", "--assignor", "sticky", "--assignor", "range")
 	if len(p.Results) != 3 || len(p.Problem.Group.Members) != 2 || p.Results["sticky"].Stats.MovedPartitions != 0 {
-		t.Errorf("%+v", p.Results)
+		t.Errorf("got %+v, want 3 results for 2 members, and no moves with sticky", p.Results)
 	}
 	if n := len(harness.WaitStable(t, c, group, topic, 3, 7)); n != 3 {
-		t.Errorf("planning touched the group, which has %d members", n)
+		t.Errorf("got %d members after the dry run, want 3", n)
 	}
 }
 
-func TestPlanShowsWhatAConsumerGroupWouldGetByAnotherPlan(t *testing.T) {
+func TestPlanComparesAssignorsForAKIP848Group(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	c := cluster.Shared(t)
@@ -134,15 +134,15 @@ func TestPlanShowsWhatAConsumerGroupWouldGetByAnotherPlan(t *testing.T) {
 
 	p := g.plan(t, group, "--weights", "lag", "--tolerance", "0", "--assignor", "balanced", "--assignor", "keep")
 	if got := fmt.Sprint(p.Problem.Group.Topics[0].Weights); got != "[10 10 10 10 10 100]" {
-		t.Errorf("the lag is %s", got)
+		t.Errorf("got the lag %s, want [10 10 10 10 10 100]", got)
 	}
 	for _, m := range p.Problem.Group.Members {
 		if m.Rack != "here" || p.Before.Count(m.ID) != 3 {
-			t.Errorf("%+v owns %v", m, p.Before[m.ID])
+			t.Errorf("%+v owns %v, want its rack and 3 partitions", m, p.Before[m.ID])
 		}
 	}
 	keep, balanced := p.Results["keep"].Stats, p.Results["balanced"].Stats
 	if keep.MovedPartitions != 0 || keep.MaxLoad != 120 || balanced.MaxLoad != 100 || balanced.MovedPartitions != 2 {
-		t.Errorf("keep %+v, balanced %+v", keep, balanced)
+		t.Errorf("got keep %+v and balanced %+v, want 0 moves with max load 120, and 2 moves with 100", keep, balanced)
 	}
 }

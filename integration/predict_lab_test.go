@@ -23,21 +23,21 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// electionLab is a cluster of five nodes with 200 partitions of all kinds and 500
-// groups, on which predictions are tried.
+// An electionLab is a cluster for testing predictions: five nodes, 200 partitions of all kinds, and
+// 500 groups.
 type electionLab struct {
 	t      *testing.T
 	c      *cluster.Cluster
 	client *kgo.Client
 	in     *inspect.Inspector
-	of     map[int32]*inspect.Inspector // who asks that node only
+	of     map[int32]*inspect.Inspector // each queries only that node
 	topics []string
 	groups []string
 	ctl    groupctl
 	elr    bool           // whether the cluster has eligible leader replicas
-	down   map[int32]bool // the value is whether it stopped cleanly
+	down   map[int32]bool // true after a clean shutdown
 
-	candidates []int32 // who may be the controller by the last prediction
+	candidates []int32 // the possible controllers of the last prediction
 
 	decided  map[predict.Rule]int
 	compared int // partitions
@@ -54,10 +54,10 @@ func newElectionLab(t *testing.T, options ...cluster.Option) *electionLab {
 	t.Helper()
 	began := time.Now()
 	c := cluster.Start(t, append(options, cluster.WithNodes(labNodes),
-		// The controller would move leaders back by itself, every 5 minutes.
+		// Otherwise the controller moves leaders back every 5 minutes.
 		cluster.WithProperty("auto.leader.rebalance.enable", "false"),
-		// A container that is gone answers no attempt to connect. Brokers that ask a dead
-		// controller would wait for it for 10 s and more.
+		// A removed container does not refuse connections, so brokers would wait 10 s or more for a
+		// dead controller.
 		cluster.WithProperty("socket.connection.setup.timeout.ms", "2000"),
 		cluster.WithProperty("socket.connection.setup.timeout.max.ms", "2000"))...)
 	l := &electionLab{t: t, c: c, down: map[int32]bool{}, decided: map[predict.Rule]int{}}
@@ -82,17 +82,16 @@ func newElectionLab(t *testing.T, options ...cluster.Option) *electionLab {
 		l.groups = append(l.groups, fmt.Sprintf("group-%d", i))
 	}
 	l.commitFor(l.groups)
-	// A follower learns with one record that the one before is committed, and a
-	// coordinator below min.insync.replicas shows only what is: a group that was made by
-	// the very last record of its partition would be missing for as long.
+	// A follower learns that a record is committed only with the next record, and a coordinator
+	// below min.insync.replicas shows only committed state. Without this, a group created by the
+	// last record of its partition would be missing.
 	l.commitFor(oneOfEachPartition(l.groups))
 	t.Logf("%.1f s to start the cluster, %.1f s to build groupctl, %.1f s to create the topics, %.1f s for the groups",
 		started.Sub(began).Seconds(), built.Sub(started).Seconds(), created.Sub(built).Seconds(), time.Since(created).Seconds())
 	return l
 }
 
-// placedTopic is a topic with replicas placed so that each broker leads, in orders that
-// differ.
+// A placedTopic spreads its leaders over all brokers, with varying replica orders.
 type placedTopic struct {
 	partitions, replicas, minISR int
 	unclean                      bool
@@ -108,7 +107,7 @@ func (p placedTopic) request() kmsg.CreateTopicsRequestTopic {
 	for i := range p.partitions {
 		place := kmsg.NewCreateTopicsRequestTopicReplicaAssignment()
 		place.Partition = int32(i)
-		stride := 1 + (i/labNodes)%(labNodes-1) // 1 to 4, all of which go around 5
+		stride := 1 + (i/labNodes)%(labNodes-1) // 1 to 4, all coprime to 5
 		for r := range p.replicas {
 			place.Replicas = append(place.Replicas, int32(1+(i+r*stride)%labNodes))
 		}
@@ -122,8 +121,8 @@ func (p placedTopic) request() kmsg.CreateTopicsRequestTopic {
 	return topic
 }
 
-// createTopics creates topics of 200 partitions in all, with records: a replica that comes
-// back has something to catch up with.
+// createTopics creates 200 partitions in total, with records, so that a restarted replica has to
+// catch up.
 func (l *electionLab) createTopics(topics []placedTopic) {
 	l.t.Helper()
 	l.topics = []string{predict.OffsetsTopic}
@@ -138,7 +137,7 @@ func (l *electionLab) createTopics(topics []placedTopic) {
 		}
 	}
 	if len(records) != 20*200 {
-		l.t.Fatalf("%d records", len(records))
+		l.t.Fatalf("got %d records, want 4000", len(records))
 	}
 	ctx, cancel := context.WithTimeout(l.t.Context(), harness.Patience)
 	defer cancel()
@@ -158,8 +157,8 @@ func (l *electionLab) createTopics(topics []placedTopic) {
 	}
 }
 
-// placeFirst gives partition 0 of a topic fewer replicas than the other partitions have:
-// the controller goes by those of partition 0 for all of them.
+// placeFirst gives partition 0 fewer replicas than the others, because the controller applies its
+// replica count to the whole topic.
 func (l *electionLab) placeFirst(topic string, replicas ...int32) {
 	l.t.Helper()
 	var move kadm.AlterPartitionAssignmentsReq
@@ -174,7 +173,7 @@ func (l *electionLab) placeFirst(topic string, replicas ...int32) {
 	})
 }
 
-// oneOfEachPartition picks a group for each partition of __consumer_offsets that has any.
+// oneOfEachPartition picks one group for each partition of __consumer_offsets that has any.
 func oneOfEachPartition(groups []string) []string {
 	picked := map[int32]string{}
 	for _, group := range groups {
@@ -183,7 +182,7 @@ func oneOfEachPartition(groups []string) []string {
 	return slices.Sorted(maps.Values(picked))
 }
 
-// commitFor commits an offset for each of the groups, which makes it one.
+// commitFor creates the groups by committing an offset for each.
 func (l *electionLab) commitFor(groups []string) {
 	l.t.Helper()
 	admin := kadm.NewClient(l.client)

@@ -18,11 +18,11 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// everyVariable has TestPredictionsComeTrue go through all brokers and all pairs, as
-// `make predict` does.
+// everyVariable makes TestPredictionsComeTrue cover every broker and every pair, for `make
+// predict`.
 const everyVariable = "GROUPKIT_PREDICT_EVERY"
 
-// sequence is what happens to one cluster, and the rules that have to decide something.
+// A sequence is a list of fault scripts for one cluster, and the rules that they must exercise.
 type sequence struct {
 	name    string
 	scripts []string
@@ -45,7 +45,8 @@ func sequences() []sequence {
 	for broker := 1; broker <= labNodes; broker++ {
 		single.scripts = append(single.scripts, fmt.Sprintf("crash %[1]d; return %[1]d; preferred; stop %[1]d; return %[1]d; preferred", broker))
 	}
-	// A broker that stops hands over before its controller goes, and with it the majority.
+	// A clean shutdown moves leadership before the node's controller stops and the majority is
+	// lost.
 	single.scripts = append(single.scripts, "stop 1; stop 2; stop 3")
 	all = append(all, single, sequence{
 		name:    "without ELR",
@@ -70,8 +71,8 @@ func sequences() []sequence {
 	return all
 }
 
-// TestPredictionsComeTrue predicts, does it to a cluster of five nodes, and compares
-// every partition and every coordinator, step after step.
+// TestPredictionsComeTrue predicts each step, applies it to a cluster of five nodes, and compares
+// every partition and coordinator.
 func TestPredictionsComeTrue(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
@@ -88,18 +89,17 @@ func TestPredictionsComeTrue(t *testing.T) {
 	}
 }
 
-// play does step after step: "crash 1,2; return 1; preferred". Before each, it predicts
-// from what the cluster tells; it also predicts the end from the beginning, as far as
-// the steps leave no doubt.
+// play runs a script such as "crash 1,2; return 1; preferred". It predicts each step from the
+// current state. If no step is ambiguous, it also predicts the final state from the initial state.
 func (l *electionLab) play(script string) {
 	l.t.Helper()
 	start := l.state()
 	var all []predict.Step
-	doubt := false
+	ambiguous := false
 	for line := range strings.SplitSeq(script, ";") {
 		step, nodes, do := l.parse(strings.TrimSpace(line))
 		all = append(all, step)
-		asked := time.Now()
+		requested := time.Now()
 		before := l.state()
 		read := time.Now()
 		outcome, err := predict.Run(before, step)
@@ -111,24 +111,24 @@ func (l *electionLab) play(script string) {
 		do()
 		took := l.await(strings.TrimSpace(line), before, outcome, len(nodes) > 1)
 		l.count(outcome)
-		doubt = doubt || len(nodes) > 1
+		ambiguous = ambiguous || len(nodes) > 1
 		l.candidates = outcome.Controller.Candidates
 		quorum := outcome.Controller.Quorum
 		l.t.Logf("%-12s %3d leaders and %3d coordinators change, %3d partitions offline, %3d below min ISR; quorum %d of %d; as predicted after %.1f s (%.1f s in all); read in %.1f s, by groupctl in %.1f s",
 			strings.TrimSpace(line), len(outcome.Partitions), len(outcome.Coordinators), len(outcome.Offline), len(outcome.UnderMinISR),
-			len(quorum.Up), len(quorum.Voters), took.Seconds(), time.Since(began).Seconds(), read.Sub(asked).Seconds(), began.Sub(read).Seconds())
+			len(quorum.Up), len(quorum.Voters), took.Seconds(), time.Since(began).Seconds(), read.Sub(requested).Seconds(), began.Sub(read).Seconds())
 	}
-	if !doubt {
+	if !ambiguous {
 		outcome, err := predict.Run(start, all...)
 		if err != nil {
 			l.t.Fatal(err)
 		}
-		l.await("the whole of: "+script, start, outcome, false)
+		l.await("the whole script "+script, start, outcome, false)
 	}
 }
 
-// commandAgrees asks groupctl for the same prediction, where it is about brokers that
-// go down. (For those that come back, only the test knows whether they stopped cleanly.)
+// commandAgrees checks that groupctl makes the same prediction for brokers that go down. For
+// returning brokers, only the test knows whether they shut down cleanly.
 func (l *electionLab) commandAgrees(line string, o predict.Outcome) {
 	l.t.Helper()
 	verb, nodes, _ := strings.Cut(line, " ")
@@ -140,38 +140,38 @@ func (l *electionLab) commandAgrees(line string, o predict.Outcome) {
 	default:
 		return
 	}
-	// A node that is slow to fetch is taken for down meanwhile.
-	printsTheSame := func(args []string, ask func() (predict.Outcome, error)) {
+	// Poll, because a node that fetches slowly briefly counts as down.
+	printsTheSame := func(args []string, query func() (predict.Outcome, error)) {
 		l.t.Helper()
 		harness.Eventually(l.t, fmt.Sprintf("groupctl %v prints what was predicted", args), func() (bool, string) {
-			printed, err := ask()
-			printed.After, printed.Elections, printed.Idle = o.After, o.Elections, o.Idle // which are not printed
+			printed, err := query()
+			printed.After, printed.Elections, printed.Idle = o.After, o.Elections, o.Idle // these are not printed
 			return err == nil && reflect.DeepEqual(printed, o), fmt.Sprintf("%v: %+v, predicted %+v", err, printed, o)
 		})
 	}
 	printsTheSame(args, func() (predict.Outcome, error) {
 		var printed predict.Outcome
-		_, err := l.ctl.ask(l.t, 0, &printed, args...)
+		_, err := l.ctl.tryJSON(l.t, 0, &printed, args...)
 		return printed, err
 	})
 	if len(strings.Split(nodes, ",")) > 1 {
 		return
 	}
-	// One node that goes and comes back is a rolling restart of one round.
+	// One node that stops and returns is a rolling restart of one round.
 	args = append(args, "--rolling")
 	printsTheSame(args, func() (predict.Outcome, error) {
 		var rolling predict.Rolling
-		if _, err := l.ctl.ask(l.t, 0, &rolling, args...); err != nil {
+		if _, err := l.ctl.tryJSON(l.t, 0, &rolling, args...); err != nil {
 			return predict.Outcome{}, err
 		}
 		if len(rolling.Rounds) != 1 {
-			l.t.Fatalf("groupctl %v prints %d rounds", args, len(rolling.Rounds))
+			l.t.Fatalf("groupctl %v: got %d rounds, want 1", args, len(rolling.Rounds))
 		}
 		return rolling.Rounds[0].Outcome, nil
 	})
 }
 
-// parse reads one step of a script: what the model is told, and what is done.
+// parse converts one step of a script into the model's step and the action on the cluster.
 func (l *electionLab) parse(line string) (predict.Step, []int32, func()) {
 	l.t.Helper()
 	verb, rest, _ := strings.Cut(line, " ")
@@ -202,7 +202,7 @@ func (l *electionLab) parse(line string) (predict.Step, []int32, func()) {
 	return predict.Step{}, nil, nil
 }
 
-// each does something to several nodes at once.
+// each applies an action to several nodes concurrently.
 func (l *electionLab) each(nodes []int32, do func(context.Context, int32) error) {
 	l.t.Helper()
 	ctx, cancel := context.WithTimeout(l.t.Context(), harness.Patience)
@@ -226,18 +226,17 @@ func (l *electionLab) note(nodes []int32, clean bool) {
 	}
 }
 
-// state reads the cluster as Predict does, and adds what only the test knows: who
-// stopped cleanly.
+// state reads the cluster as Predict does, and adds which nodes shut down cleanly.
 func (l *electionLab) state() predict.Cluster {
 	l.t.Helper()
 	var c predict.Cluster
 	began, waitedFor := time.Now(), ""
 	defer func() {
 		if took := time.Since(began); took > 3*time.Second {
-			l.t.Logf("all was told after %.1f s; last missing: %s", took.Seconds(), waitedFor)
+			l.t.Logf("the state was complete after %.1f s; last missing: %s", took.Seconds(), waitedFor)
 		}
 	}()
-	harness.Eventually(l.t, "all on which elections depend is told", func() (_ bool, missing string) {
+	harness.Eventually(l.t, "the election state is complete", func() (_ bool, missing string) {
 		defer func() {
 			if missing != "" {
 				waitedFor = missing
@@ -273,9 +272,9 @@ func (l *electionLab) state() predict.Cluster {
 	return c
 }
 
-// await waits until every broker that is up tells of all partitions and coordinators as
-// predicted. Where several nodes went or came at once, their order is left open: a leader
-// may be one of the alternatives, and ELR and last known leader are not compared.
+// await waits until every live broker reports the predicted partitions and coordinators. If several
+// nodes changed at once, their order is unknown: a leader may be any of the alternatives, and the
+// ELR and last known leader are not compared.
 func (l *electionLab) await(what string, before predict.Cluster, o predict.Outcome, atOnce bool) time.Duration {
 	l.t.Helper()
 	began := time.Now()
@@ -290,8 +289,8 @@ func (l *electionLab) await(what string, before predict.Cluster, o predict.Outco
 	coordinators := coordinatorsOf(before, o)
 	lost := !*o.Controller.Quorum.Kept
 	if lost {
-		// What does not happen takes time to be seen: longer than a session of 5 s, and
-		// an election among those who are left, which takes 3 s to begin.
+		// To see that nothing happens, wait longer than the 5 s broker session plus the 3 s until
+		// the remaining voters start an election.
 		select {
 		case <-time.After(9 * time.Second):
 		case <-l.t.Context().Done():
@@ -309,11 +308,11 @@ func (l *electionLab) await(what string, before predict.Cluster, o predict.Outco
 				return false, fmt.Sprint(err, answer.Err())
 			}
 			if differ := differences(answer.Data, wanted, alternatives, atOnce); len(differ) > 0 {
-				return false, fmt.Sprintf("node %d tells of %d partitions otherwise:\n%s", id, len(differ), strings.Join(differ[:min(len(differ), 12)], "\n"))
+				return false, fmt.Sprintf("node %d reports %d partitions differently:\n%s", id, len(differ), strings.Join(differ[:min(len(differ), 12)], "\n"))
 			}
 		}
 		if lost {
-			return true, "" // nobody coordinates those whose broker is down
+			return true, "" // groups on a dead broker have no coordinator
 		}
 		return l.coordinatorsAre(ctx, coordinators)
 	})
@@ -325,11 +324,11 @@ func (l *electionLab) await(what string, before predict.Cluster, o predict.Outco
 	return time.Since(began)
 }
 
-// differences are the partitions that are not as wanted.
+// differences describes the partitions that do not match the prediction.
 func differences(rows []inspect.Partition, wanted map[predict.TopicPartition]predict.Partition, alternatives map[predict.TopicPartition][]int32, atOnce bool) []string {
 	var differ []string
 	if len(rows) != len(wanted) {
-		differ = append(differ, fmt.Sprintf("%d partitions and not %d", len(rows), len(wanted)))
+		differ = append(differ, fmt.Sprintf("got %d partitions, want %d", len(rows), len(wanted)))
 	}
 	for _, p := range rows {
 		tp := predict.TopicPartition{Topic: p.Topic, Partition: p.Partition}
@@ -353,8 +352,8 @@ func differences(rows []inspect.Partition, wanted map[predict.TopicPartition]pre
 	return differ
 }
 
-// coordinatorsOf is who coordinates each group by the outcome, the likeliest first;
-// NoLeader for nobody.
+// coordinatorsOf returns the possible coordinators of each group, the most likely first, or
+// NoLeader.
 func coordinatorsOf(before predict.Cluster, o predict.Outcome) map[string][]int32 {
 	leads := map[int32]int32{}
 	for _, p := range before.Partitions {
@@ -376,7 +375,7 @@ func coordinatorsOf(before predict.Cluster, o predict.Outcome) map[string][]int3
 	return coordinators
 }
 
-// coordinatorsAre compares what the brokers answer to FindCoordinator.
+// coordinatorsAre compares the prediction with FindCoordinator.
 func (l *electionLab) coordinatorsAre(ctx context.Context, predicted map[string][]int32) (bool, string) {
 	answer, err := l.in.Coordinators(ctx, l.groups...)
 	if err != nil || len(answer.Data) != labGroups || len(predicted) != labGroups {
@@ -404,14 +403,14 @@ func (l *electionLab) count(o predict.Outcome) {
 	}
 }
 
-// report prints what the rules decided, and fails for one that decided nothing.
+// report logs how often each rule applied, and fails if a needed rule never did.
 func (l *electionLab) report(needed []predict.Rule) {
 	l.t.Helper()
 	for _, rule := range predict.Rules() {
 		l.t.Logf("%-18s decided %4d partitions", rule, l.decided[rule])
 		if slices.Contains(needed, rule) && l.decided[rule] == 0 {
-			l.t.Errorf("the rule %s decided nothing", rule)
+			l.t.Errorf("the rule %s never applied, want at least once", rule)
 		}
 	}
-	l.t.Logf("%d times all partitions were compared: %d partitions and %d coordinators, each as predicted", l.steps, l.compared, l.located)
+	l.t.Logf("%d comparisons of all partitions: %d partitions and %d coordinators matched the prediction", l.steps, l.compared, l.located)
 }

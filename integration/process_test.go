@@ -22,14 +22,14 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// processVariable holds the configuration of a consumer process as JSON; where it is
-// set, the test binary is one.
+// processVariable holds a processConfig as JSON. If it is set, the test binary runs as a consumer
+// process.
 const processVariable = "GROUPKIT_TEST_PROCESS"
 
 type processConfig struct {
 	Seeds        []string
 	Group, Topic string
-	To           string `json:",omitempty"` // where transactions copy the topic to; consume only where it is empty
+	To           string `json:",omitempty"` // the topic to copy to in transactions; empty to only consume
 }
 
 // A report is one line that a consumer process writes.
@@ -37,11 +37,11 @@ type report struct {
 	Event   member.EventKind `json:",omitempty"`
 	Member  string           `json:",omitempty"`
 	Lead    string           `json:",omitempty"` // "begin" or "end" of the hook
-	Handled []string         `json:",omitempty"` // values of records
+	Handled []string         `json:",omitempty"` // record values
 }
 
-// runProcess is the main function of a consumer process. It ends with its standard
-// input, so that it cannot outlive the test.
+// runProcess is the main function of a consumer process. It returns when its standard input closes,
+// so that it cannot outlive the test.
 func runProcess() {
 	var cfg processConfig
 	if err := json.Unmarshal([]byte(os.Getenv(processVariable)), &cfg); err != nil {
@@ -49,11 +49,11 @@ func runProcess() {
 	}
 	var mu sync.Mutex
 	out := json.NewEncoder(os.Stdout)
-	tell := func(r report) {
+	send := func(r report) {
 		mu.Lock()
 		defer mu.Unlock()
 		if out.Encode(r) != nil {
-			os.Exit(1) // the test is gone
+			os.Exit(1) // the test exited
 		}
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -62,7 +62,7 @@ func runProcess() {
 		_, _ = io.Copy(io.Discard, os.Stdin)
 	}()
 	if cfg.To != "" {
-		if err := copyInTransactions(ctx, cfg, tell); err != nil {
+		if err := copyInTransactions(ctx, cfg, send); err != nil {
 			panic(err)
 		}
 		return
@@ -71,11 +71,11 @@ func runProcess() {
 		Group: cfg.Group, Topics: []string{cfg.Topic},
 		HooksConfig: member.HooksConfig{
 			Protocols: []member.Protocol{{Assignor: assign.Balanced{}}},
-			OnEvent:   func(e member.Event) { tell(report{Event: e.Kind, Member: e.Member}) },
+			OnEvent:   func(e member.Event) { send(report{Event: e.Kind, Member: e.Member}) },
 			Lead: func(ctx context.Context, term member.Term) error {
-				tell(report{Lead: "begin", Member: term.Member})
+				send(report{Lead: "begin", Member: term.Member})
 				<-ctx.Done()
-				tell(report{Lead: "end", Member: term.Member})
+				send(report{Lead: "end", Member: term.Member})
 				return nil
 			},
 		},
@@ -93,7 +93,7 @@ func runProcess() {
 		for _, r := range records {
 			values = append(values, string(r.Value))
 		}
-		tell(report{Handled: values})
+		send(report{Handled: values})
 		return nil
 	}); err != nil {
 		panic(err)
@@ -101,11 +101,11 @@ func runProcess() {
 	_ = m.Close(context.Background())
 }
 
-// process is a consumer in a process of its own.
+// A process is a consumer in a child process.
 type process struct {
 	command *exec.Cmd
 	stdin   io.WriteCloser
-	exited  chan struct{} // closed when the process ended and all it said was read
+	exited  chan struct{} // closed when the process has exited and its output is read
 
 	mu       sync.Mutex
 	member   string
@@ -151,9 +151,9 @@ func startProcessOf(t *testing.T, config processConfig) *process {
 		for lines.Scan() {
 			var r report
 			if err := json.Unmarshal(lines.Bytes(), &r); err != nil {
-				continue // a line that the kill cut short
+				continue // truncated by the kill
 			}
-			p.take(r)
+			p.record(r)
 		}
 		_ = p.command.Wait()
 	}()
@@ -162,18 +162,18 @@ func startProcessOf(t *testing.T, config processConfig) *process {
 		select {
 		case <-p.exited:
 		case <-time.After(harness.Patience):
-			t.Errorf("process %d does not end; it is killed", p.command.Process.Pid)
+			t.Errorf("process %d did not exit; killing it", p.command.Process.Pid)
 			_ = p.command.Process.Kill()
 			<-p.exited
 		}
 		if t.Failed() && stderr.Len() > 0 {
-			t.Logf("process %d said: %s", p.command.Process.Pid, stderr.String())
+			t.Logf("stderr of process %d: %s", p.command.Process.Pid, stderr.String())
 		}
 	})
 	return p
 }
 
-func (p *process) take(r report) {
+func (p *process) record(r report) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if r.Member != "" {
@@ -200,7 +200,7 @@ func (p *process) isLeading() bool {
 	return p.leading
 }
 
-// kill sends SIGKILL and waits for the end of the process.
+// kill sends SIGKILL and waits for the process to exit.
 func (p *process) kill(t *testing.T) {
 	t.Helper()
 	if err := p.command.Process.Signal(syscall.SIGKILL); err != nil {
@@ -227,19 +227,19 @@ func TestWhenTheLeaderProcessIsKilledAnotherLeadsAndNoRecordIsLost(t *testing.T)
 	dead := leader.member
 	leader.mu.Unlock()
 
-	// Records keep coming before, during and after the change.
+	// Records arrive before, during and after the failover.
 	producer := harness.NewClient(t, c, kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 	ctx, stop := context.WithCancel(t.Context())
 	total, produced := 0, make(chan struct{})
 	go func() {
 		defer close(produced)
 		for ctx.Err() == nil {
-			// The record in progress is written to its end, also when ctx has ended.
+			// Finish the record in flight even if ctx is canceled.
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), harness.Patience)
 			err := producer.ProduceSync(ctx, kgo.StringRecord(fmt.Sprint(total))).FirstErr()
 			cancel()
 			if err != nil {
-				t.Errorf("record %d could not be written: %v", total, err)
+				t.Errorf("producing record %d: %v", total, err)
 				return
 			}
 			total++
@@ -261,7 +261,7 @@ func TestWhenTheLeaderProcessIsKilledAnotherLeadsAndNoRecordIsLost(t *testing.T)
 	next := onlyLeader(t, rest)
 	after := harness.WaitStable(t, c, group, topic, 2, partitions)
 	if _, there := after[dead]; there || before.Count(dead) == 0 {
-		t.Errorf("the dead leader %s had %d partitions before, and after is %v", dead, before.Count(dead), after)
+		t.Errorf("the killed leader %s had %d partitions, and the assignment is now %v; want some before, and the leader gone", dead, before.Count(dead), after)
 	}
 
 	stop()
@@ -278,7 +278,7 @@ func TestWhenTheLeaderProcessIsKilledAnotherLeadsAndNoRecordIsLost(t *testing.T)
 	next.mu.Lock()
 	defer next.mu.Unlock()
 	if next.terms != 1+next.resigned {
-		t.Errorf("the hook of the new leader began %d times, want once in a term; %d terms are over", next.terms, next.resigned)
+		t.Errorf("the new leader's Lead started %d times with %d finished terms, want once per term", next.terms, next.resigned)
 	}
 }
 

@@ -22,14 +22,13 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// TestTheDynamicQuorumOfAnOlderKafka looks at Kafka 3.9.2, the first in which voters can
-// be changed, and the last that knows ZooKeeper.
+// Kafka 3.9 is the first version with a dynamic quorum, and the last with ZooKeeper.
 func TestTheDynamicQuorumOfAnOlderKafka(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	const withConsumerGroups, without = 2, 3
 	c := cluster.Start(t, cluster.WithVersion("3.9.2"), cluster.WithDynamicQuorum(),
-		// As while brokers are told of KIP-848 one after the other.
+		// As during a rolling change that enables KIP-848.
 		cluster.WithNodeProperty(withConsumerGroups, "group.coordinator.rebalance.protocols", "classic,consumer"))
 	topic := newPlacedTopic(t, c, [][]int32{{1, 2, 3}})
 	in := inspect.New(harness.NewClient(t, c))
@@ -41,13 +40,13 @@ func TestTheDynamicQuorumOfAnOlderKafka(t *testing.T) {
 	sameReplication(t, c, in)
 	partitions, err := in.Partitions(t.Context(), topic)
 	if err != nil || partitions.Err() != nil || len(partitions.Warnings) > 0 || partitions.Data[0].ELR == nil || *partitions.Data[0].MinISR != 2 {
-		t.Errorf("%v: %+v", err, partitions)
+		t.Errorf("got %v, %+v; want a partition with ELR and min ISR 2", err, partitions)
 	}
 	brokers, err := in.Brokers(t.Context())
 	if err != nil || brokers.Err() != nil || len(brokers.Warnings) > 0 || len(brokers.Data) != 3 {
-		t.Errorf("%v: %+v", err, brokers)
+		t.Errorf("got %v, %+v; want 3 brokers", err, brokers)
 	}
-	groupViewsAreWhole(t, c)
+	groupViewsAreComplete(t, c)
 	groupIsWatchedAndExplained(t, c)
 	consumerGroupsOfAnOlderKafka(t, c, withConsumerGroups, without)
 	coordinatorOf(t, in, "orders")
@@ -58,42 +57,41 @@ func TestTheDynamicQuorumOfAnOlderKafka(t *testing.T) {
 	}
 }
 
-// votersAreDynamic looks for what there is of voters that can change: a directory of its
-// own and an endpoint for each of three.
+// votersAreDynamic checks that each of three voters has its own directory ID and an endpoint.
 func votersAreDynamic(t *testing.T, found inspect.Controller) {
 	t.Helper()
 	if found.Dynamic == nil || !*found.Dynamic || found.HighWatermark == nil || len(found.Voters) != 3 {
-		t.Errorf("%+v", found)
+		t.Errorf("got %+v, want a dynamic quorum of 3 voters with a high watermark", found)
 	}
 	directories := map[string]bool{}
 	for _, v := range found.Voters {
 		if v.Directory == nil || len(v.Endpoints) != 1 || v.Endpoints[0].Listener != "CONTROLLER" || v.Endpoints[0].Port == 0 {
-			t.Fatalf("voter %+v", v)
+			t.Fatalf("got the voter %+v, want a directory and one CONTROLLER endpoint", v)
 		}
 		directories[*v.Directory] = true
 	}
 	if len(directories) != 3 {
-		t.Errorf("directories %v", directories)
+		t.Errorf("got the directories %v, want 3", directories)
 	}
 }
 
-// sameReplication compares every node of the quorum with Kafka's own tool, between two
-// looks at it: the log grows meanwhile. A quorum that changes meanwhile is looked at again.
+// sameReplication compares every quorum node with Kafka's tool. The log keeps growing, so the
+// tool's values must lie between two polls. It retries if the quorum changes.
 func sameReplication(t *testing.T, c *cluster.Cluster, in *inspect.Inspector) (found inspect.Controller) {
 	t.Helper()
-	harness.Eventually(t, "the quorum is as Kafka's tool tells", func() (ok bool, differs string) {
-		found, differs = replicationBesideTool(t, c, in)
+	harness.Eventually(t, "the quorum matches Kafka's tool", func() (ok bool, differs string) {
+		found, differs = compareReplication(t, c, in)
 		return differs == "", differs
 	})
 	return found
 }
 
-func replicationBesideTool(t *testing.T, c *cluster.Cluster, in *inspect.Inspector) (after inspect.Controller, differs string) {
+func compareReplication(t *testing.T, c *cluster.Cluster, in *inspect.Inspector) (after inspect.Controller, differs string) {
 	t.Helper()
-	heard := func(c inspect.Controller) bool {
+	caughtUp := func(c inspect.Controller) bool {
 		return !slices.ContainsFunc(slices.Concat(c.Voters, c.Observers), func(n inspect.QuorumNode) bool { return n.Lag == nil || n.LastCaughtUp == nil || n.LastFetch == nil })
 	}
-	before := controllerOf(t, in, heard, harness.Patience)
+	before := controllerOf(t, in, caughtUp, harness.Patience)
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	out, err := c.Exec(ctx, *before.Node, "java", "-cp", "/opt/kafka/libs/*", "org.apache.kafka.tools.MetadataQuorumCommand",
@@ -101,25 +99,25 @@ func replicationBesideTool(t *testing.T, c *cluster.Cluster, in *inspect.Inspect
 	if err != nil {
 		return after, fmt.Sprint(err, out)
 	}
-	after = controllerOf(t, in, heard, harness.Patience)
-	told := map[string][]string{} // by role and node: all that the tool has
+	after = controllerOf(t, in, caughtUp, harness.Patience)
+	reported := map[string][]string{} // the tool's rows by role and node
 	for line := range strings.Lines(out) {
 		if f := strings.Fields(line); len(f) == 7 && f[0] != "NodeId" {
-			told[f[6]+" "+f[0]] = f
+			reported[f[6]+" "+f[0]] = f
 		}
 	}
 	check := func(role string, before, after inspect.QuorumNode) {
-		f := told[fmt.Sprint(role, " ", before.Node)]
+		f := reported[fmt.Sprint(role, " ", before.Node)]
 		if f == nil {
 			differs += fmt.Sprintf("Kafka's tool has no %s %d:\n%s", role, before.Node, out)
 			return
 		}
-		delete(told, fmt.Sprint(role, " ", before.Node))
+		delete(reported, fmt.Sprint(role, " ", before.Node))
 		end, errEnd := strconv.ParseInt(f[2], 10, 64)
 		caught, errCaught := strconv.ParseInt(f[5], 10, 64)
 		if errEnd != nil || errCaught != nil || before.Directory == nil || f[1] != *before.Directory ||
 			end < *before.LogEndOffset || end > *after.LogEndOffset || caught < before.LastCaughtUp.UnixMilli() || caught > after.LastCaughtUp.UnixMilli() {
-			differs += fmt.Sprintf("%s %+v, then %+v; between the two Kafka's tool says\n%s", role, before, after, out)
+			differs += fmt.Sprintf("%s was %+v and then %+v; in between, Kafka's tool reported\n%s", role, before, after, out)
 		}
 	}
 	if *before.Node != *after.Node || *before.Epoch != *after.Epoch || len(before.Voters) != len(after.Voters) || len(before.Observers) != len(after.Observers) {
@@ -135,13 +133,13 @@ func replicationBesideTool(t *testing.T, c *cluster.Cluster, in *inspect.Inspect
 	for i, o := range before.Observers {
 		check("Observer", o, after.Observers[i])
 	}
-	if len(told) > 0 {
-		differs += fmt.Sprintf("only Kafka's tool has %v", told)
+	if len(reported) > 0 {
+		differs += fmt.Sprintf("only Kafka's tool has %v", reported)
 	}
 	return after, differs
 }
 
-// controllerObserves takes a controller's vote away.
+// controllerObserves removes a voter from the quorum.
 func controllerObserves(t *testing.T, c *cluster.Cluster) {
 	cluster.Full(t)
 	client := harness.NewClient(t, c)
@@ -156,13 +154,13 @@ func controllerObserves(t *testing.T, c *cluster.Cluster) {
 	req := kmsg.NewPtrRemoveRaftVoterRequest()
 	req.VoterID = removed
 	copy(req.VoterDirectoryID[:], directory)
-	harness.Eventually(t, "the controller takes the vote away", func() (bool, string) {
+	harness.Eventually(t, "the voter is removed", func() (bool, string) {
 		resp, err := req.RequestWith(t.Context(), client)
 		if err != nil {
 			return false, err.Error()
 		}
 		err = kerr.ErrorForCode(resp.ErrorCode)
-		// It may have been taken away though the answer was lost.
+		// An earlier attempt may have succeeded and lost its response.
 		return err == nil || errors.Is(err, kerr.VoterNotFound), fmt.Sprint(err)
 	})
 	controllerOf(t, in, func(c inspect.Controller) bool {
@@ -170,7 +168,7 @@ func controllerObserves(t *testing.T, c *cluster.Cluster) {
 	}, harness.Patience)
 	after := sameReplication(t, c, in)
 	if o := after.Observers[0]; o.Endpoints != nil || *o.Directory != *before.Voters[removed-1].Directory {
-		t.Errorf("%+v", o)
+		t.Errorf("got %+v, want the former voter's directory and no endpoints", o)
 	}
 	g := buildGroupctl(t, c)
 	shown := regexp.MustCompile(fmt.Sprintf(`(?m)^%d +observer +\d+ +\d+ +\S+( ago)? +- +%s$`, removed, *after.Observers[0].Directory))
@@ -178,16 +176,16 @@ func controllerObserves(t *testing.T, c *cluster.Cluster) {
 		out, err := g.try(t, "cluster", "controller")
 		return err == nil && shown.MatchString(out), fmt.Sprint(err, out)
 	})
-	// Without its vote it is not missed.
-	harness.Eventually(t, "its vote is not missed", func() (bool, string) {
+	// An observer does not count toward the majority.
+	harness.Eventually(t, "the quorum survives the observer's crash", func() (bool, string) {
 		answer, err := in.Predict(t.Context(), predict.Crash(removed))
 		q := answer.Data.Controller.Quorum
 		return err == nil && len(q.Voters) == 2 && *q.Majority == 2 && *q.Kept, fmt.Sprintf("%v, %+v: %v", err, answer.Data.Controller, answer.Errors)
 	})
 }
 
-// fencedBrokerVotes has a broker send no heartbeats, while its controller goes on. It is
-// the last of what is done to this cluster, of which two nodes vote.
+// fencedBrokerVotes stops a broker's heartbeats while its controller keeps running. It is the last
+// test on this cluster, which then has two voters.
 func fencedBrokerVotes(t *testing.T, c *cluster.Cluster) {
 	cluster.Full(t)
 	in := inspect.New(harness.NewClient(t, c))
@@ -199,8 +197,8 @@ func fencedBrokerVotes(t *testing.T, c *cluster.Cluster) {
 	if err := c.StopToChange(t.Context(), voter, map[string]string{"broker.heartbeat.interval.ms": "3600000"}); err != nil {
 		t.Fatal(err)
 	}
-	// On a slow machine it is fenced before all of its replicas are in sync, which a
-	// restart would wait for in vain.
+	// On a slow machine the broker is fenced before all its replicas are in sync, and Restart would
+	// wait forever.
 	restarting, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	if err := c.Restart(restarting, voter); err != nil && !errors.Is(err, context.DeadlineExceeded) {
@@ -210,7 +208,7 @@ func fencedBrokerVotes(t *testing.T, c *cluster.Cluster) {
 		state, err := in.ElectionState(t.Context())
 		return err == nil && slices.ContainsFunc(state.Data.Brokers, func(b predict.Broker) bool { return b.ID == voter && b.Fenced && b.Down }), fmt.Sprint(err, state.Data.Brokers)
 	})
-	// Its coordinators move meanwhile.
+	// Poll, because its coordinators are moving.
 	predicted := func(what string, step predict.Step, wanted func(predict.Quorum) bool) {
 		t.Helper()
 		harness.Eventually(t, what, func() (bool, string) {
@@ -222,7 +220,7 @@ func fencedBrokerVotes(t *testing.T, c *cluster.Cluster) {
 	predicted("the controller of the fenced broker votes", predict.ElectPreferred(), func(q predict.Quorum) bool {
 		return len(q.Voters) == 2 && len(q.Up) == 2 && *q.Kept
 	})
-	predicted("both votes are needed, so the end of the node ends all", predict.Crash(voter), func(q predict.Quorum) bool {
+	predicted("both votes are needed, so a crash loses the quorum", predict.Crash(voter), func(q predict.Quorum) bool {
 		return len(q.Up) == 1 && !*q.Kept
 	})
 	controllerOf(t, in, func(now inspect.Controller) bool {
@@ -232,7 +230,7 @@ func fencedBrokerVotes(t *testing.T, c *cluster.Cluster) {
 	}, harness.Patience)
 }
 
-// show runs groupctl as a person would, and logs what it prints.
+// show runs groupctl with table output, and logs it.
 func (g groupctl) show(t *testing.T, args ...string) {
 	t.Helper()
 	out, err := g.try(t, args...)

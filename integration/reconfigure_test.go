@@ -18,7 +18,7 @@ func TestAStaticFollowerGetsANewTopicAndItsNewPartitions(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	orders, refunds, group := harness.NewTopic(t, c, 2), harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
-	handled := newBook()
+	handled := newRecordLog()
 	start := func(instance string, topics ...string) *runner {
 		return startRunner(t, c, group, orders, handled, func(cfg *member.Config) {
 			cfg.Topics, cfg.Protocols = topics, []member.Protocol{{Assignor: assign.Balanced{}}}
@@ -30,16 +30,16 @@ func TestAStaticFollowerGetsANewTopicAndItsNewPartitions(t *testing.T) {
 	leader := start("leader", orders)
 	harness.Eventually(t, "the first member leads", func() (bool, string) { return leader.Leading(), string(leader.State()) })
 	follower := start("follower", orders)
-	own(t, []int{1, 1}, leader, follower)
+	awaitOwned(t, []int{1, 1}, leader, follower)
 	rebalances := len(leader.all(member.EventPlanned))
 
 	follower.close(t)
 	follower = start("follower", orders)
-	own(t, []int{1, 1}, leader, follower)
+	awaitOwned(t, []int{1, 1}, leader, follower)
 	follower.close(t)
 	follower = start("follower", orders, refunds)
 	harness.Produce(t, c, refunds, 10)
-	handled.complete(t, 10)
+	handled.awaitDistinct(t, 10)
 	if got := len(leader.all(member.EventPlanned)) - rebalances; got != 1 {
 		t.Errorf("got %d rebalances for an unchanged and a changed restart, want 1", got)
 	}

@@ -20,21 +20,21 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// TestTheImageOfAReleaseDescribesAGroup runs what users load and run, as nobody.
+// The test loads the released image and runs it as the user nobody.
 func TestTheImageOfAReleaseDescribesAGroup(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	c := cluster.Shared(t)
 	topic, group := harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
-	member, _ := startReader(t, c, group, topic).is(t)
+	member, _ := startReader(t, c, group, topic).awaitMembership(t)
 
 	out := runImage(t, loadImage(t), "--bootstrap-server", strings.Join(c.Seeds(), ","), "group", "describe", group, "--output", "json")
 	var answer struct{ Data []inspect.Group }
 	if err := json.Unmarshal([]byte(out), &answer); err != nil || len(answer.Data) != 1 {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("got error %v and %s, want one group", err, out)
 	}
 	if members := answer.Data[0].Members; len(members) != 1 || members[0].ID != member {
-		t.Errorf("the members of %s are %+v, want %s", group, members, member)
+		t.Errorf("group %s: got the members %+v, want %s", group, members, member)
 	}
 }
 
@@ -43,12 +43,12 @@ func TestTheImageOfAReleaseDescribesAGroup(t *testing.T) {
 func loadImage(t *testing.T) string {
 	t.Helper()
 	folder := t.TempDir()
-	if said, err := exec.Command("go", "-C", "../tools", "run", "./release", "-out", folder, "-platforms", "linux/"+runtime.GOARCH).CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, said)
+	if output, err := exec.Command("go", "-C", "../tools", "run", "./release", "-out", folder, "-platforms", "linux/"+runtime.GOARCH).CombinedOutput(); err != nil {
+		t.Fatalf("building the release: %v: %s", err, output)
 	}
 	archives, err := filepath.Glob(filepath.Join(folder, "groupctl_*_image_*.tar"))
 	if err != nil || len(archives) != 1 {
-		t.Fatalf("%v: %q", err, archives)
+		t.Fatalf("got error %v and %q, want one image archive", err, archives)
 	}
 	archive, err := os.Open(archives[0])
 	if err != nil {
@@ -65,13 +65,13 @@ func loadImage(t *testing.T) string {
 		t.Fatal(err)
 	}
 	defer loaded.Close()
-	if said, err := io.ReadAll(loaded); err != nil || !strings.Contains(string(said), "groupctl:latest") {
-		t.Fatalf("%v: %s", err, said)
+	if output, err := io.ReadAll(loaded); err != nil || !strings.Contains(string(output), "groupctl:latest") {
+		t.Fatalf("got error %v and %s, want groupctl:latest to be loaded", err, output)
 	}
 	return "groupctl:latest"
 }
 
-// runImage returns what a container prints that runs on this machine's network.
+// runImage runs a container on the host network, and returns its output.
 func runImage(t *testing.T, image string, args ...string) string {
 	t.Helper()
 	run, err := testcontainers.Run(t.Context(), image, testcontainers.WithCmd(args...), testcontainers.WithWaitStrategy(wait.ForExit()),

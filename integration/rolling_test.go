@@ -17,14 +17,13 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// TestAGroupChangesItsProtocolByRollingRestart takes a group from an eager protocol to a
-// cooperative one and back, each member restarted once to offer both and once to offer
-// the new one alone, while records are written and handled. One of the members is Java's,
-// with names of our own; a group of our members alone is simulated.
+// The test moves a group between an eager and a cooperative protocol under live traffic. Each
+// member restarts once to offer both protocols, and once to offer only the new one. One member is a
+// Java consumer with our protocol names. The simulation covers groups of only groupkit members.
 func TestAGroupChangesItsProtocolByRollingRestart(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
-	eager := member.Protocol{Assignor: assign.Range(), Name: "ranged", Eager: true} // which heeds no owner
+	eager := member.Protocol{Assignor: assign.Range(), Name: "ranged", Eager: true} // it ignores current owners
 	cooperative := member.Protocol{Assignor: assign.Balanced{}, Name: "balanced"}
 	for name, path := range map[string][2]member.Protocol{
 		"eager to cooperative": {eager, cooperative},
@@ -42,8 +41,8 @@ func changesProtocol(t *testing.T, old, next member.Protocol) {
 	c := cluster.Shared(t)
 	topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
 	admin := kadm.NewClient(harness.NewClient(t, c))
-	b := newBook()
-	b.first = func(ctx context.Context, _ *kgo.Record) error { // most often records are under way
+	b := newRecordLog()
+	b.before = func(ctx context.Context, _ *kgo.Record) error { // keeps records in flight most of the time
 		select {
 		case <-time.After(50 * time.Millisecond):
 		case <-ctx.Done():
@@ -52,7 +51,7 @@ func changesProtocol(t *testing.T, old, next member.Protocol) {
 	}
 	var ours []*runner
 	var peers []*javaConsumer
-	// A seat is a member that is restarted again and again.
+	// A seat is a member across its restarts.
 	type seat struct {
 		stop  func()
 		owned func() int
@@ -65,7 +64,7 @@ func changesProtocol(t *testing.T, old, next member.Protocol) {
 			}
 			j := startJava(t, c, group, topic, names...).(*javaConsumer)
 			peers = append(peers, j)
-			return seat{j.stop, func() int { return len(j.has()) }}
+			return seat{j.stop, func() int { return len(j.partitions()) }}
 		}
 		r := startRunner(t, c, group, topic, b, func(cfg *member.Config) {
 			cfg.Protocols = offered
@@ -77,7 +76,7 @@ func changesProtocol(t *testing.T, old, next member.Protocol) {
 	seats := make([]seat, size)
 	even := func(seats []seat) {
 		t.Helper()
-		harness.Eventually(t, "all members have as many partitions", func() (bool, string) {
+		harness.Eventually(t, "all members own the same number of partitions", func() (bool, string) {
 			var owned []int
 			for _, s := range seats {
 				owned = append(owned, s.owned())
@@ -90,18 +89,18 @@ func changesProtocol(t *testing.T, old, next member.Protocol) {
 	}
 	even(seats)
 	if got := protocolOf(t, admin, group); got != old.Name {
-		t.Fatalf("the group begins with %q", got)
+		t.Fatalf("got the initial protocol %q, want %q", got, old.Name)
 	}
 	written := startPacedWriter(t, c, topic, 10*time.Millisecond)
 	for _, offered := range [][]member.Protocol{{next, old}, {next}} {
 		for i := range seats {
 			seats[i].stop()
-			even(slices.Concat(seats[:i], seats[i+1:])) // so that partitions move when it is back
+			even(slices.Concat(seats[:i], seats[i+1:])) // so that partitions move when it rejoins
 			seats[i] = start(isJava(i), offered...)
 			even(seats)
 		}
 		if got := protocolOf(t, admin, group); got != next.Name {
-			t.Errorf("once all offer %q the group goes by %q", next.Name, got)
+			t.Errorf("all members offer %q, but the group uses %q", next.Name, got)
 		}
 	}
 	records := written()
@@ -137,12 +136,12 @@ func changesProtocol(t *testing.T, old, next member.Protocol) {
 		all = append(all, j.tenures()...)
 	}
 	noTwoOwners(t, all)
-	t.Logf("%d records, %d of them handled twice; partitions changed hands %d times", records, twice, len(all))
+	t.Logf("%d records, %d redelivered; %d ownership changes", records, twice, len(all))
 }
 
-// TestAGroupWithOtherClientsChangesItsProtocolByRollingRestart does the same where a
-// member is of another client: from range to cooperative-sticky and back, led by us and
-// by it. librdkafka refuses to offer both, and is restarted once for each change.
+// The test moves a group from range to cooperative-sticky and back, with a member of another
+// client, and with either as the leader. librdkafka cannot offer both protocols, so it restarts
+// once per change.
 func TestAGroupWithOtherClientsChangesItsProtocolByRollingRestart(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
@@ -153,7 +152,7 @@ func TestAGroupWithOtherClientsChangesItsProtocolByRollingRestart(t *testing.T) 
 	}
 	for _, client := range []struct {
 		name  string
-		start starts
+		start peerStarter
 		steps []step
 	}{
 		{"java", startJava, []step{{[]string{"cooperative-sticky", "range"}, "cooperative-sticky"}, {[]string{"range"}, "range"}}},
@@ -167,37 +166,37 @@ func TestAGroupWithOtherClientsChangesItsProtocolByRollingRestart(t *testing.T) 
 				topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
 				admin := kadm.NewClient(harness.NewClient(t, c))
 				ours := func() *hooked {
-					return startHooked(t, c, group, []string{topic}, named("cooperative-sticky", "range"))
+					return startHooked(t, c, group, []string{topic}, withProtocols("cooperative-sticky", "range"))
 				}
 				var us *hooked
 				var other peer
 				if weLead {
 					us = ours()
-					us.leads(t)
+					us.awaitLeading(t)
 					other = client.start(t, c, group, topic, "range")
 				} else {
 					other = client.start(t, c, group, topic, "range")
-					evenly(t, topic, partitions, nil, other)
+					awaitEven(t, topic, partitions, nil, other)
 					us = ours()
 				}
-				evenly(t, topic, partitions, []*hooked{us}, other)
+				awaitEven(t, topic, partitions, []*hooked{us}, other)
 				if got := protocolOf(t, admin, group); got != "range" || us.hooks.Leading() != weLead {
-					t.Errorf("the group begins with %q, leading %v", got, us.hooks.Leading())
+					t.Errorf("got the initial protocol %q and leading=%v, want range and %v", got, us.hooks.Leading(), weLead)
 				}
 				others, produced := []peer{other}, records
-				handledOnce(t, c, topic, 0, records, []*hooked{us}, others...)
+				checkHandledOnce(t, c, topic, 0, records, []*hooked{us}, others...)
 				for _, step := range client.steps {
 					other.stop()
 					other = client.start(t, c, group, topic, step.offers...)
 					others = append(others, other)
-					evenly(t, topic, partitions, []*hooked{us}, other)
+					awaitEven(t, topic, partitions, []*hooked{us}, other)
 					if got := protocolOf(t, admin, group); got != step.want || !us.hooks.Leading() {
-						t.Errorf("with %v it goes by %q, leading %v", step.offers, got, us.hooks.Leading())
+						t.Errorf("offering %v: got the protocol %q and leading=%v, want %q and true", step.offers, got, us.hooks.Leading(), step.want)
 					}
-					handledOnce(t, c, topic, produced, records, []*hooked{us}, others...)
+					checkHandledOnce(t, c, topic, produced, records, []*hooked{us}, others...)
 					produced += records
 				}
-				unharmed(t, us)
+				checkNoIsolation(t, us)
 			})
 		}
 	}

@@ -16,19 +16,18 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// failing has a handler fail on four records: one is skipped, one is in the dead-letter
-// topic before anything behind it is committed, one stops the partition until it is
-// resumed, and one ends Run.
-func failing(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
+// failuresFollowDecisions makes the handler fail on four records. One is skipped, one is dead-lettered before any
+// later offset is committed, one stops the partition until it is resumed, and one ends Run.
+func failuresFollowDecisions(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
 	const records, skipped, dead, stops, ends = 40, 5, 10, 15, 20
-	topic, letters, group := harness.NewTopic(t, c, 1), harness.NewTopic(t, c, 1), harness.UniqueName(t, "group")
+	topic, deadLetters, group := harness.NewTopic(t, c, 1), harness.NewTopic(t, c, 1), harness.UniqueName(t, "group")
 	harness.Produce(t, c, topic, records)
-	var mended atomic.Bool
-	b := newBook()
-	b.first = func(_ context.Context, r *kgo.Record) error {
+	var fixed atomic.Bool
+	b := newRecordLog()
+	b.before = func(_ context.Context, r *kgo.Record) error {
 		switch {
-		case r.Offset == skipped, r.Offset == dead, r.Offset == stops && !mended.Load(), r.Offset == ends:
-			return fmt.Errorf("no use for %s", r.Value)
+		case r.Offset == skipped, r.Offset == dead, r.Offset == stops && !fixed.Load(), r.Offset == ends:
+			return fmt.Errorf("cannot handle %s", r.Value)
 		}
 		return nil
 	}
@@ -36,7 +35,7 @@ func failing(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
 	r := startRunner(t, c, group, topic, b, func(cfg *member.Config) {
 		cfg.GroupProtocol = protocol
 		cfg.Attempts, cfg.Backoff = 2, func(int) time.Duration { return time.Millisecond }
-		cfg.DeadLetterTopic = letters
+		cfg.DeadLetterTopic = deadLetters
 		cfg.OnFailure = func(_ context.Context, f member.Failure) member.Decision { return decisions[f.Records[0].Offset] }
 	})
 	harness.Eventually(t, "the partition is stopped", func() (bool, string) {
@@ -52,11 +51,11 @@ func failing(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
 	}
 	at(stops)
 	for kind, offset := range map[member.EventKind]int64{member.EventSkipped: skipped, member.EventDeadLettered: dead} {
-		if told := r.all(kind); len(told) != 1 || told[0].Offset != offset {
-			t.Errorf("%s: got %+v", kind, told)
+		if reported := r.all(kind); len(reported) != 1 || reported[0].Offset != offset {
+			t.Errorf("%s: got %+v, want one event at offset %d", kind, reported, offset)
 		}
 	}
-	reader := harness.NewClient(t, c, kgo.ConsumeTopics(letters))
+	reader := harness.NewClient(t, c, kgo.ConsumeTopics(deadLetters))
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
 	var set []*kgo.Record
@@ -64,51 +63,51 @@ func failing(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
 		set = reader.PollFetches(ctx).Records()
 	}
 	if len(set) != 1 || string(set[0].Value) != fmt.Sprint(dead) {
-		t.Errorf("%d dead letters: %v", len(set), set)
+		t.Errorf("got %d dead-letter records, want only the failed record: %v", len(set), set)
 	}
-	mended.Store(true)
+	fixed.Store(true)
 	if !r.Resume(topic, 0) {
-		t.Error("there was nothing to resume")
+		t.Error("Resume returned false, want true")
 	}
-	r.ended(t)
+	r.awaitReturn(t)
 	var failure *member.Failure
 	if !errors.As(r.failed, &failure) || failure.Records[0].Offset != ends {
-		t.Errorf("Run returned %v", r.failed)
+		t.Errorf("Run returned %v, want the Failure of the last failing record", r.failed)
 	}
 	r.close(t)
 	at(ends)
 
-	b.first = nil
+	b.before = nil
 	next := startRunner(t, c, group, topic, b, func(cfg *member.Config) { cfg.GroupProtocol = protocol })
-	b.complete(t, records-2) // but what was skipped and set aside
+	b.awaitDistinct(t, records-2) // except the skipped and the dead-lettered record
 	next.close(t)
 	at(records)
-	if twice := b.twice(); len(twice) > 0 {
-		t.Errorf("handled twice: %v", twice)
+	if twice := b.redelivered(); len(twice) > 0 {
+		t.Errorf("got the redelivered records %v, want none", twice)
 	}
 }
 
-// growing has a topic come that fits the pattern of a member, and partitions to another.
-func growing(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
+// newPartitionsAreConsumed creates a topic that matches the member's pattern, and adds partitions to another.
+func newPartitionsAreConsumed(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
 	first, group := harness.NewTopic(t, c, 1), harness.UniqueName(t, "group")
 	second := first + "-later"
-	b := newBook()
+	b := newRecordLog()
 	r := startRunner(t, c, group, "^"+first+".*$", b, func(cfg *member.Config) {
 		cfg.GroupProtocol = protocol
 		cfg.Client = append(cfg.Client, kgo.ConsumeRegex(), kgo.MetadataMinAge(100*time.Millisecond), kgo.MetadataMaxAge(time.Second))
 	})
-	own(t, []int{1}, r)
+	awaitOwned(t, []int{1}, r)
 	admin := kadm.NewClient(harness.NewClient(t, c))
 	if _, err := admin.CreateTopic(t.Context(), 2, -1, nil, second); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _, _ = admin.DeleteTopic(context.Background(), second) })
-	own(t, []int{3}, r)
+	awaitOwned(t, []int{3}, r)
 	if _, err := admin.CreatePartitions(t.Context(), 2, first); err != nil {
 		t.Fatal(err)
 	}
-	own(t, []int{5}, r)
+	awaitOwned(t, []int{5}, r)
 	harness.ProduceFrom(t, c, first, 0, 30)
 	harness.ProduceFrom(t, c, second, 30, 30)
-	b.complete(t, 60)
+	b.awaitDistinct(t, 60)
 }

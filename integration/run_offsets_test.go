@@ -14,8 +14,8 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// On real logs, with markers of transactions and records that were deleted, a group that has
-// handled everything has no lag, and what it missed is reported.
+// With transaction markers and deleted records in the log, a group that has handled everything has
+// no lag, and the records that it missed are reported.
 func TestOffsetsOfRealLogs(t *testing.T) {
 	t.Parallel()
 	for name, protocol := range map[string]member.GroupProtocol{"classic": member.ClassicProtocol, "KIP-848": member.ConsumerProtocol} {
@@ -42,7 +42,7 @@ func TestOffsetsOfRealLogs(t *testing.T) {
 				}
 			}
 			start := func() *runner {
-				return startRunner(t, c, group, topic, newBook(), func(cfg *member.Config) {
+				return startRunner(t, c, group, topic, newRecordLog(), func(cfg *member.Config) {
 					cfg.GroupProtocol = protocol
 					cfg.Client = append(cfg.Client, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 				})
@@ -57,12 +57,12 @@ func TestOffsetsOfRealLogs(t *testing.T) {
 
 			write(10, kgo.TryCommit)
 			first := start()
-			at(11) // with the marker
+			at(11) // including the marker
 			write(20, kgo.TryAbort)
 			at(32)
 			first.close(t)
 
-			write(10, kgo.TryCommit) // to offset 43
+			write(10, kgo.TryCommit) // up to offset 43
 			offsets := make(kadm.Offsets)
 			offsets.Add(kadm.Offset{Topic: topic, At: 40})
 			deleted, err := kadm.NewClient(harness.NewClient(t, c)).DeleteRecords(ctx, offsets)
@@ -74,9 +74,9 @@ func TestOffsetsOfRealLogs(t *testing.T) {
 			}
 			next := start()
 			at(43)
-			time.Sleep(time.Second) // it would come with the records
+			time.Sleep(time.Second) // the event accompanies the records
 			if missed := next.all(member.EventOutOfRange); len(missed) != 1 || missed[0].Offset != 32 || missed[0].Records != 8 {
-				t.Errorf("reported: %+v, want 8 records from offset 32 on", missed)
+				t.Errorf("got %+v, want one event for 8 records from offset 32", missed)
 			}
 		})
 	}

@@ -16,8 +16,9 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// retrying has one record of ten fail twice, which waits in retry topics that the member creates.
-func retrying(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
+// failuresAreRetried fails every tenth record twice. Those records wait in retry topics that the member
+// creates.
+func failuresAreRetried(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
 	const records = 100
 	delays := []time.Duration{time.Second, 1500 * time.Millisecond}
 	topic, group := harness.NewTopic(t, c, 3), harness.UniqueName(t, "group")
@@ -26,14 +27,14 @@ func retrying(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
 	t.Cleanup(func() { _, _ = admin.DeleteTopics(context.Background(), names...) })
 	var mu sync.Mutex
 	failed := make(map[string][]time.Time)
-	b := newBook()
-	b.first = func(_ context.Context, r *kgo.Record) error {
+	b := newRecordLog()
+	b.before = func(_ context.Context, r *kgo.Record) error {
 		mu.Lock()
 		defer mu.Unlock()
 		value, now := string(r.Value), time.Now()
 		times := failed[value]
 		if n := len(times); n > 0 && now.Sub(times[n-1]) < delays[n-1] {
-			t.Errorf("%s was tried again %s after it had failed for the %d. time", value, now.Sub(times[n-1]), n)
+			t.Errorf("%s was retried %s after failure %d, want at least %s", value, now.Sub(times[n-1]), n, delays[n-1])
 		}
 		if value[len(value)-1] != '7' || len(times) == len(delays) {
 			return nil
@@ -44,11 +45,11 @@ func retrying(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
 	r := startRunner(t, c, group, topic, b, func(cfg *member.Config) {
 		cfg.GroupProtocol, cfg.RetryDelays, cfg.RetrySuffix = protocol, delays, "-later"
 	})
-	own(t, []int{9}, r)
+	awaitOwned(t, []int{9}, r)
 	harness.Produce(t, c, topic, records)
-	b.complete(t, records)
-	if twice := b.twice(); len(twice) > 0 || len(failed) != records/10 {
-		t.Errorf("%d records failed; handled twice: %v", len(failed), twice)
+	b.awaitDistinct(t, records)
+	if twice := b.redelivered(); len(twice) > 0 || len(failed) != records/10 {
+		t.Errorf("got %d failed records and the redeliveries %v, want 10 and none", len(failed), twice)
 	}
 	created, err := admin.ListTopics(t.Context(), append(names, topic)...)
 	if err != nil {
@@ -56,7 +57,7 @@ func retrying(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
 	}
 	for _, name := range names {
 		if got, want := created[name], created[topic]; len(got.Partitions) != 3 || got.Partitions.NumReplicas() != want.Partitions.NumReplicas() {
-			t.Errorf("%s has %d partitions with %d replicas, and its origin 3 with %d", name, len(got.Partitions), got.Partitions.NumReplicas(), want.Partitions.NumReplicas())
+			t.Errorf("%s has %d partitions with %d replicas, want 3 with %d like its source topic", name, len(got.Partitions), got.Partitions.NumReplicas(), want.Partitions.NumReplicas())
 		}
 	}
 	harness.Eventually(t, "everything is committed", func() (bool, string) {

@@ -15,68 +15,67 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// TestRun has members handle the records of a real log, on both protocols. What Run does
-// when members are cut off, removed, fenced or hang is simulated; see simulate/.
+// TestRun consumes a real log with both protocols. Network partitions, evictions, fencing and stuck
+// handlers are covered in simulate/.
 func TestRun(t *testing.T) {
 	t.Parallel()
 	for _, protocol := range []member.GroupProtocol{member.ClassicProtocol, member.ConsumerProtocol} {
-		for name, see := range map[string]func(*testing.T, *cluster.Cluster, member.GroupProtocol){
-			"partitions are handed over without a record twice": handedOver,
-			"a topic that was created again is consumed again":  createdAgain,
-			"what fails is skipped, set aside or waits":         failing,
-			"what fails is tried again later":                   retrying,
-			"topics and partitions that come later are handled": growing,
+		for name, run := range map[string]func(*testing.T, *cluster.Cluster, member.GroupProtocol){
+			"partitions are handed over without redelivery":     partitionsAreHandedOver,
+			"a recreated topic is consumed again":               recreatedTopicIsConsumed,
+			"failed records are skipped, dead-lettered or wait": failuresFollowDecisions,
+			"failed records are retried later":                  failuresAreRetried,
+			"new topics and partitions are consumed":            newPartitionsAreConsumed,
 		} {
 			t.Run(fmt.Sprintf("%s/%s", protocol, name), func(t *testing.T) {
 				t.Parallel()
-				see(t, cluster.Shared(t), protocol)
+				run(t, cluster.Shared(t), protocol)
 			})
 		}
 	}
 }
 
-// handedOver has members come and go while they work: a partition is drained and committed
-// before it is given up, a member that closes hands over at once, and what it handled is what
-// it committed.
-func handedOver(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
+// partitionsAreHandedOver adds and removes members under load. A partition is drained and committed before it is
+// revoked, a closing member leaves at once, and the commits match the handled records.
+func partitionsAreHandedOver(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
 	const partitions = 6
 	topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
-	b := newBook()
+	b := newRecordLog()
 	written := startWriter(t, c, topic)
 	on := func(cfg *member.Config) { cfg.GroupProtocol = protocol }
 	first := startRunner(t, c, group, topic, b, on)
-	own(t, []int{6}, first)
+	awaitOwned(t, []int{6}, first)
 	second := startRunner(t, c, group, topic, b, on)
-	own(t, []int{3, 3}, first, second)
+	awaitOwned(t, []int{3, 3}, first, second)
 	third := startRunner(t, c, group, topic, b, on)
-	own(t, []int{2, 2, 2}, first, second, third)
+	awaitOwned(t, []int{2, 2, 2}, first, second, third)
 	id, _ := first.Client().GroupMetadata()
 	first.close(t)
 	hasLeft(t, c, group, protocol, id)
-	own(t, []int{3, 3}, second, third)
+	awaitOwned(t, []int{3, 3}, second, third)
 	records := written()
-	b.complete(t, records)
+	b.awaitDistinct(t, records)
 	second.close(t)
 	third.close(t)
-	if twice := b.twice(); len(twice) > 0 {
-		t.Errorf("%d records were handled twice: %.100v", len(twice), twice)
+	if twice := b.redelivered(); len(twice) > 0 {
+		t.Errorf("got %d redelivered records, want none: %.100v", len(twice), twice)
 	}
 	if sum := harness.CommittedSum(t, c, group); sum != int64(records) {
-		t.Errorf("%d offsets are committed, %d records were handled", sum, records)
+		t.Errorf("got %d committed offsets, want %d", sum, records)
 	}
 	for _, r := range []*runner{first, second, third} {
-		if r.ended(t); r.failed != nil {
-			t.Errorf("Run returned %v", r.failed)
+		if r.awaitReturn(t); r.failed != nil {
+			t.Errorf("Run returned %v, want nil", r.failed)
 		}
 	}
 }
 
-// hasLeft fails the test if the coordinator counts a member that has just left to the group,
-// and would hand its partitions over when its session ends.
+// hasLeft fails the test if the coordinator still lists a closed member, whose partitions would
+// then wait for its session timeout.
 func hasLeft(t *testing.T, c *cluster.Cluster, group string, protocol member.GroupProtocol, id string) {
 	t.Helper()
 	if id == "" {
-		t.Fatal("the member had no id")
+		t.Fatal("the member had no ID")
 	}
 	admin := kadm.NewClient(harness.NewClient(t, c))
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
@@ -97,21 +96,20 @@ func hasLeft(t *testing.T, c *cluster.Cluster, group string, protocol member.Gro
 		err = failed
 	}
 	if err != nil || len(members) == 0 || slices.Contains(members, id) {
-		t.Errorf("member %s has left, and the coordinator shows %v: %v", id, members, err)
+		t.Errorf("member %s has left, but the coordinator lists %v; error: %v", id, members, err)
 	}
 }
 
-// createdAgain deletes a topic under a member and
-// creates it again.
-func createdAgain(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
+// recreatedTopicIsConsumed deletes and recreates a topic while a member consumes it.
+func recreatedTopicIsConsumed(t *testing.T, c *cluster.Cluster, protocol member.GroupProtocol) {
 	topic, group := harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
-	b := newBook()
+	b := newRecordLog()
 	r := startRunner(t, c, group, topic, b, func(cfg *member.Config) {
 		cfg.GroupProtocol = protocol
 		cfg.Client = append(cfg.Client, kgo.MetadataMinAge(100*time.Millisecond), kgo.MetadataMaxAge(time.Second))
 	})
 	harness.Produce(t, c, topic, 50)
-	b.complete(t, 50)
+	b.awaitDistinct(t, 50)
 	admin := kadm.NewClient(harness.NewClient(t, c))
 	if _, err := admin.DeleteTopic(t.Context(), topic); err != nil {
 		t.Fatal(err)
@@ -122,21 +120,21 @@ func createdAgain(t *testing.T, c *cluster.Cluster, protocol member.GroupProtoco
 		created, err = admin.CreateTopic(t.Context(), 2, -1, nil, topic)
 		return err == nil, fmt.Sprint(err)
 	})
-	// Brokers may know the one before for a while.
+	// Brokers may keep the old topic in their metadata for a while.
 	for _, id := range c.NodeIDs() {
 		its := kadm.NewClient(harness.NewClient(t, c, onlyNode(c, id)...))
 		harness.Eventually(t, fmt.Sprintf("broker %d knows the new topic", id), func() (bool, string) {
-			topics, err := its.ListTopics(fresh(t), topic)
+			topics, err := its.ListTopics(uncached(t), topic)
 			return err == nil && topics[topic].ID == created.ID, fmt.Sprint(err, topics[topic].ID, created.ID)
 		})
 	}
 	harness.WaitForTopic(t, c, topic)
 	harness.Produce(t, c, topic, 80)
-	b.complete(t, 80) // 50 of them have the values of the first
-	harness.Eventually(t, "the event tells", func() (bool, string) {
+	b.awaitDistinct(t, 80) // 50 of them repeat the earlier values
+	harness.Eventually(t, "the member reports the recreated topic", func() (bool, string) {
 		return len(r.all(member.EventRecreated)) > 0, ""
 	})
-	harness.Eventually(t, "all of the new topic is committed", func() (bool, string) {
+	harness.Eventually(t, "the new topic is fully committed", func() (bool, string) {
 		sum := harness.CommittedSum(t, c, group)
 		return sum == 80, fmt.Sprint(sum)
 	})

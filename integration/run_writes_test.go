@@ -16,8 +16,8 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// TestFailedRecordsSurviveADeletedRetryTopic fails records that fit their topic only with gzip, in a member
-// whose producer options are meant for results.
+// The failing records fit their topic only with gzip, and the member's producer options are meant
+// for its results.
 func TestFailedRecordsSurviveADeletedRetryTopic(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
@@ -27,14 +27,14 @@ func TestFailedRecordsSurviveADeletedRetryTopic(t *testing.T) {
 	producer := harness.NewClient(t, c, kgo.ProducerBatchCompression(kgo.GzipCompression()))
 	admin := kadm.NewClient(producer)
 	t.Cleanup(func() { _, _ = admin.DeleteTopic(context.Background(), retries) })
-	b := newBook()
-	b.first = func(context.Context, *kgo.Record) error { return errors.New("not now") }
+	b := newRecordLog()
+	b.before = func(context.Context, *kgo.Record) error { return errors.New("not now") }
 	r := startRunner(t, c, group, topic, b, func(cfg *member.Config) {
 		cfg.RetryDelays, cfg.RetrySuffix, cfg.DeadLetterTopic = []time.Duration{100 * time.Millisecond}, "-later", dead
 		cfg.OnFailure = func(context.Context, member.Failure) member.Decision { return member.DeadLetter }
 		cfg.Client = append(cfg.Client, kgo.DefaultProduceTopic(topic), kgo.DefaultProduceTopicAlways(), kgo.ManualFlushing())
 	})
-	value := make([]byte, 280_000) // of four letters, which snappy only halves
+	value := make([]byte, 280_000) // four distinct letters, which snappy only halves
 	_, _ = rand.NewChaCha8([32]byte{}).Read(value)
 	for i := range value {
 		value[i] = 'a' + value[i]%4
@@ -44,8 +44,8 @@ func TestFailedRecordsSurviveADeletedRetryTopic(t *testing.T) {
 			t.Fatal(err)
 		}
 		harness.Eventually(t, fmt.Sprintf("%d records are retried and dead-lettered", want), func() (bool, string) {
-			retried, lettered := len(r.all(member.EventRetryLater)), len(r.all(member.EventDeadLettered))
-			return retried == want && lettered == want, fmt.Sprint(retried, lettered)
+			retried, deadLettered := len(r.all(member.EventRetryLater)), len(r.all(member.EventDeadLettered))
+			return retried == want && deadLettered == want, fmt.Sprint(retried, deadLettered)
 		})
 	}
 	fail(1)

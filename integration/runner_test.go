@@ -16,44 +16,43 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// book notes what all members of a group handled, and when.
-type book struct {
-	// first, when set, is called for each record before it is noted, and what it
-	// returns is what the handler does.
-	first func(context.Context, *kgo.Record) error
+// A recordLog records what all members of a group handled, and when.
+type recordLog struct {
+	// before, if set, is called before each record is logged. If it fails, so does the handler.
+	before func(context.Context, *kgo.Record) error
 
 	mu      sync.Mutex
-	handled map[string]int // record value → how often
+	handled map[string]int // count by record value
 	calls   []handling
 }
 
-// handling is one record that was handled.
+// A handling is one handled record.
 type handling struct {
 	by        string
 	partition int32
 	at        time.Time
 }
 
-func newBook() *book {
-	return &book{handled: make(map[string]int)}
+func newRecordLog() *recordLog {
+	return &recordLog{handled: make(map[string]int)}
 }
 
-func (b *book) distinct() int {
+func (b *recordLog) distinct() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return len(b.handled)
 }
 
-// complete waits until every one of n records was handled.
-func (b *book) complete(t *testing.T, n int) {
+// awaitDistinct waits until n distinct records have been handled.
+func (b *recordLog) awaitDistinct(t *testing.T, n int) {
 	t.Helper()
 	harness.Eventually(t, fmt.Sprintf("%d records are handled", n), func() (bool, string) {
 		return b.distinct() == n, fmt.Sprint(b.distinct())
 	})
 }
 
-// twice lists the records that were handled more than once.
-func (b *book) twice() []string {
+// redelivered lists the records that were handled more than once.
+func (b *recordLog) redelivered() []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	var found []string
@@ -65,7 +64,7 @@ func (b *book) twice() []string {
 	return found
 }
 
-// A runner is a member that handles single records, taking its time for each.
+// A runner is a member that handles one record at a time.
 type runner struct {
 	*member.Member
 	name string
@@ -73,17 +72,17 @@ type runner struct {
 	mu     sync.Mutex
 	events []member.Event
 	done   chan struct{}
-	failed error // what Run returned; to be read when done is closed
+	failed error // the result of Run; valid after done is closed
 }
 
-// startRunner starts one on the group and topic, and lets configure, which may be nil,
-// set more.
-func startRunner(t *testing.T, c *cluster.Cluster, group, topic string, b *book, configure func(*member.Config)) *runner {
+// startRunner starts a member that logs its records in b. configure, if not nil, adjusts its
+// config.
+func startRunner(t *testing.T, c *cluster.Cluster, group, topic string, b *recordLog, configure func(*member.Config)) *runner {
 	t.Helper()
 	name := harness.UniqueName(t, "runner")
 	return startHandler(t, c, group, topic, name, configure, func(ctx context.Context, record *kgo.Record) error {
-		if b.first != nil {
-			if err := b.first(ctx, record); err != nil {
+		if b.before != nil {
+			if err := b.before(ctx, record); err != nil {
 				return err
 			}
 		}
@@ -91,7 +90,7 @@ func startRunner(t *testing.T, c *cluster.Cluster, group, topic string, b *book,
 		case <-time.After(2 * time.Millisecond): // work
 		case <-ctx.Done():
 		}
-		at := time.Now() // when it still had its partition, if the look tells so
+		at := time.Now() // if the next check passes, the member still owned the partition at this time
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -100,14 +99,14 @@ func startRunner(t *testing.T, c *cluster.Cluster, group, topic string, b *book,
 	})
 }
 
-func (b *book) add(by string, record *kgo.Record, at time.Time) {
+func (b *recordLog) add(by string, record *kgo.Record, at time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.handled[string(record.Value)]++
 	b.calls = append(b.calls, handling{by, record.Partition, at})
 }
 
-// startHandler starts a member that has each record handled by handle.
+// startHandler starts a member that calls handle for each record.
 func startHandler(t *testing.T, c *cluster.Cluster, group, topic, name string, configure func(*member.Config), handle func(context.Context, *kgo.Record) error) *runner {
 	t.Helper()
 	r := &runner{name: name, done: make(chan struct{})}
@@ -120,13 +119,13 @@ func startHandler(t *testing.T, c *cluster.Cluster, group, topic, name string, c
 		}},
 		CommitInterval: 50 * time.Millisecond,
 		Client: []kgo.Opt{
-			kgo.SeedBrokers(c.Seeds()...), patient, kgo.HeartbeatInterval(200 * time.Millisecond),
+			kgo.SeedBrokers(c.Seeds()...), longSession, kgo.HeartbeatInterval(200 * time.Millisecond),
 		},
 	}
 	if configure != nil {
 		configure(&cfg)
 	}
-	if cfg.GroupProtocol == member.ConsumerProtocol { // whose heartbeats are the brokers' to set, 5 s by default
+	if cfg.GroupProtocol == member.ConsumerProtocol { // the heartbeat interval is a broker setting, 5 s by default
 		harness.SetGroupConfig(t, c, group, "consumer.heartbeat.interval.ms", "500")
 	}
 	var err error
@@ -140,7 +139,7 @@ func startHandler(t *testing.T, c *cluster.Cluster, group, topic, name string, c
 	t.Cleanup(func() {
 		r.close(t)
 		if t.Failed() {
-			for _, e := range r.told() {
+			for _, e := range r.allEvents() {
 				t.Logf("%s %s %s %s[%d] %v %v %s", e.Time.Format("05.000"), r.name[len(r.name)-4:], e.Kind, e.Topic, e.Partition, e.Assigned, e.Err, e.State)
 			}
 		}
@@ -157,7 +156,7 @@ func (r *runner) close(t *testing.T) {
 	}
 }
 
-func (r *runner) told() []member.Event {
+func (r *runner) allEvents() []member.Event {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.Clone(r.events)
@@ -165,7 +164,7 @@ func (r *runner) told() []member.Event {
 
 func (r *runner) all(kind member.EventKind) []member.Event {
 	var found []member.Event
-	for _, e := range r.told() {
+	for _, e := range r.allEvents() {
 		if e.Kind == kind {
 			found = append(found, e)
 		}
@@ -173,14 +172,13 @@ func (r *runner) all(kind member.EventKind) []member.Event {
 	return found
 }
 
-// startWriter writes records, one after the other, whose values are 0, 1, 2 and so on,
-// until what it returns is called, which tells how many.
+// startWriter writes the values 0, 1, 2 and so on until stop is called, which returns their number.
 func startWriter(t *testing.T, c *cluster.Cluster, topic string) (stop func() int) {
 	t.Helper()
 	return startPacedWriter(t, c, topic, 0)
 }
 
-// startPacedWriter does so with a pause after each record.
+// startPacedWriter is startWriter with a pause after each record.
 func startPacedWriter(t *testing.T, c *cluster.Cluster, topic string, pause time.Duration) (stop func() int) {
 	t.Helper()
 	client := harness.NewClient(t, c, kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
@@ -195,7 +193,7 @@ func startPacedWriter(t *testing.T, c *cluster.Cluster, topic string, pause time
 			err := client.ProduceSync(writing, kgo.StringRecord(fmt.Sprint(n))).FirstErr()
 			written()
 			if err != nil {
-				t.Errorf("record %d cannot be written: %v", n, err)
+				t.Errorf("producing record %d: %v", n, err)
 				return
 			}
 			time.Sleep(pause)
@@ -207,20 +205,20 @@ func startPacedWriter(t *testing.T, c *cluster.Cluster, topic string, pause time
 	})
 }
 
-// ended waits until Run has returned.
-func (r *runner) ended(t *testing.T) {
+// awaitReturn waits until Run has returned.
+func (r *runner) awaitReturn(t *testing.T) {
 	t.Helper()
 	select {
 	case <-r.done:
 	case <-time.After(harness.Patience):
-		t.Fatal("Run does not return")
+		t.Fatal("Run did not return")
 	}
 }
 
-// own waits until the runners have so many partitions each.
-func own(t *testing.T, want []int, runners ...*runner) {
+// awaitOwned waits until each runner owns the given number of partitions.
+func awaitOwned(t *testing.T, want []int, runners ...*runner) {
 	t.Helper()
-	harness.Eventually(t, fmt.Sprintf("the members have %v partitions", want), func() (bool, string) {
+	harness.Eventually(t, fmt.Sprintf("the members own %v partitions", want), func() (bool, string) {
 		var have []int
 		for _, r := range runners {
 			have = append(have, r.Health().Owned)

@@ -13,7 +13,7 @@ import (
 	"github.com/groupkit/groupkit/integration/cluster"
 )
 
-// saramaConsumer is a member of the client of that name.
+// A saramaConsumer is a member that uses sarama.
 type saramaConsumer struct {
 	end func()
 
@@ -34,10 +34,10 @@ func startSarama(t *testing.T, c *cluster.Cluster, group, topic string, protocol
 		}[name]
 		config.Consumer.Group.Rebalance.GroupStrategies = append(config.Consumer.Group.Rebalance.GroupStrategies, strategy())
 	}
-	config.Consumer.MaxWaitTime = 50 * time.Millisecond // requests to the coordinator wait behind fetches
+	config.Consumer.MaxWaitTime = 50 * time.Millisecond // requests to the coordinator queue up after fetches
 	config.Consumer.Offsets.Initial = sarama.OffsetOldest
 	config.Consumer.Offsets.AutoCommit.Interval = 200 * time.Millisecond
-	config.Consumer.Group.Session.Timeout = 30 * time.Second // all of them leave by themselves
+	config.Consumer.Group.Session.Timeout = 30 * time.Second // the members leave gracefully
 	config.Consumer.Group.Heartbeat.Interval = 200 * time.Millisecond
 	g, err := sarama.NewConsumerGroup(c.Seeds(), group, config)
 	if err != nil {
@@ -50,7 +50,7 @@ func startSarama(t *testing.T, c *cluster.Cluster, group, topic string, protocol
 		defer close(done)
 		for ctx.Err() == nil {
 			if err := g.Consume(ctx, []string{topic}, s); err != nil && ctx.Err() == nil {
-				t.Logf("sarama joins again: %v", err)
+				t.Logf("sarama rejoins after: %v", err)
 				select {
 				case <-ctx.Done():
 				case <-time.After(config.Consumer.Group.Rebalance.Retry.Backoff):
@@ -73,7 +73,7 @@ func startSarama(t *testing.T, c *cluster.Cluster, group, topic string, protocol
 func (s *saramaConsumer) Setup(sarama.ConsumerGroupSession) error   { return nil }
 func (s *saramaConsumer) Cleanup(sarama.ConsumerGroupSession) error { return nil }
 
-// ConsumeClaim lasts for as long as the member has the partition.
+// ConsumeClaim runs as long as the member owns the partition.
 func (s *saramaConsumer) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
 	has := func(now bool) {
 		s.mu.Lock()
@@ -95,7 +95,7 @@ func (s *saramaConsumer) ConsumeClaim(session sarama.ConsumerGroupSession, claim
 
 func (s *saramaConsumer) stop() { s.end() }
 
-func (s *saramaConsumer) has() []int32 {
+func (s *saramaConsumer) partitions() []int32 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Sorted(maps.Keys(s.owned))

@@ -24,7 +24,7 @@ func TestTakeOverFromSpringKafka(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	if out, err := exec.CommandContext(t.Context(), "mvn", "-q", "-B", "-f", "spring/pom.xml", "process-classes").CombinedOutput(); err != nil {
-		t.Fatalf("cannot build the Spring application, which needs Maven and JDK 17 or later: %v\n%s", err, out)
+		t.Fatalf("building the Spring application requires Maven and JDK 17 or later: %v\n%s", err, out)
 	}
 	c := cluster.Shared(t)
 	topic, replay, group := harness.NewTopic(t, c, 1), harness.NewTopic(t, c, 1), harness.UniqueName(t, "billing")
@@ -48,7 +48,7 @@ func TestTakeOverFromSpringKafka(t *testing.T) {
 	spring("running", [3]int64{3, 3, 3}, "finished 1", "bad", "finished 2")
 	spring("paused", [3]int64{4, 4, 3}, "waiting")
 
-	b := newBook()
+	b := newRecordLog()
 	r := startRunner(t, c, group, topic, b, func(cfg *member.Config) {
 		cfg.RetryDelays, cfg.RetrySuffix, cfg.ReplayTopic = []time.Duration{time.Second, 2 * time.Second}, "-retry", replay
 	})
@@ -66,10 +66,10 @@ func TestTakeOverFromSpringKafka(t *testing.T) {
 	}
 	expect(3*4, map[string]int{"waiting": 1})
 
-	letters := deadletters.In(client, topic+"-dlt")
-	plan, err := letters.PlanReplay(t.Context(), deadletters.Request{Filter: deadletters.Filter{Group: group, Error: "cannot bill"}, ReplayTopic: replay})
+	deadLetters := deadletters.In(client, topic+"-dlt")
+	plan, err := deadLetters.PlanReplay(t.Context(), deadletters.Request{Filter: deadletters.Filter{Group: group, Error: "cannot bill"}, ReplayTopic: replay})
 	if err == nil {
-		plan, err = letters.Replay(t.Context(), plan, 0)
+		plan, err = deadLetters.Replay(t.Context(), plan, 0)
 	}
 	if err != nil || plan.Data == nil || plan.Data.Sent != 1 {
 		t.Fatalf("the replay is %+v with errors %v and %v, want 1 record sent", plan.Data, plan.Errors, err)

@@ -9,15 +9,15 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// tenure is for how long a member had a partition, from when the group gave it until the
-// member had given it up.
+// A tenure is the period in which a member owned a partition, from assignment to the end of
+// revocation.
 type tenure struct {
 	by        string
 	partition int32
 	from, to  time.Time
 }
 
-// noTwoOwners fails the test where two members had a partition at the same time.
+// noTwoOwners fails the test if two tenures of a partition overlap.
 func noTwoOwners(t *testing.T, all []tenure) {
 	t.Helper()
 	slices.SortFunc(all, func(a, b tenure) int {
@@ -27,13 +27,13 @@ func noTwoOwners(t *testing.T, all []tenure) {
 	for i := 1; i < len(all); i++ {
 		before, after := all[i-1], all[i]
 		if before.partition == after.partition && after.from.Before(before.to) {
-			t.Errorf("partition %d was %s's from %s to %s, and %s's from %s to %s", before.partition,
+			t.Errorf("partition %d had two owners: %s from %s to %s, and %s from %s to %s", before.partition,
 				before.by, before.from.Format(layout), before.to.Format(layout), after.by, after.from.Format(layout), after.to.Format(layout))
 		}
 	}
 }
 
-// holdings makes tenures of what a member is told.
+// holdings converts a member's events into tenures.
 type holdings struct {
 	by    string
 	since map[int32]time.Time
@@ -53,10 +53,10 @@ func (h *holdings) end(partition int32, at time.Time) {
 	}
 }
 
-// tenures of a member that was closed.
+// tenures requires that the member is closed.
 func (r *runner) tenures() []tenure {
 	h := &holdings{by: r.name, since: make(map[int32]time.Time)}
-	for _, e := range r.told() {
+	for _, e := range r.allEvents() {
 		switch e.Kind {
 		case member.EventAssigned:
 			for _, tp := range e.Assigned {
@@ -79,7 +79,7 @@ func (r *runner) tenures() []tenure {
 	return h.ended
 }
 
-// tenures of a Java consumer that was stopped. It tells times in whole milliseconds.
+// tenures requires that the consumer is stopped. Its timestamps are whole milliseconds.
 func (j *javaConsumer) tenures() []tenure {
 	h := &holdings{by: j.files, since: make(map[int32]time.Time)}
 	for _, e := range j.events() {

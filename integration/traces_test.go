@@ -81,10 +81,10 @@ func TestTracedWorkEndsWithThePartition(t *testing.T) {
 				select {
 				case why := <-ended:
 					if why == nil || errors.Is(why, context.Canceled) {
-						t.Errorf("the context of the first member ended because %v", why)
+						t.Errorf("the first member's context was canceled with %v, want a cause about the partition", why)
 					}
 				default:
-					t.Error("the first member still works on the record")
+					t.Error("the first member is still handling the record")
 				}
 				close(handled)
 				return nil
@@ -94,7 +94,7 @@ func TestTracedWorkEndsWithThePartition(t *testing.T) {
 	}
 }
 
-// within fails the test if nothing comes.
+// within waits for a signal, and fails the test after a timeout.
 func within(t *testing.T, what string, comes <-chan struct{}) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
@@ -102,11 +102,11 @@ func within(t *testing.T, what string, comes <-chan struct{}) {
 	select {
 	case <-comes:
 	case <-ctx.Done():
-		t.Fatalf("this did not come about: %s", what)
+		t.Fatalf("timed out waiting until %s", what)
 	}
 }
 
-// cutBy returns a dialer whose connections carry nothing while cut is set.
+// cutBy returns a dialer whose dials and writes fail while cut is set.
 func cutBy(cut *atomic.Bool) func(context.Context, string, string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		if cut.Load() {

@@ -15,16 +15,16 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// copyInTransactions copies a topic to another one, record by record, each poll in a
-// transaction that also commits the offsets; it is a member with hooks.
-func copyInTransactions(ctx context.Context, cfg processConfig, tell func(report)) error {
+// copyInTransactions is a member with hooks that copies a topic. Each poll is one transaction,
+// which also commits the offsets.
+func copyInTransactions(ctx context.Context, cfg processConfig, send func(report)) error {
 	hooks, err := member.NewHooks(member.HooksConfig{
 		Protocols: []member.Protocol{{Assignor: assign.Balanced{}}},
-		OnEvent:   func(e member.Event) { tell(report{Event: e.Kind, Member: e.Member}) },
+		OnEvent:   func(e member.Event) { send(report{Event: e.Kind, Member: e.Member}) },
 		Lead: func(ctx context.Context, term member.Term) error {
-			tell(report{Lead: "begin", Member: term.Member})
+			send(report{Lead: "begin", Member: term.Member})
 			<-ctx.Done()
-			tell(report{Lead: "end", Member: term.Member})
+			send(report{Lead: "end", Member: term.Member})
 			return nil
 		},
 	})
@@ -34,8 +34,8 @@ func copyInTransactions(ctx context.Context, cfg processConfig, tell func(report
 	session, err := kgo.NewGroupTransactSession(append(hooks.Opts(),
 		kgo.SeedBrokers(cfg.Seeds...), kgo.ConsumerGroup(cfg.Group), kgo.ConsumeTopics(cfg.Topic),
 		kgo.DefaultProduceTopic(cfg.To), kgo.TransactionalID(transactionalID(cfg.Group, os.Getpid())),
-		kgo.TransactionTimeout(5*time.Minute),    // or a busy machine would end it in a process that lives
-		kgo.MetadataMinAge(100*time.Millisecond), // for which each write waits that a busy broker refuses
+		kgo.TransactionTimeout(5*time.Minute),    // so that it does not expire on a busy machine
+		kgo.MetadataMinAge(100*time.Millisecond), // each write that a busy broker rejects waits this long
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.SessionTimeout(10*time.Second), kgo.HeartbeatInterval(200*time.Millisecond),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
@@ -67,7 +67,7 @@ func copyInTransactions(ctx context.Context, cfg processConfig, tell func(report
 			return err
 		}
 		if committed {
-			tell(report{Handled: values})
+			send(report{Handled: values})
 		}
 	}
 	return nil
@@ -75,8 +75,7 @@ func copyInTransactions(ctx context.Context, cfg processConfig, tell func(report
 
 func transactionalID(group string, pid int) string { return fmt.Sprintf("%s-%d", group, pid) }
 
-// TestTransactionsCopyEachRecordOnceThoughTheLeaderIsKilled: hooks do not get in the way
-// of a kgo.GroupTransactSession, in the leader neither, and not when it dies.
+// Hooks work with a kgo.GroupTransactSession, also in the leader and when the leader is killed.
 func TestTransactionsCopyEachRecordOnceThoughTheLeaderIsKilled(t *testing.T) {
 	t.Parallel()
 	const partitions, records = 6, 600
@@ -100,21 +99,21 @@ func TestTransactionsCopyEachRecordOnceThoughTheLeaderIsKilled(t *testing.T) {
 	for i := range records {
 		producer.Produce(t.Context(), kgo.StringRecord(fmt.Sprint(i)), func(_ *kgo.Record, err error) {
 			if err != nil {
-				t.Errorf("record %d could not be written: %v", i, err)
+				t.Errorf("producing record %d: %v", i, err)
 			}
 		})
 		if i == records/2 {
 			if err := producer.Flush(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			harness.Eventually(t, "the leader copies too", func() (bool, string) {
+			harness.Eventually(t, "the leader copies records too", func() (bool, string) {
 				read()
 				counts := handledCounts([]*process{leader})
 				return counts[0] > 0, fmt.Sprint(counts, len(copied))
 			})
-			leader.kill(t) // while records wait, so in the middle of its work
-			// Its transaction keeps offsets from its successor until someone takes over its id, as
-			// the process does that is started in its place.
+			leader.kill(t) // records are waiting, so it is in a transaction
+			// Its open transaction blocks the successor's offset fetch until the transactional ID
+			// is taken over, as a restarted process would do.
 			replacement := harness.NewClient(t, c, kgo.TransactionalID(transactionalID(group, leader.command.Process.Pid)))
 			if _, _, err := replacement.ProducerID(t.Context()); err != nil {
 				t.Fatal(err)
@@ -136,11 +135,11 @@ func TestTransactionsCopyEachRecordOnceThoughTheLeaderIsKilled(t *testing.T) {
 	}
 	onlyLeader(t, rest)
 	for range 10 {
-		read() // what comes late
+		read() // catches late duplicates
 	}
 	for value, n := range copied {
 		if n != 1 {
-			t.Errorf("record %s was copied %d times", value, n)
+			t.Errorf("record %s was copied %d times, want 1", value, n)
 		}
 	}
 }

@@ -79,7 +79,7 @@ func reassignmentIsNotUnderReplication(t *testing.T, g groupctl) {
 	}
 	harness.Eventually(t, "the partition is reassigning and not under-replicated", func() (bool, string) {
 		var rows []inspect.Partition
-		_, err := g.ask(t, 0, &rows, "topic", "leaders", topic)
+		_, err := g.tryJSON(t, 0, &rows, "topic", "leaders", topic)
 		return err == nil && slices.Equal(rows[0].AddingReplicas, []int32{3}) && len(rows[0].ISR) == 2 && !rows[0].UnderReplicated, fmt.Sprintf("%v %+v", err, rows)
 	})
 	out, err := g.c.Exec(t.Context(), 1, "java", "-cp", "/opt/kafka/libs/*", "org.apache.kafka.tools.TopicCommand",
@@ -100,17 +100,17 @@ func resizedOffsetsTopicIsFollowed(t *testing.T, g groupctl) {
 	leadersOfAll(t, g.c, consumerOffsets, func(rows []inspect.Partition) bool { return len(rows) == 61 })
 	topic := harness.NewTopic(t, g.c, 1)
 	member := startReader(t, g.c, "billing", topic)
-	id, _ := member.is(t)
+	id, _ := member.awaitMembership(t)
 
 	harness.Eventually(t, "the group is placed modulo 50, with a warning", func() (bool, string) {
 		var rows []inspect.Coordinator
-		a, err := g.ask(t, 0, &rows, "group", "coordinator", "billing")
+		a, err := g.tryJSON(t, 0, &rows, "group", "coordinator", "billing")
 		return err == nil && *rows[0].Partition == inspect.OffsetsPartition("billing", 50) && *rows[0].Agrees && hasCode(a.Warnings, inspect.CodeStateTopicResized),
 			fmt.Sprintf("%v %s %v", err, a.Data, a.Warnings)
 	})
 	harness.Eventually(t, "the leader is found in the log", func() (bool, string) {
 		var rows []inspect.Group
-		a, err := g.ask(t, 0, &rows, "group", "describe", "billing")
+		a, err := g.tryJSON(t, 0, &rows, "group", "describe", "billing")
 		return err == nil && rows[0].Leader != nil && *rows[0].Leader == id, fmt.Sprintf("%v %v", err, a.Warnings)
 	})
 	g.show(t, "offsets", "dump", "billing")
@@ -122,7 +122,7 @@ func coordinatorUnderMinISRIsReported(t *testing.T, g groupctl) {
 	setTopicConfig(t, kadm.NewClient(harness.NewClient(t, g.c)), consumerOffsets, "min.insync.replicas", "3")
 	kill(t, g.c, 3)
 	harness.Eventually(t, "group coordinator reports too few in-sync replicas", func() (bool, string) {
-		a, err := g.ask(t, 5, nil, "--timeout", "15s", "group", "coordinator", "billing")
+		a, err := g.tryJSON(t, 5, nil, "--timeout", "15s", "group", "coordinator", "billing")
 		return hasCode(a.Errors, inspect.CodeUnderMinISR), fmt.Sprint(err, a.Errors)
 	})
 }
@@ -133,7 +133,7 @@ func disagreementIsReported(t *testing.T, g groupctl) {
 		args = append(args, fmt.Sprintf("billing-%d", i))
 	}
 	harness.Eventually(t, "broker 3 is reported to disagree", func() (bool, string) {
-		a, err := g.ask(t, 0, nil, args...)
+		a, err := g.tryJSON(t, 0, nil, args...)
 		warnings := fmt.Sprint(a.Warnings)
 		return strings.Contains(warnings, "modulo 50 on brokers 1, 2, and modulo 61 on broker 3") && strings.Contains(warnings, "the brokers disagree on the coordinator"), fmt.Sprint(err, warnings)
 	})
@@ -147,7 +147,7 @@ func monitorsFailWithoutAQuorum(t *testing.T, g groupctl) {
 	}
 	for _, command := range [][]string{{"topic", "leaders", "--offline", "--under-min-isr"}, {"cluster", "brokers"}} {
 		harness.Eventually(t, fmt.Sprint(command, " reports the frozen broker and the missing controller"), func() (bool, string) {
-			a, err := g.ask(t, 5, nil, append([]string{"--timeout", "15s", "-b", g.c.Address(1)}, command...)...)
+			a, err := g.tryJSON(t, 5, nil, append([]string{"--timeout", "15s", "-b", g.c.Address(1)}, command...)...)
 			return hasCode(a.Errors, inspect.CodeNotResponding) && hasCode(a.Errors, inspect.CodeNoController), fmt.Sprint(err, a.Errors)
 		})
 	}

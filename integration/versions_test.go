@@ -17,17 +17,17 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// TestBrokersOfEveryAge holds what inspect says to brokers whose protocol or elections differ.
-func TestBrokersOfEveryAge(t *testing.T) {
+// TestOlderBrokers checks the inspector on each Kafka version whose protocol or elections differ.
+func TestOlderBrokers(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	consumerGroups := cluster.WithNodeProperty(2, "group.coordinator.rebalance.protocols", "classic,consumer")
 	for _, test := range []struct {
 		name    string
 		options []cluster.Option
-		// unclean is whether the controller holds unclean elections by configuration.
+		// unclean means that the controller honors unclean.leader.election.enable.
 		unclean bool
-		// early is whether broker 2 has consumer groups, which no request describes.
+		// early means that broker 2 has KIP-848 groups, but no request to describe them.
 		early bool
 	}{
 		{name: "2.8 with ZooKeeper", options: []cluster.Option{cluster.WithZooKeeper(), cluster.WithVersion("2.8.2")}, unclean: true},
@@ -39,21 +39,21 @@ func TestBrokersOfEveryAge(t *testing.T) {
 		{name: "4.4", unclean: true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			// The controller would move leaders back by itself.
+			// Otherwise the controller moves leaders back by itself.
 			c := cluster.Start(t, append(test.options, cluster.WithProperty("auto.leader.rebalance.enable", "false"))...)
-			brokersAre(t, inspect.New(harness.NewClient(t, c)))
-			groupViewsAreWhole(t, c)
+			awaitBrokersDown(t, inspect.New(harness.NewClient(t, c)))
+			groupViewsAreComplete(t, c)
 			groupIsWatchedAndExplained(t, c)
 			stalledGroupIsReported(t, c)
 			if test.early {
-				t.Run("early consumer groups", func(t *testing.T) { earlyConsumerGroupIsListed(t, c, 2) }) // its member ends with it
+				t.Run("early consumer groups", func(t *testing.T) { earlyConsumerGroupIsListed(t, c, 2) }) // a subtest, to stop its member
 			}
 			uncleanElectionsAreAsPredicted(t, c, test.unclean)
 		})
 	}
 }
 
-// stalledGroupIsReported has a member that reads two records and commits neither.
+// stalledGroupIsReported starts a member that reads two records and commits neither.
 func stalledGroupIsReported(t *testing.T, c *cluster.Cluster) {
 	topic, group := harness.NewTopic(t, c, 1), harness.UniqueName(t, "group")
 	harness.Produce(t, c, topic, 3)
@@ -66,11 +66,11 @@ func stalledGroupIsReported(t *testing.T, c *cluster.Cluster) {
 	w := startWatch(t, c, inspect.Watched{GroupNames: []string{group}, StallAfter: 3 * time.Second})
 	e := w.await(t, "the group stalls", func(e watch.Event) bool { return e.Lag != nil && e.Lag.Stalled })
 	if e.Lag.Group != group || e.Lag.Committed != 1 || e.Lag.Lag != 2 {
-		t.Errorf("%+v", e.Lag)
+		t.Errorf("got %+v, want offset 1 committed and a lag of 2", e.Lag)
 	}
 }
 
-// earlyConsumerGroupIsListed has a group of KIP-848 on Kafka 3.7, which lists and does not describe
+// earlyConsumerGroupIsListed starts a KIP-848 group on Kafka 3.7, which can list but not describe
 // it.
 func earlyConsumerGroupIsListed(t *testing.T, c *cluster.Cluster, broker int32) {
 	in := inspect.New(harness.NewClient(t, c))
@@ -78,15 +78,15 @@ func earlyConsumerGroupIsListed(t *testing.T, c *cluster.Cluster, broker int32) 
 	startRawMember(t, c, group, harness.NewTopic(t, c, 2), "early")
 	answer, err := in.Groups(t.Context(), group)
 	if err != nil || len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeUnsupported {
-		t.Errorf("%v: %+v", err, answer.Errors)
+		t.Errorf("got %v, %+v; want the error unsupported", err, answer.Errors)
 	}
 	if len(answer.Data) != 1 || answer.Data[0].State == nil {
-		t.Errorf("%+v", answer.Data)
+		t.Errorf("got %+v, want the group with its state", answer.Data)
 	}
 }
 
-// uncleanElectionsAreAsPredicted has a partition lose its follower and then its leader, and the
-// follower return. On the way, Watch reports no election of a partition that only lost a follower.
+// uncleanElectionsAreAsPredicted kills the follower of a partition and then its leader, and
+// restarts the follower. Watch must not report an election when only the follower is lost.
 func uncleanElectionsAreAsPredicted(t *testing.T, c *cluster.Cluster, unclean bool) {
 	const leader, follower = 1, 2
 	client := harness.NewClient(t, c, kgo.DialTimeout(2*time.Second))
@@ -95,7 +95,7 @@ func uncleanElectionsAreAsPredicted(t *testing.T, c *cluster.Cluster, unclean bo
 	allowed := []kadm.AlterConfig{{Name: "unclean.leader.election.enable", Value: new("true")}, {Name: "min.insync.replicas", Value: new("1")}}
 	altered, err := admin.AlterTopicConfigs(t.Context(), allowed, topic)
 	if err != nil || len(altered) != 1 || altered[0].Err != nil {
-		t.Fatalf("%v: %+v", err, altered)
+		t.Fatalf("altering the topic: %v: %+v", err, altered)
 	}
 	var before predict.Cluster
 	harness.Eventually(t, "the configuration is known", func() (bool, string) {
@@ -110,17 +110,17 @@ func uncleanElectionsAreAsPredicted(t *testing.T, c *cluster.Cluster, unclean bo
 	}
 	after := outcome.After.Partitions[slices.IndexFunc(outcome.After.Partitions, func(p predict.Partition) bool { return p.Topic == topic })]
 	if elected := after.Leader == follower; elected != unclean {
-		t.Errorf("predicted %+v", after)
+		t.Errorf("got the prediction %+v, want the follower elected: %t", after, unclean)
 	}
 
 	w := startWatch(t, c, inspect.Watched{Elections: true, Topics: []string{topic}})
-	w.await(t, "the partition is seen", func(e watch.Event) bool { return e.Snapshot != nil && len(e.Snapshot.Partitions) == 1 })
+	w.await(t, "the snapshot has the partition", func(e watch.Event) bool { return e.Snapshot != nil && len(e.Snapshot.Partitions) == 1 })
 	if err := c.Kill(t.Context(), follower); err != nil {
 		t.Fatal(err)
 	}
 	w.await(t, "the follower leaves the ISR", func(e watch.Event) bool { return e.ISR != nil && slices.Equal(e.ISR.ISR, []int32{leader}) })
 	if elections := w.all(func(e watch.Event) bool { return e.Leader != nil }); len(elections) > 0 {
-		t.Errorf("an election is reported: %+v", elections[0].Leader)
+		t.Errorf("got the election %+v, want none", elections[0].Leader)
 	}
 	harness.Produce(t, c, topic, 1)
 	if err := errors.Join(c.Kill(t.Context(), leader), c.Restart(t.Context(), follower)); err != nil {

@@ -18,7 +18,8 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// leaderChangeOf finds the election in which a partition got a leader, nil for none.
+// leaderChangeOf matches the event in which a partition gets the given leader, or none if to is
+// nil.
 func leaderChangeOf(topic string, partition int32, to *int32) func(watch.Event) bool {
 	return func(e watch.Event) bool {
 		if e.Leader == nil || e.Leader.Topic != topic || e.Leader.Partition != partition {
@@ -38,15 +39,15 @@ func newControllersClient(t *testing.T, c *cluster.Cluster) *kgo.Client {
 	return client
 }
 
-// showsController asks all controllers all the time, and returns when one says that it
-// leads in an epoch after that given.
+// showsController polls all controllers, and sends the time at which one reports that it leads in a
+// later epoch.
 func showsController(t *testing.T, c *cluster.Cluster, epoch int32) <-chan time.Time {
 	t.Helper()
 	shown := make(chan time.Time, 9)
 	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
-	var asking sync.WaitGroup
+	var polling sync.WaitGroup
 	for _, seed := range newControllersClient(t, c).SeedBrokers() {
-		asking.Go(func() {
+		polling.Go(func() {
 			for ctx.Err() == nil {
 				req := kmsg.NewPtrDescribeQuorumRequest()
 				topic := kmsg.NewDescribeQuorumRequestTopic()
@@ -63,21 +64,21 @@ func showsController(t *testing.T, c *cluster.Cluster, epoch int32) <-chan time.
 			}
 		})
 	}
-	t.Cleanup(func() { cancel(); asking.Wait() })
+	t.Cleanup(func() { cancel(); polling.Wait() })
 	return shown
 }
 
-// TestWatchTellsElectionsWithTheirCauses brings about elections of each cause on a
-// cluster of its own, and holds how soon each is told to when brokers' metadata show it.
-// Members of a group join and leave while brokers are down and when they are back.
-func TestWatchTellsElectionsWithTheirCauses(t *testing.T) {
+// The test triggers an election for each cause, and measures the time from the change in the
+// brokers' metadata to the event. Members join and leave a group while brokers are down and after
+// they return.
+func TestWatchReportsElectionsWithTheirCauses(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	c := cluster.Start(t, cluster.WithNodes(5), cluster.WithControllersPublished(), cluster.WithProperty("auto.leader.rebalance.enable", "false"))
 	client := harness.NewClient(t, c)
 	admin := kadm.NewClient(client)
 	controller := controllerOf(t, inspect.New(client), func(inspect.Controller) bool { return true }, harness.Patience)
-	// The nodes that are not the controller.
+	// All nodes except the controller.
 	var nodes []int32
 	for _, id := range c.NodeIDs() {
 		if id != *controller.Node {
@@ -90,149 +91,149 @@ func TestWatchTellsElectionsWithTheirCauses(t *testing.T) {
 	if _, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "min.insync.replicas", Value: kmsg.StringPtr("1")}}, lossy); err != nil {
 		t.Fatal(err)
 	}
-	// A group whose coordinator is the first to be killed.
+	// A group whose coordinator is killed first.
 	var group string
-	harness.Eventually(t, "a group is coordinated by a broker of choice", func() (bool, string) {
+	harness.Eventually(t, "a group is coordinated by the chosen broker", func() (bool, string) {
 		group = harness.UniqueName(t, "group")
 		found, err := inspect.New(client, inspect.CreateInternalTopics()).Coordinators(t.Context(), group)
 		return err == nil && len(found.Data) == 1 && found.Data[0].Leader != nil && *found.Data[0].Leader == a, fmt.Sprint(found.Err())
 	})
 	startReader(t, c, group, topic)
 	w := startWatch(t, c, inspect.Watched{})
-	w.await(t, "there are brokers and partitions", func(e watch.Event) bool { return e.Snapshot != nil && len(e.Snapshot.Brokers) == 5 })
-	w.await(t, "there is a controller", func(e watch.Event) bool { return e.Snapshot != nil && e.Snapshot.Controller != nil })
-	w.await(t, "there is the group", func(e watch.Event) bool {
+	w.await(t, "the snapshot has the brokers", func(e watch.Event) bool { return e.Snapshot != nil && len(e.Snapshot.Brokers) == 5 })
+	w.await(t, "the snapshot has the controller", func(e watch.Event) bool { return e.Snapshot != nil && e.Snapshot.Controller != nil })
+	w.await(t, "the group is reported", func(e watch.Event) bool {
 		known := e.Group != nil && e.Group.Group == group
 		return known || e.Snapshot != nil && slices.ContainsFunc(e.Snapshot.Groups, func(g watch.Group) bool { return g.Group == group })
 	})
 	observed := observeMetadata(t, c, topic, lossy, "__consumer_offsets")
 	guests := newGuests(t, c, w, group, topic)
 
-	// A broker is killed, and comes back, and is given its partitions.
-	revive := kill(t, c, a)
-	e := w.await(t, "another broker leads in place of a killed one", leaderChangeOf(topic, 0, &b))
+	// A broker is killed, restarts, and gets its partitions back.
+	restart := kill(t, c, a)
+	e := w.await(t, "another broker replaces the killed leader", leaderChangeOf(topic, 0, &b))
 	if e.Leader.Cause != watch.CauseBrokerGone || e.Leader.Unseen != 0 || *e.Leader.ToEpoch != *e.Leader.FromEpoch+1 {
-		t.Errorf("%+v", e.Leader)
+		t.Errorf("got %+v, want the cause broker gone and the next epoch", e.Leader)
 	}
-	observed.late(t, e, "%d leads %s-0", b, topic)
+	observed.checkLatency(t, e, "%d leads %s-0", b, topic)
 	e = w.await(t, "the broker is gone", func(e watch.Event) bool { return e.Broker != nil && e.Broker.Node == a && !e.Broker.Up })
-	observed.late(t, e, "broker %d is up: false", a)
+	observed.checkLatency(t, e, "broker %d is up: false", a)
 	moved := w.await(t, "the coordinator moved", func(e watch.Event) bool {
 		return e.Coordinator != nil && e.Coordinator.Group == group && e.Coordinator.From != nil && *e.Coordinator.From == a
 	})
 	if moved.Coordinator.Cause != watch.CauseBrokerGone || moved.Coordinator.To == nil {
-		t.Errorf("%+v", moved.Coordinator)
+		t.Errorf("got %+v, want a new coordinator with the cause broker gone", moved.Coordinator)
 	}
-	observed.late(t, moved, "%d leads __consumer_offsets-%d", *moved.Coordinator.To, moved.Coordinator.Partition)
-	e = w.await(t, "it left the ISR", func(e watch.Event) bool {
+	observed.checkLatency(t, moved, "%d leads __consumer_offsets-%d", *moved.Coordinator.To, moved.Coordinator.Partition)
+	e = w.await(t, "the broker left the ISR", func(e watch.Event) bool {
 		return e.ISR != nil && e.ISR.Topic == topic && e.ISR.Partition == 0 && slices.Contains(e.ISR.Left, a)
 	})
-	observed.late(t, e, "%d is in sync in %s-0: false", a, topic)
+	observed.checkLatency(t, e, "%d is in sync in %s-0: false", a, topic)
 	guests.joins()
-	revive()
+	restart()
 	e = w.await(t, "the broker is back", func(e watch.Event) bool { return e.Broker != nil && e.Broker.Node == a && e.Broker.Up })
-	observed.late(t, e, "broker %d is up: true", a)
-	e = w.await(t, "it joined the ISR", func(e watch.Event) bool {
+	observed.checkLatency(t, e, "broker %d is up: true", a)
+	e = w.await(t, "the broker rejoined the ISR", func(e watch.Event) bool {
 		return e.ISR != nil && e.ISR.Topic == topic && e.ISR.Partition == 0 && slices.Contains(e.ISR.Joined, a)
 	})
-	observed.late(t, e, "%d is in sync in %s-0: true", a, topic)
+	observed.checkLatency(t, e, "%d is in sync in %s-0: true", a, topic)
 	guests.leaves()
-	var asked kadm.TopicsSet
-	asked.Add(topic, 0)
-	if _, err := admin.ElectLeaders(t.Context(), kadm.ElectPreferredReplica, asked); err != nil {
+	var requested kadm.TopicsSet
+	requested.Add(topic, 0)
+	if _, err := admin.ElectLeaders(t.Context(), kadm.ElectPreferredReplica, requested); err != nil {
 		t.Fatal(err)
 	}
 	e = w.await(t, "the first replica leads again", leaderChangeOf(topic, 0, &a))
 	if e.Leader.Cause != watch.CausePreferred {
-		t.Errorf("%+v", e.Leader)
+		t.Errorf("got %+v, want the cause preferred", e.Leader)
 	}
-	observed.late(t, e, "%d leads %s-0", a, topic)
+	observed.checkLatency(t, e, "%d leads %s-0", a, topic)
 
-	// A partition is moved away from its leader.
+	// A reassignment removes the leader of a partition.
 	var moves kadm.AlterPartitionAssignmentsReq
 	moves.Assign(topic, 2, []int32{b, a})
 	if _, err := admin.AlterPartitionAssignments(t.Context(), moves); err != nil {
 		t.Fatal(err)
 	}
-	e = w.await(t, "a partition that was moved has another leader", func(e watch.Event) bool {
+	e = w.await(t, "the reassigned partition has another leader", func(e watch.Event) bool {
 		return e.Leader != nil && e.Leader.Topic == topic && e.Leader.Partition == 2
 	})
 	if e.Leader.Cause != watch.CauseReassignment {
-		t.Errorf("%+v", e.Leader)
+		t.Errorf("got %+v, want the cause reassignment", e.Leader)
 	}
-	observed.late(t, e, "%d leads %s-2", *e.Leader.To, topic)
+	observed.checkLatency(t, e, "%d leads %s-2", *e.Leader.To, topic)
 
-	// A partition loses the last that is in sync, and is given to one that is not.
-	reviveLast := kill(t, c, last)
-	w.await(t, "one is left in sync", func(e watch.Event) bool {
+	// A partition loses its last in-sync replica, and an unclean election follows.
+	restartLast := kill(t, c, last)
+	w.await(t, "one replica is left in the ISR", func(e watch.Event) bool {
 		return e.ISR != nil && e.ISR.Topic == lossy && slices.Equal(e.ISR.ISR, []int32{a}) && slices.Contains(e.ISR.Left, last)
 	})
 	if err := harness.NewClient(t, c).ProduceSync(t.Context(), &kgo.Record{Topic: lossy, Value: []byte("lost")}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
-	guests.joins() // with another broker dead, the group's log may lack replicas to be written
-	reviveA := kill(t, c, a)
-	e = w.await(t, "none can lead", leaderChangeOf(lossy, 0, nil))
-	observed.late(t, e, "-1 leads %s-0", lossy)
-	reviveLast()
-	w.await(t, "the other is up again", func(e watch.Event) bool { return e.Broker != nil && e.Broker.Node == last && e.Broker.Up })
-	asked = kadm.TopicsSet{}
-	asked.Add(lossy, 0)
-	harness.Eventually(t, "an unclean election is held", func() (bool, string) {
-		results, err := admin.ElectLeaders(t.Context(), kadm.ElectLiveReplica, asked)
+	guests.joins() // with a second broker down, the group's offsets partition may be under min ISR
+	restartA := kill(t, c, a)
+	e = w.await(t, "the partition has no leader", leaderChangeOf(lossy, 0, nil))
+	observed.checkLatency(t, e, "-1 leads %s-0", lossy)
+	restartLast()
+	w.await(t, "the out-of-sync broker is up again", func(e watch.Event) bool { return e.Broker != nil && e.Broker.Node == last && e.Broker.Up })
+	requested = kadm.TopicsSet{}
+	requested.Add(lossy, 0)
+	harness.Eventually(t, "an unclean election succeeds", func() (bool, string) {
+		results, err := admin.ElectLeaders(t.Context(), kadm.ElectLiveReplica, requested)
 		if err != nil {
 			return false, err.Error()
 		}
 		return results[lossy][0].Err == nil, fmt.Sprint(results[lossy][0].Err)
 	})
-	e = w.await(t, "one that was not in sync leads", func(e watch.Event) bool {
+	e = w.await(t, "the out-of-sync replica leads", func(e watch.Event) bool {
 		return leaderChangeOf(lossy, 0, &last)(e) && e.Leader.From == nil
 	})
 	if e.Leader.Cause != watch.CauseUnclean {
-		t.Errorf("%+v", e.Leader)
+		t.Errorf("got %+v, want the cause unclean", e.Leader)
 	}
-	observed.late(t, e, "%d leads %s-0", last, lossy)
-	reviveA()
+	observed.checkLatency(t, e, "%d leads %s-0", last, lossy)
+	restartA()
 	guests.leaves()
 
-	// The controller dies. Who asks the controllers hears of the next one from itself. A
-	// busy machine may have had another take its place before.
+	// The controller is killed. A watch on the controller listeners hears from the successor
+	// directly. Look the controller up again, because it may have changed on a busy machine.
 	controller = controllerOf(t, inspect.New(client), func(inspect.Controller) bool { return true }, harness.Patience)
 	direct := startWatch(t, c, inspect.Watched{Elections: true, Topics: []string{topic}, Controllers: newControllersClient(t, c)})
-	direct.await(t, "there is a controller", func(e watch.Event) bool { return e.Snapshot != nil && e.Snapshot.Controller != nil })
+	direct.await(t, "the snapshot has the controller", func(e watch.Event) bool { return e.Snapshot != nil && e.Snapshot.Controller != nil })
 	later := func(e watch.Event) bool {
 		return e.Controller != nil && e.Controller.To != nil && e.Controller.ToEpoch != nil && *e.Controller.ToEpoch > *controller.Epoch
 	}
 	shown := showsController(t, c, *controller.Epoch)
-	reviveController := kill(t, c, *controller.Node)
+	restartController := kill(t, c, *controller.Node)
 	killed := time.Now()
-	e = direct.await(t, "another is the controller, as controllers say", later)
+	e = direct.await(t, "the controllers report a new controller", later)
 	select {
 	case at := <-shown:
 		checkLatency(t, observed.delays, e, "the controller, from controllers", at)
 	case <-time.After(harness.Patience):
-		t.Error("no controller says that it is one")
+		t.Error("no node reported that it is the new controller")
 	}
-	t.Logf("a killed controller, from controllers: told %v after it was killed", e.At.Sub(killed).Round(time.Millisecond))
-	e = w.await(t, "another is the controller", later)
-	t.Logf("a killed controller: told %v after it was killed", e.At.Sub(killed).Round(time.Millisecond))
+	t.Logf("controller failover, from the controllers: reported %v after the kill", e.At.Sub(killed).Round(time.Millisecond))
+	e = w.await(t, "the brokers report a new controller", later)
+	t.Logf("controller failover: reported %v after the kill", e.At.Sub(killed).Round(time.Millisecond))
 	guests.joins()
-	reviveController()
+	restartController()
 	guests.leaves()
 	guests.check()
 
-	// Nothing is told twice: each election of a partition has an epoch of its own.
-	told := map[string]bool{}
+	// No election is reported twice: each has its own leader epoch.
+	reported := map[string]bool{}
 	for _, e := range w.all(func(e watch.Event) bool { return e.Leader != nil }) {
 		key := fmt.Sprintf("%s-%d at %d", e.Leader.Topic, e.Leader.Partition, *e.Leader.ToEpoch)
-		if told[key] {
-			t.Errorf("%s is told twice", key)
+		if reported[key] {
+			t.Errorf("%s was reported twice", key)
 		}
-		told[key] = true
+		reported[key] = true
 	}
 }
 
-// guests are members that join a group and leave it while brokers come and go.
+// guests are members that join and leave a group while brokers fail and return.
 type guests struct {
 	t            *testing.T
 	c            *cluster.Cluster
@@ -266,8 +267,8 @@ func (g *guests) leaves() {
 func (g *guests) name() string              { return fmt.Sprintf("guest-%d", g.n) }
 func (g *guests) is(m watch.MemberRef) bool { return m.ClientID == g.name() }
 
-// check holds all that was told of the group to what it began with: nobody joins or leaves
-// twice, no generation is told twice, and none is left out without being counted.
+// check replays the group's events from its snapshot. No member joins or leaves twice, no
+// generation is reported twice, and every skipped generation is counted.
 func (g *guests) check() {
 	g.t.Helper()
 	members := map[string]bool{}
@@ -288,24 +289,24 @@ func (g *guests) check() {
 				members[m.ID] = true
 			}
 			if e.Group.To == nil {
-				g.t.Errorf("the group was there all the while, and is told to be gone: %+v", e)
+				g.t.Errorf("the group was reported as deleted, but existed throughout: %+v", e)
 			}
 		case e.Generation != nil && e.Generation.Group == g.group:
 			c := e.Generation
 			for _, m := range c.Joined {
 				if members[m.ID] {
-					g.t.Errorf("%s joins twice: %+v", m.ID, c)
+					g.t.Errorf("%s joined twice: %+v", m.ID, c)
 				}
 				members[m.ID] = true
 			}
 			for _, m := range c.Left {
 				if !members[m.ID] {
-					g.t.Errorf("%s leaves, and was not there: %+v", m.ID, c)
+					g.t.Errorf("%s left without having joined: %+v", m.ID, c)
 				}
 				delete(members, m.ID)
 			}
 			if len(members) != c.Members {
-				g.t.Errorf("%d members are told in all, and %d in %+v", len(members), c.Members, c)
+				g.t.Errorf("the events add up to %d members, want the %d of %+v", len(members), c.Members, c)
 			}
 			if c.Source == watch.SourceLog {
 				logged++
@@ -314,14 +315,14 @@ func (g *guests) check() {
 			}
 			if c.To != nil {
 				if last != nil && (*c.To <= *last || c.From != nil && *c.From < *last) {
-					g.t.Errorf("after generation %d: %+v", *last, c)
+					g.t.Errorf("after generation %d: got %+v, want a later generation", *last, c)
 				}
 				last = c.To
 			}
 		}
 	}
-	g.t.Logf("%d generations told from the log and %d from looks, while brokers came and went", logged, polled)
+	g.t.Logf("%d generations were reported from the log and %d from polls", logged, polled)
 	if len(members) != 1 {
-		g.t.Errorf("%v are left by what was told, want one member", members)
+		g.t.Errorf("the events leave the members %v, want one", members)
 	}
 }

@@ -13,9 +13,8 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// TestWatchTellsWhatStallsAndGoesOn has a member that reads a partition and commits
-// nothing, until it does.
-func TestWatchTellsWhatStallsAndGoesOn(t *testing.T) {
+// A member reads a partition, and commits only after the watch has reported a stall.
+func TestWatchReportsStallAndRecovery(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	topic, group := harness.NewTopic(t, c, 1), harness.UniqueName(t, "group")
@@ -29,7 +28,7 @@ func TestWatchTellsWhatStallsAndGoesOn(t *testing.T) {
 		t.Fatal(err)
 	}
 	lazy := startReader(t, c, group, topic, kgo.ClientID("lazy"), kgo.DisableAutoCommit())
-	harness.Eventually(t, "the member has read all", func() (bool, string) { return lazy.count() == 2, "" })
+	harness.Eventually(t, "the member has read all records", func() (bool, string) { return lazy.count() == 2, "" })
 
 	w := startWatch(t, c, inspect.Watched{GroupNames: []string{group}, StallAfter: 5 * time.Second})
 	stalled := func(is bool) func(watch.Event) bool {
@@ -37,16 +36,16 @@ func TestWatchTellsWhatStallsAndGoesOn(t *testing.T) {
 	}
 	e := w.await(t, "the partition stalls", stalled(true)).Lag
 	if e.Group != group || e.Topic != topic || e.Partition != 0 || e.Committed != 0 || e.End != 2 || e.Lag != 2 || e.For.Duration() < 5*time.Second || e.Owner == nil || e.Owner.ClientID != "lazy" {
-		t.Errorf("%+v", e)
+		t.Errorf("got %+v, want a stall of at least 5s with lag 2, owned by lazy", e)
 	}
 	if err := lazy.client.CommitUncommittedOffsets(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	e = w.await(t, "the partition goes on", stalled(false)).Lag
+	e = w.await(t, "the partition recovers", stalled(false)).Lag
 	if e.Committed != 2 || e.Lag != 0 || e.For.Duration() < 5*time.Second || e.Owner == nil || e.Owner.ClientID != "lazy" {
-		t.Errorf("%+v", e)
+		t.Errorf("got %+v, want a recovery after at least 5s with lag 0, owned by lazy", e)
 	}
 	if n := len(w.all(func(e watch.Event) bool { return e.Lag != nil })); n != 2 {
-		t.Errorf("%d events of lag, want 2", n)
+		t.Errorf("got %d lag events, want 2", n)
 	}
 }

@@ -16,29 +16,28 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// observedEvery is how often what an event tells is looked at beside the watch.
+// observedEvery is the poll interval of the independent observer.
 const observedEvery = 50 * time.Millisecond
 
-// mostLate bounds how much later than an observer a watch may report a change if figures are
-// asked for: the two seconds that it promises, and what other programs on the machine add. By
-// how much brokers answer late meanwhile comes on top.
-const mostLate = 5 * time.Second
+// maxEventDelay limits how long after the observer a watch may report a change when benchmarking: the
+// promised two seconds, plus slack for other programs. Broker delays are subtracted first.
+const maxEventDelay = 5 * time.Second
 
-// observer notes when something was first seen to be so, each time that it becomes so.
+// An observer records when each fact most recently became true.
 type observer struct {
 	delays *harness.Delays
 
 	mu   sync.Mutex
-	now  map[string]map[string]bool // by who was asked
-	seen map[string]time.Time       // when it became so last, as the first saw that was asked
+	now  map[string]map[string]bool // the current facts by source
+	seen map[string]time.Time       // when the first source reported the fact
 }
 
 func newObserver(delays *harness.Delays) *observer {
 	return &observer{delays: delays, now: map[string]map[string]bool{}, seen: map[string]time.Time{}}
 }
 
-// take notes all that is so as one tells that is asked.
-func (o *observer) take(who string, facts ...string) {
+// record records all facts that one source currently reports.
+func (o *observer) record(who string, facts ...string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	was := o.now[who]
@@ -55,13 +54,12 @@ func (o *observer) take(who string, facts ...string) {
 	}
 }
 
-// late logs how long after it was observed something was told, and fails if that is too
-// late for the figures.
-func (o *observer) late(t *testing.T, e watch.Event, format string, args ...any) {
+// checkLatency waits until the observer has seen a fact, and checks the latency of its event.
+func (o *observer) checkLatency(t *testing.T, e watch.Event, format string, args ...any) {
 	t.Helper()
 	fact := fmt.Sprintf(format, args...)
 	var shown time.Time
-	harness.Eventually(t, "it is observed that "+fact, func() (bool, string) {
+	harness.Eventually(t, "the observer sees that "+fact, func() (bool, string) {
 		o.mu.Lock()
 		defer o.mu.Unlock()
 		shown = o.seen[fact]
@@ -75,40 +73,40 @@ func (o *observer) late(t *testing.T, e watch.Event, format string, args ...any)
 func checkLatency(t *testing.T, d *harness.Delays, e watch.Event, fact string, shown time.Time) {
 	t.Helper()
 	delay, busy := e.At.Sub(shown), d.Between(shown, e.At)
-	t.Logf("latency: %-38s told %4d ms after it was observed, brokers late by %d", fact, delay.Milliseconds(), busy.Milliseconds())
-	if harness.Benchmarking() && delay-busy > mostLate {
-		t.Errorf("%s: told %v after it was observed, of which brokers were late by %v; want at most %v", fact, delay, busy, mostLate)
+	t.Logf("latency: %-38s reported %4d ms after it was observed, with %d ms of broker delays", fact, delay.Milliseconds(), busy.Milliseconds())
+	if harness.Benchmarking() && delay-busy > maxEventDelay {
+		t.Errorf("%s: reported %v after it was observed, including %v of broker delays; want at most %v", fact, delay, busy, maxEventDelay)
 	}
 }
 
-// observeMetadata asks each broker for its metadata all the time.
+// observeMetadata polls the metadata of every broker.
 func observeMetadata(t *testing.T, c *cluster.Cluster, topics ...string) *observer {
 	t.Helper()
 	o := newObserver(harness.MeasureDelays(t, c))
 	client := harness.NewClient(t, c, kgo.DialTimeout(time.Second))
 	ctx, cancel := context.WithCancel(context.Background())
-	var asking sync.WaitGroup
+	var polling sync.WaitGroup
 	for _, id := range c.NodeIDs() {
-		asking.Go(func() {
+		polling.Go(func() {
 			for ; ctx.Err() == nil; harness.Sleep(ctx, observedEvery) {
-				asked, cancel := context.WithTimeout(ctx, time.Second)
+				requested, cancel := context.WithTimeout(ctx, time.Second)
 				req := kmsg.NewPtrMetadataRequest()
 				for _, topic := range topics {
 					of := kmsg.NewMetadataRequestTopic()
 					of.Topic = kmsg.StringPtr(topic)
 					req.Topics = append(req.Topics, of)
 				}
-				resp, err := client.Broker(int(id)).Request(asked, req)
+				resp, err := client.Broker(int(id)).Request(requested, req)
 				cancel()
 				if err != nil {
-					o.take(fmt.Sprint(id))
+					o.record(fmt.Sprint(id))
 					continue
 				}
-				o.take(fmt.Sprint(id), metadataFacts(resp.(*kmsg.MetadataResponse), c.NodeIDs())...)
+				o.record(fmt.Sprint(id), metadataFacts(resp.(*kmsg.MetadataResponse), c.NodeIDs())...)
 			}
 		})
 	}
-	t.Cleanup(func() { cancel(); asking.Wait() })
+	t.Cleanup(func() { cancel(); polling.Wait() })
 	return o
 }
 
@@ -129,8 +127,8 @@ func metadataFacts(resp *kmsg.MetadataResponse, nodes []int32) []string {
 	return facts
 }
 
-// observeGeneration looks at the generation that a member knows all the time. One that
-// another follows too soon to be seen is observed with that.
+// observeGeneration polls a member's generation. A generation that ends between two polls is
+// observed together with the next.
 func observeGeneration(t *testing.T, c *cluster.Cluster, client *kgo.Client) *observer {
 	t.Helper()
 	o := newObserver(harness.MeasureDelays(t, c))
@@ -144,22 +142,22 @@ func observeGeneration(t *testing.T, c *cluster.Cluster, client *kgo.Client) *ob
 			for g := range generation + 1 {
 				facts = append(facts, fmt.Sprintf("generation %d", g))
 			}
-			o.take("member", facts...)
+			o.record("member", facts...)
 		}
 	}()
 	t.Cleanup(func() { cancel(); <-done })
 	return o
 }
 
-// sentTo notes when each broker was sent a request, but for greetings.
-type sentTo struct {
+// requestTimes records the time of each request to each broker, except ApiVersions.
+type requestTimes struct {
 	mu sync.Mutex
 	at map[int32][]time.Time
 }
 
-// OnBrokerWrite implements kgo.HookBrokerWrite. What counts is when a request was handed to
-// the client: connecting to a busy broker takes long, and then all that waited goes at once.
-func (s *sentTo) OnBrokerWrite(broker kgo.BrokerMetadata, key int16, _ int, waited, took time.Duration, err error) {
+// OnBrokerWrite implements kgo.HookBrokerWrite. It records when a request was handed to the client,
+// because queued requests are written together after a slow connect.
+func (s *requestTimes) OnBrokerWrite(broker kgo.BrokerMetadata, key int16, _ int, waited, took time.Duration, err error) {
 	if key != int16(kmsg.ApiVersions) && broker.NodeID >= 0 && err == nil {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -170,10 +168,9 @@ func (s *sentTo) OnBrokerWrite(broker kgo.BrokerMetadata, key int16, _ int, wait
 	}
 }
 
-// check holds every window that begins with a request to two requests a second, and the
-// one with which it begins, and logs the fullest. A request that the machine held up may
-// come close before the next.
-func (s *sentTo) check(t *testing.T) {
+// check limits each window to two requests per second, plus the first request and one that the
+// machine delayed. It logs the fullest window.
+func (s *requestTimes) check(t *testing.T) {
 	t.Helper()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -188,7 +185,7 @@ func (s *sentTo) check(t *testing.T) {
 		}
 		t.Logf("at most %d requests to a broker in any %v", most, window)
 		if allowed := int(2*window.Seconds()) + 2; most > allowed {
-			t.Errorf("%d requests to a broker in %v, want at most %d", most, window, allowed)
+			t.Errorf("got %d requests to a broker in %v, want at most %d", most, window, allowed)
 		}
 	}
 }

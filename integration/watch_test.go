@@ -76,17 +76,16 @@ func (w *watchedEvents) await(t *testing.T, what string, is func(watch.Event) bo
 	return found
 }
 
-// TestWatchTellsEveryGenerationFromTheLog has members come and go, also while the group
-// is seen for the first time, and holds what is told to what a member sees: the log
-// tells every generation, none is left out, and none is told twice.
-func TestWatchTellsEveryGenerationFromTheLog(t *testing.T) {
+// Members join and leave, also during the watch's first poll. The watch must report each generation
+// that a member sees exactly once, from the offsets log.
+func TestWatchReportsEveryGenerationFromTheLog(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	topic, group := harness.NewTopic(t, c, 4), harness.UniqueName(t, "group")
 	first := startReader(t, c, group, topic, kgo.ClientID("first"))
 	observed := observeGeneration(t, c, first.client)
 	w := startWatch(t, c, inspect.Watched{GroupNames: []string{group}})
-	w.await(t, "the group is there", func(e watch.Event) bool {
+	w.await(t, "the group is reported", func(e watch.Event) bool {
 		return e.Snapshot != nil && len(e.Snapshot.Groups) == 1 || e.Group != nil
 	})
 	for n := range 3 {
@@ -97,23 +96,22 @@ func TestWatchTellsEveryGenerationFromTheLog(t *testing.T) {
 			return e.Generation != nil && slices.ContainsFunc(e.Generation.Joined, isGuest)
 		})
 		if to := e.Generation.To; to != nil {
-			observed.late(t, e, "generation %d", *to)
+			observed.checkLatency(t, e, "generation %d", *to)
 		}
 		guest.Close()
 		e = w.await(t, "the guest left", func(e watch.Event) bool {
 			return e.Generation != nil && slices.ContainsFunc(e.Generation.Left, isGuest)
 		})
 		if to := e.Generation.To; to != nil {
-			observed.late(t, e, "generation %d", *to)
+			observed.checkLatency(t, e, "generation %d", *to)
 		}
 	}
 	w.awaitGeneration(t, first)
 	w.checkGenerations(t, group)
 }
 
-// TestWatchTellsAGroupFromItsFirstMemberOn begins before the group exists and ends after
-// its last member has left, twice, with the group deleted between.
-func TestWatchTellsAGroupFromItsFirstMemberOn(t *testing.T) {
+// The watch starts before the group exists. The group is created, emptied and deleted twice.
+func TestWatchReportsGroupCreationAndDeletion(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	c := cluster.Shared(t)
@@ -128,12 +126,12 @@ func TestWatchTellsAGroupFromItsFirstMemberOn(t *testing.T) {
 		harness.Eventually(t, "the member joined", func() (bool, string) { return len(w.generations()) == 2*life+1, w.last() })
 		w.awaitGeneration(t, only)
 		only.client.LeaveGroup()
-		harness.Eventually(t, "it left", func() (bool, string) { return len(w.generations()) == 2*life+2, w.last() })
+		harness.Eventually(t, "the member left", func() (bool, string) { return len(w.generations()) == 2*life+2, w.last() })
 		harness.Eventually(t, "the group is deleted", func() (bool, string) {
 			deleted, err := kadm.NewClient(only.client).DeleteGroup(t.Context(), group)
 			return err == nil && (deleted.Err == nil || errors.Is(deleted.Err, kerr.GroupIDNotFound)), fmt.Sprint(err, deleted.Err)
 		})
-		harness.Eventually(t, "it is told as gone", func() (bool, string) {
+		harness.Eventually(t, "the deletion is reported", func() (bool, string) {
 			return states(func(g *watch.GroupChange) bool { return g.To == nil }) == life+1, w.last()
 		})
 	}
@@ -144,12 +142,12 @@ func TestWatchTellsAGroupFromItsFirstMemberOn(t *testing.T) {
 	w.checkGenerations(t, group)
 	for i, g := range all {
 		if joins := i%2 == 0; joins && (len(g.Left) > 0 || g.Members != 1 || *g.To != 1) || !joins && (len(g.Joined) > 0 || len(g.Left) != 1 || g.Members != 0 || *g.To != 2) {
-			t.Errorf("generation %d of 4: %+v", i+1, g)
+			t.Errorf("generation %d of 4: got %+v, want alternating joins and leaves of one member", i+1, g)
 		}
 	}
 }
 
-// generations are those that were told, in their order.
+// generations returns the reported generations in order.
 func (w *watchedEvents) generations() []*watch.GenerationChange {
 	var all []*watch.GenerationChange
 	for _, e := range w.all(func(e watch.Event) bool { return e.Generation != nil }) {
@@ -158,18 +156,18 @@ func (w *watchedEvents) generations() []*watch.GenerationChange {
 	return all
 }
 
-// awaitGeneration waits until the generation is told that a member is in.
+// awaitGeneration waits until the member's current generation is reported.
 func (w *watchedEvents) awaitGeneration(t *testing.T, member *reader) {
 	t.Helper()
-	harness.Eventually(t, "the last generation is told", func() (bool, string) {
+	harness.Eventually(t, "the latest generation is reported", func() (bool, string) {
 		_, now := member.client.GroupMetadata()
 		all := w.generations()
-		return len(all) > 0 && all[len(all)-1].To != nil && *all[len(all)-1].To == now, fmt.Sprintf("generation %d, told %s", now, w.last())
+		return len(all) > 0 && all[len(all)-1].To != nil && *all[len(all)-1].To == now, fmt.Sprintf("generation %d; last events: %s", now, w.last())
 	})
 }
 
-// checkGenerations holds the generations that were told to the rules: each is told from
-// the log, follows on the one before, and has a leader unless nobody is left.
+// checkGenerations checks that each generation comes from the log, follows the previous one, and
+// has a leader unless the group is empty.
 func (w *watchedEvents) checkGenerations(t *testing.T, group string) {
 	t.Helper()
 	var last *watch.GenerationChange
@@ -179,35 +177,35 @@ func (w *watchedEvents) checkGenerations(t *testing.T, group string) {
 		g := e.Generation
 		switch {
 		case e.Sight != nil:
-			t.Errorf("%+v", e.Sight)
+			t.Errorf("got %+v, want no loss of visibility", e.Sight)
 			continue
 		case e.Group != nil:
-			last = nil // it begins anew
+			last = nil // the group was deleted
 			continue
 		case g.Group != group || g.Source != watch.SourceLog || g.To == nil:
-			t.Errorf("not told from the log: %+v\n%s", g, w.last())
+			t.Errorf("got %+v, want a generation from the log\n%s", g, w.last())
 			continue
 		}
 		if last != nil && (g.From == nil || *g.From != *last.To || g.Unseen == nil || *g.Unseen != *g.To-*g.From-1 || len(g.Joined)+len(g.Left) == 0 && *g.To == *last.To) {
-			t.Errorf("%+v does not follow on %+v", g, last)
+			t.Errorf("got %+v, want it to follow %+v", g, last)
 		}
 		if (g.ToLeader == nil) != (g.Members == 0) || g.NotStable.AtMost < g.NotStable.AtLeast || e.At.Before(e.After) {
-			t.Errorf("%+v", g)
+			t.Errorf("got %+v, want a leader unless the group is empty, and consistent times", g)
 		}
 		last = g
 	}
 }
 
-// last is what was told last.
+// last returns the last ten events as JSON.
 func (w *watchedEvents) last() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	told, _ := json.Marshal(w.events[max(0, len(w.events)-10):])
-	return string(told)
+	reported, _ := json.Marshal(w.events[max(0, len(w.events)-10):])
+	return string(reported)
 }
 
-// TestWatchOfAThousandGroupsKeepsItsRate counts the requests that each broker gets, of a
-// thousand groups with a member each, or fewer unless make bench-inspect asks.
+// The test counts the requests to each broker while it watches 1,000 groups under `make
+// bench-inspect`, and 200 otherwise.
 func TestWatchOfAThousandGroupsKeepsItsRate(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
@@ -220,29 +218,28 @@ func TestWatchOfAThousandGroupsKeepsItsRate(t *testing.T) {
 	topic := harness.NewTopic(t, c, 1)
 	names := harness.CreateGroups(t, c, groups, topic, 1)
 	client := harness.NewClient(t, c)
-	t.Cleanup(func() { endGroups(client, names) })
-	counted := &sentTo{}
+	t.Cleanup(func() { deleteRawGroups(client, names) })
+	counted := &requestTimes{}
 	began := time.Now()
 	w := startWatch(t, c, inspect.Watched{Elections: true, GroupNames: names}, kgo.WithHooks(counted))
-	harness.Eventually(t, "all groups are told", func() (bool, string) {
-		told := 0
+	harness.Eventually(t, "all groups are reported", func() (bool, string) {
+		reported := 0
 		for _, e := range w.all(func(e watch.Event) bool { return e.Snapshot != nil }) {
 			for _, g := range e.Snapshot.Groups {
 				if len(g.Members) == 1 {
-					told++
+					reported++
 				}
 			}
 		}
-		return told == groups && time.Since(began) > watches, fmt.Sprintf("%d of %d", told, groups)
+		return reported == groups && time.Since(began) > watches, fmt.Sprintf("%d of %d", reported, groups)
 	})
 	counted.check(t)
 	if failed := w.all(func(e watch.Event) bool { return e.Sight != nil }); len(failed) > 0 {
-		t.Errorf("%+v", failed[0].Sight)
+		t.Errorf("got %+v, want no loss of visibility", failed[0].Sight)
 	}
 }
 
-// commitOffsets commits in a topic that was just created, of which brokers do not all
-// hear at once.
+// commitOffsets retries a commit, because brokers learn of a new topic at different times.
 func commitOffsets(ctx context.Context, admin *kadm.Client, group string, offsets kadm.Offsets) error {
 	for deadline := time.Now().Add(harness.Patience); ; time.Sleep(20 * time.Millisecond) {
 		err := admin.CommitAllOffsets(ctx, group, offsets)
@@ -252,9 +249,8 @@ func commitOffsets(ctx context.Context, admin *kadm.Client, group string, offset
 	}
 }
 
-// endGroups takes the members out of groups whose members were made by hand, and deletes
-// them.
-func endGroups(client *kgo.Client, names []string) {
+// deleteRawGroups removes the raw members of groups, and deletes the groups.
+func deleteRawGroups(client *kgo.Client, names []string) {
 	admin := kadm.NewClient(client)
 	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
 	defer cancel()

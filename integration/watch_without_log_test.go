@@ -18,8 +18,7 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// TestWatchAndExplainWithoutTheLog takes READ on __consumer_offsets away, and has a
-// rebalance told and a group explained nevertheless.
+// Without READ on __consumer_offsets, a watch still reports a rebalance, and Explain still works.
 func TestWatchAndExplainWithoutTheLog(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
@@ -34,7 +33,7 @@ func TestWatchAndExplainWithoutTheLog(t *testing.T) {
 	} {
 		created, err := admin.CreateACLs(t.Context(), acl)
 		if err != nil || len(created) == 0 || created[0].Err != nil {
-			t.Fatalf("%v: %+v", err, created)
+			t.Fatalf("creating the ACL: %v: %+v", err, created)
 		}
 	}
 	group := harness.UniqueName(t, "group")
@@ -53,21 +52,21 @@ func TestWatchAndExplainWithoutTheLog(t *testing.T) {
 		return e.Generation != nil && slices.ContainsFunc(e.Generation.Joined, func(m watch.MemberRef) bool { return m.ClientID == "second" })
 	})
 	if e.Generation.Source != watch.SourcePoll || e.Generation.To != nil || e.Generation.ToLeader != nil {
-		t.Errorf("generation and leader are known without the log: %+v", e.Generation)
+		t.Errorf("got %+v, want a poll event without a generation or leader", e.Generation)
 	}
 	answer, err := inspect.New(harness.NewClient(t, c)).Explain(t.Context(), group, inspect.Explaining{For: 3 * time.Second})
 	if err != nil || len(answer.Data.Verdicts) != 1 || len(answer.Data.Unknown) == 0 {
-		t.Errorf("%v: %+v", err, answer)
+		t.Errorf("got %v, %+v; want one verdict and a list of unknowns", err, answer)
 	}
 	if len(answer.Warnings) == 0 || answer.Warnings[0].Code != inspect.CodeNotAuthorized {
-		t.Errorf("nothing says that the log may not be read: %+v", answer)
+		t.Errorf("got %+v, want an authorization warning", answer)
 	}
-	membersTellWhatTheLogHides(t, c)
+	memberLogsReplaceTheOffsetsLog(t, c)
 }
 
-// membersTellWhatTheLogHides has a member leave again and again before anybody looks: where
-// the log may not be read, the logs of the members tell of it.
-func membersTellWhatTheLogHides(t *testing.T, c *cluster.Cluster) {
+// memberLogsReplaceTheOffsetsLog makes a member leave repeatedly before the recording starts. Without
+// the offsets log, only the members' logs show that.
+func memberLogsReplaceTheOffsetsLog(t *testing.T, c *cluster.Cluster) {
 	g := newExplainGroup(t, c)
 	g.Start("a")
 	g.AwaitMembers(1)
@@ -86,19 +85,19 @@ func membersTellWhatTheLogHides(t *testing.T, c *cluster.Cluster) {
 	var found explain.Diagnosis
 	answer := buildGroupctl(t, c).run(t, 0, &found, args...)
 	if len(found.Verdicts) == 0 {
-		t.Fatalf("%+v", found)
+		t.Fatalf("got %+v, want a verdict", found)
 	}
 	v := found.Verdicts[0]
 	if v.Cause != explain.LeavesRepeatedly || v.Sure != explain.Certain || !strings.Contains(v.Says, `The client "flapper" leaves the group and comes back`) || len(v.Evidence) == 0 || len(g.Logs()) != 4 {
-		t.Errorf("%+v", found)
+		t.Errorf("got %+v, want the certain verdict that flapper leaves repeatedly", found)
 	}
 	if len(answer.Warnings) == 0 || answer.Warnings[0].Code != inspect.CodeNotAuthorized {
-		t.Errorf("nothing says that the log may not be read: %+v", answer)
+		t.Errorf("got %+v, want an authorization warning", answer)
 	}
 }
 
-// watchAndExplainCreateNothing asks for a group where there is no __consumer_offsets, and
-// where it cannot be seen that there is none.
+// watchAndExplainCreateNothing inspects a group while __consumer_offsets does not exist, both with
+// and without the right to see that.
 func watchAndExplainCreateNothing(t *testing.T, c *cluster.Cluster) {
 	deleteOffsetsTopic(t, c)
 	in, admin := inspect.New(harness.NewClient(t, c)), kadm.NewClient(harness.NewClient(t, c))
@@ -106,7 +105,7 @@ func watchAndExplainCreateNothing(t *testing.T, c *cluster.Cluster) {
 	explained := func(code inspect.Code) {
 		answer, err := in.Explain(t.Context(), "nobody", inspect.Explaining{For: time.Second})
 		if err != nil || len(answer.Errors) != 1 || answer.Errors[0].Code != code {
-			t.Errorf("want %s: %v: %+v", code, err, answer)
+			t.Errorf("want the error %s, got %v, %+v", code, err, answer)
 		}
 	}
 	startWatch(t, c, inspect.Watched{GroupNames: []string{"nobody"}}).await(t, "the group is absent", func(e watch.Event) bool {
@@ -117,27 +116,27 @@ func watchAndExplainCreateNothing(t *testing.T, c *cluster.Cluster) {
 	dumped := func(exit int) inspect.Code {
 		a := ctl.run(t, exit, nil, "offsets", "dump", "nobody")
 		if len(a.Errors) != 1 {
-			t.Fatalf("%+v", a)
+			t.Fatalf("got %+v, want one error", a)
 		}
 		return a.Errors[0].Code
 	}
 	if code := dumped(3); code != inspect.CodeOffsetsTopicAbsent {
-		t.Errorf("without the topic: %s", code)
+		t.Errorf("without the topic: got %s, want the error that it is absent", code)
 	}
 	if created, err := admin.CreateACLs(t.Context(), hidden); err != nil || created[0].Err != nil {
-		t.Fatalf("%v: %+v", err, created)
+		t.Fatalf("creating the ACL: %v: %+v", err, created)
 	}
-	startWatch(t, c, inspect.Watched{Elections: true, GroupNames: []string{"nobody"}}).await(t, "nobody can tell whether the group exists", func(e watch.Event) bool {
+	startWatch(t, c, inspect.Watched{Elections: true, GroupNames: []string{"nobody"}}).await(t, "the group's existence is unknown", func(e watch.Event) bool {
 		return e.Sight != nil && e.Sight.Part == "group nobody" && e.Sight.Lost
 	})
 	explained(inspect.CodeNotAuthorized)
 	if code := dumped(1); code != inspect.CodeNotAuthorized {
-		t.Errorf("a topic that is hidden: %s", code)
+		t.Errorf("with the topic hidden: got %s, want an authorization error", code)
 	}
 	if deleted, err := admin.DeleteACLs(t.Context(), hidden); err != nil || len(deleted) != 1 || deleted[0].Err != nil {
-		t.Fatalf("%v: %+v", err, deleted)
+		t.Fatalf("deleting the ACL: %v: %+v", err, deleted)
 	}
-	harness.Eventually(t, "the topic would be seen again", func() (bool, string) {
+	harness.Eventually(t, "the topic is no longer hidden", func() (bool, string) {
 		answer, err := in.Coordinators(t.Context(), "nobody")
 		if err != nil || len(answer.Errors) != 1 {
 			return false, fmt.Sprintf("%v: %+v", err, answer)
@@ -145,6 +144,6 @@ func watchAndExplainCreateNothing(t *testing.T, c *cluster.Cluster) {
 		return answer.Errors[0].Code != inspect.CodeNotAuthorized, answer.Errors[0].Message
 	})
 	if answer, err := in.Coordinators(t.Context(), "nobody"); err != nil || len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeOffsetsTopicAbsent {
-		t.Errorf("__consumer_offsets was created: %v: %+v", err, answer)
+		t.Errorf("got %v, %+v; want __consumer_offsets still absent", err, answer)
 	}
 }

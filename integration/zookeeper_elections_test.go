@@ -23,19 +23,20 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// zooKeeperPredictions hold predictions to what brokers with ZooKeeper then do.
+// zooKeeperPredictions compares predictions with the behavior of ZooKeeper-based brokers.
 type zooKeeperPredictions struct {
 	in     *inspect.Inspector
-	state  predict.Cluster // before anything happened
+	state  predict.Cluster // before any fault
 	groups []string
-	// Topics of one, two and three replicas; of the lossy ones unclean election is allowed.
+	// Topics with one, two and three replicas. The lossy topics allow unclean elections.
 	safe, lossy []string
 }
 
-// predictWithZooKeeper creates partitions with replicas in all orders, led by their first.
+// predictWithZooKeeper creates partitions with every replica order, each led by its preferred
+// replica.
 func predictWithZooKeeper(t *testing.T, c *cluster.Cluster, client *kgo.Client) *zooKeeperPredictions {
 	t.Helper()
-	// With ZooKeeper all partitions of a topic have as many replicas.
+	// With ZooKeeper, all partitions of a topic have the same number of replicas.
 	orders := [][][]int32{
 		{{1}, {2}, {3}},
 		{{1, 2}, {2, 1}, {1, 3}, {3, 1}, {2, 3}, {3, 2}},
@@ -53,7 +54,7 @@ func predictWithZooKeeper(t *testing.T, c *cluster.Cluster, client *kgo.Client) 
 	for range 20 {
 		group := harness.UniqueName(t, "group")
 		p.groups = append(p.groups, group)
-		harness.Eventually(t, "the group is there", func() (bool, string) {
+		harness.Eventually(t, "the group exists", func() (bool, string) {
 			committed, err := admin.CommitOffsets(t.Context(), group, offsetOf(p.safe[0]))
 			return err == nil && committed.Error() == nil, fmt.Sprint(err)
 		})
@@ -79,8 +80,8 @@ func offsetOf(topic string) kadm.Offsets {
 	return offsets
 }
 
-// read takes the state of the elections, of which nothing but the controller and eligible
-// replicas, which there are none of, is missing.
+// read returns the election state. Only the controller and the ELR, which these brokers lack, may
+// be missing.
 func (p *zooKeeperPredictions) read(t *testing.T) (predict.Cluster, error) {
 	answer, err := p.in.ElectionState(t.Context())
 	if err == nil && (len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeUnsupported || len(answer.Warnings) != 1 || answer.Warnings[0].Code != inspect.CodeUnsupported ||
@@ -90,9 +91,9 @@ func (p *zooKeeperPredictions) read(t *testing.T) (predict.Cluster, error) {
 	return answer.Data, err
 }
 
-// cameTrue waits until leader and ISR of every partition, and the coordinators, are as
-// predicted for what happened, and returns the prediction.
-func (p *zooKeeperPredictions) cameTrue(t *testing.T, from predict.Cluster, happened ...predict.Step) predict.Outcome {
+// awaitPredicted waits until all leaders, ISRs and coordinators match the prediction for the steps, and
+// returns the prediction.
+func (p *zooKeeperPredictions) awaitPredicted(t *testing.T, from predict.Cluster, happened ...predict.Step) predict.Outcome {
 	t.Helper()
 	outcome, err := predict.Run(from, happened...)
 	if err != nil {
@@ -140,7 +141,7 @@ func (p *zooKeeperPredictions) cameTrue(t *testing.T, from predict.Cluster, happ
 		}
 		return true, ""
 	})
-	t.Logf("%d partitions and %d coordinators are as predicted; decided: %v", len(outcome.After.Partitions), len(p.groups), decided)
+	t.Logf("%d partitions and %d coordinators match the prediction; rules applied: %v", len(outcome.After.Partitions), len(p.groups), decided)
 	return outcome
 }
 
@@ -149,44 +150,44 @@ func sameReplicas(a, b []int32) bool {
 	return slices.Equal(a, b)
 }
 
-// electionsWithZooKeeper holds a preferred election, has replicas go and come so that
-// partitions lose their leader, and holds an unclean one.
+// electionsWithZooKeeper runs a preferred election, takes partitions offline, and runs an unclean
+// election.
 func (p *zooKeeperPredictions) electionsWithZooKeeper(t *testing.T, c *cluster.Cluster, killed int32) {
 	g := buildGroupctl(t, c)
 	actor := act.New(harness.NewClient(t, c))
-	back := p.cameTrue(t, p.state, predict.Crash(killed), predict.Return(killed)).After
+	back := p.awaitPredicted(t, p.state, predict.Crash(killed), predict.Return(killed)).After
 
 	preview, err := actor.Preview(t.Context(), act.Preferred())
 	if err != nil || preview.Err() != nil || len(preview.Warnings) != 2 || preview.Warnings[0].Code != inspect.CodeUnsupported || len(preview.Data) < 12 {
-		t.Fatalf("%v: %+v", err, preview)
+		t.Fatalf("got %v, %+v; want at least 12 elections and 2 warnings", err, preview)
 	}
 	var shown []act.Election
 	if a := g.run(t, 0, &shown, "elect", "preferred"); len(shown) != len(preview.Data) || len(a.Warnings) != 2 {
-		t.Errorf("groupctl shows %d elections, %d are due: %+v", len(shown), len(preview.Data), a)
+		t.Errorf("groupctl shows %d elections, want %d and 2 warnings: %+v", len(shown), len(preview.Data), a)
 	}
 	held, err := actor.Elect(t.Context(), act.Preferred())
 	if err != nil || held.Err() != nil || len(held.Data) != len(preview.Data) {
-		t.Fatalf("%v: %+v", err, held)
+		t.Fatalf("got %v, %+v; want the previewed elections", err, held)
 	}
 	for i, e := range held.Data {
 		if was := preview.Data[i]; !e.Done || e.Result != predict.ElectionDone || e.To == nil || *e.To != killed || *was.Predicted != killed || was.TopicPartition != e.TopicPartition {
-			t.Errorf("%+v, predicted %+v", e, was)
+			t.Errorf("got %+v, want the predicted %+v", e, was)
 		}
 	}
-	whole := p.cameTrue(t, back, predict.ElectPreferred()).After
+	whole := p.awaitPredicted(t, back, predict.ElectPreferred()).After
 
-	// The first stops and misses what the second has when that dies.
+	// The first broker stops and falls out of sync, and then the second is killed.
 	ids := slices.DeleteFunc(c.NodeIDs(), func(id int32) bool { return id == killed })
 	first, second := ids[0], ids[1]
 	if err := errors.Join(c.Stop(t.Context(), first), c.Kill(t.Context(), second), c.Restart(t.Context(), first)); err != nil {
 		t.Fatal(err)
 	}
-	broken := p.cameTrue(t, whole, predict.Stop(first), predict.Crash(second), predict.Return(first))
+	broken := p.awaitPredicted(t, whole, predict.Stop(first), predict.Crash(second), predict.Return(first))
 	if !slices.ContainsFunc(broken.Partitions, func(c predict.Change) bool { return c.Reason == predict.RuleUnclean }) || len(broken.Offline) == 0 {
-		t.Errorf("no unclean election, or nothing is offline: %+v", broken)
+		t.Errorf("got %+v, want an unclean election and an offline partition", broken)
 	}
 
-	// Where it is not allowed, partitions of the two wait for the second.
+	// Without unclean elections, the partitions on these two brokers wait for the second.
 	var offline, dead string
 	for _, row := range broken.After.Partitions {
 		switch {
@@ -200,23 +201,23 @@ func (p *zooKeeperPredictions) electionsWithZooKeeper(t *testing.T, c *cluster.C
 	var rows []act.Election
 	if a := g.run(t, 5, &rows, "elect", "unclean", offline, dead); len(rows) != 2 || *rows[0].Predicted != first || rows[0].Result != predict.ElectionDone || rows[0].Reason != predict.RuleUnclean ||
 		rows[1].Predicted != nil || rows[1].Result != predict.ElectionNobodyEligible || len(a.Errors) != 1 {
-		t.Errorf("%+v, %+v", rows, a)
+		t.Errorf("got %+v, %+v; want one unclean election and one partition without an eligible replica", rows, a)
 	}
 	if out, err := g.try(t, "elect", "unclean", offline, "--execute"); exitOf(err) != 2 || !strings.Contains(out, "--records-may-be-lost") {
-		t.Errorf("without consent: %v %s", err, out)
+		t.Errorf("without consent: got %v, %s; want exit code 2 and the consent flag", err, out)
 	}
-	// The controller judges as predicted, and what it refuses stays.
+	// The controller decides as predicted, and a rejected election changes nothing.
 	rows = nil
 	g.run(t, 5, &rows, "elect", "unclean", offline, dead, "--execute", "--records-may-be-lost")
 	if len(rows) != 2 || !rows[0].Done || *rows[0].To != first || rows[0].Result != predict.ElectionDone || !rows[1].Done || rows[1].To != nil || rows[1].Result != predict.ElectionNobodyEligible {
-		t.Errorf("%+v", rows)
+		t.Errorf("got %+v, want the first partition elected and the second without an eligible replica", rows)
 	}
 	rows = nil
 	g.run(t, 5, &rows, "elect", "preferred", offline, "--execute")
 	if len(rows) != 1 || !rows[0].Done || *rows[0].To != first || rows[0].Result != predict.ElectionPreferredUnavailable {
-		t.Errorf("%+v", rows)
+		t.Errorf("got %+v, want the preferred replica unavailable", rows)
 	}
-	p.cameTrue(t, broken.After, predict.ElectUnclean(topicPartition(t, offline)))
+	p.awaitPredicted(t, broken.After, predict.ElectUnclean(topicPartition(t, offline)))
 }
 
 func topicPartition(t *testing.T, text string) predict.TopicPartition {
@@ -236,8 +237,8 @@ func exitOf(err error) int {
 	return 0
 }
 
-// commandsWithZooKeeper runs groupctl's commands: what brokers with ZooKeeper do not tell
-// is an error that says so, and all else is there.
+// commandsWithZooKeeper runs groupctl's commands. Data that these brokers lack causes an explicit
+// error, and the rest is complete.
 func commandsWithZooKeeper(t *testing.T, c *cluster.Cluster) {
 	g := buildGroupctl(t, c)
 	topic, group := harness.NewTopic(t, c, 2), harness.UniqueName(t, "group")
@@ -259,14 +260,14 @@ func commandsWithZooKeeper(t *testing.T, c *cluster.Cluster) {
 	})
 	for _, command := range [][]string{{"group", "describe", group}, {"group", "explain", group}, {"group", "coordinator", group}, {"cluster", "brokers"}} {
 		if a := g.run(t, 0, nil, command...); len(a.Errors)+len(a.Warnings) > 0 {
-			t.Errorf("%q: %v %v", command, a.Errors, a.Warnings)
+			t.Errorf("%q: got errors %v and warnings %v, want none", command, a.Errors, a.Warnings)
 		}
 	}
 
 	if a := g.run(t, 5, nil, "group", "coordinator", "--transactional-id", "writer"); len(a.Errors) != 1 || !strings.Contains(a.Errors[0].Message, "__transaction_state") {
-		t.Errorf("%+v", a)
+		t.Errorf("got %+v, want an error that names __transaction_state", a)
 	}
-	// While the topic is made some brokers know of it and some do not.
+	// Brokers learn of the new topic at different times.
 	harness.Eventually(t, "all brokers know the coordinator of a transactional id", func() (bool, string) {
 		out, err := g.try(t, "group", "coordinator", "--transactional-id", "--create-internal-topic", "writer")
 		if err != nil {
@@ -282,7 +283,7 @@ func commandsWithZooKeeper(t *testing.T, c *cluster.Cluster) {
 		return true, ""
 	})
 	if a := g.run(t, 5, nil, "group", "coordinator", "--share", group+":"+topic+":0"); len(a.Errors) == 0 || a.Errors[0].Code != inspect.CodeUnsupported {
-		t.Errorf("share groups before Kafka 4: %+v", a)
+		t.Errorf("share group before Kafka 4: got %+v, want the error unsupported", a)
 	}
 
 	var impact struct {
@@ -294,14 +295,13 @@ func commandsWithZooKeeper(t *testing.T, c *cluster.Cluster) {
 	q := impact.Controller.Quorum
 	if len(a.Errors) != 1 || a.Errors[0].Code != inspect.CodeUnsupported || !strings.Contains(a.Errors[0].Message, "ZooKeeper") || len(a.Warnings) != 1 || a.Warnings[0].Code != inspect.CodeUnsupported ||
 		impact.Controller.From != nil || impact.Controller.Candidates != nil || q.Voters != nil || q.Majority != nil || q.Kept != nil || len(impact.Partitions) == 0 {
-		t.Errorf("%+v, %+v, %+v", a.Errors, a.Warnings, impact.Controller)
+		t.Errorf("got %+v, %+v, %+v; want an unknown controller and an error that names ZooKeeper", a.Errors, a.Warnings, impact.Controller)
 	}
-	g.watchSaysThatNobodyTells(t)
+	g.checkControllerUnknown(t)
 }
 
-// watchSaysThatNobodyTells runs watch elections until it has said that the controller is
-// not seen.
-func (g groupctl) watchSaysThatNobodyTells(t *testing.T) {
+// checkControllerUnknown runs `watch elections` until it reports that the controller is unknown.
+func (g groupctl) checkControllerUnknown(t *testing.T) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
@@ -327,7 +327,7 @@ func (g groupctl) watchSaysThatNobodyTells(t *testing.T) {
 		}
 		unseen = unseen || e.Sight != nil && e.Sight.Part == "controller" && e.Sight.Lost && e.Sight.Code == string(inspect.CodeUnsupported)
 		if e.Controller != nil {
-			t.Errorf("a controller nobody told of: %+v", e.Controller)
+			t.Errorf("got %+v, want no controller event", e.Controller)
 		}
 	}
 	if err := watching.Process.Signal(os.Interrupt); err != nil {
@@ -336,6 +336,6 @@ func (g groupctl) watchSaysThatNobodyTells(t *testing.T) {
 	for lines.Decode(new(json.RawMessage)) == nil {
 	}
 	if err := watching.Wait(); err != nil {
-		t.Errorf("groupctl was interrupted, and ends with %v", err)
+		t.Errorf("groupctl exited with %v after SIGINT, want success", err)
 	}
 }

@@ -23,7 +23,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// zooKeeperSecrets are what ZooKeeper and its clients hold to know each other.
+// zooKeeperSecrets are the certificates of ZooKeeper and its clients.
 type zooKeeperSecrets struct {
 	server  cluster.ZooKeeperTLS
 	config  *tls.Config
@@ -55,7 +55,7 @@ func newZooKeeperSecrets(t *testing.T) zooKeeperSecrets {
 	return s
 }
 
-// readOverTLS reads from ZooKeeper's TLS port what it tells in plaintext.
+// readOverTLS checks that the TLS port returns the same controller as the plaintext port.
 func (s zooKeeperSecrets) readOverTLS(t *testing.T, c *cluster.Cluster) {
 	plain, err := zk.Controller(t.Context(), c.ZooKeeper())
 	if err != nil {
@@ -63,15 +63,15 @@ func (s zooKeeperSecrets) readOverTLS(t *testing.T, c *cluster.Cluster) {
 	}
 	secured, err := zk.Controller(t.Context(), c.ZooKeeperTLS(), zk.TLS(s.config))
 	if err != nil || *secured.Data.Node != *plain.Data.Node || *secured.Data.Epoch != *plain.Data.Epoch || !slices.Equal(secured.Data.ZooKeeper.Brokers, []int32{1, 2, 3}) {
-		t.Fatalf("%v: %+v", err, secured)
+		t.Fatalf("got %v, %+v; want the same controller as in plaintext", err, secured)
 	}
 	for event, err := range zk.Watch(t.Context(), c.ZooKeeperTLS(), zk.TLS(s.config)) {
 		if err != nil || event.Kind != zk.Snapshot || *event.To != *plain.Data.Node {
-			t.Errorf("%v: %+v", err, event)
+			t.Errorf("got %v, %+v; want a snapshot with the controller", err, event)
 		}
 		break
 	}
-	// Whoever shows no certificate is not let in, nor is who speaks in plaintext there.
+	// The TLS port rejects clients without a certificate, and plaintext clients.
 	anonymous := s.config.Clone()
 	anonymous.Certificates = nil
 	for name, options := range map[string][]zk.Option{"without a certificate": {zk.TLS(anonymous)}, "in plaintext": nil} {
@@ -79,7 +79,7 @@ func (s zooKeeperSecrets) readOverTLS(t *testing.T, c *cluster.Cluster) {
 		_, err := zk.Controller(ctx, c.ZooKeeperTLS(), options...)
 		cancel()
 		if problem, ok := errors.AsType[inspect.Problem](err); !ok || problem.Code != inspect.CodeUnreachable {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want the error unreachable", name, err)
 		}
 		t.Logf("%s: %v", name, err)
 	}
@@ -88,7 +88,7 @@ func (s zooKeeperSecrets) readOverTLS(t *testing.T, c *cluster.Cluster) {
 	command := []string{"cluster", "controller", "--zookeeper", c.ZooKeeperTLS(), "--tls", "--tls-ca", s.ca, "--tls-cert", s.own, "--tls-key", s.key}
 	out, err := exec.CommandContext(t.Context(), g.path, command...).CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "1,2,3") {
-		t.Errorf("%v: %s", err, out)
+		t.Errorf("got %v, %s; want the brokers 1,2,3", err, out)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
@@ -102,14 +102,14 @@ func (s zooKeeperSecrets) readOverTLS(t *testing.T, c *cluster.Cluster) {
 		t.Fatal(err)
 	}
 	if first := bufio.NewScanner(lines); !first.Scan() || !strings.Contains(first.Text(), "held by zookeeper") {
-		t.Errorf("the watch shows %q", first.Text())
+		t.Errorf("the watch printed %q, want a ZooKeeper controller", first.Text())
 	}
 	cancel()
 	_ = watching.Wait()
 }
 
-// zooKeeperAsksWhoReads has ZooKeeper hide a copy of Kafka's nodes from all but one user.
-func (s zooKeeperSecrets) zooKeeperAsksWhoReads(t *testing.T, c *cluster.Cluster) {
+// readWithDigest makes a copy of Kafka's znodes that only one user may read.
+func (s zooKeeperSecrets) readWithDigest(t *testing.T, c *cluster.Cluster) {
 	conn, _, err := client.Connect([]string{c.ZooKeeper()}, 10*time.Second, client.WithLogInfo(false))
 	if err != nil {
 		t.Fatal(err)
@@ -142,14 +142,14 @@ func (s zooKeeperSecrets) zooKeeperAsksWhoReads(t *testing.T, c *cluster.Cluster
 	}{
 		"the user":          {c.ZooKeeper(), []zk.Option{zk.Digest("ops", "secret")}, true},
 		"the user, and TLS": {c.ZooKeeperTLS(), []zk.Option{zk.TLS(s.config), zk.Digest("ops", "secret")}, true},
-		"the user, wrong":   {c.ZooKeeper(), []zk.Option{zk.Digest("ops", "another")}, false},
+		"wrong password":    {c.ZooKeeper(), []zk.Option{zk.Digest("ops", "another")}, false},
 		"nobody":            {c.ZooKeeper(), nil, false},
 		"nobody, and TLS":   {c.ZooKeeperTLS(), []zk.Option{zk.TLS(s.config)}, false},
 	} {
 		answer, err := zk.Controller(t.Context(), try.address+connect, try.options...)
 		problem, _ := errors.AsType[inspect.Problem](err)
 		if try.ok && (err != nil || *answer.Data.Node != *before.Data.Node) || !try.ok && problem.Code != inspect.CodeNotAuthorized {
-			t.Errorf("%s: %v, %+v", name, err, answer)
+			t.Errorf("%s: got %v, %+v; want access: %t", name, err, answer, try.ok)
 		}
 	}
 
@@ -157,9 +157,9 @@ func (s zooKeeperSecrets) zooKeeperAsksWhoReads(t *testing.T, c *cluster.Cluster
 	command := exec.CommandContext(t.Context(), g.path, "cluster", "controller", "--zookeeper", c.ZooKeeper()+connect, "--user", "ops")
 	command.Env = append(os.Environ(), "GROUPCTL_PASSWORD=secret")
 	if out, err := command.CombinedOutput(); err != nil || !strings.Contains(string(out), "zookeeper") || !strings.Contains(string(out), "use --tls") {
-		t.Errorf("%v: %s", err, out)
+		t.Errorf("got %v, %s; want the controller and the advice to use --tls", err, out)
 	}
 	if out, err := exec.CommandContext(t.Context(), g.path, "cluster", "controller", "--zookeeper", c.ZooKeeper()+connect).CombinedOutput(); exitOf(err) != 1 || !strings.Contains(string(out), "READ") {
-		t.Errorf("%v: %s", err, out)
+		t.Errorf("got %v, %s; want exit code 1 and the missing READ", err, out)
 	}
 }

@@ -29,28 +29,28 @@ func TestZooKeeper(t *testing.T) {
 	t.Parallel()
 	secrets := newZooKeeperSecrets(t)
 	c := cluster.Start(t, cluster.WithZooKeeper(), cluster.WithZooKeeperTLS(secrets.server),
-		// The controller would move leaders back by itself, every 5 minutes.
+		// Otherwise the controller moves leaders back every 5 minutes.
 		cluster.WithProperty("auto.leader.rebalance.enable", "false"))
-	client := harness.NewClient(t, c, kgo.DialTimeout(2*time.Second)) // outlives the parts
+	client := harness.NewClient(t, c, kgo.DialTimeout(2*time.Second)) // outlives the subtests
 	var predictions *zooKeeperPredictions
 	var killed int32
 	for _, view := range []struct {
 		name string
 		run  func(*testing.T, *cluster.Cluster)
 	}{
-		{"the brokers tell all but the controller and eligible leaders", viewsWithZooKeeper},
-		{"groups are told with leader, lag and history", groupViewsAreWhole},
+		{"the brokers report everything except the controller and ELR", viewsWithZooKeeper},
+		{"groups have a leader, lag and history", groupViewsAreComplete},
 		{"a group is watched and explained", groupIsWatchedAndExplained},
 		{"groupctl shows the controller", groupctlWithZooKeeper},
-		{"the other commands say what they cannot know", commandsWithZooKeeper},
+		{"the other commands report what is unsupported", commandsWithZooKeeper},
 		{"the controller is read over TLS", secrets.readOverTLS},
-		{"the controller is read as a user", secrets.zooKeeperAsksWhoReads},
-		{"what is predicted is written down", func(t *testing.T, c *cluster.Cluster) { predictions = predictWithZooKeeper(t, c, client) }},
-		{"the controller's election is seen as it happens", func(t *testing.T, c *cluster.Cluster) {
+		{"the controller is read as a user", secrets.readWithDigest},
+		{"the state is recorded for predictions", func(t *testing.T, c *cluster.Cluster) { predictions = predictWithZooKeeper(t, c, client) }},
+		{"the controller election is watched", func(t *testing.T, c *cluster.Cluster) {
 			killed = zooKeeperControllerIsReplaced(t, c)
-			predictions.cameTrue(t, predictions.state, predict.Crash(killed))
+			predictions.awaitPredicted(t, predictions.state, predict.Crash(killed))
 		}},
-		{"elections are held as predicted", func(t *testing.T, c *cluster.Cluster) { predictions.electionsWithZooKeeper(t, c, killed) }},
+		{"elections match the predictions", func(t *testing.T, c *cluster.Cluster) { predictions.electionsWithZooKeeper(t, c, killed) }},
 	} {
 		if !t.Run(view.name, func(t *testing.T) { view.run(t, c) }) {
 			return // the cluster may be in any state
@@ -63,7 +63,7 @@ func viewsWithZooKeeper(t *testing.T, c *cluster.Cluster) {
 	in := inspect.New(harness.NewClient(t, c))
 	controller, err := in.Controller(t.Context())
 	if err != nil || controller.Data.Node != nil || controller.Data.Mode != nil || len(controller.Errors) != 1 || controller.Errors[0].Code != inspect.CodeUnsupported {
-		t.Errorf("%v: %+v", err, controller)
+		t.Errorf("got %v, %+v; want no controller and the error unsupported", err, controller)
 	}
 	var partitions inspect.Answer[[]inspect.Partition]
 	harness.Eventually(t, "the brokers know the topic", func() (bool, string) {
@@ -71,23 +71,23 @@ func viewsWithZooKeeper(t *testing.T, c *cluster.Cluster) {
 		return len(partitions.Data) == 2, fmt.Sprint(err, partitions.Errors)
 	})
 	if err != nil || partitions.Err() != nil || len(partitions.Warnings) != 1 || partitions.Warnings[0].Code != inspect.CodeUnsupported {
-		t.Fatalf("%v: %+v", err, partitions)
+		t.Fatalf("got %v, %+v; want only the warning that ELR is unsupported", err, partitions)
 	}
 	for i, p := range partitions.Data {
 		if p.ELR != nil || p.Leader == nil || *p.Leader != int32(i+1) || len(p.ISR) != 3 || *p.MinISR != 2 || *p.UnderMinISR || *p.Racks[0] != fmt.Sprintf("rack-%d", i+1) {
-			t.Errorf("%+v", p)
+			t.Errorf("got %+v, want a healthy partition with racks and without ELR", p)
 		}
 	}
-	brokersAre(t, in)
+	awaitBrokersDown(t, in)
 	coordinators, err := in.Coordinators(t.Context(), "orders", "日本")
 	if err != nil || coordinators.Err() != nil || !*coordinators.Data[0].Agrees || !*coordinators.Data[1].Agrees {
-		t.Errorf("%v: %+v", err, coordinators)
+		t.Errorf("got %v, %+v; want two confirmed coordinators", err, coordinators)
 	}
 }
 
 var znode = regexp.MustCompile(`(?m)^\{.*"brokerid".*\}$`)
 
-// sameAsShell compares with what ZooKeeper's own shell reads.
+// sameAsShell compares the controller with the output of ZooKeeper's shell.
 func sameAsShell(t *testing.T, c *cluster.Cluster, on int32, controller inspect.Controller) {
 	t.Helper()
 	out, err := c.Exec(t.Context(), on, "java", "-cp", "/opt/kafka/libs/*", "org.apache.zookeeper.ZooKeeperMain", "-server", "zookeeper:2181", "get", "/controller")
@@ -96,7 +96,7 @@ func sameAsShell(t *testing.T, c *cluster.Cluster, on int32, controller inspect.
 	}
 	var held struct{ BrokerID int32 }
 	if err := json.Unmarshal([]byte(znode.FindString(out)), &held); err != nil || held.BrokerID != *controller.Node {
-		t.Errorf("controller %d; ZooKeeper's shell says %q (%v)", *controller.Node, out, err)
+		t.Errorf("got controller %d, want that of ZooKeeper's shell: %q (%v)", *controller.Node, out, err)
 	}
 }
 
@@ -112,21 +112,21 @@ func groupctlWithZooKeeper(t *testing.T, c *cluster.Cluster) {
 		err = json.Unmarshal(out, &a)
 	}
 	if err != nil || a.Schema != "groupctl/v1/cluster-controller" || a.ClusterID == nil || *a.Data.Mode != "zookeeper" || !slices.Equal(a.Data.ZooKeeper.Brokers, []int32{1, 2, 3}) || a.Data.Voters != nil {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("got %v, %s; want a ZooKeeper controller and the brokers 1 to 3", err, out)
 	}
 	sameAsShell(t, c, 1, a.Data)
 	table, err := exec.CommandContext(t.Context(), g.path, "cluster", "controller", "--zookeeper", c.ZooKeeper()).CombinedOutput()
 	if err != nil || !strings.Contains(string(table), "zookeeper") {
-		t.Errorf("%v: %s", err, table)
+		t.Errorf("got %v, %s; want a table with the mode zookeeper", err, table)
 	}
-	documented(t, "zookeeper", "cluster controller --zookeeper localhost:2181", string(table))
+	checkManual(t, "zookeeper", "cluster controller --zookeeper localhost:2181", string(table))
 	out, err = exec.CommandContext(t.Context(), g.path, "cluster", "controller", "--zookeeper", c.ZooKeeper()+"/elsewhere").CombinedOutput()
 	if err == nil || !strings.Contains(string(out), "check the chroot") {
-		t.Errorf("%v: %s", err, out)
+		t.Errorf("got %v, %s; want the advice to check the chroot", err, out)
 	}
 }
 
-// zooKeeperControllerIsReplaced kills the controller under a watch, and returns which.
+// zooKeeperControllerIsReplaced kills the controller during a watch, and returns its ID.
 func zooKeeperControllerIsReplaced(t *testing.T, c *cluster.Cluster) int32 {
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
@@ -140,8 +140,8 @@ func zooKeeperControllerIsReplaced(t *testing.T, c *cluster.Cluster) int32 {
 	in := inspect.New(harness.NewClient(t, c))
 	topic, group := newPlacedTopic(t, c, [][]int32{append([]int32{killed}, survivors...)}), groupCoordinatedBy(t, in, killed)
 	watched := startWatch(t, c, inspect.Watched{Elections: true, Topics: []string{topic}})
-	// A broker may not know the topic yet, and then it comes after the snapshot.
-	watched.await(t, "the partition is told", func(e watch.Event) bool {
+	// If the broker does not know the topic yet, it is reported after the snapshot.
+	watched.await(t, "the partition is reported", func(e watch.Event) bool {
 		return e.Snapshot != nil && len(e.Snapshot.Partitions) > 0 || e.Topic != nil && len(e.Topic.Partitions) > 0
 	})
 
@@ -155,7 +155,7 @@ func zooKeeperControllerIsReplaced(t *testing.T, c *cluster.Cluster) int32 {
 	}
 	lines := bufio.NewScanner(followed)
 	if !lines.Scan() {
-		t.Fatalf("groupctl shows nothing: %v", lines.Err())
+		t.Fatalf("groupctl printed nothing: %v", lines.Err())
 	}
 	printed := lines.Text() + "\n"
 
@@ -170,7 +170,7 @@ func zooKeeperControllerIsReplaced(t *testing.T, c *cluster.Cluster) int32 {
 		switch event.Kind {
 		case zk.Snapshot:
 			if *event.To != killed {
-				t.Fatalf("controller %d, and %d a moment ago", *event.To, killed)
+				t.Fatalf("got controller %d, want %d", *event.To, killed)
 			}
 			killing = time.Now()
 			kill(t, c, killed)
@@ -180,25 +180,25 @@ func zooKeeperControllerIsReplaced(t *testing.T, c *cluster.Cluster) int32 {
 			if event.To == nil {
 				gone = true
 				if *event.From != killed || event.Missed != 0 {
-					t.Errorf("%+v", event)
+					t.Errorf("got %+v, want the loss of the killed controller", event)
 				}
 				break
 			}
 			replaced = true
 			if !slices.Contains(survivors, *event.To) || *event.Controller.Epoch <= *before.Epoch || !gone && *event.From != killed {
-				t.Errorf("%+v", event)
+				t.Errorf("got %+v, want a surviving controller with a higher epoch", event)
 			}
 			if event.Missed != int(*event.Controller.Epoch-*before.Epoch)-1 {
-				t.Errorf("%d missed between epochs %d and %d", event.Missed, *before.Epoch, *event.Controller.Epoch)
+				t.Errorf("got %d missed elections, want those between the epochs %d and %d", event.Missed, *before.Epoch, *event.Controller.Epoch)
 			}
-			t.Logf("controller %d was replaced by %d, as seen after %v", killed, *event.To, time.Since(killing).Round(time.Millisecond))
+			t.Logf("controller %d was replaced by %d; seen after %v", killed, *event.To, time.Since(killing).Round(time.Millisecond))
 		}
 		if replaced && downSeen {
 			break
 		}
 	}
 	if !replaced || !downSeen {
-		t.Fatalf("replaced: %v, the broker seen to be down: %v", replaced, downSeen)
+		t.Fatalf("got controller replaced=%v and broker down=%v, want both", replaced, downSeen)
 	}
 	elected := regexp.MustCompile(`controller \S+ → [0-9]`)
 	for !elected.MatchString(printed) && lines.Scan() {
@@ -211,15 +211,15 @@ func zooKeeperControllerIsReplaced(t *testing.T, c *cluster.Cluster) int32 {
 		printed += lines.Text() + "\n"
 	}
 	if err := following.Wait(); err != nil {
-		t.Errorf("groupctl was interrupted, and ends with %v", err)
+		t.Errorf("groupctl exited with %v after SIGINT, want success", err)
 	}
-	documented(t, "zookeeper watch", "cluster controller --zookeeper localhost:2181 --watch", printed)
+	checkManual(t, "zookeeper watch", "cluster controller --zookeeper localhost:2181 --watch", printed)
 
-	// It led a partition and coordinated a group as well.
-	e := watched.await(t, "the next replica in sync leads", leaderChangeOf(topic, 0, &survivors[0]))
-	// A look may fall between the broker's end and the election.
+	// The killed broker also led a partition and coordinated a group.
+	e := watched.await(t, "the next in-sync replica leads", leaderChangeOf(topic, 0, &survivors[0]))
+	// A poll may fall between the broker's death and the election.
 	if e.Leader.Cause != watch.CauseBrokerGone || e.Leader.From != nil && *e.Leader.From != killed {
-		t.Errorf("%+v", e.Leader)
+		t.Errorf("got %+v, want the cause broker gone", e.Leader)
 	}
 	harness.Eventually(t, "another broker coordinates the group", func() (bool, string) {
 		found, err := in.Coordinators(ctx, group)

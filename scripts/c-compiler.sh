@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# Makes sure of a C compiler that finds the C library, which the race detector needs:
-# the one that go uses, by CC or go env. Where that is gcc, the default, it is
-# installed on Debian as root.
+# Checks that Go's C compiler (CC, or go env) finds the C library, which the race detector needs.
+# If that compiler is the default gcc, installs it on Debian as root.
 set -euo pipefail
 cd "$(dirname "$0")"
 

@@ -1,13 +1,12 @@
 #!/usr/bin/env bash
-# Installs the packages of what is missing, on Debian as root.
+# Installs the packages for missing commands and files, on Debian as root.
 #
 #   debian-packages.sh NEED=PACKAGE[,PACKAGE...] ...
 #
-# A NEED is a command, or a file by its absolute path. PACKAGE may be several names
-# with | between them: the first that this release of Debian has is taken.
+# A NEED is a command, or the absolute path of a file. PACKAGE may list alternatives separated by
+# |, and the first that this Debian release has is used.
 #
-# Elsewhere it says what is missing and fails. Where nothing is missing it does
-# nothing.
+# On other systems it prints what is missing and fails. If nothing is missing it does nothing.
 set -euo pipefail
 
 missing=() packages=()
@@ -46,7 +45,7 @@ for names in "${packages[@]}"; do
     chosen+=("$name")
     continue 2
   done
-  chosen+=("${alternatives[0]}") # apt-get says why there is none
+  chosen+=("${alternatives[0]}") # apt-get then reports the error
 done
 echo "installing ${chosen[*]}" >&2
 apt-get "${options[@]}" install -y --no-install-recommends "${chosen[@]}" >>"$log" 2>&1 || fail "${chosen[@]}"

@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
-# Runs each random test on new random cases, and then each fuzz target, of all modules.
+# Runs each randomized test with new seeds, and then each fuzz target, in all modules.
 #
-#   FUZZTIME   how long each of them runs, 10s unless it is given
-#   SEED       the seed of the first case of each random test; random unless it is given
+#   FUZZTIME   the duration of each, 10s by default
+#   SEED       the first seed of each randomized test, random by default
 #
-# If something fails, the rest runs all the same, and the end names what failed.
+# After a failure the rest still runs. The failures are listed at the end.
 set -uo pipefail
 cd "$(dirname "$0")/.."
 FUZZTIME=${FUZZTIME:-10s}
 failed=()
 
-# Folders of tests, without those whose names begin with a dot.
+# Searches the test files, except in hidden top-level directories.
 tests() { grep -r --include='*_test.go' "$@" -- */; }
 
 while read -r folder; do

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# get-plugins.sh MODULE... builds a program that imports the modules, in a module that has nothing of
-# this repository yet, as `go get` brings them to users: without the replace directives, so with the
-# commit of the library that their go.mod files require. HEAD stands in for what is published.
+# get-plugins.sh MODULE... builds a program that imports the modules as `go get` delivers them to
+# users: without replace directives, and so with the library commit that their go.mod files
+# require. HEAD stands in for the published repository.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 library=$(go list -m)
@@ -29,4 +29,4 @@ log=$folder/log
   echo "get-plugins.sh: users cannot get $*; name a newer commit of the library in their go.mod files, see Plugins in CONTRIBUTING.md"
   exit 1
 }
-echo "get-plugins.sh: go get brings $*"
+echo "get-plugins.sh: go get works for $*"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# promtool.sh ARGS... runs Prometheus's promtool. Where there is none, it takes the one of
-# Debian's package into .cache/bin, without installing the package, which would start a server.
-# Without apt-get it ends with 3.
+# promtool.sh ARGS... runs Prometheus's promtool. If that is missing, it extracts the binary from
+# Debian's package into .cache/bin, because installing the package would start a server. Without
+# apt-get it exits with 3.
 set -euo pipefail
 bin=$(cd "$(dirname "$0")/.." && pwd)/.cache/bin
 export PATH=$PATH:$bin
@@ -20,7 +20,7 @@ if ! command -v promtool >/dev/null; then
   dpkg-deb --fsys-tarfile prometheus_*.deb | tar -x ./usr/bin/promtool
   mkdir -p "$bin"
   mv usr/bin/promtool "$bin/promtool.$$"
-  mv "$bin/promtool.$$" "$bin/promtool" # whole at once, for others that look for it
+  mv "$bin/promtool.$$" "$bin/promtool" # atomic, for concurrent runs
   cd - >/dev/null
   rm -rf "$folder" # exec runs no trap
 fi

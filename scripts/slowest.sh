@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Prints the ten slowest of the tests that gotest.sh ran, and forgets them all.
+# Prints the ten slowest tests that gotest.sh ran, and deletes the saved durations.
 set -euo pipefail
 cd "$(dirname "$0")/../.cache"
 [ -n "$(ls tests 2>/dev/null)" ] || exit 0

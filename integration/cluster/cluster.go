@@ -17,9 +17,8 @@ import (
 	"github.com/groupkit/groupkit/integration/image"
 )
 
-// Cluster is a running Kafka cluster. Its methods may be called from any
-// goroutine; two that change the same node at once leave it in the state of
-// either.
+// Cluster is a running Kafka cluster. Its methods are safe for concurrent use. If two change the
+// same node at once, either may determine its state.
 type Cluster struct {
 	name   string
 	engine *engine
@@ -35,25 +34,22 @@ type Cluster struct {
 	nodes map[int32]*node
 }
 
-// errGone says that a node that should run has ended, so that waiting for it
-// is in vain.
-var errGone = errors.New("node has ended")
+// errGone means that a node exited unexpectedly, so waiting for it is pointless.
+var errGone = errors.New("node has exited")
 
-// New starts a cluster and returns once it is ready, as [Cluster.WaitReady] has
-// it. Close must be called; if the process ends before that, a second process of
-// the same program, which New starts, removes the cluster.
+// New starts a cluster and returns when it is ready; see [Cluster.WaitReady]. Call Close to remove
+// it. If the process exits first, a reaper process removes the cluster.
 //
-// It first removes what killed runs left on the engine. The error is
-// [ErrNoEngine] where no Docker engine answers; if the cluster does not become
-// ready, the error holds the end of the nodes' logs. Nothing is left behind.
+// New first removes the leftovers of killed runs. It returns [ErrNoEngine] if no Docker engine
+// responds. If the cluster does not become ready, New removes it, and the error includes the tail
+// of each node's log.
 //
 // Tests call [Start] or [Shared] instead.
 func New(ctx context.Context, options ...Option) (*Cluster, error) {
 	return start(ctx, "", func(string, ...any) {}, options)
 }
 
-// start is New for a cluster that is kept for others under the label keep,
-// unless that is empty.
+// start is New. If keep is not empty, the cluster is kept for later runs under that label.
 func start(ctx context.Context, keep string, logf func(string, ...any), options []Option) (*Cluster, error) {
 	config, err := newConfig(options)
 	if err != nil {
@@ -72,7 +68,7 @@ func start(ctx context.Context, keep string, logf func(string, ...any), options 
 
 func (e *engine) start(ctx context.Context, config *config, keep string, logf func(string, ...any)) (*Cluster, error) {
 	self := currentOwner()
-	// What earlier runs left is in nobody's way enough to fail this one.
+	// Leftovers of earlier runs are no reason to fail this run.
 	if err := e.removeLeftovers(ctx, self); err != nil {
 		logf("%v", err)
 	}
@@ -142,27 +138,27 @@ func (c *Cluster) start(ctx context.Context, config *config, ref string, labels 
 	return c.WaitReady(ctx)
 }
 
-// Close removes the cluster with all its data. It may be called again, and then
-// returns what it returned first. A kept cluster stays.
+// Close removes the cluster and its data, unless it is kept. Repeated calls return the first
+// result.
 func (c *Cluster) Close() error {
 	c.closing.Do(func() {
 		defer c.engine.Close()
 		if c.kept {
 			return
 		}
-		// Whatever ended the run must not keep it from cleaning up.
+		// Clean up even if the run's context is canceled.
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
 		if _, err := c.engine.removeCluster(ctx, c.name); err != nil {
 			c.closed = fmt.Errorf("remove Kafka cluster %s: %w", c.name, err)
-			return // the reaper tries again
+			return // the reaper retries
 		}
 		ourReaper.forget(c.name)
 	})
 	return c.closed
 }
 
-// NodeIDs are the ids of all nodes in order, also of those that are down.
+// NodeIDs returns the IDs of all nodes in order, including nodes that are down.
 func (c *Cluster) NodeIDs() []int32 {
 	return slices.DeleteFunc(c.allIDs(), func(id int32) bool {
 		n, err := c.node(id)
@@ -170,15 +166,14 @@ func (c *Cluster) NodeIDs() []int32 {
 	})
 }
 
-// allIDs has those that clients cannot reach as well.
+// allIDs also includes controller-only nodes.
 func (c *Cluster) allIDs() []int32 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Sorted(maps.Keys(c.nodes))
 }
 
-// Seeds are the addresses of all nodes, in the order of their ids. They do not
-// change while the cluster exists.
+// Seeds returns the addresses of all nodes in ID order. They never change.
 func (c *Cluster) Seeds() []string {
 	var seeds []string
 	for _, id := range c.NodeIDs() {
@@ -187,8 +182,7 @@ func (c *Cluster) Seeds() []string {
 	return seeds
 }
 
-// Address is where clients reach the node, as host:port; empty for an id that
-// the cluster does not have.
+// Address returns a node's host:port for clients, or "" for an unknown ID.
 func (c *Cluster) Address(id int32) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -198,8 +192,7 @@ func (c *Cluster) Address(id int32) string {
 	return ""
 }
 
-// InternalSeeds are the addresses of all nodes for clients that run inside the
-// containers, by [Cluster.Exec].
+// InternalSeeds returns the addresses of all nodes for commands run by [Cluster.Exec].
 func (c *Cluster) InternalSeeds() []string {
 	var seeds []string
 	for _, id := range c.NodeIDs() {
@@ -208,7 +201,7 @@ func (c *Cluster) InternalSeeds() []string {
 	return seeds
 }
 
-// node returns a copy of what is known of the node.
+// node returns a copy of a node's state.
 func (c *Cluster) node(id int32) (node, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -225,7 +218,7 @@ func (c *Cluster) setState(id int32, state nodeState) {
 	c.nodes[id].state = state
 }
 
-// runningNodes are those that nothing was done to.
+// runningNodes returns the nodes without an injected fault.
 func (c *Cluster) runningNodes() (ids []int32, seeds []string) {
 	for _, id := range c.NodeIDs() {
 		if n, err := c.node(id); err == nil && n.state == running {
@@ -235,7 +228,7 @@ func (c *Cluster) runningNodes() (ids []int32, seeds []string) {
 	return ids, seeds
 }
 
-// alive returns errGone if a node that should run has ended.
+// alive returns errGone if a node exited unexpectedly.
 func (c *Cluster) alive(ctx context.Context) error {
 	ids, _ := c.runningNodes()
 	for _, id := range ids {
@@ -245,7 +238,7 @@ func (c *Cluster) alive(ctx context.Context) error {
 		}
 		inspected, err := c.engine.ContainerInspect(ctx, n.container, client.ContainerInspectOptions{})
 		if err != nil {
-			return fmt.Errorf("look at node %d: %w", id, err)
+			return fmt.Errorf("inspect node %d: %w", id, err)
 		}
 		if state := inspected.Container.State; state != nil && !state.Running {
 			return fmt.Errorf("node %d: %w with exit code %d", id, errGone, state.ExitCode)
@@ -256,14 +249,14 @@ func (c *Cluster) alive(ctx context.Context) error {
 
 func randomName() string {
 	var bytes [5]byte
-	_, _ = rand.Read(bytes[:]) // it never fails
+	_, _ = rand.Read(bytes[:]) // never fails
 	return hex.EncodeToString(bytes[:])
 }
 
-// kafkaClusterID is a random UUID in the form that kafka-storage.sh takes.
+// kafkaClusterID returns a random UUID in the format of kafka-storage.sh.
 func kafkaClusterID() string {
 	var bytes [16]byte
-	_, _ = rand.Read(bytes[:]) // it never fails
-	bytes[0] &= 0x7f           // a leading dash would be taken for an option
+	_, _ = rand.Read(bytes[:]) // never fails
+	bytes[0] &= 0x7f           // a leading dash would be parsed as an option
 	return base64.RawURLEncoding.EncodeToString(bytes[:])
 }

@@ -13,9 +13,8 @@ import (
 	"github.com/groupkit/groupkit/integration/cluster"
 )
 
-// TestCluster takes one cluster through all that a test may do to it. After
-// each fault the survivors serve, and after each repair the node is back at its
-// address with its data.
+// TestCluster injects every kind of fault. The surviving nodes must keep serving, and each node
+// must return at its address with its data.
 func TestCluster(t *testing.T) {
 	cluster.Full(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
@@ -26,7 +25,7 @@ func TestCluster(t *testing.T) {
 
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Seeds()...), kgo.DefaultProduceTopic("orders"),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(100*time.Millisecond),
-		// A node that is silent must not hold the test up for long.
+		// An unresponsive node must not delay the test for long.
 		kgo.DialTimeout(2*time.Second), kgo.ProduceRequestTimeout(2*time.Second), kgo.RequestTimeoutOverhead(2*time.Second))
 	if err != nil {
 		t.Fatal(err)
@@ -39,7 +38,7 @@ func TestCluster(t *testing.T) {
 	produced := 0
 	produce := func(t *testing.T) {
 		t.Helper()
-		// One to each partition, so that each leader is asked.
+		// One record per partition, to reach each leader.
 		for partition := range int32(3) {
 			record := &kgo.Record{Partition: partition, Value: []byte{byte(produced)}}
 			if err := client.ProduceSync(ctx, record).FirstErr(); err != nil {
@@ -60,7 +59,7 @@ func TestCluster(t *testing.T) {
 		}
 		for _, broker := range brokers {
 			if broker.Rack == nil || !strings.HasSuffix(*broker.Rack, string(rune('0'+broker.NodeID))) {
-				t.Errorf("broker %d has rack %v", broker.NodeID, broker.Rack)
+				t.Errorf("broker %d: got rack %v, want one that ends in its ID", broker.NodeID, broker.Rack)
 			}
 		}
 	})
@@ -72,17 +71,17 @@ func TestCluster(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !strings.Contains(out, "orders\n") {
-			t.Errorf("topics listed by Kafka's tool: %q", out)
+			t.Errorf("Kafka's tool listed %q, want orders", out)
 		}
 		if _, err := c.Exec(ctx, 1, "sh", "-c", "echo no; exit 3"); err == nil || !strings.Contains(err.Error(), "exit code 3: no") {
-			t.Errorf("a command that fails: %v", err)
+			t.Errorf("failing command: got %v, want exit code 3 and its output", err)
 		}
 	})
 
 	faults := []struct {
-		name          string
-		id            int32
-		hurt, recover func(context.Context, int32) error
+		name            string
+		id              int32
+		inject, recover func(context.Context, int32) error
 	}{
 		{"kill", 1, c.Kill, c.Restart},
 		{"pause", 2, c.Pause, c.Unpause},
@@ -92,7 +91,7 @@ func TestCluster(t *testing.T) {
 	for _, fault := range faults {
 		t.Run(fault.name, func(t *testing.T) {
 			began := time.Now()
-			if err := fault.hurt(ctx, fault.id); err != nil {
+			if err := fault.inject(ctx, fault.id); err != nil {
 				t.Fatal(err)
 			}
 			if err := c.WaitReady(ctx); err != nil {
@@ -100,20 +99,20 @@ func TestCluster(t *testing.T) {
 			}
 			noticed := time.Since(began)
 			produce(t)
-			if err := fault.hurt(ctx, fault.id); err == nil {
-				t.Errorf("a node that is down was hurt again")
+			if err := fault.inject(ctx, fault.id); err == nil {
+				t.Errorf("repeating the fault succeeded, want an error")
 			}
 			if err := fault.recover(ctx, fault.id); err != nil {
 				t.Fatal(err)
 			}
 			produce(t)
-			t.Logf("others ready after %v, all of it took %v", noticed.Round(100*time.Millisecond), time.Since(began).Round(100*time.Millisecond))
+			t.Logf("the other nodes were ready after %v; the whole cycle took %v", noticed.Round(100*time.Millisecond), time.Since(began).Round(100*time.Millisecond))
 		})
 	}
 
-	// Each node gives back what it leads: nothing was lost on the way.
+	// No record was lost.
 	total := 0
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) { // a new leader learns late how far all are
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) { // a new leader's high watermark lags at first
 		offsets, err := admin.ListEndOffsets(ctx, "orders")
 		if err != nil {
 			t.Fatal(err)
@@ -125,6 +124,6 @@ func TestCluster(t *testing.T) {
 		}
 	}
 	if total != produced {
-		t.Errorf("%d records kept of %d produced", total, produced)
+		t.Errorf("got %d records, want %d", total, produced)
 	}
 }

@@ -1,15 +1,14 @@
-// Package cluster runs real Kafka clusters in containers for tests, and hurts
-// them on request.
+// Package cluster runs real Kafka clusters in containers for tests, and injects faults into them.
 //
 //	func TestMain(m *testing.M) { cluster.Main(m) }
 //
 //	func TestReads(t *testing.T) {
-//		c := cluster.Shared(t) // one for the whole package; do it no harm
+//		c := cluster.Shared(t) // shared by the package; inject no faults
 //		…
 //	}
 //
 //	func TestLeaderDies(t *testing.T) {
-//		c := cluster.Start(t, cluster.WithNodes(3)) // one's own
+//		c := cluster.Start(t, cluster.WithNodes(3)) // for this test only
 //		client, err := kgo.NewClient(kgo.SeedBrokers(c.Seeds()...))
 //		…
 //		if err := c.Kill(ctx, leader); err != nil {
@@ -17,15 +16,13 @@
 //		}
 //	}
 //
-// # What a cluster is
+// # Nodes
 //
-// Nodes have the ids 1, 2, 3…; each is broker and controller (KRaft) in a
-// container of its own, in a rack of its own: rack-1, rack-2, rack-3…. Clients
-// reach each at a port that stays the same while the cluster exists: of 127.0.0.1,
-// or of the engine's machine where that is another. A cluster that [New], [Start] or [Shared] returns is ready in the sense
-// of [Cluster.WaitReady], a condition and not a delay.
+// Nodes have the IDs 1, 2, 3 and so on. Each is a KRaft broker and controller, in its own container
+// and rack (rack-1, rack-2, …). Its client port never changes, and is on 127.0.0.1 or on the host
+// of a remote engine. [New], [Start] and [Shared] return when [Cluster.WaitReady] succeeds.
 //
-// # What may be done to a node
+// # Faults
 //
 //	             Kill, Stop                Pause
 //	stopped  <───────────────  running  ───────────>  paused
@@ -35,46 +32,39 @@
 //	                             v │                 stopped
 //	                         disconnected
 //
-// Anything else is an error. What takes a node away returns when that is done,
-// not when the other nodes have noticed: they notice a clean stop at once, a
-// dead or silent node after its session of 5 s. What brings a node back waits
-// until the cluster is ready again.
+// Any other transition is an error. A fault returns when it is applied, not when the other nodes
+// have noticed: they notice a graceful stop at once, and a dead or unresponsive node after its 5 s
+// session. A recovery waits until the cluster is ready again.
 //
 // A cluster with ZooKeeper can be migrated to KRaft: [Cluster.StartKRaftController],
 // [Cluster.MigrateBroker] for each broker and mode, [Cluster.FinalizeMigration].
 //
 // # Broker properties
 //
-// Topics are not created by themselves. New topics, offsets and transactions
-// have 3 replicas and need 2 in sync; with two nodes 2 and 1, with one node 1 and
-// 1. A group's first rebalance waits 100 ms, and sessions may be as short as 1 s.
-// Brokers lose their session after 5 s, and a follower that fetches nothing leaves
-// the ISR after 10 s. The heap is 256 MiB. [WithProperty] and [WithNodeProperty]
-// change any of it; everything else is Kafka's default.
+// Topic auto-creation is off. New topics, offsets and transactions have 3 replicas and a min ISR of
+// 2 (2 and 1 with two nodes, 1 and 1 with one). A group's first rebalance waits 100 ms, and
+// sessions may be as short as 1 s. Broker sessions expire after 5 s, and a stalled follower leaves
+// the ISR after 10 s. The heap is 256 MiB. Everything else is Kafka's default. [WithProperty] and
+// [WithNodeProperty] override these settings.
 //
-// # What is left behind
+// # Cleanup
 //
-// Nothing: a test's cluster goes when the test ends. If the process ends before
-// that, by a panic, a signal, SIGKILL included, or go test's -timeout, then its
-// reaper removes the cluster: a second process of the same program, started with
-// the first cluster, which ends when all is removed, at the latest 45 s after the
-// process it cleans up for.
+// A test's cluster is removed when the test ends. If the process exits first, by a panic, any
+// signal or go test's -timeout, its reaper removes the cluster. The reaper is a second process of
+// the same program, and exits at most 45 s after the first.
 //
-// What a killed reaper leaves, the next run removes: labels name the process that
-// made it by pid, start, boot and machine. What belongs to a process that still
-// runs is never touched.
+// If the reaper is killed too, the next run cleans up. Labels identify the owning process by PID,
+// start time, boot and machine, so the resources of a live process are never removed.
 //
 // # Keeping a cluster between runs
 //
-// With GROUPKIT_KEEP_CLUSTER=1 in the environment the cluster of [Shared] is
-// left running at the end, and found and used by the next run that asks for it
-// in the same way; if it is not healthy, it is replaced. Topics and groups of
-// earlier runs are still there then. Runs without the variable leave it alone;
-// GROUPKIT_KEEP_CLUSTER=remove removes it.
+// With GROUPKIT_KEEP_CLUSTER=1, the cluster of [Shared] keeps running, with its topics and groups.
+// The next run with that setting reuses it, or replaces it if it is unhealthy. Runs without the
+// variable ignore it, and GROUPKIT_KEEP_CLUSTER=remove removes it.
 //
 // # The Docker engine and the image
 //
-// The engine is the one that DOCKER_HOST or the usual sockets name; where none
-// answers, [Start] and [Shared] fail with [ErrNoEngine]. The image is found, pulled or
-// built by package image; KAFKA_IMAGE names another.
+// The engine is found through DOCKER_HOST or the usual sockets. If none responds, [Start] and
+// [Shared] fail with [ErrNoEngine]. Package image finds, pulls or builds the image, and KAFKA_IMAGE
+// overrides it.
 package cluster

@@ -15,8 +15,8 @@ import (
 	containerlog "github.com/testcontainers/testcontainers-go/log"
 )
 
-// ErrNoEngine is returned where no Docker engine answers.
-var ErrNoEngine = errors.New("no Docker engine answers: start Docker or set DOCKER_HOST, " +
+// ErrNoEngine is returned if no Docker engine responds.
+var ErrNoEngine = errors.New("no Docker engine responds: start Docker or set DOCKER_HOST, " +
 	"or run the tests with `make test` or `integration/engine.sh run -- go test ./...`, " +
 	"which install and start an engine on Debian as root")
 
@@ -26,16 +26,15 @@ const localhost = "127.0.0.1"
 // engine is the Docker engine that clusters run on.
 type engine struct {
 	*testcontainers.DockerClient
-	host string // where published ports are reached
+	host string // the host of published ports
 }
 
-// connect finds the engine as testcontainers does, and makes sure that it
-// answers.
+// connect finds the engine as testcontainers does, and pings it.
 func connect(ctx context.Context) (*engine, error) {
 	local := isLocal(os.Getenv("DOCKER_HOST"))
-	// testcontainers reads these once, when it is first used. The harness cleans
-	// up itself and needs no reaper, whose image could not be pulled everywhere;
-	// and inside a container a local engine would be taken for a remote one.
+	// testcontainers reads these once, on first use. This package has its own reaper, because
+	// Ryuk's image cannot be pulled everywhere. Inside a container, a local engine would be
+	// mistaken for a remote one.
 	settings := map[string]string{"TESTCONTAINERS_RYUK_DISABLED": "true"}
 	if local {
 		settings["TESTCONTAINERS_HOST_OVERRIDE"] = localhost
@@ -45,7 +44,7 @@ func connect(ctx context.Context) (*engine, error) {
 			return nil, fmt.Errorf("set %s: %w", key, err)
 		}
 	}
-	// Its remarks on every container would bury what the tests print.
+	// Its log lines for every container would bury the test output.
 	containerlog.SetDefault(containerlog.NewNoopLogger())
 
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
@@ -71,8 +70,7 @@ func connect(ctx context.Context) (*engine, error) {
 	return &engine{DockerClient: docker, host: host}, nil
 }
 
-// isLocal tells whether the engine at that DOCKER_HOST publishes ports on this
-// machine.
+// isLocal reports whether the engine at that DOCKER_HOST publishes ports on this machine.
 func isLocal(address string) bool {
 	if address == "" {
 		return true

@@ -30,7 +30,7 @@ func TestIsLocal(t *testing.T) {
 	}
 }
 
-// A node that was killed is stopped, also if nobody waited for its end.
+// A killed node counts as stopped, even if the wait for its exit is canceled.
 func TestKillWithoutTheWait(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -53,9 +53,9 @@ func TestKillWithoutTheWait(t *testing.T) {
 		nodes:  map[int32]*node{1: {id: 1, container: "c"}},
 	}
 	if err := c.Kill(ctx, 1); err == nil {
-		t.Error("Kill did not tell that it had not waited")
+		t.Error("Kill returned nil, want the error of the canceled wait")
 	}
 	if state := c.nodes[1].state; state != stopped {
-		t.Errorf("the node is %v", state)
+		t.Errorf("got node state %v, want stopped", state)
 	}
 }

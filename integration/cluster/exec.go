@@ -10,12 +10,11 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// Exec runs a command inside the node's container and returns its standard
-// output. A command that fails is an error with its exit code and the end of
-// what it printed, standard error included. If ctx ends first, the command runs
-// on inside the container.
+// Exec runs a command in the node's container and returns its standard output. If the command
+// fails, the error has its exit code and the tail of both output streams. If ctx is canceled, the
+// command keeps running in the container.
 //
-// The jars of Kafka's own clients and tools are at /opt/kafka/libs:
+// The jars of Kafka's clients and tools are in /opt/kafka/libs:
 //
 //	cluster.Exec(ctx, 1, "java", "-cp", "/opt/kafka/libs/*",
 //		"org.apache.kafka.tools.TopicCommand", "--list", "--bootstrap-server", cluster.InternalSeeds()[0])
@@ -38,7 +37,7 @@ func (c *Cluster) Exec(ctx context.Context, id int32, command ...string) (string
 		return fail(err)
 	}
 	defer attached.Close()
-	// The connection is the engine's, and knows nothing of ctx.
+	// The attached connection ignores ctx.
 	unblock := context.AfterFunc(ctx, attached.Close)
 	defer unblock()
 	var output, all bytes.Buffer

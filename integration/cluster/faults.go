@@ -8,12 +8,11 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// stopTimeout is how long a broker may take to stop cleanly.
+// stopTimeout limits a broker's graceful shutdown.
 const stopTimeout = 60 * time.Second
 
-// Kill ends the node with SIGKILL and returns once it has ended. Its data and
-// its port are kept for [Cluster.Restart]. If ctx ends while Kill waits, the
-// node counts as stopped nevertheless.
+// Kill sends SIGKILL to the node and waits for it to exit. Its data and port are kept for
+// [Cluster.Restart]. If ctx is canceled during the wait, the node still counts as stopped.
 func (c *Cluster) Kill(ctx context.Context, id int32) error {
 	var target node
 	err := c.change(id, "kill", stopped, func(n node) error {
@@ -29,12 +28,12 @@ func (c *Cluster) Kill(ctx context.Context, id int32) error {
 	case <-wait.Result:
 		return nil
 	case err := <-wait.Error:
-		return fmt.Errorf("wait for the end of node %d, which was killed: %w", id, err)
+		return fmt.Errorf("wait for the killed node %d to exit: %w", id, err)
 	}
 }
 
-// Stop ends the node with SIGTERM, so that the broker hands its partitions over
-// first, and returns once it has ended: with SIGKILL if a minute was not enough.
+// Stop shuts the node down gracefully with SIGTERM, and waits for it to exit. After a minute it
+// sends SIGKILL.
 func (c *Cluster) Stop(ctx context.Context, id int32) error {
 	return c.change(id, "stop", stopped, func(n node) error {
 		seconds := int(stopTimeout.Seconds())
@@ -43,19 +42,17 @@ func (c *Cluster) Stop(ctx context.Context, id int32) error {
 	})
 }
 
-// Restart brings a node back that was killed or stopped, with its data and at
-// the same address, and waits as [Cluster.WaitReady] does. Where too few nodes
-// run for a controller, it returns as soon as the process runs.
+// Restart starts a killed or stopped node with its data and address, and waits like
+// [Cluster.WaitReady]. Without a quorum it returns as soon as the process runs.
 func (c *Cluster) Restart(ctx context.Context, id int32) error {
 	err := c.change(id, "restart", running, func(n node) error {
 		_, err := c.engine.ContainerStart(ctx, n.container, client.ContainerStartOptions{})
 		return err
 	})
-	return c.waitBack(ctx, "restart", id, err)
+	return c.waitRecovered(ctx, "restart", id, err)
 }
 
-// Pause freezes the node's processes: its connections stay open, and nothing
-// answers.
+// Pause freezes the node's processes. Its connections stay open, but get no responses.
 func (c *Cluster) Pause(ctx context.Context, id int32) error {
 	return c.change(id, "pause", paused, func(n node) error {
 		_, err := c.engine.ContainerPause(ctx, n.container, client.ContainerPauseOptions{})
@@ -63,18 +60,17 @@ func (c *Cluster) Pause(ctx context.Context, id int32) error {
 	})
 }
 
-// Unpause lets the node go on, and waits as [Cluster.Restart] does.
+// Unpause resumes the node, and waits like [Cluster.Restart].
 func (c *Cluster) Unpause(ctx context.Context, id int32) error {
 	err := c.change(id, "unpause", running, func(n node) error {
 		_, err := c.engine.ContainerUnpause(ctx, n.container, client.ContainerUnpauseOptions{})
 		return err
 	})
-	return c.waitBack(ctx, "unpause", id, err)
+	return c.waitRecovered(ctx, "unpause", id, err)
 }
 
-// Disconnect takes the node off the network while its processes run on. The
-// other nodes get no answer from it; clients on this machine find their
-// connections closed and new ones refused.
+// Disconnect removes the running node from the network. Other nodes get no responses from it.
+// Clients on this machine see their connections closed and new connections refused.
 func (c *Cluster) Disconnect(ctx context.Context, id int32) error {
 	return c.change(id, "disconnect", disconnected, func(n node) error {
 		_, err := c.engine.NetworkDisconnect(ctx, c.name, client.NetworkDisconnectOptions{Container: n.container})
@@ -82,8 +78,8 @@ func (c *Cluster) Disconnect(ctx context.Context, id int32) error {
 	})
 }
 
-// Reconnect puts the node back on the network, with the addresses it had inside
-// and outside, and waits as [Cluster.Restart] does.
+// Reconnect returns the node to the network with its former addresses, and waits like
+// [Cluster.Restart].
 func (c *Cluster) Reconnect(ctx context.Context, id int32) error {
 	err := c.change(id, "reconnect", running, func(n node) error {
 		_, err := c.engine.NetworkConnect(ctx, c.name, client.NetworkConnectOptions{
@@ -91,10 +87,10 @@ func (c *Cluster) Reconnect(ctx context.Context, id int32) error {
 		})
 		return err
 	})
-	return c.waitBack(ctx, "reconnect", id, err)
+	return c.waitRecovered(ctx, "reconnect", id, err)
 }
 
-// allowed says from which states a node may get into another.
+// allowed lists the valid state transitions.
 var allowed = map[nodeState]map[nodeState]bool{
 	running:      {stopped: true, paused: true, disconnected: true},
 	paused:       {running: true, stopped: true},
@@ -102,9 +98,8 @@ var allowed = map[nodeState]map[nodeState]bool{
 	stopped:      {running: true},
 }
 
-// change does something to a node that leaves it in another state. The state is
-// set first when a node is taken away, so that a wait elsewhere does not count
-// on it any more.
+// change applies a state transition. For a fault it sets the state first, so that concurrent waits
+// stop expecting the node.
 func (c *Cluster) change(id int32, verb string, to nodeState, do func(node) error) error {
 	n, err := c.node(id)
 	if err != nil {
@@ -124,8 +119,8 @@ func (c *Cluster) change(id int32, verb string, to nodeState, do func(node) erro
 	return nil
 }
 
-// waitBack waits for a node that has come back, if it can.
-func (c *Cluster) waitBack(ctx context.Context, verb string, id int32, err error) error {
+// waitRecovered waits until the cluster is ready after a recovery, if it has a quorum.
+func (c *Cluster) waitRecovered(ctx context.Context, verb string, id int32, err error) error {
 	if err != nil {
 		return err
 	}

@@ -5,14 +5,14 @@ import (
 	"testing"
 )
 
-// FullVariable has all tests run, as `make full` does.
+// FullVariable enables all tests. `make full` sets it.
 const FullVariable = "GROUPKIT_FULL"
 
-// Full skips a test that is left to `make full`, unless that runs it: tests of older versions
-// of Kafka, of other clients, and of what takes long. integration/test.sh lists what it left.
+// Full skips a test unless FullVariable is set. Use it for slow tests, and for tests of older Kafka
+// versions and other clients. integration/test.sh lists the skipped tests.
 func Full(t testing.TB) {
 	t.Helper()
 	if os.Getenv(FullVariable) == "" {
-		t.Skip("left to `make full`")
+		t.Skip("runs in `make full`")
 	}
 }

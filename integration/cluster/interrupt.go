@@ -9,12 +9,12 @@ import (
 	"time"
 )
 
-// interruptible runs do with a context that also ends on a signal that would end
-// the process. When do has returned, the signal takes its usual effect.
+// interruptible runs do with a context that a fatal signal also cancels. The signal takes its usual
+// effect after do returns.
 func interruptible(ctx context.Context, do func(context.Context) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	// One that was ignored when the process began, as by nohup, stays ignored.
+	// A signal that was ignored at startup, as under nohup, stays ignored.
 	fatal := slices.DeleteFunc([]os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP}, signal.Ignored)
 	if len(fatal) == 0 {
 		return do(ctx)
@@ -32,7 +32,7 @@ func interruptible(ctx context.Context, do func(context.Context) error) error {
 		err := <-returned
 		signal.Stop(signals)
 		if process, findErr := os.FindProcess(os.Getpid()); findErr == nil && process.Signal(received) == nil {
-			time.Sleep(time.Second) // another thread may be the one that it ends
+			time.Sleep(time.Second) // the signal may be delivered to another thread
 		}
 		return err
 	}

@@ -19,16 +19,15 @@ import (
 	"github.com/groupkit/groupkit/integration/image"
 )
 
-// keepVariable asks for a shared cluster that is kept between runs.
+// keepVariable requests a shared cluster that is kept between runs.
 const keepVariable = "GROUPKIT_KEEP_CLUSTER"
 
-// adoptTimeout is how long a kept cluster may take to prove that it is well.
+// adoptTimeout limits the health check of a kept cluster.
 const adoptTimeout = 20 * time.Second
 
-// startKept returns the cluster that an earlier run kept, or starts one to keep.
+// startKept returns the cluster that an earlier run kept, or starts a new one to keep.
 func startKept(ctx context.Context, logf func(string, ...any)) (c *Cluster, err error) {
-	// go test runs the test binaries of several packages at once: the second
-	// has to find what the first starts.
+	// go test runs several packages concurrently, and they must share one cluster.
 	unlock, err := lockKept()
 	if err != nil {
 		return nil, err
@@ -65,7 +64,7 @@ func startKept(ctx context.Context, logf func(string, ...any)) (c *Cluster, err 
 			if err == nil {
 				return c, nil
 			}
-			logf("the kept cluster %s is replaced: %v", name, err)
+			logf("replacing the kept cluster %s: %v", name, err)
 		}
 		if _, err := engine.removeCluster(ctx, name); err != nil {
 			return nil, fmt.Errorf("remove a kept Kafka cluster: %w", err)
@@ -74,7 +73,7 @@ func startKept(ctx context.Context, logf func(string, ...any)) (c *Cluster, err 
 	return start(ctx, keep, logf, sharedOptions())
 }
 
-// adopt makes a Cluster of containers that an earlier run kept.
+// adopt builds a Cluster from the containers of an earlier run.
 func (e *engine) adopt(ctx context.Context, name string, containers []container.Summary, config *config) (*Cluster, error) {
 	c := &Cluster{name: name, engine: e, kept: true, nodes: map[int32]*node{}}
 	for _, each := range containers {
@@ -92,7 +91,7 @@ func (e *engine) adopt(ctx context.Context, name string, containers []container.
 		c.nodes[int32(id)] = &node{id: int32(id), container: each.ID, address: each.Labels[labelAddress], ip: ip}
 	}
 	if !slices.Equal(c.NodeIDs(), config.ids()) {
-		return nil, fmt.Errorf("it has nodes %v, not %v", c.NodeIDs(), config.ids())
+		return nil, fmt.Errorf("got nodes %v, want %v", c.NodeIDs(), config.ids())
 	}
 	ctx, cancel := context.WithTimeout(ctx, adoptTimeout)
 	defer cancel()
@@ -127,7 +126,7 @@ func removeKept(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// fingerprint is the same for clusters that can stand for each other.
+// fingerprint is equal for interchangeable clusters.
 func (c *config) fingerprint() string {
 	hash := sha256.New()
 	fmt.Fprintln(hash, image.Wanted(c.version), c.nodes)
@@ -137,8 +136,8 @@ func (c *config) fingerprint() string {
 	return hex.EncodeToString(hash.Sum(nil))[:16]
 }
 
-// lockKept keeps other processes from looking for or starting a kept cluster.
-// The lock goes with the process.
+// lockKept stops other processes from adopting or starting a kept cluster. The lock is released
+// when the process exits.
 func lockKept() (unlock func(), err error) {
 	path := filepath.Join(os.TempDir(), fmt.Sprintf("groupkit-keep-%d.lock", os.Getuid()))
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)

@@ -12,18 +12,18 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// strangerAge is how old something must be to be removed whose owner is on
-// another machine and so cannot be looked at. No test run lasts that long.
-const strangerAge = 12 * time.Hour
+// foreignOwnerAge is the age at which a resource is removed if its owner is on another machine, and so
+// cannot be checked. No test run lasts that long.
+const foreignOwnerAge = 12 * time.Hour
 
-// removeLeftovers removes what runs that ended without cleaning up left on the
-// engine, such as those whose reaper was killed as well.
+// removeLeftovers removes the resources of runs that exited without cleanup, for example because
+// their reaper was killed too.
 func (e *engine) removeLeftovers(ctx context.Context, self owner) error {
 	containers, err := e.harnessContainers(ctx)
 	if err != nil {
 		return err
 	}
-	// A kept cluster stays for as long as all of it runs.
+	// A kept cluster stays as long as all its nodes run.
 	broken := map[string]bool{}
 	for _, each := range containers {
 		if each.State != container.StateRunning {
@@ -34,11 +34,11 @@ func (e *engine) removeLeftovers(ctx context.Context, self owner) error {
 		if labels[labelKeep] != "" && !broken[labels[labelCluster]] {
 			return false
 		}
-		switch self.judge(labels, processRunning) {
+		switch self.livenessOf(labels, processRunning) {
 		case dead:
 			return true
 		case unknown:
-			return time.Since(created) > strangerAge
+			return time.Since(created) > foreignOwnerAge
 		default:
 			return false
 		}
@@ -59,7 +59,7 @@ func (e *engine) removeLeftovers(ctx context.Context, self owner) error {
 		kept[each.Labels[labelCluster]] = true
 	}
 	for _, each := range networks.Items {
-		// The network of a kept cluster that has lost its containers is of no use.
+		// Remove the network of a kept cluster that has lost its containers.
 		if each.Labels[labelKeep] != "" && !kept[each.Labels[labelCluster]] {
 			broken[each.Labels[labelCluster]] = true
 		}
@@ -68,7 +68,7 @@ func (e *engine) removeLeftovers(ctx context.Context, self owner) error {
 		}
 	}
 	if err := errors.Join(errs...); err != nil {
-		return fmt.Errorf("remove what an earlier run left behind: %w", err)
+		return fmt.Errorf("remove the leftovers of an earlier run: %w", err)
 	}
 	return nil
 }
@@ -113,8 +113,8 @@ func harnessFilter() client.Filters {
 	return client.Filters{}.Add("label", labelHarness+"=1")
 }
 
-// removeContainer kills and removes it. That it is gone already, or is being
-// removed by another run, is no error.
+// removeContainer kills and removes a container. It is no error if the container is gone, or
+// another run is removing it.
 func (e *engine) removeContainer(ctx context.Context, id string) error {
 	_, err := e.ContainerRemove(ctx, id, client.ContainerRemoveOptions{Force: true, RemoveVolumes: true})
 	if err != nil && !errdefs.IsNotFound(err) && !errdefs.IsConflict(err) {

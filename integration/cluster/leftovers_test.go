@@ -4,10 +4,10 @@ import (
 	"testing"
 )
 
-func TestJudge(t *testing.T) {
+func TestOwnerLiveness(t *testing.T) {
 	self := owner{host: "here", boot: "b", pid: 7, started: "100"}
 	processes := map[int]string{7: "100", 8: "200"}
-	look := func(pid int) (string, bool) {
+	lookUp := func(pid int) (string, bool) {
 		started, ok := processes[pid]
 		return started, ok
 	}
@@ -17,14 +17,14 @@ func TestJudge(t *testing.T) {
 		want  liveness
 	}{
 		{"itself", self, alive},
-		{"another process that runs", owner{"here", "b", 8, "200"}, alive},
-		{"a pid used again", owner{"here", "b", 8, "150"}, dead},
-		{"a process that has ended", owner{"here", "b", 9, "1"}, dead},
+		{"another running process", owner{"here", "b", 8, "200"}, alive},
+		{"a reused PID", owner{"here", "b", 8, "150"}, dead},
+		{"a process that has exited", owner{"here", "b", 9, "1"}, dead},
 		{"before a reboot", owner{"here", "a", 7, "100"}, dead},
 		{"on another machine", owner{"there", "b", 9, "1"}, unknown},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			if got := self.judge(test.owner.labels(), look); got != test.want {
+			if got := self.livenessOf(test.owner.labels(), lookUp); got != test.want {
 				t.Errorf("got %v, want %v", got, test.want)
 			}
 		})
@@ -45,11 +45,11 @@ func TestHostIdentity(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			if same := test.other == here; same != test.same {
-				t.Errorf("%q is taken for %q: %v", test.other, here, same)
+				t.Errorf("%q equals %q: got %v, want %v", test.other, here, same, test.same)
 			}
 		})
 	}
 	if hostIdentity(name, "", namespace, "b1") == hostIdentity(name, "", namespace, "b2") {
-		t.Error("two machines without an id are taken for one")
+		t.Error("two machines without an ID have the same identity")
 	}
 }

@@ -8,35 +8,35 @@ import (
 	"strings"
 )
 
-// Listener is one that nodes have beside the plain one that the harness itself uses.
+// A Listener is added to the plaintext listener that this package uses.
 type Listener struct {
-	// Name is in capitals, such as "LOGIN".
+	// Name is uppercase, such as "LOGIN".
 	Name string
 	// Protocol is Kafka's security protocol: PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL.
 	Protocol string
 }
 
-// WithListeners gives each node more listeners, published like the plain one, but at the same
-// port inside its container as outside: in a cluster of one node, Kafka's own tools reach
-// them by [Cluster.Exec] at the addresses that this machine has. What a
-// protocol needs beside, such as certificates and users, is set by [WithProperty]. The
-// plain listener stays open to everybody; with an authorizer its user is
-// User:ANONYMOUS, who has to be among the super.users for the cluster to become ready.
+// WithListeners adds published listeners to each node. Each has the same port inside and outside
+// the container, so in a single-node cluster Kafka's tools reach it at the same address through
+// [Cluster.Exec]. Set certificates and users with [WithProperty].
+//
+// The plaintext listener stays open. With an authorizer, User:ANONYMOUS must be in super.users, or
+// the cluster never becomes ready.
 func WithListeners(listeners ...Listener) Option {
 	return func(c *config) { c.listeners = append(c.listeners, listeners...) }
 }
 
-// controllerListener is the one that controllers have for each other.
+// controllerListener is the listener of the KRaft quorum.
 const controllerListener = "CONTROLLER"
 
-// WithControllersPublished publishes the listener that controllers have for each other,
-// as "CONTROLLER" for [Cluster.ListenerSeeds]. Controllers do not advertise it.
+// WithControllersPublished publishes the controller listener, as "CONTROLLER" for
+// [Cluster.ListenerSeeds]. Controllers do not advertise that address.
 func WithControllersPublished() Option {
 	return func(c *config) { c.controllers = true }
 }
 
-// ListenerSeeds are the addresses of all nodes at one listener, in the order of their
-// ids; none for a listener that there is not.
+// ListenerSeeds returns the addresses of one listener on all nodes, in ID order. It returns none
+// for an unknown listener.
 func (c *Cluster) ListenerSeeds(name string) []string {
 	var seeds []string
 	for _, id := range c.NodeIDs() {
@@ -51,20 +51,20 @@ func checkListeners(listeners []Listener) (errs []error) {
 	names := []string{"EXTERNAL", "INTERNAL", "CONTROLLER"}
 	for _, l := range listeners {
 		if l.Name == "" || l.Name != strings.ToUpper(l.Name) || slices.Contains(names, l.Name) {
-			errs = append(errs, fmt.Errorf("WithListeners: the name %q is taken, or not in capitals", l.Name))
+			errs = append(errs, fmt.Errorf("WithListeners: invalid name %q: use a unique uppercase name", l.Name))
 		}
 		names = append(names, l.Name)
 	}
 	return errs
 }
 
-// ports are where a node is published.
+// ports are the published ports of a node.
 type ports struct {
 	external  int
 	listeners map[string]int
 }
 
-// freePorts chooses as many as a node needs.
+// freePorts chooses the ports of a node.
 func (c *config) freePorts() (ports, error) {
 	p := ports{listeners: map[string]int{}}
 	taken := map[int]bool{0: true}
@@ -92,7 +92,7 @@ func (c *config) freePorts() (ports, error) {
 	return p, nil
 }
 
-// addresses are where clients on host reach a node's listeners.
+// addresses returns the address of each listener on host.
 func (p ports) addresses(host string) map[string]string {
 	addresses := make(map[string]string, len(p.listeners))
 	for name, port := range p.listeners {
@@ -101,7 +101,7 @@ func (p ports) addresses(host string) map[string]string {
 	return addresses
 }
 
-// published are the ports inside a container, by the port that each is published at.
+// published maps each published port to its container port.
 func (c *config) published(p ports) map[int]int {
 	published := map[int]int{p.external: externalPort}
 	if c.controllers {
@@ -113,10 +113,10 @@ func (c *config) published(p ports) map[int]int {
 	return published
 }
 
-// addListeners adds them to a node's properties. advertised are their addresses.
+// addListeners adds the extra listeners to a node's properties, with the advertised addresses.
 func (c *config) addListeners(properties, advertised map[string]string) {
 	for _, l := range c.listeners {
-		_, port, _ := net.SplitHostPort(advertised[l.Name]) // it was joined by ports.addresses
+		_, port, _ := net.SplitHostPort(advertised[l.Name]) // ports.addresses joined it
 		properties["listeners"] += fmt.Sprintf(",%s://:%s", l.Name, port)
 		properties["advertised.listeners"] += fmt.Sprintf(",%s://%s", l.Name, advertised[l.Name])
 		properties["listener.security.protocol.map"] += fmt.Sprintf(",%s:%s", l.Name, l.Protocol)

@@ -14,17 +14,16 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// How much of each node's log is shown after a failure: the last warnings and errors of
-// its end, and the last lines whatever they are. A reader looks for what the test said,
-// which a longer text would bury.
+// The part of each node's log that a failure shows: the last warnings and errors, and the last few
+// lines. More would bury the test's own output.
 const (
-	failureLogLines    = 400 // that are looked at
+	failureLogLines    = 400 // lines searched
 	failureLogWarnings = 25
 	failureLogLast     = 10
-	failureLogWidth    = 300 // bytes of a line
+	failureLogWidth    = 300 // bytes per line
 )
 
-// Logs returns the last lines that the node printed; also of one that is down.
+// Logs returns the last lines of a node's log, even if the node is down.
 func (c *Cluster) Logs(ctx context.Context, id int32, lines int) (string, error) {
 	n, err := c.node(id)
 	if err != nil {
@@ -44,7 +43,7 @@ func (c *Cluster) Logs(ctx context.Context, id int32, lines int) (string, error)
 	return output.String(), nil
 }
 
-// logTails is what the end of every node's log has to say, for a report of a failure.
+// logTails summarizes the log of every node for a failure report.
 func (c *Cluster) logTails(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
@@ -63,10 +62,10 @@ func (c *Cluster) logTails(ctx context.Context) string {
 	return text.String()
 }
 
-// routine are lines that say that all is well.
+// routine matches informational lines.
 var routine = regexp.MustCompile(`^\S* ?\S* ?(INFO|DEBUG|TRACE) `)
 
-// digest keeps of a log the last lines that are not routine, and its last lines.
+// digest keeps the last non-routine lines of a log, and its last lines.
 func digest(log string) string {
 	lines := strings.Split(strings.TrimRight(log, "\n"), "\n")
 	end := max(0, len(lines)-failureLogLast)
@@ -82,7 +81,7 @@ func digest(log string) string {
 	return text.String()
 }
 
-// lastBytes cuts text down to its last n bytes, at a line's start.
+// lastBytes truncates text to its last n bytes, at a line boundary.
 func lastBytes(text string, n int) string {
 	text = strings.TrimRight(text, "\n")
 	if len(text) <= n {

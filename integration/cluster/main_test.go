@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// holdVariable makes the test binary one of the programs that TestAbruptEnds ends.
+// holdVariable makes the test binary run as a child process of TestAbruptEnds.
 const holdVariable = "GROUPKIT_TEST_HOLD"
 
-// TestMain is the entry of two programs: the tests, and those that tests end.
+// TestMain is also the entry point of the child processes that tests kill.
 func TestMain(m *testing.M) {
 	switch os.Getenv(holdVariable) {
 	case "":
@@ -25,12 +25,11 @@ func TestMain(m *testing.M) {
 	os.Exit(1)
 }
 
-// holdCluster starts a cluster and has it for as long as its standard input is
-// open; then it panics.
+// holdCluster starts a cluster, and panics when its standard input closes.
 func holdCluster() {
 	go func() {
 		_, _ = io.Copy(io.Discard, os.Stdin)
-		panic("standard input has ended")
+		panic("standard input was closed")
 	}()
 	if err := ourReaper.start(); err != nil {
 		panic(err)
@@ -42,7 +41,7 @@ func holdCluster() {
 	time.Sleep(5 * time.Minute)
 }
 
-// holdInterruptible tells when it waits for a signal, and that it has seen it.
+// holdInterruptible prints a line before it waits for a signal, and another afterwards.
 func holdInterruptible() {
 	_ = interruptible(context.Background(), func(ctx context.Context) error {
 		fmt.Println("begun")

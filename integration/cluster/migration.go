@@ -13,8 +13,8 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// migrationProperties tell a node of a cluster with ZooKeeper of the KRaft controller
-// that it migrates to (KIP-866).
+// migrationProperties point a ZooKeeper-based node to the KRaft controller that it migrates to
+// (KIP-866).
 func migrationProperties(controller int32) map[string]string {
 	return map[string]string{
 		"zookeeper.metadata.migration.enable": "true",
@@ -25,13 +25,13 @@ func migrationProperties(controller int32) map[string]string {
 	}
 }
 
-// StartKRaftController adds a KRaft controller, which is no broker, to a cluster with
-// ZooKeeper, and returns its id, the next after the brokers'. It claims the cluster once
-// all brokers know of it, by [Cluster.MigrateBroker]. Clients cannot reach it, and
-// [Cluster.NodeIDs] leaves it out; Stop and Restart take it as they take others.
+// StartKRaftController adds a controller-only KRaft node to a ZooKeeper-based cluster, and returns
+// its ID, which follows those of the brokers. It takes over once [Cluster.MigrateBroker] has been
+// called for all brokers. Clients cannot reach it and [Cluster.NodeIDs] omits it, but Stop and
+// Restart accept it.
 func (c *Cluster) StartKRaftController(ctx context.Context, clusterID string) (int32, error) {
 	if c.ZooKeeper() == "" || c.kept {
-		return 0, errors.New("start a KRaft controller: the cluster does not run with a ZooKeeper of its own")
+		return 0, errors.New("start a KRaft controller: the cluster does not have its own ZooKeeper")
 	}
 	spec := c.spec
 	config := *spec.config
@@ -57,8 +57,8 @@ func (c *Cluster) StartKRaftController(ctx context.Context, clusterID string) (i
 	return id, nil
 }
 
-// MigrateBroker stops a broker and starts it again: still with ZooKeeper, but knowing of
-// the KRaft controller, or with KRaft alone. It returns as [Cluster.Restart] does.
+// MigrateBroker restarts a broker in migration mode or, if kraft is set, in KRaft mode. It waits
+// like [Cluster.Restart].
 func (c *Cluster) MigrateBroker(ctx context.Context, id, controller int32, kraft bool) error {
 	properties := migrationProperties(controller)
 	if kraft {
@@ -71,14 +71,13 @@ func (c *Cluster) MigrateBroker(ctx context.Context, id, controller int32, kraft
 	return c.RestartWith(ctx, id, properties)
 }
 
-// FinalizeMigration restarts the KRaft controller without ZooKeeper, after which there is
-// no way back.
+// FinalizeMigration restarts the KRaft controller without ZooKeeper. That cannot be undone.
 func (c *Cluster) FinalizeMigration(ctx context.Context, controller int32) error {
 	return c.RestartWith(ctx, controller, map[string]string{"zookeeper.metadata.migration.enable": "", "zookeeper.connect": ""})
 }
 
-// RestartWith stops a node and starts it with other properties, on top of those that it
-// has; an empty value takes a property away. It returns as [Cluster.Restart] does.
+// RestartWith restarts a node with changed properties. An empty value removes a property. It waits
+// like [Cluster.Restart].
 func (c *Cluster) RestartWith(ctx context.Context, id int32, changes map[string]string) error {
 	if err := c.StopToChange(ctx, id, changes); err != nil {
 		return err
@@ -86,8 +85,8 @@ func (c *Cluster) RestartWith(ctx context.Context, id int32, changes map[string]
 	return c.Restart(ctx, id)
 }
 
-// StopToChange stops a node, and changes what it will have when it starts again, as
-// [Cluster.RestartWith] does.
+// StopToChange is the first half of [Cluster.RestartWith]: it stops a node and changes its
+// properties.
 func (c *Cluster) StopToChange(ctx context.Context, id int32, changes map[string]string) error {
 	n, err := c.node(id)
 	if err != nil {
@@ -111,7 +110,7 @@ func (c *Cluster) StopToChange(ctx context.Context, id int32, changes map[string
 	return nil
 }
 
-// writeFile writes a file into a container, whether that runs or not.
+// writeFile writes a file into a running or stopped container.
 func (e *engine) writeFile(ctx context.Context, container, name, content string) error {
 	var archive bytes.Buffer
 	w := tar.NewWriter(&archive)

@@ -12,16 +12,14 @@ import (
 	"github.com/testcontainers/testcontainers-go/network"
 )
 
-// attempts bounds what is tried again after losing a race for a free port or
-// subnet.
+// attempts limits the retries after losing a race for a free port or subnet.
 const attempts = 5
 
-// createNetwork makes a network whose subnet is given explicitly, since only
-// there a container may be given an address, which it then keeps over restarts
-// and reconnections. Brokers look each other's address up once.
+// createNetwork creates a network with an explicit subnet, because only then can a container have a
+// fixed address across restarts and reconnections. Brokers resolve each other's addresses only
+// once.
 //
-// The engine knows which subnets are free: it makes a network by its own
-// choice first, and that choice is then asked for.
+// To find a free subnet, it first lets the engine choose one for a temporary network.
 func (e *engine) createNetwork(ctx context.Context, name string, labels map[string]string) (subnet netip.Prefix, err error) {
 	for range attempts {
 		if subnet, err = e.freeSubnet(ctx, labels); err != nil {
@@ -61,16 +59,16 @@ func (e *engine) freeSubnet(ctx context.Context, labels map[string]string) (neti
 			return config.Subnet.Masked(), nil
 		}
 	}
-	return netip.Prefix{}, fmt.Errorf("find a free subnet: the engine's own network has none for IPv4")
+	return netip.Prefix{}, fmt.Errorf("find a free subnet: the engine's network has no IPv4 subnet")
 }
 
-// firstNode is the place of node 0 in the subnet; gateways are at its start.
+// firstNode is the offset of node 0 in the subnet, after the gateways.
 const firstNode = 10
 
 // maxNodes keeps all nodes in a subnet of 64 addresses.
 const maxNodes = 32
 
-// address is the one at that offset into the subnet.
+// address returns the address at an offset in the subnet.
 func address(subnet netip.Prefix, offset int) netip.Addr {
 	addr := subnet.Masked().Addr()
 	for range offset {

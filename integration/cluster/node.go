@@ -16,16 +16,16 @@ import (
 	"github.com/testcontainers/testcontainers-go"
 )
 
-// dataFolder is in the container's own file system: it outlives a restart of
-// the container, and goes with it.
-const dataFolder = "/tmp/kafka-data"
+// dataDir is in the container's file system, so it survives a restart and is removed with the
+// container.
+const dataDir = "/tmp/kafka-data"
 
 const propertiesFile = "/tmp/groupkit/server.properties"
 
-// startScript formats the data folder the first time, where it is KRaft's. What comes after it uses
-// only what Kafka's own image and the one of package image have in common.
+// startScript formats the KRaft data directory on the first start. It uses only what the official
+// image and that of package image have in common.
 const startScript = `set -e
-if grep -q ^process.roles ` + propertiesFile + ` && ! [ -e ` + dataFolder + `/meta.properties ]; then
+if grep -q ^process.roles ` + propertiesFile + ` && ! [ -e ` + dataDir + `/meta.properties ]; then
   /opt/kafka/bin/kafka-storage.sh format --ignore-formatted --cluster-id="$GROUPKIT_CLUSTER_ID" -c ` + propertiesFile + ` $GROUPKIT_FORMAT_ARGUMENTS
 fi
 exec /opt/kafka/bin/kafka-server-start.sh ` + propertiesFile
@@ -33,44 +33,43 @@ exec /opt/kafka/bin/kafka-server-start.sh ` + propertiesFile
 // node is one container.
 type node struct {
 	id        int32
-	container string // the container's id on the engine
-	address   string // where clients reach it, host:port
+	container string // the container ID
+	address   string // host:port for clients
 	listeners map[string]string
 	ip        netip.Addr
 	state     nodeState
-	// properties are those that the node was started with; nil if an earlier run did.
+	// properties are those of the last start, or nil for a node of an earlier run.
 	properties map[string]string
-	// controllerOnly nodes are no brokers, and clients cannot reach them.
+	// controllerOnly nodes are not brokers, and clients cannot reach them.
 	controllerOnly bool
 }
 
-// nodeState is what the harness last did to a node.
+// nodeState is the result of the last fault or recovery.
 type nodeState int
 
 const (
 	running nodeState = iota
 	paused
 	disconnected
-	stopped // killed as well
+	stopped // or killed
 )
 
 func (s nodeState) String() string {
 	return [...]string{"running", "paused", "disconnected", "stopped"}[s]
 }
 
-// nodeSpec is what a node is made from.
+// A nodeSpec holds what all nodes of a cluster are created from.
 type nodeSpec struct {
 	cluster   string
 	image     string
-	clusterID string // as Kafka has it
+	clusterID string // Kafka's cluster ID
 	subnet    netip.Prefix
 	labels    map[string]string
 	config    *config
 }
 
-// startNode makes and starts a container. Its port is chosen beforehand, since
-// the broker has to be told what address to advertise; if another process takes
-// the port in between, another is chosen.
+// startNode creates and starts a container. The port is chosen first, because the broker must
+// advertise it. If another process takes the port in between, startNode retries.
 func (e *engine) startNode(ctx context.Context, spec nodeSpec, id int32) (*node, error) {
 	var err error
 	for range attempts {
@@ -130,8 +129,8 @@ func (e *engine) tryNode(ctx context.Context, spec nodeSpec, id int32, chosen po
 		testcontainers.WithHostConfigModifier(func(config *container.HostConfig) {
 			config.NetworkMode = container.NetworkMode(spec.cluster)
 			config.PortBindings = bindings
-			// The names of nodes that are down must resolve as well: Java remembers
-			// for 10 s that a name did not.
+			// The names of stopped nodes must resolve too, because Java caches a failed lookup for
+			// 10 s.
 			if spec.config.zookeeper {
 				config.ExtraHosts = append(config.ExtraHosts, fmt.Sprintf("%s:%s", zooKeeperName, zooKeeperIP(spec.subnet)))
 			}
@@ -160,7 +159,7 @@ func (e *engine) tryNode(ctx context.Context, spec nodeSpec, id int32, chosen po
 	return made, nil
 }
 
-// endpoint is how the node is connected to the cluster's network.
+// endpoint returns the node's settings in the cluster's network.
 func (n *node) endpoint() *dockernetwork.EndpointSettings {
 	return &dockernetwork.EndpointSettings{
 		IPAMConfig: &dockernetwork.EndpointIPAMConfig{IPv4Address: n.ip},
@@ -168,8 +167,8 @@ func (n *node) endpoint() *dockernetwork.EndpointSettings {
 	}
 }
 
-// publishOn is the address that a port is published on: this machine's own
-// where the engine is here, and all of the engine's machine where it is not.
+// publishOn returns the address to publish ports on: loopback for a local engine, and all addresses
+// for a remote engine.
 func publishOn(host string) netip.Addr {
 	if host == localhost {
 		return netip.MustParseAddr(localhost)
@@ -177,9 +176,8 @@ func publishOn(host string) netip.Addr {
 	return netip.IPv4Unspecified()
 }
 
-// freePort chooses a port that nothing listens on, below those that systems
-// hand out for outgoing connections: one of these could take the port of a node
-// while that is stopped.
+// freePort chooses an unused port below the ephemeral range. Otherwise an outgoing connection could
+// take the port of a stopped node.
 func freePort() (int, error) {
 	const lowest, count = 20000, 10000
 	var err error
@@ -193,7 +191,7 @@ func freePort() (int, error) {
 	return 0, fmt.Errorf("find a free port: %w", err)
 }
 
-// portTaken recognises the engine's errors for a port that is in use.
+// portTaken recognizes the engine's errors for a port that is in use.
 func portTaken(err error) bool {
 	text := err.Error()
 	return strings.Contains(text, "port is already allocated") || strings.Contains(text, "address already in use") ||

@@ -8,7 +8,7 @@ import (
 	"github.com/groupkit/groupkit/integration/image"
 )
 
-// Option changes what [New] and [Start] start.
+// An Option configures the cluster of [New] or [Start].
 type Option func(*config)
 
 type config struct {
@@ -19,13 +19,13 @@ type config struct {
 	zookeeperTLS   *ZooKeeperTLS
 	dynamicQuorum  bool
 	listeners      []Listener
-	controllers    bool // their listener is published
+	controllers    bool // publish the controller listener
 	properties     map[string]string
 	nodeProperties map[int32]map[string]string
 }
 
-// WithNodes sets the number of nodes, each of them broker and controller; the
-// default is 3. Node ids count from 1.
+// WithNodes sets the number of nodes, each a broker and controller. The default is 3. Node IDs
+// start at 1.
 func WithNodes(n int) Option {
 	return func(c *config) { c.nodes = n }
 }
@@ -41,28 +41,27 @@ func WithFirstPort(port int) Option {
 	return func(c *config) { c.firstPort = port }
 }
 
-// WithZooKeeper runs the cluster with one ZooKeeper server instead of KRaft, in a version
-// of Kafka that still has it: [ZooKeeperVersion], unless [WithVersion] follows. Nodes are
-// brokers only then, and lose their session after 6 s.
+// WithZooKeeper runs the cluster with one ZooKeeper server instead of KRaft. The version is
+// [ZooKeeperVersion], unless [WithVersion] follows. Nodes are then only brokers, with a session of
+// 6 s.
 func WithZooKeeper() Option {
 	return func(c *config) { c.zookeeper, c.version = true, ZooKeeperVersion }
 }
 
-// WithDynamicQuorum lets voters be added and removed while the cluster runs (KIP-853), as
-// Kafka can from 3.9 on: the data folders hold the voters, and not the configuration.
+// WithDynamicQuorum allows voters to be added and removed at runtime (KIP-853, Kafka 3.9 or later).
+// The voters are then stored in the data directories, not the configuration.
 func WithDynamicQuorum() Option {
 	return func(c *config) { c.dynamicQuorum = true }
 }
 
-// WithProperty sets a broker property on all nodes, over what the harness sets;
-// see the package comment for that. An empty value takes the property away, so
-// that Kafka's own default holds.
+// WithProperty sets a broker property on all nodes, overriding the defaults in the package comment.
+// An empty value restores Kafka's default.
 func WithProperty(key, value string) Option {
 	return func(c *config) { c.properties[key] = value }
 }
 
-// WithPatience has nodes miss each other late, however busy the machine is: for a cluster of
-// which no test takes a node down. Otherwise a dead node is noticed within seconds.
+// WithPatience raises the timeouts between nodes, so that a busy machine does not look like a
+// failure. Use it for clusters without faults.
 func WithPatience() Option {
 	return func(c *config) {
 		maps.Copy(c.properties, map[string]string{
@@ -73,8 +72,7 @@ func WithPatience() Option {
 	}
 }
 
-// WithNodeProperty sets a broker property on one node, over what [WithProperty]
-// sets.
+// WithNodeProperty sets a broker property on one node, overriding [WithProperty].
 func WithNodeProperty(id int32, key, value string) Option {
 	return func(c *config) {
 		if c.nodeProperties[id] == nil {
@@ -84,7 +82,7 @@ func WithNodeProperty(id int32, key, value string) Option {
 	}
 }
 
-// newConfig applies the options and reports all that is wrong with them.
+// newConfig applies the options and reports all their errors.
 func newConfig(options []Option) (*config, error) {
 	c := &config{
 		nodes:          3,

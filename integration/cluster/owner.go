@@ -8,30 +8,29 @@ import (
 	"syscall"
 )
 
-// Labels of everything that the harness makes on the engine.
+// The labels of every container and network that this package creates.
 const (
 	labelHarness = "io.groupkit.integration" // "1"
 	labelCluster = "io.groupkit.cluster"     // the cluster's name
-	labelNode    = "io.groupkit.node"        // the node's id
-	labelAddress = "io.groupkit.address"     // where clients reach the node
+	labelNode    = "io.groupkit.node"        // the node ID
+	labelAddress = "io.groupkit.address"     // the node's address for clients
 	labelIP      = "io.groupkit.ip"          // its address in the network
-	labelKeep    = "io.groupkit.keep"        // what was asked for, if the cluster is kept
-	labelHost    = "io.groupkit.owner.host"  // the machine of the process that made it, and the pid namespace
-	labelBoot    = "io.groupkit.owner.boot"  // that machine's boot
+	labelKeep    = "io.groupkit.keep"        // the fingerprint of a kept cluster
+	labelHost    = "io.groupkit.owner.host"  // the owner's machine and PID namespace
+	labelBoot    = "io.groupkit.owner.boot"  // that machine's boot ID
 	labelPID     = "io.groupkit.owner.pid"   // the process
 	labelStarted = "io.groupkit.owner.start" // when the process started, in clock ticks since boot
 )
 
-// owner names a process so that no other process, now or later, on this machine
-// or on another that uses the same engine, is taken for it: a pid is used
-// again, and means nothing in another pid namespace.
+// An owner identifies a process uniquely, across time and across all machines that share the
+// engine. A PID is not enough: it is reused, and means nothing in another namespace.
 type owner struct {
 	host, boot string
 	pid        int
 	started    string
 }
 
-// currentOwner is this process. Where there is no /proc the pid has to do.
+// currentOwner identifies this process. Without /proc it has only the PID.
 func currentOwner() owner {
 	name, _ := os.Hostname()
 	namespace, _ := os.Readlink("/proc/self/ns/pid")
@@ -43,10 +42,9 @@ func currentOwner() owner {
 	}
 }
 
-// hostIdentity is what only processes of this machine and pid namespace have. Many
-// machines go by one name, and the first namespace has the same number on all of
-// them. Where there is no machine id, the boot takes its place: what was made
-// before a reboot is then a stranger's.
+// hostIdentity identifies this machine and PID namespace. Host names are not unique, and the root
+// namespace has the same number everywhere. Without a machine ID it uses the boot ID, so resources
+// from before a reboot look like those of another machine.
 func hostIdentity(name, machine, namespace, boot string) string {
 	if machine == "" {
 		machine = boot
@@ -54,7 +52,7 @@ func hostIdentity(name, machine, namespace, boot string) string {
 	return strings.Join([]string{name, machine, namespace}, "/")
 }
 
-// fileContent is empty where the file cannot be read.
+// fileContent returns "" if the file cannot be read.
 func fileContent(path string) string {
 	content, _ := os.ReadFile(path)
 	return strings.TrimSpace(string(content))
@@ -64,7 +62,7 @@ func (o owner) labels() map[string]string {
 	return map[string]string{labelHost: o.host, labelBoot: o.boot, labelPID: strconv.Itoa(o.pid), labelStarted: o.started}
 }
 
-// liveness is what can be said of the process that made something.
+// liveness is the state of a resource's owner.
 type liveness int
 
 const (
@@ -73,9 +71,9 @@ const (
 	dead
 )
 
-// judge tells whether the owner that the labels name still lives. running tells
-// of a process of this machine whether it runs and when it was started.
-func (o owner) judge(labels map[string]string, running func(pid int) (started string, ok bool)) liveness {
+// livenessOf reports whether the owner in the labels is alive. running returns the start time of a local
+// process, and whether it exists.
+func (o owner) livenessOf(labels map[string]string, running func(pid int) (started string, ok bool)) liveness {
 	if labels[labelHost] != o.host {
 		return unknown
 	}
@@ -92,19 +90,19 @@ func (o owner) judge(labels map[string]string, running func(pid int) (started st
 	return dead
 }
 
-// processRunning looks at a process of this machine.
+// processRunning looks up a local process.
 func processRunning(pid int) (started string, ok bool) {
 	err := syscall.Kill(pid, 0)
 	return startTime(pid), err == nil || err == syscall.EPERM
 }
 
-// startTime is field 22 of /proc/PID/stat, or empty where there is none.
+// startTime returns field 22 of /proc/PID/stat, or "".
 func startTime(pid int) string {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		return ""
 	}
-	// The command's name, field 2, is in parentheses and may hold anything.
+	// Field 2, the command name, is in parentheses and may contain anything.
 	fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
 	if len(fields) > 19 {
 		return fields[19]

@@ -9,7 +9,7 @@ import (
 	"unicode/utf16"
 )
 
-// Ports inside the containers. Only the external one is published.
+// The ports inside the containers. Only the external port is published.
 const (
 	externalPort   = 19092
 	internalPort   = 19093
@@ -21,13 +21,13 @@ func nodeName(id int32) string {
 	return fmt.Sprintf("kafka-%d", id)
 }
 
-// internalAddress is where processes inside the containers reach a node.
+// internalAddress returns a node's address for processes inside the containers.
 func internalAddress(id int32) string {
 	return fmt.Sprintf("%s:%d", nodeName(id), internalPort)
 }
 
-// nodeConfig is the whole configuration of a node that clients reach at
-// advertised, and at its other listeners' addresses.
+// nodeConfig returns all properties of a node, given its advertised address and those of its extra
+// listeners.
 func (c *config) nodeConfig(id int32, advertised string, listeners map[string]string) map[string]string {
 	var voters []string
 	for _, voter := range c.ids() {
@@ -39,7 +39,7 @@ func (c *config) nodeConfig(id int32, advertised string, listeners map[string]st
 		"node.id":                        strconv.Itoa(int(id)),
 		"process.roles":                  "broker,controller",
 		"broker.rack":                    fmt.Sprintf("rack-%d", id),
-		"log.dirs":                       dataFolder,
+		"log.dirs":                       dataDir,
 		"controller.quorum.voters":       strings.Join(voters, ","),
 		"controller.listener.names":      "CONTROLLER",
 		"inter.broker.listener.name":     "INTERNAL",
@@ -47,7 +47,7 @@ func (c *config) nodeConfig(id int32, advertised string, listeners map[string]st
 		"advertised.listeners":           fmt.Sprintf("EXTERNAL://%s,INTERNAL://%s", advertised, internalAddress(id)),
 		"listener.security.protocol.map": "EXTERNAL:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT",
 
-		// As many replicas as there are nodes for.
+		// The replica counts are limited by the number of nodes.
 		"default.replication.factor":                       replicas,
 		"min.insync.replicas":                              inSync,
 		"offsets.topic.replication.factor":                 replicas,
@@ -61,8 +61,8 @@ func (c *config) nodeConfig(id int32, advertised string, listeners map[string]st
 		"group.consumer.min.session.timeout.ms":            "1000",
 		"group.consumer.min.heartbeat.interval.ms":         "500",
 
-		// A dead node is noticed after 5 s instead of 9, and a stalled follower
-		// after 10 s instead of 30. Less makes loaded machines lose live nodes.
+		// A dead node is noticed after 5 s instead of 9, and a stalled follower after 10 s instead
+		// of 30. With less, a loaded machine loses live nodes.
 		"broker.session.timeout.ms":          "5000",
 		"broker.heartbeat.interval.ms":       "1000",
 		"controller.quorum.fetch.timeout.ms": "3000",

@@ -18,10 +18,10 @@ func TestNodeConfig(t *testing.T) {
 	}
 	one, two := c.nodeConfig(1, "127.0.0.1:1", nil), c.nodeConfig(2, "127.0.0.1:2", nil)
 	if one["a"] != "all" || two["a"] != "two" {
-		t.Errorf("a is %q and %q", one["a"], two["a"])
+		t.Errorf("got %q and %q, want all and two", one["a"], two["a"])
 	}
 	if _, ok := one["num.io.threads"]; ok {
-		t.Error("a property set to nothing is still there")
+		t.Error("a property with an empty value was not removed")
 	}
 	for key, want := range map[string]string{
 		"broker.rack":                      "rack-2",
@@ -49,14 +49,14 @@ func TestMoreListeners(t *testing.T) {
 	listeners := fmt.Sprintf(",LOGIN://:%d,TLS://:%d", p.listeners["LOGIN"], p.listeners["TLS"])
 	if !strings.HasSuffix(properties["listeners"], listeners) || !strings.HasSuffix(properties["listener.security.protocol.map"], ",LOGIN:SASL_SSL,TLS:SSL") ||
 		!strings.Contains(properties["advertised.listeners"], ",LOGIN://127.0.0.1:2") {
-		t.Errorf("%v", properties)
+		t.Errorf("got %v, want the LOGIN and TLS listeners", properties)
 	}
 	if published := c.published(p); len(published) != 3 || published[p.listeners["TLS"]] != p.listeners["TLS"] || published[p.external] != externalPort {
-		t.Errorf("%v of %v", published, p)
+		t.Errorf("got the published ports %v, want those of %v", published, p)
 	}
 	for _, bad := range []string{"", "login", "INTERNAL"} {
 		if _, err := newConfig([]Option{WithListeners(Listener{bad, "SSL"})}); err == nil {
-			t.Errorf("%q is a name", bad)
+			t.Errorf("the listener name %q was accepted, want an error", bad)
 		}
 	}
 }
@@ -69,7 +69,7 @@ func TestZooKeeperConfig(t *testing.T) {
 	properties := c.nodeConfig(2, "127.0.0.1:2", nil)
 	if c.version != ZooKeeperVersion || properties["broker.id"] != "2" || properties["zookeeper.connect"] != "zookeeper:2181" ||
 		properties["node.id"]+properties["process.roles"]+properties["controller.quorum.voters"] != "" || strings.Contains(properties["listeners"], "CONTROLLER") {
-		t.Errorf("%v", properties)
+		t.Errorf("got %v, want ZooKeeper properties and no KRaft properties", properties)
 	}
 }
 
@@ -92,7 +92,7 @@ func TestConfigReportsEverything(t *testing.T) {
 	_, err := newConfig([]Option{WithNodes(0), WithVersion(""), WithNodeProperty(4, "a", "b")})
 	for _, want := range []string{"WithNodes(0)", `WithVersion("")`, "WithNodeProperty(4"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v does not tell of %s", err, want)
+			t.Errorf("got %v, want it to mention %s", err, want)
 		}
 	}
 }
@@ -100,6 +100,6 @@ func TestConfigReportsEverything(t *testing.T) {
 func TestAddress(t *testing.T) {
 	got := address(netip.MustParsePrefix("172.18.0.0/16"), firstNode+1)
 	if got.String() != "172.18.0.11" {
-		t.Errorf("node 1 is at %v", got)
+		t.Errorf("got %v for node 1, want 172.18.0.11", got)
 	}
 }

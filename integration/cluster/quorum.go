@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// controllerAddress is where the other nodes reach a node's controller.
+// controllerAddress returns the address of a node's controller listener.
 func controllerAddress(id int32) string {
 	return fmt.Sprintf("%s:%d", nodeName(id), controllerPort)
 }
 
-// dynamicQuorumConfig has the nodes look for voters instead of being told them.
+// dynamicQuorumConfig replaces the static voters with bootstrap servers.
 func dynamicQuorumConfig(id int32, ids []int32, properties map[string]string) {
 	var servers []string
 	for _, voter := range ids {
@@ -23,7 +23,7 @@ func dynamicQuorumConfig(id int32, ids []int32, properties map[string]string) {
 	properties["advertised.listeners"] += ",CONTROLLER://" + controllerAddress(id)
 }
 
-// formatArguments are what kafka-storage.sh needs beside the configuration.
+// formatArguments returns the extra arguments of kafka-storage.sh.
 func (c *config) formatArguments(clusterID string) string {
 	if !c.dynamicQuorum {
 		return ""
@@ -35,10 +35,9 @@ func (c *config) formatArguments(clusterID string) string {
 	return "--initial-controllers " + strings.Join(voters, ",")
 }
 
-// directoryID is the id of a node's data folder, which all nodes have to know before the
-// folders exist.
+// directoryID derives the ID of a node's data directory, which all nodes must know in advance.
 func directoryID(clusterID string, id int32) string {
 	hash := sha256.Sum256(fmt.Appendf(nil, "%s %d", clusterID, id))
-	hash[0] &= 0x7f // a leading dash would be taken for an option
+	hash[0] &= 0x7f // a leading dash would be parsed as an option
 	return base64.RawURLEncoding.EncodeToString(hash[:16])
 }

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// readyTimeout is generous: a loaded machine of two cores has been seen to
-	// take over 3 minutes for what takes it 15 s when idle.
+	// readyTimeout is generous: a start that takes 15 s on two idle cores has taken over 3 minutes
+	// under load.
 	readyTimeout = 10 * time.Minute
 	pollInterval = 100 * time.Millisecond
 
@@ -22,14 +22,12 @@ const (
 	probeGroup   = "groupkit-readiness-probe"
 )
 
-// WaitReady waits until all nodes that run serve clients: each of them answers
-// and knows all the others as registered and unfenced, the coordinator of a
-// group is found and answers, and every partition of __consumer_offsets has a
-// leader with all replicas on running nodes in sync.
+// WaitReady waits until all running nodes serve clients: each sees the others as registered and
+// unfenced, a group coordinator responds, and every partition of __consumer_offsets has a leader
+// with all running replicas in sync.
 //
-// It waits for 10 minutes, or as long as ctx allows; the error then names the
-// condition that was not met. It cannot succeed while half of the nodes or more
-// are down, since there is no controller then.
+// It waits up to 10 minutes, or until ctx is canceled. The error then names the unmet condition. It
+// cannot succeed without a majority of the nodes.
 func (c *Cluster) WaitReady(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
@@ -42,9 +40,9 @@ func (c *Cluster) WaitReady(ctx context.Context) error {
 	})
 }
 
-// WaitTopics waits until each node that runs knows the topics: a request that creates one
-// is answered when the controller has it, and whoever then asks another broker may be told
-// that there is none. It waits as long as WaitReady does.
+// WaitTopics waits until every running node knows the topics. CreateTopics returns when the
+// controller has a topic, and other brokers may still report it as unknown. The timeout is that of
+// WaitReady.
 func (c *Cluster) WaitTopics(ctx context.Context, topics ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
@@ -57,8 +55,8 @@ func (c *Cluster) WaitTopics(ctx context.Context, topics ...string) error {
 	})
 }
 
-// poll calls condition until it returns nil. Its error holds that of the last
-// call. An error that wraps errGone ends it at once.
+// poll calls condition until it returns nil. On a timeout it returns the last error. An error that
+// wraps errGone ends it at once.
 func poll(ctx context.Context, what string, condition func(context.Context) error) error {
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
@@ -80,11 +78,11 @@ func poll(ctx context.Context, what string, condition func(context.Context) erro
 	}
 }
 
-// checkReady looks once, with connections of its own: those of a client that
-// lives on would back off from nodes that were down.
+// checkReady checks once, with a new client, because an old client would back off from nodes that
+// were down.
 //
-// It asks only the nodes that run, each for itself: what a client does by
-// default, ask any node and go where that points, would wait for silent ones.
+// It queries each running node directly. A client's default routing would wait for unresponsive
+// nodes.
 func checkReady(ctx context.Context, ids []int32, seeds []string) error {
 	client, brokers, err := eachNode(ids, seeds)
 	if err != nil {
@@ -109,12 +107,12 @@ func checkReady(ctx context.Context, ids []int32, seeds []string) error {
 	return nil
 }
 
-// eachNode returns a client, and its nodes by id.
+// eachNode returns a client, and its brokers by ID.
 func eachNode(ids []int32, seeds []string) (*kgo.Client, map[int32]*kgo.Broker, error) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.DialTimeout(2*time.Second),
 		kgo.RequestTimeoutOverhead(2*time.Second))
 	if err != nil {
-		return nil, nil, fmt.Errorf("make a client: %w", err)
+		return nil, nil, fmt.Errorf("create a client: %w", err)
 	}
 	brokers := map[int32]*kgo.Broker{}
 	for i, seed := range client.SeedBrokers() {
@@ -123,8 +121,8 @@ func eachNode(ids []int32, seeds []string) (*kgo.Client, map[int32]*kgo.Broker, 
 	return client, brokers, nil
 }
 
-// checkTopics looks once whether each node knows each topic, with a leader for each of its
-// partitions that a node which runs could lead.
+// checkTopics checks once that each node knows each topic, with a leader for every partition that
+// has a running replica.
 func checkTopics(ctx context.Context, ids []int32, seeds, topics []string) error {
 	client, brokers, err := eachNode(ids, seeds)
 	if err != nil {
@@ -140,7 +138,7 @@ func checkTopics(ctx context.Context, ids []int32, seeds, topics []string) error
 	for _, id := range ids {
 		response, err := request.RequestWith(ctx, brokers[id])
 		if err != nil {
-			return fmt.Errorf("node %d does not answer: %w", id, err)
+			return fmt.Errorf("node %d does not respond: %w", id, err)
 		}
 		for _, topic := range response.Topics {
 			if err := kerr.ErrorForCode(topic.ErrorCode); err != nil {
@@ -149,7 +147,7 @@ func checkTopics(ctx context.Context, ids []int32, seeds, topics []string) error
 			for _, partition := range topic.Partitions {
 				runs := func(replica int32) bool { return slices.Contains(ids, replica) }
 				if partition.Leader < 0 && slices.ContainsFunc(partition.Replicas, runs) {
-					return fmt.Errorf("node %d knows of no leader of %s-%d", id, *topic.Topic, partition.Partition)
+					return fmt.Errorf("node %d knows no leader of %s-%d", id, *topic.Topic, partition.Partition)
 				}
 			}
 		}
@@ -157,15 +155,14 @@ func checkTopics(ctx context.Context, ids []int32, seeds, topics []string) error
 	return nil
 }
 
-// checkMetadata asks one node which brokers are registered and unfenced, as
-// with KRaft Metadata tells of no others, and how the partitions of the topics
-// fare.
+// checkMetadata checks on one node that all brokers are registered and unfenced (with KRaft,
+// Metadata lists no others), and that the topics' partitions are healthy.
 func checkMetadata(ctx context.Context, broker *kgo.Broker, ids []int32, topics []kmsg.MetadataRequestTopic) error {
 	request := kmsg.NewPtrMetadataRequest()
-	request.Topics = append([]kmsg.MetadataRequestTopic{}, topics...) // nil would stand for all topics
+	request.Topics = append([]kmsg.MetadataRequestTopic{}, topics...) // nil would request all topics
 	response, err := request.RequestWith(ctx, broker)
 	if err != nil {
-		return fmt.Errorf("does not answer: %w", err)
+		return fmt.Errorf("no response: %w", err)
 	}
 	var known []int32
 	for _, each := range response.Brokers {
@@ -182,7 +179,7 @@ func checkMetadata(ctx context.Context, broker *kgo.Broker, ids []int32, topics 
 		}
 		for _, partition := range topic.Partitions {
 			if !slices.Contains(ids, partition.Leader) {
-				return fmt.Errorf("%s-%d has no leader that runs", *topic.Topic, partition.Partition)
+				return fmt.Errorf("%s-%d has no running leader", *topic.Topic, partition.Partition)
 			}
 			for _, replica := range partition.Replicas {
 				if slices.Contains(ids, replica) && !slices.Contains(partition.ISR, replica) {
@@ -194,8 +191,8 @@ func checkMetadata(ctx context.Context, broker *kgo.Broker, ids []int32, topics 
 	return nil
 }
 
-// checkCoordinator finds the coordinator of a group and lets it answer. It also
-// makes the brokers create __consumer_offsets.
+// checkCoordinator finds a group's coordinator and sends it a request. This also makes the brokers
+// create __consumer_offsets.
 func checkCoordinator(ctx context.Context, brokers map[int32]*kgo.Broker, ids []int32) error {
 	find := kmsg.NewPtrFindCoordinatorRequest()
 	find.CoordinatorKey, find.CoordinatorKeys = probeGroup, []string{probeGroup}
@@ -212,20 +209,20 @@ func checkCoordinator(ctx context.Context, brokers map[int32]*kgo.Broker, ids []
 	}
 	coordinator := brokers[id]
 	if coordinator == nil {
-		return fmt.Errorf("node %d names node %d as coordinator, which does not run", ids[0], id)
+		return fmt.Errorf("node %d returns the coordinator %d, which is not running", ids[0], id)
 	}
 
 	describe := kmsg.NewPtrDescribeGroupsRequest()
 	describe.Groups = []string{probeGroup}
 	described, err := describe.RequestWith(ctx, coordinator)
 	if err != nil {
-		return fmt.Errorf("the coordinator, node %d, does not answer: %w", id, err)
+		return fmt.Errorf("the coordinator, node %d, does not respond: %w", id, err)
 	}
 	for _, group := range described.Groups {
-		// Kafka 4 has an error of its own for a group that does not exist.
+		// Kafka 4 returns an error for a group that does not exist.
 		err := kerr.ErrorForCode(group.ErrorCode)
 		if err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-			return fmt.Errorf("the coordinator, node %d, does not serve yet: %w", id, err)
+			return fmt.Errorf("the coordinator, node %d, is not ready: %w", id, err)
 		}
 	}
 	return nil

@@ -19,44 +19,41 @@ import (
 )
 
 const (
-	// reaperVariable makes a process that has this package the reaper of the one
-	// that started it.
+	// reaperVariable makes a process that links this package run as the reaper of its parent.
 	reaperVariable = "GROUPKIT_CLUSTER_REAPER"
-	// reaperLockVariable names a file that a reaper holds a shared lock on for as
-	// long as it lives. Who wants to stop the engine waits for that.
+	// reaperLockVariable names a file on which the reaper holds a shared lock while it lives.
+	// engine.sh waits for that lock before it stops the engine.
 	reaperLockVariable = "GROUPKIT_CLUSTER_REAPER_LOCK"
 
-	// reapTimeout bounds what a reaper does once its process has ended. go test
-	// waits at least that long, with its default timeout, for output to end.
+	// reapTimeout limits the reaper's work after its parent has exited. With its default timeout,
+	// go test waits at least that long for output to end.
 	reapTimeout = 45 * time.Second
-	// reapInterval is the time between two looks at what is left.
+	// reapInterval is the time between two checks for leftovers.
 	reapInterval = time.Second
 )
 
-// A reaper is a second process of this program, which removes the clusters that
-// the first leaves behind, whatever ends that: a signal, a panic in any
-// goroutine, go test's -timeout, SIGKILL.
+// A reaper is a second process of this program. It removes the clusters of the first process,
+// however that exits: by a signal, a panic, go test's -timeout or SIGKILL.
 //
-// It is told of each cluster, "+name" before that is made and "-name" after it is
-// gone, through a pipe that only the first process has the other end of. It takes
-// no signal of the terminal or of the process group, and it ends when the pipe
-// does and nothing is left, or after 45 s.
+// The parent writes "+name" to a pipe before it creates a cluster, and "-name" after it removes
+// one. The reaper ignores signals from the terminal and the process group. When the pipe closes, it
+// removes the remaining clusters and exits, within 45 s.
 type reaper struct {
 	mu      sync.Mutex
 	process *os.Process
 	pipe    *os.File
 }
 
-// ourReaper is started when the first cluster is.
+// ourReaper starts with the first cluster.
 var ourReaper reaper
 
-// The reaper is this program again, test binaries included, up to this line.
+// The reaper is this same binary, even a test binary, and runs from init.
 func init() {
 	if os.Getenv(reaperVariable) == "" {
 		return
 	}
-	// Nothing but SIGKILL may keep it from cleaning up, and it ends by itself. A
-	// terminal that is gone is no reason to stop either.
+	// Only SIGKILL may interrupt the cleanup, not even a closed terminal. The reaper exits by
+	// itself.
 	signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
 	if err := reap(readNames(os.Stdin)); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -65,29 +62,29 @@ func init() {
 	os.Exit(0)
 }
 
-// expect says that a cluster is about to be made.
+// expect registers a cluster that is about to be created.
 func (r *reaper) expect(name string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err := r.start(); err != nil {
-		return fmt.Errorf("start the process that cleans up after this one: %w", err)
+		return fmt.Errorf("start the reaper: %w", err)
 	}
 	if _, err := fmt.Fprintf(r.pipe, "+%s\n", name); err != nil {
-		return fmt.Errorf("the process that cleans up after this one has ended: %w", err)
+		return fmt.Errorf("the reaper has exited: %w", err)
 	}
 	return nil
 }
 
-// forget says that the cluster is gone, or is to stay.
+// forget unregisters a cluster that is removed or kept.
 func (r *reaper) forget(name string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.pipe != nil {
-		_, _ = fmt.Fprintf(r.pipe, "-%s\n", name) // a reaper that has ended does no harm
+		_, _ = fmt.Fprintf(r.pipe, "-%s\n", name) // it does not matter if the reaper has exited
 	}
 }
 
-// start starts the process unless it was.
+// start starts the process once.
 func (r *reaper) start() error {
 	if r.process != nil {
 		return nil
@@ -101,13 +98,13 @@ func (r *reaper) start() error {
 		return err
 	}
 	defer reading.Close()
-	command := exec.Command(self, "cluster-reaper", "of", strconv.Itoa(os.Getpid())) // for who lists processes
+	command := exec.Command(self, "cluster-reaper", "of", strconv.Itoa(os.Getpid())) // the arguments are for process listings
 	command.Env = append(os.Environ(), reaperVariable+"=1")
 	command.Stdin, command.Stderr = reading, os.Stderr
 	command.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if path := os.Getenv(reaperLockVariable); path != "" {
-		// The lock is taken here and inherited, so that there is no time in which
-		// this process may end and nobody holds it.
+		// Take the lock here and let the reaper inherit it, so that it is held even if this process
+		// exits at once.
 		lock, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 		if err != nil {
 			return errors.Join(err, writing.Close())
@@ -125,7 +122,7 @@ func (r *reaper) start() error {
 	return nil
 }
 
-// readNames returns the clusters that are left when the pipe ends, sorted.
+// readNames returns the clusters that are still registered when the pipe closes, sorted.
 func readNames(pipe io.Reader) []string {
 	left := map[string]bool{}
 	for lines := bufio.NewScanner(pipe); lines.Scan(); {
@@ -138,8 +135,8 @@ func readNames(pipe io.Reader) []string {
 	return slices.Sorted(maps.Keys(left))
 }
 
-// reap removes the clusters, if any. It looks until it has found nothing twice:
-// the engine may still be making what the process asked for last.
+// reap removes the clusters. It repeats until two passes find nothing, because the engine may still
+// be creating the last requested resource.
 func reap(names []string) error {
 	if len(names) == 0 {
 		return nil
@@ -148,7 +145,7 @@ func reap(names []string) error {
 	defer cancel()
 	engine, err := connect(ctx)
 	if err != nil {
-		return fmt.Errorf("left behind are the Kafka clusters %s: %w", strings.Join(names, ", "), err)
+		return fmt.Errorf("cannot remove the Kafka clusters %s: %w", strings.Join(names, ", "), err)
 	}
 	defer engine.Close()
 	for quiet := 0; ; {
@@ -167,7 +164,7 @@ func reap(names []string) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("not all of the Kafka clusters %s is removed after %v: %w",
+			return fmt.Errorf("the Kafka clusters %s are not fully removed after %v: %w",
 				strings.Join(names, ", "), reapTimeout, errors.Join(err, ctx.Err()))
 		case <-time.After(reapInterval):
 		}

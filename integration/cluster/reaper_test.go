@@ -19,13 +19,13 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// held is a process that starts a cluster, see holdCluster.
+// held is a child process that starts a cluster; see holdCluster.
 type held struct {
 	*engine
 	command *exec.Cmd
 	stdin   io.Closer
-	reaper  int      // the pid of its reaper
-	lock    *os.File // what the reaper holds while it lives
+	reaper  int      // the PID of its reaper
+	lock    *os.File // locked while the reaper lives
 }
 
 func hold(ctx context.Context, t *testing.T, engine *engine) *held {
@@ -38,7 +38,7 @@ func hold(ctx context.Context, t *testing.T, engine *engine) *held {
 	}
 	t.Cleanup(func() { h.lock.Close() })
 	h.command.Env = append(os.Environ(), holdVariable+"=cluster", reaperLockVariable+"="+path)
-	// A file, so that the end of the process is seen before that of its reaper.
+	// A file rather than a pipe, or Wait would also wait for the reaper.
 	stderr, err := os.Create(filepath.Join(t.TempDir(), "stderr"))
 	if err != nil {
 		t.Fatal(err)
@@ -56,9 +56,9 @@ func hold(ctx context.Context, t *testing.T, engine *engine) *held {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		_ = h.command.Process.Kill() // it has ended unless the test has failed
-		if said, err := os.ReadFile(stderr.Name()); err == nil && t.Failed() {
-			t.Logf("the process said: %s", said)
+		_ = h.command.Process.Kill() // it has exited unless the test failed
+		if output, err := os.ReadFile(stderr.Name()); err == nil && t.Failed() {
+			t.Logf("stderr of the process: %s", output)
 		}
 	})
 	line, err := bufio.NewReader(stdout).ReadString('\n')
@@ -71,8 +71,8 @@ func hold(ctx context.Context, t *testing.T, engine *engine) *held {
 	return h
 }
 
-// things are the names of the containers that run, and of all networks, of the process.
-func (h *held) things(ctx context.Context, t *testing.T) (containers, networks []string) {
+// resources returns the names of the process's running containers and of its networks.
+func (h *held) resources(ctx context.Context, t *testing.T) (containers, networks []string) {
 	t.Helper()
 	filter := harnessFilter().Add("label", labelPID+"="+strconv.Itoa(h.command.Process.Pid))
 	list, err := h.ContainerList(ctx, client.ContainerListOptions{All: true, Filters: filter})
@@ -94,12 +94,12 @@ func (h *held) things(ctx context.Context, t *testing.T) (containers, networks [
 	return containers, networks
 }
 
-// has waits until the process has something.
+// has waits until the process's resources satisfy the condition.
 func (h *held) has(ctx context.Context, t *testing.T, what string, condition func(containers, networks []string) bool) {
 	t.Helper()
-	err := poll(ctx, "no "+what+" of the process is there", func(ctx context.Context) error {
-		if containers, networks := h.things(ctx, t); !condition(containers, networks) {
-			return errors.New("it has not started that")
+	err := poll(ctx, "the process has no "+what, func(ctx context.Context) error {
+		if containers, networks := h.resources(ctx, t); !condition(containers, networks) {
+			return errors.New("not created yet")
 		}
 		return nil
 	})
@@ -108,24 +108,24 @@ func (h *held) has(ctx context.Context, t *testing.T, what string, condition fun
 	}
 }
 
-// ended waits for the end of the process, which sig caused, or a panic if that is 0.
+// ended waits for the process to exit by sig, or by a panic if sig is 0.
 func (h *held) ended(t *testing.T, sig syscall.Signal) {
 	t.Helper()
 	var exit *exec.ExitError
 	if err := h.command.Wait(); !errors.As(err, &exit) {
-		t.Errorf("the process ended with %v", err)
+		t.Errorf("the process exited with %v, want an exit error", err)
 		return
 	}
 	status := exit.Sys().(syscall.WaitStatus)
 	if sig != 0 && status.Signal() != sig || sig == 0 && status.ExitStatus() != 2 {
-		t.Errorf("the process ended with %v, want signal %d, or exit status 2 if 0", exit, sig)
+		t.Errorf("the process exited with %v, want signal %d, or exit status 2 if that is 0", exit, sig)
 	}
 }
 
-// reaped waits for the end of the reaper, as who stops an engine does.
+// reaped waits for the reaper to exit, as engine.sh does.
 func (h *held) reaped(ctx context.Context, t *testing.T) {
 	t.Helper()
-	err := poll(ctx, "the reaper has not ended", func(context.Context) error {
+	err := poll(ctx, "the reaper has not exited", func(context.Context) error {
 		return syscall.Flock(int(h.lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	})
 	if err != nil {
@@ -136,8 +136,8 @@ func (h *held) reaped(ctx context.Context, t *testing.T) {
 func aContainer(containers, _ []string) bool { return len(containers) > 0 }
 func aNetwork(_, networks []string) bool     { return len(networks) > 0 }
 
-// TestAbruptEnds ends a process that has a cluster, or is about to: nothing of that
-// is left once its reaper has ended.
+// TestAbruptEnds terminates a process that has a cluster or is starting one. Its reaper must remove
+// everything.
 func TestAbruptEnds(t *testing.T) {
 	Full(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
@@ -150,8 +150,8 @@ func TestAbruptEnds(t *testing.T) {
 
 	for _, test := range []struct {
 		name   string
-		signal syscall.Signal // none for a panic
-		group  bool           // to the reaper as well
+		signal syscall.Signal // 0 for a panic
+		group  bool           // also signal the reaper
 		when   string
 		begun  func(containers, networks []string) bool
 	}{
@@ -179,15 +179,15 @@ func TestAbruptEnds(t *testing.T) {
 			}
 			h.ended(t, test.signal)
 			h.reaped(ctx, t)
-			if containers, networks := h.things(ctx, t); len(containers)+len(networks) > 0 {
-				t.Errorf("left are the containers %v and the networks %v", containers, networks)
+			if containers, networks := h.resources(ctx, t); len(containers)+len(networks) > 0 {
+				t.Errorf("got the leftover containers %v and networks %v, want none", containers, networks)
 			}
 		})
 	}
 }
 
-// TestTheNextRunCleansUp: what nobody could clean up, the next run removes, and
-// nothing of a process that lives.
+// If the reaper is killed too, the next run cleans up. It leaves the resources of a live process
+// alone.
 func TestTheNextRunCleansUp(t *testing.T) {
 	Full(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
@@ -200,16 +200,16 @@ func TestTheNextRunCleansUp(t *testing.T) {
 	h := hold(ctx, t, engine)
 	h.has(ctx, t, "container", aContainer)
 
-	look := func() int {
+	lookUp := func() int {
 		t.Helper()
 		if err := engine.removeLeftovers(ctx, currentOwner()); err != nil {
 			t.Fatal(err)
 		}
-		containers, networks := h.things(ctx, t)
+		containers, networks := h.resources(ctx, t)
 		return len(containers) + len(networks)
 	}
-	if n := look(); n != 2 {
-		t.Errorf("%d things of a run in progress are left, want its container and its network", n)
+	if n := lookUp(); n != 2 {
+		t.Errorf("got %d resources of a live run, want its container and its network", n)
 	}
 	for _, pid := range []int{h.reaper, h.command.Process.Pid} {
 		if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
@@ -218,20 +218,20 @@ func TestTheNextRunCleansUp(t *testing.T) {
 	}
 	h.ended(t, syscall.SIGKILL)
 	h.reaped(ctx, t)
-	if containers, networks := h.things(ctx, t); len(containers) != 1 || len(networks) != 1 {
-		t.Errorf("left are the containers %v and the networks %v, want one of each", containers, networks)
+	if containers, networks := h.resources(ctx, t); len(containers) != 1 || len(networks) != 1 {
+		t.Errorf("got the containers %v and networks %v, want one of each", containers, networks)
 	}
-	if n := look(); n != 0 {
-		t.Errorf("%d things are left after the next run", n)
+	if n := lookUp(); n != 0 {
+		t.Errorf("got %d resources after the next run, want 0", n)
 	}
 }
 
-func TestReaperRemovesWhatIsLeft(t *testing.T) {
+func TestReaperRemovesRegisteredClusters(t *testing.T) {
 	got := readNames(strings.NewReader("+a\n+b\n-a\n+c\n-b\n+d\n"))
 	if want := []string{"c", "d"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	// Nothing is left after most runs: it must need no engine then.
+	// Most runs leave nothing, and then the reaper must not need an engine.
 	t.Setenv("DOCKER_HOST", "unix:///nonexistent")
 	if err := reap(nil); err != nil {
 		t.Error(err)
@@ -250,17 +250,17 @@ func TestInterruptible(t *testing.T) {
 	}
 	lines := bufio.NewReader(stdout)
 	if line, err := lines.ReadString('\n'); err != nil || line != "begun\n" {
-		t.Fatalf("got %q, %v", line, err)
+		t.Fatalf("got %q, %v; want begun", line, err)
 	}
 	if err := command.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
 	if rest, err := io.ReadAll(lines); err != nil || string(rest) != "cleaned up\n" {
-		t.Errorf("got %q, %v", rest, err)
+		t.Errorf("got %q, %v; want cleaned up", rest, err)
 	}
 	err = command.Wait()
 	var exit *exec.ExitError
 	if !errors.As(err, &exit) || exit.Sys().(syscall.WaitStatus).Signal() != syscall.SIGTERM {
-		t.Errorf("the process ended with %v, want SIGTERM", err)
+		t.Errorf("the process exited with %v, want SIGTERM", err)
 	}
 }

@@ -13,17 +13,17 @@ import (
 // shared is the cluster of this test binary.
 var shared struct {
 	mu       sync.Mutex
-	expected bool // Main runs, so that somebody will close it
+	expected bool // Main is running, and will close the cluster
 	cluster  *Cluster
 	err      error
 }
 
-// Shared returns the cluster that all tests of the package share, and starts it
-// when the first asks: three nodes of the default version. Tests must not take
-// its nodes down, and choose names for topics and groups that no other test has.
+// Shared returns the cluster that all tests of the package share: three nodes of the default
+// version, started on first use. Tests must not inject faults, and must use unique names for topics
+// and groups.
 //
-// The package's TestMain must call [Main]. If the cluster does not start, each
-// test that asks for it fails, with the same error and no new try.
+// The package's TestMain must call [Main]. If the cluster does not start, every caller fails with
+// the same error.
 func Shared(t testing.TB) *Cluster {
 	t.Helper()
 	shared.mu.Lock()
@@ -45,7 +45,7 @@ func Shared(t testing.TB) *Cluster {
 	return c
 }
 
-// sharedOptions are those of the shared cluster, of which nobody takes a node down.
+// sharedOptions configure the shared cluster, which has no faults.
 func sharedOptions() []Option { return []Option{WithPatience()} }
 
 func startShared(ctx context.Context, logf func(string, ...any)) (*Cluster, error) {
@@ -55,8 +55,8 @@ func startShared(ctx context.Context, logf func(string, ...any)) (*Cluster, erro
 	return start(ctx, "", logf, sharedOptions())
 }
 
-// Main runs the tests of a package, removes the shared cluster and exits. If a
-// panic or a signal ends the tests, the cluster is removed after them.
+// Main runs the tests of a package, removes the shared cluster and exits. After a panic or a
+// signal, the reaper removes the cluster.
 //
 //	func TestMain(m *testing.M) { cluster.Main(m) }
 func Main(m *testing.M) {

@@ -5,20 +5,19 @@ import (
 	"testing"
 )
 
-// own is for the clusters of tests that have one of their own: two at a time, beside the
-// shared one. More would only slow each other down.
-var own = make(chan struct{}, 2)
+// ownClusters limits the clusters of individual tests to two at a time, in addition to the shared cluster.
+// More would slow each other down.
+var ownClusters = make(chan struct{}, 2)
 
-// Start starts a cluster for one test and removes it when the test and its
-// subtests are over, or the process ends. If the test has failed by then, what
-// the ends of all nodes' logs have to say is printed.
+// Start starts a cluster for one test, and removes it when the test or the process ends. If the
+// test failed, it logs the tail of each node's log.
 //
-// It waits until fewer than two other tests have a cluster of their own. Where no Docker engine
-// answers the test fails; it is never skipped.
+// It waits until fewer than two other tests have their own cluster. Without a Docker engine the
+// test fails; it is never skipped.
 func Start(t testing.TB, options ...Option) *Cluster {
 	t.Helper()
-	own <- struct{}{}
-	t.Cleanup(func() { <-own })
+	ownClusters <- struct{}{}
+	t.Cleanup(func() { <-ownClusters })
 	c, err := start(t.Context(), "", t.Logf, options)
 	if err != nil {
 		t.Fatal(err)

@@ -24,40 +24,38 @@ const (
 	zooKeeperPort = 2181
 	// zooKeeperTLSPort is ZooKeeper's secureClientPort.
 	zooKeeperTLSPort = 2182
-	zooKeeperFolder  = "/tmp/groupkit/"
-	// zooKeeperScript uses only what Kafka's own image and the one of package image have
-	// in common.
-	zooKeeperScript = `exec /opt/kafka/bin/kafka-run-class.sh org.apache.zookeeper.server.ZooKeeperServerMain ` + zooKeeperFolder + `zookeeper.properties`
+	zooKeeperDir     = "/tmp/groupkit/"
+	// zooKeeperScript uses only what the official image and that of package image have in common.
+	zooKeeperScript = `exec /opt/kafka/bin/kafka-run-class.sh org.apache.zookeeper.server.ZooKeeperServerMain ` + zooKeeperDir + `zookeeper.properties`
 )
 
-// ZooKeeperTLS is what ZooKeeper needs to speak TLS.
+// ZooKeeperTLS holds ZooKeeper's TLS credentials.
 type ZooKeeperTLS struct {
-	// Certificate and Key (PKCS #8) are its own, and Authorities those whose clients it
-	// lets in, all in PEM.
+	// Certificate and Key (PKCS #8) are the server's, and Authorities are the CAs of its clients,
+	// all in PEM.
 	Certificate, Key, Authorities []byte
 }
 
-// WithZooKeeperTLS has the cluster's ZooKeeper listen with TLS too, and let in only
-// clients with a certificate there. The brokers go on to use the other port.
+// WithZooKeeperTLS adds a TLS port to ZooKeeper, which requires a client certificate. The brokers
+// keep using the plaintext port.
 func WithZooKeeperTLS(secrets ZooKeeperTLS) Option {
 	return func(c *config) { c.zookeeperTLS = &secrets }
 }
 
-// ZooKeeper is where the cluster's ZooKeeper is reached, as host:port; empty for a
-// cluster without.
+// ZooKeeper returns ZooKeeper's host:port, or "" for a KRaft cluster.
 func (c *Cluster) ZooKeeper() string { return c.zookeeper.plain }
 
-// ZooKeeperTLS is where it is reached with TLS; empty without [WithZooKeeperTLS].
+// ZooKeeperTLS returns ZooKeeper's TLS address, or "" without [WithZooKeeperTLS].
 func (c *Cluster) ZooKeeperTLS() string { return c.zookeeper.secured }
 
-// zooKeeperAddresses are where clients reach a ZooKeeper, empty where they do not.
+// zooKeeperAddresses are ZooKeeper's client addresses. Each is empty if it does not exist.
 type zooKeeperAddresses struct{ plain, secured string }
 
-// zooKeeperIP is the place of node 0, which does not exist.
+// zooKeeperIP returns the address of node 0, which is otherwise unused.
 func zooKeeperIP(subnet netip.Prefix) netip.Addr { return address(subnet, firstNode) }
 
-// startZooKeeper starts the one server and returns its addresses. It keeps its data for as
-// long as the cluster exists.
+// startZooKeeper starts a single server and returns its addresses. Its data lasts as long as the
+// cluster.
 func (e *engine) startZooKeeper(ctx context.Context, spec nodeSpec) (zooKeeperAddresses, error) {
 	var err error
 	for range attempts {
@@ -88,7 +86,7 @@ func (e *engine) startZooKeeper(ctx context.Context, spec nodeSpec) (zooKeeperAd
 	return zooKeeperAddresses{}, fmt.Errorf("start ZooKeeper: %w", err)
 }
 
-// zooKeeperFiles are its configuration and what that names.
+// zooKeeperFiles returns its configuration and the files that this refers to.
 func (c *config) zooKeeperFiles() []testcontainers.ContainerFile {
 	properties := map[string]string{"dataDir": "/tmp/zookeeper", "clientPort": strconv.Itoa(zooKeeperPort), "admin.enableServer": "false"}
 	files := map[string]string{}
@@ -96,8 +94,8 @@ func (c *config) zooKeeperFiles() []testcontainers.ContainerFile {
 		maps.Copy(properties, map[string]string{
 			"secureClientPort":        strconv.Itoa(zooKeeperTLSPort),
 			"serverCnxnFactory":       "org.apache.zookeeper.server.NettyServerCnxnFactory",
-			"ssl.keyStore.location":   zooKeeperFolder + "keystore.pem",
-			"ssl.trustStore.location": zooKeeperFolder + "truststore.pem",
+			"ssl.keyStore.location":   zooKeeperDir + "keystore.pem",
+			"ssl.trustStore.location": zooKeeperDir + "truststore.pem",
 			"ssl.clientAuth":          "need",
 		})
 		files["keystore.pem"] = string(secrets.Key) + string(secrets.Certificate)
@@ -106,7 +104,7 @@ func (c *config) zooKeeperFiles() []testcontainers.ContainerFile {
 	files["zookeeper.properties"] = formatProperties(properties)
 	var all []testcontainers.ContainerFile
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		all = append(all, testcontainers.ContainerFile{Reader: strings.NewReader(files[name]), ContainerFilePath: zooKeeperFolder + name, FileMode: 0o644})
+		all = append(all, testcontainers.ContainerFile{Reader: strings.NewReader(files[name]), ContainerFilePath: zooKeeperDir + name, FileMode: 0o644})
 	}
 	return all
 }
@@ -148,8 +146,7 @@ func (e *engine) tryZooKeeper(ctx context.Context, spec nodeSpec, bindings docke
 	return err
 }
 
-// zooKeeperConfig turns a node's properties for KRaft into those of a broker that runs
-// with ZooKeeper.
+// zooKeeperConfig converts a node's KRaft properties into those of a ZooKeeper-based broker.
 func zooKeeperConfig(id int32, properties map[string]string) {
 	for _, key := range []string{"node.id", "process.roles", "controller.quorum.voters", "controller.listener.names", "controller.quorum.fetch.timeout.ms"} {
 		delete(properties, key)

@@ -11,8 +11,8 @@ import (
 const (
 	members    = 10
 	partitions = 100
-	// gone is how long there is no process: from the end of one until the next is up.
-	gone = 2 * time.Second
+	// restartGap is the time from the exit of a process until its replacement is up.
+	restartGap = 2 * time.Second
 )
 
 // A group is one setup under test.
@@ -31,24 +31,24 @@ func newGroup(s setup, seeds []string, name, topic string) *group {
 	return g
 }
 
-// start starts a member, which is up after a while.
+// start starts a member, which begins consuming after the given delay.
 func (g *group) start(i int, after time.Duration) (err error) {
 	g.seats[i].Begin = time.Now().Add(after)
 	g.processes[i], err = startProcess(g.setup, g.seats[i], g.handlings)
 	return err
 }
 
-// replace stops a member, and starts the next in its place.
+// replace stops a member and starts its replacement.
 func (g *group) replace(i int) error {
 	began := time.Now()
 	if err := g.processes[i].stop(); err != nil {
 		return err
 	}
 	log.Printf("%s: member %d stopped within %s", g.setup.Name, i, time.Since(began).Round(time.Millisecond))
-	return g.start(i, gone)
+	return g.start(i, restartGap)
 }
 
-// stop stops all members that there are.
+// stop stops all members.
 func (g *group) stop() error {
 	errs := make([]error, members)
 	var stopping sync.WaitGroup
@@ -61,7 +61,7 @@ func (g *group) stop() error {
 	return errors.Join(errs...)
 }
 
-// settled reports whether all members have handled records lately, and no record waits for long.
+// settled reports whether all members have handled records recently, and no record has waited long.
 func (g *group) settled(w *writes) bool {
 	lately := time.Now().Add(-2 * time.Second)
 	for _, p := range g.processes {

@@ -11,14 +11,14 @@ import (
 	"github.com/groupkit/groupkit/integration/image"
 )
 
-// buildJava builds the members of java/, unless none of the setups needs them.
+// buildJava builds the member in java/, if a setup needs it.
 func buildJava(ctx context.Context, setups []setup) error {
 	if !slices.ContainsFunc(setups, func(s setup) bool { return s.java != nil }) {
 		return nil
 	}
 	build := exec.CommandContext(ctx, "mvn", "-q", "-B", "-f", "deploy/java/pom.xml", "-Dkafka.version="+image.DefaultVersion, "process-classes")
 	if out, err := build.CombinedOutput(); err != nil {
-		return fmt.Errorf("the members in Java cannot be built; they need Maven and a JDK of version 17 or later: %w\n%s", err, out)
+		return fmt.Errorf("building the Java member requires Maven and JDK 17 or later: %w\n%s", err, out)
 	}
 	return nil
 }

@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// noticeable is how long a record has to wait before its partition counts as one without a handler.
-// Records that are fetched and handled as usual wait for some milliseconds.
+// noticeable is how long a record must wait before its partition counts as unhandled. Records
+// normally wait a few milliseconds.
 const noticeable = 200 * time.Millisecond
 
-// writes notes when each record was written: when the brokers acknowledged it.
+// writes records when the brokers acknowledged each record.
 type writes struct {
 	mu sync.Mutex
 	at [][]time.Time // by partition and offset
@@ -24,7 +24,7 @@ func (w *writes) note(partition int32, offset int64, at time.Time) {
 	w.at[partition] = set(w.at[partition], offset, at)
 }
 
-// set returns the list with a value at the index, longer if need be.
+// set stores a value at the index, and grows the list if needed.
 func set[T any](list []T, index int64, value T) []T {
 	if more := int(index) + 1 - len(list); more > 0 {
 		list = append(list, make([]T, more)...)
@@ -33,11 +33,11 @@ func set[T any](list []T, index int64, value T) []T {
 	return list
 }
 
-// handlings notes when the members of a group handled each record.
+// handlings records when the members of a group handled each record.
 type handlings struct {
-	mu    sync.Mutex
-	first [][]time.Time // by partition and offset; zero if it was not handled
-	again []time.Time   // when records were handled that had been handled before
+	mu           sync.Mutex
+	first        [][]time.Time // by partition and offset; zero if it was not handled
+	redeliveries []time.Time   // the times of redeliveries
 }
 
 func newHandlings(partitions int) *handlings {
@@ -48,13 +48,13 @@ func (h *handlings) note(partition int32, offset int64, at time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if list := h.first[partition]; offset < int64(len(list)) && !list[offset].IsZero() {
-		h.again = append(h.again, at)
+		h.redeliveries = append(h.redeliveries, at)
 		return
 	}
 	h.first[partition] = set(h.first[partition], offset, at)
 }
 
-// missing returns how many of the records that were written before that time were not handled.
+// missing counts the unhandled records that were written before the given time.
 func (h *handlings) missing(w *writes, before time.Time) (records int) {
 	for partition, written := range w.list() {
 		first := h.list(partition)
@@ -70,7 +70,7 @@ func (h *handlings) missing(w *writes, before time.Time) (records int) {
 func (w *writes) list() [][]time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return slices.Clone(w.at) // of lists that only grow
+	return slices.Clone(w.at) // the inner lists only grow
 }
 
 func (h *handlings) list(partition int) []time.Time {
@@ -79,26 +79,26 @@ func (h *handlings) list(partition int) []time.Time {
 	return slices.Clone(h.first[partition])
 }
 
-// A span is a time from which and to which something is measured.
+// A span is a measured interval.
 type span struct{ from, to time.Time }
 
-// A figure is what members that went cost.
-type figure struct {
-	Waited time.Duration // in which partitions had no handler, of all partitions together
-	Twice  int           // records that were handled again
+// A cost is the cost of a disruption.
+type cost struct {
+	Waited      time.Duration // time without a handler, summed over all partitions
+	Redelivered int           // redelivered records
 }
 
-// figure measures what happened to the group in a span. A partition has no handler while one of its
-// records waits that was written more than noticeable before it was handled.
-func (h *handlings) figure(w *writes, s span) (f figure) {
+// cost measures the group's cost within a span. A partition has no handler while one of its
+// records waits, if that wait is longer than noticeable.
+func (h *handlings) cost(w *writes, s span) (f cost) {
 	for partition, written := range w.list() {
 		f.Waited += waited(written, h.list(partition), s)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for _, at := range h.again {
+	for _, at := range h.redeliveries {
 		if !at.Before(s.from) && at.Before(s.to) {
-			f.Twice++
+			f.Redelivered++
 		}
 	}
 	return f
@@ -106,7 +106,7 @@ func (h *handlings) figure(w *writes, s span) (f figure) {
 
 // waited returns how long a partition had no handler within the span.
 func waited(written, handled []time.Time, s span) (total time.Duration) {
-	counted := s.from // what lies before it is in total
+	counted := s.from // total covers everything before this time
 	for offset, from := range written {
 		if from.IsZero() {
 			continue

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// at is a moment, in milliseconds.
+// at converts milliseconds to a time.
 func at(ms int) time.Time { return time.UnixMilli(int64(ms)) }
 
 func TestAPartitionHasNoHandlerWhileARecordWaits(t *testing.T) {
@@ -21,7 +21,7 @@ func TestAPartitionHasNoHandlerWhileARecordWaits(t *testing.T) {
 		"written before the span":       {[]int{500}, []int{1400}, 400},
 		"handled after it":              {[]int{8000}, []int{12000}, 1000},
 		"never handled":                 {[]int{7000, 7100}, []int{none, none}, 2000},
-		"no record is there to wait":    {nil, nil, 0},
+		"no records":                    {nil, nil, 0},
 		"all of it before the span":     {[]int{100}, []int{900}, 0},
 		"handled in another order":      {[]int{2000, 2100, 2200}, []int{2900, 2110, 2700}, 900},
 	} {
@@ -33,18 +33,18 @@ func TestAPartitionHasNoHandlerWhileARecordWaits(t *testing.T) {
 					h.note(0, int64(offset), at(test.handled[offset]))
 				}
 			}
-			got := h.figure(w, span{at(1000), at(9000)})
+			got := h.cost(w, span{at(1000), at(9000)})
 			if want := time.Duration(test.want) * time.Millisecond; got.Waited != want {
-				t.Errorf("%s without a handler, want %s", got.Waited, want)
+				t.Errorf("got %s without a handler, want %s", got.Waited, want)
 			}
-			if got.Twice != 0 {
-				t.Errorf("%d records were handled again, want none", got.Twice)
+			if got.Redelivered != 0 {
+				t.Errorf("got %d redelivered records, want none", got.Redelivered)
 			}
 		})
 	}
 }
 
-func TestRecordsThatAreHandledAgainCountWhenThatHappens(t *testing.T) {
+func TestRedeliveriesCountAtTheTimeOfRedelivery(t *testing.T) {
 	w, h := newWrites(2), newHandlings(2)
 	for partition := range int32(2) {
 		w.note(partition, 0, at(2000))
@@ -54,12 +54,12 @@ func TestRecordsThatAreHandledAgainCountWhenThatHappens(t *testing.T) {
 	for _, again := range []int{500, 3000, 4000, 9000} {
 		h.note(0, 0, at(again))
 	}
-	if got := h.figure(w, span{at(1000), at(9000)}).Twice; got != 2 {
-		t.Errorf("%d records were handled again within the span, want 2", got)
+	if got := h.cost(w, span{at(1000), at(9000)}).Redelivered; got != 2 {
+		t.Errorf("got %d redelivered records within the span, want 2", got)
 	}
 	for before, want := range map[int]int{2000: 0, 2001: 1} {
 		if got := h.missing(w, at(before)); got != want {
-			t.Errorf("%d records from before %d were not handled, want %d", got, before, want)
+			t.Errorf("got %d unhandled records before %d, want %d", got, before, want)
 		}
 	}
 }

@@ -1,5 +1,5 @@
-// Command deploy measures what a deploy costs: how long partitions have no handler, and how many
-// records are handled twice, while the members of a group are replaced one after the other.
+// Command deploy measures the cost of a rolling deploy: how long partitions have no handler, and
+// how many records are redelivered.
 //
 //	go run ./deploy [-setups "groupkit,kgo"]
 //
@@ -19,9 +19,9 @@ import (
 	"github.com/groupkit/groupkit/integration/cluster"
 )
 
-// together is how many setups are measured at the same time. With more, records wait for one of two
-// processors, and that would be measured.
-const together = 2
+// concurrentSetups is the number of setups measured concurrently. With more, the results would measure CPU
+// contention on two cores.
+const concurrentSetups = 2
 
 func main() {
 	if os.Getenv(memberVariable) != "" {
@@ -30,7 +30,7 @@ func main() {
 		}
 		return
 	}
-	chosen := flag.String("setups", "", "names of the setups to measure, with commas between them; all if empty")
+	chosen := flag.String("setups", "", "comma-separated names of the setups to measure; all if empty")
 	flag.Parse()
 	log.SetFlags(log.Ltime)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -57,8 +57,9 @@ func compare(ctx context.Context, names string) (err error) {
 			err = closed
 		}
 	}()
-	// Neighbours go into different trials, because two setups in Java take too long to start together.
-	trials := make([][]setup, (len(setups)+together-1)/together)
+	// Adjacent setups go into different trials, because two Java setups take too long to start
+	// together.
+	trials := make([][]setup, (len(setups)+concurrentSetups-1)/concurrentSetups)
 	for i, s := range setups {
 		trials[i%len(trials)] = append(trials[i%len(trials)], s)
 	}

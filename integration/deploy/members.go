@@ -11,34 +11,34 @@ import (
 	"time"
 )
 
-// memberVariable holds the seat of a member as JSON; if it is set, this program is one.
+// memberVariable holds a seat as JSON. If it is set, this program runs as a member.
 const memberVariable = "GROUPKIT_DEPLOY_MEMBER"
 
-// A seat is what a member has to know. The process that replaces it has the same seat.
+// A seat is the configuration of a member. Its replacement has the same seat.
 type seat struct {
 	Setup        string
 	Seeds        []string
 	Group, Topic string
-	Name         string    // of the pod, so to say
-	Begin        time.Time // when the process is up, whatever it takes to start
+	Name         string    // like a pod name
+	Begin        time.Time // when the process starts consuming, regardless of its startup time
 }
 
 // work is how long each record takes.
 const work = time.Millisecond
 
-// handle handles one record, and reports that. Nothing is buffered, so that what a process reports
-// outlives it.
+// handle handles one record and reports it. The report is unbuffered, so it survives a kill.
 func handle(partition int32, offset int64) {
 	time.Sleep(work)
 	line := strconv.AppendInt(nil, int64(partition), 10)
 	line = append(strconv.AppendInt(append(line, ' '), offset, 10), ' ')
 	line = append(strconv.AppendInt(line, time.Now().UnixMicro(), 10), '\n')
 	if _, err := os.Stdout.Write(line); err != nil {
-		os.Exit(1) // nobody listens any more
+		os.Exit(1) // the parent exited
 	}
 }
 
-// runMember is the main function of a member. It stops at SIGTERM, and ends with its standard input.
+// runMember is the main function of a member. It shuts down on SIGTERM, and exits when its standard
+// input closes.
 func runMember() error {
 	var s seat
 	if err := json.Unmarshal([]byte(os.Getenv(memberVariable)), &s); err != nil {

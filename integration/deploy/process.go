@@ -11,17 +11,17 @@ import (
 	"time"
 )
 
-// stopPatience is how long a member may take to stop; then it is killed, as by Kubernetes.
-const stopPatience = 30 * time.Second
+// stopTimeout is how long a member may take to stop before it is killed, as in Kubernetes.
+const stopTimeout = 30 * time.Second
 
-// A process is a member of a group in a process of its own.
+// A process is a group member in a child process.
 type process struct {
 	command *exec.Cmd
 	stdin   io.Closer
 	stderr  bytes.Buffer
 	handled atomic.Int64  // when it last handled a record, in microseconds
-	ended   chan struct{} // closed when it ended, and all that it handled is noted
-	failed  error         // how it ended; to be read when ended is closed
+	ended   chan struct{} // closed when it has exited and its output is read
+	failed  error         // its exit error; valid after ended is closed
 }
 
 func startProcess(setup setup, s seat, h *handlings) (*process, error) {
@@ -31,7 +31,7 @@ func startProcess(setup setup, s seat, h *handlings) (*process, error) {
 	}
 	p := &process{command: command, ended: make(chan struct{})}
 	p.command.Stderr = &p.stderr
-	p.command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C is for who started it
+	p.command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C reaches only the parent
 	if p.stdin, err = p.command.StdinPipe(); err != nil {
 		return nil, err
 	}
@@ -40,14 +40,14 @@ func startProcess(setup setup, s seat, h *handlings) (*process, error) {
 		return nil, err
 	}
 	if err := p.command.Start(); err != nil {
-		return nil, fmt.Errorf("a member does not start: %w", err)
+		return nil, fmt.Errorf("start a member: %w", err)
 	}
 	go func() {
 		defer close(p.ended)
 		for lines := bufio.NewReader(stdout); ; {
 			line, err := lines.ReadString('\n')
 			if err != nil {
-				break // also if a kill cut the line short
+				break // also after a line that a kill truncated
 			}
 			var partition int32
 			var offset, micros int64
@@ -61,16 +61,16 @@ func startProcess(setup setup, s seat, h *handlings) (*process, error) {
 	return p, nil
 }
 
-// stop sends SIGTERM and returns when the process has ended.
+// stop sends SIGTERM and waits for the process to exit.
 func (p *process) stop() error {
 	if err := p.command.Process.Signal(syscall.SIGTERM); err != nil {
-		return fmt.Errorf("a member ended before it was stopped: %w: %s", err, p.stderr.String())
+		return fmt.Errorf("a member exited before it was stopped: %w: %s", err, p.stderr.String())
 	}
 	select {
 	case <-p.ended:
-	case <-time.After(stopPatience):
+	case <-time.After(stopTimeout):
 		p.kill()
-		return fmt.Errorf("a member did not stop within %s, and was killed", stopPatience)
+		return fmt.Errorf("a member did not stop within %s, and was killed", stopTimeout)
 	}
 	if p.failed != nil {
 		return fmt.Errorf("a member stopped with an error: %w: %s", p.failed, p.stderr.String())
@@ -78,8 +78,8 @@ func (p *process) stop() error {
 	return nil
 }
 
-// kill sends SIGKILL and returns when the process has ended.
+// kill sends SIGKILL and waits for the process to exit.
 func (p *process) kill() {
-	_ = p.command.Process.Kill() // it may have ended already
+	_ = p.command.Process.Kill() // it may have exited already
 	<-p.ended
 }

@@ -16,11 +16,11 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// A setup is a way of consuming that is compared with the others.
+// A setup is one client and configuration in the comparison.
 type setup struct {
-	Name string // in the table, and to choose it
+	Name string // for the table and -setups
 	run  func(context.Context, seat) error
-	java map[string]string // properties of Java's consumer, which takes the place of run
+	java map[string]string // properties of the Java consumer, which is used instead of run
 }
 
 var setups = []setup{
@@ -46,7 +46,7 @@ var setups = []setup{
 	{Name: "sarama", run: runSarama},
 }
 
-// choose returns the setups of these names, which have commas between them, or all.
+// choose returns the setups with the given comma-separated names, or all.
 func choose(names string) ([]setup, error) {
 	if names == "" {
 		return setups, nil
@@ -59,14 +59,14 @@ func choose(names string) ([]setup, error) {
 			for _, s := range setups {
 				all = append(all, s.Name)
 			}
-			return nil, fmt.Errorf("there is no setup %q; choose among %s", name, strings.Join(all, ", "))
+			return nil, fmt.Errorf("unknown setup %q: use one of %s", name, strings.Join(all, ", "))
 		}
 		chosen = append(chosen, setups[i])
 	}
 	return chosen, nil
 }
 
-// command returns how a member with this seat is started.
+// command returns the command that starts a member in this seat.
 func (setup setup) command(s seat) (*exec.Cmd, error) {
 	if setup.java != nil {
 		return javaCommand(setup.java, s), nil
@@ -145,7 +145,7 @@ type saramaHandler struct{}
 func (saramaHandler) Setup(sarama.ConsumerGroupSession) error   { return nil }
 func (saramaHandler) Cleanup(sarama.ConsumerGroupSession) error { return nil }
 
-// ConsumeClaim lasts for as long as the member has the partition.
+// ConsumeClaim runs as long as the member owns the partition.
 func (saramaHandler) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
 	for {
 		select {

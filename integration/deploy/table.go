@@ -11,8 +11,8 @@ func table(results []result) string {
 	b.WriteString("| Setup | Deploy | Redelivered | Crash | Redelivered | Coordinator failure | Redelivered |\n|---|---|---|---|---|---|---|\n")
 	for _, r := range results {
 		fmt.Fprintf(&b, "| %s", r.Setup)
-		for _, f := range []figure{r.Deploy, r.Crash, r.Coordinator} {
-			fmt.Fprintf(&b, " | %.0f | %d", f.Waited.Seconds(), f.Twice)
+		for _, f := range []cost{r.Deploy, r.Crash, r.Coordinator} {
+			fmt.Fprintf(&b, " | %.0f | %d", f.Waited.Seconds(), f.Redelivered)
 		}
 		b.WriteString(" |\n")
 	}

@@ -7,8 +7,8 @@ import (
 
 func TestTheTableHasARowForEachSetup(t *testing.T) {
 	got := table([]result{
-		{Setup: "ours", Deploy: figure{1500 * time.Millisecond, 0}, Crash: figure{20 * time.Second, 3}},
-		{Setup: "theirs", Coordinator: figure{time.Minute, 4}},
+		{Setup: "ours", Deploy: cost{1500 * time.Millisecond, 0}, Crash: cost{20 * time.Second, 3}},
+		{Setup: "theirs", Coordinator: cost{time.Minute, 4}},
 	})
 	want := `| Setup | Deploy | Redelivered | Crash | Redelivered | Coordinator failure | Redelivered |
 |---|---|---|---|---|---|---|

@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// createTopic creates the topic on one broker, without replicas. Each further broker would add a fetch for
-// each member and tick, and on a small machine records would wait for a processor.
+// createTopic creates the topic on one broker, without replication. Each further broker would add a
+// fetch per member and tick, and overload a small machine.
 func createTopic(ctx context.Context, client *kgo.Client, name string, broker int32) error {
 	topic := kmsg.NewCreateTopicsRequestTopic()
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, -1, -1
@@ -30,7 +30,7 @@ func createTopic(ctx context.Context, client *kgo.Client, name string, broker in
 		err = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
 	}
 	if err != nil {
-		return fmt.Errorf("the topic %s cannot be created: %w", name, err)
+		return fmt.Errorf("create topic %s: %w", name, err)
 	}
 	return nil
 }

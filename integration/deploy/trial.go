@@ -17,35 +17,36 @@ import (
 )
 
 const (
-	// every is how long after one member the next is stopped.
-	every = 10 * time.Second
-	// settling is how long a group may take until all partitions are handled.
-	settling = 5 * time.Minute
-	// busy is how long to wait for other programs to leave the machine alone.
-	busy = 10 * time.Minute
-	// crashed is how long a crash is followed: for longer than a session of 45 s, and the rounds after it.
-	crashed = 60 * time.Second
-	// without is how long the coordinator is away.
-	without = 40 * time.Second
+	// restartInterval is the interval between two member restarts.
+	restartInterval = 10 * time.Second
+	// settleTimeout limits the time until a group handles all partitions.
+	settleTimeout = 5 * time.Minute
+	// idleTimeout limits the wait for an idle machine.
+	idleTimeout = 10 * time.Minute
+	// crashDuration is how long a crash is measured: longer than a 45 s session and the rebalances after
+	// it.
+	crashDuration = 60 * time.Second
+	// coordinatorOutage is how long the coordinator is down.
+	coordinatorOutage = 40 * time.Second
 )
 
-// A result is what a setup cost.
+// A result is the cost of one setup.
 type result struct {
 	Setup                      string
-	Deploy, Crash, Coordinator figure
+	Deploy, Crash, Coordinator cost
 }
 
-// A trial measures several setups at the same time: each has a group of its own on the same topic.
+// A trial measures several setups concurrently, each in its own group on the same topic.
 type trial struct {
-	cluster *cluster.Cluster
-	client  *kgo.Client
-	topic   string
-	leads   int32 // the broker that coordinates all groups
-	writes  *writes
-	groups  []*group
+	cluster     *cluster.Cluster
+	client      *kgo.Client
+	topic       string
+	coordinator int32 // the broker that coordinates all groups
+	writes      *writes
+	groups      []*group
 }
 
-// try measures these setups.
+// try measures the setups.
 func try(ctx context.Context, c *cluster.Cluster, setups []setup) ([]result, error) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Seeds()...))
 	if err != nil {
@@ -59,7 +60,7 @@ func try(ctx context.Context, c *cluster.Cluster, setups []setup) ([]result, err
 	return t.run(ctx)
 }
 
-// prepare creates the topic on one broker, and groups that another coordinates.
+// prepare creates the topic on one broker, and picks groups that another broker coordinates.
 func (t *trial) prepare(ctx context.Context, setups []setup) error {
 	admin := kadm.NewClient(t.client)
 	for n := 0; len(t.groups) < len(setups); n++ {
@@ -67,14 +68,14 @@ func (t *trial) prepare(ctx context.Context, setups []setup) error {
 		name := fmt.Sprintf("%s-%s-%d", t.topic, strings.ReplaceAll(setup.Name, " ", "-"), n)
 		found := admin.FindGroupCoordinators(ctx, name)
 		if err := found.Error(); err != nil {
-			return fmt.Errorf("nobody coordinates the group %s: %w", name, err)
+			return fmt.Errorf("find the coordinator of group %s: %w", name, err)
 		}
-		if id := found[name].NodeID; len(t.groups) == 0 || id == t.leads {
-			t.leads = id
+		if id := found[name].NodeID; len(t.groups) == 0 || id == t.coordinator {
+			t.coordinator = id
 			t.groups = append(t.groups, newGroup(setup, t.cluster.Seeds(), name, t.topic))
 		}
 	}
-	others := slices.DeleteFunc(t.cluster.NodeIDs(), func(id int32) bool { return id == t.leads })
+	others := slices.DeleteFunc(t.cluster.NodeIDs(), func(id int32) bool { return id == t.coordinator })
 	return createTopic(ctx, t.client, t.topic, others[0])
 }
 
@@ -100,7 +101,7 @@ func (t *trial) run(ctx context.Context) (results []result, err error) {
 	if err := t.settle(ctx); err != nil {
 		return nil, err
 	}
-	if err := t.calm(ctx); err != nil {
+	if err := t.awaitIdle(ctx); err != nil {
 		return nil, err
 	}
 	results = make([]result, len(t.groups))
@@ -110,17 +111,17 @@ func (t *trial) run(ctx context.Context) (results []result, err error) {
 	for _, trouble := range []struct {
 		lasts time.Duration
 		do    func(context.Context, *group) error
-		into  func(*result) *figure
+		into  func(*result) *cost
 	}{
-		{(members + 1) * every, deploy, func(r *result) *figure { return &r.Deploy }},
-		{crashed, crash, func(r *result) *figure { return &r.Crash }},
+		{(members + 1) * restartInterval, deploy, func(r *result) *cost { return &r.Deploy }},
+		{crashDuration, crash, func(r *result) *cost { return &r.Crash }},
 	} {
-		figures, err := t.each(ctx, trouble.lasts, trouble.do)
+		costs, err := t.each(ctx, trouble.lasts, trouble.do)
 		if err != nil {
 			return nil, err
 		}
 		for i := range results {
-			*trouble.into(&results[i]) = figures[i]
+			*trouble.into(&results[i]) = costs[i]
 		}
 		if err := t.settle(ctx); err != nil {
 			return nil, err
@@ -140,10 +141,10 @@ func (t *trial) run(ctx context.Context) (results []result, err error) {
 	return results, nil
 }
 
-// deploy replaces all members, one after the other.
+// deploy replaces all members, one at a time.
 func deploy(ctx context.Context, g *group) error {
 	for i := range members {
-		next := time.Now().Add(every)
+		next := time.Now().Add(restartInterval)
 		if err := g.replace(i); err != nil {
 			return err
 		}
@@ -154,42 +155,42 @@ func deploy(ctx context.Context, g *group) error {
 	return nil
 }
 
-// crash kills a member, and starts the next in its place.
+// crash kills a member and starts its replacement.
 func crash(_ context.Context, g *group) error {
 	const victim = members / 2
 	g.processes[victim].kill()
-	return g.start(victim, gone)
+	return g.start(victim, restartGap)
 }
 
-// loseCoordinator kills the broker that coordinates all groups, and brings it back.
+// loseCoordinator kills the coordinator of all groups, and restarts it.
 func (t *trial) loseCoordinator(ctx context.Context, results []result) error {
 	s := span{from: time.Now()}
-	s.to = s.from.Add(without)
-	if err := t.cluster.Kill(ctx, t.leads); err != nil {
+	s.to = s.from.Add(coordinatorOutage)
+	if err := t.cluster.Kill(ctx, t.coordinator); err != nil {
 		return err
 	}
 	if err := pause(ctx, time.Until(s.to)+2*noticeable); err != nil {
 		return err
 	}
 	for i, g := range t.groups {
-		results[i].Coordinator = g.handlings.figure(t.writes, s)
+		results[i].Coordinator = g.handlings.cost(t.writes, s)
 		log.Printf("%s: %+v", g.setup.Name, results[i].Coordinator)
 	}
-	if err := t.cluster.Restart(ctx, t.leads); err != nil {
+	if err := t.cluster.Restart(ctx, t.coordinator); err != nil {
 		return err
 	}
 	return t.settle(ctx)
 }
 
-// each does something to each group, one a while after the other, so that they disturb each other
-// less, and measures it for the same time.
-func (t *trial) each(ctx context.Context, lasts time.Duration, do func(context.Context, *group) error) ([]figure, error) {
-	figures, errs := make([]figure, len(t.groups)), make([]error, len(t.groups))
+// each applies a disruption to every group and measures it for the same duration. The groups are
+// staggered, so that they interfere less.
+func (t *trial) each(ctx context.Context, lasts time.Duration, do func(context.Context, *group) error) ([]cost, error) {
+	costs, errs := make([]cost, len(t.groups)), make([]error, len(t.groups))
 	var doing sync.WaitGroup
 	for i, g := range t.groups {
 		doing.Go(func() {
 			errs[i] = func() error {
-				if err := pause(ctx, time.Duration(i)*every/time.Duration(len(t.groups))); err != nil {
+				if err := pause(ctx, time.Duration(i)*restartInterval/time.Duration(len(t.groups))); err != nil {
 					return err
 				}
 				s := span{from: time.Now()}
@@ -200,43 +201,43 @@ func (t *trial) each(ctx context.Context, lasts time.Duration, do func(context.C
 				if err := pause(ctx, time.Until(s.to)+2*noticeable); err != nil {
 					return err
 				}
-				figures[i] = g.handlings.figure(t.writes, s)
-				log.Printf("%s: %+v", g.setup.Name, figures[i])
+				costs[i] = g.handlings.cost(t.writes, s)
+				log.Printf("%s: %+v", g.setup.Name, costs[i])
 				return nil
 			}()
 		})
 	}
 	doing.Wait()
-	return figures, errors.Join(errs...)
+	return costs, errors.Join(errs...)
 }
 
-// calm waits until partitions have a handler while nothing happens. If they seem to have none, other
-// programs keep the machine busy, and what would be measured is not what the setups cost.
-func (t *trial) calm(ctx context.Context) error {
-	const look, most = 10 * time.Second, 0.001 // of the time of all partitions
-	for deadline := time.Now().Add(busy); ; {
+// awaitIdle waits until records are handled promptly without any disruption. Otherwise other programs
+// are loading the machine, and would distort the results.
+func (t *trial) awaitIdle(ctx context.Context) error {
+	const window, most = 10 * time.Second, 0.001 // the fraction of all partitions' time
+	for deadline := time.Now().Add(idleTimeout); ; {
 		s := span{from: time.Now()}
-		s.to = s.from.Add(look)
-		if err := pause(ctx, look+2*noticeable); err != nil {
+		s.to = s.from.Add(window)
+		if err := pause(ctx, window+2*noticeable); err != nil {
 			return err
 		}
 		worst := 0.0
 		for _, g := range t.groups {
-			worst = max(worst, g.handlings.figure(t.writes, s).Waited.Seconds()/(partitions*look.Seconds()))
+			worst = max(worst, g.handlings.cost(t.writes, s).Waited.Seconds()/(partitions*window.Seconds()))
 		}
 		if worst <= most {
 			return nil
 		}
 		if time.Now().After(deadline) {
-			return fmt.Errorf("the machine is too busy to measure anything: records wait %.1f %% of the time although nothing happens; try again when less else runs", 100*worst)
+			return fmt.Errorf("the machine is too busy: records wait %.1f %% of the time without any disruption; retry on an idle machine", 100*worst)
 		}
-		log.Printf("the machine is busy: records wait %.1f %% of the time although nothing happens", 100*worst)
+		log.Printf("the machine is busy: records wait %.1f %% of the time without any disruption", 100*worst)
 	}
 }
 
 // settle waits until all groups handle all partitions.
 func (t *trial) settle(ctx context.Context) error {
-	deadline := time.Now().Add(settling)
+	deadline := time.Now().Add(settleTimeout)
 	for {
 		if err := pause(ctx, 3*time.Second); err != nil {
 			return err
@@ -246,12 +247,12 @@ func (t *trial) settle(ctx context.Context) error {
 			return nil
 		}
 		if time.Now().After(deadline) {
-			return fmt.Errorf("%s does not handle all partitions after %s", t.groups[unsettled].setup.Name, settling)
+			return fmt.Errorf("%s does not handle all partitions after %s", t.groups[unsettled].setup.Name, settleTimeout)
 		}
 	}
 }
 
-// pause returns after a while, or with the reason for which ctx ended.
+// pause sleeps for d, or returns the cause if ctx is canceled.
 func pause(ctx context.Context, d time.Duration) error {
 	select {
 	case <-time.After(d):

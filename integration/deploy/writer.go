@@ -11,7 +11,7 @@ import (
 // tick is the time between two records of a partition.
 const tick = 200 * time.Millisecond
 
-// write writes a record to each partition every tick until ctx ends, and returns when all are written.
+// write writes a record to each partition every tick until ctx is canceled, and then flushes.
 func write(ctx context.Context, seeds []string, topic string, w *writes) error {
 	client, err := kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(-1))
 	if err != nil {
@@ -24,7 +24,7 @@ func write(ctx context.Context, seeds []string, topic string, w *writes) error {
 	for {
 		select {
 		case err := <-failed:
-			return fmt.Errorf("a record cannot be written: %w", err)
+			return fmt.Errorf("produce: %w", err)
 		case <-ctx.Done():
 			return client.Flush(context.WithoutCancel(ctx))
 		case <-ticks.C:

@@ -9,8 +9,8 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// archiveClasses runs archive-classes.sh in the image, and commits the result as the image
-// that the recipe's hash stands for.
+// archiveClasses runs archive-classes.sh in the image, and commits the result with the recipe's
+// hash as a label.
 func archiveClasses(ctx context.Context, engine Engine, ref, hash string) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
@@ -30,7 +30,7 @@ func archiveClasses(ctx context.Context, engine Engine, ref, hash string) error 
 	select {
 	case ended := <-waiting.Result:
 		if ended.StatusCode != 0 {
-			return fmt.Errorf("archive Kafka's classes: archive-classes.sh ended with exit code %d", ended.StatusCode)
+			return fmt.Errorf("archive Kafka's classes: archive-classes.sh exited with code %d", ended.StatusCode)
 		}
 	case err := <-waiting.Error:
 		return fmt.Errorf("archive Kafka's classes: %w", err)

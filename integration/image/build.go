@@ -14,11 +14,10 @@ import (
 	"time"
 )
 
-// minimumJava is what Kafka 4 runs on.
+// minimumJava is the oldest Java that Kafka 4 supports.
 const minimumJava = 17
 
-// A MissingToolError says that the image cannot be built since the machine has
-// no such tool.
+// A MissingToolError means that the image cannot be built because a tool is not installed.
 type MissingToolError struct {
 	Name   string // "mvn" or "jlink"
 	Remedy string // what to do, such as "install Maven"
@@ -26,7 +25,7 @@ type MissingToolError struct {
 
 func (e *MissingToolError) Error() string { return e.Name + " is missing: " + e.Remedy }
 
-// build makes the image and leaves it on the engine under ref.
+// build builds the image and tags it as ref.
 func build(ctx context.Context, engine Engine, version, ref, hash string) error {
 	if runtime.GOOS != "linux" {
 		return fmt.Errorf("building needs Linux, this is %s: make %s available to the engine or name another by KAFKA_IMAGE",
@@ -34,7 +33,7 @@ func build(ctx context.Context, engine Engine, version, ref, hash string) error 
 	}
 	directory, err := os.MkdirTemp("", "groupkit-image-")
 	if err != nil {
-		return fmt.Errorf("create a build folder: %w", err)
+		return fmt.Errorf("create a build directory: %w", err)
 	}
 	defer os.RemoveAll(directory)
 
@@ -60,7 +59,7 @@ func build(ctx context.Context, engine Engine, version, ref, hash string) error 
 	return archiveClasses(ctx, engine, ref, hash)
 }
 
-// copyJars fetches Kafka's jars, and all that they need, into libs.
+// copyJars downloads Kafka's jars and their dependencies into libs.
 func copyJars(ctx context.Context, version, directory, libs string) error {
 	pom, err := files.ReadFile("files/pom.xml")
 	if err != nil {
@@ -77,7 +76,7 @@ func copyJars(ctx context.Context, version, directory, libs string) error {
 	return run(ctx, directory, "mvn", "install Maven", args...)
 }
 
-// linkRuntime makes a Java runtime of the modules that Kafka needs.
+// linkRuntime builds a Java runtime with only the modules that Kafka needs.
 func linkRuntime(ctx context.Context, target string) error {
 	jlink := jdkTool("jlink")
 	version, err := exec.CommandContext(ctx, jlink, "--version").Output()
@@ -89,7 +88,7 @@ func linkRuntime(ctx context.Context, target string) error {
 	}
 	major, _, _ := strings.Cut(strings.TrimSpace(string(version)), ".")
 	if n, err := strconv.Atoi(major); err != nil || n < minimumJava {
-		return fmt.Errorf("%s is of Java %s: install a JDK of version %d or later, or set JAVA_HOME to one",
+		return fmt.Errorf("%s is from Java %s: install a JDK of version %d or later, or set JAVA_HOME to one",
 			jlink, strings.TrimSpace(string(version)), minimumJava)
 	}
 	err = run(ctx, "", jlink, "install a full JDK",
@@ -98,12 +97,11 @@ func linkRuntime(ctx context.Context, target string) error {
 	if err != nil {
 		return err
 	}
-	// The archive of preloaded classes that jlink leaves out makes every start
-	// of a JVM faster.
+	// jlink omits the class data archive, which speeds up every JVM start.
 	return run(ctx, "", filepath.Join(target, "bin", "java"), "use another JDK", "-XX:+UseSerialGC", "-Xshare:dump")
 }
 
-// jdkTool is the tool of JAVA_HOME if that has it, or the one on the PATH.
+// jdkTool prefers the tool in JAVA_HOME to the one on the PATH.
 func jdkTool(name string) string {
 	if home := os.Getenv("JAVA_HOME"); home != "" {
 		path := filepath.Join(home, "bin", name)
@@ -114,12 +112,11 @@ func jdkTool(name string) string {
 	return name
 }
 
-// run runs a tool; its error holds what the tool said went wrong, and remedy where
-// the tool is missing.
+// run runs a tool. The error includes the tool's own message, or remedy if the tool is missing.
 func run(ctx context.Context, directory, name, remedy string, args ...string) error {
 	command := exec.CommandContext(ctx, name, args...)
 	command.Dir = directory
-	command.WaitDelay = 5 * time.Second // what a killed tool started may still have its output
+	command.WaitDelay = 5 * time.Second // children of a killed tool may keep its output open
 	output, err := command.CombinedOutput()
 	if errors.Is(err, exec.ErrNotFound) {
 		return &MissingToolError{name, remedy}
@@ -130,11 +127,11 @@ func run(ctx context.Context, directory, name, remedy string, args ...string) er
 	return nil
 }
 
-// reason is what the tool says went wrong: Maven's first error, since its last
-// lines only say where to read on, and the last lines of any other tool.
+// reason extracts a tool's error message: Maven's first error, because its last lines are
+// boilerplate, or the last lines of any other tool.
 func reason(output string) string {
 	for line := range strings.Lines(output) {
-		// The line may begin with what resets colours.
+		// The line may start with a color reset.
 		if _, message, ok := strings.Cut(line, "[ERROR] "); ok && strings.TrimSpace(message) != "" {
 			return strings.TrimSpace(message)
 		}
@@ -142,7 +139,7 @@ func reason(output string) string {
 	return lastLines(output, 4)
 }
 
-// lastLines joins the last n lines that are not empty into one.
+// lastLines joins the last n non-empty lines.
 func lastLines(text string, n int) string {
 	var lines []string
 	for line := range strings.Lines(text) {

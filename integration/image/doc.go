@@ -1,37 +1,32 @@
-// Package image finds or makes the container image of Kafka that the
-// integration tests run.
+// Package image finds or builds the Kafka container image for the integration tests.
 //
-// [Ensure] takes the first of these that there is:
+// [Ensure] uses the first of these that is available:
 //
-//  1. the wanted image, on the engine already: what KAFKA_IMAGE names, or
-//     apache/kafka:VERSION;
-//  2. groupkit/kafka:VERSION, built earlier by the recipe as it is now;
+//  1. the wanted image (KAFKA_IMAGE, or apache/kafka:VERSION), already on the engine;
+//  2. groupkit/kafka:VERSION, built earlier from the current recipe;
 //  3. the wanted image, pulled;
-//  4. groupkit/kafka:VERSION, built.
+//  4. groupkit/kafka:VERSION, newly built.
 //
-// # The image that is built
+// # The built image
 //
-// It needs no base image, and so no image registry: Kafka's jars come from
-// Maven Central, a Java runtime from the JDK's jlink, and a shell with the C
-// libraries from the machine itself. Its layout is that of the official image
-// as far as the tests use it:
+// It needs no base image or registry. Kafka's jars come from Maven Central, the Java runtime from
+// jlink, and the shell and C libraries from this machine. The layout matches the official image, as
+// far as the tests use it:
 //
 //	/opt/kafka/bin/    kafka-storage.sh, kafka-server-start.sh, kafka-run-class.sh
 //	/opt/kafka/libs/   the jars of the broker and of Kafka's tools
 //	/opt/kafka/config/ logging to standard output
 //	/opt/java/openjdk/ the runtime; java is on the PATH
 //
-// Kafka's classes are archived in it, which halves the processor time that a broker takes to
-// start.
+// It includes a class data archive, which halves the CPU time of a broker's start.
 //
-// So one harness serves both, and a test may run Kafka's own clients with
+// With either image, a test can run Kafka's clients:
 //
 //	java -cp '/opt/kafka/libs/*' org.apache.kafka.tools.VerifiableConsumer
 //
 // The jars of Kafka 3 include ZooKeeper's.
 //
-// A label holds a hash of the recipe: files/ and the tables in recipe.go. The
-// image is built again only when that changes. Building needs Linux with glibc,
-// the processor architecture of the engine, mvn, and a JDK of version 17 or
-// later with jlink; it takes about a minute on two cores.
+// A label holds the hash of the recipe, which is files/ and the tables in recipe.go. The image is
+// rebuilt only when that changes. A build needs Linux with glibc, the engine's CPU architecture,
+// mvn, and JDK 17 or later with jlink. It takes about a minute on two cores.
 package image

@@ -27,15 +27,15 @@ type Engine interface {
 }
 
 const (
-	// firstAnswer bounds the wait for a registry to say anything at all, so
-	// that a machine cut off from registries builds without much delay.
-	firstAnswer = 20 * time.Second
-	// wholePull bounds the download of some 400 MB.
-	wholePull = 5 * time.Minute
+	// firstResponse limits the wait for a registry's first response, so that an offline machine
+	// starts building soon.
+	firstResponse = 20 * time.Second
+	// pullTimeout limits the download of about 400 MB.
+	pullTimeout = 5 * time.Minute
 )
 
-// Wanted is the image asked for: what KAFKA_IMAGE names, if version is
-// [DefaultVersion] or empty, and apache/kafka:VERSION otherwise.
+// Wanted returns the requested image: KAFKA_IMAGE, if that is set and version is [DefaultVersion]
+// or empty, and otherwise apache/kafka:VERSION.
 func Wanted(version string) string {
 	if version == "" || version == DefaultVersion {
 		if ref := os.Getenv("KAFKA_IMAGE"); ref != "" {
@@ -46,20 +46,17 @@ func Wanted(version string) string {
 	return "apache/kafka:" + version
 }
 
-// Ensure returns the reference of an image of that version of Kafka which is on
-// the engine, and pulls or builds one where there is none. See the package
-// comment for what it tries and in which order. When ctx ends, so do the tools
-// that build, and their folder is removed.
+// Ensure returns the reference of a Kafka image on the engine, and pulls or builds one if needed,
+// in the order of the package comment. Canceling ctx stops the build tools and removes their
+// directory.
 //
-// version is such as "4.4.0"; empty stands for [DefaultVersion]. logf is told
-// about pulling and building, which take a while; nil is allowed. The error
-// says what failed and what to do about it; it wraps a [MissingToolError] where
-// that is a tool.
+// version is like "4.4.0", or empty for [DefaultVersion]. logf, if not nil, reports pulls and
+// builds. If a build tool is missing, the error wraps a [MissingToolError].
 func Ensure(ctx context.Context, engine Engine, version string, logf func(format string, args ...any)) (string, error) {
 	return ensure(ctx, engine, version, logf, true)
 }
 
-// EnsureOffline is Ensure without a pull: for another try after one that failed.
+// EnsureOffline is Ensure without a pull, for a retry after a failed pull.
 func EnsureOffline(ctx context.Context, engine Engine, version string, logf func(format string, args ...any)) (string, error) {
 	return ensure(ctx, engine, version, logf, false)
 }
@@ -72,7 +69,7 @@ func ensure(ctx context.Context, engine Engine, version string, logf func(string
 	if _, err := engine.ImageInspect(ctx, wanted); err == nil {
 		return wanted, nil
 	} else if !errdefs.IsNotFound(err) {
-		return "", fmt.Errorf("cannot look for image %s on the Docker engine: %w", wanted, err)
+		return "", fmt.Errorf("inspect image %s on the Docker engine: %w", wanted, err)
 	}
 
 	version, buildable := strings.CutPrefix(wanted, "apache/kafka:")
@@ -87,7 +84,7 @@ func ensure(ctx context.Context, engine Engine, version string, logf func(string
 		outdated = inspected.ID
 	}
 
-	pullErr := errors.New("not tried again")
+	pullErr := errors.New("not retried")
 	if online {
 		logf("pulling %s", wanted)
 		if pullErr = pull(ctx, engine, wanted); pullErr == nil {
@@ -95,7 +92,7 @@ func ensure(ctx context.Context, engine Engine, version string, logf func(string
 		}
 	}
 	if err := ctx.Err(); err != nil {
-		return "", fmt.Errorf("interrupted while image %s was pulled: %w", wanted, err)
+		return "", fmt.Errorf("interrupted while pulling image %s: %w", wanted, err)
 	}
 	if !buildable {
 		return "", fmt.Errorf("image %s, named by KAFKA_IMAGE, is not on the Docker engine and cannot be pulled: %w", wanted, pullErr)
@@ -105,23 +102,22 @@ func ensure(ctx context.Context, engine Engine, version string, logf func(string
 	}
 	logf("building %s", built)
 	if err := build(ctx, engine, version, built, hash); err != nil {
-		return "", fmt.Errorf("image %s cannot be pulled (%w), and not be built either: %w", wanted, pullErr, err)
+		return "", fmt.Errorf("image %s can be neither pulled (%w) nor built: %w", wanted, pullErr, err)
 	}
 	if outdated != "" {
-		// It fails while a cluster of another process still runs the old image,
-		// which then stays without a name.
+		// This fails while another process still runs the old image, which then stays untagged.
 		_, _ = engine.ImageRemove(ctx, outdated, client.ImageRemoveOptions{})
 	}
 	return built, nil
 }
 
-// pull downloads the image, and gives up if the registry is silent.
+// pull downloads the image, and fails if the registry does not respond.
 func pull(ctx context.Context, engine Engine, ref string) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	silent := time.AfterFunc(firstAnswer, func() { cancel(fmt.Errorf("no answer from the registry within %v", firstAnswer)) })
+	silent := time.AfterFunc(firstResponse, func() { cancel(fmt.Errorf("no response from the registry within %v", firstResponse)) })
 	defer silent.Stop()
-	slow := time.AfterFunc(wholePull, func() { cancel(fmt.Errorf("not finished within %v", wholePull)) })
+	slow := time.AfterFunc(pullTimeout, func() { cancel(fmt.Errorf("not finished within %v", pullTimeout)) })
 	defer slow.Stop()
 
 	response, err := engine.ImagePull(ctx, ref, client.ImagePullOptions{})
@@ -141,8 +137,7 @@ func pull(ctx context.Context, engine Engine, ref string) error {
 	return pullError(ctx, nil)
 }
 
-// pullError prefers the reason for which the pull was given up to the error
-// that giving up caused.
+// pullError prefers the cause of a cancellation to the resulting error.
 func pullError(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); cause != nil {
 		return cause
@@ -150,7 +145,7 @@ func pullError(ctx context.Context, err error) error {
 	return err
 }
 
-// importImage hands the engine a root file system as an image of one layer.
+// importImage imports a root file system as a single-layer image.
 func importImage(ctx context.Context, engine Engine, rootfs io.Reader, ref string) error {
 	repository, tag, ok := strings.Cut(ref, ":")
 	if !ok {
@@ -163,14 +158,14 @@ func importImage(ctx context.Context, engine Engine, rootfs io.Reader, ref strin
 		return fmt.Errorf("import into the Docker engine: %w", err)
 	}
 	defer result.Close()
-	answer, err := io.ReadAll(result)
+	response, err := io.ReadAll(result)
 	if err != nil {
 		return fmt.Errorf("import into the Docker engine: %w", err)
 	}
-	// The engine answers 200 before it has read the archive; a failure after
-	// that is in the stream of messages.
-	if strings.Contains(string(answer), `"errorDetail"`) {
-		return fmt.Errorf("import into the Docker engine: %s", strings.TrimSpace(string(answer)))
+	// The engine responds with 200 before it reads the archive. Later failures appear in the
+	// message stream.
+	if strings.Contains(string(response), `"errorDetail"`) {
+		return fmt.Errorf("import into the Docker engine: %s", strings.TrimSpace(string(response)))
 	}
 	return nil
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// fakeEngine has some images and cannot get any others.
+// A fakeEngine has some images, and cannot get others.
 type fakeEngine struct {
-	Engine                   // which is nil: no test comes to run a container
+	Engine                   // nil, because no test runs a container
 	images map[string]string // reference to recipe
 	pulled []string
 }
@@ -47,7 +47,7 @@ func (f *fakeEngine) ImageRemove(context.Context, string, client.ImageRemoveOpti
 	return client.ImageRemoveResult{}, nil
 }
 
-func TestEnsureUsesWhatIsThere(t *testing.T) {
+func TestEnsureUsesExistingImages(t *testing.T) {
 	for _, test := range []struct {
 		name, variable, version string
 		images                  map[string]string
@@ -57,7 +57,7 @@ func TestEnsureUsesWhatIsThere(t *testing.T) {
 		{"built", "", "", map[string]string{"groupkit/kafka:4.4.0": recipeHash("4.4.0")}, "groupkit/kafka:4.4.0"},
 		{"built of another version", "", "3.9.2", map[string]string{"groupkit/kafka:3.9.2": recipeHash("3.9.2")}, "groupkit/kafka:3.9.2"},
 		{"named", "my/kafka:1", "", map[string]string{"my/kafka:1": "", "apache/kafka:4.4.0": ""}, "my/kafka:1"},
-		{"named, other version asked for", "my/kafka:1", "3.9.2", map[string]string{"apache/kafka:3.9.2": ""}, "apache/kafka:3.9.2"},
+		{"named, another version requested", "my/kafka:1", "3.9.2", map[string]string{"apache/kafka:3.9.2": ""}, "apache/kafka:3.9.2"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Setenv("KAFKA_IMAGE", test.variable)
@@ -67,18 +67,18 @@ func TestEnsureUsesWhatIsThere(t *testing.T) {
 				t.Errorf("got %q and %v, want %q", got, err, test.want)
 			}
 			if len(engine.pulled) > 0 {
-				t.Errorf("%q was pulled", engine.pulled)
+				t.Errorf("pulled %q, want no pull", engine.pulled)
 			}
 		})
 	}
 }
 
-func TestEnsureSaysWhatIsMissing(t *testing.T) {
+func TestEnsureReportsWhatIsMissing(t *testing.T) {
 	t.Run("named image", func(t *testing.T) {
 		t.Setenv("KAFKA_IMAGE", "my/kafka:1")
 		_, err := Ensure(t.Context(), &fakeEngine{}, "", nil)
 		if !errors.Is(err, errNoRegistry) || !strings.Contains(err.Error(), "my/kafka:1, named by KAFKA_IMAGE") {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want the pull error and KAFKA_IMAGE", err)
 		}
 	})
 	t.Run("no Maven, recipe outdated", func(t *testing.T) {
@@ -87,11 +87,11 @@ func TestEnsureSaysWhatIsMissing(t *testing.T) {
 		engine := &fakeEngine{images: map[string]string{"groupkit/kafka:4.4.0": "an older recipe"}}
 		_, err := Ensure(t.Context(), engine, "", nil)
 		if err == nil || !strings.Contains(err.Error(), "mvn is missing: install Maven") {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want the advice to install Maven", err)
 		}
 		var missing *MissingToolError
 		if !errors.As(err, &missing) || missing.Name != "mvn" {
-			t.Errorf("no MissingToolError of mvn in %v", err)
+			t.Errorf("got %v, want a MissingToolError for mvn", err)
 		}
 	})
 	t.Run("no jlink", func(t *testing.T) {
@@ -99,7 +99,7 @@ func TestEnsureSaysWhatIsMissing(t *testing.T) {
 		t.Setenv("JAVA_HOME", t.TempDir())
 		var missing *MissingToolError
 		if err := linkRuntime(t.Context(), ""); !errors.As(err, &missing) || missing.Name != "jlink" {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want a MissingToolError for jlink", err)
 		}
 	})
 	t.Run("Maven fails", func(t *testing.T) {
@@ -109,15 +109,15 @@ func TestEnsureSaysWhatIsMissing(t *testing.T) {
 		_, err := EnsureOffline(t.Context(), engine, "", nil)
 		var missing *MissingToolError
 		if err == nil || errors.As(err, &missing) || !strings.HasSuffix(err.Error(), ": no such version") {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want Maven's first error", err)
 		}
 		if len(engine.pulled) > 0 {
-			t.Errorf("%q was pulled", engine.pulled)
+			t.Errorf("pulled %q, want no pull", engine.pulled)
 		}
 	})
 }
 
-// An interrupted build ends its tools and leaves no folder.
+// An interrupted build stops its tools and removes its directory.
 func TestInterruptedBuild(t *testing.T) {
 	t.Setenv("KAFKA_IMAGE", "")
 	folder := t.TempDir()
@@ -135,14 +135,14 @@ func TestInterruptedBuild(t *testing.T) {
 		}
 	}()
 	if _, err := EnsureOffline(ctx, &fakeEngine{}, "", nil); err == nil {
-		t.Error("no error")
+		t.Error("got no error, want the cancellation")
 	}
 	if left, err := os.ReadDir(folder); err != nil || len(left) > 0 {
-		t.Errorf("left are %v, %v", left, err)
+		t.Errorf("got the leftovers %v and error %v, want none", left, err)
 	}
 }
 
-// scripts makes a folder of shell scripts.
+// scripts creates a directory of shell scripts.
 func scripts(t *testing.T, bodies map[string]string) string {
 	t.Helper()
 	folder := t.TempDir()

@@ -13,15 +13,15 @@ import (
 	"strings"
 )
 
-// entry is one file or folder of the image.
+// An entry is one file or directory of the image.
 type entry struct {
 	path    string // absolute, in the image
-	source  string // the file on this machine that is copied, or empty
-	content []byte // the content where there is no source
+	source  string // the local file to copy, or empty
+	content []byte // the content if there is no source
 	mode    fs.FileMode
 }
 
-// layout lists all that goes into the image, sorted by path.
+// layout lists the contents of the image, sorted by path.
 func layout(ctx context.Context, libs, java string) ([]entry, error) {
 	entries := []entry{
 		{path: "/tmp", mode: fs.ModeDir | fs.ModeSticky | 0o777},
@@ -86,8 +86,7 @@ func fixedFiles() ([]entry, error) {
 	return entries, nil
 }
 
-// tree lists the files below source as they shall be found below target.
-// Symbolic links are followed.
+// tree lists the files under source, with their paths under target. It follows symbolic links.
 func tree(source, target string) ([]entry, error) {
 	var entries []entry
 	err := filepath.WalkDir(source, func(file string, each fs.DirEntry, err error) error {
@@ -111,8 +110,8 @@ func tree(source, target string) ([]entry, error) {
 	return entries, nil
 }
 
-// sharedLibraries lists the libraries that the given programs and libraries
-// need, the dynamic linker among them.
+// sharedLibraries lists the libraries that the given programs and libraries need, including the
+// dynamic linker.
 func sharedLibraries(ctx context.Context, linked []string) ([]string, error) {
 	// One call each: ldd's exit code is that of the last file only.
 	found := map[string]bool{}
@@ -135,10 +134,10 @@ func sharedLibraries(ctx context.Context, linked []string) ([]string, error) {
 		if path.Base(library) != "libc.so.6" {
 			continue
 		}
-		// Loaded by name when a host name is looked up, so ldd does not tell.
+		// These are loaded at runtime for host name lookups, so ldd does not list them.
 		for _, name := range []string{"libnss_files.so.2", "libnss_dns.so.2", "libresolv.so.2"} {
-			if beside := path.Join(path.Dir(library), name); fileExists(beside) {
-				found[beside] = true
+			if sibling := path.Join(path.Dir(library), name); fileExists(sibling) {
+				found[sibling] = true
 			}
 		}
 	}
@@ -155,7 +154,7 @@ func sharedLibraries(ctx context.Context, linked []string) ([]string, error) {
 //	libz.so.1 => /lib/x86_64-linux-gnu/libz.so.1 (0x00007f…)
 //	/lib64/ld-linux-x86-64.so.2 (0x00007f…)
 //
-// and leaves out libraries of the Java runtime, which are found beside it.
+// and omits the libraries of the Java runtime, which are copied with it.
 func parseLdd(output string) []string {
 	var paths []string
 	for line := range strings.Lines(output) {

@@ -49,13 +49,13 @@ func TestWriteTar(t *testing.T) {
 		}
 	}
 	if _, err := reader.Next(); !errors.Is(err, io.EOF) {
-		t.Errorf("after the last entry: %v", err)
+		t.Errorf("after the last entry: got %v, want EOF", err)
 	}
 }
 
-func TestRecipeHashTellsVersionsApart(t *testing.T) {
+func TestRecipeHashDependsOnTheVersion(t *testing.T) {
 	first, again := recipeHash("4.4.0"), recipeHash("4.4.0")
 	if first != again || first == recipeHash("3.9.2") {
-		t.Error("the hash is not one of the version")
+		t.Error("want the same hash for the same version, and another hash for another version")
 	}
 }

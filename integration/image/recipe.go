@@ -10,12 +10,10 @@ import (
 	"strings"
 )
 
-// DefaultVersion is the version of Kafka that tests run unless they ask for
-// another.
+// DefaultVersion is the Kafka version that tests run by default.
 const DefaultVersion = "4.4.0"
 
-// files holds what is copied into the image as it is, and the pom.xml that
-// names the jars.
+// files holds the files that are copied into the image, and the pom.xml that lists the jars.
 //
 //go:embed files
 var files embed.FS
@@ -23,16 +21,15 @@ var files embed.FS
 // recipeLabel is the label that holds the hash of the recipe.
 const recipeLabel = "io.groupkit.recipe"
 
-// layoutVersion is raised when the code that lays the image out changes in a
-// way that neither files/ nor the tables below show.
+// Raise layoutVersion when the layout code changes in a way that neither files/ nor the tables
+// below reflect.
 const layoutVersion = 1
 
-// dependencyPlugin is pinned, since Maven would choose by its own version.
+// dependencyPlugin is pinned, because Maven's default depends on its version.
 const dependencyPlugin = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1"
 
-// javaModules are those that the broker, ZooKeeper and Kafka's tools load:
-// java.desktop for the java.beans that log4j uses, jdk.jcmd for the jstack that
-// tells why a broker hangs.
+// javaModules are the modules that the broker, ZooKeeper and Kafka's tools load. log4j needs
+// java.desktop for java.beans, and jdk.jcmd provides jstack for debugging a hung broker.
 var javaModules = []string{
 	"java.base", "java.compiler", "java.desktop", "java.instrument", "java.logging", "java.management",
 	"java.management.rmi", "java.naming", "java.net.http", "java.rmi", "java.scripting", "java.security.jgss", "java.security.sasl",
@@ -40,14 +37,14 @@ var javaModules = []string{
 	"jdk.naming.dns", "jdk.net", "jdk.security.auth", "jdk.security.jgss", "jdk.unsupported", "jdk.zipfs",
 }
 
-// excludedFiles are the native libraries of windows, fonts and sound.
+// excludedFiles are the native libraries for windows, fonts and sound.
 const excludedFiles = "glob:/java.desktop/lib/**"
 
-// hostTools are copied from the machine: sh for the scripts, the others for
-// who looks into a container.
+// hostTools are copied from this machine: sh for the scripts, and the others for debugging in a
+// container.
 var hostTools = []string{"sh", "cat", "chmod", "cp", "grep", "head", "id", "ls", "mkdir", "mv", "rm", "sleep", "tail"}
 
-// imageChanges is the image's configuration, in the words of a Dockerfile.
+// imageChanges is the image's configuration, in Dockerfile syntax.
 var imageChanges = []string{
 	"ENV PATH=/opt/java/openjdk/bin:/bin:/opt/kafka/bin",
 	"ENV JAVA_HOME=/opt/java/openjdk",
@@ -55,7 +52,7 @@ var imageChanges = []string{
 	"WORKDIR /tmp",
 }
 
-// recipeHash is the same for the same recipe and version of Kafka.
+// recipeHash identifies the recipe and the Kafka version.
 func recipeHash(version string) string {
 	hash := sha256.New()
 	fmt.Fprintln(hash, layoutVersion, version, dependencyPlugin, javaModules, excludedFiles, hostTools, imageChanges)
@@ -74,7 +71,7 @@ func recipeHash(version string) string {
 	return hex.EncodeToString(hash.Sum(nil))[:16]
 }
 
-// usesLog4j2 tells which logging library the broker of that version has.
+// usesLog4j2 reports whether that version of the broker uses Log4j 2.
 func usesLog4j2(version string) bool {
 	major, _, _ := strings.Cut(version, ".")
 	n, err := strconv.Atoi(major)

@@ -12,8 +12,7 @@ import (
 	"time"
 )
 
-// writeTar writes the entries, each after the folders that hold it. Everything
-// belongs to root.
+// writeTar writes each entry after its parent directories. Everything belongs to root.
 func writeTar(writer io.Writer, entries []entry) error {
 	archive := tar.NewWriter(writer)
 	made := map[string]bool{"/": true}
@@ -62,7 +61,7 @@ func writeEntry(archive *tar.Writer, each entry) error {
 		if err != nil {
 			return err
 		}
-		// Java checks the age of the files that its class archive was made from.
+		// Java checks the modification times of the files in its class data archive.
 		header.Size, header.ModTime = info.Size(), info.ModTime().Truncate(time.Second)
 		content = file
 	}

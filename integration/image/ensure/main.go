@@ -1,9 +1,8 @@
-// Command ensure makes sure that the Kafka image of the tests is on the Docker engine,
-// and prints its reference. Versions other than the default may be given as arguments.
-// With -offline it does not try to pull.
+// Command ensure finds, pulls or builds the Kafka image of the tests, and prints its reference.
+// Arguments select versions other than the default. With -offline it does not pull.
 //
-// It exits with 3 where the image has to be built and the machine lacks a tool for
-// that, which the error names, and with 1 on any other failure.
+// It exits with 3 if the image must be built and a tool is missing, and with 1 on any other
+// failure.
 package main
 
 import (
@@ -45,7 +44,7 @@ func run(ctx context.Context, offline bool, versions []string) error {
 	containerlog.SetDefault(containerlog.NewNoopLogger())
 	engine, err := testcontainers.NewDockerClientWithOpts(ctx)
 	if err != nil {
-		return fmt.Errorf("no Docker engine answers; run this under integration/engine.sh: %w", err)
+		return fmt.Errorf("no Docker engine responds; run this under integration/engine.sh: %w", err)
 	}
 	defer engine.Close()
 	ensure := image.Ensure

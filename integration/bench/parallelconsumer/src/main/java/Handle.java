@@ -7,11 +7,9 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 
 /**
- * Handles records of a topic by key with Confluent's Parallel Consumer, as handleByKey of
- * by_key_cost_test.go does with groupkit. Arguments: brokers, topic, group, how many records may be
- * handled at the same time, milliseconds for each, how many records are not measured, for 5 s at most,
- * and how many are, for 10 s at most. It prints how many nanoseconds each took, and ends with its
- * standard input.
+ * The Java side of by_key_cost_test.go, with Confluent's Parallel Consumer. Arguments: brokers, topic,
+ * group, concurrency, milliseconds per record, warm-up records (limited to 5 s), and measured records
+ * (limited to 10 s). It prints the nanoseconds per record, and exits when its standard input closes.
  */
 public class Handle {
   public static void main(String[] args) throws Exception {
@@ -50,7 +48,7 @@ public class Handle {
     Runtime.getRuntime().halt(0);
   }
 
-  /** Waits until so many records are handled, at most so many milliseconds. */
+  /** Waits for the given number of handled records, with a timeout in milliseconds. */
   private static void await(AtomicLong handled, long records, long patience) throws InterruptedException {
     for (long waited = 0; handled.get() < records && waited < patience; waited += 5) {
       Thread.sleep(5);

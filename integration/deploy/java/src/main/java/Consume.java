@@ -13,9 +13,8 @@ import org.apache.kafka.common.errors.WakeupException;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 
 /**
- * Consumes as a member of a group, as the members of members.go do. Arguments: topic, the time in
- * milliseconds at which to begin, and properties of the consumer as name=value. It stops at SIGTERM,
- * and ends with its standard input.
+ * The Java counterpart of members.go. Arguments: the topic, the start time in Unix milliseconds, and
+ * consumer properties as name=value. It shuts down on SIGTERM, and exits when its standard input closes.
  */
 public class Consume {
   private static final FileOutputStream OUT = new FileOutputStream(FileDescriptor.out);
@@ -44,7 +43,7 @@ public class Consume {
       try {
         System.in.read();
       } catch (IOException e) {
-        // which is an end too
+        // treat it like the end of the input
       }
       Runtime.getRuntime().halt(1);
     });
@@ -60,7 +59,7 @@ public class Consume {
         }
       }
     } catch (WakeupException e) {
-      // it is to stop
+      // shutdown was requested
     }
   }
 

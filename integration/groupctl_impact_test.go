@@ -15,7 +15,7 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/harness"
 )
 
-// predicted is the data of groupctl impact, with the names that programs read.
+// predicted is the data of groupctl impact, with the field names that scripts rely on.
 type predicted struct {
 	Partitions []struct {
 		Topic     string
@@ -45,19 +45,18 @@ type predicted struct {
 	} `json:"underMinIsr"`
 }
 
-// impactOf asks groupctl what the death of a broker does, and checks the names of all
-// fields: each is there, and null only where it says something.
+// impactOf runs groupctl impact for one broker, and checks that every field is present.
 func (g groupctl) impactOf(t *testing.T, broker int32) predicted {
 	t.Helper()
 	var fields map[string]any
 	var p predicted
 	args := []string{"impact", "--brokers-down", fmt.Sprint(broker)}
 	if a := g.run(t, 0, &fields, args...); a.Schema != "groupctl/v1/impact" || len(a.Errors) > 0 {
-		t.Errorf("%+v", a)
+		t.Errorf("got %+v, want the impact schema and no errors", a)
 	}
 	g.run(t, 0, &p, args...)
 	if got := slices.Sorted(maps.Keys(fields)); !slices.Equal(got, []string{"controller", "coordinators", "offline", "partitions", "underMinIsr"}) {
-		t.Errorf("impact prints %v", got)
+		t.Errorf("got the fields %v, want controller, coordinators, offline, partitions and underMinIsr", got)
 	}
 	for part, names := range map[string][]string{
 		"partitions":   {"topic", "partition", "from", "to", "reason"},
@@ -67,71 +66,70 @@ func (g groupctl) impactOf(t *testing.T, broker int32) predicted {
 	} {
 		rows, ok := fields[part].([]any)
 		if !ok || len(rows) == 0 {
-			t.Fatalf("impact prints no %s: %v", part, fields)
+			t.Fatalf("got no %s in %v, want some", part, fields)
 		}
 		for _, row := range rows {
 			for _, name := range names {
 				if _, ok := row.(map[string]any)[name]; !ok {
-					t.Errorf("no %s in %s: %v", name, part, row)
+					t.Errorf("missing field %s in %s: %v", name, part, row)
 				}
 			}
 		}
 	}
 	for _, name := range []string{"from", "candidates", "quorum"} {
 		if fields["controller"].(map[string]any)[name] == nil {
-			t.Errorf("no %s of the controller: %v", name, fields)
+			t.Errorf("missing field %s of the controller: %v", name, fields)
 		}
 	}
 	return p
 }
 
-// electAll gives each partition back to its first replica with groupctl, which shows it
-// before.
+// electAll previews and then runs a preferred election of all partitions with groupctl.
 func (g groupctl) electAll(t *testing.T) {
 	t.Helper()
 	var rows []inspect.Partition
 	harness.Eventually(t, "all replicas are in sync", func() (bool, string) {
-		_, err := g.ask(t, 0, &rows, "topic", "leaders", "--under-replicated")
+		_, err := g.tryJSON(t, 0, &rows, "topic", "leaders", "--under-replicated")
 		return err == nil && len(rows) == 0, fmt.Sprintf("%v, %d are not", err, len(rows))
 	})
 	var shown, done []act.Election
 	var notPreferred []inspect.Partition
-	harness.Eventually(t, "the preview shows the partitions that another leads", func() (bool, string) {
-		_, err := g.ask(t, 0, &shown, "elect", "preferred")
+	harness.Eventually(t, "the preview shows every partition without its preferred leader", func() (bool, string) {
+		_, err := g.tryJSON(t, 0, &shown, "elect", "preferred")
 		if err == nil {
-			_, err = g.ask(t, 0, &notPreferred, "topic", "leaders", "--not-preferred")
+			_, err = g.tryJSON(t, 0, &notPreferred, "topic", "leaders", "--not-preferred")
 		}
 		return err == nil && len(shown) == len(notPreferred), fmt.Sprintf("%v, %d and %d", err, len(shown), len(notPreferred))
 	})
 	g.run(t, 0, &done, "elect", "preferred", "--execute")
 	for _, row := range done {
 		if row.To == nil || row.Predicted == nil || *row.To != *row.Predicted {
-			t.Errorf("elected %+v", row)
+			t.Errorf("got %+v, want the predicted leader", row)
 		}
 	}
 	admin := kadm.NewClient(harness.NewClient(t, g.c))
-	harness.Eventually(t, "after the preferred election of all, each is led by its first replica", func() (bool, string) {
-		topics, err := admin.ListTopicsWithInternal(fresh(t))
+	harness.Eventually(t, "every partition has its preferred leader", func() (bool, string) {
+		topics, err := admin.ListTopicsWithInternal(uncached(t))
 		seen, whole := fmt.Sprint(err), err == nil && len(topics) > 0
 		topics.EachPartition(func(p kadm.PartitionDetail) {
 			if p.Leader != p.Replicas[0] {
 				seen, whole = fmt.Sprintf("%s-%d of %v is led by %d", p.Topic, p.Partition, p.Replicas, p.Leader), false
 			}
 		})
-		if !whole { // the broker that was asked for the preview may not have known of all
-			_, err = g.ask(t, 0, nil, "elect", "preferred", "--execute")
+		if !whole { // the broker that served the preview may have had stale metadata
+			_, err = g.tryJSON(t, 0, nil, "elect", "preferred", "--execute")
 			seen = fmt.Sprint(seen, ", ", err)
 		}
 		return whole, seen
 	})
 	harness.Eventually(t, "no election is needed", func() (bool, string) {
-		_, err := g.ask(t, 0, &shown, "elect", "preferred")
+		_, err := g.tryJSON(t, 0, &shown, "elect", "preferred")
 		return err == nil && len(shown) == 0, fmt.Sprintf("%v, %+v", err, shown)
 	})
 }
 
-// fresh has kadm ask for metadata, and not take what it has of the last seconds.
-func fresh(t *testing.T) context.Context { return kadm.WithAuthorizedOps(t.Context()) }
+// uncached returns a context that makes kadm bypass its metadata cache.
+func uncached(t *testing.T) context.Context { return kadm.WithAuthorizedOps(t.Context()) }
 
 // groupOn commits an offset in a group that the broker coordinates, and returns its name.
 func groupOn(t *testing.T, c *cluster.Cluster, topic string, broker int32) string {
@@ -161,9 +159,8 @@ func groupOn(t *testing.T, c *cluster.Cluster, topic string, broker int32) strin
 	return found
 }
 
-// happened holds what groupctl predicted of some topics and a group to what their
-// brokers say, through another client.
-func (p predicted) happened(t *testing.T, c *cluster.Cluster, before, after kadm.TopicDetails, group string, broker int32) {
+// check compares groupctl's prediction for some topics and a group with what kadm reports.
+func (p predicted) check(t *testing.T, c *cluster.Cluster, before, after kadm.TopicDetails, group string, broker int32) {
 	t.Helper()
 	changes := 0
 	after.EachPartition(func(now kadm.PartitionDetail) {
@@ -177,16 +174,16 @@ func (p predicted) happened(t *testing.T, c *cluster.Cluster, before, after kadm
 					to = *change.To
 				}
 				if change.From == nil || *change.From != was || change.Reason == "" {
-					t.Errorf("predicted %+v, and it was led by %d", change, was)
+					t.Errorf("got the prediction %+v, want a reason and the former leader %d", change, was)
 				}
 			}
 		}
 		if now.Leader != to {
-			t.Errorf("%s-%d is led by %d, and %d was predicted", now.Topic, now.Partition, now.Leader, to)
+			t.Errorf("%s-%d: got leader %d, want the predicted %d", now.Topic, now.Partition, now.Leader, to)
 		}
 	})
 	if changes == 0 {
-		t.Errorf("no change was predicted: %+v", p)
+		t.Errorf("got %+v, want at least one leader change", p)
 	}
 	var offline, below, wantOffline, wantBelow []string
 	for _, row := range p.Offline {
@@ -212,9 +209,9 @@ func (p predicted) happened(t *testing.T, c *cluster.Cluster, before, after kadm
 		slices.Sort(list)
 	}
 	if !slices.Equal(offline, wantOffline) || !slices.Equal(below, wantBelow) {
-		t.Errorf("predicted offline %v, and below min.insync.replicas %v; they are %v and %v", offline, below, wantOffline, wantBelow)
+		t.Errorf("got offline %v and under min ISR %v, want %v and %v", offline, below, wantOffline, wantBelow)
 	}
-	harness.Eventually(t, "the group has the coordinator that was predicted", func() (bool, string) {
+	harness.Eventually(t, "the group has the predicted coordinator", func() (bool, string) {
 		named := kadm.NewClient(harness.NewClient(t, c)).FindGroupCoordinators(t.Context(), group)[group]
 		for _, change := range p.Coordinators {
 			if change.Group == group && change.To != nil {
@@ -224,16 +221,16 @@ func (p predicted) happened(t *testing.T, c *cluster.Cluster, before, after kadm
 		return false, fmt.Sprintf("predicted %+v", p.Coordinators)
 	})
 	if p.Controller.Quorum.Kept == nil || !*p.Controller.Quorum.Kept {
-		t.Errorf("the quorum of three without one: %+v", p.Controller)
+		t.Errorf("got %+v, want the quorum kept with two of three voters", p.Controller)
 	}
 	if len(p.Controller.Candidates) == 0 || slices.Contains(p.Controller.Candidates, broker) {
-		t.Errorf("broker %d is dead, and the controllers are %+v", broker, p.Controller)
+		t.Errorf("broker %d is dead: got %+v, want only other candidates", broker, p.Controller)
 	}
 }
 
-// findsWhatIsNotWell holds the partitions that groupctl finds by each flag to those that
-// kadm's metadata show, among some topics whose min.insync.replicas is 2.
-func (g groupctl) findsWhatIsNotWell(t *testing.T, wanted ...string) kadm.TopicDetails {
+// checkFilters compares each filter of `topic leaders` with kadm's metadata, for topics with
+// min.insync.replicas=2.
+func (g groupctl) checkFilters(t *testing.T, wanted ...string) kadm.TopicDetails {
 	t.Helper()
 	admin := kadm.NewClient(harness.NewClient(t, g.c))
 	var topics kadm.TopicDetails
@@ -243,9 +240,9 @@ func (g groupctl) findsWhatIsNotWell(t *testing.T, wanted ...string) kadm.TopicD
 		"--under-min-isr":    func(p kadm.PartitionDetail) bool { return len(p.ISR) < 2 },
 		"--offline":          func(p kadm.PartitionDetail) bool { return p.Leader < 0 },
 	} {
-		harness.Eventually(t, "groupctl topic leaders "+flag+" shows what kadm does", func() (bool, string) {
+		harness.Eventually(t, "groupctl topic leaders "+flag+" matches kadm", func() (bool, string) {
 			var err error
-			if topics, err = admin.ListTopics(fresh(t), wanted...); err != nil {
+			if topics, err = admin.ListTopics(uncached(t), wanted...); err != nil {
 				return false, err.Error()
 			}
 			var want, got []string
@@ -255,7 +252,7 @@ func (g groupctl) findsWhatIsNotWell(t *testing.T, wanted ...string) kadm.TopicD
 				}
 			})
 			var rows []inspect.Partition
-			if _, err := g.ask(t, 0, &rows, "topic", "leaders", flag); err != nil {
+			if _, err := g.tryJSON(t, 0, &rows, "topic", "leaders", flag); err != nil {
 				return false, err.Error()
 			}
 			for _, p := range rows {
@@ -265,7 +262,7 @@ func (g groupctl) findsWhatIsNotWell(t *testing.T, wanted ...string) kadm.TopicD
 			}
 			slices.Sort(want)
 			slices.Sort(got)
-			return len(want) > 0 && slices.Equal(got, want), fmt.Sprintf("shown %v, want %v", got, want)
+			return len(want) > 0 && slices.Equal(got, want), fmt.Sprintf("got %v, want %v", got, want)
 		})
 	}
 	return topics

@@ -38,16 +38,15 @@ type streamsMember struct {
 	client    *kgo.Client
 	group, id string
 	epoch     atomic.Int32
-	tasks     []kmsg.TaskIDs // that it was given, nil if it was given none yet
+	tasks     []kmsg.TaskIDs // the assigned tasks; nil before the first assignment
 }
 
-// startStreamsMember speaks the protocol of streams groups (KIP-1071) by itself, for
-// there is no client for it in Go: it joins with a topology that reads one topic, and
-// takes what it is given.
+// startStreamsMember implements the streams group protocol (KIP-1071), which has no Go client. It
+// joins with a topology that reads one topic, and accepts every assignment.
 func startStreamsMember(t *testing.T, c *cluster.Cluster, group, topic string) *streamsMember {
 	t.Helper()
 	m := &streamsMember{client: harness.NewClient(t, c), group: group, id: harness.UniqueName(t, "member")}
-	harness.Eventually(t, "the coordinator lets the member join", func() (bool, string) {
+	harness.Eventually(t, "the coordinator admits the member", func() (bool, string) {
 		err := m.heartbeat(t.Context(), m.join(topic))
 		return err == nil, fmt.Sprint(err)
 	})
@@ -58,7 +57,7 @@ func startStreamsMember(t *testing.T, c *cluster.Cluster, group, topic string) *
 		for {
 			select {
 			case <-ctx.Done():
-				m.epoch.Store(-1) // leaves
+				m.epoch.Store(-1) // leave the group
 				leaving, cancel := context.WithTimeout(context.Background(), harness.Patience)
 				_ = m.heartbeat(leaving, m.beat())
 				cancel()
@@ -96,7 +95,7 @@ func (m *streamsMember) join(topic string) *kmsg.StreamsGroupHeartbeatRequest {
 	return req
 }
 
-// heartbeat sends one to the coordinator, which kgo does not know that it goes to.
+// heartbeat sends the request to the coordinator, because kgo does not route it.
 func (m *streamsMember) heartbeat(ctx context.Context, req *kmsg.StreamsGroupHeartbeatRequest) error {
 	answer, err := inspect.New(m.client).Coordinators(ctx, m.group)
 	if err == nil {

@@ -18,8 +18,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// joinAs848 asks to join a group as a member that speaks KIP-848 does, and leaves it
-// again where it was let in.
+// joinAs848 sends a KIP-848 join heartbeat, and leaves again if the coordinator admits the member.
 func joinAs848(t *testing.T, client *kgo.Client, group, topic string) (message string, err error) {
 	t.Helper()
 	id := make([]byte, 16)
@@ -44,9 +43,8 @@ func joinAs848(t *testing.T, client *kgo.Client, group, topic string) (message s
 	return message, nil
 }
 
-// TestAGroupMayHaveAProtocolTypeOfItsOwn shows what kgo.GroupProtocol does for a group,
-// and costs it.
-func TestAGroupMayHaveAProtocolTypeOfItsOwn(t *testing.T) {
+// With kgo.GroupProtocol a group rejects standard consumers, and Kafka's tool no longer lists it.
+func TestCustomProtocolTypeExcludesConsumers(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
 	const partitions, records = 4, 100
@@ -54,31 +52,31 @@ func TestAGroupMayHaveAProtocolTypeOfItsOwn(t *testing.T) {
 	topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
 	own := kgo.GroupProtocol("groupkit")
 	leader := startHooked(t, c, group, []string{topic}, member.HooksConfig{}, own)
-	leader.leads(t)
+	leader.awaitLeading(t)
 	follower := startHooked(t, c, group, []string{topic}, member.HooksConfig{}, own)
-	share(t, topic, partitions, leader, follower)
+	awaitShare(t, topic, partitions, leader, follower)
 
 	client := harness.NewClient(t, c)
 	if message, err := joinAs848(t, client, group, topic); !errors.Is(err, kerr.GroupIDNotFound) {
-		t.Errorf("the broker answers a member that speaks KIP-848 with %v, %q", err, message)
+		t.Errorf("KIP-848 join: got %v, %q; want GROUP_ID_NOT_FOUND", err, message)
 	} else {
 		t.Log(message)
 	}
-	refused := startRunner(t, c, group, topic, newBook(), func(cfg *member.Config) { cfg.GroupProtocol = member.ConsumerProtocol })
-	harness.Eventually(t, "a Member that speaks KIP-848 tells that it is refused", func() (bool, string) {
-		for _, e := range refused.told() {
+	rejected := startRunner(t, c, group, topic, newRecordLog(), func(cfg *member.Config) { cfg.GroupProtocol = member.ConsumerProtocol })
+	harness.Eventually(t, "a KIP-848 Member reports its rejection", func() (bool, string) {
+		for _, e := range rejected.allEvents() {
 			if e.Kind == member.EventLost && errors.Is(e.Err, kerr.GroupIDNotFound) {
 				return true, ""
 			}
 		}
-		return false, fmt.Sprint(refused.told())
+		return false, fmt.Sprint(rejected.allEvents())
 	})
-	for _, e := range refused.told() {
+	for _, e := range rejected.allEvents() {
 		if e.Kind == member.EventFetchFailed {
-			t.Errorf("told as a fetch that failed: %v", e.Err)
+			t.Errorf("got a fetch-failed event with %v, want only a lost event", e.Err)
 		}
 	}
-	refused.close(t)
+	rejected.close(t)
 	join := kmsg.NewPtrJoinGroupRequest()
 	join.Group, join.ProtocolType, join.SessionTimeoutMillis, join.RebalanceTimeoutMillis = group, "consumer", 10_000, 10_000
 	protocol := kmsg.NewJoinGroupRequestProtocol()
@@ -86,23 +84,23 @@ func TestAGroupMayHaveAProtocolTypeOfItsOwn(t *testing.T) {
 	join.Protocols = append(join.Protocols, protocol)
 	joined, err := join.RequestWith(t.Context(), client)
 	if err != nil || !errors.Is(kerr.ErrorForCode(joined.ErrorCode), kerr.InconsistentGroupProtocol) {
-		t.Errorf("a standard consumer is answered with %v, %v", err, joined)
+		t.Errorf("standard consumer: got %v, %v; want INCONSISTENT_GROUP_PROTOCOL", err, joined)
 	}
 
 	admin := kadm.NewClient(client)
 	groups, err := admin.DescribeGroups(t.Context(), group)
 	if err != nil || groups[group].ProtocolType != "groupkit" {
-		t.Errorf("the brokers report protocol type %q, %v", groups[group].ProtocolType, err)
+		t.Errorf("got protocol type %q and error %v, want groupkit", groups[group].ProtocolType, err)
 	}
 	tool, err := c.Exec(t.Context(), 1, "java", "-Xmx64m", "-XX:TieredStopAtLevel=1", "-cp", "/opt/kafka/libs/*", "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
 		"--bootstrap-server", c.InternalSeeds()[0], "--timeout", "60000", "--list")
 	if err != nil || strings.Contains(tool, group) {
-		t.Errorf("Kafka's tool lists %q, %v", tool, err)
+		t.Errorf("Kafka's tool: got %q and error %v, want a list without the group", tool, err)
 	}
 
-	// Committed offsets and lag are as in any group.
+	// Committed offsets and lag work as in any group.
 	harness.Produce(t, c, topic, records)
-	harness.Eventually(t, "all is consumed and committed", func() (bool, string) {
+	harness.Eventually(t, "all records are committed", func() (bool, string) {
 		lags, err := admin.Lag(t.Context(), group)
 		if err != nil {
 			return false, err.Error()
