@@ -36,10 +36,10 @@ func TestElectionWinnerIsReadFromAssignments(t *testing.T) {
 		"somebody":                 {stateStable, [][]byte{winner, winner}, "b", nil, ""},
 		"nobody":                   {stateStable, [][]byte{nobody, nobody}, "", nil, ""},
 		"a payload that is binary": {stateStable, [][]byte{binary}, "b", nil, ""},
-		"one empty assignment":     {stateStable, [][]byte{winner, nil}, "b", []Code{CodeMemberUnreadable}, "told this member nothing"},
-		"one malformed assignment": {stateStable, [][]byte{{1, 2, 3}, winner}, "b", []Code{CodeMemberUnreadable}, "no JSON object"},
+		"one empty assignment":     {stateStable, [][]byte{winner, nil}, "b", []Code{CodeMemberUnreadable}, "sent an empty assignment"},
+		"one malformed assignment": {stateStable, [][]byte{{1, 2, 3}, winner}, "b", []Code{CodeMemberUnreadable}, "not a JSON object"},
 		"conflicting results":      {stateStable, [][]byte{winner, other}, "-", []Code{CodeElectionUnclear}, "different results"},
-		"all garbage":              {stateStable, [][]byte{{1}}, "-", []Code{CodeMemberUnreadable, CodeElectionUnclear}, "no JSON object"},
+		"all garbage":              {stateStable, [][]byte{{1}}, "-", []Code{CodeMemberUnreadable, CodeElectionUnclear}, "not a JSON object"},
 		"rebalancing":              {"PreparingRebalance", [][]byte{nil}, "-", []Code{CodeRebalancing}, "try again"},
 		"empty":                    {stateEmpty, nil, "-", nil, ""},
 	} {

@@ -28,7 +28,7 @@ const (
 )
 
 // ErrUntold is returned for an empty verdict.
-var ErrUntold = errors.New("the group's leader told this member nothing, for it cannot read what this member sends; run the same version in all members")
+var ErrUntold = errors.New("the group leader sent an empty assignment, because it cannot decode this member's metadata; run the same version in all members")
 
 // A Ballot is the election result that the group leader announced in a rebalance. Members send
 // their latest ballot in the next rebalance, so the election needs no other storage.
@@ -85,10 +85,10 @@ func encodeElection(v any) []byte {
 func ParseCandidacy(data []byte) (Candidacy, error) {
 	var c Candidacy
 	if err := parseElection(data, &c); err != nil {
-		return Candidacy{}, fmt.Errorf("the member's candidacy, %d bytes, cannot be read: %w", len(data), err)
+		return Candidacy{}, fmt.Errorf("cannot decode the member's election metadata (%d bytes): %w", len(data), err)
 	}
 	if err := errors.Join(c.Last.check(), CheckElectionPayload(c.Payload)); err != nil {
-		return Candidacy{}, fmt.Errorf("the member's candidacy makes no sense: %w", err)
+		return Candidacy{}, fmt.Errorf("invalid election metadata from the member: %w", err)
 	}
 	return c, nil
 }
@@ -101,10 +101,10 @@ func ParseVerdict(data []byte) (Verdict, error) {
 		return Verdict{}, ErrUntold
 	}
 	if err := parseElection(data, &v); err != nil {
-		return Verdict{}, fmt.Errorf("what the group's leader sent, %d bytes, cannot be read: %w", len(data), err)
+		return Verdict{}, fmt.Errorf("cannot decode the group leader's election result (%d bytes): %w", len(data), err)
 	}
 	if err := errors.Join(v.check(), CheckElectionPayload(v.Payload)); err != nil {
-		return Verdict{}, fmt.Errorf("what the group's leader sent makes no sense: %w", err)
+		return Verdict{}, fmt.Errorf("invalid election result from the group leader: %w", err)
 	}
 	return v, nil
 }
@@ -115,7 +115,7 @@ func parseElection(data []byte, into any) error {
 	}
 	// encoding/json would silently accept null.
 	if !bytes.HasPrefix(bytes.TrimLeft(data, " \t\r\n"), []byte("{")) {
-		return errors.New("it is no JSON object")
+		return errors.New("it is not a JSON object")
 	}
 	return json.Unmarshal(data, into)
 }
@@ -123,11 +123,11 @@ func parseElection(data []byte, into any) error {
 func (b Ballot) check() error {
 	switch {
 	case b.Number < 0:
-		return fmt.Errorf("a term has the number %d", b.Number)
+		return fmt.Errorf("the term number %d is negative", b.Number)
 	case b.Number == 0 && b.Leader != "":
-		return errors.New("a term has a leader and no number")
+		return errors.New("the term has a leader but no number")
 	case len(b.Leader) > MaxElectionMemberID:
-		return fmt.Errorf("the leader's id takes %d bytes and may take %d", len(b.Leader), MaxElectionMemberID)
+		return fmt.Errorf("the leader's member ID is %d bytes; the limit is %d", len(b.Leader), MaxElectionMemberID)
 	}
 	return nil
 }
@@ -135,7 +135,7 @@ func (b Ballot) check() error {
 // CheckElectionPayload returns an error if payload exceeds [MaxElectionPayload].
 func CheckElectionPayload(payload []byte) error {
 	if len(payload) > MaxElectionPayload {
-		return fmt.Errorf("the payload takes %d bytes and may take %d", len(payload), MaxElectionPayload)
+		return fmt.Errorf("the payload takes %d bytes; the limit is %d", len(payload), MaxElectionPayload)
 	}
 	return nil
 }

@@ -5,7 +5,7 @@ import (
 	"errors"
 )
 
-var errSizes = errors.New("a length in it is more than the bytes that follow")
+var errSizes = errors.New("a length field exceeds the remaining bytes")
 
 // kmsg accepts an array length if one byte per element remains, and then allocates up to 40 bytes
 // per element. To prevent that amplification, these functions first check each length against the

@@ -25,7 +25,7 @@ func (t Traits) Check() error {
 		value float64
 	}{{"capacity", t.Capacity}, {"maxWeight", t.MaxWeight}, {"maxPartitions", float64(t.MaxPartitions)}} {
 		if !(of.value >= 0) || math.IsInf(of.value, 1) {
-			errs = append(errs, fmt.Errorf("the member's %s is %v; give a finite number, 0 or more", of.what, of.value))
+			errs = append(errs, fmt.Errorf("the member's %s is %v; use a finite number, 0 or more", of.what, of.value))
 		}
 	}
 	return errors.Join(errs...)
