@@ -28,7 +28,9 @@ func TestResetUsage(t *testing.T) {
 		"reset":                                      "needs one group",
 		"reset a":                                    "one of --to, --by, --from-group, --from-file, --plan and --undo",
 		"reset a --to end --by 5":                    "one of --to, --by, --from-group, --from-file, --plan and --undo",
-		"reset a --to soon":                          `invalid --to "soon": use start, end`,
+		"reset a --to soon":                          "--to also takes start, end or an offset",
+		"reset a --to +5":                            "for a relative offset, use --by",
+		"reset a --to 1,500":                         "without thousands separators",
 		"reset a --to -5":                            "for a relative offset, use --by",
 		"reset a --by x":                             "use an integer",
 		"reset a --to end --topic t:x":               "invalid partition",
@@ -79,6 +81,10 @@ func TestResetPreviewExecuteAndUndo(t *testing.T) {
 			stdout, stderr string
 		}{
 			{"old --to end", exit.OK, "orders  0          0      5    2          5   0      3", "nothing was changed"},
+			{"old --to latest --topic orders:0-1 --timeout PT8S", exit.OK, "orders  1", "nothing was changed"},
+			{"old --to EARLIEST --topic orders[0]", exit.OK, "2          0   2      0", "nothing was changed"},
+			{"old --to 2d --execute=no", exit.OK, "2          0   2      0", "nothing was changed"},
+			{"old --to 1999-12-31", exit.OK, "2          0   2      0", "has no time zone, and is read as 1999-12-31T00:00:00Z"},
 			{"old --by -1", exit.OK, "orders  0          0      5    2          1   1      0", "nothing was changed"},
 			{"old --to end --execute --save " + file, exit.OK, "5   0      3        yes", "groupctl -b " + fake.address() + " group reset old --undo " + file + " --execute"},
 			{"old --to start --execute --save " + file, exit.Failure, "", "choose a new file with --save; nothing was changed"},

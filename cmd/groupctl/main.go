@@ -32,8 +32,12 @@ import (
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	code := root.Run(ctx, os.Args[1:], session.Environment{Stdout: os.Stdout, Stderr: os.Stderr, Getenv: os.Getenv, Browse: demo.OpenBrowser})
+	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) { // it stays ignored under nohup
+		signals = append(signals, syscall.SIGHUP)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), signals...)
+	code := root.Run(ctx, os.Args[1:], session.Environment{Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr, Getenv: os.Getenv, Browse: demo.OpenBrowser})
 	stop()
 	os.Exit(code)
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/groupkit/groupkit/assign/offline"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/connection"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member"
 )
@@ -340,16 +341,6 @@ func TestPlanWeightsAConsumerGroupByLag(t *testing.T) {
 }
 
 func TestPlanReadsProblemsFromStandardInput(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "problems.jsonl")
-	if err := os.WriteFile(path, []byte(`{"id":"a","topics":[{"name":"t","partitions":2}],"members":[{"id":"m","topics":["t"]}]}`), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	file, err := os.Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer file.Close()
-	defer func(stdin *os.File) { os.Stdin = stdin }(os.Stdin)
-	os.Stdin = file
-	runArgs(t, "plan", "--input", "-").wantCode(exit.OK).wantStdout(`"id":"a","results"`)
+	stdin := strings.NewReader(`{"id":"a","topics":[{"name":"t","partitions":2}],"members":[{"id":"m","topics":["t"]}]}`)
+	runIn(t, session.Environment{Stdin: stdin}, "plan", "--input", "-").wantCode(exit.OK).wantStdout(`"id":"a","results"`)
 }

@@ -191,6 +191,7 @@ func TestInvalidProfiles(t *testing.T) {
 		"timeout=8s":                           "line 1 is not of the form name = value under a [profile]",
 		"[prod]\nhunter2":                      "line 2 is not of the form",
 		"[prod\n":                              "line 1 is an invalid or duplicate profile header",
+		"[prod]\nread-only=\nread-only=no":     "line 3 sets read-only a second time",
 		"[prod]\n[prod]":                       "line 2 is an invalid or duplicate profile header",
 		"[prod]\ntimeout=1s\ntimeout=hunter2":  "line 3 sets timeout a second time",
 	} {
@@ -198,5 +199,36 @@ func TestInvalidProfiles(t *testing.T) {
 		getenv := func(name string) string { return map[string]string{profilesVariable: profiles}[name] }
 		result := runIn(t, session.Environment{Getenv: getenv}, "--profile", "prod", "topic", "leaders")
 		result.wantCode(exit.Usage).wantStderr(wantText).wantNotInStderr("hunter2")
+	}
+}
+
+func TestReadOnlyInAProfile(t *testing.T) {
+	for value, want := range map[string]int{"": exit.Usage, `""`: exit.Usage, "yes": exit.Usage, "maybe": exit.Usage, "off": exit.Failure} {
+		profiles := files(t, map[string]string{"profiles": "[prod]\nread-only = " + value}) + "/profiles"
+		getenv := func(name string) string { return map[string]string{profilesVariable: profiles}[name] }
+		result := runIn(t, session.Environment{Getenv: getenv}, strings.Fields("-b 127.0.0.1:1 --profile prod group delete g --execute")...)
+		if result.code != want {
+			t.Errorf("read-only = %s: got %+v, want exit code %d", value, result, want)
+		}
+	}
+}
+
+func TestProfilePathsExpandTheHomeDirectory(t *testing.T) {
+	home := files(t, map[string]string{"profiles": "[prod]\nconfig = ~/missing.properties"})
+	t.Setenv("HOME", home)
+	getenv := func(name string) string { return map[string]string{profilesVariable: home + "/profiles"}[name] }
+	result := runIn(t, session.Environment{Getenv: getenv}, "--profile", "prod", "topic", "leaders")
+	if want := home + "/missing.properties"; !strings.Contains(result.stderr, want) {
+		t.Errorf("got %+v, want an error about %s", result, want)
+	}
+}
+
+func TestIntegerFlagsAreDecimal(t *testing.T) {
+	command, _, err := commandTree().Find([]string{"group", "list"})
+	if err == nil {
+		err = command.ParseFlags([]string{"--max-lag", "05000"})
+	}
+	if got := command.Flag("max-lag").Value.String(); err != nil || got != "5000" {
+		t.Errorf("got %s, %v, want 5000", got, err)
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/groupkit/groupkit/internal/parse"
 )
 
 // Memory limits: events kept, bytes per line, and other groups counted by name.
@@ -68,7 +70,7 @@ func (h Heard) Without(group string) string {
 }
 
 // ReadSaid reads the events that a group's members logged, one JSON object per line. A line has the
-// fields of [Said] at the top level, with "time" in RFC 3339 format, the kind in "kind" or "event",
+// fields of [Said] at the top level, with "time" in ISO 8601 with a zone, the kind in "kind" or "event",
 // and the error in "error" or "err". Package member logs such lines through slog's JSON handler,
 // with the message "group member" or "election" followed by the kind.
 //
@@ -91,14 +93,14 @@ func ReadSaid(r io.Reader, group string, since time.Time) (heard Heard, err erro
 		heard.Lines++
 		var line struct {
 			Said
-			Time  time.Time `json:"time"`
-			Group string    `json:"group"`
-			Event string    `json:"event"`
-			Msg   string    `json:"msg"`
-			Err   string    `json:"err"`
+			Time  logTime `json:"time"`
+			Group string  `json:"group"`
+			Event string  `json:"event"`
+			Msg   string  `json:"msg"`
+			Err   string  `json:"err"`
 		}
 		// Tolerate type mismatches: other loggers may use the same field names.
-		if err := json.Unmarshal(raw, &line); err != nil && !isTypeMismatch(err) || line.Time.IsZero() {
+		if err := json.Unmarshal(raw, &line); err != nil && !isTypeMismatch(err) || time.Time(line.Time).IsZero() {
 			heard.Skipped++
 			continue
 		}
@@ -115,14 +117,24 @@ func ReadSaid(r io.Reader, group string, since time.Time) (heard Heard, err erro
 		switch {
 		case line.Group != "" && line.Group != group:
 			heard.other(line.Group)
-		case line.Time.Before(since):
+		case time.Time(line.Time).Before(since):
 			heard.Early++
 		case len(heard.Said) == maxEvents:
 			return heard, fmt.Errorf("the log has more than %d member events; select a shorter period", maxEvents)
 		default:
-			heard.Said = append(heard.Said, Observation{At: line.Time, Source: SourceMember, Said: &said})
+			heard.Said = append(heard.Said, Observation{At: time.Time(line.Time), Source: SourceMember, Said: &said})
 		}
 	}
+}
+
+// logTime is the time of a log line. It is zero without a zone, because logs often use local time.
+type logTime time.Time
+
+func (t *logTime) UnmarshalText(text []byte) error {
+	if moment, err := parse.Time(string(text), time.Now()); err == nil && !moment.Relative && moment.Missing == "" {
+		*t = logTime(moment.At)
+	}
+	return nil
 }
 
 func (h *Heard) other(group string) {

@@ -22,8 +22,13 @@ func ExecuteFlag(command *cobra.Command, execute *bool, usage string) {
 	command.Flags().BoolVar(execute, "execute", false, usage+" (default: dry run)")
 }
 
-// IsMutating reports whether a flag makes a command change the cluster.
-func IsMutating(flag *pflag.Flag) bool { return slices.Contains(mutatingFlags, flag.Name) }
+// Mutates reports whether a flag is set that makes the command change the cluster.
+func Mutates(command *cobra.Command) bool {
+	return slices.ContainsFunc(mutatingFlags, func(name string) bool {
+		flag := command.Flags().Lookup(name)
+		return flag != nil && flag.Value.String() == "true"
+	})
+}
 
 // CommandLineOnly marks flags that select what a command changes, so that a forgotten environment
 // variable or profile cannot set them.
@@ -35,7 +40,7 @@ func CommandLineOnly(command *cobra.Command, flags ...string) {
 
 // IsCommandLineOnly reports whether a flag is mutating or was marked by [CommandLineOnly].
 func IsCommandLineOnly(flag *pflag.Flag) bool {
-	return IsMutating(flag) || flag.Annotations[commandLineOnlyAnnotation] != nil
+	return slices.Contains(mutatingFlags, flag.Name) || flag.Annotations[commandLineOnlyAnnotation] != nil
 }
 
 // CompleteValues registers a fixed list of shell completions for a flag.

@@ -16,23 +16,22 @@ import (
 func FlagError(command *cobra.Command, err error) error {
 	help := fmt.Sprintf("; see '%s --help'", command.CommandPath())
 	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
-		flag, large := invalid.GetFlag(), ""
-		if errors.Is(err, strconv.ErrRange) {
-			large = " (out of range)"
-		}
-		return exit.Usagef("invalid --%s %q%s: use %s%s", flag.Name, invalid.GetValue(), large, ExpectedValue(flag), help)
+		return exit.Usagef("invalid --%s %q: %s%s", invalid.GetFlag().Name, invalid.GetValue(), Advice(invalid.GetFlag(), err), help)
 	}
 	if missing, ok := errors.AsType[*pflag.ValueRequiredError](err); ok {
 		flag := missing.GetFlag()
 		if strings.HasPrefix(flag.Value.Type(), "string") {
 			return exit.Usagef("--%s needs a value: %s%s", flag.Name, flag.Usage, help)
 		}
-		return exit.Usagef("--%s needs a value; use %s%s", flag.Name, ExpectedValue(flag), help)
+		return exit.Usagef("--%s needs a value; use %s%s", flag.Name, expectedValue(flag), help)
 	}
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		name := "--" + unknown.GetSpecifiedName()
 		if root := command.Root().Name(); name == "--version" {
 			return exit.Usagef("--version takes no command: '%s --version'; see '%s --help'", root, root)
+		}
+		if name == "--dry-run" && command.Flags().Lookup("execute") != nil {
+			return exit.Usagef("unknown flag --dry-run; a dry run is the default, so remove it and --execute%s", help)
 		}
 		if letters := unknown.GetSpecifiedShortnames(); letters != "" {
 			if name = "-" + unknown.GetSpecifiedName(); "-"+letters != name {
@@ -71,8 +70,20 @@ func similarFlags(command *cobra.Command, name string) []string {
 	return near
 }
 
-// ExpectedValue describes the values that a flag accepts, such as "an integer".
-func ExpectedValue(flag *pflag.Flag) string {
+// Advice says why a flag rejected a value with err, and what to use instead. It does not include the
+// value.
+func Advice(flag *pflag.Flag, err error) string {
+	if cause, ok := errors.AsType[parseError](err); ok {
+		return cause.Error()
+	}
+	if errors.Is(err, strconv.ErrRange) {
+		return "it is out of range; use " + expectedValue(flag)
+	}
+	return "use " + expectedValue(flag)
+}
+
+// expectedValue describes the values that a flag accepts, such as "an integer".
+func expectedValue(flag *pflag.Flag) string {
 	switch flag.Value.Type() {
 	case "int32Slice":
 		return "integers, such as 2,3"
@@ -81,9 +92,7 @@ func ExpectedValue(flag *pflag.Flag) string {
 	case "float64":
 		return "a number"
 	case "duration":
-		return "a duration with a unit, such as 500ms, 30s or 5m"
-	case "bool":
-		return "true or false, or no value for true"
+		return "a duration with a unit, such as 500ms, 30s, 5m or 2d"
 	case "stringSlice":
 		return "comma-separated values, such as a,b, with balanced quotes"
 	}

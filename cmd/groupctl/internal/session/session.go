@@ -28,6 +28,7 @@ const DefaultTimeout = 8 * time.Second
 
 // Environment is the outside world of an invocation. Tests replace it.
 type Environment struct {
+	Stdin          io.Reader
 	Stdout, Stderr io.Writer
 	Getenv         func(string) string
 	// Dial connects to brokers; nil means TCP.

@@ -44,7 +44,14 @@ func (s *Settings) readProfiles(root *cobra.Command) (map[string]map[string]stri
 	}
 	for _, profile := range profiles {
 		for _, name := range fileFlags {
-			if file := profile[name]; file != "" && !filepath.IsAbs(file) {
+			file := profile[name]
+			if inHome, ok := strings.CutPrefix(file, "~/"); ok {
+				home, err := os.UserHomeDir()
+				if err != nil {
+					return nil, exit.Usagef("%s: cannot expand ~ in %s (%v); use an absolute path", path, name, err)
+				}
+				profile[name] = filepath.Join(home, inHome)
+			} else if file != "" && !filepath.IsAbs(file) {
 				profile[name] = filepath.Join(filepath.Dir(path), file)
 			}
 		}
@@ -94,6 +101,7 @@ func parseProfiles(text string, known []string) (map[string]map[string]string, e
 		if quoted := strings.Trim(value, `"`); value == `"`+quoted+`"` {
 			value = quoted // as in TOML
 		}
+		_, repeated := profile[name]
 		switch {
 		case !found || profile == nil:
 			return nil, fmt.Errorf("line %d is not of the form name = value under a [profile] header", i+1)
@@ -101,7 +109,7 @@ func parseProfiles(text string, known []string) (map[string]map[string]string, e
 			return nil, fmt.Errorf("line %d contains a password, and profiles must not contain secrets; use password-file", i+1)
 		case !slices.Contains(known, name):
 			return nil, fmt.Errorf("line %d has an unknown setting; write bootstrap-server for --bootstrap-server, and watch-rate for the --rate of watch", i+1)
-		case profile[name] != "":
+		case repeated:
 			return nil, fmt.Errorf("line %d sets %s a second time", i+1, name)
 		}
 		profile[name] = value

@@ -97,6 +97,9 @@ func (s *Settings) Fill(command *cobra.Command) error {
 		value, from, where := s.getenv(variable), FromEnvironment, variable
 		if value == "" {
 			value, from, where = profile[setting], FromProfile, setting+" in the profile "+s.profile
+			if _, present := profile[setting]; present && value == "" {
+				value = flag.NoOptDefVal // as on the command line, a boolean without a value is true
+			}
 		}
 		switch {
 		case flag.Changed:
@@ -105,7 +108,7 @@ func (s *Settings) Fill(command *cobra.Command) error {
 		default:
 			s.sources[name] = from
 			if err := command.Flags().Set(name, value); err != nil {
-				return exit.Usagef("%s is not a valid value for --%s; use %s", where, name, cmdline.ExpectedValue(flag))
+				return exit.Usagef("%s is not a valid value for --%s; %s", where, name, cmdline.Advice(flag, err))
 			}
 		}
 		if name == "profile" && s.profile != "" {
@@ -143,10 +146,7 @@ func isDemo(command *cobra.Command) bool { return command.Name() == "demo" }
 
 // CheckReadOnly returns a usage error if --read-only is set and the command would change the cluster.
 func (s *Settings) CheckReadOnly(command *cobra.Command) error {
-	mutates := isDemo(command) && (command.Flags().Changed("brokers") || command.Flags().Changed("bootstrap-server"))
-	command.Flags().VisitAll(func(flag *pflag.Flag) {
-		mutates = mutates || cmdline.IsMutating(flag) && flag.Value.String() == "true"
-	})
+	mutates := cmdline.Mutates(command) || isDemo(command) && (command.Flags().Changed("brokers") || command.Flags().Changed("bootstrap-server"))
 	if !s.readOnly || !mutates {
 		return nil
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/cmdline"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/inspect/deadletters"
+	"github.com/groupkit/groupkit/internal/parse"
 )
 
 // filterFlags select dead-letter records. All three commands share them.
@@ -37,15 +38,17 @@ func (f *filterFlags) addTo(command *cobra.Command) {
 	cmdline.CommandLineOnly(command, "error", "origin", "group", "since", "until", "at", "replayed")
 }
 
-func (f *filterFlags) filter(now time.Time) (deadletters.Filter, error) {
+func (f *filterFlags) filter(now time.Time, warn func(string)) (deadletters.Filter, error) {
 	filter := deadletters.Filter{Error: f.text, Group: f.group, MinReplays: f.replayed}
-	var err error
-	if filter.Since, err = parseTime("since", f.since, now); err != nil {
+	since, err := cmdline.ParseTime("since", f.since, now, warn)
+	if err != nil {
 		return filter, err
 	}
-	if filter.Until, err = parseTime("until", f.until, now); err != nil {
+	until, err := cmdline.ParseTime("until", f.until, now, warn)
+	if err != nil {
 		return filter, err
 	}
+	filter.Since, filter.Until = since.At, until.At
 	if f.origin != "" {
 		topic, place, some := strings.Cut(f.origin, ":")
 		if filter.Topic = topic; some {
@@ -66,29 +69,20 @@ func (f *filterFlags) filter(now time.Time) (deadletters.Filter, error) {
 	return filter, nil
 }
 
-func parseTime(flag, text string, now time.Time) (time.Time, error) {
-	at, err := cmdline.ParseSince(text, now)
-	if err != nil {
-		return at, exit.Usagef("invalid --%s %q: use a duration such as 30m, or a time such as 2026-01-31T12:00:00Z", flag, text)
-	}
-	return at, nil
-}
-
 // parsePosition parses PARTITION[:OFFSET].
 func parsePosition(text string) (at deadletters.Place, ok bool) {
 	number, offset, some := strings.Cut(text, ":")
-	partition, err := strconv.ParseUint(number, 10, 31)
+	partition, err := parse.Partition(number)
 	if err != nil {
 		return at, false
 	}
-	at.Partition = int32(partition)
+	at.Partition = partition
 	if some {
-		n, err := strconv.ParseUint(offset, 10, 63)
+		n, err := parse.Offset(offset)
 		if err != nil {
 			return at, false
 		}
-		signed := int64(n)
-		at.Offset = &signed
+		at.Offset = &n
 	}
 	return at, true
 }

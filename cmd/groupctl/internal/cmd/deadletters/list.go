@@ -36,7 +36,7 @@ Needs DESCRIBE and READ on the topic.`,
 	}
 	flags.addTo(command)
 	command.RunE = func(command *cobra.Command, args []string) error {
-		filter, err := flags.filter(time.Now())
+		filter, err := flags.filter(time.Now(), s.Warn)
 		if err != nil {
 			return err
 		}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,6 +16,7 @@ import (
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/deadletters"
+	"github.com/groupkit/groupkit/internal/parse"
 	"github.com/groupkit/groupkit/internal/shell"
 )
 
@@ -66,12 +66,13 @@ topics. --execute also needs WRITE on the target topics, and READ on groups with
 	command.RunE = func(command *cobra.Command, args []string) error {
 		now := time.Now()
 		var err error
-		if request.Filter, err = flags.filter(now); err != nil {
+		if request.Filter, err = flags.filter(now, s.Warn); err != nil {
 			return err
 		}
-		for flag, at := range map[string]time.Time{"since": request.Filter.Since, "until": request.Filter.Until} {
-			if given := command.Flag(flag).Value.String(); given != "" && !strings.Contains(given, "T") {
-				return exit.Usagef("--%s %s is a relative time, so an interrupted replay could not resume; use --%s %s", flag, given, flag, at.UTC().Format(time.RFC3339))
+		for _, flag := range []string{"since", "until"} {
+			given := command.Flag(flag).Value.String()
+			if moment, err := parse.Time(given, now); err == nil && moment.Relative {
+				return exit.Usagef("--%s %s is a relative time, so an interrupted replay could not resume; use --%s %s", flag, given, flag, moment.At.UTC().Format(time.RFC3339))
 			}
 		}
 		switch {

@@ -101,7 +101,7 @@ Needs DESCRIBE and READ on the topic.`,
 	command.Flags().IntVar(&most, "limit", most, "maximum number of records to show")
 	cmdline.CommandLineOnly(command, "payload")
 	command.RunE = func(command *cobra.Command, args []string) error {
-		filter, err := flags.filter(time.Now())
+		filter, err := flags.filter(time.Now(), s.Warn)
 		if err != nil {
 			return err
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/output"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/textfile"
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/explain"
 )
@@ -53,23 +54,23 @@ __consumer_offsets.`,
 	}
 	command.Flags().DurationVar(&duration, "for", 5*time.Second, "how long to poll the coordinator, such as 2m")
 	command.Flags().StringVar(&since, "since", "1h", "start of the history and of --events: a duration such as 30m, or a time such as 2026-01-31T12:00:00Z")
-	command.Flags().StringArrayVar(&events, "events", nil, "a member's log file, with one JSON object per line; repeatable")
+	command.Flags().StringArrayVar(&events, "events", nil, "a member's log file, with one JSON object per line, or - for standard input; repeatable")
 	command.Flags().StringVar(&html, "html", "", "also write an HTML report with a member timeline to this file")
 	command.RunE = func(command *cobra.Command, args []string) error {
 		if duration <= 0 {
 			return exit.Usagef("--for must be positive, such as --for 2m")
 		}
 		now := time.Now()
-		from, err := cmdline.ParseSince(since, now)
+		from, err := cmdline.ParseTime("since", since, now, s.Warn)
 		if err != nil {
 			return err
 		}
-		if !from.Before(now) {
+		if !from.At.Before(now) {
 			return cmdline.NotPast(since)
 		}
-		how := inspect.Explaining{For: duration, Since: now.Sub(from), Timeline: html != ""}
+		how := inspect.Explaining{For: duration, Since: now.Sub(from.At), Timeline: html != ""}
 		for _, path := range events {
-			if _, err := os.Stat(path); err != nil {
+			if _, err := os.Stat(path); err != nil && path != textfile.Stdin {
 				return exit.Usagef("cannot read --events: %v", err)
 			}
 		}
@@ -78,7 +79,7 @@ __consumer_offsets.`,
 				return exit.Usagef("cannot write --html: %v", err)
 			}
 		}
-		files := eventFiles{paths: events}
+		files := eventFiles{paths: events, stdin: s.Stdin}
 		if len(events) > 0 {
 			how.Said = func(ctx context.Context, since time.Time) ([]explain.Observation, error) {
 				return files.read(ctx, args[0], since)

@@ -4,8 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"syscall"
+	"io"
 	"time"
 
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/textfile"
@@ -13,61 +12,17 @@ import (
 	"github.com/groupkit/groupkit/inspect/explain"
 )
 
-func noWriterError(ctx context.Context) error {
-	return fmt.Errorf("no writer opened the named pipe: %w", ctx.Err())
-}
-
-// openEvents opens a file for reading. Opening a named pipe blocks until there is a writer, so it
-// also returns when ctx is canceled.
-func openEvents(ctx context.Context, path string) (*os.File, error) {
-	if info, err := os.Stat(path); err != nil || info.Mode()&os.ModeNamedPipe == 0 {
-		return os.Open(path)
-	}
-	type result struct {
-		file *os.File
-		err  error
-	}
-	opened := make(chan result, 1)
-	go func() {
-		file, err := os.Open(path)
-		opened <- result{file, err}
-	}()
-	select {
-	case r := <-opened:
-		return r.file, r.err
-	case <-ctx.Done():
-	}
-	// Unblock the goroutine by opening the write end. Without write permission on the pipe, the
-	// goroutine remains until the process exits.
-	for {
-		writer, err := os.OpenFile(path, os.O_WRONLY|syscall.O_NONBLOCK, 0)
-		if err == nil {
-			writer.Close()
-		}
-		if err != nil && !errors.Is(err, syscall.ENXIO) {
-			return nil, noWriterError(ctx)
-		}
-		select {
-		case r := <-opened:
-			if r.err == nil {
-				r.file.Close()
-			}
-			return nil, noWriterError(ctx)
-		case <-time.After(10 * time.Millisecond): // the goroutine has not reached os.Open yet
-		}
-	}
-}
-
 // eventFiles reads the member logs of --events and collects warnings about them.
 type eventFiles struct {
 	paths    []string
+	stdin    io.Reader
 	warnings []inspect.Problem
 }
 
 // read returns the group's events from all files. An unreadable file does not stop the others.
 func (f *eventFiles) read(ctx context.Context, group string, since time.Time) (all []explain.Observation, err error) {
 	for _, path := range f.paths {
-		parsed, failed := readEvents(ctx, path, group, since)
+		parsed, failed := f.readFile(ctx, path, group, since)
 		if failed != nil {
 			err = errors.Join(err, fmt.Errorf("%s: %w", path, failed))
 		}
@@ -75,7 +30,7 @@ func (f *eventFiles) read(ctx context.Context, group string, since time.Time) (a
 			f.warnings = append(f.warnings, inspect.Problem{Code: inspect.CodeEventsSkipped, Target: group, Message: fmt.Sprintf("--events %s: %s", path, text)})
 		}
 		if parsed.Skipped > 0 {
-			warn(fmt.Sprintf("%d of its %s skipped: not a JSON object, without a time, or longer than 1 MiB", parsed.Skipped, wereLines(parsed.Lines)))
+			warn(fmt.Sprintf("%d of its %s skipped: not a JSON object, without a time and zone, or longer than 1 MiB", parsed.Skipped, wereLines(parsed.Lines)))
 		}
 		if why := parsed.Without(group); why != "" && failed == nil {
 			warn(why)
@@ -92,16 +47,11 @@ func wereLines(n int) string {
 	return fmt.Sprintf("%d lines were", n)
 }
 
-func readEvents(ctx context.Context, path, group string, since time.Time) (explain.Heard, error) {
-	file, err := openEvents(ctx, path)
+func (f *eventFiles) readFile(ctx context.Context, path, group string, since time.Time) (explain.Heard, error) {
+	file, err := textfile.Open(ctx, path, f.stdin)
 	if err != nil {
 		return explain.Heard{}, err
 	}
 	defer file.Close()
-	defer context.AfterFunc(ctx, func() { file.Close() })() // a pipe may never reach EOF
-	parsed, err := explain.ReadSaid(textfile.NewReader(file), group, since)
-	if err != nil && ctx.Err() != nil {
-		err = ctx.Err()
-	}
-	return parsed, err
+	return explain.ReadSaid(file, group, since)
 }

@@ -61,3 +61,12 @@ func TestEventFileWarnings(t *testing.T) {
 		}
 	}
 }
+
+func TestEventsFromStandardInput(t *testing.T) {
+	files := eventFiles{paths: []string{"-"}, stdin: strings.NewReader(`{"time":"2026-01-02T08:34:05.000+0530","kind":"left","member":"a-1"}
+{"time":"2026-01-02T03:04:05","kind":"left","member":"no-zone"}`)}
+	said, err := files.read(t.Context(), "g", time.Time{})
+	if want := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC); err != nil || len(said) != 1 || !said[0].At.Equal(want) || len(files.warnings) != 1 {
+		t.Errorf("got %+v, %v and the warnings %v, want one event at %v and one warning", said, err, files.warnings, want)
+	}
+}

@@ -14,19 +14,22 @@ import (
 )
 
 func TestOpeningANamedPipeHonorsCancellation(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "events")
-	if err := syscall.Mkfifo(path, 0o600); err != nil {
-		t.Fatal(err)
+	newPipe := func() string {
+		path := filepath.Join(t.TempDir(), "events")
+		if err := syscall.Mkfifo(path, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return path
 	}
 	for _, wait := range []time.Duration{0, 100 * time.Millisecond} {
 		ctx, interrupt := context.WithTimeout(t.Context(), wait)
-		said, err := (&eventFiles{paths: []string{path}}).read(ctx, "g", time.Time{})
+		said, err := (&eventFiles{paths: []string{newPipe()}}).read(ctx, "g", time.Time{})
 		interrupt()
 		if !errors.Is(err, context.DeadlineExceeded) || len(said) > 0 {
 			t.Errorf("got error %v and %d events, want context.DeadlineExceeded and none", err, len(said))
 		}
 	}
-	wrote := make(chan error, 1)
+	path, wrote := newPipe(), make(chan error, 1)
 	go func() {
 		w, err := os.OpenFile(path, os.O_WRONLY, 0)
 		if err == nil {

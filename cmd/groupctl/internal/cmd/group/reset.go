@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,6 +18,7 @@ import (
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/act"
+	"github.com/groupkit/groupkit/internal/parse"
 )
 
 type resetFlags struct {
@@ -99,7 +101,7 @@ partition's first commit needs DELETE on the group.`,
 }
 
 func reset(command *cobra.Command, s *session.Session, flags resetFlags, group string) error {
-	plan, err := flags.planner(group, time.Now())
+	plan, err := flags.planner(s, group, time.Now())
 	if err != nil {
 		return err
 	}
@@ -193,7 +195,7 @@ func awaitEmpty(ctx context.Context, s *session.Session, actor *act.Actor, group
 type resetPlanner func(context.Context, *act.Actor) (inspect.Answer[*act.Reset], error)
 
 // planner validates the flags and reads the file that they name.
-func (f resetFlags) planner(group string, now time.Time) (resetPlanner, error) {
+func (f resetFlags) planner(s *session.Session, group string, now time.Time) (resetPlanner, error) {
 	given := 0
 	for _, value := range []string{f.to, f.by, f.fromGroup, f.fromFile, f.plan, f.undo} {
 		if value != "" {
@@ -232,13 +234,13 @@ func (f resetFlags) planner(group string, now time.Time) (resetPlanner, error) {
 			return a.PlanAgain(ctx, plan, f.anyway || f.live) // a running group has always committed since
 		}, err
 	}
-	position, err := f.position(group, now)
+	position, err := f.position(s, group, now)
 	return func(ctx context.Context, a *act.Actor) (inspect.Answer[*act.Reset], error) {
 		return a.PlanReset(ctx, group, position, partitions...)
 	}, err
 }
 
-func (f resetFlags) position(group string, now time.Time) (act.Position, error) {
+func (f resetFlags) position(s *session.Session, group string, now time.Time) (act.Position, error) {
 	if f.fromGroup != "" {
 		return act.ToGroup(f.fromGroup), nil
 	}
@@ -246,26 +248,33 @@ func (f resetFlags) position(group string, now time.Time) (act.Position, error) 
 		return readPositions(f.fromFile, group)
 	}
 	if f.by != "" {
-		n, err := strconv.ParseInt(f.by, 10, 64)
+		n, err := parse.Int(f.by)
 		if err != nil {
-			return act.Position{}, exit.Usagef("invalid --by %q: use an integer, such as -100", f.by)
+			return act.Position{}, exit.Usagef("invalid --by %q: %v", f.by, err)
 		}
 		return act.ShiftBy(n), nil
 	}
-	switch f.to {
-	case "start":
+	switch strings.ToLower(f.to) {
+	case "start", "earliest", "beginning":
 		return act.ToStart(), nil
-	case "end":
+	case "end", "latest":
 		return act.ToEnd(), nil
 	}
-	if offset, err := strconv.ParseUint(f.to, 10, 63); err == nil {
-		return act.ToOffset(int64(offset)), nil
+	offset, err := parse.Int(f.to)
+	switch {
+	case err == nil && offset >= 0 && f.to[0] != '+':
+		return act.ToOffset(offset), nil
+	case err == nil:
+		return act.Position{}, exit.Usagef("invalid --to %q: an offset has no sign; for a relative offset, use --by", f.to)
 	}
-	at, err := cmdline.ParseSince(f.to, now)
-	if err != nil {
-		return act.Position{}, exit.Usagef("invalid --to %q: use start, end, an offset such as 1500, a time such as 2026-01-31T12:00:00Z, or a duration such as 2h; for a relative offset, use --by", f.to)
+	moment, timeErr := cmdline.ParseTime("to", f.to, now, s.Warn)
+	switch {
+	case timeErr == nil:
+		return act.ToTime(moment.At), nil
+	case !errors.Is(err, parse.ErrNotInt):
+		return act.Position{}, exit.Usagef("invalid --to %q: %v", f.to, err)
 	}
-	return act.ToTime(at), nil
+	return act.Position{}, exit.Usagef("%v; --to also takes start, end or an offset", timeErr)
 }
 
 func resetTable(t *output.Table, r *act.Reset, executed bool) {

@@ -60,12 +60,12 @@ Needs DESCRIBE and READ on the topic __consumer_offsets.`,
 	flags.Int64Var(&records, "records", 0, "maximum number of records to read, including those of other groups (default 500000)")
 	cmdline.CompleteValues(command, "kind", strings.Split(kindNames(), ", ")...)
 	command.RunE = func(command *cobra.Command, args []string) error {
-		var err error
 		now := time.Now()
-		if within.Since, err = cmdline.ParseSince(since, now); err != nil {
+		from, err := cmdline.ParseTime("since", since, now, s.Warn)
+		if err != nil {
 			return err
 		}
-		if within.Since.After(now) {
+		if within.Since = from.At; from.At.After(now) {
 			return cmdline.NotPast(since)
 		}
 		if within.Limit < 0 || within.From < 0 || records < 0 {

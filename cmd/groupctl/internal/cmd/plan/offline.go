@@ -3,8 +3,6 @@ package plan
 import (
 	"context"
 	"fmt"
-	"io"
-	"os"
 
 	"github.com/groupkit/groupkit/assign/offline"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
@@ -18,23 +16,22 @@ func planOffline(ctx context.Context, s *session.Session, flags planFlags) error
 	if s.Format() != output.FormatTable && s.Format() != output.FormatJSON && s.Format() != output.FormatJSONLines {
 		return exit.Usagef("unsupported output format %q; --input always writes JSON Lines, so remove -o", s.Format())
 	}
-	var in io.Reader = os.Stdin
-	if flags.input != "-" {
-		file, err := os.Open(flags.input)
-		if err != nil {
-			return exit.Usagef("cannot read --input: %v; use an existing file, or - for standard input", err)
-		}
-		defer file.Close()
-		in = file
+	in, err := textfile.Open(ctx, flags.input, s.Stdin)
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return fmt.Errorf("interrupted: %w", err)
+	case err != nil:
+		return exit.Usagef("cannot read --input: %v; use an existing file, or - for standard input", err)
 	}
+	defer in.Close()
 	type end struct {
 		counts offline.Counts
 		err    error
 	}
-	// Reading can block forever and assignors ignore ctx, so an interrupt must not wait for either.
+	// Assignors ignore ctx, so an interrupt must not wait for them.
 	ended := make(chan end, 1)
 	go func() {
-		counts, err := offline.Solver{Settle: flags.settle}.Run(ctx, textfile.NewReader(in), s.Stdout)
+		counts, err := offline.Solver{Settle: flags.settle}.Run(ctx, in, s.Stdout)
 		ended <- end{counts, err}
 	}()
 	s.SetExitCode(exit.Failure)

@@ -3,9 +3,7 @@
 package plan
 
 import (
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -15,6 +13,7 @@ import (
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/output"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/session"
+	"github.com/groupkit/groupkit/internal/parse"
 )
 
 type planFlags struct {
@@ -173,16 +172,10 @@ func (f planFlags) options() (offline.Options, error) {
 // cannot contain a colon or an equals sign.
 func parsePin(text string) (assign.Pin, bool) {
 	what, whom, found := strings.Cut(text, "=")
-	topic, partitions, some := strings.Cut(what, ":")
-	pin := assign.Pin{Topic: topic}
-	if !found || topic == "" {
+	topic, partitions, err := parse.TopicPartitions(what)
+	pin := assign.Pin{Topic: topic, Partitions: partitions}
+	if !found || err != nil {
 		return pin, false
-	}
-	if some {
-		var ok bool
-		if pin.Partitions, ok = parseRanges(partitions); !ok {
-			return pin, false
-		}
 	}
 	kind, name, _ := strings.Cut(whom, ":")
 	switch kind {
@@ -195,24 +188,4 @@ func parsePin(text string) (assign.Pin, bool) {
 		}
 	}
 	return pin, pin.Instance != "" || pin.Label != ""
-}
-
-// parseRanges parses a list such as 0,2-5. A range spans at most a million partitions.
-func parseRanges(text string) ([]int32, bool) {
-	var all []int32
-	for part := range strings.SplitSeq(text, ",") {
-		first, last, isRange := strings.Cut(part, "-")
-		if !isRange {
-			last = first
-		}
-		low, err := strconv.ParseUint(first, 10, 31)
-		high, err2 := strconv.ParseUint(last, 10, 31)
-		if err != nil || err2 != nil || high < low || high-low > 1_000_000 || high == math.MaxInt32 {
-			return nil, false
-		}
-		for p := low; p <= high; p++ {
-			all = append(all, int32(p))
-		}
-	}
-	return all, true
 }

@@ -3,8 +3,10 @@
 package root
 
 import (
+	"os/signal"
 	"runtime/debug"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -57,6 +59,9 @@ Connections are plaintext unless you pass --tls. Use --sasl to authenticate, or 
 reuse the properties file that Kafka's tools take as --command-config. Passwords come from
 a file or the environment, never from a flag.
 
+Durations are written as 90s, 2d12h or PT2H. Times are written as 2026-01-31T12:00:00+05:30, as
+a date, or as a duration ago, and are UTC unless they have a zone.
+
 Flags can also be set in the environment (GROUPCTL_TIMEOUT for --timeout) or in a profile
 (--profile).
 
@@ -80,6 +85,10 @@ commands, flags, groups and topics.`
 		if err := s.Settings().Fill(command); err != nil {
 			return err
 		}
+		if cmdline.Mutates(command) {
+			// A closed pipe must not end the process during a change, or before its audit line.
+			signal.Ignore(syscall.SIGPIPE)
+		}
 		return s.Settings().CheckReadOnly(command)
 	}
 
@@ -97,6 +106,7 @@ commands, flags, groups and topics.`
 		plan.NewCommand(s),
 		newManCommand(),
 	)
+	cmdline.UseSharedParsers(root)
 	addCompletions(s, root)
 	return root
 }

@@ -124,7 +124,8 @@ func checkUsage(root *cobra.Command) *parseState {
 		command.SetOut(&text)
 		show(command, args)
 		command.SetOut(out)
-		_, _ = text.WriteTo(out) // Run checks errorWriter
+		// pflag omits a zero default only for its own duration type. Run checks errorWriter.
+		_, _ = io.WriteString(out, strings.ReplaceAll(text.String(), " (default 0s)", ""))
 	})
 	return state
 }
