@@ -1,6 +1,7 @@
 package member
 
 import (
+	"context"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -9,8 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A buffer keeps the memory of a member's queues near Config.BufferBytes. It has three tools:
+// A buffer keeps the memory of a member's queues near Config.BufferBytes. It has four tools:
 //
+//   - Pacing. With a backlog in many partitions, polls wait briefly while the buffer is full.
 //   - Pausing. A partition is not fetched while it holds more than its limit: an even share, or
 //     what the others leave free.
 //   - Copying. Records point into the response that brought them, so one waiting record keeps a
@@ -24,8 +26,11 @@ type buffer struct {
 	share  atomic.Int64 // of each partition
 	queued atomic.Int64 // in all partitions
 	pinned atomic.Int64 // responses that queued records point into
+	wanted atomic.Int64 // the value of queued that awaitRoom waits for; 0 if it does not wait
 
+	room    chan struct{} // capacity 1: queued has fallen to wanted
 	refetch chan struct{} // capacity 1: a trimmed partition has room again
+	renew   chan struct{} // capacity 1: the fetch sessions have outdated limits
 }
 
 // The approximate size of a record and of a header, without their contents.
@@ -38,7 +43,7 @@ const (
 const minTrimBytes = 4 << 20
 
 func newBuffer(size int64) *buffer {
-	b := &buffer{size: size, refetch: make(chan struct{}, 1)}
+	b := &buffer{size: size, room: make(chan struct{}, 1), refetch: make(chan struct{}, 1), renew: make(chan struct{}, 1)}
 	b.divide(1)
 	return b
 }
@@ -53,6 +58,31 @@ func (b *buffer) limit(blocked bool) int64 {
 		return b.share.Load()
 	}
 	return max(b.share.Load(), b.size-b.queued.Load())
+}
+
+// maxPollDelay is the longest that pacing delays the records of other partitions, per poll.
+const maxPollDelay = 100 * time.Millisecond
+
+// awaitRoom waits until the queues fit in the buffer, or handlers have freed as much as the last
+// response added. Pausing alone would starve handlers that empty a share in less than a second:
+// kgo resumes a partition only after the fetch in flight, which waits for kgo.FetchMaxWait if all
+// partitions with a backlog were paused, and trimmed records wait for refetchInterval.
+func (b *buffer) awaitRoom(ctx context.Context, last fetchLoad) {
+	wanted := max(b.size, last.queued)
+	if b.queued.Load() <= wanted {
+		return
+	}
+	b.wanted.Store(wanted)
+	defer b.wanted.Store(0)
+	for timeout := time.After(maxPollDelay); b.queued.Load() > wanted; {
+		select {
+		case <-b.room:
+		case <-timeout:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
 // A response is the memory of one poll. It is freed when no queued record points into it.
@@ -120,7 +150,9 @@ func (p *partition) freeLocked(a *allocation) {
 		return
 	}
 	p.bytes -= a.bytes
-	p.buffer.queued.Add(-a.bytes)
+	if p.buffer.queued.Add(-a.bytes) <= p.buffer.wanted.Load() {
+		signal(p.buffer.room)
+	}
 	if a.response != nil {
 		a.response.release()
 	}
@@ -172,12 +204,15 @@ func copyRecords(records []*kgo.Record) []*kgo.Record {
 const refetchInterval = time.Second
 
 // refetchTrimmed rewinds kgo to the first dropped record of each trimmed partition, whenever one
-// of them has room again.
+// of them has room again. Any rewind also starts new fetch sessions, which kgo has no other call for.
 func (r *run) refetchTrimmed() {
 	m := r.m
 	for {
+		renew := false
 		select {
 		case <-m.buffer.refetch:
+		case <-m.buffer.renew:
+			renew = true
 		case <-r.halted:
 			return
 		}
@@ -186,6 +221,13 @@ func (r *run) refetchTrimmed() {
 			m.mu.Lock()
 			parts := m.list()
 			m.mu.Unlock()
+			if renew {
+				for _, p := range parts {
+					if p.rewindInPlace() {
+						break
+					}
+				}
+			}
 			offsets := make(map[string]map[int32]kgo.EpochOffset)
 			for _, p := range parts {
 				if at := p.takeTrim(); at != nil {
@@ -224,6 +266,19 @@ func (p *partition) takeTrim() *kgo.EpochOffset {
 func (p *partition) rewindLocked(offset int64) {
 	p.expected, p.trimmedAt = offset, &kgo.EpochOffset{Epoch: -1, Offset: offset}
 	signal(p.buffer.refetch)
+}
+
+// rewindInPlace marks the partition for a rewind that drops nothing, and reports whether it did. It
+// needs a backlog, because kgo cannot detect truncation until the next record, and it must have had
+// records since its last rewind, because kgo ignores a repeated offset.
+func (p *partition) rewindInPlace() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.phase != open || len(p.queue) == 0 || p.expected >= p.highest || p.trimmedAt != nil || p.rewound {
+		return false
+	}
+	p.trimmedAt = &kgo.EpochOffset{Epoch: -1, Offset: p.expected}
+	return true
 }
 
 // resumeFetching resumes those of the partitions that have room. The member's lock orders it with

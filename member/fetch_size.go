@@ -19,6 +19,9 @@ const (
 
 	// slowFetch is the read time from which a link is not given larger fetches.
 	slowFetch = time.Second
+
+	// batchMemory is how long the size of a batch counts after the last one that was as large.
+	batchMemory = 10 * time.Second
 )
 
 // A fetchSizer adapts the limits of fetch requests, unless the user set them. Fetches grow while
@@ -31,7 +34,10 @@ type fetchSizer struct {
 	update                   func(total, partition int32)
 	initial, current         fetchSizes
 	setsTotal, setsPartition bool
-	wasLarge                 bool // the previous response
+	wasLarge                 bool  // the previous response
+	inSessions               int32 // the largest partition limit that a fetch session may still apply
+	batch                    int64 // the largest recent batch that the partition limit has to fit
+	batchAt                  time.Time
 
 	read         atomic.Int64 // bytes since the last poll
 	slow         atomic.Bool  // the last fetch was
@@ -94,16 +100,28 @@ type fetchLoad struct {
 	slow          bool
 }
 
-// resize sets the limits of the next fetches.
-func (s *fetchSizer) resize(load fetchLoad) {
+// resize sets the limits of the next fetches, and reports whether they need new fetch sessions.
+//
+// A broker keeps a partition's limit in the session, and kgo sends a new limit only with a new
+// offset. So each waiting partition is fetched once more with the old limit. With a backlog in many
+// partitions, the first of them would fill the buffer and leave the other handlers idle.
+func (s *fetchSizer) resize(load fetchLoad) (outdated bool) {
 	if load.decoded == 0 {
-		return
+		return false
 	}
 	load.largestBatch, load.slow = s.largestBatch.Swap(0), s.slow.Load()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.inSessions = max(s.inSessions, s.current.partition)
 	s.applyLocked(s.next(load))
+	if outdated = s.isFull(load) && s.current.partition < s.inSessions/2; outdated {
+		s.inSessions = 0
+	}
+	return outdated
 }
+
+// isFull reports whether a response took much of the total limit, so more partitions may be waiting.
+func (s *fetchSizer) isFull(load fetchLoad) bool { return load.read >= int64(s.initial.total)/2 }
 
 func (s *fetchSizer) applyLocked(next fetchSizes) {
 	if next != s.current {
@@ -126,17 +144,28 @@ func (s *fetchSizer) next(load fetchLoad) fetchSizes {
 		next.total = int32(max(float64(next.total), min(room*float64(load.read)/float64(load.decoded), maxFetchBytes)))
 	}
 	s.wasLarge = large
-	if s.setsPartition && behind {
-		partition := max(load.share/2, minPartitionFetchBytes)
-		switch {
-		case !large && load.queued <= load.buffer: // few partitions have a backlog, and there is room
+	if s.setsPartition {
+		partition := max(load.share/2, minPartitionFetchBytes, s.fitBatches(load))
+		// Handlers keep up, or few partitions have a backlog and there is room. The limit grows in
+		// steps, because the queues may have run empty only for a moment.
+		if !behind || !large && load.queued <= load.buffer {
 			partition = max(partition, 2*int64(s.current.partition))
-		case load.largestBatch <= 2*load.share:
-			// A broker returns only one batch per fetch that exceeds the partition limit. That is
-			// a useful brake only for batches that overshoot the share by far.
-			partition = max(partition, load.largestBatch+batchHeaderBytes)
 		}
 		next.partition = int32(min(partition, int64(next.partition)))
 	}
 	return next
+}
+
+// fitBatches returns the partition limit that recent batches need. A broker returns only one batch
+// per fetch that exceeds the limit, which is a useful brake only for batches that overshoot the share
+// by far. One response does not show the need: its batches may be small because no larger one fit.
+func (s *fetchSizer) fitBatches(load fetchLoad) int64 {
+	now := time.Now()
+	if now.Sub(s.batchAt) > batchMemory || s.batch > 2*load.share {
+		s.batch = 0
+	}
+	if s.batch <= load.largestBatch && load.largestBatch <= 2*load.share {
+		s.batch, s.batchAt = load.largestBatch, now
+	}
+	return s.batch + batchHeaderBytes
 }

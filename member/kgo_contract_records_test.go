@@ -118,6 +118,30 @@ func TestKgoSetOffsetsRewindsAPausedPartition(t *testing.T) {
 	})
 }
 
+// Relied on by partition.rewindInPlace.
+func TestKgoSetOffsetsWithoutAnEpochStartsANewFetchSession(t *testing.T) {
+	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
+		produce(t, cluster, 1, 1)
+		client := groupClient(t, cluster)
+		wantFirstOffset(t, client, 0)
+		time.Sleep(time.Second)
+		var sent atomic.Bool
+		cluster.ControlKey(int16(kmsg.Fetch), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			if req := r.(*kmsg.FetchRequest); len(req.Topics) > 0 && req.Topics[0].Partitions[0].PartitionMaxBytes == 1000 {
+				sent.Store(true)
+			}
+			return nil, nil, false
+		})
+		client.UpdateFetchMaxBytes(1<<20, 1000)
+		time.Sleep(time.Minute)
+		before := sent.Load()
+		client.SetOffsets(map[string]map[int32]kgo.EpochOffset{"t": {0: {Epoch: -1, Offset: 1}}})
+		if time.Sleep(time.Second); before || !sent.Load() {
+			t.Errorf("the new limit was sent before SetOffsets: %t, and after it: %t; want only after it", before, sent.Load())
+		}
+	})
+}
+
 // Relied on by fetchTrouble.stays and reviveAfter.
 func TestKgoRepeatsAFetchErrorWithinSeconds(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {

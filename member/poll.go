@@ -12,13 +12,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// poll hands what is fetched to the partitions until the run has to end. It never waits
-// for a handler: partitions whose queue is full are paused.
+// poll hands what is fetched to the partitions until the run has to end. It waits for
+// handlers only briefly, see awaitRoom: partitions whose queue is full are paused.
 func (r *run) poll() {
 	gate := &r.m.polls
 	defer gate.close()
+	var last fetchLoad
 	for {
 		ctx := gate.next(r.ctx)
+		if r.m.sizes.isFull(last) && !r.isHalted() {
+			r.m.buffer.awaitRoom(ctx, last)
+		}
 		if r.isHalted() {
 			gate.queued()
 			return
@@ -29,16 +33,16 @@ func (r *run) poll() {
 			r.stop(r.m.clientClosed())
 			return
 		}
-		r.dispatch(fetches, gate.queued)
+		last = r.dispatch(fetches, gate.queued)
 	}
 }
 
 // dispatch puts records in the queues of their partitions, and pauses those that are
 // full. Records of partitions that were given up meanwhile are dropped: their next
 // owner fetches them. queued is called before any event is reported.
-func (r *run) dispatch(fetches kgo.Fetches, queued func()) {
+func (r *run) dispatch(fetches kgo.Fetches, queued func()) fetchLoad {
 	m := r.m
-	response := m.buffer.newResponse()
+	response, read := m.buffer.newResponse(), m.sizes.read.Swap(0) // before the next fetch adds to it
 	var full map[string][]int32
 	var failed, news []Event
 	m.mu.Lock()
@@ -83,7 +87,10 @@ func (r *run) dispatch(fetches kgo.Fetches, queued func()) {
 		m.client.PauseFetchPartitions(full)
 	}
 	m.mu.Unlock()
-	m.sizes.resize(response.done(m.sizes.read.Swap(0)))
+	load := response.done(read)
+	if m.sizes.resize(load) {
+		signal(m.buffer.renew)
+	}
 	queued()
 	for _, e := range news {
 		m.emit(e)
@@ -91,6 +98,7 @@ func (r *run) dispatch(fetches kgo.Fetches, queued func()) {
 	for _, e := range failed {
 		r.fetchFailed(e)
 	}
+	return load
 }
 
 func (r *run) fetchFailed(e Event) {

@@ -229,11 +229,16 @@ func (p *partition) handled(n int) (resume bool) {
 
 // resumeLocked ends a pause if there is room to fetch again, and reports whether it did.
 func (p *partition) resumeLocked() bool {
-	if p.paused && p.stopped == nil && p.bytes <= p.buffer.limit(p.isBlockedLocked())/2 {
-		p.paused = false
-		return true
+	if !p.paused || p.stopped != nil {
+		return false
 	}
-	return false
+	b := p.buffer
+	limit := b.limit(p.isBlockedLocked())
+	// Memory is freed a batch at a time, so the last batch may exceed half the limit until the
+	// handler is idle. Close to trimming, an earlier fetch would only be dropped.
+	last := len(p.queue) == 1 && p.keys == nil && b.queued.Load() <= b.size+b.size/4
+	p.paused = p.bytes > limit || p.bytes > limit/2 && !last
+	return !p.paused
 }
 
 // after returns the position to commit when r is handled.
