@@ -19,8 +19,8 @@ import (
 const (
 	gridLiveBytes        = 200
 	gridBacklogBytes     = 1024
-	gridBacklogRecords   = 1_200_000 // with the default window; a second at 1 GB/s after the warm-up
-	gridBacklogBatch     = 100       // records in a row for one partition
+	gridBacklogRecords   = 800_000 // with the default window; most of a second at 1 GB/s
+	gridBacklogBatch     = 100     // records in a row for one partition
 	gridOutputPartitions = 12
 )
 

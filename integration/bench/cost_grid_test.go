@@ -27,12 +27,12 @@ const (
 )
 
 const (
-	gridWindow = 3 * time.Second
-	gridRounds = 3 // at least
+	gridWindow = 2 * time.Second
+	gridRounds = 5 // at least
 
 	// gridCellWindows limits further rounds: a cell gets one if it then still takes at most this
 	// many windows.
-	gridCellWindows = 13
+	gridCellWindows = 24
 )
 
 type gridHandler string
