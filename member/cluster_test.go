@@ -16,6 +16,7 @@ import (
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member"
+	"github.com/groupkit/groupkit/member/internal/events"
 )
 
 // fakeCluster starts a cluster in memory, for tests in virtual time, with the topic "t".
@@ -63,7 +64,7 @@ func (r *recorder) checkStates(t *testing.T) {
 	t.Helper()
 	state := member.StateJoining
 	for i, e := range r.copied() {
-		if e.From != state || e.State != e.From && !slices.Contains(member.Moves[e.From], e.State) {
+		if e.From != state || e.State != e.From && !events.CanChange(events.State(e.From), events.State(e.State)) {
 			t.Errorf("event %d, %s, takes the member from %s to %s; it was %s", i, e.Kind, e.From, e.State, state)
 		}
 		state = e.State

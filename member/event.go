@@ -1,16 +1,12 @@
 package member
 
 import (
-	"context"
-	"errors"
-	"fmt"
+	"cmp"
 	"log/slog"
-	"runtime/debug"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/member/internal/events"
 )
 
 // An EventKind identifies the type of an [Event].
@@ -209,205 +205,25 @@ type Event struct {
 	Attempt   int
 }
 
-// listened reports whether OnEvent or the log takes events of this level.
-func (h *Hooks) listened(level slog.Level) bool {
-	return h.cfg.OnEvent != nil || h.cfg.Logger.Enabled(h.ctx, level)
+// newEmitter returns an emitter that delivers to the user's logger and OnEvent, either of which may be nil.
+func newEmitter(cfg events.Config, onEvent func(Event)) *events.Emitter {
+	cfg.Logger, cfg.Panicked, cfg.ErrAttrs = orDiscard(cfg.Logger), panicked, errAttrs
+	if onEvent != nil {
+		cfg.OnEvent = func(e events.Event) { onEvent(newEvent(e)) }
+	}
+	return events.New(cfg)
 }
 
-// warns reports whether an event of the kind is logged as a warning.
-func (k EventKind) warns() bool {
-	switch k {
-	case EventIsolated, EventFallback, EventLeadFailed, EventLoadUnknown, EventLost, EventLeaderless, EventAbandoned, EventHandlerFailed,
-		EventSkipped, EventDeadLettered, EventPartitionStopped, EventStalled, EventBlocked, EventFenced, EventCommitFailed,
-		EventFetchFailed, EventProduceFailed, EventOutOfRange, EventRecreated, EventWaiting, EventUnattached, EventDeadLetterTopic, EventRetryTopic:
-		return true
-	}
-	return false
+func orDiscard(logger *slog.Logger) *slog.Logger {
+	return cmp.Or(logger, slog.New(slog.DiscardHandler))
 }
 
-// isOfTopic reports whether events of the kind are about a topic, and not one partition.
-func (k EventKind) isOfTopic() bool {
-	return k == EventDeadLetterTopic || k == EventRetryTopic || k == EventRecreated
-}
-
-// level is at which level the event is logged. asksForID says that a member without an id gets one by its
-// JoinGroup, and sends another with it at once: that is one join, and one line.
-func (e *Event) level(asksForID bool) slog.Level {
-	switch {
-	case e.Kind.warns():
-		return slog.LevelWarn
-	case e.Kind == EventJoining && e.Member == "" && asksForID:
-		return slog.LevelDebug
+func newEvent(e events.Event) Event {
+	return Event{
+		Kind: EventKind(e.Kind), Time: e.Time, Group: e.Group, Member: e.Member, Generation: e.Generation, Protocol: e.Protocol,
+		From: State(e.From), State: State(e.State), Reason: e.Reason,
+		Topics: e.Topics, Subject: e.Subject, Plan: e.Plan, Stats: e.Stats, Causes: newCauses(e.Causes), Took: e.Took,
+		Assigned: e.Assigned, Leader: e.Leader, LeaderID: e.LeaderID, Err: e.Err,
+		Topic: e.Topic, Partition: e.Partition, Offset: e.Offset, Records: e.Records, Attempt: e.Attempt,
 	}
-	return slog.LevelInfo
-}
-
-// maxLogged bounds how many topics, causes and runs of partitions a record of the log has.
-const maxLogged = 100
-
-// report logs an event of who, and gives it to the user, whose panic is caught: the
-// goroutine is often the client's, and would end the process over what is mere news.
-func report(ctx context.Context, logger *slog.Logger, level slog.Level, who string, onEvent func(Event), e Event) {
-	if logger.Enabled(ctx, level) {
-		logger.LogAttrs(ctx, level, who+" "+string(e.Kind), e.attrs()...)
-	}
-	if onEvent == nil {
-		return
-	}
-	defer func() {
-		if p := recover(); p != nil {
-			logger.LogAttrs(ctx, slog.LevelError, who, errAttrs(&PanicError{"OnEvent", p, debug.Stack()})...)
-		}
-	}()
-	onEvent(e)
-}
-
-// named adds to the log whose event it is, under whichever id, and with what timeouts the
-// member joins: `groupctl group explain --events` reads it.
-func (s settings) named(logger *slog.Logger, kind EventKind) *slog.Logger {
-	logger = logger.With(slog.String("clientId", s.clientID))
-	if s.instance != "" {
-		logger = logger.With(slog.String("instance", s.instance))
-	}
-	if kind == EventJoining {
-		logger = logger.With(slog.Int64("sessionTimeoutMs", s.session.Milliseconds()), slog.Int64("rebalanceTimeoutMs", s.rebalance.Milliseconds()))
-	}
-	return logger
-}
-
-// attrs are what of the event is logged: what is set.
-func (e *Event) attrs() []slog.Attr {
-	attrs := []slog.Attr{slog.String("group", e.Group), slog.String("member", e.Member), slog.Int("generation", int(e.Generation))}
-	if e.From != e.State {
-		attrs = append(attrs, slog.String("from", string(e.From)), slog.String("state", string(e.State)))
-	}
-	for _, words := range []struct{ key, value string }{{"protocol", e.Protocol}, {"leader", e.LeaderID}, {"reason", e.Reason}, {"subject", e.Subject}} {
-		if words.value != "" {
-			attrs = append(attrs, slog.String(words.key, words.value))
-		}
-	}
-	if len(e.Topics) > 0 {
-		attrs = append(attrs, slog.Any("topics", e.Topics[:min(len(e.Topics), maxLogged)]))
-	}
-	if len(e.Causes) > 0 {
-		attrs = append(attrs, slog.Any("causes", e.Causes[:min(len(e.Causes), maxLogged)]))
-	}
-	if e.Took > 0 {
-		attrs = append(attrs, slog.Int64("tookMs", e.Took.Milliseconds()))
-	}
-	if e.Stats != nil {
-		attrs = append(attrs, slog.Any("stats", loggedStats{*e.Stats}))
-	}
-	if e.Assigned != nil {
-		attrs = append(attrs, slog.String("assigned", assignedInWords(e.Assigned)))
-	}
-	if e.Topic != "" {
-		attrs = append(attrs, slog.String("topic", e.Topic))
-		if !e.Kind.isOfTopic() {
-			attrs = append(attrs, slog.Int("partition", int(e.Partition)))
-		}
-	}
-	if e.Records > 0 {
-		attrs = append(attrs, slog.Int64("offset", e.Offset), slog.Int("records", e.Records))
-	}
-	if e.Attempt > 0 {
-		attrs = append(attrs, slog.Int("attempt", e.Attempt))
-	}
-	switch {
-	case e.Err == nil:
-	case e.endsInOrder():
-		attrs = append(attrs, slog.String("reason", e.Err.Error()))
-	default:
-		attrs = append(attrs, errAttrs(e.Err)...)
-	}
-	return attrs
-}
-
-// loggedStats are an object in a log of JSON, and words in one of text.
-type loggedStats struct{ assign.Stats }
-
-// String implements fmt.Stringer.
-func (s loggedStats) String() string {
-	return fmt.Sprintf("%d partitions on %d of %d members, %d moved, %d withheld, load %.4g to %.4g",
-		s.Partitions, s.Members-s.Idle, s.Members, s.MovedPartitions, s.Withheld, s.MinLoad, s.MaxLoad)
-}
-
-// endsInOrder reports whether Err says only that the member was closed, which is no failure:
-// alerts look for "err".
-func (e *Event) endsInOrder() bool {
-	return errors.Is(e.Err, ErrClosed) && (e.Kind == EventClosed || e.Kind == EventResigned || e.Kind == EventLeadReturned)
-}
-
-// assignedInWords names partitions, at most maxLogged runs of numbers that follow each
-// other: "orders[0-2,7] returns[1]". What is left out is counted.
-func assignedInWords(assigned []assign.TopicPartitions) string {
-	var text strings.Builder
-	runs, left := 0, 0
-	for _, tp := range assigned {
-		numbers := tp.Partitions
-		if runs == maxLogged || len(numbers) == 0 {
-			left += len(numbers)
-			continue
-		}
-		if text.Len() > 0 {
-			text.WriteByte(' ')
-		}
-		text.WriteString(tp.Topic)
-		separator := byte('[')
-		for ; len(numbers) > 0 && runs < maxLogged; runs++ {
-			n := 1
-			for n < len(numbers) && numbers[n] == numbers[n-1]+1 {
-				n++
-			}
-			text.WriteByte(separator)
-			text.WriteString(strconv.Itoa(int(numbers[0])))
-			if n > 1 {
-				text.WriteString("-" + strconv.Itoa(int(numbers[n-1])))
-			}
-			numbers, separator = numbers[n:], ','
-		}
-		text.WriteByte(']')
-		left += len(numbers)
-	}
-	switch {
-	case left > 0:
-		fmt.Fprintf(&text, " and %d more", left)
-	case text.Len() == 0:
-		return "none"
-	}
-	return text.String()
-}
-
-// errAttrs are what is logged of an error: of a panic that was caught where it came from
-// too, which the error does not say.
-func errAttrs(err error) []slog.Attr {
-	attrs := []slog.Attr{slog.Any("err", err)}
-	if p, ok := errors.AsType[*PanicError](err); ok {
-		attrs = append(attrs, slog.String("stack", string(p.Stack)))
-	}
-	return attrs
-}
-
-const (
-	// reminderInterval is how often an error that stays is reported.
-	reminderInterval = 5 * time.Minute
-	// changeInterval is the least time between reports of errors that take turns.
-	changeInterval = 15 * time.Second
-)
-
-// A reminder keeps an error that comes at each attempt from being reported each time.
-type reminder struct {
-	text string // of the error that was reported last
-	at   time.Time
-}
-
-// isDue reports whether to report the error now.
-func (r *reminder) isDue(err error) bool {
-	now, text := time.Now(), err.Error()
-	since := now.Sub(r.at)
-	if !r.at.IsZero() && since < reminderInterval && (text == r.text || since < changeInterval) {
-		return false
-	}
-	r.text, r.at = text, now
-	return true
 }

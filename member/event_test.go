@@ -13,7 +13,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
@@ -236,26 +235,4 @@ func TestPanicsAreLoggedWithTheirStacks(t *testing.T) {
 			}
 		}
 	})
-}
-
-func TestAssignedPartitionsAreLoggedInRuns(t *testing.T) {
-	odd := func(n int) (numbers []int32) {
-		for i := range n {
-			numbers = append(numbers, int32(2*i+1))
-		}
-		return numbers
-	}
-	long := member.AssignedInWords([]assign.TopicPartitions{{Topic: "a", Partitions: odd(60)}, {Topic: "b", Partitions: odd(60)}, {Topic: "c", Partitions: odd(7)}})
-	if want := " and 27 more"; !strings.HasSuffix(long, ",79]"+want) || strings.Count(long, ",") != 98 {
-		t.Errorf("got %s", long)
-	}
-	for want, assigned := range map[string][]assign.TopicPartitions{
-		"none":                 {},
-		"t[0]":                 {{Topic: "t", Partitions: []int32{0}}},
-		"a[0-2,4,6-7] b[1000]": {{Topic: "a", Partitions: []int32{0, 1, 2, 4, 6, 7}}, {Topic: "b", Partitions: []int32{1000}}},
-	} {
-		if got := member.AssignedInWords(assigned); got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	}
 }

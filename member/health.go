@@ -1,12 +1,13 @@
 package member
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member/internal/lease"
 )
 
 // A HealthState summarizes a member's condition; see [Member.Health].
@@ -71,28 +72,24 @@ func (h Health) String() string {
 // Health returns the member's current health. It sends no requests, and is safe
 // for concurrent use.
 func (m *Member) Health() Health {
-	in, out, held := m.session.state()
-	status := m.Partitions()
-	m.mu.Lock()
-	h := Health{Owned: len(status), Runs: m.run != nil}
-	isClosed, fatal := m.closed, m.fatal
-	m.mu.Unlock()
-	if l, fenced := m.session.current(); l != nil && !fenced {
-		h.Lease = max(0, l.left(time.Now()))
-	}
+	s, parts := m.session.Status(), m.Partitions()
+	closed, fatal := m.lifecycle()
+	h := Health{Owned: len(parts), Runs: m.consumer.Running(), Lease: s.Lease}
+
 	working := false
 	var blocked *PartitionStatus // for the longest time
-	for i, p := range status {
+	for i, p := range parts {
 		switch {
 		case p.Stopped != nil || p.Stalled || p.FetchErr != nil:
 			h.Stalled, h.Err = append(h.Stalled, p), p.Err
 		case p.Blocked != "" && (blocked == nil || p.BlockedSince.Before(blocked.BlockedSince)):
-			blocked = &status[i]
+			blocked = &parts[i]
 		}
 		working = working || p.Queued > 0
 	}
+
 	switch {
-	case isClosed:
+	case closed:
 		h.State, h.Err = HealthClosed, nil
 	case errors.Is(fatal, kgo.ErrClientClosed):
 		h.State, h.Err = HealthClosed, fatal
@@ -100,15 +97,13 @@ func (m *Member) Health() Health {
 		h.State, h.Err = HealthStalled, fatal
 	case fatal != nil:
 		h.State, h.Err = HealthFenced, fatal
-	case held != nil && held != errUnconfirmed:
-		h.State, h.Err = HealthFenced, held
+	case s.Suspended != nil && s.Suspended != lease.ErrUnconfirmed:
+		h.State, h.Err = HealthFenced, s.Suspended
 	case len(h.Stalled) > 0:
 		h.State = HealthStalled
-	case !in:
-		if h.State, h.Err = HealthJoining, out; out == nil {
-			h.Err = m.obstacle()
-		}
-	case held != nil:
+	case !s.Joined:
+		h.State, h.Err = HealthJoining, s.Err
+	case s.Suspended != nil:
 		h.State = HealthJoining
 	case blocked != nil:
 		h.State, h.Err = HealthWorking, blocked.Err
@@ -172,54 +167,52 @@ type PartitionStatus struct {
 	FetchErr error
 }
 
+// A Blocker is the reason why a partition makes no progress, see [PartitionStatus]. Future versions
+// may add reasons.
+//
+// A paused partition, a retry that is not due and a batch that waits for Config.BatchWait are not
+// blocked.
+type Blocker string
+
+const (
+	// BlockedByFailure means that the handler failed on a record and is retrying it. A retry that calls
+	// [Progress] is not blocked, unless the handler has kept failing for a minute, or for
+	// Config.StallTimeout if that is shorter.
+	BlockedByFailure Blocker = "handler-failing"
+	// BlockedByStall means that a handler has not returned or called [Progress] for
+	// Config.StallTimeout, or for a minute if that is not set; or that it cannot be called because of
+	// such a handler.
+	BlockedByStall Blocker = "handler-stalled"
+	// BlockedByStop means that the partition was stopped, see PartitionStatus.Stopped.
+	BlockedByStop Blocker = "stopped"
+	// BlockedByWrite means that the brokers reject or do not acknowledge the handler's results, a
+	// dead-letter record or a record for a retry topic.
+	BlockedByWrite Blocker = "write"
+	// BlockedByStart means that the partition's start offset is unknown: the coordinator withholds
+	// the committed offset, or kgo.AdjustFetchOffsetsFn has not returned.
+	BlockedByStart Blocker = "start"
+	// BlockedByFetch means that fetches fail or do not return the records that the leader has, or that
+	// the leader is unavailable.
+	BlockedByFetch Blocker = "fetch"
+	// BlockedByTransaction means that an open transaction holds back records from a member with
+	// kgo.ReadCommitted.
+	BlockedByTransaction Blocker = "transaction"
+	// BlockedByCommit means that the offset of handled records cannot be committed.
+	BlockedByCommit Blocker = "commit"
+)
+
 // Partitions returns the status of each partition that the member owns, sorted
 // by topic and partition.
 func (m *Member) Partitions() []PartitionStatus {
-	m.mu.Lock()
-	parts, running := m.list(), m.run != nil
-	m.mu.Unlock()
-	sortPartitions(parts)
-	all := make([]PartitionStatus, len(parts))
-	for i, p := range parts {
-		all[i] = p.status(m.fetchFacts(p, running), m.limits)
-	}
-	return all
-}
-
-func (p *partition) status(facts progressFacts, limits progressLimits) PartitionStatus {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	v := p.judgeLocked(time.Now(), facts, limits)
-	s := PartitionStatus{
-		Topic: p.topic, Partition: p.partition, Committed: p.committed.Offset, HighWatermark: p.highest,
-		Position: p.positionLocked().Offset, Stopped: cmp.Or(p.stopped, p.outOfRange), Paused: p.suspended,
-		Blocked: v.blocker, BlockedSince: v.since, Err: v.err, FetchErr: facts.fetchErr,
-	}
-	s.Stalled = v.unready && v.blocker != BlockedByStop && !(v.reported && v.blocker == BlockedByFetch) // these have their own fields
-	for l := range p.lanesLocked() {
-		if c := l.call; c != nil {
-			if s.Since.IsZero() || c.began.Before(s.Since) {
-				s.Since = c.began
-			}
-			if !c.counted {
-				s.Queued -= int(c.Handled.Load())
-			}
+	status := m.consumer.Status()
+	all := make([]PartitionStatus, len(status))
+	for i, s := range status {
+		all[i] = PartitionStatus{
+			Topic: s.Topic, Partition: s.Partition, Position: s.Position, Committed: s.Committed,
+			HighWatermark: s.HighWatermark, Lag: s.Lag, Queued: s.Queued, Ahead: s.Ahead, HeldUp: s.HeldUp,
+			Since: s.Since, Stalled: s.Stalled, Blocked: Blocker(s.Blocked), BlockedSince: s.BlockedSince, Err: s.Err,
+			Stopped: s.Stopped, Paused: s.Paused, FetchErr: s.FetchErr,
 		}
 	}
-	for _, b := range p.queue {
-		s.Queued += len(b.records)
-	}
-	if !p.keys.isEmpty() {
-		s.Queued += p.keys.open
-		s.Ahead = len(p.keys.entries) - p.keys.open
-		s.HeldUp = p.heldUpLocked() != nil
-	}
-	from := p.handledUpToLocked()
-	if from < 0 && p.watched.estimate != nil {
-		from = *p.watched.estimate
-	}
-	if from >= 0 {
-		s.Lag = max(0, s.HighWatermark-from)
-	}
-	return s
+	return all
 }

@@ -10,6 +10,10 @@ import (
 	"unicode/utf8"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/member/internal/classic"
+	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/load"
+	"github.com/groupkit/groupkit/member/internal/planner"
 )
 
 // HooksConfig configures [Hooks]. Only Protocols is required.
@@ -125,36 +129,131 @@ type HooksConfig struct {
 	Logger *slog.Logger
 }
 
-// These errors end a term, and are the context.Cause of Lead's context. In an
-// [Election], the cause can also be [ErrResigned].
-var (
-	// ErrClosed means that the Hooks or Member were closed.
-	ErrClosed = errors.New("the member was closed")
-	// ErrSucceeded means that the leader was replaced: the coordinator named
-	// another leader, or none.
-	ErrSucceeded = errors.New("the group has another leader, or none")
-	// ErrLeaderless means that a KIP-848 member joined, which switched the
-	// group to server-side assignment. If the coordinator is slow to confirm
-	// this, the term ends with ErrSucceeded instead.
-	ErrLeaderless = errors.New("the group has no leader: a KIP-848 member joined, so the broker assigns partitions")
-	// ErrLeaseExpired means that the coordinator did not acknowledge the member
-	// in time.
-	ErrLeaseExpired = errors.New("the coordinator did not acknowledge the member in time")
-	// ErrLost means that the coordinator evicted the member, or the client
-	// dropped its membership. The returned error also wraps the cause.
-	ErrLost = errors.New("the member lost its membership")
-	// ErrLeft means that the client left the group.
-	ErrLeft = errors.New("the member left the group")
-)
+// Hold reserves a departed member's partitions for a limited time, so that a
+// rolling restart moves nothing. Until the member returns or the time expires,
+// its partitions are unassigned and not consumed, and all other members keep
+// their own. Hold applies only to members that can be identified across
+// restarts: static members, and members with the configured label.
+//
+// The leader cannot tell a permanent departure from a crash, so partitions are
+// also reserved after Close, Leave and StallLeave. They are not reserved for a
+// draining member. To remove a member permanently, set Config.HandOver, or call
+// SetTraits with Draining and close the member once it has no partitions, as
+// examples/drain does.
+//
+// The leader's configuration applies. A new leader does not know about members
+// that left before its term, so restarting the leader does move its partitions.
+type Hold struct {
+	// For is how long partitions are reserved. The default, 0, disables Hold.
+	// The time starts at the first rebalance without the member, which is one
+	// session timeout after a crash.
+	For time.Duration
 
-// ErrVeto is returned by OnPlan to reject the proposed plan. Members keep their
-// partitions, and unowned partitions go to the subscribers with the fewest.
-var ErrVeto = errors.New("the plan was vetoed")
+	// Label is the name of a label whose value identifies a member across
+	// restarts, such as the pod name in a StatefulSet. If it is empty, Hold
+	// applies only to static members.
+	Label string
+}
 
-// checkGroupID refuses ids that no coordinator can answer for. Requests carry them as UTF-8,
-// and the group's records, like older versions of the requests, with a length of 16 bits
-// (GroupMetadataKey, kafka.apache.org/protocol: STRING). What brokers make of other ids
-// says nothing of the id: they close the connection, or name no coordinator.
+func (h Hold) check() error {
+	switch {
+	case h.For < 0:
+		return fmt.Errorf("invalid Hold.For %s: use a positive duration, or 0 to disable Hold", h.For)
+	case h.For == 0 && h.Label != "":
+		return errors.New("Hold.Label has no effect without a duration: set Hold.For")
+	}
+	return nil
+}
+
+// LoadPolicy makes the leader check the load periodically, and trigger a
+// rebalance if it stays uneven. Without it, an assignment reflects the load at
+// the time of the last rebalance, and lasts until the group changes. If the
+// load cannot be determined, the leader emits EventLoadUnknown and tries again
+// at the next check.
+//
+// The load comes from [HooksConfig].Weights. If Weights is not set, both checks
+// and assignments use consumer lag. A partition's weight is then the sum of:
+//
+//   - its backlog: the number of unconsumed records that are more than 30 s
+//     old. Age counts from the record's timestamp, or from its due time in a
+//     retry topic (Config.RetryDelays);
+//   - a baseline that is equal for all partitions: the average number of
+//     records that a partition received in the last 30 s, but at least 10.
+//
+// While the group keeps up, there is no backlog and all partitions weigh the
+// same. The baseline keeps a small backlog from moving partitions.
+type LoadPolicy struct {
+	// Every is the interval between checks. The default, 0, disables them.
+	Every time.Duration
+
+	// Imbalance is the threshold above which the load counts as uneven. It
+	// applies to the highest member load divided by the lower bound for any
+	// plan (MaxLoad / LowerBound in assign.Stats), so 1 is perfectly even. The
+	// default is 1.25.
+	Imbalance float64
+
+	// Looks is how many consecutive checks must find the load uneven. The
+	// default is 3. Each time that the resulting rebalance changes nothing, the
+	// number doubles, up to 32 × Looks.
+	Looks int
+}
+
+func (p LoadPolicy) check() error {
+	if p.Every < 0 || p.Looks < 0 || p.Imbalance != 0 && !(p.Imbalance >= 1) {
+		return fmt.Errorf("invalid ReplanOnLoad %+v: Every and Looks must not be negative, and Imbalance must be at least 1, or 0 for the default", p)
+	}
+	return nil
+}
+
+// check returns all problems with the config.
+func (cfg *HooksConfig) check() error {
+	_, traitsErr := cfg.Traits.encode()
+	errs := []error{checkProtocols(cfg.Protocols), traitsErr}
+	if cfg.PlanTimeout < 0 {
+		errs = append(errs, fmt.Errorf("invalid PlanTimeout %s: use a positive duration, or 0 for the default", cfg.PlanTimeout))
+	}
+	if cfg.TakeoverDelay < 0 {
+		errs = append(errs, fmt.Errorf("invalid TakeoverDelay %s: use at least the session timeout, or 0 for no delay", cfg.TakeoverDelay))
+	}
+	if cfg.ReplanInterval < 0 {
+		errs = append(errs, fmt.Errorf("invalid ReplanInterval %s: use a positive duration, or 0 for the default", cfg.ReplanInterval))
+	}
+	return errors.Join(append(errs, cfg.Hold.check(), cfg.ReplanOnLoad.check())...)
+}
+
+// checkSession returns a problem with the client's session timeout.
+func (cfg *HooksConfig) checkSession(session time.Duration) error {
+	if cfg.PlanTimeout >= session {
+		return fmt.Errorf("PlanTimeout of %s is not below the session timeout of %s: lower PlanTimeout or raise kgo.SessionTimeout", cfg.PlanTimeout, session)
+	}
+	if cfg.TakeoverDelay > 0 && cfg.TakeoverDelay < session {
+		return fmt.Errorf("TakeoverDelay of %s is below the session timeout of %s: use at least that, or 0 for no delay", cfg.TakeoverDelay, session)
+	}
+	return nil
+}
+
+// newGroup returns the component for a valid config. owner is nil for Hooks.
+func (cfg *HooksConfig) newGroup(emitter *events.Emitter, owner *classic.Owner) *classic.Group {
+	c := classic.Config{
+		Planner: planner.Config{
+			Classes: cfg.Classes, Weights: cfg.Weights, Hold: planner.Hold(cfg.Hold), PlanTimeout: cfg.PlanTimeout, HonorRefusals: owner != nil,
+		},
+		Lead: leadFunc(cfg.Lead), TakeoverDelay: cfg.TakeoverDelay, Announce: cfg.Announce,
+		ReplanOnLoad: load.Policy(cfg.ReplanOnLoad), ReplanInterval: cfg.ReplanInterval,
+		Events: emitter, Panicked: panicked, Owner: owner,
+	}
+	c.Traits, _ = cfg.Traits.encode()
+	for _, p := range cfg.Protocols {
+		c.Protocols = append(c.Protocols, p.resolve())
+	}
+	if onPlan := cfg.OnPlan; onPlan != nil {
+		c.Planner.OnPlan = func(ctx context.Context, p planner.Proposal) (assign.Plan, error) { return onPlan(ctx, newRound(p)) }
+	}
+	return classic.New(c)
+}
+
+// checkGroupID rejects IDs that Kafka cannot encode: a STRING is UTF-8 with a 16-bit length. Brokers would
+// only close the connection or name no coordinator.
 func checkGroupID(id string) error {
 	switch {
 	case len(id) > math.MaxInt16:

@@ -93,19 +93,6 @@ func TestWhatOtherGroupsWroteToARetryTopicIsNoLag(t *testing.T) {
 	})
 }
 
-// Clocks are set while records wait. What is due by then must not wait for hours more.
-func TestWhoWaitsLooksAtTheClockAgain(t *testing.T) {
-	membertest.Test(t, func(t *testing.T, _ *membertest.Kafka) {
-		for wait, most := range map[time.Duration]time.Duration{time.Second: time.Second, 5 * time.Hour: time.Minute} {
-			began := time.Now()
-			member.SleepUntilDue(began.Add(wait))
-			if slept := time.Since(began); slept != most {
-				t.Errorf("it slept for %s, want %s", slept, most)
-			}
-		}
-	})
-}
-
 // Each delay is longer than StallTimeout, and the handler takes the only slot now and then.
 func TestWaitingIsNoStallAndSeekPauseAndStopEndIt(t *testing.T) {
 	for _, order := range []member.Order{member.ByPartition, member.ByKey} {

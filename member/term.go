@@ -5,12 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
-	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/groupkit/groupkit/member/internal/leadership"
 )
 
 // A Term is one uninterrupted period of leadership. It starts when the group
@@ -22,9 +18,8 @@ type Term struct {
 	Generation int32  // the generation in which the term began
 	Protocol   string
 
-	number int64 // of the fence, if it is not the generation
-
-	check func(context.Context) error // asks the coordinator; see Check
+	number int64 // of the fencing token
+	check  func(context.Context) error
 }
 
 // Fence returns the term's fencing token, to include in writes to external
@@ -55,295 +50,63 @@ func (t Term) Check(ctx context.Context) error {
 	return t.check(ctx)
 }
 
-// term is a Term that runs: one goroutine calls Lead, another keeps the lease. Before it
-// begins it may have to wait, and already keeps its lease.
-type term struct {
-	Term
-	began   time.Time // from when the lease counts
-	members []string  // of the round in which it began
-	lease   *lease
-	before  *term // the term before, whose Lead may still be running
-	ctx     context.Context
-	cancel  context.CancelCauseFunc
-	begun   bool // written once, with Hooks.mu held
-	noted   bool // its number was committed before it began, see noteTerm
-
-	announced chan struct{} // closed after EventLeading, or if there will be none
-	resigned  chan struct{} // closed after EventResigned, or if there will be none
-	done      chan struct{} // closed when Lead has returned and the lease is not kept any more
-}
-
-func (h *Hooks) newTerm(r *round) *term {
-	t := &term{
-		Term:  Term{Group: r.info.Group, Member: r.info.LeaderID, Generation: r.info.Generation, Protocol: r.protocol.name()},
-		began: r.sentAt,
-
-		announced: make(chan struct{}), resigned: make(chan struct{}), done: make(chan struct{}),
+// leadFunc adapts the user's Lead function, which may be nil.
+func leadFunc(lead func(context.Context, Term) error) leadership.LeadFunc {
+	if lead == nil {
+		return nil
 	}
-	for i := range r.group.Members {
-		t.members = append(t.members, r.group.Members[i].ID)
-	}
-	t.ctx, t.cancel = context.WithCancelCause(h.ctx)
-	t.check = func(ctx context.Context) error { return h.check(ctx, t) }
-	return t
-}
-
-// over returns why the term has ended, nil while it is on.
-func (t *term) over() error {
-	if t.ctx.Err() != nil {
-		return context.Cause(t.ctx)
-	}
-	if t.lease.ended(time.Now()) {
-		return ErrLeaseExpired // the goroutine that keeps the lease ends the term in a moment
-	}
-	return nil
-}
-
-// planned returns what the adopted plan gives this member during t, and its generation; -1 if
-// another plan is about to come.
-func (h *Hooks) planned(t *term) (generation int32, topics []kmsg.OffsetFetchRequestGroupTopic) {
-	h.mu.Lock()
-	r := h.adopted
-	h.mu.Unlock()
-	if r == nil || r.info.LeaderID != t.Member {
-		return -1, nil
-	}
-	for _, tp := range r.sent.Assignment[t.Member] {
-		topic := kmsg.NewOffsetFetchRequestGroupTopic()
-		topic.Topic, topic.Partitions = tp.Topic, tp.Partitions
-		topics = append(topics, topic)
-	}
-	return r.info.Generation, topics
-}
-
-// during calls f with a context that ends with ctx, with the term and with its lease.
-func (t *term) during(ctx context.Context, f func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, t.lease.left(time.Now()))
-	defer cancel()
-	defer context.AfterFunc(t.ctx, cancel)()
-	return f(ctx)
-}
-
-// check implements Term.Check.
-func (h *Hooks) check(ctx context.Context, t *term) error {
-	h.mu.Lock()
-	client, s := h.client, h.settings
-	h.mu.Unlock()
-	return t.ask(ctx, s.interval/10,
-		func(ctx context.Context) error {
-			return onceLoaded(ctx, client, s.group, func(ctx context.Context, to kmsg.Requestor) error {
-				return h.heartbeat(ctx, client, to, s, t.Member)
-			})
-		},
-		func(why error) { h.lose(t, client, why) })
-}
-
-// ask asks the coordinator by a heartbeat whether the term is on, again after a pause
-// if the answer proves nothing; lose ends a term that is lost.
-func (t *term) ask(ctx context.Context, pause time.Duration, heartbeat func(context.Context) error, lose func(why error)) error {
-	for {
-		if err := t.over(); err != nil {
-			return err
-		}
-		sent := time.Now()
-		err := t.during(ctx, heartbeat)
-		switch {
-		case err == nil, errors.Is(err, errRebalancing):
-			// While a round goes on this member still leads: a successor is
-			// named when the round ends without it, and it is out then.
-			t.lease.renew(sent, err)
-			return t.over()
-		case errors.Is(err, ErrLost):
-			lose(err)
-			return t.over()
-		case t.over() != nil:
-			return t.over()
-		case !errors.Is(err, kerr.IllegalGeneration):
-			return fmt.Errorf("cannot confirm with the coordinator of group %q that member %q still leads: %w", t.Group, t.Member, err)
-		}
-		// The answer to JoinGroup, with the new generation, is on its way.
-		wait := time.NewTimer(pause)
-		select {
-		case <-wait.C:
-		case <-t.ctx.Done():
-			wait.Stop()
-		case <-ctx.Done():
-			wait.Stop()
-			return fmt.Errorf("the coordinator of group %q did not confirm in time that member %q still leads: %w", t.Group, t.Member, context.Cause(ctx))
-		}
+	return func(ctx context.Context, t *leadership.Term) error {
+		info := t.Info()
+		return lead(ctx, Term{Group: info.Group, Member: info.Member, Generation: info.Generation, Protocol: info.Protocol, number: t.Token(), check: t.Check})
 	}
 }
 
-// lose ends t because of the answers to its heartbeats, unless it has ended by other means.
-func (h *Hooks) lose(t *term, client *kgo.Client, why error) {
-	if t.ctx.Err() != nil || !h.end(t, why) {
-		return
-	}
-	// The coordinator may still take this member for the leader; a round of its making
-	// brings a new term, or shows the successor. The client may have joined anew already.
-	if id, _ := client.GroupMetadata(); id == t.Member {
-		client.ForceRebalance()
-	}
+// A Fence is a fencing token: a number that increases with each term. It lets
+// an external store reject late writes from a former leader. The store keeps
+// the highest token that it has seen, and rejects writes with a lower one. In a
+// database, store Number in a 64-bit column:
+//
+//	UPDATE job SET state = $1, fence = $2 WHERE id = $3 AND fence <= $2
+//
+// In a consumer group, the token is based on the generation in which the term
+// started. Each term starts in a new generation, so a later term has a higher
+// token, whichever member leads. With [Hooks], Number is the generation itself.
+//
+// Generations restart at 1 when an empty group switches between the classic
+// protocol and KIP-848. A [Member] keeps tokens increasing across the switch by
+// storing the highest token in the metadata of its committed offsets, and does
+// so before its term starts. Tokens can still restart at 1 in these cases:
+//
+//   - Nothing was committed, or only by clients that do not store the token:
+//     [Hooks] on your own client, other Kafka clients, and older versions of
+//     Member. Their commits also erase the stored token for their partitions.
+//   - A former leader never owned a partition, so its tokens were not stored.
+//   - The group was deleted with its offsets, by an administrator or by the
+//     coordinator. The coordinator deletes an empty group once its offsets have
+//     expired (offsets.retention.minutes). If the group never committed, that
+//     happens at the next check (offsets.retention.check.interval.ms, ten
+//     minutes by default).
+//
+// If this can happen to your group, combine the token with a number that
+// increases with each deployment, or store it under an ID that is unique to
+// each incarnation of the group.
+//
+// In an [Election], Number is the time at which the term was granted, in Unix
+// milliseconds on the clock of the process that computed the result. It is
+// always higher than every token that the candidates have seen. It therefore
+// increases even if the group was deleted, unless that clock was ahead by more
+// than the time during which no candidate ran.
+type Fence struct {
+	Group  string `json:"group"`
+	Member string `json:"member"` // the leader's member ID, unique to one run of a client
+	Number int64  `json:"number"` // increases with each term
 }
 
-// installLocked makes t the current term. The caller then calls run without the lock.
-func (h *Hooks) installLocked(t *term) {
-	t.before = h.terms.last
-	t.lease = newLease(h.settings, t.began)
-	h.terms.current, h.terms.last = t, t
-}
+// Compare returns -1 if f belongs to an earlier term than other, 0 for the same
+// term, and 1 for a later term. Only tokens of the same group are comparable.
+// Two members never lead with the same number, unless the group was deleted in
+// between.
+func (f Fence) Compare(other Fence) int { return cmp.Compare(f.Number, other.Number) }
 
-// run starts an installed term, and must be called for each. The term begins at once
-// if nothing is in the way of that.
-func (h *Hooks) run(t *term) {
-	h.mu.Lock()
-	client, s := h.client, h.settings
-	h.mu.Unlock()
-	delay := h.cfg.TakeoverDelay - time.Since(t.began)
-	if before := t.before; before != nil {
-		select {
-		case <-before.done:
-			t.before = nil
-		default:
-		}
-	}
-	numbered, held := h.number(t, client, s)
-	select {
-	case <-numbered:
-	case <-held:
-	case <-time.After(min(s.interval, hostedPatience)):
-	}
-	atOnce := t.before == nil && delay <= 0 && closed(numbered)
-	if atOnce {
-		h.begin(t)
-	}
-	var running sync.WaitGroup
-	running.Go(func() {
-		err := t.lease.keep(t.ctx, s.interval, func(ctx context.Context) error {
-			return h.heartbeat(ctx, client, client, s, t.Member)
-		})
-		h.lose(t, client, err)
-	})
-	running.Go(func() {
-		if !atOnce {
-			h.await(t, delay)
-			<-numbered
-			h.begin(t)
-		}
-		if !t.begun {
-			return
-		}
-		running.Go(func() { h.watchLoad(t) })
-		if h.owner.termBegan != nil {
-			running.Go(func() { h.owner.termBegan(t) })
-		}
-		if h.cfg.Lead != nil {
-			t.work(h.cfg.Lead, func(e Event) {
-				e.Member, e.Protocol = t.Member, t.Protocol
-				h.emit(e)
-			})
-		}
-	})
-	go func() {
-		running.Wait()
-		<-t.resigned
-		if t.begun {
-			h.emit(Event{Kind: EventLeadReturned, Member: t.Member, Protocol: t.Protocol, Err: context.Cause(t.ctx)})
-		}
-		close(t.done)
-	}()
-}
-
-// await returns when t may begin, or has ended, and in any case not before the work of
-// the term before has returned.
-func (h *Hooks) await(t *term, delay time.Duration) {
-	if t.before != nil {
-		<-t.before.done
-		t.before = nil
-	}
-	sleep(t.ctx, delay)
-}
-
-// begin begins t, unless it has ended by now.
-func (h *Hooks) begin(t *term) {
-	h.mu.Lock()
-	t.begun = t.over() == nil
-	h.mu.Unlock()
-	if t.begun {
-		h.emit(Event{Kind: EventLeading, Member: t.Member, Generation: t.Generation, Protocol: t.Protocol})
-	}
-	close(t.announced)
-}
-
-// endTerm ends the current term, if there is one, and reports whether there was.
-func (h *Hooks) endTerm(why error) bool {
-	h.mu.Lock()
-	t := h.terms.current
-	if h.terms.pending != nil {
-		t, h.terms.pending = h.terms.pending, nil
-	}
-	h.forgetLocked() // another leader's plans may come before this one's next
-	h.mu.Unlock()
-	return t != nil && h.end(t, why)
-}
-
-// forgetLocked drops what this member knows of the plans that it made.
-func (h *Hooks) forgetLocked() {
-	h.adopted = nil
-}
-
-// end ends t for the reason given, once, and reports whether it was this call that did.
-func (h *Hooks) end(t *term, why error) bool {
-	h.mu.Lock()
-	current := h.terms.current == t
-	if current {
-		h.terms.current = nil
-		h.forgetLocked()
-	}
-	t.cancel(why)
-	begun := t.begun
-	h.mu.Unlock()
-	if current {
-		if begun {
-			<-t.announced
-			h.emit(Event{Kind: EventResigned, Member: t.Member, Protocol: t.Protocol, Err: context.Cause(t.ctx)})
-		}
-		close(t.resigned)
-	}
-	return current
-}
-
-// ErrTermDone is returned by Lead, possibly wrapped, when its work for this
-// term is finished. The member emits EventLeadDone, and does not call Lead
-// again in this term. It remains the leader, so Lead does not run on any other
-// member either. Lead runs again in the next term, on whichever member leads
-// then.
-var ErrTermDone = errors.New("the work is done for this term")
-
-// errTermStillOn is what is wrong with a Lead that returns nil while its term is on. It
-// may be work that ended by mistake, of which nobody would hear if nil were taken for done.
-var errTermStillOn = errors.New("the Lead function returned nil during its term; run until its context is canceled, or return member.ErrTermDone if its work is done")
-
-// work calls lead, again whenever it returns, until the term ends or lead says that it is
-// done for it. What it returns is reported, but for the return that the end of the term
-// brings about.
-func (t *term) work(lead func(context.Context, Term) error, tell func(Event)) {
-	ctx := leadContext{t.ctx, t.lease}
-	var done error
-	restarting(ctx, "Lead", func() error {
-		err := lead(ctx, t.Term)
-		switch {
-		case errors.Is(err, ErrTermDone):
-			done = err
-			return nil
-		case err == nil:
-			return errTermStillOn
-		}
-		return err
-	}, func(err error, wait time.Duration) {
-		tell(Event{Kind: EventLeadFailed, Err: err, Reason: fmt.Sprintf("restarting Lead in %s", wait)})
-	})
-	if done != nil && ctx.Err() == nil {
-		tell(Event{Kind: EventLeadDone, Err: done})
-	}
-}
+// String formats the token for logs.
+func (f Fence) String() string { return fmt.Sprintf("%s@%d by %s", f.Group, f.Number, f.Member) }

@@ -1,0 +1,19 @@
+// Package kgox contains the code that depends on undocumented behavior of
+// franz-go's kgo package.
+//
+// Each behavior that this module relies on has a contract test here, named
+// TestKgo…, so that a kgo upgrade fails a test instead of changing behavior
+// silently. That includes the order and timing of kgo's callbacks, which other
+// packages only observe.
+//
+// The package provides:
+//
+//   - Options: the name and value of a kgo.Opt, a client's group [Settings], and
+//     the parts of a kgo.Offset.
+//   - Dialers that make kgo retry refused and closed connections.
+//   - A [CoordinatorWatch], which moves a client off a coordinator that hangs.
+//   - [Observe], which decodes a client's group requests and their responses on
+//     the wire, because kgo's hooks do not expose them.
+//
+// It keeps no group state, and imports nothing else from this module.
+package kgox

@@ -1,0 +1,83 @@
+package kgox
+
+import (
+	"cmp"
+	"encoding/json"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// A TopicPartition identifies a partition.
+type TopicPartition struct {
+	Topic     string
+	Partition int32
+}
+
+// TP returns the TopicPartition with the given fields.
+func TP(topic string, partition int32) TopicPartition { return TopicPartition{topic, partition} }
+
+// Compare orders by topic, then by partition.
+func (tp TopicPartition) Compare(other TopicPartition) int {
+	return cmp.Or(cmp.Compare(tp.Topic, other.Topic), cmp.Compare(tp.Partition, other.Partition))
+}
+
+// Offsets that stand for the ends of a log, in a kgo.Offset and in ListOffsets.
+const (
+	AtEnd   = -1
+	AtStart = -2
+)
+
+// OffsetParts are the hidden fields of a kgo.Offset.
+type OffsetParts struct {
+	At, Relative int64
+	Lookback     string
+
+	ByTime  bool // At is a timestamp in milliseconds
+	Rewinds bool // the offset is a kgo.RewindOffset
+	NoReset bool // as a reset offset, it causes an error instead of a reset
+}
+
+// PartsOf takes an offset apart. kgo reveals the numbers only as JSON, and the flags only by comparison.
+func PartsOf(o kgo.Offset) (parts OffsetParts) {
+	text, err := o.MarshalJSON()
+	if err == nil {
+		err = json.Unmarshal(text, &parts)
+	}
+	if err != nil {
+		return OffsetParts{At: AtStart}
+	}
+	timed := kgo.NoResetOffset().AfterMilli(parts.At)
+	parts.ByTime = o == kgo.NewOffset().AfterMilli(parts.At) || o == timed
+	parts.NoReset = o == timed || o == kgo.NoResetOffset().At(parts.At).Relative(parts.Relative)
+	lookback, _ := time.ParseDuration(parts.Lookback)
+	parts.Rewinds = o == kgo.RewindOffset(lookback)
+	return parts
+}
+
+// A Log is the range of offsets in a partition. End is the offset after the last record.
+type Log struct{ Start, End int64 }
+
+func (l Log) clamp(offset int64) int64 { return min(max(offset, l.Start), l.End) }
+
+// Resolve returns the offset in log at which kgo would start. timed is the first offset at or after
+// the timestamp of a ByTime offset, or -1 if there is none. known is false if only kgo can tell.
+func (o OffsetParts) Resolve(log Log, timed int64) (offset int64, known bool) {
+	switch {
+	case o.Rewinds: // nothing was consumed to rewind from
+		return log.Start, true
+	case o.Lookback != "":
+		return log.Start, log.Start == log.End
+	case o.ByTime && timed < 0:
+		return log.End, true
+	case o.ByTime:
+		return log.clamp(timed), true
+	case o.At == AtStart:
+		return log.clamp(log.Start + o.Relative), true
+	case o.At == AtEnd:
+		return log.clamp(log.End + o.Relative), true
+	case o.At >= 0:
+		return log.clamp(o.At + o.Relative), true
+	}
+	return 0, false // kgo.Offset.AtCommitted
+}

@@ -1,0 +1,125 @@
+package kgox
+
+import (
+	"cmp"
+	"context"
+	"reflect"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// DefaultSessionTimeout and DefaultRebalanceTimeout are kgo's defaults.
+const (
+	DefaultSessionTimeout   = 45 * time.Second
+	DefaultRebalanceTimeout = time.Minute
+)
+
+// Settings are the group options of a client.
+type Settings struct {
+	Group    string
+	Instance string // empty unless the member is static
+	ClientID string
+
+	Session, Rebalance time.Duration // timeouts
+	Heartbeat          time.Duration // interval
+}
+
+// SettingsOf returns the group options of client.
+func SettingsOf(client *kgo.Client) Settings {
+	return Settings{
+		Group:     Value[string](client, kgo.ConsumerGroup),
+		Instance:  Value[string](client, kgo.InstanceID),
+		ClientID:  Value[string](client, kgo.ClientID),
+		Session:   Value[time.Duration](client, kgo.SessionTimeout),
+		Rebalance: Value[time.Duration](client, kgo.RebalanceTimeout),
+		Heartbeat: Value[time.Duration](client, kgo.HeartbeatInterval),
+	}
+}
+
+// InstanceID returns the instance ID as requests carry it: nil for a dynamic member.
+func (s Settings) InstanceID() *string {
+	if s.Instance == "" {
+		return nil
+	}
+	return &s.Instance
+}
+
+// Value returns the value that client has for an option function, such as kgo.Rack.
+func Value[T any](client *kgo.Client, option any) T {
+	v, _ := client.OptValue(option).(T)
+	return v
+}
+
+// ValueOf returns the argument that opt was created with. Only a client reveals it, so ValueOf
+// creates one that never connects.
+func ValueOf[T any](opt kgo.Opt, option any) (value T) {
+	if client, err := kgo.NewClient(opt); err == nil {
+		value = Value[T](client, option)
+		client.Close()
+	}
+	return value
+}
+
+// OptionName returns the name of the kgo function that created opt, or "". An option is a struct
+// around a function literal, and the runtime knows the enclosing function. Comparing OptValue
+// instead would call the user's hooks, and does not work for callbacks.
+func OptionName(opt kgo.Opt) string {
+	v := reflect.ValueOf(opt)
+	if v.Kind() != reflect.Struct || v.NumField() != 1 || v.Field(0).Kind() != reflect.Func || v.Field(0).IsNil() {
+		return ""
+	}
+	f := runtime.FuncForPC(v.Field(0).Pointer())
+	if f == nil {
+		return ""
+	}
+	// The last part names the literal: "…/kgo.Balancers.func1", or "main.main.Balancers.func1" and
+	// "main.main.func1.Balancers.2" if the call was inlined.
+	path := strings.Split(f.Name(), ".")
+	if len(path) < 2 {
+		return ""
+	}
+	return path[len(path)-2]
+}
+
+// Find returns the last option with the given name, which is the one that takes effect, or nil.
+func Find(opts []kgo.Opt, name string) kgo.Opt {
+	for _, opt := range slices.Backward(opts) {
+		if OptionName(opt) == name {
+			return opt
+		}
+	}
+	return nil
+}
+
+// WithCancel returns opts with a client context that cancel cancels. It derives from the context
+// in opts, if there is one.
+func WithCancel(opts []kgo.Opt) (_ []kgo.Opt, cancel context.CancelFunc) {
+	parent := context.Background()
+	others := slices.DeleteFunc(slices.Clone(opts), func(opt kgo.Opt) bool {
+		given := OptionName(opt) == "WithContext"
+		if given {
+			parent = cmp.Or(ValueOf[context.Context](opt, kgo.WithContext), parent)
+		}
+		return given
+	})
+	ctx, cancel := context.WithCancel(parent)
+	return append([]kgo.Opt{kgo.WithContext(ctx)}, others...), cancel
+}
+
+// An Isolation is an isolation level as it appears in requests.
+type Isolation int8
+
+// The isolation levels.
+const (
+	ReadUncommitted Isolation = 0
+	ReadCommitted   Isolation = 1
+)
+
+// IsolationOf returns the level at which client fetches. kgo returns it as the wire value.
+func IsolationOf(client *kgo.Client) Isolation {
+	return Isolation(Value[int8](client, kgo.FetchIsolationLevel))
+}

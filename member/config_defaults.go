@@ -1,0 +1,113 @@
+package member
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/consume"
+	"github.com/groupkit/groupkit/member/internal/retry"
+	"github.com/groupkit/groupkit/member/internal/shutdown"
+)
+
+const (
+	defaultBufferBytes    = 64 << 20
+	defaultCommitInterval = time.Second
+	defaultAttempts       = 5
+	defaultKeyConcurrency = 100
+	defaultMaxAhead       = 10_000
+
+	// defaultFetchMaxWait bounds how long a resumed or newly assigned partition waits for its first
+	// records. kgo has one fetch in flight per broker, which returns only then if its partitions are idle.
+	defaultFetchMaxWait = 500 * time.Millisecond
+)
+
+// withDefaults returns the config with its defaults applied, except for DrainTimeout, which depends on the
+// client. Topics then includes the retry and replay topics.
+func (cfg Config) withDefaults() Config {
+	retries := len(cfg.RetryDelays) > 0
+	if len(cfg.Protocols) == 0 && cfg.GroupProtocol == ClassicProtocol {
+		cfg.Protocols = []Protocol{{Assignor: assign.CooperativeSticky()}}
+		if retries { // CooperativeSticky counts all partitions alike, so a member might get only retry topics
+			cfg.Protocols = slices.Insert(cfg.Protocols, 0, Protocol{Assignor: assign.Balanced{}})
+		}
+	}
+	cfg.Topics = cfg.retries().Subscription()
+	if cfg.Order == ByKey {
+		cfg.Concurrency = cmp.Or(cfg.Concurrency, defaultKeyConcurrency)
+		cfg.MaxAhead = cmp.Or(cfg.MaxAhead, defaultMaxAhead)
+	}
+	if retries {
+		cfg.Attempts = cmp.Or(cfg.Attempts, 1)
+	}
+	cfg.Attempts = cmp.Or(cfg.Attempts, defaultAttempts)
+	cfg.BufferBytes = cmp.Or(cfg.BufferBytes, defaultBufferBytes)
+	cfg.CommitInterval = cmp.Or(cfg.CommitInterval, defaultCommitInterval)
+	cfg.StopTimeout = cmp.Or(cfg.StopTimeout, shutdown.DefaultTimeout(cfg.DrainTimeout))
+	cfg.Logger = orDiscard(cfg.Logger)
+	return cfg
+}
+
+func (cfg *Config) hasOption(name string) bool { return kgox.Find(cfg.Client, name) != nil }
+
+// clientDefaults returns the kgo options that precede the user's.
+func (cfg *Config) clientDefaults() []kgo.Opt {
+	opts := []kgo.Opt{kgo.FetchMaxWait(defaultFetchMaxWait)}
+	if cfg.hasOption("RebalanceTimeout") {
+		return opts
+	}
+	// A member may drain for half of kgo's default and then crash, so that the rebalance also waits for
+	// its session. If that reached the rebalance timeout, the leases of all other members would expire.
+	session := kgox.DefaultSessionTimeout
+	if opt := kgox.Find(cfg.Client, "SessionTimeout"); opt != nil {
+		session = kgox.ValueOf[time.Duration](opt, kgo.SessionTimeout)
+	}
+	return append(opts, kgo.RebalanceTimeout(max(kgox.DefaultRebalanceTimeout, session+kgox.DefaultRebalanceTimeout*3/4)))
+}
+
+// drainTimeout returns DrainTimeout or its default, given the client's rebalance timeout.
+func (cfg *Config) drainTimeout(rebalance time.Duration) (time.Duration, error) {
+	switch {
+	case cfg.DrainTimeout > rebalance/3:
+		return 0, fmt.Errorf("Config.DrainTimeout of %s is more than a third of the rebalance timeout of %s: lower DrainTimeout or raise kgo.RebalanceTimeout", cfg.DrainTimeout, rebalance)
+	case cfg.DrainTimeout > 0:
+		return cfg.DrainTimeout, nil
+	case !cfg.hasOption("RebalanceTimeout"):
+		return kgox.DefaultRebalanceTimeout / 4, nil
+	}
+	return rebalance / 4, nil
+}
+
+func (cfg *Config) retries() *retry.Config {
+	return &retry.Config{
+		Group: cfg.Group, Topics: cfg.Topics, Patterns: cfg.hasOption("ConsumeRegex"),
+		Delays: cfg.RetryDelays, Suffix: cfg.RetrySuffix, ReplayTopic: cfg.ReplayTopic, DeadLetterTopic: cfg.DeadLetterTopic,
+	}
+}
+
+// consumeOptions converts a config with defaults for the consumer.
+func (cfg *Config) consumeOptions(drainTimeout time.Duration) consume.Options {
+	o := consume.Options{
+		ByKey: cfg.Order == ByKey, Concurrency: cfg.Concurrency, MaxAhead: cfg.MaxAhead, MaxBatch: cfg.MaxBatch,
+		BatchWait: cfg.BatchWait, BufferBytes: cfg.BufferBytes, DrainTimeout: drainTimeout,
+		Attempts: cfg.Attempts, WriteAttempts: cfg.Attempts, Backoff: cfg.backoff, OnFailure: cfg.onFailure, Retry: *cfg.retries(),
+		StallTimeout: cfg.StallTimeout, OnStall: consume.StallAction(cfg.OnStall),
+		StopOnOutOfRange: cfg.OnOutOfRange == OutOfRangeStop, StopOnRecreated: cfg.OnRecreated == RecreatedStop,
+		KeepMarkers: cfg.hasOption("KeepControlRecords"),
+	}
+	if len(cfg.RetryDelays) > 0 { // Attempts is then low only so that a failing handler blocks nothing
+		o.WriteAttempts = max(cfg.Attempts, defaultAttempts)
+	}
+	for _, m := range cfg.Monitors {
+		o.Monitors = append(o.Monitors, cfg.monitor(m))
+	}
+	if opt := kgox.Find(cfg.Client, "AdjustFetchOffsetsFn"); opt != nil {
+		o.AdjustOffsets = kgox.ValueOf[consume.OffsetsFunc](opt, kgo.AdjustFetchOffsetsFn)
+	}
+	return o
+}

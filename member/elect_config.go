@@ -1,0 +1,138 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/internal/memberbytes"
+)
+
+// ElectionConfig configures an [Election]. Only Client is required.
+type ElectionConfig struct {
+	// Client holds the options for the kgo client that Elect creates:
+	// kgo.SeedBrokers, TLS and SASL. Consumer options are rejected. An election
+	// needs its own client because a pending JoinGroup blocks all other
+	// requests to the same coordinator.
+	Client []kgo.Opt
+
+	// Lead, if set, runs while this process is the leader, like
+	// [HooksConfig.Lead]. It should run until ctx is canceled. It runs in one
+	// process at a time, and never concurrently with itself. If it returns
+	// early it is restarted, unless it returns [ErrTermDone]. Returning does
+	// not end the term; Resign does.
+	//
+	// After Resign, Close or a takeover by another candidate, the next term
+	// starts once Lead has returned. If the lease expires, Lead has a tenth of
+	// SessionTimeout to return, or of RebalanceTimeout if that is shorter.
+	Lead func(ctx context.Context, term Term) error
+
+	// Priority selects the leader: the candidate with the highest priority
+	// wins, and ties are broken arbitrarily. A candidate with a higher priority
+	// than the current leader takes over: the leader's term ends, and the new
+	// term starts once its Lead has returned. Candidates with equal priority
+	// never displace each other.
+	Priority int32
+
+	// NoTakeover prevents this candidate from displacing a current leader,
+	// whatever its priority.
+	NoTakeover bool
+
+	// Observer makes this process follow the election without being a
+	// candidate, until Stand is called.
+	Observer bool
+
+	// Payload is published to all participants while this process is the
+	// leader, for example its address. The limit is 1 KiB. At that size,
+	// max.message.bytes of __consumer_offsets allows 300 candidates; with a
+	// payload as short as an address, it allows thousands.
+	Payload []byte
+
+	// OnEvent, if set, is called for one event at a time, on one of the
+	// election's goroutines. EventElected means that this process is Kafka's
+	// group leader and computes the election result, not that it won.
+	// EventAssigned has the winner's member ID in LeaderID. OnEvent must not
+	// block, or call Close or Resign. Panics are recovered and logged.
+	OnEvent func(Event)
+
+	// SessionTimeout is how long the coordinator waits for a heartbeat before
+	// it evicts the process, and so the failover time after a crash. The
+	// default is 10 s and the maximum 45 min. By default, brokers accept 6 s to
+	// 30 min (group.min.session.timeout.ms, group.max.session.timeout.ms).
+	SessionTimeout time.Duration
+
+	// RebalanceTimeout is how long a rebalance waits for a member that sends
+	// heartbeats but does not rejoin. The default is 3 × SessionTimeout. A
+	// leader's term ends if a rebalance does not complete within this time.
+	RebalanceTimeout time.Duration
+
+	// HeartbeatInterval is the time between heartbeats, and so the longest that
+	// this process takes to learn of a resignation. The default is a tenth of
+	// SessionTimeout, capped at 500 ms.
+	HeartbeatInterval time.Duration
+
+	// TakeoverDelay is how long a new leader waits before its term starts. It
+	// must be 0 (the default) or at least SessionTimeout. There is no wait if
+	// the previous leader announced the end of its term. The delay covers the
+	// one case that a lease cannot: an administrator removing the leader from
+	// the group.
+	TakeoverDelay time.Duration
+
+	// Logger logs each event. The default is no logging.
+	Logger *slog.Logger
+}
+
+// maxElectionSession keeps kgo.RequestTimeoutOverhead, a third of SessionTimeout, within kgo's limit.
+const maxElectionSession = 45 * time.Minute
+
+// complete validates the config and applies its defaults.
+func (cfg *ElectionConfig) complete(name string) error {
+	var errs []error
+	if name == "" {
+		errs = append(errs, errors.New("the election has no name: choose one that no consumer group uses"))
+	}
+	if err := checkGroupID(name); err != nil {
+		errs = append(errs, fmt.Errorf("the election name is not a valid group ID: %w", err))
+	}
+	for _, d := range []struct {
+		name  string
+		value *time.Duration
+	}{
+		{"SessionTimeout", &cfg.SessionTimeout}, {"RebalanceTimeout", &cfg.RebalanceTimeout},
+		{"HeartbeatInterval", &cfg.HeartbeatInterval}, {"TakeoverDelay", &cfg.TakeoverDelay},
+	} {
+		if *d.value < 0 {
+			errs = append(errs, fmt.Errorf("invalid ElectionConfig.%s %s: use a positive duration, or 0 for the default", d.name, *d.value))
+			*d.value = 0
+		}
+	}
+	if cfg.SessionTimeout == 0 {
+		cfg.SessionTimeout = 10 * time.Second
+	}
+	if cfg.SessionTimeout > maxElectionSession {
+		errs = append(errs, fmt.Errorf("invalid ElectionConfig.SessionTimeout %s: use %s or less", cfg.SessionTimeout, maxElectionSession))
+	}
+	if cfg.RebalanceTimeout == 0 {
+		cfg.RebalanceTimeout = 3 * cfg.SessionTimeout
+	}
+	if cfg.HeartbeatInterval == 0 {
+		cfg.HeartbeatInterval = min(cfg.SessionTimeout/10, 500*time.Millisecond)
+	}
+	if cfg.HeartbeatInterval > cfg.SessionTimeout/3 {
+		errs = append(errs, fmt.Errorf("ElectionConfig.HeartbeatInterval of %s is more than a third of SessionTimeout of %s: lower it", cfg.HeartbeatInterval, cfg.SessionTimeout))
+	}
+	if cfg.TakeoverDelay > 0 && cfg.TakeoverDelay < cfg.SessionTimeout {
+		errs = append(errs, fmt.Errorf("ElectionConfig.TakeoverDelay of %s is below SessionTimeout of %s: use at least that, or 0 for no delay", cfg.TakeoverDelay, cfg.SessionTimeout))
+	}
+	if err := memberbytes.CheckElectionPayload(cfg.Payload); err != nil {
+		errs = append(errs, fmt.Errorf("the election's payload is too large: %w", err))
+	}
+	if err := checkNoneNil("election", cfg.Client); err != nil {
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
+}

@@ -1,0 +1,157 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/consume"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+// A Failure describes records on which the handler failed Config.Attempts
+// times, or with a [Permanent] error. It is passed to Config.OnFailure.
+type Failure struct {
+	Topic     string
+	Partition int32
+
+	// Records are the affected records, at least one. With [Each], this is the
+	// record that failed. For a batch handler, it is every record not marked
+	// with [Progress], and most of them may be valid; see [Skip].
+	Records []*kgo.Record
+
+	Attempts int   // the number of attempts since the last decision
+	Err      error // the error of the last attempt; a *PanicError if the handler panicked
+
+}
+
+// Error implements error. Run returns the Failure after a [StopMember]
+// decision.
+func (f *Failure) Error() string {
+	first, last := f.Records[0].Offset, f.Records[len(f.Records)-1].Offset
+	offsets := fmt.Sprintf("offset %d", first)
+	if last > first {
+		offsets = fmt.Sprintf("offsets %d to %d", first, last)
+	}
+	attempts := "1 attempt"
+	if f.Attempts != 1 {
+		attempts = fmt.Sprintf("%d attempts", f.Attempts)
+	}
+	return fmt.Sprintf("the handler failed on %s[%d], %s, after %s: %v", f.Topic, f.Partition, offsets, attempts, f.Err)
+}
+
+// Unwrap returns the handler's error.
+func (f *Failure) Unwrap() error { return f.Err }
+
+// A Decision tells the member what to do with the records of a [Failure].
+type Decision int
+
+const (
+	// StopMember makes Run return the *Failure. The records are not committed.
+	StopMember Decision = iota
+	// Retry waits for Config.Backoff, and then makes up to Config.Attempts more
+	// calls.
+	Retry
+	// Skip treats the record as handled, and emits EventSkipped. If the Failure
+	// has several records, the member first redelivers each record alone, in
+	// order and with its own Config.Attempts, and skips only those that still
+	// fail. OnFailure is called again for such a record only if the batch's
+	// error was [Permanent] and the record's error is not, as when an outage
+	// begins during the redelivery.
+	Skip
+	// DeadLetter writes the record to Config.DeadLetterTopic, with headers for
+	// its origin and the error; see [DeadLetterTopicHeader]. As with Skip,
+	// several records are first redelivered one by one, and only those that
+	// still fail are written. If the batch's error was [Permanent] and a
+	// record's error is not, OnFailure is called again for that record.
+	//
+	// A record counts as handled once the brokers acknowledge the write, which
+	// emits EventDeadLettered. Failed writes are retried with Config.Backoff,
+	// so a record can be written twice. After Config.Attempts, or immediately
+	// if the record is too large for the topic, OnFailure is called again with
+	// an Err that wraps [ErrDeadLetter]. Return Skip or StopPartition then, or
+	// DeadLetter to keep trying.
+	DeadLetter
+	// StopPartition keeps the partition but stops fetching and handling it,
+	// until [Member.Resume] is called or the partition is reassigned. It emits
+	// EventPartitionStopped, and [Member.Health] reports the member as stalled
+	// meanwhile.
+	StopPartition
+)
+
+// Headers added to dead-letter records, after the original headers. Their
+// values are text.
+const (
+	DeadLetterTopicHeader     = memberbytes.LetterTopic
+	DeadLetterPartitionHeader = memberbytes.LetterPartition
+	DeadLetterOffsetHeader    = memberbytes.LetterOffset
+	DeadLetterErrorHeader     = memberbytes.LetterError
+	// DeadLetterGroupHeader holds the ID of the group that failed to handle the
+	// record.
+	DeadLetterGroupHeader = memberbytes.LetterGroup
+	// DeadLetterAttemptsHeader holds the number of handler attempts, as in
+	// [Failure].
+	DeadLetterAttemptsHeader = memberbytes.LetterAttempts
+	// DeadLetterTimeHeader holds the original timestamp in Unix milliseconds.
+	// The dead-letter record's own timestamp is the time at which it was
+	// written.
+	DeadLetterTimeHeader = memberbytes.LetterTime
+)
+
+// Permanent marks err as an error that a retry cannot fix, such as a parse
+// error. When a [Handler] returns it, the member skips the remaining
+// Config.Attempts and Config.RetryDelays, and calls OnFailure immediately. The
+// result has the same message as err, and is nil if err is nil.
+//
+// A batch handler can return it too. With RetryDelays, or if OnFailure returns
+// [Skip] or [DeadLetter], each record is then redelivered alone, and its own
+// result decides what happens to it.
+func Permanent(err error) error {
+	if err == nil {
+		return nil
+	}
+	return &permanent{err}
+}
+
+type permanent struct{ error }
+
+// Unwrap returns the original error and ErrPermanent.
+func (p *permanent) Unwrap() []error { return []error{p.error, ErrPermanent} }
+
+// backoff calls Backoff, and uses the default if that is nil or panics.
+func (cfg *Config) backoff(attempt int) (delay time.Duration) {
+	if cfg.Backoff == nil {
+		return xsync.Backoff(attempt)
+	}
+	defer func() {
+		if p := recover(); p != nil {
+			logPanic(cfg.Logger, cfg.Group, "Backoff failed; using the default backoff", "Backoff", p)
+			delay = xsync.Backoff(attempt)
+		}
+	}()
+	return cfg.Backoff(attempt)
+}
+
+// onFailure calls OnFailure. A panic or an invalid decision stops the member, with the returned error.
+func (cfg *Config) onFailure(ctx context.Context, f consume.Failure) (_ consume.Decision, err error) {
+	if cfg.OnFailure == nil {
+		return consume.StopMember, nil
+	}
+	defer func() {
+		if p := recover(); p != nil {
+			err = panicked("OnFailure", p)
+		}
+	}()
+	switch decision := cfg.OnFailure(ctx, Failure(f)); {
+	case decision < StopMember || decision > StopPartition:
+		return consume.StopMember, fmt.Errorf("OnFailure returned invalid Decision %d: return one of the Decision constants", decision)
+	case decision == DeadLetter && cfg.DeadLetterTopic == "":
+		return consume.StopMember, errors.New("OnFailure returned DeadLetter, but there is no dead-letter topic: set Config.DeadLetterTopic")
+	default:
+		return consume.Decision(decision), nil
+	}
+}

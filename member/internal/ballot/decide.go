@@ -1,0 +1,96 @@
+package ballot
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/groupkit/groupkit/internal/memberbytes"
+)
+
+// A Voter is a participant of a rebalance, as the group leader sees it.
+type Voter struct {
+	ID string
+	memberbytes.Candidacy
+}
+
+// maxAhead is how far a term number, which is a time in milliseconds, may be ahead of the local clock.
+// Later numbers are ignored, so that one faulty member cannot exhaust them.
+const maxAhead = 10 * 365 * 24 * time.Hour
+
+// Decide returns who leads from now on. Each member must appear once.
+//
+// A term goes to another member only if its holder is out of the group, or has reported the end of that
+// very term. An evicted member's term has already ended, because its lease is shorter than its session.
+// In particular:
+//
+//   - A duplicated candidacy from before the term does not know the term, so it cannot end it.
+//   - A winner that missed its verdict wins again with a new number, because another member may have
+//     had a term since that no current member knows about.
+//   - If two members may hold a term, one of them according to stale data, both must yield.
+//
+// A free term goes to the candidate with the highest priority. Ties go against the member whose term
+// has just ended, and otherwise to the lowest ID.
+func Decide(members []Voter, now time.Time) memberbytes.Verdict {
+	members = slices.SortedFunc(slices.Values(members), func(a, b Voter) int { return cmp.Compare(a.ID, b.ID) })
+	var last memberbytes.Ballot
+	for i := range members {
+		m := &members[i]
+		if m.Last.Number > now.Add(maxAhead).UnixMilli() {
+			m.Last, m.Holds = memberbytes.Ballot{}, false
+		}
+		if m.Last.Number > last.Number {
+			last = m.Last
+		}
+	}
+	// Numbers are times, so that they keep increasing after the last member has left.
+	next := max(last.Number+1, now.UnixMilli())
+
+	held, clean := memberbytes.Ballot{}, last.Leader == "" && last.Clean
+	var holder *Voter
+	claims := 0
+	for i := range members {
+		m := &members[i]
+		term := last
+		switch {
+		case m.Holds && m.Last.Leader == m.ID:
+			term = m.Last // regardless of what others have seen since
+		case m.ID != last.Leader:
+			continue
+		case m.Last.Number == last.Number:
+			// It reported the end of this term. If the term never began, nobody has waited
+			// for the one before it.
+			clean = !m.Idle || m.Last.Clean
+			continue
+		}
+		claims++
+		if term.Number > held.Number {
+			held, holder = term, m
+		}
+	}
+	if holder != nil {
+		v := memberbytes.Verdict{Ballot: held, Priority: holder.Priority, Payload: holder.Payload, Yields: !holder.Candidate || claims > 1}
+		for _, other := range members {
+			v.Yields = v.Yields || other.Candidate && other.TakesOver && other.Priority > holder.Priority
+		}
+		if !v.Yields && !(holder.Holds && holder.Last == held) {
+			v.Number = next
+		}
+		return v
+	}
+
+	var best *Voter
+	for i := range members {
+		m := &members[i]
+		if m.Candidate && (best == nil || m.Priority > best.Priority || m.Priority == best.Priority && best.ID == last.Leader) {
+			best = m
+		}
+	}
+	if best == nil {
+		return memberbytes.Verdict{Ballot: memberbytes.Ballot{Number: last.Number, Clean: clean}}
+	}
+	return memberbytes.Verdict{
+		Ballot:   memberbytes.Ballot{Number: next, Leader: best.ID, Clean: clean},
+		Priority: best.Priority, Payload: best.Payload,
+	}
+}

@@ -1,0 +1,113 @@
+package buffer
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+)
+
+// A Buffer counts the memory of all queues.
+type Buffer struct {
+	size   int64
+	share  atomic.Int64 // of each partition
+	queued atomic.Int64 // in all partitions
+	pinned atomic.Int64 // responses that queued records point into
+	wanted atomic.Int64 // the value of queued that AwaitRoom waits for; 0 if it does not wait
+
+	room chan struct{} // capacity 1: queued has fallen to wanted
+}
+
+// New returns a buffer of the given size in bytes.
+func New(size int64) *Buffer {
+	b := &Buffer{size: size, room: make(chan struct{}, 1)}
+	b.Divide(1)
+	return b
+}
+
+// minTrimBytes keeps a small BufferBytes from having ordinary fetches repeated.
+const minTrimBytes = 4 << 20
+
+// Divide sets the number of partitions that share the buffer.
+func (b *Buffer) Divide(partitions int) { b.share.Store(b.size / int64(max(1, partitions))) }
+
+// limit returns how many bytes a partition may hold before it is paused. A partition whose records
+// are blocked borrows nothing from the others.
+func (b *Buffer) limit(blocked bool) int64 {
+	if blocked {
+		return b.share.Load()
+	}
+	return max(b.share.Load(), b.size-b.queued.Load())
+}
+
+// maxPollDelay is the longest that pacing delays the records of other partitions, per poll.
+const maxPollDelay = 100 * time.Millisecond
+
+// AwaitRoom waits until the queues fit in the buffer, or handlers have freed as much as the last
+// response added. Pausing alone would starve handlers that empty a share in less than a second:
+// kgo resumes a partition only after the fetch in flight, which waits for kgo.FetchMaxWait if all
+// partitions with a backlog were paused, and trimmed records wait for the next rewind.
+func (b *Buffer) AwaitRoom(ctx context.Context, last Load) {
+	wanted := max(b.size, last.queued)
+	if b.queued.Load() <= wanted {
+		return
+	}
+	b.wanted.Store(wanted)
+	defer b.wanted.Store(0)
+	for timeout := time.After(maxPollDelay); b.queued.Load() > wanted; {
+		select {
+		case <-b.room:
+		case <-timeout:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// A Response is the memory of one poll. It is freed when no queued record points into it.
+type Response struct {
+	buffer  *Buffer
+	queued  int64 // in the buffer before the poll
+	crowded bool  // earlier responses take too much memory, so the records of this one are copied
+	bytes   int64 // only the polling goroutine changes it, before Done
+	users   atomic.Int32
+}
+
+// NewResponse is called after each poll, and Done once its records are queued.
+func (b *Buffer) NewResponse() *Response {
+	r := &Response{buffer: b, queued: b.queued.Load(), crowded: b.pinned.Load() > b.size/2}
+	r.users.Store(1)
+	return r
+}
+
+// Add counts a record that the response holds.
+func (r *Response) Add(size int64) { r.bytes += size }
+
+// Crowded reports whether the response's records should be copied.
+func (r *Response) Crowded() bool { return r.crowded }
+
+// MayOvershoot reports whether a partition may keep records of the response beyond its share. The
+// response itself does not count: it is in memory already, and a fast handler frees it soon.
+func (r *Response) MayOvershoot(blocked bool) bool {
+	most := r.buffer.size + r.buffer.size/2
+	if blocked {
+		most = r.buffer.size / 4
+	}
+	return r.queued <= max(most, minTrimBytes)
+}
+
+// Done takes the bytes that were read for the response, which also holds what kgo dropped.
+func (r *Response) Done(read int64) Load {
+	b := r.buffer
+	load := Load{buffer: b.size, share: b.share.Load(), queued: r.queued, read: read, decoded: r.bytes}
+	r.bytes = max(r.bytes, read)
+	b.pinned.Add(r.bytes)
+	r.release()
+	return load
+}
+
+func (r *Response) release() {
+	if r.users.Add(-1) == 0 {
+		r.buffer.pinned.Add(-r.bytes)
+	}
+}

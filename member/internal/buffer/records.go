@@ -1,0 +1,70 @@
+package buffer
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// The approximate size of a record and of a header, without their contents.
+const (
+	recordBytes = 200
+	headerBytes = 40
+)
+
+// wireOverhead is about what a record takes in a fetch beside its payload.
+const wireOverhead = 16
+
+// payloadOf returns the bytes in a record's key, value and headers.
+func payloadOf(r *kgo.Record) int64 {
+	n := len(r.Key) + len(r.Value)
+	for i := range r.Headers {
+		n += len(r.Headers[i].Key) + len(r.Headers[i].Value)
+	}
+	return int64(n)
+}
+
+// SizeOf returns the memory that a record counts for.
+func SizeOf(r *kgo.Record) int64 {
+	return recordBytes + headerBytes*int64(len(r.Headers)) + payloadOf(r)
+}
+
+// WireSize estimates the uncompressed size in a fetch of records whose SizeOf adds up to size.
+func WireSize(size int64, records int) int64 { return size - int64(records)*(recordBytes-wireOverhead) }
+
+// PrefixOver returns the length and size of the shortest prefix of records that exceeds room.
+func PrefixOver(records []*kgo.Record, room int64) (n int, size int64) {
+	for n < len(records) && (n == 0 || size <= room) {
+		size += SizeOf(records[n])
+		n++
+	}
+	return n, size
+}
+
+// Copy returns records that share no memory with a response.
+func Copy(records []*kgo.Record) []*kgo.Record {
+	var payload int64
+	for _, r := range records {
+		payload += payloadOf(r)
+	}
+	data := make([]byte, 0, payload)
+	clone := func(b []byte) []byte {
+		if b == nil {
+			return nil // a tombstone, or no key
+		}
+		data = append(data, b...)
+		return slices.Clip(data[len(data)-len(b):])
+	}
+	copies, pointers := make([]kgo.Record, len(records)), make([]*kgo.Record, len(records))
+	for i, r := range records {
+		c := &copies[i]
+		*c = *r
+		c.Key, c.Value, c.Headers = clone(r.Key), clone(r.Value), slices.Clone(r.Headers)
+		for j, h := range c.Headers {
+			c.Headers[j] = kgo.RecordHeader{Key: strings.Clone(h.Key), Value: clone(h.Value)}
+		}
+		pointers[i] = c
+	}
+	return pointers
+}

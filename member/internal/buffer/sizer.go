@@ -1,0 +1,180 @@
+package buffer
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+)
+
+const (
+	// maxFetchBytes arrive within the timeout of a fetch on any link on which kgo's 50 MiB do
+	// within kgo's timeout, which is longer by the difference in FetchMaxWait.
+	maxFetchBytes          = 32 << 20
+	minFetchBytes          = 1 << 20
+	minPartitionFetchBytes = 16 << 10
+
+	// slowFetch is the read time from which a link is not given larger fetches.
+	slowFetch = time.Second
+
+	// batchMemory is how long the size of a batch counts after the last one that was as large.
+	batchMemory = 10 * time.Second
+)
+
+// A Sizer adapts the limits of fetch requests, unless the user set them. Fetches grow while
+// handlers keep up, because large ones cost the broker least. Once handlers fall behind, less of each
+// partition is requested, so that the buffer feeds more partitions in parallel.
+//
+// It is a hook of the client.
+type Sizer struct {
+	mu                       sync.Mutex
+	update                   func(total, partition int32)
+	initial, current         fetchSizes
+	setsTotal, setsPartition bool
+	wasLarge                 bool  // the previous response
+	inSessions               int32 // the largest partition limit that a fetch session may still apply
+	batch                    int64 // the largest recent batch that the partition limit has to fit
+	batchAt                  time.Time
+
+	read         atomic.Int64 // bytes since the last poll
+	slow         atomic.Bool  // the last fetch took at least slowFetch
+	largestBatch atomic.Int64 // as sent, since the last poll
+}
+
+// fetchSizes are the limits of a fetch request, in bytes.
+type fetchSizes struct{ total, partition int32 }
+
+// Options returns the client's options for the first fetch, to precede those of the user.
+func (s *Sizer) Options(bufferBytes int64, user []kgo.Opt) []kgo.Opt {
+	total := int32(min(max(bufferBytes/8, minFetchBytes), maxFetchBytes))
+	s.setsTotal = !slices.ContainsFunc(user, func(opt kgo.Opt) bool { return kgox.OptionName(opt) == "FetchMaxBytes" })
+	s.setsPartition = true
+	for _, opt := range user {
+		if kgox.OptionName(opt) == "FetchMaxPartitionBytes" { // kgo would lower it to the total
+			total, s.setsPartition = max(total, kgox.ValueOf[int32](opt, kgo.FetchMaxPartitionBytes)), false
+		}
+	}
+	return []kgo.Opt{kgo.FetchMaxBytes(total), kgo.WithHooks(s)}
+}
+
+// Attach reads the limits from the client that was created with Options.
+func (s *Sizer) Attach(client *kgo.Client) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.update = client.UpdateFetchMaxBytes
+	s.initial = fetchSizes{kgox.Value[int32](client, kgo.FetchMaxBytes), kgox.Value[int32](client, kgo.FetchMaxPartitionBytes)}
+	s.current = s.initial
+	// kgo checks this limit only against the initial size.
+	s.setsTotal = s.setsTotal && kgox.Value[int32](client, kgo.BrokerMaxReadBytes) >= 2*maxFetchBytes
+}
+
+// OnBrokerRead implements kgo.HookBrokerRead.
+func (s *Sizer) OnBrokerRead(_ kgo.BrokerMetadata, key int16, bytes int, _, took time.Duration, err error) {
+	if key != int16(kmsg.Fetch) {
+		return
+	}
+	s.read.Add(int64(bytes))
+	s.slow.Store(took >= slowFetch)
+	if err != nil && took >= slowFetch { // no poll follows a fetch that times out
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.applyLocked(s.initial)
+	}
+}
+
+// OnFetchBatchRead implements kgo.HookFetchBatchRead.
+func (s *Sizer) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32, batch kgo.FetchBatchMetrics) {
+	if size := int64(batch.CompressedBytes); size > s.largestBatch.Load() {
+		s.largestBatch.Store(size) // a race between brokers only makes the estimate smaller
+	}
+}
+
+// A Load is what a poll shows, in bytes.
+type Load struct {
+	buffer, share int64
+	queued        int64 // before the poll
+	read, decoded int64
+	largestBatch  int64
+	slow          bool
+}
+
+// Resize sets the limits of the next fetches, and reports whether they need new fetch sessions.
+//
+// A broker keeps a partition's limit in the session, and kgo sends a new limit only with a new
+// offset. So each waiting partition is fetched once more with the old limit. With a backlog in many
+// partitions, the first of them would fill the buffer and leave the other handlers idle.
+func (s *Sizer) Resize(load Load) (outdated bool) {
+	if load.decoded == 0 {
+		return false
+	}
+	load.largestBatch, load.slow = s.largestBatch.Swap(0), s.slow.Load()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.inSessions = max(s.inSessions, s.current.partition)
+	s.applyLocked(s.next(load))
+	if outdated = s.IsFull(load) && s.current.partition < s.inSessions/2; outdated {
+		s.inSessions = 0
+	}
+	return outdated
+}
+
+// IsFull reports whether a response took much of the total limit, so more partitions may be waiting.
+func (s *Sizer) IsFull(load Load) bool { return load.read >= int64(s.initial.total)/2 }
+
+func (s *Sizer) applyLocked(next fetchSizes) {
+	if next != s.current {
+		s.current = next
+		s.update(next.total, next.partition)
+	}
+}
+
+// batchHeaderBytes is at least what kgo leaves out of the size of a batch.
+const batchHeaderBytes = 128
+
+func (s *Sizer) next(load Load) fetchSizes {
+	next := s.initial
+	behind := load.queued > load.buffer/8
+	large := load.read >= int64(s.initial.total)/4
+	// Whether handlers keep up shows only after a large response.
+	if s.setsTotal && large && s.wasLarge && !behind && !load.slow {
+		// Two fetches may arrive before a handler that stops is noticed.
+		room := float64(load.buffer) * 5 / 8
+		next.total = int32(max(float64(next.total), min(room*float64(load.read)/float64(load.decoded), maxFetchBytes)))
+	}
+	s.wasLarge = large
+	if s.setsPartition {
+		partition := max(load.share/2, minPartitionFetchBytes, s.fitBatches(load))
+		// Handlers keep up, or few partitions have a backlog and there is room. The limit grows in
+		// steps, because the queues may have run empty only for a moment.
+		if !behind || !large && load.queued <= load.buffer {
+			partition = max(partition, 2*int64(s.current.partition))
+		}
+		next.partition = int32(min(partition, int64(next.partition)))
+	}
+	return next
+}
+
+// fitBatches returns the partition limit that recent batches need. A broker returns only one batch
+// per fetch that exceeds the limit, which is a useful brake only for batches that overshoot the share
+// by far. One response does not show the need: its batches may be small because no larger one fit.
+func (s *Sizer) fitBatches(load Load) int64 {
+	now := time.Now()
+	if now.Sub(s.batchAt) > batchMemory || s.batch > 2*load.share {
+		s.batch = 0
+	}
+	if s.batch <= load.largestBatch && load.largestBatch <= 2*load.share {
+		s.batch, s.batchAt = load.largestBatch, now
+	}
+	return s.batch + batchHeaderBytes
+}
+
+// TakeRead returns the bytes that were fetched since the last call.
+func (s *Sizer) TakeRead() int64 { return s.read.Swap(0) }
+
+// Initial returns the client's configured limits for a whole fetch and for one partition.
+func (s *Sizer) Initial() (total, partition int32) { return s.initial.total, s.initial.partition }

@@ -1,0 +1,151 @@
+package classic
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/groupmeta"
+	"github.com/groupkit/groupkit/member/internal/leadership"
+	"github.com/groupkit/groupkit/member/internal/planner"
+)
+
+// A balancer is one protocol as a kgo.GroupBalancer. kgo calls JoinGroupMetadata for every protocol. For
+// the one that the coordinator chose, it then calls MemberBalancer if this member was elected, and
+// ParseSyncAssignment.
+type balancer struct {
+	group    *Group
+	protocol groupmeta.Protocol
+	first    bool // the most preferred protocol
+}
+
+// ProtocolName implements kgo.GroupBalancer.
+func (b *balancer) ProtocolName() string { return b.protocol.Name }
+
+// IsCooperative implements kgo.GroupBalancer.
+func (b *balancer) IsCooperative() bool { return b.protocol.Cooperative }
+
+// JoinGroupMetadata implements kgo.GroupBalancer.
+func (b *balancer) JoinGroupMetadata(topics []string, current map[string][]int32, generation int32) []byte {
+	g := b.group
+	if b.first {
+		g.joining(topics)
+		g.static.prepare(g.ctx, g.created.Load(), topics)
+	}
+	owned := groupmeta.List(current)
+
+	g.mu.Lock()
+	g.conversion.joinedWith, g.sentTraits = owned, g.traits
+	userData := g.traits
+	switch {
+	case b.protocol.Cooperative:
+	case g.events.ServerSide():
+		owned = nil // the broker would wait for the member to revoke them
+	default:
+		owned = g.membership.owned // already revoked, but the leader can give them back
+	}
+	g.mu.Unlock()
+
+	if g.cfg.Owner != nil {
+		noted := int32(-1)
+		if b.protocol.Name == groupmeta.CooperativeSticky {
+			noted = generation
+		}
+		userData = memberbytes.AddAble(userData, noted)
+	}
+	return g.static.subscription(b.protocol, groupmeta.EncodeSubscription(b.protocol.Name, topics, owned, generation, userData))
+}
+
+// MemberBalancer implements kgo.GroupBalancer. It never fails.
+func (b *balancer) MemberBalancer(members []kmsg.JoinGroupResponseMember) (kgo.GroupMemberBalancer, map[string]struct{}, error) {
+	r := b.group.elected(b.protocol)
+	return r, r.Read(members), nil
+}
+
+// ParseSyncAssignment implements kgo.GroupBalancer.
+func (b *balancer) ParseSyncAssignment(data []byte) (map[string][]int32, error) {
+	g := b.group
+	a, err := groupmeta.DecodeAssignment(data)
+	if err != nil {
+		return nil, err
+	}
+	elected := g.isElected()
+	s := syncResult{Assignment: a, protocol: b.protocol}
+	s.outdated = g.static.finish(b.protocol, a.Partitions, elected)
+	s.leftOver = a.Foreign && a.Leader == "" && g.dropLeftovers(a.Partitions)
+	if g.cfg.Owner != nil && !elected {
+		if err := g.cfg.Owner.CheckSync(); err != nil {
+			return nil, err
+		}
+	}
+	g.synced(s)
+	return a.Partitions, nil
+}
+
+// joining runs before each JoinGroup.
+func (g *Group) joining(topics []string) {
+	if g.cfg.Owner != nil {
+		<-g.cfg.Owner.Ready // so that events name the client
+	}
+	g.detectEviction()
+
+	g.mu.Lock()
+	if r := g.leading; r != nil { // it was interrupted
+		g.leading = nil
+		g.trigger.restore(r)
+	}
+	g.trigger.cancel()
+	// After a missed SyncGroup, the group may have changed its protocol unnoticed.
+	g.membership.eager = g.membership.eager && g.membership.synced
+	g.membership.synced = false
+	reason := strings.Join(g.trigger.reasons, "; ")
+	leads := g.client != nil && g.terms.current != nil
+	wait := min(g.settings.Heartbeat, maxProbeWait)
+	g.mu.Unlock()
+
+	if leads {
+		// If the rebalance names no leader, the term must end at once and with the right cause.
+		select {
+		case <-g.probeConversion():
+		case <-time.After(wait):
+		}
+	}
+	g.events.Emit(events.Event{Kind: events.Joining, Reason: reason, Topics: slices.Sorted(slices.Values(topics))})
+}
+
+// elected starts a rebalance that this member leads.
+func (g *Group) elected(protocol groupmeta.Protocol) *planner.Rebalance {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	in := planner.Input{
+		Protocol: protocol, Previous: g.adopted, Announce: g.announce, Settings: g.settings, Client: g.created.Load(),
+		Unrevoked: !protocol.Cooperative && !g.membership.eager, // a leader that has just joined cannot know
+	}
+	in.Reasons, in.Recompute = g.trigger.take()
+	g.conversion.probe++ // a group with a leader is classic, whatever a pending probe returns
+	g.leading = g.planner.Begin(in)
+	return g.leading
+}
+
+// isElected reports whether this member is the leader of the rebalance in progress.
+func (g *Group) isElected() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.leading != nil
+}
+
+// syncing runs after a SyncGroup request was written.
+func (g *Group) syncing() {
+	joined := g.events.Phase() == events.StateJoining
+	if !g.isElected() { // the new leader may start as soon as its own SyncGroup returns
+		g.endTerm(leadership.ErrSucceeded)
+	}
+	if joined {
+		g.events.Emit(events.Event{Kind: events.Syncing, Reason: "another member was elected"})
+	}
+}

@@ -1,0 +1,274 @@
+package classic
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/groupmeta"
+	"github.com/groupkit/groupkit/member/internal/leadership"
+	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/load"
+	"github.com/groupkit/groupkit/member/internal/planner"
+	"github.com/groupkit/groupkit/member/internal/safecall"
+	"github.com/groupkit/groupkit/member/internal/shutdown"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+// Config configures a Group. See member.HooksConfig for the fields of the same name.
+type Config struct {
+	Protocols []groupmeta.Protocol
+	Planner   planner.Config // without Events, Panicked and WeightsName
+	Traits    []byte         // encoded
+
+	Lead           leadership.LeadFunc // may be nil
+	TakeoverDelay  time.Duration
+	Announce       bool
+	ReplanOnLoad   load.Policy
+	ReplanInterval time.Duration
+
+	Events   *events.Emitter
+	Panicked safecall.PanicFunc
+
+	Owner *Owner // nil for hooks on the user's own client
+}
+
+// An Owner is the consumer that a Group belongs to. It drains and commits partitions before it revokes
+// them, watches the coordinator, and passes its own requests to RequestWritten. All fields are required.
+type Owner struct {
+	// Ready is closed once the Group is attached. The client does not join earlier.
+	Ready <-chan struct{}
+	// Evicted is called when the client is about to rejoin under a new member ID.
+	Evicted func(cause error)
+	// CheckSync is called with each SyncGroup response as a follower. An error makes the client drop
+	// its partitions and rejoin.
+	CheckSync func() error
+	// Assigned is called after each rebalance, with the traits that the leader saw.
+	Assigned func(traits []byte, owned []assign.TopicPartitions)
+	// StoreToken makes a term's fencing token durable before the term begins. It calls blocked if it
+	// has to wait for work that kgo's group goroutine may hold up. If retry is not nil, it runs during the term.
+	StoreToken func(t *leadership.Term, owned func() (generation int32, partitions []assign.TopicPartitions), blocked func()) (retry func())
+	// RetryDelay returns how long records wait in a topic before they are due.
+	RetryDelay func(topic string) time.Duration
+}
+
+// A Group is one client's membership in a classic group.
+type Group struct {
+	cfg     Config
+	events  *events.Emitter
+	planner *planner.Planner
+
+	ctx        context.Context // canceled by Retire; no term starts afterwards
+	cancel     context.CancelCauseFunc
+	background sync.WaitGroup // added to with mu held, while ctx is live
+
+	coordinator kgox.CoordinatorWatch      // unused if there is an Owner
+	created     atomic.Pointer[kgo.Client] // known before Attach
+	static      staticJoin
+
+	mu             sync.Mutex
+	client         *kgo.Client // nil before Attach
+	settings       kgox.Settings
+	traits         []byte
+	sentTraits     []byte // in the last JoinGroup
+	announce       bool
+	attachReminder *time.Timer // nil before the first rebalance
+
+	leading *planner.Rebalance // from this member's election to the SyncGroup response
+	adopted *planner.Rebalance // the last that the group adopted from this member, while it leads
+
+	membership membership
+	terms      terms
+	trigger    trigger
+	conversion conversion
+}
+
+// membership is the client's status in its group.
+type membership struct {
+	joined     bool
+	id         string // empty while the client is out of the group or not attached
+	rejections xsync.Throttle
+
+	owned   []assign.TopicPartitions // the last assignment
+	trusted string                   // the member ID whose plans the coordinator is known to use
+
+	eager  bool // the last rebalance used an eager protocol
+	synced bool // a SyncGroup response has arrived since the last JoinGroup
+}
+
+// New returns a Group for one client.
+func New(cfg Config) *Group {
+	g := &Group{cfg: cfg, events: cfg.Events, traits: cfg.Traits, announce: cfg.Announce, settings: kgox.Settings{Session: kgox.DefaultSessionTimeout}}
+	g.ctx, g.cancel = context.WithCancelCause(context.Background())
+
+	plan := cfg.Planner
+	plan.Events, plan.Panicked, plan.WeightsName = cfg.Events, cfg.Panicked, "Weights"
+	if plan.Weights == nil && cfg.ReplanOnLoad.Every > 0 {
+		plan.Weights, plan.WeightsName = g.lagWeights, "the request for the group's lag"
+	}
+	g.planner = planner.New(plan)
+	return g
+}
+
+// Opts returns the options that connect a client to g.
+func (g *Group) Opts() []kgo.Opt {
+	balancers := make([]kgo.GroupBalancer, len(g.cfg.Protocols))
+	for i, p := range g.cfg.Protocols {
+		balancers[i] = &balancer{group: g, protocol: p, first: i == 0}
+	}
+	hooks := []kgo.Hook{clientHook{g}}
+	if g.cfg.Owner == nil {
+		hooks = append(hooks, writeHook{g}, &g.coordinator)
+	}
+	return []kgo.Opt{kgo.Balancers(balancers...), kgo.WithHooks(hooks...)}
+}
+
+// Serves reports whether client was created with Opts, and has no other balancers.
+func (g *Group) Serves(client *kgo.Client) bool {
+	balancers := kgox.Value[[]kgo.GroupBalancer](client, kgo.Balancers)
+	return len(balancers) > 0 && !slices.ContainsFunc(balancers, func(b kgo.GroupBalancer) bool {
+		own, ok := b.(*balancer)
+		return !ok || own.group != g
+	})
+}
+
+// Attach gives g its client, and starts the term and the rebalance that were waiting for it.
+func (g *Group) Attach(client *kgo.Client) error {
+	s := kgox.SettingsOf(client)
+	g.mu.Lock()
+	if g.client != nil && g.client != client {
+		g.mu.Unlock()
+		return errors.New("the hooks are attached to another client: create separate Hooks for each client")
+	}
+	if g.client == nil && g.cfg.Owner == nil {
+		go g.coordinator.Run(client, s)
+	}
+	g.client, g.settings = client, s
+	g.events.Attach(s, client.GroupMetadata)
+	g.stopReminderLocked()
+	pending, rebalance := g.terms.pending, g.trigger.atAttach
+	g.terms.pending, g.trigger.atAttach = nil, false
+	if g.membership.joined {
+		g.joinedLocked()
+	}
+	if pending != nil {
+		g.installLocked(pending)
+	}
+	g.mu.Unlock()
+
+	if pending != nil {
+		if id, _ := client.GroupMetadata(); id != pending.Info().Member {
+			g.end(pending, lease.ErrLost) // the client has rejoined meanwhile
+		}
+		g.runTerm(pending)
+	}
+	if rebalance {
+		client.ForceRebalance()
+	}
+	return nil
+}
+
+// attached returns the client, or nil before Attach, and its settings.
+func (g *Group) attached() (*kgo.Client, kgox.Settings) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.client, g.settings
+}
+
+// attachGrace is how long after the first rebalance Attach may be called without a warning.
+const attachGrace = 3 * time.Second
+
+var errUnattached = errors.New("Hooks.Attach was not called, so Lead does not run and this member cannot trigger rebalances: call it as soon as kgo.NewClient returns")
+
+// expectAttachLocked schedules the warning about a missing Attach. Failing the rebalance instead would
+// cost the member its partitions.
+func (g *Group) expectAttachLocked() {
+	if g.client != nil || g.attachReminder != nil || g.ctx.Err() != nil {
+		return
+	}
+	g.attachReminder = time.AfterFunc(attachGrace, func() {
+		if client, _ := g.attached(); client == nil && g.ctx.Err() == nil && g.events.Phase() != events.StateClosed {
+			g.events.Emit(events.Event{Kind: events.Unattached, Err: errUnattached})
+		}
+	})
+}
+
+func (g *Group) stopReminderLocked() {
+	if g.attachReminder != nil {
+		g.attachReminder.Stop()
+	}
+}
+
+// Stop ends the term, and waits for Lead and all background requests. The client stays in its group.
+func (g *Group) Stop() {
+	if last := g.retire(shutdown.ErrClosed); last != nil {
+		<-last.Done()
+	}
+	g.background.Wait()
+}
+
+// StepDown ends the term like Stop. The returned function waits for Lead, but only for the margin of its lease.
+func (g *Group) StepDown(cause error) (wait func()) {
+	last := g.retire(cause)
+	if last == nil {
+		return func() {}
+	}
+	deadline := time.Now().Add(last.Lease().Margin())
+	return func() {
+		select {
+		case <-last.Done():
+		case <-time.After(time.Until(deadline)):
+		}
+	}
+}
+
+// retire ends the term and prevents new ones. It returns the last term, or nil.
+func (g *Group) retire(cause error) *term {
+	g.cancel(cause)
+	g.endTerm(cause)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.stopReminderLocked()
+	return g.terms.last
+}
+
+// SetTraits replaces the encoded traits. If now is true it triggers a rebalance to send them.
+func (g *Group) SetTraits(encoded []byte, now bool) {
+	g.mu.Lock()
+	if g.traits = encoded; now {
+		g.trigger.addReason("traits changed")
+	}
+	g.mu.Unlock()
+	if now {
+		g.forceRebalance()
+	}
+}
+
+// SetAnnounce implements member.Hooks.SetAnnounce.
+func (g *Group) SetAnnounce(on bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.announce == on {
+		return
+	}
+	g.announce = on
+	if g.adopted != nil || g.leading != nil {
+		g.trigger.addReason("Announce changed")
+		g.triggerLocked(0, "")
+	}
+}
+
+// IsEager reports whether the last rebalance used an eager protocol.
+func (g *Group) IsEager() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.membership.eager
+}

@@ -1,0 +1,155 @@
+package classic
+
+import (
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/groupmeta"
+	"github.com/groupkit/groupkit/member/internal/leadership"
+	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/planner"
+)
+
+// A syncResult is a SyncGroup response that the member has accepted.
+type syncResult struct {
+	groupmeta.Assignment
+	protocol groupmeta.Protocol
+	leftOver bool   // dropLeftovers removed partitions
+	outdated string // why a static member has to trigger a rebalance; see staticJoin.finish
+}
+
+// synced applies the outcome of a rebalance.
+func (g *Group) synced(s syncResult) {
+	owned := groupmeta.List(s.Partitions)
+
+	g.mu.Lock()
+	r, client, traits := g.leading, g.client, g.sentTraits
+	g.leading = nil
+	g.membership.owned, g.membership.synced, g.membership.eager = owned, true, !s.protocol.Cooperative
+	g.noteConversionLocked(s)
+	g.expectAttachLocked()
+	g.joinedLocked()
+
+	var rejoin, restarted bool
+	var started *term
+	switch {
+	case r == nil:
+		restarted = g.followLocked(owned)
+	case !r.Matches(owned) || g.doubtLocked(r):
+		// The coordinator kept its stored assignment because a static leader restarted (KIP-814).
+		// This member does not know that assignment, so it rebalances before it leads.
+		g.adopted = nil
+		g.trigger.restore(r)
+		g.trigger.addReason("a static leader may have restarted, so the group may have a different assignment")
+		rejoin = true
+	default:
+		started = g.leadLocked(r)
+	}
+	if s.outdated != "" {
+		g.trigger.addReason(s.outdated)
+		rejoin = true
+	}
+	if rejoin && client == nil {
+		g.trigger.atAttach = true
+	}
+	g.mu.Unlock()
+
+	e := events.Event{Kind: events.Assigned, Protocol: s.protocol.Name, Assigned: owned, LeaderID: s.Leader, Reason: s.Reason}
+	if r == nil {
+		g.endTerm(leadership.ErrSucceeded)
+	} else { // before Attach, only the rebalance knows this member's ID
+		info := r.Info()
+		e.Leader, e.LeaderID, e.Reason, e.Member, e.Generation = true, info.LeaderID, r.Reason(), info.LeaderID, info.Generation
+	}
+	g.events.Emit(e)
+	if g.cfg.Owner != nil {
+		g.cfg.Owner.Assigned(traits, owned)
+	}
+	if r == nil {
+		g.probeConversion()
+	}
+	if restarted && !rejoin {
+		// In a classic group with other clients, one of them wrote the assignment, not the broker.
+		g.ensureLeader(client, s.Foreign && !g.static.otherClients)
+	}
+	if started != nil {
+		g.runTerm(started)
+	}
+	if rejoin && client != nil {
+		client.ForceRebalance()
+	}
+}
+
+// followLocked handles a rebalance that another member led. It reports whether this is a static member's
+// first rebalance under its member ID.
+func (g *Group) followLocked(owned []assign.TopicPartitions) (restarted bool) {
+	g.adopted = nil
+	g.trigger.take()
+	if g.client != nil {
+		id, _ := g.client.GroupMetadata()
+		restarted = g.settings.Instance != "" && g.membership.trusted != id && g.ctx.Err() == nil
+		g.membership.trusted = id
+	}
+	if g.static.rebalancing && len(owned) == 0 && !g.membership.eager {
+		// The rebalance in which the previous process handed over its partitions may have
+		// completed just before this one joined.
+		g.triggerLocked(g.settings.Heartbeat, "a static member restarted and has no partitions")
+	}
+	return restarted
+}
+
+// leadLocked handles a rebalance whose plan the group adopted. It returns a new term to run, or nil.
+func (g *Group) leadLocked(r *planner.Rebalance) (started *term) {
+	g.adopted = r
+	switch {
+	case g.terms.current != nil:
+		g.terms.current.Lease().Renew(r.SentAt(), nil)
+	case g.ctx.Err() != nil:
+	case g.client == nil:
+		if g.terms.pending != nil {
+			g.terms.pending.Cancel(lease.ErrLost)
+		}
+		g.terms.pending = g.newTerm(r)
+	default:
+		started = g.newTerm(r)
+		g.installLocked(started)
+	}
+	for _, f := range r.FollowUps(g.settings.Heartbeat) {
+		g.triggerLocked(f.After, f.Reason)
+	}
+	if r.HasUnconfirmedCounts() && g.ctx.Err() == nil {
+		g.background.Go(func() { g.recheckCounts(r) })
+	}
+	return started
+}
+
+// doubtLocked reports whether the group may have another assignment than r's, although this member
+// received its own share. For the standard protocols, kgo computes a plan even if the coordinator keeps
+// its stored assignment (KIP-814), and does not report that. So a static member's first plan under each
+// member ID is not trusted, unless it has been a follower under that ID.
+func (g *Group) doubtLocked(r *planner.Rebalance) bool {
+	id := r.Info().LeaderID
+	if !r.HasStaticLeader() || g.membership.trusted == id || !r.Protocol().IsStandard() {
+		return false
+	}
+	g.membership.trusted = id
+	return true
+}
+
+// recheckCounts triggers a rebalance if r turns out to have assigned outdated partition counts.
+func (g *Group) recheckCounts(r *planner.Rebalance) {
+	if !r.RecheckCounts(g.ctx, func() bool { return g.lastAdopted() == r }) {
+		return
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	// A rebalance in progress uses the new counts, or rechecks them itself.
+	if g.adopted == r && !g.events.Rebalancing() {
+		g.triggerLocked(0, "partition counts differ from those that were assigned")
+	}
+}
+
+func (g *Group) lastAdopted() *planner.Rebalance {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.adopted
+}

@@ -1,0 +1,151 @@
+package classic
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/groupkit/groupkit/member/internal/leadership"
+	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/planner"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+// A term is a leadership.Term with the rebalance that started it.
+type term struct {
+	*leadership.Term
+	won       time.Time            // its lease and TakeoverDelay count from here
+	hasMember func(id string) bool // of that rebalance; dropped once the token is known
+}
+
+// terms are this member's terms. The Group's lock guards them.
+type terms struct {
+	current *term // nil unless this member is the leader
+	last    *term // its Lead may still be running
+	pending *term // won before Attach
+}
+
+func (g *Group) newTerm(r *planner.Rebalance) *term {
+	info := leadership.Info{Group: r.Info().Group, Member: r.Info().LeaderID, Generation: r.Info().Generation, Protocol: r.Protocol().Name}
+	return &term{Term: leadership.New(g.ctx, info, g.events.Emit), won: r.SentAt(), hasMember: r.HasMember}
+}
+
+// installLocked makes t the current term. The caller must then call runTerm, without the lock.
+func (g *Group) installLocked(t *term) {
+	b := leadership.Binding{Lease: lease.New(g.settings, t.won), Source: g.heartbeatsLocked(), Lost: func(cause error) { g.lose(t, cause) }}
+	if last := g.terms.last; last != nil {
+		b.Previous = last.Term
+	}
+	t.Bind(b)
+	g.terms.current, g.terms.last = t, t
+}
+
+func (g *Group) heartbeatsLocked() lease.Classic {
+	return lease.Classic{Client: g.client, Settings: g.settings, Identity: g.client.GroupMetadata, Interpret: g.InterpretHeartbeat}
+}
+
+// runTerm starts an installed term. If nothing delays it, the term has begun when runTerm returns, so
+// that the Leading event precedes those of the next rebalance.
+func (g *Group) runTerm(t *term) {
+	g.mu.Lock()
+	source := g.heartbeatsLocked()
+	g.mu.Unlock()
+	s := source.Settings
+	delay := g.cfg.TakeoverDelay - time.Since(t.won)
+	ready := t.Ready()
+
+	var retryToken func()
+	hasToken, blocked := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(hasToken)
+		retryToken = g.issueToken(t, source.Client, s, sync.OnceFunc(func() { close(blocked) }))
+	}()
+	select {
+	case <-hasToken:
+	case <-blocked:
+	case <-time.After(min(s.Heartbeat, maxProbeWait)):
+	}
+	immediate := ready && delay <= 0 && xsync.Closed(hasToken)
+	if immediate {
+		t.Await(0)
+		t.Begin()
+	}
+
+	var running sync.WaitGroup
+	running.Go(func() {
+		g.lose(t, lease.Keep(t.Context(), t.Lease(), s, func(ctx context.Context) error { return source.Heartbeat(ctx, t.Info().Member) }))
+	})
+	running.Go(func() {
+		if !immediate {
+			t.Await(delay)
+			<-hasToken
+			t.Begin()
+		}
+		if !t.Begun() {
+			return
+		}
+		running.Go(func() { g.watchLoad(t, s) })
+		if retryToken != nil {
+			running.Go(retryToken)
+		}
+		t.Lead(g.cfg.Lead, g.cfg.Panicked)
+	})
+	go func() {
+		running.Wait()
+		t.Finish()
+	}()
+}
+
+// lose ends t because of a heartbeat result, unless it has already ended.
+func (g *Group) lose(t *term, cause error) {
+	if t.Context().Err() != nil || !g.end(t, cause) {
+		return
+	}
+	// The coordinator may still consider this member the leader. A rebalance starts a new term or
+	// reveals the successor, unless the client has already rejoined.
+	client, _ := g.attached()
+	if id, _ := client.GroupMetadata(); id == t.Info().Member {
+		client.ForceRebalance()
+	}
+}
+
+// endTerm ends the current or pending term, and reports whether there was a current one.
+func (g *Group) endTerm(cause error) bool {
+	g.mu.Lock()
+	t := g.terms.current
+	if g.terms.pending != nil {
+		t, g.terms.pending = g.terms.pending, nil
+	}
+	g.adopted = nil // another leader may assign before this one does again
+	g.mu.Unlock()
+	return t != nil && g.end(t, cause)
+}
+
+// end ends t, and reports whether it was the current term.
+func (g *Group) end(t *term, cause error) bool {
+	g.mu.Lock()
+	current := g.terms.current == t
+	if current {
+		g.terms.current, g.adopted = nil, nil
+	}
+	t.Cancel(cause)
+	g.mu.Unlock()
+	if current {
+		t.Resign()
+	}
+	return current
+}
+
+// Leading reports whether a term is active.
+func (g *Group) Leading() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.terms.current != nil && g.terms.current.Active()
+}
+
+// LeadRunning reports whether the last term's Lead has not returned.
+func (g *Group) LeadRunning() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.terms.last != nil && !xsync.Closed(g.terms.last.Done())
+}

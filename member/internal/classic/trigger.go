@@ -1,0 +1,154 @@
+package classic
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/load"
+	"github.com/groupkit/groupkit/member/internal/planner"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+const (
+	defaultReplanInterval = 10 * time.Second
+	maxReasons            = 16
+)
+
+// A trigger is the next rebalance that this member causes. The Group's lock guards it.
+type trigger struct {
+	atAttach  bool        // there was no client yet
+	timer     *time.Timer // nil if none is scheduled
+	at        time.Time   // when timer fires
+	reasons   []string
+	recompute bool      // see planner.Input
+	replanned time.Time // when Replan last triggered a rebalance
+}
+
+func (t *trigger) addReason(reason string) {
+	if reason != "" && len(t.reasons) < maxReasons && !slices.Contains(t.reasons, reason) {
+		t.reasons = append(t.reasons, reason)
+	}
+}
+
+// take hands the pending requests to the current rebalance.
+func (t *trigger) take() (reasons []string, recompute bool) {
+	reasons, recompute = t.reasons, t.recompute
+	t.reasons, t.recompute = nil, false
+	return reasons, recompute
+}
+
+// restore takes back the requests of a rebalance whose plan was not adopted.
+func (t *trigger) restore(r *planner.Rebalance) {
+	since := t.reasons
+	reasons, recompute := r.Trigger()
+	t.reasons, t.recompute = reasons, t.recompute || recompute
+	for _, reason := range since {
+		t.addReason(reason)
+	}
+}
+
+// cancel stops the timer, because a rebalance is starting or none is possible.
+func (t *trigger) cancel() {
+	if t.timer != nil {
+		t.timer.Stop()
+		t.timer = nil
+	}
+}
+
+// triggerLocked schedules a rebalance, unless another one comes first. The reason is reported only if
+// this call causes it.
+func (g *Group) triggerLocked(after time.Duration, reason string) {
+	t, client := &g.trigger, g.client
+	if client == nil {
+		t.atAttach = true
+		t.addReason(reason)
+		return
+	}
+	at := time.Now().Add(after)
+	if t.timer != nil && t.at.Before(at) {
+		return
+	}
+	t.cancel()
+	t.at = at
+	t.timer = time.AfterFunc(after, func() {
+		g.mu.Lock()
+		if t.addReason(reason); t.recompute {
+			t.replanned = time.Now()
+		}
+		g.mu.Unlock()
+		client.ForceRebalance()
+	})
+}
+
+// forceRebalance makes the client rejoin now, if it is attached.
+func (g *Group) forceRebalance() {
+	if client, _ := g.attached(); client != nil {
+		client.ForceRebalance()
+	}
+}
+
+// Replan implements member.Hooks.Replan.
+func (g *Group) Replan(reason string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.trigger.addReason(reason)
+	g.trigger.recompute = true
+	next := g.trigger.replanned.Add(cmp.Or(g.cfg.ReplanInterval, defaultReplanInterval))
+	g.triggerLocked(max(0, time.Until(next)), "")
+}
+
+// watchLoad applies ReplanOnLoad until the term ends.
+func (g *Group) watchLoad(t *term, s kgox.Settings) {
+	policy, ctx := g.cfg.ReplanOnLoad, t.Context()
+	if policy.Every == 0 {
+		return
+	}
+	watch := load.NewWatch(policy)
+	ticker := time.NewTicker(policy.Every)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		r := g.lastAdopted()
+		if r == nil || len(r.Sent().Withheld) > 0 {
+			continue // another assignment is about to follow
+		}
+		switch group, err := g.planner.Reweigh(ctx, r, s); {
+		case ctx.Err() != nil:
+			return
+		case err != nil:
+			t.Emit(events.Event{Kind: events.LoadUnknown, Err: fmt.Errorf("cannot determine the load: %w", err)})
+		default:
+			if imbalance := load.Imbalance(group, r.Sent()); watch.Check(imbalance, r.Sent().Assignment) {
+				g.Replan(fmt.Sprintf("the highest member load is %.2f times the lower bound", imbalance))
+			}
+		}
+	}
+}
+
+// lagWeights weighs partitions by lag. It waits briefly for Attach, because a client may join first.
+func (g *Group) lagWeights(ctx context.Context, topics []assign.Topic) (map[string][]float64, error) {
+	waiting, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	client, s := g.attached()
+	for ; client == nil; client, s = g.attached() {
+		if !xsync.Sleep(waiting, 10*time.Millisecond) {
+			return nil, errors.New("the hooks have no client; call Attach after creating it")
+		}
+	}
+	lag := load.Lag{Client: client, Group: s.Group}
+	if g.cfg.Owner != nil {
+		lag.RetryDelay = g.cfg.Owner.RetryDelay
+	}
+	return lag.Weights(ctx, topics)
+}

@@ -1,0 +1,105 @@
+package commit
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/request"
+)
+
+const (
+	// auditInterval is how often the stored offsets are checked for strays and for their age.
+	auditInterval = 30 * time.Second
+	// strayLifetime is about as long as TCP retransmits on Linux.
+	strayLifetime = 15 * time.Minute
+
+	renewInterval     = 10 * time.Minute // the age at which a running member renews an offset, in case it crashes
+	finalRenewAge     = 5 * time.Second  // the same for a partition that is revoked
+	finalRenewTimeout = 3 * time.Second  // how long that may delay a rebalance or shutdown
+)
+
+// A StrayWatch is a kgo hook that notices commits without a response. Such a stray commit may still
+// arrive after later ones, and Kafka keeps the offset that arrives last.
+type StrayWatch struct{ last atomic.Pointer[time.Time] }
+
+// OnBrokerE2E implements kgo.HookBrokerE2E.
+func (w *StrayWatch) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
+	if kmsg.Key(key) == kmsg.OffsetCommit && e2e.Err() != nil && e2e.BytesWritten > 0 {
+		w.last.Store(new(time.Now()))
+	}
+}
+
+// findStrays reports whether a stray has overwritten the offset of a partition, which then has to be
+// committed again. It checks first, because a blind commit could give an old position to a recreated topic.
+func (c *Committer) findStrays(ctx context.Context, parts []Partition) (found bool) {
+	if last := c.cfg.Strays.last.Load(); last == nil || time.Since(*last) > strayLifetime || len(parts) == 0 {
+		return false
+	}
+	c.eachStored(ctx, parts, func(p Partition, stored request.Commit) {
+		id, _ := c.cfg.Client.GroupMetadata()
+		if writer, _ := memberbytes.ReadFence(stored.Metadata); writer == id && stored.Offset >= 0 && p.Correct(stored.EpochOffset) {
+			found = true
+		}
+	})
+	return found
+}
+
+// renew recommits the offsets that this member has not committed for the given time. A failure is left
+// to the next call.
+//
+// Once a KIP-848 group is empty, Kafka deletes each offset that was last committed more than
+// offsets.retention.minutes ago, so a short restart would lose those of quiet partitions. A classic group
+// counts from when it became empty.
+func (c *Committer) renew(ctx context.Context, parts []Partition, age time.Duration) {
+	if !c.cfg.Renew {
+		return
+	}
+	quiet := func(o Offsets) bool {
+		return o.committable() && o.Committed.Offset >= 0 && time.Since(o.CommittedAt) >= age
+	}
+	parts = slices.DeleteFunc(slices.Clone(parts), func(p Partition) bool { return !quiet(p.Offsets()) })
+	if len(parts) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.settings.Session/3)
+	defer cancel()
+
+	// Only offsets that the coordinator still has: a recreated topic must not inherit an old position.
+	stored := make(map[Partition]int64)
+	c.eachStored(ctx, parts, func(p Partition, commit request.Commit) { stored[p] = commit.Offset })
+	err := c.commit(ctx, parts, func(p Partition) (kgo.EpochOffset, bool) {
+		o := p.Offsets()
+		offset, found := stored[p]
+		return o.Committed, quiet(o) && found && offset == o.Committed.Offset
+	})
+	if err != nil {
+		c.cfg.Logger.Debug("the offsets of quiet partitions were not renewed", "group", c.settings.Group, "err", err)
+	}
+}
+
+// eachStored calls f with each offset that the coordinator returns, while no commit is in flight.
+func (c *Committer) eachStored(ctx context.Context, parts []Partition, f func(Partition, request.Commit)) {
+	c.turn.Lock()
+	defer c.turn.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, c.settings.Session/3)
+	defer cancel()
+	ctx, cancel = c.cancelable(ctx)
+	defer cancel()
+
+	commits, err := request.Commits(ctx, c.cfg.Client, c.settings.Group, ids(parts))
+	if err != nil {
+		return
+	}
+	index := byID(parts)
+	for _, stored := range commits {
+		if p := index[stored.TopicPartition]; p != nil && stored.Err == nil {
+			f(p, stored)
+		}
+	}
+}

@@ -1,0 +1,320 @@
+package commit
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/request"
+	"github.com/groupkit/groupkit/member/internal/shutdown"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+// minCheckInterval is the minimum time between two checks for progress that handlers have reported.
+const minCheckInterval = 10 * time.Millisecond
+
+// A Partition is one period of ownership of a partition. Its methods must not block.
+type Partition interface {
+	ID() kgox.TopicPartition
+	Offsets() Offsets
+	// SetCommitted records a successful commit.
+	SetCommitted(offset kgo.EpochOffset)
+	// Correct records the offset that the coordinator has, and reports whether it was unexpected.
+	Correct(stored kgo.EpochOffset) bool
+	// SetUnknown sets Offsets.Unknown.
+	SetUnknown(unknown bool)
+	// CommitFailed records a failed periodic commit, for health reporting.
+	CommitFailed(err error)
+}
+
+// Offsets is a snapshot of a partition. Unknown offsets are -1.
+type Offsets struct {
+	Position    kgo.EpochOffset // after the handled records; below Committed if the log lost records
+	Committed   kgo.EpochOffset
+	CommittedAt time.Time // of this member's last commit
+
+	Revoking bool
+	Released bool // another member may own the partition
+	Unknown  bool // a commit found no such topic, and no record has arrived since
+	Deleted  bool // a commit would apply to a new topic of the same name
+}
+
+func (o Offsets) committable() bool { return !o.Released && !o.Unknown && !o.Deleted }
+
+// A picker selects the offset to commit for a partition, if any.
+type picker func(Partition) (kgo.EpochOffset, bool)
+
+// pending picks a position that is not committed yet.
+func pending(p Partition) (kgo.EpochOffset, bool) {
+	o := p.Offsets()
+	return o.Position, o.committable() && o.Position.Offset >= 0 && o.Position != o.Committed
+}
+
+// Config configures a Committer.
+type Config struct {
+	Client   *kgo.Client
+	Interval time.Duration // between periodic commits
+	Renew    bool          // recommit quiet partitions, for KIP-848
+
+	// Partitions returns the owned partitions.
+	Partitions func() []Partition
+	// Suspended returns why the member's lease is suspended, or nil.
+	Suspended func() error
+	// Annotate may append to the metadata of a commit.
+	Annotate func(*kmsg.OffsetCommitRequest)
+
+	Strays *StrayWatch
+	Budget *shutdown.Budget
+	Events *events.Emitter
+	Logger *slog.Logger
+}
+
+// A Committer commits the offsets of one member.
+type Committer struct {
+	cfg      Config
+	settings kgox.Settings
+	dirty    chan struct{} // capacity 1
+
+	// turn is held during each request. kgo commits with the member ID and generation at the time of
+	// sending, when a released partition may belong to another member.
+	turn xsync.Mutex
+	read map[Partition]bool // whose stored tokens were read; guarded by turn
+
+	mu     sync.Mutex
+	cancel context.CancelFunc // of the last request
+	token  int64              // the highest known fencing token
+}
+
+// New returns a committer.
+func New(cfg Config) *Committer {
+	return &Committer{cfg: cfg, settings: kgox.SettingsOf(cfg.Client), dirty: make(chan struct{}, 1)}
+}
+
+// Notify makes Run check for offsets to commit. It does not block.
+func (c *Committer) Notify() { xsync.Signal(c.dirty) }
+
+// Run commits handled records, at most once per interval, until stop is closed. It retries a failed
+// commit sooner.
+func (c *Committer) Run(stop <-chan struct{}) {
+	// Handler calls notify when they return. Progress within a call is polled, because a signal
+	// would cost time for every record.
+	ticker := time.NewTicker(max(c.cfg.Interval, minCheckInterval))
+	defer ticker.Stop()
+	failures, audited := 0, time.Now()
+	for {
+		select {
+		case <-c.dirty:
+		case <-ticker.C:
+		case <-stop:
+		}
+		if xsync.Closed(stop) {
+			return
+		}
+		if c.cfg.Suspended() != nil {
+			continue // the owner notifies when the lease resumes
+		}
+
+		began, parts, deadline := time.Now(), c.cfg.Partitions(), c.cfg.Budget.Deadlines().Commit
+		if began.Sub(audited) >= auditInterval {
+			c.findStrays(deadline, parts)
+			c.renew(deadline, parts, renewInterval)
+			audited = time.Now()
+		}
+		if !slices.ContainsFunc(parts, func(p Partition) bool { _, dirty := pending(p); return dirty }) {
+			failures = 0
+			continue // the next handled record is committed at once
+		}
+
+		ctx, cancel := context.WithTimeout(deadline, c.settings.Session)
+		err := c.commit(ctx, parts, pending)
+		cancel()
+		pause := c.cfg.Interval - time.Since(began)
+		if err == nil {
+			failures = 0
+		} else {
+			failures++
+			for _, p := range parts {
+				p.CommitFailed(err)
+			}
+			c.cfg.Events.Emit(events.Event{Kind: events.CommitFailed, Attempt: failures, Err: err})
+			pause = min(c.cfg.Interval, xsync.Backoff(failures))
+			c.Notify()
+		}
+		if pause > 0 {
+			select {
+			case <-time.After(pause):
+			case <-stop:
+			}
+		}
+	}
+}
+
+// Final commits partitions before they are released. It retries until it succeeds, the member is out of
+// the group, or ctx is canceled.
+func (c *Committer) Final(ctx context.Context, parts []Partition) {
+	defer context.AfterFunc(ctx, c.Cancel)() // an earlier commit may hold the turn
+	for _, p := range parts {
+		p.SetUnknown(false) // a broker that did not know the topic may know it now
+	}
+	for attempt := 1; ctx.Err() == nil; attempt++ {
+		err := c.commit(ctx, parts, pending)
+		if err == nil && c.findStrays(ctx, parts) {
+			err = c.commit(ctx, parts, pending)
+		}
+		if err == nil {
+			ctx, cancel := context.WithTimeout(ctx, finalRenewTimeout)
+			defer cancel()
+			c.renew(ctx, parts, finalRenewAge)
+			return
+		}
+		c.cfg.Events.Emit(events.Event{Kind: events.CommitFailed, Attempt: attempt, Err: err})
+		if errors.Is(err, lease.ErrLost) || request.IsOutOfGroup(err) || !xsync.Sleep(ctx, xsync.Backoff(attempt)) {
+			return
+		}
+	}
+}
+
+// Cancel cancels the request in flight, if any.
+func (c *Committer) Cancel() {
+	c.mu.Lock()
+	cancel := c.cancel
+	c.mu.Unlock()
+	if cancel != nil {
+		cancel()
+	}
+}
+
+// Abort is like Cancel, and waits for the request to return.
+func (c *Committer) Abort() {
+	c.Cancel()
+	c.turn.Lock()
+	defer c.turn.Unlock()
+}
+
+// cancelable returns a context that Cancel cancels. The caller holds the turn.
+func (c *Committer) cancelable(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.cancel = cancel
+	return ctx, cancel
+}
+
+// commit sends one commit with the offsets that pick selects, and returns its first error.
+func (c *Committer) commit(ctx context.Context, parts []Partition, pick picker) error {
+	c.turn.Lock()
+	defer c.turn.Unlock()
+	ctx, cancel := c.cancelable(ctx)
+	defer cancel()
+
+	offsets := make(map[string]map[int32]kgo.EpochOffset)
+	var picked []Partition
+	for _, p := range parts {
+		offset, ok := pick(p)
+		if !ok {
+			continue
+		}
+		id := p.ID()
+		if offsets[id.Topic] == nil {
+			offsets[id.Topic] = make(map[int32]kgo.EpochOffset)
+		}
+		offsets[id.Topic][id.Partition] = offset
+		picked = append(picked, p)
+	}
+	if len(picked) == 0 {
+		return nil
+	}
+
+	err := c.readTokens(ctx, picked)
+	if err == nil {
+		c.cfg.Client.CommitOffsetsSync(c.guard(ctx, picked), offsets, func(_ *kgo.Client, req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse, failed error) {
+			if err = failed; err == nil {
+				err = applyResponse(picked, offsets, req, resp)
+			}
+		})
+	}
+	if err != nil {
+		return fmt.Errorf("cannot commit offsets: %w", err)
+	}
+	return nil
+}
+
+// guard returns a context that fails the commit if a partition is lost by the time it is sent, and that
+// fills in its metadata.
+func (c *Committer) guard(ctx context.Context, parts []Partition) context.Context {
+	return kgo.PreCommitFnContext(ctx, func(req *kmsg.OffsetCommitRequest) error {
+		if err := c.cfg.Suspended(); errors.Is(err, lease.ErrLost) {
+			return err
+		}
+		if slices.ContainsFunc(parts, func(p Partition) bool { return p.Offsets().Released }) {
+			return lease.ErrLost
+		}
+		c.writeToken(req)
+		c.cfg.Annotate(req)
+		return nil
+	})
+}
+
+// applyResponse passes each partition its result, and returns the first error.
+func applyResponse(parts []Partition, offsets map[string]map[int32]kgo.EpochOffset, req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse) (first error) {
+	names := make(map[[16]byte]string, len(req.Topics)) // OffsetCommit v10 responds with topic IDs
+	for _, t := range req.Topics {
+		names[t.TopicID] = t.Topic
+	}
+	awaited := byID(parts)
+	for _, t := range resp.Topics {
+		for _, result := range t.Partitions {
+			id := kgox.TP(cmp.Or(t.Topic, names[t.TopicID]), result.Partition)
+			p := awaited[id]
+			if p == nil {
+				continue
+			}
+			delete(awaited, id)
+			err := kerr.ErrorForCode(result.ErrorCode)
+			switch {
+			case err == nil:
+				p.SetCommitted(offsets[id.Topic][id.Partition])
+				continue
+			case errors.Is(err, kerr.UnknownTopicID), errors.Is(err, kerr.UnknownTopicOrPartition):
+				p.SetUnknown(true) // the offsets were deleted with the topic
+			}
+			if first == nil {
+				first = fmt.Errorf("%s[%d]: %w", id.Topic, id.Partition, err)
+			}
+		}
+	}
+	if first == nil && len(awaited) > 0 {
+		id := slices.MinFunc(slices.Collect(maps.Keys(awaited)), kgox.TopicPartition.Compare)
+		return fmt.Errorf("%s[%d]: missing from the coordinator's response", id.Topic, id.Partition)
+	}
+	return first
+}
+
+func byID(parts []Partition) map[kgox.TopicPartition]Partition {
+	index := make(map[kgox.TopicPartition]Partition, len(parts))
+	for _, p := range parts {
+		index[p.ID()] = p
+	}
+	return index
+}
+
+func ids(parts []Partition) []kgox.TopicPartition {
+	list := make([]kgox.TopicPartition, len(parts))
+	for i, p := range parts {
+		list[i] = p.ID()
+	}
+	return list
+}

@@ -1,0 +1,183 @@
+package commit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/leadership"
+	"github.com/groupkit/groupkit/member/internal/request"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+// The metadata of each commit is the member ID, followed by a number that no fencing token of the group
+// exceeds. Leaders read it to keep tokens increasing when generations restart; see package classic.
+
+func (c *Committer) raiseToken(to int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.token = max(c.token, to)
+}
+
+// writeToken sets the metadata of a commit.
+func (c *Committer) writeToken(req *kmsg.OffsetCommitRequest) {
+	c.mu.Lock()
+	metadata := req.MemberID + memberbytes.FenceNote + strconv.FormatInt(max(c.token, int64(req.Generation)), 10)
+	c.mu.Unlock()
+	for i := range req.Topics {
+		for j := range req.Topics[i].Partitions {
+			req.Topics[i].Partitions[j].Metadata = &metadata
+		}
+	}
+}
+
+// readTokens reads the stored tokens of partitions before their first commit overwrites them. If the
+// coordinator rejects the request, the commit proceeds. The caller holds the turn.
+func (c *Committer) readTokens(ctx context.Context, parts []Partition) error {
+	unread := slices.DeleteFunc(slices.Clone(parts), func(p Partition) bool { return c.read[p] })
+	if len(unread) == 0 {
+		return nil
+	}
+	commits, err := request.Commits(ctx, c.cfg.Client, c.settings.Group, ids(unread))
+	if request.IsRejected(err) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("cannot fetch the committed offsets: %w", err)
+	}
+
+	read := make(map[Partition]bool)
+	for _, p := range unread {
+		read[p] = true
+	}
+	for _, p := range c.cfg.Partitions() { // which drops released partitions
+		read[p] = read[p] || c.read[p]
+	}
+	c.read = read
+	for _, stored := range commits {
+		_, token := memberbytes.ReadFence(stored.Metadata)
+		c.raiseToken(token)
+	}
+	return nil
+}
+
+// StoreToken implements classic.Owner.StoreToken. Without it, a later term could get a lower token if
+// nothing was committed before the group is replaced. It tries for two session timeouts, by which time a
+// disconnected member has lost its lease.
+func (c *Committer) StoreToken(t *leadership.Term, owned func() (int32, []assign.TopicPartitions), blocked func()) (retry func()) {
+	ctx := t.Context()
+	c.raiseToken(t.Token())
+	for end := time.Now().Add(2 * c.settings.Session); ctx.Err() == nil && time.Now().Before(end); {
+		if !c.turn.TryLock() {
+			blocked()
+			c.turn.Lock()
+		}
+		stored, final := c.rewriteMetadata(t, owned)
+		c.turn.Unlock()
+		if stored {
+			return nil
+		}
+		if final {
+			break
+		}
+		xsync.Sleep(ctx, c.settings.Heartbeat/10)
+	}
+	// Store it as soon as the member has a committed offset, because it may never commit again.
+	return func() {
+		for t.Err() == nil && !c.recommitOne(ctx) {
+			xsync.Sleep(ctx, c.settings.Heartbeat)
+		}
+	}
+}
+
+// rewriteMetadata recommits one stored offset with the token of t. kgo may not have assigned the
+// partitions yet, so it uses the plan, and the plan's generation proves that they are still owned. final
+// means that a retry is pointless. The caller holds the turn.
+func (c *Committer) rewriteMetadata(t *leadership.Term, owned func() (int32, []assign.TopicPartitions)) (stored, final bool) {
+	ctx, cancel := context.WithTimeout(t.Context(), c.settings.Session/3)
+	defer cancel()
+	ctx, cancel = c.cancelable(ctx)
+	defer cancel()
+
+	generation, assigned := owned()
+	var parts []kgox.TopicPartition
+	for _, tp := range assigned {
+		for _, number := range tp.Partitions {
+			parts = append(parts, kgox.TP(tp.Topic, number))
+		}
+	}
+	if len(parts) == 0 {
+		return false, generation >= 0
+	}
+	commits, err := request.Commits(ctx, c.cfg.Client, c.settings.Group, parts)
+	if err != nil {
+		return false, request.IsRejected(err)
+	}
+	i := slices.IndexFunc(commits, func(c request.Commit) bool { return c.Offset >= 0 && c.Err == nil })
+	if i < 0 {
+		return false, true
+	}
+
+	commit, member := commits[i], t.Info().Member
+	partition := kmsg.NewOffsetCommitRequestTopicPartition()
+	partition.Partition, partition.Offset, partition.LeaderEpoch = commit.Partition, commit.Offset, commit.Epoch
+	partition.Metadata = new(memberbytes.RestoreNotes(member, commit.Metadata, t.Token()))
+	topic := kmsg.NewOffsetCommitRequestTopic()
+	topic.Topic, topic.Partitions = commit.Topic, append(topic.Partitions, partition)
+	req := kmsg.NewPtrOffsetCommitRequest()
+	req.Group, req.Generation, req.MemberID, req.InstanceID = c.settings.Group, generation, member, c.settings.InstanceID()
+	req.Topics = append(req.Topics, topic)
+
+	coordinator, err := request.LoadedCoordinator(ctx, c.cfg.Client, c.settings.Group)
+	if err != nil {
+		return false, false
+	}
+	resp, err := c.cfg.Client.Broker(int(coordinator)).Request(ctx, kgox.ByTopicName(req))
+	if err == nil {
+		err = singleResult(resp.(*kmsg.OffsetCommitResponse))
+	}
+	return err == nil, request.IsRejected(err)
+}
+
+// recommitOne recommits the offset of one partition with the highest token, and reports whether it did.
+func (c *Committer) recommitOne(ctx context.Context) (done bool) {
+	c.turn.Lock()
+	defer c.turn.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, c.settings.Session)
+	defer cancel()
+	ctx, cancel = c.cancelable(ctx)
+	defer cancel()
+
+	parts := c.cfg.Partitions()
+	slices.SortFunc(parts, func(a, b Partition) int { return a.ID().Compare(b.ID()) })
+	for _, p := range parts {
+		o, id := p.Offsets(), p.ID()
+		if o.Revoking || o.Released || o.Deleted || o.Committed.Offset < 0 {
+			continue
+		}
+		offsets := map[string]map[int32]kgo.EpochOffset{id.Topic: {id.Partition: o.Committed}}
+		c.cfg.Client.CommitOffsetsSync(c.guard(ctx, []Partition{p}), offsets, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse, err error) {
+			done = err == nil && singleResult(resp) == nil
+		})
+		return done
+	}
+	return false
+}
+
+// singleResult returns the error in the response to a commit of one partition.
+func singleResult(resp *kmsg.OffsetCommitResponse) error {
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return errors.New("the response does not have exactly one partition")
+	}
+	return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
+}

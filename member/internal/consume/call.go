@@ -1,0 +1,201 @@
+package consume
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member/internal/handling"
+	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/monitor"
+)
+
+// ErrHalted is member.ErrHalted.
+var ErrHalted = errors.New("the handler stopped early on request")
+
+// timeSlice is how long Each keeps a slot for which others wait.
+const timeSlice = 10 * time.Millisecond
+
+// A call is one call of user code in a Concurrency slot, and the context that it gets.
+type call struct {
+	context.Context
+	handling.Call
+
+	cancel  context.CancelCauseFunc
+	lease   *lease.Lease
+	run     *Run
+	lane    *lane
+	records []*kgo.Record
+	began   time.Time
+	owed    bool          // it began although the partition is closing; see drain.go
+	yielded bool          // Each returned nil before the last record
+	span    *monitor.Span // nil unless the call is the handler's
+
+	askedToStop  atomic.Pointer[time.Time] // nil before askToStop
+	slotReleased atomic.Bool
+	inEach       atomic.Bool
+
+	output output
+
+	// Guarded by the partition's lock.
+	seen    int64 // Handled plus Beats at the watchdog's last check
+	counted bool  // its handled records are included in the partition's position
+	evicted bool  // the watchdog canceled it
+}
+
+// beginCall takes a slot and starts a call, or returns nil if none may start.
+func (r *Run) beginCall(l *lane, records []*kgo.Record) *call {
+	if !r.takeSlot(l) {
+		return nil
+	}
+	current, suspended := r.cfg.Session.Lease()
+	var c *call
+	if suspended == nil {
+		c = l.begin(r, records, current)
+	}
+	if c == nil {
+		r.giveSlot()
+		return nil
+	}
+	// Either may have happened just before the call became visible.
+	if r.isHalted() && !c.owed {
+		c.askToStop()
+	}
+	if cause := r.cfg.Session.CheckLease(current); cause != nil {
+		c.end(cause)
+	}
+	return c
+}
+
+func (r *Run) endCall(c *call) {
+	recovered := c.lane.finish(c)
+	c.releaseSlot()
+	if recovered {
+		r.consumer.reclaim(c.lane.of)
+	}
+}
+
+// Value implements context.Context.
+func (c *call) Value(key any) any {
+	switch key {
+	case handling.Key{}:
+		return &c.Call
+	case callKey{}:
+		return c
+	}
+	return c.Context.Value(key)
+}
+
+// outsideHandler hides a call from Progress and Halting, for user code other than the handler.
+type outsideHandler struct{ context.Context }
+
+// Value implements context.Context.
+func (o outsideHandler) Value(key any) any {
+	if key == (handling.Key{}) {
+		return nil
+	}
+	return o.Context.Value(key)
+}
+
+// Err implements context.Context. It reads the clock, like lease.Lease.Context.
+func (c *call) Err() error {
+	if err := c.Context.Err(); err != nil {
+		return err
+	}
+	if c.lease != nil && c.lease.Expired(time.Now()) {
+		return context.DeadlineExceeded // Done is about to be closed
+	}
+	return nil
+}
+
+// askToStop makes Halting return true.
+func (c *call) askToStop() {
+	if !c.Halting.Swap(true) {
+		now := time.Now()
+		c.askedToStop.Store(&now)
+	}
+}
+
+// remaining returns the offset and the number of the unhandled records. If there are none, the offset is
+// the one after the last record.
+func (c *call) remaining() (offset int64, n int) {
+	done := int(c.Handled.Load())
+	if done == len(c.records) {
+		return c.records[done-1].Offset + 1, 0
+	}
+	return c.records[done].Offset, len(c.records) - done
+}
+
+// end cancels the call.
+func (c *call) end(cause error) {
+	c.askToStop()
+	c.cancel(cause)
+}
+
+// releaseSlot frees the call's Concurrency slot, once.
+func (c *call) releaseSlot() {
+	if !c.slotReleased.Swap(true) {
+		c.run.giveSlot()
+	}
+}
+
+// invoke calls the handler, and returns a panic as an error.
+func (c *call) invoke(handle Handler) (err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = c.run.cfg.Panicked("the handler", p)
+		}
+		c.span.Exit(err)
+	}()
+	return handle(c.span.Enter(c, &c.Call, c.records))
+}
+
+// Each implements the handler that member.Each returns.
+func Each(ctx context.Context, records []*kgo.Record, handle func(context.Context, *kgo.Record) error) error {
+	state := handling.Of(ctx)
+	c, _ := ctx.Value(callKey{}).(*call) // nil under membertest.Call
+	// Outside a handler, or nested in another Each, the records are not those of the call.
+	if state == nil || c != nil && c.inEach.Swap(true) {
+		for _, record := range records {
+			if state != nil && state.Halting.Load() {
+				return ErrHalted
+			}
+			if err := handle(ctx, record); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	var span *monitor.Span
+	if c != nil {
+		span = c.span
+		defer c.inEach.Store(false)
+	}
+	state.Single.Store(true)
+	for i, record := range records {
+		if state.Halting.Load() {
+			return ErrHalted
+		}
+		if i > 0 && c != nil && c.yields() {
+			return nil
+		}
+		if err := span.Handle(ctx, state, record, handle); err != nil {
+			return err
+		}
+		state.Handled.Store(int64(i + 1))
+	}
+	return nil
+}
+
+// yields reports whether Each ends the call early, so that its remaining records get another. A
+// wrapper of Each would take that for the end of the batch.
+func (c *call) yields() bool {
+	r := c.run
+	if r.each && (c.output.broken.Load() || r.waiters.Load() > 0 && time.Since(c.began) >= timeSlice) {
+		c.yielded = true
+	}
+	return c.yielded
+}

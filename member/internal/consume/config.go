@@ -1,0 +1,120 @@
+package consume
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member/internal/buffer"
+	"github.com/groupkit/groupkit/member/internal/commit"
+	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/monitor"
+	"github.com/groupkit/groupkit/member/internal/progress"
+	"github.com/groupkit/groupkit/member/internal/retry"
+	"github.com/groupkit/groupkit/member/internal/safecall"
+	"github.com/groupkit/groupkit/member/internal/shutdown"
+	"github.com/groupkit/groupkit/member/internal/start"
+)
+
+// A Handler is a member.Handler.
+type Handler func(ctx context.Context, records []*kgo.Record) error
+
+// An OffsetsFunc is the argument of kgo.AdjustFetchOffsetsFn.
+type OffsetsFunc = func(context.Context, map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error)
+
+// A StallAction is a member.StallAction.
+type StallAction int
+
+// The stall actions.
+const (
+	StallReport StallAction = iota
+	StallRelease
+	StallLeave
+)
+
+// Options are the user's settings, with defaults applied. See member.Config for the fields of the same name.
+type Options struct {
+	ByKey        bool
+	Concurrency  int
+	MaxAhead     int
+	MaxBatch     int
+	BatchWait    time.Duration
+	BufferBytes  int64
+	DrainTimeout time.Duration
+
+	Attempts      int
+	WriteAttempts int                             // for dead-letter and retry records
+	Backoff       func(attempt int) time.Duration // does not panic
+	// OnFailure does not panic. If it returns an error, the decision is StopMember.
+	OnFailure func(ctx context.Context, f Failure) (Decision, error)
+	Retry     retry.Config
+
+	StallTimeout     time.Duration
+	OnStall          StallAction
+	StopOnOutOfRange bool
+	StopOnRecreated  bool
+	Monitors         []monitor.Func
+
+	AdjustOffsets OffsetsFunc // the user's kgo.AdjustFetchOffsetsFn, or nil
+	KeepMarkers   bool        // the user set kgo.KeepControlRecords
+}
+
+// Session is the part of a session.Session that a Consumer uses.
+type Session interface {
+	Lease() (l *lease.Lease, suspended error)
+	CheckLease(*lease.Lease) error
+	SetRevoking(bool)
+	Idle()
+	HasReported(err error) bool
+	CheckTopics(ctx context.Context, topics ...string) error
+}
+
+// Config connects a Consumer to the other components.
+type Config struct {
+	Options
+
+	Client  *kgo.Client
+	Hooks   *Hooks // whose Opts the client was created with
+	Session Session
+	Commits *commit.Committer
+	Starts  *start.Resolver
+	Writer  *retry.Writer
+	Budget  *shutdown.Budget
+	Events  *events.Emitter
+	Logger  *slog.Logger
+
+	// RefusedChanged is called when the result of Consumer.Refused changes; now means that it grew.
+	RefusedChanged func(now bool)
+	// Leave is called for StallLeave. It must stop the run with err.
+	Leave func(err error)
+	// ClientClosed is called when a poll finds the client closed, and returns the error of the run.
+	ClientClosed func() error
+
+	// FailureError returns the public error for a failure.
+	FailureError func(*Failure) error
+	Panicked     safecall.PanicFunc
+}
+
+// Hooks are the consumer's kgo hooks, which have to exist before the client. The zero value is ready to use.
+type Hooks struct {
+	sizes   buffer.Sizer
+	fetches progress.FetchWatch
+	outputs outputHook
+}
+
+// Defaults returns the options to put before the user's.
+func (h *Hooks) Defaults(bufferBytes int64, user []kgo.Opt) []kgo.Opt {
+	return h.sizes.Options(bufferBytes, user)
+}
+
+// Opts returns the options to put after the user's.
+func (h *Hooks) Opts() []kgo.Opt {
+	return []kgo.Opt{
+		kgo.KeepControlRecords(), // so that the position can pass the marker that ends a transaction
+		kgo.DisableAutoCommit(),
+		kgo.WithHooks(&h.outputs, &h.fetches),
+	}
+}

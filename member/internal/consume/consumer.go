@@ -1,0 +1,231 @@
+package consume
+
+import (
+	"iter"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/buffer"
+	"github.com/groupkit/groupkit/member/internal/commit"
+	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/groupmeta"
+	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/progress"
+)
+
+// A Consumer holds the partitions of one member.
+type Consumer struct {
+	cfg    Config
+	client *kgo.Client
+
+	buffer      *buffer.Buffer
+	polls       pollGate
+	fetchErrors progress.FetchErrors
+	limits      progress.Limits
+	refetch     chan struct{} // capacity 1: a trimmed partition has room again
+	renew       chan struct{} // capacity 1: the fetch sessions have outdated limits
+
+	mu            sync.Mutex
+	partitions    map[topicPartition]*partition
+	lingering     map[topicPartition]*worker // of released partitions, while their handler is still running
+	refused       map[topicPartition]bool    // stalled, and offered to other members
+	paused        map[topicPartition]bool    // by the user; survives a rebalance that returns the partition
+	resubscribing map[string]bool
+	run           *Run // nil between runs
+}
+
+// New returns a consumer without partitions.
+func New(cfg Config) *Consumer {
+	cfg.Hooks.sizes.Attach(cfg.Client)
+	maxBytes, _ := cfg.Hooks.sizes.Initial()
+	cfg.Hooks.fetches.SetMaxBytes(maxBytes)
+	return &Consumer{
+		cfg: cfg, client: cfg.Client, buffer: buffer.New(cfg.BufferBytes),
+		limits:  progress.Limits{StallTimeout: cfg.StallTimeout, FetchWait: kgox.Value[time.Duration](cfg.Client, kgo.FetchMaxWait)},
+		refetch: make(chan struct{}, 1), renew: make(chan struct{}, 1),
+		partitions: make(map[topicPartition]*partition), lingering: make(map[topicPartition]*worker),
+		refused: make(map[topicPartition]bool), paused: make(map[topicPartition]bool), resubscribing: make(map[string]bool),
+	}
+}
+
+func (co *Consumer) emit(e events.Event) { co.cfg.Events.Emit(e) }
+
+// Assign adds partitions, which the consumer must not have. kgo polls them afterwards.
+func (co *Consumer) Assign(added map[string][]int32) {
+	var parts []*partition
+	for topic, numbers := range added {
+		retries := co.cfg.Retry.Lookup(topic)
+		for _, number := range numbers {
+			p := newPartition(kgox.TP(topic, number), co.buffer.NewAccount(), co.refetch)
+			p.markers, p.retries = co.cfg.KeepMarkers, retries
+			if co.cfg.ByKey {
+				p.keys = newWindow(co.cfg.MaxAhead)
+			}
+			parts = append(parts, p)
+		}
+	}
+
+	co.mu.Lock()
+	defer co.mu.Unlock()
+	for _, p := range parts {
+		p.last, p.paused = co.lingering[p.id], co.paused[p.id]
+		delete(co.lingering, p.id)
+		co.partitions[p.id] = p
+		if co.run != nil {
+			co.run.start(p)
+		}
+	}
+	maps.DeleteFunc(co.paused, func(tp topicPartition, _ bool) bool { return co.partitions[tp] == nil })
+	co.buffer.Divide(len(co.partitions))
+}
+
+// Revoke drains, commits and releases partitions. It reports whether they were the last ones.
+func (co *Consumer) Revoke(revoked map[string][]int32) (emptied bool) {
+	parts := co.find(revoked)
+	if len(parts) == 0 {
+		return false
+	}
+	co.cfg.Session.SetRevoking(true)
+	defer co.cfg.Session.SetRevoking(false)
+	for _, p := range parts {
+		p.setPhase(draining, nil)
+	}
+	ctx, cancel := co.drainContext()
+	defer cancel()
+	co.polls.pass()
+	_ = co.drain(parts, ErrRevoked) // events report abandoned handlers
+	co.cfg.Commits.Final(ctx, forCommit(parts))
+	if co.resolveLate(ctx, parts) {
+		co.cfg.Commits.Final(ctx, forCommit(parts))
+	}
+	co.remove(parts)
+	co.emit(events.Event{Kind: events.Revoked, Assigned: groupmeta.List(revoked)})
+	return co.Count() == 0
+}
+
+// Lose releases partitions without a commit. It cancels their handlers, and does not wait for them.
+func (co *Consumer) Lose(lost map[string][]int32) {
+	parts := co.find(lost)
+	if len(parts) == 0 {
+		return
+	}
+	for _, p := range parts {
+		p.setPhase(released, lease.ErrLost)
+		for _, c := range p.inFlight() {
+			time.AfterFunc(co.cfg.DrainTimeout/2, c.releaseSlot) // as for an abandoned handler
+		}
+	}
+	co.polls.pass()
+	co.cfg.Commits.Abort()
+	co.remove(parts)
+}
+
+// remove takes partitions out of the table.
+func (co *Consumer) remove(parts []*partition) {
+	removed := make(map[string][]int32)
+	co.mu.Lock()
+	for _, p := range parts {
+		co.fetchErrors.Forget(p.id)
+		p.setPhase(released, ErrRevoked)
+		if w := p.worker().running(); w != nil {
+			co.lingering[p.id] = w
+		}
+		removed[p.id.Topic] = append(removed[p.id.Topic], p.id.Partition)
+		if co.partitions[p.id] == p {
+			delete(co.partitions, p.id)
+		}
+	}
+	left := len(co.partitions)
+	co.buffer.Divide(left)
+	co.mu.Unlock()
+
+	if left == 0 {
+		co.cfg.Session.Idle()
+	}
+	co.client.ResumeFetchPartitions(removed) // kgo would keep a pause for the next assignment
+}
+
+// find returns those of the named partitions that the consumer has.
+func (co *Consumer) find(named map[string][]int32) []*partition {
+	co.mu.Lock()
+	defer co.mu.Unlock()
+	var parts []*partition
+	for topic, numbers := range named {
+		for _, number := range numbers {
+			if p := co.partitions[kgox.TP(topic, number)]; p != nil {
+				parts = append(parts, p)
+			}
+		}
+	}
+	return parts
+}
+
+// list returns all partitions, sorted.
+func (co *Consumer) list() []*partition {
+	co.mu.Lock()
+	parts := slices.Collect(maps.Values(co.partitions))
+	co.mu.Unlock()
+	slices.SortFunc(parts, func(a, b *partition) int { return a.id.Compare(b.id) })
+	return parts
+}
+
+// Count returns the number of partitions.
+func (co *Consumer) Count() int {
+	co.mu.Lock()
+	defer co.mu.Unlock()
+	return len(co.partitions)
+}
+
+// Owned lists the partitions.
+func (co *Consumer) Owned() []assign.TopicPartitions {
+	co.mu.Lock()
+	defer co.mu.Unlock()
+	return groupmeta.List(byTopic(maps.Keys(co.partitions)))
+}
+
+// Refused lists the partitions that other members should take, because of StallRelease.
+func (co *Consumer) Refused() map[string][]int32 {
+	co.mu.Lock()
+	defer co.mu.Unlock()
+	return byTopic(maps.Keys(co.refused))
+}
+
+func byTopic(parts iter.Seq[topicPartition]) map[string][]int32 {
+	numbers := make(map[string][]int32)
+	for tp := range parts {
+		numbers[tp.Topic] = append(numbers[tp.Topic], tp.Partition)
+	}
+	return numbers
+}
+
+// Committable implements commit.Config.Partitions.
+func (co *Consumer) Committable() []commit.Partition {
+	co.mu.Lock()
+	defer co.mu.Unlock()
+	parts := make([]commit.Partition, 0, len(co.partitions))
+	for _, p := range co.partitions {
+		parts = append(parts, p)
+	}
+	return parts
+}
+
+// Suspend cancels all handlers, because the lease has ended.
+func (co *Consumer) Suspend(cause error) {
+	for _, p := range co.list() {
+		p.cancelCalls(cause)
+	}
+}
+
+// Wake makes workers and commits continue, because the lease is valid again.
+func (co *Consumer) Wake() {
+	for _, p := range co.list() {
+		p.notify()
+	}
+	co.cfg.Commits.Notify()
+}

@@ -1,0 +1,142 @@
+package consume
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+// ErrNotAssigned is member.ErrNotAssigned.
+var ErrNotAssigned = errors.New("the partition is not assigned to this member")
+
+// Pause implements member.Member.Pause.
+func (co *Consumer) Pause(topic string, number int32) bool {
+	tp := co.cfg.Writer.Locate(topic, number)
+	co.mu.Lock()
+	defer co.mu.Unlock()
+	p := co.partitions[tp]
+	if p == nil {
+		return false
+	}
+	co.paused[tp] = true
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.paused = true
+	for l := range p.lanesLocked() {
+		if l.call != nil {
+			l.call.askToStop()
+		}
+	}
+	return true
+}
+
+// Resume implements member.Member.Resume.
+func (co *Consumer) Resume(topic string, number int32) bool {
+	tp := co.cfg.Writer.Locate(topic, number)
+	co.mu.Lock()
+	p, was := co.partitions[tp], co.paused[tp]
+	delete(co.paused, tp)
+	if p == nil {
+		co.mu.Unlock()
+		return was // between two assignments
+	}
+	p.mu.Lock()
+	stopped := p.stopped != nil
+	if stopped {
+		p.stopped, p.fetchPaused = nil, false
+	}
+	if stopped || was {
+		p.paused, p.progress = false, time.Now()
+	}
+	p.mu.Unlock()
+	co.mu.Unlock()
+	if stopped {
+		co.resumeFetching(p)
+	}
+	if stopped || was {
+		p.notify()
+	}
+	return stopped || was
+}
+
+// stopPartition stops fetching and handling a partition until Resume.
+func (co *Consumer) stopPartition(p *partition, cause error) {
+	co.mu.Lock() // throughout, so that Resume cannot interleave
+	defer co.mu.Unlock()
+	p.mu.Lock()
+	p.stopped, p.fetchPaused = cause, true
+	p.mu.Unlock()
+	if co.partitions[p.id] == p {
+		co.client.PauseFetchPartitions(map[string][]int32{p.id.Topic: {p.id.Partition}})
+	}
+}
+
+// Seek implements member.Member.Seek.
+func (co *Consumer) Seek(topic string, number int32, offset int64) error {
+	if offset < 0 {
+		return fmt.Errorf("cannot seek %s[%d] to offset %d: use 0 or more", topic, number, offset)
+	}
+	var p *partition
+	tp := co.cfg.Writer.Locate(topic, number)
+	co.polls.between(func() {
+		co.mu.Lock()
+		p = co.partitions[tp]
+		co.mu.Unlock()
+		if p == nil || !p.moveTo(offset) {
+			p = nil
+			return
+		}
+		co.client.SetOffsets(map[string]map[int32]kgo.EpochOffset{tp.Topic: {tp.Partition: {Epoch: -1, Offset: offset}}})
+	})
+	if p == nil {
+		return fmt.Errorf("cannot seek %s[%d] to offset %d: %w", topic, number, offset, ErrNotAssigned)
+	}
+	co.resumeFetching(p)
+	co.cfg.Commits.Notify()
+	return nil
+}
+
+// moveTo repositions the partition, and drops its queue. It returns false if the partition is being revoked.
+func (p *partition) moveTo(offset int64) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.phase != open {
+		return false
+	}
+	p.seeks++
+	close(p.moved)
+	p.moved = make(chan struct{})
+	p.dropLocked()
+	p.fetchPaused, p.trimmedAt, p.rewound = p.stopped != nil, nil, false
+	p.position = kgo.EpochOffset{Epoch: -1, Offset: offset}
+	// Unknown, because a commit of before may be on its way.
+	p.committed = unknownOffset
+	p.expected, p.unresolved, p.unknownTopic, p.outOfRange = offset, nil, false, nil
+	for l := range p.lanesLocked() {
+		if l.call != nil {
+			l.call.counted = true // so that its progress does not move the position
+			l.call.askToStop()
+		}
+	}
+	p.notify()
+	return true
+}
+
+// wasMoved reports whether Seek has dropped the lane's records.
+func (l *lane) wasMoved() bool { return xsync.Closed(l.moving()) }
+
+// moving returns a channel that is closed once Seek has dropped the lane's records.
+func (l *lane) moving() <-chan struct{} {
+	l.of.mu.Lock()
+	defer l.of.mu.Unlock()
+	if l.taken != l.of.seeks {
+		return alreadyClosed
+	}
+	return l.of.moved
+}
+
+var alreadyClosed = func() <-chan struct{} { c := make(chan struct{}); close(c); return c }()

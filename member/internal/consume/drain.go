@@ -1,0 +1,165 @@
+package consume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+// A partition closes when it is revoked or the member shuts down gracefully. Calls in flight are
+// asked to stop, and no new ones begin, with two exceptions that last until DrainTimeout:
+//
+//   - A partial batch that Config.BatchWait holds back gets its call at once.
+//   - With ByKey, the gaps below the newest handled record are filled. Otherwise the commit would
+//     stop at the first gap, and everything after it would be redelivered.
+
+var (
+	// ErrRevoked is member.ErrRevoked.
+	ErrRevoked = errors.New("the partition was revoked")
+	// ErrAbandoned is member.ErrAbandoned.
+	ErrAbandoned = errors.New("the handler did not return after its context was canceled")
+)
+
+// drainContext bounds a drain and its final commit, so that the member rejoins within the rebalance timeout.
+func (co *Consumer) drainContext() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(co.cfg.Budget.Deadlines().Commit, 2*co.cfg.DrainTimeout)
+}
+
+// drain waits for the workers of partitions that are closing, or whose run has ended. After DrainTimeout it
+// cancels their handlers with cause, and after half of that again it abandons them. The error names the
+// abandoned handlers; each is reported once.
+func (co *Consumer) drain(parts []*partition, cause error) error {
+	began, deadlines := time.Now(), co.cfg.Budget.Deadlines()
+	finishing, cancel := context.WithTimeout(deadlines.Drain, co.cfg.DrainTimeout)
+	defer cancel()
+	var late []*partition
+	for _, p := range parts {
+		w := p.worker()
+		if w == nil || w.abandoned.Load() {
+			continue
+		}
+		if p.isEvicted() || !w.endsBefore(finishing) { // an evicted handler has had its time
+			p.expire(cause)
+			late = append(late, p)
+		}
+	}
+	if len(late) == 0 {
+		return nil
+	}
+
+	returning, cancel := context.WithTimeout(deadlines.Abandon, co.cfg.DrainTimeout/2)
+	defer cancel()
+	var errs []error
+	for _, p := range late {
+		if w := p.worker(); !w.endsBefore(returning) {
+			w.abandoned.Store(true)
+			errs = append(errs, co.abandon(p, began)...)
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// abandon reports the calls in flight, and frees their slots.
+func (co *Consumer) abandon(p *partition, since time.Time) (errs []error) {
+	calls := p.inFlight()
+	for i := range max(1, len(calls)) { // without a call, the worker waits for one of an earlier run
+		e, since := events.Event{Kind: events.Abandoned, Topic: p.id.Topic, Partition: p.id.Partition}, since
+		if len(calls) > 0 {
+			c := calls[i]
+			e.Offset, e.Records = c.remaining()
+			if asked := c.askedToStop.Load(); asked != nil {
+				since = *asked
+			}
+			c.releaseSlot()
+		}
+		e.Err = fmt.Errorf("%s[%d] was released %s after its handler was told to stop: %w", p.id.Topic, p.id.Partition, time.Since(since).Round(time.Millisecond), ErrAbandoned)
+		co.emit(e)
+		errs = append(errs, e.Err)
+	}
+	return errs
+}
+
+// close begins to drain the partition. It may be called repeatedly.
+func (p *partition) close() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.closeLocked()
+}
+
+func (p *partition) closeLocked() {
+	p.closing = true
+	for l := range p.lanesLocked() {
+		if l.call != nil && !l.isOwedLocked() {
+			l.call.askToStop()
+		}
+	}
+	p.notify()
+}
+
+// expire ends the calls in flight, and lets no other begin.
+func (p *partition) expire(cause error) {
+	p.mu.Lock()
+	if p.closing {
+		p.expireLocked()
+	}
+	p.mu.Unlock()
+	p.cancelCalls(cause)
+}
+
+func (p *partition) expireLocked() {
+	if !xsync.Closed(p.expired) {
+		close(p.expired)
+	}
+	p.notify()
+}
+
+// isOwedLocked reports whether the partition is closing, and the lane's records are to be handled
+// nevertheless. For the lane that starts the others of ByKey, those are any that are ready.
+func (l *lane) isOwedLocked() bool {
+	switch p := l.of; {
+	case !p.closing || !p.mayHandleLocked():
+		return false
+	case p.keys == nil:
+		return p.lastBatch
+	case l == &p.lane:
+		return len(p.keys.ready) > 0 && p.keys.isGap(p.keys.ready[0])
+	default:
+		return p.keys.isGap(l.number)
+	}
+}
+
+func (l *lane) isOwed() bool {
+	l.of.mu.Lock()
+	defer l.of.mu.Unlock()
+	return l.isOwedLocked()
+}
+
+// noFailedGap is window.failed while no gap has failed.
+const noFailedGap = math.MaxInt64
+
+// isGap reports whether handling the entry lets the commit advance past records that are handled.
+func (w *window) isGap(number int64) bool {
+	return number > 0 && number < min(w.newest, w.failed)
+}
+
+// stopFilling notes that the lane's records get no further call while the partition closes.
+func (l *lane) stopFilling() {
+	p := l.of
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.lastBatch, p.drained = false, p.closing; p.closing && l.number > 0 {
+		p.keys.failed = min(p.keys.failed, l.number)
+	}
+}
+
+// drainState returns whether the partition is closing, and whether any lane of ByKey has a record.
+func (p *partition) drainState() (closing, busy bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.closing, p.keys != nil && len(p.keys.idle) < len(p.keys.lanes)
+}

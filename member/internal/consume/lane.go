@@ -1,0 +1,168 @@
+package consume
+
+import (
+	"context"
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member/internal/handling"
+	"github.com/groupkit/groupkit/member/internal/lease"
+)
+
+// A lane makes handler calls one at a time. Each partition has one. With ByKey, that lane only starts
+// others: one for each record in flight.
+//
+// The partition's lock guards all but the first two fields.
+type lane struct {
+	of      *partition
+	hasSlot bool // the next call already has its slot; used only by the lane's goroutine
+
+	call      *call
+	progress  time.Time // when the handler last made progress or was first needed; in the future during a backoff
+	waits     error     // why the handler cannot be called yet, or nil
+	unwritten error     // the write that the lane waits for, or nil
+	stalled   error     // what the watchdog reported, while it lasts
+	taken     int       // the partition's seeks when the lane took its records
+	number    int64     // of the lane's record in the window; 0 if it has none
+	late      bool      // its record was dropped, and the handler may still be running
+}
+
+// lanesLocked returns all lanes of the partition.
+func (p *partition) lanesLocked() iter.Seq[*lane] {
+	return func(yield func(*lane) bool) {
+		if !yield(&p.lane) || p.keys == nil {
+			return
+		}
+		for _, l := range p.keys.lanes {
+			if !yield(l) {
+				return
+			}
+		}
+	}
+}
+
+// appendLanes appends the lanes of the partition.
+func (p *partition) appendLanes(to []*lane) []*lane {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.AppendSeq(to, p.lanesLocked())
+}
+
+// inFlight returns the calls in flight.
+func (p *partition) inFlight() (calls []*call) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for l := range p.lanesLocked() {
+		if l.call != nil {
+			calls = append(calls, l.call)
+		}
+	}
+	return calls
+}
+
+// inFlight returns the call in flight, or nil.
+func (l *lane) inFlight() *call {
+	l.of.mu.Lock()
+	defer l.of.mu.Unlock()
+	return l.call
+}
+
+// cancelCalls cancels the calls in flight.
+func (p *partition) cancelCalls(cause error) {
+	for _, c := range p.inFlight() {
+		c.end(cause)
+	}
+}
+
+// interrupt asks the calls in flight to stop soon, unless closing the partition has decided that.
+func (p *partition) interrupt() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for l := range p.lanesLocked() {
+		if l.call != nil && !p.closing {
+			l.call.askToStop()
+		}
+	}
+}
+
+// begin starts a call, or returns nil if none may start.
+func (l *lane) begin(r *Run, records []*kgo.Record, current *lease.Lease) *call {
+	c := &call{Call: handling.Call{Records: len(records)}, lease: current, run: r, lane: l, records: records, began: time.Now()}
+	p := l.of
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c.owed = l.isOwedLocked() && r.ctx.Err() == nil
+	if !p.mayHandleLocked() || l.taken != p.seeks || (p.closing || r.isHalted()) && !c.owed {
+		return nil
+	}
+	c.Context, c.cancel = context.WithCancelCause(r.ctx)
+	l.call = c
+	l.progressLocked()
+	return c
+}
+
+// finish ends a call, and reports whether it was the partition's last evicted one.
+func (l *lane) finish(c *call) (recovered bool) {
+	p := l.of
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	l.call = nil
+	l.progressLocked()
+	c.cancel(nil)
+	if c.evicted {
+		p.evicted--
+	}
+	return c.evicted && p.evicted == 0
+}
+
+// waitingLocked returns the oldest records that the lane is handling or could handle.
+func (l *lane) waitingLocked() []*kgo.Record {
+	p := l.of
+	switch {
+	case p.keys != nil && l.number > 0:
+		return p.keys.at(l.number).record
+	case p.keys != nil && (l != &p.lane || p.keys.late > 0):
+		return nil
+	case p.keys != nil && len(p.keys.ready) > 0:
+		return p.keys.at(p.keys.ready[0]).record
+	case len(p.queue) == 0 || p.keys != nil && p.keys.isFull():
+		return nil
+	}
+	return p.queue[0].records
+}
+
+// progressLocked records that a call starts or returns. That is not progress while a write is unacknowledged.
+func (l *lane) progressLocked() {
+	if l.unwritten == nil {
+		l.progress = time.Now()
+	}
+}
+
+// countFrom sets the time from which the watchdog counts.
+func (l *lane) countFrom(at time.Time) {
+	l.of.mu.Lock()
+	defer l.of.mu.Unlock()
+	l.progress = at
+}
+
+// setUnwritten records the write that the lane waits for, or nil.
+func (l *lane) setUnwritten(unwritten error) {
+	l.of.mu.Lock()
+	defer l.of.mu.Unlock()
+	l.unwritten = unwritten
+	l.progressLocked()
+}
+
+// waitFor records what the lane waits for, until over is called.
+func (l *lane) waitFor(what error) (over func()) {
+	set := func(what error) {
+		l.of.mu.Lock()
+		defer l.of.mu.Unlock()
+		l.waits = what
+	}
+	set(what)
+	return func() { set(nil) }
+}

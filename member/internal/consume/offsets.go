@@ -1,0 +1,73 @@
+package consume
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/commit"
+)
+
+func forCommit(parts []*partition) []commit.Partition {
+	list := make([]commit.Partition, len(parts))
+	for i, p := range parts {
+		list[i] = p
+	}
+	return list
+}
+
+// ID implements commit.Partition.
+func (p *partition) ID() kgox.TopicPartition { return p.id }
+
+// Offsets implements commit.Partition.
+func (p *partition) Offsets() commit.Offsets {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return commit.Offsets{
+		Position: p.positionLocked(), Committed: p.committed, CommittedAt: p.committedAt,
+		Revoking: p.phase == draining, Released: p.phase == released, Unknown: p.unknownTopic, Deleted: p.deleted,
+	}
+}
+
+// SetCommitted implements commit.Partition.
+func (p *partition) SetCommitted(offset kgo.EpochOffset) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.committed, p.committedAt = offset, time.Now()
+}
+
+// Correct implements commit.Partition.
+func (p *partition) Correct(stored kgo.EpochOffset) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.committed.Offset < 0 || stored.Offset == p.committed.Offset {
+		return false
+	}
+	p.committed = stored
+	return true
+}
+
+// SetUnknown implements commit.Partition.
+func (p *partition) SetUnknown(unknown bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.unknownTopic = unknown
+}
+
+// CommitFailed implements commit.Partition.
+func (p *partition) CommitFailed(err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if w := &p.watched; p.isUncommittedLocked() {
+		if w.commitFailure.Err == nil || w.committedThen != p.committed {
+			w.commitFailure.At, w.committedThen = time.Now(), p.committed
+		}
+		w.commitFailure.Err = err
+	}
+}
+
+func (p *partition) isUncommittedLocked() bool {
+	position := p.positionLocked().Offset
+	return position >= 0 && position != p.committed.Offset && !p.unknownTopic && !p.deleted
+}

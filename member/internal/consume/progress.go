@@ -1,0 +1,196 @@
+package consume
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/progress"
+)
+
+// progressInterval is how often the progress of all partitions is sampled.
+const progressInterval = 5 * time.Second
+
+// partitionProgress is what the progress rule keeps for one partition. The partition's lock guards it.
+type partitionProgress struct {
+	progress.Tracker
+	stage    progress.Stage
+	estimate *int64 // where the partition will probably start, for its lag while the position is unknown
+
+	failure       handlerFailure
+	commitFailure progress.Setback
+	committedThen kgo.EpochOffset // the committed offset at the time of commitFailure
+}
+
+// A handlerFailure is the oldest record of a partition that the handler is retrying.
+type handlerFailure struct {
+	progress.Setback
+	offset int64
+	number int64 // in the window, with ByKey
+	seeks  int
+	last   time.Time // the partition's latest failure, also of another key
+}
+
+// watchProgress keeps end offsets current and reports blocked partitions, until the run ends.
+func (r *Run) watchProgress() {
+	co := r.consumer
+	ctx, cancel := context.WithCancel(r.ctx)
+	defer cancel()
+	r.helpers.Go(func() {
+		<-r.halted
+		cancel()
+	})
+	ticker := time.NewTicker(progressInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+		case <-r.halted:
+			return
+		}
+		parts := co.list()
+		var stale []*endQuery
+		for _, p := range parts {
+			e, query := co.sample(p)
+			if e.Kind != "" {
+				co.emit(e)
+			}
+			if query != nil {
+				stale = append(stale, query)
+			}
+		}
+		if len(stale) > 0 {
+			r.refreshEnds(ctx, stale)
+		}
+	}
+}
+
+// sample applies the rule to a partition. It returns the event that is due, if any, and a query if
+// the end offset has to be requested.
+func (co *Consumer) sample(p *partition) (e events.Event, query *endQuery) {
+	facts := co.fetchFacts(p, true)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	now := time.Now()
+	v := p.judgeLocked(now, facts, co.limits)
+	if p.phase != open {
+		return events.Event{}, nil
+	}
+	if p.watched.NeedsEnd(now) {
+		query = &endQuery{partition: p, at: now, next: p.expected, idle: p.isIdleLocked(), unplaced: p.handledUpToLocked() < 0}
+	}
+	return events.Event{Kind: p.watched.Announce(now, v), Topic: p.id.Topic, Partition: p.id.Partition, Reason: string(v.Blocker), Err: v.Err}, query
+}
+
+// fetchFacts returns the facts about a partition that its own lock does not guard.
+func (co *Consumer) fetchFacts(p *partition, running bool) progress.Facts {
+	f := progress.Facts{Active: running, FetchErr: co.fetchErrors.Err(p.id), LastFetch: co.fetchErrors.Last(p.id)}
+	co.cfg.Hooks.fetches.Fill(&f)
+	return f
+}
+
+// judgeLocked completes the facts and applies the rule.
+func (p *partition) judgeLocked(now time.Time, f progress.Facts, limits progress.Limits) progress.Diagnosis {
+	w := &p.watched
+	if p.paused || !f.Active || !p.isFailingLocked() {
+		w.failure = handlerFailure{}
+	}
+	if !p.isUncommittedLocked() || p.committed != w.committedThen {
+		w.commitFailure = progress.Setback{}
+	}
+	f.Active = f.Active && p.phase == open
+	f.Paused, f.Stopped, f.Stage = p.paused, cmp.Or(p.stopped, p.outOfRange), w.stage
+	f.Next, f.End, f.Queued = p.expected, p.highest, len(p.queue) > 0 || !p.keys.isEmpty()
+	f.Handler, f.Commit = w.failure.Setback, w.commitFailure
+	f.LastFailure = w.failure.last
+	for l := range p.lanesLocked() {
+		if l.stalled != nil && f.Stalled.Err == nil {
+			f.Stalled, f.StallWrite = progress.Setback{Err: l.stalled, At: l.progress}, !errors.Is(l.stalled, ErrStalled)
+		}
+		if c := l.call; c != nil && (f.Call.Began.IsZero() || c.began.Before(f.Call.Began)) {
+			f.Call = progress.Call{Began: c.began, Reports: c.Handled.Load() + c.Beats.Load()}
+		} else if l.waits == errPredecessor {
+			f.Call = progress.Call{Began: l.progress}
+		}
+		if c := l.call; c != nil && l.number == w.failure.number && c.Beats.Load() > 0 {
+			f.RetryAdvances = true
+		}
+		switch {
+		case l.unwritten == nil:
+		case !isInFlight(l.unwritten):
+			f.Refused = l.unwritten
+		case f.Write.Err == nil || l.progress.Before(f.Write.At):
+			f.Write = progress.Setback{Err: l.unwritten, At: l.progress} // which does not change during a write
+		}
+	}
+	v := w.Judge(now, f, limits)
+	if v.Err != nil && !v.Reported {
+		v.Err = fmt.Errorf("%s[%d] is blocked: %w", p.id.Topic, p.id.Partition, v.Err)
+	}
+	return v
+}
+
+// isInFlight reports whether a lane's write is only waiting for its first response. After a
+// rejection the lane's error wraps one of these.
+func isInFlight(unwritten error) bool {
+	return unwritten == errUnacknowledged || unwritten == errDeadLetterPending || unwritten == errRetryPending
+}
+
+// handledUpToLocked returns the offset from which lag is counted, or -1 if it is unknown.
+func (p *partition) handledUpToLocked() int64 {
+	switch position := p.positionLocked().Offset; {
+	case position >= 0:
+		return position
+	case !p.keys.isEmpty() && p.keys.entries[0].record != nil:
+		return p.keys.entries[0].record[0].Offset
+	case len(p.queue) > 0:
+		return p.queue[0].records[0].Offset
+	}
+	return p.expected
+}
+
+// noteRetry records that the lane is about to retry the records of a failure.
+func (l *lane) noteRetry(f *failure) {
+	p := l.of
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	offset, known := f.Records[0].Offset, &p.watched.failure
+	if !p.isFailingLocked() || offset < known.offset {
+		*known = handlerFailure{Setback: progress.Setback{At: time.Now()}, offset: offset, number: l.number, seeks: l.taken}
+	}
+	known.last = time.Now()
+	if offset == known.offset {
+		known.Err = fmt.Errorf("the handler fails at offset %d: %w", offset, f.Err)
+	}
+}
+
+// isFailingLocked reports whether the record of the last noted failure is still unhandled.
+func (p *partition) isFailingLocked() bool {
+	switch f := &p.watched.failure; {
+	case f.Err == nil || f.seeks != p.seeks:
+		return false
+	case p.keys != nil:
+		return f.number >= p.keys.first && p.keys.at(f.number).record != nil
+	default:
+		return p.positionLocked().Offset <= f.offset
+	}
+}
+
+// isIdleLocked reports whether the partition is being fetched from a known offset, and has nothing queued.
+func (p *partition) isIdleLocked() bool {
+	return p.phase == open && len(p.queue) == 0 && p.keys.isEmpty() && !p.fetchPaused && p.trimmedAt == nil && p.outOfRange == nil && p.expected >= 0
+}
+
+// setStage records how far a partition is from its first fetch.
+func (p *partition) setStage(stage progress.Stage) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.watched.stage != progress.Started {
+		p.watched.stage = stage
+	}
+}

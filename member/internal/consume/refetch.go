@@ -1,0 +1,111 @@
+package consume
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+// refetchInterval is the least time between two rewinds, each of which cancels kgo's fetches.
+const refetchInterval = time.Second
+
+// refetchTrimmed rewinds kgo to the first dropped record of each trimmed partition, whenever one
+// of them has room again. Any rewind also starts new fetch sessions, which kgo has no other call for.
+func (r *Run) refetchTrimmed() {
+	co := r.consumer
+	for {
+		renew := false
+		select {
+		case <-co.refetch:
+		case <-co.renew:
+			renew = true
+		case <-r.halted:
+			return
+		}
+		var trimmed []*partition
+		co.polls.between(func() {
+			parts := co.list()
+			if renew {
+				for _, p := range parts {
+					if p.rewindInPlace() {
+						break
+					}
+				}
+			}
+			offsets := make(map[string]map[int32]kgo.EpochOffset)
+			for _, p := range parts {
+				if at := p.takeTrim(); at != nil {
+					if offsets[p.id.Topic] == nil {
+						offsets[p.id.Topic] = make(map[int32]kgo.EpochOffset)
+					}
+					offsets[p.id.Topic][p.id.Partition] = *at
+					trimmed = append(trimmed, p)
+				}
+			}
+			co.client.SetOffsets(offsets)
+		})
+		co.resumeFetching(trimmed...)
+		select {
+		case <-time.After(refetchInterval):
+		case <-r.halted:
+			return
+		}
+	}
+}
+
+// takeTrim returns where a trimmed partition has to be fetched next, and forgets it.
+func (p *partition) takeTrim() *kgo.EpochOffset {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	at := p.trimmedAt
+	if at == nil || p.phase != open {
+		return nil
+	}
+	p.trimmedAt, p.rewound = nil, true
+	return at
+}
+
+// rewindLocked has kgo fetch from offset again. After a rewind kgo treats an offset that is out of
+// range as it does at the start, and may skip records by kgo.ConsumeResetOffset.
+func (p *partition) rewindLocked(offset int64) {
+	p.expected, p.trimmedAt = offset, &kgo.EpochOffset{Epoch: -1, Offset: offset}
+	xsync.Signal(p.refetch)
+}
+
+// rewindInPlace marks the partition for a rewind that drops nothing, and reports whether it did. It
+// needs a backlog, because kgo cannot detect truncation until the next record, and it must have had
+// records since its last rewind, because kgo ignores a repeated offset.
+func (p *partition) rewindInPlace() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.phase != open || len(p.queue) == 0 || p.expected >= p.highest || p.trimmedAt != nil || p.rewound {
+		return false
+	}
+	p.trimmedAt = &kgo.EpochOffset{Epoch: -1, Offset: p.expected}
+	return true
+}
+
+// resumeFetching resumes those of the partitions that have room. The member's lock orders it with
+// the pauses of dispatch.
+func (co *Consumer) resumeFetching(parts ...*partition) {
+	co.mu.Lock()
+	defer co.mu.Unlock()
+	resumed := make(map[string][]int32)
+	for _, p := range parts {
+		p.mu.Lock()
+		paused, trimmed := p.fetchPaused, p.trimmedAt != nil
+		p.mu.Unlock()
+		switch {
+		case paused || co.partitions[p.id] != p:
+		case trimmed:
+			xsync.Signal(co.refetch)
+		default:
+			resumed[p.id.Topic] = append(resumed[p.id.Topic], p.id.Partition)
+		}
+	}
+	if len(resumed) > 0 {
+		co.client.ResumeFetchPartitions(resumed)
+	}
+}

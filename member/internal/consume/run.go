@@ -1,0 +1,246 @@
+package consume
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/groupkit/groupkit/member/internal/shutdown"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+// ErrRunning is returned by Start while another run is active.
+var ErrRunning = errors.New("the member is already running; make only one call to Run at a time")
+
+// A Run is one call of member.Member.Run.
+type Run struct {
+	consumer *Consumer
+	cfg      *Config
+	handle   Handler
+	each     bool // member.Each returned the handler, and nothing wraps it
+
+	parent context.Context
+	ctx    context.Context // of the handlers; canceled at the latest when the run ends
+	cancel context.CancelCauseFunc
+
+	slots       chan struct{} // holds one token per free Concurrency slot; nil without a limit
+	waiters     atomic.Int32  // lanes that wait for a slot
+	produced    chan struct{} // capacity 1: a call waits for its output
+	interrupted atomic.Int64  // calls that did not finish because parent was canceled
+
+	// Guarded by the consumer's lock; see revive.
+	reviving map[string]bool
+	revived  map[string]time.Time
+
+	halted  chan struct{} // closed by Stop
+	done    chan struct{} // closed when Wait is about to return
+	helpers sync.WaitGroup
+
+	mu  sync.Mutex
+	err error // for Wait to return
+}
+
+// Start starts a worker for each partition. The caller must then call Wait, which polls. ctx is the
+// parent of the handlers' contexts, and each is true if member.Each returned handle.
+func (co *Consumer) Start(ctx context.Context, handle Handler, each bool) (*Run, error) {
+	co.mu.Lock()
+	defer co.mu.Unlock()
+	if co.run != nil {
+		return nil, ErrRunning
+	}
+	r := &Run{
+		consumer: co, cfg: &co.cfg, handle: handle, each: each, parent: ctx,
+		produced: make(chan struct{}, 1), halted: make(chan struct{}), done: make(chan struct{}),
+		reviving: make(map[string]bool), revived: make(map[string]time.Time),
+	}
+	r.ctx, r.cancel = context.WithCancelCause(ctx)
+	if co.cfg.Concurrency > 0 {
+		r.slots = make(chan struct{}, co.cfg.Concurrency)
+		for range co.cfg.Concurrency {
+			r.giveSlot()
+		}
+	}
+	co.run = r
+	co.cfg.Budget.RunStarted()
+	for _, p := range co.partitions {
+		r.start(p)
+	}
+	return r, nil
+}
+
+// Running reports whether a run is active.
+func (co *Consumer) Running() bool { return co.active() != nil }
+
+func (co *Consumer) active() *Run {
+	co.mu.Lock()
+	defer co.mu.Unlock()
+	return co.run
+}
+
+// Stop stops the active run, if any, with err. The returned function waits for that run to end.
+func (co *Consumer) Stop(err error) (wait func()) {
+	r := co.active()
+	if r == nil {
+		return func() {}
+	}
+	r.Stop(err)
+	return func() { <-r.done }
+}
+
+// Close is like Stop, but first lets the partitions make the calls that a graceful shutdown owes.
+func (co *Consumer) Close() (wait func()) {
+	co.mu.Lock()
+	if co.run != nil && !co.run.isHalted() {
+		for _, p := range co.partitions {
+			p.close()
+		}
+	}
+	co.mu.Unlock()
+	return co.Stop(nil)
+}
+
+// Wait polls until the run is stopped. It then drains the handlers, commits, and returns the run's error.
+func (r *Run) Wait() error {
+	co := r.consumer
+	r.cfg.Commits.Notify() // for the start offsets of partitions that were assigned earlier
+	r.helpers.Go(func() { r.cfg.Commits.Run(r.halted) })
+	for _, topic := range co.fetchErrors.Topics() { // left by an earlier run
+		r.startRevive(topic)
+	}
+	r.helpers.Go(r.watchProgress)
+	r.helpers.Go(r.refetchTrimmed)
+	if r.cfg.StallTimeout > 0 {
+		r.helpers.Go(r.watchStalls)
+	}
+	r.helpers.Go(func() {
+		<-r.halted
+		co.polls.interrupt()
+	})
+	var flushing sync.WaitGroup // outlasts the helpers, because draining handlers produce too
+	defer flushing.Wait()
+	flushing.Go(r.flushOutput)
+
+	r.poll()
+	return r.finish()
+}
+
+// Stop ends the run. Wait returns the first error that is not nil.
+func (r *Run) Stop(err error) {
+	co := r.consumer
+	co.mu.Lock()
+	if co.run == r { // otherwise an abandoned handler or OnFailure has finally returned
+		r.cfg.Budget.Begin()
+	}
+	co.mu.Unlock()
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.err == nil {
+		r.err = err
+	}
+	if !r.isHalted() {
+		close(r.halted)
+	}
+}
+
+func (r *Run) isHalted() bool { return xsync.Closed(r.halted) }
+
+// finish waits for everything that the run started, commits, and returns the run's error.
+func (r *Run) finish() error {
+	co := r.consumer
+	parts := co.list()
+	for _, p := range parts {
+		p.interrupt()
+	}
+	ctx, cancel := co.drainContext()
+	defer cancel()
+	abandoned := co.drain(parts, shutdown.ErrClosed)
+	defer context.AfterFunc(ctx, r.cfg.Commits.Cancel)() // a helper may be waiting for a commit
+	r.helpers.Wait()
+	r.cfg.Commits.Final(ctx, forCommit(parts))
+	if n := r.interrupted.Load(); n > 0 {
+		r.cfg.Logger.Warn("canceling Run's context interrupted handlers; use RunUntil to let them finish", "group", r.cfg.Retry.Group, "handlers", n)
+	}
+
+	co.mu.Lock()
+	co.run = nil
+	r.cfg.Budget.RunFinished()
+	if r.cfg.StopOnRecreated {
+		clear(co.resubscribing) // so that the next run stops too
+	}
+	co.mu.Unlock()
+	r.cancel(shutdown.ErrClosed)
+	close(r.done)
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return cmp.Or(r.err, abandoned)
+}
+
+// takeSlot waits for a Concurrency slot, and returns false if the lane no longer needs one.
+func (r *Run) takeSlot(l *lane) bool {
+	if r.slots == nil {
+		return true
+	}
+	if l.hasSlot {
+		l.hasSlot = false
+		return true
+	}
+	select {
+	case <-r.slots:
+		return true
+	default:
+	}
+	defer l.waitFor(errNoSlot)()
+	r.waiters.Add(1)
+	defer r.waiters.Add(-1)
+	if wait(r, l, r.slots) {
+		return true
+	}
+	if !l.isOwed() {
+		return false
+	}
+	select {
+	case <-r.slots:
+		return true
+	case <-l.of.expired:
+		return false
+	case <-r.ctx.Done():
+		return false
+	}
+}
+
+func (r *Run) giveSlot() {
+	if r.slots != nil {
+		r.slots <- struct{}{}
+	}
+}
+
+// sleep waits for d, and returns false if the partition is revoked or repositioned, or the run ends, first.
+func (r *Run) sleep(l *lane, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	if wait(r, l, timer.C) {
+		return true
+	}
+	l.stopFilling()
+	return false
+}
+
+// wait is like sleep, for a value from a channel.
+func wait[T any](r *Run, l *lane, c <-chan T) bool {
+	moved := l.moving()
+	select {
+	case <-c:
+		return true
+	case <-r.halted:
+		return false
+	case <-l.of.over:
+		return false
+	case <-moved:
+		return false
+	}
+}

@@ -1,0 +1,168 @@
+package consume
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/progress"
+	"github.com/groupkit/groupkit/member/internal/start"
+)
+
+// A startQuery is a partition whose start offset is being resolved.
+type startQuery struct {
+	of        *partition
+	offset    kgo.Offset      // from which kgo would fetch
+	committed kgo.EpochOffset // by the group
+	seeks     int             // of the partition; a later Seek overrides the result
+}
+
+// AdjustOffsets is the client's kgo.AdjustFetchOffsetsFn. It resolves where newly assigned partitions start,
+// and has that committed.
+func (co *Consumer) AdjustOffsets(ctx context.Context, offsets map[string]map[int32]kgo.Offset) (_ map[string]map[int32]kgo.Offset, err error) {
+	fetched := co.withPartitions(offsets)
+	setStage := func(stage progress.Stage) {
+		for p := range fetched {
+			p.setStage(stage)
+		}
+	}
+	setStage(progress.AdjustingOffset)
+	defer func() {
+		if err != nil {
+			setStage(progress.AwaitingOffset) // kgo starts over
+		} else {
+			setStage(progress.Started)
+		}
+	}()
+
+	if co.cfg.AdjustOffsets != nil {
+		if offsets, err = co.cfg.AdjustOffsets(ctx, offsets); err != nil {
+			return offsets, err
+		}
+	}
+	starts := co.withPartitions(offsets)
+	var newRetries []topicPartition
+	for p, offset := range starts {
+		if p.retries != nil && co.cfg.Starts.IsInitial(offset) {
+			newRetries = append(newRetries, p.id)
+		}
+	}
+	retryStarts, err := co.cfg.Writer.StartOffsets(ctx, newRetries)
+	if err != nil {
+		return offsets, err
+	}
+
+	var queries []*startQuery
+	for p, offset := range starts {
+		q := &startQuery{of: p, offset: offset, committed: unknownOffset}
+		if from, ok := retryStarts[p.id]; ok {
+			q.offset = from
+		}
+		if stored, ok := fetched[p]; ok && !co.cfg.Starts.IsInitial(stored) {
+			q.committed = stored.EpochOffset()
+		}
+		q.register()
+		queries = append(queries, q)
+	}
+	co.cfg.Starts.LoadSizes(ctx, slices.Collect(maps.Keys(offsets)))
+	co.resolve(ctx, queries)
+	for _, q := range queries {
+		offsets[q.of.id.Topic][q.of.id.Partition] = q.offset
+	}
+	co.cfg.Commits.Notify()
+	return offsets, ctx.Err()
+}
+
+// withPartitions returns the offsets of the partitions that the consumer has.
+func (co *Consumer) withPartitions(offsets map[string]map[int32]kgo.Offset) map[*partition]kgo.Offset {
+	of := make(map[*partition]kgo.Offset)
+	co.mu.Lock()
+	defer co.mu.Unlock()
+	for topic, partitions := range offsets {
+		for number, offset := range partitions {
+			if p := co.partitions[kgox.TP(topic, number)]; p != nil {
+				of[p] = offset
+			}
+		}
+	}
+	return of
+}
+
+// register makes the query start at the partition's position if it has one that is not committed, as when
+// kgo fetches the offsets a second time. Otherwise it marks a partition without a commit as unresolved.
+func (q *startQuery) register() {
+	p := q.of
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch q.seeks = p.seeks; {
+	case q.seeks > 0:
+		q.offset = kgo.NewOffset().At(p.position.Offset)
+	case q.committed.Offset >= 0:
+		p.unresolved = nil
+	case p.position.Offset >= 0:
+		q.offset = kgo.NewOffset().At(p.position.Offset)
+	default:
+		p.unresolved = q
+	}
+}
+
+// resolveLate resolves the partitions that are revoked before their start is known, because the next owner
+// would start at a later end. It reports whether there were any.
+func (co *Consumer) resolveLate(ctx context.Context, parts []*partition) bool {
+	var late []*startQuery
+	for _, p := range parts {
+		p.mu.Lock()
+		if p.unresolved != nil {
+			late = append(late, p.unresolved)
+		}
+		p.mu.Unlock()
+	}
+	if len(late) > 0 {
+		co.resolve(ctx, late)
+	}
+	return len(late) > 0
+}
+
+func (co *Consumer) resolve(ctx context.Context, queries []*startQuery) {
+	offsets := make(map[topicPartition]kgo.Offset, len(queries))
+	for _, q := range queries {
+		offsets[q.of.id] = q.offset
+	}
+	results := co.cfg.Starts.Resolve(ctx, offsets)
+	for _, q := range queries {
+		if e, found := q.apply(results[q.of.id], co.cfg.StopOnOutOfRange); found {
+			co.emit(e)
+		}
+	}
+}
+
+// apply sets the partition's offsets, and returns the event of a gap.
+func (q *startQuery) apply(result start.Result, stopOnGap bool) (e events.Event, found bool) {
+	if result.Outcome == start.Resolved {
+		q.offset = kgo.NewOffset().At(result.Offset.Offset)
+	}
+	p := q.of
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	known := result.Outcome == start.Confirmed || result.Outcome == start.Resolved
+	if known {
+		p.highest = max(p.highest, result.End)
+	}
+	if q.seeks != p.seeks {
+		return events.Event{}, false
+	}
+	if result.Outcome != start.Unknown { // findGap and checkEmptied verify an assumed offset later
+		p.expected, p.committed = result.Offset.Offset, q.committed
+	}
+	if known {
+		p.position, p.unresolved = result.Offset, nil
+	}
+	if result.Gap == nil {
+		return events.Event{}, false
+	}
+	return p.reportGapLocked(*result.Gap, stopOnGap), true
+}

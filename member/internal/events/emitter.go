@@ -1,0 +1,125 @@
+package events
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/safecall"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+// Config configures an Emitter.
+type Config struct {
+	Name  string // the prefix of log messages, such as "election"
+	Group string // empty if it is unknown until Attach
+
+	// ConsumerProtocol is true for a member that joins with KIP-848.
+	ConsumerProtocol bool
+
+	Logger  *slog.Logger
+	OnEvent func(Event) // may be nil
+
+	Panicked safecall.PanicFunc
+	// ErrAttrs returns the log attributes of an error.
+	ErrAttrs func(error) []slog.Attr
+}
+
+// An Emitter delivers events in order, and tracks the state that they lead to.
+type Emitter struct {
+	cfg        Config
+	delivering xsync.Mutex // held while OnEvent runs; taken before mu
+	closeOnce  sync.Once
+
+	mu       sync.Mutex
+	machine  machine
+	settings kgox.Settings
+	identity func() (string, int32) // nil before Attach
+}
+
+// New returns an emitter in StateJoining.
+func New(cfg Config) *Emitter {
+	return &Emitter{cfg: cfg, machine: machine{phase: StateJoining, serverSide: cfg.ConsumerProtocol}, settings: kgox.Settings{Group: cfg.Group}}
+}
+
+// Attach makes later events name the client. identity returns its current member ID and generation.
+func (em *Emitter) Attach(s kgox.Settings, identity func() (member string, generation int32)) {
+	em.mu.Lock()
+	defer em.mu.Unlock()
+	em.settings, em.identity = s, identity
+}
+
+// Emit applies e to the state, logs it and calls OnEvent. The caller must not hold a lock.
+func (em *Emitter) Emit(e Event) {
+	em.delivering.Lock()
+	defer em.delivering.Unlock()
+	em.mu.Lock()
+	e.From, e.State = em.machine.apply(e.Kind, e.Leader)
+	s, identity := em.settings, em.identity
+	em.mu.Unlock()
+
+	e.Time, e.Group = time.Now(), s.Group
+	logger := em.cfg.Logger
+	if identity != nil {
+		id, generation := identity()
+		e.Member, e.Generation = cmp.Or(e.Member, id), cmp.Or(e.Generation, max(generation, 0))
+		logger = withClient(logger, s, e.Kind)
+	}
+	ctx := context.Background()
+	if level := e.level(identity != nil && s.Instance == "" && !em.cfg.ConsumerProtocol); logger.Enabled(ctx, level) {
+		logger.LogAttrs(ctx, level, em.cfg.Name+" "+string(e.Kind), e.attrs(em.cfg.ErrAttrs)...)
+	}
+	if em.cfg.OnEvent == nil {
+		return
+	}
+	defer func() { // the goroutine is often kgo's, where a panic would end the process
+		if p := recover(); p != nil {
+			logger.LogAttrs(ctx, slog.LevelError, em.cfg.Name, em.cfg.ErrAttrs(em.cfg.Panicked("OnEvent", p))...)
+		}
+	}()
+	em.cfg.OnEvent(e)
+}
+
+// Close emits the Closed event, once.
+func (em *Emitter) Close(cause error) {
+	em.closeOnce.Do(func() { em.Emit(Event{Kind: Closed, Err: cause}) })
+}
+
+// HasCallback reports whether OnEvent is set.
+func (em *Emitter) HasCallback() bool { return em.cfg.OnEvent != nil }
+
+// Enabled reports whether OnEvent or the logger receives informational events.
+func (em *Emitter) Enabled() bool {
+	return em.HasCallback() || em.cfg.Logger.Enabled(context.Background(), slog.LevelInfo)
+}
+
+// State returns the current state.
+func (em *Emitter) State() State { return em.snapshot().state() }
+
+// Phase returns the state of the membership alone, which State hides during a term.
+func (em *Emitter) Phase() State { return em.snapshot().phase }
+
+// Rebalancing reports whether the member is between JoinGroup and the SyncGroup response.
+func (em *Emitter) Rebalancing() bool {
+	phase := em.Phase()
+	return phase == StateJoining || phase == StateSyncing
+}
+
+// ServerSide reports whether the group is known to use server-side assignment.
+func (em *Emitter) ServerSide() bool { return em.snapshot().serverSide }
+
+// SetServerSide records who computed the assignment that the next Assigned event reports.
+func (em *Emitter) SetServerSide(serverSide bool) {
+	em.mu.Lock()
+	defer em.mu.Unlock()
+	em.machine.serverSide = serverSide
+}
+
+func (em *Emitter) snapshot() machine {
+	em.mu.Lock()
+	defer em.mu.Unlock()
+	return em.machine
+}

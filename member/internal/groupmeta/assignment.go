@@ -1,0 +1,138 @@
+package groupmeta
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"encoding/json"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/memberbytes"
+)
+
+// Assignments are the encoded assignments of one rebalance.
+type Assignments struct {
+	// Members is sorted by member ID, and must not be modified.
+	Members []kmsg.SyncGroupRequestGroupAssignment
+
+	source assign.Assignment
+	lists  []int // for each member, the length of its encoded partition list
+}
+
+// EncodeAssignments encodes the partitions of the given members as ConsumerProtocolAssignment version 0,
+// which every client reads. The bytes equal those of kmsg.ConsumerMemberAssignment, in one allocation.
+// userData returns a member's user data, or nil.
+func EncodeAssignments(members []string, a assign.Assignment, userData func(member string) []byte) Assignments {
+	members = slices.Sorted(slices.Values(members))
+	data := make([][]byte, len(members))
+	size := 0
+	for i, id := range members {
+		data[i] = userData(id)
+		size += 10 + len(data[i])
+		for _, tp := range a[id] {
+			size += 6 + len(tp.Topic) + 4*len(tp.Partitions)
+		}
+	}
+
+	all := make([]byte, 0, size)
+	out := Assignments{Members: make([]kmsg.SyncGroupRequestGroupAssignment, len(members)), source: a, lists: make([]int, len(members))}
+	for i, id := range members {
+		from := len(all)
+		all = binary.BigEndian.AppendUint16(all, 0) // version
+		all = binary.BigEndian.AppendUint32(all, uint32(len(a[id])))
+		for _, tp := range a[id] {
+			all = binary.BigEndian.AppendUint16(all, uint16(len(tp.Topic)))
+			all = append(all, tp.Topic...)
+			all = binary.BigEndian.AppendUint32(all, uint32(len(tp.Partitions)))
+			for _, p := range tp.Partitions {
+				all = binary.BigEndian.AppendUint32(all, uint32(p))
+			}
+		}
+		out.lists[i] = len(all) - from - 2
+		if data[i] == nil {
+			all = binary.BigEndian.AppendUint32(all, math.MaxUint32) // null
+		} else {
+			all = binary.BigEndian.AppendUint32(all, uint32(len(data[i])))
+			all = append(all, data[i]...)
+		}
+		out.Members[i] = kmsg.NewSyncGroupRequestGroupAssignment()
+		out.Members[i].MemberID, out.Members[i].MemberAssignment = id, all[from:len(all):len(all)]
+	}
+	return out
+}
+
+// of returns a member's partitions and their encoding, which is the same in a subscription.
+func (a Assignments) of(id string) ([]byte, []assign.TopicPartitions) {
+	i, found := slices.BinarySearchFunc(a.Members, id, func(m kmsg.SyncGroupRequestGroupAssignment, id string) int {
+		return cmp.Compare(m.MemberID, id)
+	})
+	if !found {
+		return nil, nil
+	}
+	return a.Members[i].MemberAssignment[2 : 2+a.lists[i]], a.source[id]
+}
+
+// An Assignment is a member's decoded SyncGroup response.
+type Assignment struct {
+	Partitions map[string][]int32
+	Announcement
+	// Foreign means that no kgo client wrote it, because kgo leaders write version 0.
+	Foreign bool
+}
+
+// DecodeAssignment decodes a member's assignment. Empty data assigns no partitions.
+func DecodeAssignment(data []byte) (Assignment, error) {
+	a := Assignment{Partitions: map[string][]int32{}}
+	if len(data) == 0 {
+		return a, nil
+	}
+	decoded, err := memberbytes.Assignment(data)
+	if err != nil {
+		return Assignment{}, err
+	}
+	for _, t := range decoded.Topics {
+		a.Partitions[t.Topic] = append(a.Partitions[t.Topic], t.Partitions...)
+	}
+	a.Announcement, a.Foreign = parseAnnouncement(decoded.UserData), decoded.Version != 0
+	return a, nil
+}
+
+// An Announcement is the user data of an assignment, if the leader has HooksConfig.Announce.
+type Announcement struct {
+	Leader string `json:"leader"`
+	Reason string `json:"reason,omitempty"`
+}
+
+// announcementPrefix is "gk" and the format version.
+var announcementPrefix = []byte{'g', 'k', 1}
+
+const (
+	maxAnnouncedReason = 512     // it is repeated for every member
+	maxAnnouncement    = 4 << 10 // released members ignore larger ones
+)
+
+// Encode returns the user data for a.
+func (a Announcement) Encode() []byte {
+	if len(a.Reason) > maxAnnouncedReason {
+		a.Reason = strings.ToValidUTF8(a.Reason[:maxAnnouncedReason], "") + " …"
+	}
+	body, err := json.Marshal(a)
+	if err != nil {
+		return nil // two strings can always be encoded
+	}
+	return append(bytes.Clone(announcementPrefix), body...)
+}
+
+// parseAnnouncement decodes the user data of an assignment. Other clients' data announces nothing.
+func parseAnnouncement(data []byte) (a Announcement) {
+	body, ours := bytes.CutPrefix(data, announcementPrefix)
+	if !ours || len(data) > maxAnnouncement || json.Unmarshal(body, &a) != nil {
+		return Announcement{}
+	}
+	return a
+}

@@ -1,0 +1,97 @@
+package groupmeta
+
+import (
+	"encoding/binary"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/memberbytes"
+)
+
+// EncodeSubscription returns a member's JoinGroup metadata (ConsumerProtocolSubscription version 3).
+func EncodeSubscription(protocol string, topics []string, owned []assign.TopicPartitions, generation int32, userData []byte) []byte {
+	meta := kmsg.NewConsumerMemberMetadata()
+	meta.Version, meta.Topics, meta.Generation, meta.UserData = 3, topics, generation, userData
+	if protocol == Sticky {
+		meta.UserData = encodeSticky(owned, generation)
+		return meta.AppendTo(nil)
+	}
+	for _, tp := range owned {
+		o := kmsg.NewConsumerMemberMetadataOwnedPartition()
+		o.Topic, o.Partitions = tp.Topic, tp.Partitions
+		meta.OwnedPartitions = append(meta.OwnedPartitions, o)
+	}
+	if protocol == CooperativeSticky && userData == nil {
+		// Java leaders from 3.0 to 3.3 read the generation only from here
+		// (CooperativeStickyAssignor.memberData), and immediately reassign the partitions of a
+		// member without one.
+		meta.UserData = binary.BigEndian.AppendUint32(nil, uint32(generation))
+	}
+	return meta.AppendTo(nil)
+}
+
+func encodeSticky(owned []assign.TopicPartitions, generation int32) []byte {
+	sticky := kmsg.NewStickyMemberMetadata()
+	sticky.Generation = generation
+	for _, tp := range owned {
+		c := kmsg.NewStickyMemberMetadataCurrentAssignment()
+		c.Topic, c.Partitions = tp.Topic, tp.Partitions
+		sticky.CurrentAssignment = append(sticky.CurrentAssignment, c)
+	}
+	return sticky.AppendTo(nil)
+}
+
+// decodeSticky decodes StickyAssignorUserDataV1. Invalid data claims no partitions.
+func decodeSticky(data []byte) (owned []assign.TopicPartitions, generation int32) {
+	sticky, ok := memberbytes.Sticky(data)
+	if !ok {
+		return nil, -1
+	}
+	for _, c := range sticky.CurrentAssignment {
+		owned = append(owned, assign.TopicPartitions{Topic: c.Topic, Partitions: c.Partitions})
+	}
+	return owned, sticky.Generation
+}
+
+// Member decodes a member's JoinGroup metadata. If that fails, the result has only its IDs.
+func (r *Reader) Member(protocol string, from *kmsg.JoinGroupResponseMember) (assign.Member, error) {
+	m := assign.Member{ID: from.MemberID}
+	if from.InstanceID != nil {
+		m.Instance = *from.InstanceID
+	}
+	meta, owned, err := r.read(m.ID, from.ProtocolMetadata)
+	if err != nil {
+		return m, err
+	}
+	m.Topics, m.Generation, m.Owned = r.cleaned(meta.Topics), meta.Generation, owned
+	if meta.Rack != nil {
+		m.Rack = *meta.Rack
+	}
+	if protocol == Sticky {
+		m.Owned, m.Generation = decodeSticky(meta.UserData)
+	} else {
+		traits, _ := memberbytes.ParseTraits(meta.UserData)
+		ApplyTraits(traits, &m)
+	}
+	return m, nil
+}
+
+// IsGroupkitMember reports whether a subscription was sent by a member.Member that supports pause
+// requests. Plain hooks, other clients and older versions do not say so.
+func IsGroupkitMember(subscription []byte) bool {
+	return memberbytes.ReadPauseNote(subscription).Able != 0
+}
+
+// isInvalidTopic applies the rules of org.apache.kafka.common.internals.Topic. A Metadata request or a
+// plan with an invalid name could fail the rebalance for all members.
+func isInvalidTopic(name string) bool {
+	if name == "" || name == "." || name == ".." || len(name) > 249 {
+		return true
+	}
+	return strings.ContainsFunc(name, func(c rune) bool {
+		letterOrDigit := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9'
+		return !letterOrDigit && c != '.' && c != '_' && c != '-'
+	})
+}

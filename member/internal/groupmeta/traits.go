@@ -1,0 +1,81 @@
+package groupmeta
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"maps"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/memberbytes"
+)
+
+// refusedLabel is the label in which a member asks the leader not to assign it certain partitions. Its
+// value is a JSON object that maps topics to partition numbers.
+const refusedLabel = "groupkit.refused"
+
+// EncodeTraits returns the user data for t, or nil if t is zero.
+func EncodeTraits(t memberbytes.Traits) ([]byte, error) {
+	if err := t.Check(); err != nil {
+		return nil, err
+	}
+	if IsZeroTraits(t) {
+		return nil, nil
+	}
+	body, err := json.Marshal(t)
+	if err != nil {
+		return nil, fmt.Errorf("cannot encode Traits: %w", err)
+	}
+	data := append(bytes.Clone(memberbytes.TraitsPrefix), body...)
+	if len(data) > memberbytes.MaxTraits {
+		return nil, fmt.Errorf("the encoded Traits are %d bytes, above the limit of %d: use fewer or shorter labels", len(data), memberbytes.MaxTraits)
+	}
+	return data, nil
+}
+
+// IsZeroTraits reports whether t has only default values.
+func IsZeroTraits(t memberbytes.Traits) bool {
+	return t.Capacity == 0 && t.MaxPartitions == 0 && t.MaxWeight == 0 && len(t.Labels) == 0 && !t.Draining
+}
+
+// ApplyTraits copies t into m.
+func ApplyTraits(t memberbytes.Traits, m *assign.Member) {
+	m.Capacity, m.MaxPartitions, m.MaxWeight = t.Capacity, t.MaxPartitions, t.MaxWeight
+	m.Labels, m.Draining = t.Labels, t.Draining
+	m.Refused = parseRefused(t.Labels[refusedLabel])
+}
+
+// SameTraits reports whether two members have equal traits and racks.
+func SameTraits(a, b *assign.Member) bool {
+	return a.Capacity == b.Capacity && a.MaxPartitions == b.MaxPartitions && a.MaxWeight == b.MaxWeight &&
+		a.Draining == b.Draining && a.Rack == b.Rack && maps.Equal(a.Labels, b.Labels)
+}
+
+// WithRefused returns t with a label that lists the refused partitions. If that does not fit, it
+// returns t unchanged and an error.
+func WithRefused(t memberbytes.Traits, refused map[string][]int32) (memberbytes.Traits, error) {
+	if len(refused) == 0 {
+		return t, nil
+	}
+	value, err := json.Marshal(refused)
+	if err != nil {
+		return t, err
+	}
+	labeled := t
+	labeled.Labels = make(map[string]string, len(t.Labels)+1)
+	maps.Copy(labeled.Labels, t.Labels)
+	labeled.Labels[refusedLabel] = string(value)
+	if _, err := EncodeTraits(labeled); err != nil {
+		return t, err
+	}
+	return labeled, nil
+}
+
+// parseRefused decodes the value of refusedLabel. An invalid value refuses nothing.
+func parseRefused(value string) []assign.TopicPartitions {
+	var listed map[string][]int32
+	if value == "" || json.Unmarshal([]byte(value), &listed) != nil {
+		return nil
+	}
+	return List(listed)
+}

@@ -1,0 +1,229 @@
+package lease
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+var (
+	// ErrUnconfirmed suspends the lease of a classic member until its first heartbeat.
+	ErrUnconfirmed = errors.New("the coordinator has not acknowledged the member since it joined")
+	// ErrReadmitted means that the coordinator may have evicted the member and admitted it again
+	// under the same ID, so that its heartbeats succeed although its partitions have moved.
+	ErrReadmitted = errors.New("the group uses server-side assignment, and the coordinator may have evicted and readmitted the member")
+)
+
+// firstPoll is the delay of the first heartbeat after a cooperative rebalance. A second rebalance
+// follows as soon as members have revoked the moving partitions, which nobody consumes until it ends.
+// So the delay starts short, and doubles up to the heartbeat interval.
+const firstPoll = 25 * time.Millisecond
+
+// A Source sends a heartbeat, and returns its result and the time from which it counts. If suspended
+// is true the member may have been evicted, so the result must prove that it was not.
+type Source func(ctx context.Context, suspended bool) (sent time.Time, result error)
+
+// A Keeper renews a member's lease, and reports when work has to stop and when it may continue.
+type Keeper struct {
+	source    Source
+	onSuspend func(cause error)
+	onResume  func(first bool)
+	changed   chan struct{} // capacity 1
+
+	mu         sync.Mutex
+	settings   kgox.Settings // for the next lease
+	lease      *Lease        // nil before Admit and after Reset
+	suspended  error         // why no work may run under lease
+	rebalanced time.Time     // when the last cooperative rebalance ended; zero if no second one is expected
+}
+
+// NewKeeper returns a keeper without a lease. onSuspend is called when work must stop, and onResume
+// when it may continue; first is true if it was only waiting for the first heartbeat.
+func NewKeeper(source Source, onSuspend func(cause error), onResume func(first bool)) *Keeper {
+	return &Keeper{source: source, onSuspend: onSuspend, onResume: onResume, changed: make(chan struct{}, 1)}
+}
+
+// Keep renews l until it ends, and returns the cause: that of ctx, ErrLost or ErrExpired. It is for
+// work that never resumes under the same lease, such as a term.
+func Keep(ctx context.Context, l *Lease, s kgox.Settings, heartbeat func(context.Context) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	k := NewKeeper(func(ctx context.Context, _ bool) (time.Time, error) {
+		sent := time.Now()
+		return sent, heartbeat(ctx)
+	}, cancel, nil)
+	k.lease = l
+	k.Run(ctx, s)
+	return context.Cause(ctx)
+}
+
+// An Admission describes the rebalance that a member has completed.
+type Admission struct {
+	Settings    kgox.Settings // with the session timeout that the coordinator applies
+	Sent        time.Time     // of the SyncGroup, or the last successful KIP-848 heartbeat
+	Classic     bool
+	Cooperative bool // a second classic rebalance may follow
+}
+
+// Admit starts a lease, or updates the current one, when the member has received an assignment.
+func (k *Keeper) Admit(a Admission) {
+	defer xsync.Signal(k.changed)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.settings, k.rebalanced = a.Settings, time.Time{}
+	if a.Cooperative {
+		k.rebalanced = time.Now()
+	}
+	switch {
+	case k.lease == nil:
+		if k.lease, k.suspended = New(a.Settings, a.Sent), nil; a.Classic {
+			k.suspended = ErrUnconfirmed
+		}
+	case a.Classic:
+		k.lease.synced(a.Sent)
+	default:
+		// With KIP-848, kgo also reports an empty assignment after its heartbeats were rejected
+		// for a while, so this proves nothing.
+	}
+}
+
+// Reset drops the lease, without a callback.
+func (k *Keeper) Reset() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.lease, k.suspended = nil, nil
+}
+
+// SetSession changes the session timeout of the current and later leases.
+func (k *Keeper) SetSession(session time.Duration) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.settings.Session = session; k.lease != nil {
+		k.lease.setSession(session)
+	}
+}
+
+// Current returns the lease, which may be nil, and the reason why no work may run under it.
+func (k *Keeper) Current() (l *Lease, suspended error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.lease, k.suspended
+}
+
+// Check returns why work under l must stop, or nil.
+func (k *Keeper) Check(l *Lease) error {
+	current, suspended := k.Current()
+	if current != l {
+		return ErrLost
+	}
+	return suspended
+}
+
+// Run sends heartbeats while there is a lease, until ctx is canceled. They come in addition to kgo's
+// own, which stop during a JoinGroup and whose results kgo does not report.
+func (k *Keeper) Run(ctx context.Context, s kgox.Settings) {
+	var tried *Lease      // the last lease for which a heartbeat was sent
+	var waiting time.Time // since when the next heartbeat is awaited; an assignment does not postpone it
+	for ctx.Err() == nil {
+		l, suspended := k.Current()
+		var due <-chan time.Time
+		if l != nil {
+			if waiting.IsZero() {
+				waiting = time.Now()
+			}
+			wait := k.limitAfterRebalance(l.interval(s.Heartbeat) - time.Since(waiting))
+			switch {
+			case l != tried && suspended == ErrUnconfirmed:
+				wait = 0 // handlers are waiting
+			case suspended == nil:
+				wait = min(wait, l.Left(time.Now()))
+			}
+			due = time.After(wait)
+		}
+		select {
+		case <-ctx.Done():
+		case <-k.changed:
+		case <-due:
+			waiting, tried = time.Time{}, l
+			k.heartbeat(ctx, l, suspended != nil, min(s.Session, 3*s.Heartbeat))
+		}
+	}
+}
+
+// heartbeat sends one heartbeat for l and applies the result. timeout applies if l is suspended.
+func (k *Keeper) heartbeat(ctx context.Context, l *Lease, suspended bool, timeout time.Duration) {
+	switch now := time.Now(); {
+	case suspended:
+	case l.Expired(now):
+		k.Suspend(l, ErrExpired)
+		return
+	default:
+		timeout = l.Left(now)
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	sent, result := kgox.Await(ctx, func(ctx context.Context) (time.Time, error) {
+		_, why := k.Current()
+		return k.source(ctx, why != nil)
+	})
+	switch {
+	case errors.Is(result, ErrLost):
+		k.Suspend(l, result)
+	case suspended && Accepted(result):
+		k.resume(l, sent, result)
+	default:
+		l.Renew(sent, result)
+	}
+}
+
+// limitAfterRebalance shortens the wait for the next heartbeat if a second rebalance is expected.
+func (k *Keeper) limitAfterRebalance(wait time.Duration) time.Duration {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.rebalanced.IsZero() {
+		return wait
+	}
+	return min(wait, max(firstPoll, time.Since(k.rebalanced)))
+}
+
+// Suspend stops the work under l, unless l has been replaced. If cause wraps ErrReadmitted, no
+// heartbeat resumes it.
+func (k *Keeper) Suspend(l *Lease, cause error) {
+	k.mu.Lock()
+	first := k.lease == l && k.suspended == nil
+	if first || k.lease == l && errors.Is(cause, ErrLost) { // a loss says more than an expiry
+		k.suspended = cause
+	}
+	k.mu.Unlock()
+	if first {
+		k.onSuspend(cause)
+	}
+}
+
+// resume lets work start or continue after an accepted heartbeat.
+func (k *Keeper) resume(l *Lease, sent time.Time, result error) {
+	k.mu.Lock()
+	first := k.suspended == ErrUnconfirmed
+	// A rebalance in progress may complete without a member whose lease had ended.
+	if k.lease != l || k.suspended == nil || errors.Is(k.suspended, ErrReadmitted) || result != nil && !first {
+		k.mu.Unlock()
+		return
+	}
+	if first {
+		l.restart(sent, result)
+	} else {
+		l = New(k.settings, sent)
+	}
+	valid := !l.Expired(time.Now()) // with KIP-848, sent is the time of an earlier request
+	if valid {
+		k.lease, k.suspended = l, nil
+	}
+	k.mu.Unlock()
+	if valid {
+		k.onResume(first)
+	}
+}

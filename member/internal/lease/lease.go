@@ -1,0 +1,177 @@
+package lease
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+)
+
+var (
+	// ErrExpired is member.ErrLeaseExpired.
+	ErrExpired = errors.New("the coordinator did not acknowledge the member in time")
+	// ErrLost is member.ErrLost.
+	ErrLost = errors.New("the member lost its membership")
+	// ErrRebalancing is the result of a heartbeat that was accepted during a rebalance.
+	ErrRebalancing = errors.New("a rebalance is in progress")
+)
+
+// RebalancingIn is ErrRebalancing for a heartbeat that the coordinator accepted in this generation.
+type RebalancingIn int32
+
+func (RebalancingIn) Error() string { return ErrRebalancing.Error() }
+func (RebalancingIn) Unwrap() error { return ErrRebalancing }
+
+// Accepted reports whether a heartbeat's result shows that the member is in the group.
+func Accepted(result error) bool { return result == nil || errors.Is(result, ErrRebalancing) }
+
+// A Lease is the time during which the coordinator cannot have evicted a member. It counts from when
+// acknowledged requests were sent, because the coordinator counts from a later time.
+//
+// The coordinator evicts a member whose session expires, or that has not joined and synced when the
+// rebalance timeout expires. A heartbeat that returns REBALANCE_IN_PROGRESS renews the first bound but
+// not the second. The member may be unaware of a rebalance, so both bounds always apply.
+//
+// The rebalance timeout restarts with each generation. A heartbeat that is accepted in a later
+// generation than the previous one shows that the group moved on after that previous heartbeat. So
+// rebalances that other members keep from completing, as in a crash loop, do not add up.
+//
+// SyncGroup renews the session only if it carries the leader's assignment. If the group already has
+// that, Kafka 4 responds and keeps counting from the JoinGroup
+// (GroupMetadataManager.classicGroupSyncToClassicGroup). A follower's lease therefore starts with a
+// heartbeat.
+//
+// A coordinator that is loading the group accepts every heartbeat. That safely renews a valid lease,
+// because all sessions restart once the group is loaded. It proves nothing about a member that may
+// already be evicted; see [Classic.Confirm].
+type Lease struct {
+	mu                 sync.Mutex
+	session, rebalance time.Duration
+	acknowledged       time.Time // when the last accepted request was sent
+	stable             time.Time // when the last request was sent that found no rebalance in progress
+	generation         int32     // the latest in which a heartbeat was accepted during a rebalance
+	generationAt       time.Time // when the last such heartbeat was sent
+	expired            bool      // Expired has returned true
+}
+
+// New returns a lease that counts from a time at which the member was in a stable group.
+func New(s kgox.Settings, from time.Time) *Lease {
+	return &Lease{session: s.Session, rebalance: s.Rebalance, acknowledged: from, stable: from}
+}
+
+// Margin returns how much earlier than the coordinator's timeouts the lease expires, to let work stop.
+func (l *Lease) Margin() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.marginLocked()
+}
+
+func (l *Lease) marginLocked() time.Duration { return min(l.session, l.rebalance) / 10 }
+
+func (l *Lease) setSession(session time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.session = session
+}
+
+// interval returns the configured heartbeat interval, or a shorter one if three would not fit into the lease.
+func (l *Lease) interval(configured time.Duration) time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return min(configured, (min(l.session, l.rebalance)-l.marginLocked())/3)
+}
+
+// Renew applies the result of a heartbeat that was sent at the given time. A leader's successful
+// SyncGroup counts as a nil result. Responses may arrive out of order, so the lease never shortens.
+func (l *Lease) Renew(sent time.Time, result error) {
+	if l.Expired(time.Now()) || !Accepted(result) {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if sent.After(l.acknowledged) {
+		l.acknowledged = sent
+	}
+	if result == nil && sent.After(l.stable) {
+		l.stable = sent
+	}
+	if generation, ok := errors.AsType[RebalancingIn](result); ok {
+		if int32(generation) > l.generation && l.generationAt.After(l.stable) {
+			l.stable = l.generationAt
+		}
+		if sent.After(l.generationAt) {
+			l.generation, l.generationAt = int32(generation), sent
+		}
+	}
+}
+
+// synced applies a follower's successful SyncGroup, which ends the rebalance but does not renew the session.
+func (l *Lease) synced(sent time.Time) {
+	if l.Expired(time.Now()) {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if sent.After(l.stable) {
+		l.stable = sent
+	}
+}
+
+// restart makes a lease under which no work has run yet count from its first heartbeat.
+func (l *Lease) restart(sent time.Time, result error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.acknowledged, l.expired = sent, false
+	if result == nil {
+		l.stable = sent
+	}
+}
+
+// Left returns the time until the lease expires; 0 or less means that it has. It also consults the
+// wall clock, because the monotonic clock stops while the machine is suspended. Setting the wall
+// clock forward ends a lease early, which is safe.
+func (l *Lease) Left(now time.Time) time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.leftLocked(now)
+}
+
+func (l *Lease) leftLocked(now time.Time) time.Duration {
+	end := l.acknowledged.Add(l.session)
+	if r := l.stable.Add(l.rebalance); r.Before(end) {
+		end = r
+	}
+	end = end.Add(-l.marginLocked())
+	return min(end.Sub(now), end.Round(0).Sub(now.Round(0)))
+}
+
+// Expired reports whether the lease has expired. Once it has returned true, a late response cannot
+// renew the lease, because work may have stopped and a successor may have started.
+func (l *Lease) Expired(now time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.expired = l.expired || l.leftLocked(now) <= 0
+	return l.expired
+}
+
+// Context returns ctx with an Err method that reads the clock. A process that was suspended past the
+// expiry thus sees an error at once, before the Keeper has run and Done is closed.
+func (l *Lease) Context(ctx context.Context) context.Context { return leaseContext{ctx, l} }
+
+type leaseContext struct {
+	context.Context
+	lease *Lease
+}
+
+// Err implements context.Context.
+func (c leaseContext) Err() error {
+	if err := c.Context.Err(); err != nil {
+		return err
+	}
+	if c.lease.Expired(time.Now()) {
+		return context.DeadlineExceeded
+	}
+	return nil
+}

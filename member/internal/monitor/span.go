@@ -1,0 +1,204 @@
+package monitor
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member/internal/handling"
+)
+
+// A Func is a member.Monitor that does not panic.
+type Func func(ctx context.Context, records []*kgo.Record) (values context.Context, done func(Call))
+
+// A Call is a member.HandlerCall.
+type Call struct {
+	Outcome   Outcome
+	Continued bool
+	Handled   int
+	Left      int
+	Attempt   int
+	Took      time.Duration
+	Err       error
+}
+
+// An Outcome is a member.Outcome.
+type Outcome string
+
+// The outcomes.
+const (
+	Handled      Outcome = "handled"
+	Retried      Outcome = "retried"
+	Skipped      Outcome = "skipped"
+	DeadLettered Outcome = "dead-lettered"
+	Stopped      Outcome = "stopped"
+	Interrupted  Outcome = "interrupted"
+)
+
+// A Span reports the consecutive handler calls for some records.
+type Span struct {
+	monitors []Func
+	each     bool // member.Each reports record by record
+
+	mu      sync.Mutex     // held by Handle
+	running *handling.Call // nil while no handler runs
+
+	open   bool // the outcome of the last call is not reported yet
+	call   Call
+	first  int64 // offset of its first record
+	began  time.Time
+	done   []func(Call)
+	values context.Context // as the monitors returned it
+}
+
+// NewSpan returns a span, or nil if there are no monitors. each is true if member.Each created the handler.
+func NewSpan(monitors []Func, each bool) *Span {
+	if len(monitors) == 0 {
+		return nil
+	}
+	return &Span{monitors: monitors, each: each}
+}
+
+// Enter is called before the handler, and returns its arguments. Exit must follow.
+func (s *Span) Enter(ctx context.Context, call *handling.Call, records []*kgo.Record) (context.Context, []*kgo.Record) {
+	if s != nil && !s.each {
+		return s.begin(ctx, records)
+	}
+	s.setRunning(call)
+	return ctx, handling.Lend(ctx, records)
+}
+
+// Exit is called when the handler has returned.
+func (s *Span) Exit(err error) {
+	s.setRunning(nil)
+	s.returned(err)
+}
+
+func (s *Span) setRunning(call *handling.Call) {
+	if s != nil {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.running = call
+	}
+}
+
+// begin reports a call, and returns the handler's arguments.
+func (s *Span) begin(ctx context.Context, records []*kgo.Record) (context.Context, []*kgo.Record) {
+	attempt := 1
+	if s.open { // a retry; with Each, possibly of an earlier record whose output failed
+		same := !s.each || s.first == records[0].Offset
+		if same {
+			attempt += s.call.Attempt
+		}
+		s.end(Retried, same)
+	}
+	given := s.values
+	if given == nil {
+		given = handling.Values(records)
+	}
+	s.done = s.done[:0]
+	for _, monitor := range s.monitors {
+		values, done := monitor(given, records)
+		if values != nil {
+			given, s.values = values, values
+		}
+		if done != nil {
+			s.done = append(s.done, done)
+		}
+	}
+	s.open, s.call, s.first, s.began = true, Call{Left: len(records), Attempt: attempt}, records[0].Offset, time.Now()
+	return s.Lend(ctx, records)
+}
+
+// Lend returns ctx with the monitors' values, and the records to use with it.
+func (s *Span) Lend(ctx context.Context, records []*kgo.Record) (context.Context, []*kgo.Record) {
+	if s == nil || s.values == nil {
+		return ctx, handling.Lend(ctx, records)
+	}
+	return handling.LendWith(ctx, s.values, records)
+}
+
+func (s *Span) returned(err error) {
+	if s != nil && s.open && s.call.Took == 0 {
+		s.call.Took, s.call.Err = time.Since(s.began), err
+	}
+}
+
+// Handle calls the function of member.Each for one record of call.
+func (s *Span) Handle(ctx context.Context, call *handling.Call, record *kgo.Record, handle func(context.Context, *kgo.Record) error) error {
+	if s == nil || !s.each {
+		return handle(ctx, record)
+	}
+	records := []*kgo.Record{record}
+	s.during(call, func() { ctx, records = s.begin(ctx, records) })
+	err := handle(ctx, records[0])
+	s.during(call, func() {
+		if s.returned(err); err == nil {
+			s.call.Handled, s.call.Left = 1, 0
+			s.end(Handled, false)
+		}
+	})
+	return err
+}
+
+// during calls f unless the handler has returned. Each may run on a goroutine that the handler does not wait for.
+func (s *Span) during(call *handling.Call, f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.running == call {
+		f()
+	}
+}
+
+// Settled records that n of a call's records are handled, and their output is acknowledged.
+func (s *Span) Settled(ctx context.Context, call *handling.Call, records []*kgo.Record, n int, err error) {
+	switch {
+	case s == nil || s.each && call.Single.Load():
+		return
+	case s.each: // this call did not use Each, so the monitors have not seen it
+		s.begin(ctx, records)
+	}
+	s.call.Handled, s.call.Left, s.call.Err = n, len(records)-n, err
+	switch n {
+	case 0:
+	case len(records):
+		s.end(Handled, false)
+	default:
+		s.call.Attempt = 1 // for the record that is now the first
+	}
+}
+
+// Decided reports the outcome of records that failed with err.
+func (s *Span) Decided(outcome Outcome, records []*kgo.Record, err error) {
+	if s == nil {
+		return
+	}
+	if s.open && s.call.Left > len(records) && (outcome == Skipped || outcome == DeadLettered) {
+		s.end(Retried, false) // the handler wraps Each, and the outcome is only for the first remaining record
+	}
+	if !s.open && outcome != Retried { // or the record's output failed after Each had moved on
+		s.begin(context.Background(), records)
+		s.returned(err)
+	}
+	s.end(outcome, false)
+}
+
+// Close reports a call that has no outcome yet as interrupted.
+func (s *Span) Close() { s.end(Interrupted, false) }
+
+func (s *Span) end(outcome Outcome, continued bool) {
+	if s == nil || !s.open {
+		return
+	}
+	s.open = false
+	s.call.Outcome, s.call.Continued = outcome, continued
+	for _, done := range slices.Backward(s.done) {
+		done(s.call)
+	}
+	if !continued {
+		s.values = nil
+	}
+}

@@ -1,0 +1,150 @@
+package planner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/safecall"
+)
+
+// decide returns the target: the assignor's plan as OnPlan changes it, or the current ownership if
+// either fails.
+func (r *Rebalance) decide() assign.Plan {
+	p := r.planner
+	deadline := time.Now().Add(p.timeout(r.in.Settings))
+
+	if p.cfg.Weights != nil {
+		// Half of the time, so that the assignor can still run without weights.
+		if group, err := p.weigh(context.Background(), p.weights, time.Until(deadline)/2, r.group); err == nil {
+			r.group = group
+		} else {
+			r.fallBack(fmt.Errorf("assigning without weights: %w", err))
+		}
+	}
+
+	proposed := r.propose(time.Until(deadline))
+	if p.cfg.OnPlan == nil {
+		return proposed
+	}
+	proposal := r.proposal(proposed)
+	decided, err := safecall.Call(context.Background(), p.onPlan, time.Until(deadline), func(ctx context.Context) (assign.Plan, error) {
+		return p.cfg.OnPlan(ctx, proposal)
+	})
+	r.review = nil // OnPlan may have modified the group
+	if err == nil {
+		err = checkNothingWithheld(decided)
+	}
+	if err == nil {
+		err = r.reviewed().Validate(decided)
+	}
+	switch {
+	case errors.Is(err, ErrVeto):
+		r.provisional = true
+		r.emit(events.Event{Kind: events.Vetoed, Err: err})
+	case err != nil:
+		r.fallBack(fmt.Errorf("members keep their partitions because OnPlan failed: %w", err))
+	default:
+		decided = decided.Clone() // the user may keep it
+		decided.Assignment.Sort()
+		return decided
+	}
+	return r.keep()
+}
+
+// propose returns the assignor's plan, or the current ownership if it fails or a Hold is in effect.
+func (r *Rebalance) propose(limit time.Duration) assign.Plan {
+	if len(r.held) > 0 {
+		r.provisional = true
+		return r.keep()
+	}
+	cfg, assignor, review, group := &r.planner.cfg, r.in.Protocol.Assignor, r.reviewed(), r.group
+	plan, err := safecall.Call(context.Background(), r.planner.assignor, limit, func(context.Context) (assign.Plan, error) {
+		plan, err := review.Assign(assignor)
+		if err == nil && cfg.HonorRefusals {
+			plan, err = honorRefusals(review, group, plan)
+		}
+		if cfg.OnPlan != nil {
+			plan = plan.Clone() // OnPlan may modify it, and it may share slices with the group
+		}
+		return plan, err
+	})
+	if err == nil {
+		err = checkNothingWithheld(plan)
+	}
+	if err == nil {
+		return plan
+	}
+	r.review = nil // a call that timed out may still use it
+	r.fallBack(fmt.Errorf("members keep their partitions because assignor %q failed: %w", assignor.Name(), err))
+	return r.keep()
+}
+
+// keep returns the plan that moves nothing.
+func (r *Rebalance) keep() assign.Plan {
+	if len(r.held) > 0 {
+		return r.keepHeld()
+	}
+	return assign.Keep(r.group)
+}
+
+func (r *Rebalance) fallBack(err error) {
+	r.provisional = true
+	r.emit(events.Event{Kind: events.Fallback, Err: err})
+}
+
+func (r *Rebalance) proposal(proposed assign.Plan) Proposal {
+	p := Proposal{
+		Group: r.info.Group, Generation: r.info.Generation, Leader: r.info.LeaderID,
+		Protocol: r.in.Protocol.Name, Cooperative: r.in.Protocol.Cooperative,
+		Problem: r.group, Isolated: make([]string, len(r.isolated)),
+		Held: slices.Sorted(maps.Keys(r.held)), Causes: slices.Clone(r.causes),
+		Proposed: proposed, Stats: r.measure(proposed),
+	}
+	for i, m := range r.isolated {
+		p.Isolated[i] = m.id
+	}
+	if previous := r.in.Previous; previous != nil {
+		p.Previous, p.PreviousMembers = previous.sent.Assignment.Clone(), previous.present().Clone().Members
+	}
+	return p
+}
+
+// measure returns the statistics of the plan that was validated last, or else of the given one.
+func (r *Rebalance) measure(plan assign.Plan) assign.Stats {
+	if stats, ok := r.reviewed().MeasureValid(); ok {
+		return stats
+	}
+	return r.reviewed().Measure(plan)
+}
+
+// checkNothingWithheld rejects a target that withholds partitions, because no later rebalance would
+// assign them.
+func checkNothingWithheld(target assign.Plan) error {
+	if len(target.Withheld) > 0 {
+		return fmt.Errorf("%w: it withholds %d partitions; return only the target assignment, because the leader withholds moving partitions itself",
+			assign.ErrInvalidPlan, len(target.Withheld))
+	}
+	return nil
+}
+
+// reviewed returns the review of r.group, which must not change afterwards.
+func (r *Rebalance) reviewed() *assign.Review {
+	if r.review == nil {
+		r.review = assign.NewReview(r.group)
+	}
+	return r.review
+}
+
+// reviewOfPresent is like reviewed, without the departed members of a Hold.
+func (r *Rebalance) reviewOfPresent() *assign.Review {
+	if len(r.held) > 0 {
+		return assign.NewReview(r.present())
+	}
+	return r.reviewed()
+}

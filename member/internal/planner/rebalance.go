@@ -1,0 +1,252 @@
+package planner
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/groupmeta"
+)
+
+// Input is what the leader knows when it is elected.
+type Input struct {
+	Protocol groupmeta.Protocol
+	Previous *Rebalance // the last that the group adopted from this leader; nil if unknown
+
+	Reasons   []string // why this member triggered the rebalance
+	Recompute bool     // compute a new target even if the previous one is incomplete
+	Announce  bool
+
+	// Unrevoked means that members may still own partitions although the protocol is eager.
+	//
+	// A group learns that it switches from a cooperative protocol to an eager one from the JoinGroup
+	// response. kgo members have joined with their partitions by then, and revoke them only after
+	// SyncGroup. So moving partitions are withheld in that rebalance too. Java's consumer avoids this
+	// by being eager whenever it offers an eager protocol.
+	Unrevoked bool
+
+	Settings kgox.Settings
+	Client   *kgo.Client // for partition counts; nil to rely on kgo's cache
+}
+
+// An isolated member has unreadable metadata.
+type isolated struct {
+	id, instance string
+	err          error
+}
+
+// A Rebalance is one rebalance that this member leads. It implements kgo.GroupMemberBalancerOrError and
+// kgo.GroupMemberBalancerInfo.
+type Rebalance struct {
+	planner *Planner
+	in      Input
+	info    kgo.BalanceInfo
+
+	// Set by Read.
+	group    assign.Group
+	topics   map[string]struct{} // that members subscribe to
+	isolated []isolated
+	held     map[string]held // by member ID; they are also in group
+	restored bool            // a member that returned during its Hold counts as owning partitions that it does not have
+	pause    groupPause
+	size     recordSize
+
+	// Set by BalanceOrError.
+	planned     bool
+	review      *assign.Review // of group; created on demand, and dropped after planning
+	causes      []events.Cause
+	target      assign.Plan // the assignment that the group converges to
+	provisional bool        // target is a fallback, so the next rebalance computes a new one
+	sent        assign.Plan // target without the withheld partitions
+	encoded     groupmeta.Assignments
+	sentAt      time.Time // just before SyncGroup
+	unconfirmed []string  // topics whose partition count no broker confirmed
+
+	withheldForIsolated bool
+}
+
+// Begin starts a rebalance. It does not block; Read follows.
+func (p *Planner) Begin(in Input) *Rebalance {
+	return &Rebalance{planner: p, in: in, topics: make(map[string]struct{})}
+}
+
+// Read decodes the members' subscriptions, and returns the topics that need metadata.
+func (r *Rebalance) Read(members []kmsg.JoinGroupResponseMember) map[string]struct{} {
+	previous := r.in.Previous
+	var assigned groupmeta.Assignments
+	if previous != nil {
+		assigned = previous.encoded
+	}
+	reader := groupmeta.NewReader(assigned)
+
+	r.group.Members = make([]assign.Member, 0, len(members))
+	seen := make(map[string]bool, len(members)+1)
+	seen[""] = true // nothing can be sent to it
+	for i := range members {
+		raw := &members[i]
+		if seen[raw.MemberID] {
+			continue
+		}
+		seen[raw.MemberID] = true
+		r.size.addSubscription(raw)
+		switch m, err := reader.Member(r.in.Protocol.Name, raw); {
+		case err != nil:
+			r.isolated = append(r.isolated, isolated{m.ID, m.Instance, err})
+		case !r.pause.addRequest(&m, raw.ProtocolMetadata):
+			r.group.Members = append(r.group.Members, m)
+		}
+	}
+	r.pause.checkSupport(members)
+	r.inferOwnership(previous)
+	r.pause.owned = len(r.isolated) > 0 || slices.ContainsFunc(r.group.Members, func(m assign.Member) bool { return len(m.Owned) > 0 })
+	r.hold(previous, time.Now())
+
+	var last []string
+	for i := range r.group.Members {
+		if topics := r.group.Members[i].Topics; !groupmeta.Equal(last, topics) { // usually all are equal
+			for _, topic := range topics {
+				r.topics[topic] = struct{}{}
+			}
+			last = topics
+		}
+	}
+	return maps.Clone(r.topics) // kgo may modify it
+}
+
+// SetBalanceInfo implements kgo.GroupMemberBalancerInfo.
+func (r *Rebalance) SetBalanceInfo(info kgo.BalanceInfo) {
+	r.info = info
+	r.emit(events.Event{Kind: events.Elected})
+	for _, m := range r.isolated {
+		r.emit(events.Event{Kind: events.Isolated, Subject: m.id, Err: m.err})
+	}
+}
+
+// Balance implements kgo.GroupMemberBalancer; kgo calls BalanceOrError instead.
+func (r *Rebalance) Balance(partitions map[string]int32) kgo.IntoSyncAssignment {
+	into, _ := r.BalanceOrError(partitions)
+	return into
+}
+
+// BalanceOrError implements kgo.GroupMemberBalancerOrError. It never fails.
+func (r *Rebalance) BalanceOrError(partitions map[string]int32) (kgo.IntoSyncAssignment, error) {
+	began, previous := time.Now(), r.in.Previous
+	r.describeTopics(r.currentCounts(partitions))
+	r.causes = r.findCauses(previous)
+	r.in.Unrevoked = r.in.Unrevoked || r.missedPlan(previous)
+
+	if r.completes(previous) {
+		r.target, r.group.Topics = previous.target, previous.group.Topics // with the weights that it was made for
+		r.sent = r.target
+		r.sent.Assignment = maps.Clone(r.target.Assignment)
+	} else {
+		r.restoreAfterPause(previous)
+		r.target = r.decide()
+		r.sent = r.target
+		if r.mayOwn() && !r.resumesFrom(previous) {
+			r.sent = r.reviewOfPresent().WithholdValid(r.target)
+		}
+	}
+	if r.mayOwn() {
+		r.withholdForIsolated(previous)
+	}
+	var stats *assign.Stats
+	if r.planner.cfg.Events.Enabled() {
+		stats = new(r.measure(r.sent))
+	}
+	r.in.Previous, r.review = nil, nil // or they would stay in memory with r
+	if r.pause.active() {
+		r.withholdForPause()
+	}
+	r.withholdHeld()
+	r.planned = true
+	r.report(stats, began)
+	return r.encode(), nil
+}
+
+// mayOwn reports whether members may still be consuming the partitions that they joined with.
+func (r *Rebalance) mayOwn() bool { return r.in.Protocol.Cooperative || r.in.Unrevoked }
+
+func (r *Rebalance) report(stats *assign.Stats, began time.Time) {
+	e := events.Event{Kind: events.Planned, Reason: r.Reason(), Causes: slices.Clone(r.causes), Stats: stats}
+	if stats != nil {
+		stats.Withheld = len(r.sent.Withheld)
+	}
+	if r.planner.cfg.Events.HasCallback() {
+		e.Plan = new(r.sent.Clone()) // OnEvent may keep or modify it
+	}
+	e.Took = time.Since(began)
+	r.emit(e)
+}
+
+func (r *Rebalance) encode() intoSync {
+	members := make([]string, 0, len(r.group.Members)+len(r.isolated))
+	for i := range r.group.Members {
+		if id := r.group.Members[i].ID; !r.isHeld(id) {
+			members = append(members, id)
+		}
+	}
+	for _, m := range r.isolated {
+		members = append(members, m.id)
+	}
+	r.sentAt = time.Now()
+	var userData []byte
+	if r.in.Announce {
+		userData = groupmeta.Announcement{Leader: r.info.LeaderID, Reason: r.Reason()}.Encode()
+	}
+	r.encoded = groupmeta.EncodeAssignments(members, r.sent.Assignment, func(string) []byte { return userData })
+	all := append(slices.Clip(r.encoded.Members), r.pauseResponses()...)
+	r.size.addAssignments(all)
+	return all
+}
+
+// intoSync implements kgo.IntoSyncAssignment.
+type intoSync []kmsg.SyncGroupRequestGroupAssignment
+
+// IntoSyncAssignment implements kgo.IntoSyncAssignment.
+func (s intoSync) IntoSyncAssignment() []kmsg.SyncGroupRequestGroupAssignment { return s }
+
+func (r *Rebalance) emit(e events.Event) {
+	e.Member, e.Generation, e.Protocol = r.info.LeaderID, r.info.Generation, r.in.Protocol.Name
+	r.planner.cfg.Events.Emit(e)
+}
+
+// describeTopics fills in the topics, with the racks of their replicas if any member has a rack. Those
+// come from the client's metadata cache, which currentCounts has just tried to refresh.
+func (r *Rebalance) describeTopics(partitions map[string]int32) {
+	for _, name := range slices.Sorted(maps.Keys(r.topics)) {
+		r.group.Topics = append(r.group.Topics, assign.Topic{Name: name, Partitions: partitions[name], Class: r.planner.cfg.Classes[name]})
+	}
+	hasRacks := slices.ContainsFunc(r.group.Members, func(m assign.Member) bool { return m.Rack != "" })
+	if !hasRacks || r.info.Topics == nil || r.info.Brokers == nil {
+		return
+	}
+
+	brokers, described := r.info.Brokers(), r.info.Topics()
+	for i := range r.group.Topics {
+		t := &r.group.Topics[i]
+		t.Racks = make([][]string, t.Partitions)
+		for _, p := range described[t.Name].Partitions {
+			if p.Partition < 0 || p.Partition >= t.Partitions {
+				continue
+			}
+			replicas := slices.Clone(p.Replicas)
+			if at := slices.Index(replicas, p.Leader); at > 0 {
+				replicas = slices.Insert(slices.Delete(replicas, at, at+1), 0, p.Leader)
+			}
+			for _, id := range replicas {
+				rack := ""
+				if b, ok := brokers[id]; ok && b.Rack != nil {
+					rack = *b.Rack
+				}
+				t.Racks[p.Partition] = append(t.Racks[p.Partition], rack)
+			}
+		}
+	}
+}

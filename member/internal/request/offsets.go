@@ -1,0 +1,157 @@
+package request
+
+import (
+	"context"
+	"iter"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+)
+
+// A Commit is the offset that a coordinator stores for a partition.
+type Commit struct {
+	kgox.TopicPartition
+	kgo.EpochOffset // the offset is -1 if nothing is committed
+	Metadata        string
+	Err             error
+}
+
+// Commits returns the group's committed offsets for the given partitions, or for all if parts is nil.
+// It does not wait for open transactions.
+func Commits(ctx context.Context, client *kgo.Client, group string, parts []kgox.TopicPartition) ([]Commit, error) {
+	coordinator, err := LoadedCoordinator(ctx, client, group)
+	if err != nil {
+		return nil, err
+	}
+	g := kmsg.NewOffsetFetchRequestGroup()
+	req := kmsg.NewPtrOffsetFetchRequest()
+	for topic, numbers := range byTopic(parts) {
+		g.Topics = append(g.Topics, kmsg.OffsetFetchRequestGroupTopic{Topic: topic, Partitions: numbers})
+		req.Topics = append(req.Topics, kmsg.OffsetFetchRequestTopic{Topic: topic, Partitions: numbers})
+	}
+	g.Group = group
+	req.Group, req.Groups = group, append(req.Groups, g)
+	response, err := client.Broker(int(coordinator)).RetriableRequest(ctx, kgox.ByTopicName(req))
+	if err != nil {
+		return nil, err
+	}
+
+	var commits []Commit
+	add := func(topic string, partition int32, offset int64, epoch int32, metadata *string, code int16) {
+		c := Commit{TopicPartition: kgox.TP(topic, partition), EpochOffset: kgo.EpochOffset{Epoch: epoch, Offset: offset}, Err: kerr.ErrorForCode(code)}
+		if metadata != nil {
+			c.Metadata = *metadata
+		}
+		commits = append(commits, c)
+	}
+	resp := response.(*kmsg.OffsetFetchResponse)
+	for _, g := range resp.Groups {
+		for _, t := range g.Topics {
+			for _, p := range t.Partitions {
+				add(t.Topic, p.Partition, p.Offset, p.LeaderEpoch, p.Metadata, p.ErrorCode)
+			}
+		}
+	}
+	for _, t := range resp.Topics { // before Kafka 3.0
+		for _, p := range t.Partitions {
+			add(t.Topic, p.Partition, p.Offset, p.LeaderEpoch, p.Metadata, p.ErrorCode)
+		}
+	}
+	return commits, OffsetFetchError(resp)
+}
+
+// byTopic yields the partition numbers of each topic, sorted by topic.
+func byTopic(parts []kgox.TopicPartition) iter.Seq2[string, []int32] {
+	numbers := make(map[string][]int32)
+	for _, tp := range parts {
+		numbers[tp.Topic] = append(numbers[tp.Topic], tp.Partition)
+	}
+	return func(yield func(string, []int32) bool) {
+		for _, topic := range slices.Sorted(maps.Keys(numbers)) {
+			if !yield(topic, numbers[topic]) {
+				return
+			}
+		}
+	}
+}
+
+// ListTimeout bounds the requests that a newly assigned partition waits for. Other partitions wait with it.
+const ListTimeout = 3 * time.Second
+
+// Offsets returns, for each partition, the first offset at or after a timestamp in milliseconds, or -1
+// if there is none. The timestamp can also be kgox.AtStart or kgox.AtEnd. Partitions whose leader fails
+// or does not respond within the timeout are omitted.
+func Offsets(ctx context.Context, client *kgo.Client, parts []kgox.TopicPartition, timestamp int64, isolation kgox.Isolation, timeout time.Duration) map[kgox.TopicPartition]int64 {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.ReplicaID, req.IsolationLevel = -1, int8(isolation)
+	for name, numbers := range byTopic(parts) {
+		topic := kmsg.NewListOffsetsRequestTopic()
+		topic.Topic = name
+		for _, number := range numbers {
+			partition := kmsg.NewListOffsetsRequestTopicPartition()
+			partition.Partition, partition.Timestamp = number, timestamp
+			topic.Partitions = append(topic.Partitions, partition)
+		}
+		req.Topics = append(req.Topics, topic)
+	}
+
+	offsets := make(map[kgox.TopicPartition]int64, len(parts))
+	for _, shard := range client.RequestSharded(ctx, req) { // one per leader
+		resp, ok := shard.Resp.(*kmsg.ListOffsetsResponse)
+		if shard.Err != nil || !ok {
+			continue
+		}
+		for _, topic := range resp.Topics {
+			for _, partition := range topic.Partitions {
+				if partition.ErrorCode == 0 {
+					offsets[kgox.TP(topic.Topic, partition.Partition)] = partition.Offset
+				}
+			}
+		}
+	}
+	return offsets
+}
+
+// Logs returns the start and end offsets of the partitions whose leader responds within ListTimeout.
+func Logs(ctx context.Context, client *kgo.Client, parts []kgox.TopicPartition, isolation kgox.Isolation) map[kgox.TopicPartition]kgox.Log {
+	var starts, ends map[kgox.TopicPartition]int64
+	var both sync.WaitGroup
+	both.Go(func() { starts = Offsets(ctx, client, parts, kgox.AtStart, isolation, ListTimeout) })
+	both.Go(func() { ends = Offsets(ctx, client, parts, kgox.AtEnd, isolation, ListTimeout) })
+	both.Wait()
+
+	logs := make(map[kgox.TopicPartition]kgox.Log, len(starts))
+	for tp, start := range starts {
+		if end, ok := ends[tp]; ok {
+			logs[tp] = kgox.Log{Start: start, End: max(start, end)} // the two were read at different times
+		}
+	}
+	return logs
+}
+
+// EndOfEpoch returns the offset at which a leader epoch ends (KIP-320), or -1 if the partition's leader
+// does not report it within ListTimeout.
+func EndOfEpoch(ctx context.Context, client *kgo.Client, tp kgox.TopicPartition, epoch int32) int64 {
+	ctx, cancel := context.WithTimeout(ctx, ListTimeout)
+	defer cancel()
+	partition := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
+	partition.Partition, partition.LeaderEpoch = tp.Partition, epoch
+	topic := kmsg.NewOffsetForLeaderEpochRequestTopic()
+	topic.Topic, topic.Partitions = tp.Topic, append(topic.Partitions, partition)
+	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
+	req.ReplicaID, req.Topics = -1, append(req.Topics, topic)
+	resp, err := req.RequestWith(ctx, client)
+	if err != nil || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 || resp.Topics[0].Partitions[0].ErrorCode != 0 {
+		return -1
+	}
+	return resp.Topics[0].Partitions[0].EndOffset
+}

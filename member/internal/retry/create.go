@@ -1,0 +1,132 @@
+package retry
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/member/internal/request"
+)
+
+const (
+	// retryRetention is the minimum time that a record stays in a retry topic after it is due.
+	retryRetention = 7 * 24 * time.Hour
+	// retryHeadroom is the room for retry headers, in bytes, above the source's max.message.bytes.
+	retryHeadroom = 4 << 10
+)
+
+// inheritedConfigs are the overrides that a retry topic copies from its source topic.
+var inheritedConfigs = []string{
+	"min.insync.replicas", "unclean.leader.election.enable", "flush.messages", "flush.ms",
+	"retention.bytes", "max.message.bytes", "compression.type",
+}
+
+// topicConfigs are a topic's configs by name.
+type topicConfigs map[string]kmsg.DescribeConfigsResponseResourceConfig
+
+// number returns a numeric config, or 0 if it is missing or invalid.
+func (c topicConfigs) number(name string) int64 {
+	if value := c[name].Value; value != nil {
+		if n, err := strconv.ParseInt(*value, 10, 64); err == nil {
+			return n
+		}
+	}
+	return 0
+}
+
+// createTopic creates a retry topic that is as durable as its source. refused is the brokers' error,
+// and err a failure that may pass.
+func (w *Writer) createTopic(ctx context.Context, retry Topic, source *kmsg.MetadataResponseTopic) (refused, err error) {
+	configs, unreadable := w.describeTopic(ctx, retry.Source)
+	if unreadable != nil && !request.IsRejected(unreadable) {
+		return nil, unreadable
+	}
+	for _, headroom := range []int64{retryHeadroom, 0} { // managed services cap max.message.bytes
+		req := kmsg.NewPtrCreateTopicsRequest()
+		req.TimeoutMillis = int32(w.settings.Session.Milliseconds())
+		req.Topics = append(req.Topics, retry.like(source, configs, headroom))
+		resp, err := req.RequestWith(ctx, w.client)
+		if err != nil {
+			return nil, err
+		}
+		if len(resp.Topics) != 1 {
+			return nil, errors.New("the CreateTopics response omits the topic")
+		}
+		refused = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
+		if refused == nil && unreadable != nil {
+			w.logger.Warn("a retry topic was created with the brokers' defaults, and may be less durable than its source; copy the source's configs, and allow DESCRIBE_CONFIGS on it",
+				"group", w.cfg.Group, "topic", retry.Name, "source", retry.Source, "err", unreadable)
+		}
+		if refused == nil || errors.Is(refused, kerr.TopicAlreadyExists) { // by another member
+			return nil, nil
+		}
+		if message := resp.Topics[0].ErrorMessage; message != nil && *message != "" {
+			refused = fmt.Errorf("%w (%s)", refused, *message)
+		}
+		if !errors.Is(refused, kerr.PolicyViolation) && !errors.Is(refused, kerr.InvalidConfig) {
+			break
+		}
+	}
+	return refused, nil
+}
+
+func (w *Writer) describeTopic(ctx context.Context, topic string) (topicConfigs, error) {
+	resource := kmsg.NewDescribeConfigsRequestResource()
+	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeTopic, topic
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	req.Resources = append(req.Resources, resource)
+	resp, err := req.RequestWith(ctx, w.client)
+	if err != nil {
+		return nil, err
+	}
+	configs := make(topicConfigs)
+	for _, resource := range resp.Resources {
+		if err := kerr.ErrorForCode(resource.ErrorCode); err != nil {
+			return nil, err
+		}
+		for _, config := range resource.Configs {
+			configs[config.Name] = config
+		}
+	}
+	return configs, nil
+}
+
+// like returns the request that creates the retry topic with the partitions, replicas and configs of its source.
+func (t *Topic) like(source *kmsg.MetadataResponseTopic, configs topicConfigs, headroom int64) kmsg.CreateTopicsRequestTopic {
+	create := kmsg.NewCreateTopicsRequestTopic()
+	create.Topic = t.Name
+	create.NumPartitions = int32(len(source.Partitions))
+	for _, p := range source.Partitions {
+		create.ReplicationFactor = max(create.ReplicationFactor, int16(len(p.Replicas)))
+	}
+	retention, delay := configs.number("retention.ms"), t.delay.Milliseconds()
+	if retention < 0 || retention > math.MaxInt64-delay {
+		retention = -1
+	} else {
+		retention = delay + max(retention, retryRetention.Milliseconds())
+	}
+	// The brokers' defaults may delete records before they are due, or all but the last of a key.
+	values := map[string]string{"cleanup.policy": "delete", "retention.ms": strconv.FormatInt(retention, 10)}
+	for _, name := range inheritedConfigs {
+		if config := configs[name]; config.Source == kmsg.ConfigSourceDynamicTopicConfig && config.Value != nil {
+			values[name] = *config.Value
+		}
+	}
+	if limit := configs.number("max.message.bytes"); limit > 0 && headroom > 0 {
+		values["max.message.bytes"] = strconv.FormatInt(min(limit, math.MaxInt32-headroom)+headroom, 10)
+	}
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		config := kmsg.NewCreateTopicsRequestTopicConfig()
+		config.Name, config.Value = name, new(values[name])
+		create.Configs = append(create.Configs, config)
+	}
+	return create
+}

@@ -1,0 +1,11 @@
+// Package retry implements retry topics, the dead-letter topic and the replay topic.
+//
+// [Config] derives the topic names and does no I/O. Records from a retry or replay
+// topic are restored to their original topic and timestamp, with a negative partition
+// that identifies where they came from. A [Writer] creates and checks the topics, and
+// writes failed records to them with its own client and acks=all.
+//
+// The package decides nothing about failures. The caller chooses what to write and
+// how often to try, and counts a record as handled only after a successful write.
+// Names and headers are stored formats, shared with Spring Kafka and groupctl.
+package retry

@@ -1,0 +1,158 @@
+package retry
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	maxDelay     = 30 * 24 * time.Hour
+	maxTopicName = 249 // Kafka's limit
+)
+
+var (
+	validTopicName = regexp.MustCompile(`^[a-zA-Z0-9._-]+$`)
+	// nameEnding matches the end of a retry topic's name. Spring Kafka uses an index, or nothing,
+	// if all delays are equal.
+	nameEnding = regexp.MustCompile(`^(-[0-9]{1,12}){0,2}$`)
+)
+
+// Config holds the fields of member.Config that concern failed records.
+type Config struct {
+	Group           string
+	Topics          []string
+	Patterns        bool // Topics are regular expressions
+	Delays          []time.Duration
+	Suffix          string
+	ReplayTopic     string
+	DeadLetterTopic string
+}
+
+// A Topic is a retry topic.
+type Topic struct {
+	Name, Source string
+	group        string
+	ending       string        // of Name, such as "-10000" for 10 s
+	delay        time.Duration // the longest possible one, if the name does not say
+}
+
+func (c *Config) suffix() string { return cmp.Or(c.Suffix, "-"+c.Group+"-retry") }
+
+func (c *Config) topic(source string, delay time.Duration) Topic {
+	ending := "-" + strconv.FormatInt(delay.Milliseconds(), 10)
+	return Topic{source + c.suffix() + ending, source, c.Group, ending, delay}
+}
+
+// Lookup returns the retry topic of the given name, or nil if it is none of the member's. Its delay may
+// be one that is no longer configured.
+func (c *Config) Lookup(name string) *Topic {
+	if len(c.Delays) == 0 {
+		return nil
+	}
+	for _, source := range c.Topics {
+		ending, found := strings.CutPrefix(name, source+c.suffix())
+		if !found || !nameEnding.MatchString(ending) {
+			continue
+		}
+		first, _, _ := strings.Cut(strings.TrimPrefix(ending, "-"), "-")
+		millis, _ := strconv.ParseInt(first, 10, 64) // 0 if there is no number
+		delay := time.Duration(millis) * time.Millisecond
+		if delay == 0 || c.Suffix != "" && !slices.Contains(c.Delays, delay) { // it may be Spring Kafka's index
+			delay = max(delay, slices.Max(c.Delays))
+		}
+		return &Topic{name, source, c.Group, ending, min(delay, maxDelay)}
+	}
+	return nil
+}
+
+// Delay returns how long records wait in a topic before they are due; 0 unless it is a retry topic.
+func (c *Config) Delay(topic string) time.Duration {
+	if t := c.Lookup(topic); t != nil {
+		return t.delay
+	}
+	return 0
+}
+
+// hasRetries reports whether a subscribed topic has retry topics.
+func (c *Config) hasRetries(topic string) bool {
+	return topic != c.ReplayTopic && c.Lookup(topic) == nil
+}
+
+// all returns the retry topics of all subscribed topics.
+func (c *Config) all() (topics []Topic) {
+	for _, source := range c.Topics {
+		if !c.hasRetries(source) {
+			continue
+		}
+		for _, delay := range c.Delays {
+			if topic := c.topic(source, delay); !slices.Contains(topics, topic) {
+				topics = append(topics, topic)
+			}
+		}
+	}
+	return topics
+}
+
+// Subscription returns Topics with the retry topics and the replay topic.
+func (c *Config) Subscription() []string {
+	topics := slices.Clone(c.Topics)
+	for _, t := range c.all() {
+		if !slices.Contains(topics, t.Name) {
+			topics = append(topics, t.Name)
+		}
+	}
+	switch {
+	case c.ReplayTopic == "" || slices.Contains(c.Topics, c.ReplayTopic):
+		return topics
+	case c.Patterns:
+		return append(topics, "^"+regexp.QuoteMeta(c.ReplayTopic)+"$")
+	}
+	return append(topics, c.ReplayTopic)
+}
+
+// Check returns the problems with Delays and Suffix.
+func (c *Config) Check() (errs []error) {
+	invalid := func(format string, args ...any) []error { return append(errs, fmt.Errorf(format, args...)) }
+	if len(c.Delays) == 0 && c.Suffix != "" {
+		return invalid("Config.RetrySuffix has no effect without retry topics: set Config.RetryDelays")
+	}
+	delays := make(map[int32]time.Duration)
+	for _, delay := range c.Delays {
+		if delay < time.Millisecond || delay > maxDelay || delay%time.Millisecond != 0 {
+			return invalid("invalid delay %s in Config.RetryDelays: use whole milliseconds, up to %s", delay, maxDelay)
+		}
+		topic := c.topic("", delay)
+		partition := topic.recordPartition(0)
+		if other, taken := delays[partition]; taken && other != delay {
+			errs = invalid("Config.RetryDelays %s and %s map to the same record partition numbers: change one by a millisecond", other, delay)
+		}
+		delays[partition] = delay
+	}
+	if len(c.Delays) > 0 && c.Patterns {
+		return invalid("Config.RetryDelays cannot be used with kgo.ConsumeRegex, because each topic needs its own retry topics: list the topics in Config.Topics")
+	}
+	for _, t := range c.all() {
+		if len(t.Name) > maxTopicName || validTopicName.MatchString(t.Source) && !validTopicName.MatchString(t.Name) {
+			return invalid("invalid retry topic name %q: set Config.RetrySuffix so that the name has only letters, digits, '.', '_' and '-', and at most %d characters", t.Name, maxTopicName)
+		}
+		if t.Name == c.DeadLetterTopic || t.Name == c.ReplayTopic {
+			errs = invalid("the topic %q is also the name of a retry topic: use another name", t.Name)
+		}
+	}
+	return errs
+}
+
+// Next returns the retry topic for a record that has failed, or false if it has no further one.
+func (c *Config) Next(r *kgo.Record) (Topic, bool) {
+	if n := retriesOf(r); n < len(c.Delays) && slices.Contains(c.Topics, r.Topic) && c.hasRetries(r.Topic) {
+		return c.topic(r.Topic, c.Delays[n]), true
+	}
+	return Topic{}, false
+}

@@ -1,0 +1,14 @@
+// Package session tracks a consumer's membership in its group, on both rebalance
+// protocols, and keeps the lease under which its handlers run.
+//
+// A [Session] observes the member's own group requests on the wire, and feeds a
+// lease.Keeper from the source that fits the protocol in use. It also:
+//
+//   - emits the group events of a KIP-848 member, which has no classic.Group;
+//   - reads the brokers' session timeout for KIP-848;
+//   - detects a second process with the same instance ID;
+//   - explains why a member cannot join for the first time.
+//
+// Run owns all goroutines. Callbacks are called without a lock held, on those
+// goroutines or on kgo's.
+package session

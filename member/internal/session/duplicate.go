@@ -1,0 +1,45 @@
+package session
+
+import (
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// unnoticedFailovers is how many failovers a member allows for when it waits for its instance ID. One
+// that returns to the same broker between two requests leaves no trace in their responses.
+const unnoticedFailovers = 2
+
+// A duplicateDetector decides whether another live process has the member's instance ID.
+//
+// The coordinator may hold the ID for a dead process until its session expires. On KIP-848 it then
+// returns UNRELEASED_INSTANCE_ID. On the classic protocol it returns FENCED_INSTANCE_ID if it took
+// over before the member's first SyncGroup, which is what stores the new member ID. Both errors
+// prove a duplicate only if they outlast that session, because no request shows whether a member is
+// alive. Each failover restarts the session.
+type duplicateDetector struct {
+	admitted    string        // the member ID that last got an assignment
+	rejected    time.Time     // when the coordinator last rejected the instance ID; zero if it does not
+	rejectedFor time.Duration // for how long it has been seen to
+}
+
+// observe takes the error with which the member of the given ID lost or was denied its membership, and
+// reports whether there is a duplicate. moved is when the member last noticed a failover.
+func (d *duplicateDetector) observe(err error, id string, moved time.Time, session time.Duration) bool {
+	fenced := errors.Is(err, kerr.FencedInstanceID)
+	switch {
+	case fenced && id == d.admitted:
+		return true
+	// Kafka also rejects a member whose own join was stored but not acknowledged. Only the message says so.
+	case !fenced && (!errors.Is(err, kerr.UnreleasedInstanceID) || id != "" && strings.Contains(err.Error(), "owned by "+id)):
+		d.rejected = time.Time{}
+		return false
+	case d.rejected.IsZero() || d.rejected.Before(moved):
+		d.rejected, d.rejectedFor = time.Now(), 0
+	}
+	// A late response says nothing about the time that it took to arrive.
+	d.rejected, d.rejectedFor = time.Now(), d.rejectedFor+min(time.Since(d.rejected), session/4)
+	return d.rejectedFor > (1+unnoticedFailovers)*session+session/4
+}

@@ -1,0 +1,177 @@
+package session
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+const evictedReason = "removed from the group by the coordinator"
+
+// observer is the session's kgo hook and kgox.GroupObserver. It separates the member's own group
+// requests from those that the user sends through the same client.
+type observer struct{ s *Session }
+
+// OnNewClient implements kgo.HookNewClient.
+func (o observer) OnNewClient(client *kgo.Client) { o.s.created.CompareAndSwap(nil, client) }
+
+// OnBrokerConnect implements kgo.HookBrokerConnect. Clients that share the member's dialer but not its
+// hooks are not observed.
+func (o observer) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, conn net.Conn, err error) {
+	if err != nil {
+		o.s.coordinator.Unreachable(broker.NodeID)
+		o.s.dialErr.Store(&err)
+		return
+	}
+	kgox.Observe(conn, broker, o)
+	o.s.dialErr.Store(nil)
+}
+
+// OnBrokerE2E implements kgo.HookBrokerE2E.
+func (o observer) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
+	if kmsg.Key(key) == kmsg.ConsumerGroupHeartbeat && e2e.Err() != nil {
+		o.s.heartbeats.Failed() // kgo drops the responses that it has buffered when a connection fails
+	}
+}
+
+// Claim implements kgox.GroupObserver.
+func (o observer) Claim(r *kgox.GroupRequest) bool {
+	s := o.s
+	if !o.isOwn(r) {
+		return false
+	}
+	if kgox.IsMembershipRequest(r.Key) {
+		s.coordinator.Sending(r.Broker)
+	}
+	// The range assignor spreads each topic evenly. Uniform only evens out totals, so with retry topics
+	// one member may get the whole main topic. kgo requests range only if that is also the first protocol
+	// that it offers to a classic group, which would make such a group eager.
+	if hb := r.Heartbeat; hb != nil && hb.ServerAssignor != nil && s.cfg.RangeAssignor && !s.rangeUnsupported.Load() {
+		hb.ServerAssignor, r.Modified = new("range"), true
+	}
+	return true
+}
+
+// isOwn checks the group ID, and the member ID of the requests that can remove another member.
+func (o observer) isOwn(r *kgox.GroupRequest) bool {
+	if r.Group != o.s.cfg.Group {
+		return false
+	}
+	client := o.s.created.Load()
+	id, _ := client.GroupMetadata()
+	switch {
+	case r.Heartbeat != nil:
+		return o.s.cfg.Classic == nil && r.Heartbeat.MemberID == id
+	case r.Leave != nil:
+		instance := kgox.Value[string](client, kgo.InstanceID)
+		return r.Leave.MemberID == id || slices.ContainsFunc(r.Leave.Members, func(m kmsg.LeaveGroupRequestMember) bool {
+			return m.MemberID == id || m.InstanceID != nil && *m.InstanceID == instance
+		})
+	}
+	return true
+}
+
+// keepsSession reports whether r is a KIP-848 heartbeat that does not leave the group.
+func keepsSession(r *kgox.GroupRequest) bool {
+	return r.Heartbeat != nil && r.Heartbeat.MemberEpoch >= 0
+}
+
+// Written implements kgox.GroupObserver.
+func (o observer) Written(r *kgox.GroupRequest, err error) {
+	s := o.s
+	if s.cfg.Classic != nil {
+		s.cfg.Classic.RequestWritten(r.Key, err)
+	}
+	switch {
+	case err != nil:
+	case r.Key == kmsg.JoinGroup:
+		s.usesKIP848.Store(false)
+		s.rejoining.Store(s.cfg.Classic == nil)
+	case r.Key == kmsg.SyncGroup:
+		s.synced.Store(&r.Sent)
+	case keepsSession(r):
+		if !s.usesKIP848.Swap(true) {
+			xsync.Signal(s.switched)
+		}
+		if id := s.unreportedLoss.Swap(nil); id != nil {
+			s.cfg.Events.Emit(events.Event{Kind: events.Lost, Member: *id, Err: lease.ErrLost})
+			s.cfg.Events.Emit(events.Event{Kind: events.Joining, Reason: evictedReason})
+		}
+	}
+}
+
+// Finished implements kgox.GroupObserver. A successful KIP-848 heartbeat renews the lease.
+func (o observer) Finished(r *kgox.GroupRequest, resp kgox.GroupResponse) {
+	s := o.s
+	if kgox.IsMembershipRequest(r.Key) {
+		s.coordinator.Finished(resp)
+	}
+	if !keepsSession(r) {
+		return
+	}
+	if errors.Is(resp.Refusal, kerr.UnsupportedAssignor) {
+		s.rangeUnsupported.Store(true)
+	}
+	if resp.Heartbeat == nil {
+		s.heartbeats.Failed()
+		return
+	}
+	result := s.heartbeats.Succeeded(r.Broker.NodeID, r.Sent)
+	s.synced.Store(&r.Sent)
+	if l, _ := s.keeper.Current(); l != nil {
+		l.Renew(r.Sent, result)
+	}
+	s.setBrokerInterval(time.Duration(resp.Heartbeat.HeartbeatIntervalMillis) * time.Millisecond)
+}
+
+// OnGroupManageError implements kgo.HookGroupManageError.
+func (o observer) OnGroupManageError(raw error) {
+	s := o.s
+	<-s.cfg.Ready
+	wasIn := s.unreportedLoss.Swap(nil) != nil
+	err := raw
+	if wasIn {
+		err = fmt.Errorf("%w: %w", lease.ErrLost, err)
+	}
+	s.groupErr.Store(&err)
+	if s.cfg.Classic != nil {
+		s.End(s.cfg.Classic.Explain(err))
+	} else {
+		s.End(err)
+	}
+
+	s.mu.Lock()
+	report := s.cfg.Classic == nil && (wasIn || s.rejections.Allow(err)) // a classic.Group reports its own
+	s.mu.Unlock()
+	if report {
+		s.cfg.Events.Emit(events.Event{Kind: events.Lost, Err: err})
+	}
+	switch {
+	case s.isDuplicate(err):
+		s.cfg.Duplicate(err)
+	case wasIn:
+		s.cfg.Events.Emit(events.Event{Kind: events.Joining, Reason: evictedReason})
+	case report:
+		s.cfg.Events.Emit(events.Event{Kind: events.Joining, Reason: "the coordinator rejected the join"})
+	}
+}
+
+func (s *Session) isDuplicate(err error) bool {
+	id, _ := s.created.Load().GroupMetadata()
+	moved := s.coordinator.LastMove()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_, session := s.timeoutBoundsLocked()
+	return s.duplicate.observe(err, id, moved, session)
+}

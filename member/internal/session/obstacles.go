@@ -1,0 +1,111 @@
+package session
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/events"
+)
+
+// reportObstacles reports what keeps the client from joining for the first time. kgo retries silently
+// while no broker is reachable or the group has no coordinator, and does not join for topics that do
+// not exist. Later problems cause a Lost event instead.
+func (s *Session) reportObstacles(ctx context.Context) {
+	ticker := time.NewTicker(s.settings.Heartbeat)
+	defer ticker.Stop()
+	reported := ""
+	for joined := false; !joined; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		var err error
+		if joined = s.Status().Joined; !joined {
+			err = s.findObstacle(ctx)
+		}
+		if ctx.Err() != nil {
+			return
+		}
+		s.mu.Lock()
+		s.obstacle = err
+		s.mu.Unlock()
+		if err == nil {
+			reported = ""
+		} else if err.Error() != reported {
+			reported = err.Error()
+			s.cfg.Events.Emit(events.Event{Kind: events.Waiting, Err: err})
+		}
+	}
+}
+
+// findObstacle returns why the client cannot try to join, or nil.
+func (s *Session) findObstacle(ctx context.Context) error {
+	topics, patterns := s.cfg.Topics, kgox.Value[bool](s.client, kgo.ConsumeRegex)
+	if patterns {
+		topics = nil
+	}
+	if err := s.CheckTopics(ctx, topics...); err != nil {
+		return err
+	}
+	if patterns && len(s.client.GetConsumeTopics()) == 0 {
+		return fmt.Errorf("no topic that the member may describe matches %q; create one, which is found within kgo.MetadataMaxAge, or correct Config.Topics", s.cfg.Topics)
+	}
+	return s.checkCoordinator(ctx)
+}
+
+// checkCoordinator returns why the group has no coordinator, or nil if it has one or that is unknown.
+func (s *Session) checkCoordinator(ctx context.Context) error {
+	brokers := s.client.DiscoveredBrokers()
+	if len(brokers) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.settings.Heartbeat)
+	defer cancel()
+	resp, err := brokers[0].Request(ctx, kgox.CoordinatorRequest(s.cfg.Group)) // once; the client would retry for 30 s
+	if err != nil {
+		return nil
+	}
+	_, code := kgox.CoordinatorIn(resp)
+	switch err := kerr.ErrorForCode(code); {
+	case errors.Is(err, kerr.CoordinatorNotAvailable):
+		return fmt.Errorf("group %q has no coordinator yet, because __consumer_offsets is being created or is unavailable; if this persists, check offsets.topic.replication.factor and which brokers are up: %w", s.cfg.Group, err)
+	case errors.Is(err, kerr.GroupAuthorizationFailed):
+		return fmt.Errorf("not authorized to join group %q; grant the principal READ on the group: %w", s.cfg.Group, err)
+	}
+	return nil
+}
+
+// CheckTopics returns why the topics cannot be described. Without topics, it checks that a broker responds.
+func (s *Session) CheckTopics(ctx context.Context, topics ...string) error {
+	ctx, cancel := context.WithTimeout(ctx, min(s.settings.Session, 10*time.Second))
+	defer cancel()
+	req := kgox.MetadataRequest(topics...)
+	resp, err := req.RequestWith(ctx, s.client)
+	if err != nil {
+		if dialErr := s.dialErr.Load(); dialErr != nil {
+			err = *dialErr // more useful than the timeout of the retries
+		}
+		return fmt.Errorf("no broker responds; check the seed brokers, TLS and SASL in Config.Client: %w", err)
+	}
+	var errs []error
+	for _, topic := range resp.Topics {
+		name := ""
+		if topic.Topic != nil {
+			name = *topic.Topic
+		}
+		switch err := kerr.ErrorForCode(topic.ErrorCode); {
+		case errors.Is(err, kerr.UnknownTopicOrPartition):
+			errs = append(errs, fmt.Errorf("topic %q does not exist, or the principal lacks DESCRIBE on it; create it, or correct Config.Topics: %w", name, err))
+		case err != nil && !kerr.IsRetriable(err):
+			errs = append(errs, fmt.Errorf("topic %q cannot be consumed: %w", name, err))
+		}
+	}
+	return errors.Join(errs...)
+}

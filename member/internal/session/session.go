@@ -1,0 +1,298 @@
+package session
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/request"
+	"github.com/groupkit/groupkit/member/internal/safecall"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+// Classic is the part of a classic.Group that a Session uses.
+type Classic interface {
+	IsEager() bool
+	InterpretHeartbeat(generation int32, result error) error
+	RequestWritten(key kmsg.Key, err error)
+	Explain(err error) error
+}
+
+// Config configures a Session.
+type Config struct {
+	Group   string
+	Topics  []string // or patterns
+	Classic Classic  // nil if the member joins with KIP-848
+
+	// RangeAssignor makes a KIP-848 member request the range assignor.
+	RangeAssignor bool
+
+	// Ready is closed once Attach was called, or will never be.
+	Ready <-chan struct{}
+
+	// Suspended is called when handlers must stop, and Resumed when they may start or continue.
+	Suspended func(cause error)
+	Resumed   func()
+	// Duplicate is called when another live process has the member's instance ID.
+	Duplicate func(err error)
+
+	Events   *events.Emitter
+	Logger   *slog.Logger
+	Panicked safecall.PanicFunc
+}
+
+// A Session is one consumer's membership in its group.
+type Session struct {
+	cfg         Config
+	keeper      *lease.Keeper
+	heartbeats  lease.Consumer
+	coordinator kgox.CoordinatorWatch
+
+	// Set by Attach.
+	client   *kgo.Client
+	settings kgox.Settings
+
+	// Written by kgo's hooks.
+	created          atomic.Pointer[kgo.Client] // known before the first request
+	usesKIP848       atomic.Bool                // the protocol of the client's last join
+	switched         chan struct{}              // capacity 1: usesKIP848 became true
+	rejoining        atomic.Bool                // a KIP-848 member is in a rebalance of the classic fallback
+	rangeUnsupported atomic.Bool                // the brokers' group.consumer.assignors omits range
+	synced           atomic.Pointer[time.Time]  // when the last SyncGroup or successful KIP-848 heartbeat was sent
+	unreportedLoss   atomic.Pointer[string]     // the member ID of a KIP-848 loss that has no Lost event yet
+	dialErr          atomic.Pointer[error]      // of the last connection attempt; nil if it succeeded
+	groupErr         atomic.Pointer[error]      // the last error of kgo's group management
+
+	mu         sync.Mutex // taken before the keeper's
+	joined     bool       // the member has an assignment, which may be empty
+	lost       error      // why it is out of the group; nil if it is in, or never was
+	obstacle   error      // why it cannot join for the first time
+	rejections xsync.Throttle
+	duplicate  duplicateDetector
+	broker     brokerTiming
+}
+
+// New returns a session. Pass its Opts to the client, and then call Attach and Run.
+func New(cfg Config) *Session {
+	s := &Session{cfg: cfg, switched: make(chan struct{}, 1)}
+	s.keeper = lease.NewKeeper(s.heartbeat,
+		func(cause error) {
+			cfg.Suspended(cause)
+			cfg.Events.Emit(events.Event{Kind: events.Fenced, Err: cause})
+		},
+		func(first bool) {
+			if cfg.Resumed(); !first {
+				cfg.Events.Emit(events.Event{Kind: events.Acknowledged})
+			}
+		})
+	return s
+}
+
+// Opts returns the complete options of the client: opts with the session's hooks and dialer.
+func (s *Session) Opts(opts []kgo.Opt) []kgo.Opt {
+	return kgox.WrapDialer(append(opts, kgo.WithHooks(observer{s})), func(dial kgox.DialFunc) kgox.DialFunc {
+		return s.coordinator.MemberDialer(dial, func() bool { return s.Status().Joined })
+	})
+}
+
+// Attach gives s its client, and watches the coordinator until that client is closed.
+func (s *Session) Attach(client *kgo.Client) {
+	s.client, s.settings = client, kgox.SettingsOf(client)
+	go s.coordinator.Run(client, s.settings)
+	if s.cfg.Classic == nil {
+		s.cfg.Events.Attach(s.settings, client.GroupMetadata)
+		s.cfg.Events.Emit(events.Event{Kind: events.Joining})
+	}
+}
+
+// Run keeps the lease until ctx is canceled.
+func (s *Session) Run(ctx context.Context) {
+	var background sync.WaitGroup
+	defer background.Wait()
+	background.Go(func() { s.reportObstacles(ctx) })
+	if s.cfg.Classic == nil {
+		background.Go(func() { s.followBrokerTimeout(ctx) })
+	}
+	s.keeper.Run(ctx, s.settings)
+}
+
+// heartbeat is the lease.Source for the protocol in use.
+func (s *Session) heartbeat(ctx context.Context, suspended bool) (sent time.Time, result error) {
+	if s.usesKIP848.Load() {
+		return s.heartbeats.Confirm(ctx, s.client, s.settings)
+	}
+	source := lease.Classic{Client: s.client, Settings: s.settings, Identity: s.client.GroupMetadata, Interpret: s.interpret}
+	send := source.Heartbeat
+	if suspended {
+		send = source.Confirm
+	}
+	id, _ := s.client.GroupMetadata()
+	sent = time.Now()
+	return sent, send(ctx, id)
+}
+
+func (s *Session) interpret(generation int32, result error) error {
+	switch {
+	case s.cfg.Classic != nil:
+		return s.cfg.Classic.InterpretHeartbeat(generation, result)
+	case result != nil:
+		return result
+	case s.cfg.Events.Rebalancing():
+		return lease.RebalancingIn(generation)
+	case s.rejoining.Load():
+		return lease.ErrRebalancing
+	}
+	return nil
+}
+
+// Lease returns the lease for handlers, which may be nil, and the reason why none may run.
+func (s *Session) Lease() (l *lease.Lease, suspended error) { return s.keeper.Current() }
+
+// CheckLease returns why handlers under l must stop, or nil.
+func (s *Session) CheckLease(l *lease.Lease) error { return s.keeper.Check(l) }
+
+// A Status is a snapshot of the membership.
+type Status struct {
+	Joined    bool
+	Err       error         // why the member is not in the group, if that is known
+	Suspended error         // why no handler may run
+	Lease     time.Duration // how much longer handlers may run
+}
+
+// Status returns the current status.
+func (s *Session) Status() Status {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	l, suspended := s.keeper.Current()
+	status := Status{Joined: s.joined, Err: cmp.Or(s.lost, s.obstacle), Suspended: suspended}
+	if l != nil && suspended == nil {
+		status.Lease = max(0, l.Left(time.Now()))
+	}
+	return status
+}
+
+// Assigned records that the member has received an assignment. It starts or updates the lease, calls
+// apply to add the new partitions, and emits the events of a KIP-848 member, which list owned.
+func (s *Session) Assigned(apply func(), owned func() []assign.TopicPartitions) {
+	s.rejoining.Store(false)
+	id, _ := s.client.GroupMetadata()
+	a := lease.Admission{Settings: s.settings, Sent: time.Now(), Classic: !s.usesKIP848.Load()}
+	if sent := s.synced.Load(); sent != nil {
+		a.Sent = *sent
+	}
+	a.Cooperative = a.Classic && (s.cfg.Classic == nil || !s.cfg.Classic.IsEager())
+
+	s.mu.Lock()
+	was := s.joined
+	s.joined, s.lost, s.rejections, s.duplicate = true, nil, xsync.Throttle{}, duplicateDetector{admitted: id}
+	a.Settings.Session, _ = s.timeoutBoundsLocked()
+	s.keeper.Admit(a)
+	s.mu.Unlock()
+
+	apply()
+	if s.cfg.Classic != nil {
+		return
+	}
+	s.cfg.Events.SetServerSide(s.usesKIP848.Load())
+	if !was {
+		s.cfg.Events.Emit(events.Event{Kind: events.Syncing, Reason: "the coordinator admitted the member"})
+	}
+	s.cfg.Events.Emit(events.Event{Kind: events.Assigned, Assigned: owned()})
+}
+
+// SetRevoking records that the member starts or finishes revoking partitions.
+func (s *Session) SetRevoking(revoking bool) { s.heartbeats.SetRevoking(revoking) }
+
+// Idle records that the member owns no partitions. A classic member gets a new lease after the next
+// rebalance. With KIP-848 nothing marks that moment, so the lease stays.
+func (s *Session) Idle() {
+	if !s.usesKIP848.Load() {
+		s.keeper.Reset()
+	}
+}
+
+// PartitionsLost handles kgo's OnPartitionsLost, which gives no cause.
+func (s *Session) PartitionsLost() {
+	if s.End(lease.ErrLost) && s.cfg.Classic == nil {
+		// Next, kgo either reports the cause to its hooks or silently rejoins.
+		id, _ := s.client.GroupMetadata()
+		s.unreportedLoss.Store(&id)
+	}
+}
+
+// End records that the member is out of the group, and reports whether it was in.
+func (s *Session) End(cause error) (was bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	was = s.joined
+	if was || s.lost == nil || cause != lease.ErrLost { // a bare ErrLost must not replace a specific cause
+		s.lost = cause
+	}
+	s.joined = false
+	s.keeper.Reset()
+	return was
+}
+
+// HasReported reports whether a Lost event covers a group error that a poll returned. With KIP-848,
+// kgo also returns persistent heartbeat failures, while it keeps its membership.
+func (s *Session) HasReported(err error) bool {
+	last := s.groupErr.Load()
+	return s.cfg.Classic != nil || last != nil && errors.Is(err, *last)
+}
+
+// CheckSync rejects a classic follower's assignment if the member may have been evicted unnoticed.
+//
+// A group with server-side assignment evicts a member whose JoinGroup is late, but then silently admits
+// it under the same ID. The client would keep partitions that others have owned since. So if the lease
+// ended, and the group is not known to be classic, the client must drop its partitions without a commit
+// and rejoin. Leaving would not do: a delayed LeaveGroup could evict the member after it has rejoined.
+func (s *Session) CheckSync() error {
+	l, suspended := s.keeper.Current()
+	if l == nil || suspended == lease.ErrUnconfirmed || suspended == nil && !l.Expired(time.Now()) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), s.settings.Heartbeat)
+	defer cancel()
+	if _, serverSide, err := request.ProbeGroup(ctx, s.client, s.cfg.Group); err == nil && !serverSide {
+		return nil
+	}
+	s.keeper.Suspend(l, fmt.Errorf("%w: %w", lease.ErrLost, lease.ErrReadmitted))
+	return lease.ErrReadmitted
+}
+
+// AwaitsID reports whether a static member is still waiting for its member ID, which it needs to leave.
+func (s *Session) AwaitsID() bool {
+	id, _ := s.client.GroupMetadata()
+	return s.settings.Instance != "" && id == "" && s.dialErr.Load() == nil
+}
+
+// Leave leaves the group within the timeout, and logs a failure. A static member stays unless
+// releaseInstance is true.
+func (s *Session) Leave(timeout time.Duration, releaseInstance bool) {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	id, _ := s.client.GroupMetadata()
+	err := s.client.LeaveGroupContext(ctx)
+	switch {
+	case !releaseInstance || s.settings.Instance == "" || id == "":
+	case s.usesKIP848.Load():
+		err = request.LeaveConsumerGroup(ctx, s.client, s.settings, id)
+	default:
+		err = request.Leave(ctx, s.client, s.settings, id, nil)
+	}
+	if err != nil {
+		s.cfg.Logger.Warn("could not leave the group; the member remains until its session expires", "group", s.cfg.Group, "member", id, "instance", s.settings.Instance, "err", err)
+	}
+}

@@ -1,0 +1,138 @@
+package session
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/member/internal/safecall"
+)
+
+// With KIP-848 the brokers set the session timeout, and the client's never reaches them.
+
+const (
+	// assumedSession is the default of group.consumer.session.timeout.ms, and of its minimum.
+	assumedSession = 45 * time.Second
+	// timeoutRefresh is how often the session timeout is read. It can be altered while members run, and
+	// applies from the next heartbeat.
+	timeoutRefresh = 30 * time.Second
+)
+
+// brokerTiming holds the brokers' KIP-848 settings.
+type brokerTiming struct {
+	session    time.Duration // 0 until it was read
+	unreadable bool          // reading it has failed
+	interval   time.Duration // from the last heartbeat response
+	warned     bool
+}
+
+// timeoutBoundsLocked returns the lowest and the highest session timeout to assume. They differ only
+// until the brokers' has been read. A lease must use the lowest.
+func (s *Session) timeoutBoundsLocked() (lowest, highest time.Duration) {
+	client := s.settings.Session
+	switch {
+	case !s.usesKIP848.Load():
+		return client, client
+	case s.broker.session > 0:
+		return s.broker.session, s.broker.session
+	}
+	return min(client, assumedSession), max(client, assumedSession)
+}
+
+// followBrokerTimeout keeps reading the brokers' session timeout while the member uses KIP-848.
+func (s *Session) followBrokerTimeout(ctx context.Context) {
+	ticker := time.NewTicker(timeoutRefresh)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.switched:
+		case <-ticker.C:
+		}
+		safecall.Restart(ctx, "DescribeConfigs", s.cfg.Panicked, func() error { return s.readBrokerTimeout(ctx) }, func(err error, delay time.Duration) {
+			s.mu.Lock()
+			s.broker.unreadable = true
+			session, _ := s.timeoutBoundsLocked()
+			s.mu.Unlock()
+			s.cfg.Logger.Warn("cannot read the group's session timeout from the brokers; using the last known value", "group", s.cfg.Group, "session", session, "again in", delay, "err", err)
+			s.warnOfShortTimeout()
+		})
+	}
+}
+
+func (s *Session) readBrokerTimeout(ctx context.Context) error {
+	if !s.usesKIP848.Load() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.settings.Session)
+	defer cancel()
+	session, err := brokerSession(ctx, s.client, s.cfg.Group)
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.usesKIP848.Load() { // the coordinator may have rejected KIP-848 meanwhile
+		s.broker.session = session
+		s.keeper.SetSession(session)
+	}
+	return nil
+}
+
+func (s *Session) setBrokerInterval(interval time.Duration) {
+	s.mu.Lock()
+	s.broker.interval = interval
+	s.mu.Unlock()
+	s.warnOfShortTimeout()
+}
+
+// warnOfShortTimeout warns once if the assumed session timeout leaves little room for late heartbeats.
+func (s *Session) warnOfShortTimeout() {
+	s.mu.Lock()
+	timing := s.broker
+	var session time.Duration
+	due := timing.unreadable && timing.session == 0 && !timing.warned
+	if due {
+		session, _ = s.timeoutBoundsLocked()
+		due = session < 3*timing.interval
+		s.broker.warned = due
+	}
+	s.mu.Unlock()
+	if due {
+		s.cfg.Logger.Warn("the assumed session timeout is below three heartbeat intervals, so a late heartbeat can cancel handlers; allow DESCRIBE_CONFIGS on the group, or raise kgo.SessionTimeout to 45s",
+			"group", s.cfg.Group, "session", session, "interval", timing.interval)
+	}
+}
+
+// brokerSession returns the session timeout that the brokers set for the group.
+func brokerSession(ctx context.Context, client *kgo.Client, group string) (time.Duration, error) {
+	const name = "consumer.session.timeout.ms"
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	resource := kmsg.NewDescribeConfigsRequestResource()
+	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeGroupConfig, group
+	resource.ConfigNames = []string{name}
+	req.Resources = append(req.Resources, resource)
+	resp, err := req.RequestWith(ctx, client)
+	if err != nil {
+		return 0, err
+	}
+	for _, r := range resp.Resources {
+		if err := kerr.ErrorForCode(r.ErrorCode); err != nil {
+			return 0, err
+		}
+		for _, c := range r.Configs {
+			if c.Name != name || c.Value == nil {
+				continue
+			}
+			if d, err := time.ParseDuration(*c.Value + "ms"); err == nil && d > 0 {
+				return d, nil
+			}
+		}
+	}
+	return 0, fmt.Errorf("the brokers did not return %s of group %q", name, group)
+}

@@ -1,0 +1,11 @@
+// Package start determines the offset at which a newly assigned partition starts, and
+// where it continues if that offset is not in the log.
+//
+// kgo resolves "the end" or a timestamp only when it fetches, and reports nothing until
+// a record arrives. A [Resolver] resolves it at once, so that the offset can be committed
+// before any record is handled, as Kafka's Java consumer does. Otherwise a member that
+// starts at the end would skip everything produced until its next start.
+//
+// Each request has a short timeout. What the brokers do not report in time is left to
+// kgo. All methods are safe for concurrent use.
+package start

@@ -1,0 +1,182 @@
+package start
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/request"
+)
+
+// A Resolver resolves the start offsets of one member.
+type Resolver struct {
+	client  *kgo.Client
+	initial kgo.Offset // kgo.ConsumeStartOffset
+	resets  bool       // continue after a gap
+	sizes   initialSizes
+}
+
+// New returns a resolver for a client that subscribes to topics. If resets is false, an offset that is
+// out of range is reported but not replaced.
+func New(client *kgo.Client, topics []string, resets bool) *Resolver {
+	return &Resolver{
+		client: client, initial: kgox.Value[kgo.Offset](client, kgo.ConsumeStartOffset), resets: resets,
+		sizes: initialSizes{client: client, topics: topics},
+	}
+}
+
+// IsInitial reports whether offset is the one that kgo uses for a partition without a commit.
+func (r *Resolver) IsInitial(offset kgo.Offset) bool { return offset == r.initial }
+
+func (r *Resolver) startsAtEnd() bool { return kgox.PartsOf(r.initial).At == kgox.AtEnd }
+
+// An Outcome says how much is known about a start offset.
+type Outcome int
+
+const (
+	Unknown   Outcome = iota // kgo has to resolve it
+	Assumed                  // the given offset is exact, but may be outside the log
+	Confirmed                // the given offset is in the log
+	Resolved                 // the given offset has to be replaced
+)
+
+// A Result is where a partition starts.
+type Result struct {
+	Outcome Outcome
+	Offset  kgo.EpochOffset
+	End     int64 // of the log, if Confirmed or Resolved
+	Gap     *Gap  // set if the given offset is outside the log
+}
+
+// Resolve returns where partitions start, given the offsets that kgo would fetch from.
+func (r *Resolver) Resolve(ctx context.Context, offsets map[kgox.TopicPartition]kgo.Offset) map[kgox.TopicPartition]Result {
+	all := slices.SortedFunc(maps.Keys(offsets), kgox.TopicPartition.Compare)
+	relative := make(map[kgox.TopicPartition]kgox.OffsetParts) // the offsets that depend on the log
+	byTimestamp := make(map[int64][]kgox.TopicPartition)
+	for _, tp := range all {
+		o := kgox.PartsOf(offsets[tp])
+		if o.At >= 0 && !o.ByTime && !r.IsInitial(offsets[tp]) {
+			continue // committed, or set by kgo.AdjustFetchOffsetsFn
+		}
+		if o.At == kgox.AtEnd && r.sizes.isNew(ctx, tp) {
+			o = kgox.OffsetParts{At: kgox.AtStart}
+		}
+		if relative[tp] = o; o.ByTime {
+			byTimestamp[o.At] = append(byTimestamp[o.At], tp)
+		}
+	}
+
+	isolation := kgox.IsolationOf(r.client)
+	logs := request.Logs(ctx, r.client, all, kgox.ReadUncommitted)
+	visible := logs
+	if isolation == kgox.ReadCommitted && len(relative) > 0 {
+		visible = request.Logs(ctx, r.client, slices.Collect(maps.Keys(relative)), isolation)
+	}
+	timed := make(map[kgox.TopicPartition]int64)
+	for timestamp, parts := range byTimestamp {
+		maps.Copy(timed, request.Offsets(ctx, r.client, parts, timestamp, isolation, request.ListTimeout))
+	}
+
+	results := make(map[kgox.TopicPartition]Result, len(all))
+	for _, tp := range all {
+		log, listed := logs[tp]
+		o, isRelative := relative[tp]
+		switch at := offsets[tp].EpochOffset(); {
+		case isRelative:
+			first, hasTimed := timed[tp]
+			log, isVisible := visible[tp]
+			if offset, known := o.Resolve(log, first); known && listed && isVisible && (hasTimed || !o.ByTime) {
+				results[tp] = resolved(offset, log)
+			}
+		case !listed:
+			results[tp] = Result{Outcome: Assumed, Offset: at}
+		case at.Offset >= log.Start && at.Offset <= log.End:
+			results[tp] = Result{Outcome: Confirmed, Offset: at, End: log.End}
+		default:
+			results[tp] = r.outOfRange(ctx, tp, at, log)
+		}
+	}
+	return results
+}
+
+func resolved(offset int64, log kgox.Log) Result {
+	return Result{Outcome: Resolved, Offset: kgo.EpochOffset{Epoch: -1, Offset: offset}, End: log.End}
+}
+
+func (r *Resolver) outOfRange(ctx context.Context, tp kgox.TopicPartition, at kgo.EpochOffset, log kgox.Log) (result Result) {
+	gap := GapTo(log, at.Offset)
+	if r.resets {
+		if next, known := r.resetOffset(ctx, tp, at, log); known {
+			result = resolved(next, log)
+			if gap.Next = next; gap.Deleted {
+				gap.Records = next - at.Offset
+			}
+		}
+	}
+	result.Gap = &gap
+	return result
+}
+
+// resetOffset returns where a partition continues if its offset is outside the log: where the log was
+// truncated, if the brokers know, and otherwise at kgo.ConsumeResetOffset.
+func (r *Resolver) resetOffset(ctx context.Context, tp kgox.TopicPartition, at kgo.EpochOffset, log kgox.Log) (offset int64, known bool) {
+	reset := r.reset()
+	if reset.NoReset {
+		return 0, false
+	}
+	if at.Epoch >= 0 && at.Offset > log.End {
+		if end := request.EndOfEpoch(ctx, r.client, tp, at.Epoch); end >= log.Start && end <= log.End {
+			return end, true
+		}
+	}
+	timed := int64(-1)
+	if reset.ByTime {
+		if timed, known = request.Offsets(ctx, r.client, []kgox.TopicPartition{tp}, reset.At, kgox.IsolationOf(r.client), request.ListTimeout)[tp]; !known {
+			return 0, false
+		}
+	}
+	return reset.Resolve(log, timed)
+}
+
+func (r *Resolver) reset() kgox.OffsetParts {
+	return kgox.PartsOf(kgox.Value[kgo.Offset](r.client, kgo.ConsumeResetOffset))
+}
+
+// AfterEmptied returns where kgo continues in a log that no longer has the expected offset, or -1 if it
+// does not continue. That is the log's start, or kgo.ConsumeResetOffset if nothing was consumed yet.
+func (r *Resolver) AfterEmptied(ctx context.Context, tp kgox.TopicPartition, expected int64, log kgox.Log, consumed bool) int64 {
+	if consumed && !r.reset().NoReset {
+		return log.Start
+	}
+	if next, known := r.resetOffset(ctx, tp, kgo.EpochOffset{Epoch: -1, Offset: expected}, log); known {
+		return next
+	}
+	return -1
+}
+
+// Estimate returns where partitions will probably start, so that they have a lag. Unlike kgo, it does not
+// wait for open transactions to commit their offsets. Without a commit, a topic for which fromStart returns
+// true starts at its first record.
+func (r *Resolver) Estimate(ctx context.Context, logs map[kgox.TopicPartition]kgox.Log, fromStart func(topic string) bool) map[kgox.TopicPartition]int64 {
+	commits, err := kadm.NewClient(r.client).FetchOffsets(ctx, kgox.Value[string](r.client, kgo.ConsumerGroup))
+	if err != nil {
+		return nil
+	}
+	estimates := make(map[kgox.TopicPartition]int64, len(logs))
+	for tp, log := range logs {
+		from := kgox.PartsOf(r.initial)
+		if commit, ok := commits.Lookup(tp.Topic, tp.Partition); ok && commit.Err == nil && commit.At >= 0 {
+			from = kgox.OffsetParts{At: commit.At}
+		} else if fromStart(tp.Topic) {
+			from = kgox.OffsetParts{At: kgox.AtStart}
+		}
+		if offset, known := from.Resolve(log, -1); known {
+			estimates[tp] = offset
+		}
+	}
+	return estimates
+}

@@ -1,0 +1,140 @@
+package start
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/request"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+// unknownSize stands for a topic that exists, but whose partition count could not be read.
+const unknownSize = math.MaxInt32
+
+// initialSizes are the partition counts of the topics when the group first consumed them. Partitions that
+// are added later start at their first record, even if kgo.ConsumeStartOffset is the end. The commits of
+// partition 0 store the count for later members. Without such a commit, a member uses its own start.
+type initialSizes struct {
+	client *kgo.Client
+	topics []string
+
+	mu     xsync.Mutex
+	counts map[string]int32 // nil until a broker has responded
+	loaded map[string]bool  // topics whose stored count was requested
+}
+
+// Run records the current partition counts, if the member starts at the end. It retries until a broker
+// responds or ctx is canceled.
+func (r *Resolver) Run(ctx context.Context) {
+	for attempt := 1; r.startsAtEnd() && !r.sizes.fetch(ctx) && xsync.Sleep(ctx, xsync.Backoff(attempt)); attempt++ {
+	}
+}
+
+// fetch requests the counts unless they are known, and reports whether they are.
+func (s *initialSizes) fetch(ctx context.Context) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.counts != nil {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, request.ListTimeout)
+	defer cancel()
+	req := kgox.MetadataRequest(s.topics...)
+	if kgox.Value[bool](s.client, kgo.ConsumeRegex) {
+		req.Topics = nil // all
+	}
+	resp, err := req.RequestWith(ctx, s.client)
+	if err != nil {
+		return false
+	}
+	s.counts, s.loaded = make(map[string]int32, len(resp.Topics)), make(map[string]bool)
+	for _, topic := range resp.Topics {
+		switch err := kerr.ErrorForCode(topic.ErrorCode); {
+		case topic.Topic == nil:
+		case err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition):
+			s.counts[*topic.Topic] = unknownSize
+		default:
+			s.counts[*topic.Topic] = int32(len(topic.Partitions))
+		}
+	}
+	return true
+}
+
+// isNew reports whether a partition was added after the group, or else the member, started.
+func (s *initialSizes) isNew(ctx context.Context, tp kgox.TopicPartition) bool {
+	if !s.fetch(ctx) {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return tp.Partition >= s.counts[tp.Topic]
+}
+
+// LoadSizes reads the initial partition counts that the group has stored, once per topic. Call it before Resolve.
+func (r *Resolver) LoadSizes(ctx context.Context, topics []string) {
+	s := &r.sizes
+	if !r.startsAtEnd() || !s.fetch(ctx) {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if topics = slices.DeleteFunc(topics, func(topic string) bool { return s.loaded[topic] }); len(topics) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, request.ListTimeout)
+	defer cancel()
+	commits, err := kadm.NewClient(s.client).FetchOffsets(ctx, kgox.Value[string](s.client, kgo.ConsumerGroup))
+	if err != nil {
+		return
+	}
+	for _, topic := range topics {
+		s.loaded[topic] = true
+		first, _ := commits.Lookup(topic, 0)
+		if _, count, found := strings.Cut(first.Metadata, memberbytes.PartitionsNote); found {
+			if n, err := strconv.ParseInt(count, 10, 32); err == nil && n >= 0 {
+				s.counts[topic] = int32(n)
+			}
+		}
+	}
+}
+
+// Annotate appends the initial partition count to the metadata of each partition 0 in a commit. Released
+// members read the count up to the end of the metadata, so it must be the last note.
+func (r *Resolver) Annotate(req *kmsg.OffsetCommitRequest) {
+	s := &r.sizes
+	if !r.startsAtEnd() {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i := range req.Topics {
+		topic := &req.Topics[i]
+		n := s.counts[topic.Topic]
+		if s.counts == nil || n == unknownSize {
+			continue
+		}
+		for j := range topic.Partitions {
+			if p := &topic.Partitions[j]; p.Partition == 0 && p.Metadata != nil {
+				p.Metadata = new(*p.Metadata + memberbytes.PartitionsNote + strconv.Itoa(int(n)))
+			}
+		}
+	}
+}
+
+// Recreated makes all partitions of a topic count as new.
+func (r *Resolver) Recreated(topic string) {
+	r.sizes.mu.Lock()
+	defer r.sizes.mu.Unlock()
+	delete(r.sizes.counts, topic)
+}

@@ -1,0 +1,42 @@
+package member
+
+import (
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/groupmeta"
+)
+
+// Traits describe a member to the group leader. They are sent in the user data
+// of its subscription, and are limited to 16 KiB when encoded.
+type Traits struct {
+	// Capacity is how much load the member can take, relative to the other
+	// members; 0 means 1. See assign.Member.
+	Capacity float64 `json:"capacity,omitempty"`
+
+	// MaxPartitions caps the number of partitions assigned to the member, and
+	// MaxWeight caps their total weight; 0 means no cap. See assign.Member.
+	// Leaders that do not support these fields ignore them.
+	MaxPartitions int32   `json:"maxPartitions,omitempty"`
+	MaxWeight     float64 `json:"maxWeight,omitempty"`
+
+	// Labels are user-defined key-value pairs for assignors and hooks. The
+	// label "groupkit.refused" is reserved: a [Member] sets it for
+	// StallRelease, if it fits within the size limit.
+	Labels map[string]string `json:"labels,omitempty"`
+
+	// Draining asks the leader to assign this member no partitions.
+	Draining bool `json:"draining,omitempty"`
+}
+
+// Apply copies the traits into m, the representation that assignors use.
+func (t Traits) Apply(m *assign.Member) { groupmeta.ApplyTraits(memberbytes.Traits(t), m) }
+
+func (t Traits) encode() ([]byte, error) { return groupmeta.EncodeTraits(memberbytes.Traits(t)) }
+
+// ParseTraits decodes the traits in the user data of a member's subscription,
+// as a leader does. It returns zero Traits for malformed data and for data from
+// other clients.
+func ParseTraits(data []byte) Traits {
+	t, _ := memberbytes.ParseTraits(data)
+	return Traits(t)
+}

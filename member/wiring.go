@@ -1,0 +1,209 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/classic"
+	"github.com/groupkit/groupkit/member/internal/commit"
+	"github.com/groupkit/groupkit/member/internal/consume"
+	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/handover"
+	"github.com/groupkit/groupkit/member/internal/leadership"
+	"github.com/groupkit/groupkit/member/internal/retry"
+	"github.com/groupkit/groupkit/member/internal/session"
+	"github.com/groupkit/groupkit/member/internal/shutdown"
+	"github.com/groupkit/groupkit/member/internal/start"
+)
+
+// New creates a member and its kgo client, which starts joining the group
+// immediately. Call Run or RunUntil to consume. Close the member even if it
+// never ran. If cfg is invalid, the error lists all problems.
+func New(cfg Config) (*Member, error) {
+	problems := cfg.check()
+	cfg = cfg.withDefaults()
+	if cfg.GroupProtocol == ClassicProtocol {
+		problems = errors.Join(problems, cfg.HooksConfig.check())
+	}
+	if problems != nil {
+		return nil, problems
+	}
+
+	m := &Member{cfg: cfg, budget: shutdown.NewBudget(cfg.StopTimeout), ready: make(chan struct{}), finished: make(chan struct{})}
+	m.events = newEmitter(events.Config{Name: logName, Group: cfg.Group, ConsumerProtocol: cfg.GroupProtocol == ConsumerProtocol, Logger: cfg.Logger}, cfg.OnEvent)
+	m.wireMembership()
+
+	hooks, strays := new(consume.Hooks), new(commit.StrayWatch)
+	opts := m.clientOptions(hooks, strays)
+	if err := kgo.ValidateOpts(opts...); err != nil {
+		return nil, fmt.Errorf("cannot create the client for group %q: %w", cfg.Group, err)
+	}
+	client, err := kgo.NewClient(opts...)
+	if err != nil {
+		return nil, fmt.Errorf("cannot create the client for group %q: %w", cfg.Group, err)
+	}
+	err = m.wireConsumer(client, hooks, strays)
+	close(m.ready)
+	if err != nil {
+		client.Close()
+		return nil, fmt.Errorf("cannot use the client for group %q: %w", cfg.Group, err)
+	}
+	return m, nil
+}
+
+// wireMembership creates the components that the client's options refer to.
+func (m *Member) wireMembership() {
+	cfg := &m.cfg
+	membership := session.Config{
+		Group: cfg.Group, Topics: cfg.Topics, RangeAssignor: len(cfg.RetryDelays) > 0, Ready: m.ready,
+		Suspended: func(cause error) { m.consumer.Suspend(cause) },
+		Resumed:   func() { m.consumer.Wake() },
+		Duplicate: m.fenced,
+		Events:    m.events, Logger: cfg.Logger, Panicked: panicked,
+	}
+	if cfg.GroupProtocol == ClassicProtocol {
+		m.handover = handover.New(handover.Config{
+			Traits: memberbytes.Traits(cfg.Traits), Group: cfg.Group, Logger: cfg.Logger,
+			Send:    func(traits []byte, now bool) { m.group.SetTraits(traits, now) },
+			Owned:   func() int { return m.consumer.Count() },
+			Refused: func() map[string][]int32 { return m.consumer.Refused() },
+		})
+		m.group = cfg.newGroup(m.events, &classic.Owner{
+			Ready:     m.ready,
+			Evicted:   func(cause error) { m.session.End(cause) },
+			CheckSync: func() error { return m.session.CheckSync() },
+			Assigned:  m.handover.Assigned,
+			StoreToken: func(t *leadership.Term, owned func() (int32, []assign.TopicPartitions), blocked func()) func() {
+				return m.commits.StoreToken(t, owned, blocked) // a term needs Attach, which follows the committer
+			},
+			RetryDelay: cfg.retries().Delay,
+		})
+		membership.Classic = m.group
+	}
+	m.session = session.New(membership)
+}
+
+// clientOptions returns the complete options of the member's client.
+func (m *Member) clientOptions(hooks *consume.Hooks, strays *commit.StrayWatch) []kgo.Opt {
+	cfg := &m.cfg
+	protocol := []kgo.Opt{kgo.ServerSideBalancer(), kgo.Balancers(kgo.CooperativeStickyBalancer())}
+	if m.group != nil {
+		protocol = m.group.Opts()
+	}
+	callback := func(f func(map[string][]int32)) func(context.Context, *kgo.Client, map[string][]int32) {
+		return func(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
+			if m.await() {
+				f(partitions)
+			}
+		}
+	}
+	opts := slices.Concat(cfg.clientDefaults(), hooks.Defaults(cfg.BufferBytes, cfg.Client), cfg.Client, protocol, hooks.Opts(), []kgo.Opt{
+		kgo.ConsumerGroup(cfg.Group),
+		kgo.ConsumeTopics(cfg.Topics...),
+		kgo.OnPartitionsAssigned(callback(m.assigned)),
+		kgo.OnPartitionsRevoked(callback(m.revoked)),
+		kgo.OnPartitionsLost(callback(m.lost)),
+		kgo.AdjustFetchOffsetsFn(func(ctx context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
+			if !m.await() {
+				return offsets, nil
+			}
+			return m.consumer.AdjustOffsets(ctx, offsets)
+		}),
+		kgo.WithHooks(strays, closeHook{m}),
+	})
+	opts, m.cancelClient = kgox.WithCancel(opts)
+	return m.session.Opts(opts)
+}
+
+// wireConsumer creates the components that need the client, and starts their goroutines.
+func (m *Member) wireConsumer(client *kgo.Client, hooks *consume.Hooks, strays *commit.StrayWatch) error {
+	cfg, settings := &m.cfg, kgox.SettingsOf(client)
+	drainTimeout, err := cfg.drainTimeout(settings.Rebalance)
+	if err != nil {
+		return err
+	}
+	if err := cfg.checkSession(settings.Session); err != nil {
+		return err
+	}
+
+	starts := start.New(client, cfg.Topics, cfg.OnOutOfRange == OutOfRangeReset)
+	writer := retry.NewWriter(*cfg.retries(), client, m.events, cfg.Logger)
+	m.commits = commit.New(commit.Config{
+		Client: client, Interval: cfg.CommitInterval, Renew: cfg.GroupProtocol == ConsumerProtocol,
+		Partitions: func() []commit.Partition { return m.consumer.Committable() },
+		Suspended:  func() error { _, suspended := m.session.Lease(); return suspended },
+		Annotate:   starts.Annotate,
+		Strays:     strays, Budget: m.budget, Events: m.events, Logger: cfg.Logger,
+	})
+	m.consumer = consume.New(consume.Config{
+		Options: cfg.consumeOptions(drainTimeout),
+		Client:  client, Hooks: hooks, Session: m.session, Commits: m.commits, Starts: starts, Writer: writer,
+		Budget: m.budget, Events: m.events, Logger: cfg.Logger,
+		RefusedChanged: func(now bool) {
+			if m.handover != nil {
+				m.handover.RefusedChanged(now)
+			}
+		},
+		Leave: m.stalled, ClientClosed: m.clientClosed,
+		FailureError: func(f *consume.Failure) error { return (*Failure)(f) }, Panicked: panicked,
+	})
+
+	if m.group != nil {
+		if err := m.group.Attach(client); err != nil {
+			return err
+		}
+	}
+	m.client = client
+	m.session.Attach(client)
+	var ctx context.Context
+	ctx, m.stopBackground = context.WithCancel(context.Background())
+	for _, run := range []func(context.Context){m.session.Run, starts.Run, writer.Run} {
+		m.background.Go(func() { run(ctx) })
+	}
+	return nil
+}
+
+// await waits for New to finish, and reports whether it succeeded.
+func (m *Member) await() bool {
+	<-m.ready
+	return m.client != nil
+}
+
+// assigned, revoked and lost are kgo's partition callbacks, which run one at a time.
+func (m *Member) assigned(added map[string][]int32) {
+	m.consumer.Lose(added) // after a topic was purged, kgo assigns its partitions again without revoking them
+	m.session.Assigned(func() { m.consumer.Assign(added) }, m.consumer.Owned)
+}
+
+func (m *Member) revoked(partitions map[string][]int32) {
+	if m.consumer.Revoke(partitions) && m.handover != nil {
+		m.handover.Emptied()
+	}
+}
+
+func (m *Member) lost(partitions map[string][]int32) {
+	m.session.PartitionsLost()
+	m.consumer.Lose(partitions)
+}
+
+// closeHook notices that the client was closed, possibly by someone other than the member.
+type closeHook struct{ m *Member }
+
+// OnClientClosed implements kgo.HookClientClosed.
+func (h closeHook) OnClientClosed(client *kgo.Client) {
+	m := h.m
+	if !m.await() || client != m.client { // other clients may share the options
+		return
+	}
+	_ = m.clientClosed() // Run returns it
+	m.session.End(ErrLeft)
+	m.stopBackground()
+	m.events.Close(ErrLeft)
+}
