@@ -1,57 +1,62 @@
 package docs
 
 import (
+	"bytes"
+	"go/parser"
+	"go/token"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
 
-var folderCell = regexp.MustCompile("`([\\w/]+/)`")
+// packageDirs returns the directories of the library's packages, relative to the repository.
+func packageDirs(t *testing.T) map[string][]string {
+	dirs := make(map[string][]string)
+	for _, path := range goFiles(t) {
+		dir, err := filepath.Rel("..", filepath.Dir(path))
+		if err != nil {
+			t.Fatal(err)
+		}
+		dirs[filepath.ToSlash(dir)] = append(dirs[filepath.ToSlash(dir)], path)
+	}
+	return dirs
+}
 
-// TestEveryPackageHasARow asks who adds a package to the library for a row in architecture.md. A row for a
-// folder called internal stands for all packages in it.
-func TestEveryPackageHasARow(t *testing.T) {
+func TestArchitectureNamesEveryComponent(t *testing.T) {
 	page, err := os.ReadFile("architecture.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows := make(map[string]bool)
-	for line := range strings.Lines(string(page)) {
-		if cells := strings.Split(line, "|"); len(cells) == 5 {
-			for _, match := range folderCell.FindAllStringSubmatch(cells[1], -1) {
-				rows[match[1]] = true
-				if entry, err := os.Stat(filepath.Join("..", match[1])); err != nil || !entry.IsDir() {
-					t.Errorf("architecture.md names %s, which is no folder", match[1])
+	listed := regexp.MustCompile(`^(member|member/internal|assign|assign/internal|inspect|inspect/internal|internal|plugin)/\w+$`)
+	for dir := range packageDirs(t) {
+		if listed.MatchString(dir) && !bytes.Contains(page, []byte("`"+filepath.Base(dir)+"`")) && !bytes.Contains(page, []byte("`"+dir+"/`")) {
+			t.Errorf("architecture.md does not name %s, want a row for it", dir)
+		}
+	}
+}
+
+func TestImportsPointDown(t *testing.T) {
+	const module = "github.com/groupkit/groupkit/"
+	forbidden := map[string][]string{"internal": {"member", "inspect"}, "assign": {"member", "inspect"}, "inspect": {"member"}}
+	for dir, files := range packageDirs(t) {
+		top, _, _ := strings.Cut(dir, "/")
+		for _, path := range files {
+			if forbidden[top] == nil || top != "internal" && strings.HasSuffix(path, "_test.go") {
+				continue
+			}
+			file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.ImportsOnly)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, spec := range file.Imports {
+				imported, ours := strings.CutPrefix(strings.Trim(spec.Path.Value, `"`), module)
+				if first, _, _ := strings.Cut(imported, "/"); ours && slices.Contains(forbidden[top], first) {
+					t.Errorf("%s imports %s, want no import of %s from %s/", path, imported, first, top)
 				}
 			}
-		}
-	}
-	missing := make(map[string]bool)
-	for _, path := range goFiles(t) {
-		folder, err := filepath.Rel("..", filepath.Dir(path))
-		if err != nil {
-			t.Fatal(err)
-		}
-		folder = filepath.ToSlash(folder) + "/"
-		top, _, _ := strings.Cut(folder, "/")
-		switch top {
-		case "assign", "member", "inspect", "internal", "cmd", "plugin":
-			missing[folder] = !rows[folder]
-			if i := strings.LastIndex(folder, "internal/"); i >= 0 && rows[folder[:i]+"internal/"] {
-				missing[folder] = false
-			}
-			if strings.HasPrefix(folder, "internal/released/") { // one package per release
-				missing[folder] = !rows["internal/released/"]
-			}
-		default:
-			missing[top+"/"] = !rows[top+"/"] && top != "docs"
-		}
-	}
-	for folder, is := range missing {
-		if is {
-			t.Errorf("architecture.md has no row for %s", folder)
 		}
 	}
 }

@@ -22,7 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
-	"github.com/groupkit/groupkit/internal/sideclient"
+	"github.com/groupkit/groupkit/internal/kgox"
 )
 
 // An option is a kgo option with a value other than its default.
@@ -137,7 +137,7 @@ func options() map[string]option {
 // kgo.Client.OptValue returns any, so a wrong type reads as the zero value without an error.
 func TestKgoReturnsEachOptionAsItWasSet(t *testing.T) {
 	for name, o := range options() {
-		if got := sideclient.OptionName(o.opt); got != name && (name != "DialTLS" || got != "DialTLSConfig") { // a shorthand
+		if got := kgox.OptionName(o.opt); got != name && (name != "DialTLS" || got != "DialTLSConfig") { // a shorthand
 			t.Errorf("OptionName(kgo.%s) = %q, want %q", name, got, name)
 		}
 		if o.check == nil {
