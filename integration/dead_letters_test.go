@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/inspect/deadletters"
@@ -75,5 +76,46 @@ func TestDeadLettersAreReplayedOnlyToTheFailedGroup(t *testing.T) {
 	}
 	if twice := other.redelivered(); len(twice) > 0 {
 		t.Errorf("another group got %d records again, want none", len(twice))
+	}
+}
+
+// A compacted topic rejects a whole batch for one record without a key, while its other partition
+// accepts records that come later in the dead-letter topic.
+func TestAReplayNamesARejectedRecordAndSendsTheOthersOnce(t *testing.T) {
+	t.Parallel()
+	c := cluster.Shared(t)
+	const records, keyless = 20, 6
+	origin, dead := harness.NewTopicWith(t, c, 2, map[string]string{"cleanup.policy": "compact"}), harness.NewTopic(t, c, 1)
+	client := harness.NewClient(t, c)
+	var letters []*kgo.Record
+	for i := range records {
+		letters = append(letters, &kgo.Record{Topic: dead, Key: fmt.Append(nil, i), Headers: []kgo.RecordHeader{
+			{Key: member.DeadLetterTopicHeader, Value: []byte(origin)}, {Key: member.DeadLetterPartitionHeader, Value: fmt.Append(nil, i%2)},
+		}})
+	}
+	letters[keyless].Key = nil
+	if err := client.ProduceSync(t.Context(), letters...).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	topic, total := deadletters.In(client, dead), int64(0)
+	for _, skip := range [][]deadletters.Place{nil, nil, {{Offset: new(int64(keyless))}}} {
+		replay, err := topic.PlanReplay(t.Context(), deadletters.Request{ToOrigin: true, Skip: skip})
+		if err == nil {
+			replay, err = topic.Replay(t.Context(), replay, 0)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if stopped := strings.Contains(fmt.Sprint(replay.Errors), fmt.Sprint("--skip 0:", keyless)); stopped != (skip == nil) {
+			t.Errorf("with Skip %v: got errors %v, want the record named unless it is skipped", skip, replay.Errors)
+		}
+		total += replay.Data.Sent
+		ends, err := kadm.NewClient(client).ListEndOffsets(t.Context(), origin)
+		if stored := ends[origin][0].Offset + ends[origin][1].Offset; err != nil || stored != total {
+			t.Errorf("got %d stored records and error %v, want the %d that were reported as sent", stored, err, total)
+		}
+	}
+	if total != records-1 {
+		t.Errorf("got %d records sent, want %d", total, records-1)
 	}
 }

@@ -23,9 +23,7 @@ import (
 func TestTakeOverFromSpringKafka(t *testing.T) {
 	cluster.Full(t)
 	t.Parallel()
-	if out, err := exec.CommandContext(t.Context(), "mvn", "-q", "-B", "-f", "spring/pom.xml", "process-classes").CombinedOutput(); err != nil {
-		t.Fatalf("building the Spring application requires Maven and JDK 17 or later: %v\n%s", err, out)
-	}
+	buildJavaApp(t, "spring")
 	c := cluster.Shared(t)
 	topic, replay, group := harness.NewTopic(t, c, 1), harness.NewTopic(t, c, 1), harness.UniqueName(t, "billing")
 	client := harness.NewClient(t, c)
@@ -39,7 +37,7 @@ func TestTakeOverFromSpringKafka(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		defer startSpring(t, "-Dbrokers="+strings.Join(c.Seeds(), ","), "-Dtopic="+topic, "-Dgroup="+group, "-Dretries="+retries)()
+		defer startJavaApp(t, "spring", "Billing", "-Dbrokers="+strings.Join(c.Seeds(), ","), "-Dtopic="+topic, "-Dgroup="+group, "-Dretries="+retries)()
 		harness.Eventually(t, fmt.Sprint("Spring's groups are at ", offsets), func() (bool, string) {
 			got := [3]int64{harness.CommittedSum(t, c, group), harness.CommittedSum(t, c, group+"-retry-1000"), harness.CommittedSum(t, c, group+"-retry-2000")}
 			return got == offsets, fmt.Sprint(got)
@@ -78,11 +76,19 @@ func TestTakeOverFromSpringKafka(t *testing.T) {
 	r.close(t)
 }
 
-// startSpring starts the application in spring/. stop shuts it down gracefully.
-func startSpring(t *testing.T, properties ...string) (stop func()) {
+// buildJavaApp builds the Maven project in a directory.
+func buildJavaApp(t *testing.T, project string) {
 	t.Helper()
-	const output = "../.cache/spring/"
-	command := exec.Command("java", append(properties, "-Xmx200m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", output+"classes:"+output+"libs/*", "Billing")...)
+	if out, err := exec.CommandContext(t.Context(), "mvn", "-q", "-B", "-f", project+"/pom.xml", "process-classes").CombinedOutput(); err != nil {
+		t.Fatalf("cannot build %s/, which needs Maven and JDK 17 or later: %v\n%s", project, err, out)
+	}
+}
+
+// startJavaApp starts a class of a project from buildJavaApp. stop closes its stdin and waits for it.
+func startJavaApp(t *testing.T, project, class string, properties ...string) (stop func()) {
+	t.Helper()
+	output := "../.cache/" + project + "/"
+	command := exec.Command("java", append(properties, "-Xmx300m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", output+"classes:"+output+"libs/*", class)...)
 	var out strings.Builder
 	command.Stdout, command.Stderr = &out, &out
 	stdin, err := command.StdinPipe()
@@ -96,7 +102,7 @@ func startSpring(t *testing.T, properties ...string) (stop func()) {
 		stdin.Close()
 		defer time.AfterFunc(harness.Patience, func() { _ = command.Process.Kill() }).Stop()
 		if err := command.Wait(); err != nil || t.Failed() {
-			t.Errorf("the Spring application exited with error %v:\n%s", err, lastLines(out.String(), 30))
+			t.Errorf("%s exited with error %v:\n%s", class, err, lastLines(out.String(), 30))
 		}
 	}
 }

@@ -13,12 +13,16 @@ type Counts struct {
 	Topic string `json:"topic"`
 	// Letters is the total number of dead-letter records.
 	Letters int64 `json:"letters"`
-	// Ordinary is the number of other records, which have no origin headers.
+	// Ordinary is the number of other records, which have no dead-letter headers.
 	Ordinary int64 `json:"ordinary"`
-	// Kinds are sorted by descending count, and limited to 1,000.
+	// Kinds are the 1,000 most frequent kinds, sorted by descending count. If there are more, a count
+	// can be too low by up to a thousandth of Letters.
 	Kinds []Kind `json:"kinds"`
-	// Others is the number of dead-letter records that belong to none of these kinds.
+	// Others is the number of dead-letter records that are not counted in Kinds.
 	Others int64 `json:"others"`
+	// Hidden is the number of offsets that cannot be read until an open transaction ends, whether or
+	// not their records match the filter.
+	Hidden int64 `json:"hidden"`
 }
 
 // Kind counts the dead-letter records with the same error, origin topic and group.
@@ -40,7 +44,11 @@ type Kind struct {
 }
 
 // Count counts the dead-letter records that match a filter. It reads the topic up to its current
-// end, skips records of open and aborted transactions, and holds at most one fetch in memory.
+// end, and skips records of aborted transactions. An open transaction hides all later records of
+// its partition, and causes the warning [CodeOpenTransaction].
+//
+// It holds one fetch of 4 MiB in memory, and stops decompressing it after 8 MiB. A batch is always
+// decompressed whole; one of more than 256 MiB is skipped and reported in Errors.
 //
 // If ctx is done first, the answer has the partial counts, and Errors has
 // [inspect.CodeLogTruncated]. If the topic does not exist, Data is nil. Records without dead-letter
@@ -53,11 +61,11 @@ func (t *Topic) Count(ctx context.Context, filter Filter) (inspect.Answer[*Count
 	if l == nil {
 		return answer, err
 	}
-	counts := &Counts{Topic: t.name, Kinds: []Kind{}}
+	counts := &Counts{Topic: t.name, Kinds: []Kind{}, Hidden: l.hidden}
 	answer.Data = counts
 	by := kinds{families: map[familyKey]*family{}}
 	answer.Errors = append(answer.Errors, t.visit(ctx, l, &filter, func(letter Letter) bool {
-		if letter.Origin == nil {
+		if letter.format == ordinary {
 			counts.Ordinary++
 			return true
 		}
@@ -65,7 +73,7 @@ func (t *Topic) Count(ctx context.Context, filter Filter) (inspect.Answer[*Count
 		by.add(letter)
 		return true
 	})...)
-	counts.Kinds, counts.Others = by.list(), by.others
+	counts.Kinds, counts.Others = by.list()
 	if n := counts.Ordinary; n > 0 {
 		has := fmt.Sprintf("%d ordinary records", n)
 		if n == 1 {
@@ -76,7 +84,7 @@ func (t *Topic) Count(ctx context.Context, filter Filter) (inspect.Answer[*Count
 	if counts.Others > 0 {
 		answer.Warnings = append(answer.Warnings, inspect.Problem{
 			Code: CodeManyKinds, Target: t.name,
-			Message: fmt.Sprintf("%d records do not belong to the %d kinds that were counted; filter by error, topic or group to see them", counts.Others, maxKinds),
+			Message: fmt.Sprintf("the %d most frequent kinds leave out %d of the records; narrow the filters to see rarer errors", maxKinds, counts.Others),
 		})
 	}
 	return answer, nil
@@ -86,9 +94,9 @@ func (t *Topic) Count(ctx context.Context, filter Filter) (inspect.Answer[*Count
 // describes them, and letters is whether the topic also has dead-letter
 // records.
 func (t *Topic) ordinaryRecords(has string, letters bool) inspect.Problem {
-	message := fmt.Sprintf("%q has %s without the dead-letter headers of groupkit or Spring Kafka", t.name, has)
+	message := fmt.Sprintf("%q has %s without the dead-letter headers of groupkit, Spring Kafka, Kafka Connect or Kafka Streams", t.name, has)
 	if !letters {
-		message += "; name the group's dead-letter topic"
+		message += "; name the group's dead-letter topic (Kafka Connect adds headers only with errors.deadletterqueue.context.headers.enable=true)"
 	}
 	return inspect.Problem{Code: CodeOriginUnknown, Target: t.name, Message: message}
 }

@@ -1,6 +1,6 @@
 // Package deadletters reads and replays dead-letter topics (DLQs), which hold copies of records
-// that a group failed to process. It understands the headers of package member (member.DeadLetter)
-// and of Spring Kafka.
+// that a group failed to process. It understands the headers of package member (member.DeadLetter),
+// Spring Kafka, Kafka Connect and Kafka Streams.
 //
 //	letters := deadletters.In(client, "orders.dead")
 //	counts, err := letters.Count(ctx, deadletters.Filter{})               // by error, topic and group

@@ -2,6 +2,7 @@ package deadletters
 
 import (
 	"regexp"
+	"strconv"
 	"strings"
 )
 
@@ -62,12 +63,32 @@ func join(between, numbers []string) string {
 	return text.String()
 }
 
-// patternOf compiles a case-insensitive substring match in which # also matches
-// any word or UUID.
+// special matches the parts of a filter that can stand for something else: the placeholder, and the
+// escapes with which groupctl prints invisible characters.
+var special = regexp.MustCompile(anyNumber + `|\\(?:[abfnrtv]|x[0-7][0-9a-fA-F]|u[0-9a-fA-F]{4}|U[0-9a-fA-F]{8})`)
+
+// patternOf compiles a case-insensitive substring match that accepts an error as groupctl prints it:
+// # also matches any word or UUID, an escape also matches its character, and a final ellipsis is
+// ignored.
 func patternOf(part string) *regexp.Regexp {
-	parts := strings.Split(part, anyNumber)
-	for i := range parts {
-		parts[i] = regexp.QuoteMeta(parts[i])
+	part = validText(part)
+	if truncated := strings.TrimSuffix(part, "…"); truncated != "" {
+		part = truncated
 	}
-	return regexp.MustCompile("(?i)" + strings.Join(parts, "(?:#|[0-9A-Za-z]+(?:-[0-9A-Za-z]+)*)"))
+	var pattern strings.Builder
+	at := 0
+	for _, found := range special.FindAllStringIndex(part, -1) {
+		literal := part[found[0]:found[1]]
+		meaning := "[0-9A-Za-z]+(?:-[0-9A-Za-z]+)*"
+		if literal != anyNumber {
+			character, err := strconv.Unquote(`"` + literal + `"`)
+			if err != nil {
+				continue
+			}
+			meaning = regexp.QuoteMeta(character)
+		}
+		pattern.WriteString(regexp.QuoteMeta(part[at:found[0]]) + "(?:" + regexp.QuoteMeta(literal) + "|" + meaning + ")")
+		at = found[1]
+	}
+	return regexp.MustCompile("(?i)" + pattern.String() + regexp.QuoteMeta(part[at:]))
 }

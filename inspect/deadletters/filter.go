@@ -8,7 +8,9 @@ import (
 // value matches all.
 type Filter struct {
 	// Error is a case-insensitive substring of the error. # matches any number or word, so the
-	// Error of a [Kind] matches all records of that kind.
+	// Error of a [Kind] matches all records of that kind. An escape such as \n also matches its
+	// character, and a final … is ignored. For a Java exception, the root cause and the exception that
+	// the headers name are both searched.
 	Error string `json:"error,omitempty"`
 	// Topic is the origin topic. Partition and Offset, if not nil, are the position in it.
 	Topic     string `json:"topic,omitempty"`
@@ -34,8 +36,9 @@ type Place struct {
 // matcher compiles the filter into a predicate.
 func (f *Filter) matcher() func(Letter) bool {
 	text := patternOf(f.Error)
+	contains := func(s *string) bool { return s != nil && text.MatchString(*s) }
 	return func(l Letter) bool {
-		return f.matches(l) && (f.Error == "" || l.Error != nil && text.MatchString(*l.Error))
+		return f.matches(l) && (f.Error == "" || contains(l.Error) || contains(l.reported))
 	}
 }
 
@@ -49,20 +52,20 @@ func (f *Filter) matches(l Letter) bool {
 		!f.Since.IsZero() && (l.Written == nil || l.Written.Before(f.Since)),
 		!f.Until.IsZero() && (l.Written == nil || !l.Written.Before(f.Until)),
 		l.Replays < f.MinReplays,
-		!f.covers(l.Partition, l.Offset):
+		len(f.At) > 0 && !covers(f.At, l.Partition, l.Offset):
 		return false
 	}
 	return true
 }
 
-// covers reports whether At selects a position.
-func (f *Filter) covers(partition int32, offset int64) bool {
-	for _, at := range f.At {
+// covers reports whether one of the places includes a position.
+func covers(places []Place, partition int32, offset int64) bool {
+	for _, at := range places {
 		if at.Partition == partition && (at.Offset == nil || *at.Offset == offset) {
 			return true
 		}
 	}
-	return len(f.At) == 0
+	return false
 }
 
 // span narrows a partition's offset range to the part that At can match.

@@ -2,18 +2,24 @@ package deadletters
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 )
 
-// maxKinds bounds memory use. Records of further kinds are counted in Others.
-const maxKinds = 1000
+const (
+	// maxKinds is the number of kinds that are reported. Twice as many are tracked.
+	maxKinds = 1000
+	// maxNameBytes bounds the topic and group of a kind, which come from untrusted headers.
+	maxNameBytes = 1 << 10
+)
 
-// kinds counts records by topic, group and error, ignoring IDs in the error.
+// kinds counts records by topic, group and error, ignoring IDs in the error. It finds the most
+// frequent kinds in bounded memory, with the Misra-Gries algorithm.
 type kinds struct {
 	families map[familyKey]*family
-	rows     int // total over all families
-	others   int64
+	rows     int   // total over all families
+	evicted  int64 // records of evicted rows
 }
 
 type familyKey struct{ topic, group, between string }
@@ -30,15 +36,19 @@ type family struct {
 type row struct {
 	numbers []string
 	kind    Kind
+	// credit is the number of records, less what evictions have charged.
+	credit int64
 }
 
 func (k *kinds) add(letter Letter) {
-	kind := Kind{Group: letter.Group}
-	key := familyKey{group: optionalKey(letter.Group), between: optionalKey(letter.Error)}
-	if letter.Origin != nil {
-		topic := letter.Origin.Topic
-		kind.Topic, key.topic = &topic, optionalKey(&topic)
+	if k.rows == 2*maxKinds {
+		k.evict()
 	}
+	kind := Kind{Group: clipped(letter.Group)}
+	if letter.Origin != nil {
+		kind.Topic = clipped(&letter.Origin.Topic)
+	}
+	key := familyKey{topic: optionalKey(kind.Topic), group: optionalKey(kind.Group)}
 	between, numbers := []string{""}, []string(nil)
 	if letter.Error != nil {
 		between, numbers = split(*letter.Error)
@@ -46,10 +56,6 @@ func (k *kinds) add(letter Letter) {
 	}
 	f := k.families[key]
 	if f == nil {
-		if k.rows == maxKinds {
-			k.others++
-			return
-		}
 		f = &family{between: between, seen: make([]map[string]bool, len(numbers)), rows: map[string]*row{}}
 		for i := range f.seen {
 			f.seen[i] = map[string]bool{}
@@ -67,18 +73,41 @@ func (k *kinds) add(letter Letter) {
 	text := join(f.between, numbers)
 	r := f.rows[text]
 	if r == nil {
-		if k.rows == maxKinds {
-			k.others++
-			return
-		}
 		if letter.Error != nil {
 			kind.Error = &text
 		}
-		r = &row{numbers, kind}
+		r = &row{numbers: numbers, kind: kind}
 		f.rows[text] = r
 		k.rows++
 	}
 	r.kind.add(letter)
+	r.credit++
+}
+
+func clipped(name *string) *string {
+	if name == nil || len(*name) <= maxNameBytes {
+		return name
+	}
+	return new(strings.Clone(strings.ToValidUTF8((*name)[:maxNameBytes], "")))
+}
+
+// evict keeps the maxKinds rows with the most credit, and charges them the highest evicted credit.
+// The charges add up to at most 1/maxKinds of all records, which bounds what a kind can lose.
+func (k *kinds) evict() {
+	rows := k.sorted(func(r *row) int64 { return r.credit })
+	charge := rows[maxKinds].credit
+	for _, r := range rows[:maxKinds] {
+		r.credit -= charge
+	}
+	for _, r := range rows[maxKinds:] {
+		r.credit = -1
+		k.evicted += r.kind.Letters
+	}
+	maps.DeleteFunc(k.families, func(_ familyKey, f *family) bool {
+		maps.DeleteFunc(f.rows, func(_ string, r *row) bool { return r.credit < 0 })
+		return len(f.rows) == 0
+	})
+	k.rows = maxKinds
 }
 
 // see records an error's numbers, and reports whether a position is now treated
@@ -109,6 +138,7 @@ func (f *family) merge() (fewer int) {
 		text := join(f.between, r.numbers)
 		if same := f.rows[text]; same != nil {
 			same.kind.merge(r.kind)
+			same.credit += r.credit
 			continue
 		}
 		r.kind.Error = &text
@@ -117,19 +147,39 @@ func (f *family) merge() (fewer int) {
 	return len(before) - len(f.rows)
 }
 
-// list returns the kinds by descending count.
-func (k *kinds) list() []Kind {
-	all := []Kind{}
-	for _, f := range k.families {
-		for _, r := range f.rows {
-			all = append(all, r.kind)
+// list returns the most frequent kinds by descending count, and the number of records not counted in
+// them.
+func (k *kinds) list() (top []Kind, others int64) {
+	top, others = []Kind{}, k.evicted
+	for i, r := range k.sorted(func(r *row) int64 { return r.kind.Letters }) {
+		if i < maxKinds {
+			top = append(top, r.kind)
+		} else {
+			others += r.kind.Letters
 		}
 	}
-	slices.SortFunc(all, func(a, b Kind) int {
-		return cmp.Or(cmp.Compare(b.Letters, a.Letters), cmp.Compare(optionalKey(a.Topic), optionalKey(b.Topic)),
-			cmp.Compare(optionalKey(a.Group), optionalKey(b.Group)), cmp.Compare(optionalKey(a.Error), optionalKey(b.Error)))
+	return top, others
+}
+
+// sorted returns all rows by descending weight, and then by name.
+func (k *kinds) sorted(weight func(*row) int64) []*row {
+	var all []*row
+	for _, f := range k.families {
+		all = slices.AppendSeq(all, maps.Values(f.rows))
+	}
+	slices.SortFunc(all, func(a, b *row) int {
+		return cmp.Or(cmp.Compare(weight(b), weight(a)), compareOptional(a.kind.Topic, b.kind.Topic),
+			compareOptional(a.kind.Group, b.kind.Group), compareOptional(a.kind.Error, b.kind.Error))
 	})
 	return all
+}
+
+// compareOptional sorts nil first.
+func compareOptional(a, b *string) int {
+	if a == nil || b == nil {
+		return cmp.Compare(optionalKey(a), optionalKey(b))
+	}
+	return cmp.Compare(*a, *b)
 }
 
 // optionalKey maps nil and "" to different keys.

@@ -3,6 +3,8 @@ package deadletters
 import (
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 )
@@ -31,7 +33,8 @@ func TestErrorsOfOneKindAreCountedTogether(t *testing.T) {
 			k.add(Letter{Offset: int64(i), Error: &text, Written: &written})
 		}
 		var got []string
-		for _, kind := range k.list() {
+		listed, _ := k.list()
+		for _, kind := range listed {
 			got = append(got, fmt.Sprintf("%d %s", kind.Letters, *kind.Error))
 			if kind.Last.Sub(*kind.First) != time.Duration(*kind.Example.Offset)*time.Millisecond-kind.First.Sub(time.UnixMilli(0)) {
 				t.Errorf("%s: got example offset %d, want the newest record of %v to %v", name, *kind.Example.Offset, kind.First, kind.Last)
@@ -48,13 +51,49 @@ func TestErrorsOfOneKindAreCountedTogether(t *testing.T) {
 	}
 }
 
-func TestKindsAreBounded(t *testing.T) {
-	k := kinds{families: map[familyKey]*family{}}
-	for i := range 3 * maxKinds {
-		text := fmt.Sprintf("%c%c%c", 'a'+i%26, 'a'+i/26%26, 'a'+i/676)
-		k.add(Letter{Error: &text})
+// The counts are compared with exact ones, for frequent errors that start late or are spread thinly.
+func TestTheMostFrequentKindsAreKeptInBoundedMemory(t *testing.T) {
+	word := func(i int) string {
+		return strings.Map(func(r rune) rune { return r - '0' + 'g' }, strconv.Itoa(i))
 	}
-	if n := len(k.list()); n != maxKinds || len(k.families) != maxKinds || k.others != 2*maxKinds {
-		t.Errorf("got %d kinds, %d families and %d others, want %d, %d and %d", n, len(k.families), k.others, maxKinds, maxKinds, 2*maxKinds)
+	const n = 30 * maxKinds
+	for name, errorAt := range map[string]func(int) string{
+		"an outage after many rare errors": func(i int) string {
+			if i < 5*maxKinds {
+				return word(i)
+			}
+			return "database is down"
+		},
+		"a trickle among unique errors, after repeated ones": func(i int) string {
+			switch {
+			case i < 3*maxKinds:
+				return word(i % maxKinds)
+			case i%500 == 0:
+				return "database is down"
+			}
+			return word(i)
+		},
+	} {
+		k, exact := kinds{families: map[familyKey]*family{}}, map[string]int64{}
+		for i := range n {
+			text := errorAt(i)
+			exact[text]++
+			if k.add(Letter{Error: &text}); k.rows > 2*maxKinds || len(k.families) > k.rows {
+				t.Fatalf("%s: got %d rows in %d families, want at most %d", name, k.rows, len(k.families), 2*maxKinds)
+			}
+		}
+		top, total := k.list()
+		if len(top) != maxKinds || *top[0].Error != "database is down" {
+			t.Errorf("%s: got %d kinds led by %q, want %d led by the outage", name, len(top), *top[0].Error, maxKinds)
+		}
+		for _, kind := range top {
+			total += kind.Letters
+			if want := exact[*kind.Error]; kind.Letters > want || kind.Letters < want-n/maxKinds {
+				t.Errorf("%s: got %d records of %q, want %d or up to %d fewer", name, kind.Letters, *kind.Error, want, n/maxKinds)
+			}
+		}
+		if total != n {
+			t.Errorf("%s: got %d records in kinds and others, want %d", name, total, n)
+		}
 	}
 }

@@ -1,9 +1,8 @@
 package deadletters
 
 import (
-	"encoding/binary"
+	"bytes"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -17,21 +16,27 @@ type Letter struct {
 	// Partition and Offset are its position in the dead-letter topic.
 	Partition int32 `json:"partition"`
 	Offset    int64 `json:"offset"`
-	// Written is when it was dead-lettered, or nil if it has no usable timestamp.
+	// Written is when it was dead-lettered, or nil if it has no usable timestamp. Kafka Connect and
+	// Kafka Streams copy the original record's timestamp instead.
 	Written *time.Time `json:"written"`
 	// Origin is the position of the original record, or nil if not in the headers.
 	Origin *Origin `json:"origin"`
-	// Group is the group that failed to process it, or nil if not in the headers.
+	// Group is the group that failed to process it, or nil if not in the headers. For Kafka Connect
+	// it is the connector's default group, "connect-" plus its name.
 	Group *string `json:"group"`
 	// Attempts is the number of processing attempts, or nil if not in the headers.
 	Attempts *int64 `json:"attempts"`
-	// Error is the processing error, or nil if not in the headers. With Spring Kafka it starts with
-	// the exception class.
+	// Error is the processing error, or nil if not in the headers. For a Java exception it is the
+	// class and message of the root cause.
 	Error *string `json:"error"`
 	// Replays is the number of times that it was replayed and failed again.
 	Replays int64 `json:"replays"`
 	// Record is the dead-letter record as fetched.
 	Record *kgo.Record `json:"-"`
+
+	format   format
+	reported *string // the exception that the headers name, which may wrap Error
+	trace    []byte
 }
 
 // Origin is the position of an original record. Partition, Offset and Time, the record's timestamp,
@@ -43,125 +48,24 @@ type Origin struct {
 	Time      *time.Time `json:"time"`
 }
 
-// Headers of Spring Kafka's DeadLetterPublishingRecoverer (KafkaHeaders).
-// Partitions are big-endian int32, offsets and timestamps are big-endian int64,
-// and the rest are text.
-const (
-	springGroup = "kafka_dlt-original-consumer-group"
-
-	// The other names begin with springPrefix, or with retryablePrefix if @RetryableTopic wrote the record.
-	springPrefix     = "kafka_dlt-"
-	retryablePrefix  = "kafka_"
-	springTopic      = "original-topic"
-	springPartition  = "original-partition"
-	springOffset     = "original-offset"
-	springTime       = "original-timestamp"
-	springClass      = "exception-fqcn"
-	springCause      = "exception-cause-fqcn"
-	springMessage    = "exception-message"
-	springKeyClass   = "key-exception-fqcn"
-	springKeyMessage = "key-exception-message"
-)
-
-// springPrefixOf returns the prefix of the headers if Spring Kafka dead-lettered the record last, or "".
-func springPrefixOf(r *kgo.Record) string {
-	for _, h := range slices.Backward(r.Headers) {
-		switch h.Key {
-		case memberbytes.LetterTopic:
-			return ""
-		case springPrefix + springTopic, retryablePrefix + springTopic:
-			return strings.TrimSuffix(h.Key, springTopic)
-		}
-	}
-	return ""
-}
-
-// Read parses the groupkit or Spring Kafka headers of a dead-letter record. If the record was
-// dead-lettered several times, the latest headers apply.
+// Read parses the headers that groupkit, Spring Kafka, Kafka Connect or Kafka Streams added to a
+// dead-letter record. If the record was dead-lettered several times, the latest headers apply.
 func Read(r *kgo.Record) Letter {
-	letter := Letter{Partition: r.Partition, Offset: r.Offset, Written: timeOrNil(r.Timestamp.UnixMilli()), Record: r}
-	last := map[string][]byte{}
-	for _, h := range r.Headers {
-		if h.Key == memberbytes.LetterTopic { // starts a new set of headers
-			for _, older := range []string{memberbytes.LetterGroup, memberbytes.LetterAttempts, memberbytes.LetterTime} {
-				delete(last, older)
-			}
-		}
-		if memberbytes.IsOfLetter(h.Key) || strings.HasPrefix(h.Key, retryablePrefix) {
-			last[h.Key] = h.Value
-		}
-	}
-	if prefix := springPrefixOf(r); prefix != "" {
-		letter.readSpring(last, prefix)
-	} else {
-		letter.readOwn(last)
+	letter := Letter{Partition: r.Partition, Offset: r.Offset, Written: timeOrNil(r.Timestamp.UnixMilli()), Record: r, format: formatOf(r)}
+	switch letter.format {
+	case ordinary, groupkit:
+		letter.readGroupkit()
+	case spring:
+		letter.readSpring(springPrefix)
+	case springRetryable:
+		letter.readSpring(retryablePrefix)
+	case connect:
+		letter.readConnect()
+	case streams:
+		letter.readStreams()
 	}
 	letter.readReplay()
 	return letter
-}
-
-type headers map[string][]byte
-
-func (h headers) text(key string) *string {
-	value, ok := h[key]
-	if !ok {
-		return nil
-	}
-	text := strings.ToValidUTF8(string(value), "\uFFFD")
-	return &text
-}
-
-// decimal parses a decimal header. It returns nil if the value is missing,
-// malformed or negative.
-func (h headers) decimal(key string) *int64 {
-	n, err := strconv.ParseInt(string(h[key]), 10, 64)
-	if err != nil {
-		return nil
-	}
-	return notNegative(n)
-}
-
-// binary is like decimal for a big-endian integer of size bytes.
-func (h headers) binary(key string, size int) *int64 {
-	value := h[key]
-	if len(value) != size {
-		return nil
-	}
-	n := int64(0)
-	if size == 4 {
-		n = int64(int32(binary.BigEndian.Uint32(value)))
-	} else {
-		n = int64(binary.BigEndian.Uint64(value))
-	}
-	return notNegative(n)
-}
-
-func (l *Letter) readOwn(h headers) {
-	if topic := h.text(memberbytes.LetterTopic); topic != nil {
-		l.Origin = originOf(*topic, h.decimal(memberbytes.LetterPartition), h.decimal(memberbytes.LetterOffset), h.decimal(memberbytes.LetterTime))
-	}
-	l.Group, l.Attempts, l.Error = h.text(memberbytes.LetterGroup), h.decimal(memberbytes.LetterAttempts), h.text(memberbytes.LetterError)
-}
-
-func (l *Letter) readSpring(h headers, prefix string) {
-	l.Origin = originOf(*h.text(prefix + springTopic), h.binary(prefix+springPartition, 4), h.binary(prefix+springOffset, 8), h.binary(prefix+springTime, 8))
-	l.Group = h.text(springGroup)
-	class, message := h.text(prefix+springCause), h.text(prefix+springMessage)
-	if class == nil { // prefer the cause: the class is usually Spring's wrapper exception
-		class = h.text(prefix + springClass)
-	}
-	if class == nil && message == nil {
-		class, message = h.text(prefix+springKeyClass), h.text(prefix+springKeyMessage)
-	}
-	switch {
-	case class != nil && message != nil:
-		text := *class + ": " + *message
-		l.Error = &text
-	case class != nil:
-		l.Error = class
-	default:
-		l.Error = message
-	}
 }
 
 // readReplay sets Replays, and restores the origin from before the first
@@ -172,7 +76,7 @@ func (l *Letter) readReplay() {
 		return
 	}
 	partition := int64(replay.Partition)
-	first := originOf(replay.Topic, notNegative(partition), notNegative(replay.Offset), notNegative(replay.Time))
+	first := originOf(&replay.Topic, notNegative(partition), notNegative(replay.Offset), notNegative(replay.Time))
 	if replay.To == l.Origin.Topic || l.Origin.samePosition(first) { // otherwise the headers were copied from another record
 		l.Origin, l.Replays = first, replay.Count
 	}
@@ -185,8 +89,11 @@ func notNegative(n int64) *int64 {
 	return &n
 }
 
-func originOf(topic string, partition, offset, millis *int64) *Origin {
-	o := &Origin{Topic: topic, Offset: offset}
+func originOf(topic *string, partition, offset, millis *int64) *Origin {
+	if topic == nil {
+		return nil
+	}
+	o := &Origin{Topic: *topic, Offset: offset}
 	if partition != nil && *partition <= 1<<31-1 {
 		number := int32(*partition)
 		o.Partition = &number
@@ -219,12 +126,29 @@ func timeOrNil(millis int64) *time.Time {
 func (l *Letter) Headers() []kgo.RecordHeader {
 	var own []kgo.RecordHeader
 	for _, h := range l.Record.Headers {
-		if !memberbytes.IsOfLetter(h.Key) {
+		switch {
+		case memberbytes.IsOfLetter(h.Key):
+		case l.format == connect && strings.HasPrefix(h.Key, connectPrefix):
+		case l.format == streams && strings.HasPrefix(h.Key, streamsPrefix):
+		default:
 			own = append(own, h)
 		}
 	}
-	if springPrefixOf(l.Record) == retryablePrefix { // otherwise Spring would consider the retries exhausted
+	if l.format == springRetryable { // otherwise Spring would consider the retries exhausted
 		return memberbytes.WithoutRetry(own)
 	}
 	return own
+}
+
+// StackTrace returns the stack trace of a Java exception, or "" if it is not in the headers.
+func (l *Letter) StackTrace() string { return validText(string(l.trace)) }
+
+// detached returns a copy that does not keep the rest of the record's batch in memory.
+func (l *Letter) detached() Letter {
+	r := *l.Record
+	r.Key, r.Value, r.Headers = bytes.Clone(r.Key), bytes.Clone(r.Value), slices.Clone(r.Headers)
+	for i, h := range r.Headers {
+		r.Headers[i] = kgo.RecordHeader{Key: strings.Clone(h.Key), Value: bytes.Clone(h.Value)}
+	}
+	return Read(&r)
 }

@@ -3,7 +3,6 @@ package deadletters_test
 import (
 	"encoding/binary"
 	"encoding/json"
-	"strings"
 	"testing"
 	"time"
 
@@ -45,24 +44,6 @@ var springLetter = []string{
 	"kafka_dlt-original-consumer-group", "billing",
 }
 
-func TestReadADeadLetterOfRetryableTopic(t *testing.T) {
-	headers := []string{"own", "1", "retry_topic-attempts", big(4, 4), "retry_topic-backoff-timestamp", big(1, 1)}
-	for _, text := range springLetter {
-		if text != "kafka_dlt-original-consumer-group" {
-			text = strings.Replace(text, "kafka_dlt-", "kafka_", 1)
-		}
-		headers = append(headers, text)
-	}
-	letter := deadletters.Read(letterWith(headers...))
-	got, _ := json.Marshal(letter)
-	if want, _ := json.Marshal(deadletters.Read(letterWith(springLetter...))); string(got) != string(want) {
-		t.Errorf("got %s, want %s", got, want)
-	}
-	if own := letter.Headers(); len(own) != 1 || own[0].Key != "own" {
-		t.Errorf("got the original headers %v, want only own", own)
-	}
-}
-
 func TestRead(t *testing.T) {
 	with := func(headers []string, more ...string) []string {
 		return append(headers[:len(headers):len(headers)], more...)
@@ -76,13 +57,16 @@ func TestRead(t *testing.T) {
 	}{
 		"the first release": {oldLetter, `"origin":{"topic":"orders","partition":3,"offset":1500,"time":null},"group":null,"attempts":null,"error":"no such customer","replays":0`},
 		"current release":   {newLetter, origin + `"group":"billing","attempts":5,"error":"no such customer","replays":0`},
-		"Spring":            {springLetter, origin + `"group":"billing","attempts":null,"error":"java.lang.IllegalStateException: Listener failed; no such customer","replays":0`},
+		"Spring":            {springLetter, origin + `"group":"billing","attempts":null,"error":"java.lang.IllegalStateException: no such customer","replays":0`},
 		"Spring, by a key that does not decode": {[]string{"kafka_dlt-key-exception-fqcn", "DeserializationException", "kafka_dlt-key-exception-message", "failed", "kafka_dlt-original-topic", "orders"},
 			`"origin":{"topic":"orders","partition":null,"offset":null,"time":null},"group":null,"attempts":null,"error":"DeserializationException: failed","replays":0`},
 		"current release, then the first release": {with(newLetter, oldLetter...), `"origin":{"topic":"orders","partition":3,"offset":1500,"time":null},"group":null,"attempts":null,"error":"no such customer","replays":0`},
 		"Spring, then current release":            {with(springLetter, newLetter...), origin + `"group":"billing","attempts":5,"error":"no such customer","replays":0`},
-		"current release, then Spring":            {with(newLetter, springLetter...), origin + `"group":"billing","attempts":null,"error":"java.lang.IllegalStateException: Listener failed; no such customer","replays":0`},
-		"without headers":                         {nil, `"origin":null,"group":null,"attempts":null,"error":null,"replays":0`},
+		"current release, then Spring":            {with(newLetter, springLetter...), origin + `"group":"billing","attempts":null,"error":"java.lang.IllegalStateException: no such customer","replays":0`},
+		"Connect, then current release":           {with([]string{"__connect.errors.topic", "rows", "__connect.errors.connector.name", "archive"}, newLetter...), origin + `"group":"billing","attempts":5,"error":"no such customer","replays":0`},
+		"a cycle of causes, on Windows": {[]string{"__streams.errors.exception", "A", "__streams.errors.stacktrace", "A\r\n\tat f\r\nCaused by: B: b\r\n\tSuppressed: C\r\n\tCaused by: D\r\nCaused by: [CIRCULAR REFERENCE: A]\r\n"},
+			`"origin":null,"group":null,"attempts":null,"error":"B: b","replays":0`},
+		"without headers": {nil, `"origin":null,"group":null,"attempts":null,"error":null,"replays":0`},
 		"invalid numbers": {[]string{"kafka_dlt-original-topic", "orders", "kafka_dlt-original-partition", "3", "kafka_dlt-original-offset", big(1<<63, 8), "kafka_dlt-original-timestamp", big(1<<62, 8)},
 			`"origin":{"topic":"orders","partition":null,"offset":null,"time":null},"group":null,"attempts":null,"error":null,"replays":0`},
 		"replayed, by a member that restores the topic": {with(replayed, with(newLetter, "groupkit.replay.to", "billing.replay")...), origin + `"group":"billing","attempts":5,"error":"no such customer","replays":2`},
@@ -105,4 +89,24 @@ func TestHeadersOfARecord(t *testing.T) {
 	if own := letter.Headers(); len(own) != 1 || own[0].Key != "own" {
 		t.Errorf("got original headers %v, want only own", own)
 	}
+}
+
+// A group that consumes Connect's dead-letter topic needs those headers again after a replay.
+func TestHeadersOfAnEarlierConnectFailureAreKept(t *testing.T) {
+	letter := deadletters.Read(letterWith(append([]string{"__connect.errors.topic", "rows"}, newLetter...)...))
+	if own := letter.Headers(); len(own) != 2 || own[0].Key != "__connect.errors.topic" {
+		t.Errorf("got original headers %v, want Connect's and own", own)
+	}
+}
+
+func FuzzRead(f *testing.F) {
+	f.Add("__streams.errors.exception", "A", "__streams.errors.stacktrace", "A\nCaused by: B: \xff 17\n\tat f")
+	f.Add("kafka_original-topic", "orders", "kafka_original-partition", big(3, 4))
+	f.Add("__connect.errors.topic", "rows", "__connect.errors.offset", "-1")
+	f.Fuzz(func(t *testing.T, key, value, otherKey, otherValue string) {
+		letter := deadletters.Read(letterWith(key, value, otherKey, otherValue))
+		if _, err := json.Marshal(letter); err != nil || len(letter.Headers()) > 2 {
+			t.Errorf("got error %v and headers %v, want JSON and at most two headers", err, letter.Headers())
+		}
+	})
 }

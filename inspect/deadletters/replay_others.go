@@ -2,9 +2,7 @@ package deadletters
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"math"
 	"regexp"
 	"slices"
 
@@ -16,28 +14,6 @@ import (
 
 // CodeSentBefore means that another replay has already sent some of the same records.
 const CodeSentBefore inspect.Code = "SENT_BEFORE"
-
-// maxMetadataBytes stays below offset.metadata.max.bytes, which defaults to
-// 4096.
-const maxMetadataBytes = 2000
-
-// progressMetadata is committed with a replay's offsets, so that other replays
-// can tell which records it sent.
-type progressMetadata struct {
-	Run string `json:"run"` // distinguishes runs of the same request
-	// Filter and MaxReplays are from the request. Filter is nil if it was too
-	// long.
-	Filter     *Filter `json:"filter,omitempty"`
-	MaxReplays int64   `json:"maxReplays,omitempty"`
-}
-
-func (n progressMetadata) String() string {
-	text, _ := json.Marshal(n) // cannot fail for parsed values
-	if len(text) > maxMetadataBytes {
-		text, _ = json.Marshal(progressMetadata{Run: n.Run})
-	}
-	return string(text)
-}
 
 // otherReplays returns a predicate for the records that replays of other
 // requests have sent. A replay with an unknown filter is assumed to match all
@@ -58,16 +34,17 @@ func (t *Topic) otherReplays(ctx context.Context, own string) (func(Letter) bool
 		err = errors.Join(err, of.Err)
 		of.Fetched.Each(func(r kadm.OffsetResponse) {
 			err = errors.Join(err, r.Err)
-			if r.Topic != t.name || r.At <= 0 || r.Err != nil {
+			if r.Topic != t.name || r.At < 0 || r.Err != nil {
 				return
 			}
-			var n progressMetadata
-			if json.Unmarshal([]byte(r.Metadata), &n) != nil || n.Filter == nil {
-				n.Filter, n.MaxReplays = &Filter{}, math.MaxInt64
+			p := progressFrom(r.At, r.Metadata)
+			selected := func(Letter) bool { return true }
+			if p.filter != nil {
+				matches := p.filter.matcher()
+				selected = func(l Letter) bool { return l.Replays < p.maxReplays && matches(l) }
 			}
-			matches := n.Filter.matcher()
 			sent[r.Partition] = append(sent[r.Partition], func(l Letter) bool {
-				return l.Offset < r.At && l.Replays < n.MaxReplays && matches(l)
+				return p.isAhead(l.Offset) || l.Offset < p.next && !slices.Contains(p.skipped, l.Offset) && selected(l)
 			})
 		})
 	}

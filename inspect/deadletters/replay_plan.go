@@ -27,6 +27,8 @@ const (
 	CodeOtherReaders inspect.Code = "OTHER_READERS"
 	// CodeCameBack means that records have reached the replay limit.
 	CodeCameBack inspect.Code = "CAME_BACK"
+	// CodeSkipped means that records are left out because of Request.Skip.
+	CodeSkipped inspect.Code = "SKIPPED"
 )
 
 // DefaultReplays is the default for MaxReplays in [Request].
@@ -43,10 +45,14 @@ type Request struct {
 	ReplayTopic string `json:"replayTopic,omitempty"`
 	// ToOrigin sends records to their origin topics, where every subscribed group receives them.
 	ToOrigin bool `json:"toOrigin,omitempty"`
-	// Group is the group for records that do not name one.
+	// Group is the group for records that do not name one. This includes those of Kafka Connect, whose
+	// group is otherwise derived from the connector's name.
 	Group string `json:"group,omitempty"`
 	// MaxReplays limits how often a record is replayed. The default is [DefaultReplays].
 	MaxReplays int64 `json:"-"`
+	// Skip lists records to leave out, such as one that the destination rejects. A request resumes
+	// the same replay whatever its MaxReplays and Skip.
+	Skip []Place `json:"-"`
 }
 
 // Replay is the plan or the result of a replay.
@@ -68,6 +74,8 @@ type Replay struct {
 	request Request
 	log     *log
 	done    map[int32]progress // by partition
+	// hasGroups is false if __consumer_offsets may not exist yet.
+	hasGroups bool
 	// partitions is the partition count of each destination topic.
 	partitions map[string]int32
 }
@@ -87,8 +95,8 @@ type Route struct {
 // maxRoutes bounds the size of a plan.
 const maxRoutes = 1000
 
-// PlanReplay plans a replay without sending anything. The plan starts where the same request last
-// finished or was interrupted, and ends at the current end of the topic.
+// PlanReplay plans a replay without changing the cluster. The plan starts where the same request
+// last finished or was interrupted, and ends at the current end of the topic.
 //
 // Errors has [CodeGroupUnknown] if records name no group, and [CodeNotRead] if a group does not
 // consume its destination topic. [Topic.Replay] rejects a plan with errors. Warnings has
@@ -110,13 +118,16 @@ func (t *Topic) PlanReplay(ctx context.Context, request Request) (inspect.Answer
 		answer.Errors = append(answer.Errors, p)
 		return answer, p
 	}
-	plan.done, err = t.readProgress(ctx, plan.Progress)
+	l.skip = request.Skip
+	if plan.hasGroups, err = t.hasGroups(ctx); err == nil && plan.hasGroups {
+		plan.done, err = t.readProgress(ctx, plan.Progress)
+	}
 	if err != nil {
 		return reject(problem.From(err, plan.Progress, fmt.Sprintf("read the replay's progress from the offsets of the group %q", plan.Progress), "DESCRIBE on that group"))
 	}
 	for i := range l.spans {
 		s := &l.spans[i]
-		s.from = min(max(s.from, plan.done[s.partition].offset), s.to)
+		s.from = min(max(s.from, plan.done[s.partition].next), s.to)
 	}
 	wasSent, err := t.otherReplays(ctx, plan.Progress)
 	if err != nil {
@@ -127,6 +138,11 @@ func (t *Topic) PlanReplay(ctx context.Context, request Request) (inspect.Answer
 	unread := t.visit(ctx, l, &request.Filter, func(letter Letter) bool {
 		route, ok := request.route(letter)
 		switch {
+		case plan.done[letter.Partition].isAhead(letter.Offset):
+			return true
+		case covers(request.Skip, letter.Partition, letter.Offset):
+			l.skipped++
+			return true
 		case letter.Replays >= request.MaxReplays:
 			plan.CameBack++
 			return true
@@ -156,7 +172,7 @@ func (t *Topic) PlanReplay(ctx context.Context, request Request) (inspect.Answer
 		plan.Routes = append(plan.Routes, *route)
 	}
 	slices.SortFunc(plan.Routes, func(a, b Route) int {
-		return cmp.Or(cmp.Compare(optionalKey(a.Group), optionalKey(b.Group)), cmp.Compare(a.From, b.From))
+		return cmp.Or(compareOptional(a.Group, b.Group), cmp.Compare(a.From, b.From))
 	})
 	if len(routes) == maxRoutes {
 		return reject(inspect.Problem{Code: CodeManyKinds, Target: t.name, Message: fmt.Sprintf("records from %d groups and topics are too many for one replay; filter by group or origin", maxRoutes)})
@@ -164,7 +180,7 @@ func (t *Topic) PlanReplay(ctx context.Context, request Request) (inspect.Answer
 	if noGroup > 0 {
 		answer.Errors = append(answer.Errors, inspect.Problem{
 			Code: CodeGroupUnknown, Target: t.name,
-			Message: fmt.Sprintf("%d records do not name the group that failed, as is the case for those from the first release; name it with --unnamed-to, or exclude them with --group", noGroup),
+			Message: fmt.Sprintf("%d records do not name the group that failed; name it with --unnamed-to, exclude them with --group, or use --to-origin", noGroup),
 		})
 	}
 	if duplicates > 0 {
@@ -177,6 +193,12 @@ func (t *Topic) PlanReplay(ctx context.Context, request Request) (inspect.Answer
 		answer.Warnings = append(answer.Warnings, inspect.Problem{
 			Code: CodeOriginUnknown, Target: t.name,
 			Message: fmt.Sprintf("%d records do not name their origin topic, and are skipped", noOrigin),
+		})
+	}
+	if len(request.Skip) > 0 {
+		answer.Warnings = append(answer.Warnings, inspect.Problem{
+			Code: CodeSkipped, Target: t.name,
+			Message: fmt.Sprintf("--skip leaves out %d of the remaining records; to send one later, select it with --at", l.skipped),
 		})
 	}
 	if plan.CameBack > 0 {
@@ -201,7 +223,7 @@ func (r *Request) route(letter Letter) (Route, bool) {
 	if letter.Origin != nil {
 		route.From = letter.Origin.Topic
 	}
-	if route.Group == nil && r.Group != "" {
+	if (route.Group == nil || letter.format == connect) && r.Group != "" {
 		route.Group = &r.Group
 	}
 	switch {
@@ -233,6 +255,9 @@ func (t *Topic) findReaders(ctx context.Context, answer *inspect.Answer[*Replay]
 			p := rpc.TopicProblem(topic, found.Err)
 			if p.Code == inspect.CodeTopicNotFound && !plan.request.ToOrigin {
 				p.Message = fmt.Sprintf("the replay topic %q does not exist; create it, and set it as ReplayTopic of the group's members or subscribe other clients to it; or use --to-origin to send records to their origin topics", topic)
+				if !rpc.IsValidTopic(topic) {
+					p.Message = fmt.Sprintf("the replay topic %q is not a valid topic name; choose another with --replay-topic, or use --to-origin", topic)
+				}
 			}
 			answer.Errors = append(answer.Errors, p)
 			continue
@@ -270,6 +295,8 @@ func (t *Topic) findReaders(ctx context.Context, answer *inspect.Answer[*Replay]
 			message := fmt.Sprintf("the group %q does not read the topic %q", *route.Group, route.To)
 			if !plan.request.ToOrigin {
 				message += "; set it as ReplayTopic of its members, or subscribe other clients to it (they discover a new topic within 5 minutes); or use --to-origin to send records to their origin topics"
+			} else if strings.HasPrefix(*route.Group, "connect-") {
+				message += "; if the connector overrides its group.id, name that group with --unnamed-to"
 			}
 			answer.Errors = append(answer.Errors, inspect.Problem{Code: CodeNotRead, Target: *route.Group, Message: message})
 		}

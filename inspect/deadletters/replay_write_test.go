@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/inspect/deadletters"
 	"github.com/groupkit/groupkit/member"
@@ -68,17 +69,70 @@ func TestReplayKeepsOrderAndTopicWhateverTheProducerOptions(t *testing.T) {
 	})
 }
 
-func TestReplayStopsAtARecordThatIsTooLargeAndRepeatsNothing(t *testing.T) {
+// Even keys go to the partition that rejects record 2, and odd keys to one that accepts all.
+func TestReplayStopsAtARejectedRecordAndRepeatsNothing(t *testing.T) {
+	large := make([]byte, 1100<<10)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(large)
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-		large := make([]byte, 1100<<10)
-		_, _ = rand.NewChaCha8([32]byte{}).Read(large)
-		b := &billing{client: withLetters(t, kafka, 2, [][]byte{nil, nil, large, nil})}
-		for _, want := range []int64{2, 0} {
+		b := &billing{client: withLetters(t, kafka, 2, [][]byte{nil, nil, large, nil, nil, nil})}
+		for _, want := range []int64{4, 0} {
 			answer := b.replay(t, deadletters.Request{ToOrigin: true})
-			if answer.Data.Sent != want || len(answer.Errors) != 1 || !strings.Contains(answer.Errors[0].Message, `0:2 is too large for topic "orders"`) {
-				t.Errorf("sent %d with errors %v, want %d and an error that names the record and the topic", answer.Data.Sent, answer.Errors, want)
+			if answer.Data.Sent != want || answer.Data.Letters != want+2 || len(answer.Errors) != 1 ||
+				!strings.Contains(answer.Errors[0].Message, `0:2 is too large for topic "orders"`) || !strings.Contains(answer.Errors[0].Message, "--skip 0:2") {
+				t.Errorf("sent %d of %d with errors %v, want %d of %d and an error that names the record, the topic and --skip", answer.Data.Sent, answer.Data.Letters, answer.Errors, want, want+2)
 			}
 		}
-		expectKeys(t, kafka.Records("orders"), "0", "1")
+		at := func(offset int64) []deadletters.Place { return []deadletters.Place{{Offset: &offset}} }
+		sentBefore := func(offset int64) bool {
+			return slices.Contains(codes(b.plan(t, deadletters.Request{ToOrigin: true, Filter: deadletters.Filter{At: at(offset)}}).Warnings), "SENT_BEFORE")
+		}
+		if !sentBefore(3) || sentBefore(4) {
+			t.Errorf("got SENT_BEFORE %v for record 3 and %v for record 4, want it only for 3", sentBefore(3), sentBefore(4))
+		}
+		answer := b.replay(t, deadletters.Request{ToOrigin: true, Skip: at(2)})
+		if !answer.Data.Done || answer.Data.Sent != 1 || !slices.Equal(codes(answer.Warnings), []string{"SKIPPED"}) {
+			t.Errorf("with Skip: got %+v, %v, %v, want 1 record sent and the warning SKIPPED", answer.Data, answer.Warnings, answer.Errors)
+		}
+		if left := b.plan(t, deadletters.Request{ToOrigin: true}).Data.Letters; left != 0 || sentBefore(2) {
+			t.Errorf("after Skip: got %d records left and SENT_BEFORE %v for the skipped one, want 0 and false", left, sentBefore(2))
+		}
+		replayed := kafka.Records("orders")
+		slices.SortStableFunc(replayed, func(a, b *kgo.Record) int { return int(a.Partition - b.Partition) })
+		expectKeys(t, replayed, "0", "4", "1", "3", "5")
+	})
+}
+
+func TestAPlanLooksUpNoCoordinatorOnAClusterWithoutGroups(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		b := &billing{client: withLetters(t, kafka, 1, [][]byte{nil})}
+		kafka.Fake().ControlKey(int16(kmsg.FindCoordinator), func(kmsg.Request) (kmsg.Response, error, bool) {
+			t.Error("got a FindCoordinator request, which creates __consumer_offsets; want none")
+			return nil, nil, false
+		})
+		if plan := b.plan(t, deadletters.Request{ToOrigin: true}); plan.Data.Letters != 1 || len(plan.Errors) > 0 {
+			t.Errorf("got %+v, %v, want a plan for 1 record", plan.Data, plan.Errors)
+		}
+	})
+}
+
+func TestAGroupWhoseReplayTopicCannotExist(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		b := &billing{client: withLetters(t, kafka, 1, [][]byte{nil})}
+		if plan := b.plan(t, deadletters.Request{Group: "../up/x"}); len(plan.Errors) != 1 || !strings.Contains(plan.Errors[0].Message, "--replay-topic") {
+			t.Errorf("got errors %v, want one that names --replay-topic", plan.Errors)
+		}
+	})
+}
+
+func TestTheGroupOfAConnectorCanBeOverridden(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		b := newBilling(t, kafka, 0, "billing.replay")
+		kafka.ProduceRecords(&kgo.Record{Topic: "dead", Headers: letterWith("__connect.errors.topic", "orders", "__connect.errors.connector.name", "archive").Headers})
+		if plan := b.plan(t, deadletters.Request{ToOrigin: true}); len(plan.Errors) != 1 || !strings.Contains(plan.Errors[0].Message, "--unnamed-to") {
+			t.Errorf("got errors %v, want one that names --unnamed-to", plan.Errors)
+		}
+		if plan := b.plan(t, deadletters.Request{ToOrigin: true, Group: "billing"}); len(plan.Errors) > 0 || plan.Data.Letters != 1 {
+			t.Errorf("with the group: got %+v, %v, want a plan for 1 record", plan.Data, plan.Errors)
+		}
 	})
 }

@@ -17,7 +17,8 @@ type Letters struct {
 }
 
 // Find returns the first records that match a filter, up to the given limit. Records without
-// dead-letter headers are included, with a warning. Otherwise it behaves like [Topic.Count].
+// dead-letter headers are included, with a warning. Apart from keeping these records in memory, it
+// behaves like [Topic.Count].
 func (t *Topic) Find(ctx context.Context, filter Filter, limit int) (inspect.Answer[*Letters], error) {
 	var answer inspect.Answer[*Letters]
 	l, err := find(ctx, t, &filter, &answer)
@@ -30,10 +31,10 @@ func (t *Topic) Find(ctx context.Context, filter Filter, limit int) (inspect.Ans
 		if found.More = len(found.Letters) == limit; found.More {
 			return false
 		}
-		found.Letters = append(found.Letters, letter)
+		found.Letters = append(found.Letters, letter.detached())
 		return true
 	})...)
-	isOrdinary := func(l Letter) bool { return l.Origin == nil }
+	isOrdinary := func(l Letter) bool { return l.format == ordinary }
 	if slices.ContainsFunc(found.Letters, isOrdinary) {
 		isLetter := func(l Letter) bool { return !isOrdinary(l) }
 		answer.Warnings = append(answer.Warnings, t.ordinaryRecords("ordinary records", slices.ContainsFunc(found.Letters, isLetter)))

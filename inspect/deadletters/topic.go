@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -42,6 +43,9 @@ func In(client *kgo.Client, topic string, options ...Option) *Topic {
 	return t
 }
 
+// CodeOpenTransaction means that records cannot be read until a transaction is committed or aborted.
+const CodeOpenTransaction inspect.Code = "OPEN_TRANSACTION"
+
 // span is the offset range [from, to) of a partition.
 type span struct {
 	partition int32
@@ -52,6 +56,10 @@ type span struct {
 type log struct {
 	reader *rpc.RecordsReader
 	spans  []span // sorted by partition; none is empty
+	hidden int64  // offsets from the start of an open transaction
+	// An oversized batch that starts at a place in skip is no error, and its offsets count as skipped.
+	skip    []Place
+	skipped int64
 }
 
 // find returns the offset ranges in which the filter can match, or nil if the
@@ -92,7 +100,7 @@ func find[T any](ctx context.Context, t *Topic, filter *Filter, answer *inspect.
 	for number := range leaders.Leaders {
 		partitions = append(partitions, rpc.PartitionID{Topic: t.name, Partition: int32(number)})
 	}
-	ends, problems := cluster.LogEnds(ctx, found.ByName, partitions)
+	ends, problems := logEnds(ctx, cluster, found.ByName, partitions)
 	answer.Errors = append(answer.Errors, problems...)
 	var since kadm.ListedOffsets
 	if !filter.Since.IsZero() {
@@ -104,16 +112,41 @@ func find[T any](ctx context.Context, t *Topic, filter *Filter, answer *inspect.
 		}
 	}
 	l := &log{reader: reader}
+	var blocked []string
 	for _, p := range partitions {
 		start, end := ends[p].Start, ends[p].Stable
 		if first, ok := since.Lookup(p.Topic, p.Partition); ok && first.Err == nil {
 			start = max(start, first.Offset)
 		}
+		if from, to := filter.span(p.Partition, max(start, end), ends[p].End); end >= 0 && from < to {
+			l.hidden += to - from
+			blocked = append(blocked, fmt.Sprintf("%d:%d", p.Partition, end))
+		}
 		if start, end = filter.span(p.Partition, start, end); start >= 0 && start < end {
 			l.spans = append(l.spans, span{p.Partition, start, end})
 		}
 	}
+	if l.hidden > 0 {
+		answer.Warnings = append(answer.Warnings, inspect.Problem{
+			Code: CodeOpenTransaction, Target: t.name,
+			Message: fmt.Sprintf("an open transaction hides up to %d records of %q, from %s on; try again after its producer commits or aborts it, or its transaction.timeout.ms expires", l.hidden, t.name, few(blocked)),
+		})
+	}
 	return l, nil
+}
+
+// logEnds is like Cluster.LogEnds, but Stable is below End only if a transaction is open. The two are
+// requested separately, so a concurrent write would otherwise look like a transaction.
+func logEnds(ctx context.Context, cluster *rpc.Cluster, leaders map[string]*rpc.TopicLeaders, partitions []rpc.PartitionID) (map[rpc.PartitionID]rpc.LogEnds, []inspect.Problem) {
+	ends, problems := cluster.LogEnds(ctx, leaders, partitions)
+	unstable := slices.DeleteFunc(slices.Clone(partitions), func(p rpc.PartitionID) bool { return ends[p].Stable < 0 || ends[p].Stable >= ends[p].End })
+	again, _ := cluster.LogEnds(ctx, leaders, unstable) // on failure, the first offsets stand
+	for p, later := range again {
+		first := ends[p]
+		first.Stable = max(first.Stable, later.Stable)
+		ends[p] = first
+	}
+	return ends, problems
 }
 
 // errEnough stops a visit early.
@@ -138,10 +171,25 @@ func (t *Topic) visit(ctx context.Context, l *log, filter *Filter, each func(Let
 			read, at = read+next-at, next
 			t.progress(read, all)
 			return nil
+		}, func(first, next int64) {
+			if covers(l.skip, s.partition, first) {
+				l.skipped += next - first
+			} else {
+				unread = append(unread, inspect.Problem{
+					Code: inspect.CodeLogTruncated, Target: fmt.Sprintf("%s-%d", t.name, s.partition),
+					Message: fmt.Sprintf("cannot read offsets %d to %d of %s-%d: the batch expands to more than %d MiB; read it with another consumer, and replay the other records with --skip %d:%d",
+						first, next-1, t.name, s.partition, rpc.MaxBatchBytes>>20, s.partition, first),
+				})
+			}
 		})
 		switch {
 		case errors.Is(err, errEnough):
 			return unread
+		case errors.Is(ctx.Err(), context.Canceled):
+			return append(unread, inspect.Problem{
+				Code: inspect.CodeLogTruncated, Target: t.name, Cause: ctx.Err(),
+				Message: fmt.Sprintf("interrupted after reading %d of %d offsets of %q", read, all, t.name),
+			})
 		case ctx.Err() != nil:
 			return append(unread, inspect.Problem{
 				Code: inspect.CodeLogTruncated, Target: t.name, Cause: ctx.Err(),

@@ -2,6 +2,7 @@ package deadletters_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -68,7 +69,7 @@ func TestCount(t *testing.T) {
 		}
 		if want := []string{
 			"6 orders billing 1:2 status 503 for order # of #",
-			"1 orders billing 1:3 java.lang.IllegalStateException: Listener failed; no such customer",
+			"1 orders billing 1:3 java.lang.IllegalStateException: no such customer",
 		}; answer.Data.Letters != 7 || answer.Data.Ordinary != 1 || !slices.Equal(kinds, want) {
 			t.Errorf("got %d dead-letter and %d ordinary records in kinds %q, want 7 and 1 in %q", answer.Data.Letters, answer.Data.Ordinary, kinds, want)
 		}
@@ -90,6 +91,8 @@ func TestFilters(t *testing.T) {
 			"none":                   {deadletters.Filter{}, "0:0 0:1 0:2 1:0 1:1 1:2 1:3 1:4"},
 			"an error":               {deadletters.Filter{Error: "No Such"}, "1:3"},
 			"the text of a kind":     {deadletters.Filter{Error: "order # of #"}, "0:0 0:1 0:2 1:0 1:1 1:2"},
+			"a wrapping exception":   {deadletters.Filter{Error: "Listener failed; no such"}, "1:3"},
+			"invalid UTF-8":          {deadletters.Filter{Error: "gr\xf6\xdfe"}, ""},
 			"an id":                  {deadletters.Filter{Error: "order 12347"}, "0:1"},
 			"a group":                {deadletters.Filter{Group: "billing"}, "0:0 0:1 0:2 1:0 1:1 1:2 1:3"},
 			"another group":          {deadletters.Filter{Group: "bill"}, ""},
@@ -147,6 +150,67 @@ func TestCountWithoutATopic(t *testing.T) {
 		}
 		if _, err = deadletters.In(client, "no topic").Count(t.Context(), deadletters.Filter{}); err == nil {
 			t.Error("invalid topic name: got nil, want an error")
+		}
+	})
+}
+
+func TestAnOpenTransactionIsReported(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake, client := newDead(t)
+		open := fake.NewClient(t, kgo.TransactionalID("open"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		if err := open.BeginTransaction(); err != nil {
+			t.Fatal(err)
+		}
+		for _, producer := range []*kgo.Client{open, client, client} {
+			if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: "dead", Partition: 1, Headers: letterWith(newLetter...).Headers}).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		dead := deadletters.In(client, "dead")
+		answer, _ := dead.Count(t.Context(), deadletters.Filter{Group: "billing"})
+		if answer.Data.Letters != 7 || answer.Data.Hidden != 3 || len(answer.Warnings) != 1 || !strings.Contains(answer.Warnings[0].Message, `up to 3 records of "dead", from 1:5 on`) {
+			t.Errorf("got %+v, %v, want 7 records, and a warning about 3 from 1:5", answer.Data, answer.Warnings)
+		}
+		if plan, _ := dead.PlanReplay(t.Context(), deadletters.Request{}); !slices.Contains(codes(plan.Warnings), "OPEN_TRANSACTION") {
+			t.Errorf("replay: got warnings %v, want OPEN_TRANSACTION", plan.Warnings)
+		}
+		if answer, _ = dead.Count(t.Context(), deadletters.Filter{At: []deadletters.Place{{Partition: 0}}}); len(answer.Warnings) > 0 {
+			t.Errorf("another partition: got warnings %v, want none", answer.Warnings)
+		}
+		if err := open.EndTransaction(t.Context(), kgo.TryAbort); err != nil {
+			t.Fatal(err)
+		}
+		if answer, _ = dead.Count(t.Context(), deadletters.Filter{Group: "billing"}); answer.Data.Letters != 9 || len(answer.Warnings) > 0 {
+			t.Errorf("after the abort: got %+v, %v, want 9 records without warnings", answer.Data, answer.Warnings)
+		}
+	})
+}
+
+// All batches fit in one fetch. Every other one is aborted, so reading must also resume correctly
+// between the transactions of one producer. It uses gzip, because the finalizer of a zstd decoder
+// crashes in virtual time.
+func TestCompressedRecordsAreReadInBoundedPieces(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := kafkatest.NewCluster(t, kfake.SeedTopics(1, "dead"))
+		client := fake.NewClient(t, kgo.TransactionalID("writer"), kgo.ProducerBatchCompression(kgo.GzipCompression()), kgo.ProducerBatchMaxBytes(4<<20))
+		const batches = 12
+		for i := range batches {
+			err := errors.Join(client.BeginTransaction(),
+				client.ProduceSync(t.Context(), &kgo.Record{Topic: "dead", Value: make([]byte, 3<<20), Headers: letterWith(newLetter...).Headers}).FirstErr(),
+				client.EndTransaction(t.Context(), i%2 == 1))
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		before := int64(0)
+		answer, err := deadletters.In(client, "dead", deadletters.OnProgress(func(read, _ int64) {
+			if read-before > 7 {
+				t.Errorf("got %d offsets at once, want at most three batches of 3 MiB and the markers around them", read-before)
+			}
+			before = read
+		})).Count(t.Context(), deadletters.Filter{})
+		if err != nil || len(answer.Errors) > 0 || answer.Data.Letters != batches/2 {
+			t.Errorf("got %v, %v, %+v, want %d committed records", err, answer.Errors, answer.Data, batches/2)
 		}
 	})
 }

@@ -139,7 +139,8 @@ func (r Retry) Headers() []kgo.RecordHeader {
 // WithoutRetry returns a copy of headers without those that Retry.Headers and Spring Kafka add.
 func WithoutRetry(headers []kgo.RecordHeader) []kgo.RecordHeader {
 	return slices.DeleteFunc(slices.Clone(headers), func(h kgo.RecordHeader) bool {
-		return h.Key == retryGroup || strings.HasPrefix(h.Key, "retry_topic-") || strings.HasPrefix(h.Key, "kafka_original-") || strings.HasPrefix(h.Key, "kafka_exception-")
+		return h.Key == retryGroup || strings.HasPrefix(h.Key, "retry_topic-") || strings.HasPrefix(h.Key, "kafka_original-") ||
+			strings.HasPrefix(h.Key, "kafka_exception-") || strings.HasPrefix(h.Key, "kafka_key-exception-")
 	})
 }
 

@@ -12,8 +12,10 @@ import (
 const (
 	// recordsBytes bounds one fetch. Brokers still return a single larger batch.
 	recordsBytes = 4 << 20
-	// recordsInflated bounds the decompressed size of one batch.
-	recordsInflated = 256 << 20
+	// recordsInflated is the decompressed size after which the rest of a fetch is discarded.
+	recordsInflated = 8 << 20
+	// MaxBatchBytes bounds the decompressed size of one batch.
+	MaxBatchBytes = 256 << 20
 	// readAttempts bounds consecutive failed or empty fetches.
 	readAttempts = 8
 )
@@ -27,18 +29,29 @@ type RecordsReader struct {
 
 // NewRecordsReader returns a reader that starts with the given leaders.
 func (cluster *Cluster) NewRecordsReader(leaders map[string]*TopicLeaders) (*RecordsReader, error) {
-	inflater, err := newInflater(recordsInflated)
+	inflater, err := newInflater(MaxBatchBytes)
 	return &RecordsReader{cluster, inflater, leaders}, err
 }
 
 // Read passes the records in [at, end) to visit, in order. next is the offset to resume from. It
 // advances even if records is empty, because transaction markers and aborted records are skipped.
 //
+// A batch that exceeds MaxBatchBytes is skipped, after a call of oversized with its offsets.
+//
 // Read follows leader changes, and skips to the log start if records are deleted meanwhile. It
 // returns the error of visit, or the last error after readAttempts consecutive failures.
-func (r *RecordsReader) Read(ctx context.Context, p PartitionID, at, end int64, visit func(records []*kgo.Record, next int64) error) error {
+func (r *RecordsReader) Read(ctx context.Context, p PartitionID, at, end int64, visit func(records []*kgo.Record, next int64) error, oversized func(first, next int64)) error {
+	size := recordsBytes
 	for failures := 0; at < end; {
-		records, next, err := r.fetch(ctx, p, at)
+		inflater := &fetchInflater{Decompressor: r.inflater}
+		records, next, err := r.fetch(ctx, p, at, size, inflater)
+		if size = min(2*size, recordsBytes); inflater.isFull() {
+			size = inflater.read // more would be discarded again
+		}
+		if batch, ok := errors.AsType[*kgo.ErrDecompressTooLarge](err); ok && batch.NextOffset > at {
+			oversized(batch.Offset, batch.NextOffset)
+			next, err = batch.NextOffset, nil
+		}
 		if errors.Is(err, kerr.OffsetOutOfRange) {
 			if ends, _ := r.cluster.LogEnds(ctx, r.leaders, []PartitionID{p}); ends[p].Start > at {
 				next, err = ends[p].Start, nil
@@ -73,12 +86,13 @@ func (r *RecordsReader) Read(ctx context.Context, p PartitionID, at, end int64, 
 }
 
 // fetch returns the records from offset at, and the offset after them.
-func (r *RecordsReader) fetch(ctx context.Context, p PartitionID, at int64) ([]*kgo.Record, int64, error) {
+func (r *RecordsReader) fetch(ctx context.Context, p PartitionID, at int64, size int, inflater kgo.Decompressor) ([]*kgo.Record, int64, error) {
 	leader := LeaderIn(r.leaders, p)
 	if leader < 0 {
 		return nil, at, kerr.LeaderNotAvailable
 	}
 	req := fetchRequest([]RecordsFrom{{PartitionID: p, At: at}}, recordsBytes)
+	req.Topics[0].Partitions[0].PartitionMaxBytes = int32(size)
 	req.IsolationLevel = 1                               // read committed
 	req.MaxWaitMillis = int32(recordWait.Milliseconds()) // the records may be in tiered storage
 	responses, throttled, err := r.cluster.fetchWith(ctx, leader, req)
@@ -94,7 +108,7 @@ func (r *RecordsReader) fetch(ctx context.Context, p PartitionID, at int64) ([]*
 	}
 	found, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
 		Topic: p.Topic, Partition: p.Partition, Offset: at, IsolationLevel: kgo.ReadCommitted(),
-	}, resp, r.inflater, nil)
+	}, resp, inflater, nil)
 	if next > at {
 		return found.Records, next, nil // the next fetch repeats any error
 	}
@@ -102,4 +116,25 @@ func (r *RecordsReader) fetch(ctx context.Context, p PartitionID, at int64) ([]*
 		Sleep(ctx, throttled)
 	}
 	return nil, at, found.Err
+}
+
+// A fetchInflater decompresses the batches of one fetch until it is full. The rest is fetched again
+// rather than decoded later, because only the broker knows which transactions are aborted from there on.
+type fetchInflater struct {
+	kgo.Decompressor
+	read, written int
+}
+
+var errInflaterFull = errors.New("the fetch has expanded to its limit")
+
+func (f *fetchInflater) isFull() bool { return f.written >= recordsInflated }
+
+// Decompress implements kgo.Decompressor.
+func (f *fetchInflater) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+	if f.isFull() {
+		return nil, errInflaterFull
+	}
+	out, err := f.Decompressor.Decompress(src, codec)
+	f.read, f.written = f.read+len(src), f.written+len(out)
+	return out, err
 }
