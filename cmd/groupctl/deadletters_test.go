@@ -31,6 +31,16 @@ func TestDeadLettersUsage(t *testing.T) {
 		"list a --since 1h --until 1x": `invalid --until "1x"`,
 
 		"replay a --since 2h":                          "could not resume; use --since 20",
+		"list a --error gr\xf6\xdfe":                   "not UTF-8",
+		"list a --replayed -1":                         "invalid --replayed -1",
+		"replay a --group= --execute":                  "--group is empty",
+		"replay a --error=":                            "--error is empty",
+		"replay a --origin=":                           "--origin is empty",
+		"replay a --since=":                            "--since is empty",
+		"replay a --until=":                            "--until is empty",
+		"replay a --replay-topic=":                     "--replay-topic is empty",
+		"replay a --at=":                               "invalid --at",
+		"replay a --skip 0":                            "invalid --skip",
 		"replay a --rate -1":                           "invalid --rate -1",
 		"replay a --rate NaN":                          "invalid --rate NaN",
 		"replay a --max-replays 0":                     "invalid --max-replays 0",
@@ -98,6 +108,47 @@ func TestDeadLettersAreCountedAndShown(t *testing.T) {
 			"dead-letters-list": "dead-letters list dead",
 			"dead-letters-show": "dead-letters show dead --payload",
 		})
+	})
+}
+
+func TestTheErrorFilterAcceptsWhatListPrints(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := cluster{kafkatest.NewCluster(t, kfake.SeedTopics(1, "dead"))}
+		texts := []string{"save failed\nconnection refused", `open C:\new\table`, "\x1b[2J\u202eorder 4711\x00", "gr\xf6\xdfe", `bad \ud800 (a|b)*`, strings.Repeat("long\t", 40)}
+		client := fake.NewClient(t)
+		for _, text := range texts {
+			headers := []kgo.RecordHeader{{Key: "groupkit.dead-letter.topic", Value: []byte("orders")}, {Key: "groupkit.dead-letter.error", Value: []byte(text)}}
+			if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "dead", Headers: headers}).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		lines := strings.Split(strings.TrimSpace(fake.run(t, "dead-letters", "list", "dead").stdout), "\n")
+		if len(lines) != 1+len(texts) {
+			t.Fatalf("got %q, want a heading and %d rows", lines, len(texts))
+		}
+		for _, row := range lines[1:] {
+			printed := row[strings.Index(lines[0], "ERROR"):]
+			if got, want := fake.run(t, "dead-letters", "list", "dead", "--error", printed).stdout, lines[0]+"\n"+row+"\n"; got != want {
+				t.Errorf("--error %s: got\n%swant\n%s", printed, got, want)
+			}
+		}
+	})
+}
+
+func TestAStackTraceIsShownWithThePayload(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := cluster{kafkatest.NewCluster(t, kfake.SeedTopics(1, "dead"))}
+		trace := "A\n" + strings.Repeat("\tat f\n", 6) + "\tat deep\nCaused by: B\n\tat App.java:7\n"
+		headers := []kgo.RecordHeader{{Key: "__streams.errors.exception", Value: []byte("A")}, {Key: "__streams.errors.stacktrace", Value: []byte(trace)}}
+		if err := fake.NewClient(t).ProduceSync(t.Context(), &kgo.Record{Topic: "dead", Headers: headers}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+		for flags, want := range map[string][2]bool{"": {false, false}, "--payload": {true, false}, "--payload -o wide": {true, true}, "--payload -o json": {true, true}} {
+			out := fake.run(t, strings.Fields("dead-letters show dead "+flags)...).stdout
+			if got := [2]bool{strings.Contains(out, "App.java:7"), strings.Contains(out, "at deep")}; got != want {
+				t.Errorf("%q: got top and deep frames %v, want %v:\n%s", flags, got, want, out)
+			}
+		}
 	})
 }
 
@@ -183,6 +234,8 @@ func TestDeadLettersReplay(t *testing.T) {
 			{"replay dead --to-origin", exit.OK, "workers  orders  orders  3", "nothing was sent; add --execute to replay these records"},
 			{"replay dead --to-origin --error none", exit.OK, "no dead letters to send", ""},
 			{"replay dead --to-origin --error a#b --execute", exit.OK, "no dead letters to send", ""},
+			{"replay dead --to-origin --skip 0:1", exit.OK, "orders  2", "--skip leaves out 1 of the remaining records"},
+			{"list dead --group=", exit.OK, "3        orders", "--group is empty, so it matches all records"},
 			{"replay dead --to-origin --at 0:0 --at 0:2 --execute", exit.OK, "workers  orders  orders  2", "replayed 2 of 2 dead letters with: dead-letters replay dead --at 0:0 --at 0:2 --execute --to-origin, requested by"},
 			{"replay dead --to-origin --at 0:0 --at 0:2 --execute", exit.OK, "no dead letters to send", ""},
 			{"replay dead --to-origin", exit.OK, "orders  3", "groupctl: warning: 2 of these records were already sent"},

@@ -5,8 +5,10 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/cmdline"
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
@@ -22,9 +24,9 @@ type filterFlags struct {
 	replayed            int64
 }
 
-const filterHelp = `Dead-letter records written by groupkit and by Spring Kafka are supported. Filters can be
-combined. --error matches a substring of the error, in which # stands for any number or word,
-as in the output of 'dead-letters list'.`
+const filterHelp = `Dead-letter records of groupkit, Spring Kafka, Kafka Connect and Kafka Streams are supported.
+Filters can be combined. --error matches a substring of the error, and accepts what
+'dead-letters list' prints: # stands for any number or word.`
 
 func (f *filterFlags) addTo(command *cobra.Command) {
 	flags := command.Flags()
@@ -40,6 +42,12 @@ func (f *filterFlags) addTo(command *cobra.Command) {
 
 func (f *filterFlags) filter(now time.Time, warn func(string)) (deadletters.Filter, error) {
 	filter := deadletters.Filter{Error: f.text, Group: f.group, MinReplays: f.replayed}
+	if !utf8.ValidString(f.text) {
+		return filter, exit.Usagef("invalid --error %q: it is not UTF-8; check the terminal's encoding, or use a shorter part of the error", f.text)
+	}
+	if f.replayed < 0 {
+		return filter, exit.Usagef("invalid --replayed %d: use 0 or more", f.replayed)
+	}
 	since, err := cmdline.ParseTime("since", f.since, now, warn)
 	if err != nil {
 		return filter, err
@@ -67,6 +75,23 @@ func (f *filterFlags) filter(now time.Time, warn func(string)) (deadletters.Filt
 		filter.At = append(filter.At, at)
 	}
 	return filter, nil
+}
+
+// emptyFlags returns the flags that were given an empty value, as happens with an unset shell variable.
+func emptyFlags(command *cobra.Command) (names []string) {
+	command.LocalNonPersistentFlags().VisitAll(func(flag *pflag.Flag) {
+		if flag.Changed && flag.Value.String() == "" {
+			names = append(names, flag.Name)
+		}
+	})
+	return names
+}
+
+// warnOfEmptyFilters is for the commands that only read. A replay rejects empty filters.
+func warnOfEmptyFilters(command *cobra.Command, warn func(string)) {
+	for _, name := range emptyFlags(command) {
+		warn(fmt.Sprintf("--%s is empty, so it matches all records", name))
+	}
 }
 
 // parsePosition parses PARTITION[:OFFSET].

@@ -20,7 +20,8 @@ func newListCommand(s *session.Session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "list TOPIC",
 		Short: "Count dead-letter records by error, topic and group",
-		Long: `Count the records in a dead-letter topic by error, original topic and consumer group.
+		Long: `Count the records in a dead-letter topic by error, original topic and consumer group,
+most frequent first. For a Java exception, ERROR is the root cause.
 EXAMPLE is the position of the newest record in each row; pass it to 'dead-letters show --at'.
 
 ` + filterHelp + `
@@ -40,6 +41,7 @@ Needs DESCRIBE and READ on the topic.`,
 		if err != nil {
 			return err
 		}
+		warnOfEmptyFilters(command, s.Warn)
 		complete := true
 		return session.Run(command, s, session.Query[*deadletters.Counts]{
 			Request: func(ctx context.Context, client *kgo.Client) (inspect.Answer[*deadletters.Counts], error) {
@@ -63,6 +65,10 @@ func emptyRow(t *output.Table, none string, complete bool) {
 }
 
 func countsTable(t *output.Table, c *deadletters.Counts, complete bool) {
+	if c.Letters == 0 && c.Hidden > 0 && complete {
+		t.Row("no dead letters before an open transaction")
+		return
+	}
 	if c.Letters == 0 {
 		emptyRow(t, "no dead letters", complete)
 		return

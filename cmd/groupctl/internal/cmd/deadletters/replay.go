@@ -25,6 +25,7 @@ func newReplayCommand(s *session.Session) *cobra.Command {
 	var request deadletters.Request
 	var execute bool
 	var rate float64
+	var skip []string
 	command := &cobra.Command{
 		Use:   "replay TOPIC",
 		Short: "Replay dead-letter records (dry run without --execute)",
@@ -41,6 +42,7 @@ original topics instead, and lists the other groups that will receive the record
 Progress is stored as the offsets of a group with the prefix "TOPIC.replay-". Run the same command
 again to resume, or to send records that were dead-lettered since. A killed replay resends at
 most one batch of 500 records. Records that have failed --max-replays replays are skipped.
+A replay stops at a record that the target topic rejects; add --skip to resume without it.
 
 The exit code is 5 if some records were not sent.
 
@@ -62,8 +64,19 @@ topics. --execute also needs WRITE on the target topics, and READ on groups with
 	command.Flags().StringVar(&request.ReplayTopic, "replay-topic", "", "send to this topic (default: GROUP.replay)")
 	command.Flags().BoolVar(&request.ToOrigin, "to-origin", false, "send to the original topics, where every group receives the records")
 	command.Flags().StringVar(&request.Group, "unnamed-to", "", "the group to use for records that have no group header")
-	cmdline.CommandLineOnly(command, "rate", "max-replays", "replay-topic", "to-origin", "unnamed-to")
+	command.Flags().StringArrayVar(&skip, "skip", nil, "leave out the record at this position in the dead-letter topic: PARTITION:OFFSET; repeatable")
+	cmdline.CommandLineOnly(command, "skip", "rate", "max-replays", "replay-topic", "to-origin", "unnamed-to")
 	command.RunE = func(command *cobra.Command, args []string) error {
+		if empty := emptyFlags(command); len(empty) > 0 {
+			return exit.Usagef("--%s is empty; give it a value, or omit it", empty[0])
+		}
+		for _, text := range skip {
+			at, ok := parsePosition(text)
+			if !ok || at.Offset == nil {
+				return exit.Usagef("invalid --skip %q: use PARTITION:OFFSET of the dead-letter topic, such as 3:1500", text)
+			}
+			request.Skip = append(request.Skip, at)
+		}
 		now := time.Now()
 		var err error
 		if request.Filter, err = flags.filter(now, s.Warn); err != nil {
@@ -95,7 +108,7 @@ func replay(command *cobra.Command, s *session.Session, topic string, request de
 	}
 	defer client.Close()
 	plan, err := planReplay(command.Context(), s.Timeout(), openTopic(s, client, topic, offsetsRead), request)
-	acts := execute && err == nil && len(plan.Errors) == 0 && plan.Data != nil && plan.Data.Letters > 0
+	acts := execute && err == nil && len(plan.Errors) == 0 && plan.Data != nil && (plan.Data.Letters > 0 || len(request.Skip) > 0)
 	if acts {
 		for _, p := range plan.Warnings { // while the user can still interrupt
 			s.Warn(p.Message)

@@ -41,6 +41,8 @@ type contents struct {
 	Value *content `json:"value"`
 	// Headers are the record's original headers.
 	Headers []header `json:"headers"`
+	// StackTrace is empty unless a Java program recorded one.
+	StackTrace string `json:"stackTrace"`
 }
 
 type header struct {
@@ -69,7 +71,7 @@ func contentOf(value []byte) *content {
 func show(letter deadletters.Letter, withPayload bool) shownRecord {
 	shown := shownRecord{Letter: letter, KeyBytes: len(letter.Record.Key), ValueBytes: len(letter.Record.Value)}
 	if withPayload {
-		shown.Payload = &contents{Key: contentOf(letter.Record.Key), Value: contentOf(letter.Record.Value), Headers: []header{}}
+		shown.Payload = &contents{Key: contentOf(letter.Record.Key), Value: contentOf(letter.Record.Value), Headers: []header{}, StackTrace: letter.StackTrace()}
 		for _, h := range letter.Headers() {
 			shown.Payload.Headers = append(shown.Payload.Headers, header{h.Key, contentOf(h.Value)})
 		}
@@ -85,8 +87,8 @@ func newShowCommand(s *session.Session) *cobra.Command {
 		Use:   "show TOPIC",
 		Short: "Show individual dead-letter records, with their origin and error",
 		Long: `Show individual dead-letter records. AT is the position in the dead-letter topic, and FROM is
-the original position. Keys, values and headers can be confidential, so they are shown only
-with --payload. Binary data is shown in base64.
+the original position. Keys, values, headers and Java stack traces can be confidential, so they
+are shown only with --payload. Binary data is shown in base64.
 
 ` + filterHelp + `
 
@@ -97,7 +99,7 @@ Needs DESCRIBE and READ on the topic.`,
 		Args:        oneTopic,
 	}
 	flags.addTo(command)
-	command.Flags().BoolVar(&withPayload, "payload", false, "also show keys, values and headers")
+	command.Flags().BoolVar(&withPayload, "payload", false, "also show keys, values, headers and stack traces")
 	command.Flags().IntVar(&most, "limit", most, "maximum number of records to show")
 	cmdline.CommandLineOnly(command, "payload")
 	command.RunE = func(command *cobra.Command, args []string) error {
@@ -108,6 +110,7 @@ Needs DESCRIBE and READ on the topic.`,
 		if most < 1 {
 			return exit.Usagef("invalid --limit %d: use 1 or more", most)
 		}
+		warnOfEmptyFilters(command, s.Warn)
 		complete := true
 		return session.Run(command, s, session.Query[*shownRecords]{
 			Request: func(ctx context.Context, client *kgo.Client) (inspect.Answer[*shownRecords], error) {
@@ -151,10 +154,29 @@ func recordsTable(t *output.Table, l *shownRecords, complete bool) {
 			t.Row("HEADER", output.Name(h.Key)+" = "+h.Value.show(t))
 		}
 		t.Row("VALUE", letter.Payload.Value.show(t))
+		traceRows(t, letter.Payload.StackTrace)
 	}
 	if l.More {
 		t.Gap()
 		t.Row("more records match; raise --limit or narrow the filters")
+	}
+}
+
+// traceRows prints a Java stack trace. Unless the table is wide, each exception has only its top frames.
+func traceRows(t *output.Table, trace string) {
+	const most = 5
+	heading, frames := "TRACE", 0
+	for line := range strings.Lines(trace) {
+		if frames++; !strings.HasPrefix(strings.TrimLeft(line, "\t"), "at ") {
+			frames = 0
+		}
+		switch {
+		case frames <= most || t.Wide():
+			t.Row(heading, output.Printable(strings.ReplaceAll(strings.TrimRight(line, "\r\n"), "\t", "  ")))
+		case frames == most+1:
+			t.Row(heading, "  … (-o wide shows all)")
+		}
+		heading = ""
 	}
 }
 
