@@ -82,7 +82,7 @@ full: ## all tests on a real Kafka, including older versions, ZooKeeper and othe
 	scripts/debian-packages.sh chromium=chromium
 	go -C integration/browser test -count=1 .
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run TestWatchToleratesBrokerFaults ./inspect
-	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run TestTenTimes ./assign ./member ./inspect/... ./cmd/groupctl
+	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run TestTenTimes ./assign ./member ./member/internal/planner ./inspect/... ./cmd/groupctl
 	GROUPKIT_FULL=1 simulate/test.sh -run TestALargeGroup
 	GROUPKIT_FULL=1 integration/engine.sh run -- integration/test.sh
 
@@ -123,7 +123,7 @@ else ifdef CELLS
 	integration/engine.sh run -- integration/test.sh $(COST) -bench BenchmarkGrid ./bench
 else
 	scripts/debian-packages.sh mvn=maven 'javac=openjdk-17-jdk-headless|openjdk-21-jdk-headless'
-	go test -run NONE -bench BenchmarkAdapter -benchtime 30x ./member
+	go test -run NONE -bench BenchmarkAdapter -benchtime 30x ./member/internal/planner
 	integration/engine.sh run -- integration/test.sh $(COST) -bench 'BenchmarkGrid|BenchmarkHeap|BenchmarkRebalance|BenchmarkByKey' ./bench
 endif
 

@@ -1,0 +1,45 @@
+package groupmeta
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/assign"
+)
+
+func TestAssignmentsAreEncodedAsKmsgDoes(t *testing.T) {
+	a := assign.Assignment{"b": {{Topic: "t", Partitions: []int32{0, 7}}, {Topic: "longer", Partitions: []int32{1 << 30}}}, "a": nil}
+	for _, userData := range [][]byte{nil, {}, []byte("gk")} {
+		got := EncodeAssignments([]string{"b", "c", "a"}, a, func(string) []byte { return userData }).Members
+		for i, id := range []string{"a", "b", "c"} {
+			wire := kmsg.ConsumerMemberAssignment{UserData: userData}
+			for _, tp := range a[id] {
+				wire.Topics = append(wire.Topics, kmsg.ConsumerMemberAssignmentTopic{Topic: tp.Topic, Partitions: tp.Partitions})
+			}
+			if want := wire.AppendTo(nil); got[i].MemberID != id || !bytes.Equal(got[i].MemberAssignment, want) {
+				t.Errorf("got %x for %s, want %x for %s", got[i].MemberAssignment, got[i].MemberID, want, id)
+			}
+		}
+	}
+}
+
+func TestALongAnnouncedReasonIsTruncated(t *testing.T) {
+	got := parseAnnouncement(Announcement{Leader: "me", Reason: strings.Repeat("é", 1000)}.Encode())
+	if want := (Announcement{Leader: "me", Reason: strings.Repeat("é", maxAnnouncedReason/2) + " …"}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+func TestForeignUserDataAnnouncesNothing(t *testing.T) {
+	for _, data := range []string{
+		"", "\x00", "gk", "gk\x01", "gk\x01[]", "gk\x02" + `{"leader":"x"}`,
+		"gk\x01" + `{"leader":"` + strings.Repeat("x", maxAnnouncement) + `"}`,
+	} {
+		if got := parseAnnouncement([]byte(data)); got != (Announcement{}) {
+			t.Errorf("%.20q: got %+v, want no announcement", data, got)
+		}
+	}
+}

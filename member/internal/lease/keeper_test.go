@@ -1,0 +1,217 @@
+package lease
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+// A script returns the result of a heartbeat that is sent the given time after the start.
+type script func(ctx context.Context, at time.Duration) error
+
+func always(result error) script {
+	return func(context.Context, time.Duration) error { return result }
+}
+
+func code(err *kerr.Error) script { return always(heartbeatResult(err.Code, 1)) }
+
+// until follows one script up to and including limit, and another afterwards.
+func until(limit time.Duration, before, after script) script {
+	return func(ctx context.Context, at time.Duration) error {
+		if at <= limit {
+			return before(ctx, at)
+		}
+		return after(ctx, at)
+	}
+}
+
+func silent(ctx context.Context, _ time.Duration) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+// slow succeeds after a delay.
+func slow(delay time.Duration) script {
+	return func(ctx context.Context, _ time.Duration) error {
+		xsync.Sleep(ctx, delay)
+		return ctx.Err()
+	}
+}
+
+// The session timeout is 45 s, the heartbeat interval 3 s, and the default rebalance timeout a minute.
+func TestKeepEndsBeforeTheCoordinatorCanEvictTheMember(t *testing.T) {
+	const (
+		s       = time.Second
+		ms      = time.Millisecond
+		forever = 10 * time.Minute // the test then cancels with closed
+	)
+	ok, rebalancing, unreachable := always(nil), always(ErrRebalancing), always(errors.New("dial: refused"))
+	closed := errors.New("closed")
+	for name, c := range map[string]struct {
+		rebalance time.Duration
+		results   script
+		syncs     time.Duration // how often the member completes a rebalance
+		ends      time.Duration
+		cause     error
+	}{
+		"stable":                                {results: ok, ends: forever, cause: closed},
+		"unreachable":                           {results: unreachable, ends: 40500 * ms, cause: ErrExpired},
+		"silent":                                {results: silent, ends: 40500 * ms, cause: ErrExpired},
+		"silent after 30 s":                     {results: until(30*s, ok, silent), ends: 70500 * ms, cause: ErrExpired},
+		"slow":                                  {results: slow(15 * s), ends: forever, cause: closed},
+		"slow response counts from its request": {results: until(3*s, slow(20*s), silent), ends: 43500 * ms, cause: ErrExpired},
+		"reachable again in time":               {results: until(35*s, unreachable, ok), ends: forever, cause: closed},
+
+		"rebalance not joined":                 {results: rebalancing, ends: 55500 * ms, cause: ErrExpired},
+		"rebalance after 30 s not joined":      {results: until(30*s, ok, rebalancing), ends: 85500 * ms, cause: ErrExpired},
+		"rebalance not joined, short timeout":  {rebalance: 10 * s, results: rebalancing, ends: 9 * s, cause: ErrExpired},
+		"silence may hide a rebalance":         {rebalance: 10 * s, results: until(30*s, ok, silent), ends: 39 * s, cause: ErrExpired},
+		"rebalance timeout below the interval": {rebalance: 2 * s, results: ok, ends: forever, cause: closed},
+		"short rebalance":                      {results: until(30*s, rebalancing, ok), ends: forever, cause: closed},
+		"consecutive rebalances, each joined":  {results: rebalancing, syncs: 20 * s, ends: forever, cause: closed},
+		"rebalance, then silent":               {results: until(30*s, rebalancing, silent), ends: 55500 * ms, cause: ErrExpired},
+		"rebalance, then silent, long timeout": {rebalance: 5 * time.Minute, results: until(30*s, rebalancing, silent), ends: 70500 * ms, cause: ErrExpired},
+
+		"UNKNOWN_MEMBER_ID":            {results: until(6*s, ok, code(kerr.UnknownMemberID)), ends: 9 * s, cause: ErrLost},
+		"FENCED_INSTANCE_ID":           {results: code(kerr.FencedInstanceID), ends: 3 * s, cause: ErrLost},
+		"ILLEGAL_GENERATION":           {results: code(kerr.IllegalGeneration), ends: 40500 * ms, cause: ErrExpired},
+		"temporary ILLEGAL_GENERATION": {results: until(30*s, code(kerr.IllegalGeneration), ok), ends: forever, cause: closed},
+		"COORDINATOR_NOT_AVAILABLE":    {results: code(kerr.CoordinatorNotAvailable), ends: 40500 * ms, cause: ErrExpired},
+		"GROUP_AUTHORIZATION_FAILED":   {results: code(kerr.GroupAuthorizationFailed), ends: 40500 * ms, cause: ErrExpired},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				ctx, cancel := context.WithCancelCause(t.Context())
+				defer time.AfterFunc(forever, func() { cancel(closed) }).Stop()
+				began, settings := time.Now(), kgox.Settings{Session: 45 * s, Rebalance: cmp.Or(c.rebalance, time.Minute), Heartbeat: 3 * s}
+				l := New(settings, began)
+				go func() {
+					for c.syncs > 0 && xsync.Sleep(ctx, c.syncs) {
+						l.Renew(time.Now(), nil)
+					}
+				}()
+				err := Keep(ctx, l, settings, func(ctx context.Context) error { return c.results(ctx, time.Since(began)) })
+				if got := time.Since(began); got != c.ends || !errors.Is(err, c.cause) {
+					t.Errorf("got %v after %s, want %v after %s", err, got, c.cause, c.ends)
+				}
+			})
+		})
+	}
+}
+
+func TestKeepSendsNoHeartbeatForAnExpiredLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := New(tenSeconds, time.Now().Add(-time.Hour))
+		err := Keep(t.Context(), l, tenSeconds, func(context.Context) error {
+			t.Error("got a heartbeat, want none")
+			return nil
+		})
+		if left := l.Left(time.Now()); !errors.Is(err, ErrExpired) || left > 0 {
+			t.Errorf("got %v with %s left, want ErrExpired", err, left)
+		}
+	})
+}
+
+// idleKeeper returns a keeper that the test drives instead of Run.
+func idleKeeper() *Keeper { return NewKeeper(nil, func(error) {}, func(bool) {}) }
+
+func admit(k *Keeper, classic bool) *Lease {
+	k.Admit(Admission{Settings: tenSeconds, Sent: time.Now(), Classic: classic})
+	l, _ := k.Current()
+	return l
+}
+
+func wantSuspended(t *testing.T, k *Keeper, want error) {
+	t.Helper()
+	if _, got := k.Current(); !errors.Is(got, want) {
+		t.Errorf("got suspension %v, want %v", got, want)
+	}
+}
+
+// A SyncGroup need not renew the session, and a KIP-848 assignment may follow a rejected heartbeat.
+func TestAnAssignmentDoesNotExtendALease(t *testing.T) {
+	for name, classic := range map[string]bool{"classic": true, "KIP-848": false} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				k := idleKeeper()
+				k.resume(admit(k, classic), time.Now(), nil)
+				time.Sleep(time.Second)
+				wantLeft(t, admit(k, classic), time.Now(), 8*time.Second)
+				wantSuspended(t, k, nil)
+			})
+		})
+	}
+}
+
+// The rebalance may complete without a member whose lease had ended.
+func TestOnlyANewLeaseIsConfirmedDuringARebalance(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := idleKeeper()
+		l := admit(k, true)
+		wantSuspended(t, k, ErrUnconfirmed)
+		time.Sleep(time.Second)
+		k.resume(l, time.Now(), ErrRebalancing)
+		wantSuspended(t, k, nil)
+		wantLeft(t, l, time.Now(), 9*time.Second)
+
+		k.Suspend(l, ErrExpired)
+		k.resume(l, time.Now(), ErrRebalancing)
+		wantSuspended(t, k, ErrExpired)
+	})
+}
+
+// Heartbeats succeed up to 3 s and again after 40 s.
+func TestAKeeperSuspendsNineTenthsIntoTheSessionAndResumes(t *testing.T) {
+	for name, outage := range map[string]script{
+		"refused":              always(errors.New("refused")),
+		"silent":               silent,
+		"ignores cancellation": func(context.Context, time.Duration) error { time.Sleep(time.Minute); return nil },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				began, results := time.Now(), until(3*time.Second, always(nil), until(40*time.Second, outage, always(nil)))
+				calls := make(chan string, 100)
+				k := NewKeeper(func(ctx context.Context, _ bool) (time.Time, error) {
+					sent := time.Now()
+					return sent, results(ctx, sent.Sub(began))
+				},
+					func(cause error) { calls <- fmt.Sprintf("suspend at %s: %v", time.Since(began), cause) },
+					func(first bool) { calls <- fmt.Sprintf("resume, first: %t", first) })
+				l := admit(k, true)
+				ctx, cancel := context.WithCancel(t.Context())
+				var running sync.WaitGroup
+				running.Go(func() { k.Run(ctx, tenSeconds) })
+
+				time.Sleep(39 * time.Second)
+				if err := k.Check(l); !errors.Is(err, ErrExpired) {
+					t.Errorf("got %v from Check during the outage, want ErrExpired", err)
+				}
+				time.Sleep(6 * time.Second) // a heartbeat in flight times out after three intervals
+				wantSuspended(t, k, nil)
+				cancel()
+				running.Wait()
+
+				close(calls)
+				var got []string
+				for call := range calls {
+					got = append(got, call)
+				}
+				if want := []string{"resume, first: true", "suspend at 12s: " + ErrExpired.Error(), "resume, first: false"}; !slices.Equal(got, want) {
+					t.Errorf("got callbacks %q, want %q", got, want)
+				}
+				time.Sleep(time.Minute) // until all heartbeats have returned
+			})
+		})
+	}
+}

@@ -1,0 +1,116 @@
+package lease
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+	"unsafe"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+)
+
+// tenSeconds gives a lease of 9 s.
+var tenSeconds = kgox.Settings{Session: 10 * time.Second, Rebalance: time.Minute, Heartbeat: time.Second}
+
+func wantLeft(t *testing.T, l *Lease, now time.Time, want time.Duration) {
+	t.Helper()
+	if got := l.Left(now); got != want {
+		t.Errorf("got %s left of the lease, want %s", got, want)
+	}
+}
+
+func TestReorderedResponsesDoNotShortenALease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		now := time.Now()
+		l := New(tenSeconds, now)
+		l.Renew(now.Add(5*time.Second), nil)
+		l.Renew(now.Add(2*time.Second), nil)
+		l.Renew(now.Add(3*time.Second), ErrRebalancing)
+		wantLeft(t, l, now, 14*time.Second)
+	})
+}
+
+// A process that was suspended may get a response before anything has checked the lease.
+func TestALeaseThatExpiredUnnoticedIsNotRenewed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := New(tenSeconds, time.Now())
+		time.Sleep(9 * time.Second)
+		l.Renew(time.Now(), nil)
+		if left := l.Left(time.Now()); left > 0 || !l.Expired(time.Now()) {
+			t.Errorf("got %s left of the lease, want it expired", left)
+		}
+	})
+}
+
+// withWallClock shifts only the wall clock reading of at. The monotonic one is the second word of a time.Time.
+func withWallClock(t *testing.T, at time.Time, shift time.Duration) time.Time {
+	t.Helper()
+	shifted := at.Add(shift)
+	(*[2]int64)(unsafe.Pointer(&shifted))[1] -= int64(shift)
+	if monotonic, wall := shifted.Sub(at), shifted.Round(0).Sub(at.Round(0)); monotonic != 0 || wall != shift {
+		t.Fatalf("got shifts of %s and %s, want 0s and %s; the layout of time.Time has changed", monotonic, wall, shift)
+	}
+	return shifted
+}
+
+// The monotonic clock stops while a machine is suspended, and the wall clock can be set.
+func TestALeaseExpiresByTheEarlierOfTwoClocks(t *testing.T) {
+	now := time.Now()
+	l := New(tenSeconds, now)
+	for name, c := range map[string]struct {
+		at   time.Time
+		want time.Duration
+	}{
+		"both clocks advance":    {now.Add(3 * time.Second), 6 * time.Second},
+		"machine suspended":      {withWallClock(t, now.Add(time.Second), 20*time.Second), -12 * time.Second},
+		"wall clock set back":    {withWallClock(t, now.Add(3*time.Second), -time.Hour), 6 * time.Second},
+		"wall clock set forward": {withWallClock(t, now, time.Hour), 9*time.Second - time.Hour},
+	} {
+		t.Run(name, func(t *testing.T) { wantLeft(t, l, c.at, c.want) })
+	}
+	if forward, back := l.Expired(withWallClock(t, now, time.Minute)), l.Expired(now); !forward || !back {
+		t.Errorf("got Expired %t after setting the clock forward, and %t after setting it back; want true for both", forward, back)
+	}
+}
+
+func TestContextReportsTheExpiryWithoutAKeeper(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := New(tenSeconds, time.Now())
+		ctx := l.Context(t.Context())
+		if err := ctx.Err(); err != nil {
+			t.Fatalf("got %v from a new lease, want nil", err)
+		}
+		time.Sleep(9 * time.Second)
+		expired := ctx.Err()
+		l.Renew(time.Now(), nil)
+		if renewed := ctx.Err(); !errors.Is(expired, context.DeadlineExceeded) || !errors.Is(renewed, context.DeadlineExceeded) {
+			t.Errorf("got %v after the expiry and %v after a late response, want DeadlineExceeded for both", expired, renewed)
+		}
+	})
+}
+
+func TestEachGenerationRestartsTheRebalanceTimeout(t *testing.T) {
+	for name, c := range map[string]struct {
+		generations []int32 // of the heartbeats, one per second
+		restart     time.Duration
+	}{
+		"one rebalance":           {[]int32{4, 4, 4, 4}, 0},
+		"one new generation":      {[]int32{4, 4, 5, 5}, 2 * time.Second},
+		"two new generations":     {[]int32{4, 5, 5, 6}, 3 * time.Second},
+		"a failover rolls back":   {[]int32{5, 5, 4, 4}, 0},
+		"rollback, then progress": {[]int32{5, 4, 4, 5}, 3 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				began := time.Now()
+				l := New(kgox.Settings{Session: time.Hour, Rebalance: 10 * time.Minute}, began)
+				for i, generation := range c.generations {
+					l.Renew(began.Add(time.Duration(i+1)*time.Second), RebalancingIn(generation))
+				}
+				wantLeft(t, l, began, c.restart+9*time.Minute)
+			})
+		})
+	}
+}

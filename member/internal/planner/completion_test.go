@@ -1,0 +1,86 @@
+package planner
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"slices"
+	"testing"
+
+	"github.com/groupkit/groupkit/assign"
+)
+
+// countingLeader returns a leader whose OnPlan accepts each plan, and a check of how often it was called.
+func countingLeader(t *testing.T, modify func(call int, plan *assign.Plan)) (l *leader, wantCalls func(int)) {
+	calls := 0
+	l = newLeader(t, Config{OnPlan: func(_ context.Context, p Proposal) (assign.Plan, error) {
+		if calls++; modify != nil {
+			modify(calls, &p.Proposed)
+		}
+		return p.Proposed, nil
+	}})
+	return l, func(want int) {
+		t.Helper()
+		if calls != want {
+			t.Errorf("got %d calls of OnPlan, want %d", calls, want)
+		}
+	}
+}
+
+func TestCompletingAPlanCallsNoUserCode(t *testing.T) {
+	l, wantCalls := countingLeader(t, func(call int, plan *assign.Plan) {
+		if call > 1 {
+			plan.Move("t", 0, "me")
+		}
+	})
+	l.rebalance(4, l.member("me"))
+	first := l.rebalance(4, l.member("me", 0, 1, 2, 3), l.member("you"))
+	if wantCalls(2); first.count() >= 4 {
+		t.Fatalf("got assignment %v, want some partitions withheld", first)
+	}
+
+	second := l.rebalance(4, l.member("me", first["me"]...), l.member("you"))
+	if wantCalls(2); second.count() != 4 || !slices.Contains(second["me"], 0) {
+		t.Errorf("got assignment %v, want all 4 partitions, with 0 for me", second)
+	}
+	if r := l.adopted; !reflect.DeepEqual(r.sent, assign.Withhold(r.group, r.target)) {
+		t.Errorf("sent %v, want %v as from assign.Withhold", r.sent, assign.Withhold(r.group, r.target))
+	}
+
+	l.rebalance(4, l.member("me", second["me"]...), l.member("you", second["you"]...), l.member("new"))
+	wantCalls(3)
+}
+
+func TestAPlanIsRecomputedIfAMemberDoesNotRevoke(t *testing.T) {
+	l, wantCalls := countingLeader(t, nil)
+	l.rebalance(2, l.member("me"))
+	l.rebalance(2, l.member("me", 0, 1), l.member("you"))
+	l.rebalance(2, l.member("me", 0, 1), l.member("you"))
+	wantCalls(3)
+}
+
+func TestRecomputeReplacesAnIncompletePlan(t *testing.T) {
+	l, wantCalls := countingLeader(t, nil)
+	first := l.rebalance(4, l.member("me", 0, 1, 2, 3), l.member("you"))
+	l.reasons = []string{"the weights changed"}
+	l.rebalance(4, l.member("me", first["me"]...), l.member("you"))
+	wantCalls(2)
+}
+
+func TestAFallbackLastsForOneRebalance(t *testing.T) {
+	fails := true
+	l := newLeader(t, Config{})
+	l.protocol = cooperative(assign.New("flaky", func(g assign.Group) (assign.Plan, error) {
+		if fails {
+			return assign.Plan{}, errors.New("not now")
+		}
+		return assign.Balanced{}.Assign(g)
+	}))
+	got := owners{"me": {0, 1, 2, 3}}
+	for range 3 {
+		got = l.rebalance(6, l.member("me", got["me"]...), l.member("you", got["you"]...), joined("bad", unreadable))
+		fails = false
+	}
+	wantShare(t, got, "me", 3)
+	wantShare(t, got, "you", 3)
+}

@@ -1,0 +1,134 @@
+package planner
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/groupmeta"
+)
+
+var holdPods = Config{Hold: Hold{For: time.Minute, Label: "pod"}}
+
+func pod(name string) memberbytes.Traits {
+	return memberbytes.Traits{Labels: map[string]string{"pod": name}}
+}
+
+func (l *leader) pod(id, name string, owned ...int32) joinedMember {
+	return l.memberWith(id, pod(name), owned...)
+}
+
+func TestHoldReservesThePartitionsOfARestartingMember(t *testing.T) {
+	for name, protocol := range map[string]groupmeta.Protocol{"cooperative": cooperative(assign.Balanced{}), "eager": eager(assign.Balanced{})} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				l := newLeader(t, holdPods)
+				l.protocol = protocol
+				first := l.rebalance(6, l.pod("me", "p0"), l.pod("b", "p1"), l.pod("c", "p2"))
+				me, b, c := first["me"], first["b"], first["c"]
+
+				got := l.rebalance(6, l.pod("me", "p0", me...), l.pod("c", "p2", c...))
+				wantOwners(t, got, owners{"me": me, "c": c})
+				wantCount(t, got, 4)
+				if e := l.planned(); len(e.Plan.Withheld) != 2 || e.Stats.Withheld != 2 || e.Stats.MovedPartitions != 0 || e.Reason != "left b" {
+					t.Errorf("got withheld %v, stats %+v and reason %q; want 2 withheld, none moved, and \"left b\"", e.Plan.Withheld, e.Stats, e.Reason)
+				}
+
+				time.Sleep(30 * time.Second)
+				wantOwners(t, l.rebalance(6, l.pod("me", "p0", me...), l.pod("c", "p2", c...), l.pod("new", "p3")), owners{"me": me, "c": c, "new": nil})
+				wantOwners(t, l.rebalance(6, l.pod("me", "p0", me...), l.pod("c", "p2", c...), l.pod("b2", "p1")), owners{"me": me, "c": c, "b2": b})
+			})
+		})
+	}
+}
+
+func TestAHoldExpiresDespiteOtherRebalances(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLeader(t, Config{Hold: Hold{For: time.Minute}})
+		me := l.rebalance(4, l.member("me"), static("i", l.member("s")))["me"]
+		wantCount(t, l.rebalance(4, l.member("me", me...)), 2)
+		l.wantFollowUp(true)
+		time.Sleep(59 * time.Second)
+		wantCount(t, l.rebalance(4, l.member("me", me...)), 2)
+		time.Sleep(2 * time.Second)
+		wantCount(t, l.rebalance(4, l.member("me", me...)), 4)
+	})
+}
+
+func TestHoldSkipsUnidentifiableAndDrainingMembers(t *testing.T) {
+	l := newLeader(t, holdPods)
+	draining := pod("p1")
+	draining.Draining = true
+	got := l.rebalance(4, l.member("me"), l.member("you"), l.memberWith("drained", draining, 3))
+	got = l.rebalance(4, l.member("me", got["me"]...), l.member("you", got["you"]...), l.memberWith("drained", draining))
+	wantCount(t, l.rebalance(4, l.member("me", got["me"]...)), 4)
+}
+
+func TestOnPlanMayReassignReservedPartitions(t *testing.T) {
+	var held []string
+	cfg := holdPods
+	cfg.OnPlan = func(_ context.Context, p Proposal) (assign.Plan, error) {
+		held = append(held, p.Held...)
+		for _, id := range p.Held {
+			for _, tp := range p.Proposed.Assignment.Clone()[id] {
+				for _, n := range tp.Partitions {
+					p.Proposed.Move(tp.Topic, n, p.Leader)
+				}
+			}
+		}
+		return p.Proposed, nil
+	}
+	l := newLeader(t, cfg)
+	got := l.rebalance(4, l.member("me"), l.pod("b", "p1"))
+	wantCount(t, l.rebalance(4, l.member("me", got["me"]...)), 4)
+	if !slices.Equal(held, []string{"b"}) {
+		t.Errorf("got Held %v, want b", held)
+	}
+}
+
+func TestHoldReservesNeitherClaimedNorNewPartitions(t *testing.T) {
+	l := newLeader(t, holdPods)
+	l.rebalance(4, l.member("me"), l.pod("b", "p1"))
+	wantCount(t, l.rebalance(4, l.member("me", 0, 1, 2, 3)), 4)
+	wantCount(t, l.rebalance(6, l.member("me", 0, 1, 2, 3)), 6)
+}
+
+func TestAMemberThatChangesItsLabelHasNotDeparted(t *testing.T) {
+	for name, c := range map[string]struct {
+		traits memberbytes.Traits
+		want   int
+	}{
+		"another label":          {pod("p9"), 2},
+		"no label":               {memberbytes.Traits{}, 2},
+		"no label, and draining": {memberbytes.Traits{Draining: true}, 0},
+		"another member's label": {pod("p1"), 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				l := newLeader(t, holdPods)
+				got := l.rebalance(6, l.pod("me", "p0"), l.pod("b", "p1"), l.pod("c", "p2"))
+				for range 2 { // the first withholds moving partitions
+					got = l.rebalance(6, l.pod("me", "p0", got["me"]...), l.pod("b", "p1", got["b"]...), l.memberWith("c", c.traits, got["c"]...))
+				}
+				wantShare(t, got, "c", c.want)
+				wantCount(t, got, 6)
+			})
+		})
+	}
+}
+
+func TestADuplicateLabelIsNotARestart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLeader(t, holdPods)
+		first := l.rebalance(6, l.pod("me", "p0"), l.pod("b", "p1"))
+		got := l.rebalance(6, l.pod("me", "p0", first["me"]...), l.pod("b", "p1", first["b"]...), l.pod("a", "p1"))
+		if slices.ContainsFunc(got["a"], func(n int32) bool { return slices.Contains(first["b"], n) }) {
+			t.Errorf("got assignment %v, want none of %v for a before b has revoked them", got, first["b"])
+		}
+		wantShare(t, got, "b", 2)
+	})
+}
