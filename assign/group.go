@@ -64,6 +64,10 @@ type Member struct {
 	// [CooperativeSticky], [Rendezvous] and [Failover] assign them to another
 	// eligible subscriber, if there is one.
 	Refused []TopicPartitions `json:"refused,omitempty"`
+
+	// Data is what the member attached to this JoinGroup, with
+	// member.HooksConfig.JoinData. It comes from another process, so validate it.
+	Data []byte `json:"data,omitempty"`
 }
 
 // A Topic describes one topic, as seen by the leader.
@@ -188,6 +192,7 @@ func (g Group) Clone() Group {
 		m.Topics = slices.Clone(m.Topics)
 		m.Owned = cloneTopicPartitions(m.Owned)
 		m.Refused = cloneTopicPartitions(m.Refused)
+		m.Data = slices.Clone(m.Data)
 		if m.Labels != nil {
 			labels := make(map[string]string, len(m.Labels))
 			for k, v := range m.Labels {

@@ -11,13 +11,17 @@ package assign
 //
 // Unowned partitions go directly to their target. So do partitions whose owner
 // is draining or no longer subscribed, and these moves do not count. If a
-// returns an invalid plan (see [Validate]), it is returned unchanged.
+// returns an invalid plan (see [Validate]), it is returned unchanged. A [Partial]
+// assignor is not limited.
 //
 // With [Balanced], use MaxMoves instead, which also respects its constraints.
 func LimitMoves(a Assignor, most int) Assignor {
+	if IsPartial(a) {
+		return a
+	}
 	return New(a.Name(), func(g Group) (Plan, error) {
 		plan, err := a.Assign(g)
-		if err != nil || len(plan.Withheld) > 0 || Validate(g, plan) != nil {
+		if err != nil || len(plan.Withheld) > 0 || plan.Partial || Validate(g, plan) != nil {
 			return plan, err
 		}
 		p := newProblem(g, &Balanced{})
@@ -32,7 +36,7 @@ func LimitMoves(a Assignor, most int) Assignor {
 		p.limitMoves(max(most, 1), p.uniform(), true)
 		p.unmet = nil
 		limited := p.plan()
-		limited.Unmet = plan.Unmet
+		limited.Unmet, limited.Data = plan.Unmet, plan.Data
 		return limited, nil
 	})
 }

@@ -18,6 +18,14 @@ type Plan struct {
 	// Unmet lists the constraints that could not be satisfied, with one entry
 	// per partition. These partitions are still assigned.
 	Unmet []Unmet `json:"unmet,omitempty"`
+
+	// Data holds bytes to send to members with their partitions, by member ID.
+	// A leader in package member accepts up to 2 KiB per member, which arrive in
+	// EventAssigned.
+	Data map[string][]byte `json:"data,omitempty"`
+
+	// Partial allows the plan to leave partitions unassigned; see [Partial].
+	Partial bool `json:"partial,omitempty"`
 }
 
 // An Assignment maps member IDs to partitions. Assignments returned by this
@@ -116,7 +124,11 @@ func (p Plan) Owner(topic string, partition int32) (member string, ok bool) {
 
 // Clone returns a deep copy of p.
 func (p Plan) Clone() Plan {
-	return Plan{Assignment: p.Assignment.Clone(), Withheld: slices.Clone(p.Withheld), Unmet: slices.Clone(p.Unmet)}
+	p.Assignment, p.Withheld, p.Unmet, p.Data = p.Assignment.Clone(), slices.Clone(p.Withheld), slices.Clone(p.Unmet), maps.Clone(p.Data)
+	for id, data := range p.Data {
+		p.Data[id] = slices.Clone(data)
+	}
+	return p
 }
 
 // Members returns the member IDs in a, sorted.

@@ -26,7 +26,7 @@ const (
 	// RuleOnce requires that no partition is assigned twice.
 	RuleOnce Rule = "once"
 	// RuleComplete requires that every partition of a subscribed topic is
-	// assigned.
+	// assigned, unless the plan is partial.
 	RuleComplete Rule = "complete"
 )
 
@@ -60,7 +60,7 @@ func (e *PlanError) Unwrap() error { return ErrInvalidPlan }
 // Validate returns a [*PlanError] unless plan assigns each partition of every
 // subscribed topic in g to exactly one subscriber. A withheld partition counts
 // as assigned to its future owner. Members that are missing from the plan get
-// no partitions.
+// no partitions. If plan.Partial is set, partitions may be unassigned.
 func Validate(g Group, plan Plan) error {
 	_, err := newIndex(g).validate(g.Topics, plan)
 	return err
@@ -79,7 +79,7 @@ func (ix *index) validate(topics []Topic, plan Plan) (table, error) {
 	}
 	for t, topic := range v.ix.topics {
 		for p, m := range v.given[t] {
-			if m == unassigned {
+			if m == unassigned && !plan.Partial {
 				v.add(RuleComplete, "", topic.Name, int32(p), "%s[%d] is unassigned", topic.Name, p)
 			}
 		}

@@ -20,7 +20,8 @@ func Withhold(g Group, target Plan) Plan {
 }
 
 func (ix *index) withhold(target Plan, owners table) Plan {
-	sent := Plan{Assignment: make(Assignment, len(target.Assignment)), Withheld: slices.Clone(target.Withheld), Unmet: slices.Clone(target.Unmet)}
+	sent := target
+	sent.Assignment, sent.Withheld, sent.Unmet = make(Assignment, len(target.Assignment)), slices.Clone(target.Withheld), slices.Clone(target.Unmet)
 	for _, id := range target.Assignment.Members() {
 		m, isMember := ix.memberNumber[id]
 		if !isMember {

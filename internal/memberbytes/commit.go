@@ -17,6 +17,10 @@ const (
 	// it. It is always the last note.
 	PartitionsNote = commitNote + "partitions="
 
+	// OwnerNote precedes the fencing token of the partition's latest owner.
+	OwnerNote = commitNote + ownerKey
+
+	ownerKey = "owner="
 	fenceKey = "fence="
 	// maxFence prevents overflow, because any client that can commit can write a fencing token.
 	maxFence = math.MaxInt64 / 2
@@ -28,17 +32,28 @@ func HasNotes(metadata string) bool { return strings.Contains(metadata, commitNo
 // ReadFence returns the fencing token in offset metadata and the ID of the member that wrote it.
 // The token is 0 if it is missing or invalid.
 func ReadFence(metadata string) (member string, fence int64) {
-	member, rest, _ := strings.Cut(metadata, FenceNote)
+	return readToken(metadata, FenceNote)
+}
+
+// ReadOwner returns the token after OwnerNote in offset metadata, or 0 if it is missing or invalid.
+func ReadOwner(metadata string) int64 {
+	_, token := readToken(metadata, OwnerNote)
+	return token
+}
+
+func readToken(metadata, note string) (before string, token int64) {
+	before, rest, _ := strings.Cut(metadata, note)
 	number, _, _ := strings.Cut(rest, " ")
-	fence, err := strconv.ParseInt(number, 10, 64)
-	if err != nil || fence < 0 || fence > maxFence {
+	token, err := strconv.ParseInt(number, 10, 64)
+	if err != nil || token < 0 || token > maxFence {
 		return "", 0
 	}
-	return member, fence
+	return before, token
 }
 
 // RestoreNotes returns the metadata for recommitting an older offset. Notes missing from old are
-// copied from now, the current metadata, and the fencing token is raised to at least fence.
+// copied from now, the current metadata, and the fencing token is raised to at least fence. The
+// owner's token never decreases.
 func RestoreNotes(old, now string, fence int64) string {
 	notes := map[string]string{}
 	for _, metadata := range []string{now, old} {
@@ -49,6 +64,9 @@ func RestoreNotes(old, now string, fence int64) string {
 	}
 	if _, had := ReadFence(old); fence > had {
 		notes[fenceKey] = strconv.FormatInt(fence, 10)
+	}
+	if owner := ReadOwner(now); owner > ReadOwner(old) {
+		notes[ownerKey] = strconv.FormatInt(owner, 10)
 	}
 	metadata, _, _ := strings.Cut(old, commitNote)
 	for _, key := range slices.Sorted(maps.Keys(notes)) { // sorting puts the partitions note last

@@ -41,15 +41,20 @@ const MaxTraits = 16 << 10
 var TraitsPrefix = []byte{0xff, 0xff, 0xff, 0xff, 'g', 'k', 1}
 
 // ParseTraits decodes user data. It returns false for data from other clients, invalid data, and
-// data that contains only a [PauseNote].
+// data that contains only a [PauseNote] or [JoinNote].
 func ParseTraits(data []byte) (Traits, bool) {
 	body, ours := bytes.CutPrefix(data, TraitsPrefix)
-	if !ours || len(data) > MaxTraits || string(body) == "{"+ableNote+"}" {
+	if !ours || len(data) > MaxTraits {
 		return Traits{}, false
 	}
 	var t Traits
 	if err := json.Unmarshal(body, &t); err != nil || t.Check() != nil {
 		return Traits{}, false
 	}
-	return t, true
+	return t, !t.IsZero()
+}
+
+// IsZero reports whether t has only default values.
+func (t Traits) IsZero() bool {
+	return t.Capacity == 0 && t.MaxPartitions == 0 && t.MaxWeight == 0 && len(t.Labels) == 0 && !t.Draining
 }

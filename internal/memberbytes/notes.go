@@ -1,0 +1,87 @@
+package memberbytes
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"slices"
+)
+
+// The notes in this file are optional fields of version 1 of the JSON user data. Released members
+// ignore them, provided that the user data stays within MaxTraits and MaxAnnouncement.
+
+// MaxAnnouncement limits the user data of an assignment, in bytes.
+const MaxAnnouncement = 4 << 10
+
+// Partitions maps topics to partition numbers.
+type Partitions = map[string][]int32
+
+// A JoinNote holds the fields of a subscription's user data that can change without a rebalance.
+type JoinNote struct {
+	Data []byte `json:"data,omitempty"` // from HooksConfig.JoinData
+
+	// Warms means that the member prepares partitions before it takes them over.
+	Warms   bool     `json:"warms,omitempty"`
+	Warming []WarmUp `json:"warming,omitempty"`
+}
+
+// A WarmUp is a set of partitions that a member is preparing, and that move together.
+type WarmUp struct {
+	Partitions Partitions `json:"partitions"`
+	Since      int64      `json:"since"`           // Unix milliseconds on the member's clock
+	Ready      bool       `json:"ready,omitempty"` // they are prepared, or the member's WarmUp has expired
+}
+
+// AddJoinNote adds a note to a subscription's user data, which may be nil; see [AddAble] for generation.
+// If the result would exceed [MaxTraits], it returns data unchanged and an error.
+func AddJoinNote(data []byte, note JoinNote, generation int32) ([]byte, error) {
+	if len(note.Data) == 0 && !note.Warms {
+		return data, nil
+	}
+	var joined []byte
+	if data == nil {
+		joined = encodeNote(append(binary.BigEndian.AppendUint32(nil, uint32(generation)), TraitsPrefix[4:]...), note)
+	} else {
+		joined = encodeNote(data, note)
+		joined = slices.Replace(joined, len(data)-1, len(data)+1, ',') // merges the two objects
+	}
+	if len(joined) > MaxTraits {
+		return data, fmt.Errorf("the member's JoinGroup metadata would be %d bytes, above the limit of %d", len(joined), MaxTraits)
+	}
+	return joined, nil
+}
+
+// ParseJoinNote decodes a subscription's user data. Data from other clients gives the zero note.
+func ParseJoinNote(data []byte) (n JoinNote) {
+	if len(data) < prefixLength || len(data) > MaxTraits || !bytes.Equal(data[4:prefixLength], TraitsPrefix[4:]) {
+		return n
+	}
+	body := data[prefixLength:]
+	if !bytes.Contains(body, []byte(`"data"`)) && !bytes.Contains(body, []byte(`"warms"`)) || json.Unmarshal(body, &n) != nil {
+		return JoinNote{}
+	}
+	return n
+}
+
+// An AssignmentNote holds the fields of an assignment's user data that differ between members.
+type AssignmentNote struct {
+	Data []byte `json:"data,omitempty"` // from assign.Plan.Data
+
+	// WarmUp lists the partitions that the member is to prepare, with one entry per current owner.
+	WarmUp []Partitions `json:"warmUp,omitempty"`
+	// Moving means that some of the member's partitions will move once their next owner is ready.
+	Moving bool `json:"moving,omitempty"`
+}
+
+// IsZero reports whether the note is empty.
+func (n AssignmentNote) IsZero() bool { return len(n.Data) == 0 && len(n.WarmUp) == 0 && !n.Moving }
+
+// ParseAssignmentNote decodes an assignment's user data. Data from other clients gives the zero note.
+func ParseAssignmentNote(data []byte) (n AssignmentNote) {
+	body, ours := bytes.CutPrefix(data, TraitsPrefix[4:])
+	if !ours || len(data) > MaxAnnouncement || json.Unmarshal(body, &n) != nil {
+		return AssignmentNote{}
+	}
+	return n
+}
