@@ -95,7 +95,7 @@ type Config struct {
 	//
 	// The default is 25 s, because Kubernetes kills a process 30 s after
 	// SIGTERM. Setting DrainTimeout above 15 s raises the default to 5/3 of
-	// DrainTimeout; a longer kgo.RebalanceTimeout does not.
+	// DrainTimeout; a longer kgo.RebalanceTimeout does not. WarmUp adds to it.
 	StopTimeout time.Duration
 
 	// HandOver makes [Member.RunUntil] move the member's partitions to other
@@ -109,6 +109,22 @@ type Config struct {
 	// HandOver requires a cooperative protocol, and a leader that uses this
 	// package with an assignor that supports draining, as the default does.
 	HandOver bool
+
+	// WarmUp enables warm handover, and is the longest time to wait for it. When
+	// a partition is to move to this member, its owner keeps consuming while the
+	// open function of [Member.RunPartitions] runs here. The partition moves
+	// when that returns or WarmUp expires, together with the others that were
+	// planned to move between the same two members. A partition without a live
+	// owner moves at once. The default, 0, disables warm handover.
+	//
+	// It applies to scale-up, Replan and HandOver, with any cooperative
+	// assignor. Set it on all members. With a leader that is an older version, a
+	// [Balancer] or another client, partitions move without a warm-up.
+	//
+	// The default StopTimeout grows by WarmUp, and an explicit one must exceed it
+	// by 5 s. With HandOver, the shares of StopTimeout apply to the remainder.
+	// WarmUp cannot be used with ConsumerProtocol.
+	WarmUp time.Duration
 
 	// Attempts is how many times the handler is called with the same records
 	// before OnFailure decides. A [Permanent] error skips the remaining

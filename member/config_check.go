@@ -11,7 +11,6 @@ import (
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
-	"github.com/groupkit/groupkit/member/internal/groupmeta"
 )
 
 // check returns all problems with the config, except for those of HooksConfig.
@@ -46,6 +45,7 @@ func (cfg *Config) check() error {
 		value time.Duration
 	}{
 		{"BatchWait", cfg.BatchWait}, {"CommitInterval", cfg.CommitInterval}, {"DrainTimeout", cfg.DrainTimeout}, {"StopTimeout", cfg.StopTimeout}, {"StallTimeout", cfg.StallTimeout},
+		{"WarmUp", cfg.WarmUp},
 	} {
 		if number.value < 0 {
 			invalid("invalid Config.%s %s: use a positive duration, or 0 for the default", number.name, number.value)
@@ -60,6 +60,12 @@ func (cfg *Config) check() error {
 		invalid("invalid Config.BatchWait %s: ByKey handles one record per call; remove BatchWait or use ByPartition", cfg.BatchWait)
 	case cfg.Order != ByKey && cfg.MaxAhead > 0:
 		invalid("Config.MaxAhead has no effect with ByPartition: set Config.Order to ByKey")
+	}
+	if least := cfg.WarmUp + minStopAfterWarmUp; cfg.WarmUp > 0 && cfg.StopTimeout > 0 && cfg.StopTimeout < least {
+		invalid("Config.StopTimeout of %s leaves no time to shut down after a WarmUp of %s: use at least %s, or 0 for the default", cfg.StopTimeout, cfg.WarmUp, least)
+	}
+	if cfg.WarmUp > 0 && len(cfg.Protocols) > 0 && !slices.ContainsFunc(cfg.Protocols, func(p Protocol) bool { return p.Assignor == nil || p.resolve().Cooperative }) {
+		invalid("Config.WarmUp has no effect with eager protocols, which revoke all partitions first: add a cooperative one to Protocols")
 	}
 	if cfg.OnStall < StallReport || cfg.OnStall > StallLeave {
 		invalid("invalid Config.OnStall %d: use StallReport, StallRelease or StallLeave", cfg.OnStall)
@@ -126,10 +132,10 @@ func (cfg *Config) checkGroupProtocol() error {
 		name string
 		set  bool
 	}{
-		{"Protocols", len(cfg.Protocols) > 0}, {"Traits", !groupmeta.IsZeroTraits(memberbytes.Traits(cfg.Traits))}, {"Classes", len(cfg.Classes) > 0},
+		{"Protocols", len(cfg.Protocols) > 0}, {"Traits", !memberbytes.Traits(cfg.Traits).IsZero()}, {"Classes", len(cfg.Classes) > 0},
 		{"Weights", cfg.Weights != nil}, {"OnPlan", cfg.OnPlan != nil}, {"Lead", cfg.Lead != nil}, {"PlanTimeout", cfg.PlanTimeout != 0},
 		{"TakeoverDelay", cfg.TakeoverDelay != 0}, {"Hold", cfg.Hold != Hold{}}, {"ReplanOnLoad", cfg.ReplanOnLoad != LoadPolicy{}}, {"ReplanInterval", cfg.ReplanInterval != 0},
-		{"Announce", cfg.Announce}, {"HandOver", cfg.HandOver},
+		{"Announce", cfg.Announce}, {"HandOver", cfg.HandOver}, {"WarmUp", cfg.WarmUp != 0}, {"JoinData", cfg.JoinData != nil},
 	} {
 		if field.set {
 			errs = append(errs, fmt.Errorf("the config has both ConsumerProtocol and %s, but KIP-848 has no group leader: remove %s, or use ClassicProtocol", field.name, field.name))

@@ -22,6 +22,9 @@ const (
 	defaultKeyConcurrency = 100
 	defaultMaxAhead       = 10_000
 
+	// minStopAfterWarmUp is the least that StopTimeout must leave for draining, committing and leaving.
+	minStopAfterWarmUp = 5 * time.Second
+
 	// defaultFetchMaxWait bounds how long a resumed or newly assigned partition waits for its first
 	// records. kgo has one fetch in flight per broker, which returns only then if its partitions are idle.
 	defaultFetchMaxWait = 500 * time.Millisecond
@@ -48,9 +51,17 @@ func (cfg Config) withDefaults() Config {
 	cfg.Attempts = cmp.Or(cfg.Attempts, defaultAttempts)
 	cfg.BufferBytes = cmp.Or(cfg.BufferBytes, defaultBufferBytes)
 	cfg.CommitInterval = cmp.Or(cfg.CommitInterval, defaultCommitInterval)
-	cfg.StopTimeout = cmp.Or(cfg.StopTimeout, shutdown.DefaultTimeout(cfg.DrainTimeout))
+	cfg.StopTimeout = cmp.Or(cfg.StopTimeout, shutdown.DefaultTimeout(cfg.DrainTimeout)+cfg.WarmUp)
 	cfg.Logger = orDiscard(cfg.Logger)
 	return cfg
+}
+
+// newBudget divides StopTimeout, except for the part that a handover may spend on warm-ups.
+func (cfg *Config) newBudget() *shutdown.Budget {
+	if cfg.HandOver {
+		return shutdown.NewBudget(cfg.StopTimeout - cfg.WarmUp)
+	}
+	return shutdown.NewBudget(cfg.StopTimeout)
 }
 
 func (cfg *Config) hasOption(name string) bool { return kgox.Find(cfg.Client, name) != nil }

@@ -83,6 +83,10 @@ var ErrStalled = consume.ErrStalled
 // finds it in Failure.Err.
 var ErrPermanent = consume.ErrPermanent
 
+// ErrNotStarted is the cause passed to PartitionHandler.Close if Start was not
+// called or never succeeded, for example because a warm-up was canceled.
+var ErrNotStarted = consume.ErrNotStarted
+
 // ErrNotAssigned means that the member does not own the partition, or is
 // revoking it.
 var ErrNotAssigned = consume.ErrNotAssigned

@@ -66,6 +66,10 @@ const (
 	// group rejected its join; Err is the cause. The member rejoins. Repeated
 	// rejections are reported every five minutes, and when the cause changes.
 	EventLost EventKind = "lost"
+	// EventDataDropped: the member joins without the result of JoinData, because
+	// that panicked or does not fit. Err is the cause.
+	EventDataDropped EventKind = "data-dropped"
+
 	// EventUnattached: Hooks.Attach was not called within 3 s of the client's
 	// first rebalance. Err lists the features that do not work without it. It
 	// is emitted once.
@@ -94,7 +98,9 @@ const (
 	// EventHandlerFailed: attempt number Attempt failed with Err, for the
 	// records identified by Offset and Records. Records is 0 if the handler had
 	// marked all of them with Progress. The event is also emitted when a write
-	// to the dead-letter topic or a retry topic is not acknowledged.
+	// to the dead-letter topic or a retry topic is not acknowledged, and,
+	// with Records 0, when the open function, Start or Close of
+	// [Member.RunPartitions] fails.
 	EventHandlerFailed EventKind = "handler-failed"
 	// EventProduceFailed: a record that the handler produced with
 	// [Member.Client] failed with Err before the handler finished its input,
@@ -192,6 +198,7 @@ type Event struct {
 	Causes   []Cause                  // EventPlanned: the causes of the rebalance
 	Took     time.Duration            // EventPlanned: the time taken to compute the plan
 	Assigned []assign.TopicPartitions // EventAssigned, EventRevoked
+	Data     []byte                   // EventAssigned: this member's entry in assign.Plan.Data
 	Leader   bool                     // EventAssigned: this member is the leader
 	LeaderID string                   // EventAssigned: the leader's ID, if it is this member or uses Announce; always set in an Election
 	Err      error
@@ -223,7 +230,7 @@ func newEvent(e events.Event) Event {
 		Kind: EventKind(e.Kind), Time: e.Time, Group: e.Group, Member: e.Member, Generation: e.Generation, Protocol: e.Protocol,
 		From: State(e.From), State: State(e.State), Reason: e.Reason,
 		Topics: e.Topics, Subject: e.Subject, Plan: e.Plan, Stats: e.Stats, Causes: newCauses(e.Causes), Took: e.Took,
-		Assigned: e.Assigned, Leader: e.Leader, LeaderID: e.LeaderID, Err: e.Err,
+		Assigned: e.Assigned, Data: e.Data, Leader: e.Leader, LeaderID: e.LeaderID, Err: e.Err,
 		Topic: e.Topic, Partition: e.Partition, Offset: e.Offset, Records: e.Records, Attempt: e.Attempt,
 	}
 }

@@ -2,6 +2,7 @@ package member
 
 import (
 	"context"
+	"errors"
 	"reflect"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -37,6 +38,13 @@ import (
 // ctx: it is canceled at the same time and with the same cause, and works with
 // [Progress] and [Halting].
 type Handler func(ctx context.Context, records []*kgo.Record) error
+
+func (handle Handler) work() (consume.Work, error) {
+	if handle == nil {
+		return consume.Work{}, errors.New("the handler is nil: pass a Handler to Run")
+	}
+	return consume.Work{Handle: consume.Handler(handle), Each: isEach(handle)}, nil
+}
 
 // Each returns a Handler that calls handle for one record at a time, and
 // reports [Progress] after each. An error therefore affects only one record,

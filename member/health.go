@@ -189,7 +189,8 @@ const (
 	// dead-letter record or a record for a retry topic.
 	BlockedByWrite Blocker = "write"
 	// BlockedByStart means that the partition's start offset is unknown: the coordinator withholds
-	// the committed offset, or kgo.AdjustFetchOffsetsFn has not returned.
+	// the committed offset, or kgo.AdjustFetchOffsetsFn has not returned. With [Member.RunPartitions], it
+	// also means that the open function or Start fails, or has taken a minute.
 	BlockedByStart Blocker = "start"
 	// BlockedByFetch means that fetches fail or do not return the records that the leader has, or that
 	// the leader is unavailable.

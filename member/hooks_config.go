@@ -26,6 +26,17 @@ type HooksConfig struct {
 	// protocol name "sticky", whose user data has no room for them.
 	Traits Traits
 
+	// JoinData, if set, returns up to 8 KiB to send with each JoinGroup. The
+	// leader's assignor and OnPlan see them in assign.Member.Data. Unlike
+	// Traits, a change neither triggers a rebalance nor makes the leader
+	// recompute a plan that it is completing. The data is not sent under the
+	// protocol name "sticky". If it is too large, alone or together with Traits,
+	// the member emits EventDataDropped and joins without it.
+	//
+	// The client's group management waits for each call, so JoinData must not
+	// block. To send data back, set assign.Plan.Data.
+	JoinData func() []byte
+
 	// Classes maps topic names to classes; see assign.Topic.Class.
 	Classes map[string]string
 
@@ -98,7 +109,8 @@ type HooksConfig struct {
 	// cause of the rebalance to the user data of each assignment. Followers
 	// that use this package report both in EventAssigned.
 	//
-	// While assignments carry this data, the coordinator rejects KIP-848
+	// While assignments carry this data, or assign.Plan.Data,
+	// the coordinator rejects KIP-848
 	// members with "unsupported custom assignor". Call SetAnnounce(false)
 	// before migrating to that protocol.
 	Announce bool
@@ -238,7 +250,7 @@ func (cfg *HooksConfig) newGroup(emitter *events.Emitter, owner *classic.Owner) 
 		Planner: planner.Config{
 			Classes: cfg.Classes, Weights: cfg.Weights, Hold: planner.Hold(cfg.Hold), PlanTimeout: cfg.PlanTimeout, HonorRefusals: owner != nil,
 		},
-		Lead: leadFunc(cfg.Lead), TakeoverDelay: cfg.TakeoverDelay, Announce: cfg.Announce,
+		JoinData: cfg.JoinData, Lead: leadFunc(cfg.Lead), TakeoverDelay: cfg.TakeoverDelay, Announce: cfg.Announce,
 		ReplanOnLoad: load.Policy(cfg.ReplanOnLoad), ReplanInterval: cfg.ReplanInterval,
 		Events: emitter, Panicked: panicked, Owner: owner,
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/handover"
 	"github.com/groupkit/groupkit/member/internal/session"
 	"github.com/groupkit/groupkit/member/internal/shutdown"
+	"github.com/groupkit/groupkit/member/internal/warmup"
 )
 
 // A Member is a consumer group member with at-least-once delivery: it commits
@@ -32,6 +33,7 @@ type Member struct {
 	session  *session.Session
 	group    *classic.Group     // nil with ConsumerProtocol
 	handover *handover.Handover // likewise
+	warmUps  *warmup.Tracker    // nil without Config.WarmUp
 	commits  *commit.Committer
 	consumer *consume.Consumer
 

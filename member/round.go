@@ -18,7 +18,7 @@ type Round struct {
 	Cooperative bool
 
 	// Problem is the assignor's input: the members and topics. It must not be
-	// modified.
+	// modified. A partition that is warming up counts as owned by its next owner.
 	Problem assign.Group
 
 	// Held lists the IDs of departed members that are in Problem because of
@@ -81,6 +81,10 @@ const (
 	// revoked the partitions that the previous plan moves, and their new owners
 	// now receive them.
 	CauseRevoked CauseKind = "revoked"
+	// CauseWarmedUp means that a member is ready for the partitions that it was
+	// warming up, or that its Config.WarmUp expired.
+	CauseWarmedUp CauseKind = "warmed-up"
+
 	// CauseForced means that this member triggered the rebalance. Cause.Detail
 	// gives the reason.
 	CauseForced CauseKind = "forced"

@@ -36,7 +36,11 @@ import (
 // but not handled go to the next Run, or to the partition's next owner. The
 // member stays in the group until Close.
 func (m *Member) Run(ctx context.Context, handle Handler) error {
-	run, err := m.start(ctx, handle)
+	work, err := handle.work()
+	if err != nil {
+		return err
+	}
+	run, err := m.start(ctx, work)
 	if err != nil {
 		return err
 	}
@@ -64,7 +68,39 @@ func (m *Member) Run(ctx context.Context, handle Handler) error {
 // If the error says that Lead has not returned, exit the process: the member
 // stays in the group until Lead returns.
 func (m *Member) RunUntil(ctx context.Context, handle Handler) error {
-	run, err := m.start(context.WithoutCancel(ctx), handle)
+	work, err := handle.work()
+	return m.runUntil(ctx, work, err)
+}
+
+// RunPartitions is like [Member.RunUntil], with one [PartitionHandler] per
+// partition. Use it for state that belongs to a partition, such as counters,
+// caches or jobs:
+//
+//	err := m.RunPartitions(ctx, func(ctx context.Context, p member.Partition) (member.PartitionHandler, error) {
+//		return loadSnapshot(ctx, p.Topic, p.Number)
+//	})
+//
+// open only prepares a handler. With Config.WarmUp, another member still owns
+// the partition then, so open must not write. It runs on its own goroutine,
+// outside Config.Concurrency, and may take minutes. Its context is canceled if
+// the partition is no longer needed, and at the latest after Close. A failure is
+// retried with Config.Backoff, emits EventHandlerFailed, shows in [Member.Health]
+// once the member owns the partition, and causes no rebalance. Every handler
+// that open returns is closed exactly once.
+//
+// RunPartitions works with both group protocols. It returns an error if the
+// config has [ByKey], RetryDelays or ReplayTopic.
+func (m *Member) RunPartitions(ctx context.Context, open func(ctx context.Context, p Partition) (PartitionHandler, error)) error {
+	adapted, err := m.cfg.openFunc(open)
+	return m.runUntil(ctx, consume.Work{Open: adapted}, err)
+}
+
+// runUntil runs work until ctx is canceled, unless err says that it is invalid, and closes the member.
+func (m *Member) runUntil(ctx context.Context, work consume.Work, err error) error {
+	var run *consume.Run
+	if err == nil {
+		run, err = m.start(context.WithoutCancel(ctx), work)
+	}
 	if errors.Is(err, consume.ErrRunning) {
 		return err
 	}
@@ -89,10 +125,7 @@ func (m *Member) RunUntil(ctx context.Context, handle Handler) error {
 }
 
 // start starts a run, unless the member is closed or has failed.
-func (m *Member) start(ctx context.Context, handle Handler) (*consume.Run, error) {
-	if handle == nil {
-		return nil, errors.New("the handler is nil: pass a Handler to Run")
-	}
+func (m *Member) start(ctx context.Context, work consume.Work) (*consume.Run, error) {
 	m.mu.Lock() // throughout, so that fail and beginClose find the run
 	defer m.mu.Unlock()
 	switch {
@@ -101,12 +134,12 @@ func (m *Member) start(ctx context.Context, handle Handler) (*consume.Run, error
 	case m.fatal != nil:
 		return nil, m.fatal
 	}
-	return m.consumer.Start(ctx, consume.Handler(handle), isEach(handle))
+	return m.consumer.Start(ctx, work)
 }
 
 // handOver implements Config.HandOver.
 func (m *Member) handOver(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, m.budget.BeginHandOver())
+	ctx, cancel := context.WithTimeout(ctx, m.budget.BeginHandOver(m.cfg.WarmUp))
 	defer cancel()
 	if !m.group.IsEager() { // an eager group revokes all partitions at once anyway
 		m.handover.Drain(ctx, m.session.AwaitsID)
@@ -223,6 +256,9 @@ func (m *Member) shutDown(awaitRun func()) {
 		m.group.Stop()
 	}
 	awaitRun()
+	if m.warmUps != nil {
+		defer m.warmUps.Stop()
+	}
 	m.stopBackground()
 	m.background.Wait()
 	m.leave()

@@ -19,8 +19,8 @@ import (
 	"github.com/groupkit/groupkit/member/internal/leadership"
 	"github.com/groupkit/groupkit/member/internal/retry"
 	"github.com/groupkit/groupkit/member/internal/session"
-	"github.com/groupkit/groupkit/member/internal/shutdown"
 	"github.com/groupkit/groupkit/member/internal/start"
+	"github.com/groupkit/groupkit/member/internal/warmup"
 )
 
 // New creates a member and its kgo client, which starts joining the group
@@ -36,7 +36,7 @@ func New(cfg Config) (*Member, error) {
 		return nil, problems
 	}
 
-	m := &Member{cfg: cfg, budget: shutdown.NewBudget(cfg.StopTimeout), ready: make(chan struct{}), finished: make(chan struct{})}
+	m := &Member{cfg: cfg, budget: cfg.newBudget(), ready: make(chan struct{}), finished: make(chan struct{})}
 	m.events = newEmitter(events.Config{Name: logName, Group: cfg.Group, ConsumerProtocol: cfg.GroupProtocol == ConsumerProtocol, Logger: cfg.Logger}, cfg.OnEvent)
 	m.wireMembership()
 
@@ -75,16 +75,26 @@ func (m *Member) wireMembership() {
 			Owned:   func() int { return m.consumer.Count() },
 			Refused: func() map[string][]int32 { return m.consumer.Refused() },
 		})
-		m.group = cfg.newGroup(m.events, &classic.Owner{
+		owner := &classic.Owner{
 			Ready:     m.ready,
 			Evicted:   func(cause error) { m.session.End(cause) },
 			CheckSync: func() error { return m.session.CheckSync() },
-			Assigned:  m.handover.Assigned,
+			Assigned:  m.synced,
 			StoreToken: func(t *leadership.Term, owned func() (int32, []assign.TopicPartitions), blocked func()) func() {
 				return m.commits.StoreToken(t, owned, blocked) // a term needs Attach, which follows the committer
 			},
 			RetryDelay: cfg.retries().Delay,
-		})
+		}
+		if cfg.WarmUp > 0 {
+			m.warmUps = warmup.New(warmup.Config{
+				Timeout: cfg.WarmUp,
+				Prepare: func(tp kgox.TopicPartition, done func()) { m.consumer.Prepare(tp, done) },
+				Retain:  func(keep func(kgox.TopicPartition) bool) { m.consumer.Retain(keep) },
+				Rejoin:  func(reason string) { m.group.Rejoin(reason) },
+			})
+			owner.WarmUps = m.warmUps.Report
+		}
+		m.group = cfg.newGroup(m.events, owner)
 		membership.Classic = m.group
 	}
 	m.session = session.New(membership)
@@ -174,6 +184,17 @@ func (m *Member) wireConsumer(client *kgo.Client, hooks *consume.Hooks, strays *
 func (m *Member) await() bool {
 	<-m.ready
 	return m.client != nil
+}
+
+// synced applies the outcome of a classic rebalance, before kgo's partition callbacks run.
+func (m *Member) synced(traits []byte, owned []assign.TopicPartitions, note memberbytes.AssignmentNote) {
+	if !m.await() {
+		return
+	}
+	m.handover.Assigned(traits, owned, note.Moving)
+	if m.warmUps != nil {
+		m.warmUps.Assigned(note.WarmUp, owned)
+	}
 }
 
 // assigned, revoked and lost are kgo's partition callbacks, which run one at a time.

@@ -39,6 +39,42 @@ type Member struct {
 // to test rebalances.
 func (k *Kafka) Start(cfg member.Config, handle member.Handler) *Member {
 	k.t.Helper()
+	return k.start(cfg, func(ctx context.Context, m *Member) error { return m.RunUntil(ctx, observe(handle, m.record)) })
+}
+
+// StartPartitions is like Start, but runs a handler per partition with
+// RunPartitions. [Member.Calls] and [Member.Handled] report the calls of Handle.
+func (k *Kafka) StartPartitions(cfg member.Config, open func(context.Context, member.Partition) (member.PartitionHandler, error)) *Member {
+	k.t.Helper()
+	return k.start(cfg, func(ctx context.Context, m *Member) error {
+		return m.RunPartitions(ctx, func(ctx context.Context, p member.Partition) (member.PartitionHandler, error) {
+			handler, err := open(ctx, p)
+			if err != nil || handler == nil {
+				return nil, err
+			}
+			return observedHandler{handler, observe(handler.Handle, m.record)}, nil
+		})
+	})
+}
+
+// An observedHandler records the calls of Handle.
+type observedHandler struct {
+	member.PartitionHandler
+	handle member.Handler
+}
+
+func (h observedHandler) Handle(ctx context.Context, records []*kgo.Record) error {
+	return h.handle(ctx, records)
+}
+
+func (m *Member) record(c Call) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.calls = append(m.calls, c)
+}
+
+func (k *Kafka) start(cfg member.Config, run func(context.Context, *Member) error) *Member {
+	k.t.Helper()
 	ctx, stop := context.WithCancel(context.Background())
 	m := &Member{kafka: k, stop: stop, done: make(chan struct{})}
 	cfg.Client = append(slices.Clone(cfg.Client), k.Client()...)
@@ -61,11 +97,7 @@ func (k *Kafka) Start(cfg member.Config, handle member.Handler) *Member {
 	}
 	go func() {
 		defer close(m.done)
-		m.err = m.RunUntil(ctx, observe(handle, func(c Call) {
-			m.mu.Lock()
-			defer m.mu.Unlock()
-			m.calls = append(m.calls, c)
-		}))
+		m.err = run(ctx, m)
 	}()
 	k.t.Cleanup(func() { _ = m.Stop() })
 	return m

@@ -9,13 +9,13 @@ var (
 	kinds = []string{
 		"joining", "syncing", "elected", "isolated", "vetoed", "fallback", "planned", "assigned", "leading",
 		"lead-failed", "lead-done", "load-unknown", "resigned", "lead-returned", "leaderless", "led", "lost",
-		"unattached", "closed", "waiting", "revoked", "abandoned", "handler-failed", "produce-failed", "skipped",
+		"data-dropped", "unattached", "closed", "waiting", "revoked", "abandoned", "handler-failed", "produce-failed", "skipped",
 		"dead-lettered", "dead-letter-topic", "partition-stopped", "stalled", "blocked", "held-up", "recovered", "fenced",
 		"acknowledged", "retry-later", "retry-topic", "commit-failed", "fetch-failed", "out-of-range", "recreated",
 	}
 	causes = []string{
 		follower,
-		"first", "joined", "left", "restarted", "subscription", "traits", "topic", "revoked", "forced", "paused", "resumed", "unknown",
+		"first", "joined", "left", "restarted", "subscription", "traits", "topic", "revoked", "warmed-up", "forced", "paused", "resumed", "unknown",
 	}
 	outcomes = []string{"handled", "skipped", "dead-lettered"} // of records that are done with
 )

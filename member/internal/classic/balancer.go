@@ -36,6 +36,7 @@ func (b *balancer) JoinGroupMetadata(topics []string, current map[string][]int32
 	if b.first {
 		g.joining(topics)
 		g.static.prepare(g.ctx, g.created.Load(), topics)
+		g.note = g.joinNote()
 	}
 	owned := groupmeta.List(current)
 
@@ -51,13 +52,14 @@ func (b *balancer) JoinGroupMetadata(topics []string, current map[string][]int32
 	}
 	g.mu.Unlock()
 
+	noted := int32(-1)
+	if b.protocol.Name == groupmeta.CooperativeSticky {
+		noted = generation
+	}
 	if g.cfg.Owner != nil {
-		noted := int32(-1)
-		if b.protocol.Name == groupmeta.CooperativeSticky {
-			noted = generation
-		}
 		userData = memberbytes.AddAble(userData, noted)
 	}
+	userData = g.addNote(userData, noted, b.first)
 	return g.static.subscription(b.protocol, groupmeta.EncodeSubscription(b.protocol.Name, topics, owned, generation, userData))
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 	"github.com/groupkit/groupkit/member/internal/leadership"
@@ -28,6 +29,7 @@ type Config struct {
 	Protocols []groupmeta.Protocol
 	Planner   planner.Config // without Events, Panicked and WeightsName
 	Traits    []byte         // encoded
+	JoinData  func() []byte  // may be nil
 
 	Lead           leadership.LeadFunc // may be nil
 	TakeoverDelay  time.Duration
@@ -42,7 +44,7 @@ type Config struct {
 }
 
 // An Owner is the consumer that a Group belongs to. It drains and commits partitions before it revokes
-// them, watches the coordinator, and passes its own requests to RequestWritten. All fields are required.
+// them, watches the coordinator, and passes its own requests to RequestWritten. All fields but WarmUps are required.
 type Owner struct {
 	// Ready is closed once the Group is attached. The client does not join earlier.
 	Ready <-chan struct{}
@@ -52,7 +54,9 @@ type Owner struct {
 	// its partitions and rejoin.
 	CheckSync func() error
 	// Assigned is called after each rebalance, with the traits that the leader saw.
-	Assigned func(traits []byte, owned []assign.TopicPartitions)
+	Assigned func(traits []byte, owned []assign.TopicPartitions, note memberbytes.AssignmentNote)
+	// WarmUps returns the partitions that the member is preparing. If it is nil, the member prepares none.
+	WarmUps func() []memberbytes.WarmUp
 	// StoreToken makes a term's fencing token durable before the term begins. It calls blocked if it
 	// has to wait for work that kgo's group goroutine may hold up. If retry is not nil, it runs during the term.
 	StoreToken func(t *leadership.Term, owned func() (generation int32, partitions []assign.TopicPartitions), blocked func()) (retry func())
@@ -73,6 +77,7 @@ type Group struct {
 	coordinator kgox.CoordinatorWatch      // unused if there is an Owner
 	created     atomic.Pointer[kgo.Client] // known before Attach
 	static      staticJoin
+	note        memberbytes.JoinNote // of the JoinGroup in progress; used only by kgo's group goroutine
 
 	mu             sync.Mutex
 	client         *kgo.Client // nil before Attach

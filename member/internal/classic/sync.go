@@ -53,7 +53,7 @@ func (g *Group) synced(s syncResult) {
 	}
 	g.mu.Unlock()
 
-	e := events.Event{Kind: events.Assigned, Protocol: s.protocol.Name, Assigned: owned, LeaderID: s.Leader, Reason: s.Reason}
+	e := events.Event{Kind: events.Assigned, Protocol: s.protocol.Name, Assigned: owned, Data: s.Data, LeaderID: s.Leader, Reason: s.Reason}
 	if r == nil {
 		g.endTerm(leadership.ErrSucceeded)
 	} else { // before Attach, only the rebalance knows this member's ID
@@ -62,7 +62,7 @@ func (g *Group) synced(s syncResult) {
 	}
 	g.events.Emit(e)
 	if g.cfg.Owner != nil {
-		g.cfg.Owner.Assigned(traits, owned)
+		g.cfg.Owner.Assigned(traits, owned, s.AssignmentNote)
 	}
 	if r == nil {
 		g.probeConversion()

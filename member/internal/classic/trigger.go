@@ -18,6 +18,7 @@ import (
 
 const (
 	defaultReplanInterval = 10 * time.Second
+	rejoinDelay           = 100 * time.Millisecond
 	maxReasons            = 16
 )
 
@@ -94,6 +95,16 @@ func (g *Group) forceRebalance() {
 	}
 }
 
+// Rejoin triggers a rebalance that may complete the current plan. The short delay lets calls that come
+// almost together share one rebalance.
+func (g *Group) Rejoin(reason string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.ctx.Err() == nil {
+		g.triggerLocked(rejoinDelay, reason)
+	}
+}
+
 // Replan implements member.Hooks.Replan.
 func (g *Group) Replan(reason string) {
 	g.mu.Lock()
@@ -120,7 +131,7 @@ func (g *Group) watchLoad(t *term, s kgox.Settings) {
 		case <-ticker.C:
 		}
 		r := g.lastAdopted()
-		if r == nil || len(r.Sent().Withheld) > 0 {
+		if r == nil || !r.IsComplete() {
 			continue // another assignment is about to follow
 		}
 		switch group, err := g.planner.Reweigh(ctx, r, s); {

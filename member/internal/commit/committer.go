@@ -90,12 +90,13 @@ type Committer struct {
 
 	// turn is held during each request. kgo commits with the member ID and generation at the time of
 	// sending, when a released partition may belong to another member.
-	turn xsync.Mutex
-	read map[Partition]bool // whose stored tokens were read; guarded by turn
+	turn   xsync.Mutex
+	owners map[Partition]int64 // the owner's token of each partition whose metadata was read; guarded by turn
 
 	mu     sync.Mutex
 	cancel context.CancelFunc // of the last request
 	token  int64              // the highest known fencing token
+	claims []*claim           // waiting for the turn
 }
 
 // New returns a committer.
@@ -219,7 +220,11 @@ func (c *Committer) commit(ctx context.Context, parts []Partition, pick picker) 
 	defer c.turn.Unlock()
 	ctx, cancel := c.cancelable(ctx)
 	defer cancel()
+	return c.commitLocked(ctx, parts, pick)
+}
 
+// commitLocked is commit for a caller that holds the turn.
+func (c *Committer) commitLocked(ctx context.Context, parts []Partition, pick picker) error {
 	offsets := make(map[string]map[int32]kgo.EpochOffset)
 	var picked []Partition
 	for _, p := range parts {
@@ -253,8 +258,14 @@ func (c *Committer) commit(ctx context.Context, parts []Partition, pick picker) 
 }
 
 // guard returns a context that fails the commit if a partition is lost by the time it is sent, and that
-// fills in its metadata.
+// fills in its metadata. The caller holds the turn.
 func (c *Committer) guard(ctx context.Context, parts []Partition) context.Context {
+	owners := make(map[kgox.TopicPartition]int64)
+	for _, p := range parts {
+		if token := c.owners[p]; token > 0 {
+			owners[p.ID()] = token
+		}
+	}
 	return kgo.PreCommitFnContext(ctx, func(req *kmsg.OffsetCommitRequest) error {
 		if err := c.cfg.Suspended(); errors.Is(err, lease.ErrLost) {
 			return err
@@ -262,7 +273,7 @@ func (c *Committer) guard(ctx context.Context, parts []Partition) context.Contex
 		if slices.ContainsFunc(parts, func(p Partition) bool { return p.Offsets().Released }) {
 			return lease.ErrLost
 		}
-		c.writeToken(req)
+		c.writeTokens(req, owners)
 		c.cfg.Annotate(req)
 		return nil
 	})

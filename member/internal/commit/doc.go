@@ -7,7 +7,7 @@
 //   - A failed commit is retried for as long as the member owns the partition.
 //   - A delayed commit that overwrites a newer one is detected and corrected.
 //   - With KIP-848, the offsets of quiet partitions do not expire.
-//   - Commit metadata preserves the highest fencing token of the group.
+//   - Commit metadata preserves the highest fencing token of the group, and of each partition.
 //
 // It starts no goroutine; Run and Final use the caller's. It holds no lock of its own
 // state while it calls a Partition.

@@ -29,14 +29,18 @@ func (c *Committer) raiseToken(to int64) {
 	c.token = max(c.token, to)
 }
 
-// writeToken sets the metadata of a commit.
-func (c *Committer) writeToken(req *kmsg.OffsetCommitRequest) {
+// writeTokens sets the metadata of a commit. owners has the tokens of Claim, also of earlier owners.
+func (c *Committer) writeTokens(req *kmsg.OffsetCommitRequest, owners map[kgox.TopicPartition]int64) {
 	c.mu.Lock()
 	metadata := req.MemberID + memberbytes.FenceNote + strconv.FormatInt(max(c.token, int64(req.Generation)), 10)
 	c.mu.Unlock()
 	for i := range req.Topics {
 		for j := range req.Topics[i].Partitions {
-			req.Topics[i].Partitions[j].Metadata = &metadata
+			p := &req.Topics[i].Partitions[j]
+			p.Metadata = &metadata
+			if token, ok := owners[kgox.TP(req.Topics[i].Topic, p.Partition)]; ok {
+				p.Metadata = new(metadata + memberbytes.OwnerNote + strconv.FormatInt(token, 10))
+			}
 		}
 	}
 }
@@ -44,7 +48,7 @@ func (c *Committer) writeToken(req *kmsg.OffsetCommitRequest) {
 // readTokens reads the stored tokens of partitions before their first commit overwrites them. If the
 // coordinator rejects the request, the commit proceeds. The caller holds the turn.
 func (c *Committer) readTokens(ctx context.Context, parts []Partition) error {
-	unread := slices.DeleteFunc(slices.Clone(parts), func(p Partition) bool { return c.read[p] })
+	unread := slices.DeleteFunc(slices.Clone(parts), func(p Partition) bool { _, read := c.owners[p]; return read })
 	if len(unread) == 0 {
 		return nil
 	}
@@ -56,18 +60,21 @@ func (c *Committer) readTokens(ctx context.Context, parts []Partition) error {
 		return fmt.Errorf("cannot fetch the committed offsets: %w", err)
 	}
 
-	read := make(map[Partition]bool)
-	for _, p := range unread {
-		read[p] = true
-	}
+	owners := make(map[Partition]int64)
 	for _, p := range c.cfg.Partitions() { // which drops released partitions
-		read[p] = read[p] || c.read[p]
+		if token, read := c.owners[p]; read {
+			owners[p] = token
+		}
 	}
-	c.read = read
+	index := byID(unread)
 	for _, stored := range commits {
 		_, token := memberbytes.ReadFence(stored.Metadata)
 		c.raiseToken(token)
+		if p := index[stored.TopicPartition]; p != nil && stored.Err == nil {
+			owners[p] = memberbytes.ReadOwner(stored.Metadata)
+		}
 	}
+	c.owners = owners
 	return nil
 }
 
@@ -164,6 +171,9 @@ func (c *Committer) recommitOne(ctx context.Context) (done bool) {
 		o, id := p.Offsets(), p.ID()
 		if o.Revoking || o.Released || o.Deleted || o.Committed.Offset < 0 {
 			continue
+		}
+		if c.readTokens(ctx, []Partition{p}) != nil {
+			return false
 		}
 		offsets := map[string]map[int32]kgo.EpochOffset{id.Topic: {id.Partition: o.Committed}}
 		c.cfg.Client.CommitOffsetsSync(c.guard(ctx, []Partition{p}), offsets, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse, err error) {

@@ -27,6 +27,7 @@ type call struct {
 	cancel  context.CancelCauseFunc
 	lease   *lease.Lease
 	run     *Run
+	handle  Handler
 	lane    *lane
 	records []*kgo.Record
 	began   time.Time
@@ -143,14 +144,14 @@ func (c *call) releaseSlot() {
 }
 
 // invoke calls the handler, and returns a panic as an error.
-func (c *call) invoke(handle Handler) (err error) {
+func (c *call) invoke() (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = c.run.cfg.Panicked("the handler", p)
 		}
 		c.span.Exit(err)
 	}()
-	return handle(c.span.Enter(c, &c.Call, c.records))
+	return c.handle(c.span.Enter(c, &c.Call, c.records))
 }
 
 // Each implements the handler that member.Each returns.

@@ -33,9 +33,10 @@ type Consumer struct {
 
 	mu            sync.Mutex
 	partitions    map[topicPartition]*partition
-	lingering     map[topicPartition]*worker // of released partitions, while their handler is still running
-	refused       map[topicPartition]bool    // stalled, and offered to other members
-	paused        map[topicPartition]bool    // by the user; survives a rebalance that returns the partition
+	lingering     map[topicPartition]*worker  // of released partitions, while their handler is still running
+	refused       map[topicPartition]bool     // stalled, and offered to other members
+	paused        map[topicPartition]bool     // by the user; survives a rebalance that returns the partition
+	prepared      map[topicPartition]*opening // warm-ups, until a worker takes them
 	resubscribing map[string]bool
 	run           *Run // nil between runs
 }
@@ -50,7 +51,8 @@ func New(cfg Config) *Consumer {
 		limits:  progress.Limits{StallTimeout: cfg.StallTimeout, FetchWait: kgox.Value[time.Duration](cfg.Client, kgo.FetchMaxWait)},
 		refetch: make(chan struct{}, 1), renew: make(chan struct{}, 1),
 		partitions: make(map[topicPartition]*partition), lingering: make(map[topicPartition]*worker),
-		refused: make(map[topicPartition]bool), paused: make(map[topicPartition]bool), resubscribing: make(map[string]bool),
+		prepared: make(map[topicPartition]*opening),
+		refused:  make(map[topicPartition]bool), paused: make(map[topicPartition]bool), resubscribing: make(map[string]bool),
 	}
 }
 

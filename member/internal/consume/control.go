@@ -80,24 +80,28 @@ func (co *Consumer) Seek(topic string, number int32, offset int64) error {
 	if offset < 0 {
 		return fmt.Errorf("cannot seek %s[%d] to offset %d: use 0 or more", topic, number, offset)
 	}
-	var p *partition
 	tp := co.cfg.Writer.Locate(topic, number)
-	co.polls.between(func() {
-		co.mu.Lock()
-		p = co.partitions[tp]
-		co.mu.Unlock()
-		if p == nil || !p.moveTo(offset) {
-			p = nil
-			return
-		}
-		co.client.SetOffsets(map[string]map[int32]kgo.EpochOffset{tp.Topic: {tp.Partition: {Epoch: -1, Offset: offset}}})
-	})
-	if p == nil {
+	co.mu.Lock()
+	p := co.partitions[tp]
+	co.mu.Unlock()
+	if p == nil || !co.seek(p, offset) {
 		return fmt.Errorf("cannot seek %s[%d] to offset %d: %w", topic, number, offset, ErrNotAssigned)
 	}
-	co.resumeFetching(p)
-	co.cfg.Commits.Notify()
 	return nil
+}
+
+// seek repositions a partition and kgo, and returns false if the partition is being revoked.
+func (co *Consumer) seek(p *partition, offset int64) (moved bool) {
+	co.polls.between(func() {
+		if moved = p.moveTo(offset); moved {
+			co.client.SetOffsets(map[string]map[int32]kgo.EpochOffset{p.id.Topic: {p.id.Partition: {Epoch: -1, Offset: offset}}})
+		}
+	})
+	if moved {
+		co.resumeFetching(p)
+		co.cfg.Commits.Notify()
+	}
+	return moved
 }
 
 // moveTo repositions the partition, and drops its queue. It returns false if the partition is being revoked.
@@ -108,6 +112,7 @@ func (p *partition) moveTo(offset int64) bool {
 		return false
 	}
 	p.seeks++
+	p.seekedTo = offset
 	close(p.moved)
 	p.moved = make(chan struct{})
 	p.dropLocked()

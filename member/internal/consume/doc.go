@@ -13,6 +13,9 @@
 // Every call runs under the session's lease. Revocation and shutdown share one drain
 // and commit path, in drain.go.
 //
+// With an [OpenFunc], each partition has a handler of its own, and its worker wraps the same
+// loop in open ─► claim a token ─► Start … Close; see opening.go and tenure.go.
+//
 // A Run has one goroutine that polls, one worker per partition, and a few for commits,
 // progress and stalls. With ByKey, each record in flight has another. The Consumer's lock
 // is taken before a partition's, and neither is held during an event, a callback or user code.

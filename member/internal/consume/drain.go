@@ -93,6 +93,7 @@ func (p *partition) close() {
 
 func (p *partition) closeLocked() {
 	p.closing = true
+	p.cancelTenureLocked(ErrRevoked, true)
 	for l := range p.lanesLocked() {
 		if l.call != nil && !l.isOwedLocked() {
 			l.call.askToStop()

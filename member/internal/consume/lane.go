@@ -70,8 +70,11 @@ func (l *lane) inFlight() *call {
 	return l.call
 }
 
-// cancelCalls cancels the calls in flight.
+// cancelCalls cancels the calls in flight, and the tenure.
 func (p *partition) cancelCalls(cause error) {
+	p.mu.Lock()
+	p.cancelTenureLocked(cause, false)
+	p.mu.Unlock()
 	for _, c := range p.inFlight() {
 		c.end(cause)
 	}
@@ -81,6 +84,7 @@ func (p *partition) cancelCalls(cause error) {
 func (p *partition) interrupt() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.cancelTenureLocked(errShutDown, true)
 	for l := range p.lanesLocked() {
 		if l.call != nil && !p.closing {
 			l.call.askToStop()
@@ -99,6 +103,9 @@ func (l *lane) begin(r *Run, records []*kgo.Record, current *lease.Lease) *call 
 		return nil
 	}
 	c.Context, c.cancel = context.WithCancelCause(r.ctx)
+	if c.handle = r.handle; p.tenure != nil {
+		c.handle = p.tenure.handler.Handle
+	}
 	l.call = c
 	l.progressLocked()
 	return c

@@ -24,8 +24,12 @@ func (p *partition) ID() kgox.TopicPartition { return p.id }
 func (p *partition) Offsets() commit.Offsets {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	position := p.positionLocked()
+	if p.awaitsCloseLocked() {
+		position = p.committed
+	}
 	return commit.Offsets{
-		Position: p.positionLocked(), Committed: p.committed, CommittedAt: p.committedAt,
+		Position: position, Committed: p.committed, CommittedAt: p.committedAt,
 		Revoking: p.phase == draining, Released: p.phase == released, Unknown: p.unknownTopic, Deleted: p.deleted,
 	}
 }

@@ -46,6 +46,10 @@ type partition struct {
 	phase phase
 	last  *worker // nil before the first
 
+	// With an OpenFunc; see tenure.go.
+	opening *opening // set until the handler has started
+	tenure  *tenure
+
 	// Draining; see drain.go.
 	closing   bool
 	lastBatch bool // the worker has taken the partial batch that BatchWait held back
@@ -67,8 +71,9 @@ type partition struct {
 	stopped    error // by StopPartition
 	outOfRange error // with StopOnOutOfRange; also stops the run
 
-	seeks int           // the number of Seek calls
-	moved chan struct{} // closed and replaced by each Seek
+	seeks    int           // the number of Seek calls
+	seekedTo int64         // the offset of the last one
+	moved    chan struct{} // closed and replaced by each Seek
 
 	// Offsets, each -1 while unknown.
 	position     kgo.EpochOffset // after the handled records
@@ -97,7 +102,7 @@ func (p *partition) notify() { xsync.Signal(p.wake) }
 
 // mayHandleLocked reports whether a handler may be called. A closing partition also requires the call to be owed.
 func (p *partition) mayHandleLocked() bool {
-	return !(p.closing && xsync.Closed(p.expired)) && p.stopped == nil && p.outOfRange == nil && p.evicted == 0 && !p.paused
+	return !(p.closing && xsync.Closed(p.expired)) && p.stopped == nil && p.outOfRange == nil && p.evicted == 0 && !p.paused && !p.tenureEndedLocked()
 }
 
 // positionLocked returns the position, including the progress of calls in flight.
@@ -131,6 +136,7 @@ func (p *partition) setPhase(to phase, cause error) {
 	p.closing = true
 	p.expireLocked()
 	p.dropLocked()
+	p.cancelTenureLocked(cause, false)
 	for l := range p.lanesLocked() {
 		if l.call != nil {
 			l.call.end(cause)

@@ -108,6 +108,12 @@ func (p *partition) judgeLocked(now time.Time, f progress.Facts, limits progress
 	f.Next, f.End, f.Queued = p.expected, p.highest, len(p.queue) > 0 || !p.keys.isEmpty()
 	f.Handler, f.Commit = w.failure.Setback, w.commitFailure
 	f.LastFailure = w.failure.last
+	if p.opening != nil {
+		f.Startup.At = p.progress
+		if failure := p.opening.failure.Load(); failure != nil {
+			f.Startup = *failure
+		}
+	}
 	for l := range p.lanesLocked() {
 		if l.stalled != nil && f.Stalled.Err == nil {
 			f.Stalled, f.StallWrite = progress.Setback{Err: l.stalled, At: l.progress}, !errors.Is(l.stalled, ErrStalled)
@@ -192,5 +198,6 @@ func (p *partition) setStage(stage progress.Stage) {
 	defer p.mu.Unlock()
 	if p.watched.stage != progress.Started {
 		p.watched.stage = stage
+		p.notify() // see beginTenure
 	}
 }

@@ -20,7 +20,8 @@ type Run struct {
 	consumer *Consumer
 	cfg      *Config
 	handle   Handler
-	each     bool // member.Each returned the handler, and nothing wraps it
+	each     bool
+	open     OpenFunc
 
 	parent context.Context
 	ctx    context.Context // of the handlers; canceled at the latest when the run ends
@@ -35,24 +36,32 @@ type Run struct {
 	reviving map[string]bool
 	revived  map[string]time.Time
 
-	halted  chan struct{} // closed by Stop
-	done    chan struct{} // closed when Wait is about to return
-	helpers sync.WaitGroup
+	halted   chan struct{} // closed by Stop
+	done     chan struct{} // closed when Wait is about to return
+	helpers  sync.WaitGroup
+	openings sync.WaitGroup // added to with the consumer's lock held, before halted is closed
 
 	mu  sync.Mutex
 	err error // for Wait to return
 }
 
+// Work says what a run does with records. Exactly one of Handle and Open is set.
+type Work struct {
+	Handle Handler
+	Each   bool // member.Each returned Handle, and nothing wraps it
+	Open   OpenFunc
+}
+
 // Start starts a worker for each partition. The caller must then call Wait, which polls. ctx is the
-// parent of the handlers' contexts, and each is true if member.Each returned handle.
-func (co *Consumer) Start(ctx context.Context, handle Handler, each bool) (*Run, error) {
+// parent of the handlers' contexts.
+func (co *Consumer) Start(ctx context.Context, work Work) (*Run, error) {
 	co.mu.Lock()
 	defer co.mu.Unlock()
 	if co.run != nil {
 		return nil, ErrRunning
 	}
 	r := &Run{
-		consumer: co, cfg: &co.cfg, handle: handle, each: each, parent: ctx,
+		consumer: co, cfg: &co.cfg, handle: work.Handle, each: work.Each, open: work.Open, parent: ctx,
 		produced: make(chan struct{}, 1), halted: make(chan struct{}), done: make(chan struct{}),
 		reviving: make(map[string]bool), revived: make(map[string]time.Time),
 	}
@@ -65,6 +74,9 @@ func (co *Consumer) Start(ctx context.Context, handle Handler, each bool) (*Run,
 	}
 	co.run = r
 	co.cfg.Budget.RunStarted()
+	for _, o := range co.prepared {
+		r.startOpening(o)
+	}
 	for _, p := range co.partitions {
 		r.start(p)
 	}
@@ -157,10 +169,12 @@ func (r *Run) finish() error {
 	}
 	ctx, cancel := co.drainContext()
 	defer cancel()
+	awaitOpenings := r.stopOpenings()
 	abandoned := co.drain(parts, shutdown.ErrClosed)
 	defer context.AfterFunc(ctx, r.cfg.Commits.Cancel)() // a helper may be waiting for a commit
 	r.helpers.Wait()
 	r.cfg.Commits.Final(ctx, forCommit(parts))
+	abandoned = errors.Join(abandoned, awaitOpenings())
 	if n := r.interrupted.Load(); n > 0 {
 		r.cfg.Logger.Warn("canceling Run's context interrupted handlers; use RunUntil to let them finish", "group", r.cfg.Retry.Group, "handlers", n)
 	}

@@ -124,7 +124,7 @@ func (l *lane) lastProgress(now time.Time, suspended bool) time.Time {
 		if seen := c.Handled.Load() + c.Beats.Load(); seen != c.seen {
 			c.seen, l.progress = seen, now
 		}
-	} else if suspended && l.stalled == nil && now.After(l.progress) {
+	} else if suspended && l.of.opening == nil && l.stalled == nil && now.After(l.progress) {
 		l.progress = now // no handler may be called
 	}
 	switch {
@@ -148,7 +148,7 @@ func (l *lane) checkStall(now time.Time, timeout time.Duration, latest time.Time
 		since = latest
 	}
 	waiting := l.waitingLocked()
-	waits := c != nil || p.phase == open && p.stopped == nil && !p.paused && len(waiting) > 0
+	waits := c != nil || p.phase == open && !p.isBlockedLocked() && len(waiting) > 0
 	silent := now.Sub(since)
 	switch was := l.stalled; {
 	case !waits || silent < timeout:

@@ -57,8 +57,18 @@ func (r *Run) start(p *partition) {
 	w := &worker{done: make(chan struct{}), before: p.last.running()}
 	p.last, p.progress = w, time.Now()
 	p.mu.Unlock()
+	var o *opening
+	if r.open != nil {
+		if o = r.takeOpeningLocked(p.id); o == nil {
+			close(w.done)
+			return
+		}
+	}
 	go func() {
 		defer close(w.done)
+		if o != nil {
+			defer o.cancel()
+		}
 		r.guard(&p.lane, func() {
 			if !r.await(p, w.before) {
 				return
@@ -66,9 +76,12 @@ func (r *Run) start(p *partition) {
 			if w.before != nil {
 				r.cfg.Commits.Notify() // for records that an abandoned handler has finished meanwhile
 			}
-			if p.keys != nil {
+			switch {
+			case o != nil:
+				r.serve(p, o)
+			case p.keys != nil:
 				r.workByKey(p)
-			} else {
+			default:
 				r.work(p)
 			}
 		})
@@ -123,7 +136,7 @@ func (r *Run) work(p *partition) {
 		if r.handleNext(p) {
 			continue
 		}
-		if halted || closing {
+		if halted || closing || r.open != nil && p.tenureEnded() {
 			return
 		}
 		due, over := p.untilDue()
@@ -235,7 +248,7 @@ func (r *Run) attempt(l *lane, records []*kgo.Record, span *monitor.Span) attemp
 	defer r.endCall(c)
 
 	c.span = span
-	n, dropped, err := r.settle(c, c.invoke(r.handle))
+	n, dropped, err := r.settle(c, c.invoke())
 	p := l.of
 	p.called.Store(true)
 	p.each.Store(c.Single.Load())

@@ -29,6 +29,7 @@ const (
 	Leaderless   Kind = "leaderless"
 	Led          Kind = "led"
 	Lost         Kind = "lost"
+	DataDropped  Kind = "data-dropped"
 	Unattached   Kind = "unattached"
 	Closed       Kind = "closed"
 
@@ -74,6 +75,7 @@ type Event struct {
 	Causes   []Cause
 	Took     time.Duration
 	Assigned []assign.TopicPartitions
+	Data     []byte
 	Leader   bool
 	LeaderID string
 	Err      error
@@ -98,6 +100,7 @@ const (
 	CauseTraits       CauseKind = "traits"
 	CauseTopic        CauseKind = "topic"
 	CauseRevoked      CauseKind = "revoked"
+	CauseWarmedUp     CauseKind = "warmed-up"
 	CauseForced       CauseKind = "forced"
 	CausePaused       CauseKind = "paused"
 	CauseResumed      CauseKind = "resumed"

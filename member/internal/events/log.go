@@ -23,7 +23,7 @@ func (e *Event) level(twoStepJoin bool) slog.Level {
 	switch e.Kind {
 	case Isolated, Fallback, LeadFailed, LoadUnknown, Lost, Leaderless, Abandoned, HandlerFailed,
 		Skipped, DeadLettered, PartitionStopped, Stalled, Blocked, Fenced, CommitFailed,
-		FetchFailed, ProduceFailed, OutOfRange, Recreated, Waiting, Unattached, DeadLetterTopic, RetryTopic:
+		FetchFailed, ProduceFailed, OutOfRange, Recreated, Waiting, Unattached, DataDropped, DeadLetterTopic, RetryTopic:
 		return slog.LevelWarn
 	case Joining:
 		if e.Member == "" && twoStepJoin {

@@ -102,36 +102,58 @@ func DecodeAssignment(data []byte) (Assignment, error) {
 	return a, nil
 }
 
-// An Announcement is the user data of an assignment, if the leader has HooksConfig.Announce.
+// An Announcement is the user data of an assignment. Leader and Reason are set if the leader has
+// HooksConfig.Announce.
 type Announcement struct {
 	Leader string `json:"leader"`
 	Reason string `json:"reason,omitempty"`
+
+	memberbytes.AssignmentNote
 }
 
 // announcementPrefix is "gk" and the format version.
 var announcementPrefix = []byte{'g', 'k', 1}
 
 const (
-	maxAnnouncedReason = 512     // it is repeated for every member
-	maxAnnouncement    = 4 << 10 // released members ignore larger ones
+	maxAnnouncedReason = 512 // it is repeated for every member
+
+	// MaxAssignmentData leaves room for the other fields, although the data grows by a third when encoded.
+	MaxAssignmentData = 2 << 10
 )
 
-// Encode returns the user data for a.
+// Encode returns the user data for a, or nil if a is empty. Released members ignore user data above
+// memberbytes.MaxAnnouncement, so Encode omits the reason, and then the leader, if necessary.
 func (a Announcement) Encode() []byte {
+	if a.Leader == "" && a.AssignmentNote.IsZero() {
+		return nil
+	}
 	if len(a.Reason) > maxAnnouncedReason {
 		a.Reason = strings.ToValidUTF8(a.Reason[:maxAnnouncedReason], "") + " …"
 	}
-	body, err := json.Marshal(a)
-	if err != nil {
-		return nil // two strings can always be encoded
+	data := a.encode()
+	for _, optional := range []*string{&a.Reason, &a.Leader} {
+		if len(data) > memberbytes.MaxAnnouncement {
+			*optional = ""
+			data = a.encode()
+		}
 	}
+	return data
+}
+
+// Fits reports whether Encode can keep the whole note.
+func Fits(note memberbytes.AssignmentNote) bool {
+	return len(Announcement{AssignmentNote: note}.encode()) <= memberbytes.MaxAnnouncement
+}
+
+func (a Announcement) encode() []byte {
+	body, _ := json.Marshal(a) // every field can be marshaled
 	return append(bytes.Clone(announcementPrefix), body...)
 }
 
 // parseAnnouncement decodes the user data of an assignment. Other clients' data announces nothing.
 func parseAnnouncement(data []byte) (a Announcement) {
 	body, ours := bytes.CutPrefix(data, announcementPrefix)
-	if !ours || len(data) > maxAnnouncement || json.Unmarshal(body, &a) != nil {
+	if !ours || len(data) > memberbytes.MaxAnnouncement || json.Unmarshal(body, &a) != nil {
 		return Announcement{}
 	}
 	return a

@@ -23,6 +23,8 @@ type Reader struct {
 	clean  []string // as in assign.Member.Topics; nil until needed
 
 	previous Assignments // members that still own their assignment usually send the same bytes
+
+	note memberbytes.JoinNote // of the last member
 }
 
 // NewReader returns a reader. previous is the group's last assignment, or zero if that is unknown.

@@ -58,6 +58,7 @@ func decodeSticky(data []byte) (owned []assign.TopicPartitions, generation int32
 // Member decodes a member's JoinGroup metadata. If that fails, the result has only its IDs.
 func (r *Reader) Member(protocol string, from *kmsg.JoinGroupResponseMember) (assign.Member, error) {
 	m := assign.Member{ID: from.MemberID}
+	r.note = memberbytes.JoinNote{}
 	if from.InstanceID != nil {
 		m.Instance = *from.InstanceID
 	}
@@ -74,9 +75,14 @@ func (r *Reader) Member(protocol string, from *kmsg.JoinGroupResponseMember) (as
 	} else {
 		traits, _ := memberbytes.ParseTraits(meta.UserData)
 		ApplyTraits(traits, &m)
+		r.note = memberbytes.ParseJoinNote(meta.UserData)
+		m.Data = r.note.Data
 	}
 	return m, nil
 }
+
+// Note returns the note of the member that was decoded last.
+func (r *Reader) Note() memberbytes.JoinNote { return r.note }
 
 // IsGroupkitMember reports whether a subscription was sent by a member.Member that supports pause
 // requests. Plain hooks, other clients and older versions do not say so.

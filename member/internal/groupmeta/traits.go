@@ -19,7 +19,7 @@ func EncodeTraits(t memberbytes.Traits) ([]byte, error) {
 	if err := t.Check(); err != nil {
 		return nil, err
 	}
-	if IsZeroTraits(t) {
+	if t.IsZero() {
 		return nil, nil
 	}
 	body, err := json.Marshal(t)
@@ -31,11 +31,6 @@ func EncodeTraits(t memberbytes.Traits) ([]byte, error) {
 		return nil, fmt.Errorf("the encoded Traits are %d bytes, above the limit of %d: use fewer or shorter labels", len(data), memberbytes.MaxTraits)
 	}
 	return data, nil
-}
-
-// IsZeroTraits reports whether t has only default values.
-func IsZeroTraits(t memberbytes.Traits) bool {
-	return t.Capacity == 0 && t.MaxPartitions == 0 && t.MaxWeight == 0 && len(t.Labels) == 0 && !t.Draining
 }
 
 // ApplyTraits copies t into m.

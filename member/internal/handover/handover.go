@@ -102,7 +102,8 @@ func (h *Handover) Drain(ctx context.Context, awaitsID func() bool) {
 }
 
 // Assigned must be called with each assignment, and the traits that the leader computed it for.
-func (h *Handover) Assigned(traits []byte, assigned []assign.TopicPartitions) {
+// moving means that some partitions stay only until their next owner has warmed up.
+func (h *Handover) Assigned(traits []byte, assigned []assign.TopicPartitions, moving bool) {
 	if !h.draining.Load() {
 		return
 	}
@@ -113,7 +114,7 @@ func (h *Handover) Assigned(traits []byte, assigned []assign.TopicPartitions) {
 	// Without partitions, the member was joining or has been evicted. If it keeps all of them while
 	// draining, it is alone, or the leader's assignor does not support draining.
 	seen, _ := memberbytes.ParseTraits(traits)
-	if owned := h.cfg.Owned(); owned == 0 || keeps >= owned && seen.Draining {
+	if owned := h.cfg.Owned(); owned == 0 || keeps >= owned && seen.Draining && !moving {
 		xsync.Signal(h.done)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/groupmeta"
 	"github.com/groupkit/groupkit/member/internal/safecall"
 )
 
@@ -37,8 +38,9 @@ func (r *Rebalance) decide() assign.Plan {
 		return p.cfg.OnPlan(ctx, proposal)
 	})
 	r.review = nil // OnPlan may have modified the group
+	decided.Partial = decided.Partial || assign.IsPartial(r.in.Protocol.Assignor)
 	if err == nil {
-		err = checkNothingWithheld(decided)
+		err = checkTarget(decided)
 	}
 	if err == nil {
 		err = r.reviewed().Validate(decided)
@@ -75,7 +77,7 @@ func (r *Rebalance) propose(limit time.Duration) assign.Plan {
 		return plan, err
 	})
 	if err == nil {
-		err = checkNothingWithheld(plan)
+		err = checkTarget(plan)
 	}
 	if err == nil {
 		return plan
@@ -85,12 +87,20 @@ func (r *Rebalance) propose(limit time.Duration) assign.Plan {
 	return r.keep()
 }
 
-// keep returns the plan that moves nothing.
-func (r *Rebalance) keep() assign.Plan {
+// keep returns the plan that moves nothing. It assigns unowned partitions, unless the assignor is partial.
+func (r *Rebalance) keep() (plan assign.Plan) {
 	if len(r.held) > 0 {
-		return r.keepHeld()
+		plan = r.keepHeld()
+	} else {
+		plan = assign.Keep(r.group)
 	}
-	return assign.Keep(r.group)
+	if plan.Partial = assign.IsPartial(r.in.Protocol.Assignor); plan.Partial {
+		owners := r.group.Ownership().Owners()
+		for id, list := range plan.Assignment {
+			plan.Assignment[id] = groupmeta.Without(list, func(topic string, p int32) bool { return owners[topic][p] != id })
+		}
+	}
+	return plan
 }
 
 func (r *Rebalance) fallBack(err error) {
@@ -123,12 +133,17 @@ func (r *Rebalance) measure(plan assign.Plan) assign.Stats {
 	return r.reviewed().Measure(plan)
 }
 
-// checkNothingWithheld rejects a target that withholds partitions, because no later rebalance would
-// assign them.
-func checkNothingWithheld(target assign.Plan) error {
+// checkTarget rejects a target that withholds partitions, because no later rebalance would
+// assign them, or that has too much data.
+func checkTarget(target assign.Plan) error {
 	if len(target.Withheld) > 0 {
 		return fmt.Errorf("%w: it withholds %d partitions; return only the target assignment, because the leader withholds moving partitions itself",
 			assign.ErrInvalidPlan, len(target.Withheld))
+	}
+	for _, id := range slices.Sorted(maps.Keys(target.Data)) {
+		if n := len(target.Data[id]); n > groupmeta.MaxAssignmentData {
+			return fmt.Errorf("%w: Plan.Data has %d bytes for member %s; send at most %d", assign.ErrInvalidPlan, n, id, groupmeta.MaxAssignmentData)
+		}
 	}
 	return nil
 }

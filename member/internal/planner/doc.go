@@ -9,6 +9,7 @@
 //
 // No partition is assigned while another member may still own it. It is withheld,
 // and the next rebalance completes the same target without calling user code again.
+// A partition whose next owner warms up first stays with its owner until that member is ready.
 // [Rebalance.FollowUps] lists the rebalances that the leader has to trigger itself.
 //
 // kgo's group goroutine drives a Rebalance. Once planned it is immutable, and any

@@ -66,7 +66,10 @@ func (r *Rebalance) hold(previous *Rebalance, now time.Time) {
 		case isBack:
 			if again := &r.group.Members[back]; len(again.Owned) == 0 {
 				again.Owned, again.Generation = m.Owned, previous.info.Generation
-				r.restored = true
+				if r.restored == nil {
+					r.restored = make(map[string]bool)
+				}
+				r.restored[again.ID] = true
 			}
 		case now.Before(until):
 			if r.held == nil {

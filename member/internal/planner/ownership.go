@@ -8,7 +8,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 )
 
-// completes reports whether r only has to assign what the previous rebalance withheld, or to pause the
+// completes reports whether r only has to continue the moves of the previous rebalance, or to pause the
 // group. That requires the same members, subscriptions and partition counts, and that nobody owns more
 // than it was assigned. The previous target then stands. Computing a new one would call user code twice
 // for one change, and a different result would move partitions again.
@@ -18,7 +18,7 @@ func (r *Rebalance) completes(previous *Rebalance) bool {
 		return topics.equal(a.Topics, b.Topics) && a.ID == b.ID && a.Instance == b.Instance && groupmeta.SameTraits(&a, &b)
 	}
 	sameTopic := func(a, b assign.Topic) bool { return a.Name == b.Name && a.Partitions == b.Partitions }
-	if previous == nil || r.in.Recompute || previous.provisional || len(previous.sent.Withheld) == 0 && !r.pause.active() ||
+	if previous == nil || r.in.Recompute || previous.provisional || previous.IsComplete() && !r.pause.active() ||
 		previous.in.Protocol.Name != r.in.Protocol.Name ||
 		!slices.EqualFunc(previous.isolated, r.isolated, func(a, b isolated) bool { return a.id == b.id }) ||
 		!slices.EqualFunc(previous.group.Members, r.group.Members, sameMember) ||

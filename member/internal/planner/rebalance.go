@@ -10,6 +10,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 )
@@ -21,7 +22,9 @@ type Input struct {
 
 	Reasons   []string // why this member triggered the rebalance
 	Recompute bool     // compute a new target even if the previous one is incomplete
-	Announce  bool
+	// Passive means that the leader cannot trigger rebalances, so nothing may wait for a FollowUp.
+	Passive  bool
+	Announce bool
 
 	// Unrevoked means that members may still own partitions although the protocol is eager.
 	//
@@ -53,7 +56,8 @@ type Rebalance struct {
 	topics   map[string]struct{} // that members subscribe to
 	isolated []isolated
 	held     map[string]held // by member ID; they are also in group
-	restored bool            // a member that returned during its Hold counts as owning partitions that it does not have
+	restored map[string]bool // members that returned during their Hold; they count as owning partitions that they do not have
+	warm     warmUps
 	pause    groupPause
 	size     recordSize
 
@@ -100,6 +104,7 @@ func (r *Rebalance) Read(members []kmsg.JoinGroupResponseMember) map[string]stru
 			r.isolated = append(r.isolated, isolated{m.ID, m.Instance, err})
 		case !r.pause.addRequest(&m, raw.ProtocolMetadata):
 			r.group.Members = append(r.group.Members, m)
+			r.warm.add(&m, reader.Note())
 		}
 	}
 	r.pause.checkSupport(members)
@@ -141,19 +146,23 @@ func (r *Rebalance) BalanceOrError(partitions map[string]int32) (kgo.IntoSyncAss
 	r.causes = r.findCauses(previous)
 	r.in.Unrevoked = r.in.Unrevoked || r.missedPlan(previous)
 
+	revoked := !r.mayOwn() || r.resumesFrom(previous) // no member owns a partition that the target moves
 	if r.completes(previous) {
 		r.target, r.group.Topics = previous.target, previous.group.Topics // with the weights that it was made for
-		r.sent = r.target
-		r.sent.Assignment = maps.Clone(r.target.Assignment)
+		revoked = len(previous.warm.keeping) == 0
 	} else {
 		r.restoreAfterPause(previous)
-		r.target = r.decide()
-		r.sent = r.target
-		if r.mayOwn() && !r.resumesFrom(previous) {
-			r.sent = r.reviewOfPresent().WithholdValid(r.target)
-		}
+		r.target = r.decideAroundWarmUps()
 	}
-	if r.mayOwn() {
+	r.sent = r.target
+	r.sent.Assignment = maps.Clone(r.target.Assignment)
+	if !revoked {
+		r.sent = r.reviewOfPresent().Withhold(r.delayForWarmUps(r.target))
+	}
+	if r.warm.released && len(r.causes) == 1 && r.causes[0].Kind == events.CauseUnknown {
+		r.causes[0].Kind = events.CauseWarmedUp
+	}
+	if r.mayOwn() && !r.in.Passive {
 		r.withholdForIsolated(previous)
 	}
 	var stats *assign.Stats
@@ -196,11 +205,19 @@ func (r *Rebalance) encode() intoSync {
 		members = append(members, m.id)
 	}
 	r.sentAt = time.Now()
-	var userData []byte
+	var common groupmeta.Announcement
 	if r.in.Announce {
-		userData = groupmeta.Announcement{Leader: r.info.LeaderID, Reason: r.Reason()}.Encode()
+		common.Leader, common.Reason = r.info.LeaderID, r.Reason()
 	}
-	r.encoded = groupmeta.EncodeAssignments(members, r.sent.Assignment, func(string) []byte { return userData })
+	shared := common.Encode()
+	r.encoded = groupmeta.EncodeAssignments(members, r.sent.Assignment, func(id string) []byte {
+		own := common
+		own.AssignmentNote = memberbytes.AssignmentNote{Data: r.target.Data[id], WarmUp: r.warm.prepare[id], Moving: r.warm.keeping[id]}
+		if own.AssignmentNote.IsZero() {
+			return shared
+		}
+		return own.Encode()
+	})
 	all := append(slices.Clip(r.encoded.Members), r.pauseResponses()...)
 	r.size.addAssignments(all)
 	return all
@@ -213,7 +230,7 @@ type intoSync []kmsg.SyncGroupRequestGroupAssignment
 func (s intoSync) IntoSyncAssignment() []kmsg.SyncGroupRequestGroupAssignment { return s }
 
 func (r *Rebalance) emit(e events.Event) {
-	e.Member, e.Generation, e.Protocol = r.info.LeaderID, r.info.Generation, r.in.Protocol.Name
+	e.Group, e.Member, e.Generation, e.Protocol = r.info.Group, r.info.LeaderID, r.info.Generation, r.in.Protocol.Name
 	r.planner.cfg.Events.Emit(e)
 }
 

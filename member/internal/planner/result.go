@@ -26,6 +26,9 @@ func (r *Rebalance) Protocol() groupmeta.Protocol { return r.in.Protocol }
 // Sent returns the plan as it was sent, which must not be modified.
 func (r *Rebalance) Sent() assign.Plan { return r.sent }
 
+// IsComplete reports whether the plan as it was sent is the target: no partition is still about to move.
+func (r *Rebalance) IsComplete() bool { return len(r.sent.Withheld) == 0 && len(r.warm.keeping) == 0 }
+
 // SentAt returns a time just before the SyncGroup request.
 func (r *Rebalance) SentAt() time.Time { return r.sentAt }
 
@@ -60,8 +63,11 @@ func (r *Rebalance) FollowUps(heartbeat time.Duration) (list []FollowUp) {
 	if r.in.Unrevoked && len(r.sent.Withheld) > 0 {
 		list = append(list, FollowUp{heartbeat, "assigning partitions that were withheld during the switch to eager rebalancing"})
 	}
-	if r.restored && len(r.sent.Withheld) > 0 { // that member revokes nothing, and so does not rejoin
+	if len(r.restored) > 0 && len(r.sent.Withheld) > 0 { // that member revokes nothing, and so does not rejoin
 		list = append(list, FollowUp{heartbeat, "assigning partitions that were withheld for a member that returned"})
+	}
+	if r.finishedDiverted() {
+		list = append(list, FollowUp{heartbeat, "reassigning partitions whose warm-up has finished"})
 	}
 	if end, holds := r.firstHoldEnd(); holds {
 		list = append(list, FollowUp{max(0, time.Until(end)), "the hold on a departed member's partitions expired"})

@@ -82,6 +82,9 @@ type Facts struct {
 	Commit  Setback // At is the first failure since the last successful commit
 	Write   Setback // a write in flight; At only identifies it
 
+	// Startup is set until a partition's own handler has started. Err is nil unless open or Start has failed.
+	Startup Setback
+
 	LastFailure   time.Time // of the handler, while Handler is set
 	RetryAdvances bool      // the call that retries that record has called Progress
 
@@ -187,8 +190,12 @@ func (t *Tracker) Judge(now time.Time, f Facts, limits Limits) Diagnosis {
 		v = Diagnosis{Blocker: ByStall, Since: t.calling.since, Err: errors.New("a handler call has neither returned nor called Progress; set Config.StallTimeout to allow for slow calls, or to act on hung ones")}
 	case f.Active && f.Commit.Err != nil:
 		v = Diagnosis{Blocker: ByCommit, Since: f.Commit.At, Err: f.Commit.Err}
+	case f.Active && f.Startup.Err != nil:
+		v = Diagnosis{Blocker: ByStart, Since: f.Startup.At, Err: f.Startup.Err}
 	case starting >= brokerTimeout:
 		v = Diagnosis{Blocker: ByStart, Since: t.starting.since, Err: f.Stage.problem()}
+	case f.Active && !f.Startup.At.IsZero() && now.Sub(f.Startup.At) >= handlerTimeout:
+		v = Diagnosis{Blocker: ByStart, Since: f.Startup.At, Err: errors.New("the open function or Start has not returned")}
 	case due && abandoned && f.Next < tooLarge.NextOffset:
 		v = Diagnosis{Blocker: ByFetch, Since: f.LastFetch.At,
 			Err: fmt.Errorf("kgo stopped fetching; raise kgo.MaxDecompressBatchBytes, or Seek to offset %d: %w", tooLarge.NextOffset, tooLarge)}

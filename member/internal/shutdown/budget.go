@@ -93,12 +93,13 @@ func (b *Budget) RunFinished() {
 	}
 }
 
-// BeginHandOver starts the clock, but not the deadlines. It returns the time for the handover.
-func (b *Budget) BeginHandOver() time.Duration {
+// BeginHandOver starts the clock, but not the deadlines. It returns the time for the handover, which
+// includes a warm-up in addition to the budget's timeout.
+func (b *Budget) BeginHandOver(warmUp time.Duration) time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.requested = time.Now()
-	return scale(b.timeout, handOverShare)
+	b.requested = time.Now().Add(warmUp)
+	return warmUp + scale(b.timeout, handOverShare)
 }
 
 // Begin starts the deadlines, unless they are running. They count from an earlier request if that
@@ -106,7 +107,7 @@ func (b *Budget) BeginHandOver() time.Duration {
 func (b *Budget) Begin() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if now := time.Now(); now.Sub(b.requested) > b.timeout {
+	if now := time.Now(); now.Sub(b.requested) > b.timeout || now.Before(b.requested) {
 		b.requested = now
 	}
 	if b.timers != nil {

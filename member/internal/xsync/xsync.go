@@ -21,6 +21,17 @@ func (l *Mutex) Lock() {
 	l.held <- struct{}{}
 }
 
+// LockContext is like Lock, but returns false without the lock if ctx is canceled first.
+func (l *Mutex) LockContext(ctx context.Context) bool {
+	l.once.Do(func() { l.held = make(chan struct{}, 1) })
+	select {
+	case l.held <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
 // TryLock takes the lock if it is free, and reports whether it did.
 func (l *Mutex) TryLock() bool {
 	l.once.Do(func() { l.held = make(chan struct{}, 1) })

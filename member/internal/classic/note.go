@@ -1,0 +1,52 @@
+package classic
+
+import (
+	"fmt"
+
+	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/safecall"
+)
+
+// maxJoinData leaves room for traits and warm-ups, although the data grows by a third when encoded.
+const maxJoinData = 8 << 10
+
+// joinNote collects the variable part of the member's next JoinGroup.
+func (g *Group) joinNote() (note memberbytes.JoinNote) {
+	if owner := g.cfg.Owner; owner != nil && owner.WarmUps != nil {
+		note.Warms, note.Warming = true, owner.WarmUps()
+	}
+	if g.cfg.JoinData == nil {
+		return note
+	}
+	err := safecall.Run("JoinData", g.cfg.Panicked, func() error {
+		if note.Data = g.cfg.JoinData(); len(note.Data) > maxJoinData {
+			return fmt.Errorf("JoinData returned %d bytes: return at most %d", len(note.Data), maxJoinData)
+		}
+		return nil
+	})
+	if err != nil {
+		note.Data = nil
+		g.events.Emit(events.Event{Kind: events.DataDropped, Err: fmt.Errorf("joining without data: %w", err)})
+	}
+	return note
+}
+
+// addNote adds as much of g.note to a subscription's user data as fits. report is false for all protocols
+// but one, so that a JoinGroup emits one event.
+func (g *Group) addNote(userData []byte, generation int32, report bool) []byte {
+	joined, err := memberbytes.AddJoinNote(userData, g.note, generation)
+	if err == nil {
+		return joined
+	}
+	dropped, note := "data", g.note
+	note.Data = nil
+	joined, tooLarge := memberbytes.AddJoinNote(userData, note, generation)
+	if tooLarge != nil {
+		dropped = "data and warm-ups"
+	}
+	if report {
+		g.events.Emit(events.Event{Kind: events.DataDropped, Err: fmt.Errorf("joining without %s: %w; use fewer labels or less JoinData", dropped, err)})
+	}
+	return joined
+}

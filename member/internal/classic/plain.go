@@ -1,0 +1,76 @@
+package classic
+
+import (
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/groupmeta"
+	"github.com/groupkit/groupkit/member/internal/planner"
+	"github.com/groupkit/groupkit/member/internal/safecall"
+)
+
+// plainPlanTimeout is below the shortest session timeout that brokers accept by default.
+const plainPlanTimeout = 5 * time.Second
+
+// Plain implements member.Balancer: a kgo.GroupBalancer without a client, and so without terms or
+// rebalances of its own.
+type Plain struct {
+	protocol groupmeta.Protocol
+	planner  *planner.Planner
+
+	mu      sync.Mutex
+	leading *planner.Rebalance // from this member's election to the SyncGroup response
+	adopted *planner.Rebalance // the last that the group adopted from this member, while it leads
+	owned   []assign.TopicPartitions
+}
+
+// NewPlain returns a balancer for one client.
+func NewPlain(protocol groupmeta.Protocol, emitter *events.Emitter, panicked safecall.PanicFunc) *Plain {
+	return &Plain{protocol: protocol, planner: planner.New(planner.Config{PlanTimeout: plainPlanTimeout, Events: emitter, Panicked: panicked})}
+}
+
+// ProtocolName implements kgo.GroupBalancer.
+func (b *Plain) ProtocolName() string { return b.protocol.Name }
+
+// IsCooperative implements kgo.GroupBalancer.
+func (b *Plain) IsCooperative() bool { return b.protocol.Cooperative }
+
+// JoinGroupMetadata implements kgo.GroupBalancer.
+func (b *Plain) JoinGroupMetadata(topics []string, current map[string][]int32, generation int32) []byte {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.leading = nil
+	owned := groupmeta.List(current)
+	if !b.protocol.Cooperative {
+		owned = b.owned // already revoked, but the leader can give them back
+	}
+	return groupmeta.EncodeSubscription(b.protocol.Name, topics, owned, generation, nil)
+}
+
+// MemberBalancer implements kgo.GroupBalancer. It never fails.
+func (b *Plain) MemberBalancer(members []kmsg.JoinGroupResponseMember) (kgo.GroupMemberBalancer, map[string]struct{}, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.leading = b.planner.Begin(planner.Input{Protocol: b.protocol, Previous: b.adopted, Passive: true})
+	return b.leading, b.leading.Read(members), nil
+}
+
+// ParseSyncAssignment implements kgo.GroupBalancer.
+func (b *Plain) ParseSyncAssignment(data []byte) (map[string][]int32, error) {
+	a, err := groupmeta.DecodeAssignment(data)
+	if err != nil {
+		return nil, err
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.owned, b.adopted = groupmeta.List(a.Partitions), nil
+	if b.leading != nil && b.leading.Matches(b.owned) {
+		b.adopted = b.leading
+	}
+	return a.Partitions, nil
+}

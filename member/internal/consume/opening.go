@@ -1,0 +1,185 @@
+package consume
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/progress"
+	"github.com/groupkit/groupkit/member/internal/safecall"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+// ErrNotStarted is member.ErrNotStarted.
+var ErrNotStarted = errors.New("the partition's handler was not started")
+
+// A PartitionHandler is a member.PartitionHandler. A negative offset means member.Committed.
+type PartitionHandler interface {
+	Start(ctx context.Context, member string, token int64) (offset int64, err error)
+	Handle(ctx context.Context, records []*kgo.Record) error
+	Close(ctx context.Context, cause error) error
+}
+
+// An OpenFunc creates the handler of a partition.
+type OpenFunc func(ctx context.Context, tp kgox.TopicPartition) (PartitionHandler, error)
+
+// An opening calls the open function for one partition until it succeeds. It then offers the handler to the
+// partition's worker, and closes the handler itself if it is canceled first. Nobody waits for it before the
+// run ends, so a slow open function cannot delay a rebalance.
+type opening struct {
+	id      topicPartition
+	ready   func()                // called once the handler exists; may be nil
+	handler chan PartitionHandler // unbuffered
+	cancel  context.CancelFunc    // nil until a run has started it; guarded by the consumer's lock
+
+	failure atomic.Pointer[progress.Setback] // of open or Start; At is the first one
+}
+
+// Prepare implements warmup.Config.Prepare. Without a run, the partition is opened when one starts.
+func (co *Consumer) Prepare(tp kgox.TopicPartition, done func()) {
+	co.mu.Lock()
+	defer co.mu.Unlock()
+	co.dropOpeningLocked(tp)
+	o := &opening{id: tp, ready: done, handler: make(chan PartitionHandler)}
+	if co.prepared[tp] = o; co.run != nil {
+		co.run.startOpening(o)
+	}
+}
+
+// Retain implements warmup.Config.Retain.
+func (co *Consumer) Retain(keep func(kgox.TopicPartition) bool) {
+	co.mu.Lock()
+	defer co.mu.Unlock()
+	for tp := range co.prepared {
+		if !keep(tp) {
+			co.dropOpeningLocked(tp)
+		}
+	}
+}
+
+func (co *Consumer) dropOpeningLocked(tp topicPartition) {
+	if o := co.prepared[tp]; o != nil && o.cancel != nil {
+		o.cancel()
+	}
+	delete(co.prepared, tp)
+}
+
+// takeOpeningLocked returns the opening that was prepared for a partition, or a new one. It returns nil if
+// the run has been stopped.
+func (r *Run) takeOpeningLocked(tp topicPartition) *opening {
+	o := r.consumer.prepared[tp]
+	delete(r.consumer.prepared, tp)
+	if o == nil {
+		o = &opening{id: tp, handler: make(chan PartitionHandler)}
+		r.startOpening(o)
+	}
+	if o.cancel == nil {
+		return nil
+	}
+	return o
+}
+
+// startOpening starts o, unless the run has been stopped. The consumer's lock is held.
+func (r *Run) startOpening(o *opening) {
+	if r.isHalted() {
+		return
+	}
+	if r.open == nil { // a plain handler has nothing to prepare
+		r.openings.Go(o.ready)
+		return
+	}
+	var ctx context.Context
+	ctx, o.cancel = context.WithCancel(r.ctx)
+	r.openings.Go(func() {
+		handler := r.openWithRetries(ctx, o)
+		if handler == nil {
+			return
+		}
+		if o.ready != nil {
+			o.ready()
+		}
+		select {
+		case o.handler <- handler:
+		case <-ctx.Done():
+			r.closeUnstarted(o.id, handler)
+		}
+	})
+}
+
+// openWithRetries returns the handler, or nil if ctx is canceled before an attempt succeeds.
+func (r *Run) openWithRetries(ctx context.Context, o *opening) (handler PartitionHandler) {
+	for attempt := 1; ; attempt++ {
+		err := safecall.Run("the open function", r.cfg.Panicked, func() (err error) {
+			handler, err = r.open(ctx, o.id)
+			return err
+		})
+		if err == nil {
+			o.failure.Store(nil)
+			return handler
+		}
+		if ctx.Err() != nil {
+			return nil
+		}
+		r.startupFailed(o, attempt, fmt.Errorf("the open function failed: %w", err))
+		if !xsync.Sleep(ctx, r.cfg.Backoff(attempt)) {
+			return nil
+		}
+	}
+}
+
+// startupFailed reports a failure of open or Start.
+func (r *Run) startupFailed(o *opening, attempt int, err error) {
+	failure := progress.Setback{Err: err, At: time.Now()}
+	if first := o.failure.Load(); first != nil {
+		failure.At = first.At
+	}
+	o.failure.Store(&failure)
+	r.consumer.emit(events.Event{Kind: events.HandlerFailed, Topic: o.id.Topic, Partition: o.id.Partition, Attempt: attempt, Err: err})
+}
+
+func (r *Run) closeUnstarted(tp topicPartition, handler PartitionHandler) {
+	ctx, cancel := context.WithTimeout(r.ctx, r.cfg.DrainTimeout)
+	defer cancel()
+	_ = r.closeHandler(ctx, tp, handler, ErrNotStarted) // there is nothing to commit
+}
+
+func (r *Run) closeHandler(ctx context.Context, tp topicPartition, handler PartitionHandler, cause error) error {
+	err := safecall.Run("Close", r.cfg.Panicked, func() error { return handler.Close(ctx, cause) })
+	if err != nil && !(ctx.Err() != nil && errors.Is(err, context.Canceled)) {
+		r.consumer.emit(events.Event{Kind: events.HandlerFailed, Topic: tp.Topic, Partition: tp.Partition, Attempt: 1, Err: fmt.Errorf("the partition handler's Close failed: %w", err)})
+	}
+	return err
+}
+
+// stopOpenings cancels all warm-ups at the end of a run. The returned function waits for every opening, for
+// as long as drain would.
+func (r *Run) stopOpenings() (wait func() error) {
+	r.consumer.Retain(func(topicPartition) bool { return false })
+	ctx, cancel := context.WithTimeout(r.cfg.Budget.Deadlines().Abandon, r.cfg.DrainTimeout*3/2)
+	return func() error {
+		defer cancel()
+		if r.open == nil {
+			r.openings.Wait()
+			return nil
+		}
+		done := make(chan struct{})
+		go func() {
+			r.openings.Wait()
+			close(done)
+		}()
+		select {
+		case <-done:
+		case <-ctx.Done():
+		}
+		if xsync.Closed(done) {
+			return nil
+		}
+		return fmt.Errorf("an open function, or the Close of a handler that was not started, is still running: %w", ErrAbandoned)
+	}
+}

@@ -1,0 +1,223 @@
+package consume
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/progress"
+	"github.com/groupkit/groupkit/member/internal/safecall"
+	"github.com/groupkit/groupkit/member/internal/shutdown"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+// errShutDown is the cause of Close when the run ends.
+var errShutDown = fmt.Errorf("%w: %w", ErrRevoked, shutdown.ErrClosed)
+
+// A tenure is the time in which one PartitionHandler owns a partition under one lease, from before Start
+// until after Close. The partition's lock guards started.
+type tenure struct {
+	handler PartitionHandler
+	ctx     context.Context // Start's
+	cancel  context.CancelCauseFunc
+	started bool
+}
+
+// serve runs the partition with handlers of its own, beginning with that of o, until it is revoked or the
+// run ends. If the lease is suspended and resumes, the handler is replaced, because it was told that it
+// had lost the partition.
+func (r *Run) serve(p *partition, o *opening) {
+	for o != nil && r.serveOnce(p, o) {
+		co := r.consumer
+		co.mu.Lock()
+		o = r.takeOpeningLocked(p.id)
+		co.mu.Unlock()
+	}
+}
+
+// serveOnce takes one handler from Start to Close, and reports whether the partition needs another.
+func (r *Run) serveOnce(p *partition, o *opening) (again bool) {
+	defer o.cancel()
+	p.setOpening(o)
+	var handler PartitionHandler
+	select {
+	case handler = <-o.handler:
+	case <-p.over:
+		return false
+	case <-r.halted:
+		return false
+	}
+
+	t := r.startWithRetries(p, o, handler)
+	if t == nil {
+		r.closeUnstarted(p.id, handler)
+		return false
+	}
+	p.setOpening(nil)
+	r.work(p)
+
+	cause, live := ErrRevoked, t.ctx.Err() == nil
+	switch ended := context.Cause(t.ctx); {
+	case !live && (ended == nil || errors.Is(ended, lease.ErrExpired)): // Err reads the clock before the cause is set
+		cause = fmt.Errorf("%w: %w", lease.ErrLost, lease.ErrExpired)
+	case errors.Is(ended, lease.ErrLost):
+		cause = ended
+	case !xsync.Closed(p.over):
+		cause = errShutDown
+	}
+	if !live {
+		t.cancel(cause)
+	}
+	saved := r.closeHandler(t.ctx, p.id, handler, cause) == nil && live
+	t.cancel(cause)
+	if saved {
+		p.setTenure(nil) // which allows the final commit
+	}
+	closing, _ := p.drainState()
+	return !closing && !r.isHalted() && r.consumer.rewindToCommitted(p)
+}
+
+// startWithRetries calls Start until it succeeds. It returns nil if the partition is revoked or the run ends first.
+func (r *Run) startWithRetries(p *partition, o *opening, handler PartitionHandler) *tenure {
+	for attempt := 1; ; attempt++ {
+		t := r.beginTenure(p, handler)
+		if t == nil {
+			return nil
+		}
+		err := r.startTenure(p, t)
+		if err == nil {
+			return t
+		}
+		canceled := t.ctx.Err() != nil
+		t.cancel(ErrNotStarted)
+		if !canceled {
+			r.startupFailed(o, attempt, err)
+		}
+		select {
+		case <-time.After(r.cfg.Backoff(attempt)):
+		case <-p.over:
+			return nil
+		case <-r.halted:
+			return nil
+		}
+	}
+}
+
+// beginTenure waits until kgo has the partition's offset and the lease is valid. It returns nil if the
+// partition is revoked or the run ends first.
+func (r *Run) beginTenure(p *partition, handler PartitionHandler) *tenure {
+	for !r.isHalted() && !xsync.Closed(p.over) {
+		current, suspended := r.cfg.Session.Lease()
+		if current == nil || suspended != nil || !p.isFetching() {
+			select {
+			case <-p.wake:
+			case <-r.halted:
+			}
+			continue
+		}
+		ctx, cancel := context.WithCancelCause(r.ctx)
+		t := &tenure{handler: handler, ctx: current.Context(ctx), cancel: cancel}
+		p.setTenure(t)
+		// Any of these may have happened just before the tenure became visible.
+		if cause := r.cfg.Session.CheckLease(current); cause != nil {
+			cancel(cause)
+		} else if r.isHalted() || xsync.Closed(p.over) {
+			cancel(ErrRevoked)
+		}
+		return t
+	}
+	return nil
+}
+
+// startTenure stores a fencing token, calls Start, and moves the partition to the offset that Start returns.
+func (r *Run) startTenure(p *partition, t *tenure) error {
+	co := r.consumer
+	resolvedLate := co.resolveLate(t.ctx, []*partition{p})
+	if position := p.Offsets().Position.Offset; resolvedLate && position >= 0 {
+		co.seek(p, position) // kgo may resolve another offset
+	}
+	token, err := r.cfg.Commits.Claim(t.ctx, p)
+	if err = cmp.Or(err, t.ctx.Err()); err != nil {
+		return fmt.Errorf("cannot store the partition's fencing token: %w", err)
+	}
+	member, _ := co.client.GroupMetadata()
+	var offset int64
+	err = safecall.Run("Start", r.cfg.Panicked, func() (err error) {
+		offset, err = t.handler.Start(t.ctx, member, token)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("the partition handler's Start failed: %w", err)
+	}
+
+	p.mu.Lock()
+	t.started = true
+	moves := offset >= 0 && offset != p.position.Offset && t.ctx.Err() == nil
+	p.mu.Unlock()
+	if moves {
+		co.seek(p, offset)
+	}
+	return nil
+}
+
+// rewindToCommitted drops the progress of a handler that could not save its state. It returns false if the
+// partition is being revoked.
+func (co *Consumer) rewindToCommitted(p *partition) bool {
+	p.mu.Lock()
+	offset := p.committed.Offset
+	if offset < 0 { // only Seek forgets the committed offset
+		offset = p.seekedTo
+	}
+	p.mu.Unlock()
+	if !co.seek(p, offset) {
+		return false
+	}
+	p.setTenure(nil)
+	return true
+}
+
+func (p *partition) setTenure(t *tenure) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.tenure = t
+}
+
+// setOpening records that the partition waits for its handler to start, or that it no longer does.
+func (p *partition) setOpening(o *opening) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.opening, p.progress = o, time.Now()
+}
+
+// isFetching reports whether kgo has the partition's start offset.
+func (p *partition) isFetching() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.watched.stage == progress.Started
+}
+
+// cancelTenureLocked cancels the context of Start. If onlyStarting is true, a started handler keeps it for
+// its last calls.
+func (p *partition) cancelTenureLocked(cause error, onlyStarting bool) {
+	if t := p.tenure; t != nil && !(onlyStarting && t.started) {
+		t.cancel(cause)
+		p.notify()
+	}
+}
+
+// tenureEndedLocked reports whether the partition's own handler may not be called any more.
+func (p *partition) tenureEndedLocked() bool { return p.tenure != nil && p.tenure.ctx.Err() != nil }
+
+func (p *partition) tenureEnded() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.tenureEndedLocked()
+}
+
+// awaitsCloseLocked reports whether the position may be committed only after a successful Close.
+func (p *partition) awaitsCloseLocked() bool {
+	return p.tenure != nil && p.tenure.started && (p.closing || p.tenureEndedLocked())
+}

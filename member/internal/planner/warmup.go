@@ -1,0 +1,179 @@
+package planner
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/groupmeta"
+)
+
+// A warm move takes three steps. The leader leaves the partition with its owner, and tells the next owner
+// to prepare it. That member rejoins when it is ready, or when its own WarmUp has expired. The leader then
+// moves the partition as usual. All state is in the members' JoinGroup metadata, so any leader can continue.
+
+// warmUps are the warm moves of a rebalance. The zero value has none.
+type warmUps struct {
+	able    map[string]bool // members that prepare partitions
+	reports map[kgox.TopicPartition]warmReport
+
+	prepare  map[string][]memberbytes.Partitions // by next owner, with one entry per current owner
+	keeping  map[string]bool                     // owners of partitions whose next owner is not ready
+	released bool                                // some partitions move because their next owner is ready
+	diverted []kgox.TopicPartition               // the target differs from the assignor's, to finish their warm-up
+}
+
+// A warmReport says that a member is preparing a partition.
+type warmReport struct {
+	member string
+	since  int64
+	ready  bool
+}
+
+// add records the note of a member. Of several members that prepare a partition, the earliest keeps it.
+func (w *warmUps) add(m *assign.Member, note memberbytes.JoinNote) {
+	if !note.Warms {
+		return
+	}
+	if w.able == nil {
+		w.able, w.reports = make(map[string]bool), make(map[kgox.TopicPartition]warmReport)
+	}
+	w.able[m.ID] = true
+	for _, batch := range note.Warming {
+		for topic, numbers := range batch.Partitions {
+			for _, n := range numbers {
+				tp := kgox.TP(topic, n)
+				if other, taken := w.reports[tp]; canOwn(m, tp) && (!taken || batch.Since < other.since) {
+					w.reports[tp] = warmReport{m.ID, batch.Since, batch.Ready}
+				}
+			}
+		}
+	}
+}
+
+// canOwn reports whether m subscribes to a partition and does not refuse it.
+func canOwn(m *assign.Member, tp kgox.TopicPartition) bool {
+	_, subscribes := slices.BinarySearch(m.Topics, tp.Topic)
+	return subscribes && !groupmeta.Contains(m.Refused, tp.Topic, tp.Partition)
+}
+
+// decideAroundWarmUps is decide for a group with warm-ups in progress. User code sees those partitions
+// as already moved, so that it balances around them. It can cancel a move by returning the partition to
+// its owner or by omitting it. If it picks a third member, the warm-up finishes first.
+func (r *Rebalance) decideAroundWarmUps() assign.Plan {
+	if len(r.warm.reports) == 0 || !r.in.Protocol.Cooperative {
+		return r.decide()
+	}
+	members, owners := r.group.Members, r.group.Ownership().Owners()
+	index := membersByID(members)
+	next := make(map[kgox.TopicPartition]string)
+	for _, t := range r.group.Topics {
+		for p := range t.Partitions {
+			tp := kgox.TP(t.Name, p)
+			if report, ok := r.warm.reports[tp]; ok && report.member != owners[t.Name][p] && !index[report.member].Draining {
+				next[tp] = report.member
+			}
+		}
+	}
+
+	claims := make(assign.Assignment, len(members))
+	for i := range members {
+		claims[members[i].ID] = members[i].Owned
+	}
+	claims = reassign(claims, next)
+	r.group.Members = slices.Clone(members)
+	for i := range members {
+		r.group.Members[i].Owned = claims[members[i].ID]
+	}
+	target := r.decide()
+	r.group.Members, r.review = members, nil
+
+	planned := target.Assignment.Owners()
+	maps.DeleteFunc(next, func(tp kgox.TopicPartition, member string) bool {
+		to := planned[tp.Topic][tp.Partition]
+		return to == member || to == "" || to == owners[tp.Topic][tp.Partition]
+	})
+	if len(next) > 0 {
+		target.Assignment, r.provisional = reassign(target.Assignment, next), true
+		r.warm.diverted = slices.Collect(maps.Keys(next))
+	}
+	return target
+}
+
+// delayForWarmUps returns the target without the moves whose next owner is not ready.
+func (r *Rebalance) delayForWarmUps(target assign.Plan) assign.Plan {
+	w := &r.warm
+	if len(w.able) == 0 || !r.in.Protocol.Cooperative || r.in.Passive || r.pause.active() {
+		return target
+	}
+	present := r.present()
+	owners, index := present.Ownership().Owners(), membersByID(present.Members)
+	w.prepare, w.keeping = make(map[string][]memberbytes.Partitions), make(map[string]bool)
+	delayed := make(map[kgox.TopicPartition]string)
+	for next := range w.able {
+		byOwner := make(map[string]memberbytes.Partitions)
+		for _, list := range target.Assignment[next] {
+			for _, p := range list.Partitions {
+				owner := owners[list.Topic][p]
+				if owner == "" || owner == next || r.restored[owner] || !canOwn(index[owner], kgox.TP(list.Topic, p)) {
+					continue // nobody is consuming it, so waiting would gain nothing
+				}
+				if byOwner[owner] == nil {
+					byOwner[owner] = make(memberbytes.Partitions)
+				}
+				byOwner[owner][list.Topic] = append(byOwner[owner][list.Topic], p)
+			}
+		}
+		for _, owner := range slices.Sorted(maps.Keys(byOwner)) {
+			batches := append(w.prepare[next], byOwner[owner])
+			if !groupmeta.Fits(memberbytes.AssignmentNote{Data: target.Data[next], WarmUp: batches, Moving: true}) {
+				continue // these move without a warm-up
+			}
+			w.prepare[next] = batches
+			for topic, numbers := range byOwner[owner] {
+				for _, p := range numbers {
+					if report := w.reports[kgox.TP(topic, p)]; report.member == next && report.ready {
+						w.released = true
+					} else {
+						delayed[kgox.TP(topic, p)], w.keeping[owner] = owner, true
+					}
+				}
+			}
+		}
+	}
+	if len(delayed) > 0 {
+		target.Assignment = reassign(target.Assignment, delayed)
+	}
+	return target
+}
+
+// finishedDiverted reports whether a diverted partition has reached the member that prepared it, so that
+// the assignor can now move it on.
+func (r *Rebalance) finishedDiverted() bool {
+	return slices.ContainsFunc(r.warm.diverted, func(tp kgox.TopicPartition) bool {
+		return groupmeta.Contains(r.sent.Assignment[r.warm.reports[tp].member], tp.Topic, tp.Partition)
+	})
+}
+
+// reassign returns a copy of a in which the given partitions belong to the given members only.
+func reassign(a assign.Assignment, to map[kgox.TopicPartition]string) assign.Assignment {
+	plan := assign.Plan{Assignment: make(assign.Assignment, len(a))}
+	for id, list := range a {
+		plan.Assignment[id] = groupmeta.Without(list, func(topic string, p int32) bool { return to[kgox.TP(topic, p)] != "" })
+	}
+	for tp, id := range to {
+		plan.Give(id, tp.Topic, tp.Partition)
+	}
+	plan.Assignment.Sort()
+	return plan.Assignment
+}
+
+func membersByID(members []assign.Member) map[string]*assign.Member {
+	index := make(map[string]*assign.Member, len(members))
+	for i := range members {
+		index[members[i].ID] = &members[i]
+	}
+	return index
+}

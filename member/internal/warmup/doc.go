@@ -1,0 +1,10 @@
+// Package warmup tracks the partitions that a member prepares before it takes them over.
+//
+// The leader names them in each assignment, grouped by their current owner. Those
+// that first appear together form a batch, which is ready when all of them are
+// prepared or the timeout expires. The [Tracker] then triggers a rebalance, in which
+// it reports the batch as ready. Later assignments neither restart nor extend a
+// batch's wait.
+//
+// All methods are safe for concurrent use. Callbacks run without the lock held.
+package warmup

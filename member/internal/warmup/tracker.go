@@ -1,0 +1,160 @@
+package warmup
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/groupmeta"
+)
+
+// Config configures a Tracker.
+type Config struct {
+	Timeout time.Duration // member.Config.WarmUp
+
+	// Prepare starts preparing a partition, and calls done when it is ready. It must not block.
+	Prepare func(tp kgox.TopicPartition, done func())
+	// Retain cancels the preparation of all other partitions.
+	Retain func(keep func(kgox.TopicPartition) bool)
+	// Rejoin triggers a rebalance.
+	Rejoin func(reason string)
+}
+
+// A Tracker holds one member's warm-ups.
+type Tracker struct {
+	cfg Config
+
+	mu      sync.Mutex
+	batches []*batch // oldest first
+}
+
+type batch struct {
+	prepared map[kgox.TopicPartition]bool // has an entry for each of its partitions
+	since    time.Time
+	timer    *time.Timer
+	ready    bool
+}
+
+// New returns a tracker without warm-ups.
+func New(cfg Config) *Tracker { return &Tracker{cfg: cfg} }
+
+// Assigned applies an assignment: it starts the new warm-ups, and cancels those that the leader no longer
+// lists. The preparation of an assigned partition continues, for its worker to pick up.
+func (t *Tracker) Assigned(listed []memberbytes.Partitions, assigned []assign.TopicPartitions) {
+	wanted := make(map[kgox.TopicPartition]int) // the index in listed
+	for i, partitions := range listed {
+		for topic, numbers := range partitions {
+			for _, n := range numbers {
+				if n >= 0 && !groupmeta.Contains(assigned, topic, n) {
+					wanted[kgox.TP(topic, n)] = i
+				}
+			}
+		}
+	}
+	t.cfg.Retain(func(tp kgox.TopicPartition) bool {
+		_, keep := wanted[tp]
+		return keep || groupmeta.Contains(assigned, tp.Topic, tp.Partition)
+	})
+
+	started, changed := t.update(wanted)
+	for _, tp := range slices.SortedFunc(maps.Keys(started), kgox.TopicPartition.Compare) {
+		t.cfg.Prepare(tp, func() { t.markPrepared(started[tp], tp) })
+	}
+	if changed {
+		t.cfg.Rejoin(readyReason)
+	}
+}
+
+// update makes the batches hold exactly the wanted partitions. It returns the new ones, and whether a batch
+// became ready because it lost its unprepared partitions.
+func (t *Tracker) update(wanted map[kgox.TopicPartition]int) (started map[kgox.TopicPartition]*batch, changed bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	fresh := maps.Clone(wanted)
+	t.batches = slices.DeleteFunc(t.batches, func(b *batch) bool {
+		maps.DeleteFunc(b.prepared, func(tp kgox.TopicPartition, _ bool) bool {
+			_, keep := wanted[tp]
+			delete(fresh, tp)
+			return !keep
+		})
+		changed = b.finish(false) || changed
+		return len(b.prepared) == 0
+	})
+
+	started = make(map[kgox.TopicPartition]*batch, len(fresh))
+	byOwner := make(map[int]*batch)
+	for tp, owner := range fresh {
+		b := byOwner[owner]
+		if b == nil {
+			b = &batch{prepared: make(map[kgox.TopicPartition]bool), since: time.Now()}
+			b.timer = time.AfterFunc(t.cfg.Timeout, func() { t.expire(b) })
+			byOwner[owner], t.batches = b, append(t.batches, b)
+		}
+		b.prepared[tp], started[tp] = false, b
+	}
+	return started, changed
+}
+
+const (
+	readyReason   = "partitions are warmed up"
+	expiredReason = "WarmUp expired before partitions were ready"
+)
+
+func (t *Tracker) markPrepared(b *batch, tp kgox.TopicPartition) {
+	t.mu.Lock()
+	if _, listed := b.prepared[tp]; listed {
+		b.prepared[tp] = true
+	}
+	finished := b.finish(false)
+	t.mu.Unlock()
+	if finished {
+		t.cfg.Rejoin(readyReason)
+	}
+}
+
+func (t *Tracker) expire(b *batch) {
+	t.mu.Lock()
+	finished := b.finish(true)
+	t.mu.Unlock()
+	if finished {
+		t.cfg.Rejoin(expiredReason)
+	}
+}
+
+// finish marks the batch ready if it has expired or is fully prepared, and reports whether the leader has
+// to be told.
+func (b *batch) finish(expired bool) bool {
+	if b.ready {
+		return false
+	}
+	for _, prepared := range b.prepared {
+		if !prepared && !expired {
+			return false
+		}
+	}
+	b.ready = true
+	b.timer.Stop()
+	return len(b.prepared) > 0
+}
+
+// Report returns the warm-ups for a JoinGroup request.
+func (t *Tracker) Report() []memberbytes.WarmUp {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	var report []memberbytes.WarmUp
+	for _, b := range t.batches {
+		partitions := make(memberbytes.Partitions)
+		for _, tp := range slices.SortedFunc(maps.Keys(b.prepared), kgox.TopicPartition.Compare) {
+			partitions[tp.Topic] = append(partitions[tp.Topic], tp.Partition)
+		}
+		report = append(report, memberbytes.WarmUp{Partitions: partitions, Since: b.since.UnixMilli(), Ready: b.ready})
+	}
+	return report
+}
+
+// Stop drops all warm-ups without a callback.
+func (t *Tracker) Stop() { t.update(nil) }
