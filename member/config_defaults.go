@@ -109,13 +109,10 @@ func (cfg *Config) consumeOptions(drainTimeout time.Duration) consume.Options {
 		Attempts: cfg.Attempts, WriteAttempts: cfg.Attempts, Backoff: cfg.backoff, OnFailure: cfg.onFailure, Retry: *cfg.retries(),
 		StallTimeout: cfg.StallTimeout, OnStall: consume.StallAction(cfg.OnStall),
 		StopOnOutOfRange: cfg.OnOutOfRange == OutOfRangeStop, StopOnRecreated: cfg.OnRecreated == RecreatedStop,
-		KeepMarkers: cfg.hasOption("KeepControlRecords"),
+		Monitors: cfg.monitors(), KeepMarkers: cfg.hasOption("KeepControlRecords"),
 	}
 	if len(cfg.RetryDelays) > 0 { // Attempts is then low only so that a failing handler blocks nothing
 		o.WriteAttempts = max(cfg.Attempts, defaultAttempts)
-	}
-	for _, m := range cfg.Monitors {
-		o.Monitors = append(o.Monitors, cfg.monitor(m))
 	}
 	if opt := kgox.Find(cfg.Client, "AdjustFetchOffsetsFn"); opt != nil {
 		o.AdjustOffsets = kgox.ValueOf[consume.OffsetsFunc](opt, kgo.AdjustFetchOffsetsFn)

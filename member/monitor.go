@@ -74,22 +74,29 @@ const (
 	OutcomeInterrupted Outcome = "interrupted"
 )
 
-// monitor adapts a Monitor, and logs its panics.
-func (cfg *Config) monitor(m Monitor) monitor.Func {
-	logFailure := func() {
-		if p := recover(); p != nil {
-			logPanic(cfg.Logger, cfg.Group, "a Monitor failed; record processing continues", "a Monitor", p)
-		}
+// monitors adapts Config.Monitors, and returns nil if there are none.
+func (cfg *Config) monitors() *monitor.Set {
+	if len(cfg.Monitors) == 0 {
+		return nil
 	}
-	return func(ctx context.Context, records []*kgo.Record) (context.Context, func(monitor.Call)) {
-		defer logFailure()
-		values, done := m(ctx, records)
-		if done == nil {
-			return values, nil
-		}
-		return values, func(c monitor.Call) {
-			defer logFailure()
-			done(HandlerCall{Outcome: Outcome(c.Outcome), Continued: c.Continued, Handled: c.Handled, Left: c.Left, Attempt: c.Attempt, Took: c.Took, Err: c.Err})
-		}
+	set := &monitor.Set{Panicked: func(p any) {
+		logPanic(cfg.Logger, cfg.Group, "a Monitor failed; record processing continues", "a Monitor", p)
+	}}
+	for _, m := range cfg.Monitors {
+		set.Funcs = append(set.Funcs, func(ctx context.Context, records []*kgo.Record) (context.Context, monitor.Reporter) {
+			values, done := m(ctx, records)
+			if done == nil {
+				return values, nil
+			}
+			return values, monitorDone(done)
+		})
 	}
+	return set
+}
+
+type monitorDone func(HandlerCall)
+
+// Report implements monitor.Reporter.
+func (done monitorDone) Report(c monitor.Call) {
+	done(HandlerCall{Outcome: Outcome(c.Outcome), Continued: c.Continued, Handled: c.Handled, Left: c.Left, Attempt: c.Attempt, Took: c.Took, Err: c.Err})
 }

@@ -241,11 +241,11 @@ func (m *Member) close(ctx context.Context, releaseInstance bool) error {
 func (m *Member) beginClose(releaseInstance bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.budget.BeginClose() // also for a repeated call, which renews a budget that Lead has used up
 	if m.closed {
 		return
 	}
 	m.closed, m.releaseInstance = true, m.releaseInstance || releaseInstance
-	m.budget.BeginClose()
 	go m.shutDown(m.consumer.Close())
 }
 

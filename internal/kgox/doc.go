@@ -3,8 +3,8 @@
 //
 // Each behavior that this module relies on has a contract test here, named
 // TestKgo…, so that a kgo upgrade fails a test instead of changing behavior
-// silently. That includes the order and timing of kgo's callbacks, which other
-// packages only observe.
+// silently. That includes the order and timing of kgo's callbacks and fetches,
+// which packages classic and consume observe through documented calls.
 //
 // The package provides:
 //

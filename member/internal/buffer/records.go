@@ -13,7 +13,7 @@ const (
 	headerBytes = 40
 )
 
-// wireOverhead is about what a record takes in a fetch beside its payload.
+// wireOverhead is about what a record takes in a fetch in addition to its payload.
 const wireOverhead = 16
 
 // payloadOf returns the bytes in a record's key, value and headers.

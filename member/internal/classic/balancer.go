@@ -125,7 +125,7 @@ func (g *Group) elected(protocol groupmeta.Protocol) *planner.Rebalance {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	in := planner.Input{
-		Protocol: protocol, Previous: g.adopted, Announce: g.announce, Settings: g.settings, Client: g.created.Load(),
+		Protocol: protocol, Previous: g.adopted, Announce: g.announces, Settings: g.settings, Client: g.created.Load(),
 		Unrevoked: !protocol.Cooperative && !g.membership.eager, // a leader that has just joined cannot know
 	}
 	in.Reasons, in.Recompute = g.trigger.take()

@@ -271,6 +271,12 @@ func (g *Group) SetAnnounce(on bool) {
 	}
 }
 
+func (g *Group) announces() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.announce
+}
+
 // IsEager reports whether the last rebalance used an eager protocol.
 func (g *Group) IsEager() bool {
 	g.mu.Lock()

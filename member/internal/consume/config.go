@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/buffer"
 	"github.com/groupkit/groupkit/member/internal/commit"
 	"github.com/groupkit/groupkit/member/internal/events"
@@ -56,7 +57,7 @@ type Options struct {
 	OnStall          StallAction
 	StopOnOutOfRange bool
 	StopOnRecreated  bool
-	Monitors         []monitor.Func
+	Monitors         *monitor.Set // nil if there are none
 
 	AdjustOffsets OffsetsFunc // the user's kgo.AdjustFetchOffsetsFn, or nil
 	KeepMarkers   bool        // the user set kgo.KeepControlRecords
@@ -72,6 +73,35 @@ type Session interface {
 	CheckTopics(ctx context.Context, topics ...string) error
 }
 
+// Committer is the part of a commit.Committer that a Consumer uses.
+type Committer interface {
+	Run(stop <-chan struct{})
+	Notify()
+	Claim(context.Context, commit.Partition) (token int64, err error)
+	Final(context.Context, []commit.Partition)
+	Cancel()
+	Abort()
+}
+
+// Resolver is the part of a start.Resolver that a Consumer uses.
+type Resolver interface {
+	IsInitial(kgo.Offset) bool
+	LoadSizes(ctx context.Context, topics []string)
+	Resolve(context.Context, map[kgox.TopicPartition]kgo.Offset) map[kgox.TopicPartition]start.Result
+	AfterEmptied(ctx context.Context, tp kgox.TopicPartition, expected int64, log kgox.Log, consumed bool) int64
+	Estimate(ctx context.Context, logs map[kgox.TopicPartition]kgox.Log, fromStart func(topic string) bool) map[kgox.TopicPartition]int64
+	Recreated(topic string)
+}
+
+// Writer is the part of a retry.Writer that a Consumer uses.
+type Writer interface {
+	Locate(topic string, partition int32) kgox.TopicPartition
+	StartOffsets(context.Context, []kgox.TopicPartition) (map[kgox.TopicPartition]kgo.Offset, error)
+	Problem(topic string) error
+	Retry(ctx context.Context, write retry.Write, to retry.Topic) error
+	DeadLetter(ctx context.Context, write retry.Write, attempts, perDelivery int) error
+}
+
 // Config connects a Consumer to the other components.
 type Config struct {
 	Options
@@ -79,9 +109,9 @@ type Config struct {
 	Client  *kgo.Client
 	Hooks   *Hooks // whose Opts the client was created with
 	Session Session
-	Commits *commit.Committer
-	Starts  *start.Resolver
-	Writer  *retry.Writer
+	Commits Committer
+	Starts  Resolver
+	Writer  Writer
 	Budget  *shutdown.Budget
 	Events  *events.Emitter
 	Logger  *slog.Logger

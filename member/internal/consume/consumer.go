@@ -38,6 +38,8 @@ type Consumer struct {
 	paused        map[topicPartition]bool     // by the user; survives a rebalance that returns the partition
 	prepared      map[topicPartition]*opening // warm-ups, until a worker takes them
 	resubscribing map[string]bool
+	reviving      map[string]bool // topics; see Run.revive
+	revived       map[string]time.Time
 	run           *Run // nil between runs
 }
 
@@ -51,8 +53,8 @@ func New(cfg Config) *Consumer {
 		limits:  progress.Limits{StallTimeout: cfg.StallTimeout, FetchWait: kgox.Value[time.Duration](cfg.Client, kgo.FetchMaxWait)},
 		refetch: make(chan struct{}, 1), renew: make(chan struct{}, 1),
 		partitions: make(map[topicPartition]*partition), lingering: make(map[topicPartition]*worker),
-		prepared: make(map[topicPartition]*opening),
-		refused:  make(map[topicPartition]bool), paused: make(map[topicPartition]bool), resubscribing: make(map[string]bool),
+		reviving: make(map[string]bool), revived: make(map[string]time.Time), prepared: make(map[topicPartition]*opening),
+		refused: make(map[topicPartition]bool), paused: make(map[topicPartition]bool), resubscribing: make(map[string]bool),
 	}
 }
 
@@ -168,11 +170,16 @@ func (co *Consumer) find(named map[string][]int32) []*partition {
 	return parts
 }
 
-// list returns all partitions, sorted.
+// list returns all partitions.
 func (co *Consumer) list() []*partition {
 	co.mu.Lock()
-	parts := slices.Collect(maps.Values(co.partitions))
-	co.mu.Unlock()
+	defer co.mu.Unlock()
+	return slices.AppendSeq(make([]*partition, 0, len(co.partitions)), maps.Values(co.partitions))
+}
+
+// sorted is list in the order of topics and partitions.
+func (co *Consumer) sorted() []*partition {
+	parts := co.list()
 	slices.SortFunc(parts, func(a, b *partition) int { return a.id.Compare(b.id) })
 	return parts
 }

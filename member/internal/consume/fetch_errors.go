@@ -50,16 +50,17 @@ func (r *Run) fetchFailed(e events.Event) {
 
 // startRevive starts revive for a topic, unless it is running.
 func (r *Run) startRevive(topic string) {
-	r.consumer.mu.Lock()
-	defer r.consumer.mu.Unlock()
-	if !r.reviving[topic] {
-		r.reviving[topic] = true
+	co := r.consumer
+	co.mu.Lock()
+	defer co.mu.Unlock()
+	if !co.reviving[topic] {
+		co.reviving[topic] = true
 		r.helpers.Go(func() { r.revive(topic) })
 	}
 }
 
 // revive makes kgo fetch the partitions of a topic that it has dropped. If kgo is not authorized to read a
-// committed offset, it reports that once and never tries again.
+// committed offset, it reports that once and never tries again (TestKgoDropsAPartitionWhoseOffsetItMayNotRead).
 func (r *Run) revive(topic string) {
 	co := r.consumer
 	ticker := time.NewTicker(reviveAfter)
@@ -81,9 +82,9 @@ func (r *Run) revive(topic string) {
 				dropped, curable = append(dropped, tp), curable || unread
 			}
 		}
-		again, last := len(dropped) > 0 && !co.resubscribing[topic], r.revived[topic]
+		again, last := len(dropped) > 0 && !co.resubscribing[topic], co.revived[topic]
 		if !again {
-			delete(r.reviving, topic)
+			delete(co.reviving, topic)
 		}
 		co.mu.Unlock()
 		if !again {
@@ -91,8 +92,8 @@ func (r *Run) revive(topic string) {
 		}
 		if curable && time.Since(last) > reviveInterval && r.cfg.Session.CheckTopics(r.ctx, topic) == nil {
 			co.mu.Lock()
-			delete(r.reviving, topic)
-			r.revived[topic] = time.Now()
+			delete(co.reviving, topic)
+			co.revived[topic] = time.Now()
 			co.mu.Unlock()
 			co.resubscribe(topic)
 			return

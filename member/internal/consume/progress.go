@@ -53,7 +53,7 @@ func (r *Run) watchProgress() {
 		case <-r.halted:
 			return
 		}
-		parts := co.list()
+		parts := co.sorted()
 		var stale []*endQuery
 		for _, p := range parts {
 			e, query := co.sample(p)

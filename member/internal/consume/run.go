@@ -32,10 +32,6 @@ type Run struct {
 	produced    chan struct{} // capacity 1: a call waits for its output
 	interrupted atomic.Int64  // calls that did not finish because parent was canceled
 
-	// Guarded by the consumer's lock; see revive.
-	reviving map[string]bool
-	revived  map[string]time.Time
-
 	halted   chan struct{} // closed by Stop
 	done     chan struct{} // closed when Wait is about to return
 	helpers  sync.WaitGroup
@@ -63,7 +59,6 @@ func (co *Consumer) Start(ctx context.Context, work Work) (*Run, error) {
 	r := &Run{
 		consumer: co, cfg: &co.cfg, handle: work.Handle, each: work.Each, open: work.Open, parent: ctx,
 		produced: make(chan struct{}, 1), halted: make(chan struct{}), done: make(chan struct{}),
-		reviving: make(map[string]bool), revived: make(map[string]time.Time),
 	}
 	r.ctx, r.cancel = context.WithCancelCause(ctx)
 	if co.cfg.Concurrency > 0 {
@@ -181,6 +176,8 @@ func (r *Run) finish() error {
 
 	co.mu.Lock()
 	co.run = nil
+	clear(co.reviving)
+	clear(co.revived)
 	r.cfg.Budget.RunFinished()
 	if r.cfg.StopOnRecreated {
 		clear(co.resubscribing) // so that the next run stops too

@@ -28,7 +28,7 @@ type Status struct {
 
 // Status returns the status of each partition, sorted by topic and partition.
 func (co *Consumer) Status() []Status {
-	parts, running := co.list(), co.Running()
+	parts, running := co.sorted(), co.Running()
 	all := make([]Status, len(parts))
 	for i, p := range parts {
 		all[i] = p.status(co.fetchFacts(p, running), co.limits)

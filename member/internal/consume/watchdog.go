@@ -29,7 +29,7 @@ func (r *Run) watchStalls() {
 			return
 		}
 		var lanes []*lane
-		for _, p := range r.consumer.list() {
+		for _, p := range r.consumer.sorted() {
 			lanes = p.appendLanes(lanes)
 		}
 		_, suspended := r.cfg.Session.Lease()

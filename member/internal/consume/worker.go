@@ -174,7 +174,7 @@ func (r *Run) handleNext(p *partition) bool {
 
 // batching returns the limits of the partition's next call.
 func (r *Run) batching(p *partition) batching {
-	if len(r.cfg.Monitors) > 0 && !p.called.Load() {
+	if r.cfg.Monitors != nil && !p.called.Load() {
 		return batching{records: 1} // the first call reveals whether the handler uses Each
 	}
 	_, bytes := r.cfg.Hooks.sizes.Initial()
@@ -186,7 +186,7 @@ func (r *Run) batching(p *partition) batching {
 // the records came from, or nil.
 func (r *Run) process(l *lane, records []*kgo.Record, batch *batchDecision) bool {
 	p, attempts := l.of, 0
-	span := monitor.NewSpan(r.cfg.Monitors, p.each.Load())
+	span := r.cfg.Monitors.NewSpan(p.each.Load())
 	defer span.Close()
 	for len(records) > 0 {
 		result := r.attempt(l, records, span)

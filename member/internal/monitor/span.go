@@ -11,8 +11,28 @@ import (
 	"github.com/groupkit/groupkit/member/internal/handling"
 )
 
-// A Func is a member.Monitor that does not panic.
-type Func func(ctx context.Context, records []*kgo.Record) (values context.Context, done func(Call))
+// A Set holds a member's monitors.
+type Set struct {
+	Funcs []Func
+	// Panicked is called with the value of each recovered panic.
+	Panicked func(value any)
+}
+
+// A Func is a member.Monitor. done may be nil.
+type Func func(ctx context.Context, records []*kgo.Record) (values context.Context, done Reporter)
+
+// A Reporter receives the outcome of a call. Unlike a closure, an interface adapts the user's function
+// without an allocation per record.
+type Reporter interface{ Report(Call) }
+
+func (set *Set) guard(call func()) {
+	defer func() {
+		if p := recover(); p != nil {
+			set.Panicked(p)
+		}
+	}()
+	call()
+}
 
 // A Call is a member.HandlerCall.
 type Call struct {
@@ -40,8 +60,8 @@ const (
 
 // A Span reports the consecutive handler calls for some records.
 type Span struct {
-	monitors []Func
-	each     bool // member.Each reports record by record
+	set  *Set
+	each bool // member.Each reports record by record
 
 	mu      sync.Mutex     // held by Handle
 	running *handling.Call // nil while no handler runs
@@ -50,16 +70,16 @@ type Span struct {
 	call   Call
 	first  int64 // offset of its first record
 	began  time.Time
-	done   []func(Call)
+	done   []Reporter
 	values context.Context // as the monitors returned it
 }
 
-// NewSpan returns a span, or nil if there are no monitors. each is true if member.Each created the handler.
-func NewSpan(monitors []Func, each bool) *Span {
-	if len(monitors) == 0 {
+// NewSpan returns a span, or nil if set is nil. each is true if member.Each created the handler.
+func (set *Set) NewSpan(each bool) *Span {
+	if set == nil {
 		return nil
 	}
-	return &Span{monitors: monitors, each: each}
+	return &Span{set: set, each: each}
 }
 
 // Enter is called before the handler, and returns its arguments. Exit must follow.
@@ -100,14 +120,16 @@ func (s *Span) begin(ctx context.Context, records []*kgo.Record) (context.Contex
 		given = handling.Values(records)
 	}
 	s.done = s.done[:0]
-	for _, monitor := range s.monitors {
-		values, done := monitor(given, records)
-		if values != nil {
-			given, s.values = values, values
-		}
-		if done != nil {
-			s.done = append(s.done, done)
-		}
+	for _, monitor := range s.set.Funcs {
+		s.set.guard(func() {
+			values, done := monitor(given, records)
+			if values != nil {
+				given, s.values = values, values
+			}
+			if done != nil {
+				s.done = append(s.done, done)
+			}
+		})
 	}
 	s.open, s.call, s.first, s.began = true, Call{Left: len(records), Attempt: attempt}, records[0].Offset, time.Now()
 	return s.Lend(ctx, records)
@@ -196,7 +218,7 @@ func (s *Span) end(outcome Outcome, continued bool) {
 	s.open = false
 	s.call.Outcome, s.call.Continued = outcome, continued
 	for _, done := range slices.Backward(s.done) {
-		done(s.call)
+		s.set.guard(func() { done.Report(s.call) })
 	}
 	if !continued {
 		s.values = nil

@@ -23,8 +23,9 @@ type Input struct {
 	Reasons   []string // why this member triggered the rebalance
 	Recompute bool     // compute a new target even if the previous one is incomplete
 	// Passive means that the leader cannot trigger rebalances, so nothing may wait for a FollowUp.
-	Passive  bool
-	Announce bool
+	Passive bool
+	// Announce is called after planning, so that user code can change its result. It may be nil.
+	Announce func() bool
 
 	// Unrevoked means that members may still own partitions although the protocol is eager.
 	//
@@ -206,7 +207,7 @@ func (r *Rebalance) encode() intoSync {
 	}
 	r.sentAt = time.Now()
 	var common groupmeta.Announcement
-	if r.in.Announce {
+	if r.in.Announce != nil && r.in.Announce() {
 		common.Leader, common.Reason = r.info.LeaderID, r.Reason()
 	}
 	shared := common.Encode()

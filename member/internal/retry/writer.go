@@ -26,7 +26,7 @@ var (
 	ErrRetryTopic = errors.New("the record was not acknowledged")
 	// ErrDeadLetter is member.ErrDeadLetter.
 	ErrDeadLetter = errors.New("the dead-letter records were not acknowledged")
-	// ErrInterrupted means that a write was given up because its partition was revoked or the run ended.
+	// ErrInterrupted means that a write was canceled because its partition was revoked or the run ended.
 	ErrInterrupted = errors.New("the write was interrupted")
 
 	// errNoTopic means that a topic is still missing after awaitTopic waited for it.
@@ -103,7 +103,7 @@ type Write struct {
 	// Records returns the failed records. Those with a context get one that keeps its values, so that
 	// they stay in their trace, and is canceled with ctx.
 	Records func(ctx context.Context) []*kgo.Record
-	// Sleep waits, and returns false if the write has to be given up.
+	// Sleep waits, and returns false if the write has to stop.
 	Sleep func(time.Duration) bool
 }
 

@@ -144,7 +144,7 @@ func (o observer) OnGroupManageError(raw error) {
 	if wasIn {
 		err = fmt.Errorf("%w: %w", lease.ErrLost, err)
 	}
-	s.groupErr.Store(&err)
+	s.groupErr.Store(&raw)
 	if s.cfg.Classic != nil {
 		s.End(s.cfg.Classic.Explain(err))
 	} else {
