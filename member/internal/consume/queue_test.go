@@ -1,0 +1,143 @@
+package consume
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/buffer"
+)
+
+// polled returns the records from one offset up to, but not including, another.
+func polled(from, to int64) kgo.FetchPartition {
+	f := kgo.FetchPartition{HighWatermark: to}
+	for offset := from; offset < to; offset++ {
+		f.Records = append(f.Records, &kgo.Record{Offset: offset})
+	}
+	return f
+}
+
+// A queue is a partition with a buffer of its own.
+type queue struct {
+	*partition
+	buffer *buffer.Buffer
+	size   int64
+}
+
+func newQueue(size int64) queue {
+	b := buffer.New(size)
+	return queue{newPartition(kgox.TP("t", 0), b.NewAccount(), nil), b, size}
+}
+
+func (q queue) push(f kgo.FetchPartition) (pause bool) { return q.add(f, q.buffer.NewResponse()) }
+
+func (q queue) bytes() int64 { return q.size - q.memory.Room() }
+
+// After an unclean leader election, the log continues below the committed offset.
+func TestThePositionFollowsATruncatedLog(t *testing.T) {
+	q := newQueue(1 << 40)
+	commit := func(want int64) {
+		t.Helper()
+		o := q.Offsets()
+		if o.Position.Offset != want || o.Committed == o.Position {
+			t.Errorf("got %+v, want the uncommitted position %d", o, want)
+		}
+		if q.SetCommitted(o.Position); q.Offsets().Committed != q.Offsets().Position {
+			t.Errorf("got %+v after the commit, want nothing uncommitted", q.Offsets())
+		}
+	}
+	q.push(polled(0, 1000))
+	q.handled(1000)
+	commit(1000)
+	q.push(polled(1000, 1100)) // the worker may hold the oldest batch
+	q.push(polled(1100, 1200))
+	q.push(polled(1200, 1300))
+	q.push(polled(1150, 1160))
+	q.handled(100)
+	commit(1100)
+	q.handled(len(q.next(batching{})))
+	commit(1150)
+	if records := q.next(batching{}); len(records) != 10 || records[0].Offset != 1150 {
+		t.Errorf("got %d records from offset %d, want 10 from 1150", len(records), records[0].Offset)
+	}
+	q.handled(10)
+	commit(1160)
+	q.push(polled(900, 950))
+	q.handled(50)
+	commit(950)
+	if q.bytes() != 0 {
+		t.Errorf("got %d bytes in an empty queue, want 0", q.bytes())
+	}
+}
+
+// The broker that did not know the topic may have had stale metadata.
+func TestNewRecordsMakeAnUnknownTopicCommittableAgain(t *testing.T) {
+	q := newQueue(1 << 40)
+	q.push(polled(0, 10))
+	q.handled(10)
+	q.SetUnknown(true)
+	before := q.Offsets()
+	q.push(polled(10, 20))
+	if got := q.Offsets(); !before.Unknown || got.Unknown || got.Position.Offset != 10 {
+		t.Errorf("got %+v and then %+v, want Unknown only at first, and position 10", before, got)
+	}
+}
+
+func TestRecordOverheadAndHeadersCountTowardTheBuffer(t *testing.T) {
+	const n, overhead, perHeader = 100, 200, 40
+	for size, record := range map[int64]*kgo.Record{
+		overhead:                      {},
+		overhead + 7:                  {Key: make([]byte, 3), Value: make([]byte, 4)},
+		overhead + 2*perHeader + 1003: {Headers: []kgo.RecordHeader{{Key: "key", Value: make([]byte, 1000)}, {}}},
+	} {
+		q, records := newQueue(n*size), slices.Repeat([]*kgo.Record{record}, n)
+		if full, over := q.push(kgo.FetchPartition{Records: records}), q.push(kgo.FetchPartition{Records: records[:1]}); full || !over {
+			t.Errorf("%d bytes each: got pause %t when full and %t when over, want false and true", size, full, over)
+		}
+		if early, resumed := q.handled(n-1), q.handled(1); early || !resumed || q.bytes() != size {
+			t.Errorf("%d bytes each: got resume %t, then %t with %d bytes left; want false, then true with one record", size, early, resumed, q.bytes())
+		}
+	}
+}
+
+// The wall clock may be set while a retry waits.
+func TestAWaitingWorkerRereadsTheClock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for wait, want := range map[time.Duration]time.Duration{time.Second: time.Second, 5 * time.Hour: time.Minute} {
+			q, began := newQueue(1<<40), time.Now()
+			q.dueAt = began.Add(wait)
+			due, over := q.untilDue()
+			<-due
+			if over(); time.Since(began) != want {
+				t.Errorf("due in %s: slept for %s, want %s", wait, time.Since(began), want)
+			}
+		}
+	})
+}
+
+func TestHandlingAllocatesNothingPerRecord(t *testing.T) {
+	handle := func(ctx context.Context, records []*kgo.Record) error {
+		return Each(ctx, records, func(context.Context, *kgo.Record) error { return nil })
+	}
+	allocations := func(n int) float64 {
+		q, records := newQueue(1<<40), polled(0, int64(n))
+		return testing.AllocsPerRun(50, func() {
+			q.push(records)
+			c := q.begin(&Run{ctx: context.Background()}, q.next(batching{}), nil)
+			if err := c.invoke(handle); err != nil {
+				t.Fatal(err)
+			}
+			q.handled(n)
+			q.finish(c)
+			<-q.wake
+		})
+	}
+	if few, many := allocations(10), allocations(10_000); few != many || few > 10 {
+		t.Errorf("got %v allocations for 10 records and %v for 10,000, want the same number, at most 10", few, many)
+	}
+}
