@@ -20,6 +20,8 @@
 //	…
 //	result, err := actor.DeleteGroup(ctx, "orders")
 //
+// [Actor.BeforeDelete] saves the deleted offsets, so that they can be restored.
+//
 // An offset reset is planned first, and then applied exactly as planned:
 //
 //	plan, err := actor.PlanReset(ctx, "orders", act.ToTime(twoHoursAgo))

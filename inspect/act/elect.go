@@ -82,9 +82,10 @@ type Election struct {
 
 // Actor changes a cluster through a client that the caller owns. It is safe for concurrent use.
 type Actor struct {
-	client   *kgo.Client
-	in       *inspect.Inspector
-	groupctl []string
+	client       *kgo.Client
+	in           *inspect.Inspector
+	groupctl     []string
+	beforeDelete func(inspect.Answer[*Removal], SavedOffsets) error
 }
 
 // New returns an Actor. It sends no requests.
@@ -96,7 +97,9 @@ func New(client *kgo.Client) *Actor {
 // "groupctl", "-b", "kafka:9092". The default is "groupctl". The words appear in messages, so they
 // must not contain secrets.
 func (a *Actor) WithCommands(words ...string) *Actor {
-	return &Actor{client: a.client, in: a.in, groupctl: slices.Clone(words)}
+	with := *a
+	with.groupctl = slices.Clone(words)
+	return &with
 }
 
 // command formats a groupctl command for a group, quoted for the shell.

@@ -224,3 +224,26 @@ func TestSuggestedCommandsAreQuoted(t *testing.T) {
 		}
 	})
 }
+
+func TestDeleteOffsetsOfAShareGroup(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake, client := newGroup(t)
+		sharing := fake.NewClient(t, kgo.ShareGroup("queue"), kgo.ConsumeTopics("orders"))
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		sharing.PollFetches(ctx)
+		sharing.Close()
+		actor := act.New(client)
+		_, err := actor.DeleteOffsets(t.Context(), "queue", inOrders(0))
+		if p, ok := errors.AsType[inspect.Problem](err); !ok || p.Code != act.CodeWholeTopics {
+			t.Errorf("one partition: got %v, want WHOLE_TOPICS_ONLY", err)
+		}
+		answer, err := actor.DeleteOffsets(t.Context(), "queue", inOrders(predict.AllPartitions))
+		if err != nil || !answer.Data.Done || len(answer.Data.Offsets) != 2 || !warns(answer, act.CodeNoUndo) {
+			t.Errorf("the whole topic: got %v, %+v, want 2 offsets deleted, with NO_UNDO", err, answer)
+		}
+		if left, err := actor.PreviewDeleteGroup(t.Context(), "queue"); err != nil || left.Data != nil && len(left.Data.Offsets) != 0 {
+			t.Errorf("got %v, %+v, want no offsets left", err, left.Data)
+		}
+	})
+}

@@ -2,6 +2,7 @@ package act
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
@@ -22,6 +23,14 @@ import (
 // CodeCannotPause means that a group cannot be reset while its members are running.
 const CodeCannotPause inspect.Code = "CANNOT_PAUSE"
 
+const (
+	// stablePoll is how often a rebalancing group is described.
+	stablePoll = 200 * time.Millisecond
+	// resetHold extends the pause after the commit, so that another reset that is polling sees it
+	// before the members commit again.
+	resetHold = 3 * stablePoll
+)
+
 // PlanLive converts a plan from [Actor.PlanReset], [Actor.PlanAgain] or [Actor.PlanUndo] for use
 // with [Actor.ResetLive], so that active members are no longer an error. If the group cannot be
 // paused, Errors has [CodeCannotPause] with the reason. It changes nothing.
@@ -40,7 +49,7 @@ func (a *Actor) PlanLive(ctx context.Context, plan inspect.Answer[*Reset]) (insp
 		return plan, nil // the group is empty
 	}
 	plan.Errors = others
-	_, why, err := a.pausable(ctx, plan.Data.Group)
+	_, why, err := a.pausable(ctx, plan.Data)
 	if err != nil {
 		return reject(plan, problem.From(err, plan.Data.Group, fmt.Sprintf("determine whether the group %q can be paused", plan.Data.Group), "DESCRIBE on the group"))
 	}
@@ -61,7 +70,8 @@ func cannotPause(group, why string) inspect.Problem {
 
 // pausable returns a pauser for a group, and the reason if the group cannot be
 // paused. Both are zero for an empty group.
-func (a *Actor) pausable(ctx context.Context, group string) (p *pauser, why string, err error) {
+func (a *Actor) pausable(ctx context.Context, plan *Reset) (p *pauser, why string, err error) {
+	group := plan.Group
 	described, err := a.in.DescribeGroups(ctx, inspect.GroupDetails{}, group)
 	if err != nil {
 		return nil, "", err
@@ -81,14 +91,30 @@ func (a *Actor) pausable(ctx context.Context, group string) (p *pauser, why stri
 		if len(now.Members) == 0 {
 			return nil, "", nil
 		}
+		// The rebalance may be that of another reset. Its note lasts only until the members commit
+		// again, so look for it now. The check during the pause reports any error.
+		if committed, err := a.commits(ctx, group); err == nil && movedByOther(plan, committed, "") {
+			return nil, otherReset, nil
+		}
 		if now.State == "Stable" {
 			return &pauser{group: group, protocolType: now.ProtocolType, protocol: now.Protocol}, whyNotPaused(now), nil
 		}
 		// DescribeGroups omits member metadata during a rebalance.
-		if !rpc.Sleep(ctx, 200*time.Millisecond) {
+		if !rpc.Sleep(ctx, stablePoll) {
 			return nil, "", fmt.Errorf("the group is in the state %s: %w", now.State, context.Cause(ctx))
 		}
 	}
+}
+
+const otherReset = "another live reset is running, or has just finished; check the offsets with 'group describe --partitions', and repeat this reset if it is still needed"
+
+// movedByOther reports whether a live reset other than own has committed in one of the plan's
+// partitions since the plan was made.
+func movedByOther(plan *Reset, committed map[predict.TopicPartition]Commit, own string) bool {
+	return slices.ContainsFunc(plan.Partitions, func(row PartitionReset) bool {
+		id := memberbytes.ReadMoved(committed[row.TopicPartition].Metadata)
+		return id != "" && id != own && (row.From == nil || id != memberbytes.ReadMoved(row.From.Metadata))
+	})
 }
 
 // whyNotPaused returns why a group cannot be paused, or "". Every member must
@@ -96,7 +122,11 @@ func (a *Actor) pausable(ctx context.Context, group string) (p *pauser, why stri
 func whyNotPaused(group kadm.DescribedGroup) string {
 	var unable []string
 	for _, m := range group.Members {
-		if pauseNote(m.Join).Able < memberbytes.PauseVersion {
+		note := pauseNote(m.Join)
+		if note.Asks > 0 {
+			return otherReset
+		}
+		if note.Able < memberbytes.PauseVersion {
 			unable = append(unable, fmt.Sprintf("%s (at %s)", m.MemberID, strings.TrimPrefix(m.ClientHost, "/")))
 		}
 	}
@@ -133,8 +163,11 @@ func notPausedBy(unable []string) string {
 // then get their partitions back and resume from the new offsets. If save is nil, the reset cannot
 // be undone.
 //
-// The target offsets are those of the plan. From, Again and Skipped are recomputed when the group
-// has paused. An empty group is reset with [Actor.Reset].
+// The target offsets are those of the plan, except that [ShiftBy] counts from the offsets at the
+// pause. From, Again and Skipped are recomputed then. An empty group is reset with [Actor.Reset].
+//
+// If another live reset has committed in one of the partitions since the plan was made, ResetLive
+// returns [CodeCannotPause] instead of overwriting offsets that the members have not yet used.
 //
 // It joins through a second client with the same options as the actor's, except for hooks, so the
 // actor's client may belong to a member of the group.
@@ -153,7 +186,7 @@ func (a *Actor) ResetLive(ctx context.Context, plan inspect.Answer[*Reset], save
 		return plan, nil
 	}
 	group := plan.Data.Group
-	p, why, err := a.pausable(ctx, group)
+	p, why, err := a.pausable(ctx, plan.Data)
 	switch {
 	case err != nil:
 		return reject(plan, problem.From(err, group, fmt.Sprintf("reset the group %q", group), "DESCRIBE on the group"))
@@ -169,8 +202,9 @@ func (a *Actor) ResetLive(ctx context.Context, plan inspect.Answer[*Reset], save
 		return reject(plan, cannotPause(group, "cannot create a client to join it with: "+err.Error()))
 	}
 	defer p.client.Close()
-	r := &liveReset{actor: a, pauser: p, save: save, answer: plan}
-	r.answer.Data = &Reset{Group: group, Partitions: slices.Clone(plan.Data.Partitions)}
+	r := &liveReset{actor: a, pauser: p, save: save, id: rand.Text()[:8], answer: plan}
+	r.answer.Data = &Reset{Group: group, Partitions: slices.Clone(plan.Data.Partitions), shift: plan.Data.shift}
+	r.answer.Warnings = slices.Clip(plan.Warnings)
 	err = p.during(ctx, r.move)
 	if err == nil {
 		return r.answer, nil
@@ -181,6 +215,9 @@ func (a *Actor) ResetLive(ctx context.Context, plan inspect.Answer[*Reset], save
 	after := "nothing was changed"
 	if r.sent {
 		after = "its offsets were sent, and may have been committed: check with 'group describe --partitions'"
+	}
+	if errors.Is(ctx.Err(), context.Canceled) {
+		err = ctx.Err()
 	}
 	failed := problem.From(err, group, fmt.Sprintf("reset the group %q while it is running", group), "READ on the group and its topics")
 	if errors.Is(err, errNotPaused) {
@@ -195,6 +232,7 @@ type liveReset struct {
 	actor  *Actor
 	pauser *pauser
 	save   func(SavedOffsets) error
+	id     string // marks its commits
 	answer inspect.Answer[*Reset]
 	saved  bool // offsets are saved only once, before any commit
 	sent   bool
@@ -208,36 +246,32 @@ func (r *liveReset) move(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var fence int64 // the group's highest fencing token, which must not decrease
-	for _, now := range committed {
-		_, token := memberbytes.ReadFence(now.Metadata)
-		fence = max(fence, token)
-	}
-	before := SavedOffsets{ClusterID: r.answer.ClusterID, Group: reset.Group, SavedAt: time.Now().UTC()}
-	for i := range reset.Partitions {
-		row := &reset.Partitions[i]
-		now := offsetIn(committed, row.TopicPartition)
-		before.Offsets = append(before.Offsets, SavedOffset{TopicPartition: row.TopicPartition, Commit: now})
-		if now != nil && row.To != nil {
-			to := *row.To
-			to.Metadata = memberbytes.RestoreNotes(to.Metadata, now.Metadata, fence)
-			row.To = &to
-		}
-		if !r.saved {
-			if row.From = now; now != nil {
-				row.End = max(row.End, now.Offset) // the log may have grown since planning
-			}
-			row.measure()
-		}
+	if movedByOther(reset, committed, r.id) {
+		return cannotPause(reset.Group, otherReset)
 	}
 	if !r.saved {
-		if err := before.keep(r.save); err != nil {
-			return inspect.Problem{
-				Code: CodeNotSaved, Target: reset.Group, Cause: err,
-				Message: fmt.Sprintf("cannot reset the group %q: its current offsets cannot be saved: %v; nothing was changed", reset.Group, err),
-			}
+		if err := r.replan(ctx, committed); err != nil {
+			return err
+		}
+		before := SavedOffsets{ClusterID: r.answer.ClusterID, Group: reset.Group}
+		for _, row := range reset.Partitions {
+			before.Offsets = append(before.Offsets, SavedOffset{TopicPartition: row.TopicPartition, Commit: row.From})
+		}
+		if err := r.actor.keep(ctx, before, r.save); err != nil {
+			return notSaved(err, reset.Group, fmt.Sprintf("reset the group %q", reset.Group))
 		}
 		r.saved = true
+	}
+	fence := highestFence(committed)
+	for i := range reset.Partitions {
+		if row := &reset.Partitions[i]; row.To != nil {
+			to := *row.To
+			if now, ok := committed[row.TopicPartition]; ok {
+				to.Metadata = memberbytes.RestoreNotes(to.Metadata, now.Metadata, fence)
+			}
+			to.Metadata = memberbytes.MarkMoved(to.Metadata, r.id)
+			row.To = &to
+		}
 	}
 	r.sent = true
 	failures, err := r.pauser.commit(ctx, reset.Partitions)
@@ -260,6 +294,42 @@ func (r *liveReset) move(ctx context.Context) error {
 		return errRejoin // the members have resumed
 	}
 	r.answer.Errors = append(r.answer.Errors, wrong...)
+	rpc.Sleep(ctx, resetHold)
+	return nil
+}
+
+// replan updates the plan with the offsets of the paused group.
+func (r *liveReset) replan(ctx context.Context, committed map[predict.TopicPartition]Commit) error {
+	reset := r.answer.Data
+	var current logs
+	if reset.shift != nil {
+		var partitions []predict.TopicPartition
+		for _, row := range reset.Partitions {
+			partitions = append(partitions, row.TopicPartition)
+		}
+		var err error
+		if current, err = r.actor.logs(ctx, partitions, ToEnd()); err != nil {
+			return err
+		}
+	}
+	for i := range reset.Partitions {
+		row := &reset.Partitions[i]
+		if row.From = offsetIn(committed, row.TopicPartition); row.From != nil {
+			row.End = max(row.End, row.From.Offset) // the log may have grown since planning
+		}
+		if reset.shift != nil {
+			offset, err := current.find(row, ShiftBy(*reset.shift))
+			if err != nil {
+				return noPlan(row.TopicPartition, err)
+			}
+			for _, warning := range row.aim(offset) {
+				if !slices.ContainsFunc(r.answer.Warnings, func(p inspect.Problem) bool { return p.Code == warning.Code && p.Target == warning.Target }) {
+					r.answer.Warnings = append(r.answer.Warnings, warning)
+				}
+			}
+		}
+		row.measure()
+	}
 	return nil
 }
 

@@ -26,7 +26,7 @@ const (
 	pauseHeartbeat = 300 * time.Millisecond
 )
 
-var errNotPaused = errors.New("its members did not release their partitions before the timeout; increase the timeout, or look for a slow handler")
+var errNotPaused = errors.New("its members did not release their partitions before the timeout; increase it with --wait, or restart the member with the stuck handler, which 'group describe --partitions' shows as the owner of the lagging partition")
 
 // errRejoin means that the pauser's generation has ended and it must rejoin.
 var errRejoin = errors.New("the group started another rebalance")
@@ -50,6 +50,8 @@ func (p *pauser) during(ctx context.Context, f func(context.Context) error) erro
 		err := p.pause(ctx)
 		if err == nil {
 			err = f(ctx)
+		} else if p.id != "" && ctx.Err() != nil && (errors.Is(err, ctx.Err()) || errors.Is(err, errRejoin) || errors.Is(err, kerr.RebalanceInProgress)) {
+			return errNotPaused // the coordinator has responded, and holds the JoinGroup for other members
 		}
 		if err == nil || !shouldRejoin(err) {
 			return err

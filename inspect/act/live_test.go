@@ -280,3 +280,75 @@ func TestResetLiveChangesNothingIfSaveFails(t *testing.T) {
 		}
 	})
 }
+
+// The second reset starts at each phase of the first, with a plan from before it.
+func TestOnlyOneConcurrentLiveResetSucceeds(t *testing.T) {
+	for _, delay := range []time.Duration{0, time.Millisecond, 300 * time.Millisecond, 700 * time.Millisecond} {
+		t.Run(delay.String(), func(t *testing.T) {
+			kafkatest.InVirtualTime(t, func(t *testing.T) {
+				g := newLiveGroup(t, member.Config{}, member.Config{})
+				targets := []int64{10, 30}
+				errs := make([]error, len(targets))
+				var resets sync.WaitGroup
+				for i, to := range targets {
+					actor := act.New(g.fake.NewClient(t))
+					plan := plannedLive(t, actor, act.ToOffset(to))
+					resets.Go(func() {
+						time.Sleep(time.Millisecond + time.Duration(i)*delay)
+						_, errs[i] = actor.ResetLive(t.Context(), plan, nil)
+					})
+				}
+				resets.Wait()
+				winner := slices.Index(errs, nil)
+				if winner < 0 || errs[1-winner] == nil || !strings.Contains(errs[1-winner].Error(), "another live reset") {
+					t.Fatalf("got errors %v, want one success and one error about the other reset", errs)
+				}
+				time.Sleep(20 * time.Second)
+				if to := targets[winner]; g.times(0, to-1) != 1 || g.times(0, to) != 2 {
+					t.Errorf("offsets %d and %d were handled %d and %d times, want 1 and 2", to-1, to, g.times(0, to-1), g.times(0, to))
+				}
+			})
+		})
+	}
+}
+
+func TestLiveShiftCountsFromThePause(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		g := newLiveGroup(t, member.Config{})
+		actor := act.New(g.client)
+		for range 2 { // the second plan starts from a commit of the first reset
+			plan := plannedLive(t, actor, act.ShiftBy(-2))
+			time.Sleep(20 * time.Second)
+			answer, err := actor.ResetLive(t.Context(), plan, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for i, row := range answer.Data.Partitions {
+				if row.From.Offset <= plan.Data.Partitions[i].From.Offset || row.To.Offset != row.From.Offset-2 || !row.Done {
+					t.Errorf("got a reset from %s to %s, want 2 back from an offset after the plan's %s", row.From, row.To, plan.Data.Partitions[i].From)
+				}
+			}
+		}
+	})
+}
+
+func TestUnfinishedLiveResetSaysWhy(t *testing.T) {
+	for want, canceled := range map[string]bool{"canceled; nothing was changed": true, "did not release their partitions": false} {
+		t.Run(want, func(t *testing.T) {
+			kafkatest.InVirtualTime(t, func(t *testing.T) {
+				// The member learns of the rebalance only with its next heartbeat.
+				g := newLiveGroup(t, member.Config{Client: []kgo.Opt{kgo.HeartbeatInterval(13 * time.Second)}})
+				actor := act.New(g.client)
+				plan := plannedLive(t, actor, act.ToStart())
+				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+				defer cancel()
+				if canceled {
+					time.AfterFunc(time.Second/2, cancel)
+				}
+				if _, err := actor.ResetLive(ctx, plan, nil); err == nil || !strings.Contains(err.Error(), want) {
+					t.Errorf("got error %v, want %q", err, want)
+				}
+			})
+		})
+	}
+}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/internal/exchange"
+	"github.com/groupkit/groupkit/internal/memberid"
 )
 
 // MemberName identifies a member by its member ID, or a static member by its instance ID.
@@ -17,7 +18,8 @@ type MemberName struct {
 	id, instance string
 }
 
-// MemberID identifies a member by the ID that the coordinator assigned.
+// MemberID identifies a member by the ID that the coordinator assigned, in full or as groupctl's
+// tables shorten it, if that is unique.
 func MemberID(id string) MemberName { return MemberName{id: id} }
 
 // Instance identifies a static member by its group.instance.id.
@@ -31,11 +33,20 @@ func (n MemberName) String() string {
 	return fmt.Sprintf("member %q", n.id)
 }
 
-func (n MemberName) isOf(m inspect.Member) bool {
+// indexIn returns the index of the named member, or -1 if there is none or the name is ambiguous.
+func (n MemberName) indexIn(members []inspect.Member) int {
 	if n.instance != "" {
-		return m.Instance != nil && *m.Instance == n.instance
+		return slices.IndexFunc(members, func(m inspect.Member) bool { return m.Instance != nil && *m.Instance == n.instance })
 	}
-	return m.ID == n.id
+	if at := slices.IndexFunc(members, func(m inspect.Member) bool { return m.ID == n.id }); at >= 0 {
+		return at
+	}
+	shortens := func(m inspect.Member) bool { return memberid.Short(m.ID) == n.id }
+	at := slices.IndexFunc(members, shortens)
+	if at >= 0 && slices.ContainsFunc(members[at+1:], shortens) {
+		return -1
+	}
+	return at
 }
 
 // PreviewRemoveMembers returns the members that [Actor.RemoveMembers] would remove. Unknown members
@@ -48,7 +59,7 @@ func (a *Actor) PreviewRemoveMembers(ctx context.Context, group string, members 
 		return answer, err
 	}
 	for _, name := range members {
-		at := slices.IndexFunc(found.Members, name.isOf)
+		at := name.indexIn(found.Members)
 		if at < 0 {
 			answer.Errors = append(answer.Errors, inspect.Problem{
 				Code: CodeMemberNotFound, Target: group,

@@ -63,6 +63,8 @@ type Reset struct {
 	Partitions []PartitionReset `json:"partitions"`
 	// Done reports whether all offsets were read back with their planned values.
 	Done bool `json:"done"`
+
+	shift *int64 // the distance of a relative reset, which a live reset applies again
 }
 
 // PartitionReset is the reset of one partition.
@@ -102,7 +104,8 @@ type Commit struct {
 //
 // The warning [CodeKeepsState] means that the application appears to be Kafka Streams or Flink,
 // which offsets alone do not rewind. [CodeRewindsCopies] means that retries or replays would be
-// repeated.
+// repeated. [CodeFutureTime], [CodeTimestampAsOffset] and [CodeSkipsNoRecord] name likely mistakes
+// in the position.
 //
 // It requires DESCRIBE on the group and the topics.
 func (a *Actor) PlanReset(ctx context.Context, group string, position Position, partitions ...predict.TopicPartition) (inspect.Answer[*Reset], error) {
@@ -115,6 +118,7 @@ func (a *Actor) PlanReset(ctx context.Context, group string, position Position, 
 	case position.from != nil:
 		offsets, problems := a.offsetsFrom(ctx, position.from, partitions)
 		answer.Errors = append(answer.Errors, problems...)
+		answer.Warnings = append(answer.Warnings, position.from.warnings...)
 		if len(offsets) == 0 {
 			if why := answer.Errors[len(answer.Errors)-1]; why.Code != inspect.CodeGroupNotFound && why.Code != CodeNotCommitted {
 				return answer, why
@@ -137,6 +141,7 @@ func (a *Actor) PlanReset(ctx context.Context, group string, position Position, 
 	if err != nil {
 		return reject(answer, problem.From(err, problem.Cluster, "read the partitions' start and end offsets", "DESCRIBE on the topics"))
 	}
+	var clamped []inspect.Problem
 	for _, at := range logs.expand(partitions) {
 		row := PartitionReset{TopicPartition: at}
 		if from, ok := committed[at]; ok {
@@ -147,25 +152,46 @@ func (a *Actor) PlanReset(ctx context.Context, group string, position Position, 
 			answer.Errors = append(answer.Errors, noPlan(at, err))
 			continue
 		}
-		if to < row.Start || to > row.End {
-			nearest := min(max(to, row.Start), row.End)
-			answer.Warnings = append(answer.Warnings, inspect.Problem{
-				Code: CodeOutOfRange, Target: nameOf(at),
-				Message: fmt.Sprintf("%s has no offset %d; the plan uses the nearest offset, %d", nameOf(at), to, nearest),
-			})
-			to = nearest
-		}
-		row.To = &Commit{Offset: to, LeaderEpoch: -1}
-		if row.From != nil && memberbytes.HasNotes(row.From.Metadata) {
-			row.To.Metadata = row.From.Metadata // other clients' metadata describes the old offset, and is dropped
-		}
+		clamped = append(clamped, row.aim(to)...)
 		row.measure()
 		answer.Data.Partitions = append(answer.Data.Partitions, row)
 	}
+	if position.kind == shiftBy {
+		answer.Data.shift = &position.n
+		if position.n > 0 {
+			answer.Warnings = append(answer.Warnings, a.emptyShifts(ctx, answer.Data)...)
+		}
+	}
+	answer.Warnings = slices.Concat(answer.Warnings, likelyMistake(answer.Data, position, time.Now()), clamped)
 	if !named {
 		answer.Warnings = append(answer.Warnings, rewoundCopies(answer.Data)...)
 	}
 	return answer, nil
+}
+
+// aim sets the target, and returns the result of clamp.
+func (p *PartitionReset) aim(offset int64) []inspect.Problem {
+	p.To = &Commit{Offset: offset, LeaderEpoch: -1}
+	if p.From != nil && memberbytes.HasNotes(p.From.Metadata) {
+		p.To.Metadata = p.From.Metadata // other clients' metadata describes the old offset, and is dropped
+	}
+	return p.clamp()
+}
+
+// clamp replaces an out-of-range target with the nearest offset, and returns a warning if it did.
+func (p *PartitionReset) clamp() []inspect.Problem {
+	if p.To == nil || p.To.Offset >= p.Start && p.To.Offset <= p.End {
+		return nil
+	}
+	wanted := *p.To
+	p.To = &Commit{Offset: min(max(wanted.Offset, p.Start), p.End), LeaderEpoch: -1}
+	if memberbytes.HasNotes(wanted.Metadata) {
+		p.To.Metadata = wanted.Metadata
+	}
+	return []inspect.Problem{{
+		Code: CodeOutOfRange, Target: nameOf(p.TopicPartition),
+		Message: fmt.Sprintf("%s has no offset %d; the plan uses the nearest offset, %d", nameOf(p.TopicPartition), wanted.Offset, p.To.Offset),
+	}}
 }
 
 // measure sets Again and Skipped, counting only offsets that are in the log.

@@ -10,16 +10,50 @@ import (
 	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
-// PlanUndo plans a reset to the offsets that [Actor.Reset] saved. Offsets are restored exactly,
-// even if they are now out of range, and are deleted where there was none. Only the fencing token
-// that a groupkit Member stored in the commit metadata keeps its current value. Otherwise it
-// behaves like [Actor.PlanReset].
+// CodeTopicRecreated means that a topic was deleted and created again since its offsets were saved.
+const CodeTopicRecreated inspect.Code = "TOPIC_RECREATED"
+
+// PlanUndo plans a reset to the offsets that a reset or a deletion saved. Offsets are restored with
+// their metadata, and are deleted where there was none. Only the fencing token that a groupkit Member
+// stored in the metadata keeps its current value.
+//
+// Otherwise it behaves like [Actor.PlanReset], so an offset that is now out of range is replaced by
+// the nearest valid one, with a warning. It also warns with [CodeTopicRecreated].
 func (a *Actor) PlanUndo(ctx context.Context, before SavedOffsets) (inspect.Answer[*Reset], error) {
 	wanted := make([]PartitionReset, 0, len(before.Offsets))
 	for _, saved := range before.Offsets {
 		wanted = append(wanted, PartitionReset{TopicPartition: saved.TopicPartition, To: saved.Commit})
 	}
-	return a.planCommits(ctx, before.ClusterID, before.Group, wanted, func(*PartitionReset, PartitionReset) *inspect.Problem { return nil })
+	var clamped []inspect.Problem
+	answer, err := a.planCommits(ctx, before.ClusterID, before.Group, wanted, func(now *PartitionReset, _ PartitionReset) *inspect.Problem {
+		clamped = append(clamped, now.clamp()...)
+		return nil
+	})
+	if err == nil && answer.Data != nil && len(before.TopicIDs) > 0 {
+		answer.Warnings = append(answer.Warnings, recreatedTopics(answer.Data, before.TopicIDs, a.topicIDs(ctx, before.Offsets))...)
+	}
+	answer.Warnings = append(answer.Warnings, clamped...)
+	return answer, err
+}
+
+// recreatedTopics warns about each topic whose ID has changed. It also drops their leader epochs,
+// which a consumer would take for log truncation.
+func recreatedTopics(plan *Reset, was, now map[string]string) (warnings []inspect.Problem) {
+	warned := map[string]bool{}
+	for _, row := range plan.Partitions {
+		if row.To == nil || was[row.Topic] == "" || now[row.Topic] == "" || was[row.Topic] == now[row.Topic] {
+			continue
+		}
+		row.To.LeaderEpoch = -1
+		if !warned[row.Topic] {
+			warned[row.Topic] = true
+			warnings = append(warnings, inspect.Problem{
+				Code: CodeTopicRecreated, Target: row.Topic,
+				Message: fmt.Sprintf("the topic %q was recreated since the offsets were saved, so they refer to other records now; to exclude it, name the topics to restore", row.Topic),
+			})
+		}
+	}
+	return warnings
 }
 
 // PlanAgain revalidates an earlier plan, possibly from another process, against the current state.
@@ -45,9 +79,7 @@ func (a *Actor) PlanAgain(ctx context.Context, plan inspect.Answer[*Reset], anyw
 			return p
 		}
 		warnings = append(warnings, *p)
-		if now.To != nil && p.Code == CodeOutOfRange {
-			now.To.Offset = min(max(now.To.Offset, now.Start), now.End)
-		}
+		now.clamp() // p reports it
 		return nil
 	})
 	answer.Warnings = append(answer.Warnings, warnings...)
@@ -62,12 +94,11 @@ func (a *Actor) PlanAgain(ctx context.Context, plan inspect.Answer[*Reset], anyw
 // differsFrom reports a change since planning that invalidates the plan, or
 // nil.
 func (p *PartitionReset) differsFrom(was PartitionReset) *inspect.Problem {
-	inRange := func(offset int64, r *PartitionReset) bool { return offset >= r.Start && offset <= r.End }
 	switch {
-	case p.To != nil && inRange(p.To.Offset, &was) && !inRange(p.To.Offset, p):
+	case p.To != nil && (p.To.Offset < p.Start || p.To.Offset > p.End):
 		return &inspect.Problem{
 			Code: CodeOutOfRange, Target: nameOf(p.TopicPartition),
-			Message: fmt.Sprintf("%s no longer has the planned offset %v: its offsets now range from %d to %d", nameOf(p.TopicPartition), p.To, p.Start, p.End),
+			Message: fmt.Sprintf("%s does not have the planned offset %v: its offsets now range from %d to %d", nameOf(p.TopicPartition), p.To, p.Start, p.End),
 		}
 	case p.From.String() != was.From.String():
 		return &inspect.Problem{
@@ -98,11 +129,7 @@ func (a *Actor) planCommits(ctx context.Context, cluster *string, group string, 
 	if err != nil {
 		return reject(answer, problem.From(err, problem.Cluster, "read the partitions' start and end offsets", "DESCRIBE on the topics"))
 	}
-	var fence int64 // the group's highest fencing token, which must not decrease
-	for _, now := range committed {
-		_, token := memberbytes.ReadFence(now.Metadata)
-		fence = max(fence, token)
-	}
+	fence := highestFence(committed)
 	for _, was := range wanted {
 		row := PartitionReset{TopicPartition: was.TopicPartition, From: offsetIn(committed, was.TopicPartition)}
 		if was.To != nil {
@@ -124,4 +151,13 @@ func (a *Actor) planCommits(ctx context.Context, cluster *string, group string, 
 		answer.Data.Partitions = append(answer.Data.Partitions, row)
 	}
 	return answer, nil
+}
+
+// highestFence returns the group's highest fencing token, which a reset must not lower.
+func highestFence(committed map[predict.TopicPartition]Commit) (fence int64) {
+	for _, commit := range committed {
+		_, token := memberbytes.ReadFence(commit.Metadata)
+		fence = max(fence, token)
+	}
+	return fence
 }

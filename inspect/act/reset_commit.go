@@ -11,6 +11,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/internal/exchange"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/predict"
 	"github.com/groupkit/groupkit/inspect/problem"
 )
@@ -20,35 +21,13 @@ const (
 	CodeOutOfRange inspect.Code = "OFFSET_OUT_OF_RANGE"
 	// CodeOtherCluster means that the offsets were saved on another cluster.
 	CodeOtherCluster inspect.Code = "OTHER_CLUSTER"
-	// CodeNotSaved means that nothing was reset, because the current offsets could not be saved.
+	// CodeNotSaved means that nothing was changed, because the current offsets could not be saved.
 	CodeNotSaved inspect.Code = "NOT_SAVED"
 	// CodeOffsetsMoved means that the group has committed since the plan was made.
 	CodeOffsetsMoved inspect.Code = "OFFSETS_MOVED"
 	// CodeNotReset means that an offset does not have its planned value after the reset.
 	CodeNotReset inspect.Code = "NOT_RESET"
 )
-
-// SavedOffsets are committed offsets from before a reset, for [Actor.PlanUndo].
-type SavedOffsets struct {
-	ClusterID *string       `json:"clusterId"`
-	Group     string        `json:"group"`
-	SavedAt   time.Time     `json:"savedAt"`
-	Offsets   []SavedOffset `json:"offsets"`
-}
-
-// keep calls save unless it is nil.
-func (s SavedOffsets) keep(save func(SavedOffsets) error) error {
-	if save == nil {
-		return nil
-	}
-	return save(s)
-}
-
-// SavedOffset is the saved commit of one partition. Commit is nil if there was none.
-type SavedOffset struct {
-	predict.TopicPartition
-	Commit *Commit `json:"commit"`
-}
 
 // Reset applies a plan from [Actor.PlanReset] or [Actor.PlanUndo] unchanged. It first calls save
 // with the current offsets, and changes nothing if save fails. If save is nil, the reset cannot be
@@ -81,9 +60,9 @@ func (a *Actor) Reset(ctx context.Context, plan inspect.Answer[*Reset], save fun
 	doing := fmt.Sprintf("reset the group %q", group)
 	committed, err := a.commits(ctx, group)
 	if err != nil {
-		return reject(answer, problem.From(err, group, doing, "DESCRIBE on the group and its topics"))
+		return reject(answer, fetchFailed(err, group, doing))
 	}
-	before := SavedOffsets{ClusterID: now.ClusterID, Group: group, SavedAt: time.Now().UTC()}
+	before := SavedOffsets{ClusterID: now.ClusterID, Group: group}
 	for _, row := range answer.Data.Partitions {
 		// Compare the metadata too: it may hold a newer fencing token, which must
 		// not be overwritten.
@@ -95,11 +74,8 @@ func (a *Actor) Reset(ctx context.Context, plan inspect.Answer[*Reset], save fun
 		}
 		before.Offsets = append(before.Offsets, SavedOffset{TopicPartition: row.TopicPartition, Commit: row.From})
 	}
-	if err := before.keep(save); err != nil {
-		return reject(answer, inspect.Problem{
-			Code: CodeNotSaved, Target: group, Cause: err,
-			Message: fmt.Sprintf("cannot %s: its current offsets cannot be saved: %v; nothing was changed", doing, err),
-		})
+	if err := a.keep(ctx, before, save); err != nil {
+		return reject(answer, notSaved(err, group, doing))
 	}
 	failures := a.commit(ctx, answer.Data)
 	if committed, err = a.commits(ctx, group); err != nil {
@@ -182,17 +158,17 @@ func (a *Actor) commit(ctx context.Context, reset *Reset) map[predict.TopicParti
 // impossible, Data is nil and Errors says why.
 func (a *Actor) begin(ctx context.Context, group string, mayBeNew bool) (inspect.Answer[*Reset], map[predict.TopicPartition]Commit, error) {
 	answer, found, err := a.resettable(ctx, group, mayBeNew)
-	if err != nil || answer.Data == nil {
+	if err != nil || answer.Data == nil || found == nil {
+		// A group that does not exist has no offsets, and looking up its coordinator would create
+		// __consumer_offsets on a new cluster.
 		return answer, nil, err
 	}
 	committed, err := a.commits(ctx, group)
 	if err != nil {
-		answer, err = reject(answer, problem.From(err, group, fmt.Sprintf("read the offsets of the group %q", group), "DESCRIBE on the group and its topics"))
+		answer, err = reject(answer, fetchFailed(err, group, fmt.Sprintf("read the offsets of the group %q", group)))
 		return answer, nil, err
 	}
-	if found != nil {
-		answer.Warnings = append(answer.Warnings, a.stateKept(ctx, *found, committed)...)
-	}
+	answer.Warnings = append(answer.Warnings, a.stateKept(ctx, *found, committed)...)
 	return answer, committed, nil
 }
 
@@ -236,12 +212,31 @@ func (a *Actor) resettable(ctx context.Context, group string, mayBeNew bool) (in
 	return answer, &found, nil
 }
 
+const (
+	coordinatorTries   = 20
+	coordinatorBackoff = 500 * time.Millisecond
+)
+
+// fetchFailed reports an error from [Actor.commits].
+func fetchFailed(err error, group, doing string) inspect.Problem {
+	p := problem.From(err, group, doing, "DESCRIBE on the group and its topics")
+	if errors.Is(err, kerr.UnstableOffsetCommit) {
+		p.Message = fmt.Sprintf("cannot %s: an open transaction holds offsets of the group, which would replace the current ones; stop its producer, and wait until the transaction ends or its transaction.timeout.ms expires", doing)
+	}
+	return p
+}
+
 // commits fetches a group's committed offsets. It fails while transactional
 // offsets are pending, because they could overwrite a reset or a deletion.
 func (a *Actor) commits(ctx context.Context, group string) (map[predict.TopicPartition]Commit, error) {
-	fetched, err := exchange.Await(ctx, func() (kadm.OffsetResponses, error) {
+	fetch := func() (kadm.OffsetResponses, error) {
 		return kadm.NewClient(a.client).FetchOffsets(kadm.RequireStable(ctx), group)
-	})
+	}
+	fetched, err := exchange.Await(ctx, fetch)
+	// On a new cluster, the first request creates __consumer_offsets, which outlasts kgo's retries.
+	for tries := 0; tries < coordinatorTries && isGroupError(err) && rpc.Sleep(ctx, coordinatorBackoff); tries++ {
+		fetched, err = exchange.Await(ctx, fetch)
+	}
 	committed := map[predict.TopicPartition]Commit{}
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		return committed, nil

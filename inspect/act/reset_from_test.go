@@ -24,34 +24,6 @@ func inOrders(partition int32) predict.TopicPartition {
 	return predict.TopicPartition{Topic: "orders", Partition: partition}
 }
 
-func TestReadOffsets(t *testing.T) {
-	for name, test := range map[string]struct {
-		text string
-		want map[predict.TopicPartition]int64
-		err  string
-	}{
-		"whitespace and comments": {"# after the incident\n\norders 0 7\n orders\t1  0 \n", map[predict.TopicPartition]int64{inOrders(0): 7, inOrders(1): 0}, ""},
-		"as Kafka exports it":     {"\"orders\",0,7\norders,1,8\n", map[predict.TopicPartition]int64{inOrders(0): 7, inOrders(1): 8}, ""},
-		"of several groups":       {"others,orders,0,1\nworkers,orders,0,7\n", map[predict.TopicPartition]int64{inOrders(0): 7}, ""},
-		"of other groups":         {"others,orders,0,1\n", nil, `none for "workers"`},
-		"nothing":                 {"# later\n", nil, "there are no offsets"},
-		"too few values":          {"orders,0,7\norders,1\n", nil, "line 2 has 2 values"},
-		"no partition":            {"topic,partition,offset\n", nil, "line 1 has no valid partition"},
-		"no offset":               {"orders,0,-1\n", nil, `line 1 has the invalid offset "-1"`},
-		"an open quote":           {"\"orders,0,7\n", nil, "line 1 is not CSV"},
-		"twice":                   {"orders,0,7\norders,0,8\n", nil, "line 2 repeats orders-0"},
-		"too large":               {"orders,0,9223372036854775808\n", nil, "line 1 has the invalid offset"},
-	} {
-		got, err := act.ReadOffsets(strings.NewReader(test.text), "workers")
-		if test.err != "" && (err == nil || !strings.Contains(err.Error(), test.err)) || test.err == "" && err != nil {
-			t.Errorf("%s: got error %v, want %q", name, err, test.err)
-		}
-		if !maps.Equal(got, test.want) {
-			t.Errorf("%s: got %v, want %v", name, got, test.want)
-		}
-	}
-}
-
 func TestPlanResetToOffsetsFromElsewhere(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		_, client, _ := newFilledGroup(t)

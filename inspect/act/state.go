@@ -40,11 +40,16 @@ func (a *Actor) stateKept(ctx context.Context, group inspect.Group, committed ma
 	if sign := a.signOfStreams(ctx, group, committed); sign != "" {
 		return warn("the group %q appears to be a Kafka Streams application, judging by %s: offsets alone do not rewind its state stores; use kafka-streams-application-reset.sh, and delete the local state of each instance", group.Group, sign)
 	}
-	// The protocol type is set when the first member joins.
-	if group.Type != nil && *group.Type == "classic" && group.ProtocolType == nil && len(group.Members) == 0 && len(committed) > 0 {
+	if assignsManually(group, committed) {
 		return warn("no member has ever joined the group %q, so its client may assign partitions manually, as Flink does: a running client cannot be detected, and Flink resumes from its checkpoint instead of these offsets; stop it first, and restart it without its state", group.Group)
 	}
 	return nil
+}
+
+// assignsManually reports whether a group has offsets, although no member has ever joined it. The
+// first member would have set its protocol type.
+func assignsManually(group inspect.Group, committed map[predict.TopicPartition]Commit) bool {
+	return group.Type != nil && *group.Type == "classic" && group.ProtocolType == nil && len(group.Members) == 0 && len(committed) > 0
 }
 
 // signOfStreams returns evidence that a group is a Kafka Streams application,

@@ -22,6 +22,8 @@ const (
 
 	ownerKey = "owner="
 	fenceKey = "fence="
+	// movedKey precedes the ID of the live reset that wrote the commit. Members ignore it.
+	movedKey = "moved="
 	// maxFence prevents overflow, because any client that can commit can write a fencing token.
 	maxFence = math.MaxInt64 / 2
 )
@@ -49,6 +51,19 @@ func readToken(metadata, note string) (before string, token int64) {
 		return "", 0
 	}
 	return before, token
+}
+
+// ReadMoved returns the ID that [MarkMoved] put in offset metadata, or "".
+func ReadMoved(metadata string) string {
+	_, rest, _ := strings.Cut(metadata, commitNote+movedKey)
+	id, _, _ := strings.Cut(rest, " ")
+	return id
+}
+
+// MarkMoved notes in offset metadata that the live reset with this ID wrote it. The note lasts until
+// a member commits, and keeps a concurrent reset from overwriting the offset unnoticed.
+func MarkMoved(metadata, id string) string {
+	return RestoreNotes(metadata+commitNote+movedKey+id, "", 0)
 }
 
 // RestoreNotes returns the metadata for recommitting an older offset. Notes missing from old are

@@ -23,3 +23,14 @@ func TestRestoreNotes(t *testing.T) {
 		}
 	}
 }
+
+// Released members read the partition count from the end of the metadata.
+func TestMarkMovedKeepsOtherNotesReadable(t *testing.T) {
+	got := MarkMoved(MarkMoved("a groupkit.fence=7 groupkit.partitions=2", "OLD"), "NEW")
+	if want := "a groupkit.fence=7 groupkit.moved=NEW groupkit.partitions=2"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if member, fence := ReadFence(got); member != "a" || fence != 7 || ReadMoved(got) != "NEW" {
+		t.Errorf("got member %q, fence %d and reset %q, want a, 7 and NEW", member, fence, ReadMoved(got))
+	}
+}

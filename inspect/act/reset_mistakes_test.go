@@ -1,0 +1,123 @@
+package act_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/inspect/act"
+	"github.com/groupkit/groupkit/inspect/predict"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+)
+
+func warns[T any](answer inspect.Answer[T], code inspect.Code) bool {
+	return slices.Contains(codesOf(answer.Warnings), code)
+}
+
+func TestPlansWarnAboutLikelyMistakes(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		_, client, from := newFilledGroup(t)
+		file, err := act.ReadPosition(strings.NewReader("workers,orders,0,1\nworker,orders,1,0\n"), "workers")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for name, test := range map[string]struct {
+			position act.Position
+			want     inspect.Code
+		}{
+			"a future time":          {act.ToTime(time.Now().Add(time.Hour)), act.CodeFutureTime},
+			"now":                    {act.ToTime(time.Now()), ""},
+			"milliseconds":           {act.ToOffset(from.UnixMilli()), act.CodeTimestampAsOffset},
+			"seconds in a file":      {act.ToOffsets(map[predict.TopicPartition]int64{inOrders(0): from.Unix()}), act.CodeTimestampAsOffset},
+			"an offset past the end": {act.ToOffset(99), ""},
+			"another group's line":   {file, act.CodeOtherGroups},
+			"a shift past a record":  {act.ShiftBy(1), ""},
+		} {
+			plan, err := act.New(client).PlanReset(t.Context(), "workers", test.position, inOrders(0))
+			for _, code := range []inspect.Code{act.CodeFutureTime, act.CodeTimestampAsOffset, act.CodeOtherGroups, act.CodeSkipsNoRecord} {
+				if err != nil || warns(plan, code) != (code == test.want) {
+					t.Errorf("%s: got %v and the warnings %v, want only %q", name, err, plan.Warnings, test.want)
+				}
+			}
+		}
+	})
+}
+
+func TestShiftOverATransactionMarkerWarns(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake, client := newGroup(t)
+		producer := fake.NewClient(t, kgo.TransactionalID("t"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		for range 3 { // records at 0, 2 and 4; the group is at 3
+			if err := producer.BeginTransaction(); err != nil {
+				t.Fatal(err)
+			}
+			producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"})
+			if err := producer.EndTransaction(t.Context(), kgo.TryCommit); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for shift, want := range map[int64]bool{1: true, 2: false} {
+			plan, err := act.New(client).PlanReset(t.Context(), "workers", act.ShiftBy(shift), inOrders(0))
+			if err != nil || warns(plan, act.CodeSkipsNoRecord) != want {
+				t.Errorf("shift by %d: got %v and the warnings %v, want SKIPS_NO_RECORD = %t", shift, err, plan.Warnings, want)
+			}
+		}
+	})
+}
+
+func TestUndoChecksItsTargets(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		_, client, _ := newFilledGroup(t)
+		var saved act.SavedOffsets
+		actor := act.New(client)
+		plan, _ := actor.PlanReset(t.Context(), "workers", act.ToEnd(), inOrders(0))
+		if _, err := actor.Reset(t.Context(), plan, func(s act.SavedOffsets) error { saved = s; return nil }); err != nil {
+			t.Fatal(err)
+		}
+		deleteFive(t, client)
+		plan, err := actor.PlanUndo(t.Context(), saved)
+		if err != nil || !warns(plan, act.CodeOutOfRange) || warns(plan, act.CodeTopicRecreated) || plan.Data.Partitions[0].To.Offset != 5 {
+			t.Errorf("after retention: got %v, %+v, want offset 5 with OFFSET_OUT_OF_RANGE", err, plan)
+		}
+		plan.Data.Partitions[0].To.Offset = 11
+		if again, _ := actor.PlanAgain(t.Context(), plan, false); !slices.Equal(codesOf(again.Errors), []inspect.Code{act.CodeOutOfRange}) {
+			t.Errorf("an edited plan: got errors %v, want OFFSET_OUT_OF_RANGE", again.Errors)
+		}
+
+		admin := kadm.NewClient(client)
+		if _, err := admin.DeleteTopic(t.Context(), "orders"); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := admin.CreateTopic(t.Context(), 2, 1, nil, "orders"); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute) // the client caches metadata
+		if plan, err = actor.PlanUndo(t.Context(), saved); err != nil || !warns(plan, act.CodeTopicRecreated) {
+			t.Errorf("after recreating the topic: got %v and the warnings %v, want TOPIC_RECREATED", err, plan.Warnings)
+		}
+	})
+}
+
+// FindCoordinator makes the brokers create __consumer_offsets.
+func TestPlanOnANewClusterLooksUpNoCoordinator(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := kafkatest.NewCluster(t)
+		client := fake.NewClient(t)
+		if _, err := kadm.NewClient(client).CreateTopic(t.Context(), 1, 1, nil, "orders"); err != nil {
+			t.Fatal(err)
+		}
+		fake.ControlKey(int16(kmsg.FindCoordinator), func(kmsg.Request) (kmsg.Response, error, bool) {
+			t.Error("got a FindCoordinator request, want none")
+			return nil, nil, false
+		})
+		if plan, err := act.New(client).PlanReset(t.Context(), "new", act.ToStart(), inOrders(0)); err != nil || len(plan.Data.Partitions) != 1 {
+			t.Errorf("got %v, %+v, want a plan with one partition", err, plan)
+		}
+	})
+}
