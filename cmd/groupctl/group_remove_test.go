@@ -26,6 +26,7 @@ func TestRemovalUsage(t *testing.T) {
 }
 
 func TestRemovalPreviewAndExecute(t *testing.T) {
+	t.Chdir(t.TempDir()) // for the undo files
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		fake := newCluster(t)
 		offsets := kadm.Offsets{}

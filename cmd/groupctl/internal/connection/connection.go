@@ -78,7 +78,7 @@ func (c *Connector) TakeLoginHint() string {
 
 // Connect returns a client for the bootstrap brokers. timeout is the time for a whole command.
 func (c *Connector) Connect(ctx context.Context, timeout time.Duration) (*kgo.Client, error) {
-	config, err := c.clientConfig()
+	config, err := c.awaitConfig(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +101,7 @@ func (c *Connector) Connect(ctx context.Context, timeout time.Duration) (*kgo.Cl
 
 // ConnectTo is like [Connector.Connect], but for other comma-separated addresses.
 func (c *Connector) ConnectTo(ctx context.Context, addresses string, timeout time.Duration) (*kgo.Client, error) {
-	config, err := c.clientConfig()
+	config, err := c.awaitConfig(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -113,6 +113,29 @@ func (c *Connector) ConnectTo(ctx context.Context, addresses string, timeout tim
 		return nil, exit.Usagef("%q contains no address; use host:port", addresses)
 	}
 	return c.clientFor(ctx, config, seeds, timeout)
+}
+
+// awaitConfig is clientConfig for files that may be an idle pipe or a terminal, such as a password
+// file of /dev/stdin. Reading them cannot be interrupted, so it is abandoned soon after ctx is canceled.
+func (c *Connector) awaitConfig(ctx context.Context) (clientfile.Config, error) {
+	var config clientfile.Config
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		config, err = c.clientConfig()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return config, err
+	case <-ctx.Done():
+	}
+	select {
+	case err := <-done:
+		return config, err
+	case <-time.After(time.Second):
+		return clientfile.Config{}, errors.New("interrupted while reading the connection settings")
+	}
 }
 
 // clientFor creates a client. It contacts the brokers only if the encoding of the credentials is ambiguous.

@@ -19,9 +19,17 @@ func (s *Session) Say(text string) { fmt.Fprintln(s.Stderr, "groupctl: "+text) }
 
 // Warn prints a warning to stderr, once per session.
 func (s *Session) Warn(text string) {
-	if !slices.Contains(s.warned, text) {
-		s.warned = append(s.warned, text)
+	if !s.warned[text] {
+		s.warned[text] = true
 		s.Say("warning: " + output.Printable(text))
+	}
+}
+
+// WarnBefore prints the warnings of a plan before it is executed. [Report] does not repeat them.
+func (s *Session) WarnBefore(warnings []inspect.Problem) {
+	s.printProblems("warning", warnings)
+	for _, p := range warnings {
+		s.warned[p.Message] = true
 	}
 }
 
@@ -40,7 +48,7 @@ func (s *Session) LogAction(action string) {
 // printProblems prints warnings or errors to stderr, even if the JSON output includes them.
 func (s *Session) printProblems(kind string, problems []inspect.Problem) {
 	const limit = 20
-	problems = slices.DeleteFunc(slices.Clone(problems), func(p inspect.Problem) bool { return kind == "warning" && slices.Contains(s.warned, p.Message) })
+	problems = slices.DeleteFunc(slices.Clone(problems), func(p inspect.Problem) bool { return kind == "warning" && s.warned[p.Message] })
 	for i, p := range problems {
 		if i == limit {
 			where := "; -o json shows all"

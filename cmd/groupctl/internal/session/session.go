@@ -46,12 +46,12 @@ type Session struct {
 	format    string
 	timeout   time.Duration
 	exitCode  int
-	warned    []string
+	warned    map[string]bool
 }
 
 // New returns a session. Call [Session.AddFlags] before the command line is parsed.
 func New(env Environment) *Session {
-	s := &Session{Environment: env, settings: settings.New(env.Getenv)}
+	s := &Session{Environment: env, settings: settings.New(env.Getenv), warned: map[string]bool{}}
 	s.connector = connection.New(connection.Config{Dial: env.Dial, Getenv: env.Getenv, Stderr: env.Stderr, Settings: s.settings, Warn: s.Warn})
 	return s
 }

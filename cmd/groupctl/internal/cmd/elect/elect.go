@@ -116,14 +116,19 @@ func elect(command *cobra.Command, s *session.Session, kind act.Kind, execute bo
 		Request: func(ctx context.Context, client *kgo.Client) (inspect.Answer[[]act.Election], error) {
 			if execute {
 				reply, err := s.Actor(client).Elect(ctx, kind, partitions...)
-				held := 0
+				held, unknown := 0, 0
 				for _, row := range reply.Data {
 					if row.Done && row.Result == predict.ElectionDone {
 						held++
+					} else if row.Result == act.ResultUnknown {
+						unknown++
 					}
 				}
 				if held > 0 {
 					acted = fmt.Sprintf("ran the %v election for %s", kind, output.Count(held, "partition"))
+				}
+				if unknown > 0 {
+					acted = fmt.Sprintf("requested the %v election for %s, of which %d have an unknown outcome", kind, output.Count(held+unknown, "partition"), unknown)
 				}
 				return reply, err
 			}

@@ -18,13 +18,19 @@ import (
 	"github.com/groupkit/groupkit/inspect/act"
 )
 
+const undoHelp = `--execute first saves the offsets to a file (--save), for 'group reset --undo'. If the default
+file cannot be written, it warns and continues. Share and streams groups cannot be restored.`
+
 func newDeleteCommand(s *session.Session) *cobra.Command {
 	var execute bool
+	var save string
 	command := &cobra.Command{
 		Use:   "delete GROUP",
 		Short: "Delete a group and its offsets (dry run without --execute)",
 		Long: `Show a group and the committed offsets that would be deleted with it. Add --execute to delete
-it. This cannot be undone: consumers that rejoin start from their auto.offset.reset position.
+it. Consumers that rejoin start from their auto.offset.reset position.
+
+` + undoHelp + `
 
 The group must be empty; otherwise the error lists its members. Stop them first, and remove
 stopped static members with 'group remove-member'.
@@ -36,6 +42,7 @@ Needs DESCRIBE on the group and its topics. --execute also needs DELETE on the g
 		Args:        cmdline.OneGroup,
 	}
 	cmdline.ExecuteFlag(command, &execute, "delete the group")
+	saveFlag(command, &save)
 	command.RunE = func(command *cobra.Command, args []string) error {
 		return remove(command, s, execute, removal{
 			preview: func(ctx context.Context, a *act.Actor) (inspect.Answer[*act.Removal], error) {
@@ -45,6 +52,8 @@ Needs DESCRIBE on the group and its topics. --execute also needs DELETE on the g
 				return a.DeleteGroup(ctx, args[0])
 			},
 			hasData: func(*act.Removal) bool { return true },
+			save:    save,
+			attempt: fmt.Sprintf("tried to delete the group %q", args[0]),
 			hint:    "add --execute to delete the group",
 			summary: func(r *act.Removal) string {
 				return fmt.Sprintf("deleted the group %q with %d committed offsets", r.Group, len(r.Offsets))
@@ -56,6 +65,7 @@ Needs DESCRIBE on the group and its topics. --execute also needs DELETE on the g
 
 func newDeleteOffsetsCommand(s *session.Session) *cobra.Command {
 	var execute bool
+	var save string
 	var topics []string
 	command := &cobra.Command{
 		Use:   "delete-offsets GROUP --topic TOPIC[:PARTITION,...]",
@@ -65,7 +75,9 @@ delete them. The group then has no lag on those partitions, and consumers that s
 start from their auto.offset.reset position.
 
 No member may be subscribed to the topic; otherwise the error lists those members. The exit
-code is 3 if there are no such offsets.
+code is 3 if there are no such offsets. A share group must be empty, and takes only whole topics.
+
+` + undoHelp + `
 
 Needs DESCRIBE on the group and its topics. --execute also needs DELETE on the group and READ
 on the topic.`,
@@ -75,7 +87,8 @@ on the topic.`,
 		Args:        cmdline.OneGroup,
 	}
 	cmdline.ExecuteFlag(command, &execute, "delete the offsets")
-	command.Flags().StringArrayVar(&topics, "topic", nil, "the topic, or some of its partitions as TOPIC:0,3; repeatable")
+	saveFlag(command, &save)
+	command.Flags().StringArrayVar(&topics, "topic", nil, "the topic, or some of its partitions as TOPIC:0,2-5; repeatable")
 	cmdline.CommandLineOnly(command, "topic")
 	command.RunE = func(command *cobra.Command, args []string) error {
 		if len(topics) == 0 {
@@ -93,6 +106,8 @@ on the topic.`,
 				return a.DeleteOffsets(ctx, args[0], partitions...)
 			},
 			hasData: func(r *act.Removal) bool { return len(r.Offsets) > 0 },
+			save:    save,
+			attempt: fmt.Sprintf("tried to delete offsets of the group %q", args[0]),
 			hint:    "add --execute to delete these offsets",
 			summary: func(r *act.Removal) string {
 				done := 0
@@ -120,8 +135,8 @@ to remove them, so that their partitions are reassigned immediately.
 Use this for stopped members, such as static members, that would keep their partitions until
 their session times out. Stop the member first, because a running member rejoins.
 
-'group describe -o wide' shows instance ids and full member ids. Classic and consumer groups
-are supported. The exit code is 3 if the group has no such member.
+'group describe' shows instance ids and shortened member ids. Classic and consumer groups are
+supported. The exit code is 3 if the group has no such member.
 
 Needs DESCRIBE on the group and its topics. --execute also needs READ on the group.`,
 		Example: `  groupctl -b localhost:9092 group remove-member orders --instance web-3
@@ -131,7 +146,7 @@ Needs DESCRIBE on the group and its topics. --execute also needs READ on the gro
 	}
 	cmdline.ExecuteFlag(command, &execute, "remove the members")
 	command.Flags().StringArrayVar(&instances, "instance", nil, "the group.instance.id of a static member; repeatable")
-	command.Flags().StringArrayVar(&members, "member", nil, "a full member id; repeatable")
+	command.Flags().StringArrayVar(&members, "member", nil, "a member id, in full or as tables shorten it; repeatable")
 	cmdline.CommandLineOnly(command, "instance", "member")
 	command.RunE = func(command *cobra.Command, args []string) error {
 		var named []act.MemberName
@@ -174,20 +189,32 @@ type removal struct {
 	hasData func(*act.Removal) bool
 	hint    string                    // printed after a dry run
 	summary func(*act.Removal) string // logged after --execute
+	attempt string                    // logged instead if a deletion was sent and failed
+	save    string                    // the value of --save
 }
 
 func remove(command *cobra.Command, s *session.Session, execute bool, of removal) error {
+	if err := checkNewFile("save", of.save); err != nil {
+		return err
+	}
 	blocked, acted := false, ""
 	err := session.Run(command, s, session.Query[*act.Removal]{
 		Request: func(ctx context.Context, client *kgo.Client) (inspect.Answer[*act.Removal], error) {
 			if !execute {
 				reply, err := of.preview(ctx, s.Actor(client))
 				blocked = slices.ContainsFunc(reply.Errors, func(p inspect.Problem) bool {
-					return p.Code == act.CodeGroupNotEmpty || p.Code == act.CodeSubscribed
+					return p.Code == act.CodeGroupNotEmpty || p.Code == act.CodeSubscribed || p.Code == act.CodeWholeTopics
 				})
 				return reply, err
 			}
-			reply, err := of.execute(ctx, s.Actor(client))
+			reply, err := of.execute(ctx, s.Actor(client).BeforeDelete(func(preview inspect.Answer[*act.Removal], before act.SavedOffsets) error {
+				s.WarnBefore(preview.Warnings)
+				err := saveDeleted(s, of.save, before)
+				if err == nil {
+					acted = of.attempt
+				}
+				return err
+			}))
 			if err == nil && reply.Data != nil && of.hasData(reply.Data) {
 				acted = of.summary(reply.Data)
 			}
@@ -201,6 +228,23 @@ func remove(command *cobra.Command, s *session.Session, execute bool, of removal
 		s.LogAction(acted)
 	case err == nil && !execute && !blocked && s.HasResult():
 		s.Say("nothing was changed; " + of.hint)
+	}
+	return err
+}
+
+// saveDeleted writes the undo file of a deletion. Only a file that --save names is mandatory, because
+// scripts may run in a read-only directory.
+func saveDeleted(s *session.Session, save string, before act.SavedOffsets) error {
+	if len(before.Offsets) == 0 {
+		return nil
+	}
+	path, err := saveOffsets(save, before)
+	switch {
+	case err == nil:
+		s.Say("saved the current offsets; to restore them: " + s.GroupCommand("reset", before.Group, "--undo", path, "--execute"))
+	case save == "":
+		s.Warn(fmt.Sprintf("continuing without an undo file: %v", err))
+		return nil
 	}
 	return err
 }

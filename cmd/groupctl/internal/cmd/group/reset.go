@@ -1,10 +1,10 @@
 package group
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -37,22 +37,23 @@ func newResetCommand(s *session.Session) *cobra.Command {
 		Long: `Preview an offset reset, with the number of records that each partition would reprocess
 (AGAIN) or skip (SKIPPED). Add --execute to commit the new offsets and verify them.
 
-  --to start, --to end       the log start offset or the log end offset
+  --to start, --to end       the log start or the log end; also earliest and latest
   --to 2026-01-31T12:00:00Z  the first record at or after that time, or else the log end
   --to 2h                    the same, for two hours ago
   --to 1500                  that offset
   --by -100, --by 100        relative to the committed offset
   --from-group billing       the committed offsets of another group
   --from-file offsets.csv    lines of topic,partition,offset, such as orders,0,1500; this is
-                             the format of kafka-consumer-groups.sh
+                             the format of kafka-consumer-groups.sh; a header row and
+                             semicolons are accepted, and - is standard input
 
 Without --topic, the reset covers every partition in the source group or file, or else every
 partition that the group has committed. An out-of-range offset is clamped to the log. AGAIN
-and SKIPPED count offsets, which can exceed the number of records.
+and SKIPPED count offsets, as --by does, which includes transaction markers.
 
 The group must be empty; otherwise nothing changes, and the error lists its members. Stop
 them first, and remove stopped static members with 'group remove-member'. --wait 5m waits for
-them to leave.
+them to leave, and for open transactions that hold offsets of the group.
 
 --live resets a running group. groupctl joins the group and pauses it for a few seconds:
 members finish their in-flight records, and then resume from the new offsets. Every member
@@ -92,16 +93,16 @@ partition's first commit needs DELETE on the group.`,
 	command.Flags().StringVar(&flags.savePlan, "save-plan", "", "save the plan to this new file, for --plan")
 	command.Flags().DurationVar(&flags.wait, "wait", 0, "how long to wait for members to leave, such as 5m; with --live, for their handlers to finish (default 1m)")
 	command.Flags().BoolVar(&flags.live, "live", false, "reset a running group, pausing its members for a few seconds")
-	command.Flags().StringVar(&flags.undo, "undo", "", "restore the offsets that an earlier reset saved in this file")
-	command.Flags().StringVar(&flags.save, "save", "", "save the current offsets to this new file (default: ./GROUP-TIME.json)")
-	command.Flags().StringArrayVar(&flags.topics, "topic", nil, "only this topic, or some of its partitions as TOPIC:0,3; repeatable")
-	cmdline.CommandLineOnly(command, "to", "by", "from-group", "from-file", "plan", "anyway", "save-plan", "wait", "live", "undo", "save", "topic")
+	command.Flags().StringVar(&flags.undo, "undo", "", "restore the offsets that an earlier reset or deletion saved in this file")
+	saveFlag(command, &flags.save)
+	command.Flags().StringArrayVar(&flags.topics, "topic", nil, "only this topic, or some of its partitions as TOPIC:0,2-5; repeatable")
+	cmdline.CommandLineOnly(command, "to", "by", "from-group", "from-file", "plan", "anyway", "save-plan", "wait", "live", "undo", "topic")
 	command.RunE = func(command *cobra.Command, args []string) error { return reset(command, s, flags, args[0]) }
 	return command
 }
 
 func reset(command *cobra.Command, s *session.Session, flags resetFlags, group string) error {
-	plan, err := flags.planner(s, group, time.Now())
+	plan, err := flags.planner(command, s, group, time.Now())
 	if err != nil {
 		return err
 	}
@@ -111,14 +112,13 @@ func reset(command *cobra.Command, s *session.Session, flags resetFlags, group s
 		Request: func(ctx context.Context, client *kgo.Client) (inspect.Answer[*act.Reset], error) {
 			actor := s.Actor(client)
 			reply, err := plan(ctx, actor)
-			if err == nil && flags.wait > 0 && slices.ContainsFunc(reply.Errors, func(p inspect.Problem) bool { return p.Code == act.CodeGroupNotEmpty }) {
-				if err := awaitEmpty(command.Context(), s, actor, group, flags.wait); err != nil {
-					return withError(reply, err)
+			if flags.wait > 0 && isBusy(reply) {
+				if reply, err = awaitIdle(command.Context(), s, actor, group, flags.wait, plan, reply); err != nil {
+					return reply, err
 				}
 				var cancel context.CancelFunc
 				ctx, cancel = context.WithTimeout(command.Context(), s.Timeout()) // the first timeout may have expired
 				defer cancel()
-				reply, err = plan(ctx, actor)
 			}
 			if err == nil && flags.savePlan != "" {
 				if saved, err = savePlan(flags.savePlan, output.Schema(command), reply); err != nil {
@@ -129,6 +129,7 @@ func reset(command *cobra.Command, s *session.Session, flags resetFlags, group s
 				planned = err == nil && len(reply.Errors) == 0
 				return reply, err
 			}
+			s.WarnBefore(reply.Warnings)
 			reply, err = flags.apply(ctx, command, actor, reply, func(before act.SavedOffsets) error {
 				path, err := saveOffsets(flags.save, before)
 				if err == nil {
@@ -174,28 +175,18 @@ func withError(reply inspect.Answer[*act.Reset], err error) (inspect.Answer[*act
 	return reply, err
 }
 
-// awaitEmpty waits until the group has no members, and prints the remaining members meanwhile.
-func awaitEmpty(ctx context.Context, s *session.Session, actor *act.Actor, group string, most time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, most)
-	defer cancel()
-	return actor.AwaitEmpty(ctx, group, func(left []inspect.Member) {
-		const most = 3
-		var ids []string
-		for _, m := range left[:min(most, len(left))] {
-			ids = append(ids, m.ID)
-		}
-		more := ""
-		if len(left) > most {
-			more = fmt.Sprintf(" and %d more", len(left)-most)
-		}
-		s.Say(fmt.Sprintf("waiting for %s to leave: %s%s", output.Count(len(left), "member"), output.Names(ids), more))
-	})
-}
-
 type resetPlanner func(context.Context, *act.Actor) (inspect.Answer[*act.Reset], error)
 
 // planner validates the flags and reads the file that they name.
-func (f resetFlags) planner(s *session.Session, group string, now time.Time) (resetPlanner, error) {
+func (f resetFlags) planner(command *cobra.Command, s *session.Session, group string, now time.Time) (resetPlanner, error) {
+	for _, name := range []string{"to", "by", "from-group", "from-file", "plan", "undo", "save-plan"} {
+		if flag := command.Flag(name); flag.Changed && flag.Value.String() == "" {
+			return nil, exit.Usagef("--%s is empty; give it a value, or remove it", name)
+		}
+	}
+	if err := cmp.Or(checkNewFile("save", f.save), checkNewFile("save-plan", f.savePlan)); err != nil {
+		return nil, err
+	}
 	given := 0
 	for _, value := range []string{f.to, f.by, f.fromGroup, f.fromFile, f.plan, f.undo} {
 		if value != "" {
@@ -217,7 +208,7 @@ func (f resetFlags) planner(s *session.Session, group string, now time.Time) (re
 		return nil, err
 	}
 	if f.undo != "" {
-		before, err := readOffsets(f.undo, group)
+		before, err := readOffsets(command.Context(), input{"undo", f.undo, s.Stdin}, group)
 		if err == nil && len(partitions) > 0 {
 			before.Offsets, err = pickOffsets(before.Offsets, partitions)
 		}
@@ -226,7 +217,7 @@ func (f resetFlags) planner(s *session.Session, group string, now time.Time) (re
 		}, err
 	}
 	if f.plan != "" {
-		plan, err := readPlan(f.plan, group)
+		plan, err := readPlan(command.Context(), input{"plan", f.plan, s.Stdin}, group)
 		if err == nil && len(partitions) > 0 {
 			err = exit.Usagef("--plan cannot be limited to some partitions; remove --topic, or save a new plan for them")
 		}
@@ -234,18 +225,18 @@ func (f resetFlags) planner(s *session.Session, group string, now time.Time) (re
 			return a.PlanAgain(ctx, plan, f.anyway || f.live) // a running group has always committed since
 		}, err
 	}
-	position, err := f.position(s, group, now)
+	position, err := f.position(command.Context(), s, group, now)
 	return func(ctx context.Context, a *act.Actor) (inspect.Answer[*act.Reset], error) {
 		return a.PlanReset(ctx, group, position, partitions...)
 	}, err
 }
 
-func (f resetFlags) position(s *session.Session, group string, now time.Time) (act.Position, error) {
+func (f resetFlags) position(ctx context.Context, s *session.Session, group string, now time.Time) (act.Position, error) {
 	if f.fromGroup != "" {
 		return act.ToGroup(f.fromGroup), nil
 	}
 	if f.fromFile != "" {
-		return readPositions(f.fromFile, group)
+		return readPositions(ctx, input{"from-file", f.fromFile, s.Stdin}, group)
 	}
 	if f.by != "" {
 		n, err := parse.Int(f.by)

@@ -2,11 +2,11 @@ package group
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
-	"net/url"
+	"io"
 	"os"
 	"slices"
 	"strconv"
@@ -19,78 +19,128 @@ import (
 	"github.com/groupkit/groupkit/inspect/predict"
 )
 
-// saveOffsets writes the offsets to a new file and returns its path.
-func saveOffsets(path string, before act.SavedOffsets) (string, error) {
-	if path == "" {
-		path = url.PathEscape(before.Group) + "-" + before.SavedAt.Format("20060102T150405.000Z") + ".json"
-	}
-	text, err := json.MarshalIndent(before, "", "  ")
-	if err != nil {
-		return path, err
-	}
-	if err = writeNewFile(path, append(text, '\n')); errors.Is(err, fs.ErrExist) {
-		err = fmt.Errorf("%w; choose a new file with --save", err)
-	}
-	return path, err
+// maxFileBytes bounds the files of --undo, --plan and --from-file. It fits a plan for about 300,000
+// partitions.
+const maxFileBytes = 128 << 20
+
+var errTooLarge = fmt.Errorf("it is larger than %d MiB; check that it is the right file, or split it by topic", maxFileBytes>>20)
+
+// input is the file that a flag names.
+type input struct {
+	flag, path string
+	stdin      io.Reader
 }
 
-// writeNewFile creates and syncs a file. It fails if the file exists.
-func writeNewFile(path string, content []byte) error {
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
-	if err != nil {
+// read passes the file's text to decode. Errors are usage errors, unless ctx is canceled.
+func (in input) read(ctx context.Context, decode func(io.Reader) error) error {
+	file, err := textfile.Open(ctx, in.path, in.stdin)
+	if err == nil {
+		defer file.Close()
+		err = decode(&boundedReader{file, maxFileBytes})
+	}
+	_, unreadable := errors.AsType[*os.PathError](err)
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return fmt.Errorf("interrupted while reading --%s; nothing was changed", in.flag)
+	case unreadable:
+		return exit.Usagef("cannot read --%s: %v", in.flag, err)
+	}
+	return exit.Usagef("cannot use --%s %s: %v", in.flag, in.path, err)
+}
+
+// boundedReader fails at its limit, where [io.LimitReader] would make a file look complete.
+type boundedReader struct {
+	source io.Reader
+	left   int
+}
+
+func (r *boundedReader) Read(p []byte) (int, error) {
+	n, err := r.source.Read(p)
+	if r.left -= n; r.left < 0 {
+		return 0, errTooLarge
+	}
+	return n, err
+}
+
+// decodeJSON decodes a file that groupctl wrote into each target.
+func decodeJSON(text io.Reader, targets ...any) error {
+	decoder := json.NewDecoder(text)
+	var raw json.RawMessage
+	err := decoder.Decode(&raw)
+	if _, unreadable := errors.AsType[*os.PathError](err); unreadable || errors.Is(err, errTooLarge) {
 		return err
 	}
-	_, err = file.Write(content)
-	return errors.Join(err, file.Sync(), file.Close())
-}
-
-func readOffsets(path, group string) (act.SavedOffsets, error) {
-	var before act.SavedOffsets
-	if err := readSaved("--undo", path, &before); err != nil {
-		return before, err
-	}
-	if before.Group == "" || len(before.Offsets) == 0 {
-		return before, exit.Usagef("%s has no saved offsets; use a file written by 'group reset --execute'", path)
-	}
-	seen := seenPartitions{}
-	for _, o := range before.Offsets {
-		if err := seen.add(path, o.TopicPartition, o.Commit); err != nil {
-			return before, err
+	for _, target := range targets {
+		if err == nil {
+			err = json.Unmarshal(raw, target)
 		}
 	}
-	if before.Group != group {
-		return before, exit.Usagef("%s has the offsets of the group %q, not of %q; pass that group", path, before.Group, group)
-	}
-	return before, nil
-}
-
-// readSaved decodes a JSON file that groupctl wrote.
-func readSaved(flag, path string, into any) error {
-	file, err := os.Open(path)
 	if err != nil {
-		return exit.Usagef("cannot read %s: %v", flag, err)
+		return fmt.Errorf("it is not valid JSON (%v); use an unmodified file written by groupctl", err)
 	}
-	defer file.Close()
-	// The file is streamed, because the number of partitions is unbounded.
-	err = json.NewDecoder(textfile.NewReader(file)).Decode(into)
-	if _, unreadable := errors.AsType[*os.PathError](err); unreadable {
-		return exit.Usagef("cannot read %s: %v", flag, err)
-	}
-	if err != nil {
-		return exit.Usagef("%s is not valid JSON for %s (%v); use an unmodified file written by groupctl", path, flag, err)
+	// Other trailing text is tolerated, because it comes from redirecting stderr too.
+	if next, _ := decoder.Token(); next == json.Delim('{') {
+		return errors.New("it has several JSON objects; use one file at a time")
 	}
 	return nil
+}
+
+// savedEntry shows which fields of an entry are present. A missing number would decode as 0, and a
+// missing commit as a deletion.
+type savedEntry struct {
+	Partition  *int32
+	Commit, To json.RawMessage
 }
 
 // seenPartitions detects invalid and duplicate entries, which only manual edits can cause.
 type seenPartitions map[predict.TopicPartition]bool
 
-func (seen seenPartitions) add(path string, at predict.TopicPartition, commit *act.Commit) error {
-	if at.Topic == "" || at.Partition < 0 || seen[at] || commit != nil && commit.Offset < 0 {
-		return exit.Usagef("%s was modified: the entry for %q, partition %d, is invalid or a duplicate; restore the original file", path, at.Topic, at.Partition)
+// add checks an entry whose commit was decoded from raw, the value of the named field.
+func (seen seenPartitions) add(at predict.TopicPartition, entry savedEntry, field string, raw json.RawMessage, commit *act.Commit) error {
+	var present struct{ Offset, LeaderEpoch *int64 }
+	missing := ""
+	switch {
+	case entry.Partition == nil:
+		return fmt.Errorf(`an entry for %q has no "partition"; restore the original file`, at.Topic)
+	case json.Unmarshal(raw, &present) != nil:
+		missing = field
+	case commit != nil && present.Offset == nil:
+		missing = "offset"
+	case at.Topic == "" || at.Partition < 0 || seen[at] || commit != nil && commit.Offset < 0:
+		return fmt.Errorf("the entry for %q, partition %d, is invalid or a duplicate; restore the original file", at.Topic, at.Partition)
+	case commit != nil && present.LeaderEpoch == nil:
+		commit.LeaderEpoch = -1
+	}
+	if missing != "" {
+		return fmt.Errorf("the entry for %q, partition %d, has no %q; restore it, or remove the whole entry", at.Topic, at.Partition, missing)
 	}
 	seen[at] = true
 	return nil
+}
+
+// readOffsets reads the file of --undo.
+func readOffsets(ctx context.Context, in input, group string) (before act.SavedOffsets, err error) {
+	err = in.read(ctx, func(text io.Reader) error {
+		var fields struct{ Offsets []savedEntry }
+		switch err := decodeJSON(text, &before, &fields); {
+		case err != nil:
+			return err
+		case before.Group == "" || len(before.Offsets) == 0:
+			return errors.New("it has no saved offsets; use a file that groupctl wrote with --execute")
+		case before.Group != group:
+			return fmt.Errorf("it has the offsets of the group %q, not of %q; pass that group", before.Group, group)
+		}
+		seen := seenPartitions{}
+		for i, o := range before.Offsets {
+			if err := seen.add(o.TopicPartition, fields.Offsets[i], "commit", fields.Offsets[i].Commit, o.Commit); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return before, err
 }
 
 // pickOffsets keeps only the saved offsets of the given partitions.
@@ -115,17 +165,12 @@ func pickOffsets(saved []act.SavedOffset, partitions []predict.TopicPartition) (
 }
 
 // readPositions reads the file of --from-file.
-func readPositions(path, group string) (act.Position, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return act.Position{}, exit.Usagef("cannot read --from-file: %v", err)
-	}
-	defer file.Close()
-	offsets, err := act.ReadOffsets(textfile.NewReader(file), group)
-	if err != nil {
-		return act.Position{}, exit.Usagef("cannot use %s: %v", path, err)
-	}
-	return act.ToOffsets(offsets), nil
+func readPositions(ctx context.Context, in input, group string) (position act.Position, err error) {
+	err = in.read(ctx, func(text io.Reader) (err error) {
+		position, err = act.ReadPosition(text, group)
+		return err
+	})
+	return position, err
 }
 
 // savePlan writes the plan in the format of -o json, and reports whether it did. A plan with errors
@@ -146,22 +191,27 @@ func savePlan(path, schema string, plan inspect.Answer[*act.Reset]) (bool, error
 }
 
 // readPlan reads the file of --plan.
-func readPlan(path, group string) (inspect.Answer[*act.Reset], error) {
-	var plan inspect.Answer[*act.Reset]
-	if err := readSaved("--plan", path, &plan); err != nil {
-		return plan, err
-	}
-	if plan.Data == nil || plan.Data.Group == "" || len(plan.Data.Partitions) == 0 {
-		return plan, exit.Usagef("%s has no plan; use a file written by 'group reset --save-plan'", path)
-	}
-	if of := plan.Data.Group; of != group {
-		return plan, exit.Usagef("%s has a plan for the group %q, not for %q; pass that group", path, of, group)
-	}
-	seen := seenPartitions{}
-	for _, p := range plan.Data.Partitions {
-		if err := seen.add(path, p.TopicPartition, p.To); err != nil {
-			return plan, err
+func readPlan(ctx context.Context, in input, group string) (plan inspect.Answer[*act.Reset], err error) {
+	err = in.read(ctx, func(text io.Reader) error {
+		var fields struct {
+			Data *struct{ Partitions []savedEntry }
 		}
-	}
-	return plan, nil
+		switch err := decodeJSON(text, &plan, &fields); {
+		case err != nil:
+			return err
+		case plan.Data == nil || plan.Data.Group == "" || len(plan.Data.Partitions) == 0:
+			return errors.New("it has no plan; use a file written by 'group reset --save-plan'")
+		case plan.Data.Group != group:
+			return fmt.Errorf("it has a plan for the group %q, not for %q; pass that group", plan.Data.Group, group)
+		}
+		seen := seenPartitions{}
+		for i, p := range plan.Data.Partitions {
+			entry := fields.Data.Partitions[i]
+			if err := seen.add(p.TopicPartition, entry, "to", entry.To, p.To); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return plan, err
 }

@@ -3,6 +3,7 @@ package group
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -22,6 +23,7 @@ func (f resetFlags) allowLive(plan resetPlanner) resetPlanner {
 	return func(ctx context.Context, a *act.Actor) (inspect.Answer[*act.Reset], error) {
 		reply, err := plan(ctx, a)
 		if err != nil {
+			reply.Errors = slices.DeleteFunc(reply.Errors, hasMembers) // members are no obstacle
 			return reply, err
 		}
 		return a.PlanLive(ctx, reply)

@@ -1,0 +1,70 @@
+package group
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/cmdline"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/exit"
+	"github.com/groupkit/groupkit/cmd/groupctl/internal/textfile"
+	"github.com/groupkit/groupkit/inspect/act"
+)
+
+// saveFlag adds --save, the path of the undo file.
+func saveFlag(command *cobra.Command, path *string) {
+	command.Flags().StringVar(path, "save", "", "save the current offsets to this new file (default: ./GROUP-TIME.json)")
+	cmdline.CommandLineOnly(command, "save")
+}
+
+// checkNewFile rejects the path that a later command would take for standard input.
+func checkNewFile(flag, path string) error {
+	if path == textfile.Stdin {
+		return exit.Usagef("--%s cannot write to standard output; use a file name", flag)
+	}
+	return nil
+}
+
+// saveOffsets writes the offsets to a new file and returns its path.
+func saveOffsets(path string, before act.SavedOffsets) (string, error) {
+	if path == "" {
+		path = defaultUndoFile(before)
+	}
+	text, err := json.MarshalIndent(before, "", "  ")
+	if err == nil {
+		err = writeNewFile(path, append(text, '\n'))
+	}
+	if err != nil {
+		return path, fmt.Errorf("%w; choose a new file with --save", err)
+	}
+	return path, nil
+}
+
+// defaultUndoFile returns GROUP-TIME.json. A long group ID is cut to fit the usual limit of 255 bytes.
+func defaultUndoFile(before act.SavedOffsets) string {
+	name := ""
+	for _, r := range before.Group {
+		if len(name) > 200 {
+			break
+		}
+		name += url.PathEscape(string(r))
+	}
+	return name + "-" + before.SavedAt.Format("20060102T150405.000Z") + ".json"
+}
+
+// writeNewFile creates and syncs a file. It fails if the file exists, and leaves no partial file.
+func writeNewFile(path string, content []byte) error {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(content)
+	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
+		_ = os.Remove(path) // the write error is the one to report
+	}
+	return err
+}
