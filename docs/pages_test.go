@@ -107,6 +107,7 @@ var (
 	book           func(context.Context, *sql.Tx, *kgo.Record) error
 	handle         func(context.Context, []*kgo.Record) error
 	lead           func(context.Context, member.Term) error
+	loadSnapshot   func(context.Context, string, int32) (member.PartitionHandler, error)
 	process        func(context.Context, *kgo.Record) error
 	report         func(context.Context, member.Fence) error
 

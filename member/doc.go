@@ -1,13 +1,14 @@
 // Package member runs Kafka consumer group members on franz-go (kgo), with
 // custom assignors, a leader hook and at-least-once record processing.
 //
-// It has three layers, and each can be used alone:
+// It has four layers, and each can be used alone:
 //
 //   - [Member] is a complete consumer: it polls, calls your handler and
 //     commits. It supports the classic protocol and server-side assignment
 //     (KIP-848, see [ConsumerProtocol]).
 //   - [Hooks] add the assignors of package assign, the leader hook and events
 //     to your own kgo client. You keep the poll loop.
+//   - [Balancer] adds only an assignor to your own kgo client.
 //   - [Elect] elects a leader among processes that do not consume. It uses a
 //     group without topics, and provides the same terms, leases and fencing
 //     tokens.
@@ -16,9 +17,10 @@
 //
 // [Member.RunUntil] consumes until its context is canceled, then shuts down
 // gracefully and closes the member. [Member.Run] leaves the member open, and
-// can be called again.
+// can be called again. [Member.RunPartitions] gives each partition a handler of
+// its own, for stateful consumers.
 //
-// Both handle partitions concurrently, and each partition's records in offset
+// All handle partitions concurrently, and each partition's records in offset
 // order, one call at a time. With [ByKey], only records with the same key stay
 // in order. Buffering is bounded: a partition whose queue is full stops
 // fetching.
@@ -153,6 +155,7 @@
 // another that diagnoses why it cannot join. Run adds a goroutine per
 // partition, which calls the handler, and one each for commits, for tracking
 // end offsets and progress, and for detecting stalls. With ByKey, each
-// in-flight record also has a goroutine. Run and Close wait for all of them,
+// in-flight record also has a goroutine, and with RunPartitions each open
+// function. Run and Close wait for all of them,
 // except abandoned handlers.
 package member
