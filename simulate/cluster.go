@@ -45,6 +45,7 @@ type Cluster struct {
 
 	terms    exclusive     // checks that terms do not overlap
 	handling exclusive     // checks that handlers of a partition do not overlap
+	handlers handlerLedger // checks the lifecycle of partition handlers
 	calls    *callLedger   // checks the handler calls that members report
 	ledger   *commitLedger // nil unless commits are checked
 	keys     *keyLedger    // nil unless per-key order is checked

@@ -22,6 +22,7 @@ type Member struct {
 	closed chan error // receives the result of Run
 	end    context.CancelFunc
 	host   *Host
+	warmUp time.Duration
 
 	returned chan struct{} // closed when err is set
 	err      error
@@ -39,8 +40,8 @@ func (m *Member) Stop(context.Context) error {
 	began := time.Now()
 	m.end()
 	err := <-m.closed
-	if took := time.Since(began); took > 25*time.Second {
-		m.host.c.t.Errorf("%s took %s to stop (%v), want at most 25 s", m.host.Name, took, err)
+	if took := time.Since(began); took > 25*time.Second+m.warmUp {
+		m.host.c.t.Errorf("%s took %s to stop (%v), want at most 25 s plus a WarmUp of %s", m.host.Name, took, err, m.warmUp)
 	}
 	return err
 }
@@ -80,6 +81,16 @@ func (h *Host) JoinEach(cfg member.Config, handler member.Handler) *Member {
 
 func (h *Host) join(cfg member.Config, handler member.Handler) *Member {
 	h.c.t.Helper()
+	return h.start(cfg, func(ctx context.Context, m *member.Member) error {
+		if cfg.HandOver {
+			return m.RunUntil(ctx, handler)
+		}
+		return m.Run(ctx, handler)
+	})
+}
+
+func (h *Host) start(cfg member.Config, run func(context.Context, *member.Member) error) *Member {
+	h.c.t.Helper()
 	if cfg.Topics == nil {
 		cfg.Topics = []string{"t"}
 	}
@@ -87,7 +98,7 @@ func (h *Host) join(cfg member.Config, handler member.Handler) *Member {
 	if h.c.calls.joins() {
 		cfg.Monitors = append(cfg.Monitors, h.c.calls.monitor(h.Name))
 	}
-	m := &Member{closed: make(chan error, 1), host: h, returned: make(chan struct{})}
+	m := &Member{closed: make(chan error, 1), host: h, warmUp: cfg.WarmUp, returned: make(chan struct{})}
 	m.on(h, &cfg.OnEvent)
 	if cfg.GroupProtocol == member.ClassicProtocol {
 		cfg.Lead = h.leads(cfg.Lead)
@@ -96,12 +107,10 @@ func (h *Host) join(cfg member.Config, handler member.Handler) *Member {
 	if m.Member, err = member.New(cfg); err != nil {
 		h.c.t.Fatalf("%s: %v", h.Name, err)
 	}
-	run, until := m.Run, context.Background()
-	if until, m.end = context.WithCancel(until); cfg.HandOver {
-		run = m.RunUntil
-	}
+	var until context.Context
+	until, m.end = context.WithCancel(context.Background())
 	go func() {
-		m.err = run(until, handler)
+		m.err = run(until, m.Member)
 		close(m.returned)
 		m.closed <- m.err
 	}()

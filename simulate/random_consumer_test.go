@@ -72,6 +72,9 @@ func (w *randomRun) memberConfig(p *runProcess) member.Config {
 	if p.kip848 {
 		cfg.GroupProtocol = member.ConsumerProtocol
 	}
+	if w.warms && !p.kip848 && w.roll(5) > 0 {
+		cfg.WarmUp = w.session
+	}
 	if w.byKey {
 		cfg.Order, cfg.MaxAhead = member.ByKey, maxAhead
 	}
@@ -91,6 +94,9 @@ func (w *randomRun) run(p *runProcess) {
 	join := p.host.Join
 	if p.tuning.Each {
 		join = p.host.JoinEach
+	}
+	if w.stateful {
+		join = func(cfg member.Config, handler member.Handler) *Member { return w.joinPartitions(p, cfg, handler) }
 	}
 	m := join(w.memberConfig(p), func(ctx context.Context, records []*kgo.Record) error {
 		err := w.handle(ctx, p, records)

@@ -17,10 +17,10 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// walkTopics are the topics of a run. Every member subscribes to the first.
+// runTopics are the topics of a run. Every member subscribes to the first.
 var runTopics = []string{"t", "u"}
 
-// walkPartitions are their partition counts at the start.
+// runPartitions are their partition counts at the start.
 var runPartitions = map[string]int32{"t": 4, "u": 1}
 
 // A processConfig is the configuration of a process, which a restart keeps or changes.
@@ -169,6 +169,7 @@ func (w *randomRun) hooksConfig(p *runProcess) member.HooksConfig {
 	cfg := member.HooksConfig{Traits: p.traits, OnEvent: func(e member.Event) { w.event(p, e) }}
 	if !p.kip848 {
 		cfg.Hold.For = w.holdFor()
+		w.exchangeData(p, &cfg)
 	}
 	if w.traits {
 		cfg.Protocols = []member.Protocol{{Assignor: assign.Balanced{}}}

@@ -162,6 +162,9 @@ func (w *randomRun) report(took time.Duration) {
 	if w.deadLetters || w.forwards {
 		parts = append(parts, w.outcomes.summary())
 	}
+	if w.stateful {
+		parts = append(parts, w.c.handlers.summary())
+	}
 	if w.pauses || w.seeks {
 		parts = append(parts, fmt.Sprintf("%d pauses, %d seeks", w.paused, w.sought))
 	}
@@ -272,6 +275,9 @@ func (w *randomRun) event(p *runProcess, e member.Event) {
 		w.rebalances++
 		w.elected = p
 	case member.EventAssigned:
+		if len(e.Data) > 0 && string(e.Data) != p.host.Name {
+			w.t.Errorf("%s received the data %q, want its own name", p.host.Name, e.Data)
+		}
 		if p.assigned = e.Assigned; !p.kip848 {
 			w.conversions.assigned(p.host.Name)
 		}

@@ -21,6 +21,10 @@ type workload struct {
 	forwards    bool // handlers produce a result for each record
 	pauses      bool
 	seeks       bool
+	stateful    bool // with RunPartitions
+	warms       bool // most classic members have WarmUp
+
+	data bool // members and leaders send each other data
 }
 
 func drawWorkload(seed uint64) workload {
@@ -33,7 +37,11 @@ func drawWorkload(seed uint64) workload {
 		l.byKey, l.tuned, l.deadLetters = oneIn(4), !oneIn(4), oneIn(2)
 		l.retries = l.deadLetters && !oneIn(3)
 		l.forwards, l.pauses, l.seeks = oneIn(3), oneIn(3), oneIn(3)
+		if l.stateful = oneIn(3); l.stateful {
+			l.byKey, l.retries, l.seeks, l.warms = false, false, false, !oneIn(4)
+		}
 	}
+	l.data = l.kind != "Elect" && oneIn(3)
 	return l
 }
 
@@ -45,6 +53,7 @@ func (l workload) String() string {
 	}{
 		{"Hold", l.holds}, {"ByKey", l.byKey}, {"tuned", l.tuned}, {"DeadLetter", l.deadLetters},
 		{"RetryDelays", l.retries}, {"forward", l.forwards}, {"Pause", l.pauses}, {"Seek", l.seeks},
+		{"RunPartitions", l.stateful}, {"WarmUp", l.warms}, {"data", l.data},
 	} {
 		if feature.on {
 			names = append(names, feature.name)
