@@ -101,13 +101,13 @@ func TestASinkKeepsUpWithLiveTraffic(t *testing.T) {
 	}
 }
 
-func TestACallIsLimited(t *testing.T) {
+func TestCallSizeIsLimited(t *testing.T) {
 	for name, c := range map[string]struct {
 		cfg  member.Config
 		want int
 	}{
 		"by MaxBatch":                  {member.Config{MaxBatch: 40}, 40},
-		"by what a fetch holds":        {member.Config{Client: []kgo.Opt{kgo.FetchMaxPartitionBytes(5000)}}, 5000 / (100 + 16)},
+		"by the fetch size":            {member.Config{Client: []kgo.Opt{kgo.FetchMaxPartitionBytes(5000)}}, 5000 / (100 + 16)},
 		"by MaxBatch and not by fetch": {member.Config{MaxBatch: 90, Client: []kgo.Opt{kgo.FetchMaxPartitionBytes(5000)}}, 90},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -225,8 +225,8 @@ func TestAForwarderDoesNotWaitForTheLinger(t *testing.T) {
 	})
 }
 
-// The function returns before the broker rejects its result, while Each is still running.
-func TestAResultThatFailsAfterItsFunctionReturnedIsAFailure(t *testing.T) {
+// The function returns before the broker rejects its output, while Each is still running.
+func TestOutputThatFailsAfterItsFunctionReturnedIsAFailure(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		kafka.CreateTopic("out", 1)
@@ -248,10 +248,10 @@ func TestAResultThatFailsAfterItsFunctionReturnedIsAFailure(t *testing.T) {
 			})
 		})
 		if f := failure.Load(); f == nil || !errors.Is(f.Err, context.Canceled) {
-			t.Errorf("OnFailure got %v, want the error of the result", f)
+			t.Errorf("OnFailure got %v, want context.Canceled from the output", f)
 		}
 		if committed, written := kafka.Committed("g", "t")[0], len(kafka.Records("out")); committed > int64(written) || calls.Load() == 200 {
-			t.Errorf("%d inputs are committed with %d results, after %d calls; want no more inputs than results, and an early stop", committed, written, calls.Load())
+			t.Errorf("%d inputs are committed with %d outputs, after %d calls; want no more inputs than outputs, and an early stop", committed, written, calls.Load())
 		}
 	})
 }
@@ -305,7 +305,7 @@ func TestAQuietPartitionGetsItsTurn(t *testing.T) {
 	}
 }
 
-func TestBatchWaitDeliversWhatWasQueuedDuringACall(t *testing.T) {
+func TestBatchWaitDeliversRecordsQueuedDuringACall(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		s := &sink{cost: 500 * time.Millisecond}

@@ -20,7 +20,7 @@ import (
 
 var protocols = map[string]member.GroupProtocol{"classic": member.ClassicProtocol, "KIP-848": member.ConsumerProtocol}
 
-// atEnd is a member of group "g" that begins at the end of topic "t".
+// atEnd configures a member of group "g" that starts at the end of topic "t".
 func atEnd(protocol member.GroupProtocol, client ...kgo.Opt) member.Config {
 	return member.Config{
 		Group: "g", Topics: []string{"t"}, GroupProtocol: protocol,
@@ -51,12 +51,12 @@ func newAdmin(t *testing.T, kafka *membertest.Kafka) *kadm.Client {
 func expectValues(t *testing.T, what string, records []*kgo.Record, want ...string) {
 	t.Helper()
 	if got := values(records); !slices.Equal(got, want) {
-		t.Errorf("%s: %v, want %v", what, got, want)
+		t.Errorf("%s: got %v, want %v", what, got, want)
 	}
 }
 
-// What is written while a member is down that had begun at the end is handled by the next.
-func TestNothingIsLostBetweenAStartAtTheEndAndTheNext(t *testing.T) {
+// Records produced while a member that started at the end is down are handled after its restart.
+func TestStartingAtTheEndLosesNothingAcrossARestart(t *testing.T) {
 	for name, protocol := range protocols {
 		for origin, start := range map[string]kgo.Offset{
 			"end": kgo.NewOffset().AtEnd(), "time": kgo.NewOffset().AfterMilli(time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli()),
@@ -70,7 +70,7 @@ func TestNothingIsLostBetweenAStartAtTheEndAndTheNext(t *testing.T) {
 					first := kafka.Start(cfg, handleAll)
 					time.Sleep(10 * time.Second)
 					if at := kafka.Committed("g", "t"); at[0] != 2 {
-						t.Errorf("committed before anything is handled: %v, want 2", at)
+						t.Errorf("committed %v before any record was handled, want 2", at)
 					}
 					if err := first.Stop(); err != nil {
 						t.Fatal(err)
@@ -79,14 +79,14 @@ func TestNothingIsLostBetweenAStartAtTheEndAndTheNext(t *testing.T) {
 					second := kafka.Start(cfg, handleAll)
 					second.WaitCommitted()
 					expectValues(t, "handled before the restart", first.Handled())
-					expectValues(t, "handled after it", second.Handled(), "1", "2")
+					expectValues(t, "handled after the restart", second.Handled(), "1", "2")
 				})
 			})
 		}
 	}
 }
 
-// A partition that another member takes over goes on where the first had begun.
+// A partition that moves continues from the start offset of its first owner.
 func TestNothingIsLostWhenAMemberJoins(t *testing.T) {
 	for name, protocol := range protocols {
 		t.Run(name, func(t *testing.T) {
@@ -106,19 +106,17 @@ func TestNothingIsLostWhenAMemberJoins(t *testing.T) {
 				}
 				first.WaitCommitted()
 				if len(second.Partitions()) == 0 {
-					t.Error("the second member has no partition")
+					t.Error("the second member has no partitions, want some")
 				}
 				if got := len(first.Handled()) + len(second.Handled()); got != want {
-					t.Errorf("%d of %d records were handled", got, want)
+					t.Errorf("%d records were handled, want %d", got, want)
 				}
 			})
 		})
 	}
 }
 
-// A partition that is added to a topic, and a topic that is created, while the member runs
-// begins at its first record.
-func TestWhatIsAddedBeginsAtItsFirstRecord(t *testing.T) {
+func TestNewPartitionsAndTopicsStartAtTheirFirstRecord(t *testing.T) {
 	for name, protocol := range protocols {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
@@ -144,15 +142,14 @@ func TestWhatIsAddedBeginsAtItsFirstRecord(t *testing.T) {
 	}
 }
 
-// A member that starts after a partition was added, and before anybody has it, begins there at
-// the first record too.
-func TestAPartitionAddedBeforeAStartBeginsAtItsFirstRecord(t *testing.T) {
+// The partition is added while no member is running.
+func TestAPartitionAddedBeforeARestartStartsAtItsFirstRecord(t *testing.T) {
 	for name, protocol := range protocols {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 				kafka.CreateTopic("t", 1)
 				kafka.Produce("t", "old")
-				for range 2 { // the second has it from the first
+				for range 2 { // the second member reads the partition count that the first committed
 					m := kafka.Start(atEnd(protocol), handleAll)
 					time.Sleep(10 * time.Second)
 					if err := m.Stop(); err != nil {
@@ -171,16 +168,15 @@ func TestAPartitionAddedBeforeAStartBeginsAtItsFirstRecord(t *testing.T) {
 	}
 }
 
-// If only kgo found out where a partition begins, nothing that waits for the handler is committed
-// when the partition is given up.
-func TestNothingIsLostIfOnlyTheClientFoundTheBeginning(t *testing.T) {
+// If only kgo resolved the start offset, the final commit must not skip the queued records.
+func TestNothingIsLostIfOnlyKgoResolvedTheStartOffset(t *testing.T) {
 	for name, protocol := range protocols {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 				kafka.CreateTopic("t", 1)
 				kafka.Produce("t", "old")
-				refused := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Err: kerr.NotLeaderForPartition, Count: -1})
-				time.AfterFunc(8*time.Second, refused.Remove)
+				fault := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Err: kerr.NotLeaderForPartition, Count: -1})
+				time.AfterFunc(8*time.Second, fault.Remove)
 				first := kafka.Start(atEnd(protocol), work(time.Second))
 				time.Sleep(30 * time.Second)
 				kafka.Produce("t", "1", "2", "3", "4", "5")
@@ -196,14 +192,13 @@ func TestNothingIsLostIfOnlyTheClientFoundTheBeginning(t *testing.T) {
 	}
 }
 
-// A partition whose beginning cannot be found out does not keep the offsets of others from being
-// committed before they are given up.
-func TestAPartitionWithoutABeginningHoldsUpNoCommit(t *testing.T) {
+// A partition whose start offset cannot be resolved does not block the final commit of the others.
+func TestAnUnresolvedStartOffsetBlocksNoCommit(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 2)
 		kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Partitions: []int32{1}, Err: kerr.NotLeaderForPartition, Count: -1})
 		cfg := atEnd(member.ClassicProtocol)
-		cfg.Protocols = []member.Protocol{{Assignor: assign.Range()}} // gives everything up in each round
+		cfg.Protocols = []member.Protocol{{Assignor: assign.Range()}} // eager: revokes all partitions in each rebalance
 		cfg.DrainTimeout, cfg.CommitInterval = time.Second, time.Hour
 		first := kafka.Start(cfg, handleAll)
 		time.Sleep(30 * time.Second)
@@ -215,9 +210,8 @@ func TestAPartitionWithoutABeginningHoldsUpNoCommit(t *testing.T) {
 	})
 }
 
-// Where a partition begins is committed at once also if Run is called later, whatever CommitInterval
-// is.
-func TestTheBeginningIsCommittedWhenRunBegins(t *testing.T) {
+// The start offset is committed as soon as Run is called, even if that is late and CommitInterval is long.
+func TestTheStartOffsetIsCommittedWhenRunStarts(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		kafka.Produce("t", "old")
@@ -230,7 +224,7 @@ func TestTheBeginningIsCommittedWhenRunBegins(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		time.AfterFunc(10*time.Second, func() {
 			if at := kafka.Committed("g", "t"); at[0] != 1 {
-				t.Errorf("committed 10 s after Run began: %v, want 1", at)
+				t.Errorf("committed %v 10 s after Run started, want 1", at)
 			}
 		})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -21,7 +21,7 @@ import (
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
-// keyed writes records to topic "t" whose keys take turns. Of n keys, "0" to n-1.
+// keyed produces records to topic "t" whose keys cycle from "0" to keys-1.
 func keyed(kafka *membertest.Kafka, records, keys int) {
 	var all []*kgo.Record
 	for i := range records {
@@ -35,7 +35,7 @@ func byKey(cfg member.Config) member.Config {
 	return cfg
 }
 
-// Records of one key are handled one after the other, and 100 others at the same time.
+// Records with the same key are handled sequentially, and up to 100 keys concurrently.
 func TestKeysAreHandledInOrderAndInParallel(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		const records, keys = 6000, 300
@@ -43,16 +43,16 @@ func TestKeysAreHandledInOrderAndInParallel(t *testing.T) {
 		keyed(kafka, records, keys)
 		var mu sync.Mutex
 		last, busy := make(map[string]int64), make(map[string]bool)
-		var under, most atomic.Int32
+		var running, most atomic.Int32
 		began := time.Now()
 		m := kafka.Start(byKey(member.Config{}), func(_ context.Context, records []*kgo.Record) error {
-			most.Store(max(most.Load(), under.Add(1)))
-			defer under.Add(-1)
+			most.Store(max(most.Load(), running.Add(1)))
+			defer running.Add(-1)
 			r := records[0]
 			key := string(r.Key)
 			mu.Lock()
 			if len(records) != 1 || busy[key] || r.Offset < last[key] {
-				t.Errorf("%d records from %d on of key %s, after %d; another call goes on: %t", len(records), r.Offset, key, last[key], busy[key])
+				t.Errorf("got %d records at offset %d for key %s after offset %d, key busy: %t; want one record, in order, and an idle key", len(records), r.Offset, key, last[key], busy[key])
 			}
 			busy[key], last[key] = true, r.Offset
 			mu.Unlock()
@@ -70,30 +70,28 @@ func TestKeysAreHandledInOrderAndInParallel(t *testing.T) {
 			t.Errorf("%d handlers ran at the same time, want 100", most.Load())
 		}
 		if took := time.Since(began); took > 3*time.Second {
-			t.Errorf("it took %s, in which one partition after the other would have handled 300 records", took)
+			t.Errorf("handling took %s, want at most 3s; sequential handling would have finished 300 records", took)
 		}
 	})
 }
 
-// Records without a key wait for no other.
 func TestRecordsWithoutAKeyHaveNoOrder(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		numbered(kafka, 0, 50)
-		var under sync.WaitGroup
-		under.Add(50)
+		var running sync.WaitGroup
+		running.Add(50)
 		m := kafka.Start(byKey(member.Config{}), func(context.Context, []*kgo.Record) error {
-			under.Done()
-			under.Wait() // for all others
+			running.Done()
+			running.Wait() // until all 50 run concurrently
 			return nil
 		})
 		m.WaitCommitted()
 	})
 }
 
-// While the oldest record is not handled nothing behind it is committed, and no more than MaxAhead
-// are begun.
-func TestNoneGetsFurtherAheadThanItMay(t *testing.T) {
+// While the oldest record is unhandled, nothing after it is committed and at most MaxAhead records start.
+func TestMaxAheadLimitsTheRecordsPastTheOldest(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		const records, ahead = 200, 30
 		kafka.CreateTopic("t", 1)
@@ -107,28 +105,28 @@ func TestNoneGetsFurtherAheadThanItMay(t *testing.T) {
 		})
 		time.Sleep(time.Minute)
 		if got := len(m.Handled()); got != ahead-1 {
-			t.Errorf("%d records were handled behind the oldest, want %d", got, ahead-1)
+			t.Errorf("%d records were handled past the oldest, want %d", got, ahead-1)
 		}
 		if at := kafka.Committed("g", "t")[0]; at != 0 {
-			t.Errorf("%d is committed, and the first record is not handled", at)
+			t.Errorf("committed %d while the first record is unhandled, want 0", at)
 		}
 		if p := m.Partitions()[0]; p.Position != 0 || p.Ahead != ahead-1 || !p.HeldUp || p.Queued != records-p.Ahead {
-			t.Errorf("got %+v", p)
+			t.Errorf("got %+v, want position 0, HeldUp, %d records ahead and the rest queued", p, ahead-1)
 		}
 		close(release)
 		m.WaitCommitted()
 		if p := m.Partitions()[0]; p.Ahead != 0 || p.HeldUp || p.Queued != 0 {
-			t.Errorf("when all is handled: %+v", p)
+			t.Errorf("got %+v after all records were handled, want none ahead or queued, and not HeldUp", p)
 		}
 		events := eventsOf(m, member.EventHeldUp)
 		if len(events) != 1 || events[0].Offset != 0 || events[0].Records != ahead-1 || events[0].Err == nil {
-			t.Errorf("got %v", events)
+			t.Errorf("got %v, want one HeldUp event with an error, at offset 0 with %d records", events, ahead-1)
 		}
 	})
 }
 
-// What was polled together shares its memory. So a single record may keep its partition from being
-// fetched, also if it is far from MaxAhead, and that is reported too.
+// Records from one poll share their memory. A single record can therefore pause fetching long before MaxAhead
+// is reached, which is reported too.
 func TestARecordThatHoldsTheBufferIsReported(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		const records = 200
@@ -136,7 +134,7 @@ func TestARecordThatHoldsTheBufferIsReported(t *testing.T) {
 		var all []*kgo.Record
 		for i := range records {
 			value := make([]byte, 10_000)
-			rand.NewChaCha8([32]byte{byte(i)}).Read(value) // which cannot be compressed
+			rand.NewChaCha8([32]byte{byte(i)}).Read(value) // incompressible
 			all = append(all, &kgo.Record{Topic: "t", Key: fmt.Append(nil, i), Value: value})
 		}
 		kafka.ProduceRecords(all...)
@@ -152,19 +150,19 @@ func TestARecordThatHoldsTheBufferIsReported(t *testing.T) {
 		time.Sleep(time.Minute)
 		handled := len(m.Handled())
 		if handled >= records-1 {
-			t.Fatal("nothing is held up")
+			t.Fatalf("%d records were handled, want fewer than %d because the buffer is full", handled, records-1)
 		}
 		if p := m.Partitions()[0]; !p.HeldUp {
-			t.Errorf("got %+v", p)
+			t.Errorf("got %+v, want HeldUp", p)
 		}
 		events := eventsOf(m, member.EventHeldUp)
 		if len(events) != 1 || events[0].Offset != 5 || events[0].Records != handled-5 || !strings.Contains(events[0].Err.Error(), "BufferBytes") {
-			t.Errorf("%d records were handled, and events are %v", handled, events)
+			t.Errorf("got %v after %d handled records, want one HeldUp event at offset 5 that names BufferBytes", events, handled)
 		}
 		close(release)
 		m.WaitCommitted()
 		if p := m.Partitions()[0]; p.HeldUp {
-			t.Errorf("when all is handled: %+v", p)
+			t.Errorf("got %+v after all records were handled, want it not HeldUp", p)
 		}
 	})
 }
@@ -178,8 +176,8 @@ func eventsOf(m *membertest.Member, kind member.EventKind) (events []member.Even
 	return events
 }
 
-// A record that fails holds up its key only, until it is decided what becomes of it.
-func TestAFailingRecordHoldsUpItsKeyOnly(t *testing.T) {
+// A failing record blocks only its own key, until OnFailure decides.
+func TestAFailingRecordBlocksOnlyItsKey(t *testing.T) {
 	for decision, kind := range map[member.Decision]member.EventKind{member.Skip: member.EventSkipped, member.DeadLetter: member.EventDeadLettered} {
 		t.Run(string(kind), func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
@@ -191,7 +189,7 @@ func TestAFailingRecordHoldsUpItsKeyOnly(t *testing.T) {
 					Attempts: 3, Backoff: func(int) time.Duration { return time.Minute }, DeadLetterTopic: "dead",
 					OnFailure: func(_ context.Context, f member.Failure) member.Decision {
 						if len(f.Records) != 1 || f.Records[0].Offset != 5 || f.Attempts != 3 {
-							t.Errorf("asked about %v", f)
+							t.Errorf("OnFailure got %v, want the record at offset 5 after 3 attempts", f)
 						}
 						return decision
 					},
@@ -203,11 +201,11 @@ func TestAFailingRecordHoldsUpItsKeyOnly(t *testing.T) {
 				})
 				time.Sleep(time.Minute + 30*time.Second)
 				if got := len(m.Handled()); got != records-records/keys {
-					t.Errorf("%d records were handled while one is tried again, want all but those of its key", got)
+					t.Errorf("%d records were handled while one is retried, want all but those with its key", got)
 				}
 				m.WaitCommitted()
 				if events := eventsOf(m, kind); len(events) != 1 || events[0].Offset != 5 || events[0].Records != 1 {
-					t.Errorf("got %v", events)
+					t.Errorf("got %v, want one event for the record at offset 5", events)
 				}
 				if got := len(m.Handled()); got != records-1 {
 					t.Errorf("%d records were handled, want all but one", got)
@@ -217,27 +215,27 @@ func TestAFailingRecordHoldsUpItsKeyOnly(t *testing.T) {
 	}
 }
 
-// A partition that was stopped goes on with the record that failed, and nothing is handled twice.
+// A stopped partition resumes at the failed record, and redelivers no handled record.
 func TestAStoppedPartitionResumesByKey(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		keyed(kafka, 100, 10)
-		var mended atomic.Bool
+		var fixed atomic.Bool
 		m := kafka.Start(byKey(member.Config{
 			Attempts: 1, OnFailure: func(context.Context, member.Failure) member.Decision { return member.StopPartition },
 		}), func(_ context.Context, records []*kgo.Record) error {
-			if records[0].Offset == 5 && !mended.Load() {
+			if records[0].Offset == 5 && !fixed.Load() {
 				return errBad
 			}
 			return nil
 		})
 		time.Sleep(time.Minute)
 		if p := m.Partitions()[0]; p.Stopped == nil || p.Position > 5 {
-			t.Errorf("got %+v", p)
+			t.Errorf("got %+v, want it stopped at or before offset 5", p)
 		}
-		mended.Store(true)
+		fixed.Store(true)
 		if !m.Resume("t", 0) {
-			t.Error("the partition was not stopped")
+			t.Error("Resume returned false, want true for a stopped partition")
 		}
 		m.WaitCommitted()
 		if got := len(m.Handled()); got != 100 {
@@ -246,7 +244,7 @@ func TestAStoppedPartitionResumesByKey(t *testing.T) {
 	})
 }
 
-// What a handler reported by Progress is committed although it goes on.
+// Progress is committed while the handler is still running.
 func TestProgressIsCommittedByKey(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
@@ -267,12 +265,12 @@ func TestProgressIsCommittedByKey(t *testing.T) {
 	})
 }
 
-// A record counts as handled once its results are written, and others need not wait for that.
-func TestNothingIsCommittedBeforeItsResultsByKey(t *testing.T) {
+// A record counts as handled once its output is acknowledged. Other records do not wait for that.
+func TestByKeyCommitsNothingBeforeItsOutputIsWritten(t *testing.T) {
 	testResults(t, 0, func(t *testing.T, kafka *membertest.Kafka) {
 		const records = 300
 		keyed(kafka, records, records)
-		refused := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.NotEnoughReplicas, Count: -1})
+		fault := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.NotEnoughReplicas, Count: -1})
 		m := start(kafka, byKey(member.Config{Concurrency: 10}), func(m *membertest.Member) member.Handler {
 			return func(ctx context.Context, records []*kgo.Record) error {
 				m.Client().Produce(ctx, &kgo.Record{Topic: "out", Value: records[0].Value}, nil)
@@ -281,21 +279,21 @@ func TestNothingIsCommittedBeforeItsResultsByKey(t *testing.T) {
 		})
 		time.Sleep(time.Minute)
 		if at := kafka.Committed("g", "t"); at[0] != 0 {
-			t.Errorf("committed before the results are written: %v", at)
+			t.Errorf("committed %v before the output was written, want 0", at)
 		}
 		if got := len(m.Calls()); got != records {
-			t.Errorf("%d handlers were called, want %d: those that have returned take no slot", got, records)
+			t.Errorf("got %d handler calls, want %d: a call that has returned holds no slot", got, records)
 		}
-		refused.Remove()
+		fault.Remove()
 		m.WaitCommitted()
 		if got := len(kafka.Records("out")); got != records {
-			t.Errorf("%d results, want %d", got, records)
+			t.Errorf("got %d output records, want %d", got, records)
 		}
 	})
 }
 
-// Each record whose handler hangs is reported. When the partition moves, the others are finished and
-// the next owner gets those that hang.
+// Each record whose handler hangs is reported. The other records finish before the partition moves, and the
+// next owner gets those that hung.
 func TestAStalledRecordMovesItsPartition(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
@@ -313,25 +311,25 @@ func TestAStalledRecordMovesItsPartition(t *testing.T) {
 			first.add(records)
 			return nil
 		})
-		eventually(t, "both are reported", func() bool { return len(a.all(member.EventStalled)) == 2 })
+		eventually(t, "both stalls are reported", func() bool { return len(a.all(member.EventStalled)) == 2 })
 		for i, e := range a.all(member.EventStalled) {
 			if want := int64(3 + 4*i); e.Offset != want || e.Records != 1 || !errors.Is(e.Err, member.ErrStalled) {
 				t.Errorf("got %+v, want offset %d", e, want)
 			}
 		}
 		startRun(t, cluster, configure, func(_ context.Context, records []*kgo.Record) error { second.add(records); return nil })
-		eventually(t, "the others are handled elsewhere", func() bool { return second.total() == 7 })
+		eventually(t, "the second member handles 7 records", func() bool { return second.total() == 7 })
 		if n := len(a.all(member.EventAbandoned)); n != 2 {
 			t.Errorf("%d handlers were abandoned, want 2", n)
 		}
 		if first.total() != 8 || second.seen[0][3] != 1 {
-			t.Errorf("the first member handled %d records, want 8; the second %v, want those from 3 on", first.total(), second.seen)
+			t.Errorf("the first member handled %d records, want 8; the second handled %v, want offsets 3 and up", first.total(), second.seen)
 		}
 	})
 }
 
-// After a Seek nothing is begun before the handlers that run have returned, or two could be at one
-// key, and nothing that they were at holds a commit.
+// After a Seek, no call starts until those in flight have returned, or two could handle the same key. The old
+// calls block no commit.
 func TestSeekByKey(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
@@ -344,7 +342,7 @@ func TestSeekByKey(t *testing.T) {
 			}
 			<-release
 			if !member.Halting(ctx) || ctx.Err() != nil {
-				t.Errorf("the handler should stop: %t; its context: %v", member.Halting(ctx), ctx.Err())
+				t.Errorf("Halting is %t and the context's error is %v, want true and nil", member.Halting(ctx), ctx.Err())
 			}
 			return nil
 		})
@@ -356,17 +354,17 @@ func TestSeekByKey(t *testing.T) {
 		before := len(m.Calls())
 		time.Sleep(time.Minute)
 		if n := len(m.Calls()) - before; n > 0 {
-			t.Errorf("%d records were handled beside those of before", n)
+			t.Errorf("%d records were handled while calls from before the Seek were in flight, want none", n)
 		}
 		close(release)
 		m.WaitCommitted()
 		if n := len(m.Calls()) - before; n != 2+18 {
-			t.Errorf("%d calls returned after Seek, want the 2 that ran and all from offset 2 on", n)
+			t.Errorf("%d calls returned after Seek, want 20: the 2 in flight, and 18 from offset 2", n)
 		}
 	})
 }
 
-func TestOrdersThatMakeNoSense(t *testing.T) {
+func TestInvalidOrderConfigsAreRejected(t *testing.T) {
 	for want, cfg := range map[string]member.Config{
 		"invalid Config.Order 7":             {Order: 7},
 		"remove MaxBatch":                    {Order: member.ByKey, MaxBatch: 10},

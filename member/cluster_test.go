@@ -19,19 +19,19 @@ import (
 	"github.com/groupkit/groupkit/member/internal/events"
 )
 
-// fakeCluster starts a cluster in memory, for tests in virtual time, with the topic "t".
+// fakeCluster starts an in-memory cluster with the topic "t", for tests in virtual time.
 func fakeCluster(t *testing.T, partitions int32) *kafkatest.Cluster {
 	t.Helper()
 	return kafkatest.NewCluster(t, kfake.SeedTopics(partitions, "t"), kfake.GroupMinSessionTimeout(100*time.Millisecond))
 }
 
-// eventually waits until cond holds. The clock is the test's own: two minutes, longer than
-// any timeout of the tests, take no time, and each look comes when everybody else waits.
+// eventually waits until cond holds, for two minutes of virtual time, which exceeds every timeout in the
+// tests. Each check runs while all other goroutines are blocked.
 func eventually(t *testing.T, what string, cond func() bool) {
 	t.Helper()
 	for began := time.Now(); !cond(); time.Sleep(5 * time.Millisecond) {
 		if time.Since(began) > 2*time.Minute {
-			t.Fatalf("this did not come about: %s", what)
+			t.Fatalf("timed out waiting until %s", what)
 		}
 	}
 }
@@ -59,18 +59,18 @@ func (r *recorder) copied() []member.Event {
 	return slices.Clone(r.events)
 }
 
-// checkStates holds the events of any member to the table of states.
+// checkStates checks that the events form a chain of allowed transitions that ends in StateClosed.
 func (r *recorder) checkStates(t *testing.T) {
 	t.Helper()
 	state := member.StateJoining
 	for i, e := range r.copied() {
 		if e.From != state || e.State != e.From && !events.CanChange(events.State(e.From), events.State(e.State)) {
-			t.Errorf("event %d, %s, takes the member from %s to %s; it was %s", i, e.Kind, e.From, e.State, state)
+			t.Errorf("event %d (%s) changes the state from %s to %s, want an allowed transition from %s", i, e.Kind, e.From, e.State, state)
 		}
 		state = e.State
 	}
 	if state != member.StateClosed {
-		t.Errorf("a closed member is %s", state)
+		t.Errorf("the final state is %s, want closed", state)
 	}
 }
 
@@ -95,7 +95,7 @@ func (r *recorder) all(kind member.EventKind) []member.Event {
 	return found
 }
 
-// assigned returns what the member has, and whether it was ever told.
+// assigned returns the member's latest assignment, and whether it has received one.
 func (r *recorder) assigned() ([]assign.TopicPartitions, bool) {
 	all := r.all(member.EventAssigned)
 	if len(all) == 0 {
@@ -111,7 +111,7 @@ type testMember struct {
 	close  func()
 }
 
-// newMember makes hooks and a client, and does not bring them together yet.
+// newMember creates hooks and a client, but does not attach them.
 func newMember(t *testing.T, cluster *kafkatest.Cluster, cfg member.HooksConfig, opts ...kgo.Opt) *testMember {
 	t.Helper()
 	m := &testMember{recorder: &recorder{}}
@@ -159,16 +159,15 @@ func startMember(t *testing.T, cluster *kafkatest.Cluster, cfg member.HooksConfi
 	return m
 }
 
-// settledOwners waits until the members together have each partition of the topic
-// once and returns who has which.
+// settledOwners waits until each partition has exactly one owner, and returns the owner's index by partition.
 func settledOwners(t *testing.T, partitions int, members ...*testMember) map[int32]int {
 	t.Helper()
 	var owners map[int32]int
-	eventually(t, fmt.Sprintf("%d members have each of %d partitions once", len(members), partitions), func() bool {
+	eventually(t, fmt.Sprintf("%d members own each of %d partitions exactly once", len(members), partitions), func() bool {
 		owners = make(map[int32]int)
 		for i, m := range members {
-			assigned, told := m.assigned()
-			if !told {
+			assigned, ok := m.assigned()
+			if !ok {
 				return false
 			}
 			for _, tp := range assigned {
@@ -185,7 +184,7 @@ func settledOwners(t *testing.T, partitions int, members ...*testMember) map[int
 	return owners
 }
 
-// produce writes so many records to each of the partitions of "t".
+// produce writes the given number of records to each partition of "t".
 func produce(t *testing.T, cluster *kafkatest.Cluster, partitions, records int) {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...), kgo.Dialer(cluster.Dial), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DefaultProduceTopic("t"))
@@ -194,7 +193,7 @@ func produce(t *testing.T, cluster *kafkatest.Cluster, partitions, records int) 
 	}
 	defer client.Close()
 	for i := range records {
-		// A batch each, so that they can be fetched one by one.
+		// One batch per record, so that they can be fetched separately.
 		var all []*kgo.Record
 		for p := range partitions {
 			all = append(all, &kgo.Record{Partition: int32(p), Value: fmt.Appendf(nil, "%d/%d", p, i)})
@@ -239,7 +238,7 @@ func (c *tally) checkOnce(t *testing.T) {
 	defer c.mu.Unlock()
 	for record, n := range c.handled {
 		if n != 1 {
-			t.Errorf("record %s was handled %d times", record, n)
+			t.Errorf("record %s was handled %d times, want once", record, n)
 		}
 	}
 }

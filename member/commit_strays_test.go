@@ -19,8 +19,8 @@ func TestANewTopicGetsNoPositionOfTheDeletedOne(t *testing.T) {
 		stray bool
 		takes time.Duration // the first call of the handler
 	}{
-		"after a commit without an answer": {stray: true},
-		"from a handler that returns late": {takes: 2 * time.Second},
+		"after a commit without a response": {stray: true},
+		"from a handler that returns late":  {takes: 2 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -28,7 +28,7 @@ func TestANewTopicGetsNoPositionOfTheDeletedOne(t *testing.T) {
 				produce(t, cluster, 1, 3)
 				if test.stray {
 					cluster.ControlKey(int16(kmsg.OffsetCommit), func(kmsg.Request) (kmsg.Response, error, bool) {
-						return nil, errors.New("the connection ends"), true
+						return nil, errors.New("connection closed"), true
 					})
 				}
 				var mu sync.Mutex

@@ -14,12 +14,12 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// Every mistake is told at once, each in one sentence that says what to do.
-func TestMistakesInTheConfigAreToldInSentences(t *testing.T) {
+// All problems are reported at once, each on one line that says what to do.
+func TestNewReportsAllConfigProblems(t *testing.T) {
 	balanced := []member.Protocol{{Assignor: assign.Balanced{}}}
 	for name, c := range map[string]struct {
 		cfg  member.Config
-		says []string
+		want []string
 	}{
 		"nothing":         {member.Config{}, []string{"no consumer group: set Config.Group", "no topics to consume: set Config.Topics"}},
 		"long group":      {member.Config{Group: strings.Repeat("g", 1<<15), Topics: []string{"t"}}, []string{"invalid Config.Group: it is 32768 bytes, above Kafka's limit of 32767"}},
@@ -29,23 +29,23 @@ func TestMistakesInTheConfigAreToldInSentences(t *testing.T) {
 			[]string{"Config.Concurrency -1", "Config.MaxBatch -2", "Config.BufferBytes -3", "Config.Attempts -4", "Config.CommitInterval -1s", "Config.DrainTimeout -1m0s", "Config.StallTimeout -1ns", "Config.OnStall 9", "Config.OnRecreated -1", "Config.GroupProtocol 7"}},
 		"slow drains": {member.Config{Group: "g", Topics: []string{"t"}, DrainTimeout: 31 * time.Second},
 			[]string{"DrainTimeout of 31s is more than a third of the rebalance timeout of 1m30s"}},
-		"stalls that nothing finds": {member.Config{Group: "g", Topics: []string{"t"}, OnStall: member.StallLeave},
+		"OnStall without StallTimeout": {member.Config{Group: "g", Topics: []string{"t"}, OnStall: member.StallLeave},
 			[]string{"OnStall has no effect without stall detection: set Config.StallTimeout"}},
-		"its own dead letters": {member.Config{Group: "g", Topics: []string{"t", "dead"}, DeadLetterTopic: "dead"},
+		"consuming the dead-letter topic": {member.Config{Group: "g", Topics: []string{"t", "dead"}, DeadLetterTopic: "dead"},
 			[]string{`DeadLetterTopic "dead": it matches "dead" in Config.Topics`}},
-		"its own dead letters by a pattern": {member.Config{Group: "g", Topics: []string{"orders"}, DeadLetterTopic: "orders-dead", Client: []kgo.Opt{kgo.ConsumeRegex()}},
+		"consuming the dead-letter topic by a pattern": {member.Config{Group: "g", Topics: []string{"orders"}, DeadLetterTopic: "orders-dead", Client: []kgo.Opt{kgo.ConsumeRegex()}},
 			[]string{`DeadLetterTopic "orders-dead": it matches "orders" in Config.Topics`}},
-		"retry topics that Kafka does not allow": {member.Config{Group: "the group", Topics: []string{"t"}, RetryDelays: []time.Duration{time.Second}},
+		"invalid retry topic name": {member.Config{Group: "the group", Topics: []string{"t"}, RetryDelays: []time.Duration{time.Second}},
 			[]string{`invalid retry topic name "t-the group-retry-1000": set Config.RetrySuffix`}},
-		"a delay that no topic can have": {member.Config{Group: "g", Topics: []string{"t"}, RetryDelays: []time.Duration{time.Second, time.Microsecond}},
+		"invalid retry delay": {member.Config{Group: "g", Topics: []string{"t"}, RetryDelays: []time.Duration{time.Second, time.Microsecond}},
 			[]string{"invalid delay 1µs in Config.RetryDelays: use whole milliseconds, up to 720h0m0s"}},
 		"retry topics of a pattern": {member.Config{Group: "g", Topics: []string{"t.*"}, RetryDelays: []time.Duration{time.Second}, Client: []kgo.Opt{kgo.ConsumeRegex()}},
 			[]string{"RetryDelays cannot be used with kgo.ConsumeRegex"}},
-		"a suffix for nothing": {member.Config{Group: "g", Topics: []string{"t"}, RetrySuffix: "-retry"},
+		"RetrySuffix without RetryDelays": {member.Config{Group: "g", Topics: []string{"t"}, RetrySuffix: "-retry"},
 			[]string{"RetrySuffix has no effect without retry topics"}},
-		"dead letters that are retried": {member.Config{Group: "g", Topics: []string{"t"}, RetryDelays: []time.Duration{time.Second}, DeadLetterTopic: "t-g-retry-1000"},
+		"dead-letter topic is a retry topic": {member.Config{Group: "g", Topics: []string{"t"}, RetryDelays: []time.Duration{time.Second}, DeadLetterTopic: "t-g-retry-1000"},
 			[]string{`"t-g-retry-1000" is also the name of a retry topic`}},
-		"dead letters that come back at once": {member.Config{Group: "g", Topics: []string{"t"}, DeadLetterTopic: "dead", ReplayTopic: "dead"},
+		"dead-letter topic is the replay topic": {member.Config{Group: "g", Topics: []string{"t"}, DeadLetterTopic: "dead", ReplayTopic: "dead"},
 			[]string{`ReplayTopic and Config.DeadLetterTopic are both "dead"`}},
 		"leading in KIP-848": {member.Config{Group: "g", Topics: []string{"t"}, GroupProtocol: member.ConsumerProtocol, StallTimeout: time.Minute, OnStall: member.StallRelease, HooksConfig: member.HooksConfig{
 			Protocols: balanced, Traits: member.Traits{Capacity: 1}, PlanTimeout: 1, Announce: true,
@@ -73,15 +73,15 @@ func TestMistakesInTheConfigAreToldInSentences(t *testing.T) {
 			m, err := member.New(c.cfg)
 			if err == nil {
 				shut(t, m)
-				t.Fatal("no error")
+				t.Fatal("New returned nil, want an error")
 			}
 			lines := strings.Split(err.Error(), "\n")
-			if len(lines) != len(c.says) {
-				t.Errorf("%d sentences, want %d: %v", len(lines), len(c.says), err)
+			if len(lines) != len(c.want) {
+				t.Errorf("got %d lines, want %d: %v", len(lines), len(c.want), err)
 			}
-			for i, says := range c.says {
-				if i < len(lines) && !strings.Contains(lines[i], says) {
-					t.Errorf("got %q, want it to say %q", lines[i], says)
+			for i, want := range c.want {
+				if i < len(lines) && !strings.Contains(lines[i], want) {
+					t.Errorf("got %q, want it to contain %q", lines[i], want)
 				}
 			}
 			for _, line := range lines {
@@ -96,8 +96,7 @@ func TestMistakesInTheConfigAreToldInSentences(t *testing.T) {
 	}
 }
 
-// Options that the member sets itself are refused by their names, all of them.
-func TestOptionsThatTheMemberOwnsAreRefusedByName(t *testing.T) {
+func TestOptionsThatTheMemberOwnsAreRejectedByName(t *testing.T) {
 	callback := func(context.Context, *kgo.Client, map[string][]int32) {}
 	owned := map[string]kgo.Opt{
 		"ConsumerGroup":               kgo.ConsumerGroup("other"),
@@ -125,32 +124,32 @@ func TestOptionsThatTheMemberOwnsAreRefusedByName(t *testing.T) {
 	}
 	_, err := member.New(cfg)
 	if err == nil {
-		t.Fatal("no error")
+		t.Fatal("New returned nil, want an error")
 	}
 	if lines := strings.Split(err.Error(), "\n"); len(lines) != len(owned) {
-		t.Errorf("%d sentences for %d options: %v", len(lines), len(owned), err)
+		t.Errorf("got %d lines, want one for each of %d options: %v", len(lines), len(owned), err)
 	}
 	for name := range owned {
 		if !strings.Contains(err.Error(), "kgo."+name+" is not allowed in Config.Client: ") {
-			t.Errorf("kgo.%s is not named: %v", name, err)
+			t.Errorf("got %v, want it to name kgo.%s", err, name)
 		}
 	}
-	t.Run("by a function literal", func(t *testing.T) { // in which the runtime names what is inlined in another way
+	t.Run("in a function literal", func(t *testing.T) { // where the runtime names inlined closures differently
 		_, err := member.New(member.Config{Group: "g", Topics: []string{"t"}, Client: []kgo.Opt{kgo.BlockRebalanceOnPoll()}})
 		if err == nil || !strings.Contains(err.Error(), "kgo.BlockRebalanceOnPoll is not allowed") {
-			t.Errorf("an option that is the member's is taken: %v", err)
+			t.Errorf("got %v, want kgo.BlockRebalanceOnPoll rejected", err)
 		}
 	})
 	for _, opt := range []kgo.Opt{kgo.InstanceID("i"), kgo.Rack("r"), kgo.WithHooks(), kgo.ConsumeRegex(), kgo.SessionTimeout(time.Minute)} {
 		if m, err := member.New(member.Config{Group: "g", Topics: []string{"t"}, Client: []kgo.Opt{opt}}); err != nil {
-			t.Errorf("an option that is the user's is refused: %v", err)
+			t.Errorf("got %v, want the option accepted", err)
 		} else {
 			shut(t, m)
 		}
 	}
 }
 
-func TestAttachRefusesClientsThatItCannotServe(t *testing.T) {
+func TestAttachRejectsUnsuitableClients(t *testing.T) {
 	newHooks := func() *member.Hooks {
 		hooks, err := member.NewHooks(member.HooksConfig{Protocols: []member.Protocol{{Assignor: assign.Balanced{}}}})
 		if err != nil {
@@ -162,12 +161,12 @@ func TestAttachRefusesClientsThatItCannotServe(t *testing.T) {
 	group := []kgo.Opt{seeds, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t")}
 	h, attached := newHooks(), newHooks()
 	if err := h.Attach(nil); err == nil || !strings.Contains(err.Error(), "cannot attach a nil client") {
-		t.Errorf("no client: got %v", err)
+		t.Errorf("Attach(nil) returned %v, want an error about the nil client", err)
 	}
 	for name, c := range map[string]struct {
 		hooks *member.Hooks
 		opts  []kgo.Opt
-		says  string
+		want  string
 	}{
 		"no Opts":         {h, group, "was not created with these hooks"},
 		"others' Opts":    {h, append(newHooks().Opts(), group...), "was not created with these hooks"},
@@ -194,8 +193,8 @@ func TestAttachRefusesClientsThatItCannotServe(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer client.Close()
-			if err := c.hooks.Attach(client); err == nil || !strings.Contains(err.Error(), c.says) {
-				t.Errorf("got %v, want it to say %q", err, c.says)
+			if err := c.hooks.Attach(client); err == nil || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("got %v, want an error containing %q", err, c.want)
 			}
 		})
 	}

@@ -18,8 +18,8 @@ import (
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
-// poisoned is the config of a member that sets bad records aside and skips what cannot be
-// written. It keeps the failures about which OnFailure was asked.
+// poisoned configures a member that dead-letters bad records, and skips those that cannot be written. It
+// appends each failure that OnFailure gets to failures.
 func poisoned(failures *[]member.Failure) member.Config {
 	return member.Config{
 		Group: "g", Topics: []string{"t"}, Attempts: 3, DeadLetterTopic: "dead",
@@ -40,8 +40,8 @@ var rejectX = member.Each(func(_ context.Context, r *kgo.Record) error {
 	return nil
 })
 
-// Kafka counts what is left of a record when it is compressed, and the client what it was before.
-func TestARecordAsLargeAsKafkaTookIsSetAside(t *testing.T) {
+// Kafka limits a record's compressed size, but the client its uncompressed size.
+func TestAnyRecordThatKafkaAcceptedCanBeDeadLettered(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		kafka.CreateTopic("dead", 1)
@@ -60,16 +60,16 @@ func TestARecordAsLargeAsKafkaTookIsSetAside(t *testing.T) {
 		m.WaitCommitted()
 		dead := kafka.Records("dead")
 		if len(dead) != 2 || !bytes.Equal(dead[0].Value, large) {
-			t.Errorf("%d records were set aside, want the large one and the small one", len(dead))
+			t.Errorf("%d records were dead-lettered, want the large one and the small one", len(dead))
 		}
 		if len(failures) != 2 {
-			t.Errorf("OnFailure was asked %d times, want twice", len(failures))
+			t.Errorf("OnFailure was called %d times, want twice", len(failures))
 		}
 	})
 }
 
-// What can never be written is decided anew, and the partition goes on.
-func TestOnFailureIsAskedAgainIfADeadLetterIsRefused(t *testing.T) {
+// If a dead-letter record cannot be written, OnFailure decides again and the partition continues.
+func TestOnFailureIsCalledAgainIfADeadLetterWriteIsRejected(t *testing.T) {
 	for name, c := range map[string]struct {
 		begin  func(*membertest.Kafka)
 		err    *kerr.Error
@@ -79,7 +79,7 @@ func TestOnFailureIsAskedAgainIfADeadLetterIsRefused(t *testing.T) {
 			kafka.CreateTopic("dead", 1)
 			kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: "dead", Err: kerr.MessageTooLarge, Count: -1})
 		}, kerr.MessageTooLarge, 1},
-		"because it may not be written": {func(kafka *membertest.Kafka) {
+		"because the write is not authorized": {func(kafka *membertest.Kafka) {
 			kafka.CreateTopic("dead", 1)
 			kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: "dead", Err: kerr.TopicAuthorizationFailed, Count: -1})
 		}, kerr.TopicAuthorizationFailed, 3},
@@ -94,23 +94,23 @@ func TestOnFailureIsAskedAgainIfADeadLetterIsRefused(t *testing.T) {
 				m := kafka.Start(poisoned(&failures), rejectX)
 				began := time.Now()
 				m.WaitCommitted()
-				t.Logf("the partition stood still for %s", time.Since(began))
+				t.Logf("the partition was blocked for %s", time.Since(began))
 				if len(m.Handled()) != 2 {
 					t.Errorf("%d records were handled, want 2", len(m.Handled()))
 				}
 				if len(failures) != 2 {
-					t.Fatalf("OnFailure was asked %d times, want twice", len(failures))
+					t.Fatalf("OnFailure was called %d times, want twice", len(failures))
 				}
 				if f := failures[1]; !errors.Is(f.Err, c.err) || !errors.Is(f.Err, errBad) || f.Attempts != c.writes {
-					t.Errorf("after %d attempts it was asked about: %v", f.Attempts, f.Err)
+					t.Errorf("OnFailure got %v after %d attempts, want %v and the handler's error after %d", f.Err, f.Attempts, c.err, c.writes)
 				}
 			})
 		})
 	}
 }
 
-// A dead letter topic that is missing is reported before there is a dead letter, and the probe
-// sees that it holds up a partition.
+// A missing dead-letter topic is reported before any record fails. The member becomes unready only once it
+// blocks a partition.
 func TestAMissingDeadLetterTopicIsReportedAtTheStart(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
@@ -121,34 +121,34 @@ func TestAMissingDeadLetterTopicIsReportedAtTheStart(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		events := m.Events()
 		if n := count(events, member.EventDeadLetterTopic); n != 1 {
-			t.Fatalf("it was reported %d times, want once", n)
+			t.Fatalf("the missing topic was reported %d times, want once", n)
 		}
 		e := events[slices.IndexFunc(events, func(e member.Event) bool { return e.Kind == member.EventDeadLetterTopic })]
 		if e.Topic != "dead" || !errors.Is(e.Err, kerr.UnknownTopicOrPartition) {
-			t.Errorf("got %+v", e)
+			t.Errorf("got %+v, want UNKNOWN_TOPIC_OR_PARTITION for topic dead", e)
 		}
 		if health := m.Health(); !health.Ready() {
-			t.Errorf("while there is no dead letter health is %s", health)
+			t.Errorf("health before any failure is %s, want ready", health)
 		}
 		kafka.Produce("t", "x", "good")
 		time.Sleep(time.Minute)
 		if health := m.Health(); health.Ready() || !errors.Is(health.Err, kerr.UnknownTopicOrPartition) {
-			t.Errorf("while a dead letter waits health is %s", health)
+			t.Errorf("health while a write is blocked is %s, want unready with UNKNOWN_TOPIC_OR_PARTITION", health)
 		}
 		kafka.CreateTopic("dead", 1)
 		m.WaitCommitted()
 		if health := m.Health(); !health.Ready() || len(kafka.Records("dead")) != 1 {
-			t.Errorf("in the end health is %s", health)
+			t.Errorf("health is %s with %d dead-letter records, want ready with 1", health, len(kafka.Records("dead")))
 		}
 	})
 }
 
-// A handler of batches fails on a few records of many. OnFailure chooses for the whole rest of
-// the batch, and only the bad ones are lost to the handler, in order.
-func TestOneBadRecordTakesNoGoodOneWithIt(t *testing.T) {
+// A batch handler fails on a few records. OnFailure decides once for the rest of the batch; the good records
+// are still handled, in order.
+func TestOnlyTheBadRecordsOfABatchAreSkippedOrDeadLettered(t *testing.T) {
 	bad := []string{"100", "101", "999"}
 	handlers := map[string]func(*[]string) member.Handler{
-		"that reports progress": func(stored *[]string) member.Handler {
+		"with Progress": func(stored *[]string) member.Handler {
 			return func(ctx context.Context, records []*kgo.Record) error {
 				for i, r := range records {
 					if slices.Contains(bad, string(r.Value)) {
@@ -160,7 +160,7 @@ func TestOneBadRecordTakesNoGoodOneWithIt(t *testing.T) {
 				return nil
 			}
 		},
-		"of all or nothing": func(stored *[]string) member.Handler {
+		"all or nothing": func(stored *[]string) member.Handler {
 			return func(_ context.Context, records []*kgo.Record) error {
 				for _, r := range records {
 					if slices.Contains(bad, string(r.Value)) {
@@ -180,12 +180,12 @@ func TestOneBadRecordTakesNoGoodOneWithIt(t *testing.T) {
 					kafka.CreateTopic("dead", 1)
 					numbered(kafka, 0, 1000)
 					var stored []string
-					asked := 0
+					calls := 0
 					m := kafka.Start(member.Config{
 						Group: "g", Topics: []string{"t"}, Attempts: 2, DeadLetterTopic: "dead",
 						Backoff: func(int) time.Duration { return time.Minute },
 						OnFailure: func(context.Context, member.Failure) member.Decision {
-							asked++
+							calls++
 							return decision
 						},
 					}, handler(&stored))
@@ -194,23 +194,23 @@ func TestOneBadRecordTakesNoGoodOneWithIt(t *testing.T) {
 					if len(stored) != 997 || !slices.IsSortedFunc(stored, func(a, b string) int { return len(a) - len(b) }) {
 						t.Errorf("%d records were handled, want 997 in order", len(stored))
 					}
-					if asked != 1 {
-						t.Errorf("OnFailure was asked %d times, want once", asked)
+					if calls != 1 {
+						t.Errorf("OnFailure was called %d times, want once", calls)
 					}
-					var set []string
+					var offsets []string
 					for _, e := range m.Events() {
 						if e.Kind == want {
-							set = append(set, fmt.Sprint(e.Offset))
+							offsets = append(offsets, fmt.Sprint(e.Offset))
 							if e.Records != 1 || !errors.Is(e.Err, errBad) {
-								t.Errorf("the event is about %d records, with the error %v", e.Records, e.Err)
+								t.Errorf("the event has %d records and the error %v, want 1 and the handler's error", e.Records, e.Err)
 							}
 						}
 					}
-					if !slices.Equal(set, bad) {
-						t.Errorf("%s: %v, want %v", want, set, bad)
+					if !slices.Equal(offsets, bad) {
+						t.Errorf("got %s events for offsets %v, want %v", want, offsets, bad)
 					}
 					if decision == member.DeadLetter {
-						expectValues(t, "dead letters", kafka.Records("dead"), bad...)
+						expectValues(t, "dead-letter records", kafka.Records("dead"), bad...)
 					}
 				})
 			})
@@ -218,7 +218,7 @@ func TestOneBadRecordTakesNoGoodOneWithIt(t *testing.T) {
 	}
 }
 
-func TestADeadLetterSaysWhoFailedHowOftenAndWhenTheRecordWasWritten(t *testing.T) {
+func TestDeadLetterHeadersNameTheOriginGroupAttemptsAndTime(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		kafka.CreateTopic("dead", 1)
@@ -235,7 +235,7 @@ func TestADeadLetterSaysWhoFailedHowOftenAndWhenTheRecordWasWritten(t *testing.T
 			"groupkit.dead-letter.error=" + errBad.Error(), "groupkit.dead-letter.group=g", "groupkit.dead-letter.attempts=3",
 			fmt.Sprintf("groupkit.dead-letter.time=%d", written.UnixMilli()),
 		}; !slices.Equal(headers, want) {
-			t.Errorf("its headers are %q, want %q", headers, want)
+			t.Errorf("got the headers %q, want %q", headers, want)
 		}
 	})
 }

@@ -14,12 +14,12 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// A coordinator that restarts within the session costs no membership, no handler and no term,
-// whether it is the only broker or one of three.
-func TestACoordinatorThatRefusesForAWhileCostsNoMembership(t *testing.T) {
+// If the coordinator restarts within the session timeout, memberships, handlers and terms all continue, with
+// one broker or three.
+func TestMembershipSurvivesACoordinatorRestart(t *testing.T) {
 	for name, c := range map[string]struct {
 		brokers  int
-		members  int // more with three brokers, because what kgo does depends on which it asks first
+		members  int // more with three brokers, because kgo's behavior depends on which broker it contacts first
 		protocol member.GroupProtocol
 	}{
 		"one broker, classic":    {1, 3, member.ClassicProtocol},
@@ -33,7 +33,7 @@ func TestACoordinatorThatRefusesForAWhileCostsNoMembership(t *testing.T) {
 				produce(t, cluster, 3, 60)
 				running := make([]*recorder, c.members)
 				all := make([]*member.Member, c.members)
-				var broken, terms atomic.Int64
+				var canceled, terms atomic.Int64
 				done := make(chan error, c.members)
 				ctx, signal := context.WithCancel(t.Context())
 				defer signal()
@@ -58,14 +58,14 @@ func TestACoordinatorThatRefusesForAWhileCostsNoMembership(t *testing.T) {
 							select {
 							case <-time.After(2 * time.Second):
 							case <-ctx.Done():
-								broken.Add(1)
+								canceled.Add(1)
 							}
 							return ctx.Err()
 						}))
 					}()
 				}
 				time.Sleep(10 * time.Second)
-				refused := make(map[int32]bool) // each that coordinates, once
+				refused := make(map[int32]bool) // each coordinator restarts once
 				for i := range c.members {
 					if node := cluster.CoordinatorFor(string(rune('a' + i))); !refused[node] {
 						refused[node] = true
@@ -77,17 +77,17 @@ func TestACoordinatorThatRefusesForAWhileCostsNoMembership(t *testing.T) {
 				}
 				for i, r := range running {
 					if lost := r.all(member.EventLost); len(lost) > 0 {
-						t.Errorf("member %d lost its membership: %v", i, lost[0].Err)
+						t.Errorf("member %d lost its membership with %v, want it kept", i, lost[0].Err)
 					}
 					if health := all[i].Health(); !health.Ready() {
-						t.Errorf("member %d is %s", i, health)
+						t.Errorf("member %d is %s, want ready", i, health)
 					}
 				}
-				if n := broken.Load(); n > 0 {
-					t.Errorf("%d handlers were broken off", n)
+				if n := canceled.Load(); n > 0 {
+					t.Errorf("%d handlers were canceled, want none", n)
 				}
 				if n := terms.Load(); c.protocol == member.ClassicProtocol && n != int64(c.members) {
-					t.Errorf("there were %d terms of %d leaders", n, c.members)
+					t.Errorf("got %d terms, want one for each of %d leaders", n, c.members)
 				}
 				signal()
 				for range c.members {
@@ -100,7 +100,7 @@ func TestACoordinatorThatRefusesForAWhileCostsNoMembership(t *testing.T) {
 	}
 }
 
-// With member.Dialer the same holds for hooks on a client of one's own.
+// member.Dialer does the same for Hooks on the user's own client.
 func TestHooksWithTheDialerKeepTheirTerm(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))
@@ -127,7 +127,7 @@ func TestHooksWithTheDialerKeepTheirTerm(t *testing.T) {
 		cluster.Recover()
 		time.Sleep(30 * time.Second)
 		if n := terms.Load(); n != 1 || !hooks.Leading() {
-			t.Errorf("there were %d terms, and it leads: %v", n, hooks.Leading())
+			t.Errorf("got %d terms and Leading() = %v, want 1 and true", n, hooks.Leading())
 		}
 	})
 }

@@ -13,15 +13,15 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// Assignments that no kgo client wrote are not all left over from KIP-848.
-func TestAssignmentsOfAnotherVersionAreTaken(t *testing.T) {
+// An assignment that no kgo client wrote is not necessarily left over from KIP-848.
+func TestAssignmentsOfAnotherVersionAreAccepted(t *testing.T) {
 	for name, test := range map[string]struct {
-		follows, undescribed bool
-		partitions, rounds   int
+		follows, undescribed   bool
+		partitions, rebalances int
 	}{
-		"another client leads":          {follows: true, partitions: 2, rounds: 2},
-		"the group cannot be described": {follows: true, undescribed: true, partitions: 2, rounds: 4},
-		"the member leads":              {partitions: 4, rounds: 1},
+		"another client leads":          {follows: true, partitions: 2, rebalances: 2},
+		"the group cannot be described": {follows: true, undescribed: true, partitions: 2, rebalances: 4},
+		"the member leads":              {partitions: 4, rebalances: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -34,7 +34,7 @@ func TestAssignmentsOfAnotherVersionAreTaken(t *testing.T) {
 				})
 				cluster.ControlKey(int16(kmsg.DescribeGroups), func(kmsg.Request) (kmsg.Response, error, bool) {
 					cluster.KeepControl()
-					return nil, errors.New("the connection ends"), test.undescribed
+					return nil, errors.New("connection closed"), test.undescribed
 				})
 				if test.follows {
 					leader, err := kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...), kgo.Dialer(cluster.Dial), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"))
@@ -49,9 +49,9 @@ func TestAssignmentsOfAnotherVersionAreTaken(t *testing.T) {
 				}, ignore,
 					kgo.SessionTimeout(45*time.Second), kgo.HeartbeatInterval(3*time.Second), kgo.RebalanceTimeout(time.Minute))
 				time.Sleep(2 * time.Minute)
-				rounds := len(slices.DeleteFunc(r.copied(), func(e member.Event) bool { return e.Kind != member.EventAssigned }))
-				if has := len(r.Partitions()); has != test.partitions || rounds > test.rounds {
-					t.Errorf("it has %d partitions after %d rounds, want %d after %d at most", has, rounds, test.partitions, test.rounds)
+				rebalances := len(slices.DeleteFunc(r.copied(), func(e member.Event) bool { return e.Kind != member.EventAssigned }))
+				if has := len(r.Partitions()); has != test.partitions || rebalances > test.rebalances {
+					t.Errorf("the member has %d partitions after %d rebalances, want %d after at most %d", has, rebalances, test.partitions, test.rebalances)
 				}
 			})
 		})

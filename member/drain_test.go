@@ -169,7 +169,7 @@ func TestAPermanentErrorInAGapIsLeftToTheNextOwner(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		timeToStop(t, m)
 		if committed := kafka.Committed("g", "t")[0]; committed != 1 {
-			t.Errorf("%d is committed, want 1", committed)
+			t.Errorf("committed %d, want 1", committed)
 		}
 	})
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-func TestCloseOfAnElectionWaitsForLeadAndKeepsThePlaceMeanwhile(t *testing.T) {
+func TestAnElectionStaysInItsGroupUntilLeadReturns(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		release := make(chan struct{})
@@ -25,22 +25,22 @@ func TestCloseOfAnElectionWaitsForLeadAndKeepsThePlaceMeanwhile(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second) // twice the session
 		defer cancel()
 		if err := a.Close(ctx); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("got %v", err)
+			t.Errorf("Close returned %v, want DeadlineExceeded", err)
 		}
 		if b.Leading() {
-			t.Error("b leads while Lead of a runs")
+			t.Error("b leads while a's Lead is running, want it to wait")
 		}
 		close(release)
 		a.close(t)
 		eventually(t, "b leads", b.Leading)
 		if a.State() != member.StateClosed {
-			t.Errorf("a is %s", a.State())
+			t.Errorf("a is %s, want closed", a.State())
 		}
 		a.close(t)
 	})
 }
 
-func TestLeadOfAnElectionThatFailsIsCalledAgainInItsTerm(t *testing.T) {
+func TestAnElectionRestartsAFailedLeadInTheSameTerm(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		numbers := make(chan int64, 2)
@@ -52,18 +52,18 @@ func TestLeadOfAnElectionThatFailsIsCalledAgainInItsTerm(t *testing.T) {
 			<-ctx.Done()
 			return nil
 		}})
-		eventually(t, "it is called again", func() bool { return len(numbers) == 2 })
+		eventually(t, "Lead is restarted", func() bool { return len(numbers) == 2 })
 		if first, second := <-numbers, <-numbers; first != second || !c.Leading() {
-			t.Errorf("under %d and %d, leading %t", first, second, c.Leading())
+			t.Errorf("got the tokens %d and %d and Leading() = %t, want one token and true", first, second, c.Leading())
 		}
 		var panicked *member.PanicError
 		if failed := c.all(member.EventLeadFailed); len(failed) != 1 || !errors.As(failed[0].Err, &panicked) || panicked.Value != "boom" {
-			t.Errorf("got %v", failed)
+			t.Errorf("got %v, want one LeadFailed event with the panic", failed)
 		}
 	})
 }
 
-func TestLeadOfAnElectionThatIsDoneLeadsOnUntilItResigns(t *testing.T) {
+func TestAnElectionTermContinuesAfterErrTermDone(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		var runs atomic.Int32
@@ -76,14 +76,14 @@ func TestLeadOfAnElectionThatIsDoneLeadsOnUntilItResigns(t *testing.T) {
 		b := stand(t, cluster, cfg)
 		eventually(t, "b follows a", func() bool { l, ok := b.Leader(); mine, _ := a.Leader(); return ok && l.Member == mine.Member })
 		if runs.Load() != 1 || !a.Leading() {
-			t.Errorf("%d runs, leading %t", runs.Load(), a.Leading())
+			t.Errorf("got %d runs and Leading() = %t, want 1 and true", runs.Load(), a.Leading())
 		}
 		if err := a.Resign(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		eventually(t, "b is done too", func() bool { return len(b.all(member.EventLeadDone)) == 1 })
 		if runs.Load() != 2 || a.Leading() || !b.Leading() {
-			t.Errorf("%d runs, leading %t and %t", runs.Load(), a.Leading(), b.Leading())
+			t.Errorf("got %d runs, a leading: %t, b leading: %t; want 2, false and true", runs.Load(), a.Leading(), b.Leading())
 		}
 	})
 }

@@ -60,7 +60,7 @@ func (c *testCandidate) close(t *testing.T) {
 	}
 }
 
-// resigned returns why the candidate's terms ended.
+// resigned returns the causes with which the candidate's terms ended.
 func (c *testCandidate) resigned() (why []error) {
 	for _, e := range c.all(member.EventResigned) {
 		why = append(why, e.Err)
@@ -68,7 +68,7 @@ func (c *testCandidate) resigned() (why []error) {
 	return why
 }
 
-// agree waits until all name the same leader, with the payload given.
+// agree waits until all candidates report the same leader, with the given payload.
 func agree(t *testing.T, payload string, candidates ...*testCandidate) member.Leader {
 	t.Helper()
 	var leader member.Leader
@@ -85,7 +85,7 @@ func agree(t *testing.T, payload string, candidates ...*testCandidate) member.Le
 	return leader
 }
 
-func TestOneOfManyIsElectedAndAllKnowWhereItIs(t *testing.T) {
+func TestOneCandidateIsElectedAndAllSeeItsPayload(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		o := &office{t: t}
@@ -98,14 +98,14 @@ func TestOneOfManyIsElectedAndAllKnowWhereItIs(t *testing.T) {
 		if _, err := candidates[3].WaitLeader(ctx); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "one leads", func() bool { return o.busy.Load() == 1 })
+		eventually(t, "a candidate leads", func() bool { return o.busy.Load() == 1 })
 		at := slices.IndexFunc(candidates, func(c *testCandidate) bool { return c.Leading() })
 		leader := agree(t, fmt.Sprintf("at %d", at), candidates...)
 		if leader.Fence.Group != "e" || leader.Fence.Member != leader.Member || leader.Fence.Number < time.Now().Add(-time.Hour).UnixMilli() {
-			t.Errorf("got %+v", leader)
+			t.Errorf("got %+v, want a fence with the group, the leader and a recent timestamp", leader)
 		}
 		if candidates[at].State() != member.StateLeading {
-			t.Errorf("the leader's state is %s", candidates[at].State())
+			t.Errorf("the leader's state is %s, want leading", candidates[at].State())
 		}
 		if err := candidates[at].SetPayload([]byte("moved")); err != nil {
 			t.Fatal(err)
@@ -117,7 +117,7 @@ func TestOneOfManyIsElectedAndAllKnowWhereItIs(t *testing.T) {
 	})
 }
 
-func TestLeadershipOfAnElectionPassesOnInOrder(t *testing.T) {
+func TestElectionLeadershipPassesOnWithIncreasingTokens(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		o := &office{t: t}
@@ -137,21 +137,21 @@ func TestLeadershipOfAnElectionPassesOnInOrder(t *testing.T) {
 			candidates = append(candidates, stand(t, cluster, member.ElectionConfig{Lead: lead}))
 		}
 		for len(candidates) > 0 {
-			eventually(t, "one leads", func() bool { return o.busy.Load() == 1 })
+			eventually(t, "a candidate leads", func() bool { return o.busy.Load() == 1 })
 			at := slices.IndexFunc(candidates, func(c *testCandidate) bool { return c.Leading() })
 			candidates[at].close(t)
 			if why := candidates[at].resigned(); len(why) != 1 || !errors.Is(why[0], member.ErrClosed) {
-				t.Errorf("resigned because of %v", why)
+				t.Errorf("resigned with %v, want ErrClosed once", why)
 			}
 			candidates = slices.Delete(candidates, at, at+1)
 		}
 		if o.runs.Load() != 4 || !slices.IsSortedFunc(fences, member.Fence.Compare) {
-			t.Errorf("%d terms, fences %v", o.runs.Load(), fences)
+			t.Errorf("got %d terms with the fences %v, want 4 in increasing order", o.runs.Load(), fences)
 		}
 	})
 }
 
-func TestACandidateOfHigherPriorityTakesOverOnceTheLeaderIsDone(t *testing.T) {
+func TestAHigherPriorityTakesOverAfterLeadReturns(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		release := make(chan struct{})
@@ -170,26 +170,26 @@ func TestACandidateOfHigherPriorityTakesOverOnceTheLeaderIsDone(t *testing.T) {
 		high := stand(t, cluster, member.ElectionConfig{Payload: []byte("high"), Priority: 2, Lead: o.lead})
 		eventually(t, "low's term ends", func() bool { return len(low.resigned()) == 1 })
 		if why := low.resigned()[0]; !errors.Is(why, member.ErrSucceeded) {
-			t.Errorf("resigned because of %v", why)
+			t.Errorf("resigned with %v, want ErrSucceeded", why)
 		}
-		rounds, priority := len(high.all(member.EventAssigned)), int32(0)
-		eventually(t, "more rounds go by", func() bool {
+		rebalances, priority := len(high.all(member.EventAssigned)), int32(0)
+		eventually(t, "several more rebalances complete", func() bool {
 			priority = 1 - priority
 			same.SetPriority(priority)
-			return len(high.all(member.EventAssigned)) > rounds+3
+			return len(high.all(member.EventAssigned)) > rebalances+3
 		})
 		if high.Leading() || low.Leading() || low.State() != member.StateResigning {
-			t.Errorf("while Lead has not returned nobody else leads; low is %s, high %s", low.State(), high.State())
+			t.Errorf("low is %s and high is %s before Lead has returned, want resigning and no leader", low.State(), high.State())
 		}
 		close(release)
-		// patient has the highest priority of all, and the place is free.
+		// NoTakeover does not apply to a vacancy, and patient has the highest priority.
 		agree(t, "patient", low, same, patient, high)
 		patient.close(t)
 		agree(t, "high", low, same, high)
 	})
 }
 
-func TestWhoResignsHandsOverAndStandsAgain(t *testing.T) {
+func TestACandidateResignsAndStandsAgain(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		o := &office{t: t}
@@ -209,23 +209,23 @@ func TestWhoResignsHandsOverAndStandsAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 		if o.busy.Load() != 0 || a.Leading() {
-			t.Error("Resign waits for Lead")
+			t.Error("the term is active after Resign returned, want Resign to wait for Lead")
 		}
 		if why := a.resigned(); len(why) != 1 || !errors.Is(why[0], member.ErrResigned) {
-			t.Errorf("resigned because of %v", why)
+			t.Errorf("resigned with %v, want ErrResigned once", why)
 		}
 		eventually(t, "nobody leads", func() bool { _, okA := a.Leader(); _, okB := b.Leader(); return !okA && !okB })
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
 		if l, err := b.WaitLeader(ctx); err == nil || !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("got %v, %v", l, err)
+			t.Errorf("WaitLeader returned %v, %v; want DeadlineExceeded", l, err)
 		}
 		b.Stand()
 		agree(t, "b", a, b)
 		a.Stand()
 		agree(t, "a", a, b) // it has the higher priority
 		if err := b.Resign(t.Context()); err != nil {
-			t.Error("who does not lead may resign too:", err)
+			t.Errorf("Resign of a follower returned %v, want nil", err)
 		}
 		if o.runs.Load() != 3 {
 			t.Errorf("%d terms, want 3", o.runs.Load())
@@ -238,11 +238,11 @@ func TestWhoResignsHandsOverAndStandsAgain(t *testing.T) {
 	})
 }
 
-func TestALeaderThatIsNotAcknowledgedStopsBeforeTheNextOneBegins(t *testing.T) {
+func TestAnUnacknowledgedLeaderStopsBeforeItsSuccessorStarts(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		o := &office{t: t}
-		const session = 4 * time.Second // of which a tenth is left between the two
+		const session = 4 * time.Second // the lease expires a tenth of it earlier
 		a := stand(t, cluster, member.ElectionConfig{Lead: o.lead, Payload: []byte("a"), SessionTimeout: session})
 		first := agree(t, "a", a).Member
 		b := stand(t, cluster, member.ElectionConfig{Lead: o.lead, Payload: []byte("b"), SessionTimeout: session})
@@ -253,17 +253,17 @@ func TestALeaderThatIsNotAcknowledgedStopsBeforeTheNextOneBegins(t *testing.T) {
 		})
 		eventually(t, "b leads", func() bool { return len(b.all(member.EventLeading)) > 0 })
 		if why := a.resigned(); len(why) != 1 || !errors.Is(why[0], member.ErrLeaseExpired) {
-			t.Errorf("a resigned because of %v", why)
+			t.Errorf("a resigned with %v, want ErrLeaseExpired once", why)
 		}
-		// Both may be at the same instant, in which a joins again; office holds the two apart.
+		// Both can happen at the instant at which a rejoins; office checks that they do not overlap.
 		if ended, began := a.all(member.EventResigned)[0].Time, b.all(member.EventLeading)[0].Time; ended.After(began) {
-			t.Errorf("a's term ended %s after b's began", ended.Sub(began))
+			t.Errorf("a's term ended %s after b's began, want no overlap", ended.Sub(began))
 		}
-		agree(t, "b", a, b) // a is back under another id
+		agree(t, "b", a, b) // a has rejoined under a new member ID
 	})
 }
 
-func TestATakeoverWaitsUnlessTheTermBeforeIsKnownToBeOver(t *testing.T) {
+func TestTakeoverDelayIsSkippedOnlyAfterACleanHandover(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		const delay = 3 * time.Second
 		cluster := fakeCluster(t, 1)
@@ -272,24 +272,24 @@ func TestATakeoverWaitsUnlessTheTermBeforeIsKnownToBeOver(t *testing.T) {
 			return member.ElectionConfig{Lead: o.lead, Payload: []byte(payload), SessionTimeout: delay, TakeoverDelay: delay}
 		}
 		waited := func(c *testCandidate) time.Duration {
-			eventually(t, "it leads", func() bool { return len(c.all(member.EventLeading)) > 0 })
-			var named time.Time
+			eventually(t, "the candidate leads", func() bool { return len(c.all(member.EventLeading)) > 0 })
+			var elected time.Time
 			for _, e := range c.all(member.EventAssigned) {
-				if e.Leader && named.IsZero() {
-					named = e.Time
+				if e.Leader && elected.IsZero() {
+					elected = e.Time
 				}
 			}
-			return c.all(member.EventLeading)[0].Time.Sub(named)
+			return c.all(member.EventLeading)[0].Time.Sub(elected)
 		}
 		a := stand(t, cluster, cfg("a"))
 		if d := waited(a); d < delay {
-			t.Errorf("the first, which knows nothing, waited %s", d)
+			t.Errorf("the first leader waited %s, want at least %s", d, delay)
 		}
 		b := stand(t, cluster, cfg("b"))
 		agree(t, "a", a, b)
 		a.close(t)
 		if d := waited(b); d >= delay {
-			t.Errorf("after a clean end the next one waited %s", d)
+			t.Errorf("the successor waited %s after a clean handover, want less than %s", d, delay)
 		}
 		c := stand(t, cluster, cfg("c"))
 		leader := agree(t, "b", b, c)
@@ -307,23 +307,23 @@ func TestATakeoverWaitsUnlessTheTermBeforeIsKnownToBeOver(t *testing.T) {
 		}
 		eventually(t, "b's term ends", func() bool { return len(b.resigned()) == 1 })
 		if !errors.Is(b.resigned()[0], member.ErrLost) {
-			t.Errorf("b resigned because of %v", b.resigned())
+			t.Errorf("b resigned with %v, want ErrLost", b.resigned())
 		}
-		eventually(t, "one is named", func() bool { _, ok := c.Leader(); return ok })
+		eventually(t, "a successor is elected", func() bool { _, ok := c.Leader(); return ok })
 		if l, _ := c.Leader(); string(l.Payload) == "c" {
 			if d := waited(c); d < delay {
-				t.Errorf("after a removal the next one waited %s", d)
+				t.Errorf("the successor waited %s after a removal, want at least %s", d, delay)
 			}
 		}
 	})
 }
 
-func TestMistakesInAnElectionsConfigAreToldInSentences(t *testing.T) {
+func TestElectReportsAllConfigProblems(t *testing.T) {
 	seeds := []kgo.Opt{kgo.SeedBrokers("127.0.0.1:1")}
 	for name, c := range map[string]struct {
 		election string
 		cfg      member.ElectionConfig
-		says     []string
+		want     []string
 	}{
 		"long name":      {strings.Repeat("e", 1<<15), member.ElectionConfig{Client: seeds}, []string{"not a valid group ID: it is 32768 bytes"}},
 		"name not UTF-8": {"e\xff", member.ElectionConfig{Client: seeds}, []string{"not a valid group ID: it is not UTF-8"}},
@@ -331,7 +331,7 @@ func TestMistakesInAnElectionsConfigAreToldInSentences(t *testing.T) {
 		"numbers": {"e", member.ElectionConfig{Client: seeds, SessionTimeout: -1, HeartbeatInterval: time.Minute, TakeoverDelay: time.Second, Payload: make([]byte, 5000)},
 			[]string{"invalid ElectionConfig.SessionTimeout -1ns", "HeartbeatInterval of 1m0s is more than a third", "TakeoverDelay of 1s is below", "takes 5000 bytes"}},
 		"a group":      {"e", member.ElectionConfig{Client: append(seeds, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"))}, []string{"kgo.ConsumerGroup is not allowed"}},
-		"no option":    {"e", member.ElectionConfig{Client: append([]kgo.Opt{nil}, append(seeds, nil)...)}, []string{"option 0 of the election's Client is nil", "option 2 of the election's Client is nil"}},
+		"nil options":  {"e", member.ElectionConfig{Client: append([]kgo.Opt{nil}, append(seeds, nil)...)}, []string{"option 0 of the election's Client is nil", "option 2 of the election's Client is nil"}},
 		"an instance":  {"e", member.ElectionConfig{Client: append(seeds, kgo.InstanceID("i"))}, []string{"kgo.InstanceID is not allowed in ElectionConfig.Client: an election has no static members"}},
 		"long session": {"e", member.ElectionConfig{Client: seeds, SessionTimeout: time.Hour}, []string{"SessionTimeout 1h0m0s: use 45m0s or less"}},
 		"topics":       {"e", member.ElectionConfig{Client: append(seeds, kgo.ConsumeTopics("t"))}, []string{"kgo.ConsumeTopics is not allowed"}},
@@ -340,12 +340,12 @@ func TestMistakesInAnElectionsConfigAreToldInSentences(t *testing.T) {
 			e, err := member.Elect(c.election, c.cfg)
 			if err == nil {
 				_ = e.Close(t.Context())
-				t.Fatal("no error")
+				t.Fatal("Elect returned nil, want an error")
 			}
 			lines := strings.Split(err.Error(), "\n")
-			for i, says := range c.says {
-				if len(lines) != len(c.says) || !strings.Contains(lines[i], says) {
-					t.Errorf("got %q, want it to say %q", lines, says)
+			for i, want := range c.want {
+				if len(lines) != len(c.want) || !strings.Contains(lines[i], want) {
+					t.Errorf("got %q, want %d lines, with %q in line %d", lines, len(c.want), want, i)
 				}
 			}
 		})
@@ -371,16 +371,16 @@ func TestAnElectionMayBeClosedAtAnyTime(t *testing.T) {
 			}
 			closing.Wait()
 			if _, err := e.WaitLeader(t.Context()); !errors.Is(err, member.ErrClosed) {
-				t.Errorf("got %v", err)
+				t.Errorf("WaitLeader returned %v, want ErrClosed", err)
 			}
 		}
 		last := stand(t, cluster, member.ElectionConfig{})
-		eventually(t, "nothing is left of the others", last.Leading)
+		eventually(t, "a new candidate leads", last.Leading)
 	})
 }
 
-// Redpanda refuses heartbeats between JoinGroup and the leader's SyncGroup.
-func TestAnElectionSettlesIfHeartbeatsAreRefusedDuringARound(t *testing.T) {
+// Redpanda rejects heartbeats between JoinGroup and the leader's SyncGroup.
+func TestAnElectionSettlesIfHeartbeatsAreRejectedDuringARebalance(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		var mu sync.Mutex
@@ -413,8 +413,8 @@ func TestAnElectionSettlesIfHeartbeatsAreRefusedDuringARound(t *testing.T) {
 		second := stand(t, cluster, member.ElectionConfig{Payload: []byte("second")})
 		time.Sleep(30 * time.Second)
 		agree(t, "first", first, second)
-		if rounds := len(second.all(member.EventSyncing)); rounds > 3 {
-			t.Errorf("the second took part in %d rounds", rounds)
+		if rebalances := len(second.all(member.EventSyncing)); rebalances > 3 {
+			t.Errorf("the second candidate took part in %d rebalances, want at most 3", rebalances)
 		}
 	})
 }

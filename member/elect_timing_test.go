@@ -22,14 +22,13 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-// timedElection is the election "e" by the clock of synctest: nothing takes any time but
-// what waits.
+// timedElection is the election "e" in virtual time, in which only waiting takes time.
 type timedElection struct {
 	t       *testing.T
 	cluster *kafkatest.Cluster
 }
 
-// The timeouts of its candidates, the defaults.
+// The candidates' timeouts, which are the defaults.
 const (
 	timedSession   = 10 * time.Second
 	timedLease     = timedSession * 9 / 10
@@ -37,7 +36,7 @@ const (
 	timedInterval  = 500 * time.Millisecond
 )
 
-// timed runs test in a bubble of synctest with a cluster.
+// timed runs test in virtual time with a cluster.
 func timed(t *testing.T, test func(t *testing.T, e *timedElection)) {
 	t.Helper()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -52,7 +51,7 @@ type timedCandidate struct {
 	cut atomic.Bool
 }
 
-// stand starts a candidate, and returns when it is in the group.
+// stand starts a candidate, and waits until it has joined.
 func (e *timedElection) stand(cfg member.ElectionConfig) *timedCandidate {
 	e.t.Helper()
 	c := &timedCandidate{}
@@ -68,7 +67,7 @@ func (e *timedElection) stand(cfg member.ElectionConfig) *timedCandidate {
 	return c
 }
 
-// silenced is a connection on which nothing is heard, either way, once it is cut.
+// silenced is a connection that drops all writes once it is cut.
 type silenced struct {
 	net.Conn
 	cut *atomic.Bool
@@ -81,7 +80,7 @@ func (s silenced) Write(p []byte) (int, error) {
 	return s.Conn.Write(p)
 }
 
-// began and ended return when the last term of the candidate did.
+// began and ended return when the candidate's last term began and ended.
 func (c *timedCandidate) began() time.Time { return c.last(member.EventLeading).Time }
 func (c *timedCandidate) ended() time.Time { return c.last(member.EventResigned).Time }
 
@@ -93,7 +92,7 @@ func (c *timedCandidate) last(kind member.EventKind) member.Event {
 	return all[len(all)-1]
 }
 
-// within fails the test unless at is after from, by at least and at most so much.
+// within checks that at is between least and most after from.
 func within(t *testing.T, what string, from, at time.Time, least, most time.Duration) {
 	t.Helper()
 	if after := at.Sub(from); at.IsZero() || after < least || after > most {
@@ -103,10 +102,9 @@ func within(t *testing.T, what string, from, at time.Time, least, most time.Dura
 
 func waits(ctx context.Context, _ member.Term) error { <-ctx.Done(); return nil }
 
-// A leader that is cut off at any time stops after nine tenths of a session, counted from
-// the last heartbeat that was answered; the next one begins a session after it, and as
-// long as it takes to hear of that.
-func TestWhenTheNextOneLeadsAfterACrash(t *testing.T) {
+// A disconnected leader stops nine tenths of a session after its last acknowledged heartbeat. Its successor
+// starts a whole session after that heartbeat, plus up to one heartbeat interval.
+func TestFailoverTimeAfterACrash(t *testing.T) {
 	for _, into := range []time.Duration{0, time.Millisecond, timedInterval / 2, timedInterval - time.Millisecond} {
 		timed(t, func(t *testing.T, e *timedElection) {
 			var heartbeats sync.Map // member id → when its last one arrived
@@ -126,39 +124,39 @@ func TestWhenTheNextOneLeadsAfterACrash(t *testing.T) {
 			last, _ := heartbeats.Load(id)
 			from := last.(time.Time)
 			within(t, "the former leader stopped", from, a.ended(), timedLease, timedLease)
-			within(t, "the next one began", from, b.began(), timedSession, timedSession+timedInterval)
+			within(t, "the successor began", from, b.began(), timedSession, timedSession+timedInterval)
 			if why := a.last(member.EventResigned).Err; !errors.Is(why, member.ErrLeaseExpired) {
-				t.Errorf("because %v", why)
+				t.Errorf("the leader resigned with %v, want ErrLeaseExpired", why)
 			}
 		})
 	}
 }
 
-// A leader that hears that a round is on, and does not hear its end, stops when the
-// rebalance timeout since it last heard of none is over, less a tenth of the session.
-func TestALeaderStopsWhenARoundDoesNotEnd(t *testing.T) {
+// If a rebalance never completes, the leader stops a rebalance timeout after its last heartbeat in the stable
+// group, minus a tenth of the session.
+func TestALeaderStopsIfARebalanceNeverCompletes(t *testing.T) {
 	timed(t, func(t *testing.T, e *timedElection) {
 		a := e.stand(member.ElectionConfig{Lead: waits})
-		e.joinForGood()
+		e.joinUnresponsive()
 		time.Sleep(timedSession + timedInterval/3)
 		var settled time.Time
 		e.cluster.ControlKey(int16(kmsg.Heartbeat), func(kmsg.Request) (kmsg.Response, error, bool) {
-			if settled.IsZero() { // called again, for it handles none
+			if settled.IsZero() { // kfake keeps calling a control function that handles nothing
 				settled = time.Now()
 			}
 			return nil, nil, false
 		})
 		time.Sleep(timedInterval)
 		synctest.Wait()
-		a.SetPriority(1) // brings about a round
+		a.SetPriority(1) // triggers a rebalance
 		time.Sleep(2 * timedRebalance)
 		within(t, "the leader stopped", settled, a.ended(), timedRebalance-timedSession/10, timedRebalance-timedSession/10)
 	})
 }
 
-// joinForGood has a member join that stays for five minutes, and takes part in one round
-// only: the next one waits for it.
-func (e *timedElection) joinForGood() {
+// joinUnresponsive adds a member with five-minute timeouts that never rejoins, so the next rebalance waits
+// for it.
+func (e *timedElection) joinUnresponsive() {
 	e.t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(e.cluster.ListenAddrs()...), kgo.Dialer(e.cluster.Dial))
 	if err != nil {
@@ -190,10 +188,9 @@ func (e *timedElection) joinForGood() {
 	}
 }
 
-// Who resigns, or closes, and is done at once, is succeeded as soon as the others hear of
-// it: within a heartbeat interval.
-func TestWhenTheNextOneLeadsAfterAHandover(t *testing.T) {
-	for name, give := range map[string]func(*timedCandidate) error{
+// After Resign or Close, the successor starts within a heartbeat interval if Lead returns immediately.
+func TestFailoverTimeAfterAHandover(t *testing.T) {
+	for name, handOver := range map[string]func(*timedCandidate) error{
 		"resign": func(c *timedCandidate) error { return c.Resign(context.Background()) },
 		"close":  func(c *timedCandidate) error { return c.Close(context.Background()) },
 	} {
@@ -204,21 +201,21 @@ func TestWhenTheNextOneLeadsAfterAHandover(t *testing.T) {
 					b := e.stand(member.ElectionConfig{Lead: waits})
 					time.Sleep(timedSession + into)
 					from := time.Now()
-					if err := give(a); err != nil {
+					if err := handOver(a); err != nil {
 						t.Fatal(err)
 					}
-					within(t, "it was given up", from, time.Now(), 0, 0)
+					within(t, "the call returned", from, time.Now(), 0, 0)
 					time.Sleep(timedSession)
 					within(t, "the term ended", from, a.ended(), 0, 0)
-					within(t, "the next one began", from, b.began(), 0, timedInterval)
+					within(t, "the successor began", from, b.began(), 0, timedInterval)
 				})
 			})
 		}
 	}
 }
 
-// A takeover takes two rounds: one tells the leader to end, which it does when its Lead
-// has returned, and the other names the next one.
+// A takeover takes two rebalances. The first ends the leader's term; the second, after its Lead has returned,
+// elects the successor.
 func TestHowLongATakeoverTakes(t *testing.T) {
 	for _, takes := range []time.Duration{0, time.Second, 3 * timedRebalance} {
 		timed(t, func(t *testing.T, e *timedElection) {
@@ -233,22 +230,22 @@ func TestHowLongATakeoverTakes(t *testing.T) {
 			b.SetPriority(1)
 			time.Sleep(takes + timedSession)
 			within(t, "the term ended", from, a.ended(), 0, timedInterval)
-			within(t, "the next one began", a.ended(), b.began(), takes, takes+timedInterval)
+			within(t, "the successor began", a.ended(), b.began(), takes, takes+timedInterval)
 			if returned := a.last(member.EventLeadReturned).Time; b.began().Before(returned) {
-				t.Errorf("it began %s before Lead returned", returned.Sub(b.began()))
+				t.Errorf("the successor began %s before Lead returned, want no overlap", returned.Sub(b.began()))
 			}
 			if !errors.Is(a.last(member.EventResigned).Err, member.ErrSucceeded) {
-				t.Errorf("because %v", a.last(member.EventResigned).Err)
+				t.Errorf("the leader resigned with %v, want ErrSucceeded", a.last(member.EventResigned).Err)
 			}
 		})
 	}
 }
 
-// TakeoverDelay is waited for from when the successor is named, unless the term before is
-// known to be over.
+// TakeoverDelay counts from the successor's election, and is skipped if the previous term is known to have
+// ended.
 func TestHowLongASuccessorWaits(t *testing.T) {
 	const delay = 3 * timedSession / 2
-	named := func(c *timedCandidate) time.Time {
+	elected := func(c *timedCandidate) time.Time {
 		for _, e := range slices.Backward(c.all(member.EventAssigned)) {
 			if e.Leader && !e.Time.After(c.began()) {
 				return e.Time
@@ -260,7 +257,7 @@ func TestHowLongASuccessorWaits(t *testing.T) {
 	timed(t, func(t *testing.T, e *timedElection) {
 		a := e.stand(cfg)
 		time.Sleep(delay)
-		within(t, "the first one began", named(a), a.began(), delay, delay)
+		within(t, "the first leader began", elected(a), a.began(), delay, delay)
 		b := e.stand(cfg)
 		c := e.stand(cfg)
 		a.close(t)
@@ -269,22 +266,21 @@ func TestHowLongASuccessorWaits(t *testing.T) {
 		if c.Leading() {
 			next, other = c, b
 		}
-		within(t, "after a clean end the next one began", a.ended(), next.began(), 0, timedInterval)
+		within(t, "following a clean handover, the successor began", a.ended(), next.began(), 0, timedInterval)
 		next.cut.Store(true)
 		from := time.Now()
 		time.Sleep(timedSession + timedInterval + time.Second)
 		if other.Leading() || other.State() == member.StateLeading {
-			t.Error("the other did not wait")
+			t.Error("the successor leads already, want it to wait for TakeoverDelay")
 		}
 		time.Sleep(delay)
-		within(t, "after a crash the next one began", from, other.began(), timedSession-timedInterval+delay, timedSession+timedInterval+delay)
-		within(t, "that is", named(other), other.began(), delay, delay)
+		within(t, "following a crash, the successor began", from, other.began(), timedSession-timedInterval+delay, timedSession+timedInterval+delay)
+		within(t, "counted from its election, the successor began", elected(other), other.began(), delay, delay)
 	})
 }
 
-// As long as Lead has not returned, a process that is closed keeps its place, for
-// whatever time.
-func TestACandidateThatClosesKeepsItsPlaceUntilLeadReturned(t *testing.T) {
+// A closed candidate stays in the group for as long as Lead takes to return.
+func TestAClosingCandidateStaysInTheGroupUntilLeadReturns(t *testing.T) {
 	timed(t, func(t *testing.T, e *timedElection) {
 		a := e.stand(member.ElectionConfig{Lead: func(ctx context.Context, _ member.Term) error {
 			<-ctx.Done()
@@ -296,17 +292,16 @@ func TestACandidateThatClosesKeepsItsPlaceUntilLeadReturned(t *testing.T) {
 		if err := a.Close(context.Background()); err != nil {
 			t.Fatal(err)
 		}
-		within(t, "it was closed", from, time.Now(), 10*timedRebalance, 10*timedRebalance)
+		within(t, "Close returned", from, time.Now(), 10*timedRebalance, 10*timedRebalance)
 		time.Sleep(timedSession)
-		within(t, "the next one began", from, b.began(), 10*timedRebalance, 10*timedRebalance+timedInterval)
+		within(t, "the successor began", from, b.began(), 10*timedRebalance, 10*timedRebalance+timedInterval)
 	})
 }
 
-// Rounds that fail are tried again after 50 ms, twice as long after each, and 5 s at
-// most, each up to half of it less.
-func TestHowOftenAnElectionIsTried(t *testing.T) {
+// The backoff after a failed rebalance doubles from 50 ms to 5 s, and jitter removes up to half of it.
+func TestElectionRetriesBackOff(t *testing.T) {
 	timed(t, func(t *testing.T, e *timedElection) {
-		var tried []time.Time
+		var attempts []time.Time
 		refuse := atomic.Bool{}
 		refuse.Store(true)
 		e.cluster.ControlKey(int16(kmsg.JoinGroup), func(req kmsg.Request) (kmsg.Response, error, bool) {
@@ -314,7 +309,7 @@ func TestHowOftenAnElectionIsTried(t *testing.T) {
 			if !refuse.Load() {
 				return nil, nil, false
 			}
-			tried = append(tried, time.Now())
+			attempts = append(attempts, time.Now())
 			resp := req.ResponseKind().(*kmsg.JoinGroupResponse)
 			resp.ErrorCode = kerr.GroupAuthorizationFailed.Code
 			return resp, nil, true
@@ -326,16 +321,16 @@ func TestHowOftenAnElectionIsTried(t *testing.T) {
 		synctest.Wait()
 		refuse.Store(false)
 		wait := 50 * time.Millisecond
-		for i := 1; i < len(tried); i++ {
-			within(t, "it was tried again", tried[i-1], tried[i], wait/2, wait)
+		for i := 1; i < len(attempts); i++ {
+			within(t, "the join was retried", attempts[i-1], attempts[i], wait/2, wait)
 			wait = min(2*wait, 5*time.Second)
 		}
-		if len(tried) < 15 || len(tried) > 40 {
-			t.Errorf("it was tried %d times in a minute", len(tried))
+		if len(attempts) < 15 || len(attempts) > 40 {
+			t.Errorf("got %d attempts in a minute, want 15 to 40", len(attempts))
 		}
 		time.Sleep(6 * time.Second)
 		if !c.Leading() {
-			t.Errorf("it is %s", c.State())
+			t.Errorf("the candidate is %s, want leading", c.State())
 		}
 	})
 }

@@ -18,17 +18,17 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
 
-func TestAnElectionOutlivesWhatBrokersDo(t *testing.T) {
+func TestAnElectionSurvivesBrokerErrors(t *testing.T) {
 	for name, fault := range map[string]kfake.Fault{
-		"the member is forgotten":            {Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.UnknownMemberID, Count: 1},
-		"it is forgotten at JoinGroup":       {Keys: []kmsg.Key{kmsg.JoinGroup}, Err: kerr.UnknownMemberID, Count: 1},
-		"it is forgotten at SyncGroup":       {Keys: []kmsg.Key{kmsg.SyncGroup}, Err: kerr.UnknownMemberID, Count: 2},
-		"a round cuts the other short":       {Keys: []kmsg.Key{kmsg.SyncGroup}, Err: kerr.RebalanceInProgress, Count: 3},
-		"a generation is not known":          {Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.IllegalGeneration, Count: 1},
-		"brokers fail":                       {Keys: []kmsg.Key{kmsg.JoinGroup, kmsg.SyncGroup}, Err: kerr.UnknownServerError, Count: 3},
-		"the coordinator moves":              {Keys: []kmsg.Key{kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat}, Err: kerr.NotCoordinator, Count: 3},
-		"heartbeats fail for a whole lease":  {Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.CoordinatorLoadInProgress, Count: -1},
-		"JoinGroup is refused for some time": {Keys: []kmsg.Key{kmsg.JoinGroup}, Err: kerr.GroupAuthorizationFailed, Count: 2},
+		"evicted at Heartbeat":              {Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.UnknownMemberID, Count: 1},
+		"evicted at JoinGroup":              {Keys: []kmsg.Key{kmsg.JoinGroup}, Err: kerr.UnknownMemberID, Count: 1},
+		"evicted at SyncGroup":              {Keys: []kmsg.Key{kmsg.SyncGroup}, Err: kerr.UnknownMemberID, Count: 2},
+		"a rebalance interrupts another":    {Keys: []kmsg.Key{kmsg.SyncGroup}, Err: kerr.RebalanceInProgress, Count: 3},
+		"illegal generation":                {Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.IllegalGeneration, Count: 1},
+		"brokers fail":                      {Keys: []kmsg.Key{kmsg.JoinGroup, kmsg.SyncGroup}, Err: kerr.UnknownServerError, Count: 3},
+		"the coordinator moves":             {Keys: []kmsg.Key{kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat}, Err: kerr.NotCoordinator, Count: 3},
+		"heartbeats fail for a whole lease": {Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.CoordinatorLoadInProgress, Count: -1},
+		"JoinGroup is rejected for a while": {Keys: []kmsg.Key{kmsg.JoinGroup}, Err: kerr.GroupAuthorizationFailed, Count: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -36,24 +36,24 @@ func TestAnElectionOutlivesWhatBrokersDo(t *testing.T) {
 				cluster := fakeCluster(t, 1)
 				o := &office{t: t}
 				a := stand(t, cluster, member.ElectionConfig{Lead: o.lead, Payload: []byte("a"), SessionTimeout: 3 * time.Second})
-				eventually(t, "it leads", a.Leading)
+				eventually(t, "a leads", a.Leading)
 				faults := cluster.Fault(fault)
-				a.SetPriority(1) // brings about a round
+				a.SetPriority(1) // triggers a rebalance
 				if fault.Count < 0 {
 					eventually(t, "the term ends", func() bool { return len(a.resigned()) > 0 })
 				} else {
-					eventually(t, "the fault was seen", func() bool { return faults.Hits() >= fault.Count })
+					eventually(t, "the fault is used up", func() bool { return faults.Hits() >= fault.Count })
 				}
 				faults.Remove()
 				b := stand(t, cluster, member.ElectionConfig{Lead: o.lead, Payload: []byte("b")})
-				eventually(t, "one leads", func() bool { return a.Leading() != b.Leading() })
+				eventually(t, "exactly one candidate leads", func() bool { return a.Leading() != b.Leading() })
 				agree(t, map[bool]string{true: "a", false: "b"}[a.Leading()], a, b)
 			})
 		})
 	}
 }
 
-func TestAMemberOfTheElectionThatNobodyCanReadStopsNobody(t *testing.T) {
+func TestAnElectionIsolatesAnUnreadableMember(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		o := &office{t: t}
@@ -80,7 +80,7 @@ func TestAMemberOfTheElectionThatNobodyCanReadStopsNobody(t *testing.T) {
 				sync.Group, sync.MemberID, sync.Generation = "e", id, resp.Generation
 				got, err := sync.RequestWith(t.Context(), client)
 				if err != nil || got.ErrorCode == 0 && len(got.MemberAssignment) > 0 {
-					t.Errorf("the garbage was answered %q, %v", got.MemberAssignment, err)
+					t.Errorf("the unreadable member got %q, %v; want an empty assignment", got.MemberAssignment, err)
 				}
 			}
 		}
@@ -88,12 +88,12 @@ func TestAMemberOfTheElectionThatNobodyCanReadStopsNobody(t *testing.T) {
 			t.Errorf("%q was isolated, want %q", e.Subject, id)
 		}
 		if !a.Leading() || o.runs.Load() != 1 {
-			t.Errorf("the leader did not stay: %d terms", o.runs.Load())
+			t.Errorf("got %d terms and Leading() = %t, want 1 and true", o.runs.Load(), a.Leading())
 		}
 	})
 }
 
-func TestAnElectionWithoutBrokersTellsAndCanBeClosed(t *testing.T) {
+func TestAnElectionWithoutBrokersReportsWhyAndCloses(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		e, err := member.Elect("e", member.ElectionConfig{Client: []kgo.Opt{kgo.SeedBrokers("127.0.0.1:1"), kgo.Dialer(refuse)}})
 		if err != nil {
@@ -111,7 +111,7 @@ func TestAnElectionWithoutBrokersTellsAndCanBeClosed(t *testing.T) {
 	})
 }
 
-func TestWhyAnElectionCannotBeJoinedIsTold(t *testing.T) {
+func TestAnElectionReportsThatItsGroupIsAConsumerGroup(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 4)
 		consumer := startMember(t, cluster, member.HooksConfig{})
@@ -121,7 +121,7 @@ func TestWhyAnElectionCannotBeJoinedIsTold(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer e.Close(t.Context())
-		eventually(t, "why it cannot be joined is told", func() bool {
+		eventually(t, "WaitLeader reports the conflicting group", func() bool {
 			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 			defer cancel()
 			_, err := e.WaitLeader(ctx)

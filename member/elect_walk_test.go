@@ -23,35 +23,35 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// walk is an election in which anything happens in any order, by the clock of synctest.
-type walk struct {
+// A simulation applies random operations and faults to an election, in virtual time.
+type simulation struct {
 	t       *testing.T
-	random  *rand.Rand // of the goroutine that walks
-	others  *rand.Rand // of all others
-	clean   bool       // nothing fails, so that no term ends but by consent
+	random  *rand.Rand // for the test's goroutine
+	others  *rand.Rand // for all other goroutines
+	clean   bool       // no faults, so every term ends voluntarily
 	cluster *kafkatest.Cluster
 
-	candidates []*walker
+	candidates []*simulatedCandidate
 	started    int
 	faults     []*kfake.FaultHandle
-	calls      sync.WaitGroup // of Close and Resign
+	calls      sync.WaitGroup // Close, Resign and WaitLeader in flight
 
 	mu     sync.Mutex
-	newest int64  // the term that was seen to be on
+	newest int64  // the newest term that has acted
 	by     string // its leader
-	busy   int    // how many Leads have been called and have not returned
+	busy   int    // the number of running Lead calls
 	terms  int
 }
 
-// walker is a candidate in a walk.
-type walker struct {
+// A simulatedCandidate is a candidate in a simulation.
+type simulatedCandidate struct {
 	*testCandidate
-	cut      atomic.Bool
-	priority int32
-	takes    bool
+	cut       atomic.Bool
+	priority  int32
+	takesOver bool
 }
 
-// late is a connection that takes its time.
+// late is a connection with random read latency.
 type late struct {
 	silenced
 	random *rand.Rand
@@ -68,13 +68,13 @@ func upTo(random *rand.Rand, below time.Duration) time.Duration {
 	return time.Duration(random.Int64N(int64(below)))
 }
 
-// lead is the Lead of all candidates. It looks at its context and then acts, both before
-// any other can: no term acts once a later one has.
-func (w *walk) lead(ctx context.Context, term member.Term) error {
+// lead is the Lead of all candidates. It checks its context and acts atomically, and fails the test if a
+// later term has already acted.
+func (w *simulation) lead(ctx context.Context, term member.Term) error {
 	w.mu.Lock()
 	w.terms++
 	if w.busy++; w.clean && w.busy > 1 {
-		w.t.Errorf("%d work at the same time", w.busy)
+		w.t.Errorf("%d Lead calls run concurrently, want 1", w.busy)
 	}
 	w.mu.Unlock()
 	defer func() {
@@ -93,7 +93,7 @@ func (w *walk) lead(ctx context.Context, term member.Term) error {
 			return nil
 		}
 		if number < w.newest || number == w.newest && term.Member != w.by {
-			w.t.Errorf("the term %d of %s acts after the term %d of %s has", number, term.Member, w.newest, w.by)
+			w.t.Errorf("term %d of %s acted after term %d of %s, want terms in order", number, term.Member, w.newest, w.by)
 		}
 		w.newest, w.by = number, term.Member
 		w.mu.Unlock()
@@ -111,37 +111,37 @@ func (w *walk) lead(ctx context.Context, term member.Term) error {
 	}
 	switch w.others.IntN(4) {
 	case 0:
-		return errors.New("no luck")
+		return errors.New("injected error")
 	case 1:
-		panic("no luck at all")
+		panic("injected panic")
 	case 2:
 		return member.ErrTermDone
 	}
 	return nil
 }
 
-func (w *walk) start() {
+func (w *simulation) start() {
 	w.started++
-	c := &walker{priority: int32(w.random.IntN(3)), takes: w.random.IntN(4) > 0}
+	c := &simulatedCandidate{priority: int32(w.random.IntN(3)), takesOver: w.random.IntN(4) > 0}
 	c.testCandidate = stand(w.t, w.cluster, member.ElectionConfig{
 		Client: []kgo.Opt{kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := w.cluster.Dial(ctx, network, address)
 			return late{silenced{conn, &c.cut}, w.others}, err
 		})},
-		Lead: w.lead, Priority: c.priority, NoTakeover: !c.takes, Observer: w.random.IntN(4) == 0,
+		Lead: w.lead, Priority: c.priority, NoTakeover: !c.takesOver, Observer: w.random.IntN(4) == 0,
 		Payload:        fmt.Append(nil, w.started),
 		SessionTimeout: timedSession, HeartbeatInterval: timedInterval,
 	})
 	w.candidates = append(w.candidates, c)
 }
 
-// shortly returns a context that ends at any time, or has ended.
-func (w *walk) shortly() (context.Context, context.CancelFunc) {
+// shortly returns a context with a random timeout, which may be zero.
+func (w *simulation) shortly() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), []time.Duration{0, time.Millisecond, timedInterval, timedSession, time.Hour}[w.random.IntN(5)])
 }
 
-// step does one thing.
-func (w *walk) step() {
+// step applies one random operation.
+func (w *simulation) step() {
 	if len(w.candidates) == 0 || w.random.IntN(6) == 0 && len(w.candidates) < 6 {
 		w.start()
 		return
@@ -196,8 +196,8 @@ func (w *walk) step() {
 	}
 }
 
-// fail has something go wrong.
-func (w *walk) fail(c *walker) {
+// fail injects a random fault.
+func (w *simulation) fail(c *simulatedCandidate) {
 	if w.random.IntN(2) == 0 {
 		c.cut.Store(!c.cut.Load())
 		return
@@ -212,26 +212,25 @@ func (w *walk) fail(c *walker) {
 	}))
 }
 
-// settle lets all be well after an outage, and sees one of those lead who should.
-func (w *walk) settle() {
+// settle removes all faults, and checks that a candidate with the highest priority leads.
+func (w *simulation) settle() {
 	for len(w.candidates) < 2 {
 		w.start()
 	}
-	synctest.Wait() // every Resign has begun
+	synctest.Wait() // until every Resign has started
 	for _, f := range w.faults {
 		f.Remove()
 	}
 	highest := int32(-1)
 	for _, c := range w.candidates {
 		c.Stand()
-		if c.takes {
+		if c.takesOver {
 			highest = max(highest, c.priority)
 		}
 	}
 	w.calls.Wait()
-	// An outage in which the brokers forget all members. kfake loses count of those that
-	// are removed while they wait for SyncGroup, and then a round ends only when nobody
-	// has joined for the rebalance timeout.
+	// Make the brokers evict all members. kfake miscounts members that are removed while they wait for
+	// SyncGroup, and then completes a rebalance only when nobody has joined for a rebalance timeout.
 	w.mu.Lock()
 	w.clean = false
 	w.mu.Unlock()
@@ -244,31 +243,31 @@ func (w *walk) settle() {
 	}
 	time.Sleep(4 * timedRebalance)
 	synctest.Wait()
-	var leaders []*walker
+	var leaders []*simulatedCandidate
 	for _, c := range w.candidates {
 		if c.Leading() {
 			leaders = append(leaders, c)
 		}
 	}
 	if len(leaders) != 1 || leaders[0].priority < highest {
-		w.t.Fatalf("%d lead; the highest priority is %d", len(leaders), highest)
+		w.t.Fatalf("got %d leaders, want one with a priority of at least %d", len(leaders), highest)
 	}
 	leader, _ := leaders[0].Leader()
 	for _, c := range w.candidates {
 		if l, ok := c.Leader(); !ok || l.Fence != leader.Fence {
-			w.t.Errorf("one names %v, %t, and the leader %v", l.Fence, ok, leader.Fence)
+			w.t.Errorf("a candidate reports the leader %v, %t; want %v", l.Fence, ok, leader.Fence)
 		}
 	}
 }
 
-// Whatever is done with candidates in whatever order, no term acts once a later one has;
-// where nothing fails no work begins before the former has returned; one of the
-// highest priority leads in the end; all states are legal ones, and no goroutine is left.
-func TestARandomWalkThroughAnElection(t *testing.T) {
+// Under any order of operations, no term acts after a later one has. Without faults, Lead calls never
+// overlap. A candidate with the highest priority leads in the end, all state changes are allowed, and no
+// goroutine leaks.
+func TestElectionUnderRandomOperationsAndFaults(t *testing.T) {
 	for r := range randomtest.Cases(t, 1) {
 		for _, clean := range []bool{true, false} {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
-				w := &walk{t: t, cluster: kafkatest.NewCluster(t), clean: clean, random: r, others: randomtest.Shared(r)}
+				w := &simulation{t: t, cluster: kafkatest.NewCluster(t), clean: clean, random: r, others: randomtest.Shared(r)}
 				pauses := []time.Duration{0, 0, time.Millisecond, timedInterval / 2, timedInterval, 3 * timedInterval, timedSession}
 				for range 80 {
 					w.step()
@@ -279,7 +278,7 @@ func TestARandomWalkThroughAnElection(t *testing.T) {
 					c.close(t)
 					c.checkStates(t)
 				}
-				t.Logf("nothing fails: %t; %d candidates, %d calls of Lead", clean, w.started, w.terms)
+				t.Logf("without faults: %t; %d candidates, %d Lead calls", clean, w.started, w.terms)
 			})
 		}
 	}

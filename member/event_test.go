@@ -18,7 +18,7 @@ import (
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
-// lockedBuffer is written by whichever goroutine logs.
+// lockedBuffer is a buffer that any goroutine may log to.
 type lockedBuffer struct {
 	mu sync.Mutex
 	bytes.Buffer
@@ -30,8 +30,8 @@ func (b *lockedBuffer) Write(p []byte) (int, error) {
 	return b.Buffer.Write(p)
 }
 
-// What OnEvent is told is in the log: one record an event, with the group, the member,
-// the generation, the change of state and its cause, and warnings where something failed.
+// Each event is one log record, with the group, member, generation, state change and cause. Failures are
+// warnings.
 func TestEventsAreLogged(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
@@ -43,7 +43,7 @@ func TestEventsAreLogged(t *testing.T) {
 			cfg.Attempts = 1
 		}, member.Each(func(context.Context, *kgo.Record) error { return errors.New("no such order") }))
 		if err := r.wait(t); err == nil {
-			t.Fatal("Run goes on")
+			t.Fatal("Run returned nil, want the handler's failure")
 		}
 		shut(t, r.Member)
 		log.mu.Lock()
@@ -63,22 +63,22 @@ func TestEventsAreLogged(t *testing.T) {
 		for _, e := range r.copied() {
 			of := logged["group member "+string(e.Kind)]
 			if len(of) == 0 {
-				t.Errorf("%s is not in the log", e.Kind)
+				t.Errorf("got no log record for a %s event, want one", e.Kind)
 				continue
 			}
 			one := of[0]
 			logged["group member "+string(e.Kind)] = of[1:]
 			if one.Group != "g" || one.Member != e.Member || one.Generation != e.Generation {
-				t.Errorf("%+v of %+v", one, e)
+				t.Errorf("logged %+v, want the group, member and generation of %+v", one, e)
 			}
 			if e.From != e.State && (one.From != string(e.From) || one.State != string(e.State)) {
-				t.Errorf("%+v of %+v", one, e)
+				t.Errorf("logged %+v, want the state change of %+v", one, e)
 			}
-			if inOrder := errors.Is(e.Err, member.ErrClosed); inOrder && one.Reason == "" || (e.Err != nil && !inOrder) != (one.Err != "") {
-				t.Errorf("%+v of %+v", one, e)
+			if graceful := errors.Is(e.Err, member.ErrClosed); graceful && one.Reason == "" || (e.Err != nil && !graceful) != (one.Err != "") {
+				t.Errorf("logged %+v, want a reason for ErrClosed and err for other errors; the event is %+v", one, e)
 			}
 			if of := e.Kind == member.EventAssigned || e.Kind == member.EventRevoked; of && one.Assigned != "t[0]" || !of && one.Assigned != "" {
-				t.Errorf("%+v of %+v", one, e)
+				t.Errorf("logged %+v, want partitions only for assigned and revoked events; the event is %+v", one, e)
 			}
 			want := "INFO"
 			switch {
@@ -94,8 +94,8 @@ func TestEventsAreLogged(t *testing.T) {
 	})
 }
 
-// So is what an election tells, with what `groupctl group explain --events` takes from it:
-// whose it is, and with what timeouts the process joins.
+// An election's events are logged too, with the client ID and the timeouts that `groupctl group explain
+// --events` reads.
 func TestEventsOfElectionsAreLogged(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
@@ -106,12 +106,12 @@ func TestEventsOfElectionsAreLogged(t *testing.T) {
 			RebalanceTimeout: 50 * time.Second,
 			Logger:           slog.New(slog.NewJSONHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug})),
 		})
-		eventually(t, "it leads", c.Leading)
+		eventually(t, "the candidate leads", c.Leading)
 		c.close(t)
 		log.mu.Lock()
 		defer log.mu.Unlock()
-		told := c.copied()
-		for decoder := json.NewDecoder(&log.Buffer); decoder.More(); told = told[1:] {
+		pending := c.copied()
+		for decoder := json.NewDecoder(&log.Buffer); decoder.More(); pending = pending[1:] {
 			var one struct {
 				Msg, Group, Member, ClientID         string
 				SessionTimeoutMs, RebalanceTimeoutMs int64
@@ -119,25 +119,25 @@ func TestEventsOfElectionsAreLogged(t *testing.T) {
 			if err := decoder.Decode(&one); err != nil {
 				t.Fatal(err)
 			}
-			if len(told) == 0 {
-				t.Fatalf("%+v is of no event", one)
+			if len(pending) == 0 {
+				t.Fatalf("logged %+v, want no record after the last event", one)
 			}
-			e := told[0]
+			e := pending[0]
 			if one.Msg != "election "+string(e.Kind) || one.Group != "e" || one.Member != e.Member || one.ClientID != "me" {
-				t.Errorf("%+v of %+v", one, e)
+				t.Errorf("logged %+v, want the kind, group and member of %+v, and the client ID", one, e)
 			}
 			if joins := e.Kind == member.EventJoining; joins && (one.SessionTimeoutMs != 30_000 || one.RebalanceTimeoutMs != 50_000) {
-				t.Errorf("%+v of %+v", one, e)
+				t.Errorf("logged %+v, want timeouts of 30000 and 50000 ms for %+v", one, e)
 			}
 		}
-		if len(told) > 0 {
-			t.Errorf("%d events are not in the log, the first: %+v", len(told), told[0])
+		if len(pending) > 0 {
+			t.Errorf("%d events were not logged, want none; the first is %+v", len(pending), pending[0])
 		}
 	})
 }
 
-// People read the log: one join is one line, however many requests it takes, and no value is a Go struct.
-func TestTheLogIsForPeople(t *testing.T) {
+// One join is one line, however many requests it takes, and no value is printed as a Go struct.
+func TestTheTextLogIsReadable(t *testing.T) {
 	text := func(log *lockedBuffer) *slog.Logger { return slog.New(slog.NewTextHandler(log, nil)) }
 	members := func(more func(*member.Config)) func(*testing.T, *kafkatest.Cluster, *lockedBuffer) {
 		return func(t *testing.T, cluster *kafkatest.Cluster, log *lockedBuffer) {
@@ -157,7 +157,7 @@ func TestTheLogIsForPeople(t *testing.T) {
 		}),
 		"a candidate": func(t *testing.T, cluster *kafkatest.Cluster, log *lockedBuffer) {
 			c := stand(t, cluster, member.ElectionConfig{Logger: text(log)})
-			eventually(t, "it leads", c.Leading)
+			eventually(t, "the candidate leads", c.Leading)
 			c.close(t)
 		},
 	} {
@@ -171,7 +171,7 @@ func TestTheLogIsForPeople(t *testing.T) {
 					t.Errorf("the log has %d joins, want 1:\n%s", n, log.String())
 				}
 				if strings.ContainsAny(log.String(), "{}") {
-					t.Errorf("the log has a struct:\n%s", log.String())
+					t.Errorf("the log contains a Go struct, want plain values:\n%s", log.String())
 				}
 			})
 		})
@@ -191,7 +191,7 @@ func TestTheLogNamesNoPartitionOfATopicThatIsMissing(t *testing.T) {
 			t.Error(err)
 		}
 		if text := log.String(); !strings.Contains(text, "topic=dead ") || strings.Contains(text, "partition=") {
-			t.Errorf("the log has:\n%s", text)
+			t.Errorf("got this log, want topic=dead without a partition:\n%s", text)
 		}
 	})
 }
@@ -199,7 +199,6 @@ func TestTheLogNamesNoPartitionOfATopicThatIsMissing(t *testing.T) {
 func panicInTheHandler(*kgo.Record) error { panic("no such order") }
 func panicInBackoff(int) time.Duration    { panic("no pause") }
 
-// A panic that was caught is in the log with where it came from.
 func TestPanicsAreLoggedWithTheirStacks(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
@@ -222,7 +221,7 @@ func TestPanicsAreLoggedWithTheirStacks(t *testing.T) {
 			}
 			stacks[one.Msg] = one.Stack
 			if panicked := strings.Contains(one.Err, "panicked"); panicked != (one.Stack != "") {
-				t.Errorf("the log has: %+v", one)
+				t.Errorf("logged %+v, want a stack if and only if there was a panic", one)
 			}
 		}
 		for message, in := range map[string]string{

@@ -22,8 +22,8 @@ import (
 
 var errBad = errors.New("bad record")
 
-// failsOn returns a handler of single records that fails on one offset of partition 0
-// and counts what it was called with.
+// failsOn returns a handler that fails on one offset of partition 0, and a function that counts its calls by
+// offset.
 func failsOn(offset int64) (handle member.Handler, calls func(offset int64) int) {
 	var mu sync.Mutex
 	seen := make(map[int64]int)
@@ -53,8 +53,8 @@ func committedAt(t *testing.T, r *running, offset int64) {
 	})
 }
 
-// Records that a call told to be handled are, however it ends.
-func TestACallThatFailsAfterItToldAllItsRecordsIsNotMadeAgain(t *testing.T) {
+// Records that were reported through Progress stay handled, however the call ends.
+func TestACallThatFailsAfterFullProgressIsNotRetried(t *testing.T) {
 	for name, end := range map[string]func() error{
 		"error": func() error { return errBad },
 		"panic": func() error { panic(errBad) },
@@ -74,7 +74,7 @@ func TestACallThatFailsAfterItToldAllItsRecordsIsNotMadeAgain(t *testing.T) {
 					t.Errorf("%d records were handled, want 3", book.total())
 				}
 				if failed := r.all(member.EventHandlerFailed); len(failed) < 2 || failed[0].Records != 0 || !strings.Contains(failed[0].Err.Error(), errBad.Error()) {
-					t.Errorf("got %+v", failed)
+					t.Errorf("got %+v, want at least 2 failures with the handler's error and no records", failed)
 				}
 			})
 		})
@@ -95,16 +95,16 @@ func TestACallThatFailsAfterItToldAllItsRecordsIsNotMadeAgain(t *testing.T) {
 			<-handles
 			r.stop()
 			if err := r.wait(t); err != nil {
-				t.Errorf("Run returned %v", err)
+				t.Errorf("Run returned %v, want nil", err)
 			}
 			if failed := r.all(member.EventHandlerFailed); len(failed) > 0 {
-				t.Errorf("got %+v", failed)
+				t.Errorf("got %+v, want no failures", failed)
 			}
 		})
 	})
 }
 
-func TestWhatBecomesOfRecordsThatFail(t *testing.T) {
+func TestFailureDecisions(t *testing.T) {
 	const bad, all = 3, 6
 	setup := func(t *testing.T, configure func(*member.Config)) (*running, func(int64) int) {
 		cluster := fakeCluster(t, 1)
@@ -120,7 +120,7 @@ func TestWhatBecomesOfRecordsThatFail(t *testing.T) {
 		return func(cfg *member.Config) {
 			cfg.OnFailure = func(_ context.Context, f member.Failure) member.Decision {
 				if len(f.Records) != 1 || f.Records[0].Offset != bad || f.Attempts != 3 || !errors.Is(f.Err, errBad) {
-					panic(fmt.Sprint("asked about ", f.Records, f.Attempts, f.Err))
+					panic(fmt.Sprint("OnFailure got unexpected arguments: ", f.Records, f.Attempts, f.Err))
 				}
 				return decision
 			}
@@ -132,10 +132,10 @@ func TestWhatBecomesOfRecordsThatFail(t *testing.T) {
 			err := r.wait(t)
 			var failure *member.Failure
 			if !errors.As(err, &failure) || !errors.Is(err, errBad) || !strings.Contains(err.Error(), "t[0], offset 3, after 3 attempts") {
-				t.Errorf("Run returned %v", err)
+				t.Errorf("Run returned %v, want a Failure for offset 3 after 3 attempts", err)
 			}
 			if calls(bad) != 3 || calls(bad-1) != 1 || calls(bad+1) != 0 {
-				t.Errorf("calls: %d, %d, %d", calls(bad-1), calls(bad), calls(bad+1))
+				t.Errorf("got %d, %d and %d calls for offsets 2 to 4, want 1, 3 and 0", calls(bad-1), calls(bad), calls(bad+1))
 			}
 			committedAt(t, r, bad)
 		})
@@ -145,24 +145,24 @@ func TestWhatBecomesOfRecordsThatFail(t *testing.T) {
 			r, calls := setup(t, decide(member.Skip))
 			committedAt(t, r, all)
 			if e := r.await(t, member.EventSkipped); e.Offset != bad || e.Records != 1 {
-				t.Errorf("got %+v", e)
+				t.Errorf("got %+v, want one skipped record at offset 3", e)
 			}
 			if calls(bad) != 3 {
-				t.Errorf("%d calls", calls(bad))
+				t.Errorf("got %d calls, want 3", calls(bad))
 			}
 		})
 	})
 	t.Run("retry", func(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
-			var asked atomic.Int32
-			var paused []int // as all of one partition, on one goroutine
+			var decisions atomic.Int32
+			var paused []int // needs no lock: one partition has one goroutine
 			r, calls := setup(t, func(cfg *member.Config) {
 				cfg.Backoff = func(attempt int) time.Duration {
 					paused = append(paused, attempt)
 					return 0
 				}
 				cfg.OnFailure = func(context.Context, member.Failure) member.Decision {
-					if asked.Add(1) < 3 {
+					if decisions.Add(1) < 3 {
 						return member.Retry
 					}
 					return member.Skip
@@ -173,7 +173,7 @@ func TestWhatBecomesOfRecordsThatFail(t *testing.T) {
 				t.Errorf("%d calls, want 9", calls(bad))
 			}
 			if want := []int{1, 2, 3, 1, 2, 3, 1, 2}; !slices.Equal(paused, want) {
-				t.Errorf("there was a pause after attempts %v, want %v", paused, want)
+				t.Errorf("got a backoff after attempts %v, want %v", paused, want)
 			}
 		})
 	})
@@ -182,16 +182,16 @@ func TestWhatBecomesOfRecordsThatFail(t *testing.T) {
 			r, calls := setup(t, decide(member.StopPartition))
 			e := r.await(t, member.EventPartitionStopped)
 			if !errors.Is(e.Err, errBad) || e.Offset != bad || e.Records != 1 {
-				t.Errorf("got %+v", e)
+				t.Errorf("got %+v, want the handler's error for one record at offset 3", e)
 			}
 			committedAt(t, r, bad)
 			if h := r.Health(); h.State != member.HealthStalled || h.Ready() || len(h.Stalled) != 1 || !errors.Is(h.Err, errBad) {
-				t.Errorf("health: %+v", h)
+				t.Errorf("health is %+v, want unready, with one partition stalled by the handler's error", h)
 			}
 			if r.Resume("t", 7) || !r.Resume("t", 0) {
-				t.Error("Resume must tell whether there was a stopped partition")
+				t.Error("Resume returned the wrong result, want false for partition 7 and true for the stopped partition")
 			}
-			eventually(t, "it is tried again", func() bool { return calls(bad) == 6 })
+			eventually(t, "the record is retried", func() bool { return calls(bad) == 6 })
 		})
 	})
 	t.Run("a panic in OnFailure stops the member", func(t *testing.T) {
@@ -201,21 +201,20 @@ func TestWhatBecomesOfRecordsThatFail(t *testing.T) {
 			})
 			var panicked *member.PanicError
 			if err := r.wait(t); !errors.As(err, &panicked) || !errors.Is(err, errBad) {
-				t.Errorf("Run returned %v", err)
+				t.Errorf("Run returned %v, want both the panic and the handler's error", err)
 			}
 		})
 	})
-	t.Run("dead letters need a topic", func(t *testing.T) {
+	t.Run("DeadLetter without a topic", func(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
 			r, _ := setup(t, decide(member.DeadLetter))
 			if err := r.wait(t); err == nil || !strings.Contains(err.Error(), "set Config.DeadLetterTopic") {
-				t.Errorf("Run returned %v", err)
+				t.Errorf("Run returned %v, want an error about Config.DeadLetterTopic", err)
 			}
 		})
 	})
 }
 
-// A dead letter is acknowledged before its record is committed.
 func TestADeadLetterIsAcknowledgedBeforeTheCommit(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t", "dead"))
@@ -226,7 +225,7 @@ func TestADeadLetterIsAcknowledgedBeforeTheCommit(t *testing.T) {
 			cfg.Attempts, cfg.DeadLetterTopic = 1, "dead"
 			cfg.OnFailure = func(context.Context, member.Failure) member.Decision { return member.DeadLetter }
 		}, handle)
-		eventually(t, "dead letters are refused", func() bool {
+		eventually(t, "dead-letter writes are rejected", func() bool {
 			for _, e := range r.all(member.EventHandlerFailed) {
 				if strings.Contains(e.Err.Error(), `not acknowledged by topic "dead"`) && e.Attempt > 1 {
 					return true
@@ -235,7 +234,7 @@ func TestADeadLetterIsAcknowledgedBeforeTheCommit(t *testing.T) {
 			return false
 		})
 		if at := r.Partitions()[0].Committed; at > 1 {
-			t.Errorf("committed to %d while the dead letter was not written", at)
+			t.Errorf("committed %d before the dead-letter record was written, want at most 1", at)
 		}
 		refused.Remove()
 		committedAt(t, r, 4)
@@ -246,12 +245,12 @@ func TestADeadLetterIsAcknowledgedBeforeTheCommit(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer reader.Close()
-		letters := reader.PollFetches(t.Context()).Records()
-		if len(letters) != 1 || string(letters[0].Value) != "0/1" {
-			t.Fatalf("got %v", letters)
+		written := reader.PollFetches(t.Context()).Records()
+		if len(written) != 1 || string(written[0].Value) != "0/1" {
+			t.Fatalf("got %v, want one dead-letter record with the value 0/1", written)
 		}
 		headers := make(map[string]string)
-		for _, h := range letters[0].Headers {
+		for _, h := range written[0].Headers {
 			headers[h.Key] = string(h.Value)
 		}
 		for key, want := range map[string]string{
@@ -265,15 +264,14 @@ func TestADeadLetterIsAcknowledgedBeforeTheCommit(t *testing.T) {
 	})
 }
 
-// OnFailure is no handler: what it tells by Progress is not handled, and its decision may
-// be another one.
-func TestProgressTellsNothingInOnFailure(t *testing.T) {
+// OnFailure is not a handler, so calling Progress there marks nothing as handled.
+func TestProgressHasNoEffectInOnFailure(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		const bad, all = 3, 6
 		cluster := fakeCluster(t, 1)
 		produce(t, cluster, 1, all)
 		handle, calls := failsOn(bad)
-		asked, decided := make(chan struct{}), make(chan struct{})
+		called, decided := make(chan struct{}), make(chan struct{})
 		r := startRun(t, cluster, func(cfg *member.Config) {
 			cfg.Attempts = 1
 			cfg.OnFailure = func(ctx context.Context, f member.Failure) member.Decision {
@@ -281,35 +279,35 @@ func TestProgressTellsNothingInOnFailure(t *testing.T) {
 					return member.Skip
 				}
 				member.Progress(ctx, len(f.Records))
-				close(asked)
+				close(called)
 				<-decided
 				return member.Retry
 			}
 		}, handle)
-		<-asked
+		<-called
 		committedAt(t, r, bad)
 		if at := r.Partitions()[0].Position; at != bad {
-			t.Errorf("the position is %d", at)
+			t.Errorf("the position is %d, want %d", at, bad)
 		}
 		close(decided)
 		committedAt(t, r, all)
 		if calls(bad) != 2 {
-			t.Errorf("it was handled %d times, want 2", calls(bad))
+			t.Errorf("the record was delivered %d times, want 2", calls(bad))
 		}
 	})
 }
 
-func lettersCluster(t *testing.T, partitions int32) *kafkatest.Cluster {
+func deadLetterCluster(t *testing.T, partitions int32) *kafkatest.Cluster {
 	t.Helper()
 	cluster := kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(partitions, "t"), kfake.SeedTopics(1, "dead"))
 	return cluster
 }
 
-// While dead letters that were not acknowledged wait, they keep no handler from running.
-func TestDeadLettersThatWaitTakeNoSlot(t *testing.T) {
+// The backoff after a failed dead-letter write blocks no other handler.
+func TestADeadLetterBackoffHoldsNoSlot(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		const all = 4
-		cluster := lettersCluster(t, 2)
+		cluster := deadLetterCluster(t, 2)
 		produce(t, cluster, 1, all)
 		down := cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.TopicAuthorizationFailed, Count: -1})
 		refused := make(chan struct{})
@@ -332,42 +330,40 @@ func TestDeadLettersThatWaitTakeNoSlot(t *testing.T) {
 	})
 }
 
-// Brokers that do not take dead letters are told of, and are no reason to leave.
-func TestDeadLettersThatAreNotTakenAreToldAndNothingElse(t *testing.T) {
-	for name, answer := range map[string]*kerr.Error{
-		"kgo goes on trying": kerr.NotLeaderForPartition,
-		"refused at once":    kerr.MessageTooLarge,
+// Failing dead-letter writes are reported as a stall, but do not trigger OnStall.
+func TestFailingDeadLetterWritesAreOnlyReported(t *testing.T) {
+	for name, rejection := range map[string]*kerr.Error{
+		"kgo keeps retrying":   kerr.NotLeaderForPartition,
+		"rejected immediately": kerr.MessageTooLarge,
 	} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
-				cluster := lettersCluster(t, 1)
+				cluster := deadLetterCluster(t, 1)
 				produce(t, cluster, 1, 4)
-				down := cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: answer, Count: -1})
+				down := cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: rejection, Count: -1})
 				handle, _ := failsOn(1)
 				r := startRun(t, cluster, func(cfg *member.Config) {
 					cfg.Attempts, cfg.DeadLetterTopic, cfg.StallTimeout, cfg.OnStall = 1, "dead", stall, member.StallLeave
 					cfg.OnFailure = func(context.Context, member.Failure) member.Decision { return member.DeadLetter }
 				}, handle)
-				const says = "dead-letter records are not acknowledged"
-				if e := r.await(t, member.EventStalled); errors.Is(e.Err, member.ErrStalled) || !strings.Contains(e.Err.Error(), says) || e.Offset != 1 {
-					t.Errorf("got %+v", e)
+				const want = "dead-letter records are not acknowledged"
+				if e := r.await(t, member.EventStalled); errors.Is(e.Err, member.ErrStalled) || !strings.Contains(e.Err.Error(), want) || e.Offset != 1 {
+					t.Errorf("got %+v, want a stall at offset 1 that says %q and is not ErrStalled", e, want)
 				}
-				if h := r.Health(); h.State != member.HealthStalled || h.Ready() || !strings.Contains(h.String(), says) {
-					t.Errorf("health: %+v", h)
+				if h := r.Health(); h.State != member.HealthStalled || h.Ready() || !strings.Contains(h.String(), want) {
+					t.Errorf("health is %+v, want stalled and unready, with %q", h, want)
 				}
 				down.Remove()
 				r.await(t, member.EventDeadLettered)
 				committedAt(t, r, 4)
 				r.await(t, member.EventRecovered)
-				eventually(t, "it is ready again", func() bool { return r.Health().Ready() })
+				eventually(t, "the member is ready again", func() bool { return r.Health().Ready() })
 			})
 		})
 	}
 }
 
-// A batch handler's failure concerns all that it did not tell to be handled, and it is
-// called again with just that.
-func TestABatchHandlerIsCalledAgainWithWhatItDidNotHandle(t *testing.T) {
+func TestARetryGetsOnlyTheRecordsAfterTheReportedProgress(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		produce(t, cluster, 1, 5)
@@ -379,7 +375,7 @@ func TestABatchHandlerIsCalledAgainWithWhatItDidNotHandle(t *testing.T) {
 			firsts = append(firsts, records[0].Offset)
 			if records[0].Offset < 4 {
 				member.Progress(ctx, 1)
-				member.Progress(ctx, 0) // never goes back
+				member.Progress(ctx, 0) // progress never decreases
 				return errBad
 			}
 			return nil
@@ -389,14 +385,13 @@ func TestABatchHandlerIsCalledAgainWithWhatItDidNotHandle(t *testing.T) {
 		defer mu.Unlock()
 		for i, first := range firsts {
 			if first != int64(i) {
-				t.Fatalf("called with %v", firsts)
+				t.Fatalf("the calls started at offsets %v, want 0, 1, 2 and so on", firsts)
 			}
 		}
 	})
 }
 
-// Commits that fail are tried again, not only logged, and told.
-func TestCommitsThatFailAreTriedAgain(t *testing.T) {
+func TestFailedCommitsAreReportedAndRetried(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		produce(t, cluster, 1, 3)
@@ -404,14 +399,14 @@ func TestCommitsThatFailAreTriedAgain(t *testing.T) {
 		r := startRun(t, cluster, nil, ignore)
 		eventually(t, "commits fail repeatedly", func() bool { return len(r.all(member.EventCommitFailed)) > 2 })
 		if e := r.all(member.EventCommitFailed)[1]; e.Attempt != 2 || !errors.Is(e.Err, kerr.GroupAuthorizationFailed) {
-			t.Errorf("got %+v", e)
+			t.Errorf("got %+v, want attempt 2 with GROUP_AUTHORIZATION_FAILED", e)
 		}
 		refused.Remove()
-		committedAt(t, r, 3) // and nothing more has to be handled for it
+		committedAt(t, r, 3) // without any new record
 	})
 }
 
-func TestFetchErrorsAreTold(t *testing.T) {
+func TestFetchErrorsAreReported(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		produce(t, cluster, 1, 1)
@@ -419,14 +414,14 @@ func TestFetchErrorsAreTold(t *testing.T) {
 		var handled atomic.Int32
 		r := startRun(t, cluster, nil, func(context.Context, []*kgo.Record) error { handled.Add(1); return nil })
 		if e := r.await(t, member.EventFetchFailed); e.Topic != "t" || e.Partition != 0 || !errors.Is(e.Err, kerr.TopicAuthorizationFailed) {
-			t.Errorf("got %+v", e)
+			t.Errorf("got %+v, want TOPIC_AUTHORIZATION_FAILED for t[0]", e)
 		}
 		refused.Remove()
-		eventually(t, "it is handled when it can be fetched", func() bool { return handled.Load() > 0 })
+		eventually(t, "the record is handled", func() bool { return handled.Load() > 0 })
 	})
 }
 
-// A Backoff that panics neither ends the process nor the attempts.
+// A panic in Backoff neither crashes the process nor stops the retries.
 func TestBackoffMayPanic(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
@@ -438,10 +433,10 @@ func TestBackoffMayPanic(t *testing.T) {
 		}, handle)
 		var failure *member.Failure
 		if err := r.wait(t); !errors.As(err, &failure) || failure.Attempts != 2 {
-			t.Errorf("Run returned %v", err)
+			t.Errorf("Run returned %v, want a Failure after 2 attempts", err)
 		}
 		if n := calls(0); n != 2 {
-			t.Errorf("%d attempts", n)
+			t.Errorf("got %d attempts, want 2", n)
 		}
 	})
 }

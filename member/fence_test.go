@@ -16,13 +16,12 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// A store that keeps the highest fence and refuses what is older: what a former leader
-// still writes does not get in.
+// A store keeps the highest fencing token and rejects lower ones, so that a former leader cannot write.
 func ExampleFence() {
 	var highest member.Fence
 	write := func(f member.Fence, what string) {
 		if f.Compare(highest) < 0 {
-			fmt.Printf("refused %q of %s\n", what, f)
+			fmt.Printf("rejected %q of %s\n", what, f)
 			return
 		}
 		highest = f
@@ -33,15 +32,15 @@ func ExampleFence() {
 	write(first, "1")
 	write(first, "2")
 	write(second, "3")
-	write(first, "4") // a was stopped for long, and has not looked at its context
+	write(first, "4") // a was paused for a long time, and has not checked its context
 	// Output:
 	// wrote "1" of billing@4 by a
 	// wrote "2" of billing@4 by a
 	// wrote "3" of billing@7 by b
-	// refused "4" of billing@4 by a
+	// rejected "4" of billing@4 by a
 }
 
-// terms returns hooks whose Lead hands out its term and waits for the end.
+// terms adds a Lead to cfg that sends its term on the channel and waits for the term to end.
 func terms(cfg member.HooksConfig) (member.HooksConfig, <-chan member.Term) {
 	ch := make(chan member.Term, 10)
 	cfg.Lead = func(ctx context.Context, term member.Term) error {
@@ -52,11 +51,11 @@ func terms(cfg member.HooksConfig) (member.HooksConfig, <-chan member.Term) {
 	return cfg, ch
 }
 
-func TestCheckAsksTheCoordinatorAndEndsATermThatIsLost(t *testing.T) {
+func TestCheckQueriesTheCoordinatorAndEndsALostTerm(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 4)
 		cfg, ch := terms(member.HooksConfig{})
-		// The member's own heartbeats come so seldom that only Check can find out.
+		// Heartbeats are so rare that only Check can detect the eviction.
 		m := startMember(t, cluster, cfg, kgo.HeartbeatInterval(4*time.Second))
 		term := <-ch
 		for range 3 {
@@ -66,37 +65,37 @@ func TestCheckAsksTheCoordinatorAndEndsATermThatIsLost(t *testing.T) {
 		}
 		cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.RebalanceInProgress})
 		if err := term.Check(t.Context()); err != nil {
-			t.Errorf("while a round goes on the leader leads: %v", err)
+			t.Errorf("Check during a rebalance returned %v, want nil", err)
 		}
 		cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.IllegalGeneration, Count: 1})
 		if err := term.Check(t.Context()); err != nil {
-			t.Errorf("a generation that is not known yet proves nothing: %v", err)
+			t.Errorf("Check after ILLEGAL_GENERATION returned %v, want nil", err)
 		}
 		cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.UnknownMemberID, Count: 1})
 		if err := term.Check(t.Context()); !errors.Is(err, member.ErrLost) || !errors.Is(err, kerr.UnknownMemberID) {
-			t.Errorf("got %v", err)
+			t.Errorf("Check returned %v, want ErrLost with UNKNOWN_MEMBER_ID", err)
 		}
 		if why := m.resigned(); len(why) != 1 || !errors.Is(why[0], member.ErrLost) {
-			t.Errorf("Check has to end the term that it finds lost; resigned because of %v", why)
+			t.Errorf("resigned with %v, want Check to end the term with ErrLost", why)
 		}
 		if err := term.Check(t.Context()); !errors.Is(err, member.ErrLost) {
-			t.Errorf("got %v", err)
+			t.Errorf("Check of an ended term returned %v, want ErrLost", err)
 		}
 		next := <-ch
 		if next.Fence().Compare(term.Fence()) != 1 || term.Fence().Compare(next.Fence()) != -1 || term.Fence().Compare(term.Fence()) != 0 {
-			t.Errorf("%s has to be after %s", next.Fence(), term.Fence())
+			t.Errorf("got the fence %s, want it to compare after %s", next.Fence(), term.Fence())
 		}
 		m.close()
 		if err := next.Check(t.Context()); !errors.Is(err, member.ErrClosed) {
-			t.Errorf("got %v", err)
+			t.Errorf("Check after Close returned %v, want ErrClosed", err)
 		}
 	})
 }
 
-func TestCheckTellsWhenTheCoordinatorCannotBeAsked(t *testing.T) {
+func TestCheckFailsIfTheCoordinatorDoesNotRespond(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		if err := (member.Term{}).Check(t.Context()); err == nil {
-			t.Error("nobody can be asked about a term of no client")
+			t.Error("Check of a zero Term returned nil, want an error")
 		}
 		cluster := fakeCluster(t, 4)
 		cfg, ch := terms(member.HooksConfig{})
@@ -110,10 +109,10 @@ func TestCheckTellsWhenTheCoordinatorCannotBeAsked(t *testing.T) {
 		defer cancel()
 		err := term.Check(ctx)
 		if !errors.Is(err, context.DeadlineExceeded) || errors.Is(err, member.ErrLost) || !m.hooks.Leading() {
-			t.Errorf("no answer says nothing about the term: %v, leading %v", err, m.hooks.Leading())
+			t.Errorf("Check returned %v and Leading() = %v, want DeadlineExceeded and true", err, m.hooks.Leading())
 		}
 		if err := term.Check(t.Context()); !errors.Is(err, member.ErrLeaseExpired) {
-			t.Errorf("Check ends with the lease at the latest: %v", err)
+			t.Errorf("Check without a deadline returned %v, want ErrLeaseExpired", err)
 		}
 	})
 }
@@ -130,7 +129,7 @@ func TestFencesOfLaterTermsAreHigher(t *testing.T) {
 			current.close()
 			fence := (<-ch).Fence()
 			if fence.Compare(before) <= 0 {
-				t.Errorf("%s came after %s", fence, before)
+				t.Errorf("got the fence %s, want one higher than %s", fence, before)
 			}
 			current, before = next, fence
 		}

@@ -15,12 +15,12 @@ import (
 
 const handOverPartitions = 6
 
-// A watch notes when the records of each partition were handled, by any member.
+// A watch records when each partition last had a record handled, by any member.
 type watch struct {
 	mu   sync.Mutex
 	seen map[string]int
 	last [handOverPartitions]time.Time
-	gap  time.Duration // the longest in which a partition had no record handled
+	gap  time.Duration // the longest time between two handled records of a partition
 }
 
 func (w *watch) handle(_ context.Context, record *kgo.Record) error {
@@ -38,7 +38,7 @@ func (w *watch) handle(_ context.Context, record *kgo.Record) error {
 	return nil
 }
 
-// longest returns the longest gap since it was last asked, or that is on.
+// longest returns the longest gap since its previous call, including one that is still open.
 func (w *watch) longest() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -52,7 +52,7 @@ func (w *watch) longest() time.Duration {
 	return gap
 }
 
-// write writes a record to each partition of the topic "t" at each interval until it is stopped.
+// write produces a record to each partition of "t" once per interval, until stop is called.
 func write(ctx context.Context, t *testing.T, client []kgo.Opt, partitions int32, interval time.Duration) (stop func()) {
 	t.Helper()
 	producer, err := kgo.NewClient(append(client, kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
@@ -72,9 +72,8 @@ func write(ctx context.Context, t *testing.T, client []kgo.Opt, partitions int32
 	return func() { cancel(); writing.Wait(); producer.Close() }
 }
 
-// Members that hand over are replaced one after the other, the leader too, without a pause in any
-// partition: neither when one stops, nor when the next takes its place. The others would hear of either
-// after up to three seconds.
+// A rolling restart with HandOver, including the leader, pauses no partition when a member stops or its
+// replacement joins. Regular heartbeats would take up to three seconds to notice either.
 func TestMembersHandTheirPartitionsOver(t *testing.T) {
 	for name, instance := range map[string]func(int) []kgo.Opt{
 		"dynamic": func(int) []kgo.Opt { return nil },
@@ -97,32 +96,32 @@ func TestMembersHandTheirPartitionsOver(t *testing.T) {
 				w.longest()
 				check := func(what string, i int) {
 					t.Helper()
-					time.Sleep(7 * time.Second) // two rounds, if members only hear of them by heartbeats
+					time.Sleep(7 * time.Second) // enough for two rebalances that are noticed only by regular heartbeats
 					if gap := w.longest(); gap > 250*time.Millisecond {
-						t.Errorf("member %d %s: a partition was not handled for %s", i, what, gap)
+						t.Errorf("member %d %s: a partition was paused for %s, want at most 250ms", i, what, gap)
 					}
 				}
 				for i, m := range members {
 					if len(m.Handled()) == 0 {
-						t.Errorf("member %d had nothing to hand over", i)
+						t.Errorf("member %d handled no records before its restart, want some", i)
 					}
 					if err := m.Stop(); err != nil {
 						t.Error(err)
 					}
 					check("stopped", i)
 					members[i] = start(i)
-					check("is back", i)
+					check("restarted", i)
 				}
 				for i, m := range members {
 					if len(m.Handled()) == 0 {
-						t.Errorf("member %d got nothing back", i)
+						t.Errorf("member %d handled no records after its restart, want some", i)
 					}
 				}
 				w.mu.Lock()
 				defer w.mu.Unlock()
 				for record, n := range w.seen {
 					if n > 1 {
-						t.Errorf("record %s was handled %d times", record, n)
+						t.Errorf("record %s was handled %d times, want once", record, n)
 					}
 				}
 			})
@@ -130,8 +129,7 @@ func TestMembersHandTheirPartitionsOver(t *testing.T) {
 	}
 }
 
-// If nobody takes over what a member has, it does not wait for that.
-func TestAMemberThatNobodyReplacesStopsAtOnce(t *testing.T) {
+func TestTheLastMemberDoesNotWaitForAHandover(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 2)
 		m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}, HandOver: true}, ignore)
@@ -142,7 +140,7 @@ func TestAMemberThatNobodyReplacesStopsAtOnce(t *testing.T) {
 			t.Error(err)
 		}
 		if took := time.Since(began); took > time.Second {
-			t.Errorf("it took %s to stop", took)
+			t.Errorf("the shutdown took %s, want at most 1s", took)
 		}
 	})
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
-// handsOver is the config of a member with HandOver; it is static if it has an instance id.
+// handsOver configures a member with HandOver, which is static unless instance is empty.
 func handsOver(instance string) member.Config {
 	cfg := member.Config{Group: "g", Topics: []string{"t"}, HandOver: true}
 	if instance != "" {
@@ -23,8 +23,7 @@ func handsOver(instance string) member.Config {
 	return cfg
 }
 
-// A process is told to stop at any time after its start. Whatever the group was about to give it has a
-// handler again soon.
+// A member that stops at any time during its join leaves no partition unconsumed for long.
 func TestAMemberStopsWhileItJoins(t *testing.T) {
 	for _, instance := range []string{"", "b"} {
 		for after := time.Duration(0); after < 4*time.Second; after += time.Second {
@@ -44,7 +43,7 @@ func TestAMemberStopsWhileItJoins(t *testing.T) {
 					}
 					time.Sleep(10 * time.Second)
 					if gap := w.longest(); gap > 4*time.Second {
-						t.Errorf("a partition was not handled for %s", gap)
+						t.Errorf("a partition was paused for %s, want at most 4s", gap)
 					}
 				})
 			})
@@ -52,7 +51,7 @@ func TestAMemberStopsWhileItJoins(t *testing.T) {
 	}
 }
 
-// A handler takes longer than the others have to take over. They still get everything when it is done.
+// A handler outlasts the time for the handover. The other member still gets all partitions once it returns.
 func TestASlowHandlerIsHandedOver(t *testing.T) {
 	for _, instance := range []string{"", "b"} {
 		t.Run(instance, func(t *testing.T) {
@@ -77,15 +76,15 @@ func TestASlowHandlerIsHandedOver(t *testing.T) {
 				}
 				time.Sleep(10 * time.Second)
 				if gap := w.longest(); gap > 17*time.Second {
-					t.Errorf("a partition was not handled for %s", gap)
+					t.Errorf("a partition was paused for %s, want at most 17s", gap)
 				}
 			})
 		})
 	}
 }
 
-// A call of RunUntil that is refused, because the member runs already, hands nothing over.
-func TestARefusedRunHandsNothingOver(t *testing.T) {
+// A second RunUntil is rejected, and must not start a handover.
+func TestARejectedRunUntilStartsNoHandover(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 2)
 		a, b := kafka.Start(handsOver(""), ignore), kafka.Start(handsOver(""), ignore)
@@ -93,18 +92,17 @@ func TestARefusedRunHandsNothingOver(t *testing.T) {
 		ended, end := context.WithCancel(t.Context())
 		end()
 		if err := a.RunUntil(ended, ignore); err == nil {
-			t.Error("two calls of RunUntil are under way")
+			t.Error("the second RunUntil returned nil, want an error")
 		}
 		time.Sleep(20 * time.Second)
 		if n := len(a.Partitions()); n != 1 {
-			t.Errorf("the member has %d partitions, not 1; the other has %d", n, len(b.Partitions()))
+			t.Errorf("the member has %d partitions, want 1; the other has %d", n, len(b.Partitions()))
 		}
 	})
 }
 
-// The program sets other traits, as its load changes, while the member hands over. That does not bring
-// its partitions back.
-func TestTraitsThatAreSetWhileAMemberHandsOver(t *testing.T) {
+// SetTraits during a handover, as a program calls it when its load changes, does not cancel the handover.
+func TestSetTraitsDuringAHandover(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 2)
 		var m *membertest.Member
@@ -126,16 +124,16 @@ func TestTraitsThatAreSetWhileAMemberHandsOver(t *testing.T) {
 			t.Error(err)
 		}
 		if stopping.Load() {
-			t.Error("no traits were set meanwhile")
+			t.Error("SetTraits was not called during the handover, want one call")
 		}
 		if took := time.Since(began); took > 4*time.Second {
-			t.Errorf("it took %s to stop", took)
+			t.Errorf("the shutdown took %s, want at most 4s", took)
 		}
 	})
 }
 
-// Static members that find nobody to take over leave the group, so that processes with other instance
-// ids need not wait for their sessions to expire.
+// Static members leave the group if nobody takes their partitions, so that members with other instance IDs
+// need not wait for their sessions to expire.
 func TestStaticMembersThatNobodyReplacesLeave(t *testing.T) {
 	for _, stopping := range []int{1, 3} {
 		t.Run(fmt.Sprint(stopping, " at once"), func(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-func TestLeaderPlansForTheGroupAndTheNextOneTakesOver(t *testing.T) {
+func TestTheLeaderAssignsAndASuccessorTakesOver(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 12)
 		terms := make(chan string, 10)
@@ -27,7 +27,7 @@ func TestLeaderPlansForTheGroupAndTheNextOneTakesOver(t *testing.T) {
 		}
 		a := startMember(t, cluster, member.HooksConfig{Lead: lead("a"), Traits: member.Traits{Capacity: 2}})
 		if got := <-terms; got != "a leads" {
-			t.Fatalf("got %q", got)
+			t.Fatalf("got %q, want a to lead", got)
 		}
 		b := startMember(t, cluster, member.HooksConfig{Lead: lead("b")})
 		eventually(t, "capacity 2 gets twice as much", func() bool {
@@ -41,14 +41,14 @@ func TestLeaderPlansForTheGroupAndTheNextOneTakesOver(t *testing.T) {
 			return n == 8
 		})
 		if !a.hooks.Leading() || b.hooks.Leading() {
-			t.Error("the first joiner must lead, and it alone")
+			t.Errorf("a leading: %t, b leading: %t; want only a, which joined first", a.hooks.Leading(), b.hooks.Leading())
 		}
 		a.close()
 		if got := <-terms; got != "a stops" {
-			t.Fatalf("got %q", got)
+			t.Fatalf("got %q, want a to stop", got)
 		}
 		if got := <-terms; got != "b leads" {
-			t.Fatalf("got %q", got)
+			t.Fatalf("got %q, want b to lead", got)
 		}
 		settledOwners(t, 12, b)
 	})
@@ -62,7 +62,7 @@ func TestAPanickingAssignorDoesNotStopTheGroup(t *testing.T) {
 		}}})
 		settledOwners(t, 4, m)
 		if fallbacks := m.all(member.EventFallback); len(fallbacks) == 0 {
-			t.Error("no event tells of the fallback")
+			t.Error("got no Fallback event, want one")
 		} else {
 			t.Log(fallbacks[0].Err)
 		}
@@ -75,7 +75,7 @@ type garbage struct{ kgo.GroupBalancer }
 func (garbage) ProtocolName() string                                         { return "balanced" }
 func (garbage) JoinGroupMetadata([]string, map[string][]int32, int32) []byte { return []byte{1, 2, 3} }
 
-func TestAMemberWithGarbageIsIsolatedAndTheGroupGoesOn(t *testing.T) {
+func TestAnUnreadableMemberIsIsolatedAndTheGroupContinues(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 6)
 		a := startMember(t, cluster, member.HooksConfig{})
@@ -90,45 +90,44 @@ func TestAMemberWithGarbageIsIsolatedAndTheGroupGoesOn(t *testing.T) {
 		defer bad.Close()
 		eventually(t, "the member is isolated", func() bool { return len(a.all(member.EventIsolated)) > 0 })
 		settledOwners(t, 6, a, b)
-		b.close() // what b had is withheld for one round at most
+		b.close() // b's partitions are withheld for at most one rebalance
 		settledOwners(t, 6, a)
 	})
 }
 
-// Events wait for a slow OnEvent, each in turn, and the clock goes on meanwhile.
+// Events are delivered one at a time, and virtual time advances while they wait.
 func TestEventsWaitForASlowOnEvent(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 2)
-		var under atomic.Int32
+		var running atomic.Int32
 		slow := member.HooksConfig{
 			Lead: func(ctx context.Context, _ member.Term) error { <-ctx.Done(); return nil },
 			OnEvent: func(e member.Event) {
-				if under.Add(1) > 1 {
-					t.Errorf("%s comes while OnEvent runs", e.Kind)
+				if running.Add(1) > 1 {
+					t.Errorf("got %s while OnEvent was running, want one call at a time", e.Kind)
 				}
 				time.Sleep(100 * time.Millisecond)
-				under.Add(-1)
+				running.Add(-1)
 			},
 		}
 		m := startMember(t, cluster, slow)
-		eventually(t, "it leads", m.hooks.Leading)
+		eventually(t, "the member leads", m.hooks.Leading)
 		m.client.ForceRebalance()
-		m.hooks.Close() // which ends the term while the client joins again
+		m.hooks.Close() // ends the term while the client rejoins
 	})
 }
 
-// A leader's assignment has the member's id and generation also before Attach.
 func TestAnAssignmentBeforeAttachNamesTheMember(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		m := newMember(t, fakeCluster(t, 1), member.HooksConfig{})
-		eventually(t, "it is assigned the topic", func() bool { return len(m.all(member.EventAssigned)) > 0 })
+		eventually(t, "the member is assigned the topic", func() bool { return len(m.all(member.EventAssigned)) > 0 })
 		id, generation := m.client.GroupMetadata()
 		assigned := m.all(member.EventAssigned)[0]
 		if assigned.Member != id {
-			t.Errorf("the event is of member %q, want %q", assigned.Member, id)
+			t.Errorf("the event has the member ID %q, want %q", assigned.Member, id)
 		}
 		if assigned.Generation != generation {
-			t.Errorf("the event is of generation %d, want %d", assigned.Generation, generation)
+			t.Errorf("the event has the generation %d, want %d", assigned.Generation, generation)
 		}
 	})
 }

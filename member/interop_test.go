@@ -15,7 +15,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// plainMember is a member of kgo's own, with what it has.
+// plainMember is a kgo consumer without hooks, and the partitions that it owns.
 type plainMember struct {
 	client *kgo.Client
 	close  func()
@@ -33,7 +33,7 @@ func startPlain(t *testing.T, cluster *kafkatest.Cluster, balancer kgo.GroupBala
 			defer p.mu.Unlock()
 			for _, partition := range topics["t"] {
 				if p.has[partition] == now {
-					t.Errorf("partition %d is given or taken twice", partition)
+					t.Errorf("partition %d was assigned or revoked twice in a row, want them to alternate", partition)
 				}
 				p.has[partition] = now
 			}
@@ -75,12 +75,12 @@ func TestMembersOfOtherClientsShareAGroup(t *testing.T) {
 		ours   member.Protocol
 		theirs kgo.GroupBalancer
 	}{
-		"range":                     {member.Protocol{Assignor: assign.Range()}, kgo.RangeBalancer()},
-		"roundrobin":                {member.Protocol{Assignor: assign.RoundRobin()}, kgo.RoundRobinBalancer()},
-		"sticky":                    {member.Protocol{Assignor: assign.Sticky()}, kgo.StickyBalancer()},
-		"cooperative-sticky":        {member.Protocol{Assignor: assign.CooperativeSticky()}, kgo.CooperativeStickyBalancer()},
-		"balanced under its name":   {member.Protocol{Assignor: assign.Balanced{}, Name: "cooperative-sticky"}, kgo.CooperativeStickyBalancer()},
-		"balanced in sticky's name": {member.Protocol{Assignor: assign.Balanced{}, Name: "sticky"}, kgo.StickyBalancer()},
+		"range":                          {member.Protocol{Assignor: assign.Range()}, kgo.RangeBalancer()},
+		"roundrobin":                     {member.Protocol{Assignor: assign.RoundRobin()}, kgo.RoundRobinBalancer()},
+		"sticky":                         {member.Protocol{Assignor: assign.Sticky()}, kgo.StickyBalancer()},
+		"cooperative-sticky":             {member.Protocol{Assignor: assign.CooperativeSticky()}, kgo.CooperativeStickyBalancer()},
+		"balanced as cooperative-sticky": {member.Protocol{Assignor: assign.Balanced{}, Name: "cooperative-sticky"}, kgo.CooperativeStickyBalancer()},
+		"balanced as sticky":             {member.Protocol{Assignor: assign.Balanced{}, Name: "sticky"}, kgo.StickyBalancer()},
 	} {
 		for _, weLead := range []bool{true, false} {
 			who := map[bool]string{true: "we lead", false: "they lead"}[weLead]
@@ -97,10 +97,10 @@ func TestMembersOfOtherClientsShareAGroup(t *testing.T) {
 						theirs = startPlain(t, cluster, c.theirs)
 					} else {
 						theirs = startPlain(t, cluster, c.theirs)
-						eventually(t, "they have all", func() bool { return len(theirs.assigned()) == 6 })
+						eventually(t, "the plain member owns all partitions", func() bool { return len(theirs.assigned()) == 6 })
 						ours = startMember(t, cluster, cfg)
 					}
-					eventually(t, "both have half", func() bool {
+					eventually(t, "each member owns half", func() bool {
 						all := make(map[int32]bool)
 						for _, p := range append(theirs.assigned(), ours.partitions()...) {
 							all[p] = true
@@ -108,14 +108,14 @@ func TestMembersOfOtherClientsShareAGroup(t *testing.T) {
 						return len(all) == 6 && len(theirs.assigned()) == 3 && len(ours.partitions()) == 3
 					})
 					if ours.hooks.Leading() != weLead {
-						t.Errorf("leading: %v", ours.hooks.Leading())
+						t.Errorf("Leading() = %v, want %v", ours.hooks.Leading(), weLead)
 					}
 					if fallbacks := append(ours.all(member.EventFallback), ours.all(member.EventIsolated)...); len(fallbacks) > 0 {
-						t.Errorf("got %+v", fallbacks)
+						t.Errorf("got %+v, want no fallback or isolation", fallbacks)
 					}
 					if weLead {
 						ours.close()
-						eventually(t, "they have all", func() bool { return len(theirs.assigned()) == 6 })
+						eventually(t, "the plain member owns all partitions", func() bool { return len(theirs.assigned()) == 6 })
 					} else {
 						theirs.close()
 						settledOwners(t, 6, ours)
@@ -126,12 +126,12 @@ func TestMembersOfOtherClientsShareAGroup(t *testing.T) {
 	}
 }
 
-// Eager members give up everything before a round. What they had they tell all the
-// same, also in ways that Balanced would not have chosen by itself.
-func TestEagerMembersGetBackWhatTheyHad(t *testing.T) {
+// Eager members revoke everything before a rebalance, but still report their previous partitions. They keep
+// even an assignment that Balanced would not have chosen.
+func TestEagerMembersKeepTheirPartitions(t *testing.T) {
 	for name, protocol := range map[string]member.Protocol{
-		"a name of its own": {Assignor: assign.Balanced{}, Eager: true},
-		"sticky":            {Assignor: assign.Balanced{}, Name: "sticky"},
+		"custom name": {Assignor: assign.Balanced{}, Eager: true},
+		"sticky":      {Assignor: assign.Balanced{}, Name: "sticky"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -153,14 +153,14 @@ func TestEagerMembersGetBackWhatTheyHad(t *testing.T) {
 				b := startMember(t, cluster, follower)
 				before := settledOwners(t, 6, a, b)
 				if len(a.partitions()) != 3 || a.partitions()[1]-a.partitions()[0] != 2 {
-					t.Fatalf("a has %v", a.partitions())
+					t.Fatalf("a has %v, want the even or the odd partitions", a.partitions())
 				}
 				for range 3 {
-					rounds := len(b.all(member.EventAssigned))
+					rebalances := len(b.all(member.EventAssigned))
 					a.client.ForceRebalance()
-					eventually(t, "another round", func() bool { return len(b.all(member.EventAssigned)) > rounds })
+					eventually(t, "another rebalance completes", func() bool { return len(b.all(member.EventAssigned)) > rebalances })
 					if now := settledOwners(t, 6, a, b); !maps.Equal(now, before) {
-						t.Errorf("now %v, before %v", now, before)
+						t.Errorf("the owners are %v, want %v", now, before)
 					}
 				}
 			})

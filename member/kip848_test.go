@@ -33,7 +33,7 @@ func fakeCluster848(t *testing.T, partitions int32) *kafkatest.Cluster {
 	return fakeCluster848With(t, partitions, nil)
 }
 
-// fakeCluster848With starts one whose brokers have further settings.
+// fakeCluster848With is fakeCluster848 with additional broker configs.
 func fakeCluster848With(t *testing.T, partitions int32, settings map[string]string) *kafkatest.Cluster {
 	t.Helper()
 	all := map[string]string{"group.consumer.heartbeat.interval.ms": "100"}
@@ -42,8 +42,7 @@ func fakeCluster848With(t *testing.T, partitions int32, settings map[string]stri
 	return cluster
 }
 
-// On KIP-848 partitions are drained and committed before they are given up, and states
-// and events are the same.
+// With KIP-848, partitions are drained and committed before they are revoked, with the same events.
 func TestOnKIP848HandlersAreDrainedAndCommitted(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		const partitions, perPartition = 4, 40
@@ -54,19 +53,19 @@ func TestOnKIP848HandlersAreDrainedAndCommitted(t *testing.T) {
 		first := startRun(t, cluster, onKIP848, slow)
 		eventually(t, "records are handled", func() bool { return handled.len() > 5 })
 		if h := first.Health(); h.State != member.HealthWorking || h.Owned != partitions {
-			t.Errorf("health: %v", h)
+			t.Errorf("health is %v, want working with %d partitions", h, partitions)
 		}
 		if first.Leading() || first.SetTraits(member.Traits{Capacity: 2}) == nil {
-			t.Error("nobody leads in KIP-848, and there is nobody to tell traits to")
+			t.Error("the member leads or SetTraits succeeded, want neither with KIP-848")
 		}
 		if s := first.State(); s != member.StateLeaderless {
-			t.Errorf("state %s", s)
+			t.Errorf("the state is %s, want leaderless", s)
 		}
 		second := startRun(t, cluster, onKIP848, slow)
 		if e := first.await(t, member.EventRevoked); len(e.Assigned) == 0 {
-			t.Errorf("got %+v", e)
+			t.Errorf("got %+v, want revoked partitions", e)
 		}
-		eventually(t, "all is handled", func() bool { return handled.len() == partitions*perPartition })
+		eventually(t, "all records are handled", func() bool { return handled.len() == partitions*perPartition })
 		shut(t, first.Member)
 		shut(t, second.Member)
 		second.closedAfter(t, member.EventRevoked)
@@ -74,8 +73,7 @@ func TestOnKIP848HandlersAreDrainedAndCommitted(t *testing.T) {
 	})
 }
 
-// On KIP-848 too, a member that is not acknowledged ends its handlers, and one that is
-// put out of the group cancels them.
+// With KIP-848 too, an eviction cancels the handlers.
 func TestOnKIP848HandlersEndWithTheSession(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster848(t, 1)
@@ -93,68 +91,68 @@ func TestOnKIP848HandlersEndWithTheSession(t *testing.T) {
 		eventually(t, "the handler runs", func() bool { return r.Health().State == member.HealthWorking })
 		cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ConsumerGroupHeartbeat}, Err: kerr.FencedMemberEpoch, Count: 1})
 		if err := <-causes; !errors.Is(err, member.ErrLost) {
-			t.Errorf("the context ended because: %v", err)
+			t.Errorf("the context's cause is %v, want ErrLost", err)
 		}
 		r.await(t, member.EventLost)
 		committedAt(t, r, 1)
 	})
 }
 
-// A loss is one event, with the reason if kgo gives one to its hooks.
+// A loss is one event, with the cause if kgo passes one to its hooks.
 func TestOnKIP848ALossIsReportedOnce(t *testing.T) {
-	for name, refusal := range map[string]*kerr.Error{
-		"a member that was removed": kerr.UnknownMemberID,
-		"no permission any more":    kerr.GroupAuthorizationFailed,
+	for name, rejection := range map[string]*kerr.Error{
+		"evicted":              kerr.UnknownMemberID,
+		"no longer authorized": kerr.GroupAuthorizationFailed,
 	} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
 				cluster := fakeCluster848(t, 1)
 				r := startRun(t, cluster, onKIP848, ignore)
-				eventually(t, "it is assigned all", func() bool { return r.Health().Owned == 1 })
+				eventually(t, "the partition is assigned", func() bool { return r.Health().Owned == 1 })
 				id, _ := r.Client().GroupMetadata()
-				cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ConsumerGroupHeartbeat}, Err: refusal, Count: 1})
+				cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ConsumerGroupHeartbeat}, Err: rejection, Count: 1})
 				r.await(t, member.EventLost)
-				eventually(t, "it is assigned all again", func() bool { return r.Health().Owned == 1 })
+				eventually(t, "the partition is assigned again", func() bool { return r.Health().Owned == 1 })
 				lost := r.all(member.EventLost)
 				if len(lost) != 1 || lost[0].Member != id || !errors.Is(lost[0].Err, member.ErrLost) {
-					t.Errorf("member %s was lost: %+v", id, lost)
+					t.Errorf("got %+v, want one event with ErrLost for member %s", lost, id)
 				}
-				if refusal != kerr.UnknownMemberID && !errors.Is(lost[0].Err, refusal) {
-					t.Errorf("the reason is %v", lost[0].Err)
+				if rejection != kerr.UnknownMemberID && !errors.Is(lost[0].Err, rejection) {
+					t.Errorf("the cause is %v, want %v", lost[0].Err, rejection)
 				}
 			})
 		})
 	}
 }
 
-// Brokers that do not know KIP-848 have the client fall back to the classic protocol, in
-// which there is a leader, if none of this package.
-func TestOnOlderBrokersAMemberFollowsALeaderOfTheClients(t *testing.T) {
+// On brokers without KIP-848, kgo falls back to the classic protocol with its own balancers. The group then
+// has a leader, but no term.
+func TestOnOlderBrokersAKIP848MemberFallsBackToClassic(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(2, "t"), kfake.MaxVersions(kversion.V3_7_0()))
 		r := startRun(t, cluster, onKIP848, ignore)
-		eventually(t, "it is assigned all", func() bool { return r.Health().Owned == 2 && len(r.all(member.EventAssigned)) > 0 })
+		eventually(t, "both partitions are assigned", func() bool { return r.Health().Owned == 2 && len(r.all(member.EventAssigned)) > 0 })
 		if s := r.State(); s != member.StateFollowing || r.Leading() {
-			t.Errorf("the member is %s", s)
+			t.Errorf("the member is %s, want following", s)
 		}
 		shut(t, r.Member)
 		r.checkStates(t)
 	})
 }
 
-// A group that does not take a member in is reported as on the classic protocol: by EventLost, once
-// and then every five minutes, and by nothing else.
-func TestOnKIP848AMemberThatIsNotTakenInIsToldThatItIsLost(t *testing.T) {
-	for name, refusal := range map[string]*kerr.Error{
-		"a group of another type":     kerr.GroupIDNotFound,
-		"a second process's instance": kerr.UnreleasedInstanceID,
-		"no permission":               kerr.GroupAuthorizationFailed,
+// As on the classic protocol, a rejected join is reported only by EventLost: once, and then every five
+// minutes.
+func TestOnKIP848ARejectedJoinIsReportedAsLost(t *testing.T) {
+	for name, rejection := range map[string]*kerr.Error{
+		"a group of another type": kerr.GroupIDNotFound,
+		"unreleased instance ID":  kerr.UnreleasedInstanceID,
+		"not authorized":          kerr.GroupAuthorizationFailed,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
 				cluster := fakeCluster848(t, 1)
-				refused := cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ConsumerGroupHeartbeat}, Err: refusal, Count: -1})
+				fault := cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ConsumerGroupHeartbeat}, Err: rejection, Count: -1})
 				var log lockedBuffer
 				r := startRun(t, cluster, func(cfg *member.Config) {
 					onKIP848(cfg)
@@ -165,45 +163,44 @@ func TestOnKIP848AMemberThatIsNotTakenInIsToldThatItIsLost(t *testing.T) {
 				if n := len(r.all(member.EventLost)); n != 1 {
 					t.Errorf("%d events in the first minute, want 1", n)
 				}
-				if h := r.Health(); h.State != member.HealthJoining || !errors.Is(h.Err, refusal) {
-					t.Errorf("health: %v", h)
+				if h := r.Health(); h.State != member.HealthJoining || !errors.Is(h.Err, rejection) {
+					t.Errorf("health is %v, want joining with %v", h, rejection)
 				}
-				refused.Remove()
-				eventually(t, "it is taken in", func() bool { return r.Health().Owned == 1 })
+				fault.Remove()
+				eventually(t, "the member is admitted", func() bool { return r.Health().Owned == 1 })
 				shut(t, r.Member)
 				r.checkStates(t)
 				for _, e := range r.all(member.EventLost) {
-					if !errors.Is(e.Err, refusal) || e.State != member.StateFenced {
-						t.Errorf("got %+v", e)
+					if !errors.Is(e.Err, rejection) || e.State != member.StateFenced {
+						t.Errorf("got %+v, want StateFenced with %v", e, rejection)
 					}
 				}
 				if failed := r.all(member.EventFetchFailed); len(failed) > 0 {
-					t.Errorf("%d are told as fetches that failed, the first: %v", len(failed), failed[0].Err)
+					t.Errorf("got %d FetchFailed events, want none; the first is %v", len(failed), failed[0].Err)
 				}
 				log.mu.Lock()
 				defer log.mu.Unlock()
-				told := 0
+				logged := 0
 				for line := range strings.Lines(log.String()) {
-					if !strings.Contains(line, refusal.Message) {
+					if !strings.Contains(line, rejection.Message) {
 						continue
 					}
-					told++
+					logged++
 					if !strings.Contains(line, `"level":"WARN","msg":"group member lost"`) || !strings.Contains(line, `"clientId":"me"`) {
-						t.Errorf("the log has: %s", line)
+						t.Errorf("logged %s, want a warning about the lost member, with its client ID", line)
 					}
 				}
-				if n := len(r.all(member.EventLost)); told != n {
-					t.Errorf("%d records in the log for %d events", told, n)
+				if n := len(r.all(member.EventLost)); logged != n {
+					t.Errorf("got %d log records, want one for each of %d events", logged, n)
 				}
 			})
 		})
 	}
 }
 
-// A heartbeat that is refused is answered too, and kgo starts its session again and again
-// meanwhile, with the partitions that it had. None of that makes the lease longer: the
-// group may have another coordinator, which has given the partitions away.
-func TestOnKIP848RefusedHeartbeatsDoNotKeepTheLease(t *testing.T) {
+// Neither a rejected heartbeat nor kgo restarting its session with the same partitions may renew the lease:
+// another coordinator may have reassigned them.
+func TestOnKIP848RejectedHeartbeatsDoNotRenewTheLease(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster848With(t, 1, map[string]string{
 			"group.consumer.session.timeout.ms": "6000", "group.consumer.min.session.timeout.ms": "6000",
@@ -221,33 +218,33 @@ func TestOnKIP848RefusedHeartbeatsDoNotKeepTheLease(t *testing.T) {
 		}, kgo.RequestRetries(2))
 		eventually(t, "the handler runs", func() bool { return r.Health().State == member.HealthWorking })
 		assigned := len(r.all(member.EventAssigned))
-		refused := cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ConsumerGroupHeartbeat, kmsg.OffsetFetch}, Err: kerr.NotCoordinator, Count: -1})
+		fault := cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ConsumerGroupHeartbeat, kmsg.OffsetFetch}, Err: kerr.NotCoordinator, Count: -1})
 		select {
 		case err := <-ended:
 			if !errors.Is(err, member.ErrLeaseExpired) {
-				t.Errorf("the context ended because: %v", err)
+				t.Errorf("the context's cause is %v, want ErrLeaseExpired", err)
 			}
 		case <-time.After(30 * time.Second):
-			t.Fatalf("the handler goes on: %v, with a lease of %s", r.Health(), r.Health().Lease)
+			t.Fatalf("the handler is still running with health %v and a lease of %s, want it canceled", r.Health(), r.Health().Lease)
 		}
-		eventually(t, "kgo starts its session again", func() bool { return len(r.all(member.EventAssigned)) > assigned })
+		eventually(t, "kgo restarts its session", func() bool { return len(r.all(member.EventAssigned)) > assigned })
 		r.await(t, member.EventFenced)
-		refused.Remove()
+		fault.Remove()
 		committedAt(t, r, 1)
 	})
 }
 
-// When the coordinator dies and nothing is to be committed, kgo would go on to heartbeat
-// to it for good; the member makes it look for the new one.
+// If the coordinator dies while there is nothing to commit, kgo would heartbeat to it forever. The member
+// makes kgo look up the new one.
 func TestOnKIP848TheNewCoordinatorIsFound(t *testing.T) {
 	for name, c := range map[string]struct {
 		drops   bool // its packets are dropped, and connections time out
-		refresh bool // the client hears first that the cluster does not have the broker
+		refresh bool // the client first learns that the broker has left the cluster
 	}{
-		"connections are refused":         {},
-		"connections time out":            {drops: true},
-		"the cluster has forgotten it":    {refresh: true},
-		"forgotten, and its host is dead": {drops: true, refresh: true},
+		"connections are refused":           {},
+		"connections time out":              {drops: true},
+		"removed from the metadata":         {refresh: true},
+		"removed, and connections time out": {drops: true, refresh: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -300,16 +297,16 @@ func TestOnKIP848TheNewCoordinatorIsFound(t *testing.T) {
 					conn.Close()
 				}
 				if len(open[address]) == 0 {
-					t.Error("nothing was connected to the coordinator")
+					t.Error("got no connection to the coordinator, want at least one")
 				}
 				mu.Unlock()
 				removed := time.Now()
-				eventually(t, "heartbeats are acknowledged by another", func() bool {
+				eventually(t, "the new coordinator acknowledges heartbeats", func() bool {
 					return time.Since(removed) > 3*time.Second && r.Health().Lease > full-time.Second
 				})
-				// The client's requests for metadata may wait for a host that is down too.
+				// With dropped packets, Metadata requests may wait for the dead host too.
 				if fenced := r.all(member.EventFenced); len(fenced) > 0 && !c.drops {
-					t.Errorf("the handlers ended meanwhile: %v", fenced[0].Err)
+					t.Errorf("the handlers were suspended with %v, want them to continue", fenced[0].Err)
 				}
 			})
 		})

@@ -13,8 +13,8 @@ import (
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
-// Two partitions of one member fall behind, and it hands one over. While the group keeps up with
-// uneven traffic, nothing moves.
+// Uneven traffic moves nothing while the group keeps up. When both partitions of one member lag, one of them
+// moves.
 func TestPartitionsMoveByLagAndStayWithoutIt(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 4)
@@ -46,7 +46,7 @@ func TestPartitionsMoveByLagAndStayWithoutIt(t *testing.T) {
 			}
 			return n
 		}
-		eventually(t, "each has two", func() bool { return len(has(members[0])) == 2 && len(has(members[1])) == 2 })
+		eventually(t, "each member has two partitions", func() bool { return len(has(members[0])) == 2 && len(has(members[1])) == 2 })
 		write := func(records int, partitions ...int32) {
 			var all []*kgo.Record
 			for _, p := range partitions {
@@ -64,29 +64,29 @@ func TestPartitionsMoveByLagAndStayWithoutIt(t *testing.T) {
 			time.Sleep(time.Minute)
 		}
 		if got := count(member.EventPlanned); got != plans {
-			t.Errorf("a group that keeps up made %d plans", got-plans)
+			t.Errorf("got %d new plans while the group kept up, want none", got-plans)
 		}
 
-		late := has(members[0])
-		write(300, late...)
-		for began := time.Now(); slices.Equal(has(members[0]), late) || len(has(members[0])) == 0; time.Sleep(time.Second) {
+		lagging := has(members[0])
+		write(300, lagging...)
+		for began := time.Now(); slices.Equal(has(members[0]), lagging) || len(has(members[0])) == 0; time.Sleep(time.Second) {
 			if time.Since(began) > 10*time.Minute {
-				t.Fatalf("%v are still with one member", late)
+				t.Fatalf("one member still owns %v, want one of them moved", lagging)
 			}
 		}
 		members[0].WaitCommitted()
 		for _, m := range members {
-			if got := has(m); slices.Contains(got, late[0]) && slices.Contains(got, late[1]) {
-				t.Errorf("one member has both that are behind: %v", got)
+			if got := has(m); slices.Contains(got, lagging[0]) && slices.Contains(got, lagging[1]) {
+				t.Errorf("one member owns %v, want the lagging partitions on different members", got)
 			}
 		}
 		if n := count(member.EventFallback) + count(member.EventLoadUnknown); n > 0 {
-			t.Errorf("the lag was not known %d times", n)
+			t.Errorf("the lag was unknown %d times, want never", n)
 		}
 	})
 }
 
-// Records that wait in a retry topic are no work for anybody yet.
+// Records that are waiting in a retry topic do not count as lag.
 func TestNothingMovesForRecordsThatAreNotDue(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 4)
@@ -118,11 +118,11 @@ func TestNothingMovesForRecordsThatAreNotDue(t *testing.T) {
 		}
 		time.Sleep(4 * time.Minute)
 		if got := planned(); got != plans {
-			t.Errorf("%d plans were made", got-plans)
+			t.Errorf("got %d new plans, want none", got-plans)
 		}
 		time.Sleep(2 * time.Minute)
 		if n := len(members[0].Handled()) + len(members[1].Handled()); n == 0 {
-			t.Error("no record was handled when they were due")
+			t.Error("no records were handled after they were due, want some")
 		}
 	})
 }

@@ -20,7 +20,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// office counts who leads at the same time, in all members that share it.
+// office counts terms, and fails the test if those of the members that share it overlap.
 type office struct {
 	t    *testing.T
 	busy atomic.Int32
@@ -30,14 +30,14 @@ type office struct {
 func (o *office) lead(ctx context.Context, _ member.Term) error {
 	o.runs.Add(1)
 	if o.busy.Add(1) > 1 {
-		o.t.Error("two lead at the same time")
+		o.t.Error("two Lead calls run concurrently, want one")
 	}
 	<-ctx.Done()
 	o.busy.Add(-1)
 	return nil
 }
 
-// resigned returns why the member's terms ended.
+// resigned returns the causes with which the member's terms ended.
 func (m *testMember) resigned() (why []error) {
 	for _, e := range m.all(member.EventResigned) {
 		why = append(why, e.Err)
@@ -59,11 +59,11 @@ func TestEventsOfATermComeInOrder(t *testing.T) {
 			<-started
 			atLead <- m.kinds()
 			if id, generation := m.client.GroupMetadata(); term.Member != id || term.Generation != generation || term.Group != "g" || term.Protocol != "balanced" {
-				t.Errorf("got %+v", term)
+				t.Errorf("got the term %+v, want member %s and generation %d of group g with protocol balanced", term, id, generation)
 			}
 			<-ctx.Done()
 			if !errors.Is(context.Cause(ctx), member.ErrClosed) {
-				t.Errorf("the cause is %v", context.Cause(ctx))
+				t.Errorf("the cause is %v, want ErrClosed", context.Cause(ctx))
 			}
 			return nil
 		}})
@@ -72,15 +72,15 @@ func TestEventsOfATermComeInOrder(t *testing.T) {
 			t.Fatal(err)
 		}
 		want := []member.EventKind{member.EventJoining, member.EventJoining, member.EventElected, member.EventPlanned, member.EventAssigned, member.EventLeading}
-		if got := <-atLead; !slices.Equal(got, want) { // two JoinGroup: the first brings the member id
+		if got := <-atLead; !slices.Equal(got, want) { // the first JoinGroup only obtains the member ID
 			t.Errorf("got %v, want %v", got, want)
 		}
 		m.close()
 		if got := m.kinds(); !slices.Equal(got, append(want, member.EventResigned, member.EventLeadReturned, member.EventClosed)) {
-			t.Errorf("got %v", got)
+			t.Errorf("got %v, want %v followed by Resigned, LeadReturned and Closed", got, want)
 		}
 		if m.hooks.Leading() {
-			t.Error("a closed member must not lead")
+			t.Error("Leading() = true after Close, want false")
 		}
 		m.hooks.Close()
 	})
@@ -93,25 +93,25 @@ func TestHooksMayBeAttachedLate(t *testing.T) {
 		m := newMember(t, cluster, member.HooksConfig{Lead: o.lead})
 		settledOwners(t, 4, m)
 		if m.hooks.Leading() || o.runs.Load() > 0 {
-			t.Error("Lead must wait for Attach")
+			t.Error("the term began before Attach, want it to wait")
 		}
 		if err := m.hooks.Attach(m.client); err != nil {
 			t.Fatal(err)
 		}
 		eventually(t, "the member leads", func() bool { return m.hooks.Leading() && o.busy.Load() == 1 })
 		if err := m.hooks.Attach(m.client); err != nil {
-			t.Errorf("attaching the same client again: %v", err)
+			t.Errorf("attaching the same client again returned %v, want nil", err)
 		}
 	})
 }
 
 func TestLeadershipIsLostAndWonAgain(t *testing.T) {
 	for name, fault := range map[string]kfake.Fault{
-		"the coordinator forgets the member":       {Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.UnknownMemberID},
-		"a round fails at JoinGroup":               {Keys: []kmsg.Key{kmsg.JoinGroup}, Err: kerr.UnknownMemberID},
-		"a round fails at SyncGroup":               {Keys: []kmsg.Key{kmsg.SyncGroup}, Err: kerr.UnknownServerError},
-		"the instance is fenced":                   {Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.FencedInstanceID},
-		"the coordinator is lost, for the session": {Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.NotCoordinator, Count: -1},
+		"evicted at Heartbeat":               {Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.UnknownMemberID},
+		"JoinGroup fails":                    {Keys: []kmsg.Key{kmsg.JoinGroup}, Err: kerr.UnknownMemberID},
+		"SyncGroup fails":                    {Keys: []kmsg.Key{kmsg.SyncGroup}, Err: kerr.UnknownServerError},
+		"the instance is fenced":             {Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.FencedInstanceID},
+		"no coordinator for a whole session": {Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.NotCoordinator, Count: -1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -133,14 +133,14 @@ func TestLeadershipIsLostAndWonAgain(t *testing.T) {
 					t.Log(i, why)
 				}
 				if o.busy.Load() != 0 {
-					t.Error("Close must wait for Lead")
+					t.Error("Lead is running after Close, want Close to wait for it")
 				}
 			})
 		})
 	}
 }
 
-// The plan is sent, and a new round turns it away: it was never adopted.
+// A new rebalance rejects the SyncGroup, so that plan is never adopted.
 func TestATermBeginsWithThePlanThatIsAdopted(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 4)
@@ -152,7 +152,7 @@ func TestATermBeginsWithThePlanThatIsAdopted(t *testing.T) {
 			t.Errorf("%d plans, want 3", n)
 		}
 		if n := len(m.all(member.EventAssigned)); n != 1 {
-			t.Errorf("%d were adopted, want 1", n)
+			t.Errorf("%d plans were adopted, want 1", n)
 		}
 	})
 }
@@ -161,13 +161,13 @@ func TestALeaderThatCannotReachTheCoordinatorStopsBeforeTheNextOneLeads(t *testi
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 4)
 		o := &office{t: t}
-		const session = 4 * time.Second // of which a tenth is left between the two
+		const session = 4 * time.Second // the lease expires a tenth of it earlier
 		a := startMember(t, cluster, member.HooksConfig{Lead: o.lead}, short(session)...)
 		eventually(t, "a leads", a.hooks.Leading)
 		b := startMember(t, cluster, member.HooksConfig{Lead: o.lead}, short(session)...)
 		settledOwners(t, 4, a, b)
 		first, _ := a.client.GroupMetadata()
-		// No heartbeat of a is answered any more, neither kgo's nor its own.
+		// None of a's heartbeats gets a response, whether kgo or the hooks sent it.
 		cluster.ControlKey(int16(kmsg.Heartbeat), func(req kmsg.Request) (kmsg.Response, error, bool) {
 			cluster.KeepControl()
 			return nil, nil, req.(*kmsg.HeartbeatRequest).MemberID == first
@@ -177,18 +177,18 @@ func TestALeaderThatCannotReachTheCoordinatorStopsBeforeTheNextOneLeads(t *testi
 	})
 }
 
-// expectExpiryBefore checks that a's lease ran out before b's term began.
+// expectExpiryBefore checks that a's lease expired before b's term began.
 func expectExpiryBefore(t *testing.T, a, b *testMember) {
 	t.Helper()
 	if why := a.resigned(); len(why) != 1 || !errors.Is(why[0], member.ErrLeaseExpired) {
-		t.Errorf("a resigned because of %v", why)
+		t.Errorf("a resigned with %v, want ErrLeaseExpired once", why)
 	}
 	if ended, began := a.all(member.EventResigned)[0].Time, b.all(member.EventLeading)[0].Time; !ended.Before(began) {
-		t.Errorf("a's term ended %s after b's began", ended.Sub(began))
+		t.Errorf("a's term ended %s after b's began, want it to end first", ended.Sub(began))
 	}
 }
 
-func TestALeaderThatMissesARoundStopsBeforeTheNextOneLeads(t *testing.T) {
+func TestALeaderThatMissesARebalanceStopsBeforeTheNextOneLeads(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 4)
 		o := &office{t: t}
@@ -199,7 +199,7 @@ func TestALeaderThatMissesARoundStopsBeforeTheNextOneLeads(t *testing.T) {
 		for a.client.PollFetches(t.Context()).NumRecords() == 0 {
 			a.client.AllowRebalance()
 		}
-		// a handles records for too long and does not join.
+		// a never allows the rebalance, so it does not rejoin.
 		b := startMember(t, cluster, member.HooksConfig{Lead: o.lead}, rebalance)
 		eventually(t, "b leads", b.hooks.Leading)
 		expectExpiryBefore(t, a, b)
@@ -221,7 +221,7 @@ func TestLeadershipPassesOnWithoutOverlap(t *testing.T) {
 		}
 		current.close()
 		if o.busy.Load() != 0 || o.runs.Load() != 7 {
-			t.Errorf("%d lead, %d led; want 0 and 7", o.busy.Load(), o.runs.Load())
+			t.Errorf("got %d running Lead calls and %d terms, want 0 and 7", o.busy.Load(), o.runs.Load())
 		}
 	})
 }
@@ -234,21 +234,21 @@ func TestLeadThatIsDoneForItsTermRunsAgainInTheNext(t *testing.T) {
 			return fmt.Errorf("run %d: %w", runs.Add(1), member.ErrTermDone)
 		}})
 		eventually(t, "Lead is done", func() bool { return len(m.all(member.EventLeadDone)) == 1 })
-		rounds := len(m.all(member.EventAssigned))
+		rebalances := len(m.all(member.EventAssigned))
 		m.client.ForceRebalance()
-		eventually(t, "another round", func() bool { return len(m.all(member.EventAssigned)) > rounds })
+		eventually(t, "another rebalance completes", func() bool { return len(m.all(member.EventAssigned)) > rebalances })
 		if runs.Load() != 1 || !m.hooks.Leading() {
-			t.Errorf("Lead ran %d times, leading %v", runs.Load(), m.hooks.Leading())
+			t.Errorf("Lead ran %d times and Leading() = %v, want once and true", runs.Load(), m.hooks.Leading())
 		}
 		cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.UnknownMemberID})
 		eventually(t, "Lead is done in the next term", func() bool { return len(m.all(member.EventLeadDone)) == 2 })
 		m.close()
 		terms, done, failed := m.all(member.EventLeading), m.all(member.EventLeadDone), m.all(member.EventLeadFailed)
 		if len(terms) != 2 || runs.Load() != 2 || len(failed) != 0 {
-			t.Errorf("%d terms, %d runs, %d failures", len(terms), runs.Load(), len(failed))
+			t.Errorf("got %d terms, %d runs and %d failures; want 2, 2 and 0", len(terms), runs.Load(), len(failed))
 		}
 		if err := done[1].Err; !errors.Is(err, member.ErrTermDone) || err.Error() != "run 2: the work is done for this term" {
-			t.Errorf("told that %v", err)
+			t.Errorf("the event has the error %v, want the wrapped ErrTermDone of run 2", err)
 		}
 	})
 }
@@ -274,14 +274,14 @@ func TestLeadThatReturnsEarlyRunsAgainInTheSameTerm(t *testing.T) {
 				}})
 				eventually(t, "Lead runs again", func() bool { return o.busy.Load() == 1 })
 				if failed, began := m.all(member.EventLeadFailed), m.all(member.EventLeading); len(failed) != 1 || len(began) != 1 || !m.hooks.Leading() {
-					t.Errorf("%d failures in %d terms, leading %v", len(failed), len(began), m.hooks.Leading())
+					t.Errorf("got %d failures in %d terms and Leading() = %v, want 1 in 1 and true", len(failed), len(began), m.hooks.Leading())
 				}
 			})
 		})
 	}
 }
 
-func TestATakeoverDelayHoldsTheTermBack(t *testing.T) {
+func TestTakeoverDelayDelaysTheTerm(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 4)
 		o := &office{t: t}
@@ -290,32 +290,32 @@ func TestATakeoverDelayHoldsTheTermBack(t *testing.T) {
 		eventually(t, "the member leads", func() bool { return o.busy.Load() == 1 && m.hooks.Leading() })
 		elected, began := m.all(member.EventPlanned)[0], m.all(member.EventLeading)[0]
 		if waited := began.Time.Sub(elected.Time); waited < cfg.TakeoverDelay {
-			t.Errorf("the term began after %s", waited)
+			t.Errorf("the term began after %s, want at least %s", waited, cfg.TakeoverDelay)
 		}
 
 		// A term that is lost while it waits never begins.
 		other := startMember(t, cluster, member.HooksConfig{Lead: o.lead, TakeoverDelay: time.Minute}, kgo.ConsumerGroup("other"))
-		eventually(t, "it is elected", func() bool { return len(other.all(member.EventAssigned)) > 0 })
+		eventually(t, "the member is elected", func() bool { return len(other.all(member.EventAssigned)) > 0 })
 		if other.hooks.Leading() || other.hooks.State() != member.StateFollowing {
-			t.Errorf("leading %v, %s", other.hooks.Leading(), other.hooks.State())
+			t.Errorf("Leading() = %v and the state is %s, want false and following", other.hooks.Leading(), other.hooks.State())
 		}
 		other.close()
 		if len(other.all(member.EventLeading))+len(other.all(member.EventResigned)) > 0 {
-			t.Errorf("a term that did not begin has no end: %v", other.kinds())
+			t.Errorf("got the events %v, want neither Leading nor Resigned", other.kinds())
 		}
 
 		short := newMember(t, cluster, member.HooksConfig{TakeoverDelay: time.Second}, kgo.ConsumerGroup("third"))
 		if err := short.hooks.Attach(short.client); err == nil {
-			t.Error("a delay below the session timeout covers nothing and must be refused")
+			t.Error("Attach accepted a TakeoverDelay below the session timeout, want an error")
 		}
 		if _, err := member.NewHooks(member.HooksConfig{Protocols: []member.Protocol{{Assignor: assign.Balanced{}}}, TakeoverDelay: -1}); err == nil {
-			t.Error("a negative delay must be refused")
+			t.Error("NewHooks accepted a negative TakeoverDelay, want an error")
 		}
 	})
 }
 
-// A client that leaves before Hooks.Close is out of the group at once, while its Lead may
-// take its time to stop. The successor waits for TakeoverDelay all the same.
+// A client that is closed before its Hooks leaves the group immediately, while Lead may still be stopping.
+// The successor still waits for TakeoverDelay.
 func TestATakeoverDelayCoversAClientThatLeavesBeforeClose(t *testing.T) {
 	t.Parallel()
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -324,7 +324,7 @@ func TestATakeoverDelayCoversAClientThatLeavesBeforeClose(t *testing.T) {
 		var stopped atomic.Pointer[time.Time]
 		former := startMember(t, cluster, member.HooksConfig{TakeoverDelay: session, Lead: func(ctx context.Context, _ member.Term) error {
 			<-ctx.Done()
-			time.Sleep(session / 20) // it takes its time to stop; its lease leaves it twice that
+			time.Sleep(session / 20) // slow to stop, but within half of the lease's margin
 			now := time.Now()
 			stopped.Store(&now)
 			return nil
@@ -337,18 +337,18 @@ func TestATakeoverDelayCoversAClientThatLeavesBeforeClose(t *testing.T) {
 		eventually(t, "the successor leads", successor.hooks.Leading)
 		elected, began := successor.all(member.EventElected)[0], successor.all(member.EventLeading)[0]
 		if waited := began.Time.Sub(elected.Time); waited < session {
-			t.Errorf("the term began %s after the election", waited)
+			t.Errorf("the term began %s after the election, want at least %s", waited, session)
 		}
 		if at := stopped.Load(); at == nil || !at.Before(began.Time) {
-			t.Errorf("the term began at %s, and the work of the former leader stopped at %s", began.Time, at)
+			t.Errorf("the term began at %s and the former leader stopped at %s, want it to stop first", began.Time, at)
 		}
 		if why := former.resigned(); len(why) != 1 || !errors.Is(why[0], member.ErrLeft) {
-			t.Errorf("the former leader resigned because of %v", why)
+			t.Errorf("the former leader resigned with %v, want ErrLeft once", why)
 		}
 	})
 }
 
-func TestANewTermAndCloseWaitForTheLeadOfTheOldOne(t *testing.T) {
+func TestANewTermAndCloseWaitForThePreviousLead(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 4)
 		release := make(chan struct{})
@@ -356,15 +356,15 @@ func TestANewTermAndCloseWaitForTheLeadOfTheOldOne(t *testing.T) {
 		m := startMember(t, cluster, member.HooksConfig{Lead: func(ctx context.Context, term member.Term) error {
 			err := o.lead(ctx, term)
 			o.busy.Add(1)
-			<-release // it takes its time to stop
+			<-release // slow to stop
 			o.busy.Add(-1)
 			return err
 		}})
 		eventually(t, "the member leads", func() bool { return o.runs.Load() == 1 })
 		cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.UnknownMemberID})
-		eventually(t, "it is elected again", func() bool { return len(m.all(member.EventAssigned)) > 1 })
+		eventually(t, "the member is elected again", func() bool { return len(m.all(member.EventAssigned)) > 1 })
 		if state := m.hooks.State(); state != member.StateResigning || m.hooks.Leading() {
-			t.Errorf("while the work of its term runs the member is %s, leading %v", state, m.hooks.Leading())
+			t.Errorf("the state is %s and Leading() = %v while the old Lead runs, want resigning and false", state, m.hooks.Leading())
 		}
 		release <- struct{}{}
 		eventually(t, "the second term begins", func() bool { return o.runs.Load() == 2 && m.hooks.Leading() })
@@ -373,7 +373,7 @@ func TestANewTermAndCloseWaitForTheLeadOfTheOldOne(t *testing.T) {
 		eventually(t, "the second term ends", func() bool { return len(m.resigned()) == 2 })
 		select {
 		case <-closed:
-			t.Error("Close must wait for Lead")
+			t.Error("Close returned while Lead was running, want it to wait")
 		default:
 		}
 		release <- struct{}{}
@@ -381,8 +381,8 @@ func TestANewTermAndCloseWaitForTheLeadOfTheOldOne(t *testing.T) {
 	})
 }
 
-// The client may leave on behalf of others, as administration tools do.
-func TestLeaveGroupOfAnotherMemberDoesNotCostTheTermForLong(t *testing.T) {
+// The client may remove other members, as admin tools do.
+func TestALeaveGroupForAnotherMemberOnlyRestartsTheTerm(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 4)
 		o := &office{t: t}
@@ -398,7 +398,7 @@ func TestLeaveGroupOfAnotherMemberDoesNotCostTheTermForLong(t *testing.T) {
 		}
 		eventually(t, "the term ended and another began", func() bool { return o.runs.Load() == 2 && m.hooks.Leading() })
 		if why := m.resigned(); len(why) != 1 || !errors.Is(why[0], member.ErrLeft) {
-			t.Errorf("resigned because of %v", why)
+			t.Errorf("resigned with %v, want ErrLeft once", why)
 		}
 	})
 }
@@ -411,17 +411,17 @@ func TestClosingTheClientFirstEndsTheTerm(t *testing.T) {
 		eventually(t, "the member leads", func() bool { return o.busy.Load() == 1 })
 		m.client.Close()
 		if m.hooks.Leading() || !errors.Is(m.resigned()[0], member.ErrLeft) {
-			t.Errorf("leading %v, resigned because of %v", m.hooks.Leading(), m.resigned())
+			t.Errorf("Leading() = %v and resigned with %v, want false and ErrLeft", m.hooks.Leading(), m.resigned())
 		}
 		m.hooks.Close()
 		if o.busy.Load() != 0 {
-			t.Error("Close must wait for Lead")
+			t.Error("Lead is running after Close, want Close to wait for it")
 		}
 	})
 }
 
-// KIP-814: the coordinator hands a static leader that comes back the old plan.
-func TestAStaticLeaderThatComesBackLeadsAgain(t *testing.T) {
+// The coordinator returns the stored assignment to a static leader that restarts (KIP-814).
+func TestAStaticLeaderLeadsAgainAfterARestart(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		for _, protocol := range []member.Protocol{{Assignor: assign.Balanced{}}, {Assignor: assign.Balanced{}, Name: "cooperative-sticky"}} {
 			cluster := fakeCluster(t, 4)
@@ -440,7 +440,8 @@ func TestAStaticLeaderThatComesBackLeadsAgain(t *testing.T) {
 	})
 }
 
-// A static member that has followed was not handed an old plan, and leads after one round.
+// A static member that has been a follower cannot have received a stored assignment, so it leads after one
+// rebalance.
 func TestAStaticFollowerThatTakesOverLeadsAtOnce(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 4)
@@ -451,8 +452,8 @@ func TestAStaticFollowerThatTakesOverLeadsAtOnce(t *testing.T) {
 		settledOwners(t, 4, first, second)
 		first.close()
 		eventually(t, "the second leads", second.hooks.Leading)
-		if rounds := second.all(member.EventElected); len(rounds) != 1 || second.all(member.EventLeading)[0].Generation != rounds[0].Generation {
-			t.Errorf("it led after %d rounds", len(rounds))
+		if rebalances := second.all(member.EventElected); len(rebalances) != 1 || second.all(member.EventLeading)[0].Generation != rebalances[0].Generation {
+			t.Errorf("the member led after %d rebalances, want it to lead in the first", len(rebalances))
 		}
 	})
 }

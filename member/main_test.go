@@ -6,5 +6,5 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/leaktest"
 )
 
-// No test may leave a goroutine behind: neither this package's nor the client's.
+// No test may leak a goroutine, of this package or of kgo.
 func TestMain(m *testing.M) { leaktest.VerifyTestMain(m) }

@@ -11,9 +11,9 @@ import (
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
-// What is committed is read before the first commit of a partition, and before a term begins. A
-// coordinator that always takes its time for the answer holds up neither for good.
-func TestASlowCoordinatorHoldsUpNoCommitAndNoTerm(t *testing.T) {
+// Stored fencing tokens are read before a partition's first commit and before a term begins. A coordinator
+// that always responds slowly delays both, but blocks neither.
+func TestASlowCoordinatorBlocksNeitherCommitsNorTerms(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		kafka.Produce("t", "a", "b")
@@ -34,13 +34,13 @@ func TestASlowCoordinatorHoldsUpNoCommitAndNoTerm(t *testing.T) {
 		}, ignore)
 		time.Sleep(5 * time.Minute)
 		if len(leads) != 1 {
-			t.Error("Lead does not run")
+			t.Errorf("Lead was called %d times, want once", len(leads))
 		}
 		if at := kafka.Committed("g", "t"); at[0] != 2 {
-			t.Errorf("%d is committed, want 2", at[0])
+			t.Errorf("committed %d, want 2", at[0])
 		}
 		if n := count(m.Events(), member.EventCommitFailed); n > 0 {
-			t.Errorf("%d commits failed", n)
+			t.Errorf("%d commits failed, want none", n)
 		}
 	})
 }

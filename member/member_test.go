@@ -21,8 +21,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// newConsumer makes a member of group "g" on topic "t" with short timeouts, and lets
-// configure, which may be nil, set more.
+// newConsumer creates a member of group "g" on topic "t" with short timeouts. configure may be nil.
 func newConsumer(t *testing.T, cluster *kafkatest.Cluster, configure func(*member.Config), opts ...kgo.Opt) *member.Member {
 	t.Helper()
 	cfg := member.Config{
@@ -51,7 +50,7 @@ func shut(t *testing.T, m *member.Member) {
 	}
 }
 
-// ledger notes which records were handled, of all members.
+// ledger counts how often any member handled each record.
 type ledger struct {
 	mu   sync.Mutex
 	seen map[int32]map[int64]int
@@ -71,7 +70,7 @@ func (l *ledger) add(records []*kgo.Record) {
 	}
 }
 
-// total counts the different records that were handled.
+// total counts the distinct records that were handled.
 func (l *ledger) total() (n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -81,7 +80,7 @@ func (l *ledger) total() (n int) {
 	return n
 }
 
-// check fails the test when an offset is committed before all below it were handled.
+// check returns the committed offsets, and fails the test if one is past an unhandled record.
 func (l *ledger) check(t *testing.T, client *kgo.Client) map[int32]int64 {
 	t.Helper()
 	offsets, err := kadm.NewClient(client).FetchOffsets(context.Background(), "g")
@@ -95,7 +94,7 @@ func (l *ledger) check(t *testing.T, client *kgo.Client) map[int32]int64 {
 		committed[o.Partition] = o.At
 		for at := range o.At {
 			if l.seen[o.Partition][at] == 0 {
-				t.Errorf("partition %d: %d is committed and %d was not handled", o.Partition, o.At, at)
+				t.Errorf("partition %d is committed to %d, want at most %d, which is unhandled", o.Partition, o.At, at)
 				return
 			}
 		}
@@ -103,7 +102,7 @@ func (l *ledger) check(t *testing.T, client *kgo.Client) map[int32]int64 {
 	return committed
 }
 
-func TestWhatTheHandlerDidNotProcessIsNeitherCommittedNorLost(t *testing.T) {
+func TestUnhandledRecordsAreNeitherCommittedNorLost(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		const partitions, perPartition = 4, 40
 		cluster := fakeCluster(t, partitions)
@@ -127,20 +126,20 @@ func TestWhatTheHandlerDidNotProcessIsNeitherCommittedNorLost(t *testing.T) {
 		m := newConsumer(t, cluster, one, few)
 		for calls := range 4 {
 			if err := run(m, calls, fails); !errors.Is(err, failure) {
-				t.Fatalf("Run returned %v", err)
+				t.Fatalf("Run returned %v, want the handler's error", err)
 			}
 			book.check(t, m.Client())
 		}
-		for calls := range 4 { // the handler returns the error of its ended context
+		for calls := range 4 { // the handler returns the error of its canceled context
 			if err := run(m, calls, func(cancel func()) error { cancel(); return context.Canceled }); err != nil {
-				t.Fatalf("Run returned %v", err)
+				t.Fatalf("Run returned %v, want nil", err)
 			}
 			book.check(t, m.Client())
 		}
 		for calls := range 4 {
 			var panicked *member.PanicError
 			if err := run(m, calls, func(func()) error { panic("boom") }); !errors.As(err, &panicked) {
-				t.Fatalf("Run returned %v", err)
+				t.Fatalf("Run returned %v, want a PanicError", err)
 			}
 			book.check(t, m.Client())
 		}
@@ -167,15 +166,15 @@ func TestWhatTheHandlerDidNotProcessIsNeitherCommittedNorLost(t *testing.T) {
 	})
 }
 
-func TestNothingIsLostWhileMembersComeAndGo(t *testing.T) {
+func TestNothingIsLostWhileMembersJoinAndLeave(t *testing.T) {
 	for r := range randomtest.Cases(t, 1) {
 		for _, order := range []member.Order{member.ByPartition, member.ByKey} {
-			kafkatest.InVirtualTime(t, func(t *testing.T) { comeAndGo(t, randomtest.Shared(r), order) })
+			kafkatest.InVirtualTime(t, func(t *testing.T) { joinAndLeave(t, randomtest.Shared(r), order) })
 		}
 	}
 }
 
-func comeAndGo(t *testing.T, random *rand.Rand, order member.Order) {
+func joinAndLeave(t *testing.T, random *rand.Rand, order member.Order) {
 	const partitions, perPartition = 6, 300
 	cluster := fakeCluster(t, partitions)
 	produce(t, cluster, partitions, perPartition)
@@ -217,7 +216,7 @@ func TestOffsetsThatCannotBeCommittedDoNotStopRun(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		produce(t, cluster, 1, 1)
-		refused := cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: kerr.GroupAuthorizationFailed, Count: -1})
+		fault := cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: kerr.GroupAuthorizationFailed, Count: -1})
 		m := newConsumer(t, cluster, nil)
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		defer cancel()
@@ -226,7 +225,7 @@ func TestOffsetsThatCannotBeCommittedDoNotStopRun(t *testing.T) {
 			for handled.Load() < 1 {
 				time.Sleep(time.Millisecond)
 			}
-			refused.Remove()
+			fault.Remove()
 			produce(t, cluster, 1, 1)
 		}()
 		if err := m.Run(ctx, func(_ context.Context, records []*kgo.Record) error {
@@ -252,35 +251,35 @@ func TestRunAndCloseInAnyOrder(t *testing.T) {
 		cluster := fakeCluster(t, 2)
 		m := newConsumer(t, cluster, nil)
 		if err := m.Run(t.Context(), nil); err == nil {
-			t.Error("Run without a handler must fail")
+			t.Error("Run with a nil handler returned nil, want an error")
 		}
-		ended, end := context.WithCancel(t.Context())
+		canceled, end := context.WithCancel(t.Context())
 		end()
 		for range 3 {
-			if err := m.Run(ended, ignore); err != nil {
-				t.Errorf("Run with a context that has ended: %v", err)
+			if err := m.Run(canceled, ignore); err != nil {
+				t.Errorf("Run with a canceled context returned %v, want nil", err)
 			}
 		}
 		done := make(chan error)
 		go func() { done <- m.Run(t.Context(), ignore) }()
 		eventually(t, "the member leads", m.Leading)
-		eventually(t, "Run is under way", func() bool { return m.Health().Runs })
-		if err := m.Run(ended, ignore); err == nil || errors.Is(err, member.ErrClosed) {
-			t.Errorf("a second Run: %v", err)
+		eventually(t, "Run is active", func() bool { return m.Health().Runs })
+		if err := m.Run(canceled, ignore); err == nil || errors.Is(err, member.ErrClosed) {
+			t.Errorf("a second Run returned %v, want an error other than ErrClosed", err)
 		}
 		shut(t, m)
 		if err := <-done; err != nil {
-			t.Errorf("Run returned %v", err)
+			t.Errorf("Run returned %v, want nil", err)
 		}
 		if err := m.Run(t.Context(), ignore); !errors.Is(err, member.ErrClosed) {
-			t.Errorf("Run after Close: %v", err)
+			t.Errorf("Run after Close returned %v, want ErrClosed", err)
 		}
 		shut(t, m)
 		shut(t, newConsumer(t, cluster, nil)) // never ran
 	})
 }
 
-func TestCloseDoesNotWaitForAStuckHandlerLongerThanItMay(t *testing.T) {
+func TestCloseReturnsOnCancellationWhileAHandlerIsStuck(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		produce(t, cluster, 1, 1)
@@ -295,23 +294,23 @@ func TestCloseDoesNotWaitForAStuckHandlerLongerThanItMay(t *testing.T) {
 			})
 		}()
 		<-stuck
-		ended, end := context.WithCancel(t.Context())
+		canceled, end := context.WithCancel(t.Context())
 		end()
 		for range 2 {
-			if err := m.Close(ended); !errors.Is(err, context.Canceled) {
-				t.Errorf("Close returned %v", err)
+			if err := m.Close(canceled); !errors.Is(err, context.Canceled) {
+				t.Errorf("Close returned %v, want context.Canceled", err)
 			}
 		}
 		close(release)
 		if err := <-done; err != nil {
-			t.Errorf("Run returned %v", err)
+			t.Errorf("Run returned %v, want nil", err)
 		}
 		shut(t, m)
 		next := newConsumer(t, cluster, nil)
 		var book ledger
 		book.add([]*kgo.Record{{Offset: 0}})
 		if at := book.check(t, next.Client())[0]; at != 1 {
-			t.Errorf("what the handler processed must be committed: %d", at)
+			t.Errorf("committed %d after the handler returned, want 1", at)
 		}
 	})
 }

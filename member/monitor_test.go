@@ -16,8 +16,8 @@ import (
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
-// A callRecorder is a Monitor that notes each call in words. The context that it returns has a
-// number, which a call keeps as long as its records are tried again with the same context.
+// A callRecorder is a Monitor that records each call as text. It numbers the contexts that it returns, so a
+// retry in the same context has the same number.
 type callRecorder struct {
 	mu    sync.Mutex
 	spans int
@@ -59,9 +59,8 @@ func (c *callRecorder) all() []string {
 	return slices.Clone(c.notes)
 }
 
-// What monitors learn while four records are handled, of which the second fails: how often, and what
-// is decided then.
-func TestMonitorsLearnWhatBecomesOfRecords(t *testing.T) {
+// The second of four records fails, a varying number of times and with each decision.
+func TestMonitorsSeeEachOutcome(t *testing.T) {
 	for _, test := range []struct {
 		name     string
 		batches  bool
@@ -75,7 +74,7 @@ func TestMonitorsLearnWhatBecomesOfRecords(t *testing.T) {
 			"3: 2 handled, 1+0, attempt 1",
 			"4: 3 handled, 1+0, attempt 1",
 		}},
-		{name: "Each, tried again", failures: 1, want: []string{
+		{name: "Each, retried", failures: 1, want: []string{
 			"1: 0 handled, 1+0, attempt 1",
 			"2: 1 retried, 0+1, attempt 1, continued, failed",
 			"2: 1 handled, 1+0, attempt 2",
@@ -113,7 +112,7 @@ func TestMonitorsLearnWhatBecomesOfRecords(t *testing.T) {
 			"1: 0 handled, 1+0, attempt 1",
 			"2: 1,2,3 handled, 3+0, attempt 1",
 		}},
-		{name: "batches, tried again", batches: true, failures: 1, want: []string{
+		{name: "batches, retried", batches: true, failures: 1, want: []string{
 			"1: 0 handled, 1+0, attempt 1",
 			"2: 1,2,3 retried, 0+3, attempt 1, continued, failed",
 			"2: 1,2,3 handled, 3+0, attempt 2",
@@ -161,8 +160,8 @@ func TestMonitorsLearnWhatBecomesOfRecords(t *testing.T) {
 	}
 }
 
-// The part of a batch that was reported by Progress is handled, and the context goes on with the rest.
-func TestMonitorsLearnOfProgress(t *testing.T) {
+// The records reported through Progress count as handled, and the rest are retried in the same context.
+func TestMonitorsSeeProgress(t *testing.T) {
 	testResults(t, 4, func(t *testing.T, kafka *membertest.Kafka) {
 		var recorder callRecorder
 		m := start(kafka, member.Config{Monitors: []member.Monitor{recorder.monitor}}, func(*membertest.Member) member.Handler {
@@ -185,8 +184,8 @@ func TestMonitorsLearnOfProgress(t *testing.T) {
 	})
 }
 
-// A record that waits to be tried again is left to the next owner when the member stops.
-func TestMonitorsLearnThatRecordsAreLeftToOthers(t *testing.T) {
+// A record in its backoff is left to the next owner when the member stops.
+func TestMonitorsSeeInterruptedRetries(t *testing.T) {
 	testResults(t, 1, func(t *testing.T, kafka *membertest.Kafka) {
 		var recorder callRecorder
 		m := start(kafka, member.Config{
@@ -196,7 +195,7 @@ func TestMonitorsLearnThatRecordsAreLeftToOthers(t *testing.T) {
 		})
 		time.Sleep(time.Minute)
 		if got := recorder.all(); len(got) > 0 {
-			t.Errorf("before it is known what becomes of the record got %q", got)
+			t.Errorf("got %q before the outcome was known, want nothing", got)
 		}
 		if err := m.Stop(); err != nil {
 			t.Error(err)
@@ -207,9 +206,9 @@ func TestMonitorsLearnThatRecordsAreLeftToOthers(t *testing.T) {
 	})
 }
 
-// The handler's context has the monitor's values, and is the member's in everything else: also for
-// a member that is cut off.
-func TestAMonitoredContextIsTheMembers(t *testing.T) {
+// Monitors add values to the handler's context, but only the member cancels it, for example when its lease
+// expires.
+func TestMonitorsOnlyAddValuesToTheContext(t *testing.T) {
 	for name, each := range map[string]func(func(context.Context, *kgo.Record) error) member.Handler{
 		"a batch": func(handle func(context.Context, *kgo.Record) error) member.Handler {
 			return func(ctx context.Context, records []*kgo.Record) error { return handle(ctx, records[0]) }
@@ -227,9 +226,9 @@ func TestAMonitoredContextIsTheMembers(t *testing.T) {
 						func(context.Context, []*kgo.Record) (context.Context, func(member.HandlerCall)) { return nil, nil },
 						func(ctx context.Context, records []*kgo.Record) (context.Context, func(member.HandlerCall)) {
 							if ctx.Value(numberKey{}) == nil {
-								t.Error("it does not get the context of the monitor before it")
+								t.Error("the monitor's context lacks the previous monitor's value, want it inherited")
 							}
-							// That a monitor's context ends is no matter of the handler.
+							// Canceling a monitor's context must not affect the handler.
 							ctx, cancel := context.WithCancel(ctx)
 							cancel()
 							return ctx, nil
@@ -245,17 +244,17 @@ func TestAMonitoredContextIsTheMembers(t *testing.T) {
 						calls++
 						for _, its := range []context.Context{ctx, r.Context} {
 							if its.Value(numberKey{}) == nil {
-								t.Error("the monitor's value is missing")
+								t.Error("the context lacks the monitor's value, want it inherited")
 							}
 							if its.Err() != nil || member.Halting(its) {
-								t.Errorf("the call begins with %v", its.Err())
+								t.Errorf("the call starts halted or with the error %v, want neither", its.Err())
 							}
 						}
 						if got := ctx.Value(userKey{}); got != "the user's" {
-							t.Errorf("the value of the user's own wrapper is %v", got)
+							t.Errorf("got the value %v, want that of the user's wrapper", got)
 						}
 						if got := ctx.Value(spanKey{}); got != "span of "+string(r.Value) {
-							t.Errorf("the record's value is %v", got)
+							t.Errorf("got the value %v, want the record's span", got)
 						}
 						if calls != 2 {
 							return nil
@@ -267,10 +266,10 @@ func TestAMonitoredContextIsTheMembers(t *testing.T) {
 						select {
 						case <-derived.Done():
 						case <-time.After(time.Hour):
-							t.Error("it does not end")
+							t.Error("the record's context is live after an hour, want it canceled with the lease")
 						}
-						if why := context.Cause(derived); why == nil || why != context.Cause(ctx) || errors.Is(why, context.Canceled) { //nolint:errorlint // the very same
-							t.Errorf("it ended because %v, the handler's because %v", why, context.Cause(ctx))
+						if why := context.Cause(derived); why == nil || why != context.Cause(ctx) || errors.Is(why, context.Canceled) { //nolint:errorlint // identity is intended
+							t.Errorf("the record's context has the cause %v, want the handler's, %v, and not context.Canceled", why, context.Cause(ctx))
 						}
 						return ctx.Err()
 					})
@@ -286,7 +285,7 @@ func TestAMonitoredContextIsTheMembers(t *testing.T) {
 						_, got[i], _ = strings.Cut(got[i], ": ")
 					}
 					if !slices.Equal(got, want) {
-						t.Errorf("a monitor learned %q, want %q", got, want)
+						t.Errorf("a monitor saw %q, want %q", got, want)
 					}
 				}
 			})
@@ -294,7 +293,7 @@ func TestAMonitoredContextIsTheMembers(t *testing.T) {
 	}
 }
 
-// OnFailure and the dead letter are in the context of the monitor.
+// OnFailure and the dead-letter write both run in the monitor's context.
 func TestADeadLetterIsWrittenInTheMonitorsContext(t *testing.T) {
 	testResults(t, 1, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("dead", 1)
@@ -305,7 +304,7 @@ func TestADeadLetterIsWrittenInTheMonitorsContext(t *testing.T) {
 		}}
 		cfg.OnFailure = func(ctx context.Context, f member.Failure) member.Decision {
 			if got := ctx.Value(spanKey{}); got != "child of the span of 0" || f.Records[0].Context.Value(spanKey{}) != got {
-				t.Errorf("OnFailure runs in the %v", got)
+				t.Errorf("OnFailure got the span %v, want the monitor's in its context and in the record's", got)
 			}
 			return member.DeadLetter
 		}
@@ -313,13 +312,13 @@ func TestADeadLetterIsWrittenInTheMonitorsContext(t *testing.T) {
 			return member.Each(func(context.Context, *kgo.Record) error { return errBad })
 		}).WaitCommitted()
 		if got := hook.spans(); !slices.Equal(got, []any{"child of the span of 0"}) {
-			t.Errorf("records were produced in %v", got)
+			t.Errorf("records were produced in the spans %v, want one in the monitor's", got)
 		}
 	})
 }
 
-// What is decided about the record on which Each failed is not counted for those behind it.
-func TestMonitorsLearnWhichRecordOfABatchWasSkipped(t *testing.T) {
+// The decision about the record on which Each failed does not apply to the records after it.
+func TestMonitorsSeeWhichRecordOfABatchWasSkipped(t *testing.T) {
 	testResults(t, 5, func(t *testing.T, kafka *membertest.Kafka) {
 		var recorder callRecorder
 		each := member.Each(func(_ context.Context, r *kgo.Record) error {
@@ -351,8 +350,7 @@ func TestMonitorsLearnWhichRecordOfABatchWasSkipped(t *testing.T) {
 	})
 }
 
-// A handler that uses Each for some calls only is followed all the same.
-func TestMonitorsLearnOfEachCallWhoeverMakesIt(t *testing.T) {
+func TestMonitorsSeeAHandlerThatUsesEachOnlySometimes(t *testing.T) {
 	testResults(t, 6, func(t *testing.T, kafka *membertest.Kafka) {
 		var recorder callRecorder
 		each := member.Each(func(context.Context, *kgo.Record) error { return nil })
@@ -367,8 +365,8 @@ func TestMonitorsLearnOfEachCallWhoeverMakesIt(t *testing.T) {
 		m.WaitCommitted()
 		if got, want := recorder.all(), []string{
 			"1: 0 handled, 1+0, attempt 1",
-			"2: 1,2 handled, 2+0, attempt 1", // as one, though Each was used before
-			"3: 3,4 handled, 2+0, attempt 1", // as one, though Each is used again
+			"2: 1,2 handled, 2+0, attempt 1", // one batch, although the previous call used Each
+			"3: 3,4 handled, 2+0, attempt 1", // one batch, although this call uses Each
 			"4: 5 handled, 1+0, attempt 1",
 		}; !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
@@ -376,8 +374,8 @@ func TestMonitorsLearnOfEachCallWhoeverMakesIt(t *testing.T) {
 	})
 }
 
-// With ByKey records of one partition are handled at the same time, and each has a context of its own.
-func TestMonitorsLearnOfRecordsByKey(t *testing.T) {
+// With ByKey, the records of a partition are handled concurrently, each in its own context.
+func TestMonitorsSeeEachRecordWithByKey(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		var want []string
@@ -401,7 +399,7 @@ func TestMonitorsLearnOfRecordsByKey(t *testing.T) {
 			defer mu.Unlock()
 			span := ctx.Value(numberKey{}).(int)
 			if other, taken := spans[span]; taken && other != string(r.Value) {
-				t.Errorf("records %s and %s have one context", other, r.Value)
+				t.Errorf("records %s and %s share a context, want one each", other, r.Value)
 			}
 			spans[span] = string(r.Value)
 			if string(r.Value) == "7" && !failed {
@@ -422,7 +420,7 @@ func TestMonitorsLearnOfRecordsByKey(t *testing.T) {
 	})
 }
 
-// A handler with a time limit of its own may return while Each goes on.
+// A handler with its own timeout may return while Each is still running.
 func TestMonitorsOfAHandlerThatDoesNotWaitForEach(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
@@ -451,7 +449,7 @@ func TestMonitorsOfAHandlerThatDoesNotWaitForEach(t *testing.T) {
 		time.Sleep(time.Minute)
 		want := []string{"1: a handled, 1+0, attempt 1", "2: b handled, 1+0, attempt 1"}
 		if got := calls.all(); len(got) < len(want) || !slices.Equal(got[:len(want)], want) {
-			t.Errorf("the monitor noted %q", got)
+			t.Errorf("the monitor saw %q, want it to start with %q", got, want)
 		}
 	})
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
-// numbered writes records that hold their offset.
+// numbered produces records whose value is their offset.
 func numbered(kafka *membertest.Kafka, from, to int) {
 	var records []*kgo.Record
 	for i := from; i < to; i++ {
@@ -27,7 +27,7 @@ func numbered(kafka *membertest.Kafka, from, to int) {
 	kafka.ProduceRecords(records...)
 }
 
-// missed returns the events of offsets out of range.
+// missed returns the member's OutOfRange events.
 func missed(m *membertest.Member) []member.Event {
 	return slices.DeleteFunc(m.Events(), func(e member.Event) bool { return e.Kind != member.EventOutOfRange })
 }
@@ -36,20 +36,20 @@ func expectMissed(t *testing.T, m *membertest.Member, offset int64, records int)
 	t.Helper()
 	events := missed(m)
 	if len(events) != 1 {
-		t.Fatalf("%d events of offsets out of range, want 1: %v", len(events), events)
+		t.Fatalf("got %d OutOfRange events, want 1: %v", len(events), events)
 	}
 	e := events[0]
 	if e.Offset != offset || e.Records != records {
-		t.Errorf("%d records are missed from offset %d on, want %d from %d on", e.Records, e.Offset, records, offset)
+		t.Errorf("missed %d records from offset %d, want %d from %d", e.Records, e.Offset, records, offset)
 	}
 	if !errors.Is(e.Err, member.ErrOutOfRange) {
-		t.Errorf("the event has the error %v", e.Err)
+		t.Errorf("the event has the error %v, want ErrOutOfRange", e.Err)
 	}
 	t.Log(e.Err)
 }
 
-// Retention that passes a member while it runs, or is down, is reported with what it missed,
-// and the member goes on with what is left.
+// Records that retention deletes before they are consumed are reported, whether the member is running or
+// down. It continues at the log start.
 func TestDeletedRecordsAreReported(t *testing.T) {
 	for name, protocol := range protocols {
 		t.Run(name, func(t *testing.T) {
@@ -64,7 +64,7 @@ func TestDeletedRecordsAreReported(t *testing.T) {
 					time.Sleep(time.Second)
 					return nil
 				}))
-				time.Sleep(10 * time.Second) // it is at the first batch, and the next is not fetched
+				time.Sleep(10 * time.Second) // the first batch is being handled, and the next is not fetched yet
 				for at := 100; at < 200; at += 10 {
 					numbered(kafka, at, at+10)
 				}
@@ -88,15 +88,14 @@ func TestDeletedRecordsAreReported(t *testing.T) {
 				next.WaitCommitted()
 				expectMissed(t, next, 200, 70)
 				if got := values(next.Handled()); len(got) != 30 || got[0] != "270" {
-					t.Errorf("handled after the restart: %v", got)
+					t.Errorf("handled %v after the restart, want 30 records from 270", got)
 				}
 			})
 		})
 	}
 }
 
-// A log that holds nothing at all any more is reported before the next record comes, and the
-// group has no lag.
+// An emptied log is reported before its next record arrives, and leaves the group without lag.
 func TestALogThatWasEmptiedIsReported(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
@@ -117,7 +116,7 @@ func TestALogThatWasEmptiedIsReported(t *testing.T) {
 	})
 }
 
-// So is one that is emptied while the member runs, before it was fetched.
+// The log is emptied while the member runs, before its records were fetched.
 func TestALogThatIsEmptiedMeanwhileIsReported(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
@@ -142,7 +141,7 @@ func TestALogThatIsEmptiedMeanwhileIsReported(t *testing.T) {
 	})
 }
 
-// commitOffset sets the offset of group "g", as a tool does that restores a backup.
+// commitOffset sets the offset of group "g", as a tool that restores a backup does.
 func commitOffset(t *testing.T, kafka *membertest.Kafka, offset kadm.Offset) {
 	t.Helper()
 	offset.Topic = "t"
@@ -153,9 +152,8 @@ func commitOffset(t *testing.T, kafka *membertest.Kafka, offset kadm.Offset) {
 	}
 }
 
-// An offset behind the end of the log is of another log: all there is is handled, once, and
-// it is reported.
-func TestAnOffsetBehindTheEndIsReported(t *testing.T) {
+// An offset past the log end belongs to another log. It is reported, and the whole log is handled once.
+func TestAnOffsetPastTheEndIsReported(t *testing.T) {
 	for name, epoch := range map[string]int32{"without an epoch": -1, "with an unknown epoch": 7} {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
@@ -169,15 +167,14 @@ func TestAnOffsetBehindTheEndIsReported(t *testing.T) {
 					t.Errorf("%d records were handled, want 100", got)
 				}
 				if at := kafka.Committed("g", "t"); at[0] != 100 {
-					t.Errorf("committed: %v, want 100", at)
+					t.Errorf("committed %v, want 100", at)
 				}
 			})
 		})
 	}
 }
 
-// OutOfRangeStop ends Run before a record behind the gap is handled, and the next one too,
-// until the offset is set.
+// OutOfRangeStop ends every Run before it handles a record past the gap, until the offset is reset.
 func TestOutOfRangeStop(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
@@ -190,14 +187,14 @@ func TestOutOfRangeStop(t *testing.T) {
 		for range 2 {
 			m := kafka.Start(cfg, handleAll)
 			if err := m.Wait(); !errors.Is(err, member.ErrOutOfRange) {
-				t.Errorf("Run returned %v", err)
+				t.Errorf("Run returned %v, want ErrOutOfRange", err)
 			}
 			expectMissed(t, m, 30, 20)
 			if got := values(m.Handled()); len(got) > 0 {
-				t.Errorf("handled: %v", got)
+				t.Errorf("handled %v, want nothing", got)
 			}
 			if at := kafka.Committed("g", "t"); at[0] != 30 {
-				t.Errorf("committed: %v, want 30", at)
+				t.Errorf("committed %v, want 30", at)
 			}
 		}
 		open := cfg
@@ -208,10 +205,10 @@ func TestOutOfRangeStop(t *testing.T) {
 		}
 		for range 2 {
 			if err := m.Run(t.Context(), handleAll); !errors.Is(err, member.ErrOutOfRange) {
-				t.Errorf("Run of a member that stays open returned %v", err)
+				t.Errorf("Run of a member that stays open returned %v, want ErrOutOfRange", err)
 			}
 			if h := m.Health(); h.State != member.HealthStalled || !errors.Is(h.Err, member.ErrOutOfRange) {
-				t.Errorf("health: %v", h)
+				t.Errorf("health is %v, want stalled with ErrOutOfRange", h)
 			}
 		}
 		if err := m.Close(t.Context()); err != nil {
@@ -226,9 +223,8 @@ func TestOutOfRangeStop(t *testing.T) {
 	})
 }
 
-// A gap is reported also if the brokers do not say in time where the log begins and ends when the
-// partition is assigned.
-func TestAGapIsReportedThoughTheLogWasNotListed(t *testing.T) {
+// ListOffsets fails when the partition is assigned, so the log's bounds are unknown at first.
+func TestAGapIsReportedEvenIfListOffsetsFails(t *testing.T) {
 	for name, c := range map[string]struct {
 		committed, start int64 // the log ends at 100
 		from             int64
@@ -236,8 +232,8 @@ func TestAGapIsReportedThoughTheLogWasNotListed(t *testing.T) {
 	}{
 		"records were deleted":     {committed: 30, start: 50, from: 30, missed: 20, handled: 50},
 		"all records were deleted": {committed: 30, start: 100, from: 30, missed: 70},
-		"behind the end":           {committed: 5000, from: 100, missed: 4900, handled: 100},
-		"behind an empty log":      {committed: 5000, start: 100, from: 100, missed: 4900},
+		"past the end":             {committed: 5000, from: 100, missed: 4900, handled: 100},
+		"past an empty log":        {committed: 5000, start: 100, from: 100, missed: 4900},
 	} {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
@@ -247,8 +243,8 @@ func TestAGapIsReportedThoughTheLogWasNotListed(t *testing.T) {
 				if err := kafka.Fake().DeleteRecords("t", 0, c.start); err != nil {
 					t.Fatal(err)
 				}
-				refused := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Err: kerr.NotLeaderForPartition, Count: -1})
-				time.AfterFunc(10*time.Second, refused.Remove)
+				fault := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Err: kerr.NotLeaderForPartition, Count: -1})
+				time.AfterFunc(10*time.Second, fault.Remove)
 				m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}}, handleAll)
 				time.Sleep(2 * time.Minute)
 				expectMissed(t, m, c.from, c.missed)
@@ -256,16 +252,15 @@ func TestAGapIsReportedThoughTheLogWasNotListed(t *testing.T) {
 					t.Errorf("%d records were handled, want %d", got, c.handled)
 				}
 				if at := kafka.Committed("g", "t"); at[0] != 100 {
-					t.Errorf("committed: %v, want 100", at)
+					t.Errorf("committed %v, want 100", at)
 				}
 			})
 		})
 	}
 }
 
-// The markers that end transactions, and records of those that were aborted, count as
-// handled: the lag of a group that has handled everything is 0. The handler gets markers only
-// if it asked for them.
+// Transaction markers and aborted records count as handled, so a group that has handled everything has no
+// lag. The handler gets markers only with kgo.KeepControlRecords.
 func TestTransactionsLeaveNoLag(t *testing.T) {
 	for name, c := range map[string]struct {
 		options []kgo.Opt
@@ -299,7 +294,7 @@ func TestTransactionsLeaveNoLag(t *testing.T) {
 					m.WaitCommitted() // everything, with the marker
 					time.Sleep(time.Minute)
 					if lag := m.Partitions()[0].Lag; lag != 0 {
-						t.Errorf("the member's own lag is %d", lag)
+						t.Errorf("the member reports a lag of %d, want 0", lag)
 					}
 				}
 				write(10, kgo.TryCommit)
@@ -312,14 +307,14 @@ func TestTransactionsLeaveNoLag(t *testing.T) {
 	}
 }
 
-// The offset of the group moves only where kgo goes on, also if the log was not listed in time.
-func TestAGapIsLeftWhereTheResetOffsetSays(t *testing.T) {
+// The committed offset moves only to where kgo continues, even if ListOffsets fails at first.
+func TestAfterAGapTheMemberFollowsTheResetOffset(t *testing.T) {
 	for name, c := range map[string]struct {
 		reset        kgo.Offset
 		missed, next int
 	}{
-		"nowhere": {reset: kgo.NoResetOffset(), missed: 20, next: 30},
-		"its end": {reset: kgo.NewOffset().AtEnd(), missed: 70, next: 100},
+		"no reset":         {reset: kgo.NoResetOffset(), missed: 20, next: 30},
+		"reset to the end": {reset: kgo.NewOffset().AtEnd(), missed: 70, next: 100},
 	} {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
@@ -329,13 +324,13 @@ func TestAGapIsLeftWhereTheResetOffsetSays(t *testing.T) {
 				if err := kafka.Fake().DeleteRecords("t", 0, 50); err != nil {
 					t.Fatal(err)
 				}
-				refused := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Err: kerr.NotLeaderForPartition, Count: -1})
-				time.AfterFunc(10*time.Second, refused.Remove)
+				fault := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Err: kerr.NotLeaderForPartition, Count: -1})
+				time.AfterFunc(10*time.Second, fault.Remove)
 				m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}, Client: []kgo.Opt{kgo.ConsumeResetOffset(c.reset)}}, handleAll)
 				time.Sleep(5 * time.Minute)
 				expectMissed(t, m, 30, c.missed)
 				if at := kafka.Committed("g", "t"); at[0] != int64(c.next) {
-					t.Errorf("committed: %v, want %d", at, c.next)
+					t.Errorf("committed %v, want %d", at, c.next)
 				}
 			})
 		})

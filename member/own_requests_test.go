@@ -54,7 +54,7 @@ func refuseHeartbeats(cluster *kafkatest.Cluster, refusal func() *kerr.Error) {
 }
 
 // The coordinator still knows the member, but no heartbeat succeeds.
-func TestOnKIP848ARefusalWithAMessageRenewsNoLease(t *testing.T) {
+func TestOnKIP848ARejectionWithAMessageRenewsNoLease(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := defaultCluster(t)
 		r := startRun(t, cluster, onKIP848, ignore, defaultTimeouts...)
@@ -230,7 +230,7 @@ func TestACoordinatorRestartBehindAProxyCostsNoMembership(t *testing.T) {
 	for name, down := range map[string]func() (net.Conn, error){
 		"accepts and closes":          acceptAndClose,
 		"closes in the TLS handshake": func() (net.Conn, error) { return nil, io.EOF },
-		"the dialer wraps the refusal": func() (net.Conn, error) {
+		"the dialer wraps the error": func() (net.Conn, error) {
 			return nil, fmt.Errorf("proxy: %w", &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED})
 		},
 	} {

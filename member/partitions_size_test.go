@@ -13,7 +13,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// One member has up to 5,000 partitions, handles three records of each, and looks for stalls.
+// One member owns up to 5,000 partitions, handles three records of each, and checks for stalls.
 func TestTenTimesThePartitionsTakeAMemberTenTimesTheWork(t *testing.T) {
 	growthtest.TenTimes(t, 20, 500, func(t *testing.T, partitions int, work *growthtest.Work) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -37,7 +37,7 @@ func TestTenTimesThePartitionsTakeAMemberTenTimesTheWork(t *testing.T) {
 					produce(t, cluster, partitions, 1)
 					time.Sleep(10 * time.Second)
 				}
-				eventually(t, "all is handled", func() bool { return handled.Load() == int64(3*partitions) })
+				eventually(t, "all records are handled", func() bool { return handled.Load() == int64(3*partitions) })
 				m.Health()
 				m.Partitions()
 				if err := m.Close(context.Background()); err != nil {

@@ -19,14 +19,14 @@ import (
 func TestPermanentKeepsTheError(t *testing.T) {
 	err := fmt.Errorf("order 7: %w", member.Permanent(errBad))
 	if !errors.Is(err, member.ErrPermanent) || !errors.Is(err, errBad) || err.Error() != "order 7: bad record" {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want the original text, matching both ErrPermanent and the wrapped error", err)
 	}
 	if err := member.Permanent(nil); err != nil {
-		t.Errorf("no error becomes %v", err)
+		t.Errorf("Permanent(nil) = %v, want nil", err)
 	}
 }
 
-// tries counts by value how often a record was tried. "x" fails for good and "y" for now.
+// tries counts the attempts for each value. "x" fails permanently, and "y" with a transient error.
 type tries struct {
 	mu sync.Mutex
 	of map[string]int
@@ -74,7 +74,7 @@ func TestARecordWithAPermanentErrorIsDeadLetteredAtOnce(t *testing.T) {
 						if batches {
 							handle = n.handleAll
 							if order == member.ByPartition {
-								x = 2 // with the others, and alone
+								x = 2 // once in its batch, and once alone
 							}
 						}
 						m := kafka.Start(cfg, handle)
@@ -82,18 +82,18 @@ func TestARecordWithAPermanentErrorIsDeadLetteredAtOnce(t *testing.T) {
 						m.WaitCommitted()
 						dead := values(kafka.Records("dead"))
 						if slices.Sort(dead); !slices.Equal(dead, []string{"x", "y"}) {
-							t.Errorf("%q were set aside", dead)
+							t.Errorf("dead-lettered %q, want x and y", dead)
 						}
 						if y := cfg.Attempts * (1 + len(delays)); n.of["x"] != x || n.of["y"] < y {
-							t.Errorf("it was tried %d times, and what may be mended %d times; want %d and %d", n.of["x"], n.of["y"], x, y)
+							t.Errorf("got %d attempts for the permanent error and %d for the transient one, want %d and at least %d", n.of["x"], n.of["y"], x, y)
 						}
 						if waited := values(kafka.Records("t-g-retry-10000")); len(waited) != min(len(delays), 1) {
-							t.Errorf("%q waited", waited)
+							t.Errorf("the retry topic has %q, want only y, and only with RetryDelays", waited)
 						}
 						handled := values(m.Handled())
 						for _, value := range []string{"1", "2", "3"} {
 							if !slices.Contains(handled, value) {
-								t.Errorf("%s was not handled", value)
+								t.Errorf("handled %q, want %s among them", handled, value)
 							}
 						}
 					})
@@ -103,8 +103,8 @@ func TestARecordWithAPermanentErrorIsDeadLetteredAtOnce(t *testing.T) {
 	}
 }
 
-// Later means that the service which said so was down before.
-func TestAPermanentErrorEndsTheDelaysThatAreLeft(t *testing.T) {
+// The error becomes permanent in a retry, as when a service recovers and then rejects the record.
+func TestAPermanentErrorSkipsTheRemainingDelays(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		kafka.CreateTopic("dead", 1)
@@ -121,21 +121,21 @@ func TestAPermanentErrorEndsTheDelaysThatAreLeft(t *testing.T) {
 		}))
 		time.Sleep(30 * time.Second)
 		if n := len(kafka.Records("dead")); n != 1 || len(failures) != 1 || !errors.Is(failures[0].Err, member.ErrPermanent) {
-			t.Fatalf("after the first delay %d records were set aside, and OnFailure was asked about %v", n, failures)
+			t.Fatalf("after the first delay got %d dead-letter records and the failures %v, want 1 and one permanent failure", n, failures)
 		}
 		kafka.ProduceRecords(sentBack("g.replay", "2"))
 		m.WaitCommitted()
 		if n := len(kafka.Records("dead")); n != 2 || len(kafka.Records("t-g-retry-10000")) != 1 {
-			t.Errorf("with one that was sent back %d were set aside, want 2 at once", n)
+			t.Errorf("got %d dead-letter records after a replay, want 2 and no further retry", n)
 		}
 	})
 }
 
-// What becomes of the record is what OnFailure chooses after the last attempt too.
+// OnFailure decides, as it does after the last attempt.
 func TestAPermanentErrorWithoutADeadLetterTopic(t *testing.T) {
 	for name, c := range map[string]struct {
-		choose func(context.Context, member.Failure) member.Decision
-		wrong  string // what Run returns; "" if the member goes on
+		choose  func(context.Context, member.Failure) member.Decision
+		wantErr string // what Run returns; "" if the member continues
 	}{
 		"no OnFailure": {nil, "the handler failed on t[0], offset 0, after 1 attempt: bad record"},
 		"skipped":      {func(context.Context, member.Failure) member.Decision { return member.Skip }, ""},
@@ -147,13 +147,13 @@ func TestAPermanentErrorWithoutADeadLetterTopic(t *testing.T) {
 				kafka.Produce("t", "x", "1")
 				var n tries
 				m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}, OnFailure: c.choose}, member.Each(n.handle))
-				if c.wrong == "" {
+				if c.wantErr == "" {
 					m.WaitCommitted()
-				} else if err := m.Wait(); !errors.Is(err, member.ErrPermanent) || !strings.Contains(err.Error(), c.wrong) {
-					t.Errorf("Run returned %v", err)
+				} else if err := m.Wait(); !errors.Is(err, member.ErrPermanent) || !strings.Contains(err.Error(), c.wantErr) {
+					t.Errorf("Run returned %v, want ErrPermanent with %q", err, c.wantErr)
 				}
 				if n.of["x"] != 1 {
-					t.Errorf("it was tried %d times", n.of["x"])
+					t.Errorf("got %d attempts, want 1", n.of["x"])
 				}
 			})
 		})

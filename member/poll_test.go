@@ -25,9 +25,9 @@ func count(events []member.Event, kind member.EventKind) (n int) {
 	return n
 }
 
-// An error that stays is reported once and then every five minutes, health names it, and the
-// member goes on when it is gone.
-func TestAFetchErrorThatStaysIsReportedNowAndThen(t *testing.T) {
+// A persistent error is reported once and then every five minutes. Health names it, and the member continues
+// once it is gone.
+func TestAPersistentFetchErrorIsReportedPeriodically(t *testing.T) {
 	for name, keys := range map[string][]kmsg.Key{
 		"in fetches":              {kmsg.Fetch},
 		"in fetches and metadata": {kmsg.Fetch, kmsg.Metadata},
@@ -37,35 +37,35 @@ func TestAFetchErrorThatStaysIsReportedNowAndThen(t *testing.T) {
 				kafka.CreateTopic("t", 1)
 				m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}}, ignore)
 				time.Sleep(10 * time.Second)
-				refused := kafka.Fake().Fault(kfake.Fault{Keys: keys, Topic: "t", Err: kerr.TopicAuthorizationFailed, Count: -1})
+				fault := kafka.Fake().Fault(kfake.Fault{Keys: keys, Topic: "t", Err: kerr.TopicAuthorizationFailed, Count: -1})
 				time.Sleep(14 * time.Minute)
 				failures := count(m.Events(), member.EventFetchFailed)
 				if want := 3 * len(keys); failures != want { // for the partition, and for the topic
-					t.Errorf("it was reported %d times in 14 minutes, want %d", failures, want)
+					t.Errorf("the error was reported %d times in 14 minutes, want %d", failures, want)
 				}
-				if tried := refused.Hits(); tried > 14*60*len(keys) { // one a second
-					t.Errorf("it was tried %d times in 14 minutes", tried)
+				if tried := fault.Hits(); tried > 14*60*len(keys) { // one a second
+					t.Errorf("got %d requests in 14 minutes, want at most one of each kind per second", tried)
 				}
 				health := m.Health()
 				if health.Ready() || health.State != member.HealthStalled || !errors.Is(health.Err, kerr.TopicAuthorizationFailed) {
-					t.Errorf("health is %s", health)
+					t.Errorf("health is %s, want stalled with TOPIC_AUTHORIZATION_FAILED", health)
 				}
-				refused.Remove()
+				fault.Remove()
 				kafka.Produce("t", "x")
 				time.Sleep(6 * time.Second)
 				if health := m.Health(); !health.Ready() || len(m.Handled()) != 1 {
-					t.Errorf("after the error %d records were handled, and health is %s", len(m.Handled()), health)
+					t.Errorf("after the error %d records were handled and health is %s, want 1 and ready", len(m.Handled()), health)
 				}
 				if n := count(m.Events(), member.EventRecovered); n != 1 {
-					t.Errorf("the end of it was reported %d times", n)
+					t.Errorf("the recovery was reported %d times, want once", n)
 				}
 			})
 		})
 	}
 }
 
-// If no records come after the error, the member is ready again all the same.
-func TestAFetchErrorIsOverWhenItDoesNotComeAgain(t *testing.T) {
+// The member becomes ready again even if no record arrives after the error.
+func TestAFetchErrorExpiresIfItDoesNotRecur(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}}, ignore)
@@ -74,23 +74,22 @@ func TestAFetchErrorIsOverWhenItDoesNotComeAgain(t *testing.T) {
 		kafka.Fake().Fault(fault)
 		time.Sleep(time.Second)
 		if health := m.Health(); !health.Ready() {
-			t.Errorf("after one error health is %s", health)
+			t.Errorf("health after one error is %s, want ready", health)
 		}
 		fault.Count = 5
 		kafka.Fake().Fault(fault)
 		time.Sleep(10 * time.Second)
 		if m.Health().Ready() {
-			t.Error("the member is ready while it cannot fetch")
+			t.Error("the member is ready while fetches fail, want unready")
 		}
 		time.Sleep(20 * time.Second)
 		if health := m.Health(); !health.Ready() {
-			t.Errorf("20 s after the last error health is %s", health)
+			t.Errorf("health 20 s after the last error is %s, want ready", health)
 		}
 	})
 }
 
-// A member that must not reset its offset says that it stands still, and what to do.
-func TestAnOffsetThatIsGoneIsReportedIfItMustNotBeReset(t *testing.T) {
+func TestAnOffsetOutOfRangeIsReportedWithNoResetOffset(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		kafka.Produce("t", "1", "2")
@@ -107,47 +106,46 @@ func TestAnOffsetThatIsGoneIsReportedIfItMustNotBeReset(t *testing.T) {
 		m := kafka.Start(cfg, ignore)
 		time.Sleep(time.Minute)
 		if health := m.Health(); health.Ready() || !errors.Is(health.Err, kerr.OffsetOutOfRange) {
-			t.Errorf("health is %s", health)
+			t.Errorf("health is %s, want unready with OFFSET_OUT_OF_RANGE", health)
 		}
 		if n := count(m.Events(), member.EventFetchFailed); n != 1 {
-			t.Errorf("it was reported %d times in a minute", n)
+			t.Errorf("the error was reported %d times in a minute, want once", n)
 		}
 	})
 }
 
-// If the committed offset could not be read, kgo leaves the partition alone for good. The
-// member has it fetched once that is possible.
+// kgo never fetches a partition whose committed offset it could not read. The member makes it try again.
 func TestAPartitionThatKgoDroppedIsFetchedAgain(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 3)
 		kafka.Produce("t", "x")
-		refused := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "t", Err: kerr.TopicAuthorizationFailed, Count: -1})
+		fault := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "t", Err: kerr.TopicAuthorizationFailed, Count: -1})
 		m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}}, ignore)
 		time.Sleep(2 * time.Second)
 		described := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: "t", Err: kerr.TopicAuthorizationFailed, Count: -1})
 		time.Sleep(time.Minute)
 		if health := m.Health(); health.Ready() || !errors.Is(health.Err, kerr.TopicAuthorizationFailed) {
-			t.Errorf("health is %s", health)
+			t.Errorf("health is %s, want unready with TOPIC_AUTHORIZATION_FAILED", health)
 		}
 		described.Remove()
 		time.Sleep(3 * time.Minute)
 		if n := count(m.Events(), member.EventAssigned); n > 12 {
-			t.Errorf("%d rounds were brought about in vain", n)
+			t.Errorf("got %d rebalances while the error lasted, want at most 12", n)
 		}
-		refused.Remove()
+		fault.Remove()
 		time.Sleep(70 * time.Second)
 		if health := m.Health(); !health.Ready() || len(m.Handled()) != 1 {
-			t.Errorf("70 s later %d records were handled, and health is %s", len(m.Handled()), health)
+			t.Errorf("70 s later %d records were handled and health is %s, want 1 and ready", len(m.Handled()), health)
 		}
 	})
 }
 
-// That holds if the error came during an earlier Run, too.
+// The error occurs during an earlier Run.
 func TestAPartitionThatKgoDroppedIsFetchedByTheNextRun(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		kafka.Produce("t", "x")
-		refused := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "t", Err: kerr.TopicAuthorizationFailed, Count: -1})
+		fault := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "t", Err: kerr.TopicAuthorizationFailed, Count: -1})
 		m, err := member.New(member.Config{Group: "g", Topics: []string{"t"}, Client: kafka.Client()})
 		if err != nil {
 			t.Fatal(err)
@@ -158,10 +156,10 @@ func TestAPartitionThatKgoDroppedIsFetchedByTheNextRun(t *testing.T) {
 				t.Error(err)
 			}
 			cancel()
-			refused.Remove()
+			fault.Remove()
 		}
 		if at := kafka.Committed("g", "t"); at[0] != 1 {
-			t.Errorf("committed after the second Run: %v", at)
+			t.Errorf("committed %v after the second Run, want 1", at)
 		}
 		if err := m.Close(context.Background()); err != nil {
 			t.Error(err)
@@ -169,8 +167,7 @@ func TestAPartitionThatKgoDroppedIsFetchedByTheNextRun(t *testing.T) {
 	})
 }
 
-// The longest wait of a fetch is shorter than kgo's default, and the user's where there is
-// one.
+// The member's default is shorter than kgo's, and the user's option overrides it.
 func TestFetchMaxWait(t *testing.T) {
 	for _, test := range []struct {
 		opts []kgo.Opt
@@ -185,7 +182,7 @@ func TestFetchMaxWait(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got := m.Client().OptValue(kgo.FetchMaxWait); got != test.want {
-				t.Errorf("with %d options of the user's: %s, want %s", len(test.opts), got, test.want)
+				t.Errorf("with %d options got %s, want %s", len(test.opts), got, test.want)
 			}
 			if err := m.Close(t.Context()); err != nil {
 				t.Error(err)

@@ -18,7 +18,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// running is a member with a Run under way.
+// running is a member with an active Run.
 type running struct {
 	*member.Member
 	*recorder
@@ -26,7 +26,7 @@ type running struct {
 	stop context.CancelFunc
 }
 
-// startRun makes a member as newConsumer does and has it run.
+// startRun creates a member as newConsumer does, and calls Run in the background.
 func startRun(t *testing.T, cluster *kafkatest.Cluster, configure func(*member.Config), handle member.Handler, opts ...kgo.Opt) *running {
 	t.Helper()
 	r := &running{recorder: &recorder{}, done: make(chan error, 1)}
@@ -57,29 +57,27 @@ func (r *running) wait(t *testing.T) error {
 	case err := <-r.done:
 		return err
 	case <-time.After(30 * time.Second):
-		t.Fatal("Run does not return")
+		t.Fatal("Run has not returned after 30 s")
 		return nil
 	}
 }
 
 func (r *running) await(t *testing.T, kind member.EventKind) member.Event {
 	t.Helper()
-	eventually(t, "event "+string(kind), func() bool { return len(r.all(kind)) > 0 })
+	eventually(t, "there is an event "+string(kind), func() bool { return len(r.all(kind)) > 0 })
 	return r.all(kind)[0]
 }
 
-// closedAfter holds a member that was closed to telling that last, and what is given just
-// before.
+// closedAfter checks that the last two events are before and EventClosed.
 func (r *running) closedAfter(t *testing.T, before member.EventKind) {
 	t.Helper()
 	kinds := r.kinds()
 	if n := len(kinds); n < 2 || kinds[n-1] != member.EventClosed || kinds[n-2] != before {
-		t.Errorf("the last events are %v", kinds[max(0, n-3):])
+		t.Errorf("the last events are %v, want them to end with %s and closed", kinds[max(0, n-3):], before)
 	}
 }
 
-// Records of a partition are handled in order, those of different ones at the same time,
-// and never more handlers run than Concurrency allows.
+// Each partition is handled in order, and partitions concurrently up to Concurrency.
 func TestPartitionsAreHandledInOrderAndInParallel(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		const partitions, perPartition, bound = 5, 60, 3
@@ -98,7 +96,7 @@ func TestPartitionsAreHandledInOrderAndInParallel(t *testing.T) {
 			if n == bound {
 				once.Do(func() { close(together) })
 			}
-			select { // none returns before as many run as may
+			select { // block until all slots are in use
 			case <-together:
 			case <-ctx.Done():
 			}
@@ -109,7 +107,7 @@ func TestPartitionsAreHandledInOrderAndInParallel(t *testing.T) {
 			defer mu.Unlock()
 			for _, record := range records {
 				if record.Offset != next[record.Partition] {
-					t.Errorf("partition %d: offset %d comes after %d", record.Partition, record.Offset, next[record.Partition]-1)
+					t.Errorf("partition %d: got offset %d after %d, want consecutive offsets", record.Partition, record.Offset, next[record.Partition]-1)
 				}
 				next[record.Partition] = record.Offset + 1
 			}
@@ -127,9 +125,9 @@ func TestPartitionsAreHandledInOrderAndInParallel(t *testing.T) {
 	})
 }
 
-// A partition whose handler is slow is paused, holds little, and does not keep the others
-// from being handled; when it goes on, nothing is missing.
-func TestASlowPartitionIsPausedAndHoldsUpNobody(t *testing.T) {
+// A partition with a slow handler is paused and buffers little, while the others continue. It misses no
+// record when it resumes.
+func TestASlowPartitionIsPausedAndBlocksNoOther(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		const partitions, perPartition = 2, 200
 		cluster := fakeCluster(t, partitions)
@@ -150,22 +148,22 @@ func TestASlowPartitionIsPausedAndHoldsUpNobody(t *testing.T) {
 		}, kgo.FetchMaxPartitionBytes(fetch))
 		eventually(t, "the other partition is handled", func() bool { return book.total() == perPartition })
 		paused := func() []int32 { return r.Client().PauseFetchPartitions(nil)["t"] }
-		eventually(t, "the slow one is paused", func() bool { return slices.Equal(paused(), []int32{0}) })
-		produce(t, cluster, partitions, 50) // and the other goes on
+		eventually(t, "the slow partition is paused", func() bool { return slices.Equal(paused(), []int32{0}) })
+		produce(t, cluster, partitions, 50) // the other partition continues
 		eventually(t, "the other partition is handled", func() bool { return book.total() == perPartition+50 })
 		if queued := r.Partitions()[0].Queued; queued*4 > buffer/partitions+fetch {
-			t.Errorf("%d records wait", queued)
+			t.Errorf("%d records are queued, want at most the partition's share and one fetch", queued)
 		}
 		close(release)
-		eventually(t, "all is handled", func() bool { return book.total() == partitions*(perPartition+50) })
+		eventually(t, "all records are handled", func() bool { return book.total() == partitions*(perPartition+50) })
 		if len(paused()) > 0 {
-			t.Errorf("still paused: %v", paused())
+			t.Errorf("%v are still paused, want none", paused())
 		}
 	})
 }
 
-// What a call tells by Progress is committed while it goes on, also by Each, and with no
-// other call to bring a commit about.
+// Progress, which Each reports too, is committed while the call runs, without another call to trigger the
+// commit.
 func TestProgressIsCommittedBeforeTheCallReturns(t *testing.T) {
 	for name, handler := range map[string]func(block func()) member.Handler{
 		"Progress": func(block func()) member.Handler {
@@ -198,9 +196,8 @@ func TestProgressIsCommittedBeforeTheCallReturns(t *testing.T) {
 	}
 }
 
-// A commit that was refused because a broker did not know the topic is made up for in the
-// end, also where no record has come since.
-func TestTheLastCommitIsTriedWhateverWasAnsweredBefore(t *testing.T) {
+// A commit that was rejected for an unknown topic is repeated at shutdown, even without new records.
+func TestTheFinalCommitIsSentDespiteEarlierErrors(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		produce(t, cluster, 1, 5)
@@ -210,7 +207,7 @@ func TestTheLastCommitIsTriedWhateverWasAnsweredBefore(t *testing.T) {
 			book.add(records)
 			return nil
 		})
-		eventually(t, "all is handled", func() bool { return book.total() == 5 })
+		eventually(t, "all records are handled", func() bool { return book.total() == 5 })
 		r.await(t, member.EventCommitFailed)
 		unknown.Remove()
 		shut(t, r.Member)
@@ -220,14 +217,13 @@ func TestTheLastCommitIsTriedWhateverWasAnsweredBefore(t *testing.T) {
 		}
 		defer client.Close()
 		if at := book.check(t, client)[0]; at != 5 {
-			t.Errorf("%d is committed, want 5", at)
+			t.Errorf("committed %d, want 5", at)
 		}
 	})
 }
 
-// When a partition is given up, its handler may finish, and what it handled is committed
-// before the next owner begins.
-func TestHandlersAreDrainedAndCommittedBeforeAPartitionIsGivenUp(t *testing.T) {
+// The handler of a revoked partition may finish, and its records are committed before the next owner starts.
+func TestHandlersAreDrainedAndCommittedBeforeARevocation(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		const partitions, perPartition = 4, 30
 		cluster := fakeCluster(t, partitions)
@@ -239,21 +235,20 @@ func TestHandlersAreDrainedAndCommittedBeforeAPartitionIsGivenUp(t *testing.T) {
 		second := startRun(t, cluster, nil, slow)
 		revoked := first.await(t, member.EventRevoked)
 		if len(revoked.Assigned) == 0 {
-			t.Errorf("what was given up is not told: %+v", revoked)
+			t.Errorf("got %+v, want it to list the revoked partitions", revoked)
 		}
-		eventually(t, "all is handled", func() bool { return handled.len() == partitions*perPartition })
+		eventually(t, "all records are handled", func() bool { return handled.len() == partitions*perPartition })
 		shut(t, first.Member)
 		shut(t, second.Member)
 		second.closedAfter(t, member.EventRevoked)
 		handled.checkOnce(t)
 		if n := len(first.all(member.EventAbandoned)) + len(first.all(member.EventCommitFailed)); n > 0 {
-			t.Errorf("%d handlers were abandoned or commits failed", n)
+			t.Errorf("got %d abandoned handlers or failed commits, want none", n)
 		}
 	})
 }
 
-// A handler that takes longer than it may has its context ended, and when that does not
-// help the partition is given up all the same.
+// A handler that exceeds DrainTimeout is canceled. If it ignores that, the partition is revoked anyway.
 func TestAHandlerThatIgnoresItsContextIsAbandoned(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 2)
@@ -278,30 +273,30 @@ func TestAHandlerThatIgnoresItsContextIsAbandoned(t *testing.T) {
 			return nil
 		})
 		if e := first.await(t, member.EventAbandoned); !errors.Is(e.Err, member.ErrAbandoned) || e.Topic != "t" || e.Offset != 2 || e.Records != 3 {
-			t.Errorf("got %+v", e)
+			t.Errorf("got %+v, want ErrAbandoned for 3 records of t from offset 2", e)
 		}
 		if err := <-cause; !errors.Is(err, member.ErrRevoked) {
-			t.Errorf("the context ended because: %v", err)
+			t.Errorf("the context's cause is %v, want ErrRevoked", err)
 		}
-		eventually(t, "the next owner handles what was not told to be handled", func() bool { return book.total() == 3 })
+		eventually(t, "the next owner handles the records after the reported progress", func() bool { return book.total() == 3 })
 		close(release)
 		shut(t, second.Member)
 		shut(t, first.Member)
 	})
 }
 
-// A partition is given up within twice DrainTimeout also when its handler does not return
-// and the coordinator does not answer commits, of which one may be under way already.
-func TestGivingUpDoesNotWaitForCommitsThatHang(t *testing.T) {
+// A revocation takes at most twice DrainTimeout, even if the handler hangs and the coordinator does not
+// respond to commits, one of which is already in flight.
+func TestARevocationDoesNotWaitForCommitsThatHang(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		const drain = time.Second
 		cluster := fakeCluster(t, 1)
 		produce(t, cluster, 1, 5)
-		release, asked := make(chan struct{}), make(chan struct{})
+		release, committing := make(chan struct{}), make(chan struct{})
 		var once sync.Once
 		cluster.ControlKey(int16(kmsg.OffsetCommit), func(kmsg.Request) (kmsg.Response, error, bool) {
 			cluster.KeepControl()
-			once.Do(func() { close(asked) })
+			once.Do(func() { close(committing) })
 			cluster.SleepControl(func() { <-release })
 			return nil, nil, false
 		})
@@ -311,18 +306,16 @@ func TestGivingUpDoesNotWaitForCommitsThatHang(t *testing.T) {
 			<-release
 			return nil
 		}, kgo.SessionTimeout(30*time.Second), kgo.RebalanceTimeout(30*time.Second))
-		<-asked
+		<-committing
 		began := time.Now()
-		r.Client().PurgeTopicsFromConsuming("t") // has it revoked, with nobody else in the group
+		r.Client().PurgeTopicsFromConsuming("t") // revokes the partition without a second member
 		if e := r.await(t, member.EventRevoked); e.Time.Sub(began) > 10*drain {
-			t.Errorf("it took %s", e.Time.Sub(began))
+			t.Errorf("the revocation took %s, want at most %s", e.Time.Sub(began), 10*drain)
 		}
 	})
 }
 
-// When the coordinator no longer knows the member, handlers are cancelled and nothing is
-// committed.
-func TestOnLostHandlersAreCancelledAndNothingIsCommitted(t *testing.T) {
+func TestAnEvictionCancelsHandlersAndCommitsNothing(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		produce(t, cluster, 1, 5)
@@ -340,15 +333,15 @@ func TestOnLostHandlersAreCancelledAndNothingIsCommitted(t *testing.T) {
 		var book ledger
 		unknown := cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.UnknownMemberID, Count: -1})
 		if err := <-cause; !errors.Is(err, member.ErrLost) {
-			t.Errorf("the context ended because: %v", err)
+			t.Errorf("the context's cause is %v, want ErrLost", err)
 		}
 		r.await(t, member.EventLost)
 		if h := r.Health(); h.Ready() {
-			t.Errorf("health: %v", h)
+			t.Errorf("health is %v, want unready", h)
 		}
 		unknown.Remove()
-		if at := book.check(t, r.Client())[0]; at != 0 { // where the member began
-			t.Errorf("%d is committed", at)
+		if at := book.check(t, r.Client())[0]; at != 0 { // the start offset
+			t.Errorf("committed %d, want 0", at)
 		}
 		eventually(t, "the records are handled again", func() bool { return calls.Load() > 1 })
 	})

@@ -16,7 +16,7 @@ import (
 
 type spanKey struct{}
 
-// A tracer gives records contexts as kotel does: those that are fetched get one that never ends.
+// A tracer sets record contexts as kotel does: each fetched record gets one that is never canceled.
 type tracer struct {
 	mu       sync.Mutex
 	produced []any // the spans in which records were produced
@@ -45,9 +45,8 @@ func traced(h *tracer, cfg member.Config) member.Config {
 	return cfg
 }
 
-// Work that goes by the record's context stops when the member is cut off, and not when its
-// successor has begun.
-func TestARecordsContextEndsWithTheHandlers(t *testing.T) {
+// Work that uses the record's context must stop when the lease expires, before a successor starts.
+func TestARecordsContextIsCanceledWithTheHandlers(t *testing.T) {
 	for name, each := range map[string]func(func(context.Context, *kgo.Record) error) member.Handler{
 		"a batch": func(handle func(context.Context, *kgo.Record) error) member.Handler {
 			return func(ctx context.Context, records []*kgo.Record) error { return handle(ctx, records[0]) }
@@ -61,12 +60,12 @@ func TestARecordsContextEndsWithTheHandlers(t *testing.T) {
 					return each(func(ctx context.Context, r *kgo.Record) error {
 						if calls++; calls > 1 {
 							if err := r.Context.Err(); err != nil {
-								t.Errorf("the next call begins with %v", err)
+								t.Errorf("the next call starts with the error %v, want nil", err)
 							}
 							return nil
 						}
 						if got := r.Context.Value(spanKey{}); got != "span of 0" {
-							t.Errorf("the record's value is %v", got)
+							t.Errorf("got the value %v, want the record's span", got)
 						}
 						derived, cancel := context.WithCancel(r.Context)
 						defer cancel()
@@ -74,10 +73,10 @@ func TestARecordsContextEndsWithTheHandlers(t *testing.T) {
 						select {
 						case <-derived.Done():
 						case <-time.After(time.Hour):
-							t.Error("it does not end")
+							t.Error("the record's context is live after an hour, want it canceled with the lease")
 						}
-						if got, want := context.Cause(derived), context.Cause(ctx); got == nil || got != want { //nolint:errorlint // the very same
-							t.Errorf("it ended because %v, the handler's because %v", got, want)
+						if got, want := context.Cause(derived), context.Cause(ctx); got == nil || got != want { //nolint:errorlint // identity is intended
+							t.Errorf("the record's context has the cause %v, want the handler's, %v", got, want)
 						}
 						kafka.Recover()
 						return r.Context.Err()
@@ -92,7 +91,7 @@ func TestARecordsContextEndsWithTheHandlers(t *testing.T) {
 	}
 }
 
-// Progress and Halting take the record's context, also when records are handled again.
+// Progress and Halting accept the record's context, in retries too.
 func TestARecordsContextBelongsToTheCall(t *testing.T) {
 	testResults(t, 3, func(t *testing.T, kafka *membertest.Kafka) {
 		var firsts []string
@@ -100,7 +99,7 @@ func TestARecordsContextBelongsToTheCall(t *testing.T) {
 			return func(_ context.Context, records []*kgo.Record) error {
 				firsts = append(firsts, string(records[0].Value))
 				if member.Halting(records[0].Context) {
-					t.Error("it is to stop")
+					t.Error("Halting = true, want false")
 				}
 				member.Progress(records[0].Context, 1)
 				if len(records) > 1 {
@@ -111,14 +110,14 @@ func TestARecordsContextBelongsToTheCall(t *testing.T) {
 		})
 		m.WaitCommitted()
 		if want := []string{"0", "1", "2"}; !slices.Equal(firsts, want) {
-			t.Errorf("the calls began at %v, want %v", firsts, want)
+			t.Errorf("the calls started at %v, want %v", firsts, want)
 		}
 	})
 }
 
-// What the handler left running may still read the record when it is handled again: run this with
-// the race detector.
-func TestARecordOfAnEarlierCallStaysAsItIs(t *testing.T) {
+// A goroutine that the handler left running may read the record during a retry. Run this with the race
+// detector.
+func TestARetryDoesNotModifyTheRecordsOfAnEarlierCall(t *testing.T) {
 	testResults(t, 1, func(t *testing.T, kafka *membertest.Kafka) {
 		var earlier context.Context
 		again := make(chan struct{})
@@ -133,14 +132,14 @@ func TestARecordOfAnEarlierCallStaysAsItIs(t *testing.T) {
 				left.Go(func() {
 					for range 1000 {
 						if records[0].Context != earlier {
-							t.Error("it has another context")
+							t.Error("the record's context was replaced, want it unchanged")
 							return
 						}
 						time.Sleep(time.Millisecond)
 					}
 					<-again
 					if records[0].Context.Err() == nil {
-						t.Error("the context of a call that is over goes on")
+						t.Error("the context of a finished call is live, want it canceled")
 					}
 				})
 				return errors.New("no")
@@ -151,16 +150,16 @@ func TestARecordOfAnEarlierCallStaysAsItIs(t *testing.T) {
 	})
 }
 
-// OnFailure gets the records with their values, and a dead letter is written in the record's span.
+// OnFailure gets the records with their values, and the dead-letter record is written in the record's span.
 func TestADeadLetterStaysInTheTrace(t *testing.T) {
 	testResults(t, 2, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("dead", 1)
 		hook := &tracer{}
 		cfg := traced(hook, member.Config{Attempts: 1, DeadLetterTopic: "dead"})
 		cfg.OnFailure = func(ctx context.Context, f member.Failure) member.Decision {
-			its := f.Records[0].Context
-			if its.Value(spanKey{}) != "span of 1" || its.Err() != nil || its.Done() != ctx.Done() {
-				t.Errorf("OnFailure has a record in %v with %v", its.Value(spanKey{}), its.Err())
+			recordCtx := f.Records[0].Context
+			if recordCtx.Value(spanKey{}) != "span of 1" || recordCtx.Err() != nil || recordCtx.Done() != ctx.Done() {
+				t.Errorf("OnFailure got a record with the span %v and the error %v, want its own span and the call's live context", recordCtx.Value(spanKey{}), recordCtx.Err())
 			}
 			return member.DeadLetter
 		}
@@ -174,17 +173,17 @@ func TestADeadLetterStaysInTheTrace(t *testing.T) {
 		})
 		m.WaitCommitted()
 		if got := len(kafka.Records("dead")); got != 1 {
-			t.Errorf("%d dead letters, want 1", got)
+			t.Errorf("got %d dead-letter records, want 1", got)
 		}
 		if got := hook.spans(); !slices.Equal(got, []any{"span of 1"}) {
-			t.Errorf("records were produced in %v", got)
+			t.Errorf("records were produced in the spans %v, want one in the span of record 1", got)
 		}
 	})
 }
 
-// A result that is produced with the record's context counts as the handler's, also from another
+// Output that is produced with the record's context is attributed to the handler, even from another
 // goroutine.
-func TestResultsAreKnownByTheRecordsContext(t *testing.T) {
+func TestOutputIsAttributedByTheRecordsContext(t *testing.T) {
 	testResults(t, 10, func(t *testing.T, kafka *membertest.Kafka) {
 		hook := &tracer{}
 		m := start(kafka, traced(hook, member.Config{Client: []kgo.Opt{kgo.ProducerLinger(time.Minute)}}), func(m *membertest.Member) member.Handler {
@@ -199,16 +198,16 @@ func TestResultsAreKnownByTheRecordsContext(t *testing.T) {
 		})
 		m.WaitCommitted()
 		if got := len(kafka.Records("out")); got != 10 {
-			t.Errorf("everything is committed with %d results, want 10", got)
+			t.Errorf("got %d output records when all input was committed, want 10", got)
 		}
 		if got := hook.spans(); len(got) != 10 || slices.Contains(got, nil) {
-			t.Errorf("results were produced in %v", got)
+			t.Errorf("output was produced in the spans %v, want 10 spans", got)
 		}
 	})
 }
 
-// A handler may recycle records of a pool, the first time and when they are handled again.
-func TestRecordsOfAPoolAreHandledAgain(t *testing.T) {
+// A handler may recycle pooled records, in the first call and in a retry.
+func TestPooledRecordsCanBeRetried(t *testing.T) {
 	testResults(t, 5, func(t *testing.T, kafka *membertest.Kafka) {
 		calls := 0
 		m := start(kafka, member.Config{Client: []kgo.Opt{kgo.WithPools(recordPool{})}}, func(*membertest.Member) member.Handler {
@@ -242,11 +241,11 @@ func TestHandleGivesRecordsTheContextOfTheCall(t *testing.T) {
 		member.Progress(records[0].Context, 1)
 		cancel(why)
 		if got := records[0].Context.Value(spanKey{}); got != "span" {
-			t.Errorf("the value is %v", got)
+			t.Errorf("got the value %v, want the record's span", got)
 		}
 		return context.Cause(records[0].Context)
 	}, r)
-	if call.Handled != 1 || call.Err != why || call.Records[0] != r { //nolint:errorlint // the very same
-		t.Errorf("the call is %+v", call)
+	if call.Handled != 1 || call.Err != why || call.Records[0] != r { //nolint:errorlint // identity is intended
+		t.Errorf("got %+v, want the original record handled, and the context's cause as the error", call)
 	}
 }

@@ -19,11 +19,11 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// An administrator removes a member while it handles a record, another gets the partition
-// and commits, and then the first joins anew. It must not commit over the other.
-func TestAMemberThatWasPutOutCommitsNothingOverItsSuccessor(t *testing.T) {
+// An administrator removes a member while it handles a record. Another member takes the partition and
+// commits. The first then rejoins, and must not overwrite that commit.
+func TestAnEvictedMemberDoesNotOverwriteItsSuccessorsCommit(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
-		const records, under = 60, 10
+		const records, inFlight = 60, 10
 		cluster := fakeCluster(t, 1)
 		produce(t, cluster, 1, records)
 
@@ -32,26 +32,26 @@ func TestAMemberThatWasPutOutCommitsNothingOverItsSuccessor(t *testing.T) {
 		first := startRun(t, cluster, func(cfg *member.Config) {
 			cfg.MaxBatch, cfg.CommitInterval, cfg.DrainTimeout = 1, time.Millisecond, time.Second
 		}, member.Each(func(ctx context.Context, record *kgo.Record) error {
-			if record.Offset == under {
+			if record.Offset == inFlight {
 				once.Do(func() {
 					close(handles)
 					<-ctx.Done()
 					ended <- context.Cause(ctx)
 				})
 			}
-			return nil // the record under way is handled all the same
+			return nil // the record in flight succeeds despite the cancellation
 		}), kgo.SessionTimeout(30*time.Second), kgo.HeartbeatInterval(29*time.Second))
 		<-handles
-		eventually(t, "what was handled is committed", func() bool {
+		eventually(t, "the handled records are committed", func() bool {
 			ps := first.Partitions()
-			return len(ps) == 1 && ps[0].Committed == under
+			return len(ps) == 1 && ps[0].Committed == inFlight
 		})
 
 		second := startRun(t, cluster, nil, func(context.Context, []*kgo.Record) error { return nil })
-		eventually(t, "another is in the group", func() bool { return second.Health().Ready() })
+		eventually(t, "the second member has joined", func() bool { return second.Health().Ready() })
 		id, _ := first.Client().GroupMetadata()
 		remove(t, second.Client(), id)
-		eventually(t, "the other has handled and committed everything", func() bool {
+		eventually(t, "the second member has committed all records", func() bool {
 			ps := second.Partitions()
 			return len(ps) == 1 && ps[0].Committed == records
 		})
@@ -69,17 +69,17 @@ func TestAMemberThatWasPutOutCommitsNothingOverItsSuccessor(t *testing.T) {
 			return nil, nil, false
 		})
 
-		first.Client().ForceRebalance() // as kgo does where a commit is refused
+		first.Client().ForceRebalance() // as kgo does when a commit is rejected
 		if why := <-ended; !errors.Is(why, member.ErrLost) {
-			t.Errorf("the handler's context ended for %v", why)
+			t.Errorf("the context's cause is %v, want ErrLost", why)
 		}
 		lost := first.await(t, member.EventLost)
 		if !errors.Is(lost.Err, member.ErrLost) || !errors.Is(lost.Err, kerr.UnknownMemberID) || lost.Member != id {
-			t.Errorf("lost is told by %+v", lost)
+			t.Errorf("got %+v, want ErrLost with UNKNOWN_MEMBER_ID for member %s", lost, id)
 		}
-		eventually(t, "it is in the group again", func() bool { return first.Health().Ready() })
+		eventually(t, "the first member has rejoined", func() bool { return first.Health().Ready() })
 		produce(t, cluster, 1, records)
-		eventually(t, "all is handled and committed", func() bool {
+		eventually(t, "all records are committed", func() bool {
 			for _, ps := range [][]member.PartitionStatus{first.Partitions(), second.Partitions()} {
 				if len(ps) == 1 && ps[0].Committed == 2*records {
 					return true
@@ -88,69 +88,68 @@ func TestAMemberThatWasPutOutCommitsNothingOverItsSuccessor(t *testing.T) {
 			return false
 		})
 		if at := backwards.Load(); at >= 0 {
-			t.Errorf("%d was committed after %d", at, records)
+			t.Errorf("%d was committed after %d, want no commit to go backwards", at, records)
 		}
 		if n := len(first.all(member.EventLost)); n != 1 {
-			t.Errorf("it was told %d times that the member is out", n)
+			t.Errorf("got %d Lost events, want 1", n)
 		}
 	})
 }
 
-// The same in a client of the user's own: it is told by OnPartitionsLost.
-func TestAClientWithHooksIsToldThatItWasPutOut(t *testing.T) {
+// The user's own client learns of the eviction through OnPartitionsLost.
+func TestAClientWithHooksLearnsOfItsEviction(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 2)
 		lost := make(chan map[string][]int32, 10)
 		m := startMember(t, cluster, member.HooksConfig{}, kgo.SessionTimeout(30*time.Second), kgo.HeartbeatInterval(29*time.Second),
 			kgo.OnPartitionsLost(func(_ context.Context, _ *kgo.Client, partitions map[string][]int32) { lost <- partitions }))
 		settledOwners(t, 2, m)
-		eventually(t, "it leads", m.hooks.Leading)
+		eventually(t, "the member leads", m.hooks.Leading)
 		id, _ := m.client.GroupMetadata()
-		remove(t, m.client, id) // which ends the term, and brings about a round
+		remove(t, m.client, id) // ends the term and triggers a rebalance
 		if partitions := <-lost; len(partitions["t"]) != 2 {
-			t.Errorf("%v are lost", partitions)
+			t.Errorf("lost %v, want both partitions", partitions)
 		}
-		// Where the answer to SyncGroup says so first, the client calls back before the event.
-		eventually(t, "the event is told", func() bool { return len(m.all(member.EventLost)) > 0 })
-		told := m.all(member.EventLost)
-		if len(told) != 1 || told[0].Member != id || !errors.Is(told[0].Err, kerr.UnknownMemberID) {
-			t.Errorf("got %+v", told)
+		// If the SyncGroup response reveals the eviction first, the callback precedes the event.
+		eventually(t, "the loss is reported", func() bool { return len(m.all(member.EventLost)) > 0 })
+		reported := m.all(member.EventLost)
+		if len(reported) != 1 || reported[0].Member != id || !errors.Is(reported[0].Err, kerr.UnknownMemberID) {
+			t.Errorf("got %+v, want one event with UNKNOWN_MEMBER_ID for member %s", reported, id)
 		}
-		eventually(t, "it is in the group again and leads", m.hooks.Leading)
+		eventually(t, "the member leads again", m.hooks.Leading)
 		settledOwners(t, 2, m)
 		if again, _ := m.client.GroupMetadata(); again == id {
-			t.Error("it has the id that it had")
+			t.Errorf("the member ID is still %s, want a new one", id)
 		}
 	})
 }
 
-// A leader whose lease's heartbeat is answered first that it is out joins once and does not
-// leave the group, also if OnEvent takes longer over the end of the term than the client's own
-// heartbeat interval.
-func TestALeaderThatWasPutOutJoinsOnce(t *testing.T) {
+// A leader that learns of its eviction from its lease's heartbeat rejoins once and sends no LeaveGroup, even
+// if OnEvent blocks on the end of the term for longer than kgo's heartbeat interval.
+func TestAnEvictedLeaderRejoinsOnce(t *testing.T) {
 	for name, slow := range map[string]time.Duration{"OnEvent returns at once": 0, "OnEvent is slow": 5 * time.Second} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
 				cluster := fakeCluster(t, 4)
-				// Heartbeats of its lease come three times in a session, and the client's less often.
+				// The lease heartbeats three times per session, and kgo less often.
 				leader := startMember(t, cluster, member.HooksConfig{OnEvent: func(e member.Event) {
 					if e.Kind == member.EventResigned {
 						time.Sleep(slow)
 					}
 				}}, kgo.SessionTimeout(6*time.Second), kgo.HeartbeatInterval(4*time.Second))
-				eventually(t, "it leads", leader.hooks.Leading)
+				eventually(t, "the member leads", leader.hooks.Leading)
 				other := startMember(t, cluster, member.HooksConfig{})
-				// Before both have half the leader may still have to join again, to give up what the
-				// other gets: then the answer to JoinGroup would be the first.
+				// Until both own half, the leader may still rejoin after revoking partitions. The JoinGroup
+				// response would then reveal the eviction first.
 				half := func(m *testMember) bool {
 					assigned, _ := m.assigned()
 					return len(assigned) == 1 && len(assigned[0].Partitions) == 2
 				}
-				eventually(t, "each has half", func() bool { return half(leader) && half(other) })
+				eventually(t, "each member owns half", func() bool { return half(leader) && half(other) })
 				id, before := leader.client.GroupMetadata()
-				remove(t, other.client, id) // which leaves the other in the group, and brings about a round there
-				var left, anew atomic.Int32
+				remove(t, other.client, id) // the other member stays in the group, and rebalances
+				var left, freshJoins atomic.Int32
 				cluster.ControlKey(int16(kmsg.LeaveGroup), func(kmsg.Request) (kmsg.Response, error, bool) {
 					cluster.KeepControl()
 					left.Add(1)
@@ -159,27 +158,27 @@ func TestALeaderThatWasPutOutJoinsOnce(t *testing.T) {
 				cluster.ControlKey(int16(kmsg.JoinGroup), func(req kmsg.Request) (kmsg.Response, error, bool) {
 					cluster.KeepControl()
 					if req.(*kmsg.JoinGroupRequest).MemberID == "" {
-						anew.Add(1)
+						freshJoins.Add(1)
 					}
 					return nil, nil, false
 				})
-				eventually(t, "the loss is an event", func() bool { return len(leader.all(member.EventLost)) > 0 })
-				eventually(t, "it is in the group again, and each has half", func() bool {
+				eventually(t, "the loss is reported", func() bool { return len(leader.all(member.EventLost)) > 0 })
+				eventually(t, "the member has rejoined, and each owns half", func() bool {
 					assigned := leader.all(member.EventAssigned)
 					return assigned[len(assigned)-1].Member != id && half(leader) && half(other)
 				})
-				if l, j := left.Load(), anew.Load(); l != 0 || j != 1 {
+				if l, j := left.Load(), freshJoins.Load(); l != 0 || j != 1 {
 					_, after := leader.client.GroupMetadata()
-					t.Errorf("it left the group %d times and joined anew %d times, in generations %d to %d", l, j, before, after)
+					t.Errorf("got %d LeaveGroup requests and %d joins without a member ID in generations %d to %d, want 0 and 1", l, j, before, after)
 				}
 			})
 		})
 	}
 }
 
-// A commit that a client of the user's own began while JoinGroup was under way, which is
-// answered that the member is out, is not accepted over what another has committed.
-func TestACommitThatWaitsForTheRoundOfAMemberThatWasPutOutIsRefused(t *testing.T) {
+// The user's own client starts a commit during a JoinGroup whose response reveals the eviction. That commit
+// must not overwrite a successor's.
+func TestACommitThatWaitsForAnEvictedMembersJoinIsRejected(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		const committed = 60
 		cluster := fakeCluster(t, 1)
@@ -213,29 +212,29 @@ func TestACommitThatWaitsForTheRoundOfAMemberThatWasPutOutIsRefused(t *testing.T
 		})
 		m.client.ForceRebalance()
 		<-joins
-		answer := make(chan error, 1)
-		go func() { answer <- m.client.CommitRecords(context.Background(), polled...) }()
+		result := make(chan error, 1)
+		go func() { result <- m.client.CommitRecords(context.Background(), polled...) }()
 		select {
-		case err := <-answer:
-			t.Errorf("the commit did not wait: %v", err)
-		case <-time.After(300 * time.Millisecond): // it has come to where it waits
+		case err := <-result:
+			t.Errorf("the commit returned %v during the JoinGroup, want it to wait", err)
+		case <-time.After(300 * time.Millisecond): // the commit is now blocked
 		}
 		close(held)
-		if err := <-answer; !errors.As(err, new(*kerr.Error)) { // the coordinator says so
-			t.Errorf("the commit was answered with %v", err)
+		if err := <-result; !errors.As(err, new(*kerr.Error)) { // the coordinator rejects it
+			t.Errorf("the commit returned %v, want an error code from the coordinator", err)
 		}
 		now, err := kadm.NewClient(admin).FetchOffsets(t.Context(), "g")
 		if err != nil {
 			t.Fatal(err)
 		}
 		if at, _ := now.Lookup("t", 0); at.At != committed {
-			t.Errorf("%d is committed after %d", at.At, committed)
+			t.Errorf("committed %d, want the successor's %d", at.At, committed)
 		}
 	})
 }
 
-// Where brokers do not know KIP-848, kgo's own assignor serves, and Hooks have no say in it.
-func TestAMemberThatFellBackAndWasPutOutStartsFromWhatIsCommitted(t *testing.T) {
+// On brokers without KIP-848, kgo's own balancers run without Hooks.
+func TestAfterAFallbackAnEvictedMemberRestartsAtTheCommittedOffset(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t"), kfake.GroupMinSessionTimeout(100*time.Millisecond), kfake.MaxVersions(kversion.V3_7_0()))
 		produce(t, cluster, 1, 10)
@@ -249,26 +248,26 @@ func TestAMemberThatFellBackAndWasPutOutStartsFromWhatIsCommitted(t *testing.T) 
 				return len(ps) == 1 && ps[0].Committed == n
 			}
 		}
-		eventually(t, "ten are committed", committed(10))
+		eventually(t, "ten records are committed", committed(10))
 		id, _ := r.Client().GroupMetadata()
 		remove(t, r.Client(), id)
 		r.Client().ForceRebalance()
 		lost := r.await(t, member.EventLost)
 		if !errors.Is(lost.Err, member.ErrLost) || !errors.Is(lost.Err, kerr.UnknownMemberID) {
-			t.Errorf("lost is told by %+v", lost)
+			t.Errorf("got %+v, want ErrLost with UNKNOWN_MEMBER_ID", lost)
 		}
 		produce(t, cluster, 1, 10)
-		eventually(t, "twenty are committed", committed(20))
+		eventually(t, "twenty records are committed", committed(20))
 		if n := handled.Load(); n != 20 {
 			t.Errorf("%d records were handled, want 20", n)
 		}
 		if failed := r.all(member.EventCommitFailed); len(failed) > 3 {
-			t.Errorf("commits failed %d times, at last: %v", len(failed), failed[len(failed)-1].Err)
+			t.Errorf("%d commits failed, want at most 3; the last error is %v", len(failed), failed[len(failed)-1].Err)
 		}
 	})
 }
 
-// remove takes a member out of the group, as an administrator can.
+// remove removes a member from the group, as an administrator can.
 func remove(t *testing.T, client *kgo.Client, id string) {
 	t.Helper()
 	req := kmsg.NewPtrLeaveGroupRequest()
@@ -277,6 +276,6 @@ func remove(t *testing.T, client *kgo.Client, id string) {
 	removed.MemberID = id
 	req.Members = append(req.Members, removed)
 	if left, err := req.RequestWith(t.Context(), client); err != nil || len(left.Members) != 1 || left.Members[0].ErrorCode != 0 {
-		t.Fatal(left, err)
+		t.Fatalf("LeaveGroup returned %+v, %v; want the member removed", left, err)
 	}
 }

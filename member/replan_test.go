@@ -14,7 +14,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-func TestReplanOfAFollowerBringsAboutARoundOfWhichTheLeaderKnowsNoReason(t *testing.T) {
+func TestReplanOfAFollowerTriggersARebalanceWithAnUnknownCause(t *testing.T) {
 	for name, eager := range map[string]bool{"cooperative": false, "eager": true} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -27,9 +27,9 @@ func TestReplanOfAFollowerBringsAboutARoundOfWhichTheLeaderKnowsNoReason(t *test
 					owned, _ := m.assigned()
 					return len(owned) == 1 && len(owned[0].Partitions) == 2
 				}
-				eventually(t, "both have half", func() bool { return half(leader) && half(follower) })
-				follower.hooks.Replan("not heard")
-				eventually(t, "a round for a reason that is not known", func() bool {
+				eventually(t, "each member owns half", func() bool { return half(leader) && half(follower) })
+				follower.hooks.Replan("not sent to the leader")
+				eventually(t, "a rebalance has an unknown cause", func() bool {
 					plans := leader.all(member.EventPlanned)
 					return plans[len(plans)-1].Reason == string(member.CauseUnknown)
 				})
@@ -38,7 +38,7 @@ func TestReplanOfAFollowerBringsAboutARoundOfWhichTheLeaderKnowsNoReason(t *test
 	}
 }
 
-func TestReplanIsLimitedAndTellsItsReason(t *testing.T) {
+func TestReplanIsRateLimitedAndReportsItsReason(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 4)
 		const interval = 500 * time.Millisecond
@@ -53,44 +53,43 @@ func TestReplanIsLimitedAndTellsItsReason(t *testing.T) {
 			return events
 		}
 		m.hooks.Replan("at once")
-		eventually(t, "the first round", func() bool { return len(forced()) == 1 })
+		eventually(t, "the first rebalance completes", func() bool { return len(forced()) == 1 })
 		for range 100 {
 			m.hooks.Replan("later")
 			m.hooks.Replan("together")
 		}
-		eventually(t, "the second round", func() bool { return len(forced()) == 2 })
+		eventually(t, "the second rebalance completes", func() bool { return len(forced()) == 2 })
 		m.hooks.Replan("last")
-		eventually(t, "the third round", func() bool { return len(forced()) == 3 })
+		eventually(t, "the third rebalance completes", func() bool { return len(forced()) == 3 })
 		events := forced()
 		for i, want := range []string{"forced: at once", "forced: later; forced: together", "forced: last"} {
 			if events[i].Reason != want {
-				t.Errorf("round %d: %q, want %q", i, events[i].Reason, want)
+				t.Errorf("rebalance %d has the reason %q, want %q", i, events[i].Reason, want)
 			}
-			// The rounds are some heartbeats after the calls.
+			// Each rebalance follows its call by a few heartbeats.
 			if i > 0 && events[i].Time.Sub(events[i-1].Time) < interval/2 {
-				t.Errorf("round %d came %s after the one before", i, events[i].Time.Sub(events[i-1].Time))
+				t.Errorf("rebalance %d came %s after the previous one, want at least half of ReplanInterval", i, events[i].Time.Sub(events[i-1].Time))
 			}
 		}
 		joining := m.all(member.EventJoining)
 		if !slices.ContainsFunc(joining, func(e member.Event) bool { return e.Reason == "later; together" }) {
-			t.Errorf("no JoinGroup tells the reason: %v", joining)
+			t.Errorf("got %v, want a Joining event with both reasons", joining)
 		}
 	})
 }
 
-// Who leads brings about a round to announce itself, or not to any more; in others that
-// would cost the group a round for nothing.
-func TestAnnouncementsAreSwitchedByTheLeaderInOneRound(t *testing.T) {
+// SetAnnounce triggers a rebalance only on the leader. On a follower it would be useless.
+func TestSetAnnounceRebalancesOnlyOnTheLeader(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 4)
 		leader := startRun(t, cluster, nil, ignore)
 		eventually(t, "the first leads", leader.Leading)
 		beats := make(chan struct{}, 1000)
 		follower := startRun(t, cluster, nil, ignore, kgo.WithHooks(heartbeats(beats)))
-		eventually(t, "both have half", func() bool { return leader.Health().Owned == 2 && follower.Health().Owned == 2 })
+		eventually(t, "each member owns half", func() bool { return leader.Health().Owned == 2 && follower.Health().Owned == 2 })
 		joins := func() int { return len(follower.all(member.EventJoining)) }
-		// quiet has some heartbeats go by, the first of which may be under way. A round that
-		// is forced begins before the next.
+		// quiet waits for several heartbeats, of which the first may be in flight. A forced rebalance would
+		// start before the second.
 		quiet := func() {
 			for len(beats) > 0 {
 				<-beats
@@ -104,7 +103,7 @@ func TestAnnouncementsAreSwitchedByTheLeaderInOneRound(t *testing.T) {
 		follower.SetAnnounce(true)
 		quiet()
 		if n := joins() - before; n != 0 {
-			t.Errorf("the follower brought about %d rounds", n)
+			t.Errorf("the follower triggered %d rebalances, want none", n)
 		}
 		announced := func() string {
 			assigned := follower.all(member.EventAssigned)
@@ -115,11 +114,11 @@ func TestAnnouncementsAreSwitchedByTheLeaderInOneRound(t *testing.T) {
 		eventually(t, "the leader announces itself", func() bool { return announced() == id })
 		leader.SetAnnounce(true)
 		leader.SetAnnounce(false)
-		eventually(t, "it does not any more", func() bool { return announced() == "" })
+		eventually(t, "the announcement is withdrawn", func() bool { return announced() == "" })
 	})
 }
 
-// heartbeats tells of each heartbeat that was answered.
+// heartbeats is a hook that signals each heartbeat response.
 type heartbeats chan struct{}
 
 func (h heartbeats) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {

@@ -16,13 +16,13 @@ import (
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
-// sentBack is a record as 'groupctl dead-letters replay' sends it.
+// sentBack returns a record as 'groupctl dead-letters replay' writes it.
 func sentBack(to, value string) *kgo.Record {
 	replay := memberbytes.Replay{Count: 1, To: to, Topic: "t", Partition: 3, Offset: 1500, Time: 1_700_000_000_123}
 	return &kgo.Record{Topic: to, Value: []byte(value), Headers: replay.Headers()}
 }
 
-func TestRecordsThatWereSentBackReachTheHandlerAsTheyWere(t *testing.T) {
+func TestReplayedRecordsReachTheHandlerWithTheirOrigin(t *testing.T) {
 	for name, patterns := range map[string]bool{"topics": false, "patterns": true} {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
@@ -45,7 +45,7 @@ func TestRecordsThatWereSentBackReachTheHandlerAsTheyWere(t *testing.T) {
 					topic, partition, offset := member.Origin(r)
 					got = append(got, fmt.Sprintf("%s: %s[%d] %d, of %s[%d] %d", r.Value, r.Topic, r.Partition, r.Offset, topic, partition, offset))
 					if string(r.Value) == "old" && r.Timestamp.UnixMilli() != 1_700_000_000_123 {
-						t.Errorf("its time is %v", r.Timestamp)
+						t.Errorf("the timestamp is %v, want the original one", r.Timestamp)
 					}
 				}
 				slices.Sort(got)
@@ -54,7 +54,7 @@ func TestRecordsThatWereSentBackReachTheHandlerAsTheyWere(t *testing.T) {
 					"new: t[0] 0, of t[0] 0",
 					"old: t[-1] 0, of t[3] 1500",
 				}; !slices.Equal(got, want) {
-					t.Errorf("handled:\n%s", strings.Join(got, "\n"))
+					t.Errorf("handled:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 				}
 				var headers []string
 				for _, h := range kafka.Records("dead")[0].Headers {
@@ -62,7 +62,7 @@ func TestRecordsThatWereSentBackReachTheHandlerAsTheyWere(t *testing.T) {
 				}
 				for _, want := range []string{"groupkit.dead-letter.topic=t", "groupkit.dead-letter.partition=3", "groupkit.dead-letter.offset=1500", "groupkit.dead-letter.time=1700000000123", "groupkit.replay.count=1"} {
 					if !slices.Contains(headers, want) {
-						t.Errorf("the dead letter has no header %s: %q", want, headers)
+						t.Errorf("the dead-letter record has the headers %q, want %s among them", headers, want)
 					}
 				}
 			})
@@ -70,8 +70,8 @@ func TestRecordsThatWereSentBackReachTheHandlerAsTheyWere(t *testing.T) {
 	}
 }
 
-// A handler knows a partition by its records, also that of the ReplayTopic.
-func TestAHandlerMayPauseAndSeekWithARecordThatWasSentBack(t *testing.T) {
+// A record's Topic and Partition identify its partition, for the ReplayTopic too.
+func TestAHandlerMayPauseAndSeekWithAReplayedRecord(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		kafka.CreateTopic("g.replay", 2)
@@ -89,17 +89,17 @@ func TestAHandlerMayPauseAndSeekWithARecordThatWasSentBack(t *testing.T) {
 				return nil
 			}
 			if !m.Pause(r.Topic, r.Partition) {
-				t.Errorf("%s[%d] cannot be paused", r.Topic, r.Partition)
+				t.Errorf("Pause(%s, %d) = false, want true", r.Topic, r.Partition)
 			}
 			return m.Seek(r.Topic, r.Partition, 2)
 		}))
 		close(began)
 		time.Sleep(time.Minute)
 		if n := calls.Load(); n != 1 {
-			t.Errorf("%d records were handled, and the partition should be paused after the first", n)
+			t.Errorf("%d records were handled, want 1 before the pause", n)
 		}
 		if r := m.Handled()[0]; !m.Resume(r.Topic, r.Partition) {
-			t.Errorf("%s[%d] cannot be resumed", r.Topic, r.Partition)
+			t.Errorf("Resume(%s, %d) = false, want true", r.Topic, r.Partition)
 		}
 		m.WaitCommitted()
 		if all := m.Handled(); len(all) != 2 || string(all[1].Value) != "c" {
@@ -108,40 +108,40 @@ func TestAHandlerMayPauseAndSeekWithARecordThatWasSentBack(t *testing.T) {
 	})
 }
 
-// A record that went back to its own topic, and one that was made from it, have their own places.
+// A record that is replayed to its source topic has its original position. Output that copies its headers has
+// its own.
 func TestOrigin(t *testing.T) {
 	for name, test := range map[string]struct {
 		to, topic string
 		want      string
 	}{
-		"sent to its topic":     {"t", "t", "t[3] 1500"},
-		"a result made from it": {"t", "results", "results[0] 7"},
+		"replayed to its source":  {"t", "t", "t[3] 1500"},
+		"output with its headers": {"t", "results", "results[0] 7"},
 	} {
 		r := sentBack(test.to, "")
 		r.Topic, r.Offset = test.topic, 7
 		topic, partition, offset := member.Origin(r)
 		if got := fmt.Sprintf("%s[%d] %d", topic, partition, offset); got != test.want {
-			t.Errorf("%s: %s, want %s", name, got, test.want)
+			t.Errorf("%s: got %s, want %s", name, got, test.want)
 		}
 	}
 }
 
-// A replay topic that nobody has created yet keeps nothing else from being handled, and is consumed
-// once it is there.
-func TestAMissingReplayTopicIsNotInTheWay(t *testing.T) {
+// A missing replay topic blocks no other topic, and is consumed once it exists.
+func TestAMissingReplayTopicBlocksNothing(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		kafka.Produce("t", "new")
 		m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}, ReplayTopic: "g.replay"}, member.Each(func(context.Context, *kgo.Record) error { return nil }))
 		time.Sleep(10 * time.Minute)
 		if health := m.Health(); !health.Ready() || len(m.Handled()) != 1 {
-			t.Errorf("%d records were handled, and health is %s", len(m.Handled()), health)
+			t.Errorf("%d records were handled and health is %s, want 1 and ready", len(m.Handled()), health)
 		}
 		kafka.CreateTopic("g.replay", 1)
 		kafka.ProduceRecords(sentBack("g.replay", "old"))
 		time.Sleep(10 * time.Minute)
 		if len(m.Handled()) != 2 {
-			t.Errorf("%d records were handled after the topic was created", len(m.Handled()))
+			t.Errorf("%d records were handled after the topic was created, want 2", len(m.Handled()))
 		}
 	})
 }

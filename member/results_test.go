@@ -17,7 +17,7 @@ import (
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
-// testResults calls f with a Kafka that has records in topic "t", and topic "out" for results.
+// testResults calls f with a cluster that has records in topic "t", and the topic "out" for output.
 func testResults(t *testing.T, records int, f func(t *testing.T, kafka *membertest.Kafka)) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
@@ -40,8 +40,8 @@ func start(kafka *membertest.Kafka, cfg member.Config, handler func(*membertest.
 	return m
 }
 
-// forwarding starts a member whose handler writes each record to topic "out" and does not
-// wait, with the context that produceWith makes of the handler's.
+// forwarding starts a member whose handler produces each record to topic "out" without waiting. produceWith
+// derives the context for that from the handler's.
 func forwarding(kafka *membertest.Kafka, cfg member.Config, produceWith func(context.Context) context.Context) *membertest.Member {
 	return start(kafka, cfg, func(m *membertest.Member) member.Handler {
 		return func(ctx context.Context, records []*kgo.Record) error {
@@ -55,29 +55,29 @@ func forwarding(kafka *membertest.Kafka, cfg member.Config, produceWith func(con
 }
 
 var contexts = map[string]func(context.Context) context.Context{
-	"the handler's context":  func(ctx context.Context) context.Context { return ctx },
-	"a context derived":      func(ctx context.Context) context.Context { return context.WithoutCancel(ctx) },
-	"a context of their own": func(context.Context) context.Context { return context.Background() },
+	"the handler's context": func(ctx context.Context) context.Context { return ctx },
+	"a derived context":     func(ctx context.Context) context.Context { return context.WithoutCancel(ctx) },
+	"an unrelated context":  func(context.Context) context.Context { return context.Background() },
 }
 
-// No commit covers a record whose result the brokers have not acknowledged.
-func TestNothingIsCommittedBeforeItsResults(t *testing.T) {
+// No commit covers a record whose output the brokers have not acknowledged.
+func TestNothingIsCommittedBeforeItsOutputIsWritten(t *testing.T) {
 	for name, produceWith := range contexts {
 		t.Run(name, func(t *testing.T) {
 			testResults(t, 100, func(t *testing.T, kafka *membertest.Kafka) {
-				refused := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.NotEnoughReplicas, Count: -1})
+				fault := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.NotEnoughReplicas, Count: -1})
 				m := forwarding(kafka, member.Config{StallTimeout: time.Minute}, produceWith)
 				time.Sleep(5 * time.Minute)
 				if at := kafka.Committed("g", "t"); at[0] != 0 {
-					t.Errorf("committed before the results are written: %v", at)
+					t.Errorf("committed %v before the output was written, want 0", at)
 				}
 				if h := m.Health(); h.State != member.HealthStalled {
-					t.Errorf("health: %v", h)
+					t.Errorf("health is %v, want stalled", h)
 				}
-				refused.Remove()
+				fault.Remove()
 				m.WaitCommitted()
 				if got := len(kafka.Records("out")); got != 100 {
-					t.Errorf("%d results, want 100", got)
+					t.Errorf("got %d output records, want 100", got)
 				}
 				if calls := len(m.Calls()); calls != 1 {
 					t.Errorf("the handler was called %d times, want once", calls)
@@ -87,9 +87,8 @@ func TestNothingIsCommittedBeforeItsResults(t *testing.T) {
 	}
 }
 
-// A member that closes writes what its handlers have produced, however long the client
-// lingers.
-func TestCloseWritesResults(t *testing.T) {
+// Close flushes the produced records, however long the producer lingers.
+func TestCloseFlushesOutput(t *testing.T) {
 	for name, produceWith := range contexts {
 		t.Run(name, func(t *testing.T) {
 			testResults(t, 100, func(t *testing.T, kafka *membertest.Kafka) {
@@ -101,19 +100,19 @@ func TestCloseWritesResults(t *testing.T) {
 					t.Fatal(err)
 				}
 				if took := time.Since(began); took > 5*time.Second {
-					t.Errorf("it took %s", took)
+					t.Errorf("the shutdown took %s, want at most 5s", took)
 				}
 				at := kafka.Committed("g", "t")[0]
 				if got := len(kafka.Records("out")); at != 100 || got != 101 {
-					t.Errorf("%d results for %d records that are committed, want 101 for 100", got, at)
+					t.Errorf("got %d output records for %d committed records, want 101 for 100", got, at)
 				}
 			})
 		})
 	}
 }
 
-// A result that cannot be written is a failure of the handler that did not wait for it.
-func TestAResultThatFailsIsAFailure(t *testing.T) {
+// If the handler did not wait for output that fails, the call counts as failed.
+func TestFailedOutputFailsTheCall(t *testing.T) {
 	testResults(t, 10, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.InvalidRecord, Count: 1})
 		m := forwarding(kafka, member.Config{}, contexts["the handler's context"])
@@ -123,18 +122,17 @@ func TestAResultThatFailsIsAFailure(t *testing.T) {
 			t.Fatalf("the handler was called %d times, want 2", len(calls))
 		}
 		if got := len(kafka.Records("out")); got != 10 {
-			t.Errorf("%d results, want 10", got)
+			t.Errorf("got %d output records, want 10", got)
 		}
 		for _, e := range m.Events() {
 			if e.Kind == member.EventHandlerFailed && !errors.Is(e.Err, kerr.InvalidRecord) {
-				t.Errorf("the event has the error %v", e.Err)
+				t.Errorf("the event has the error %v, want INVALID_RECORD", e.Err)
 			}
 		}
 	})
 }
 
-// That holds however it was produced.
-func TestAResultThatFailsAfterTheHandlerReturnedIsAFailure(t *testing.T) {
+func TestOutputThatFailsAfterTheHandlerReturnedFailsTheCall(t *testing.T) {
 	again := map[string]*kgo.Record{}
 	for name, produce := range map[string]func(context.Context, *kgo.Client, *kgo.Record){
 		"by ProduceSync": func(ctx context.Context, client *kgo.Client, r *kgo.Record) {
@@ -157,22 +155,21 @@ func TestAResultThatFailsAfterTheHandlerReturnedIsAFailure(t *testing.T) {
 								produce(ctx, m.Client(), r)
 							}
 						}()
-						time.Sleep(time.Microsecond) // virtual time: the first is produced
+						time.Sleep(time.Microsecond) // in virtual time, the first record is produced by then
 						return nil
 					}
 				})
 				m.WaitCommitted()
 				time.Sleep(time.Minute)
 				if got := len(kafka.Records("out")); got < 10 || len(m.Calls()) != 2 {
-					t.Errorf("%d results after %d calls, want 10 after 2", got, len(m.Calls()))
+					t.Errorf("got %d output records after %d calls, want at least 10 after 2", got, len(m.Calls()))
 				}
 			})
 		})
 	}
 }
 
-// Only the record is skipped whose result cannot be written.
-func TestEachIsBlamedForItsOwnResults(t *testing.T) {
+func TestEachSkipsOnlyTheRecordWhoseOutputFails(t *testing.T) {
 	testResults(t, 10, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("refused", 1)
 		kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: "refused", Err: kerr.InvalidRecord, Count: -1})
@@ -190,14 +187,14 @@ func TestEachIsBlamedForItsOwnResults(t *testing.T) {
 		m.WaitCommitted()
 		for _, e := range m.Events() {
 			if e.Kind == member.EventSkipped && (e.Offset != 7 || e.Records != 1) {
-				t.Errorf("%d records from %d on are skipped, want record 7", e.Records, e.Offset)
+				t.Errorf("skipped %d records from offset %d, want only record 7", e.Records, e.Offset)
 			}
 		}
 	})
 }
 
-// What OnFailure produces may fail, and its decision holds.
-func TestADecisionHoldsWithoutItsAlert(t *testing.T) {
+// OnFailure's decision stands even if a record that it produced fails.
+func TestADecisionStandsIfItsOutputFails(t *testing.T) {
 	testResults(t, 1, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.InvalidRecord, Count: -1})
 		var client *kgo.Client
@@ -211,19 +208,18 @@ func TestADecisionHoldsWithoutItsAlert(t *testing.T) {
 			}
 		})
 		if failure := new(member.Failure); !errors.As(m.Wait(), &failure) {
-			t.Error("Run did not end with the failure")
+			t.Error("Run returned no Failure, want one")
 		}
 	})
 }
 
-// Records that other goroutines produce, and that are not acknowledged, hold up neither handlers
-// nor commits.
-func TestWhatOthersProduceHoldsUpNoCommit(t *testing.T) {
+// Unacknowledged records of other goroutines block neither handlers nor commits.
+func TestOutputOfOtherGoroutinesBlocksNoCommit(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		kafka.CreateTopic("elsewhere", 1)
-		refused := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: "elsewhere", Err: kerr.NotEnoughReplicas, Count: -1})
-		defer refused.Remove()
+		fault := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: "elsewhere", Err: kerr.NotEnoughReplicas, Count: -1})
+		defer fault.Remove()
 		m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}}, work(100*time.Millisecond))
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
@@ -237,14 +233,14 @@ func TestWhatOthersProduceHoldsUpNoCommit(t *testing.T) {
 			numbered(kafka, i, i+1)
 			time.Sleep(2 * time.Second)
 			if at := kafka.Committed("g", "t"); at[0] != int64(i+1) {
-				t.Errorf("2 s after record %d was written %d is committed", i, at[0])
+				t.Errorf("2 s after record %d was produced the committed offset is %d, want %d", i, at[0], i+1)
 			}
 		}
 	})
 }
 
-// A handler that gets the error of a result decides itself what it means.
-func TestAHandlerMayDealWithResultsThatFail(t *testing.T) {
+// A handler that sees the error of its output decides what it means.
+func TestAHandlerMayIgnoreFailedOutput(t *testing.T) {
 	for name, produce := range map[string]func(context.Context, *kgo.Client, *kgo.Record) error{
 		"of ProduceSync": func(ctx context.Context, client *kgo.Client, r *kgo.Record) error {
 			return client.ProduceSync(ctx, r).FirstErr()
@@ -262,7 +258,7 @@ func TestAHandlerMayDealWithResultsThatFail(t *testing.T) {
 				m := start(kafka, member.Config{}, func(m *membertest.Member) member.Handler {
 					return member.Each(func(ctx context.Context, r *kgo.Record) error {
 						if produce(ctx, m.Client(), &kgo.Record{Topic: "out", Value: r.Value}) != nil {
-							failed.Add(1) // and goes on
+							failed.Add(1) // and continue
 						}
 						return nil
 					})
@@ -278,15 +274,15 @@ func TestAHandlerMayDealWithResultsThatFail(t *testing.T) {
 					}
 				}
 				if events != 1 {
-					t.Errorf("%d events of results that failed, want 1", events)
+					t.Errorf("got %d ProduceFailed events, want 1", events)
 				}
 			})
 		})
 	}
 }
 
-// What a handler reported before a result failed is not handled again.
-func TestOnlyWhatHasNoResultIsHandledAgain(t *testing.T) {
+// Records that were reported as handled before a failure are not redelivered.
+func TestARetrySkipsRecordsWhoseOutputIsWritten(t *testing.T) {
 	testResults(t, 10, func(t *testing.T, kafka *membertest.Kafka) {
 		once := false
 		m := start(kafka, member.Config{}, func(m *membertest.Member) member.Handler {

@@ -21,7 +21,7 @@ import (
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
-// postponing is the config of a member that has two delays and sets aside what fails after them.
+// postponing configures a member with two retry delays, which dead-letters records that fail after both.
 func postponing(failures *[]member.Failure) member.Config {
 	cfg := poisoned(failures)
 	cfg.Attempts, cfg.RetryDelays = 0, []time.Duration{10 * time.Second, time.Minute}
@@ -38,7 +38,7 @@ func failedIn(m *membertest.Member, began time.Time) (all []string) {
 	return slices.Compact(all) // a batch fails, and then its record alone
 }
 
-func TestARecordThatFailsIsTriedAgainLaterAndThenDeadLettered(t *testing.T) {
+func TestAFailingRecordPassesTheRetryTopicsAndIsDeadLettered(t *testing.T) {
 	for name, handle := range map[string]member.Handler{
 		"one by one": rejectX,
 		"in batches": func(_ context.Context, records []*kgo.Record) error {
@@ -63,18 +63,18 @@ func TestARecordThatFailsIsTriedAgainLaterAndThenDeadLettered(t *testing.T) {
 					kafka.Produce("t", "1", "2")
 					time.Sleep(5 * time.Second)
 					if at := kafka.Committed("g", "t")[0]; len(m.Handled()) != 2 || at != 3 {
-						t.Errorf("while a record waits %d others were handled, and the group is at %d", len(m.Handled()), at)
+						t.Errorf("while a record waits, %d others were handled and %d is committed; want 2 and 3", len(m.Handled()), at)
 					}
 					time.Sleep(5 * time.Minute)
 					if got := failedIn(m, began); !slices.Equal(got, []string{"t after 0s", "t-g-retry-10000 after 10s", "t-g-retry-60000 after 1m10s"}) {
-						t.Errorf("it was tried in %q", got)
+						t.Errorf("the record failed in %q, want t at once, and the retry topics after 10s and 1m10s", got)
 					}
 					if len(failures) != 1 || failures[0].Attempts != 1 {
-						t.Errorf("OnFailure was asked about %v", failures)
+						t.Errorf("OnFailure got %v, want one failure after 1 attempt", failures)
 					}
 					dead := kafka.Records("dead")
 					if len(dead) != 1 {
-						t.Fatalf("%d records were set aside", len(dead))
+						t.Fatalf("got %d dead-letter records, want 1", len(dead))
 					}
 					var headers []string
 					for _, h := range dead[0].Headers {
@@ -82,13 +82,13 @@ func TestARecordThatFailsIsTriedAgainLaterAndThenDeadLettered(t *testing.T) {
 					}
 					if want := []string{"groupkit.dead-letter.topic=t", "groupkit.dead-letter.partition=0", "groupkit.dead-letter.offset=0", "groupkit.dead-letter.error=bad record",
 						"groupkit.dead-letter.group=g", "groupkit.dead-letter.attempts=3", fmt.Sprintf("groupkit.dead-letter.time=%d", began.UnixMilli())}; !slices.Equal(headers, want) {
-						t.Errorf("the dead letter has %q, want %q", headers, want)
+						t.Errorf("the dead-letter record has the headers %q, want %q", headers, want)
 					}
 					if n := len(kafka.Fake().PartitionInfos("t-g-retry-10000")); n != 3 {
-						t.Errorf("the retry topic has %d partitions, and its origin 3", n)
+						t.Errorf("the retry topic has %d partitions, want its source's 3", n)
 					}
 					if count(m.Events(), member.EventStalled) > 0 || count(m.Events(), member.EventRetryTopic) > 0 || !m.Health().Ready() {
-						t.Errorf("there was trouble, and health is %s", m.Health())
+						t.Errorf("health is %s, want ready and no Stalled or RetryTopic event", m.Health())
 					}
 				})
 			})
@@ -96,7 +96,7 @@ func TestARecordThatFailsIsTriedAgainLaterAndThenDeadLettered(t *testing.T) {
 	}
 }
 
-// What a record gets back, for whoever counts by topic and partition, pauses or moves them.
+// A retried record has its original topic and timestamp, and a Partition that Pause and Seek accept.
 func TestARecordFromARetryTopicHasItsOrigin(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 4)
@@ -115,13 +115,13 @@ func TestARecordFromARetryTopicHasItsOrigin(t *testing.T) {
 				return errBad
 			case 2:
 				if topic, partition, offset := member.Origin(r); topic != "t" || partition != 3 || offset != 1 {
-					t.Errorf("it was first in %s[%d] at %d", topic, partition, offset)
+					t.Errorf("the origin is %s[%d] at %d, want t[3] at 1", topic, partition, offset)
 				}
 				if r.Topic != "t" || r.Partition >= 0 || r.Timestamp.UnixMilli() != written.UnixMilli() || r.Headers[0].Key != "own" {
-					t.Errorf("the handler got %+v", r)
+					t.Errorf("the handler got %+v, want the original topic, timestamp and headers, and a negative partition", r)
 				}
 				if !m.Pause(r.Topic, r.Partition) {
-					t.Errorf("%s[%d] cannot be paused", r.Topic, r.Partition)
+					t.Errorf("Pause(%s, %d) = false, want true", r.Topic, r.Partition)
 				}
 				return m.Seek(r.Topic, r.Partition, r.Offset)
 			}
@@ -130,22 +130,23 @@ func TestARecordFromARetryTopicHasItsOrigin(t *testing.T) {
 		close(began)
 		time.Sleep(time.Minute)
 		if n := calls.Load(); n != 2 {
-			t.Errorf("it was tried %d times before Resume, want 2", n)
+			t.Errorf("got %d attempts before Resume, want 2", n)
 		}
 		for _, r := range m.Handled() {
 			if r.Partition < 0 && !m.Resume(r.Topic, r.Partition) {
-				t.Errorf("%s[%d] cannot be resumed", r.Topic, r.Partition)
+				t.Errorf("Resume(%s, %d) = false, want true", r.Topic, r.Partition)
 			}
 		}
 		time.Sleep(time.Minute)
 		if n := calls.Load(); n != 3 {
-			t.Errorf("it was tried %d times in all, want 3", n)
+			t.Errorf("got %d attempts in total, want 3", n)
 		}
 	})
 }
 
-// If topics may not be created, that is known before a record fails, and what fails is decided about.
-func TestMissingRetryTopicsAreReportedAndUsedOnceTheyAreThere(t *testing.T) {
+// Retry topics that cannot be created are reported before a record fails. Until they exist, failed records go
+// to OnFailure.
+func TestMissingRetryTopicsAreReportedAndUsedOnceTheyExist(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		kafka.CreateTopic("dead", 1)
@@ -157,22 +158,22 @@ func TestMissingRetryTopicsAreReportedAndUsedOnceTheyAreThere(t *testing.T) {
 		for _, e := range m.Events() {
 			if e.Kind == member.EventRetryTopic {
 				if missing = append(missing, e.Topic); !errors.Is(e.Err, kerr.TopicAuthorizationFailed) || !strings.Contains(e.Err.Error(), "create it") {
-					t.Errorf("it is reported as %v", e.Err)
+					t.Errorf("got %v, want TOPIC_AUTHORIZATION_FAILED and the advice to create the topic", e.Err)
 				}
 			}
 		}
 		slices.Sort(missing)
 		if !slices.Equal(missing, []string{"t-g-retry-10000", "t-g-retry-60000"}) {
-			t.Errorf("%q are reported", missing)
+			t.Errorf("%q were reported, want both retry topics", missing)
 		}
 		kafka.Produce("t", "x")
 		time.Sleep(time.Second)
 		if at := kafka.Committed("g", "t")[0]; at != 1 {
-			t.Errorf("a record that fails holds up its partition: it is committed to %d after a second", at)
+			t.Errorf("committed %d a second after the failure, want 1", at)
 		}
 		m.WaitCommitted()
 		if len(failures) != 1 || !errors.Is(failures[0].Err, member.ErrRetryTopic) || !errors.Is(failures[0].Err, errBad) || len(kafka.Records("dead")) != 1 {
-			t.Errorf("OnFailure was asked about %v", failures)
+			t.Errorf("OnFailure got %v, want one failure with ErrRetryTopic that is dead-lettered", failures)
 		}
 		kafka.CreateTopic("t-g-retry-10000", 1)
 		kafka.CreateTopic("t-g-retry-60000", 1)
@@ -181,7 +182,7 @@ func TestMissingRetryTopicsAreReportedAndUsedOnceTheyAreThere(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		synctest.Wait()
 		if len(failures) != 2 || errors.Is(failures[1].Err, member.ErrRetryTopic) || len(kafka.Records("t-g-retry-60000")) != 1 {
-			t.Errorf("with the topics there, OnFailure was asked about %v", failures)
+			t.Errorf("OnFailure got %v once the topics exist, want a second failure after the last retry topic", failures)
 		}
 	})
 }
@@ -203,8 +204,8 @@ func bySpring(topic, group, value string, attempts byte, due time.Time) *kgo.Rec
 	}}
 }
 
-// A group goes on where it was under Spring Kafka, whose retry topics do not have its name by default. So
-// another group's records may be in them.
+// A group continues where it stopped under Spring Kafka. Spring's default retry topic names omit the group,
+// so those topics may hold other groups' records.
 func TestAGroupOfSpringKafkaKeepsItsRetryTopics(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		for _, topic := range []string{"t", "t-retry-1000", "t-retry-2000", "t-retry", "t-retry-0", "t-retry-x", "dead"} {
@@ -219,22 +220,23 @@ func TestAGroupOfSpringKafkaKeepsItsRetryTopics(t *testing.T) {
 		m := kafka.Start(cfg, rejectX)
 		time.Sleep(59 * time.Minute)
 		if all := m.Handled(); len(all) != 1 || string(all[0].Value) != "too late" || all[0].Timestamp.UnixMilli() != 1_700_000_000_123 {
-			t.Errorf("an hour early %d records were handled", len(all))
+			t.Errorf("%d records were handled before the due time, want only the overdue one, with its original timestamp", len(all))
 		}
 		time.Sleep(2 * time.Minute)
 		m.WaitCommitted()
 		got := values(m.Handled())
 		if slices.Sort(got); !slices.Equal(got, []string{"mine", "of one topic for all", "of the first topic", "too late"}) {
-			t.Errorf("%q were handled", got)
+			t.Errorf("handled %q, want this group's four good records", got)
 		}
 		if dead := kafka.Records("dead"); len(dead) != 1 || slices.ContainsFunc(dead[0].Headers, func(h kgo.RecordHeader) bool { return !memberbytes.IsOfLetter(h.Key) }) {
-			t.Errorf("these were set aside: %v", dead)
+			t.Errorf("dead-lettered %v, want one record with only dead-letter headers", dead)
 		}
 	})
 }
 
-// Who changes the delays forgets nothing that waits, and who begins at the end of a topic none that failed.
-func TestWhatWaitsInATopicOfAFormerDelayIsHandled(t *testing.T) {
+// Waiting records are handled after RetryDelays changes, and even if the member starts at the end of its
+// topics.
+func TestRecordsInTheRetryTopicOfARemovedDelayAreHandled(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		kafka.CreateTopic("t-g-retry-5000", 1)
@@ -248,13 +250,12 @@ func TestWhatWaitsInATopicOfAFormerDelayIsHandled(t *testing.T) {
 		time.Sleep(time.Minute)
 		got := values(m.Handled())
 		if slices.Sort(got); !slices.Equal(got, []string{"first", "former"}) {
-			t.Errorf("handled: %q", got)
+			t.Errorf("handled %q, want first and former", got)
 		}
 	})
 }
 
-// A dead letter that was sent back has all delays before it once more.
-func TestADeadLetterThatWasSentBackMayWaitAgain(t *testing.T) {
+func TestAReplayedRecordGetsAllRetryDelaysAgain(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		for _, topic := range []string{"t", "dead", "g.replay"} {
 			kafka.CreateTopic(topic, 1)
@@ -266,7 +267,7 @@ func TestADeadLetterThatWasSentBackMayWaitAgain(t *testing.T) {
 		kafka.Start(cfg, rejectX)
 		time.Sleep(10 * time.Minute)
 		if n := len(kafka.Records("t-g-retry-60000")); n != 1 {
-			t.Errorf("%d records waited for the second time, want 1", n)
+			t.Errorf("the second retry topic has %d records, want 1", n)
 		}
 		var origins []string
 		for _, r := range kafka.Records("dead") {
@@ -277,12 +278,12 @@ func TestADeadLetterThatWasSentBackMayWaitAgain(t *testing.T) {
 			}
 		}
 		if want := []string{"x by hand 1", "x 1500"}; !slices.Equal(origins, want) {
-			t.Errorf("%q were set aside, want %q", origins, want)
+			t.Errorf("dead-lettered %q, want %q", origins, want)
 		}
 	})
 }
 
-// Other assignors count the partitions of all topics together.
+// Some assignors balance only the total over all topics, which could give one member the whole source topic.
 func TestEachMemberGetsItsShareOfATopicWithRetries(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 4)

@@ -14,8 +14,7 @@ import (
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
-// stampInBroker gives records the time at which the broker gets them, as message.timestamp.type=LogAppendTime
-// does.
+// stampInBroker makes the broker set record timestamps, as message.timestamp.type=LogAppendTime does.
 func stampInBroker(kafka *membertest.Kafka) {
 	kafka.Fake().ControlKey(int16(kmsg.Produce), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		kafka.Fake().KeepControl()
@@ -30,8 +29,8 @@ func stampInBroker(kafka *membertest.Kafka) {
 	})
 }
 
-// A host whose clock is ahead writes due times that nobody else's records should wait for.
-func TestAClockThatIsAheadHoldsUpNoRetryTopic(t *testing.T) {
+// A due time from a host whose clock is ahead must not delay the records after it.
+func TestAClockThatIsAheadBlocksNoRetryTopic(t *testing.T) {
 	for name, logAppendTime := range map[string]bool{"CreateTime": false, "LogAppendTime": true} {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
@@ -45,11 +44,11 @@ func TestAClockThatIsAheadHoldsUpNoRetryTopic(t *testing.T) {
 				kafka.ProduceRecords(ahead, bySpring("t-g-retry-10000", "g", "right", 2, time.Now().Add(10*time.Second)))
 				var failures []member.Failure
 				cfg := postponing(&failures)
-				cfg.Client = []kgo.Opt{kgo.DisableFetchCRCValidation()} // the broker in memory keeps the sum of the writer's time
+				cfg.Client = []kgo.Opt{kgo.DisableFetchCRCValidation()} // kfake keeps the checksum from before it set the timestamp
 				m := kafka.Start(cfg, rejectX)
 				time.Sleep(8 * time.Second)
 				if n := len(m.Handled()); n != 0 {
-					t.Errorf("%d records were handled early", n)
+					t.Errorf("%d records were handled early, want none", n)
 				}
 				time.Sleep(10 * time.Second)
 				if n := len(m.Handled()); n != 2 {
@@ -60,7 +59,7 @@ func TestAClockThatIsAheadHoldsUpNoRetryTopic(t *testing.T) {
 	}
 }
 
-// Names of Spring Kafka's topics may have no delay in them.
+// Spring Kafka's topic names may omit the delay.
 func TestALongDelayThatTheTopicDoesNotNameIsKept(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
@@ -69,13 +68,13 @@ func TestALongDelayThatTheTopicDoesNotNameIsKept(t *testing.T) {
 		m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}, RetryDelays: []time.Duration{48 * time.Hour}, RetrySuffix: "-retry"}, rejectX)
 		time.Sleep(time.Minute)
 		if n := len(m.Handled()); n != 0 {
-			t.Errorf("%d records were handled two days early", n)
+			t.Errorf("%d records were handled two days early, want none", n)
 		}
 	})
 }
 
-// Otherwise the group would have lag there for good, and nobody could tell when nothing waits any more.
-func TestWhatOtherGroupsWroteToARetryTopicIsNoLag(t *testing.T) {
+// Otherwise the group would have permanent lag there, and nobody could tell when no retry is pending.
+func TestRetryRecordsOfOtherGroupsAreCommitted(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		kafka.CreateTopic("t-retry-1000", 1)
@@ -88,13 +87,13 @@ func TestWhatOtherGroupsWroteToARetryTopicIsNoLag(t *testing.T) {
 		kafka.ProduceRecords(others...)
 		time.Sleep(time.Minute)
 		if at := kafka.Committed("g", "t-retry-1000")[0]; at != 3 {
-			t.Errorf("the group is at %d, want 3", at)
+			t.Errorf("committed %d, want 3", at)
 		}
 	})
 }
 
-// Each delay is longer than StallTimeout, and the handler takes the only slot now and then.
-func TestWaitingIsNoStallAndSeekPauseAndStopEndIt(t *testing.T) {
+// Each delay is longer than StallTimeout, and there is only one Concurrency slot.
+func TestARetryDelayIsNoStallAndYieldsToSeekPauseAndClose(t *testing.T) {
 	for _, order := range []member.Order{member.ByPartition, member.ByKey} {
 		membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 			kafka.CreateTopic("t", 1)
@@ -131,10 +130,10 @@ func TestWaitingIsNoStallAndSeekPauseAndStopEndIt(t *testing.T) {
 			}
 			began := time.Now()
 			if err := m.Close(context.Background()); err != nil || time.Since(began) > time.Second {
-				t.Errorf("order %d: it stopped after %s: %v", order, time.Since(began), err)
+				t.Errorf("order %d: Close took %s and returned %v, want at most 1s and nil", order, time.Since(began), err)
 			}
 			if n := count(m.Events(), member.EventStalled); n > 0 {
-				t.Errorf("order %d: %d stalls were reported", order, n)
+				t.Errorf("order %d: got %d stalls, want none", order, n)
 			}
 			again := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}, RetryDelays: []time.Duration{10 * time.Minute}, Order: order, BufferBytes: 1 << 20, StallTimeout: 5 * time.Second}, rejectX)
 			time.Sleep(5 * time.Minute)

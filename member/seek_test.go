@@ -17,7 +17,7 @@ import (
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
-// A sequence records the offsets that a handler gets, in order, and can have it wait at one.
+// A sequence records the offsets that a handler gets, and calls an optional function for each.
 type sequence struct {
 	mu      sync.Mutex
 	offsets []int64
@@ -55,7 +55,7 @@ func between(from, to int64) (list []int64) {
 	return list
 }
 
-// seekable starts a member of one partition with 20 records, on either protocol.
+// seekable runs test on both protocols, with one partition of 20 records.
 func seekable(t *testing.T, test func(t *testing.T, kafka *membertest.Kafka, cfg member.Config)) {
 	for name, cfg := range map[string]member.Config{
 		"classic": {},
@@ -80,16 +80,16 @@ func TestSeekGoesBackAndCommitsTheLowerOffset(t *testing.T) {
 		var s sequence
 		m := kafka.Start(cfg, member.Each(s.handle))
 		m.WaitCommitted()
-		goOn := make(chan struct{})
-		s.then(func(context.Context, int64) error { <-goOn; return nil })
+		release := make(chan struct{})
+		s.then(func(context.Context, int64) error { <-release; return nil })
 		if err := m.Seek("t", 0, 5); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Second)
 		if at := kafka.Committed("g", "t"); at[0] != 5 {
-			t.Errorf("%d is committed before the first record is handled again, want 5", at[0])
+			t.Errorf("committed %d before the first record was redelivered, want 5", at[0])
 		}
-		close(goOn)
+		close(release)
 		m.WaitCommitted()
 		if want := append(between(0, 20), between(5, 20)...); !slices.Equal(s.seen(), want) {
 			t.Errorf("got offsets %d, want %d", s.seen(), want)
@@ -97,20 +97,20 @@ func TestSeekGoesBackAndCommitsTheLowerOffset(t *testing.T) {
 	})
 }
 
-// Whatever the handler does that runs during a Seek, nothing of it is committed or tried again.
-func TestSeekForgetsWhatTheHandlerIsAt(t *testing.T) {
+// However a call that is in flight during a Seek ends, its records are neither committed nor retried.
+func TestSeekDiscardsTheResultOfTheCallInFlight(t *testing.T) {
 	for name, end := range map[string]func(context.Context) error{
-		"returns nil":             func(context.Context) error { return nil },
-		"fails":                   func(context.Context) error { return errBad },
-		"reports progress":        func(ctx context.Context) error { member.Progress(ctx, 20); return member.ErrHalted },
-		"stops as it is asked to": func(ctx context.Context) error { return member.ErrHalted },
+		"returns nil":      func(context.Context) error { return nil },
+		"fails":            func(context.Context) error { return errBad },
+		"reports progress": func(ctx context.Context) error { member.Progress(ctx, 20); return member.ErrHalted },
+		"halts":            func(ctx context.Context) error { return member.ErrHalted },
 	} {
 		t.Run(name, func(t *testing.T) {
 			seekable(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
-				running, goOn := make(chan struct{}), make(chan struct{})
+				running, release := make(chan struct{}), make(chan struct{})
 				var mu sync.Mutex
 				var first []int64 // of each call
-				cfg.Attempts = 1  // and no OnFailure: a failure that counts ends the member
+				cfg.Attempts = 1  // without OnFailure, a failure that counted would stop the member
 				m := kafka.Start(cfg, func(ctx context.Context, records []*kgo.Record) error {
 					mu.Lock()
 					first = append(first, records[0].Offset)
@@ -119,9 +119,9 @@ func TestSeekForgetsWhatTheHandlerIsAt(t *testing.T) {
 					switch calls {
 					case 1:
 						close(running)
-						<-goOn
+						<-release
 						if !member.Halting(ctx) || ctx.Err() != nil {
-							t.Errorf("halting: %t, and the context's error is %v", member.Halting(ctx), ctx.Err())
+							t.Errorf("Halting is %t and the context's error is %v, want true and nil", member.Halting(ctx), ctx.Err())
 						}
 						return end(ctx)
 					case 2:
@@ -134,23 +134,23 @@ func TestSeekForgetsWhatTheHandlerIsAt(t *testing.T) {
 					t.Error(err)
 				}
 				time.Sleep(5 * time.Second)
-				close(goOn)
+				close(release)
 				time.Sleep(5 * time.Second)
 				if at := kafka.Committed("g", "t"); at[0] != 12 {
-					t.Errorf("%d is committed, want 12", at[0])
+					t.Errorf("committed %d, want 12", at[0])
 				}
 				m.WaitCommitted()
 				mu.Lock()
 				defer mu.Unlock()
 				if len(first) < 2 || first[1] != 12 {
-					t.Errorf("calls began at offsets %d; the second should begin at 12", first)
+					t.Errorf("calls started at offsets %d, want the second at 12", first)
 				}
 			})
 		})
 	}
 }
 
-// As consumers of Java and kgo do between two polls.
+// Java and kgo consumers do the same between two polls.
 func TestAHandlerMaySeek(t *testing.T) {
 	seekable(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
 		var s sequence
@@ -176,7 +176,7 @@ func TestAHandlerMaySeek(t *testing.T) {
 	})
 }
 
-// A record that fails again and again is passed by, and its backoff is not waited for.
+// Seek skips a record that keeps failing, without waiting for its backoff.
 func TestSeekEndsABackoff(t *testing.T) {
 	seekable(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
 		var s sequence
@@ -198,8 +198,8 @@ func TestSeekEndsABackoff(t *testing.T) {
 	})
 }
 
-// The offset of the group is read after the partition was assigned, and must not win.
-func TestSeekHoldsWhileAPartitionBegins(t *testing.T) {
+// The committed offset is read after the assignment, and must not override the Seek.
+func TestSeekOverridesTheStartOffset(t *testing.T) {
 	seekable(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
 		var s sequence
 		var m *membertest.Member
@@ -222,7 +222,7 @@ func TestSeekHoldsWhileAPartitionBegins(t *testing.T) {
 	})
 }
 
-// The next Run, or the next owner, goes on from there.
+// The next Run, or the next owner, continues from the new offset.
 func TestSeekWithoutARun(t *testing.T) {
 	seekable(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
 		cfg.Client = kafka.Client()
@@ -240,57 +240,57 @@ func TestSeekWithoutARun(t *testing.T) {
 			t.Error(err)
 		}
 		if at := kafka.Committed("g", "t"); at[0] != 9 {
-			t.Errorf("%d is committed, want 9", at[0])
+			t.Errorf("committed %d, want 9", at[0])
 		}
 	})
 }
 
-func TestSeekRefuses(t *testing.T) {
+func TestSeekRejectsInvalidArguments(t *testing.T) {
 	seekable(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
 		m := kafka.Start(cfg, ignore)
 		m.WaitCommitted()
 		if err := m.Seek("t", 1, 0); !errors.Is(err, member.ErrNotAssigned) {
-			t.Errorf("of a partition that the member does not have: %v", err)
+			t.Errorf("Seek of an unassigned partition returned %v, want ErrNotAssigned", err)
 		}
 		if err := m.Seek("t", 0, -1); err == nil {
-			t.Error("a negative offset is taken")
+			t.Error("Seek to a negative offset returned nil, want an error")
 		}
 		if at := m.Partitions()[0]; at.Position != 20 {
-			t.Errorf("the partition was moved to %d", at.Position)
+			t.Errorf("the position is %d, want it unchanged at 20", at.Position)
 		}
 	})
 }
 
-func TestPauseHandsOutNothingAndCommitsGoOn(t *testing.T) {
+func TestPauseStopsDeliveryButNotCommits(t *testing.T) {
 	seekable(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
 		cfg.StallTimeout = time.Minute
 		var s sequence
-		running, goOn := make(chan struct{}), make(chan struct{})
+		running, release := make(chan struct{}), make(chan struct{})
 		s.then(func(_ context.Context, offset int64) error {
 			if offset == 3 {
 				close(running)
-				<-goOn
+				<-release
 			}
 			return nil
 		})
 		m := kafka.Start(cfg, member.Each(s.handle))
 		<-running
 		if m.Pause("t", 1) || !m.Pause("t", 0) {
-			t.Error("Pause should report whether the member has the partition")
+			t.Error("Pause returned the wrong result, want false for partition 1 and true for partition 0")
 		}
-		close(goOn)
+		close(release)
 		time.Sleep(10 * time.Minute)
 		if at := kafka.Committed("g", "t"); at[0] != 4 {
-			t.Errorf("%d is committed, want 4: the record that was begun is handled", at[0])
+			t.Errorf("committed %d, want 4, which includes the record that was in flight", at[0])
 		}
 		if want := between(0, 4); !slices.Equal(s.seen(), want) {
 			t.Errorf("got offsets %d during the pause, want %d", s.seen(), want)
 		}
 		if h := m.Health(); !h.Ready() || !m.Partitions()[0].Paused || count(m.Events(), member.EventStalled) > 0 {
-			t.Errorf("health is %s, and partitions are %+v", h, m.Partitions())
+			t.Errorf("health is %s with the partitions %+v, want ready, paused and no stall", h, m.Partitions())
 		}
 		if !m.Resume("t", 0) || m.Resume("t", 0) {
-			t.Error("Resume should report whether the partition was paused")
+			t.Error("Resume returned the wrong result, want true and then false")
 		}
 		m.WaitCommitted()
 		if want := between(0, 20); !slices.Equal(s.seen(), want) {
@@ -299,7 +299,7 @@ func TestPauseHandsOutNothingAndCommitsGoOn(t *testing.T) {
 	})
 }
 
-// A program pauses when what its handler needs is down, and the failure costs no attempt.
+// A handler pauses while its dependency is down, and that failure uses no attempt.
 func TestAHandlerMayPause(t *testing.T) {
 	seekable(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
 		cfg.Attempts = 1
@@ -319,7 +319,7 @@ func TestAHandlerMayPause(t *testing.T) {
 		close(began)
 		time.Sleep(time.Minute)
 		if !m.Resume("t", 0) {
-			t.Error("it is not paused")
+			t.Error("Resume returned false, want true for a paused partition")
 		}
 		m.WaitCommitted()
 		if want := append(between(0, 4), between(3, 20)...); !slices.Equal(s.seen(), want) {
@@ -328,9 +328,9 @@ func TestAHandlerMayPause(t *testing.T) {
 	})
 }
 
-// A pause lasts for as long as the partition stays here, whether or not the protocol takes it away
-// for a moment in each round.
-func TestAPauseOutlastsRounds(t *testing.T) {
+// A pause lasts as long as the member keeps the partition, even if an eager protocol revokes it briefly in
+// each rebalance.
+func TestAPauseOutlastsRebalances(t *testing.T) {
 	for name, protocol := range map[string]member.Protocol{
 		"cooperative": {Assignor: assign.Balanced{}},
 		"eager":       {Assignor: assign.Balanced{}, Name: "eager", Eager: true},
@@ -355,37 +355,37 @@ func TestAPauseOutlastsRounds(t *testing.T) {
 				time.Sleep(time.Minute)
 				stayed := a.Partitions()
 				if len(stayed) != 1 || !slices.Equal(paused(), []int32{stayed[0].Partition}) {
-					t.Errorf("after another member joined, the first has %+v", stayed)
+					t.Errorf("after another member joined, the first has %+v, want one paused partition", stayed)
 				}
 				if p := b.Partitions(); len(p) != 1 || p[0].Paused {
-					t.Errorf("the other has %+v", p)
+					t.Errorf("the second member has %+v, want one partition that is not paused", p)
 				}
 				if err := b.Stop(); err != nil {
 					t.Error(err)
 				}
 				time.Sleep(time.Minute)
 				if len(a.Partitions()) != 2 || !slices.Equal(paused(), []int32{stayed[0].Partition}) {
-					t.Errorf("after the other left, the first has %+v", a.Partitions())
+					t.Errorf("after the second member left, the first has %+v, want two partitions and only the one it kept paused", a.Partitions())
 				}
 			})
 		})
 	}
 }
 
-// Whatever was handled, failed, was on its way to be committed or waited when a partition is moved,
-// the group is at the new offset afterwards, and goes on from there without a gap.
+// Whether records are handled, failing, being committed or queued at the time of a Seek, the new offset is
+// committed, and handling continues from it without a gap.
 func TestEachSeekIsCommitted(t *testing.T) {
 	seekable(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
 		var mu sync.Mutex
 		random := rand.New(rand.NewPCG(1, 2))
 		cfg.Backoff = func(int) time.Duration { return time.Second }
 		cfg.CommitInterval = 50 * time.Millisecond
-		next := int64(-1) // no record behind it may come
+		next := int64(-1) // no later record may be delivered
 		m := kafka.Start(cfg, member.Each(func(_ context.Context, record *kgo.Record) error {
 			mu.Lock()
 			defer mu.Unlock()
 			if next >= 0 && record.Offset > next {
-				t.Errorf("offset %d comes although %d was not handled", record.Offset, next)
+				t.Errorf("got offset %d, want at most %d, which is unhandled", record.Offset, next)
 			}
 			if random.IntN(10) == 0 {
 				return errBad
@@ -408,7 +408,7 @@ func TestEachSeekIsCommitted(t *testing.T) {
 			}
 			time.Sleep(time.Second)
 			if at := kafka.Committed("g", "t"); at[0] != to {
-				t.Fatalf("%d is committed after a Seek to %d", at[0], to)
+				t.Fatalf("committed %d after a Seek, want %d", at[0], to)
 			}
 			mu.Lock()
 			next = to

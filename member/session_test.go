@@ -17,9 +17,9 @@ import (
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
-// A member whose heartbeats are not answered ends its handlers before its session can
-// have ended at the coordinator, and lets them go on when it is answered again.
-func TestHandlersEndBeforeTheSessionDoes(t *testing.T) {
+// If heartbeats fail, handlers are canceled before the session can expire at the coordinator, and continue
+// once heartbeats succeed again.
+func TestHandlersAreCanceledBeforeTheSessionExpires(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		const session = 5 * time.Second
 		cluster := fakeCluster(t, 1)
@@ -42,21 +42,21 @@ func TestHandlersEndBeforeTheSessionDoes(t *testing.T) {
 		eventually(t, "the handler runs", func() bool { return calls.Load() == 1 })
 
 		silent := cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.CoordinatorLoadInProgress, Count: -1})
-		lastAnswered := time.Now() // at the latest
+		lastAcknowledged := time.Now() // at the latest
 		select {
 		case e := <-ended:
-			if lasted := e.at.Sub(lastAnswered); lasted > session {
-				t.Errorf("the handler went on for %s after the last heartbeat, the session is %s", lasted, session)
+			if lasted := e.at.Sub(lastAcknowledged); lasted > session {
+				t.Errorf("the handler ran for %s after the last heartbeat, want at most the session timeout of %s", lasted, session)
 			}
-			// kgo gives up about then too.
+			// kgo drops its membership at about the same time.
 			if !errors.Is(e.cause, member.ErrLeaseExpired) && !errors.Is(e.cause, member.ErrLost) {
-				t.Errorf("the context ended because: %v", e.cause)
+				t.Errorf("the context's cause is %v, want ErrLeaseExpired or ErrLost", e.cause)
 			}
 		case <-time.After(10 * session):
-			t.Fatal("the handler's context does not end")
+			t.Fatal("the handler's context is live after ten sessions, want it canceled")
 		}
-		// Health may be fine again: a member that is lost joins anew.
-		eventually(t, "it is told", func() bool { return len(r.all(member.EventFenced))+len(r.all(member.EventLost)) > 0 })
+		// Check the events: Health may have recovered, because a lost member rejoins.
+		eventually(t, "the suspension is reported", func() bool { return len(r.all(member.EventFenced))+len(r.all(member.EventLost)) > 0 })
 		silent.Remove()
 		var book ledger
 		book.add([]*kgo.Record{{Offset: 0}})
@@ -66,8 +66,8 @@ func TestHandlersEndBeforeTheSessionDoes(t *testing.T) {
 	})
 }
 
-// The second process with an instance id takes its place, the first one is fenced, says
-// so, and does not fight over it.
+// A second process with the same instance ID takes over. The first reports that it is fenced, and does not
+// rejoin.
 func TestADuplicateInstanceFencesExactlyOne(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 2)
@@ -76,25 +76,24 @@ func TestADuplicateInstanceFencesExactlyOne(t *testing.T) {
 		second := startRun(t, cluster, nil, ignore, kgo.InstanceID("i"))
 		err := first.wait(t)
 		if !errors.Is(err, member.ErrFenced) || !errors.Is(err, kerr.FencedInstanceID) {
-			t.Errorf("Run returned %v", err)
+			t.Errorf("Run returned %v, want ErrFenced with FENCED_INSTANCE_ID", err)
 		}
 		if h := first.Health(); h.State != member.HealthFenced || !errors.Is(h.Err, member.ErrFenced) {
-			t.Errorf("health: %v", h)
+			t.Errorf("health is %v, want fenced", h)
 		}
 		if err := first.Run(t.Context(), ignore); !errors.Is(err, member.ErrFenced) {
-			t.Errorf("Run again returned %v", err)
+			t.Errorf("the next Run returned %v, want ErrFenced", err)
 		}
 		eventually(t, "the second has the partitions", func() bool { h := second.Health(); return h.Ready() && h.Owned == 2 })
 		shut(t, first.Member)
 		if h := second.Health(); !h.Ready() || h.Owned != 2 || len(second.all(member.EventLost)) > 0 {
-			t.Errorf("the second is disturbed: %v", h)
+			t.Errorf("the second member is %v, want it ready with 2 partitions and never lost", h)
 		}
 	})
 }
 
-// Close keeps a static member's place, so that nothing moves when it comes back; Leave
-// gives it up.
-func TestAStaticMembersPlace(t *testing.T) {
+// After Close, a static member stays in the group, so its restart moves nothing. Leave removes it.
+func TestAStaticMemberStaysAfterCloseAndGoesAfterLeave(t *testing.T) {
 	for name, c := range map[string]struct {
 		cluster   func(*testing.T, int32) *kafkatest.Cluster
 		configure func(*member.Config)
@@ -109,44 +108,44 @@ func TestAStaticMembersPlace(t *testing.T) {
 				other := startRun(t, cluster, c.configure, ignore, kgo.InstanceID("other"))
 				static := startRun(t, cluster, c.configure, ignore, kgo.InstanceID("static"))
 				half := func() bool { return other.Health().Owned == partitions/2 && static.Health().Owned == partitions/2 }
-				eventually(t, "each has half", half)
+				eventually(t, "each member owns half", half)
 				before := static.Partitions()
 
 				shut(t, static.Member)
 				static = startRun(t, cluster, c.configure, ignore, kgo.InstanceID("static"))
-				eventually(t, "it is back", half)
+				eventually(t, "the static member has rejoined", half)
 				for i, p := range static.Partitions() {
 					if p.Topic != before[i].Topic || p.Partition != before[i].Partition {
-						t.Errorf("it had %v and has %v", before, static.Partitions())
+						t.Errorf("the member has %v after its restart, want %v", static.Partitions(), before)
 					}
 				}
 				if err := static.Leave(t.Context()); err != nil {
 					t.Fatal(err)
 				}
 				began := time.Now()
-				eventually(t, "the other has all", func() bool { return other.Health().Owned == partitions })
-				if took := time.Since(began); took > 5*time.Second { // the session is 6 s or 45 s, a heartbeat each 5 s at most
-					t.Errorf("that took %s", took)
+				eventually(t, "the other member owns all partitions", func() bool { return other.Health().Owned == partitions })
+				if took := time.Since(began); took > 5*time.Second { // below both session timeouts, 6 s and 45 s, and at least one heartbeat interval
+					t.Errorf("the takeover took %s, want at most 5s", took)
 				}
 			})
 		})
 	}
 }
 
-// A topic that is deleted and created again is subscribed to again, or stops Run.
-func TestATopicThatIsCreatedAgain(t *testing.T) {
-	t.Parallel() // with itself: kgo takes seconds to notice
+// A recreated topic is resubscribed, or stops Run.
+func TestARecreatedTopic(t *testing.T) {
+	t.Parallel() // kgo takes seconds to notice
 	for name, action := range map[string]member.RecreatedAction{"resubscribe": member.RecreatedResubscribe, "stop": member.RecreatedStop} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
-				createdAgain(t, action)
+				testRecreated(t, action)
 			})
 		})
 	}
 }
 
-func createdAgain(t *testing.T, action member.RecreatedAction) {
+func testRecreated(t *testing.T, action member.RecreatedAction) {
 	cluster := fakeCluster(t, 1)
 	produce(t, cluster, 1, 3)
 	var book ledger
@@ -158,11 +157,11 @@ func createdAgain(t *testing.T, action member.RecreatedAction) {
 	recreate(t, cluster)
 	produce(t, cluster, 1, 5)
 	if e := r.await(t, member.EventRecreated); e.Topic != "t" || !errors.Is(e.Err, member.ErrRecreated) {
-		t.Errorf("got %+v", e)
+		t.Errorf("got %+v, want ErrRecreated for topic t", e)
 	}
 	if action == member.RecreatedStop {
 		if err := r.wait(t); !errors.Is(err, member.ErrRecreated) {
-			t.Errorf("Run returned %v", err)
+			t.Errorf("Run returned %v, want ErrRecreated", err)
 		}
 		return
 	}
@@ -192,13 +191,13 @@ func recreate(t *testing.T, cluster *kafkatest.Cluster) {
 	create.Topics = append(create.Topics, one)
 	resp, err := create.RequestWith(t.Context(), client)
 	if err != nil || resp.Topics[0].ErrorCode != 0 {
-		t.Fatal(err, resp)
+		t.Fatalf("CreateTopics returned %+v, %v; want success", resp, err)
 	}
 }
 
-// Between JoinGroup and SyncGroup the coordinator acknowledges heartbeats, and puts a
-// member out that does not sync within the rebalance timeout, a follower like a leader.
-func TestHandlersEndBeforeAMemberThatDoesNotSyncIsPutOut(t *testing.T) {
+// Between JoinGroup and SyncGroup the coordinator acknowledges heartbeats, but evicts any member, leader or
+// follower, that does not sync within the rebalance timeout.
+func TestHandlersAreCanceledBeforeAMemberThatDoesNotSyncIsEvicted(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		const rebalance = 3 * time.Second
 		cluster := fakeCluster(t, 2)
@@ -220,7 +219,7 @@ func TestHandlersEndBeforeAMemberThatDoesNotSyncIsPutOut(t *testing.T) {
 		eventually(t, "the second handles a record", func() bool { return calls.Load() == 1 })
 		follower, _ := b.Client().GroupMetadata()
 
-		var joined atomic.Pointer[time.Time] // after the answer to its JoinGroup
+		var joined atomic.Pointer[time.Time] // just after its JoinGroup response
 		cluster.ControlKey(int16(kmsg.SyncGroup), func(req kmsg.Request) (kmsg.Response, error, bool) {
 			cluster.KeepControl()
 			lost := req.(*kmsg.SyncGroupRequest).MemberID == follower && joined.Load() == nil
@@ -234,21 +233,21 @@ func TestHandlersEndBeforeAMemberThatDoesNotSyncIsPutOut(t *testing.T) {
 		select {
 		case at := <-ended:
 			if from := joined.Load(); from == nil || at.Sub(*from) > rebalance {
-				t.Errorf("the handler ended at %v, and joined at %v; the rebalance timeout is %s", at, from, rebalance)
+				t.Errorf("the handler was canceled at %v after a join at %v, want at most the rebalance timeout of %s between them", at, from, rebalance)
 			}
 		case <-time.After(15 * time.Second):
-			t.Fatal("the handler was not ended, and the second is put out after the rebalance timeout")
+			t.Fatal("the handler is still running after 15 s, want it canceled within the rebalance timeout")
 		}
 	})
 }
 
-// Handlers and Lead begin also if the coordinator refuses the question by which a member finds out
-// that the group is loaded: brokers of other makes may not know a request for the offsets of no topic.
-func TestAMemberWorksIfTheCoordinatorRefusesAQuestion(t *testing.T) {
+// The member checks that the group is loaded with an OffsetFetch for no topic, which other broker
+// implementations may reject. Handlers and Lead must still start.
+func TestAMemberWorksIfTheCoordinatorRejectsTheProbe(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		kafka.Produce("t", "x")
-		var refused, terms atomic.Int32
+		var rejected, terms atomic.Int32
 		fake := kafka.Fake()
 		fake.ControlKey(int16(kmsg.OffsetFetch), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			fake.KeepControl()
@@ -256,7 +255,7 @@ func TestAMemberWorksIfTheCoordinatorRefusesAQuestion(t *testing.T) {
 			if len(req.Groups) != 1 || req.Groups[0].Topics == nil || len(req.Groups[0].Topics) > 0 {
 				return nil, nil, false
 			}
-			refused.Add(1)
+			rejected.Add(1)
 			group := kmsg.NewOffsetFetchResponseGroup()
 			group.Group, group.ErrorCode = req.Groups[0].Group, kerr.InvalidRequest.Code
 			resp := req.ResponseKind().(*kmsg.OffsetFetchResponse)
@@ -266,8 +265,8 @@ func TestAMemberWorksIfTheCoordinatorRefusesAQuestion(t *testing.T) {
 		lead := func(ctx context.Context, _ member.Term) error { terms.Add(1); <-ctx.Done(); return nil }
 		m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}, HooksConfig: member.HooksConfig{Lead: lead}}, ignore)
 		time.Sleep(time.Minute)
-		if refused.Load() == 0 {
-			t.Error("the coordinator was not asked")
+		if rejected.Load() == 0 {
+			t.Error("the coordinator got no probe, want at least one")
 		}
 		if len(m.Handled()) != 1 {
 			t.Errorf("%d records were handled, want 1; the member is %s", len(m.Handled()), m.Health())

@@ -18,7 +18,7 @@ import (
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
-// work is a handler that takes some time over each record and heeds its context.
+// work returns a handler that takes the given time per record, unless its context is canceled.
 func work(took time.Duration) member.Handler {
 	return member.Each(func(ctx context.Context, _ *kgo.Record) error {
 		select {
@@ -30,7 +30,7 @@ func work(took time.Duration) member.Handler {
 	})
 }
 
-// Whatever brokers do, a program has ended 25 s after the signal.
+// A shutdown takes at most 25 s, whatever the brokers do.
 func TestAMemberHasStoppedAfter25SecondsWhateverBrokersDo(t *testing.T) {
 	protocols := map[string]func(*member.Config){
 		"classic":    func(*member.Config) {},
@@ -60,15 +60,15 @@ func TestAMemberHasStoppedAfter25SecondsWhateverBrokersDo(t *testing.T) {
 					time.Sleep(2 * time.Second)
 					began := time.Now()
 					if err := m.Stop(); err != nil {
-						t.Errorf("RunUntil returned %v", err)
+						t.Errorf("RunUntil returned %v, want nil", err)
 					}
 					took := time.Since(began)
-					t.Logf("from the signal until everything has ended: %s", took)
+					t.Logf("from the signal to the end of the shutdown: %s", took)
 					if took > 25*time.Second {
-						t.Errorf("it took %s to stop, want 25s at most", took)
+						t.Errorf("the shutdown took %s, want at most 25s", took)
 					}
 					if at := kafka.Committed("g", "t")[0]; (fault == "answer" || fault == "recover") && int(at) != len(m.Handled()) {
-						t.Errorf("%d is committed, want %d", at, len(m.Handled()))
+						t.Errorf("committed %d, want %d", at, len(m.Handled()))
 					}
 				})
 			})
@@ -76,7 +76,7 @@ func TestAMemberHasStoppedAfter25SecondsWhateverBrokersDo(t *testing.T) {
 	}
 }
 
-// Neither does a handler that ignores its context keep the program from ending.
+// A handler that ignores its context does not prolong the shutdown either.
 func TestAMemberHasStoppedAfterStopTimeoutWhateverHandlersDo(t *testing.T) {
 	for want, cfg := range map[time.Duration]member.Config{
 		25 * time.Second: {},
@@ -91,16 +91,16 @@ func TestAMemberHasStoppedAfterStopTimeoutWhateverHandlersDo(t *testing.T) {
 			kafka.Hang()
 			began := time.Now()
 			if err := m.Stop(); !errors.Is(err, member.ErrAbandoned) {
-				t.Errorf("RunUntil returned %v", err)
+				t.Errorf("RunUntil returned %v, want ErrAbandoned", err)
 			}
 			if took := time.Since(began); took > want {
-				t.Errorf("it took %s to stop, want %s at most", took, want)
+				t.Errorf("the shutdown took %s, want at most %s", took, want)
 			}
 		})
 	}
 }
 
-// A Lead that does not return is named, and the program can end.
+// If Lead hangs, RunUntil returns an error that names it, so that the program can exit.
 func TestRunUntilSaysThatLeadHasNotReturned(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
@@ -110,10 +110,10 @@ func TestRunUntilSaysThatLeadHasNotReturned(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		began := time.Now()
 		if err := m.Stop(); err == nil || !strings.Contains(err.Error(), "Lead has not returned") {
-			t.Errorf("RunUntil returned %v", err)
+			t.Errorf("RunUntil returned %v, want an error about Lead", err)
 		}
 		if took := time.Since(began); took != 25*time.Second {
-			t.Errorf("it returned after %s", took)
+			t.Errorf("RunUntil returned after %s, want 25s", took)
 		}
 		if err := m.Close(context.Background()); err != nil {
 			t.Error(err)
@@ -121,9 +121,9 @@ func TestRunUntilSaysThatLeadHasNotReturned(t *testing.T) {
 	})
 }
 
-// At the signal RunUntil lets handlers finish. Run breaks them off, and says so in the log.
+// On cancellation, RunUntil lets handlers finish. Run cancels them, and logs a warning.
 func TestRunUntilLetsHandlersFinishAndRunWarnsThatItDoesNot(t *testing.T) {
-	for name, breaksOff := range map[string]bool{"RunUntil": false, "Run": true} {
+	for name, cancels := range map[string]bool{"RunUntil": false, "Run": true} {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 				kafka.CreateTopic("t", 1)
@@ -137,34 +137,33 @@ func TestRunUntilLetsHandlersFinishAndRunWarnsThatItDoesNot(t *testing.T) {
 					t.Fatal(err)
 				}
 				run := m.RunUntil
-				if breaksOff {
+				if cancels {
 					run = m.Run
 				}
 				ctx, signal := context.WithCancel(t.Context())
 				time.AfterFunc(15*time.Second, signal)
 				if err := run(ctx, work(10*time.Second)); err != nil {
-					t.Errorf("it returned %v", err)
+					t.Errorf("%s returned %v, want nil", name, err)
 				}
 				if err := m.Close(context.Background()); err != nil {
 					t.Error(err)
 				}
 				want := int64(2)
-				if breaksOff {
+				if cancels {
 					want = 1
 				}
 				if at := kafka.Committed("g", "t")[0]; at != want {
-					t.Errorf("%d is committed, want %d", at, want)
+					t.Errorf("committed %d, want %d", at, want)
 				}
-				if warned := strings.Contains(log.String(), "use RunUntil"); warned != breaksOff {
-					t.Errorf("the log says: %s", log.String())
+				if warned := strings.Contains(log.String(), "use RunUntil"); warned != cancels {
+					t.Errorf("got this log, want a warning only from Run: %s", log.String())
 				}
 			})
 		})
 	}
 }
 
-// RunUntil closes the member also if its context has ended before, and if it was closed by
-// somebody else.
+// RunUntil closes the member even if its context is already canceled.
 func TestRunUntilReturnsNilWhenThereIsNothingToDo(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
@@ -175,15 +174,15 @@ func TestRunUntilReturnsNilWhenThereIsNothingToDo(t *testing.T) {
 		ctx, signal := context.WithCancel(t.Context())
 		signal()
 		if err := m.RunUntil(ctx, ignore); err != nil {
-			t.Errorf("it returned %v", err)
+			t.Errorf("RunUntil returned %v, want nil", err)
 		}
 		if err := m.RunUntil(ctx, ignore); !errors.Is(err, member.ErrClosed) {
-			t.Errorf("the second time it returned %v", err)
+			t.Errorf("the second RunUntil returned %v, want ErrClosed", err)
 		}
 	})
 }
 
-// Results that handlers produced and that no broker acknowledges hold up nobody either.
+// Unacknowledged output does not prolong the shutdown either.
 func TestAMemberHasStoppedAfter25SecondsWhateverItProduced(t *testing.T) {
 	for name, opts := range map[string][]kgo.Opt{"": nil, "with a context for the client": {kgo.WithContext(context.Background())}} {
 		t.Run(name, func(t *testing.T) {
@@ -210,15 +209,14 @@ func TestAMemberHasStoppedAfter25SecondsWhateverItProduced(t *testing.T) {
 				began := time.Now()
 				err := m.Stop()
 				if took := time.Since(began); took > 25*time.Second || err != nil {
-					t.Errorf("it took %s to stop, want 25s at most; RunUntil returned %v", took, err)
+					t.Errorf("the shutdown took %s and RunUntil returned %v, want at most 25s and nil", took, err)
 				}
 			})
 		})
 	}
 }
 
-// What an OnFailure of an earlier Run decides, which ignored the end of its context, does not
-// concern the next.
+// An OnFailure that ignores cancellation returns during the next Run, which its decision must not affect.
 func TestAnOnFailureOfAnEarlierRunDoesNotStopTheNext(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 2)
@@ -239,18 +237,18 @@ func TestAnOnFailureOfAnEarlierRunDoesNotStopTheNext(t *testing.T) {
 			return m.Run(ctx, handle)
 		}
 		if err := run(10*time.Second, func(context.Context, []*kgo.Record) error { return errors.New("bad") }); !errors.Is(err, member.ErrAbandoned) {
-			t.Errorf("the first Run returned %v", err)
+			t.Errorf("the first Run returned %v, want ErrAbandoned", err)
 		}
 		time.AfterFunc(3*time.Minute, func() {
 			kafka.ProduceRecords(&kgo.Record{Topic: "t", Partition: 1, Value: []byte("x")})
 		})
 		time.AfterFunc(4*time.Minute, func() {
 			if at := kafka.Committed("g", "t"); at[1] != 1 {
-				t.Errorf("committed during the second Run: %v", at)
+				t.Errorf("committed %v during the second Run, want 1 for partition 1", at)
 			}
 		})
 		if err := run(5*time.Minute, handleAll); err != nil {
-			t.Errorf("the second Run returned %v", err)
+			t.Errorf("the second Run returned %v, want nil", err)
 		}
 		if err := m.Close(context.Background()); err != nil {
 			t.Error(err)
@@ -258,7 +256,7 @@ func TestAnOnFailureOfAnEarlierRunDoesNotStopTheNext(t *testing.T) {
 	})
 }
 
-// What Run could not commit in time is committed by Close, if the coordinator is back.
+// If the coordinator has recovered, Close commits the offsets that Run could not commit in time.
 func TestCloseCommitsWhatRunCouldNot(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
@@ -267,18 +265,18 @@ func TestCloseCommitsWhatRunCouldNot(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		refused := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: kerr.CoordinatorNotAvailable, Count: -1})
+		fault := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: kerr.CoordinatorNotAvailable, Count: -1})
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		if err := m.Run(ctx, handleAll); err != nil {
 			t.Error(err)
 		}
-		refused.Remove()
+		fault.Remove()
 		if err := m.Close(context.Background()); err != nil {
 			t.Error(err)
 		}
 		if at := kafka.Committed("g", "t"); at[0] != 3 {
-			t.Errorf("committed: %v, want 3", at)
+			t.Errorf("committed %v, want 3", at)
 		}
 	})
 }

@@ -24,26 +24,25 @@ import (
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
-// awaitsJoin holds a member to telling why it waits, by event and health, and to joining
-// once that is not so any more.
-func awaitsJoin(t *testing.T, r *running, says string, mend func()) error {
+// awaitsJoin checks that an event and Health report why the member cannot join, and that it joins after fix.
+func awaitsJoin(t *testing.T, r *running, want string, fix func()) error {
 	t.Helper()
 	e := r.await(t, member.EventWaiting)
-	if !strings.Contains(e.Err.Error(), says) {
-		t.Errorf("it waits for %v; want it to say %q", e.Err, says)
+	if !strings.Contains(e.Err.Error(), want) {
+		t.Errorf("the member waits with %v, want an error containing %q", e.Err, want)
 	}
-	if h := r.Health(); h.State != member.HealthJoining || h.Err == nil || !strings.Contains(h.Err.Error(), says) || h.Ready() {
-		t.Errorf("health is %v", h)
+	if h := r.Health(); h.State != member.HealthJoining || h.Err == nil || !strings.Contains(h.Err.Error(), want) || h.Ready() {
+		t.Errorf("health is %v, want joining with %q", h, want)
 	}
-	mend()
-	eventually(t, "it joins", func() bool { return r.Health().Ready() })
+	fix()
+	eventually(t, "the member joins", func() bool { return r.Health().Ready() })
 	if h := r.Health(); h.Err != nil {
-		t.Errorf("in the group its health is %v", h)
+		t.Errorf("health after joining is %v, want no error", h)
 	}
 	return e.Err
 }
 
-func TestAMemberTellsThatItsTopicDoesNotExist(t *testing.T) {
+func TestAMemberReportsThatItsTopicDoesNotExist(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		r := startRun(t, cluster, func(cfg *member.Config) { cfg.Topics = []string{"later"} }, ignore, kgo.MetadataMinAge(10*time.Millisecond))
@@ -53,15 +52,15 @@ func TestAMemberTellsThatItsTopicDoesNotExist(t *testing.T) {
 			}
 		})
 		if !errors.Is(err, kerr.UnknownTopicOrPartition) {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want UNKNOWN_TOPIC_OR_PARTITION", err)
 		}
 		if n := len(r.all(member.EventWaiting)); n != 1 {
-			t.Errorf("the same was told %d times", n)
+			t.Errorf("got %d Waiting events, want 1", n)
 		}
 	})
 }
 
-func TestAMemberTellsThatNoBrokerAnswersAndJoinsWhenOneDoes(t *testing.T) {
+func TestAMemberReportsUnreachableBrokersAndJoinsLater(t *testing.T) {
 	for _, protocol := range []member.GroupProtocol{member.ClassicProtocol, member.ConsumerProtocol} {
 		t.Run(protocol.String(), func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -76,7 +75,7 @@ func TestAMemberTellsThatNoBrokerAnswersAndJoinsWhenOneDoes(t *testing.T) {
 				r := startRun(t, cluster, func(cfg *member.Config) { cfg.GroupProtocol, cfg.Protocols = protocol, nil }, ignore, kgo.Dialer(dial), kgo.MetadataMinAge(10*time.Millisecond))
 				waits := awaitsJoin(t, r, "no broker responds; check the seed brokers", func() { up.Store(true) })
 				if !errors.Is(waits, syscall.ECONNREFUSED) {
-					t.Errorf("got %v", waits)
+					t.Errorf("got %v, want ECONNREFUSED", waits)
 				}
 				if err := r.Close(context.Background()); err != nil { // before the cluster
 					t.Error(err)
@@ -86,8 +85,8 @@ func TestAMemberTellsThatNoBrokerAnswersAndJoinsWhenOneDoes(t *testing.T) {
 	}
 }
 
-// A member whose protocol the others do not offer says what it offers, what they use, and what to do.
-func TestAMemberThatOffersAnotherProtocolSaysWhatTheOthersUse(t *testing.T) {
+// The error names the member's protocols, the group's protocol and the remedy.
+func TestAMemberReportsAProtocolMismatch(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		plain, err := kgo.NewClient(append(kafka.Client(), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"))...)
@@ -100,41 +99,41 @@ func TestAMemberThatOffersAnotherProtocolSaysWhatTheOthersUse(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		health := m.Health()
 		if health.State != member.HealthJoining || !errors.Is(health.Err, kerr.InconsistentGroupProtocol) {
-			t.Fatalf("health is %s", health)
+			t.Fatalf("health is %s, want joining with INCONSISTENT_GROUP_PROTOCOL", health)
 		}
 		for _, part := range []string{`do not offer "balanced"`, `they use "cooperative-sticky"`, "Protocol.Name"} {
 			if !strings.Contains(health.Err.Error(), part) {
-				t.Errorf("health does not say %s: %s", part, health)
+				t.Errorf("health is %s, want it to contain %s", health, part)
 			}
 		}
 		for _, e := range m.Events() {
 			if e.Kind == member.EventLost && !strings.Contains(e.Err.Error(), `they use "cooperative-sticky"`) {
-				t.Errorf("the event says: %v", e.Err)
+				t.Errorf("the event has the error %v, want it to name the group's protocol", e.Err)
 			}
 		}
 	})
 }
 
-// While a new cluster makes the topic that coordinators need, health says so.
-func TestAMemberSaysThatTheGroupHasNoCoordinatorYet(t *testing.T) {
+// A new cluster has no coordinator until it has created __consumer_offsets.
+func TestAMemberReportsThatTheGroupHasNoCoordinatorYet(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
-		making := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Err: kerr.CoordinatorNotAvailable, Count: -1})
+		fault := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Err: kerr.CoordinatorNotAvailable, Count: -1})
 		m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}}, ignore)
 		time.Sleep(10 * time.Second)
 		if health := m.Health(); health.Ready() || health.Err == nil || !strings.Contains(health.Err.Error(), "__consumer_offsets") {
-			t.Errorf("health is %s", health)
+			t.Errorf("health is %s, want unready with an error about __consumer_offsets", health)
 		}
-		making.Remove()
+		fault.Remove()
 		time.Sleep(10 * time.Second)
 		if health := m.Health(); !health.Ready() {
-			t.Errorf("10 s later health is %s", health)
+			t.Errorf("health 10 s later is %s, want ready", health)
 		}
 	})
 }
 
-// The log of a leader that is closed in order has no "err", on which people alert.
-func TestALeaderThatIsClosedInOrderLogsNoError(t *testing.T) {
+// Alerts match "err" in logs, so a graceful shutdown must not log it.
+func TestAGracefulShutdownOfALeaderLogsNoError(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		var log bytes.Buffer
@@ -144,12 +143,12 @@ func TestALeaderThatIsClosedInOrderLogsNoError(t *testing.T) {
 			t.Error(err)
 		}
 		if text := log.String(); strings.Contains(text, "err=") || !strings.Contains(text, `reason="the member was closed"`) {
-			t.Errorf("the log says:\n%s", text)
+			t.Errorf("got this log, want a reason and no err:\n%s", text)
 		}
 	})
 }
 
-func TestALeaderWhosePlanIsRefusedTellsWhatItTakes(t *testing.T) {
+func TestALeaderExplainsARejectedSyncGroupByItsSize(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 4)
 		cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.SyncGroup}, Err: kerr.UnknownServerError, Count: 1})
@@ -158,12 +157,11 @@ func TestALeaderWhosePlanIsRefusedTellsWhatItTakes(t *testing.T) {
 			Traits:    member.Traits{Labels: map[string]string{"long": strings.Repeat("x", 10_000)}},
 		})
 		settledOwners(t, 4, m)
-		// The client may have joined, and lost its place, before it was attached: only the round
-		// has its id then.
+		// The client may have joined and been evicted before Attach, so only the Elected event has its ID.
 		lost, id := m.all(member.EventLost), m.all(member.EventElected)[0].Member
 		if len(lost) != 1 || !errors.Is(lost[0].Err, kerr.UnknownServerError) || !strings.Contains(lost[0].Err.Error(), "max.message.bytes") ||
 			!strings.Contains(lost[0].Err.Error(), "member "+id+" takes 100") {
-			t.Errorf("got %+v", lost)
+			t.Errorf("got %+v, want one event that names max.message.bytes and the size of member %s", lost, id)
 		}
 	})
 }

@@ -38,21 +38,21 @@ func TestAStalledHandlerIsReported(t *testing.T) {
 		r := startRun(t, cluster, func(cfg *member.Config) { cfg.StallTimeout = stall }, hangs(release))
 		e := r.await(t, member.EventStalled)
 		if e.Topic != "t" || e.Partition != 0 || e.Offset != 0 || !errors.Is(e.Err, member.ErrStalled) {
-			t.Errorf("got %+v", e)
+			t.Errorf("got %+v, want ErrStalled for t[0] at offset 0", e)
 		}
 		if h := r.Health(); h.State != member.HealthStalled || h.Ready() || len(h.Stalled) != 1 || h.Stalled[0].Partition != 0 {
-			t.Errorf("health: %+v", h)
+			t.Errorf("health is %+v, want unready with partition 0 stalled", h)
 		}
 		close(release)
 		r.await(t, member.EventRecovered)
-		eventually(t, "it is ready again", func() bool { return r.Health().Ready() })
+		eventually(t, "the member is ready again", func() bool { return r.Health().Ready() })
 		if n := len(r.all(member.EventStalled)); n != 1 {
-			t.Errorf("told %d times", n)
+			t.Errorf("got %d Stalled events, want 1", n)
 		}
 	})
 }
 
-// A handler that takes long but tells its progress does not stall.
+// A slow handler that calls Progress does not stall.
 func TestProgressKeepsTheWatchdogQuiet(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
@@ -67,13 +67,12 @@ func TestProgressKeepsTheWatchdogQuiet(t *testing.T) {
 		})
 		eventually(t, "the record is handled", func() bool { return calls.Load() == 1 })
 		if e := r.all(member.EventStalled); len(e) > 0 {
-			t.Errorf("got %+v", e)
+			t.Errorf("got %+v, want no stall", e)
 		}
 	})
 }
 
-// A stalled partition is released to another member, and the others stay, also where
-// OnPlan makes a plan of its own from the problem.
+// A stalled partition moves to another member, even if OnPlan replaces the plan.
 func TestAStalledPartitionIsReleased(t *testing.T) {
 	for name, onPlan := range map[string]func(context.Context, member.Round) (assign.Plan, error){
 		"by the assignor": nil,
@@ -105,32 +104,31 @@ func stalledIsReleased(t *testing.T, onPlan func(context.Context, member.Round) 
 			return nil
 		}
 	}
-	// The one that has partition 0 when it is filled hangs on it.
+	// Only the first member hangs on partition 0.
 	a := startRun(t, cluster, configure, hang(&other))
-	eventually(t, "the first has all", func() bool { return a.Health().Owned == partitions })
+	eventually(t, "the first member owns all partitions", func() bool { return a.Health().Owned == partitions })
 	produce(t, cluster, partitions, 1)
 	a.await(t, member.EventStalled)
 	b := startRun(t, cluster, configure, hang(&book))
-	eventually(t, "the second handles what the first does not", func() bool {
+	eventually(t, "the second member handles partition 0", func() bool {
 		book.mu.Lock()
 		defer book.mu.Unlock()
 		return book.seen[0][0] == 1
 	})
-	eventually(t, "each has half", func() bool { return a.Health().Owned == 2 && b.Health().Owned == 2 })
+	eventually(t, "each member owns half", func() bool { return a.Health().Owned == 2 && b.Health().Owned == 2 })
 	for _, p := range a.Partitions() {
 		if p.Partition == 0 {
-			t.Error("the first still has the partition")
+			t.Error("the first member still owns partition 0, want it released")
 		}
 	}
-	// The records are those of the stall, and the time counts from when it was told to stop.
+	// The event has the records of the stall, and counts the time from the cancellation.
 	e := a.await(t, member.EventAbandoned)
-	if told := a.await(t, member.EventStalled); !strings.Contains(e.Err.Error(), "after its handler was told to stop") || e.Offset != told.Offset || e.Records != told.Records {
-		t.Errorf("got %+v after %+v", e, told)
+	if stalled := a.await(t, member.EventStalled); !strings.Contains(e.Err.Error(), "after its handler was told to stop") || e.Offset != stalled.Offset || e.Records != stalled.Records {
+		t.Errorf("got %+v, want the records of %+v and the time since the cancellation", e, stalled)
 	}
 }
 
-// A stall is told with the records that are left of the call.
-func TestAStallTellsWhatIsLeft(t *testing.T) {
+func TestAStallReportsTheUnhandledRecordsOfTheCall(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		produce(t, cluster, 1, 10)
@@ -143,7 +141,7 @@ func TestAStallTellsWhatIsLeft(t *testing.T) {
 			return nil
 		})
 		if e := r.await(t, member.EventStalled); e.Offset != 9 || e.Records != 1 {
-			t.Errorf("got %+v", e)
+			t.Errorf("got %+v, want one record at offset 9", e)
 		}
 		close(release)
 	})
@@ -160,20 +158,20 @@ func TestAMemberThatStallsLeaves(t *testing.T) {
 			cfg.StallTimeout, cfg.OnStall, cfg.DrainTimeout = stall, member.StallLeave, stall
 		}, hangs(release))
 		if err := r.wait(t); !errors.Is(err, member.ErrStalled) {
-			t.Errorf("Run returned %v", err)
+			t.Errorf("Run returned %v, want ErrStalled", err)
 		}
 		if h := r.Health(); h.State != member.HealthStalled || h.Ready() {
-			t.Errorf("health: %v", h)
+			t.Errorf("health is %v, want stalled and unready", h)
 		}
 		var book ledger
 		next := startRun(t, cluster, nil, func(_ context.Context, records []*kgo.Record) error { book.add(records); return nil })
-		eventually(t, "another has all", func() bool { return next.Health().Owned == 2 })
-		eventually(t, "it handles what the first did not", func() bool { book.mu.Lock(); defer book.mu.Unlock(); return len(book.seen[0]) == 3 })
+		eventually(t, "the next member owns all partitions", func() bool { return next.Health().Owned == 2 })
+		eventually(t, "the next member handles partition 0", func() bool { book.mu.Lock(); defer book.mu.Unlock(); return len(book.seen[0]) == 3 })
 	})
 }
 
-// The handler that stalls is told to stop at once, and why, and the others may finish.
-func TestAMemberThatStallsAndLeavesEndsTheHandlerAtOnce(t *testing.T) {
+// The stalled handler is canceled immediately with ErrStalled, and the others may finish.
+func TestStallLeaveCancelsOnlyTheStalledHandler(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 2)
 		produce(t, cluster, 2, 1)
@@ -188,7 +186,7 @@ func TestAMemberThatStallsAndLeavesEndsTheHandlerAtOnce(t *testing.T) {
 				close(release)
 				return ctx.Err()
 			}
-			for done := false; !done; { // the other goes on, and is not cut short
+			for done := false; !done; { // the other handler continues uncanceled
 				member.Progress(ctx, 0)
 				select {
 				case <-release:
@@ -199,24 +197,23 @@ func TestAMemberThatStallsAndLeavesEndsTheHandlerAtOnce(t *testing.T) {
 			other.Store(ctx.Err() == nil)
 			return nil
 		}, kgo.RebalanceTimeout(time.Minute))
-		// Before the others have had DrainTimeout.
+		// Run returns before DrainTimeout has passed.
 		if err := r.wait(t); !errors.Is(err, member.ErrStalled) {
-			t.Errorf("Run returned %v", err)
+			t.Errorf("Run returned %v, want ErrStalled", err)
 		}
 		if err := <-why; !errors.Is(err, member.ErrStalled) {
-			t.Errorf("the context of the handler that stalled ended for %v", err)
+			t.Errorf("the stalled handler's context has the cause %v, want ErrStalled", err)
 		}
 		if !other.Load() {
-			t.Error("the other handler was cut short")
+			t.Error("the other handler was canceled, want it to finish")
 		}
 		if e := r.all(member.EventAbandoned); len(e) > 0 {
-			t.Errorf("got %+v", e)
+			t.Errorf("got %+v, want no abandoned handler", e)
 		}
 	})
 }
 
-// A member that leaves because of a handler gives Lead the time to return that a lease
-// leaves it, and leaves nobody else leading beside it.
+// With StallLeave, Lead gets the lease's margin to return before the member leaves, so terms do not overlap.
 func TestAMemberThatStallsEndsItsTermBeforeItLeaves(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
@@ -226,11 +223,11 @@ func TestAMemberThatStallsEndsItsTermBeforeItLeaves(t *testing.T) {
 		var leading atomic.Int32
 		lead := func(ctx context.Context, _ member.Term) error {
 			if leading.Add(1) > 1 {
-				t.Error("two lead at the same time")
+				t.Error("two Lead calls run concurrently, want one")
 			}
 			<-ctx.Done()
 			if !errors.Is(context.Cause(ctx), member.ErrLeft) && !errors.Is(context.Cause(ctx), member.ErrClosed) {
-				t.Errorf("the term ended because: %v", context.Cause(ctx))
+				t.Errorf("the term ended with %v, want ErrLeft or ErrClosed", context.Cause(ctx))
 			}
 			time.Sleep(200 * time.Millisecond) // work that takes time to stop
 			leading.Add(-1)
@@ -242,16 +239,16 @@ func TestAMemberThatStallsEndsItsTermBeforeItLeaves(t *testing.T) {
 		eventually(t, "the first leads", a.Leading)
 		b := startRun(t, cluster, func(cfg *member.Config) { cfg.Lead = lead }, func(context.Context, []*kgo.Record) error { return nil })
 		if err := a.wait(t); !errors.Is(err, member.ErrStalled) {
-			t.Errorf("Run returned %v", err)
+			t.Errorf("Run returned %v, want ErrStalled", err)
 		}
 		eventually(t, "the second leads", b.Leading)
 	})
 }
 
-// A handler that hangs keeps its slot of Concurrency until it is abandoned, or its
-// partition has been lost for as long, and no longer.
-func TestAnAbandonedHandlerGivesItsSlotBack(t *testing.T) {
-	for name, giveUp := range map[string]func(t *testing.T, cluster *kafkatest.Cluster, a *running, book *ledger){
+// A hung handler holds its Concurrency slot until it is abandoned, or for the same time after its partition
+// is lost.
+func TestAnAbandonedHandlerFreesItsSlot(t *testing.T) {
+	for name, takeAway := range map[string]func(t *testing.T, cluster *kafkatest.Cluster, a *running, book *ledger){
 		"released": func(t *testing.T, cluster *kafkatest.Cluster, a *running, book *ledger) {
 			startRun(t, cluster, nil, func(_ context.Context, records []*kgo.Record) error { book.add(records); return nil })
 			a.await(t, member.EventAbandoned)
@@ -279,11 +276,11 @@ func TestAnAbandonedHandlerGivesItsSlotBack(t *testing.T) {
 					book.add(records)
 					return nil
 				})
-				eventually(t, "the first has all", func() bool { return a.Health().Owned == partitions })
+				eventually(t, "the first member owns all partitions", func() bool { return a.Health().Owned == partitions })
 				produce(t, cluster, partitions, 1)
 				eventually(t, "a handler hangs", func() bool { return hung.Load() != nil })
-				giveUp(t, cluster, a, &book)
-				eventually(t, "the others that it has are handled", func() bool {
+				takeAway(t, cluster, a, &book)
+				eventually(t, "its other partitions are handled", func() bool {
 					owned := 0
 					for _, p := range a.Partitions() {
 						if p.Partition == hung.Load().Partition {
@@ -304,8 +301,7 @@ func TestAnAbandonedHandlerGivesItsSlotBack(t *testing.T) {
 	}
 }
 
-// A partition that comes back to a member whose handler of it still hangs cannot be
-// handled, and that is told.
+// If a partition returns to a member whose old handler for it still hangs, it is reported as stalled.
 func TestAPartitionThatWaitsForAnAbandonedHandlerStalls(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
@@ -318,22 +314,22 @@ func TestAPartitionThatWaitsForAnAbandonedHandlerStalls(t *testing.T) {
 			book.add(records)
 			return nil
 		})
-		eventually(t, "the first has it", func() bool { return a.Health().Owned == 1 })
+		eventually(t, "the first member owns the partition", func() bool { return a.Health().Owned == 1 })
 		produce(t, cluster, 1, 3)
 		a.await(t, member.EventStalled)
 		b := startRun(t, cluster, nil, func(ctx context.Context, _ []*kgo.Record) error { <-ctx.Done(); return ctx.Err() })
-		eventually(t, "it is moved", func() bool { return b.Health().Owned == 1 && a.Health().Owned == 0 })
+		eventually(t, "the partition has moved", func() bool { return b.Health().Owned == 1 && a.Health().Owned == 0 })
 		b.stop()
 		_ = b.wait(t)
 		shut(t, b.Member)
-		eventually(t, "it is told when it is back", func() bool { return len(a.all(member.EventStalled)) == 2 })
+		eventually(t, "the returned partition is reported as stalled", func() bool { return len(a.all(member.EventStalled)) == 2 })
 		if e := a.all(member.EventStalled)[1]; !errors.Is(e.Err, member.ErrStalled) || !strings.Contains(e.Err.Error(), "an abandoned handler") || e.Offset != 0 {
-			t.Errorf("got %+v", e)
+			t.Errorf("got %+v, want ErrStalled at offset 0 that names the abandoned handler", e)
 		}
 		if h := a.Health(); h.State != member.HealthStalled || h.Ready() || h.Owned != 1 {
-			t.Errorf("health: %+v", h)
+			t.Errorf("health is %+v, want stalled and unready with 1 partition", h)
 		}
 		close(release)
-		eventually(t, "all is handled", func() bool { return book.total() == 3 && a.Health().Ready() })
+		eventually(t, "all records are handled", func() bool { return book.total() == 3 && a.Health().Ready() })
 	})
 }

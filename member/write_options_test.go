@@ -61,7 +61,7 @@ func expectCounts(t *testing.T, kafka *membertest.Kafka, want map[string]int) {
 	}
 }
 
-func TestFailedRecordsIgnoreProducerOptionsForResults(t *testing.T) {
+func TestFailedRecordsIgnoreProducerOptionsForOutput(t *testing.T) {
 	for name, opts := range map[string][]kgo.Opt{
 		"default topic":   {kgo.DefaultProduceTopic("results"), kgo.DefaultProduceTopicAlways()},
 		"manual flushing": {kgo.ManualFlushing()},
@@ -92,7 +92,7 @@ func TestFailedRecordsIgnoreProducerOptionsForResults(t *testing.T) {
 	}
 }
 
-// stamping is a hook that marks produced records, and counts what else it is called for.
+// stamping is a hook that adds a header to produced records, and counts its other calls.
 type stamping struct {
 	mu    sync.Mutex
 	calls map[string]int
@@ -131,7 +131,7 @@ func TestDeadLettersOfAnySizePassTheProduceHooks(t *testing.T) {
 		}
 		for _, r := range kafka.Records("dead") {
 			if last := r.Headers[len(r.Headers)-2:]; last[0].Key == "stamp" || last[1].Key != "stamp" {
-				t.Errorf("the headers of dead letter %d end with %v, want one stamp", r.Offset, last)
+				t.Errorf("the headers of dead-letter record %d end with %v, want one stamp", r.Offset, last)
 			}
 		}
 		if want := map[string]int{"opened": 1, "closed": 1, "partitioned": 2, "unbuffered": 2}; !maps.Equal(hook.calls, want) {
@@ -173,7 +173,7 @@ func TestFailedRecordsReachARecreatedTopic(t *testing.T) {
 				expectValues(t, "the new topic", kafka.Records(c.topic), "x after")
 				time.Sleep(5 * time.Minute)
 				if dead := values(kafka.Records("dead")); !slices.Contains(dead, "x after") {
-					t.Errorf("dead letters: got %q, want the second record among them", dead)
+					t.Errorf("dead-lettered %q, want the second record among them", dead)
 				}
 				for _, e := range m.Events() {
 					if errors.Is(e.Err, member.ErrDeadLetter) || errors.Is(e.Err, member.ErrRetryTopic) {
@@ -228,7 +228,7 @@ func TestARecordThatItsSourceAcceptedIsRetriedAndDeadLettered(t *testing.T) {
 	for name, c := range map[string]struct {
 		value   string
 		codec   kgo.CompressionCodec
-		headers int // of the dead letter
+		headers int // of the dead-letter record
 	}{
 		"only with gzip":         {randomText(50_000), kgo.GzipCompression(), 7},
 		"without the error text": {string(randomBytes(limit - 500)), kgo.NoCompression(), 7},
@@ -251,7 +251,7 @@ func TestARecordThatItsSourceAcceptedIsRetriedAndDeadLettered(t *testing.T) {
 				expectCounts(t, kafka, map[string]int{firstRetryTopic: 1, "dead": 1})
 				for _, r := range kafka.Records("dead") {
 					if string(r.Value) != c.value || len(r.Headers) != c.headers {
-						t.Errorf("the dead letter has %d bytes and %d headers, want the original %d and %d", len(r.Value), len(r.Headers), len(c.value), c.headers)
+						t.Errorf("the dead-letter record has %d bytes and %d headers, want the original %d and %d", len(r.Value), len(r.Headers), len(c.value), c.headers)
 					}
 				}
 			})

@@ -16,7 +16,7 @@ import (
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
-// places returns in which partition each value is.
+// places returns each value with its partition, sorted.
 func places(records []*kgo.Record) (all []string) {
 	for _, r := range records {
 		all = append(all, fmt.Sprintf("%.2s in %d", r.Value, r.Partition))
@@ -25,8 +25,8 @@ func places(records []*kgo.Record) (all []string) {
 	return all
 }
 
-// A partitioner that goes by the record's partition has that of the record that failed.
-func TestRecordsThatFailGoWhereTheClientsPartitionerSendsThem(t *testing.T) {
+// kgo.ManualPartitioner sees the partition of the failed record.
+func TestFailedRecordsUseTheClientsPartitioner(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 4)
 		kafka.CreateTopic("dead", 3)
@@ -61,8 +61,8 @@ func TestRecordsThatFailGoWhereTheClientsPartitionerSendsThem(t *testing.T) {
 	})
 }
 
-// The client waits for a topic that does not exist, and those who wait for the partition do not.
-func TestAMissingDeadLetterTopicHoldsUpNeitherAStopNorAMove(t *testing.T) {
+// A write waits for a missing topic, but a shutdown or revocation does not wait for that write.
+func TestAMissingDeadLetterTopicBlocksNeitherShutdownNorRevocation(t *testing.T) {
 	for _, order := range []member.Order{member.ByPartition, member.ByKey} {
 		t.Run(fmt.Sprint("order ", order), func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
@@ -85,7 +85,7 @@ func TestAMissingDeadLetterTopicHoldsUpNeitherAStopNorAMove(t *testing.T) {
 					t.Error(err)
 				}
 				if took := time.Since(began); took > time.Second {
-					t.Errorf("the first member stopped after %s", took)
+					t.Errorf("the shutdown took %s, want at most 1s", took)
 				}
 			})
 		})
