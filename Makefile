@@ -41,8 +41,9 @@ test: ## unit tests, simulations and tests on a real Kafka; on Debian as root it
 # The clock of tests that have a client goes on only with this tag; see internal/testutil/virtualtime.
 TAGS := -tags synctests
 
-# Packages without I/O and goroutines, in which the race detector would find nothing.
-PURE := ./assign/... ./inspect/predict ./inspect/watch ./inspect/explain ./internal/memberbytes ./internal/testutil/randomtest
+# Packages whose tests share nothing between goroutines, so that the race detector would find nothing.
+PURE := ./assign/... ./inspect/predict ./inspect/watch ./inspect/explain ./internal/memberbytes ./internal/testutil/randomtest \
+  $(addprefix ./member/internal/,ballot buffer events groupmeta load monitor progress request start xsync)
 
 # With a second processor the race detector crashes if two timers of a bubble end at once
 # (github.com/golang/go/issues/78156). Packages still run side by side.

@@ -117,3 +117,32 @@ func TestLeadIsRestartedWithBackoffInTheSameTerm(t *testing.T) {
 		}
 	})
 }
+
+func TestATermWaitsForThePreviousOneAndEmitsAllEventsOrNone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var emitted []events.Event
+		began := time.Now()
+		first, second := newTerm(t, time.Minute, &emitted), newTerm(t, 2*time.Minute, &emitted)
+		second.binding.Previous = first
+		first.Begin()
+		go func() {
+			<-first.Context().Done()
+			first.Resign()
+			time.Sleep(time.Hour) // its Lead outlasts the second term
+			first.Finish()
+		}()
+		second.Await(0)
+		if begun, waited := second.Begin(), time.Since(began); begun || waited != 61*time.Minute {
+			t.Errorf("got begun %t after %s, want false after 1h1m0s", begun, waited)
+		}
+		second.Resign()
+		second.Finish()
+		var got []events.Kind
+		for _, e := range emitted {
+			got = append(got, e.Kind)
+		}
+		if want := []events.Kind{events.Leading, events.Resigned, events.LeadReturned}; !slices.Equal(got, want) {
+			t.Errorf("got %v, want only the first term's %v", got, want)
+		}
+	})
+}

@@ -1,6 +1,6 @@
-package member_test
+package kgox_test
 
-// Contracts with kgo about fetching, committing and producing. See kgo_contract_test.go.
+// Contracts with kgo about fetching, committing and producing. See contract_group_test.go.
 
 import (
 	"context"
@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
-	"github.com/groupkit/groupkit/member/internal/goroutine"
 )
 
 // commitFirstRecord commits offset 1 of "t", and passes the request to see unless that is nil.
@@ -52,10 +51,10 @@ func wantFirstOffset(t *testing.T, client *kgo.Client, want int64) {
 	}
 }
 
-// Relied on by Member.commit.
+// Relied on by commit.Committer.
 func TestKgoCommitsInTheCurrentGenerationWithTopicNameAndID(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
-		produce(t, cluster, 1, 1)
+		produce(t, cluster, 1)
 		client := groupClient(t, cluster)
 		wantFirstOffset(t, client, 0)
 		_, polledIn := client.GroupMetadata()
@@ -76,10 +75,10 @@ func TestKgoCommitsInTheCurrentGenerationWithTopicNameAndID(t *testing.T) {
 	})
 }
 
-// Relied on by Member.begin, which tells a committed offset from none by comparing.
+// Relied on by start.Resolver.IsInitial, which tells a committed offset from none by comparing.
 func TestKgoPassesTheStartOffsetForAPartitionWithoutACommit(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
-		produce(t, cluster, 1, 2)
+		produce(t, cluster, 2)
 		for _, committed := range []bool{false, true} {
 			fetched := make(chan kgo.Offset, 1)
 			client := groupClient(t, cluster, kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd()),
@@ -99,13 +98,13 @@ func TestKgoPassesTheStartOffsetForAPartitionWithoutACommit(t *testing.T) {
 	})
 }
 
-// Relied on by the refetch of trimmed queues in buffer.go, and by Member.Seek.
+// Relied on by consume.Run.refetchTrimmed and consume.Consumer.Seek.
 func TestKgoSetOffsetsRewindsAPausedPartition(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
-		produce(t, cluster, 1, 3)
+		produce(t, cluster, 3)
 		client := groupClient(t, cluster)
 		wantFirstOffset(t, client, 0)
-		produce(t, cluster, 1, 1) // buffered, and not polled
+		produce(t, cluster, 1) // buffered, and not polled
 		time.Sleep(time.Second)
 		partition := map[string][]int32{"t": {0}}
 		client.PauseFetchPartitions(partition)
@@ -118,10 +117,10 @@ func TestKgoSetOffsetsRewindsAPausedPartition(t *testing.T) {
 	})
 }
 
-// Relied on by partition.rewindInPlace.
+// Relied on by consume.partition.rewindInPlace.
 func TestKgoSetOffsetsWithoutAnEpochStartsANewFetchSession(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
-		produce(t, cluster, 1, 1)
+		produce(t, cluster, 1)
 		client := groupClient(t, cluster)
 		wantFirstOffset(t, client, 0)
 		time.Sleep(time.Second)
@@ -142,7 +141,7 @@ func TestKgoSetOffsetsWithoutAnEpochStartsANewFetchSession(t *testing.T) {
 	})
 }
 
-// Relied on by fetchTrouble.stays and reviveAfter.
+// Relied on by progress.fetchError.persists and consume.reviveAfter.
 func TestKgoRepeatsAFetchErrorWithinSeconds(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
 		client := groupClient(t, cluster)
@@ -160,10 +159,10 @@ func TestKgoRepeatsAFetchErrorWithinSeconds(t *testing.T) {
 	})
 }
 
-// Relied on by run.revive and Member.subscribeAnew.
+// Relied on by revive and resubscribe in package consume.
 func TestKgoDropsAPartitionWhoseOffsetItMayNotRead(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
-		produce(t, cluster, 1, 1)
+		produce(t, cluster, 1)
 		cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "t", Err: kerr.TopicAuthorizationFailed})
 		client := groupClient(t, cluster)
 		if err := pollFor(t, client, time.Minute).Err0(); !errors.Is(err, kerr.TopicAuthorizationFailed) {
@@ -178,10 +177,10 @@ func TestKgoDropsAPartitionWhoseOffsetItMayNotRead(t *testing.T) {
 	})
 }
 
-// Relied on by partition.findGap and run.watchIdle, which report the gap instead.
+// Relied on by findGap and checkEmptied in package consume, which report the gap instead.
 func TestKgoSkipsDeletedRecordsSilently(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
-		produce(t, cluster, 1, 5)
+		produce(t, cluster, 5)
 		if err := cluster.DeleteRecords("t", 0, 3); err != nil {
 			t.Fatal(err)
 		}
@@ -192,11 +191,11 @@ func TestKgoSkipsDeletedRecordsSilently(t *testing.T) {
 	})
 }
 
-// Relied on by run.fetchFailed, for which the first polled UNKNOWN_TOPIC_ID means a recreated topic.
+// Relied on by consume.Run.fetchFailed, for which the first polled UNKNOWN_TOPIC_ID means a recreated topic.
 func TestKgoPollsUnknownTopicIDOnlyIfItPersists(t *testing.T) {
 	for count, want := range map[int]bool{5: false, -1: true} {
 		contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
-			produce(t, cluster, 1, 1)
+			produce(t, cluster, 1)
 			client := groupClient(t, cluster)
 			wantFirstOffset(t, client, 0)
 			cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: "t", Err: kerr.UnknownTopicID, Count: count})
@@ -213,7 +212,7 @@ type produceHooks struct{ buffered, unbuffered func(*kgo.Record) }
 func (h produceHooks) OnProduceRecordBuffered(r *kgo.Record)            { h.buffered(r) }
 func (h produceHooks) OnProduceRecordUnbuffered(r *kgo.Record, _ error) { h.unbuffered(r) }
 
-// Relied on by memberHook.OnProduceRecordBuffered and OnProduceRecordUnbuffered.
+// Relied on by consume.outputHook.
 func TestKgoBuffersOnTheProducingGoroutineAndKeepsAReplacedContext(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
 		live, cancel := context.WithCancel(t.Context())
@@ -224,11 +223,11 @@ func TestKgoBuffersOnTheProducingGoroutineAndKeepsAReplacedContext(t *testing.T)
 			given, replacement context.Context
 			want               error
 		}{{canceled, live, nil}, {live, canceled, context.Canceled}} {
-			producer := goroutine.ID()
+			producer := goroutineID()
 			var kept atomic.Bool
 			client := cluster.NewClient(t, kgo.WithHooks(produceHooks{
 				buffered: func(r *kgo.Record) {
-					if goroutine.ID() != producer || r.Context != c.given {
+					if goroutineID() != producer || r.Context != c.given {
 						t.Error("got the hook on another goroutine or with another context, want those of Produce")
 					}
 					r.Context = c.replacement
@@ -258,5 +257,17 @@ func TestKgoRecycleRequestsOneContextValue(t *testing.T) {
 	(&kgo.Record{Context: &ctx}).Recycle()
 	if ctx.keys != 1 {
 		t.Errorf("got %d requests for a value, want 1", ctx.keys)
+	}
+}
+
+// produce writes records to "t", each in its own batch.
+func produce(t *testing.T, cluster *kafkatest.Cluster, records int) {
+	t.Helper()
+	client := cluster.NewClient(t)
+	defer client.Close()
+	for range records {
+		if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
 	}
 }

@@ -1,15 +1,17 @@
-package member_test
+package kgox_test
 
-// The TestKgo tests pin kgo behavior that this package relies on and kgo does not document. They use a
+// The TestKgo tests pin kgo behavior that this module relies on and kgo does not document. They use a
 // bare client. If one fails after an upgrade, fix the code that its comment names before the test.
-// Option names are pinned in package sideclient.
+// Option names are pinned in options_test.go.
 //
 // This file covers the classic group protocol.
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -22,13 +24,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
-	"github.com/groupkit/groupkit/member/internal/goroutine"
+	"github.com/groupkit/groupkit/internal/testutil/leaktest"
 )
 
 // contract runs a test on one broker with topic "t" of one partition, in virtual time.
 func contract(t *testing.T, test func(*testing.T, *kafkatest.Cluster)) {
 	t.Helper()
-	kafkatest.InVirtualTime(t, func(t *testing.T) { test(t, defaultCluster(t)) })
+	kafkatest.InVirtualTime(t, func(t *testing.T) { test(t, kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))) })
 }
 
 // groupClient returns a bare client in group "g" that consumes "t".
@@ -101,7 +103,7 @@ func (b spyBalancer) JoinGroupMetadata(topics []string, current map[string][]int
 func (b spyBalancer) MemberBalancer(members []kmsg.JoinGroupResponseMember) (kgo.GroupMemberBalancer, map[string]struct{}, error) {
 	_ = b.before("elected")
 	inner, topics, err := b.GroupBalancer.MemberBalancer(members)
-	return spyRound{inner, b}, topics, err
+	return spyRebalance{inner, b}, topics, err
 }
 
 func (b spyBalancer) ParseSyncAssignment(assignment []byte) (map[string][]int32, error) {
@@ -111,12 +113,12 @@ func (b spyBalancer) ParseSyncAssignment(assignment []byte) (map[string][]int32,
 	return b.GroupBalancer.ParseSyncAssignment(assignment)
 }
 
-type spyRound struct {
+type spyRebalance struct {
 	kgo.GroupMemberBalancer
 	of spyBalancer
 }
 
-func (r spyRound) BalanceOrError(topics map[string]int32) (kgo.IntoSyncAssignment, error) {
+func (r spyRebalance) BalanceOrError(topics map[string]int32) (kgo.IntoSyncAssignment, error) {
 	_ = r.of.before("balance")
 	return r.GroupMemberBalancer.(kgo.GroupMemberBalancerOrError).BalanceOrError(topics)
 }
@@ -125,14 +127,14 @@ func (l *callLog) spy(b kgo.GroupBalancer) spyBalancer {
 	return spyBalancer{b, func(call string) error { l.add(call); return nil }}
 }
 
-// Relied on by balancer, and by Hooks.syncing.
+// Relied on by classic.balancer and classic.Group.syncing.
 func TestKgoCallsBalancersInOrderOnOneGoroutine(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
 		var log callLog
 		var goroutines sync.Map
 		spy := func(b kgo.GroupBalancer) spyBalancer {
 			return spyBalancer{b, func(call string) error {
-				goroutines.Store(goroutine.ID(), true)
+				goroutines.Store(goroutineID(), true)
 				log.add(call + " " + b.ProtocolName())
 				return nil
 			}}
@@ -153,7 +155,7 @@ func TestKgoCallsBalancersInOrderOnOneGoroutine(t *testing.T) {
 	})
 }
 
-// Relied on by decodeAssignment, Hooks.dropLeftovers and Hooks.findLeader.
+// Relied on by groupmeta.DecodeAssignment, and by dropLeftovers and ensureLeader in package classic.
 func TestKgoLeadersWriteAssignmentVersion0(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
 		client := groupClient(t, cluster)
@@ -173,7 +175,7 @@ type renamed struct{ kgo.GroupBalancer }
 
 func (renamed) ProtocolName() string { return "custom" }
 
-// Relied on by Hooks.doubtLocked and Hooks.synced.
+// Relied on by doubtLocked and synced in package classic.
 func TestKgoBalancesDespiteSkipAssignmentOnlyForStandardProtocols(t *testing.T) {
 	for balancer, want := range map[kgo.GroupBalancer]bool{kgo.RangeBalancer(): true, renamed{kgo.RangeBalancer()}: false} {
 		t.Run(balancer.ProtocolName(), func(t *testing.T) {
@@ -196,7 +198,7 @@ func TestKgoBalancesDespiteSkipAssignmentOnlyForStandardProtocols(t *testing.T) 
 	}
 }
 
-// Relied on by Hooks.detectExpulsion.
+// Relied on by classic.Group.detectEviction.
 func TestKgoWithoutPartitionsRejoinsSilentlyAfterUnknownMemberID(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
 		var log callLog
@@ -220,7 +222,7 @@ func TestKgoWithoutPartitionsRejoinsSilentlyAfterUnknownMemberID(t *testing.T) {
 	})
 }
 
-// Relied on by Member.checkReturn, Member.lost and Member.isReportedLost.
+// Relied on by CheckSync, PartitionsLost and HasReported in package session.
 func TestKgoReportsAParseErrorAsLostThenToHooksThenInAPoll(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
 		var log callLog
@@ -245,7 +247,7 @@ func TestKgoReportsAParseErrorAsLostThenToHooksThenInAPoll(t *testing.T) {
 	})
 }
 
-// Relied on by Member.lost, and by Member.heartbeatFinished: a rejoin must not renew the old lease.
+// Relied on by PartitionsLost and observer.Finished in package session: a rejoin must not renew the old lease.
 func TestKgoReportsAKIP848LossBeforeItRejoins(t *testing.T) {
 	for _, refusal := range []*kerr.Error{kerr.UnknownMemberID, kerr.FencedMemberEpoch} {
 		t.Run(refusal.Message, func(t *testing.T) {
@@ -266,7 +268,7 @@ func TestKgoReportsAKIP848LossBeforeItRejoins(t *testing.T) {
 	}
 }
 
-// Relied on by Hooks.joinRound and Hooks.heartbeat.
+// Relied on by classic.Group.InterpretHeartbeat and lease.Classic.
 func TestKgoJoinsAtOnceWhenForcedAndSendsHeartbeatsMeanwhile(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
 		client := groupClient(t, cluster)
@@ -305,4 +307,13 @@ func pollFor(t *testing.T, client *kgo.Client, timeout time.Duration) kgo.Fetche
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	return client.PollFetches(ctx)
+}
+
+func TestMain(m *testing.M) { leaktest.VerifyTestMain(m) }
+
+// goroutineID returns the start of the caller's stack trace, such as "goroutine 7 ".
+func goroutineID() string {
+	trace := make([]byte, 64)
+	id, _, _ := bytes.Cut(trace[:runtime.Stack(trace, false)], []byte("["))
+	return string(id)
 }

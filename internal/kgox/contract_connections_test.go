@@ -1,6 +1,6 @@
-package member_test
+package kgox_test
 
-// Contracts with kgo about connections and retries. See kgo_contract_test.go.
+// Contracts with kgo about connections and retries. See contract_group_test.go.
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"net"
 	"slices"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -17,8 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
-	"github.com/groupkit/groupkit/member"
 )
 
 // A framedConn checks what kgo writes to it.
@@ -50,7 +51,7 @@ func (announcer) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, conn net
 	}
 }
 
-// Relied on by groupTap.write and ownRequests.OnBrokerConnect.
+// Relied on by groupTap.write and Observe.
 func TestKgoWritesOneRequestPerCallAfterOnBrokerConnect(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
 		var keys callLog
@@ -77,7 +78,7 @@ func TestKgoWritesOneRequestPerCallAfterOnBrokerConnect(t *testing.T) {
 	})
 }
 
-// Relied on by ownRequests.isOwn.
+// Relied on by session.observer.isOwn.
 func TestKgoGroupMetadataHasTheIDOfRequestsInFlight(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
 		var client atomic.Pointer[kgo.Client]
@@ -106,18 +107,18 @@ type onNewClient func(*kgo.Client)
 
 func (f onNewClient) OnNewClient(client *kgo.Client) { f(client) }
 
-// Relied on by asPassing, errAbandoned and errPeerClosed.
+// Relied on by asTemporary, errAbandoned and errPeerClosed.
 func TestKgoRetriesDialTimeoutsAndClosedConnections(t *testing.T) {
 	closed := func(context.Context, string, string) (net.Conn, error) {
 		conn, _ := net.Pipe()
-		return failingConn{closingConn{conn}, fmt.Errorf("closed: %w", net.ErrClosed)}, nil
+		return failingConn{conn, fmt.Errorf("closed: %w", net.ErrClosed)}, nil
 	}
 	for name, c := range map[string]struct {
 		dialer  kgo.Opt
 		retried bool
 	}{
 		"refused":                {kgo.Dialer(refuse), false},
-		"refused, as a timeout":  {member.Dialer(refuse), true},
+		"refused, as a timeout":  {retrying(refuse), true},
 		"net.ErrClosed at first": {kgo.Dialer(closed), true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -132,7 +133,7 @@ func TestKgoRetriesDialTimeoutsAndClosedConnections(t *testing.T) {
 	}
 }
 
-// A failingConn fails every read.
+// A failingConn discards every write, and fails every read.
 type failingConn struct {
 	net.Conn
 	err error
@@ -191,7 +192,7 @@ func TestKgoEvictsTheCachedCoordinatorAfterAFailedDial(t *testing.T) {
 		cluster := kafkatest.NewCluster(t, kfake.NumBrokers(1))
 		var lookups atomic.Int32
 		observe(cluster, kmsg.FindCoordinator, func(*kmsg.FindCoordinatorRequest) { lookups.Add(1) })
-		client := cluster.NewClient(t, member.Dialer(cluster.Dial))
+		client := cluster.NewClient(t, retrying(cluster.Dial))
 		heartbeat := func(wantLookups int32) {
 			t.Helper()
 			if _, err := client.Request(t.Context(), &kmsg.ConsumerGroupHeartbeatRequest{Group: "g", MemberID: "x", MemberEpoch: 1}); err != nil || lookups.Load() != wantLookups {
@@ -213,7 +214,7 @@ type onE2E func(kmsg.Key, kgo.BrokerE2E)
 
 func (f onE2E) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) { f(kmsg.Key(key), e2e) }
 
-// Relied on by memberHook.OnBrokerE2E, for Member.findStrays and answered.
+// Relied on by commit.StrayWatch and session.observer.OnBrokerE2E.
 func TestKgoReportsEachUnansweredAttemptToHooks(t *testing.T) {
 	for _, key := range []kmsg.Key{kmsg.OffsetCommit, kmsg.ConsumerGroupHeartbeat} {
 		t.Run(key.Name(), func(t *testing.T) {
@@ -243,7 +244,7 @@ type fetchByName struct{ *kmsg.OffsetFetchRequest }
 
 func (fetchByName) MaxVersion() int16 { return 8 }
 
-// Relied on by commitByName and offsetsByName.
+// Relied on by ByTopicName.
 func TestKgoBrokerRequestsAcceptWrappedRequests(t *testing.T) {
 	contract(t, func(t *testing.T, cluster *kafkatest.Cluster) {
 		broker := cluster.NewClient(t).Broker(0)
@@ -254,4 +255,14 @@ func TestKgoBrokerRequestsAcceptWrappedRequests(t *testing.T) {
 			}
 		}
 	})
+}
+
+func (failingConn) Write(p []byte) (int, error) { return len(p), nil }
+
+func refuse(_ context.Context, network, _ string) (net.Conn, error) {
+	return nil, &net.OpError{Op: "dial", Net: network, Err: syscall.ECONNREFUSED}
+}
+
+func retrying(dial kgox.DialFunc) kgo.Opt {
+	return kgo.Dialer(kgox.RetryingDialer(dial, func() bool { return true }))
 }

@@ -1,4 +1,4 @@
-package sideclient_test
+package kgox_test
 
 import (
 	"context"
@@ -45,7 +45,6 @@ func satisfies[T any](opt kgo.Opt, readAs string, ok func(T) bool, needs ...kgo.
 }
 
 type (
-	dialFunc  = func(context.Context, string, string) (net.Conn, error)
 	offsets   = map[string]map[int32]kgo.Offset
 	offsetsFn = func(context.Context, offsets) (offsets, error)
 	marker    struct {
@@ -64,7 +63,7 @@ func options() map[string]option {
 	group, versions := kgo.ConsumerGroup("g"), kversion.V2_8_0()
 	ctx, at := context.WithValue(context.Background(), marker{}, 1), kgo.NewOffset().At(7)
 	return map[string]option{
-		"AdjustFetchOffsetsFn": satisfies(kgo.AdjustFetchOffsetsFn(func(context.Context, offsets) (offsets, error) { return nil, errMarker }), "offsetsFn",
+		"AdjustFetchOffsetsFn": satisfies(kgo.AdjustFetchOffsetsFn(func(context.Context, offsets) (offsets, error) { return nil, errMarker }), "consume.OffsetsFunc",
 			func(f offsetsFn) bool { _, err := f(ctx, nil); return err == errMarker }),
 		"AllowAutoTopicCreation":    is(kgo.AllowAutoTopicCreation(), "bool", true),
 		"AlwaysRetryEOF":            is(kgo.AlwaysRetryEOF(), "bool", true),
@@ -80,7 +79,7 @@ func options() map[string]option {
 		"DialTLS":                   is(kgo.DialTLS(), "bool", true),
 		"DialTLSConfig":             satisfies(kgo.DialTLSConfig(&tls.Config{ServerName: "s"}), "*tls.Config", func(c *tls.Config) bool { return c.ServerName == "s" }),
 		"DialTimeout":               is(kgo.DialTimeout(d), "time.Duration", d),
-		"Dialer":                    satisfies(offline, "dialFunc", func(f dialFunc) bool { _, err := f(ctx, "", ""); return err == errMarker }),
+		"Dialer":                    satisfies(offline, "DialFunc", func(f kgox.DialFunc) bool { _, err := f(ctx, "", ""); return err == errMarker }),
 		"FetchIsolationLevel":       is(kgo.FetchIsolationLevel(kgo.ReadCommitted()), "int8", int8(1)),
 		"FetchMaxBytes":             is(kgo.FetchMaxBytes(7<<20), "int32", int32(7<<20)),
 		"FetchMaxPartitionBytes":    is(kgo.FetchMaxPartitionBytes(7<<20), "int32", int32(7<<20)),
@@ -161,7 +160,7 @@ func TestSourcesReadOptionsWithTheTypesThatKgoReturns(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	table, files, reads := options(), token.NewFileSet(), 0
+	table, files, reads, lookups := options(), token.NewFileSet(), 0, 0
 	err = filepath.WalkDir("../..", func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.IsDir() && strings.HasPrefix(entry.Name(), ".") && entry.Name() != ".." {
 			return filepath.SkipDir
@@ -181,9 +180,14 @@ func TestSourcesReadOptionsWithTheTypesThatKgoReturns(t *testing.T) {
 					t.Errorf("%s reads kgo.%s as %s, want %q; if the option is new, add it to options", files.Position(n.Pos()), name, readAs, table[name].readAs)
 				}
 			}
+			if name, ok := optionLookup(n, file.Name.Name); ok {
+				if lookups++; table[name].opt == nil {
+					t.Errorf("%s looks for kgo.%s, want an option from the table; if it is new, add it to options", files.Position(n.Pos()), name)
+				}
+			}
 			switch n := n.(type) {
 			case *ast.Ident:
-				usesNames = usesNames || strings.EqualFold(n.Name, "OptionName")
+				usesNames = usesNames || n.Name == "OptionName"
 			case *ast.BasicLit:
 				if text, err := strconv.Unquote(n.Value); err == nil {
 					literals = append(literals, text)
@@ -198,12 +202,12 @@ func TestSourcesReadOptionsWithTheTypesThatKgoReturns(t *testing.T) {
 		}
 		return nil
 	})
-	if err != nil || reads < 30 {
-		t.Errorf("found %d reads of options with error %v, want at least 30", reads, err)
+	if err != nil || reads < 30 || lookups < 5 {
+		t.Errorf("found %d reads and %d lookups of options with error %v, want at least 30 and 5", reads, lookups, err)
 	}
 }
 
-// optionRead recognizes f[T](…, kgo.Name) and client.OptValue(kgo.Name).(T).
+// optionRead recognizes Value[T](…, kgo.Name), ValueOf[T](…, kgo.Name) and client.OptValue(kgo.Name).(T).
 func optionRead(n ast.Node) (name, readAs string) {
 	var call *ast.CallExpr
 	var as ast.Expr
@@ -224,4 +228,17 @@ func optionRead(n ast.Node) (name, readAs string) {
 		return last.Sel.Name, types.ExprString(as)
 	}
 	return "", ""
+}
+
+// optionLookup recognizes kgox.Find(opts, "Name") and member's cfg.hasOption("Name") in a file of pkg.
+func optionLookup(n ast.Node, pkg string) (name string, ok bool) {
+	call, ok := n.(*ast.CallExpr)
+	if !ok || len(call.Args) == 0 {
+		return "", false
+	}
+	if f := types.ExprString(call.Fun); f != "kgox.Find" && pkg+"."+f != "kgox.Find" && !strings.HasSuffix(f, ".hasOption") {
+		return "", false
+	}
+	name, err := strconv.Unquote(types.ExprString(call.Args[len(call.Args)-1]))
+	return name, err == nil
 }
