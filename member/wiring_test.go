@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -65,14 +66,15 @@ func TestAnExpiredLeaseFencesHandlersUntilTheNextAcknowledgement(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		kafka.Produce("t", "a")
+		var redelivered atomic.Bool
 		calls := make(chan context.Context, 10)
 		cfg := member.Config{Group: "g", Topics: []string{"t"}, Client: []kgo.Opt{kgo.SessionTimeout(30 * time.Second), kgo.HeartbeatInterval(time.Second)}}
 		m := kafka.Start(cfg, func(ctx context.Context, _ []*kgo.Record) error {
 			calls <- ctx
-			for !member.Halting(ctx) {
-				time.Sleep(time.Second)
+			if !redelivered.Swap(true) {
+				<-ctx.Done()
 			}
-			return member.ErrHalted
+			return ctx.Err()
 		})
 		ctx := <-calls
 
@@ -97,7 +99,7 @@ func TestAnExpiredLeaseFencesHandlersUntilTheNextAcknowledgement(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		var got []member.EventKind
 		for _, e := range m.Events() {
-			if e.Time.After(began) {
+			if e.Kind == member.EventFenced || e.Kind == member.EventAcknowledged || e.Kind == member.EventLost {
 				got = append(got, e.Kind)
 			}
 		}

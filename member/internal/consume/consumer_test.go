@@ -73,7 +73,7 @@ func (f *fixture) assign(number int32, records int64) *partition {
 
 func (f *fixture) start(t *testing.T, handle Handler) *Run {
 	t.Helper()
-	r, err := f.Start(t.Context(), handle, false)
+	r, err := f.Start(t.Context(), Work{Handle: handle})
 	if err != nil {
 		t.Fatal(err)
 	}

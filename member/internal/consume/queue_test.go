@@ -128,8 +128,8 @@ func TestHandlingAllocatesNothingPerRecord(t *testing.T) {
 		q, records := newQueue(1<<40), polled(0, int64(n))
 		return testing.AllocsPerRun(50, func() {
 			q.push(records)
-			c := q.begin(&Run{ctx: context.Background()}, q.next(batching{}), nil)
-			if err := c.invoke(handle); err != nil {
+			c := q.begin(&Run{ctx: context.Background(), handle: handle}, q.next(batching{}), nil)
+			if err := c.invoke(); err != nil {
 				t.Fatal(err)
 			}
 			q.handled(n)

@@ -2,12 +2,14 @@ package groupmeta
 
 import (
 	"bytes"
+	"reflect"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
 func TestAssignmentsAreEncodedAsKmsgDoes(t *testing.T) {
@@ -28,7 +30,7 @@ func TestAssignmentsAreEncodedAsKmsgDoes(t *testing.T) {
 
 func TestALongAnnouncedReasonIsTruncated(t *testing.T) {
 	got := parseAnnouncement(Announcement{Leader: "me", Reason: strings.Repeat("é", 1000)}.Encode())
-	if want := (Announcement{Leader: "me", Reason: strings.Repeat("é", maxAnnouncedReason/2) + " …"}); got != want {
+	if want := (Announcement{Leader: "me", Reason: strings.Repeat("é", maxAnnouncedReason/2) + " …"}); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
@@ -36,9 +38,9 @@ func TestALongAnnouncedReasonIsTruncated(t *testing.T) {
 func TestForeignUserDataAnnouncesNothing(t *testing.T) {
 	for _, data := range []string{
 		"", "\x00", "gk", "gk\x01", "gk\x01[]", "gk\x02" + `{"leader":"x"}`,
-		"gk\x01" + `{"leader":"` + strings.Repeat("x", maxAnnouncement) + `"}`,
+		"gk\x01" + `{"leader":"` + strings.Repeat("x", memberbytes.MaxAnnouncement) + `"}`,
 	} {
-		if got := parseAnnouncement([]byte(data)); got != (Announcement{}) {
+		if got := parseAnnouncement([]byte(data)); !reflect.DeepEqual(got, Announcement{}) {
 			t.Errorf("%.20q: got %+v, want no announcement", data, got)
 		}
 	}

@@ -42,7 +42,7 @@ func TestInvalidUserDataHasNoTraits(t *testing.T) {
 		"deeply nested":          withPrefix(strings.Repeat("[", 15_000)),
 		"too long":               withPrefix(`{"labels":{"a":"` + strings.Repeat("x", memberbytes.MaxTraits) + `"}}`),
 	} {
-		if got := parseTraits(data); !IsZeroTraits(got) {
+		if got := parseTraits(data); !got.IsZero() {
 			t.Errorf("%s: got %+v, want zero traits", name, got)
 		}
 	}
