@@ -28,6 +28,21 @@ type Config struct {
 	// OnEvent and Logger.
 	GroupProtocol GroupProtocol
 
+	// AutoBalance assigns partitions by measured load instead of by count. Each member measures the
+	// handler time that its partitions need, and how many calls it can serve at once, and reports both in
+	// its commit metadata. The leader triggers a rebalance when a member is at risk of falling behind and
+	// moving partitions would help, and emits EventLoadRebalance. See also [Member.Load].
+	//
+	// Without Protocols, the member runs assign.Balanced under the name "cooperative-sticky", so you can
+	// turn AutoBalance on and off in a rolling deploy. It takes effect once the leader has it. Other
+	// assignors receive the measurements as weights and capacities, in which a typical member has capacity
+	// 1; that is also the unit of Traits.MaxWeight. The leader also calls the assignor for dry runs,
+	// possibly concurrently with a rebalance.
+	//
+	// New rejects AutoBalance with [ConsumerProtocol], Weights or ReplanOnLoad, or if Protocols has only
+	// built-in assignors that ignore weights.
+	AutoBalance bool
+
 	// Order selects the ordering guarantee: per partition (the default), or per
 	// key with [ByKey].
 	Order Order

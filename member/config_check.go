@@ -91,6 +91,7 @@ func (cfg *Config) check() error {
 		}
 	}
 	errs = append(errs, cfg.retries().Check()...)
+	errs = append(errs, cfg.checkAutoBalance())
 	if err := cfg.checkGroupProtocol(); err != nil {
 		errs = append(errs, err)
 	}
@@ -135,7 +136,7 @@ func (cfg *Config) checkGroupProtocol() error {
 		{"Protocols", len(cfg.Protocols) > 0}, {"Traits", !memberbytes.Traits(cfg.Traits).IsZero()}, {"Classes", len(cfg.Classes) > 0},
 		{"Weights", cfg.Weights != nil}, {"OnPlan", cfg.OnPlan != nil}, {"Lead", cfg.Lead != nil}, {"PlanTimeout", cfg.PlanTimeout != 0},
 		{"TakeoverDelay", cfg.TakeoverDelay != 0}, {"Hold", cfg.Hold != Hold{}}, {"ReplanOnLoad", cfg.ReplanOnLoad != LoadPolicy{}}, {"ReplanInterval", cfg.ReplanInterval != 0},
-		{"Announce", cfg.Announce}, {"HandOver", cfg.HandOver}, {"WarmUp", cfg.WarmUp != 0}, {"JoinData", cfg.JoinData != nil},
+		{"Announce", cfg.Announce}, {"HandOver", cfg.HandOver}, {"AutoBalance", cfg.AutoBalance}, {"WarmUp", cfg.WarmUp != 0}, {"JoinData", cfg.JoinData != nil},
 	} {
 		if field.set {
 			errs = append(errs, fmt.Errorf("the config has both ConsumerProtocol and %s, but KIP-848 has no group leader: remove %s, or use ClassicProtocol", field.name, field.name))

@@ -36,6 +36,9 @@ func (cfg Config) withDefaults() Config {
 	retries := len(cfg.RetryDelays) > 0
 	if len(cfg.Protocols) == 0 && cfg.GroupProtocol == ClassicProtocol {
 		cfg.Protocols = []Protocol{{Assignor: assign.CooperativeSticky()}}
+		if cfg.AutoBalance {
+			cfg.Protocols[0].Assignor = assign.Balanced{ProtocolName: assign.CooperativeSticky().Name()}
+		}
 		if retries { // CooperativeSticky counts all partitions alike, so a member might get only retry topics
 			cfg.Protocols = slices.Insert(cfg.Protocols, 0, Protocol{Assignor: assign.Balanced{}})
 		}

@@ -48,9 +48,16 @@ const (
 	// EventLeadDone: Lead returned ErrTermDone, and does not run again in this
 	// term. Err is the returned error.
 	EventLeadDone EventKind = "lead-done"
-	// EventLoadUnknown: a ReplanOnLoad check failed, because Weights or the lag
-	// request failed with Err. The next check runs on schedule.
+	// EventLoadUnknown: a check of ReplanOnLoad or AutoBalance failed with Err.
+	// The next check runs on schedule.
 	EventLoadUnknown EventKind = "load-unknown"
+	// EventLoadRebalance: Config.AutoBalance is triggering a rebalance. Reason
+	// says why, and Loads has each member's utilization before and after it.
+	EventLoadRebalance EventKind = "load-rebalance"
+	// EventOversized: Config.AutoBalance found that the partition in Topic and
+	// Partition has needed more than one member can give it for a minute, so no
+	// assignment keeps up with it. The leader emits it.
+	EventOversized EventKind = "oversized"
 	// EventResigned: the term ended; Err is the cause. Lead may still be
 	// running.
 	EventResigned EventKind = "resigned"
@@ -201,6 +208,7 @@ type Event struct {
 	Data     []byte                   // EventAssigned: this member's entry in assign.Plan.Data
 	Leader   bool                     // EventAssigned: this member is the leader
 	LeaderID string                   // EventAssigned: the leader's ID, if it is this member or uses Announce; always set in an Election
+	Loads    []LoadChange             // EventLoadRebalance: sorted by member ID
 	Err      error
 
 	// These fields are set in the consumer events of a Member. Offset and
@@ -226,10 +234,14 @@ func orDiscard(logger *slog.Logger) *slog.Logger {
 }
 
 func newEvent(e events.Event) Event {
+	var loads []LoadChange
+	for _, c := range e.Loads {
+		loads = append(loads, LoadChange(c))
+	}
 	return Event{
 		Kind: EventKind(e.Kind), Time: e.Time, Group: e.Group, Member: e.Member, Generation: e.Generation, Protocol: e.Protocol,
 		From: State(e.From), State: State(e.State), Reason: e.Reason,
-		Topics: e.Topics, Subject: e.Subject, Plan: e.Plan, Stats: e.Stats, Causes: newCauses(e.Causes), Took: e.Took,
+		Topics: e.Topics, Subject: e.Subject, Plan: e.Plan, Stats: e.Stats, Causes: newCauses(e.Causes), Took: e.Took, Loads: loads,
 		Assigned: e.Assigned, Data: e.Data, Leader: e.Leader, LeaderID: e.LeaderID, Err: e.Err,
 		Topic: e.Topic, Partition: e.Partition, Offset: e.Offset, Records: e.Records, Attempt: e.Attempt,
 	}

@@ -165,6 +165,11 @@ type PartitionStatus struct {
 	// Fetches are retried. The error is cleared when records arrive, or within
 	// 15 s of its last occurrence.
 	FetchErr error
+
+	// Rate is the number of offsets that the partition grows by per second, and Demand the seconds of
+	// handler time per second that they need. Both are 0 without Config.AutoBalance, and until they are
+	// measured. Demand excludes waiting, failed calls, and the part of a per-call cost that larger batches save.
+	Rate, Demand float64
 }
 
 // A Blocker is the reason why a partition makes no progress, see [PartitionStatus]. Future versions
@@ -212,7 +217,7 @@ func (m *Member) Partitions() []PartitionStatus {
 			Topic: s.Topic, Partition: s.Partition, Position: s.Position, Committed: s.Committed,
 			HighWatermark: s.HighWatermark, Lag: s.Lag, Queued: s.Queued, Ahead: s.Ahead, HeldUp: s.HeldUp,
 			Since: s.Since, Stalled: s.Stalled, Blocked: Blocker(s.Blocked), BlockedSince: s.BlockedSince, Err: s.Err,
-			Stopped: s.Stopped, Paused: s.Paused, FetchErr: s.FetchErr,
+			Stopped: s.Stopped, Paused: s.Paused, FetchErr: s.FetchErr, Rate: s.Rate, Demand: s.Demand,
 		}
 	}
 	return all

@@ -13,6 +13,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/consume"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/handover"
+	"github.com/groupkit/groupkit/member/internal/meter"
 	"github.com/groupkit/groupkit/member/internal/session"
 	"github.com/groupkit/groupkit/member/internal/shutdown"
 	"github.com/groupkit/groupkit/member/internal/warmup"
@@ -25,6 +26,8 @@ import (
 // All methods are safe for concurrent use. The handler, Lead, OnEvent and
 // OnFailure must not call Close or Leave, which wait for them.
 type Member struct {
+	meter *meter.Meter // nil without AutoBalance
+
 	cfg Config
 
 	// The components; docs/architecture.md shows how they relate.

@@ -5,18 +5,21 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/autobalance"
 	"github.com/groupkit/groupkit/member/internal/classic"
 	"github.com/groupkit/groupkit/member/internal/commit"
 	"github.com/groupkit/groupkit/member/internal/consume"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/handover"
 	"github.com/groupkit/groupkit/member/internal/leadership"
+	"github.com/groupkit/groupkit/member/internal/meter"
 	"github.com/groupkit/groupkit/member/internal/retry"
 	"github.com/groupkit/groupkit/member/internal/session"
 	"github.com/groupkit/groupkit/member/internal/start"
@@ -94,6 +97,10 @@ func (m *Member) wireMembership() {
 			})
 			owner.WarmUps = m.warmUps.Report
 		}
+		if cfg.AutoBalance {
+			owner.AutoBalance = autobalance.New(cfg.CommitInterval)
+			m.meter = meter.New(meter.Config{Concurrency: cfg.Concurrency, MaxBatch: cfg.MaxBatch, Keyed: cfg.Order == ByKey}, time.Now())
+		}
 		m.group = cfg.newGroup(m.events, owner)
 		membership.Classic = m.group
 	}
@@ -145,16 +152,20 @@ func (m *Member) wireConsumer(client *kgo.Client, hooks *consume.Hooks, strays *
 
 	starts := start.New(client, cfg.Topics, cfg.OnOutOfRange == OutOfRangeReset)
 	writer := retry.NewWriter(*cfg.retries(), client, m.events, cfg.Logger)
-	m.commits = commit.New(commit.Config{
+	committing := commit.Config{
 		Client: client, Interval: cfg.CommitInterval, Renew: cfg.GroupProtocol == ConsumerProtocol,
 		Partitions: func() []commit.Partition { return m.consumer.Committable() },
 		Suspended:  func() error { _, suspended := m.session.Lease(); return suspended },
 		Annotate:   starts.Annotate,
 		Strays:     strays, Budget: m.budget, Events: m.events, Logger: cfg.Logger,
-	})
+	}
+	if cfg.AutoBalance {
+		committing.Note, committing.Stored = consume.LoadNote, consume.InheritLoad
+	}
+	m.commits = commit.New(committing)
 	m.consumer = consume.New(consume.Config{
 		Options: cfg.consumeOptions(drainTimeout),
-		Client:  client, Hooks: hooks, Session: m.session, Commits: m.commits, Starts: starts, Writer: writer,
+		Client:  client, Hooks: hooks, Session: m.session, Commits: m.commits, Starts: starts, Writer: writer, Meter: m.meter,
 		Budget: m.budget, Events: m.events, Logger: cfg.Logger,
 		RefusedChanged: func(now bool) {
 			if m.handover != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/autobalance"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 	"github.com/groupkit/groupkit/member/internal/leadership"
@@ -62,6 +63,8 @@ type Owner struct {
 	StoreToken func(t *leadership.Term, owned func() (generation int32, partitions []assign.TopicPartitions), blocked func()) (retry func())
 	// RetryDelay returns how long records wait in a topic before they are due.
 	RetryDelay func(topic string) time.Duration
+	// AutoBalance is nil unless the option is set.
+	AutoBalance *autobalance.Policy
 }
 
 // A Group is one client's membership in a classic group.
@@ -118,6 +121,9 @@ func New(cfg Config) *Group {
 	plan.Events, plan.Panicked, plan.WeightsName = cfg.Events, cfg.Panicked, "Weights"
 	if plan.Weights == nil && cfg.ReplanOnLoad.Every > 0 {
 		plan.Weights, plan.WeightsName = g.lagWeights, "the request for the group's lag"
+	}
+	if cfg.Owner != nil && cfg.Owner.AutoBalance != nil {
+		plan.Measured, plan.WeightsName = g.measuredWeights, "AutoBalance"
 	}
 	g.planner = planner.New(plan)
 	return g

@@ -73,6 +73,11 @@ type Config struct {
 	Partitions func() []Partition
 	// Suspended returns why the member's lease is suspended, or nil.
 	Suspended func() error
+	// Note, if set, returns a note for a partition's metadata. If the broker rejects the size of a
+	// commit, it is sent again without these notes, and so are all later ones.
+	Note func(Partition) string
+	// Stored, if set, is called with a partition's metadata before its first commit.
+	Stored func(p Partition, metadata string)
 	// Annotate may append to the metadata of a commit.
 	Annotate func(*kmsg.OffsetCommitRequest)
 
@@ -91,6 +96,7 @@ type Committer struct {
 	// turn is held during each request. kgo commits with the member ID and generation at the time of
 	// sending, when a released partition may belong to another member.
 	turn   xsync.Mutex
+	terse  bool                // Note is not used; guarded by turn
 	owners map[Partition]int64 // the owner's token of each partition whose metadata was read; guarded by turn
 
 	mu     sync.Mutex
@@ -251,6 +257,11 @@ func (c *Committer) commitLocked(ctx context.Context, parts []Partition, pick pi
 			}
 		})
 	}
+	if c.cfg.Note != nil && !c.terse && (errors.Is(err, kerr.OffsetMetadataTooLarge) || errors.Is(err, kerr.InvalidCommitOffsetSize)) {
+		c.terse = true
+		c.cfg.Logger.Warn("the member no longer reports its load for AutoBalance; raise the broker's offset.metadata.max.bytes", "group", c.settings.Group, "err", err)
+		return c.commitLocked(ctx, parts, pick)
+	}
 	if err != nil {
 		return fmt.Errorf("cannot commit offsets: %w", err)
 	}
@@ -266,6 +277,7 @@ func (c *Committer) guard(ctx context.Context, parts []Partition) context.Contex
 			owners[p.ID()] = token
 		}
 	}
+	notes := c.notes(parts)
 	return kgo.PreCommitFnContext(ctx, func(req *kmsg.OffsetCommitRequest) error {
 		if err := c.cfg.Suspended(); errors.Is(err, lease.ErrLost) {
 			return err
@@ -274,6 +286,7 @@ func (c *Committer) guard(ctx context.Context, parts []Partition) context.Contex
 			return lease.ErrLost
 		}
 		c.writeTokens(req, owners)
+		appendNotes(req, notes)
 		c.cfg.Annotate(req)
 		return nil
 	})

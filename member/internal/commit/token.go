@@ -45,6 +45,29 @@ func (c *Committer) writeTokens(req *kmsg.OffsetCommitRequest, owners map[kgox.T
 	}
 }
 
+// notes returns the result of Config.Note for each partition. The caller holds the turn.
+func (c *Committer) notes(parts []Partition) map[kgox.TopicPartition]string {
+	if c.cfg.Note == nil || c.terse {
+		return nil
+	}
+	notes := make(map[kgox.TopicPartition]string, len(parts))
+	for _, p := range parts {
+		notes[p.ID()] = c.cfg.Note(p)
+	}
+	return notes
+}
+
+func appendNotes(req *kmsg.OffsetCommitRequest, notes map[kgox.TopicPartition]string) {
+	for i := range req.Topics {
+		for j := range req.Topics[i].Partitions {
+			p := &req.Topics[i].Partitions[j]
+			if note := notes[kgox.TP(req.Topics[i].Topic, p.Partition)]; note != "" {
+				p.Metadata = new(*p.Metadata + note)
+			}
+		}
+	}
+}
+
 // readTokens reads the stored tokens of partitions before their first commit overwrites them. If the
 // coordinator rejects the request, the commit proceeds. The caller holds the turn.
 func (c *Committer) readTokens(ctx context.Context, parts []Partition) error {
@@ -72,6 +95,9 @@ func (c *Committer) readTokens(ctx context.Context, parts []Partition) error {
 		c.raiseToken(token)
 		if p := index[stored.TopicPartition]; p != nil && stored.Err == nil {
 			owners[p] = memberbytes.ReadOwner(stored.Metadata)
+			if c.cfg.Stored != nil {
+				c.cfg.Stored(p, stored.Metadata)
+			}
 		}
 	}
 	c.owners = owners

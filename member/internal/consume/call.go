@@ -10,6 +10,7 @@ import (
 
 	"github.com/groupkit/groupkit/member/internal/handling"
 	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/meter"
 	"github.com/groupkit/groupkit/member/internal/monitor"
 )
 
@@ -34,6 +35,8 @@ type call struct {
 	owed    bool          // it began although the partition is closing; see drain.go
 	yielded bool          // Each returned nil before the last record
 	span    *monitor.Span // nil unless the call is the handler's
+
+	timing *meter.Call // nil unless the handler is being timed
 
 	askedToStop  atomic.Pointer[time.Time] // nil before askToStop
 	slotReleased atomic.Bool
@@ -149,8 +152,14 @@ func (c *call) invoke() (err error) {
 		if p := recover(); p != nil {
 			err = c.run.cfg.Panicked("the handler", p)
 		}
+		if c.timing != nil {
+			c.endTiming(err)
+		}
 		c.span.Exit(err)
 	}()
+	if m := c.lane.of.meter; m != nil {
+		c.timing = m.Begin(c.began)
+	}
 	return c.handle(c.span.Enter(c, &c.Call, c.records))
 }
 
@@ -171,8 +180,9 @@ func Each(ctx context.Context, records []*kgo.Record, handle func(context.Contex
 		return nil
 	}
 	var span *monitor.Span
+	var timing *meter.Call
 	if c != nil {
-		span = c.span
+		span, timing = c.span, c.timing
 		defer c.inEach.Store(false)
 	}
 	state.Single.Store(true)
@@ -182,6 +192,9 @@ func Each(ctx context.Context, records []*kgo.Record, handle func(context.Contex
 		}
 		if i > 0 && c != nil && c.yields() {
 			return nil
+		}
+		if timing != nil && i >= timing.Due {
+			timing.Next(time.Now(), i)
 		}
 		if err := span.Handle(ctx, state, record, handle); err != nil {
 			return err

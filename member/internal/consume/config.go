@@ -12,6 +12,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/commit"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/meter"
 	"github.com/groupkit/groupkit/member/internal/monitor"
 	"github.com/groupkit/groupkit/member/internal/progress"
 	"github.com/groupkit/groupkit/member/internal/retry"
@@ -112,6 +113,7 @@ type Config struct {
 	Commits Committer
 	Starts  Resolver
 	Writer  Writer
+	Meter   *meter.Meter // nil without AutoBalance
 	Budget  *shutdown.Budget
 	Events  *events.Emitter
 	Logger  *slog.Logger

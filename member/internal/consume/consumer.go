@@ -68,6 +68,9 @@ func (co *Consumer) Assign(added map[string][]int32) {
 		for _, number := range numbers {
 			p := newPartition(kgox.TP(topic, number), co.buffer.NewAccount(), co.refetch)
 			p.markers, p.retries = co.cfg.KeepMarkers, retries
+			if co.cfg.Meter != nil {
+				p.meter = co.cfg.Meter.Partition(topic)
+			}
 			if co.cfg.ByKey {
 				p.keys = newWindow(co.cfg.MaxAhead)
 			}

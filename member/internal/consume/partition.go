@@ -9,6 +9,7 @@ import (
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/buffer"
+	"github.com/groupkit/groupkit/member/internal/meter"
 	"github.com/groupkit/groupkit/member/internal/retry"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
@@ -86,6 +87,9 @@ type partition struct {
 	deleted      bool
 
 	watched partitionProgress
+
+	meter        *meter.Partition // nil without AutoBalance; never changes
+	polled, kept int64            // records, and those of them that are for the handler
 }
 
 func newPartition(id topicPartition, memory buffer.Account, refetch chan<- struct{}) *partition {

@@ -81,6 +81,7 @@ func (co *Consumer) sample(p *partition) (e events.Event, query *endQuery) {
 	if p.phase != open {
 		return events.Event{}, nil
 	}
+	p.meterArrivalsLocked(now)
 	if p.watched.NeedsEnd(now) {
 		query = &endQuery{partition: p, at: now, next: p.expected, idle: p.isIdleLocked(), unplaced: p.handledUpToLocked() < 0}
 	}

@@ -45,6 +45,7 @@ func (p *partition) add(polled kgo.FetchPartition, from *buffer.Response) (pause
 			records, bytes = append(records, r), bytes+size
 		}
 	}
+	p.polled, p.kept = p.polled+int64(len(polled.Records)), p.kept+int64(len(records))
 	if len(records) == 0 {
 		p.passLocked(next)
 		return false

@@ -24,6 +24,7 @@ type Status struct {
 	Stopped             error
 	Paused              bool
 	FetchErr            error
+	Rate, Demand        float64
 }
 
 // Status returns the status of each partition, sorted by topic and partition.
@@ -64,6 +65,8 @@ func (p *partition) status(facts progress.Facts, limits progress.Limits) Status 
 		s.Ahead = len(p.keys.entries) - p.keys.open
 		s.HeldUp = p.heldUpLocked() != nil
 	}
+	load, _ := p.load()
+	s.Rate, s.Demand = load.Rate, load.Demand()
 	from := p.handledUpToLocked()
 	if from < 0 && p.watched.estimate != nil {
 		from = *p.watched.estimate

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/member/internal/autobalance"
 )
 
 // A Kind is a member.EventKind.
@@ -12,26 +13,28 @@ type Kind string
 
 // The kinds of events.
 const (
-	Joining      Kind = "joining"
-	Syncing      Kind = "syncing"
-	Elected      Kind = "elected"
-	Isolated     Kind = "isolated"
-	Vetoed       Kind = "vetoed"
-	Fallback     Kind = "fallback"
-	Planned      Kind = "planned"
-	Assigned     Kind = "assigned"
-	Leading      Kind = "leading"
-	LeadFailed   Kind = "lead-failed"
-	LeadDone     Kind = "lead-done"
-	LoadUnknown  Kind = "load-unknown"
-	Resigned     Kind = "resigned"
-	LeadReturned Kind = "lead-returned"
-	Leaderless   Kind = "leaderless"
-	Led          Kind = "led"
-	Lost         Kind = "lost"
-	DataDropped  Kind = "data-dropped"
-	Unattached   Kind = "unattached"
-	Closed       Kind = "closed"
+	Joining       Kind = "joining"
+	Syncing       Kind = "syncing"
+	Elected       Kind = "elected"
+	Isolated      Kind = "isolated"
+	Vetoed        Kind = "vetoed"
+	Fallback      Kind = "fallback"
+	Planned       Kind = "planned"
+	Assigned      Kind = "assigned"
+	Leading       Kind = "leading"
+	LeadFailed    Kind = "lead-failed"
+	LeadDone      Kind = "lead-done"
+	LoadUnknown   Kind = "load-unknown"
+	LoadRebalance Kind = "load-rebalance"
+	Oversized     Kind = "oversized"
+	Resigned      Kind = "resigned"
+	LeadReturned  Kind = "lead-returned"
+	Leaderless    Kind = "leaderless"
+	Led           Kind = "led"
+	Lost          Kind = "lost"
+	DataDropped   Kind = "data-dropped"
+	Unattached    Kind = "unattached"
+	Closed        Kind = "closed"
 
 	Waiting          Kind = "waiting"
 	Revoked          Kind = "revoked"
@@ -74,6 +77,7 @@ type Event struct {
 	Stats    *assign.Stats
 	Causes   []Cause
 	Took     time.Duration
+	Loads    []autobalance.Change
 	Assigned []assign.TopicPartitions
 	Data     []byte
 	Leader   bool

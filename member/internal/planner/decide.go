@@ -29,6 +29,10 @@ func (r *Rebalance) decide() assign.Plan {
 		}
 	}
 
+	if p.cfg.Measured != nil {
+		defer r.useMeasured(time.Until(deadline) / 2)()
+	}
+
 	proposed := r.propose(time.Until(deadline))
 	if p.cfg.OnPlan == nil {
 		return proposed

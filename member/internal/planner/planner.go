@@ -43,6 +43,7 @@ type Proposal struct {
 type Config struct {
 	Classes     map[string]string
 	Weights     WeightsFunc                                          // may be nil
+	Measured    MeasuredFunc                                         // may be nil
 	WeightsName string                                               // for errors
 	OnPlan      func(context.Context, Proposal) (assign.Plan, error) // may be nil
 	Hold        Hold

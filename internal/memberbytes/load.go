@@ -1,0 +1,122 @@
+package memberbytes
+
+import (
+	"encoding/base64"
+	"encoding/binary"
+	"math"
+	"strings"
+	"time"
+)
+
+// LoadNote precedes the load that a member with AutoBalance measured for a partition. Its value is
+// unpadded URL-safe base64 of:
+//
+//	version  uint8   1
+//	flags    uint8   Limit in bits 0 and 1, then Keyed, Failing and Inherited
+//	at       uint32  seconds since 1970
+//	rate     uint16  logarithmic; see packNumber
+//	cost     uint16  logarithmic
+//	slots    uint16  logarithmic
+//	error    uint8   percent
+//
+// Readers ignore other versions, unknown flags and further bytes.
+const LoadNote = commitNote + "load="
+
+const (
+	loadVersion = 1
+	loadSize    = 13
+	maxLoadText = 64
+
+	limitMask     = 3
+	flagKeyed     = 1 << 2
+	flagFailing   = 1 << 3
+	flagInherited = 1 << 4
+)
+
+// A Limit says what a member knows about the number of handler calls that it can serve at once.
+type Limit uint8
+
+const (
+	// NoLimit means that concurrent calls have not slowed each other down. Load.Slots is a lower bound.
+	NoLimit Limit = iota
+	// SuspectedLimit means that Load.Slots calls were in flight all the time, so a limit would not show.
+	SuspectedLimit
+	// KnownLimit means that Load.Slots is the configured or measured limit.
+	KnownLimit
+)
+
+// A Load is what the owner of a partition measured.
+type Load struct {
+	At    time.Time // by the owner's clock. A partition without new records keeps its last note.
+	Rate  float64   // offsets appended per second; 0 if unknown
+	Cost  float64   // handler seconds per offset; 0 if unknown
+	Error float64   // the standard error of Cost, as a fraction of it
+
+	Slots float64 // how many calls the owner serves at once; at least 1
+	Limit Limit
+
+	Keyed     bool // the partition's records are handled concurrently
+	Failing   bool // many handler calls fail
+	Inherited bool // an earlier owner measured Cost, Error, Slots and Limit
+}
+
+// Demand returns the handler seconds that the partition needs per second.
+func (l Load) Demand() float64 { return l.Rate * l.Cost }
+
+// Note returns l as a note to append to offset metadata, before any [PartitionsNote].
+func (l Load) Note() string {
+	flags := byte(l.Limit) & limitMask
+	if l.Keyed {
+		flags |= flagKeyed
+	}
+	if l.Failing {
+		flags |= flagFailing
+	}
+	if l.Inherited {
+		flags |= flagInherited
+	}
+	data := append(make([]byte, 0, loadSize), loadVersion, flags)
+	data = binary.BigEndian.AppendUint32(data, uint32(l.At.Unix()))
+	for _, number := range [...]float64{l.Rate, l.Cost, l.Slots} {
+		data = binary.BigEndian.AppendUint16(data, packNumber(number))
+	}
+	data = append(data, byte(min(math.Round(100*l.Error), math.MaxUint8)))
+	return LoadNote + base64.RawURLEncoding.EncodeToString(data)
+}
+
+// ReadLoad returns the load in offset metadata, or false if it is missing or invalid. All numbers are
+// finite and not negative. [ReadFence] returns the member that wrote it.
+func ReadLoad(metadata string) (Load, bool) {
+	_, rest, _ := strings.Cut(metadata, LoadNote)
+	text, _, _ := strings.Cut(rest, " ")
+	if len(text) > maxLoadText {
+		return Load{}, false
+	}
+	data, err := base64.RawURLEncoding.DecodeString(text)
+	if err != nil || len(data) < loadSize || data[0] != loadVersion {
+		return Load{}, false
+	}
+	flags := data[1]
+	number := func(at int) float64 { return unpackNumber(binary.BigEndian.Uint16(data[at:])) }
+	return Load{
+		At:   time.Unix(int64(binary.BigEndian.Uint32(data[2:])), 0),
+		Rate: number(6), Cost: number(8), Slots: max(math.Round(number(10)), 1), Error: float64(data[12]) / 100,
+		Limit: min(Limit(flags&limitMask), KnownLimit),
+		Keyed: flags&flagKeyed != 0, Failing: flags&flagFailing != 0, Inherited: flags&flagInherited != 0,
+	}, true
+}
+
+// packNumber returns 1024 × (log₂ x + 32), which covers 2⁻³² to 2³² in steps of 0.07%. 0 stands for 0.
+func packNumber(x float64) uint16 {
+	if !(x > 0) {
+		return 0
+	}
+	return uint16(min(max(math.Round(1024*(math.Log2(x)+32)), 1), math.MaxUint16))
+}
+
+func unpackNumber(n uint16) float64 {
+	if n == 0 {
+		return 0
+	}
+	return math.Exp2(float64(n)/1024 - 32)
+}

@@ -1,0 +1,26 @@
+package memberbytes
+
+import (
+	"math"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestALoadNoteSurvivesAReset(t *testing.T) {
+	want := Load{At: time.Unix(1_800_000_000, 0), Rate: 64, Cost: 0.25, Error: 0.03, Slots: 100, Limit: KnownLimit, Keyed: true}
+	metadata := RestoreNotes("m", "m"+FenceNote+"7"+want.Note()+PartitionsNote+"12", 8)
+	if got, _ := ReadLoad(metadata); got != want || !strings.HasSuffix(metadata, PartitionsNote+"12") {
+		t.Errorf("got %+v from %q, want %+v and the partitions note last", got, metadata, want)
+	}
+}
+
+func FuzzReadLoad(f *testing.F) {
+	f.Add(Load{Rate: math.Inf(1), Cost: math.NaN(), Slots: -1}.Note())
+	f.Add(LoadNote + "AQ")
+	f.Fuzz(func(t *testing.T, metadata string) {
+		if l, ok := ReadLoad(metadata); ok && !(l.Demand() >= 0 && l.Demand() <= 0x1p64 && l.Slots >= 1 && l.Limit <= KnownLimit) {
+			t.Errorf("got %+v, want finite numbers and a known limit", l)
+		}
+	})
+}

@@ -1,0 +1,65 @@
+package member
+
+import (
+	"errors"
+	"reflect"
+	"slices"
+
+	"github.com/groupkit/groupkit/assign"
+)
+
+// A Load is what a member with Config.AutoBalance has measured about itself.
+type Load struct {
+	// Demand is the sum of PartitionStatus.Demand: the number of handler calls that must run at once to
+	// keep up.
+	Demand float64
+
+	// Capacity is the number of calls that the member can serve at once: Config.Concurrency, or a lower
+	// limit that was measured inside the handler. It is 0 if there is neither. Demand divided by
+	// Capacity is the member's utilization, and above 1 it falls behind.
+	Capacity float64
+}
+
+// Load returns the member's measured load, which is zero without Config.AutoBalance. It sends no
+// requests, and is safe for concurrent use.
+func (m *Member) Load() Load {
+	if m.meter == nil {
+		return Load{}
+	}
+	load := Load{Capacity: float64(m.meter.Capacity())}
+	for _, p := range m.consumer.Status() {
+		load.Demand += p.Demand
+	}
+	return load
+}
+
+// A LoadChange is a member's utilization before a rebalance, and as predicted after it. At 1, its demand
+// equals its capacity.
+type LoadChange struct {
+	Member        string
+	Before, After float64
+}
+
+// checkAutoBalance rejects the options that contradict AutoBalance.
+func (cfg *Config) checkAutoBalance() error {
+	if !cfg.AutoBalance {
+		return nil
+	}
+	var errs []error
+	if cfg.Weights != nil {
+		errs = append(errs, errors.New("the config has both AutoBalance and Weights, but AutoBalance measures the weights: remove one of them"))
+	}
+	if cfg.ReplanOnLoad != (LoadPolicy{}) {
+		errs = append(errs, errors.New("the config has both AutoBalance and ReplanOnLoad, but AutoBalance decides when to rebalance: remove one of them"))
+	}
+	if len(cfg.Protocols) > 0 && !slices.ContainsFunc(cfg.Protocols, func(p Protocol) bool { return !ignoresWeights(p.Assignor) }) {
+		errs = append(errs, errors.New("AutoBalance has no effect, because all assignors in Protocols ignore weights: remove Protocols, or add assign.Balanced"))
+	}
+	return errors.Join(errs...)
+}
+
+// ignoresWeights reports whether a is a built-in assignor that does not use assign.Topic.Weights.
+func ignoresWeights(a assign.Assignor) bool {
+	blind := []assign.Assignor{assign.Range(), assign.RoundRobin(), assign.Sticky(), assign.Rendezvous{}, &assign.Rendezvous{}, assign.Failover{}, &assign.Failover{}}
+	return slices.ContainsFunc(blind, func(b assign.Assignor) bool { return reflect.TypeOf(a) == reflect.TypeOf(b) })
+}

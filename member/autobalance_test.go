@@ -1,0 +1,129 @@
+package member_test
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member"
+	"github.com/groupkit/groupkit/member/membertest"
+)
+
+// runAutoBalanced runs a member whose handler takes the given time per record, in a pool with one slot.
+func runAutoBalanced(t *testing.T, k *membertest.Kafka, cfg member.Config, takes time.Duration) *member.Member {
+	cfg.Group, cfg.Topics, cfg.AutoBalance, cfg.Client = "g", []string{"t"}, true, k.Client()
+	m, err := member.New(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	t.Cleanup(func() { stop(); running.Wait() })
+	pool := make(chan struct{}, 1)
+	running.Go(func() {
+		err := m.RunUntil(ctx, member.Each(func(context.Context, *kgo.Record) error {
+			pool <- struct{}{}
+			time.Sleep(takes)
+			<-pool
+			return nil
+		}))
+		if err != nil {
+			t.Errorf("RunUntil returned %v, want nil", err)
+		}
+	})
+	return m
+}
+
+func TestAutoBalanceRelievesASlowMember(t *testing.T) {
+	for name, concurrency := range map[string]int{"Concurrency": 1, "hidden pool": 0} {
+		t.Run(name, func(t *testing.T) {
+			membertest.Test(t, func(t *testing.T, k *membertest.Kafka) {
+				k.CreateTopic("t", 12)
+				events := make(chan member.Event, 100)
+				cfg := member.Config{Concurrency: concurrency}
+				cfg.OnEvent = func(e member.Event) {
+					if e.Kind == member.EventLoadRebalance || e.Kind == member.EventFallback {
+						events <- e
+					}
+				}
+				fast, slow := runAutoBalanced(t, k, cfg, 100*time.Millisecond), runAutoBalanced(t, k, cfg, 200*time.Millisecond)
+				time.Sleep(20 * time.Second)
+				for second := range 240 {
+					var records []*kgo.Record
+					for p := range 12 {
+						records = append(records, &kgo.Record{Topic: "t", Partition: int32((p + second) % 12)})
+					}
+					k.ProduceRecords(records...)
+					time.Sleep(time.Second)
+				}
+				if len(events) != 1 {
+					t.Fatalf("got %d load events, want 1", len(events))
+				}
+				if e := <-events; len(e.Loads) != 2 || max(e.Loads[0].Before, e.Loads[1].Before) <= 1 || max(e.Loads[0].After, e.Loads[1].After) > 0.9 {
+					t.Errorf("got %s with loads %v, want above 1 before and at most 0.9 after", e.Kind, e.Loads)
+				}
+				for m, want := range map[*member.Member]int{fast: 8, slow: 4} {
+					parts, load := m.Partitions(), m.Load()
+					if len(parts) != want || parts[0].Lag > 2 || load.Capacity != 1 || load.Demand < 0.7 || load.Demand > 0.9 {
+						t.Errorf("got load %+v and partitions %+v, want a demand of 0.8, capacity 1, and %d partitions without lag", load, parts, want)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestALoadNoteNeverFailsACommit(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, k *membertest.Kafka) {
+		k.CreateTopic("t", 1)
+		rejected := make(chan struct{}, 100)
+		k.Fake().ControlKey(int16(kmsg.OffsetCommit), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			k.Fake().KeepControl()
+			req := r.(*kmsg.OffsetCommitRequest)
+			topic := req.Topics[0]
+			if _, noted := memberbytes.ReadLoad(*topic.Partitions[0].Metadata); !noted {
+				return nil, nil, false
+			}
+			rejected <- struct{}{}
+			resp := req.ResponseKind().(*kmsg.OffsetCommitResponse)
+			resp.Topics = []kmsg.OffsetCommitResponseTopic{{Topic: topic.Topic, TopicID: topic.TopicID,
+				Partitions: []kmsg.OffsetCommitResponseTopicPartition{{ErrorCode: kerr.OffsetMetadataTooLarge.Code}}}}
+			return resp, nil, true
+		})
+		var cfg member.Config
+		cfg.OnEvent = func(e member.Event) {
+			if e.Kind == member.EventCommitFailed {
+				t.Errorf("a commit failed with %v, want none to fail", e.Err)
+			}
+		}
+		runAutoBalanced(t, k, cfg, time.Second)
+		k.Produce("t", "a", "b", "c")
+		time.Sleep(20 * time.Second)
+		if got := k.Committed("g", "t")[0]; got != 3 || len(rejected) != 1 {
+			t.Errorf("got offset %d after %d rejections, want 3 after 1", got, len(rejected))
+		}
+	})
+}
+
+func TestAutoBalanceRejectsContradictions(t *testing.T) {
+	weights := func(context.Context, []assign.Topic) (map[string][]float64, error) { return nil, nil }
+	for want, cfg := range map[string]member.Config{
+		"ConsumerProtocol and AutoBalance": {GroupProtocol: member.ConsumerProtocol},
+		"AutoBalance and Weights":          {HooksConfig: member.HooksConfig{Weights: weights}},
+		"AutoBalance and ReplanOnLoad":     {HooksConfig: member.HooksConfig{ReplanOnLoad: member.LoadPolicy{Every: time.Second}}},
+		"ignore weights":                   {HooksConfig: member.HooksConfig{Protocols: []member.Protocol{{Assignor: assign.Range()}, {Assignor: assign.CooperativeSticky()}}}},
+	} {
+		cfg.Group, cfg.Topics, cfg.AutoBalance = "g", []string{"t"}, true
+		if _, err := member.New(cfg); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want an error with %q", err, want)
+		}
+	}
+}

@@ -1,0 +1,23 @@
+// Package autobalance decides when measured load justifies a rebalance, and weighs
+// partitions for the assignor. It is the leader's half of AutoBalance; package meter is
+// the member's.
+//
+//	Observe: end offsets ─► rates ─┐
+//	         load notes ──► costs ─┴► member speeds ─► weights, capacities ─► Weigh
+//	Check: a member at risk ─► Proposal.Plan: a dry run with a gain ─► Decide ─► rebalance
+//
+// Weights and capacities are fractions of a typical member, so a member's utilization is
+// its total weight divided by its capacity. A [Policy] guarantees that:
+//
+//   - It proposes nothing unless a member with a limit on its concurrency is at risk, by
+//     more than the measurement error: for about 10 s if its demand exceeds its
+//     capacity, and for a minute otherwise.
+//   - It proposes nothing while costs are changing across the group.
+//   - The rebalance uses the weights and the assignor of the dry run.
+//   - Rebalances that follow each other closely are ever further apart.
+//   - A partition that reports nothing keeps its last cost, or else has its topic's mean.
+//   - No note can make a weight or capacity invalid.
+//
+// The package does no I/O, reads no clock and starts no goroutine. A Policy is safe for
+// concurrent use, and does not hold its lock while an assignor runs.
+package autobalance

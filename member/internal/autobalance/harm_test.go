@@ -1,0 +1,85 @@
+package autobalance_test
+
+import "testing"
+
+// steady returns 15 minutes in which each partition brings the given seconds of work per second.
+func steady(s scenario, work func(partition int, at float64) float64) scenario {
+	s.length = 900
+	s.rate = func(n int, at float64) float64 { return work(n, at) / 0.2 }
+	if s.cost == nil {
+		s.cost = func(int, float64) float64 { return 0.2 }
+	}
+	return s
+}
+
+func flat(work float64) func(int, float64) float64 { return func(int, float64) float64 { return work } }
+
+// Partition n starts on member n%8.
+func TestFailureModes(t *testing.T) {
+	one := scenario{concurrency: 1}
+	skewed := func(n int, _ float64) float64 { // member 0 is at 1.28, the others at 0.56
+		if n%8 == 0 {
+			return 0.16
+		}
+		return 0.07
+	}
+	only := func(work map[int]float64) func(int, float64) float64 {
+		return func(n int, _ float64) float64 { return max(work[n], 0.04) }
+	}
+	for _, test := range []struct {
+		name                  string
+		s                     scenario
+		rebalances, oversized int
+		check                 func(w *world) bool
+	}{
+		{name: "one correction and no reversal", s: steady(one, skewed), rebalances: 1},
+		{name: "everyone is overloaded", s: steady(one, func(n int, _ float64) float64 { return 0.14 + 0.01*float64(n%8) })},
+		{name: "low and fluctuating load", s: steady(scenario{concurrency: 1, poisson: true, noise: 1}, func(n int, _ float64) float64 { return 0.005 * float64(1+n%8) })},
+		{name: "even Poisson load", s: steady(scenario{concurrency: 1, poisson: true, noise: 0.5}, flat(0.1))},
+		{name: "handlers only sleep", s: steady(scenario{poisson: true, noise: 0.5}, func(n int, at float64) float64 { return 4 * skewed(n, at) })},
+		{name: "a batching sink is always busy", s: steady(scenario{concurrency: 1, batch: 1000, perCall: 0.3, poisson: true, cost: flat(0.001)}, skewed)},
+		{name: "a short burst", s: steady(one, func(n int, at float64) float64 {
+			if n%8 == 0 && at >= 300 && at < 305 {
+				return 0.5
+			}
+			return 0.08
+		})},
+		{name: "catching up after an outage", s: steady(scenario{concurrency: 1, script: func(w *world) {
+			w.at(200, func() { w.down = true })
+			w.at(400, func() { w.down = false })
+		}}, flat(0.08))},
+		{name: "a shared downstream slows down", s: steady(scenario{concurrency: 1, speed: func(m int, at float64) float64 {
+			if at -= 4 * float64(m); at > 300 && at < 500 {
+				return 0.4
+			}
+			return 1
+		}}, flat(0.08))},
+		{name: "cold caches", s: steady(scenario{concurrency: 1, cold: 5}, skewed), rebalances: 1},
+		{name: "the leader changes before new owners have figures", s: steady(scenario{concurrency: 1, script: func(w *world) { w.at(45, w.newLeader) }}, skewed),
+			rebalances: 1, check: func(w *world) bool { return w.p99 < 10 }},
+		{name: "cost rises with a member's load", s: steady(scenario{concurrency: 1, crowding: 0.02}, skewed), rebalances: 1},
+		{name: "two oversized partitions on one member", s: steady(one, only(map[int]float64{0: 1.2, 8: 1.2})), rebalances: 1, oversized: 2,
+			check: func(w *world) bool { return w.parts[0].owner != w.parts[8].owner }},
+		{name: "an oversized partition hides no other member", s: steady(one, only(map[int]float64{0: 3, 1: 0.5, 9: 0.5})), rebalances: 1, oversized: 1,
+			check: func(w *world) bool { return w.utilizations()[1] < 0.9 }},
+		{name: "a member that fails fast gains nothing", s: steady(scenario{concurrency: 1, fails: func(m int, _ float64) bool { return m == 1 }}, skewed), rebalances: 1,
+			check: func(w *world) bool { return w.workers[1].owned <= 8 }},
+		{name: "a new member gets its share", s: steady(scenario{concurrency: 1, script: func(w *world) { w.at(300, w.join) }}, flat(0.1)),
+			check: func(w *world) bool { return w.workers[8].owned == 7 && w.allMoves == 7 }},
+		{name: "half of the members report nothing", s: steady(scenario{concurrency: 1, silent: func(m int) bool { return m >= 4 }}, skewed), rebalances: 1},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			var missed int
+			for _, seed := range seeds() {
+				w := test.s.run(t, seed)
+				if w.rebalances != test.rebalances || len(w.oversized) != test.oversized || test.check != nil && !test.check(w) {
+					missed++
+					t.Logf("seed %d: got %+v and utilizations %.2f, want %d rebalances, %d oversized partitions, and the check to hold", seed, w.result, w.utilizations(), test.rebalances, test.oversized)
+				}
+			}
+			if missed > 0 {
+				t.Errorf("missed on %d of %d seeds, want none", missed, len(seeds()))
+			}
+		})
+	}
+}

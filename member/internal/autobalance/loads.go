@@ -1,0 +1,251 @@
+package autobalance
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/memberbytes"
+)
+
+const (
+	// minPlanned is the mean utilization up to which all weights are padded equally. A quiet group is
+	// then balanced mostly by count, and its noise moves nothing.
+	minPlanned = 0.5
+	minPadding = 0.01 // of the total weight, so that idle partitions are spread too
+	// maxRefusals bounds the size of the assignor's input.
+	maxRefusals = 1 << 18
+)
+
+// loads is a snapshot of the estimates for one group. It is immutable.
+type loads struct {
+	topics  map[string][]demand
+	members map[string]*memberLoad
+	mean    float64 // the group's utilization
+	total   float64 // its capacity
+}
+
+// A demand is the load of a partition, in typical members.
+type demand struct {
+	weight, variance float64
+	excess           float64 // how many times the partition needs what a member can give it, at least
+}
+
+type memberLoad struct {
+	capacity float64
+	limit    memberbytes.Limit
+	reports  bool
+
+	utilization, err float64
+	latest           float64 // the utilization by the rates of the last reading alone
+	backlog          float64 // seconds of work
+	drifts           bool    // its costs are changing
+	sick             bool    // most of its partitions fail or are stuck
+}
+
+// measure returns the loads of g, whose members own the given partitions.
+func (p *Policy) measure(g assign.Group, owned assign.Assignment) *loads {
+	declared := declaredCapacities(g.Members)
+	var known [][]partition
+	for _, t := range g.Topics {
+		known = append(known, p.topics[t.Name])
+	}
+	s := newSpeeds(known, declared)
+
+	l := &loads{topics: make(map[string][]demand, len(g.Topics)), members: make(map[string]*memberLoad, len(g.Members))}
+	largest := 0.0
+	for i := range g.Members {
+		id := g.Members[i].ID
+		m := &memberLoad{capacity: s.capacity(id, declared[id])}
+		if w := s.writers[id]; w != nil {
+			m.limit, m.reports = w.newest.limit, true
+		}
+		if l.members[id] = m; !g.Members[i].Draining {
+			l.total, largest = l.total+m.capacity, max(largest, m.capacity)
+		}
+	}
+	l.total, largest = cmp.Or(l.total, 1), cmp.Or(largest, 1)
+
+	costs, neutral := s.costs(known)
+	for i, t := range g.Topics {
+		demands := make([]demand, max(t.Partitions, 0))
+		for n := range min(len(demands), len(known[i])) {
+			part, cost := &known[i][n], costs[i][n]
+			r, rate := part.report, part.rate.Value()
+			d := demand{weight: rate * cost, variance: square(part.rate.Error()*cost) + square(rate*cost*r.err)}
+			most := largest // a partition cannot be split, so it uses no more than one member or one slot
+			if r.cost > 0 && !r.keyed && r.limit != memberbytes.SuspectedLimit {
+				most /= s.slotsOf(r)
+			}
+			if r.cost > 0 && (!r.keyed || r.limit == memberbytes.KnownLimit) {
+				d.excess = (d.weight - 2*math.Sqrt(d.variance)) / most
+			}
+			if d.weight > most {
+				d.weight, d.variance = most, d.variance*square(most/d.weight)
+			}
+			demands[n] = d
+		}
+		fillUnknown(demands, known[i])
+		for _, d := range demands {
+			l.mean += d.weight / l.total
+		}
+		l.topics[t.Name] = demands
+	}
+	if neutral == 0 {
+		return l
+	}
+	byName := make(map[string][]float64, len(g.Topics))
+	for i, t := range g.Topics {
+		byName[t.Name] = costs[i]
+	}
+	for id, m := range l.members {
+		p.sum(m, id, owned[id], l.topics, byName)
+	}
+	return l
+}
+
+// costs returns the seconds for which one offset of each partition occupies a typical member. Partitions
+// without a report have the mean of their topic, or else neutral, the mean of all.
+func (s *speeds) costs(topics [][]partition) (costs [][]float64, neutral float64) {
+	costs, means := make([][]float64, len(topics)), make([]float64, len(topics))
+	all := 0.0
+	for i, parts := range topics {
+		costs[i] = make([]float64, len(parts))
+		reported := 0.0
+		for n := range parts {
+			if r := parts[n].report; r.cost > 0 {
+				costs[i][n] = s.share(r) * s.capacity(r.writer, 1)
+				reported, all = reported+1, all+1
+				means[i], neutral = means[i]+(costs[i][n]-means[i])/reported, neutral+(costs[i][n]-neutral)/all
+			}
+		}
+	}
+	for i := range costs {
+		for n := range costs[i] {
+			costs[i][n] = cmp.Or(costs[i][n], means[i], neutral)
+		}
+	}
+	return costs, neutral
+}
+
+// fillUnknown gives partitions without a rate the mean weight of the others.
+func fillUnknown(demands []demand, parts []partition) {
+	isKnown := func(n int) bool { return n < len(parts) && parts[n].rate.Known() }
+	var mean, count float64
+	for n, d := range demands {
+		if isKnown(n) {
+			count++
+			mean += (d.weight - mean) / count
+		}
+	}
+	for n := range demands {
+		if !isKnown(n) {
+			demands[n] = demand{weight: mean, variance: square(mean)}
+		}
+	}
+}
+
+// sum computes the load of a member from that of its partitions.
+func (p *Policy) sum(m *memberLoad, id string, owned []assign.TopicPartitions, demands map[string][]demand, costs map[string][]float64) {
+	var variance, current, settled, noise float64
+	var active, troubled int
+	for _, tp := range owned {
+		parts, demands, costs := p.topics[tp.Topic], demands[tp.Topic], costs[tp.Topic]
+		for _, n := range tp.Partitions {
+			if n < 0 || int(n) >= min(len(parts), len(demands)) {
+				continue
+			}
+			part, d, cost := &parts[n], demands[n], costs[n]/m.capacity
+			m.utilization, variance = m.utilization+d.weight/m.capacity, variance+d.variance
+			m.latest, m.backlog = m.latest+part.latest*cost, m.backlog+part.lag()*cost
+
+			stuck := p.observed-part.movedAt > p.patience
+			if stuck || part.failing {
+				troubled++
+			}
+			if stuck || part.failing || part.rate.Value()*p.patience >= 1 {
+				active++
+			}
+			if r := part.report; r.writer == id {
+				current, settled, noise = current+d.weight, settled+d.weight*part.settled*r.slots/r.cost, noise+square(d.weight*r.err)
+			}
+		}
+	}
+	m.err = math.Sqrt(variance) / m.capacity
+	m.drifts = m.limit != memberbytes.NoLimit && math.Abs(current-settled) > max(0.12*min(current, settled), 0.05*m.capacity)+math.Sqrt(noise)
+	m.sick = 2*troubled > active
+}
+
+// apply returns a copy of g with weights and capacities.
+func (l *loads) apply(g assign.Group, owned assign.Assignment) assign.Group {
+	g.Members, g.Topics = slices.Clone(g.Members), slices.Clone(g.Topics)
+	partitions := 0
+	for _, t := range g.Topics {
+		partitions += int(t.Partitions)
+	}
+	padding := max(minPlanned-l.mean, minPadding*l.mean) * l.total / float64(max(partitions, 1))
+	for i := range g.Topics {
+		t := &g.Topics[i]
+		t.Weights = weights(l.topics[t.Name], padding)
+	}
+
+	var sick []*assign.Member
+	for i := range g.Members {
+		m := &g.Members[i]
+		if load := l.members[m.ID]; load != nil {
+			if m.Capacity = load.capacity; load.sick {
+				sick = append(sick, m)
+			}
+		}
+	}
+	if 2*len(sick) > len(g.Members) { // the cause is not in the members
+		return g
+	}
+	for _, m := range sick {
+		if len(sick)*partitions <= maxRefusals {
+			m.Refused = append(slices.Clip(m.Refused), others(g.Topics, owned[m.ID])...)
+		} else if count := int32(owned.Count(m.ID)); m.MaxPartitions == 0 || count < m.MaxPartitions {
+			m.MaxPartitions = count
+		}
+	}
+	return g
+}
+
+// weights returns the weights of a topic. They are equal if the measurement error explains their differences.
+func weights(demands []demand, padding float64) []float64 {
+	var mean, scatter, noise float64
+	for _, d := range demands {
+		mean += d.weight / float64(len(demands))
+	}
+	for _, d := range demands {
+		scatter, noise = scatter+square(d.weight-mean), noise+2*d.variance+square(0.03*mean)
+	}
+	list := make([]float64, len(demands))
+	for n, d := range demands {
+		if list[n] = d.weight + padding; scatter <= noise {
+			list[n] = mean + padding
+		}
+	}
+	return list
+}
+
+// others returns the partitions that are not in owned.
+func others(topics []assign.Topic, owned []assign.TopicPartitions) (list []assign.TopicPartitions) {
+	for _, t := range topics {
+		var kept []int32
+		if i := slices.IndexFunc(owned, func(tp assign.TopicPartitions) bool { return tp.Topic == t.Name }); i >= 0 {
+			kept = owned[i].Partitions
+		}
+		tp := assign.TopicPartitions{Topic: t.Name}
+		for n := range t.Partitions {
+			if _, found := slices.BinarySearch(kept, n); !found {
+				tp.Partitions = append(tp.Partitions, n)
+			}
+		}
+		if len(tp.Partitions) > 0 {
+			list = append(list, tp)
+		}
+	}
+	return list
+}

@@ -1,0 +1,416 @@
+package autobalance_test
+
+import (
+	"cmp"
+	"container/heap"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/autobalance"
+	"github.com/groupkit/groupkit/member/internal/meter"
+)
+
+// This file is a discrete-event model of a group, with the real meter, notes, policy and assignor.
+// Times are in seconds. Package member tests the same with real members, far more slowly.
+
+// A scenario is a group and its load. Zero values are 8 members, 64 partitions and an hour.
+type scenario struct {
+	members, partitions int
+	length, settle      float64 // waits and moves count after settle
+
+	concurrency int     // Config.Concurrency
+	pool        int     // slots inside the handler; 0 for no limit
+	randomPool  bool    // the pool admits waiters in random order
+	batch       int     // Config.MaxBatch of a batch handler; 0 for member.Each
+	perCall     float64 // of a batch handler
+	keyed       bool
+
+	rate    func(partition int, at float64) float64
+	cost    func(partition int, at float64) float64
+	speed   func(member int, at float64) float64 // 1 if nil
+	poisson bool
+	noise   float64 // the standard deviation of the logarithm of a call's duration
+
+	cold     float64                           // the factor on costs in the first minute after a move
+	crowding float64                           // the increase in cost for each partition of the member
+	fails    func(member int, at float64) bool // at once, and the record is skipped
+	silent   func(member int) bool             // the member has no AutoBalance
+	script   func(w *world)
+
+	oracle bool // the assignor gets the true weights, and is consulted every 30 s
+	off    bool // the assignor gets no weights
+}
+
+// A result is what happened after settle.
+type result struct {
+	p99               float64
+	moves, rebalances int
+	allMoves          int // from the start
+	oversized         []autobalance.Oversized
+}
+
+type event struct {
+	at    float64
+	order int
+	do    func()
+}
+
+type agenda []event
+
+func (a agenda) Len() int      { return len(a) }
+func (a agenda) Swap(i, j int) { a[i], a[j] = a[j], a[i] }
+func (a agenda) Less(i, j int) bool {
+	return a[i].at < a[j].at || a[i].at == a[j].at && a[i].order < a[j].order
+}
+func (a *agenda) Push(e any) { *a = append(*a, e.(event)) }
+func (a *agenda) Pop() any   { e := (*a)[len(*a)-1]; *a = (*a)[:len(*a)-1]; return e }
+
+type worker struct {
+	number  int
+	id      string
+	meter   *meter.Meter
+	gone    bool
+	owned   int
+	calls   int
+	ready   []*partition // waiting for Concurrency
+	serving int
+	waiting []func() // for the pool
+}
+
+type partition struct {
+	number        int
+	written       []float64
+	due           float64
+	next, handled int
+	calls         int
+	ready         bool
+	owner, last   *worker
+	since         float64
+	meter         *meter.Partition
+	stored        autobalance.Sample
+}
+
+type world struct {
+	scenario
+	result
+	t       *testing.T
+	random  *rand.Rand
+	now     float64
+	agenda  agenda
+	order   int
+	workers []*worker
+	parts   []*partition
+	policy  *autobalance.Policy
+	busy    bool // a rebalance is in progress
+	again   bool
+	down    bool // no handler runs
+	waits   []float64
+}
+
+var (
+	epoch    = time.Unix(1_800_000_000, 0)
+	balanced = assign.Balanced{}
+)
+
+func (w *world) time() time.Time { return epoch.Add(time.Duration(w.now * float64(time.Second))) }
+
+func (w *world) at(at float64, do func()) {
+	w.order++
+	heap.Push(&w.agenda, event{at, w.order, do})
+}
+
+func (w *world) every(interval, first float64, do func()) {
+	w.at(first, func() { do(); w.every(interval, first+interval, do) })
+}
+
+func (s scenario) run(t *testing.T, seed uint64) *world {
+	s.members, s.partitions, s.length = cmp.Or(s.members, 8), cmp.Or(s.partitions, 64), cmp.Or(s.length, 3600)
+	if s.speed == nil {
+		s.speed = func(int, float64) float64 { return 1 }
+	}
+	w := &world{scenario: s, t: t, random: rand.New(rand.NewPCG(seed, 99)), policy: autobalance.New(time.Second)}
+	for range s.members {
+		w.addWorker()
+	}
+	for n := range s.partitions {
+		p := &partition{number: n, due: math.Mod(float64(n)*0.618, 1), stored: autobalance.Sample{Committed: -1}}
+		w.parts = append(w.parts, p)
+		w.give(p, w.workers[n%s.members])
+	}
+	w.every(1, 1, w.produce)
+	w.every(1, 1+w.random.Float64(), func() {
+		for _, p := range w.parts {
+			w.commit(p)
+		}
+	})
+	w.every(5, 5*w.random.Float64(), func() {
+		for _, p := range w.parts {
+			p.meter.Arrived(w.time(), meter.Arrivals{End: int64(len(p.written))})
+		}
+	})
+	if s.oracle {
+		w.every(30, 0, w.checkTruth)
+	} else if !s.off {
+		w.every(autobalance.Interval(s.partitions).Seconds(), 5*w.random.Float64(), w.check)
+	}
+	if s.script != nil {
+		s.script(w)
+	}
+	for w.now < s.length {
+		e := heap.Pop(&w.agenda).(event)
+		w.now = e.at
+		e.do()
+	}
+	for _, p := range w.parts {
+		for _, at := range p.written[p.next:] {
+			w.waits = append(w.waits, w.now-at)
+		}
+	}
+	slices.Sort(w.waits)
+	w.p99 = w.waits[len(w.waits)*99/100]
+	return w
+}
+
+func (w *world) addWorker() {
+	n := len(w.workers)
+	w.workers = append(w.workers, &worker{number: n, id: fmt.Sprintf("m%03d", n), meter: meter.New(meter.Config{Concurrency: w.concurrency, MaxBatch: w.batch, Keyed: w.keyed}, w.time())})
+}
+
+func (w *world) join()       { w.addWorker(); w.rebalance() }
+func (w *world) leave(n int) { w.workers[n].gone = true; w.rebalance() }
+
+// newLeader replaces the leader with one that knows nothing.
+func (w *world) newLeader() { w.policy = autobalance.New(time.Second); w.rebalance() }
+
+// produce writes one second of records: all at once, or as a Poisson process.
+func (w *world) produce() {
+	for _, n := range w.random.Perm(len(w.parts)) {
+		p, rate := w.parts[n], w.rate(n, w.now)
+		write := func() { p.written = append(p.written, w.now); w.wake(p) }
+		if !w.poisson {
+			for p.due += rate; p.due >= 1; p.due-- {
+				write()
+			}
+			continue
+		}
+		for at := w.random.ExpFloat64() / rate; at < 1; at += w.random.ExpFloat64() / rate {
+			w.at(w.now+at, write)
+		}
+	}
+}
+
+// wake queues a partition that has work, and starts the calls that its owner has room for.
+func (w *world) wake(p *partition) {
+	m := p.owner
+	if m == nil {
+		return
+	}
+	if !p.ready && p.next < len(p.written) && (w.keyed || p.calls == 0) {
+		p.ready, m.ready = true, append(m.ready, p)
+	}
+	w.dispatch(m)
+}
+
+func (w *world) dispatch(m *worker) {
+	for len(m.ready) > 0 && !w.down && (w.concurrency == 0 || m.calls < w.concurrency) {
+		p := m.ready[0]
+		m.ready, p.ready = m.ready[1:], false
+		w.call(m, p)
+		if w.keyed && p.next < len(p.written) {
+			p.ready, m.ready = true, append(m.ready, p)
+		}
+	}
+}
+
+func (w *world) call(m *worker, p *partition) {
+	records := p.written[p.next:min(p.next+max(w.batch, 1), len(p.written))]
+	p.next, p.calls, m.calls = p.next+len(records), p.calls+1, m.calls+1
+	took := (w.perCall + float64(len(records))*w.cost(p.number, w.now)) / w.speed(m.number, w.now) * (1 + w.crowding*float64(m.owned))
+	if w.noise > 0 {
+		took *= math.Exp(w.noise*w.random.NormFloat64() - w.noise*w.noise/2)
+	}
+	if w.cold > 0 && p.since > 0 && w.now < p.since+60 {
+		took *= w.cold
+	}
+	failed := w.fails != nil && w.fails(m.number, w.now)
+	if failed {
+		took = 0.001
+	}
+	timing := p.meter.Begin(w.time())
+	serve := func() {
+		if m.serving++; w.now > w.settle {
+			for _, at := range records {
+				w.waits = append(w.waits, w.now-at)
+			}
+		}
+		w.at(w.now+took, func() {
+			if timing != nil {
+				timing.End(w.time(), meter.Result{Handled: len(records), Single: w.batch == 0, Failed: failed})
+			}
+			p.handled, p.calls, m.calls, m.serving = p.handled+len(records), p.calls-1, m.calls-1, m.serving-1
+			if len(m.waiting) > 0 {
+				if w.randomPool {
+					i := w.random.IntN(len(m.waiting))
+					m.waiting[0], m.waiting[i] = m.waiting[i], m.waiting[0]
+				}
+				next := m.waiting[0]
+				m.waiting = m.waiting[1:]
+				next()
+			}
+			if w.wake(p); p.owner != m {
+				w.dispatch(m)
+			}
+		})
+	}
+	if w.pool > 0 && m.serving >= w.pool {
+		m.waiting = append(m.waiting, serve)
+	} else {
+		serve()
+	}
+}
+
+func (w *world) commit(p *partition) {
+	if p.owner == nil || int64(p.handled) == max(p.stored.Committed, 0) {
+		return
+	}
+	p.stored.Committed, p.stored.Metadata = int64(p.handled), p.owner.id+memberbytes.FenceNote+"1"
+	if load, ok := p.meter.Load(w.time()); ok && (w.silent == nil || !w.silent(p.owner.number)) {
+		p.stored.Metadata += load.Note()
+	}
+}
+
+func (w *world) give(p *partition, m *worker) {
+	p.owner, p.last, p.since, p.meter = m, m, w.now, m.meter.Partition("t")
+	if load, ok := memberbytes.ReadLoad(p.stored.Metadata); ok {
+		p.meter.Inherit(load)
+	}
+	m.owned++
+	w.wake(p)
+}
+
+func (w *world) group() assign.Group {
+	g := assign.Group{Topics: []assign.Topic{{Name: "t", Partitions: int32(len(w.parts))}}}
+	for _, m := range w.workers {
+		owned := assign.TopicPartitions{Topic: "t"}
+		for _, p := range w.parts {
+			if p.owner == m {
+				owned.Partitions = append(owned.Partitions, int32(p.number))
+			}
+		}
+		if !m.gone {
+			g.Members = append(g.Members, assign.Member{ID: m.id, Topics: []string{"t"}, Owned: []assign.TopicPartitions{owned}})
+		}
+	}
+	return g
+}
+
+func (w *world) worker(id string) *worker {
+	return w.workers[slices.IndexFunc(w.workers, func(m *worker) bool { return m.id == id })]
+}
+
+// truth returns the group with the weights and capacities that no user knows.
+func (w *world) truth() assign.Group {
+	g := w.group()
+	for i := range g.Members {
+		g.Members[i].Capacity = w.speed(w.worker(g.Members[i].ID).number, w.now)
+	}
+	for n := range w.parts {
+		g.Topics[0].Weights = append(g.Topics[0].Weights, w.rate(n, w.now)*(w.cost(n, w.now)+w.perCall/float64(max(w.batch, 1))))
+	}
+	return g
+}
+
+func (w *world) checkTruth() {
+	g := w.truth()
+	if stats := assign.Measure(g, assign.Keep(g)); !w.busy && stats.MaxLoad > 1.1*stats.LowerBound {
+		w.rebalance()
+	}
+}
+
+func (w *world) observe() {
+	samples := make([]autobalance.Sample, len(w.parts))
+	for n, p := range w.parts {
+		samples[n], samples[n].End = p.stored, int64(len(p.written))
+	}
+	w.policy.Observe(w.time(), autobalance.Reading{"t": samples})
+}
+
+func (w *world) check() {
+	if w.observe(); w.busy {
+		return
+	}
+	proposal, oversized := w.policy.Check(w.group())
+	if w.oversized = append(w.oversized, oversized...); proposal == nil {
+		return
+	}
+	decision, err := proposal.Plan(balanced)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	if w.policy.Decide(decision); decision != nil {
+		if *trace {
+			w.t.Logf("%4.0f s: %s\n  estimated %.2v\n  true %.2f", w.now, decision.Reason, decision.Changes, w.utilizations())
+		}
+		if w.now > w.settle {
+			w.rebalances++
+		}
+		w.rebalance()
+	}
+}
+
+// utilizations returns the true demand on each member, in slots.
+func (w *world) utilizations() []float64 {
+	all, weights := make([]float64, len(w.workers)), w.truth().Topics[0].Weights
+	for n, p := range w.parts {
+		all[p.last.number] += weights[n] / w.speed(p.last.number, w.now)
+	}
+	return all
+}
+
+// rebalance is a cooperative rebalance. Each of its two steps waits for a heartbeat.
+func (w *world) rebalance() {
+	if w.again = w.busy; w.busy {
+		return
+	}
+	w.busy = true
+	w.at(w.now+3, func() {
+		g, a := w.group(), assign.Assignor(balanced)
+		if w.oracle {
+			g = w.truth()
+		} else if !w.off {
+			if w.policy.Observed().IsZero() {
+				w.observe()
+			}
+			g, a = w.policy.Weigh(g, a)
+		}
+		plan, err := a.Assign(g)
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		owners := plan.Assignment.Owners()["t"]
+		for _, p := range w.parts {
+			from, to := p.owner, w.worker(owners[int32(p.number)])
+			if from == to {
+				continue
+			}
+			if w.allMoves++; w.now > w.settle {
+				w.moves++
+			}
+			w.commit(p)
+			from.ready = slices.DeleteFunc(from.ready, func(other *partition) bool { return other == p })
+			p.owner, p.ready, from.owned = nil, false, from.owned-1
+			w.at(w.now+3.5, func() { w.give(p, to) })
+		}
+		w.at(w.now+3.5, func() {
+			if w.busy = false; w.again {
+				w.rebalance()
+			}
+		})
+	})
+}

@@ -1,0 +1,168 @@
+package autobalance
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/estimate"
+)
+
+// A Reading is the state of a group's partitions, by topic and partition number.
+type Reading map[string][]Sample
+
+// A Sample is the state of one partition. Offsets are -1 if they are unknown.
+type Sample struct {
+	End       int64
+	Committed int64
+	Metadata  string // of the committed offset
+}
+
+// Times are in seconds since the policy's first reading.
+const (
+	staleNote     = 60  // the age from which a note's rate is outdated
+	seedExposure  = 100 // how much a note's rate is trusted
+	doubtExposure = 10  // how much a rate is trusted after the traffic has shifted
+	settling      = 30  // the time constant of partition.settled
+	linkLearning  = 180
+	linkLifetime  = 3600
+)
+
+// A partition is what the leader knows about one partition.
+type partition struct {
+	rate   estimate.Mean // offsets per second
+	latest float64       // the rate between the last two readings
+	end    int64
+	endAt  float64
+
+	committed int64
+	movedAt   float64 // when the commit last advanced, or there was no lag
+	failing   bool
+
+	report  report
+	since   float64 // of the first report by this writer
+	settled float64 // the average of report.cost/report.slots
+	link    *link
+}
+
+// A report is the cost of a partition on one member.
+type report struct {
+	writer      string  // empty if unknown
+	cost, slots float64 // cost is 0 if there is no report
+	err         float64
+	at          int64 // by the writer's clock
+	limit       memberbytes.Limit
+	keyed       bool
+}
+
+// A link compares two members by the cost of a partition that moved between them.
+type link struct {
+	from, to report
+	at       float64
+}
+
+func (p *partition) lag() float64 {
+	if p.committed < 0 {
+		return 0
+	}
+	return float64(max(p.end-p.committed, 0))
+}
+
+// Observe adds a reading of all subscribed topics.
+func (p *Policy) Observe(at time.Time, reading Reading) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.epoch.IsZero() {
+		p.epoch = at
+	}
+	now := p.clock(at)
+	elapsed := now - p.observed
+	if elapsed < 0 {
+		return
+	}
+	p.observed = now
+	for topic := range p.topics {
+		if len(reading[topic]) < len(p.topics[topic]) { // unsubscribed or recreated
+			delete(p.topics, topic)
+		}
+	}
+	for topic, samples := range reading {
+		parts := p.topics[topic]
+		parts = append(parts, slices.Repeat([]partition{{end: -1, committed: -1, movedAt: now}}, len(samples)-len(parts))...)
+		p.topics[topic] = parts
+		changed := 0
+		for i, s := range samples {
+			if parts[i].addOffsets(now, s) {
+				changed++
+			}
+			parts[i].addNote(at, now, elapsed, s)
+		}
+		if changed >= max(3, len(parts)/10) { // the traffic has shifted, also where that is not proven yet
+			for i := range parts {
+				parts[i].rate.Doubt(doubtExposure)
+			}
+		}
+	}
+}
+
+// addOffsets reports whether the rate has changed.
+func (p *partition) addOffsets(now float64, s Sample) (changed bool) {
+	switch seconds := now - p.endAt; {
+	case s.End < 0:
+	case p.end < 0 || s.End < p.end:
+		p.end, p.endAt = s.End, now
+	case seconds >= 1:
+		changed = p.rate.Add(float64(s.End-p.end), seconds, seconds)
+		p.latest, p.end, p.endAt = float64(s.End-p.end)/seconds, s.End, now
+	}
+	if s.Committed >= 0 && s.Committed != p.committed || p.lag() == 0 {
+		p.movedAt = now
+	}
+	if s.Committed >= 0 {
+		p.committed = s.Committed
+	}
+	return changed
+}
+
+func (p *partition) addNote(at time.Time, now, elapsed float64, s Sample) {
+	note, ok := memberbytes.ReadLoad(s.Metadata)
+	if s.Committed >= 0 {
+		p.failing = note.Failing
+	}
+	if !ok {
+		return
+	}
+	if age := at.Sub(note.At).Seconds(); !p.rate.Known() && age > staleNote && s.End >= 0 {
+		p.rate.Seed(p.lag()/age, 1) // the partition is idle or stuck, or the group was down
+	} else if !p.rate.Known() && note.Rate > 0 {
+		p.rate.Seed(note.Rate, seedExposure)
+	}
+	if note.Cost == 0 || note.Inherited && p.report.cost > 0 {
+		return
+	}
+
+	r := report{cost: note.Cost, slots: note.Slots, err: note.Error, at: note.At.Unix(), limit: note.Limit, keyed: note.Keyed}
+	if writer, _ := memberbytes.ReadFence(s.Metadata); writer == p.report.writer {
+		r.writer = p.report.writer // so that the metadata is not retained
+	} else if !note.Inherited {
+		r.writer = writer
+	}
+	if r.writer != p.report.writer || p.report.cost == 0 {
+		if p.since, p.link = now, nil; p.report.writer != "" && r.writer != "" && math.Abs(float64(r.at-p.report.at)) < 2*linkLearning {
+			p.link = &link{from: p.report, at: now}
+		}
+	}
+	p.report = r
+	if now < p.since+2*settling { // a new estimate is still converging
+		p.settled = r.cost / r.slots
+	}
+	p.settled += (r.cost/r.slots - p.settled) * (1 - math.Exp(-elapsed/settling))
+	switch {
+	case p.link == nil:
+	case now < p.link.at+linkLearning:
+		p.link.to = r
+	case now > p.link.at+linkLifetime:
+		p.link = nil
+	}
+}

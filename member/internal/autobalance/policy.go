@@ -1,0 +1,229 @@
+package autobalance
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/memberbytes"
+)
+
+const (
+	minInterval = 5 * time.Second
+	// partitionsPerSecond bounds the leader's requests and CPU in large groups.
+	partitionsPerSecond = 2000
+)
+
+// Interval returns the time between two readings of a group with that many partitions.
+func Interval(partitions int) time.Duration {
+	return max(minInterval, time.Duration(partitions)*time.Second/partitionsPerSecond)
+}
+
+// Times are in seconds.
+const (
+	minRisk        = 0.8 // the utilization below which no member is at risk
+	certainty      = 1.5 // standard errors by which a member must exceed a threshold
+	overloadChecks = 2
+	riskTime       = 60
+
+	driftPause = 45  // after a member's costs last changed
+	maxPause   = 240 // after which changing costs count as normal
+
+	minRest, maxRest = 10, 900 // after a rebalance; doubles with each
+	calmTime         = 120     // without a rebalance, after which the rest halves
+	retryTime        = 20      // after a dry run without a gain
+
+	maxOversized = 8 // per check
+)
+
+// A Policy holds what a leader has learned about its group.
+type Policy struct {
+	patience float64 // how long a partition with lag may go without a commit
+
+	mu       sync.Mutex
+	epoch    time.Time
+	observed float64
+	topics   map[string][]partition
+
+	checked     float64
+	watches     map[string]watch // by member ID
+	oversized   map[Oversized]float64
+	pausedSince float64 // -1 unless costs are changing
+
+	rest, restEnd float64
+	retryAt       float64
+	decided       *Decision // until a rebalance uses it
+}
+
+// A watch is the recent history of one member.
+type watch struct {
+	overloaded int     // consecutive checks
+	atRisk     float64 // seconds; counts down while it is not
+	steadyAt   float64
+}
+
+// New returns a policy for a group whose members commit at the given interval.
+func New(commitInterval time.Duration) *Policy {
+	return &Policy{patience: max(30, 3*commitInterval.Seconds()), topics: make(map[string][]partition), pausedSince: -1}
+}
+
+func (p *Policy) clock(at time.Time) float64 { return at.Sub(p.epoch).Seconds() }
+
+// Observed returns the time of the last reading, or zero if there is none.
+func (p *Policy) Observed() time.Time {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.epoch.Add(time.Duration(p.observed * float64(time.Second)))
+}
+
+// Forget drops everything, because this member no longer leads.
+func (p *Policy) Forget() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	clear(p.topics)
+	p.epoch, p.observed, p.checked, p.pausedSince = time.Time{}, 0, 0, -1
+	p.watches, p.oversized, p.decided, p.rest, p.restEnd, p.retryAt = nil, nil, nil, 0, 0, 0
+}
+
+// Weigh returns the input for a rebalance: a copy of g with weights and capacities, and a or a variant of
+// it that moves fewer partitions.
+func (p *Policy) Weigh(g assign.Group, a assign.Assignor) (assign.Group, assign.Assignor) {
+	owned := g.Ownership()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	d := p.decided
+	if p.decided = nil; d != nil && d.proposal.appliesTo(g, owned) {
+		return d.proposal.loads.apply(g, owned), limitMoves(a, d.limit)
+	}
+	return p.measure(g, owned).apply(g, owned), a
+}
+
+// An Oversized partition needs more than any member can give it.
+type Oversized struct {
+	Topic     string
+	Partition int32
+}
+
+// Check judges g, whose members own their current assignment, by the last reading. It returns a proposal
+// if a member is at risk, and the partitions that have just turned out to be oversized.
+func (p *Policy) Check(g assign.Group) (*Proposal, []Oversized) {
+	owned := g.Ownership()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	l, now := p.measure(g, owned), p.observed
+	elapsed := min(now-p.checked, riskTime/2)
+	p.checked, p.decided = now, nil
+
+	proposal := &Proposal{group: g, owned: owned, loads: l}
+	watches := make(map[string]watch, len(l.members))
+	var reporting, drifting int
+	for _, id := range slices.Sorted(maps.Keys(l.members)) {
+		m := l.members[id]
+		w := p.watches[id].next(m, l.risk(), now, elapsed)
+		if watches[id] = w; m.reports {
+			reporting++
+		}
+		if now < w.steadyAt {
+			drifting++
+		}
+		if (w.overloaded >= overloadChecks || w.atRisk >= riskTime) && (now >= w.steadyAt || p.pausedTooLong(now)) {
+			proposal.atRisk = append(proposal.atRisk, id)
+		}
+	}
+	p.watches = watches
+	if drifting > 0 {
+		p.dropLinks(l)
+	}
+	shared := drifting > 0 && 8*drifting >= reporting // then the others may only not have reported it yet
+	if !shared {
+		p.pausedSince = -1
+	} else if p.pausedSince < 0 {
+		p.pausedSince = now
+	}
+
+	oversized := p.findOversized(g, l, now)
+	if len(proposal.atRisk) == 0 || now < max(p.restEnd, p.retryAt) || shared && !p.pausedTooLong(now) {
+		return nil, oversized
+	}
+	return proposal, oversized
+}
+
+func (p *Policy) pausedTooLong(now float64) bool {
+	return p.pausedSince >= 0 && now > p.pausedSince+maxPause
+}
+
+// risk returns the utilization at which records wait about twice as long as in a balanced group.
+func (l *loads) risk() float64 { return min(max(minRisk, l.mean+0.4*(1-l.mean)), 1) }
+
+func (w watch) next(m *memberLoad, risk, now, elapsed float64) watch {
+	least := m.utilization - certainty*m.err
+	if w.overloaded++; m.limit == memberbytes.NoLimit || least <= 1 || m.latest <= 1 || m.backlog < 1 {
+		w.overloaded = 0
+	}
+	if m.limit == memberbytes.KnownLimit && least > risk {
+		w.atRisk = min(w.atRisk+elapsed, riskTime)
+	} else {
+		w.atRisk = max(w.atRisk-2*elapsed, 0)
+	}
+	if m.drifts {
+		w.steadyAt = now + driftPause
+	}
+	return w
+}
+
+// dropLinks forgets the comparisons with members whose costs are changing.
+func (p *Policy) dropLinks(l *loads) {
+	drifts := func(r report) bool { m := l.members[r.writer]; return m != nil && m.drifts }
+	for _, parts := range p.topics {
+		for i := range parts {
+			if link := parts[i].link; link != nil && (drifts(link.from) || drifts(link.to)) {
+				parts[i].link = nil
+			}
+		}
+	}
+}
+
+// findOversized returns the partitions that have been oversized for riskTime and were not returned before.
+func (p *Policy) findOversized(g assign.Group, l *loads, now float64) (found []Oversized) {
+	due := make(map[Oversized]float64)
+	for _, t := range g.Topics {
+		for n, d := range l.topics[t.Name] {
+			if d.excess < minRisk {
+				continue
+			}
+			id := Oversized{t.Name, int32(n)}
+			switch at, known := p.oversized[id]; {
+			case d.excess <= 1 && !math.IsInf(at, 1):
+			case !known:
+				due[id] = now + riskTime
+			case now >= at && len(found) < maxOversized:
+				due[id], found = math.Inf(1), append(found, id)
+			default:
+				due[id] = at
+			}
+		}
+	}
+	p.oversized = due
+	return found
+}
+
+// Decide records the result of a dry run, which is nil if it found no gain. Otherwise the caller triggers
+// a rebalance.
+func (p *Policy) Decide(d *Decision) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	now := p.observed
+	if d == nil {
+		p.retryAt = now + retryTime
+		return
+	}
+	calm := math.Floor(max(now-p.restEnd, 0) / calmTime)
+	p.rest = min(max(2*p.rest/math.Exp2(calm), minRest), maxRest)
+	p.restEnd, p.decided = now+p.rest, d
+	for id, w := range p.watches {
+		p.watches[id] = watch{steadyAt: w.steadyAt}
+	}
+}

@@ -1,0 +1,190 @@
+package autobalance
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/memberbytes"
+)
+
+// A report shows only the cost of a partition divided by the capacity of its owner. Two kinds of evidence
+// separate them: a topic whose partitions cost the same on each member, and partitions that have moved.
+// Numbers in this file are natural logarithms.
+
+const (
+	priorSpread = 0.4  // of capacities around Traits.Capacity
+	similarCost = 0.25 // the spread up to which the partitions of a topic count as equally expensive
+	linkSpread  = 0.08 // of a partition's cost over time
+	minSpeedGap = 0.04 // below which a member counts as typical
+	maxSpeedGap = 2 * math.Ln2
+)
+
+// A writer is a current or former member that has reported costs.
+type writer struct {
+	newest report
+	prior  float64
+	speed  float64
+
+	sum, precision float64 // of the evidence other than links
+	links          []comparison
+}
+
+// A comparison says that a writer is faster than another by gap.
+type comparison struct {
+	other          *writer
+	gap, precision float64
+}
+
+// speeds are the capacities of a group's members.
+type speeds struct {
+	writers map[string]*writer
+	slots   float64 // assumed for members that have not reached a limit
+}
+
+// share returns the seconds for which one offset occupies the whole member that wrote r.
+func (s *speeds) share(r report) float64 { return r.cost / s.slotsOf(r) }
+
+func (s *speeds) slotsOf(r report) float64 {
+	if r.limit == memberbytes.NoLimit {
+		return max(r.slots, s.slots)
+	}
+	return r.slots
+}
+
+// capacity returns a member's measured capacity, or fallback if it has reported nothing.
+func (s *speeds) capacity(id string, fallback float64) float64 {
+	if w := s.writers[id]; w != nil {
+		return math.Exp(w.speed)
+	}
+	return fallback
+}
+
+// newSpeeds estimates capacities. priors has those that the members declare.
+func newSpeeds(topics [][]partition, priors map[string]float64) *speeds {
+	s := &speeds{writers: make(map[string]*writer)}
+	var order []*writer
+	find := func(r report) *writer {
+		w := s.writers[r.writer]
+		if w == nil {
+			w = &writer{newest: r, prior: math.Log(cmp.Or(priors[r.writer], 1)), precision: 1 / (priorSpread * priorSpread)}
+			w.speed, w.sum = w.prior, w.prior*w.precision
+			s.writers[r.writer], order = w, append(order, w)
+		} else if r.at > w.newest.at {
+			w.newest = r
+		}
+		return w
+	}
+	for _, parts := range topics {
+		for i := range parts {
+			if r := parts[i].report; r.writer != "" {
+				find(r)
+			}
+		}
+	}
+	s.slots = typicalSlots(order)
+
+	for _, parts := range topics {
+		s.compareWithin(parts)
+		for i := range parts {
+			if l := parts[i].link; l != nil {
+				from, to := find(l.from), find(l.to)
+				gap, precision := math.Log(s.share(l.from)/s.share(l.to)), 1/(square(l.from.err)+square(l.to.err)+square(linkSpread))
+				to.links, from.links = append(to.links, comparison{from, gap, precision}), append(from.links, comparison{to, -gap, precision})
+			}
+		}
+	}
+	solve(order)
+	return s
+}
+
+// typicalSlots returns the median of the known limits, or else the highest concurrency seen.
+func typicalSlots(writers []*writer) float64 {
+	var known []float64
+	highest := 1.0
+	for _, w := range writers {
+		if highest = max(highest, w.newest.slots); w.newest.limit == memberbytes.KnownLimit {
+			known = append(known, w.newest.slots)
+		}
+	}
+	return cmp.Or(median(known), highest)
+}
+
+// compareWithin adds the evidence of one topic, if its partitions cost about the same on each member.
+func (s *speeds) compareWithin(parts []partition) {
+	type moments struct{ count, weight, sum, squares, noise float64 }
+	byWriter := make(map[string]moments)
+	for i := range parts {
+		if r := parts[i].report; r.writer != "" {
+			m, weight, x := byWriter[r.writer], 1/(square(r.err)+0.01), math.Log(s.share(r))
+			byWriter[r.writer] = moments{m.count + 1, m.weight + weight, m.sum + weight*x, m.squares + weight*x*x, m.noise + weight*square(r.err)}
+		}
+	}
+	var freedom, weight, scatter, noise float64
+	var levels []float64
+	for _, id := range slices.Sorted(maps.Keys(byWriter)) {
+		m := byWriter[id]
+		part := 1 - 1/m.count
+		freedom, weight, noise = freedom+m.count-1, weight+m.weight*part, noise+m.noise*part
+		scatter += m.squares - m.sum*m.sum/m.weight
+		levels = append(levels, m.sum/m.weight+s.writers[id].prior)
+	}
+	spread := max(scatter-noise, 0) / weight
+	if freedom < 2 || spread > square(similarCost) {
+		return
+	}
+	level := median(levels)
+	for id, m := range byWriter {
+		w, precision := s.writers[id], 1/((spread+m.noise/m.weight)/m.count+square(0.01))
+		w.sum, w.precision = w.sum+precision*(level-m.sum/m.weight), w.precision+precision
+	}
+}
+
+// solve finds the speeds that fit the evidence best, by Gauss-Seidel iteration.
+func solve(writers []*writer) {
+	errs, gaps := make([]float64, len(writers)), make([]float64, len(writers))
+	for range 20 {
+		for i, w := range writers {
+			sum, precision := w.sum, w.precision
+			for _, l := range w.links {
+				sum, precision = sum+l.precision*(l.other.speed+l.gap), precision+l.precision
+			}
+			w.speed = sum / precision
+			errs[i], gaps[i] = 1/math.Sqrt(precision), w.speed-w.prior
+		}
+	}
+	typical := median(gaps)
+	for i, w := range writers {
+		gap := w.speed - w.prior - typical
+		if math.Abs(gap) < max(minSpeedGap, 2*errs[i]) {
+			gap = 0
+		}
+		w.speed = w.prior + min(max(gap, -maxSpeedGap), maxSpeedGap)
+	}
+}
+
+// declaredCapacities returns each member's Traits.Capacity, relative to the median.
+func declaredCapacities(members []assign.Member) map[string]float64 {
+	all := make([]float64, len(members))
+	for i := range members {
+		all[i] = members[i].EffectiveCapacity()
+	}
+	typical, declared := median(all), make(map[string]float64, len(members))
+	for i := range members {
+		declared[members[i].ID] = min(max(members[i].EffectiveCapacity()/typical, 1e-6), 1e6)
+	}
+	return declared
+}
+
+// median sorts values, and returns the upper median, or 0 if there are none.
+func median(values []float64) float64 {
+	if len(values) == 0 {
+		return 0
+	}
+	slices.Sort(values)
+	return values[len(values)/2]
+}
+
+func square(x float64) float64 { return x * x }

@@ -1,0 +1,142 @@
+package classic
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/autobalance"
+	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/request"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+const (
+	// readChunk is the number of partitions in one request, so that heartbeats do not wait behind it.
+	readChunk = 10_000
+	// readTimeout is generous, because a request that times out closes the connection of heartbeats.
+	readTimeout = 10 * time.Second
+)
+
+// autoBalance applies Owner.AutoBalance until the term ends.
+func (g *Group) autoBalance(t *term, s kgox.Settings) {
+	if g.cfg.Owner == nil || g.cfg.Owner.AutoBalance == nil {
+		return
+	}
+	defer g.cfg.Owner.AutoBalance.Forget()
+	ctx := t.Context()
+	var failures int
+	for interval := autobalance.Interval(0); xsync.Sleep(ctx, interval); {
+		r := g.lastAdopted()
+		if r == nil {
+			continue
+		}
+		interval = readInterval(r.Topics())
+		err := g.readLoad(ctx, r.Topics(), readTimeout)
+		if err == nil {
+			err = g.checkLoad(t, s)
+		}
+		if err == nil {
+			failures = 0
+		} else if failures++; ctx.Err() == nil && failures&(failures-1) == 0 { // ever less often
+			t.Emit(events.Event{Kind: events.LoadUnknown, Err: fmt.Errorf("cannot determine the load: %w", err)})
+		}
+	}
+}
+
+// checkLoad triggers a rebalance if the policy finds that it would help.
+func (g *Group) checkLoad(t *term, s kgox.Settings) error {
+	policy, r := g.cfg.Owner.AutoBalance, g.lastAdopted()
+	if r == nil || g.events.Rebalancing() {
+		return nil
+	}
+	group, settled := r.Settled()
+	if !settled {
+		return nil
+	}
+	proposal, oversized := policy.Check(group)
+	for _, p := range oversized {
+		t.Emit(events.Event{Kind: events.Oversized, Topic: p.Topic, Partition: p.Partition,
+			Reason: "records arrive faster than one member can handle them; spread the keys, speed up the handler, or use ByKey"})
+	}
+	if proposal == nil {
+		return nil
+	}
+	decision, err := g.planner.DryRun(t.Context(), r, s, proposal)
+	if g.lastAdopted() != r {
+		return nil
+	}
+	if policy.Decide(decision); decision != nil {
+		t.Emit(events.Event{Kind: events.LoadRebalance, Reason: decision.Reason, Loads: decision.Changes})
+		g.Replan(decision.Reason)
+	}
+	return err
+}
+
+// measuredWeights implements planner.Config.Measured. A new leader has to read the load first.
+func (g *Group) measuredWeights(ctx context.Context, group assign.Group, a assign.Assignor) (assign.Group, assign.Assignor, error) {
+	policy := g.cfg.Owner.AutoBalance
+	if policy.Observed().IsZero() {
+		if err := g.readLoad(ctx, group.Topics, request.ListTimeout); err != nil {
+			return group, a, err
+		}
+	}
+	group, a = policy.Weigh(group, a)
+	return group, a, nil
+}
+
+func readInterval(topics []assign.Topic) time.Duration {
+	partitions := 0
+	for _, t := range topics {
+		partitions += int(t.Partitions)
+	}
+	return autobalance.Interval(partitions)
+}
+
+// readLoad passes the end offsets and commits of the topics to the policy.
+func (g *Group) readLoad(ctx context.Context, topics []assign.Topic, timeout time.Duration) error {
+	client, s := g.attached()
+	if client == nil {
+		return errors.New("the member has no client")
+	}
+	reading := make(autobalance.Reading, len(topics))
+	var parts []kgox.TopicPartition
+	for _, t := range topics {
+		reading[t.Name] = slices.Repeat([]autobalance.Sample{{End: -1, Committed: -1}}, int(max(t.Partitions, 0)))
+		for n := range t.Partitions {
+			parts = append(parts, kgox.TP(t.Name, n))
+		}
+	}
+	sample := func(tp kgox.TopicPartition) *autobalance.Sample {
+		if samples := reading[tp.Topic]; tp.Partition >= 0 && int(tp.Partition) < len(samples) {
+			return &samples[tp.Partition]
+		}
+		return new(autobalance.Sample) // it was not requested
+	}
+	for chunk := range slices.Chunk(parts, readChunk) {
+		ctx, cancel := context.WithTimeout(ctx, readTimeout)
+		commits, err := request.Commits(ctx, client, s.Group, chunk)
+		cancel()
+		if err != nil {
+			return fmt.Errorf("cannot fetch the offsets of group %q: %w", s.Group, err)
+		}
+		for _, c := range commits {
+			if to := sample(c.TopicPartition); c.Err == nil {
+				to.Committed, to.Metadata = c.Offset, c.Metadata
+			}
+		}
+	}
+	at := time.Now()
+	for tp, end := range request.Offsets(ctx, client, parts, kgox.AtEnd, kgox.ReadUncommitted, timeout) {
+		sample(tp).End = end
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	g.cfg.Owner.AutoBalance.Observe(at, reading)
+	return nil
+}

@@ -1,0 +1,48 @@
+package consume
+
+import (
+	"time"
+
+	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/commit"
+	"github.com/groupkit/groupkit/member/internal/meter"
+)
+
+// LoadNote implements commit.Config.Note.
+func LoadNote(p commit.Partition) string {
+	if load, ok := p.(*partition).load(); ok {
+		return load.Note()
+	}
+	return ""
+}
+
+// InheritLoad implements commit.Config.Stored.
+func InheritLoad(p commit.Partition, metadata string) {
+	if load, ok := memberbytes.ReadLoad(metadata); ok {
+		p.(*partition).meter.Inherit(load)
+	}
+}
+
+func (p *partition) load() (memberbytes.Load, bool) {
+	if p.meter == nil {
+		return memberbytes.Load{}, false
+	}
+	return p.meter.Load(time.Now())
+}
+
+// meterArrivalsLocked passes the partition's totals to its meter.
+func (p *partition) meterArrivalsLocked(now time.Time) {
+	if p.meter != nil {
+		p.meter.Arrived(now, meter.Arrivals{End: p.highest, Polled: p.polled, Kept: p.kept})
+	}
+}
+
+// endTiming is called when the handler has returned err.
+func (c *call) endTiming(err error) {
+	result := meter.Result{Handled: len(c.records), Single: c.Single.Load()}
+	if err != nil || c.yielded {
+		result.Handled = int(c.Handled.Load())
+	}
+	result.Failed, result.Interrupted = err != nil, err != nil && c.Halting.Load()
+	c.timing.End(time.Now(), result)
+}

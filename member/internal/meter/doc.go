@@ -1,0 +1,19 @@
+// Package meter measures what each partition demands of a member, and how many handler
+// calls the member can serve at once. It is the member's half of AutoBalance; package
+// autobalance is the leader's.
+//
+//	Begin, Next, End ─► time in flight ─► minus waiting ─► minus per-call cost ─► cost
+//	                         └─► limit: do calls take longer while more are in flight?
+//	Arrived ─► rate
+//
+// A partition's demand is its rate times its cost. The cost is the handler time of one
+// record in a full batch, and counts only calls that succeed. If the handler hides a
+// limit, such as a connection pool or the CPU, the time spent waiting for it is not cost.
+//
+// A partition that another member has measured keeps that cost for its first 75 s here,
+// while caches are cold.
+//
+// The package does no I/O, reads no clock and starts no goroutine. One mutex guards a
+// [Meter] and its partitions, and nothing is called while it is held. A limited number of
+// calls is timed per second, so the overhead does not grow with throughput.
+package meter

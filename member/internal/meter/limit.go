@@ -1,0 +1,207 @@
+package meter
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/groupkit/groupkit/internal/memberbytes"
+)
+
+// A limit inside the handler shows as calls that take longer the more are in flight. A model assumes a
+// number of slots, and that calls either queue for them (a pool) or share them (the CPU). That says which
+// part of each call was service and which was waiting. Under the right model, service does not depend on
+// how many calls were in flight when the call began: with too many slots it rises, with too few it falls.
+
+// slotCounts are the limits that are tested.
+var slotCounts = [...]int{1, 2, 3, 4, 5, 6, 7, 8, 10, 12, 14, 16, 20, 24, 28, 32, 40, 50, 64, 80, 100, 128, 192, 256}
+
+// unlimited is the model in which no call waits.
+const unlimited = 0
+
+const (
+	recentSeconds   = 20  // the time constant of totals
+	evidenceSeconds = 300 // the time constant of slopes
+	// minEvidence is the variation in concurrency below which none is forgotten. A saturated member has
+	// little, and relies on what it saw before.
+	minEvidence = 100
+
+	minSlope     = 0.05 // below which calls do not count as slowing each other down
+	maxOvertaken = 0.15 // the fraction of calls that may end without a slot, if calls queue
+	confirmAfter = 3    // updates, before another model is chosen
+)
+
+// A model is the evidence for one explanation of call durations.
+type model struct {
+	total            float64 // recent service
+	overtaken        float64 // recent steps that ended without a slot
+	product, squares float64 // sums of the deviation in service times that in concurrency, and of its square
+}
+
+// A limit finds the number of calls that a member can serve at once.
+type limit struct {
+	configured int
+	counts     []int // the slot counts below configured
+	models     []model
+
+	variation           float64 // the sum of squared deviations in concurrency
+	steps, full, steady float64 // recent steps; those that took the last configured slot; those that began at the usual concurrency
+
+	chosen, candidate, votes int
+	scale                    float64 // changes with chosen, by the ratio of the two models' service
+
+	slots int
+	kind  memberbytes.Limit
+}
+
+func newLimit(configured int) limit {
+	l := limit{configured: configured, counts: slotCounts[:], scale: 1, slots: 1}
+	if configured > 0 {
+		below, _ := slices.BinarySearch(l.counts, configured)
+		l.counts = l.counts[:below]
+	}
+	l.models = make([]model, 1+2*len(l.counts))
+	return l
+}
+
+// queueing and sharing return the models for counts[i] slots.
+func (l *limit) queueing(i int) int { return 1 + 2*i }
+func (l *limit) sharing(i int) int  { return 2 + 2*i }
+
+// A step is a handler call, or a part of one, that succeeded.
+type step struct {
+	service  []float64 // by model
+	size     float64   // in records, including the equivalent of the per-call cost
+	inFlight int
+	position int // how many older steps were in flight when it ended
+	at       float64
+}
+
+// usual is a partition's average over the last few steps. Only deviations from it are evidence, so that
+// neither an expensive partition nor a slow downstream service looks like a limit.
+type usual struct {
+	steps       float64
+	at          float64
+	concurrency float64   // logarithmic
+	service     []float64 // per record, by model
+}
+
+func (l *limit) add(u *usual, s step) {
+	if u.service == nil {
+		u.service = make([]float64, len(l.models))
+	}
+	u.steps++
+	weight := max(1/u.steps, min((s.at-u.at)/5, 0.1)) // at least 10 steps and 5 s
+	deviation := math.Log(float64(s.inFlight)) - u.concurrency
+	u.concurrency, u.at = u.concurrency+weight*deviation, s.at
+
+	l.steps++
+	if s.inFlight == l.configured {
+		l.full++
+	}
+	if s.inFlight > 1 && math.Abs(deviation) < 0.05 {
+		l.steady++
+	}
+	if u.steps > 2 {
+		l.variation += deviation * deviation
+	}
+	for i := range l.models {
+		m, service, mean := &l.models[i], s.service[i]/s.size, u.service[i]
+		m.total += s.service[i]
+		if u.steps > 2 && mean > 0 {
+			product := deviation * min(service/mean-1, 4)
+			m.product, m.squares = m.product+product, m.squares+product*product
+		}
+		u.service[i] += weight * (service - mean)
+	}
+	for i := 0; i < len(l.counts) && l.counts[i] <= s.position; i++ {
+		l.models[l.queueing(i)].overtaken++
+	}
+}
+
+// slope returns by how many percent a model's service rises if 1% more calls are in flight.
+func (l *limit) slope(model int) (slope, standardError float64) {
+	m, variation := &l.models[model], l.variation+1e-9
+	return m.product / variation, math.Sqrt(m.squares) / variation
+}
+
+// update chooses a model, and forgets old steps.
+func (l *limit) update(seconds float64) {
+	if l.steps == 0 {
+		return
+	}
+	if best := l.best(); best != l.candidate {
+		l.candidate, l.votes = best, 0
+	}
+	if l.votes++; l.votes >= confirmAfter && l.candidate != l.chosen {
+		if from, to := l.models[l.chosen].total, l.models[l.candidate].total; from > 0 && to > 0 {
+			l.scale *= to / from
+			l.chosen = l.candidate
+		}
+	}
+	switch {
+	case l.chosen != unlimited:
+		l.slots, l.kind = l.counts[(l.chosen-1)/2], memberbytes.KnownLimit
+	case l.full > 0.02*l.steps:
+		l.slots, l.kind = l.configured, memberbytes.KnownLimit
+	case l.steady > 0.9*l.steps && l.variation < 10:
+		l.slots, l.kind = l.sustained(), memberbytes.SuspectedLimit
+	default:
+		l.slots, l.kind = l.sustained(), memberbytes.NoLimit
+	}
+
+	seconds = min(seconds, 5) // an idle time says nothing
+	recent, evidence := math.Exp(-seconds/recentSeconds), 1.0
+	if l.variation > minEvidence {
+		evidence = math.Exp(-seconds / evidenceSeconds)
+	}
+	l.steps, l.full, l.steady, l.variation = l.steps*recent, l.full*recent, l.steady*recent, l.variation*evidence
+	for i, m := range l.models {
+		l.models[i] = model{m.total * recent, m.overtaken * recent, m.product * evidence, m.squares * evidence * evidence}
+	}
+}
+
+// best returns the model that fits the evidence.
+func (l *limit) best() int {
+	certainty := 3.5 // standard errors
+	if l.chosen != unlimited {
+		certainty = 1.5
+	}
+	if slope, err := l.slope(unlimited); len(l.counts) == 0 || slope < minSlope || slope < certainty*err {
+		return unlimited
+	}
+	for i := l.level(l.queueing); i < len(l.counts); i++ {
+		if l.models[l.queueing(i)].overtaken > maxOvertaken*l.steps {
+			continue
+		}
+		all, _ := l.slope(unlimited)
+		if slope, err := l.slope(l.queueing(i)); slope < all/4+err {
+			return l.queueing(i)
+		}
+		break
+	}
+	return l.sharing(l.level(l.sharing))
+}
+
+// level returns the index of the slot count at which the slope of a family of models is closest to 0. If
+// the member was always saturated, that holds for several. Each then gives the same utilization.
+func (l *limit) level(family func(int) int) int {
+	for i := range len(l.counts) - 1 {
+		slope, _ := l.slope(family(i))
+		next, _ := l.slope(family(i + 1))
+		if slope+next >= -minSlope {
+			return i
+		}
+	}
+	return len(l.counts) - 1
+}
+
+// sustained returns the number of slots that would have served nearly all recent calls without waiting.
+func (l *limit) sustained() int {
+	for i, slots := range l.counts {
+		if l.models[l.sharing(i)].total >= 0.97*l.models[unlimited].total {
+			return slots
+		}
+	}
+	return cmp.Or(l.configured, slotCounts[len(slotCounts)-1])
+}

@@ -1,0 +1,193 @@
+package meter
+
+import (
+	"cmp"
+	"math"
+	"time"
+
+	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/estimate"
+)
+
+const (
+	// coldSeconds is how long the cost of a partition that has moved is not measured.
+	coldSeconds = 75
+	// sampleSeconds is the minimum time between two samples of the cost.
+	sampleSeconds = 2
+	// largeBatch is the size of a full batch if there is no MaxBatch.
+	largeBatch = 1000
+	// failingShare is the fraction of failed calls from which a partition counts as failing.
+	failingShare = 0.2
+)
+
+// A Partition measures one period of ownership of a partition.
+type Partition struct {
+	meter   *Meter
+	perCall *float64 // the topic's
+
+	stride   int // records per step
+	usual    usual
+	failures float64 // the recent fraction of calls
+
+	cost             estimate.Mean
+	scale            float64 // limit.scale that cost and fit are expressed in
+	fit              fit
+	service, records float64 // since sampled
+	started, sampled float64 // -1 before the first step
+	inherited        *memberbytes.Load
+
+	rate    estimate.Mean
+	arrived Arrivals
+	at      time.Time // of arrived
+	density estimate.Mean
+}
+
+// Partition returns the meter for a newly assigned partition of a topic.
+func (m *Meter) Partition(topic string) *Partition {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.perCall[topic] == nil {
+		m.perCall[topic] = new(float64)
+	}
+	return &Partition{meter: m, perCall: m.perCall[topic], stride: 1, cost: estimate.Mean{Kind: estimate.Duration}, scale: m.limit.scale, started: -1}
+}
+
+// Inherit provides the load that the previous owner reported.
+func (p *Partition) Inherit(load memberbytes.Load) {
+	p.meter.mu.Lock()
+	defer p.meter.mu.Unlock()
+	if load.Cost > 0 && p.inherited == nil {
+		p.inherited, p.cost = &load, estimate.Mean{Kind: estimate.Duration}
+	}
+}
+
+// Arrivals are the running totals of a partition.
+type Arrivals struct {
+	End          int64 // the end offset; -1 if unknown
+	Polled, Kept int64 // records, and those of them that are for the handler, unlike transaction markers
+}
+
+// Arrived records the totals. Call it every few seconds.
+func (p *Partition) Arrived(now time.Time, a Arrivals) {
+	p.meter.mu.Lock()
+	defer p.meter.mu.Unlock()
+	if a.End < 0 {
+		return
+	}
+	if seconds := now.Sub(p.at).Seconds(); !p.at.IsZero() && seconds > 0 && a.End >= p.arrived.End {
+		p.rate.Add(float64(a.End-p.arrived.End), seconds, seconds)
+		if polled := a.Polled - p.arrived.Polled; polled > 0 {
+			p.density.Add(float64(a.Kept-p.arrived.Kept), float64(polled), seconds)
+		}
+	}
+	p.arrived, p.at = a, now
+}
+
+// Load returns the measurements, or false if there is nothing to report yet.
+func (p *Partition) Load(now time.Time) (memberbytes.Load, bool) {
+	m := p.meter
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	p.rescale()
+	load := memberbytes.Load{Slots: float64(m.limit.slots), Limit: m.limit.kind}
+	if cost := p.cost.Value(); cost > 0 {
+		load.Cost, load.Error = cost*cmp.Or(p.density.Value(), 1), p.cost.Error()/cost
+	} else if p.inherited != nil {
+		load, load.Inherited = *p.inherited, true
+	}
+	if p.rate.Known() {
+		load.Rate = p.rate.Value()
+	}
+	load.At, load.Keyed, load.Failing = now, m.cfg.Keyed, p.failures > failingShare
+	return load, load.Cost > 0 || load.Failing
+}
+
+func (p *Partition) countOutcome(failed bool) {
+	if p.failures *= 0.9; failed {
+		p.failures += 0.1
+	}
+}
+
+// rescale converts the history to the model that is now chosen.
+func (p *Partition) rescale() {
+	if factor := p.meter.limit.scale / p.scale; factor != 1 {
+		p.scale, p.service, p.fit = p.meter.limit.scale, p.service*factor, p.fit.scaled(factor)
+		p.cost.Scale(factor)
+	}
+}
+
+// size returns the cost of a step, in records of a full batch.
+func (p *Partition) size(records int, single bool) float64 {
+	if single || p.fit.service == 0 {
+		return float64(records)
+	}
+	perCall, known := p.fit.perCall()
+	if known {
+		*p.perCall = perCall / p.scale
+	} else {
+		perCall = *p.perCall * p.scale
+	}
+	perCall = min(perCall, p.fit.service)
+	perRecord := (p.fit.service - perCall) / p.fit.records
+	full := float64(cmp.Or(p.meter.cfg.MaxBatch, max(largeBatch, records)))
+	return (perCall + perRecord*float64(records)) / (perCall/full + perRecord)
+}
+
+// addStep adds the service of a step that succeeded.
+func (p *Partition) addStep(service float64, records int, single bool) {
+	now := p.meter.now
+	p.rescale()
+	if !single {
+		p.fit.add(float64(records), service)
+	}
+	if p.started < 0 {
+		p.started, p.sampled = now, now
+	}
+	if p.inherited != nil && now < p.started+coldSeconds {
+		p.service, p.records, p.sampled = 0, 0, now
+		return
+	}
+	p.service += service * float64(records) / p.size(records, single)
+	if p.records += float64(records); now >= p.sampled+sampleSeconds || !p.cost.Known() {
+		p.cost.Add(p.service, p.records, now-p.sampled)
+		p.service, p.records, p.sampled = 0, 0, now
+	}
+}
+
+// fitCalls is how many calls a fit is averaged over.
+const fitCalls = 200
+
+// A fit is the linear regression of a call's service on its number of records.
+type fit struct {
+	calls                                       float64
+	records, service                            float64 // means
+	recordVariance, serviceVariance, covariance float64
+}
+
+func (f *fit) add(records, service float64) {
+	f.calls = min(f.calls+1, fitCalls)
+	weight, x, y := 1/f.calls, records-f.records, service-f.service
+	f.records, f.service = f.records+weight*x, f.service+weight*y
+	f.recordVariance = (1 - weight) * (f.recordVariance + weight*x*x)
+	f.serviceVariance = (1 - weight) * (f.serviceVariance + weight*y*y)
+	f.covariance = (1 - weight) * (f.covariance + weight*x*y)
+}
+
+func (f fit) scaled(factor float64) fit {
+	f.service, f.covariance, f.serviceVariance = f.service*factor, f.covariance*factor, f.serviceVariance*factor*factor
+	return f
+}
+
+// perCall returns the service of a call without records, or false if batch sizes vary too little to tell.
+func (f *fit) perCall() (seconds float64, known bool) {
+	if f.calls < 8 || f.recordVariance < 1e-4*f.records*f.records {
+		return 0, false
+	}
+	slope := f.covariance / f.recordVariance
+	residual := max(f.serviceVariance-slope*f.covariance, 0)
+	err := math.Sqrt(residual / (f.calls - 2) * (1 + f.records*f.records/f.recordVariance))
+	if seconds = f.service - slope*f.records; seconds < 2*err {
+		seconds = 0
+	}
+	return seconds, err < 0.15*f.service
+}
