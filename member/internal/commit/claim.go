@@ -81,7 +81,7 @@ func (c *Committer) commitClaims(ctx context.Context, claims []*claim) {
 		switch stored, known := c.owners[p]; {
 		case err != nil:
 		case !known:
-			claim.err = errors.New("the coordinator does not return the partition's committed offset")
+			claim.err = errors.New("the coordinator rejected the request for the partition's committed offset; grant the principal DESCRIBE on the group and the topic")
 		case !o.committable() || o.Position.Offset < 0:
 			claim.err = errors.New("the partition has no offset to commit")
 		default:
