@@ -97,8 +97,8 @@ type Balanced struct {
 	//
 	// Co-partitioned partitions count as one unit with their combined weight,
 	// so Balanced balances by weight unless all topics are in sets of the same
-	// size. Even then, Tolerance has no effect if all partitions have the same
-	// weight.
+	// size. Tolerance has no effect if all partitions have the same weight,
+	// even when the sets differ in size.
 	CoPartition [][]string
 
 	// Pins restrict partitions to certain members. If several pins cover a

@@ -1,20 +1,22 @@
 package assign
 
-// LimitMoves wraps a so that each plan moves no more than most partitions
-// toward a's target, starting with the fullest members. Later rebalances
-// continue from there. The wrapper has the same name as a, and most must be at
-// least 1.
+// LimitMoves wraps the assignor a to limit how many partitions change owner in
+// one plan. The argument most is that limit, and must be at least 1. Each plan
+// moves partitions toward the target assignment that the wrapped assignor
+// computes, starting with the fullest members, and later rebalances continue
+// from there. The wrapper keeps the assignor's name.
 //
 // If the target does not depend on current ownership, as with [Range], the
 // group reaches it once enough rebalances have made all the moves. Partition
 // counts can be less even in the meantime.
 //
 // Unowned partitions go directly to their target. So do partitions whose owner
-// is draining or no longer subscribed, and these moves do not count. If a
-// returns an invalid plan (see [Validate]), it is returned unchanged. A [Partial]
-// assignor is not limited.
+// is draining or no longer subscribed, and these moves do not count. If the
+// wrapped assignor returns an invalid plan (see [Validate]), that plan is
+// returned unchanged. A [Partial] assignor is not limited.
 //
-// With [Balanced], use MaxMoves instead, which also respects its constraints.
+// With [Balanced], use [Balanced.MaxMoves] instead, which also respects its
+// constraints.
 func LimitMoves(a Assignor, most int) Assignor {
 	if IsPartial(a) {
 		return a

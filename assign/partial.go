@@ -6,7 +6,7 @@ package assign
 // assigns nothing else. The wrapper has the same name as a.
 func Partial(a Assignor) Assignor { return partial{a} }
 
-// IsPartial reports whether a was returned by [Partial].
+// IsPartial reports whether the assignor was returned by [Partial].
 func IsPartial(a Assignor) bool {
 	_, is := a.(partial)
 	return is

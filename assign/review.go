@@ -21,9 +21,10 @@ func NewReview(g Group) *Review {
 	return &Review{group: g, ix: ix, owners: ix.owned()}
 }
 
-// Assign runs a on the group and returns the validated plan, with empty topic
-// entries removed. It returns a's error, or the error from [Validate] if the
-// plan is invalid. The plan is a copy that the caller owns.
+// Assign runs the assignor on the group and returns the validated plan, with
+// empty topic entries removed. It returns the assignor's error, or the error
+// from [Validate] if the plan is invalid. The plan is a copy that the caller
+// owns.
 func (r *Review) Assign(a Assignor) (Plan, error) {
 	r.valid = nil
 	plan, err := a.Assign(r.group)
@@ -40,14 +41,15 @@ func (r *Review) Assign(a Assignor) (Plan, error) {
 	return plan, nil
 }
 
-// Validate is [Validate] for the group.
+// Validate is like the function [Validate], for the group passed to
+// [NewReview].
 func (r *Review) Validate(plan Plan) (err error) {
 	r.valid, err = r.ix.validate(r.group.Topics, plan)
 	r.withheld = len(plan.Withheld)
 	return err
 }
 
-// Measure is [Measure] for the group.
+// Measure is like the function [Measure], for the group passed to [NewReview].
 func (r *Review) Measure(plan Plan) Stats {
 	return r.ix.measure(r.ix.place(plan), r.owners, len(plan.Withheld))
 }
@@ -62,8 +64,9 @@ func (r *Review) MeasureValid() (Stats, bool) {
 	return r.ix.measure(r.valid, r.owners, r.withheld), true
 }
 
-// Withhold is [Withhold] for the group.
+// Withhold is like the function [Withhold], for the group passed to
+// [NewReview].
 func (r *Review) Withhold(target Plan) Plan { return r.ix.withhold(target, r.owners) }
 
-// WithholdValid is equivalent to Withhold.
+// WithholdValid is equivalent to [Review.Withhold].
 func (r *Review) WithholdValid(target Plan) Plan { return r.Withhold(target) }

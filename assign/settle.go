@@ -17,15 +17,15 @@ var ErrUnsettled = errors.New("the group has not settled")
 // claim their new assignment in the next generation. Membership does not
 // change, and g is not modified.
 //
-// Settle calls a once and reuses the target in follow-up rebalances, as a
-// leader in package member does. Two rebalances are therefore enough for any
-// assignor that returns a target.
+// Settle calls the assignor once and reuses the target in follow-up rebalances,
+// as a leader in package member does. Two rebalances are therefore enough for
+// any assignor that returns a target.
 //
 // limit is the maximum number of rebalances; 0 or less means 10. If partitions
 // are still withheld at the limit, Settle returns the last plan and an error
 // that wraps [ErrUnsettled]. This always happens if the assignor itself
-// withholds partitions. If a fails or returns an invalid plan (a [*PlanError]),
-// Settle returns that error and rounds is 0.
+// withholds partitions. If the assignor fails or returns an invalid plan (a
+// [*PlanError]), Settle returns that error and rounds is 0.
 func Settle(g Group, a Assignor, limit int) (plan Plan, rounds int, err error) {
 	if limit <= 0 {
 		limit = 10

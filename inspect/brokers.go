@@ -35,9 +35,9 @@ type BrokerLoad struct {
 	Preferred *int `json:"preferred"`
 	// Replicas is the number of replicas on the broker, including leaders.
 	Replicas *int `json:"replicas"`
-	// Skew is the relative deviation of Leads from the average of the brokers that are up: 0 is
-	// average, 0.5 is 50% above it, and -1 means that the broker leads nothing. Nil if the broker
-	// is down, or if no partition has a leader.
+	// Skew is the relative deviation of the broker's leader count (BrokerLoad.Leads) from the
+	// average of the brokers that are up: 0 is average, 0.5 is 50% above it, and -1 means that the
+	// broker leads nothing. Nil if the broker is down, or if no partition has a leader.
 	Skew *float64 `json:"skew"`
 }
 
@@ -98,8 +98,9 @@ func (in *Inspector) Brokers(ctx context.Context) (Answer[[]Broker], error) {
 	return answer, nil
 }
 
-// LoadOf counts the leaders and replicas of the given partitions on each broker. up lists the
-// brokers that are up. They get an entry even if they host nothing, and only they have a Skew.
+// LoadOf counts the leaders and replicas of the given partitions on each broker. The argument up
+// lists the IDs of the live brokers. These brokers get an entry even if they host nothing, and
+// [BrokerLoad.Skew] is set only for them.
 func LoadOf(up []int32, partitions []Partition) map[int32]BrokerLoad {
 	type count struct{ leads, preferred, replicas int }
 	counts := map[int32]*count{}

@@ -137,9 +137,10 @@ type Migration struct {
 // KafkaApis).
 //
 // The request goes to up to five brokers concurrently. Each forwards it to the controller that it
-// knows, and the response with the highest epoch wins. If the quorum has no leader, Node is nil and
-// the answer reports [CodeNoLeader]. Directories and endpoints require DescribeQuorum v2 (Kafka
-// 3.9). Dynamic comes from the finalized features in ApiVersions (KIP-584).
+// knows, and the response with the highest epoch wins. If the quorum has no leader,
+// [Controller.Node] is nil and the answer reports [CodeNoLeader]. Directories and endpoints require
+// DescribeQuorum v2 (Kafka 3.9). [Controller.Dynamic] comes from the finalized features in
+// ApiVersions (KIP-584).
 //
 // Just after the controller's host has died, the call takes about 10 seconds
 // (socket.connection.setup.timeout.ms), even if a new controller is already active. It takes up to

@@ -25,15 +25,16 @@ type Coordinator struct {
 	Name string `json:"name"`
 	// Topic is the internal topic in which the coordinators store their state.
 	Topic string `json:"topic"`
-	// Hash is [Hash] of the name.
+	// Hash is the result of the function [Hash] for Coordinator.Name.
 	Hash int32 `json:"hash"`
-	// Partition is [OffsetsPartition] of the name with Modulus partitions, or nil if Modulus is
-	// unknown.
+	// Partition is the partition of the internal topic to which the name hashes; see
+	// [OffsetsPartition]. It is nil if Coordinator.Modulus, the partition count used for hashing,
+	// is unknown.
 	Partition *int32 `json:"partition"`
 	// PartitionCount is the current partition count of Topic.
 	PartitionCount *int32 `json:"partitionCount"`
 	// Modulus is the partition count with which the brokers hash names. It differs from
-	// PartitionCount if partitions were added since they started. Nil if not known.
+	// PartitionCount if partitions were added since the brokers started. Nil if not known.
 	Modulus *int32 `json:"modulus"`
 	// Leader is the leader of Partition, or nil if there is none or it is unknown.
 	Leader *int32 `json:"leader"`
@@ -47,8 +48,9 @@ type Coordinator struct {
 	UnderMinISR *bool  `json:"underMinIsr"`
 	// Coordinator is the broker that FindCoordinator returned, or nil if it returned none.
 	Coordinator *int32 `json:"coordinator"`
-	// Agrees reports whether Leader equals Coordinator and all brokers return the same coordinator.
-	// Nil if Leader or Coordinator is unknown.
+	// Agrees reports whether the partition leader (the field Leader) is the broker that
+	// FindCoordinator returned (the field Coordinator), and all brokers return the same
+	// coordinator. Nil if either field is nil.
 	Agrees *bool `json:"agrees"`
 }
 
@@ -71,10 +73,10 @@ type Coordinator struct {
 // is checked for the first 1,000 names.
 //
 // Brokers hash names with the partition count that the topic had when they started. If partitions
-// were added since, Partition follows the brokers, with the warning [CodeStateTopicResized]. To
-// detect this, Coordinators looks up synthetic names on each broker, which creates no groups, and
-// if necessary reads the broker's configuration. A resize goes undetected if the ACLs allow
-// neither.
+// were added since, [Coordinator.Partition] is computed with that earlier count too, with the
+// warning [CodeStateTopicResized]. To detect this, Coordinators looks up synthetic names on each
+// broker, which creates no groups, and if necessary reads the broker's configuration. A resize goes
+// undetected if the ACLs allow neither.
 //
 // A group whose partition has no leader ([CodeNoLeader]) or too few in-sync replicas
 // ([CodeUnderMinISR]) can neither commit nor rebalance, and is reported in Errors. The ISR check

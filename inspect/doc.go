@@ -13,9 +13,10 @@
 // no broker responded, the context was done before the first response, or an argument is not a
 // valid name. The error is then a [Problem], and is also the first of the Answer's Errors.
 //
-// Otherwise the Answer holds whatever could be read. Errors lists the requested data that is
-// missing, and Warnings lists caveats about the data that is present. An unknown field is nil (null
-// in JSON), never -1 or a guess. A nil slice is unknown, and an empty slice is known to be empty.
+// Otherwise the Answer holds whatever could be read. [Answer.Errors] lists the requested data that
+// is missing, and [Answer.Warnings] lists caveats about the data that is present. An unknown field
+// is nil (null in JSON), never -1 or a guess. A nil slice is unknown, and an empty slice is known
+// to be empty.
 //
 // Rows follow the order of the arguments, without duplicates. Without arguments they are sorted by
 // name.

@@ -18,14 +18,15 @@ type Explaining struct {
 	// For is how long to poll the group's coordinator. 0 means 5 seconds, which is enough to see
 	// the current state. Use a minute or more to observe rebalances as they happen.
 	For time.Duration
-	// Stop, when closed, ends polling early. The verdicts are then based on the polls so far and on
-	// the log. If Stop is closed before the first poll, Explain returns immediately. Nil polls for
-	// [Explaining.For].
+	// Stop, when closed, ends polling early. The diagnosis is then based on the polls so far and on
+	// __consumer_offsets. If Stop is closed before the first poll, Explain returns immediately. Nil
+	// polls for [Explaining.For].
 	//
 	// Canceling the context instead also aborts reading the log. An error then reports that, and no
 	// verdict declares the group healthy with certainty.
 	Stop <-chan struct{}
-	// Since is how far back to read the log and the members' event logs. 0 means one hour.
+	// Since is how far back to read __consumer_offsets and the members' event logs. 0 means one
+	// hour.
 	Since time.Duration
 	// Said returns the events that members have logged since the given time, as parsed by
 	// [explain.ReadSaid]. It is called once, after polling. Observations that it returns together
@@ -44,8 +45,8 @@ const (
 	defaultLookback  = time.Hour
 )
 
-// Explain diagnoses why a group keeps rebalancing. It returns verdicts with evidence and a remedy,
-// the most likely first. Package explain describes the analysis.
+// Explain diagnoses why a group keeps rebalancing. It returns verdicts, the most likely first. Each
+// verdict names a cause, with evidence and a remedy. Package explain describes the analysis.
 //
 // It reads the group's generations, members and commits from its partition of __consumer_offsets.
 // It also polls the coordinator twice a second for [Explaining.For]. Polling shows how long the

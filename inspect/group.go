@@ -75,8 +75,8 @@ type Member struct {
 	// Leader reports whether the member is the group leader, or is nil if unknown. It is true only
 	// in classic groups. For the winner of a member.Elect election, see [Group.Elected].
 	Leader *bool `json:"leader"`
-	// Epoch is the member epoch: that of the target assignment which the member has reached, or is
-	// moving to while it revokes partitions. Nil in a classic group.
+	// Epoch is the member epoch. It is the epoch of the target assignment that the member has
+	// reached or, while the member revokes partitions, is moving to. Nil in a classic group.
 	Epoch *int32 `json:"epoch"`
 	// Topics are the subscribed topics, sorted. Nil if unknown: while a classic group rebalances,
 	// for a regular expression that the broker resolves, and for protocol types that do not use

@@ -67,8 +67,8 @@ func (in *Inspector) Groups(ctx context.Context, groups ...string) (Answer[[]Gro
 // during a rebalance the answer has the previous generation and the warning [CodeRebalancing]. If
 // the topic cannot be read, both fields are nil, and a warning gives the reason.
 //
-// For the other group types, the log provides only Since, the partitions that members of a consumer
-// group must revoke, and the epoch of a group that its coordinator does not describe.
+// For the other group types, the log provides only [Group.Since], the partitions that members of a
+// consumer group must revoke, and the epoch of a group that its coordinator does not describe.
 //
 // # Lag
 //
@@ -81,8 +81,8 @@ func (in *Inspector) Groups(ctx context.Context, groups ...string) (Answer[[]Gro
 // # ACLs and timeouts
 //
 // DescribeGroups requires DESCRIBE on each group. For groups that are not classic, coordinators
-// also require DESCRIBE on the group's topics. Log requires DESCRIBE and READ on
-// __consumer_offsets, and Lag requires DESCRIBE on the consumed topics.
+// also require DESCRIBE on the group's topics. [GroupDetails.Log] requires DESCRIBE and READ on
+// __consumer_offsets, and [GroupDetails.Lag] requires DESCRIBE on the consumed topics.
 //
 // Listing may use half of the remaining time, and describing half of the rest. The log and the lag
 // are then read concurrently.

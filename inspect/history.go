@@ -19,7 +19,8 @@ import (
 type LogRange struct {
 	// Since excludes entries before this time. Zero means no limit.
 	Since time.Time
-	// From excludes entries before this offset. To continue from an earlier history, use its End.
+	// From excludes entries before this offset. To continue after an earlier result, pass its
+	// [OffsetsHistory.End].
 	From int64
 	// Kinds selects the kinds of entries, and nil selects all. Groups commit far more often than
 	// they rebalance, so omitting LogCommit extends the history that fits within the limits.
@@ -46,22 +47,24 @@ type OffsetsHistory struct {
 	// Start and End are the partition's log start and end offsets at the time of reading.
 	Start int64 `json:"start"`
 	End   int64 `json:"end"`
-	// From is the offset from which Entries has every matching entry up to End.
+	// From is the start of the range that was read completely: the field Entries has every matching
+	// entry from this offset to the log end offset.
 	From int64 `json:"from"`
 	// Complete reports whether reading reached the start of the requested range or of the log. It
-	// is false if Limit, [LogBudget], the 8 MiB size limit or an error stopped it earlier.
+	// is false if [LogRange.Limit], [LogBudget], the 8 MiB size limit or an error stopped it
+	// earlier.
 	//
 	// The topic is compacted, so older segments keep only the latest record for each key.
 	// Intermediate generations may be missing, and the log gives no indication of that.
 	Complete bool `json:"complete"`
 	// Entries are in log order, oldest first.
 	Entries []LogEntry `json:"entries"`
-	// Records is the number of records read, for all groups. Others is the number of those that
+	// Records is the number of records read, for all groups. Others is how many of those records
 	// belong to other groups or to kinds that were not selected.
 	Records int64 `json:"records"`
 	Others  int64 `json:"others"`
-	// Unknown summarizes, by type, the records that cannot be attributed to a group. They count
-	// toward Records but not Others.
+	// Unknown summarizes, by type, the records that cannot be attributed to a group. They are
+	// included in OffsetsHistory.Records, but not in OffsetsHistory.Others.
 	Unknown []UnknownRecords `json:"unknown"`
 }
 
@@ -70,7 +73,8 @@ type OffsetsHistory struct {
 type UnknownRecords struct {
 	// Type is the record type at the start of the key, or nil if the key is too short.
 	Type *int16 `json:"type"`
-	// Known reports whether the type is known, in which case the rest of the key is malformed.
+	// Known is true if this package knows the record type, but the rest of the key is malformed. It
+	// is false for an unknown type.
 	Known bool  `json:"known"`
 	Count int64 `json:"count"`
 	// Newest is the offset of the latest such record.

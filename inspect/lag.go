@@ -22,9 +22,11 @@ import (
 // Lag is measured in offsets, so it can exceed the number of records: transaction markers use one
 // offset each, and compaction leaves gaps.
 type GroupLag struct {
-	// Records is the sum of the known Lag of all partitions.
+	// Records is the total lag: the sum of [PartitionLag.Lag] over the partitions where it is
+	// known.
 	Records int64 `json:"records"`
-	// StableRecords is the sum of their StableLag.
+	// StableRecords is the total lag for read_committed consumers: the sum of
+	// [PartitionLag.StableLag].
 	StableRecords int64 `json:"stableRecords"`
 	// Uncommitted is the number of partitions without a committed offset. They have no lag, because
 	// each member's auto.offset.reset decides where it starts.
@@ -34,9 +36,11 @@ type GroupLag struct {
 	// Lost is the number of records that were deleted before the group consumed them, over all
 	// partitions.
 	Lost int64 `json:"lost"`
-	// Age is the largest Age of any partition. Nil if the Age of any partition is unknown.
+	// Age is the age of the group's oldest unprocessed record: the largest [PartitionLag.Age]. Nil
+	// if the age is unknown for any partition.
 	Age *watch.Millis `json:"ageMs"`
-	// LostIn is the smallest LostIn of a partition, nil if none has one.
+	// LostIn is the time until retention may delete an unprocessed record: the smallest
+	// [PartitionLag.LostIn]. Nil if no partition has that field set.
 	LostIn *watch.Millis `json:"lostInMs"`
 	// Partitions are sorted by topic and partition.
 	Partitions []PartitionLag `json:"partitions"`
@@ -57,21 +61,24 @@ type PartitionLag struct {
 	Uncommitted bool `json:"uncommitted"`
 	// Start is the log start offset.
 	Start *int64 `json:"start"`
-	// Stable is the last stable offset, where read_committed consumers stop. It is less than End
-	// while a transaction is open.
+	// Stable is the last stable offset, where read_committed consumers stop. It is less than the
+	// high watermark while a transaction is open.
 	Stable *int64 `json:"stable"`
 	// End is the high watermark, where read_uncommitted consumers (Kafka's default) stop.
 	End *int64 `json:"end"`
-	// Lag is End minus the greater of Committed and Start. It is never negative. Nil if there is no
-	// committed offset or an offset is unknown.
+	// Lag is the high watermark minus the committed offset, or minus the log start offset if that
+	// is greater. It is never negative. Nil if there is no committed offset or an offset is
+	// unknown.
 	//
 	// For a share group it is the lag that the broker reports, which excludes records that were
-	// already delivered. Brokers before 4.2 report none, so it is then End minus Committed.
+	// already delivered. Brokers before 4.2 report none, so it is then the high watermark minus the
+	// share-partition start offset.
 	Lag *int64 `json:"lag"`
-	// StableLag is like Lag but measured to Stable, for read_committed consumers.
+	// StableLag is like Lag but measured to the last stable offset, for read_committed consumers.
 	StableLag *int64 `json:"stableLag"`
-	// Lost is the number of records between Committed and Start, which were deleted before the
-	// group consumed them. It is 0 if there are none or the number is unknown.
+	// Lost is the number of records between the committed offset and the log start offset, which
+	// were deleted before the group consumed them. It is 0 if there are none or the number is
+	// unknown.
 	Lost int64 `json:"lost"`
 	// Age is the age of the oldest unprocessed record, from its timestamp and the local clock. It
 	// is 0 if the group is caught up. Transaction markers and aborted records are ignored, and

@@ -19,8 +19,8 @@ type Watched struct {
 	// Topics are the topics whose partitions are watched. None means all, including internal
 	// ones.
 	Topics []string
-	// GroupNames are the groups to watch, whether or not they exist. None means all. Naming a
-	// group also sets Groups.
+	// GroupNames are the groups to watch, whether or not they exist. None means all. Naming a group
+	// implies Watched.Groups.
 	GroupNames []string
 	// Rate is the maximum number of requests per second to each broker. 0 means 2. If that is too
 	// low to poll everything once a second, polls are less frequent.
@@ -29,7 +29,8 @@ type Watched struct {
 	// (bootstrap.controllers, KIP-919), which are often unreachable for clients. Watch then polls
 	// every seed once a second for the active controller. While no controller responds, it falls
 	// back to the brokers and emits a watch.KindSight event. Nil uses only the brokers. It requires
-	// DESCRIBE on the cluster, and is ignored unless Elections are watched.
+	// DESCRIBE on the cluster, and is ignored unless the controller is watched; see
+	// Watched.Elections.
 	Controllers *kgo.Client
 	// StallAfter is how long the committed offset of an assigned partition with lag may stay
 	// unchanged before a stall is reported. 0 means one minute.

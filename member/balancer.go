@@ -32,21 +32,24 @@ func BalancerEager() BalancerOption { return func(cfg *balancerConfig) { cfg.eag
 //
 //	kgo.Balancers(member.Balancer(assignor))
 //
-// It needs no Attach or Close, and shares a group with [Hooks], [Member] and any
-// other client that offers the assignor's name. It is cooperative unless that
-// name is always eager; see [Protocol].
+// It needs no Attach or Close, and shares a group with [Hooks], [Member] and
+// any other client that offers the assignor's name. It rebalances
+// cooperatively, unless you pass [BalancerEager] or the assignor is named
+// "range", "roundrobin" or "sticky"; see [Protocol].
 //
 // As the leader, it validates the plan, withholds partitions until their owners
 // have revoked them, and sends assign.Plan.Data. If the assignor fails, panics,
 // returns an invalid plan or takes more than 5 s, members keep their partitions.
 // A member with unreadable metadata gets no partitions.
 //
-// A Balancer has no client, so it cannot trigger a rebalance, and never withholds
-// a partition that would need one. Like kgo's own balancers, it may therefore
-// assign a partition that an unreadable member, or a member of a group that is
-// switching to an eager protocol, has not revoked yet. Use [Hooks] to prevent
-// that, and for traits, JoinData, weights, OnPlan, Lead, Hold, Replan, events,
-// and as the leader of a group with Config.WarmUp.
+// A Balancer has no client, so it cannot trigger a rebalance, and never
+// withholds a partition that would need one. Like kgo's own balancers, it may
+// therefore assign a partition that an unreadable member, or a member of a
+// group that is switching to an eager protocol, has not revoked yet. Use
+// [Hooks] to prevent that. Also use Hooks for [Hooks.Replan], for the features
+// of [HooksConfig] (traits, JoinData, weights, OnPlan, Lead, Hold and events),
+// and on any client that may become the leader of a group whose members set
+// Config.WarmUp.
 //
 // Balancer panics if the assignor is nil or has no name, or if "cooperative-sticky"
 // is made eager.

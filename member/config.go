@@ -33,11 +33,12 @@ type Config struct {
 	// its commit metadata. The leader triggers a rebalance when a member is at risk of falling behind and
 	// moving partitions would help, and emits EventLoadRebalance. See also [Member.Load].
 	//
-	// Without Protocols, the member runs assign.Balanced under the name "cooperative-sticky", so you can
-	// turn AutoBalance on and off in a rolling deploy. It takes effect once the leader has it. Other
-	// assignors receive the measurements as weights and capacities, in which a typical member has capacity
-	// 1; that is also the unit of Traits.MaxWeight. The leader also calls the assignor for dry runs,
-	// possibly concurrently with a rebalance.
+	// Without Protocols, the member runs assign.Balanced under the name "cooperative-sticky", so
+	// you can turn AutoBalance on and off in a rolling deploy. It takes effect once the group
+	// leader runs with AutoBalance set. If you set Protocols, their assignors receive the
+	// measurements as partition weights and member capacities. Both are scaled so that a typical
+	// member has capacity 1, and Traits.MaxWeight uses the same scale. The leader also calls the
+	// assignor for dry runs, possibly concurrently with a rebalance.
 	//
 	// New rejects AutoBalance with [ConsumerProtocol], Weights or ReplanOnLoad, or if Protocols has only
 	// built-in assignors that ignore weights.
@@ -53,10 +54,11 @@ type Config struct {
 	// counting half of DrainTimeout after its context is canceled.
 	Concurrency int
 
-	// MaxAhead limits how many records per partition ByKey starts, counting
-	// from the oldest unhandled record. Commits cannot pass that record, so at
-	// most MaxAhead records per partition are redelivered after a crash. The
-	// default is 10,000. EventHeldUp reports that the limit was reached.
+	// MaxAhead applies with [ByKey]. It limits how many records of a partition
+	// the member passes to the handler, counting from the oldest unhandled
+	// record. Commits cannot pass that record, so at most MaxAhead records per
+	// partition are redelivered after a crash. The default is 10,000.
+	// EventHeldUp reports that the limit was reached.
 	MaxAhead int
 
 	// MaxBatch limits the number of records per handler call. A call gets the
@@ -91,9 +93,9 @@ type Config struct {
 	// partition is revoked or the member closes. Their contexts are then
 	// canceled. At 1.5 × DrainTimeout, the member abandons handlers that are
 	// still running, emits EventAbandoned and releases the partition. The final
-	// commit must complete within 2 × DrainTimeout. With ByKey, DrainTimeout is
-	// also used to handle the records below the newest handled record, so that
-	// nothing is redelivered.
+	// commit must complete within 2 × DrainTimeout. With ByKey, the member also
+	// uses this time to handle any records at lower offsets than one that is
+	// already handled, so that nothing is redelivered.
 	//
 	// The default is 15 s, or a quarter of kgo.RebalanceTimeout if Client sets
 	// that. The maximum is a third of the rebalance timeout, because the
@@ -110,35 +112,39 @@ type Config struct {
 	//
 	// The default is 25 s, because Kubernetes kills a process 30 s after
 	// SIGTERM. Setting DrainTimeout above 15 s raises the default to 5/3 of
-	// DrainTimeout; a longer kgo.RebalanceTimeout does not. WarmUp adds to it.
+	// DrainTimeout; a longer kgo.RebalanceTimeout does not. WarmUp is added to
+	// the default.
 	StopTimeout time.Duration
 
 	// HandOver makes [Member.RunUntil] move the member's partitions to other
 	// members before it shuts down. Handlers keep running meanwhile, so each
-	// partition pauses only between its last record here and its first on the
-	// new owner. The handover can use 40% of StopTimeout; any remaining
-	// partitions are then revoked as usual. A static member then leaves the
-	// group, as with [Member.Leave]. By default, all partitions are revoked at
-	// once.
+	// partition pauses only between its last record on this member and its
+	// first on the new owner. The handover can use 40% of StopTimeout; any
+	// remaining partitions are then revoked as usual. A static member then
+	// leaves the group, as with [Member.Leave]. By default, all partitions are
+	// revoked at once.
 	//
 	// HandOver requires a cooperative protocol, and a leader that uses this
-	// package with an assignor that supports draining, as the default does.
+	// package with an assignor that honors [Traits.Draining], as the default
+	// assignor does.
 	HandOver bool
 
-	// WarmUp enables warm handover, and is the longest time to wait for it. When
-	// a partition is to move to this member, its owner keeps consuming while the
-	// open function of [Member.RunPartitions] runs here. The partition moves
-	// when that returns or WarmUp expires, together with the others that were
-	// planned to move between the same two members. A partition without a live
-	// owner moves at once. The default, 0, disables warm handover.
+	// WarmUp is how long this member may prepare for a partition, for example
+	// by loading state, before the partition moves to it (a warm handover). The
+	// current owner keeps consuming while this member runs the open function of
+	// [Member.RunPartitions]. The partition moves when open returns or WarmUp
+	// expires, together with the other partitions that were planned to move
+	// between the same two members. A partition without a live owner moves at
+	// once. The default, 0, disables warm handover.
 	//
 	// It applies to scale-up, Replan and HandOver, with any cooperative
 	// assignor. Set it on all members. With a leader that is an older version, a
 	// [Balancer] or another client, partitions move without a warm-up.
 	//
-	// The default StopTimeout grows by WarmUp, and an explicit one must exceed it
-	// by 5 s. With HandOver, the shares of StopTimeout apply to the remainder.
-	// WarmUp cannot be used with ConsumerProtocol.
+	// The default StopTimeout grows by WarmUp, and an explicit StopTimeout must
+	// be at least 5 s longer than WarmUp. With HandOver, the percentages given
+	// for StopTimeout and HandOver apply to StopTimeout minus WarmUp. WarmUp
+	// cannot be used with ConsumerProtocol.
 	WarmUp time.Duration
 
 	// Attempts is how many times the handler is called with the same records

@@ -10,8 +10,8 @@
 //     to your own kgo client. You keep the poll loop.
 //   - [Balancer] adds only an assignor to your own kgo client.
 //   - [Elect] elects a leader among processes that do not consume. It uses a
-//     group without topics, and provides the same terms, leases and fencing
-//     tokens.
+//     group without topics, and gives the guarantees described under
+//     "Leadership and leases" below.
 //
 // # Consuming records
 //
@@ -93,14 +93,15 @@
 // returns or panics during the term, it is restarted with backoff, unless it
 // returns [ErrTermDone].
 //
-// Lead's context is canceled as soon as the client learns that it is no longer
-// the leader, and at the latest when its lease expires. The coordinator can
-// replace a leader that it has not acknowledged for the session timeout, or
-// that fails to rejoin within the rebalance timeout. The lease expires earlier
-// than that, by a tenth of the shorter timeout. During a term, the package
-// sends its own heartbeats to renew the lease. If the process or its machine
-// was suspended past the expiry, the first call to ctx.Err afterwards returns
-// an error, and Done is closed shortly after.
+// A lease is the period for which a member can be sure that the coordinator has
+// not replaced it. The coordinator can replace a member that it has not
+// acknowledged for the session timeout, or that fails to rejoin within the
+// rebalance timeout. The lease expires earlier than that, by a tenth of the
+// shorter timeout. Lead's context is canceled as soon as the client learns that
+// it is no longer the leader, and at the latest when its lease expires. During
+// a term, the package sends its own heartbeats to renew the lease. If the
+// process or its machine was suspended past the expiry, the first call to
+// ctx.Err afterwards returns an error, and ctx.Done is closed shortly after.
 //
 // No client can prevent two leaders from overlapping in these cases:
 //

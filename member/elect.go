@@ -141,8 +141,8 @@ func (e *Election) State() State { return State(e.events.State()) }
 // resignation continues in the background.
 func (e *Election) Resign(ctx context.Context) error { return e.election.Resign(ctx) }
 
-// Stand makes this process a candidate, after Resign or if it started as an
-// Observer.
+// Stand makes this process a candidate, after Resign or if it started with
+// [ElectionConfig.Observer] set.
 func (e *Election) Stand() { e.election.Update(func(c *ballot.Candidate) { c.Standing = true }) }
 
 // SetPriority changes the priority of this process.

@@ -43,7 +43,7 @@ type ElectionConfig struct {
 	NoTakeover bool
 
 	// Observer makes this process follow the election without being a
-	// candidate, until Stand is called.
+	// candidate, until [Election.Stand] is called.
 	Observer bool
 
 	// Payload is published to all participants while this process is the
@@ -55,8 +55,8 @@ type ElectionConfig struct {
 	// OnEvent, if set, is called for one event at a time, on one of the
 	// election's goroutines. EventElected means that this process is Kafka's
 	// group leader and computes the election result, not that it won.
-	// EventAssigned has the winner's member ID in LeaderID. OnEvent must not
-	// block, or call Close or Resign. Panics are recovered and logged.
+	// EventAssigned has the winner's member ID in Event.LeaderID. OnEvent must
+	// not block, or call Close or Resign. Panics are recovered and logged.
 	OnEvent func(Event)
 
 	// SessionTimeout is how long the coordinator waits for a heartbeat before

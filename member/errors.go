@@ -18,7 +18,8 @@ import (
 	"github.com/groupkit/groupkit/member/internal/start"
 )
 
-// These errors end a term, and are the context.Cause of Lead's context.
+// These errors end a [Term] of leadership, and are the [context.Cause] of the
+// context passed to [HooksConfig.Lead].
 var (
 	// ErrClosed means that the Hooks or Member were closed.
 	ErrClosed = shutdown.ErrClosed

@@ -12,7 +12,9 @@ import (
 // An EventKind identifies the type of an [Event].
 type EventKind string
 
-// Group events, in the order in which they occur in a rebalance.
+// Group events, in the order in which they occur in a rebalance. Err is the
+// field Event.Err. Lead, OnPlan, Weights, JoinData and ReplanOnLoad are fields
+// of [HooksConfig].
 const (
 	// EventJoining: the member is sending JoinGroup. The first join takes two
 	// requests, because the first only obtains a member ID (KIP-394); that
@@ -24,8 +26,8 @@ const (
 	// assignment. Its term starts later, with EventLeading. In an [Election],
 	// this process computes the election result, and another process may win.
 	EventElected EventKind = "elected"
-	// EventIsolated: the member named in Subject has unreadable metadata, and
-	// gets no partitions. Err is the cause.
+	// EventIsolated: the member named in Event.Subject has unreadable metadata,
+	// and gets no partitions. Err is the cause.
 	EventIsolated EventKind = "isolated"
 	// EventVetoed: OnPlan vetoed the proposed plan, so members keep their
 	// partitions.
@@ -34,16 +36,18 @@ const (
 	// partitions in this rebalance. If only Weights or the lag request failed,
 	// the assignor runs with equal weights instead.
 	EventFallback EventKind = "fallback"
-	// EventPlanned: the leader is sending Plan. Stats measures it.
+	// EventPlanned: the leader is sending the plan in Event.Plan. Event.Stats
+	// describes its balance and moves.
 	EventPlanned EventKind = "planned"
-	// EventAssigned: the member received the SyncGroup response, and Assigned
-	// is its complete new assignment. On the leader, this means that the group
-	// has adopted its plan.
+	// EventAssigned: the member received the SyncGroup response, and
+	// Event.Assigned is its complete new assignment. On the leader, this means
+	// that the group has adopted its plan.
 	EventAssigned EventKind = "assigned"
 	// EventLeading: this member's term started.
 	EventLeading EventKind = "leading"
 	// EventLeadFailed: Lead panicked, or returned during its term with anything
-	// other than ErrTermDone. It is restarted after the delay given in Reason.
+	// other than ErrTermDone. It is restarted after the delay given in
+	// Event.Reason.
 	EventLeadFailed EventKind = "lead-failed"
 	// EventLeadDone: Lead returned ErrTermDone, and does not run again in this
 	// term. Err is the returned error.
@@ -51,12 +55,14 @@ const (
 	// EventLoadUnknown: a check of ReplanOnLoad or AutoBalance failed with Err.
 	// The next check runs on schedule.
 	EventLoadUnknown EventKind = "load-unknown"
-	// EventLoadRebalance: Config.AutoBalance is triggering a rebalance. Reason
-	// says why, and Loads has each member's utilization before and after it.
+	// EventLoadRebalance: Config.AutoBalance is triggering a rebalance.
+	// Event.Reason says why, and Event.Loads has each member's utilization
+	// before and after the rebalance.
 	EventLoadRebalance EventKind = "load-rebalance"
-	// EventOversized: Config.AutoBalance found that the partition in Topic and
-	// Partition has needed more than one member can give it for a minute, so no
-	// assignment keeps up with it. The leader emits it.
+	// EventOversized: Config.AutoBalance found that, for a minute, a single
+	// partition has needed more handler time than any one member can provide,
+	// so no assignment can keep up with it. Event.Topic and Event.Partition
+	// identify the partition. The leader emits this event.
 	EventOversized EventKind = "oversized"
 	// EventResigned: the term ended; Err is the cause. Lead may still be
 	// running.
@@ -87,27 +93,30 @@ const (
 )
 
 // Consumer events, which a [Member] emits in addition to the group events.
-// Topic and Partition identify the affected partition.
+// Event.Topic and Event.Partition identify the affected partition. Event.Offset
+// is the offset of the first affected record, and Event.Records is their
+// number. Err, Reason and Attempt are also fields of [Event].
 const (
 	// EventWaiting: the member cannot try to join, because no broker is
 	// reachable, a topic does not exist, or no topic matches the patterns. Err
 	// is the cause. It is checked every heartbeat interval until the member has
 	// joined, and reported again when the cause changes.
 	EventWaiting EventKind = "waiting"
-	// EventRevoked: the partitions in Assigned were drained, committed and
-	// released.
+	// EventRevoked: the partitions in Event.Assigned were drained, committed
+	// and released.
 	EventRevoked EventKind = "revoked"
 	// EventAbandoned: a handler did not return in time when its partition was
 	// revoked or the member closed; see Config.DrainTimeout. Offset and Records
 	// identify the records that it has not marked with Progress. They are not
 	// committed, and another member may handle them concurrently.
 	EventAbandoned EventKind = "abandoned"
-	// EventHandlerFailed: attempt number Attempt failed with Err, for the
-	// records identified by Offset and Records. Records is 0 if the handler had
-	// marked all of them with Progress. The event is also emitted when a write
-	// to the dead-letter topic or a retry topic is not acknowledged, and,
-	// with Records 0, when the open function, Start or Close of
-	// [Member.RunPartitions] fails.
+	// EventHandlerFailed: a handler call failed with Event.Err on the records
+	// identified by Event.Offset and Event.Records. Event.Attempt is the number
+	// of the attempt. Event.Records is 0 if the handler had marked all of them
+	// with Progress. The event is also emitted when a write to the dead-letter
+	// topic or a retry topic is not acknowledged, and, with Event.Records 0,
+	// when the open function of [Member.RunPartitions], or the Start or Close
+	// method of its [PartitionHandler], fails.
 	EventHandlerFailed EventKind = "handler-failed"
 	// EventProduceFailed: a record that the handler produced with
 	// [Member.Client] failed with Err before the handler finished its input,
@@ -147,10 +156,10 @@ const (
 	// has the details. Config.OnStall does not apply. Conditions that have
 	// their own event, such as a stalled handler, are not reported again.
 	EventBlocked EventKind = "blocked"
-	// EventHeldUp: with [ByKey], the unhandled record at Offset has blocked
-	// further records for a second, because Config.MaxAhead or BufferBytes was
-	// reached. Records is the number of later records already handled. It is
-	// reported at most every five minutes.
+	// EventHeldUp: with [ByKey], the unhandled record at Event.Offset has
+	// blocked further records for a second, because Config.MaxAhead or
+	// Config.BufferBytes was reached. Event.Records is the number of later
+	// records already handled. The event is emitted at most every five minutes.
 	EventHeldUp EventKind = "held-up"
 	// EventRecovered: a partition is no longer stalled or blocked, or can be fetched again.
 	EventRecovered EventKind = "recovered"
@@ -170,14 +179,15 @@ const (
 	// then every five minutes. A Partition of -1 means the whole topic. With
 	// KIP-848, an empty Topic means that heartbeats keep failing.
 	EventFetchFailed EventKind = "fetch-failed"
-	// EventOutOfRange: the group's offset is outside the log. Either records
-	// were deleted before the group handled them: Offset is the first, and
-	// Records their number. Or the group's offset is past the log end: Offset
-	// is the log end offset, and Records the distance. Err says which, and
-	// where the member continues. See Config.OnOutOfRange.
+	// EventOutOfRange: the group's offset is outside the log. If records were
+	// deleted before the group handled them, Event.Offset is the first deleted
+	// offset and Event.Records is their number. If the group's offset is past
+	// the log end, Event.Offset is the log end offset and Event.Records is the
+	// distance between the two. Event.Err says which case applies, and where
+	// the member continues. See Config.OnOutOfRange.
 	EventOutOfRange EventKind = "out-of-range"
-	// EventRecreated: Topic was deleted, and possibly recreated; see
-	// Config.OnRecreated.
+	// EventRecreated: the topic in Event.Topic was deleted, and possibly
+	// recreated; see Config.OnRecreated.
 	EventRecreated EventKind = "recreated"
 )
 

@@ -87,9 +87,11 @@ func Progress(ctx context.Context, n int) {
 // except after Seek. Returning nil instead marks all records as handled.
 // Outside a handler, Halting reports whether ctx is canceled.
 //
-// Halting stays false in the calls that a revoked or closing partition still
-// needs: those below the newest handled record with [ByKey], and the last batch
-// of Config.BatchWait. Their contexts are canceled after Config.DrainTimeout.
+// During a revocation or shutdown, Halting stays false in two kinds of calls,
+// so that they can finish. With [ByKey], these are the calls for records at
+// lower offsets than one that is already handled. With Config.BatchWait, it is
+// the call for the final, incomplete batch. The contexts of these calls are
+// canceled after Config.DrainTimeout.
 func Halting(ctx context.Context) bool {
 	c := handling.Of(ctx)
 	return ctx.Err() != nil || c != nil && c.Halting.Load()

@@ -125,9 +125,10 @@ type PartitionStatus struct {
 	// is known.
 	Position, Committed int64
 
-	// HighWatermark is the end of the partition, and -1 until it is known. Lag is the number of offsets
-	// from Position to HighWatermark, and 0 until both can be determined. While Run is in progress and the
-	// leader responds, they are at most about 15 s old, also if the partition is paused or blocked.
+	// HighWatermark is the end of the partition, and -1 until it is known. Lag is the number of
+	// offsets from Position to HighWatermark, and 0 until both can be determined. While Run is in
+	// progress and the partition leader responds, both values are at most about 15 s old, also if
+	// the partition is paused or blocked.
 	HighWatermark, Lag int64
 
 	// Queued is the number of buffered records, including those in flight.
@@ -146,9 +147,10 @@ type PartitionStatus struct {
 	Since   time.Time
 	Stalled bool
 
-	// Blocked is why the partition makes no progress, BlockedSince when that began, and Err has the
-	// details. All are zero if it makes progress or has nothing to do. Errors are reported at once, and
-	// waiting for a broker within about 30 s. None of this requires Config.StallTimeout.
+	// Blocked is the reason why the partition makes no progress, BlockedSince is when that began,
+	// and Err has the details. All three are zero if the partition makes progress or has nothing to
+	// do. An error sets them at once; an unresponsive broker sets them within about 30 s. None of
+	// this requires Config.StallTimeout.
 	Blocked      Blocker
 	BlockedSince time.Time
 	Err          error
@@ -166,9 +168,10 @@ type PartitionStatus struct {
 	// 15 s of its last occurrence.
 	FetchErr error
 
-	// Rate is the number of offsets that the partition grows by per second, and Demand the seconds of
-	// handler time per second that they need. Both are 0 without Config.AutoBalance, and until they are
-	// measured. Demand excludes waiting, failed calls, and the part of a per-call cost that larger batches save.
+	// Rate is the partition's growth in offsets per second. Demand is the handler time needed to
+	// keep up with that rate, in seconds per second: 0.5 keeps a handler busy half of the time.
+	// Both are 0 without Config.AutoBalance, and until they are measured. Demand excludes waiting,
+	// failed calls, and any per-call overhead that larger batches would avoid.
 	Rate, Demand float64
 }
 
@@ -185,8 +188,8 @@ const (
 	// Config.StallTimeout if that is shorter.
 	BlockedByFailure Blocker = "handler-failing"
 	// BlockedByStall means that a handler has not returned or called [Progress] for
-	// Config.StallTimeout, or for a minute if that is not set; or that it cannot be called because of
-	// such a handler.
+	// Config.StallTimeout, or for a minute if that is not set; or that the partition's handler
+	// cannot be called because another call is stalled.
 	BlockedByStall Blocker = "handler-stalled"
 	// BlockedByStop means that the partition was stopped, see PartitionStatus.Stopped.
 	BlockedByStop Blocker = "stopped"
@@ -194,11 +197,12 @@ const (
 	// dead-letter record or a record for a retry topic.
 	BlockedByWrite Blocker = "write"
 	// BlockedByStart means that the partition's start offset is unknown: the coordinator withholds
-	// the committed offset, or kgo.AdjustFetchOffsetsFn has not returned. With [Member.RunPartitions], it
-	// also means that the open function or Start fails, or has taken a minute.
+	// the committed offset, or kgo.AdjustFetchOffsetsFn has not returned. With
+	// [Member.RunPartitions], it also means that the open function or PartitionHandler.Start fails,
+	// or has taken a minute.
 	BlockedByStart Blocker = "start"
-	// BlockedByFetch means that fetches fail or do not return the records that the leader has, or that
-	// the leader is unavailable.
+	// BlockedByFetch means that fetches fail or do not return the records that the partition leader
+	// has, or that the partition leader is unavailable.
 	BlockedByFetch Blocker = "fetch"
 	// BlockedByTransaction means that an open transaction holds back records from a member with
 	// kgo.ReadCommitted.

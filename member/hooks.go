@@ -128,18 +128,19 @@ func (h *Hooks) SetTraits(traits Traits) error {
 // SetAnnounce(false) on every member.
 func (h *Hooks) SetAnnounce(on bool) { h.group.SetAnnounce(on) }
 
-// Replan triggers a rebalance that recomputes the assignment, even if the next
-// rebalance would otherwise only complete the previous plan. Call it on the
-// leader when an input to its assignor or hooks has changed. reason is a short
-// description that appears among the causes of the rebalance.
+// Replan triggers a rebalance that recomputes the assignment. This also holds
+// between the two steps of a cooperative rebalance, when the leader would
+// otherwise reuse its previous plan. Call it on the leader when an input to its
+// assignor or hooks has changed. reason is a short description that appears
+// among the causes of the rebalance.
 //
 // Replan triggers at most one rebalance per ReplanInterval. Further calls
 // within the interval are coalesced into one rebalance at its end, unless
 // another rebalance happens first.
 //
 // On a follower, Replan also triggers a rebalance. The leader does not learn
-// the reason, however, and if its previous plan is still incomplete, it only
-// completes that plan.
+// the reason, however, and if it is between those two steps, it reuses its
+// previous plan.
 func (h *Hooks) Replan(reason string) { h.group.Replan(reason) }
 
 // Leading reports whether this member is the leader: it was elected, the group

@@ -29,9 +29,10 @@ type HooksConfig struct {
 	// JoinData, if set, returns up to 8 KiB to send with each JoinGroup. The
 	// leader's assignor and OnPlan see them in assign.Member.Data. Unlike
 	// Traits, a change neither triggers a rebalance nor makes the leader
-	// recompute a plan that it is completing. The data is not sent under the
-	// protocol name "sticky". If it is too large, alone or together with Traits,
-	// the member emits EventDataDropped and joins without it.
+	// recompute its plan between the two steps of a cooperative rebalance. The
+	// data is not sent under the protocol name "sticky". If it is too large,
+	// alone or together with Traits, the member emits EventDataDropped and
+	// joins without it.
 	//
 	// The client's group management waits for each call, so JoinData must not
 	// block. To send data back, set assign.Plan.Data.
@@ -161,7 +162,7 @@ type Hold struct {
 	// session timeout after a crash.
 	For time.Duration
 
-	// Label is the name of a label whose value identifies a member across
+	// Label is a key of [Traits.Labels] whose value identifies a member across
 	// restarts, such as the pod name in a StatefulSet. If it is empty, Hold
 	// applies only to static members.
 	Label string
@@ -198,15 +199,16 @@ type LoadPolicy struct {
 	// Every is the interval between checks. The default, 0, disables them.
 	Every time.Duration
 
-	// Imbalance is the threshold above which the load counts as uneven. It
-	// applies to the highest member load divided by the lower bound for any
-	// plan (MaxLoad / LowerBound in assign.Stats), so 1 is perfectly even. The
-	// default is 1.25.
+	// Imbalance is the threshold above which the load counts as uneven. It is
+	// compared with a ratio: the load of the busiest member, divided by a lower
+	// bound on that load under any assignment (MaxLoad / LowerBound in
+	// assign.Stats). A ratio of 1 is perfectly even. The default is 1.25.
 	Imbalance float64
 
-	// Looks is how many consecutive checks must find the load uneven. The
-	// default is 3. Each time that the resulting rebalance changes nothing, the
-	// number doubles, up to 32 × Looks.
+	// Looks is how many consecutive checks must find the load uneven before the
+	// leader triggers a rebalance. The default is 3. Each time that the
+	// resulting rebalance changes nothing, the number doubles, up to 32 ×
+	// Looks.
 	Looks int
 }
 

@@ -65,8 +65,8 @@ type Member struct {
 // only after the brokers acknowledge its output. A write that fails after the
 // handler returned counts as a handler failure. If it fails earlier, kgo
 // reports the error to the handler, through ProduceSync or the Produce promise,
-// and the handler's return value decides. After nil, the input is committed and
-// EventProduceFailed is emitted.
+// and the handler's return value decides. If the handler returns nil, the input
+// is committed and EventProduceFailed is emitted.
 //
 // Commits wait for records produced on the handler's goroutine, or on any
 // goroutine with the handler's context or one derived from it. They do not wait

@@ -13,8 +13,9 @@ import (
 // plugin/otel and plugin/prom each provide one.
 //
 // It is called before each handler call, with the records of that call. With
-// [Each], it is called once per record. Because the member detects Each only
-// during a partition's first call, that call gets a single record.
+// [Each], it is called once per record. The member can tell that a handler uses
+// Each only by calling it, so the first call for each partition gets a single
+// record.
 //
 // ctx carries the values of record.Context if the call has one record, and is
 // never canceled. For a retry after Config.Backoff, ctx is the context that the
@@ -37,9 +38,10 @@ type HandlerCall struct {
 	// there were none.
 	Outcome Outcome
 
-	// Continued is true if another call follows for the remaining records, with
-	// the context that the Monitor returned. Otherwise this was the last call
-	// with that context.
+	// Continued is true if the handler will be called again for the remaining
+	// records, and the Monitor will then receive the context that it returned
+	// for this call. If it is false, that context is not used again, so a
+	// tracing Monitor can end its span.
 	Continued bool
 
 	Handled int           // the number of leading records that were handled

@@ -20,8 +20,9 @@ type Partition struct {
 // String formats the partition as "orders[3]".
 func (p Partition) String() string { return fmt.Sprintf("%s[%d]", p.Topic, p.Number) }
 
-// Committed is returned by PartitionHandler.Start to continue at the group's
-// committed offset, or at kgo.ConsumeStartOffset if there is none.
+// Committed is an offset value returned by PartitionHandler.Start to continue
+// at the group's committed offset, or at kgo.ConsumeStartOffset if there is
+// none.
 const Committed = -1
 
 // A PartitionHandler processes one partition while the member owns it; see
@@ -36,15 +37,17 @@ const Committed = -1
 type PartitionHandler interface {
 	// Start is called once the member owns the partition. It returns the next
 	// offset to consume, or [Committed]. It may take minutes. After an error it
-	// is called again, with Config.Backoff, a new context and a higher token.
+	// is called again after Config.Backoff, with a new context and a higher
+	// fencing token.
 	//
 	// ctx stays live while the member owns the partition, even without records,
 	// and until Close has returned. It is canceled before another member can
 	// own the partition, within the limits that apply to HooksConfig.Lead. If
 	// the partition is revoked during Start, ctx is canceled at once.
 	//
-	// fence.Number is higher than that of every earlier owner of this partition,
-	// because it is committed before Start. It can restart in the cases listed
+	// fence is a fencing token for writes to external stores. fence.Number is
+	// higher than that of every earlier owner of this partition, because it is
+	// committed before Start. The numbering can start over in the cases listed
 	// for [Fence]. Do not compare it with the token of a term or of another
 	// partition.
 	Start(ctx context.Context, fence Fence) (offset int64, err error)

@@ -18,22 +18,24 @@ type Round struct {
 	Cooperative bool
 
 	// Problem is the assignor's input: the members and topics. It must not be
-	// modified. A partition that is warming up counts as owned by its next owner.
+	// modified. A partition whose move is waiting for [Config.WarmUp] counts as
+	// owned by its next owner.
 	Problem assign.Group
 
-	// Held lists the IDs of departed members that are in Problem because of
-	// [Hold]. Partitions assigned to them stay unowned.
+	// Held lists the IDs of departed members whose partitions [Hold] reserves.
+	// They still appear in Round.Problem. Partitions assigned to them stay
+	// unowned.
 	Held []string
 
 	// Causes are the known reasons for the rebalance.
 	Causes []Cause
 
 	// Isolated lists the IDs of members with unreadable metadata. They are not
-	// in Problem, and cannot be assigned partitions.
+	// in Round.Problem, and cannot be assigned partitions.
 	Isolated []string
 
-	// Proposed is the assignor's target, and Stats measures it. OnPlan may
-	// modify Proposed in place and return it.
+	// Proposed is the plan that the assignor returned, and Stats describes its
+	// balance and moves. OnPlan may modify Proposed in place and return it.
 	Proposed assign.Plan
 	Stats    assign.Stats
 
@@ -66,13 +68,15 @@ const (
 	CauseJoined CauseKind = "joined"
 	// CauseLeft means that Cause.Member left or was evicted.
 	CauseLeft CauseKind = "left"
-	// CauseRestarted means that a static member, or a member with the Hold
-	// label, rejoined with the ID Cause.Member.
+	// CauseRestarted means that a member restarted and rejoined. Cause.Member
+	// is its new member ID. The leader recognizes a restarted member by its
+	// group.instance.id or, for a dynamic member, by its value for the label
+	// that [Hold.Label] names, such as a pod name.
 	CauseRestarted CauseKind = "restarted"
 	// CauseSubscription means that Cause.Member changed its subscription.
 	CauseSubscription CauseKind = "subscription"
-	// CauseTraits means that Cause.Member changed its capacity, caps
-	// (MaxPartitions, MaxWeight), labels, rack or draining flag.
+	// CauseTraits means that Cause.Member changed its rack or its [Traits]:
+	// capacity, limits on partitions and weight, labels or draining flag.
 	CauseTraits CauseKind = "traits"
 	// CauseTopic means that Cause.Topic was created or deleted, or its
 	// partition count changed.
@@ -81,18 +85,20 @@ const (
 	// revoked the partitions that the previous plan moves, and their new owners
 	// now receive them.
 	CauseRevoked CauseKind = "revoked"
-	// CauseWarmedUp means that a member is ready for the partitions that it was
-	// warming up, or that its Config.WarmUp expired.
+	// CauseWarmedUp means that partitions can now move to a member that was
+	// preparing for them (see [Config.WarmUp]): the member is ready, or its
+	// time to prepare has run out.
 	CauseWarmedUp CauseKind = "warmed-up"
 
 	// CauseForced means that this member triggered the rebalance. Cause.Detail
 	// gives the reason.
 	CauseForced CauseKind = "forced"
-	// CausePaused means that Cause.Member paused the group to change its
-	// offsets, as groupctl does. No partitions are assigned until it leaves.
+	// CausePaused means that Cause.Member is a tool, such as 'groupctl group
+	// reset --live', that joined to change the group's offsets. The group is
+	// paused: no partitions are assigned until the tool leaves.
 	CausePaused CauseKind = "paused"
-	// CauseResumed means that a pause ended, and members get their partitions
-	// back.
+	// CauseResumed means that the pause reported by [CausePaused] ended, and
+	// members get their partitions back.
 	CauseResumed CauseKind = "resumed"
 	// CauseUnknown means that no other cause applies.
 	CauseUnknown CauseKind = "unknown"

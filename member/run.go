@@ -210,8 +210,8 @@ func (m *Member) clientClosed() error {
 // A static member (kgo.InstanceID) stays in the group until its session
 // expires, so that a restart moves nothing. It leaves only through
 // [Member.Leave], or if it has just revoked partitions that other members are
-// waiting for. A leader with [Hold] also reserves the partitions of members
-// that it identifies by label.
+// waiting for. If the leader uses [Hold], it also reserves the partitions of a
+// closed member that has the label named by Hold.Label.
 //
 // If ctx is canceled first, Close returns its error and continues in the
 // background. The member stays in the group until Lead has returned, so exit

@@ -1,7 +1,7 @@
 package member
 
 // A State is a member's status in its group. Each transition is reported by an
-// Event whose From and State differ.
+// [Event] in which Event.From differs from Event.State.
 //
 // The state is StateLeading for the whole term, including rebalances. It is
 // then StateResigning until Lead has returned, even if the member rejoins

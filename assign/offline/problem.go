@@ -32,8 +32,8 @@ const (
 	MaxPairs = 100_000_000
 )
 
-// Check returns an error if p is invalid. It joins the errors from
-// [assign.Group.Check] and [Build] with those for an empty assignor list and an
+// Check returns an error if p is invalid. The error lists every problem: those
+// that [assign.Group.Check] and [Build] find, an empty assignor list, and an
 // exceeded size limit.
 func (p Problem) Check() error {
 	errs := []error{p.Group.Check()}

@@ -26,8 +26,9 @@ type Outcome struct {
 	// Unmet lists the constraints that could not be satisfied. It is never nil.
 	Unmet []assign.Unmet `json:"unmet"`
 
-	// Settled is the assignment of a cooperative group after Rounds rebalances;
-	// see [assign.Settle]. Both fields are zero unless Solver.Settle is set.
+	// Settled is the final assignment of a cooperative group, and Rounds is the
+	// number of rebalances needed to reach it; see [assign.Settle]. Both fields
+	// are zero unless Solver.Settle is set.
 	Settled assign.Assignment `json:"settled,omitzero"`
 	Rounds  int               `json:"rounds,omitempty"`
 }

@@ -14,10 +14,11 @@ import (
 	"github.com/groupkit/groupkit/inspect/predict"
 )
 
-// BeforeDelete returns an Actor whose [Actor.DeleteGroup] and [Actor.DeleteOffsets] call f just before
-// they change anything, on the caller's goroutine. f gets the preview, and the offsets for
-// [Actor.PlanUndo], which are empty if the preview warns with [CodeNoUndo]. If f fails, nothing is
-// deleted, and the error has [CodeNotSaved].
+// BeforeDelete returns an Actor whose [Actor.DeleteGroup] and [Actor.DeleteOffsets] call f just
+// before they change anything, on the caller's goroutine. f receives a preview of the deletion and
+// the current offsets. Store the offsets to restore them later with [Actor.PlanUndo]. They are
+// empty if the preview warns with [CodeNoUndo]. If f fails, nothing is deleted, and the error has
+// [CodeNotSaved].
 func (a *Actor) BeforeDelete(f func(preview inspect.Answer[*Removal], before SavedOffsets) error) *Actor {
 	with := *a
 	with.beforeDelete = f

@@ -1,6 +1,6 @@
 // Package act changes a cluster: it elects partition leaders, resets and deletes offsets, deletes
 // groups and removes members. Every change can be previewed. For read-only access, use package
-// inspect.
+// inspect. Most methods return an [inspect.Answer]; "Errors" and "Warnings" below are its fields.
 //
 //	actor := act.New(client)
 //	preview, err := actor.Preview(ctx, act.Preferred())

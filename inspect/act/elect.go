@@ -68,7 +68,8 @@ type Election struct {
 	From *int32 `json:"from"`
 	// Predicted is the new leader according to package predict, or nil for none.
 	Predicted *int32 `json:"predicted"`
-	// Reason is the rule that selects Predicted. It is empty if the leader does not change.
+	// Reason is the election rule that selects the predicted leader. It is empty if the leader does
+	// not change.
 	Reason predict.Rule `json:"reason"`
 	// To is the leader observed after the election. Nil if there is none or it was not checked.
 	To *int32 `json:"to"`
@@ -76,7 +77,8 @@ type Election struct {
 	// [ResultUnknown]. It is the predicted result in a preview, and for a partition that was not
 	// sent because it needs no election.
 	Result predict.ElectionResult `json:"result"`
-	// Done reports whether the controller responded, so that Result and To are observed values.
+	// Done reports whether the controller responded, so that Election.Result and Election.To are
+	// observed rather than predicted.
 	Done bool `json:"done"`
 }
 
@@ -203,9 +205,10 @@ func sortLike(rows []Election, named []predict.TopicPartition) {
 	slices.SortStableFunc(rows, func(a, b Election) int { return cmp.Compare(place(a), place(b)) })
 }
 
-// Elect runs the election. It first calls [Actor.Preview], and requests elections only for the
-// partitions that need one. It then waits, up to the context's deadline, until the brokers report
-// the new leaders, and records them in To.
+// Elect runs a preferred or unclean leader election for the given partitions. It first calls
+// [Actor.Preview], and requests elections only for the partitions that need one. It then waits, up
+// to the context's deadline, until the brokers report the new leaders, and records them in
+// [Election.To].
 //
 // Rejected elections are reported in Errors. A leader that differs from the prediction causes the
 // warning [CodeNotAsPredicted]. Partitions are sent in batches of 1,000. If a request fails or its

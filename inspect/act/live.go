@@ -32,8 +32,9 @@ const (
 )
 
 // PlanLive converts a plan from [Actor.PlanReset], [Actor.PlanAgain] or [Actor.PlanUndo] for use
-// with [Actor.ResetLive], so that active members are no longer an error. If the group cannot be
-// paused, Errors has [CodeCannotPause] with the reason. It changes nothing.
+// with [Actor.ResetLive], so that active members are no longer an error. ResetLive must pause the
+// group, which means that all members briefly revoke their partitions. If the group cannot be
+// paused, Answer.Errors has [CodeCannotPause] with the reason. PlanLive does not change the group.
 //
 // A group can be paused if it uses the classic protocol and every member is a member.Member of this
 // version or later. An empty group needs no pause.
@@ -156,21 +157,23 @@ func notPausedBy(unable []string) string {
 	return "these members do not support pausing: " + names + "; update them to this version of groupkit's member.Member, or stop the members first"
 }
 
-// ResetLive applies a plan from [Actor.PlanLive] while the group's members keep running. It briefly
-// joins the group, and the members revoke their partitions as in any rebalance: in-flight handlers
-// finish, and their offsets are committed. Once no member owns a partition, ResetLive calls save
-// with the current offsets, commits the planned offsets, reads them back and leaves. The members
-// then get their partitions back and resume from the new offsets. If save is nil, the reset cannot
-// be undone.
+// ResetLive applies a plan from [Actor.PlanLive] while the group's members keep running. It pauses
+// the group by briefly joining it, which makes the members revoke all their partitions. As in any
+// rebalance, in-flight handlers finish, and their offsets are committed. Once no member owns a
+// partition, ResetLive calls save with the current offsets, commits the planned offsets, reads them
+// back and leaves. The members then get their partitions back and resume from the new offsets. If
+// save is nil, the reset cannot be undone.
 //
-// The target offsets are those of the plan, except that [ShiftBy] counts from the offsets at the
-// pause. From, Again and Skipped are recomputed then. An empty group is reset with [Actor.Reset].
+// The members keep committing until the group is paused, so [PartitionReset.From],
+// [PartitionReset.Again] and [PartitionReset.Skipped] in the result are recomputed from their last
+// commits. A [ShiftBy] position also counts from those commits; all other target offsets stay as
+// planned. A group without members needs no pause, and is reset with [Actor.Reset].
 //
 // If another live reset has committed in one of the partitions since the plan was made, ResetLive
 // returns [CodeCannotPause] instead of overwriting offsets that the members have not yet used.
 //
-// It joins through a second client with the same options as the actor's, except for hooks, so the
-// actor's client may belong to a member of the group.
+// ResetLive joins through a second client with the same options as the actor's, except for hooks,
+// so the actor's client may belong to a member of the group.
 //
 // If a member, the leader or the coordinator fails, ResetLive retries until ctx is done. If this
 // process dies, the group resumes after 10 s, from either the old or the planned offsets. An error

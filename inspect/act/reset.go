@@ -78,10 +78,12 @@ type PartitionReset struct {
 	Start int64 `json:"start"`
 	End   int64 `json:"end"`
 	// Again is the number of offsets that the group will reprocess, and Skipped is the number that
-	// it will skip. Both are nil if From or To is nil, because auto.offset.reset then applies.
+	// it will skip. Both are nil if the field From or To is nil, because auto.offset.reset then
+	// applies.
 	Again   *int64 `json:"again"`
 	Skipped *int64 `json:"skipped"`
-	// Done is whether the offset was read back as To.
+	// Done reports whether the committed offset, read back after the reset, equals
+	// PartitionReset.To.
 	Done bool `json:"done"`
 }
 
@@ -94,9 +96,10 @@ type Commit struct {
 }
 
 // PlanReset plans an offset reset without changing anything. [predict.AllPartitions] selects all
-// partitions of a topic. If no partitions are given, the plan covers those of [ToOffsets] or
-// [ToGroup], or else all partitions in which the group has committed. The group need not exist if
-// the partitions can be determined without it.
+// partitions of a topic. If no partitions are given, the plan covers the partitions that a
+// [ToOffsets] or [ToGroup] position has offsets for. With any other position, it covers all
+// partitions in which the group has committed. The group need not exist if the partitions can be
+// determined without it.
 //
 // Positions behave as in Kafka's ConsumerGroupCommand. An out-of-range offset is replaced by the
 // nearest valid one, with a warning. Errors reports active members ([CodeGroupNotEmpty]) and each

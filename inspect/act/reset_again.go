@@ -14,11 +14,13 @@ import (
 const CodeTopicRecreated inspect.Code = "TOPIC_RECREATED"
 
 // PlanUndo plans a reset to the offsets that a reset or a deletion saved. Offsets are restored with
-// their metadata, and are deleted where there was none. Only the fencing token that a groupkit Member
-// stored in the metadata keeps its current value.
+// their commit metadata. If a partition had no committed offset when the offsets were saved, its
+// offset is deleted. A fencing token (member.Fence) in the commit metadata is not restored: it
+// keeps its current value.
 //
 // Otherwise it behaves like [Actor.PlanReset], so an offset that is now out of range is replaced by
-// the nearest valid one, with a warning. It also warns with [CodeTopicRecreated].
+// the nearest valid one, with a warning. If a topic was recreated since the offsets were saved, it
+// warns with [CodeTopicRecreated].
 func (a *Actor) PlanUndo(ctx context.Context, before SavedOffsets) (inspect.Answer[*Reset], error) {
 	wanted := make([]PartitionReset, 0, len(before.Offsets))
 	for _, saved := range before.Offsets {
@@ -61,10 +63,10 @@ func recreatedTopics(plan *Reset, was, now map[string]string) (warnings []inspec
 // encoding/json.
 //
 // Errors reports partitions in which the group has committed since ([CodeOffsetsMoved]) or whose
-// target is now out of range ([CodeOutOfRange]), and [Actor.Reset] rejects such a plan. If anyway
-// is true, these are Warnings, and an out-of-range offset is replaced by the nearest valid one. The
-// original plan's errors carry over, except those about active members. Otherwise it behaves like
-// [Actor.PlanReset].
+// target is now out of range ([CodeOutOfRange]), and [Actor.Reset] rejects such a plan. If the
+// argument anyway is true, both are reported as warnings instead, and an out-of-range offset is
+// replaced by the nearest valid one. The original plan's errors carry over, except those about
+// active members. Otherwise it behaves like [Actor.PlanReset].
 func (a *Actor) PlanAgain(ctx context.Context, plan inspect.Answer[*Reset], anyway bool) (inspect.Answer[*Reset], error) {
 	if plan.Data == nil {
 		return plan, nil

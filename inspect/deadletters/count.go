@@ -15,8 +15,9 @@ type Counts struct {
 	Letters int64 `json:"letters"`
 	// Ordinary is the number of other records, which have no dead-letter headers.
 	Ordinary int64 `json:"ordinary"`
-	// Kinds are the 1,000 most frequent kinds, sorted by descending count. If there are more, a count
-	// can be too low by up to a thousandth of Letters.
+	// Kinds has one entry per combination of error, origin topic and group. It holds the 1,000 most
+	// frequent, sorted by descending count. If there are more, a count can be too low by up to a
+	// thousandth of Counts.Letters.
 	Kinds []Kind `json:"kinds"`
 	// Others is the number of dead-letter records that are not counted in Kinds.
 	Others int64 `json:"others"`
@@ -101,5 +102,6 @@ func (t *Topic) ordinaryRecords(has string, letters bool) inspect.Problem {
 	return inspect.Problem{Code: CodeOriginUnknown, Target: t.name, Message: message}
 }
 
-// CodeManyKinds means that there are more kinds of dead-letter records than the limit allows.
+// CodeManyKinds means that there are more combinations of error, origin topic and group than
+// [Counts.Kinds] can hold, or too many combinations of group and topic for one replay.
 const CodeManyKinds inspect.Code = "MANY_KINDS"

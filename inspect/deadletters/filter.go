@@ -7,10 +7,10 @@ import (
 // Filter selects dead-letter records. A record must match every field that is set, so the zero
 // value matches all.
 type Filter struct {
-	// Error is a case-insensitive substring of the error. # matches any number or word, so the
-	// Error of a [Kind] matches all records of that kind. An escape such as \n also matches its
-	// character, and a final … is ignored. For a Java exception, the root cause and the exception that
-	// the headers name are both searched.
+	// Error is a case-insensitive substring of the error. The character # matches any number or
+	// word, so a [Kind.Error] used as a filter matches all records of that kind. An escape such as
+	// \n also matches its character, and a final … is ignored. For a Java exception, the root cause
+	// and the exception that the headers name are both searched.
 	Error string `json:"error,omitempty"`
 	// Topic is the origin topic. Partition and Offset, if not nil, are the position in it.
 	Topic     string `json:"topic,omitempty"`

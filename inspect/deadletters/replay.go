@@ -25,12 +25,12 @@ const CodeNotSent inspect.Code = "NOT_SENT"
 //
 // Progress is committed after each batch of at most 500 records, so if the process is killed, the
 // next replay of the same [Request] duplicates at most one batch. If ctx is canceled, Replay
-// finishes the current batch. It also stops if another replay of the same request is running, and at
-// a record that the destination rejects (see Request.Skip). Errors then has [CodeNotSent], and Sent
-// counts the acknowledged records, which the next replay does not send again.
+// finishes the current batch. It also stops if another replay of the same request is running, and
+// at a record that the destination rejects (see Request.Skip). Errors then has [CodeNotSent], and
+// [Replay.Sent] counts the acknowledged records, which the next replay does not send again.
 //
-// It requires WRITE on the destination topics, READ on the progress group, and the ACLs of
-// PlanReplay.
+// It requires WRITE on the destination topics, READ on the group that stores the progress
+// ([Replay.Progress]), and the ACLs of PlanReplay.
 func (t *Topic) Replay(ctx context.Context, plan inspect.Answer[*Replay], rate float64) (inspect.Answer[*Replay], error) {
 	if len(plan.Errors) > 0 {
 		return plan, plan.Errors[0]

@@ -25,7 +25,8 @@ const (
 	CodeNotRead inspect.Code = "NOT_READ"
 	// CodeOtherReaders means that other groups would also receive the records.
 	CodeOtherReaders inspect.Code = "OTHER_READERS"
-	// CodeCameBack means that records have reached the replay limit.
+	// CodeCameBack means that records failed again after each replay, and have reached
+	// [Request.MaxReplays].
 	CodeCameBack inspect.Code = "CAME_BACK"
 	// CodeSkipped means that records are left out because of Request.Skip.
 	CodeSkipped inspect.Code = "SKIPPED"
@@ -50,8 +51,9 @@ type Request struct {
 	Group string `json:"group,omitempty"`
 	// MaxReplays limits how often a record is replayed. The default is [DefaultReplays].
 	MaxReplays int64 `json:"-"`
-	// Skip lists records to leave out, such as one that the destination rejects. A request resumes
-	// the same replay whatever its MaxReplays and Skip.
+	// Skip lists records to leave out, such as one that the destination rejects. Changing
+	// Request.Skip or Request.MaxReplays does not start a new replay: the request still resumes
+	// from its saved progress.
 	Skip []Place `json:"-"`
 }
 
@@ -66,9 +68,9 @@ type Replay struct {
 	// Letters is the number of records to send, and Sent is the number sent.
 	Letters int64 `json:"letters"`
 	Sent    int64 `json:"sent"`
-	// CameBack is the number of records skipped because they reached the replay limit.
+	// CameBack is the number of records skipped because they reached [Request.MaxReplays].
 	CameBack int64 `json:"cameBack"`
-	// Done is whether all were sent.
+	// Done reports whether all planned records were sent.
 	Done bool `json:"done"`
 
 	request Request
@@ -82,13 +84,13 @@ type Replay struct {
 
 // Route counts the records with the same group, origin and destination.
 type Route struct {
-	// Group is the group that failed to process them, or nil if unknown.
+	// Group is the group that failed to process the route's records, or nil if unknown.
 	Group *string `json:"group"`
 	// From is the origin topic, and To is the destination topic.
 	From    string `json:"from"`
 	To      string `json:"to"`
 	Letters int64  `json:"letters"`
-	// Others are the other groups that read To.
+	// Others are the other groups that consume the destination topic.
 	Others []string `json:"others"`
 }
 
@@ -103,8 +105,8 @@ const maxRoutes = 1000
 // [CodeOtherReaders] if other groups would receive the records, and [CodeSentBefore] if a different
 // request has already replayed some.
 //
-// It requires DESCRIBE and READ on the topic, and DESCRIBE on the destination topics, the groups
-// and the progress group.
+// It requires DESCRIBE and READ on the topic, and DESCRIBE on the destination topics, the groups,
+// and the group that stores the replay's progress ([Replay.Progress]).
 func (t *Topic) PlanReplay(ctx context.Context, request Request) (inspect.Answer[*Replay], error) {
 	var answer inspect.Answer[*Replay]
 	l, err := find(ctx, t, &request.Filter, &answer)

@@ -26,7 +26,8 @@ type Heard struct {
 	// Said has the members' events, in the order of the file.
 	Said []Observation
 	// Lines is the number of lines read. Skipped counts the lines that are not a JSON object, have
-	// no time, or exceed 1 MiB. Early counts the lines about the group that are too old.
+	// no time, or exceed 1 MiB. Early counts the lines about the group that are older than the
+	// since argument of [ReadSaid].
 	Lines, Skipped, Early int
 	// Others counts the lines about each other group, for the first 100 groups. MoreOthers counts
 	// the lines about any further groups.
@@ -70,13 +71,13 @@ func (h Heard) Without(group string) string {
 }
 
 // ReadSaid reads the events that a group's members logged, one JSON object per line. A line has the
-// fields of [Said] at the top level, with "time" in ISO 8601 with a zone, the kind in "kind" or "event",
-// and the error in "error" or "err". Package member logs such lines through slog's JSON handler,
-// with the message "group member" or "election" followed by the kind.
+// fields of the type [Said] at the top level, with "time" in ISO 8601 with a zone, the kind in
+// "kind" or "event", and the error in "error" or "err". Package member logs such lines through
+// slog's JSON handler, with the message "group member" or "election" followed by the kind.
 //
 // You can pass a service's entire log. ReadSaid counts and ignores lines whose "group" is another
-// group, lines from before since, and lines that are not about membership. It skips lines that are
-// not a JSON object, have no time, or exceed 1 MiB.
+// group, lines older than the argument since, and lines that are not about membership. It skips
+// lines that are not a JSON object, have no time, or exceed 1 MiB.
 //
 // If r fails or there are more than a million events, ReadSaid returns an error together with the
 // events read so far.

@@ -18,19 +18,20 @@ const (
 	SourceMember Source = "member"
 )
 
-// Observation is one observed fact about a group. Exactly one of the fields after Source is set.
+// Observation is one observed fact about a group. At and Source say when and where it was observed,
+// and exactly one of the other fields is set.
 type Observation struct {
 	At     time.Time
 	Source Source
 
-	// Look is the group as its coordinator describes it, from SourcePoll.
+	// Look is the group as its coordinator described it in one poll ([SourcePoll]).
 	Look *watch.Group
 	// Absent means that the coordinator knows no such group, from SourcePoll.
 	Absent bool
 	// Record is a generation or an epoch in the log, from SourceLog.
 	Record *watch.GroupRecord
 	// Commit is a committed offset. With SourcePoll, it was committed between the previous poll and
-	// At.
+	// Observation.At.
 	Commit *Commit
 	// Topic is the number of partitions of a topic.
 	Topic *TopicSize

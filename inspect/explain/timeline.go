@@ -8,7 +8,7 @@ import (
 )
 
 // Timeline is the history of a group's members, for visualization. [Replay] builds it. All times
-// are in UTC and between From and To.
+// are in UTC and within the timeline's Span.
 type Timeline struct {
 	Span
 	// Clients are the members in order of first appearance. A client that restarts with a new
@@ -49,8 +49,8 @@ type Had struct {
 
 // ClientEvent is something that a client did, or that happened to it.
 type ClientEvent struct {
-	// Span is the event's duration. From equals To if it was instantaneous, or if only its end is
-	// known.
+	// Span is the event's duration. Span.From equals Span.To if the event was instantaneous, or if
+	// only its end is known.
 	Span
 	Kind EventKind
 	// Error is what the client logged, for [ClientRefused].
@@ -83,10 +83,10 @@ const (
 // Rebalance is a rebalance that completed.
 type Rebalance struct {
 	// Span runs from when the coordinator was first observed waiting for members until the
-	// rebalance completed. From equals To if the wait was not observed.
+	// rebalance completed. Span.From equals Span.To if the wait was not observed.
 	Span
-	// Generation is the new generation, or the new epoch if IsEpoch. It is nil if it is not
-	// known.
+	// Generation is the new generation, or the new group epoch if IsEpoch is true. It is nil if it
+	// is not known.
 	Generation *int32
 	IsEpoch    bool
 	// Members is the number of members after the rebalance.
@@ -102,13 +102,15 @@ type Rebalance struct {
 // Unowned is a period in which partitions had no live owner.
 type Unowned struct {
 	Span
-	// Partitions is the number of partitions without an owner, and Of is the group's total.
+	// Partitions is the number of partitions without an owner. The field Of is the group's total
+	// number of partitions.
 	Partitions, Of int
 }
 
 // Period selects the time range for [Replay].
 type Period struct {
-	// Span is the range. A zero From means the first observation, and a zero To means the last.
+	// Span is the range. A zero Span.From means the first observation, and a zero Span.To means the
+	// last.
 	Span
 	// Seen lists the periods in which every rebalance was observed. Nil means the whole time from
 	// the first to the last observation.

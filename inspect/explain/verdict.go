@@ -64,7 +64,7 @@ func (s Sureness) rank() int {
 	return 2
 }
 
-// Diagnosis is the result for one group.
+// Diagnosis explains why one group rebalanced.
 type Diagnosis struct {
 	Group string `json:"group"`
 	// From and To are the times of the first and the last observation.
@@ -76,13 +76,14 @@ type Diagnosis struct {
 	// ones, inferred from gaps in the generations.
 	Rebalances int `json:"rebalances"`
 	Unseen     int `json:"unseen"`
-	// Accounts break Rebalances down by cause. Each rebalance counts once, so they add up to
-	// Rebalances. They follow the order of Verdicts, with ordinary and then unexplained rebalances
-	// last. Accounts is empty if there was no rebalance.
+	// Accounts count the observed rebalances by cause. Each rebalance counts once, so the counts
+	// add up to Diagnosis.Rebalances. The entries follow the order of Diagnosis.Verdicts, with
+	// ordinary and then unexplained rebalances last. Accounts is empty if there was no rebalance.
 	Accounts []Account `json:"accounts"`
 	// NotStable is the total time for which the group was observed not to be stable.
 	NotStable watch.Millis `json:"notStableMs"`
-	// State and Members are from the last poll. They are empty and nil if there was none.
+	// State and Members are the group's state and member count at the last poll. Without a poll,
+	// State is empty and Members is nil.
 	State   string `json:"state"`
 	Members *int   `json:"members"`
 	// Verdicts are sorted, the most likely first. There is at least one.
@@ -98,16 +99,17 @@ type Account struct {
 	// Cause is the verdict's cause. It is [Fine] for ordinary rebalances, in which members joined,
 	// left or requested one, and [Unexplained] for those without a known cause.
 	Cause Cause `json:"cause"`
-	// Verdict is the index in [Diagnosis.Verdicts]. It is nil for ordinary rebalances if there
-	// are other verdicts, unless they left the group [Empty].
+	// Verdict is the index in [Diagnosis.Verdicts] of the verdict that explains these rebalances.
+	// Ordinary rebalances have one only if nothing else was found, or if they left the group
+	// without members ([Empty]). Otherwise it is nil for them.
 	Verdict *int `json:"verdict"`
-	// Rebalances is the count, and At lists their completion times. Above 20 rebalances, At has the
-	// first ten and the last ten.
+	// Rebalances is the number of rebalances with this cause, and At lists their completion times.
+	// If there are more than 20, the list has the first ten and the last ten.
 	Rebalances int         `json:"rebalances"`
 	At         []time.Time `json:"at"`
 }
 
-// Verdict is one cause, with its evidence.
+// Verdict is one finding of a [Diagnosis]: a cause, with its evidence and a remedy.
 type Verdict struct {
 	Cause Cause    `json:"cause"`
 	Sure  Sureness `json:"sure"`

@@ -35,11 +35,11 @@ type Options struct {
 	WeighLag bool
 }
 
-// Group is a live group in two forms.
+// Group is a running group, both as the cluster describes it and as input for an assignor.
 type Group struct {
 	// Seen is the group as returned by [inspect.Inspector.Groups].
 	Seen inspect.Group
-	// Problem is the group as an input for package assign. It always passes Check.
+	// Problem is the group as an input for package assign. It always passes [assign.Group.Check].
 	Problem assign.Group
 }
 

@@ -11,7 +11,8 @@ import (
 	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
-// Candidacy is the metadata that an election participant sent in the last completed rebalance.
+// Candidacy is the metadata that a participant in a member.Elect election sent in the last
+// completed rebalance.
 type Candidacy struct {
 	// Candidate reports whether the member is running for leader. It is false after it resigns.
 	Candidate bool `json:"candidate"`
@@ -39,8 +40,8 @@ func readCandidacy(raw []byte) (*Candidacy, error) {
 	}, nil
 }
 
-// VerdictReader determines the winner of an election from its members' assignments, which should
-// all hold the same result.
+// VerdictReader determines the winner of a member.Elect election from its members' assignments,
+// which should all hold the same result.
 type VerdictReader struct {
 	raw     []byte // the first assignment that was decoded
 	verdict memberbytes.Verdict
@@ -85,7 +86,8 @@ func asText(raw []byte) *string {
 	return new(string(raw))
 }
 
-// Problem returns the reason why the winner is unknown, or nil if it is known.
+// Problem returns the reason why the winner is unknown, or nil if it is known. Pass stable as false
+// while the group is rebalancing.
 func (r *VerdictReader) Problem(group string, stable bool) *problem.Problem {
 	switch {
 	case !stable:

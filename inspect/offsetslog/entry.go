@@ -42,9 +42,10 @@ const (
 	KindTopology Kind = "topology"
 )
 
-// Entry is one decoded record of __consumer_offsets. Kind determines which of the fields after
-// Unreadable are set; the others are nil and omitted from JSON. If the record is Deleted or
-// Unreadable, only Commit can be set, with the fields from the key.
+// Entry is one decoded record of __consumer_offsets. Entry.Kind determines which of the detail
+// fields (Generation through ShareState) are set; the others are nil and omitted from JSON. For a
+// tombstone or an unreadable record, the only detail field that can be set is Entry.Commit, which
+// then has just the data from the record's key.
 type Entry struct {
 	// Offset is the record's offset in its partition.
 	Offset int64 `json:"offset"`
@@ -194,7 +195,7 @@ type Assignment struct {
 	Tasks *Tasks `json:"tasks,omitempty"`
 }
 
-// Tasks are the tasks of a member of a streams group. Their Topic is the ID
+// Tasks are the tasks of a member of a streams group. In each entry, the Topic field holds the ID
 // of the subtopology.
 type Tasks struct {
 	Active   []watch.TopicPartitions `json:"active"`
@@ -205,7 +206,7 @@ type Tasks struct {
 
 // Topics are topics that a group subscribes to, sorted.
 type Topics struct {
-	// Pattern is the regular expression that they match (KindPattern).
+	// Pattern is the regular expression that the topics match (KindPattern).
 	Pattern *string  `json:"pattern"`
 	Topics  []string `json:"topics"`
 }

@@ -107,7 +107,8 @@ func decodeMember(number int16, value []byte) (*Member, error) {
 	return member, nil
 }
 
-// DecodeAssignment reads the target or the current assignment of a member.
+// DecodeAssignment decodes the value of a record with a member's target or current assignment.
+// number is the record type ([Key.Number]), and ids is as for [Read].
 func DecodeAssignment(number int16, value []byte, ids map[[16]byte]bool) (*Assignment, error) {
 	reader, err := valueReader(value, 0, 0)
 	if err != nil {
@@ -198,8 +199,8 @@ func readHead(value []byte) (Head, recordReader, error) {
 	return head, reader, nil
 }
 
-// DecodeEpoch reads a ConsumerGroupMetadataValue, or that of a share or streams
-// group: the group epoch.
+// DecodeEpoch decodes the value of the metadata record of a consumer, share or streams group, such
+// as a ConsumerGroupMetadataValue. It returns the group epoch in Head.Generation.
 func DecodeEpoch(value []byte) (Head, error) {
 	if len(value) == 0 {
 		return Head{Tombstone: true, Since: -1}, nil

@@ -69,8 +69,8 @@ type Partition struct {
 	// leader of an offline partition.
 	LastKnownELR []int32
 	// MinISR is min.insync.replicas as configured for the topic. Leaders cap it at the number of
-	// replicas, unless [Cluster.StrictMinISR] is set. The controller, where it decides who is
-	// eligible, caps it at the replicas of the topic's partition 0. Less than 1 counts as 1.
+	// replicas, unless [Cluster.StrictMinISR] is set. When the controller computes the ELR, it caps
+	// the value at the replica count of the topic's partition 0. Less than 1 counts as 1.
 	MinISR int
 	// Unclean is unclean.leader.election.enable as configured for the topic.
 	Unclean bool

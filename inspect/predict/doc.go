@@ -28,7 +28,7 @@
 // majority there are no elections (no-quorum), and partitions keep their leaders, dead or alive.
 //
 // In ZooKeeper mode, up to Kafka 3.9, the same rules apply except those of KIP-966
-// (PartitionLeaderElectionAlgorithms). ELR is then false, and Voters is nil.
+// (PartitionLeaderElectionAlgorithms). [Cluster.ELR] is then false, and [Cluster.Voters] is nil.
 //
 // # Steps
 //

@@ -55,7 +55,7 @@ type CoordinatorChange struct {
 	From      *int32 `json:"from"`
 	// To is nil if the group has no coordinator, so that members can neither join nor commit.
 	To *int32 `json:"to"`
-	// Alternatives are those of the partition; see [Change].
+	// Alternatives lists other brokers that may become the coordinator; see [Change.Alternatives].
 	Alternatives []int32 `json:"alternatives"`
 }
 
@@ -72,7 +72,8 @@ type Controller struct {
 
 // Quorum is the state of the controller quorum.
 type Quorum struct {
-	// Voters lists all voters, and Up those that are up afterwards. Nil if unknown.
+	// Voters lists all voters, and Up lists the voters that are running after the steps. Both are
+	// nil if unknown.
 	Voters []int32 `json:"voters"`
 	Up     []int32 `json:"up"`
 	// Majority is the number of voters required, or nil if the voters are unknown.
@@ -95,7 +96,7 @@ type UnderMinISR struct {
 	// InSync is the number of live in-sync replicas, and MinISR is the number required.
 	InSync int `json:"inSync"`
 	MinISR int `json:"minIsr"`
-	// Already is whether it was below MinISR before.
+	// Already reports whether the partition had too few in-sync replicas before the steps.
 	Already bool `json:"already"`
 }
 

@@ -13,7 +13,7 @@ type Rolling struct {
 	Rounds []Round `json:"rounds,omitempty"`
 }
 
-// Round is one round of a rolling restart.
+// Round is one step of a rolling restart, in which some nodes go down and then return.
 type Round struct {
 	// Nodes are those that go down in this round.
 	Nodes []int32 `json:"nodes"`
@@ -23,7 +23,7 @@ type Round struct {
 
 // Roll simulates a rolling restart. Each step takes nodes down with [Stop], [Crash], [StopRacks] or
 // [CrashRacks]. They return, and the cluster settles, before the next step. Nodes that are already
-// down stay down, and are listed in Idle.
+// down stay down, and are listed in [Outcome.Idle].
 //
 // It panics on any other kind of step, and returns the same errors as [Run].
 func Roll(c Cluster, steps ...Step) (Rolling, error) {

@@ -140,8 +140,9 @@ func (e BrokerError) Error() string { return fmt.Sprintf("broker %d: %v", e.Node
 // Unwrap returns the underlying error.
 func (e BrokerError) Unwrap() error { return e.Err }
 
-// From converts the error of a failed request into a Problem. doing completes the phrase "cannot
-// …", and acl is the ACL that the request requires, such as "DESCRIBE on the group".
+// From converts the error of a failed request into a Problem. The argument doing names the failed
+// action, and completes the phrase "cannot …". acl is the ACL that the request requires, such as
+// "DESCRIBE on the group".
 func From(err error, target, doing, acl string) Problem {
 	p := Problem{Target: target, Cause: err}
 	who := "the broker"

@@ -28,8 +28,9 @@ func (r *Reasons) Add(name string, err error) {
 	r.names[reason] = append(r.names[reason], name)
 }
 
-// Problems returns one problem per distinct error, built by the callback. which lists the affected
-// names for use in a message. target is the name if there is only one, and otherwise "cluster".
+// Problems returns one problem per distinct error, built by the callback. The callback's argument
+// "which" lists the affected names for use in a message. Its argument "target" is the affected name
+// if there is only one, and otherwise "cluster".
 func (r *Reasons) Problems(problem func(err error, which, target string) Problem) []Problem {
 	var all []Problem
 	for _, reason := range r.order {

@@ -9,12 +9,12 @@
 // # Limits of polling
 //
 // A poll shows a state, not the transitions that led to it. An event therefore has two times:
-// After, when the old state was last observed, and At, when the new state was first observed.
-// Several changes can happen between two polls. If a counter such as a leader epoch or a group
-// generation reveals that, Unseen gives the number of missed changes.
+// [Event.After], when the old state was last observed, and [Event.At], when the new state was first
+// observed. Several changes can happen between two polls. If a counter such as a leader epoch or a
+// group generation reveals that, the change's Unseen field gives the number of missed changes.
 //
-// An event names a cause only if the observations rule out all others, and Evidence lists those
-// observations. Otherwise the cause is [CauseUnknown], and Evidence says what is missing.
+// An event names a cause only if the observations rule out all others, and its Evidence field lists
+// those observations. Otherwise the cause is [CauseUnknown], and that field says what is missing.
 //
 // No change is reported twice. A result that is older than the known state, such as metadata from a
 // lagging broker, is ignored.

@@ -7,9 +7,9 @@ import "bytes"
 type Elected struct {
 	// Member is the winner's member ID, or nil if there is no leader.
 	Member *string `json:"member"`
-	// Ballot numbers the current term, or the last one if there is no leader. It increases with
-	// every term and is the value in the term's fencing token. It is usually the time of the vote
-	// in milliseconds, and is 0 before the first term.
+	// Ballot is the number of the current term of leadership, or of the last term if there is no
+	// leader. It increases with every term and is the value in the term's fencing token. It is
+	// usually the time of the vote in milliseconds, and is 0 before the first term.
 	Ballot int64 `json:"ballot"`
 	// HandsOver reports whether the leader was asked to end its term, because it resigned or a
 	// candidate with a higher priority is taking over. It remains the leader until it confirms.

@@ -34,13 +34,14 @@ const (
 	KindSight Kind = "sight"
 )
 
-// Event is one change. Exactly one of the pointers is set, the one that Kind names.
+// Event is one change. Exactly one of its pointer fields is set, and Event.Kind says which.
 type Event struct {
 	Kind Kind `json:"kind"`
 	// At is when the change was observed. Package inspect reports times in UTC.
 	At time.Time `json:"at"`
-	// After is when the previous state was last observed, so the change happened between After and
-	// At. It is zero, and omitted from JSON, if there is no previous observation.
+	// After is when the previous state was last observed, so the change happened between
+	// Event.After and Event.At. It is zero, and omitted from JSON, if there is no previous
+	// observation.
 	After time.Time `json:"after,omitzero"`
 
 	Snapshot    *Snapshot          `json:"snapshot,omitempty"`
@@ -93,8 +94,8 @@ type ControllerChange struct {
 	// FromEpoch and ToEpoch are the controller epochs.
 	FromEpoch *int32 `json:"fromEpoch"`
 	ToEpoch   *int32 `json:"toEpoch"`
-	// Unseen is the number of epochs between the two. Not every epoch has a controller, because a
-	// failed candidacy also uses one.
+	// Unseen is the number of unobserved epochs between FromEpoch and ToEpoch. Not every epoch has
+	// a controller, because a failed candidacy also uses one.
 	Unseen int32 `json:"unseen"`
 }
 
@@ -129,8 +130,8 @@ type LeaderChange struct {
 	// FromEpoch and ToEpoch are the leader epochs, or nil if not reported.
 	FromEpoch *int32 `json:"fromEpoch"`
 	ToEpoch   *int32 `json:"toEpoch"`
-	// Unseen is the number of epochs between the two. Each is a missed election or, with ZooKeeper
-	// and before Kafka 3.6, possibly a follower that left the ISR.
+	// Unseen is the number of unobserved epochs between FromEpoch and ToEpoch. Each is a missed
+	// election or, with ZooKeeper and before Kafka 3.6, possibly a follower that left the ISR.
 	Unseen int32 `json:"unseen"`
 	// Cause is the cause of the last election, and Evidence lists the observations behind it.
 	Cause    Cause    `json:"cause"`
@@ -145,8 +146,8 @@ type TopicChange struct {
 	// nil for a deleted one.
 	From *int `json:"from"`
 	To   *int `json:"to"`
-	// Anew reports that the topic was deleted and recreated between two polls. From then refers to
-	// the deleted topic, none of whose data remains.
+	// Anew reports that the topic was deleted and recreated between two polls. TopicChange.From is
+	// then the partition count of the deleted topic, none of whose data remains.
 	Anew bool `json:"anew"`
 	// Partitions are the new partitions as first observed, sorted by number.
 	Partitions []Partition `json:"partitions"`
@@ -161,8 +162,8 @@ type ISRChange struct {
 	// ISR is the new ISR, a subset of Replicas.
 	ISR      []int32 `json:"isr"`
 	Replicas []int32 `json:"replicas"`
-	// WereReplicas is the previous replica list, if its members or order changed. Left and Joined
-	// may then both be empty.
+	// WereReplicas is the previous replica list, if its members or order changed. ISRChange.Left
+	// and ISRChange.Joined may then both be empty.
 	WereReplicas []int32 `json:"wereReplicas,omitempty"`
 }
 
@@ -221,7 +222,8 @@ type GenerationChange struct {
 	// was replaced.
 	From *int32 `json:"from"`
 	To   *int32 `json:"to"`
-	// Unseen is the number of generations between the two, or nil if unknown.
+	// Unseen is the number of unobserved generations between the old and the new generation, or nil
+	// if unknown.
 	Unseen *int32 `json:"unseen"`
 	// Joined and Left list the members that joined and left. A replaced static member is in both.
 	Joined []MemberRef `json:"joined"`
@@ -259,7 +261,7 @@ type Millis time.Duration
 // Duration returns the value as a time.Duration.
 func (m Millis) Duration() time.Duration { return time.Duration(m) }
 
-// String returns it as a duration, rounded to milliseconds.
+// String formats the value as a duration, rounded to milliseconds.
 func (m Millis) String() string { return m.Duration().Round(time.Millisecond).String() }
 
 // MarshalJSON implements [encoding/json.Marshaler].
@@ -300,7 +302,7 @@ type LagChange struct {
 }
 
 // SightChange reports that polling a part of the cluster failed or recovered. Changes during the
-// outage are reported by the events that follow, with After set to the last successful poll.
+// outage are reported by the events that follow, with Event.After set to the last successful poll.
 type SightChange struct {
 	// Part is what was polled: "partitions", "elr" (the eligible leader replicas of
 	// under-replicated partitions, used to determine causes), "controller", "controllers" (through

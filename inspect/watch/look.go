@@ -64,7 +64,7 @@ type Controller struct {
 // GroupsLook is the result of one poll of a coordinator's groups.
 type GroupsLook struct {
 	At time.Time
-	// Answered is when the response arrived. Zero means At.
+	// Answered is when the response arrived. If it is zero, the field At is used.
 	Answered time.Time
 	// Node is the coordinator that responded.
 	Node int32
@@ -72,10 +72,12 @@ type GroupsLook struct {
 	Groups []Group
 	// Absent lists the requested groups that do not exist.
 	Absent []string
-	// Forgotten lists the groups in Absent that are no longer polled, unless they reappear.
+	// Forgotten lists the groups in GroupsLook.Absent that are no longer polled, unless they
+	// reappear.
 	Forgotten []string
-	// Appeared lists the groups in Groups that an earlier listing did not have. Any other group
-	// that is observed for the first time becomes part of a snapshot.
+	// Appeared lists the groups in GroupsLook.Groups that are new: an earlier listing of the
+	// cluster's groups did not have them. Any other group that is observed for the first time
+	// becomes part of a snapshot.
 	Appeared []string
 }
 
@@ -144,12 +146,13 @@ type TopicPartitions struct {
 // order.
 type RecordsLook struct {
 	At time.Time
-	// Answered is when the response arrived. Zero means At.
+	// Answered is when the response arrived. If it is zero, the field At is used.
 	Answered time.Time
 	Records  []GroupRecord
-	// Begun lists the partitions that are tailed from now on.
+	// Begun lists the partitions of __consumer_offsets that the poller starts to follow with this
+	// read.
 	Begun []int32
-	// Partitions lists the partitions that were read up to their end as of At or later.
+	// Partitions lists the partitions that were read up to their end as of RecordsLook.At or later.
 	Partitions []int32
 	// Gaps lists the partitions in which records were skipped, because they grew faster than the
 	// read limit or can no longer be read.
@@ -187,20 +190,21 @@ type Offset struct {
 	// Committed is -1 if nothing is committed.
 	Committed int64
 	End       int64
-	// Due is when the record at Committed is due, if it is waiting in a retry topic. Otherwise it
-	// is zero.
+	// Due is when the record at the committed offset is due, if it is waiting in a retry topic.
+	// Otherwise it is zero.
 	Due time.Time
 }
 
 // FailedLook is a failed poll.
 type FailedLook struct {
-	// Began is when the poll started, and At is when it failed. A zero Began means At.
+	// Began is when the poll started, and At is when it failed. If Began is zero, the poll counts
+	// as having started when it failed.
 	Began, At time.Time
 	// Part and Node are as in [SightChange].
 	Part string
 	Node *int32
-	// Of distinguishes the polls of a part that needs several. The part recovers when all of them
-	// succeed. Of does not appear in events.
+	// Of is a key that tells polls apart when one part of the cluster needs several. The part
+	// recovers when all of its polls succeed. The key does not appear in events.
 	Of            string
 	Code, Message string
 }

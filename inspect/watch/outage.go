@@ -28,8 +28,9 @@ func keyOf(part string, node *int32) outageKey {
 	return outageKey{part, *node}
 }
 
-// Failed processes a failed poll. It returns one event once polls of the same part have been
-// failing for [Config.Patience], or immediately if this poll alone took that long.
+// Failed processes a failed poll. It returns one event once polls of the same part of the cluster
+// ([FailedLook.Part]) have been failing for [Config.Patience], or immediately if this poll alone
+// took that long.
 func (d *Differ) Failed(look FailedLook) []Event {
 	if look.Began.IsZero() {
 		look.Began = look.At
@@ -54,8 +55,9 @@ func (d *Differ) Failed(look FailedLook) []Event {
 	}}}
 }
 
-// Saw records a successful poll of a part on a node, identified as in [FailedLook.Of]. Call it
-// before passing the poll's result, so that the recovery event comes first.
+// Saw records a successful poll, and returns a recovery event if that ends a reported outage. The
+// arguments part, node and of identify the poll, like the fields of the same names in [FailedLook].
+// Call Saw before passing the poll's result, so that the recovery event comes first.
 func (d *Differ) Saw(part string, node *int32, of string, at time.Time) []Event {
 	key := keyOf(part, node)
 	current, ok := d.outages[key]

@@ -21,10 +21,10 @@ const (
 // that could replace it. connect has the format of zookeeper.connect, "host:port,host:port/chroot".
 // The default port is 2181.
 //
-// The answer has ZooKeeper set, and no quorum. Epoch comes from /controller_epoch, which is
-// incremented in the transaction that creates /controller; both values belong to the same election.
-// During a KRaft migration, Mode is the mode of the active controller, and the warning
-// [inspect.CodeMigrating] describes the stage.
+// In the result, [inspect.Controller.ZooKeeper] is set, and the KRaft quorum fields are nil. The
+// controller epoch comes from /controller_epoch, which is incremented in the transaction that
+// creates /controller; both values belong to the same election. During a KRaft migration, Mode is
+// the mode of the active controller, and the warning [inspect.CodeMigrating] describes the stage.
 //
 // If /controller does not exist, Errors has [inspect.CodeNoLeader]. The returned error is non-nil
 // only if ZooKeeper did not respond, and is an [inspect.Problem].

@@ -37,15 +37,16 @@ type Event struct {
 	// had no owner.
 	From *int32 `json:"from"`
 	To   *int32 `json:"to"`
-	// Missed is the number of unobserved elections between the two, according to the epoch.
+	// Missed is the number of unobserved elections between the old and the new controller,
+	// according to the epoch.
 	Missed int `json:"missed"`
 	// Up and Down are the brokers whose sessions began and ended, for BrokersChanged.
 	Up   []int32 `json:"up"`
 	Down []int32 `json:"down"`
 	// Controller is the full state after the event, as [Controller] returns it.
 	Controller inspect.Controller `json:"controller"`
-	// Problem is the reason for Disconnected, or otherwise a warning about Controller. Nil if there
-	// is none.
+	// Problem is the cause of a [Disconnected] event. For other kinds, it is a warning about the
+	// state in Event.Controller. Nil if there is none.
 	Problem *inspect.Problem `json:"problem"`
 }
 

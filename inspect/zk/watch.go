@@ -14,8 +14,8 @@ import (
 // retryPause is the delay between reads while ZooKeeper is unreachable.
 const retryPause = time.Second
 
-// Watch follows controller elections. It yields a Snapshot, and then one event per change in the
-// order observed. connect is as for [Controller].
+// Watch follows controller elections. It yields a [Snapshot] event, and then one event per change
+// in the order observed. connect is as for [Controller].
 //
 // It uses ZooKeeper watches on /controller, /brokers/ids and /migration, and does not poll. If
 // changes happen faster than they can be read, it reports the last one and the number missed. A

@@ -55,7 +55,7 @@ func (k *Kafka) Hang() { k.cluster.Hang() }
 // simulates a broker restart.
 func (k *Kafka) Refuse() { k.cluster.Refuse() }
 
-// Recover undoes Hang and Refuse.
+// Recover makes the broker respond again after [Kafka.Hang] or [Kafka.Refuse].
 func (k *Kafka) Recover() { k.cluster.Recover() }
 
 // CreateTopic creates a topic.

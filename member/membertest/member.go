@@ -43,7 +43,8 @@ func (k *Kafka) Start(cfg member.Config, handle member.Handler) *Member {
 }
 
 // StartPartitions is like Start, but runs a handler per partition with
-// RunPartitions. [Member.Calls] and [Member.Handled] report the calls of Handle.
+// RunPartitions. [Member.Calls] and [Member.Handled] report the calls of
+// member.PartitionHandler.Handle.
 func (k *Kafka) StartPartitions(cfg member.Config, open func(context.Context, member.Partition) (member.PartitionHandler, error)) *Member {
 	k.t.Helper()
 	return k.start(cfg, func(ctx context.Context, m *Member) error {

@@ -60,9 +60,9 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// Instrument adds tracing and metrics to config: [Monitor] for the handler, and
-// kotel for the client. Call it once, after setting Config.Group and before
-// member.New.
+// Instrument adds tracing and metrics to config: a [Monitor] for the handler,
+// and the hooks of franz-go's kotel plugin for the client. Call it once, after
+// setting Config.Group and before member.New.
 //
 // If Config.Client already has kotel hooks, append Monitor to Config.Monitors
 // instead.

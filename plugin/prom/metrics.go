@@ -134,9 +134,9 @@ func New(group string) *Metrics {
 	return m
 }
 
-// Observe records an event; use it as member.HooksConfig.OnEvent. With Hooks on
-// your own client it is the only source of metrics, so the handler, health and
-// lease metrics are absent.
+// Observe records an event; use it as member.HooksConfig.OnEvent. If you use
+// member.Hooks on your own client instead of a member.Member, Observe is the
+// only source of metrics, so the handler, health and lease metrics are absent.
 func (m *Metrics) Observe(e member.Event) {
 	m.events.WithLabelValues(string(e.Kind)).Inc()
 	m.mu.Lock()

@@ -17,17 +17,21 @@ type drawing struct {
 	// Narrow and Wide are the time axis labels for phone and desktop screens.
 	Narrow, Wide []tick
 	LeftOut      []string
-	// Unseen, Breaks and the paths Unowned and Rebalances form each row's
-	// background.
+	// The next four fields form each row's background. Unseen marks the periods without
+	// observations, and Breaks the periods omitted from the time axis. Unowned is SVG path data
+	// that shades the periods in which any partition had no owner, and Rebalances is SVG path data
+	// with vertical lines where rebalances completed.
 	Unseen              []box
 	Breaks              []gap
 	Unowned, Rebalances string
-	// Still is the path of the periods in which no partition had an owner. It is
-	// drawn over the members' bars.
+	// Still is SVG path data that shades each period in which the whole group stopped consuming
+	// because none of its partitions had an owner. The shading is drawn on top of the bars that
+	// show the members' assignments.
 	Still string
 	// Has selects the symbols in the legend.
 	Has map[string]bool
-	// Without is the summary of the unowned partitions row.
+	// Without is the text of the row for unowned partitions: how many had no owner, and for how
+	// long.
 	Without string
 	Sizes   string // that row's path
 	Groups  []rows

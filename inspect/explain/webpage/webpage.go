@@ -22,7 +22,7 @@ import (
 	"github.com/groupkit/groupkit/inspect/explain"
 )
 
-// Content is what a page shows.
+// Content is the input from which [Write] renders a report.
 type Content struct {
 	explain.Diagnosis
 	// ClusterID names the cluster, empty if it is not known.
