@@ -352,7 +352,7 @@ func watchGroup(d described) watch.Group {
 			member.Assigned, member.Owned, member.Epoch, member.Classic = m.Target, m.Owned, m.Epoch, m.Classic
 		case i < len(d.metadata) && !offsetslog.IsElection(group.ProtocolType):
 			metadata := d.metadata[i]
-			member.JoinedWith, member.UserData = metadata.JoinedWith, metadata.UserData
+			member.JoinedWith, member.UserData, member.Resetting = metadata.JoinedWith, metadata.UserData, metadata.Resetting
 			if metadata.err != nil {
 				member.Unreadable = metadata.err.Error()
 			}

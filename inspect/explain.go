@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect/explain"
 	"github.com/groupkit/groupkit/inspect/internal/poll"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/inspect/watch"
 )
@@ -34,6 +36,8 @@ type Explaining struct {
 	Said func(ctx context.Context, since time.Time) ([]explain.Observation, error)
 	// NoLog skips __consumer_offsets.
 	NoLog bool
+	// NoLag skips the group's lag, so that the verdicts cover only its rebalances.
+	NoLag bool
 	// Limits are the thresholds for verdicts.
 	Limits explain.Limits
 	// Timeline enables [explain.Diagnosis.Timeline], which package explain/webpage renders as HTML.
@@ -45,8 +49,9 @@ const (
 	defaultLookback  = time.Hour
 )
 
-// Explain diagnoses why a group keeps rebalancing. It returns verdicts, the most likely first. Each
-// verdict names a cause, with evidence and a remedy. Package explain describes the analysis.
+// Explain diagnoses why a group keeps rebalancing or makes no progress. It returns verdicts, the most
+// likely first. Each verdict names a cause, with evidence and a remedy. Package explain describes the
+// analysis.
 //
 // It reads the group's generations, members and commits from its partition of __consumer_offsets.
 // It also polls the coordinator twice a second for [Explaining.For]. Polling shows how long the
@@ -54,6 +59,9 @@ const (
 // log. If access to the log is denied, Explain warns and relies on polling alone; poll for a minute
 // or more in that case. Log timestamps come from the coordinator's clock, and are compared with the
 // local clock with a tolerance of about two seconds.
+//
+// After polling, it reads the group's lag once, as [Inspector.DescribeGroups] does with Age, to find
+// the partitions in which records wait while the committed offset stands still.
 //
 // Explain reads at most the latest 50,000 rebalance entries and 50,000 commits, within [LogBudget].
 // Polling stops at 200,000 observations. If a limit is reached or some polls fail, a warning gives
@@ -100,9 +108,15 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 	}
 	answer.warn(recorder.Warnings()...)
 	period := explain.Span{From: began.Add(-how.Since), To: recorder.End()}
-	seen := append([]explain.Span{}, recorder.Covered...)      // never nil, which would mean full coverage
+	seen := append([]explain.Span{}, recorder.Covered...) // never nil, which would mean full coverage
+	var lagging *Group
+	var lagUnknown string
+	if !how.NoLag && recorder.Last != nil && ctx.Err() == nil {
+		lagging, lagUnknown = in.lagOf(ctx, group) // before the log, which then has every commit up to the lag
+	}
+	commits := &commitHistory{from: began, changed: map[rpc.PartitionID]timedOffset{}}
 	if !how.NoLog && (!topic.Absent || recorder.Last != nil) { // some services hide the topic
-		logged, from, problems := in.logged(ctx, group, began.Add(-how.Since), recorder.Last)
+		logged, from, problems := in.logged(ctx, group, began.Add(-how.Since), recorder.Last, commits)
 		if !from.IsZero() {
 			seen = append(seen, explain.Span{From: from, To: period.To})
 		}
@@ -115,6 +129,17 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 		} else {
 			answer.warn(problems...)
 		}
+	}
+	var unclear []string
+	if lagging != nil {
+		for _, o := range recorder.Seen {
+			if c := o.Commit; c != nil {
+				commits.addPolled(o.At, c)
+			}
+		}
+		var backlogs []explain.Observation
+		backlogs, unclear = in.backlogs(ctx, lagging, period.To, observed, commits, cmp.Or(max(how.Limits.StallAfter, 0), watch.DefaultStallAfter))
+		observed = append(observed, backlogs...)
 	}
 	if how.Said != nil {
 		since := began.Add(-how.Since)
@@ -135,6 +160,12 @@ func (in *Inspector) Explain(ctx context.Context, group string, how Explaining) 
 	} else {
 		answer.Data = explain.Diagnose(group, observed, how.Limits)
 	}
+	if lagUnknown != "" {
+		answer.Data.Unknown = append(answer.Data.Unknown, lagUnknown)
+	}
+	if len(unclear) > 0 {
+		answer.Data.Unknown = append(answer.Data.Unknown, unclearProgress(unclear))
+	}
 	if interrupted {
 		answer.Data.Unknown = append(answer.Data.Unknown, "the history in __consumer_offsets: reading was interrupted")
 		for i := range answer.Data.Verdicts {
@@ -152,8 +183,8 @@ const explainedEntries = 50_000
 
 // logged reads the group's history since the given time, plus the preceding generation. now is the
 // current description of the group, or nil. from is the start of the period whose rebalances were
-// all read, or zero if there is none.
-func (in *Inspector) logged(ctx context.Context, group string, since time.Time, now *watch.Group) (all []explain.Observation, from time.Time, problems []Problem) {
+// all read, or zero if there is none. It also adds the commits to commits.
+func (in *Inspector) logged(ctx context.Context, group string, since time.Time, now *watch.Group, commits *commitHistory) (all []explain.Observation, from time.Time, problems []Problem) {
 	const notKnown = " is missing or incomplete: "
 	causes := map[string]int{} // index in problems, by message
 	warn := func(p Problem) {
@@ -221,7 +252,14 @@ func (in *Inspector) logged(ctx context.Context, group string, since time.Time, 
 		}
 	}
 	all = slices.Clone(all[min(first, len(all)):])
-	entries, _ = read("the group's commit history", LogRange{Since: since, Kinds: []LogKind{LogCommit}})
+	entries, complete = read("the group's commit history", LogRange{Since: since, Kinds: []LogKind{LogCommit}})
+	switch {
+	case complete && (len(entries) > 0 || !from.IsZero()):
+		commits.from = since
+	case len(entries) > 0:
+		commits.from = entries[0].Timestamp
+	}
+	commits.addLogged(entries)
 	for _, entry := range entries {
 		if c := entry.Commit; c != nil && c.Offset != nil {
 			all = append(all, explain.Observation{

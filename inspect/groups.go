@@ -29,7 +29,8 @@ type GroupDetails struct {
 	// Age adds the age of the oldest unprocessed record to the lag. It fetches one record from each
 	// partition with lag, which requires READ on the topic. Without READ it searches by timestamp;
 	// see [PartitionLag]. The Inspector caches the results across calls. With DESCRIBE_CONFIGS on
-	// the topic, Age also reports how soon retention may delete the record.
+	// the topic, Age also reports how soon retention may delete the record. It also identifies the
+	// open transactions that block the group.
 	Age bool
 	// Topic restricts the result to groups that consume this topic: those with committed offsets
 	// for it, or with a member assigned to it. Empty selects all groups.
@@ -76,7 +77,8 @@ func (in *Inspector) Groups(ctx context.Context, groups ...string) (Answer[[]Gro
 // offset and high watermark come from the partition leaders, with one request per leader for each
 // of the three. [PartitionLag] defines how lag is computed from them. Offsets that cannot be read
 // are reported in Errors, and the rest is still returned. A committed offset outside the log causes
-// the warning [CodeCommittedBeforeStart] or [CodeCommittedBeyondEnd].
+// the warning [CodeCommittedBeforeStart] or [CodeCommittedBeyondEnd], and lag in a topic that the
+// members no longer consume causes [CodeTopicUnsubscribed].
 //
 // # ACLs and timeouts
 //

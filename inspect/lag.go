@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -37,7 +38,7 @@ type GroupLag struct {
 	// partitions.
 	Lost int64 `json:"lost"`
 	// Age is the age of the group's oldest unprocessed record: the largest [PartitionLag.Age]. Nil
-	// if the age is unknown for any partition.
+	// if the age is unknown for any partition. Age and LostIn ignore Unsubscribed partitions.
 	Age *watch.Millis `json:"ageMs"`
 	// LostIn is the time until retention may delete an unprocessed record: the smallest
 	// [PartitionLag.LostIn]. Nil if no partition has that field set.
@@ -59,6 +60,9 @@ type PartitionLag struct {
 	Committed *int64 `json:"committed"`
 	// Uncommitted reports whether the group is known to have no committed offset for the partition.
 	Uncommitted bool `json:"uncommitted"`
+	// Unsubscribed reports whether the group is stable and has members, but none subscribes to the
+	// topic. The committed offset is then a leftover, and no record is waiting for the group.
+	Unsubscribed bool `json:"unsubscribed"`
 	// Start is the log start offset.
 	Start *int64 `json:"start"`
 	// Stable is the last stable offset, where read_committed consumers stop. It is less than the
@@ -101,6 +105,13 @@ type PartitionLag struct {
 	// there is no such record, if the topic has no time-based deletion, if retention.bytes may
 	// delete the record sooner, or without DESCRIBE_CONFIGS on the topic.
 	LostIn *watch.Millis `json:"lostInMs"`
+	// Next is the offset of the oldest unprocessed record. It is greater than Committed if markers,
+	// aborted records or gaps come first. Nil if there is no such record, or it was not read for Age.
+	Next *int64 `json:"next"`
+	// Transaction is the open transaction that hides all unprocessed records from read_committed
+	// consumers. Nil if there is none, for share groups, and unless Age is requested. With [Rate],
+	// only its Offset is set.
+	Transaction *watch.Transaction `json:"transaction"`
 }
 
 // measure sets a row's offsets and lag. committed is nil if the group has no offset there.
@@ -145,42 +156,6 @@ func (l *GroupLag) add(row PartitionLag, failed bool) {
 	}
 }
 
-// lagWarnings reports committed offsets outside the log, with one warning for each direction.
-func lagWarnings(group string, lag *GroupLag) []Problem {
-	var warnings []Problem
-	lost, beyond := 0, 0
-	var lostIn, beyondIn *PartitionLag
-	for i := range lag.Partitions {
-		row := &lag.Partitions[i]
-		switch {
-		case row.Committed == nil:
-		case row.Lost > 0:
-			if lost++; lostIn == nil || row.Lost > lostIn.Lost {
-				lostIn = row
-			}
-		case row.isBeyondEnd():
-			if beyond++; beyondIn == nil {
-				beyondIn = row
-			}
-		}
-	}
-	if lostIn != nil {
-		warnings = append(warnings, Problem{
-			Code: CodeCommittedBeforeStart, Target: group,
-			Message: fmt.Sprintf("the group %q has committed offsets before the log start offset in %d partitions, so records were deleted unconsumed: most in %s-%d (committed %d, log start %d); its members resume according to auto.offset.reset",
-				group, lost, lostIn.Topic, lostIn.Partition, *lostIn.Committed, *lostIn.Start),
-		})
-	}
-	if beyondIn != nil {
-		warnings = append(warnings, Problem{
-			Code: CodeCommittedBeyondEnd, Target: group,
-			Message: fmt.Sprintf("the group %q has committed offsets past the log end offset in %d partitions, such as %d in %s-%d, which ends at %d: the topic was recreated, or records were lost in an unclean election",
-				group, beyond, *beyondIn.Committed, beyondIn.Topic, beyondIn.Partition, *beyondIn.End),
-		})
-	}
-	return warnings
-}
-
 // lagReader computes the lag of groups.
 type lagReader struct {
 	in      *Inspector
@@ -197,6 +172,7 @@ func (in *Inspector) addLags(ctx context.Context, groups map[string]*Group, ages
 	stepCtx, cancel := rpc.Step(ctx, 0.5)
 	l.readCommits(stepCtx)
 	cancel()
+	committedAt := time.Now()
 
 	names, ids := l.topics()
 	stepCtx, cancel = rpc.Step(ctx, 0.4)
@@ -231,7 +207,7 @@ func (in *Inspector) addLags(ctx context.Context, groups map[string]*Group, ages
 		l.addLag(groups[name], found.ByName, ends)
 	}
 	if ages {
-		l.warnings = append(l.warnings, in.addAges(ctx, groups, found.ByName)...)
+		l.warnings = append(l.warnings, in.addAges(ctx, groups, found.ByName, committedAt)...)
 	}
 	return l.errors, l.warnings
 }
@@ -409,5 +385,6 @@ func (l *lagReader) addLag(group *Group, topics map[string]*rpc.TopicLeaders, en
 			m.Lag = new(int64)
 		}
 	}
+	l.warnings = append(l.warnings, markUnsubscribed(group)...)
 	l.warnings = append(l.warnings, lagWarnings(group.Group, lag)...)
 }

@@ -40,6 +40,8 @@ const (
 	CodeLogTruncated          = problem.LogTruncated
 	CodeCommittedBeforeStart  = problem.CommittedBeforeStart
 	CodeCommittedBeyondEnd    = problem.CommittedBeyondEnd
+	CodeTopicUnsubscribed     = problem.TopicUnsubscribed
+	CodeTimestampUnusable     = problem.TimestampUnusable
 	CodeMemberUnreadable      = problem.MemberUnreadable
 	CodeElectionUnclear       = problem.ElectionUnclear
 	CodeSubscribedByPattern   = problem.SubscribedByPattern

@@ -32,8 +32,8 @@ type Watched struct {
 	// DESCRIBE on the cluster, and is ignored unless the controller is watched; see
 	// Watched.Elections.
 	Controllers *kgo.Client
-	// StallAfter is how long the committed offset of an assigned partition with lag may stay
-	// unchanged before a stall is reported. 0 means one minute.
+	// StallAfter is how long records may wait in an assigned partition, without a change of its
+	// committed offset, before a stall is reported. 0 means one minute. See [watch.Differ.Offsets].
 	StallAfter time.Duration
 }
 
@@ -94,8 +94,9 @@ type Watched struct {
 // then nil. The winner of a member.Elect election, which is distinct from the group leader, is
 // still reported.
 //
-// Lag is read every 10 seconds, except for share groups, whose partitions have no owners. If access
-// to one of a group's topics is denied, an event reports that its lag is unknown.
+// Lag is read every 10 seconds, or up to once a second if StallAfter is under 30 seconds. Share
+// groups are skipped, because their partitions have no owners. If access to one of a group's topics
+// is denied, an event reports that its lag is unknown.
 //
 // Watch creates no topic. If __consumer_offsets does not exist, every group is reported as absent.
 // If the topic is hidden, Watch polls each group on the broker that lists it, and a watch.KindSight

@@ -3,17 +3,21 @@
 groups:
   - name: groupkit
     rules:
+      # A consumer that assigns partitions itself is no member, but its commits advance.
       - alert: GroupDead
-        expr: groupkit_group_members == 0 and delta(groupkit_group_lag[10m]) > 0
+        expr: >
+          groupkit_group_members == 0
+          and (delta(groupkit_group_lag[10m]) > 0 or groupkit_group_age_seconds > 900)
+          unless increase(groupkit_group_progress_total[2m]) > 0
         for: 5m
         labels:
           severity: page
         annotations:
-          summary: The group {{ $labels.group }} has no members, and its lag is growing.
+          summary: The group {{ $labels.group }} has no members, and records are waiting for it.
           runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#groupdead
 
       - alert: PartitionStuck
-        expr: groupkit_partition_stalled_seconds > 300
+        expr: groupkit_partition_stalled_seconds{transaction=""} > 300
         for: 2m
         labels:
           severity: page
@@ -21,12 +25,22 @@ groups:
           summary: The group {{ $labels.group }} is stalled on partition {{ $labels.topic }}-{{ $labels.partition }}.
           runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#partitionstuck
 
-      # Ignores rolling restarts, other expected causes, and groups without a verdict.
+      # Raise the threshold if producers hold transactions open for this long on purpose.
+      - alert: TransactionBlocksGroup
+        expr: groupkit_partition_stalled_seconds{transaction!=""} > 300
+        for: 2m
+        labels:
+          severity: page
+        annotations:
+          summary: An open transaction ({{ $labels.transaction }}) blocks the group {{ $labels.group }} on partition {{ $labels.topic }}-{{ $labels.partition }}.
+          runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#transactionblocksgroup
+
+      # Ignores rolling restarts, live resets, other expected causes, and groups without a verdict.
       - alert: GroupKeepsRebalancing
         expr: >
           increase(groupkit_group_rebalances_total[15m]) > 5
           and on (job, instance, group)
-          groupkit_group_verdict{verdict!~"fine|empty|unknown|rolling-restart|subscription-changed|partitions-changed"}
+          groupkit_group_verdict{verdict!~"fine|empty|unknown|rolling-restart|live-reset|subscription-changed|partitions-changed"}
         for: 5m
         labels:
           severity: page
@@ -44,8 +58,13 @@ groups:
           summary: The group {{ $labels.group }} has been rebalancing for more than an hour.
           runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#groupneversettles
 
+      # The members of a crash loop come and go. A live reset rewinds on purpose.
       - alert: GroupLate
-        expr: groupkit_group_age_seconds > 900 and groupkit_group_members > 0
+        expr: >
+          groupkit_group_age_seconds > 900
+          and (max_over_time(groupkit_group_members[10m]) > 0 or increase(groupkit_group_progress_total[10m]) > 0)
+          unless on (job, instance, group)
+          (groupkit_group_verdict{verdict="live-reset"} or groupkit_partition_stalled_seconds{transaction!=""} > 300)
         for: 5m
         labels:
           severity: page
@@ -62,6 +81,24 @@ groups:
         annotations:
           summary: Retention is about to delete records that the group {{ $labels.group }} has not consumed.
           runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#recordslostsoon
+
+      - alert: RecordsLost
+        expr: groupkit_group_lost_records > 0
+        for: 2m
+        labels:
+          severity: page
+        annotations:
+          summary: Kafka deleted {{ $value | humanize }} records before the group {{ $labels.group }} consumed them.
+          runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#recordslost
+
+      - alert: TopicUnsubscribed
+        expr: groupkit_topic_unsubscribed_lag > 0
+        for: 15m
+        labels:
+          severity: ticket
+        annotations:
+          summary: The group {{ $labels.group }} no longer subscribes to the topic {{ $labels.topic }}. If that is intended, run groupctl group delete-offsets.
+          runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#topicunsubscribed
 
       # The other alerts depend on the last successful poll.
       - alert: GroupsNotSeen

@@ -60,7 +60,7 @@ tests:
         values: 1x10 60+60x4 1x74
     promql_expr_test: *nothing
 
-  - name: a group that is not used any more, whose topics get no records
+  - name: an empty group with old records, whose topics get no more
     interval: 1m
     input_series:
       - series: groupkit_look_timestamp_seconds
@@ -71,7 +71,152 @@ tests:
         values: 700x90
       - series: groupkit_group_age_seconds{group="orders"}
         values: 90000+60x90
+      - series: groupkit_group_progress_total{group="orders"}
+        values: 0x90
+    promql_expr_test:
+      - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[90m]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="GroupDead"}', value: 1}]
+
+  - name: an empty group that has caught up, except for a transaction marker
+    interval: 1m
+    input_series:
+      - series: groupkit_look_timestamp_seconds
+        values: 0+60x90
+      - series: groupkit_group_members{group="orders"}
+        values: 0x90
+      - series: groupkit_group_lag{group="orders"}
+        values: 1x90
+      - series: groupkit_group_age_seconds{group="orders"}
+        values: 0x90
     promql_expr_test: *nothing
+
+  - name: a consumer assigns partitions itself, and commits every five minutes under rising traffic
+    interval: 1m
+    input_series:
+      - series: groupkit_look_timestamp_seconds
+        values: 0+60x90
+      - series: groupkit_group_members{group="orders"}
+        values: 0x90
+      - series: groupkit_group_lag{group="orders"}
+        values: 100+10x90
+      - series: groupkit_group_age_seconds{group="orders"}
+        values: 150x90
+      - series: groupkit_group_progress_total{group="orders"}
+        values: 0x4 1x4 2x4 3x4 4x4 5x4 6x4 7x4 8x4 9x4 10x4 11x4 12x4 13x4 14x4 15x4 16x4 17x4 18x4
+    promql_expr_test: *nothing
+
+  - name: the only member is up for one minute in three, and commits nothing
+    interval: 1m
+    input_series:
+      - series: groupkit_look_timestamp_seconds
+        values: 0+60x90
+      - series: groupkit_group_members{group="orders"}
+        values: 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0
+      - series: groupkit_group_lag{group="orders"}
+        values: 0+60x90
+      - series: groupkit_group_age_seconds{group="orders"}
+        values: 0+60x90
+      - series: groupkit_group_progress_total{group="orders"}
+        values: 0x90
+    promql_expr_test:
+      - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[90m]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="GroupLate"}', value: 1}]
+
+  - name: live resets rewind the group by two hours, and it catches up in twelve minutes
+    interval: 1m
+    input_series:
+      - series: groupkit_look_timestamp_seconds
+        values: 0+60x90
+      - series: groupkit_group_members{group="orders"}
+        values: 3x90
+      - series: groupkit_group_rebalances_total{group="orders"}
+        values: 0x10 4+4x3 16x76
+      - series: groupkit_group_age_seconds{group="orders"}
+        values: 1x10 7200-600x11 1x68
+      - series: groupkit_group_verdict{group="orders",verdict="live-reset"}
+        values: _x12 1x16 stale
+    promql_expr_test: *nothing
+
+  - name: an open transaction blocks a partition
+    interval: 1m
+    input_series:
+      - series: groupkit_look_timestamp_seconds
+        values: 0+60x90
+      - series: groupkit_group_members{group="orders"}
+        values: 3x90
+      - series: groupkit_group_age_seconds{group="orders"}
+        values: 0+60x90
+      - series: groupkit_partition_stalled_seconds{group="orders",topic="orders",partition="2",transaction="payments-1"}
+        values: _ 60+60x89
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: TransactionBlocksGroup
+        exp_alerts:
+          - exp_labels: {severity: page, group: orders, topic: orders, partition: "2", transaction: payments-1}
+            exp_annotations:
+              summary: An open transaction (payments-1) blocks the group orders on partition orders-2.
+              runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#transactionblocksgroup
+    promql_expr_test:
+      - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[90m]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="TransactionBlocksGroup"}', value: 1}]
+
+  - name: records are deleted unread
+    interval: 1m
+    input_series:
+      - series: groupkit_look_timestamp_seconds
+        values: 0+60x90
+      - series: groupkit_group_members{group="orders"}
+        values: 3x90
+      - series: groupkit_group_lost_records{group="orders"}
+        values: 0x10 80x79
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: RecordsLost
+        exp_alerts:
+          - exp_labels: {severity: page, group: orders}
+            exp_annotations:
+              summary: Kafka deleted 80 records before the group orders consumed them.
+              runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#recordslost
+    promql_expr_test:
+      - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[90m]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="RecordsLost"}', value: 1}]
+
+  - name: Kafka Streams purges records between the reads of one poll
+    interval: 1m
+    input_series:
+      - series: groupkit_look_timestamp_seconds
+        values: 0+60x90
+      - series: groupkit_group_members{group="orders"}
+        values: 3x90
+      - series: groupkit_group_lost_records{group="orders"}
+        values: 0x10 80 0x78
+    promql_expr_test: *nothing
+
+  - name: the group stops reading a topic
+    interval: 1m
+    input_series:
+      - series: groupkit_look_timestamp_seconds
+        values: 0+60x90
+      - series: groupkit_group_members{group="orders"}
+        values: 3x90
+      - series: groupkit_topic_unsubscribed_lag{group="orders",topic="refunds"}
+        values: _x10 1+10x80
+    alert_rule_test:
+      - eval_time: 40m
+        alertname: TopicUnsubscribed
+        exp_alerts:
+          - exp_labels: {severity: ticket, group: orders, topic: refunds}
+            exp_annotations:
+              summary: The group orders no longer subscribes to the topic refunds. If that is intended, run groupctl group delete-offsets.
+              runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#topicunsubscribed
+    promql_expr_test:
+      - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[90m]))
+        eval_time: 90m
+        exp_samples: [{labels: '{alertname="TopicUnsubscribed"}', value: 1}]
 
   - name: the last member died, and records come
     interval: 1m
@@ -88,7 +233,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, group: orders}
             exp_annotations:
-              summary: The group orders has no members, and its lag is growing.
+              summary: The group orders has no members, and records are waiting for it.
               runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#groupdead
     promql_expr_test:
       - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[90m]))
@@ -204,7 +349,7 @@ tests:
     promql_expr_test:
       - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[90m]))
         eval_time: 90m
-        exp_samples: [{labels: '{alertname="RecordsLostSoon"}', value: 1}]
+        exp_samples: [{labels: '{alertname="GroupDead"}', value: 1}, {labels: '{alertname="RecordsLostSoon"}', value: 1}]
 
   - name: Kafka is down, and what was seen last stays
     interval: 1m

@@ -186,3 +186,18 @@ var (
 
 	doReadThose = "Check those members' logs at these times."
 )
+
+// Advice for stalled partitions and offset resets.
+const (
+	doFindHang = "Check the owner's log: its handler hangs, or keeps failing on one record. If it hangs, restart that member."
+
+	doFindCrashOnRecord = "Check the members' logs from just before they go away. If that began with a deployment, roll it back. Otherwise one record may be crashing them."
+
+	doFindCommit = "Check the owner's log: it is stuck before its first commit, or commits are disabled (enable.auto.commit, kgo.DisableAutoCommit). If it stores its offsets elsewhere, Kafka cannot show its progress: exclude the group from the exporter (--exclude)."
+
+	doConfirmStall = "If the members have just started or commit rarely, observe the group for longer (--for 2m)."
+
+	doFindProducer = "Restart the transactional producer of that topic, or wait for its transaction.timeout.ms. To see its name, grant READ on the topic and DESCRIBE on transactional ids. If it has none even then, the transaction is hanging and must be aborted (kafka-transactions.sh abort)."
+
+	doNothingForReset = "Nothing, if the reset was intended (groupctl group reset --live)."
+)

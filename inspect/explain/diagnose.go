@@ -50,11 +50,13 @@ func (h *history) diagnose() (Diagnosis, []*finding) {
 // findings runs every detector. The most specific run first, because the first
 // finding to claim a rebalance keeps it.
 func (h *history) findings() []*finding {
-	departures := h.departures()
-	h.gone = departures
+	h.gone = h.departures()
+	resetters := h.resetters()
+	departures := slices.DeleteFunc(slices.Clone(h.gone), func(d *departure) bool { return resetters[d.member.ID] })
 	loops := h.crashLoops(departures)
 	var all []*finding
 	for _, detect := range []func() []*finding{
+		func() []*finding { return h.liveResets(resetters) },
 		h.unreadable,
 		h.betweenTypes,
 		h.protocols,
@@ -86,6 +88,7 @@ func (h *history) findings() []*finding {
 		h.fine(ordinary, departures)
 		all = append(all, h.ordinary)
 	}
+	all = h.withProgress(all)
 	if past != nil {
 		all = append(all, past) // at most Possible, so it goes last
 	}

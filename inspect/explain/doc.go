@@ -1,9 +1,9 @@
-// Package explain diagnoses why a group keeps rebalancing. It derives verdicts, with evidence, from
-// observations of the group over time.
+// Package explain diagnoses why a group keeps rebalancing or makes no progress. It derives
+// verdicts, with evidence, from observations of the group over time.
 //
 // It does no I/O. An [Observation] is a record from __consumer_offsets, a coordinator response, a
-// commit, a topic's partition count, or an event that a member logged. Package inspect collects
-// observations, and [ReadSaid] reads member events from a JSON Lines file.
+// commit, a topic's partition count, a partition's backlog, or an event that a member logged. Package
+// inspect collects observations, and [ReadSaid] reads member events from a JSON Lines file.
 //
 // # Analysis
 //
@@ -15,11 +15,14 @@
 //
 // Rolling restarts are identified first, because a deployment makes every member leave. A client is
 // reported as leaving repeatedly only if it leaves at least three times, and more often than the
-// others.
+// others. A shutdown of the whole group does not count.
 //
 // A verdict is [Certain] if the observations rule out every other cause, [Likely] if another cause
 // would be a coincidence, and otherwise [Possible]. Verdicts are sorted by confidence, and then by
 // the number of rebalances that they explain. Rebalances without a known cause count as
 // [Unexplained]. If members only joined, left or restarted, or if nothing happened, the verdict is
 // [Fine].
+//
+// A group with a stalled [Backlog] is never [Fine]. Its verdict [Stalled] or [OpenTransaction] comes
+// before every verdict that may be routine.
 package explain

@@ -138,7 +138,7 @@ func historyCases() []historyCase {
 		inherited = append(inherited, idle(s-16, 2, 100), idle(s-16, 3, 100), idle(s, 2, int64(10*s)), idle(s, 3, int64(10*s)))
 	}
 	var oneShot []Observation
-	for i := range 3 {
+	for i := range 4 {
 		oneShot = append(oneShot, logged(float64(i)*600, int32(2*i+1), member(fmt.Sprintf("console-consumer-%d", i), 0)), logged(float64(i)*600+20, int32(2*i+2)))
 	}
 
@@ -184,7 +184,7 @@ func historyCases() []historyCase {
 				logged(0, 1, a, b), with("roundrobin", logged(60, 2, a, b, c)), logged(120, 3, a, b), with("roundrobin", logged(180, 4, a, b, member("c-2"))),
 			}, ProtocolMismatch, Likely, "changed its assignor 3 times", "partition.assignment.strategy", nil,
 		},
-		{"an empty group that a console consumer used", append(oneShot, polled(1300, "Empty")), LeavesRepeatedly, Possible, `The client "console" at 10.0.0.1 is alone in the group`, "console consumer", []Cause{RollingRestart, SessionExpired}},
+		{"an empty group that a console consumer used", append(oneShot, polled(1900, "Empty")), LeavesRepeatedly, Possible, `The client "console" at 10.0.0.1 is alone in the group`, "console consumer", []Cause{RollingRestart, SessionExpired}},
 		{"rebalanced once, an hour ago", []Observation{logged(0, 1, a, b), logged(60, 2, a, b, c), polled(3660, "Stable", a, b, c), polled(3665, "Stable", a, b, c)}, Fine, Likely, "rebalanced once", "Nothing", nil},
 		{"waits for its members for three minutes, and is still waiting", preparing, SlowToRejoin, Possible, "up to 3m", "max.poll.interval.ms", nil},
 		{

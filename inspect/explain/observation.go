@@ -37,6 +37,8 @@ type Observation struct {
 	Topic *TopicSize
 	// Said is an event that a member logged, from SourceMember.
 	Said *Said
+	// Backlog is the records that were waiting in a partition, from SourcePoll.
+	Backlog *Backlog
 }
 
 // Commit is a committed offset.
@@ -52,7 +54,8 @@ type TopicSize struct {
 	Partitions int
 }
 
-// Limits are the thresholds above which a rebalance counts as slow. The zero value is ready to use.
+// Limits are the thresholds above which a rebalance counts as slow, and a partition as stalled. The
+// zero value is ready to use.
 type Limits struct {
 	// Slow is the threshold for the time that a group waits for its members. 0 means 5 seconds,
 	// because members learn of a rebalance from their heartbeats, by default every 3 seconds.
@@ -60,6 +63,9 @@ type Limits struct {
 	// SlowPlan is the threshold for the time that the leader takes to compute the assignment. 0
 	// means 3 seconds.
 	SlowPlan time.Duration
+	// StallAfter is the threshold for the time that records wait without a change of the committed
+	// offset. 0 means one minute.
+	StallAfter time.Duration
 }
 
 func (l Limits) withDefaults() Limits {
@@ -68,6 +74,9 @@ func (l Limits) withDefaults() Limits {
 	}
 	if l.SlowPlan <= 0 {
 		l.SlowPlan = 3 * time.Second
+	}
+	if l.StallAfter <= 0 {
+		l.StallAfter = watch.DefaultStallAfter
 	}
 	return l
 }

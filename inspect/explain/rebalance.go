@@ -112,6 +112,7 @@ type history struct {
 	polls      []Observation // observations with Look
 	waits      []wait
 	commits    map[partition][]Observation
+	backlogs   []Observation
 	events     []Observation
 	eventsBy   map[string][]Observation // events, by member ID
 	// eventsByInstance holds events that static members logged before they had an
@@ -159,6 +160,8 @@ func newHistory(group string, observations []Observation, limits Limits) *histor
 		case o.Commit != nil && (o.Source == SourceLog || !logged):
 			key := partition{o.Commit.Topic, o.Commit.Partition}
 			h.commits[key] = append(h.commits[key], o)
+		case o.Backlog != nil:
+			h.backlogs = append(h.backlogs, o)
 		case o.Topic != nil:
 			h.sizes[o.Topic.Topic] = append(h.sizes[o.Topic.Topic], o)
 		case o.Said != nil:

@@ -92,7 +92,7 @@ func (h *history) replacements(departures []*departure) []replacement {
 		return nil
 	}
 	stays := map[string]bool{}
-	for _, m := range h.rebalances[len(h.rebalances)-1].after.Members {
+	for _, m := range h.beforeShutdown().after.Members {
 		stays[m.ID] = true
 	}
 	var valid []replacement
@@ -104,4 +104,16 @@ func (h *history) replacements(departures []*departure) []replacement {
 	}
 	slices.Reverse(valid)
 	return valid
+}
+
+// beforeShutdown returns the last rebalance or, if all members have left since,
+// the last one in which a member joined.
+func (h *history) beforeShutdown() *rebalance {
+	i := len(h.rebalances) - 1
+	if len(h.rebalances[i].after.Members) == 0 {
+		for i > 0 && len(h.rebalances[i].joined) == 0 {
+			i--
+		}
+	}
+	return h.rebalances[i]
 }

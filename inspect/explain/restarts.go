@@ -46,23 +46,42 @@ func clientsIn(departures []*departure) [][]*departure {
 
 // crashLoops returns the departures of clients that repeatedly leave and
 // return. A deployment restarts every member, so only departures in excess of
-// another client's count.
+// another client's count. The shutdown of the whole group does not count.
 func (h *history) crashLoops(departures []*departure) [][]*departure {
 	clients := clientsIn(departures)
 	for i := range clients {
 		clients[i] = slices.DeleteFunc(clients[i], func(d *departure) bool { return !d.mayBeRestart() })
 	}
-	slices.SortStableFunc(clients, func(a, b []*departure) int { return cmp.Compare(len(b), len(a)) })
+	slices.SortStableFunc(clients, func(a, b []*departure) int { return cmp.Compare(len(returned(b)), len(returned(a))) })
 	deployments := 0
 	if len(clients) > 1 {
-		deployments = len(clients[1])
-		if deployments >= minRepeats && meanGap(clients[1]) < betweenDeployments {
+		deployments = len(returned(clients[1]))
+		if deployments >= minRepeats && meanGap(returned(clients[1])) < betweenDeployments {
 			deployments = 0 // several clients are in a crash loop
 		}
 	}
 	return slices.DeleteFunc(clients, func(all []*departure) bool {
+		if n := len(all); n > 0 && h.emptiedWithin(all[n-1].rebalance, crashedWithin) {
+			all = returned(all)
+		}
 		return len(all)-deployments < minRepeats || !isOften(len(all), meanGap(all))
 	})
+}
+
+// emptiedWithin reports whether the history ends with an empty group, at most
+// the given time after r.
+func (h *history) emptiedWithin(r *rebalance, within time.Duration) bool {
+	last := h.rebalances[len(h.rebalances)-1]
+	return len(last.after.Members) == 0 && last.at.Sub(r.at) <= within
+}
+
+// returned returns those of one client's departures after which it came back,
+// which is all but possibly the last.
+func returned(all []*departure) []*departure {
+	if n := len(all); n > 0 && all[n-1].next == "" {
+		return all[:n-1]
+	}
+	return all
 }
 
 // isOften reports whether n events at the given mean interval need an

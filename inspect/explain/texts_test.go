@@ -32,6 +32,9 @@ func allCases() [][]Observation {
 	for _, c := range epochCases() {
 		all = append(all, slices.Concat(c.seen...))
 	}
+	for _, c := range progressCases() {
+		all = append(all, c.seen)
+	}
 	return append(all, rareCases()...)
 }
 

@@ -34,6 +34,12 @@ const (
 	// BetweenTypes: the group mixes classic and KIP-848 members, or rejects the members of one
 	// protocol.
 	BetweenTypes Cause = "between-types"
+	// LiveReset: the group was paused and resumed to reset its offsets.
+	LiveReset Cause = "live-reset"
+	// Stalled: records are waiting in a partition, and its committed offset does not change.
+	Stalled Cause = "stalled"
+	// OpenTransaction: a partition is stalled because an open transaction hides its records.
+	OpenTransaction Cause = "open-transaction"
 	// Unexplained: rebalances without a known cause.
 	Unexplained Cause = "unexplained"
 	// Empty: the group has no members, or does not exist.

@@ -21,6 +21,9 @@ import (
 type Options struct {
 	// Groups are the groups to monitor, whether or not they exist. Empty means all.
 	Groups []string
+	// Exclude reports whether a group should have no series. It is called once for each group that is
+	// not in Groups, on the goroutines of [Exporter.Run], and must not block. Nil excludes none.
+	Exclude func(group string) bool
 	// Rate is the maximum number of requests per second to each broker. 0 means 2.
 	Rate float64
 	// Every is the interval between lag polls. 0 means 30 seconds. With many groups, Rate can make
@@ -32,8 +35,8 @@ type Options struct {
 	MaxSeries int
 	// NoAge disables the record age metrics, which fetch one record from each partition with lag.
 	NoAge bool
-	// StallAfter is how long the committed offset of an assigned partition with lag may stay
-	// unchanged before the partition counts as stalled. 0 means one minute.
+	// StallAfter is how long records may wait in an assigned partition, without a change of its
+	// committed offset, before it counts as stalled. 0 means one minute.
 	StallAfter time.Duration
 	// Logger receives a message when polling fails and when it recovers. Nil disables logging.
 	Logger *slog.Logger
@@ -260,7 +263,8 @@ func (e *Exporter) applyEvent(event watch.Event) {
 func (e *Exporter) group(name string) *group {
 	g := e.groups[name]
 	if g == nil {
-		g = &group{name: name, since: time.Now(), partitions: map[partitionKey]*partition{}, stalled: map[partitionKey]time.Time{}, expired: map[expiry]time.Time{}}
+		g = &group{name: name, since: time.Now(), partitions: map[partitionKey]*partition{}, stalled: map[partitionKey]stall{}, expired: map[expiry]time.Time{}}
+		g.excluded = e.options.Exclude != nil && !e.named[name] && e.options.Exclude(name)
 		e.groups[name] = g
 	}
 	return g

@@ -466,9 +466,9 @@ func TestSeriesAreBounded(t *testing.T) {
 		for n := range 40 {
 			commit(t, fake, fmt.Sprintf("group-%d", n), 9-int64(n%10))
 		}
-		exporter := start(t, fake.NewClient(t), metrics.Options{MaxSeries: 33 * 17})
+		exporter := start(t, fake.NewClient(t), metrics.Options{MaxSeries: 33 * 19})
 		all := await(t, exporter, `groupkit_left_out{what="groups"}`, 7)
-		if _, has := all[`groupkit_group_lag{group="group-9"}`]; !has || len(all) > 33*17+20 {
+		if _, has := all[`groupkit_group_lag{group="group-9"}`]; !has || len(all) > 33*19+20 {
 			t.Errorf("got %d series, want about MaxSeries, including group-9:\n%s", len(all), exporter.Text())
 		}
 	})

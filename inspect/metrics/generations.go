@@ -44,7 +44,7 @@ func (e *Exporter) withoutGeneration() []string {
 	lowest := int32(math.MaxInt32)
 	for _, g := range e.groups {
 		d := &g.described
-		if g.generation != nil || g.searched || d.OffsetsPartition == nil || *d.OffsetsPartition > lowest || d.Type == nil || *d.Type != "classic" || !canBeLabel(g.name) {
+		if g.generation != nil || g.searched || g.excluded || d.OffsetsPartition == nil || *d.OffsetsPartition > lowest || d.Type == nil || *d.Type != "classic" || !canBeLabel(g.name) {
 			continue
 		}
 		if *d.OffsetsPartition < lowest {

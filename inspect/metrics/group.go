@@ -6,6 +6,7 @@ import (
 
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/deadletters"
+	"github.com/groupkit/groupkit/inspect/internal/progress"
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
@@ -16,15 +17,18 @@ type group struct {
 	// partitions.
 	described  inspect.Group
 	isProgress bool // a dead-letter replay's progress group, whose lag is meaningless
+	excluded   bool // by Options.Exclude
 	partitions map[partitionKey]*partition
-	// stalled is when each stalled partition last made progress.
-	stalled map[partitionKey]time.Time
+	// stalled has the stalls that Watch reports.
+	stalled map[partitionKey]stall
+	// progress counts the polls that found a changed committed offset.
+	progress int
 	// lostIn is the time until retention may delete an unprocessed record, or nil
 	// if unknown or not applicable.
 	lostIn *time.Duration
-	// lost and uncommitted are as in [inspect.GroupLag]. unknown counts the
-	// partitions whose lag the last poll missed, and unseen those that every poll
-	// missed.
+	// lost counts the records that were deleted unprocessed, and uncommitted is as
+	// in [inspect.GroupLag]. unknown counts the partitions whose lag the last poll
+	// missed, and unseen those that every poll missed.
 	lost                         int64
 	uncommitted, unknown, unseen int
 	counted                      bool // the counts above are set
@@ -58,6 +62,8 @@ type partition struct {
 	// age is the oldest unprocessed record's age at agedAt, or nil if unknown.
 	age    *time.Duration
 	agedAt time.Time
+	// unsubscribed is as in [inspect.PartitionLag], when that was last known.
+	unsubscribed bool
 }
 
 // problemKey holds the labels of groupkit_look_problems.
@@ -140,13 +146,10 @@ func (g *group) update(found inspect.Group, at time.Time, hasCommits bool) bool 
 	if found.Lag == nil {
 		return false
 	}
-	g.lost, g.uncommitted, g.unknown = found.Lag.Lost, found.Lag.Uncommitted, found.Lag.Unknown
-	g.unseen, g.counted = 0, true
-	if found.Lag.LostIn != nil {
-		g.lostIn = new(found.Lag.LostIn.Duration())
-	} else if whole {
-		g.lostIn = nil
-	}
+	g.lost, g.uncommitted, g.unknown, g.unseen = 0, found.Lag.Uncommitted, found.Lag.Unknown, 0
+	isStable := found.State != nil && *found.State == "Stable"
+	moved := false
+	var lostIn *time.Duration
 	seen := make(map[partitionKey]bool, len(found.Lag.Partitions))
 	for _, row := range found.Lag.Partitions {
 		key := partitionKey{row.Topic, row.Partition}
@@ -155,7 +158,22 @@ func (g *group) update(found inspect.Group, at time.Time, hasCommits bool) bool 
 			g.uncommitted++ // past the log end, so auto.offset.reset applies too
 			continue
 		case row.Lag != nil:
-			g.partitions[key] = measured(row, g.partitions[key], at)
+			before := g.partitions[key]
+			now := measured(row, before, at)
+			g.partitions[key] = now
+			if before != nil && !isStable { // subscriptions are unknown while it rebalances or is empty
+				now.unsubscribed = before.unsubscribed
+			}
+			moved = moved || g.counted && (before == nil || !sameOffset(before.committed, now.committed))
+			if now.unsubscribed {
+				break
+			}
+			if progress.HasRecords(0, row.Lost) {
+				g.lost += row.Lost
+			}
+			if row.LostIn != nil && (lostIn == nil || row.LostIn.Duration() < *lostIn) {
+				lostIn = new(row.LostIn.Duration())
+			}
 		case row.Uncommitted:
 			continue
 		case g.partitions[key] == nil:
@@ -168,21 +186,24 @@ func (g *group) update(found inspect.Group, at time.Time, hasCommits bool) bool 
 			delete(g.partitions, key) // the topic or the offset was deleted
 		}
 	}
-	for key := range g.stalled {
-		if p := g.partitions[key]; p == nil || p.lag == 0 {
-			delete(g.stalled, key)
-		}
+	if lostIn != nil || whole {
+		g.lostIn = lostIn
+	}
+	if g.counted = true; moved {
+		g.progress++
 	}
 	return whole
 }
 
+func sameOffset(a, b *int64) bool { return a != nil && b != nil && *a == *b }
+
 // measured converts a row with known lag. If the age is missing and the
 // committed offset is unchanged, it extrapolates the previous age.
 func measured(row inspect.PartitionLag, before *partition, at time.Time) *partition {
-	now := &partition{committed: row.Committed, lag: *row.Lag, stable: row.StableLag}
+	now := &partition{committed: row.Committed, lag: *row.Lag, stable: row.StableLag, unsubscribed: row.Unsubscribed}
 	if row.Age != nil {
 		now.age, now.agedAt = new(row.Age.Duration()), at
-	} else if before != nil && before.age != nil && *before.age > 0 && before.committed != nil && row.Committed != nil && *before.committed == *row.Committed {
+	} else if before != nil && before.age != nil && *before.age > 0 && sameOffset(before.committed, row.Committed) {
 		now.age, now.agedAt = new(*before.age+at.Sub(before.agedAt)), at
 	}
 	return now
@@ -242,16 +263,6 @@ func (g *group) applyGeneration(change *watch.GenerationChange, at time.Time) {
 	g.rebalancedAt = at
 }
 
-// applyStall records that a partition stalled or resumed.
-func (g *group) applyStall(change *watch.LagChange, at time.Time) {
-	key := partitionKey{change.Topic, change.Partition}
-	if change.Stalled {
-		g.stalled[key] = at.Add(-change.For.Duration())
-	} else {
-		delete(g.stalled, key)
-	}
-}
-
 // sums returns the total lag, the total stable lag and the largest age. With
 // unknown partitions these are lower bounds, and a bound of 0 becomes nil.
 func (g *group) sums() (lag, stable *int64, age *time.Duration) {
@@ -262,11 +273,14 @@ func (g *group) sums() (lag, stable *int64, age *time.Duration) {
 	isWhole := g.unseen == 0 && (len(g.partitions) > 0 || g.uncommitted == 0)
 	hasAges := isWhole
 	for _, p := range g.partitions {
-		hasAges = hasAges && (p.age != nil || p.lag == 0)
 		*lag += p.lag
 		if p.stable != nil {
 			*stable += *p.stable
 		}
+		if p.unsubscribed {
+			continue
+		}
+		hasAges = hasAges && (p.age != nil || p.lag == 0)
 		if p.age != nil && (age == nil || *p.age > *age) {
 			age = p.age
 		}

@@ -3,6 +3,7 @@ package metrics
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,7 +12,7 @@ import (
 
 const (
 	// perGroup and perPartition are the maximum numbers of series of each.
-	perGroup     = 17
+	perGroup     = 19
 	perPartition = 3
 )
 
@@ -20,6 +21,7 @@ type groupRow struct {
 	*group
 	lag, stable *int64 // nil if unknown
 	age         *time.Duration
+	stalls      map[partitionKey]stall
 }
 
 // known returns the lag, or 0 if unknown.
@@ -33,8 +35,16 @@ func (g groupRow) known() int64 {
 type partitionRow struct {
 	group string
 	partitionKey
-	*partition
-	stalled time.Time // when progress stopped, or zero
+	*partition       // nil for a stalled partition without a committed offset
+	stall      stall // zero unless stalled
+}
+
+// rank orders partitions by how much their series matter. Alerts need those of stalled ones.
+func (p partitionRow) rank() int64 {
+	if !p.stall.since.IsZero() {
+		return math.MaxInt64
+	}
+	return p.lag
 }
 
 // render writes all metrics. The caller holds the lock.
@@ -48,7 +58,7 @@ func (e *Exporter) render(now time.Time) []byte {
 }
 
 // omitted counts what is not exported.
-type omitted struct{ groups, partitions, names int }
+type omitted struct{ groups, partitions, names, excluded int }
 
 // rows returns the sorted groups and partitions that fit within MaxSeries.
 func (e *Exporter) rows() ([]groupRow, []partitionRow, omitted) {
@@ -58,11 +68,15 @@ func (e *Exporter) rows() ([]groupRow, []partitionRow, omitted) {
 		if e.groups[name].isProgress && !e.named[name] {
 			continue
 		}
+		if e.groups[name].excluded {
+			left.excluded++
+			continue
+		}
 		if !canBeLabel(name) {
 			left.names++
 			continue
 		}
-		row := groupRow{group: e.groups[name]}
+		row := groupRow{group: e.groups[name], stalls: e.groups[name].stalls()}
 		row.lag, row.stable, row.age = row.sums()
 		groups = append(groups, row)
 	}
@@ -82,25 +96,19 @@ func (e *Exporter) rows() ([]groupRow, []partitionRow, omitted) {
 	}
 	var partitions []partitionRow
 	for _, g := range groups {
-		for _, key := range slices.SortedFunc(maps.Keys(g.partitions), partitionKey.compare) {
+		keys := slices.AppendSeq(slices.Collect(maps.Keys(g.partitions)), maps.Keys(g.stalls))
+		slices.SortFunc(keys, partitionKey.compare)
+		for _, key := range slices.Compact(keys) {
 			if !canBeLabel(key.topic) {
 				left.names++
 				continue
 			}
-			partitions = append(partitions, partitionRow{g.name, key, g.partitions[key], g.stalled[key]})
+			partitions = append(partitions, partitionRow{g.name, key, g.partitions[key], g.stalls[key]})
 		}
 	}
 	if limit := max(0, e.options.MaxSeries-perGroup*len(groups)) / perPartition; len(partitions) > limit {
 		left.partitions = len(partitions) - limit
-		slices.SortStableFunc(partitions, func(a, b partitionRow) int {
-			if stalled := !a.stalled.IsZero(); stalled == b.stalled.IsZero() { // keep stalled partitions, which alerts need
-				if stalled {
-					return -1
-				}
-				return 1
-			}
-			return cmp.Compare(b.lag, a.lag)
-		})
+		slices.SortStableFunc(partitions, func(a, b partitionRow) int { return cmp.Compare(b.rank(), a.rank()) })
 		partitions = partitions[:limit]
 		slices.SortFunc(partitions, func(a, b partitionRow) int {
 			return cmp.Or(strings.Compare(a.group, b.group), a.compare(b.partitionKey))
@@ -126,10 +134,11 @@ func (e *Exporter) renderPolls(t *text, left omitted) {
 		t.sample(float64(problems[key]), "part", key.part, "reason", string(key.reason))
 	}
 
-	t.metric("groupkit_left_out", gauge, "Groups and partitions that have no series, because of the series limit or because their names are not valid in Prometheus.")
+	t.metric("groupkit_left_out", gauge, "Groups and partitions that have no series, because of the series limit, because their names are not valid in Prometheus, or because they are excluded.")
 	t.sample(float64(left.groups), "what", "groups")
 	t.sample(float64(left.partitions), "what", "partitions")
 	t.sample(float64(left.names), "what", "names")
+	t.sample(float64(left.excluded), "what", "excluded")
 }
 
 func (e *Exporter) renderGroups(t *text, groups []groupRow, now time.Time) {
@@ -182,14 +191,14 @@ func (e *Exporter) renderGroups(t *text, groups []groupRow, now time.Time) {
 			t.sample(g.lostIn.Seconds(), "group", g.name)
 		}
 	})
-	each("groupkit_group_lost_records", gauge, "Records that were deleted before the group processed them, and that it has not committed past yet.", func(g groupRow) {
+	each("groupkit_group_lost_records", gauge, "Records that were deleted before the group processed them, and that it has not committed past yet. A single offset in a partition is taken for a transaction marker.", func(g groupRow) {
 		if g.hasLag() {
 			t.sample(float64(g.lost), "group", g.name)
 		}
 	})
-	each("groupkit_group_stalled_partitions", gauge, "Assigned partitions with lag whose committed offset is not advancing.", func(g groupRow) {
+	each("groupkit_group_stalled_partitions", gauge, "Partitions in which records are waiting, while their owners do not advance the committed offset.", func(g groupRow) {
 		if g.hasLag() {
-			t.sample(float64(len(g.stalled)), "group", g.name)
+			t.sample(float64(len(g.stalls)), "group", g.name)
 		}
 	})
 	each("groupkit_group_unknown_partitions", gauge, "Partitions with unknown lag: there is no committed offset, it is past the log end offset, or the last poll failed.", func(g groupRow) {
@@ -197,6 +206,9 @@ func (e *Exporter) renderGroups(t *text, groups []groupRow, now time.Time) {
 			t.sample(float64(g.uncommitted), "group", g.name, "reason", "uncommitted")
 			t.sample(float64(g.unknown), "group", g.name, "reason", "failed")
 		}
+	})
+	each("groupkit_group_progress_total", counter, "Polls that found a changed committed offset.", func(g groupRow) {
+		t.sample(float64(g.progress), "group", g.name)
 	})
 	each("groupkit_group_rebalances_total", counter, "Completed rebalances.", func(g groupRow) {
 		t.sample(float64(g.rebalances), "group", g.name)
@@ -222,6 +234,9 @@ func renderPartitions(t *text, partitions []partitionRow, now time.Time) {
 	each := func(name, help string, value func(p partitionRow) (float64, bool)) {
 		t.metric(name, gauge, help)
 		for _, p := range partitions {
+			if p.partition == nil {
+				continue
+			}
 			if v, known := value(p); known {
 				t.sample(v, "group", p.group, "topic", p.topic, "partition", strconv.Itoa(int(p.number)))
 			}
@@ -236,9 +251,30 @@ func renderPartitions(t *text, partitions []partitionRow, now time.Time) {
 		}
 		return p.age.Seconds(), true
 	})
-	each("groupkit_partition_stalled_seconds", "Time for which the committed offset of an assigned partition with lag has not advanced. Absent while it advances.", func(p partitionRow) (float64, bool) {
-		return now.Sub(p.stalled).Seconds(), !p.stalled.IsZero()
-	})
+	t.metric("groupkit_partition_stalled_seconds", gauge, "Time for which records have waited without a change of the committed offset. Absent unless stalled. The label transaction names an open transaction that is the cause.")
+	for _, p := range partitions {
+		if p.stall.since.IsZero() {
+			continue
+		}
+		labels := []string{"group", p.group, "topic", p.topic, "partition", strconv.Itoa(int(p.number))}
+		if p.stall.transaction != "" {
+			labels = append(labels, "transaction", p.stall.transaction)
+		}
+		t.sample(now.Sub(p.stall.since).Seconds(), labels...)
+	}
+	// These series take the place of stalls, which unsubscribed partitions do not have.
+	t.metric("groupkit_topic_unsubscribed_lag", gauge, "Lag in a topic for which the group has committed offsets, but to which none of its members subscribes.")
+	for i := 0; i < len(partitions); {
+		first, lag, unsubscribed := partitions[i], int64(0), false
+		for ; i < len(partitions) && partitions[i].group == first.group && partitions[i].topic == first.topic; i++ {
+			if p := partitions[i].partition; p != nil && p.unsubscribed {
+				lag, unsubscribed = lag+p.lag, true
+			}
+		}
+		if unsubscribed {
+			t.sample(float64(lag), "group", first.group, "topic", first.topic)
+		}
+	}
 }
 
 // seconds returns Unix seconds, or 0 for the zero time.

@@ -12,7 +12,7 @@ func TestStalledPartitionsKeepTheirSeriesLongest(t *testing.T) {
 	for n, lag := range []int64{5, 1, 9, 7} {
 		g.partitions[partitionKey{"orders", int32(n)}] = &partition{lag: lag}
 	}
-	g.stalled[partitionKey{"orders", 1}] = time.Now().Add(-time.Minute)
+	g.stalled[partitionKey{"orders", 1}] = stall{since: time.Now().Add(-time.Minute)}
 	text := string(e.Text())
 	for partition, want := range map[string]bool{"0": false, "1": true, "2": true, "3": false} {
 		if got := strings.Contains(text, `groupkit_partition_lag{group="orders",topic="orders",partition="`+partition+`"}`); got != want {

@@ -34,7 +34,7 @@ func (e *Exporter) explainNext(ctx context.Context) bool {
 	within, cancel := context.WithTimeout(ctx, logReadTimeout)
 	defer cancel()
 	began := time.Now()
-	answer, err := e.in.Explain(within, name, inspect.Explaining{For: time.Nanosecond, Since: verdictWindow, Timeline: true})
+	answer, err := e.in.Explain(within, name, inspect.Explaining{For: time.Nanosecond, Since: verdictWindow, NoLag: true, Timeline: true})
 	if ctx.Err() == nil {
 		e.applyDiagnosis(name, rebalances, began, answer.Data, err)
 	}
@@ -54,7 +54,7 @@ func (e *Exporter) toExplain(now time.Time) (name string, rebalances int) {
 		fresh := g.rebalances - g.explained
 		settled := now.Sub(g.rebalancedAt) >= settledAfter
 		overdue := now.Sub(g.unexplainedSince) >= explainedAgain && now.Sub(g.explainedAt) >= explainedAgain
-		if fresh > most && (settled || overdue) {
+		if fresh > most && !g.excluded && (settled || overdue) {
 			name, rebalances, most = g.name, g.rebalances, fresh
 		}
 	}

@@ -32,6 +32,8 @@ type ClassicMember struct {
 	JoinedWith *int32
 	// UserData reports whether the assignment includes user data.
 	UserData bool
+	// Resetting reports whether the member joined only to pause the group for a live offset reset.
+	Resetting bool
 	// Candidacy is the metadata of an election participant. Such members have no partitions.
 	Candidacy *Candidacy
 }
@@ -71,6 +73,7 @@ func readSubscription(assignor string, raw []byte, exactly bool) (ClassicMember,
 		return ClassicMember{}, errNotExact
 	}
 	member := ClassicMember{Topics: wire.SortedTopics(metadata.Topics), Rack: wire.NilIfEmpty(metadata.Rack)}
+	member.Resetting = len(metadata.Topics) == 0 && memberbytes.ParsePauseNote(metadata.UserData).Asks > 0
 	if metadata.Version >= 2 {
 		member.JoinedWith = wire.Known(metadata.Generation)
 	}

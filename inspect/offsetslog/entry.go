@@ -130,6 +130,8 @@ type Member struct {
 	Classic bool `json:"classic"`
 	// Traits are the member.Traits that a groupkit member sent.
 	Traits *Traits `json:"traits"`
+	// Resetting reports whether the member joined only to pause the group for a live offset reset.
+	Resetting bool `json:"resetting,omitempty"`
 	// ProcessID and Tags are set for members of streams groups.
 	ProcessID *string           `json:"processId,omitempty"`
 	Tags      map[string]string `json:"tags,omitempty"`

@@ -38,7 +38,7 @@ func DecodeGeneration(value []byte) (*Generation, error) {
 			return nil, errTruncated
 		}
 		decoded, _ := ReadMember(wire.OrEmpty(generation.ProtocolType), wire.OrEmpty(generation.Assignor), subscription, assignment)
-		member.Rack, member.Traits = decoded.Rack, decoded.Traits
+		member.Rack, member.Traits, member.Resetting = decoded.Rack, decoded.Traits, decoded.Resetting
 		member.Topics, member.Owned, member.Assigned = decoded.Topics, decoded.Owned, decoded.Assigned
 		generation.Members = append(generation.Members, member)
 		if IsElection(wire.OrEmpty(generation.ProtocolType)) {

@@ -91,6 +91,12 @@ const (
 	CommittedBeforeStart Code = "COMMITTED_BEFORE_START"
 	// CommittedBeyondEnd: a committed offset is past the log end offset.
 	CommittedBeyondEnd Code = "COMMITTED_BEYOND_END"
+	// TopicUnsubscribed: a group has committed offsets, and lag, in a topic that none of its members
+	// subscribes to.
+	TopicUnsubscribed Code = "TOPIC_UNSUBSCRIBED"
+	// TimestampUnusable: the age of a record is unknown, because its timestamp is missing or in the
+	// future.
+	TimestampUnusable Code = "TIMESTAMP_UNUSABLE"
 	// MemberUnreadable: a member's metadata cannot be decoded.
 	MemberUnreadable Code = "MEMBER_UNREADABLE"
 	// ElectionUnclear: the assignments of an election's members do not identify a winner.

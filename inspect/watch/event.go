@@ -284,9 +284,13 @@ type LagChange struct {
 	Group     string `json:"group"`
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
-	// Stalled is true when the partition stalls, and false when commits resume.
+	// Stalled is true when the partition stalls, and false when the stall ends.
 	Stalled bool `json:"stalled"`
-	// Committed is the committed offset, and End is the log end offset.
+	// Abandoned reports that the stall ended without progress, because the partition has had no
+	// owner for ten minutes, or its topic or offset was deleted.
+	Abandoned bool `json:"abandoned,omitempty"`
+	// Committed is the committed offset, and End is the high watermark. If the group has never
+	// committed, Committed is -1 and Lag counts the offsets written since the partition was assigned.
 	Committed int64 `json:"committed"`
 	End       int64 `json:"end"`
 	Lag       int64 `json:"lag"`
@@ -297,8 +301,11 @@ type LagChange struct {
 	Age *Millis `json:"ageMs"`
 	// LostIn is the time until retention may delete that record, or nil if unknown.
 	LostIn *Millis `json:"lostInMs"`
-	// Owner is the member that owns the partition, or nil if there is none or it is unknown.
+	// Owner is the member that owns the partition, or last did. Nil if that is unknown.
 	Owner *MemberRef `json:"owner"`
+	// Transaction is the open transaction that causes the stall. Nil, and omitted from JSON, if there
+	// is none.
+	Transaction *Transaction `json:"transaction,omitempty"`
 }
 
 // SightChange reports that polling a part of the cluster failed or recovered. Changes during the

@@ -1,85 +1,111 @@
 package watch
 
 import (
-	"maps"
+	"cmp"
 	"slices"
 	"time"
-)
 
-// lagExpiry is how long a partition may be missing from polls before it is
-// forgotten, as when its topic or offset is deleted.
-const lagExpiry = 10 * time.Minute
+	"github.com/groupkit/groupkit/inspect/internal/progress"
+)
 
 // lagState is a group's progress in one partition.
 type lagState struct {
 	committed int64
-	lag       int64
-	since     time.Time // when committed was first observed with lag
-	at        time.Time
-	stalled   bool
-	owner     string
-	event     *LagChange
+	at        time.Time // of the last poll
+	clock     progress.Clock
+	// stall is the reported stall, or nil, and since is when it began.
+	stall *LagChange
+	since time.Time
 }
 
-// Offsets processes a poll of one group's offsets, and returns the resulting events. A partition
-// stalls if, for [Config.StallAfter], it has lag, the same owner and the same committed offset
-// while the group is not rebalancing. It resumes when the offset moves or the lag reaches zero. A
-// partition never stalls without an owner, or while its next record is waiting in a retry topic.
+// Offsets processes a poll of one group's offsets, and returns the resulting events.
+//
+// A partition stalls once records have waited for [Config.StallAfter] while it had an owner and its
+// committed offset did not change. The time adds up across rebalances and owners, so a crash loop
+// stalls too. A record in a retry topic waits only once it is due.
+//
+// The stall is reported again if the transaction that blocks it changes. It ends when the offset
+// changes, when no record is waiting, or after ten minutes without an owner or a poll.
 func (d *Differ) Offsets(look OffsetsLook) []Event {
-	var events []Event
 	state, known := d.groups.known[look.Group]
 	if !known || state.absent {
 		return nil
 	}
-	owned, assignmentsKnown := owners(state.reported)
-	settled := state.unsettledAt.IsZero()
+	owned, _ := owners(state.reported)
 	lags := d.lags[look.Group]
 	if lags == nil {
 		lags = map[partitionKey]*lagState{}
 		d.lags[look.Group] = lags
 	}
+	var events []Event
 	for _, o := range look.Offsets {
 		key := partitionKey{o.Topic, o.Partition}
-		owner := owned[key]
-		was, seen := lags[key]
-		lag := o.End - max(0, o.Committed)
-		moves := seen && was.committed != o.Committed
-		switch {
-		case !seen, moves, lag <= 0:
-			if seen && was.stalled {
-				events = append(events, lagEvent(look, o, lag, false, look.At.Sub(was.since), was.event.Owner, was.at))
-			}
-			lags[key] = &lagState{committed: o.Committed, lag: lag, since: look.At, at: look.At, owner: owner}
-			continue
-		case was.lag <= 0:
-			was.since = look.At
-		case !was.stalled && (!settled || !assignmentsKnown || owner == "" || owner != was.owner):
-			// A stall requires one owner for the whole period.
-			was.since, was.owner = look.At, owner
-		case !was.stalled && look.At.Sub(later(was.since, o.Due)) >= d.config.StallAfter:
-			was.since = later(was.since, o.Due)
-			event := lagEvent(look, o, lag, true, look.At.Sub(was.since), memberRef(state.reported, owner), was.at)
-			was.stalled, was.event = true, event.Lag
-			events = append(events, event)
+		if lags[key] == nil {
+			lags[key] = &lagState{committed: o.Committed}
 		}
-		was.at, was.lag = look.At, lag
+		was := lags[key].at
+		if change := lags[key].update(look, o, owned[key] != "", d.config.StallAfter); change != nil {
+			change.Owner = cmp.Or(memberRef(state.reported, owned[key]), change.Owner)
+			events = append(events, Event{Kind: KindLag, At: look.At, After: was, Lag: change})
+		}
 	}
-	maps.DeleteFunc(lags, func(_ partitionKey, s *lagState) bool { return look.At.Sub(s.at) > lagExpiry })
-	return events
+	return append(events, expire(lags, look.At)...)
 }
 
-func later(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
+// update applies one poll, and returns the change to report, or nil.
+func (s *lagState) update(look OffsetsLook, o Offset, owned bool, stallAfter time.Duration) *LagChange {
+	lag := max(o.End-max(o.Committed, o.From, 0), 0)
+	moved, waiting := o.Committed != s.committed, lag > 0 && !o.CaughtUp
+	s.committed, s.at = o.Committed, look.At
+	if moved || !waiting {
+		s.clock = progress.Clock{}
 	}
-	return a
-}
-
-func lagEvent(look OffsetsLook, o Offset, lag int64, stalled bool, lasted time.Duration, owner *MemberRef, after time.Time) Event {
-	return Event{Kind: KindLag, At: look.At, After: after, Lag: &LagChange{
+	if waiting {
+		s.clock.Observe(look.At, owned)
+	}
+	stalled := s.clock.Stalled(o.Due, stallAfter)
+	if stalled == (s.stall != nil) && (!stalled || sameTransaction(s.stall.Transaction, o.Transaction)) {
+		return nil
+	}
+	change := &LagChange{
 		Group: look.Group, Topic: o.Topic, Partition: o.Partition, Stalled: stalled,
-		Committed: o.Committed, End: o.End, Lag: lag, For: Millis(lasted), Owner: owner,
-	}}
+		Committed: o.Committed, End: o.End, Lag: lag,
+	}
+	if stalled {
+		s.stall, s.since = change, look.At.Add(-s.clock.Waited(o.Due))
+		change.Transaction = o.Transaction
+	} else {
+		change.Owner, change.Abandoned = s.stall.Owner, waiting && !moved && s.clock.Since().IsZero()
+		s.stall = nil
+	}
+	change.For = Millis(look.At.Sub(s.since))
+	return change
+}
+
+func sameTransaction(a, b *Transaction) bool {
+	return a == nil && b == nil || a != nil && b != nil && a.Offset == b.Offset
+}
+
+// expire forgets the partitions that polls no longer show, as after their topic or offset was
+// deleted, and ends their stalls.
+func expire(lags map[partitionKey]*lagState, now time.Time) []Event {
+	var events []Event
+	for key, s := range lags {
+		if now.Sub(s.at) <= progress.Abandoned {
+			continue
+		}
+		delete(lags, key)
+		if was := s.stall; was != nil {
+			events = append(events, Event{Kind: KindLag, At: now, After: s.at, Lag: &LagChange{
+				Group: was.Group, Topic: was.Topic, Partition: was.Partition, Abandoned: true,
+				Committed: was.Committed, End: was.End, Lag: was.Lag, For: Millis(s.at.Sub(s.since)), Owner: was.Owner,
+			}})
+		}
+	}
+	slices.SortFunc(events, func(a, b Event) int {
+		return cmp.Or(cmp.Compare(a.Lag.Topic, b.Lag.Topic), cmp.Compare(a.Lag.Partition, b.Lag.Partition))
+	})
+	return events
 }
 
 func memberRef(g Group, id string) *MemberRef {

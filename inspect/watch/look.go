@@ -134,6 +134,8 @@ type Member struct {
 	RebalanceTimeout Millis `json:"rebalanceTimeoutMs,omitempty"`
 	// UserData reports whether the member's assignment includes user data.
 	UserData bool `json:"userData,omitempty"`
+	// Resetting reports whether the member joined only to pause the group for a live offset reset.
+	Resetting bool `json:"resetting,omitempty"`
 }
 
 // TopicPartitions are partitions of one topic, sorted.
@@ -190,6 +192,14 @@ type Offset struct {
 	// Committed is -1 if nothing is committed.
 	Committed int64
 	End       int64
+	// From is where the unprocessed offsets begin, if that is after Committed: at the log start
+	// offset or, without a commit, where the log ended when the partition was assigned.
+	From int64
+	// CaughtUp reports that the offsets before End hold nothing to process, such as only transaction
+	// markers.
+	CaughtUp bool
+	// Transaction is the open transaction that hides the unprocessed records, or nil.
+	Transaction *Transaction
 	// Due is when the record at the committed offset is due, if it is waiting in a retry topic.
 	// Otherwise it is zero.
 	Due time.Time

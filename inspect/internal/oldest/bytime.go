@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/groupkit/groupkit/inspect/internal/progress"
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
 )
 
@@ -53,7 +54,7 @@ func byTime(ctx context.Context, s Search, waiting map[rpc.PartitionID][]int64) 
 							break // a partition may appear only once per request
 						}
 						mu.Lock()
-						records[Position{p, at}] = Record{Written: time.UnixMilli(written)}
+						records[Position{p, at}] = Record{Offset: progress.Unread, Written: time.UnixMilli(written)}
 						mu.Unlock()
 					}
 				}

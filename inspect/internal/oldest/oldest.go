@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/inspect/internal/progress"
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 )
@@ -35,10 +36,20 @@ type Position struct {
 type Record struct {
 	// None is set if there is no such record before the log end.
 	None bool
+	// Offset is the record's offset, or [progress.Unread] if only its timestamp is known.
+	Offset int64
 	// Written is the record's timestamp.
 	Written time.Time
 	// Due is when a record in a retry topic is due. It is zero for other records, or if unknown.
 	Due time.Time
+}
+
+// OffsetBefore returns the record's offset, or end if there is no record.
+func (r Record) OffsetBefore(end int64) int64 {
+	if r.None {
+		return end
+	}
+	return r.Offset
 }
 
 // Age returns the record's age at the given time, or how long a retry record is overdue. It is 0 if
@@ -160,7 +171,7 @@ func (f *Finder) findByTime(ctx context.Context, s Search, waiting map[rpc.Parti
 	denied := map[rpc.PartitionID][]int64{}
 	for p, err := range failed {
 		if errors.Is(err, kerr.TopicAuthorizationFailed) {
-			denied[p] = slices.DeleteFunc(slices.Clone(waiting[p]), func(at int64) bool { return s.Ends[p]-at <= 1 })
+			denied[p] = slices.DeleteFunc(slices.Clone(waiting[p]), func(at int64) bool { return !progress.HasRecords(at, s.Ends[p]) })
 		}
 	}
 	for position, record := range byTime(ctx, s, denied) {
@@ -187,7 +198,7 @@ func (f *Finder) resolve(s Search, from rpc.RecordsFrom, positions []int64, reco
 			if len(rest) == 0 {
 				return positions
 			}
-			record = Record{Written: rest[0].Timestamp, Due: memberbytes.DueTime(rest[0])}
+			record = Record{Offset: rest[0].Offset, Written: rest[0].Timestamp, Due: memberbytes.DueTime(rest[0])}
 		}
 		position := Position{from.PartitionID, positions[0]}
 		records[position] = record

@@ -47,6 +47,9 @@ type watchedGroup struct {
 	hidden bool
 	// topics are the members' subscribed and assigned topics at the last poll.
 	topics []string
+	// assigned has the members' partitions when the group was last stable. It is replaced, never
+	// modified.
+	assigned map[rpc.PartitionID]bool
 }
 
 // watchCoordinators runs a coordinatorWatch for each live broker.
@@ -292,6 +295,9 @@ func (c *coordinatorWatch) confirmType(name, groupType string, snapshot *watch.G
 	}
 	known.groupType, known.tried, known.rejections, known.hidden = groupType, 0, 0, false
 	known.topics = topicsOfMembers(group.Members)
+	if group.Settled() {
+		known.assigned = Assigned(group.Members)
+	}
 	if len(c.layout.offsets) > 0 {
 		partition, _ := c.layout.place(name)
 		group.OffsetsPartition = &partition
@@ -339,4 +345,17 @@ func topicsOfMembers(members []watch.Member) []string {
 		}
 	}
 	return slices.Collect(maps.Keys(seen))
+}
+
+// Assigned returns the partitions that are assigned to any of the members.
+func Assigned(members []watch.Member) map[rpc.PartitionID]bool {
+	assigned := map[rpc.PartitionID]bool{}
+	for i := range members {
+		for _, of := range members[i].Assigned {
+			for _, p := range of.Partitions {
+				assigned[rpc.PartitionID{Topic: of.Topic, Partition: p}] = true
+			}
+		}
+	}
+	return assigned
 }

@@ -19,8 +19,8 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// offsetsInterval is the poll interval for lag.
-const offsetsInterval = 10 * time.Second
+// maxOffsetsInterval is the poll interval for lag, unless stalls are to be reported sooner.
+const maxOffsetsInterval = 10 * time.Second
 
 // watchOffsets polls consumer lag: committed offsets from each coordinator, partition leaders from
 // one broker, and end offsets from each leader.
@@ -28,17 +28,17 @@ func (w *watcher) watchOffsets(ctx context.Context) {
 	if !w.awaitLayout(ctx) {
 		return
 	}
-	failing, unauthorized, stuckSoFar := map[int32]bool{}, map[string]bool{}, &stuckOffsets{}
+	failing, unauthorized, stuckSoFar := map[int32]bool{}, map[string]bool{}, stuckOffsets{}
+	offsetsInterval := min(maxOffsetsInterval, max(w.stallAfter()/3, pollInterval))
 	for began := time.Now(); rpc.Sleep(ctx, time.Until(began)); began = began.Add(offsetsInterval) {
 		known, _ := w.layoutNow()
 		lag := lagPoll{watcher: w, committed: map[string]map[rpc.PartitionID]int64{}, topics: map[string]bool{}, unauthorized: unauthorized, stuck: stuckSoFar, failed: map[int32]failedOffsets{}}
-		eachNode(known.brokers, func(node int32) { lag.readCommitted(ctx, node) })
+		rpc.EachNode(known.brokers, func(node int32) { lag.readCommitted(ctx, node) })
 		if !lag.partial && len(w.groupsAt(-1)) == 0 {
 			lag.forgetTopics(ctx)
 		}
-		if len(lag.topics) > 0 {
-			lag.readEnds(ctx, known)
-		}
+		at := time.Now()
+		lag.report(ctx, at, lag.readEnds(ctx, known))
 		for _, node := range wire.SortedKeys(lag.failed) {
 			w.failed(ctx, subject{part: partOffsets, node: &node}, lag.failed[node].began, lag.failed[node].problem)
 			failing[node] = true
@@ -55,26 +55,11 @@ func (w *watcher) watchOffsets(ctx context.Context) {
 	}
 }
 
-// eachNode calls each for all brokers concurrently, so that a hung broker does not delay the
-// others.
-func eachNode(nodes []int32, each func(node int32)) {
-	var all sync.WaitGroup
-	slots := make(chan struct{}, rpc.MaxConcurrentBrokers)
-	for _, node := range nodes {
-		slots <- struct{}{}
-		all.Go(func() {
-			defer func() { <-slots }()
-			each(node)
-		})
-	}
-	all.Wait()
-}
-
 // lagPoll is the state of one lag poll.
 type lagPoll struct {
 	*watcher
-	found     sync.Mutex // guards the fields below
-	committed map[string]map[rpc.PartitionID]int64
+	found     sync.Mutex                           // guards the fields below
+	committed map[string]map[rpc.PartitionID]int64 // or noCommit
 	// topics has the topics with committed offsets and the members' topics. The latter are needed
 	// because OffsetFetch silently omits unauthorized topics.
 	topics map[string]bool
@@ -83,7 +68,7 @@ type lagPoll struct {
 	// unauthorized has the groups' unauthorized topics. It persists across polls.
 	unauthorized map[string]bool
 	// stuck has the offsets that are not advancing. It persists across polls.
-	stuck   *stuckOffsets
+	stuck   stuckOffsets
 	leaders map[string]*rpc.TopicLeaders
 	failed  map[int32]failedOffsets // by broker
 }
@@ -150,19 +135,34 @@ func (l *lagPoll) addCommitted(node int32, at time.Time, group string, commits r
 		}
 		return
 	}
+	topics, assigned := l.membersOf(group)
 	offsets := map[rpc.PartitionID]int64{}
+	for p := range assigned {
+		offsets[p] = noCommit
+	}
+	for p, s := range l.stuck[group] {
+		if s.Uncommitted { // its owner may be restarting
+			offsets[p] = noCommit
+		}
+	}
 	for topic, of := range commits.Value.ByName {
-		for p, committed := range of {
-			if committed.Err == nil && committed.Offset >= 0 {
-				offsets[rpc.PartitionID{Topic: topic, Partition: p}] = committed.Offset
+		for number, committed := range of {
+			switch p := (rpc.PartitionID{Topic: topic, Partition: number}); {
+			case committed.Err != nil:
+				delete(offsets, p)
+			case committed.Offset >= 0:
+				offsets[p] = committed.Offset
 			}
 		}
 	}
-	l.addTopics(group, offsets)
-	if len(offsets) > 0 {
-		l.found.Lock()
-		l.committed[group] = offsets
-		l.found.Unlock()
+	l.found.Lock()
+	defer l.found.Unlock()
+	l.committed[group] = offsets
+	for p := range offsets {
+		l.topics[p.Topic] = true
+	}
+	for _, topic := range topics {
+		l.topics[topic] = true
 	}
 }
 
@@ -182,27 +182,8 @@ func (l *lagPoll) forgetTopics(ctx context.Context) {
 	}
 }
 
-func (l *lagPoll) addTopics(group string, committed map[rpc.PartitionID]int64) {
-	l.mu.Lock()
-	var of []string
-	if known := l.names[group]; known != nil {
-		of = known.topics
-	}
-	l.mu.Unlock()
-	l.found.Lock()
-	defer l.found.Unlock()
-	for p := range committed {
-		l.topics[p.Topic] = true
-	}
-	for _, topic := range of {
-		l.topics[topic] = true
-	}
-}
-
-// readEnds reads the end offsets and reports the lag. It uses the last stable offset, so that an
-// open transaction does not look like a stalled read_committed consumer.
-func (l *lagPoll) readEnds(ctx context.Context, known layout) {
-	at := time.Now()
+// readEnds reads the high watermarks.
+func (l *lagPoll) readEnds(ctx context.Context, known layout) map[rpc.PartitionID]int64 {
 	wanted := map[rpc.PartitionID]bool{}
 	for _, offsets := range l.committed {
 		for p := range offsets {
@@ -214,8 +195,8 @@ func (l *lagPoll) readEnds(ctx context.Context, known layout) {
 	partitions := slices.SortedFunc(maps.Keys(wanted), rpc.ComparePartitions)
 	leaders := l.leadersOf(ctx, known, partitions)
 	ends := map[rpc.PartitionID]int64{}
-	eachNode(wire.SortedKeys(leaders), func(node int32) {
-		resp, at, err := sendLimited[*kmsg.ListOffsetsResponse](ctx, l.watcher, node, false, pollTimeout, rpc.EndsRequest(rpc.EndStable, leaders[node]))
+	rpc.EachNode(wire.SortedKeys(leaders), func(node int32) {
+		resp, at, err := sendLimited[*kmsg.ListOffsetsResponse](ctx, l.watcher, node, false, pollTimeout, rpc.EndsRequest(rpc.EndHigh, leaders[node]))
 		if err != nil {
 			l.fail(node, at, err, fmt.Sprintf("read the log end offsets on broker %d", node), "DESCRIBE on their topics")
 			return
@@ -234,12 +215,17 @@ func (l *lagPoll) readEnds(ctx context.Context, known layout) {
 			}
 		}
 	})
-	l.readStuck(ctx, at, ends)
+	return ends
+}
+
+// report passes each group's offsets to the differ.
+func (l *lagPoll) report(ctx context.Context, at time.Time, ends map[rpc.PartitionID]int64) {
+	l.examine(ctx, l.trackStuck(at, ends))
 	for _, group := range wire.SortedKeys(l.committed) {
 		snapshot, records := watch.OffsetsLook{At: at, Group: group}, l.oldestOf(group)
-		for p, offset := range l.committed[group] {
+		for p := range l.committed[group] {
 			if end, ok := ends[p]; ok {
-				snapshot.Offsets = append(snapshot.Offsets, watch.Offset{Topic: p.Topic, Partition: p.Partition, Committed: offset, End: end, Due: l.stuck.of[group][p].due(p.Topic)})
+				snapshot.Offsets = append(snapshot.Offsets, l.offset(at, group, p, end))
 			}
 		}
 		slices.SortFunc(snapshot.Offsets, func(a, b watch.Offset) int {

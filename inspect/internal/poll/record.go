@@ -131,7 +131,7 @@ func watchedRecord(e offsetslog.Entry) watch.GroupRecord {
 func loggedMember(m offsetslog.Member, protocolType string) watch.Member {
 	member := watch.Member{
 		MemberRef: watch.MemberRef{ID: m.ID, Instance: m.Instance, ClientID: m.ClientID, Host: m.Host},
-		Topics:    m.Topics, Assigned: m.Assigned,
+		Topics:    m.Topics, Assigned: m.Assigned, Resetting: m.Resetting,
 		SessionTimeout: millis(m.SessionTimeout), RebalanceTimeout: millis(m.RebalanceTimeout),
 	}
 	if m.Topics == nil && protocolType == offsetslog.ProtocolConsumer {

@@ -11,29 +11,49 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/groupkit/groupkit/inspect/internal/oldest"
+	"github.com/groupkit/groupkit/inspect/internal/progress"
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
 	"github.com/groupkit/groupkit/inspect/internal/wire"
 	"github.com/groupkit/groupkit/inspect/watch"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
-// stuck is a committed offset that has lag and has not advanced since a given time.
+// noCommit stands for the committed offset of an assigned partition that has none.
+const noCommit = -1
+
+// stuck is a position that has lag or no commit, and is not advancing.
 type stuck struct {
-	committed int64
-	since     time.Time
-	// oldest is the first unprocessed record, or nil until it has been read.
-	oldest    *oldest.Record
-	retention oldest.Retention
+	progress.Position
+	// since is when it first had lag, or zero. seenAt is its last poll, and for a partition without
+	// a commit, the last one in which it was assigned.
+	since, seenAt time.Time
+	// examinedEnd is End when the log was last examined, or 0 if that is still to be done.
+	examinedEnd int64
+	oldest      *oldest.Record // the first unprocessed record, or nil if unread
+	retention   oldest.Retention
+	transaction *watch.Transaction // set if it blocks the position
+}
+
+// stuckOffsets has the stuck positions by group and partition.
+type stuckOffsets map[string]map[rpc.PartitionID]*stuck
+
+// needsExamining reports whether the last examination is missing or may be outdated. A record stays
+// where it is, unless its transaction is still open.
+func (s *stuck) needsExamining() bool {
+	if s.examinedEnd == 0 || s.transaction != nil {
+		return true
+	}
+	if s.oldest != nil {
+		return !s.oldest.None && s.Record >= s.Stable
+	}
+	return s.End != s.examinedEnd && !progress.HasRecords(s.Next(), s.examinedEnd) // READ is denied
 }
 
 // due returns when the oldest record of a retry topic is due, or zero for other topics. If the
 // record could not be read, it returns an upper bound: the time the lag was first seen plus the
 // delay in the topic's name.
 func (s *stuck) due(topic string) time.Time {
-	if s == nil {
-		return time.Time{}
-	}
-	if s.oldest != nil && !s.oldest.Written.IsZero() {
+	if s.oldest != nil {
 		return s.oldest.Due
 	}
 	if delay := memberbytes.NamedDelay(topic); delay > 0 {
@@ -42,63 +62,138 @@ func (s *stuck) due(topic string) time.Time {
 	return time.Time{}
 }
 
-// stuckOffsets has the stuck offsets by group and partition.
-type stuckOffsets struct {
-	of map[string]map[rpc.PartitionID]*stuck
+func (w *watcher) stallAfter() time.Duration {
+	return cmp.Or(w.opts.StallAfter, watch.DefaultStallAfter)
 }
 
-// readStuck tracks offsets that do not advance. Once one is old enough to be reported as a
-// stall, it reads the oldest unprocessed record there, once.
-func (l *lagPoll) readStuck(ctx context.Context, at time.Time, ends map[rpc.PartitionID]int64) {
-	before, due := l.stuck.of, map[oldest.Position][]*stuck{}
-	l.stuck.of = map[string]map[rpc.PartitionID]*stuck{}
+// isOverdue reports whether a position has had lag for long enough to be a stall.
+func (l *lagPoll) isOverdue(s *stuck, at time.Time) bool {
+	return !s.since.IsZero() && at.Sub(s.since) >= l.stallAfter()
+}
+
+// trackStuck updates the stuck positions from a poll, and returns those to examine.
+func (l *lagPoll) trackStuck(at time.Time, ends map[rpc.PartitionID]int64) map[rpc.PartitionID][]*stuck {
+	overdue := map[rpc.PartitionID][]*stuck{}
 	for group, offsets := range l.committed {
-		l.stuck.of[group] = map[rpc.PartitionID]*stuck{}
+		if l.stuck[group] == nil {
+			l.stuck[group] = map[rpc.PartitionID]*stuck{}
+		}
+		_, assigned := l.membersOf(group)
 		for p, committed := range offsets {
-			if end, known := ends[p]; !known || committed >= end {
+			end, known := ends[p]
+			if !known {
 				continue
 			}
-			was := before[group][p]
-			if was == nil || was.committed != committed {
-				was = &stuck{committed: committed, since: at}
+			s := l.stuck[group][p]
+			switch {
+			case committed >= end:
+				delete(l.stuck[group], p)
+				continue
+			case committed == noCommit && (s == nil || !s.Uncommitted || end < s.From):
+				s = &stuck{Position: progress.Position{From: end, Uncommitted: true, Start: -1, Stable: -1, Record: progress.Unread}}
+			case committed != noCommit && (s == nil || s.Uncommitted || s.From != committed):
+				s = &stuck{Position: progress.Position{From: committed, Start: -1, Stable: -1, Record: progress.Unread}}
 			}
-			l.stuck.of[group][p] = was
-			if was.oldest == nil && at.Sub(was.since) >= cmp.Or(l.opts.StallAfter, watch.DefaultStallAfter) && l.hasMembers(group) {
-				place := oldest.Position{PartitionID: p, At: committed}
-				due[place] = append(due[place], was)
+			l.stuck[group][p] = s
+			if s.oldest != nil && s.oldest.None && end != s.End {
+				s.oldest, s.Record, s.examinedEnd = nil, progress.Unread, 0
+			}
+			if s.End = end; !s.Uncommitted || assigned[p] {
+				s.seenAt = at
+			}
+			if s.since.IsZero() && s.From < end {
+				s.since = at
+			}
+			if assigned[p] && l.isOverdue(s, at) && s.needsExamining() {
+				overdue[p] = append(overdue[p], s)
 			}
 		}
 	}
-	if len(due) == 0 {
-		return
+	for group, positions := range l.stuck {
+		maps.DeleteFunc(positions, func(_ rpc.PartitionID, s *stuck) bool { return at.Sub(s.seenAt) > progress.Abandoned })
+		if len(positions) == 0 {
+			delete(l.stuck, group)
+		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
-	defer cancel()
-	topics := map[string]bool{}
-	for place := range due {
-		topics[place.Topic] = true
+	return overdue
+}
+
+// examine reads what overdue positions are waiting for: a record, a transaction, or nothing.
+func (l *lagPoll) examine(ctx context.Context, overdue map[rpc.PartitionID][]*stuck) {
+	if len(overdue) == 0 {
+		return
 	}
 	limited := *l.Cluster
 	limited.Limiter = l.limiter
-	records, failed := l.Oldest.Find(ctx, oldest.Search{
+	logs, _ := limited.LogEnds(ctx, l.leaders, slices.SortedFunc(maps.Keys(overdue), rpc.ComparePartitions)) // the next poll tries again
+	unread, ends, topics := map[oldest.Position][]*stuck{}, map[rpc.PartitionID]int64{}, map[string]bool{}
+	for p, all := range overdue {
+		log := logs[p]
+		for _, s := range all {
+			stillOpen := s.examinedEnd > s.Stable && log.Stable == s.Stable
+			if log.Start < 0 || log.Stable < 0 || stillOpen {
+				continue
+			}
+			s.Start, s.Stable, s.examinedEnd = log.Start, log.Stable, 0
+			position := oldest.Position{PartitionID: p, At: s.Next()}
+			unread[position], ends[p], topics[p.Topic] = append(unread[position], s), s.End, true
+		}
+	}
+	if len(unread) == 0 {
+		return
+	}
+	stepCtx, cancel := context.WithTimeout(ctx, 2*pollTimeout)
+	defer cancel()
+	records, failed := l.Oldest.Find(stepCtx, oldest.Search{
 		Cluster: &limited, Topics: l.leaders, Ends: ends,
 		Cacheable: func(string) bool { return false }, // cached in stuck instead
-	}, slices.Collect(maps.Keys(due)))
-	retention := oldest.Retentions(ctx, &limited, wire.SortedKeys(topics))
-	for place, of := range due {
-		// Without READ, store an empty record so that the fetch is not repeated.
-		if record, found := records[place]; found || errors.Is(failed[place.PartitionID], kerr.TopicAuthorizationFailed) {
-			for _, s := range of {
-				s.oldest, s.retention = &record, retention[place.Topic]
+	}, slices.Collect(maps.Keys(unread)))
+	retention := oldest.Retentions(stepCtx, &limited, wire.SortedKeys(topics))
+	blocked := map[rpc.PartitionID]int64{}
+	for position, all := range unread {
+		record, found := records[position]
+		for _, s := range all {
+			s.oldest, s.Record = nil, progress.Unread
+			if found {
+				s.oldest, s.Record, s.retention = &record, record.OffsetBefore(s.End), retention[position.Topic]
+			}
+			if found || errors.Is(failed[position.PartitionID], kerr.TopicAuthorizationFailed) {
+				s.examinedEnd = s.End
+			}
+			switch {
+			case !s.Blocked():
+				s.transaction = nil
+			case s.transaction == nil || s.transaction.Offset != s.Stable:
+				blocked[position.PartitionID] = s.Stable
+			}
+		}
+	}
+	for p, transaction := range limited.OpenTransactions(ctx, l.leaders, blocked) {
+		for _, s := range overdue[p] {
+			if s.Blocked() {
+				s.transaction = transaction
 			}
 		}
 	}
 }
 
-// oldestOf returns the group's stuck offsets whose oldest record has been read.
+// offset converts a polled position for the differ.
+func (l *lagPoll) offset(at time.Time, group string, p rpc.PartitionID, end int64) watch.Offset {
+	o := watch.Offset{Topic: p.Topic, Partition: p.Partition, Committed: l.committed[group][p], End: end}
+	s := l.stuck[group][p]
+	if s == nil {
+		o.CaughtUp = true
+		return o
+	}
+	o.From, o.Due, o.Transaction = s.Next(), s.due(p.Topic), s.transaction
+	o.CaughtUp = l.isOverdue(s, at) && !s.HasBacklog() // until then the log is not examined
+	return o
+}
+
+// oldestOf returns the group's stuck positions whose oldest record has been read.
 func (l *lagPoll) oldestOf(group string) map[rpc.PartitionID]stuck {
 	found := map[rpc.PartitionID]stuck{}
-	for p, s := range l.stuck.of[group] {
+	for p, s := range l.stuck[group] {
 		if s.oldest != nil {
 			found[p] = *s
 		}
@@ -123,9 +218,13 @@ func addAges(events []watch.Event, stuck map[rpc.PartitionID]stuck) []watch.Even
 	return events
 }
 
-func (l *lagPoll) hasMembers(group string) bool {
+// membersOf returns the topics and the assigned partitions of a group's members. The caller must
+// not modify them.
+func (l *lagPoll) membersOf(group string) (topics []string, assigned map[rpc.PartitionID]bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	known := l.names[group]
-	return known != nil && len(known.topics) > 0
+	if known := l.names[group]; known != nil {
+		return known.topics, known.assigned
+	}
+	return nil, nil
 }

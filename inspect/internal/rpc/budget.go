@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"context"
+	"sync"
 	"time"
 )
 
@@ -37,4 +38,19 @@ func Batches(names []string, size int, each func([]string)) {
 		each(names[:n])
 		names = names[n:]
 	}
+}
+
+// EachNode calls each for all brokers concurrently, so that a hung broker does not delay the
+// others.
+func EachNode(nodes []int32, each func(node int32)) {
+	var all sync.WaitGroup
+	slots := make(chan struct{}, MaxConcurrentBrokers)
+	for _, node := range nodes {
+		slots <- struct{}{}
+		all.Go(func() {
+			defer func() { <-slots }()
+			each(node)
+		})
+	}
+	all.Wait()
 }

@@ -30,7 +30,7 @@ type endKind int
 
 const (
 	endStart endKind = iota
-	EndStable
+	endStable
 	EndHigh
 	endKinds // number of kinds
 )
@@ -170,7 +170,7 @@ func (r *endsReader) readFromLeader(ctx context.Context, leader int32, kind endK
 			switch kind {
 			case endStart:
 				ends.Start = p.Offset
-			case EndStable:
+			case endStable:
 				ends.Stable = p.Offset
 			case EndHigh:
 				ends.End = p.Offset
@@ -189,7 +189,7 @@ func EndsRequest(kind endKind, partitions []PartitionID) *kmsg.ListOffsetsReques
 	switch kind {
 	case endStart:
 		timestamp = timestampStart
-	case EndStable:
+	case endStable:
 		isolation = 1 // read committed
 	}
 	req := offsetsRequest(partitions, func(PartitionID) int64 { return timestamp })

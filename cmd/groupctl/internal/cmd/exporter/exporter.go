@@ -10,6 +10,8 @@ import (
 	"math"
 	"net"
 	"net/http"
+	"regexp"
+	"slices"
 	"time"
 	"unicode/utf8"
 
@@ -26,6 +28,7 @@ import (
 func NewCommand(s *session.Session) *cobra.Command {
 	var options metrics.Options
 	var listen string
+	var exclude []string
 	command := &cobra.Command{
 		Use:   "exporter [GROUP...]",
 		Short: "Serve consumer group metrics for Prometheus",
@@ -44,15 +47,17 @@ Needs DESCRIBE on the groups and their topics. Precise ages need READ on the top
 Generations and verdicts need READ on __consumer_offsets.`,
 		Example: `  groupctl -b localhost:9092 exporter
   groupctl -b localhost:9092 exporter orders billing
+  groupctl -b localhost:9092 exporter --exclude 'console-consumer-.*'
   groupctl -b kafka:9092 exporter --listen :9460   # listen on all interfaces`,
 		Args: cobra.ArbitraryArgs,
 	}
 	flags := command.Flags()
 	flags.StringVar(&listen, "listen", "127.0.0.1:9460", "listen address: host:port, or :port for all interfaces")
+	flags.StringArrayVar(&exclude, "exclude", nil, "ignore the groups whose whole id matches this regular expression, such as 'debug-.*'; repeatable")
 	flags.Float64Var(&options.Rate, "rate", 2, "maximum requests per second to each broker")
 	flags.DurationVar(&options.Every, "every", 30*time.Second, "how often to poll consumer lag, such as 30s")
 	flags.IntVar(&options.MaxSeries, "max-series", 50_000, "maximum number of series; the partitions with the least lag are dropped first")
-	flags.DurationVar(&options.StallAfter, "stall-after", time.Minute, "report a partition as stalled if it has lag and its committed offset has not moved for this long")
+	flags.DurationVar(&options.StallAfter, "stall-after", time.Minute, "report a partition as stalled once records have waited this long without a change of its committed offset")
 	flags.BoolVar(&options.NoAge, "no-age", false, "do not fetch records to measure their age")
 	command.RunE = func(command *cobra.Command, args []string) error {
 		if !(options.Rate > 0) || math.IsInf(options.Rate, 1) || options.Every <= 0 || options.MaxSeries <= 0 || options.StallAfter <= 0 {
@@ -66,10 +71,39 @@ Generations and verdicts need READ on __consumer_offsets.`,
 				return exit.Usagef("invalid group id %+q: it is not valid UTF-8", name)
 			}
 		}
+		var err error
+		if options.Exclude, err = matchAny(exclude); err != nil {
+			return err
+		}
+		if i := slices.IndexFunc(args, options.Exclude); i >= 0 {
+			return exit.Usagef("the group %q is both named and excluded; remove it, or change --exclude", args[i])
+		}
 		options.Groups = args
 		return export(command.Context(), s, listen, options)
 	}
 	return command
+}
+
+// matchAny returns a function that reports whether any of the patterns matches a whole group ID.
+func matchAny(patterns []string) (func(group string) bool, error) {
+	var all []*regexp.Regexp
+	for _, pattern := range patterns {
+		if pattern == "" {
+			return nil, exit.Usagef("--exclude is empty; use a regular expression, such as 'debug-.*'")
+		}
+		compiled, err := regexp.Compile(pattern)
+		if err != nil {
+			return nil, exit.Usagef("invalid --exclude %q: %v; use a regular expression, such as 'debug-.*'", pattern, err)
+		}
+		compiled.Longest()
+		all = append(all, compiled)
+	}
+	return func(group string) bool {
+		return slices.ContainsFunc(all, func(pattern *regexp.Regexp) bool {
+			at := pattern.FindStringIndex(group)
+			return at != nil && at[1]-at[0] == len(group)
+		})
+	}, nil
 }
 
 // export serves metrics until ctx is canceled.

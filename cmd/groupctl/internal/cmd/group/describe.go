@@ -51,7 +51,8 @@ is higher. These columns appear only when they have a value:
 
 --partitions shows each partition's committed offset ("none", or - if unknown), and its log
 start and end offsets. STABLE is the last stable offset, the limit for read_committed
-consumers.
+consumers. BLOCKED-BY names an open transaction that hides all unprocessed records of a
+partition from them, and ABORTS-IN is the time until it times out.
 
 ` + limitsHelp + `
 
@@ -111,6 +112,7 @@ func groupTables(t *output.Table, groups []inspect.Group, partitions bool) {
 	memberTable(t, groups, who)
 	row := groupRows(t, len(groups) > 1)
 	holdUpTable(t, row, groups, who)
+	transactionTable(t, row, groups)
 	if partitions {
 		partitionLagTable(t, row, groups, who)
 	} else {
@@ -150,6 +152,30 @@ func holdUpTable(t *output.Table, row func(string, ...string), groups []inspect.
 				waiting[i] = who(id)
 			}
 			row(output.Name(g.Group), who(h.Member), output.Number(h.Epoch), output.Number(g.TargetEpoch), cmp.Or(strings.Join(waiting, ","), output.Unknown), output.Assignment(h.Revoke))
+		}
+	}
+}
+
+// transactionTable lists the partitions that an open transaction blocks.
+func transactionTable(t *output.Table, row func(string, ...string), groups []inspect.Group) {
+	first := true
+	for _, g := range groups {
+		if g.Lag == nil {
+			continue
+		}
+		for _, p := range g.Lag.Partitions {
+			open := p.Transaction
+			if open == nil {
+				continue
+			}
+			if first {
+				t.Gap()
+				t.OmitIfAll(output.Unknown, "OPEN-FOR", "ABORTS-IN")
+				row("GROUP", "TOPIC", "PARTITION", "BLOCKED-AT", "OPEN-FOR", "ABORTS-IN", "BLOCKED-BY")
+				first = false
+			}
+			row(output.Name(g.Group), output.Name(p.Topic), strconv.Itoa(int(p.Partition)), strconv.FormatInt(open.Offset, 10),
+				output.Duration(open.OpenFor), output.Duration(open.AbortsIn), output.Printable(open.String()))
 		}
 	}
 }

@@ -19,14 +19,14 @@ import (
 )
 
 func newExplainCommand(s *session.Session) *cobra.Command {
-	var duration time.Duration
+	var duration, stallAfter time.Duration
 	var since, html string
 	var events []string
 	command := &cobra.Command{
 		Use:   "explain GROUP",
-		Short: "Diagnose why a group keeps rebalancing",
-		Long: `Diagnose why a group keeps rebalancing. The verdicts are listed most likely first, each with
-evidence and a recommended fix.
+		Short: "Diagnose why a group keeps rebalancing or makes no progress",
+		Long: `Diagnose why a group keeps rebalancing or makes no progress. The verdicts are listed most
+likely first, each with evidence and a recommended fix.
 
 The command reads the group's last hour (--since) from __consumer_offsets, and polls the
 coordinator for five seconds (--for). If that topic is not readable, or if no rebalance
@@ -43,7 +43,8 @@ member's logger in a slog group.
 members. It contains group ids, client ids and hosts. An existing file is replaced atomically.
 
 Needs DESCRIBE on the group and its topics. The history needs DESCRIBE and READ on
-__consumer_offsets.`,
+__consumer_offsets. Naming a stuck record or an open transaction needs READ on the topic, and
+DESCRIBE on the transactional id.`,
 		Example: `  groupctl -b localhost:9092 group explain orders
   groupctl -b localhost:9092 group explain orders --events pod-1.jsonl --events pod-2.jsonl
   groupctl -b localhost:9092 group explain orders --since 2026-01-31T12:00:00Z
@@ -53,12 +54,16 @@ __consumer_offsets.`,
 		Args:        cmdline.OneGroup,
 	}
 	command.Flags().DurationVar(&duration, "for", 5*time.Second, "how long to poll the coordinator, such as 2m")
+	command.Flags().DurationVar(&stallAfter, "stall-after", time.Minute, "report a partition as stalled once records have waited this long without a change of its committed offset")
 	command.Flags().StringVar(&since, "since", "1h", "start of the history and of --events: a duration such as 30m, or a time such as 2026-01-31T12:00:00Z")
 	command.Flags().StringArrayVar(&events, "events", nil, "a member's log file, with one JSON object per line, or - for standard input; repeatable")
 	command.Flags().StringVar(&html, "html", "", "also write an HTML report with a member timeline to this file")
 	command.RunE = func(command *cobra.Command, args []string) error {
 		if duration <= 0 {
 			return exit.Usagef("--for must be positive, such as --for 2m")
+		}
+		if stallAfter <= 0 {
+			return exit.Usagef("--stall-after must be positive, such as --stall-after 5m")
 		}
 		now := time.Now()
 		from, err := cmdline.ParseTime("since", since, now, s.Warn)
@@ -68,7 +73,7 @@ __consumer_offsets.`,
 		if !from.At.Before(now) {
 			return cmdline.NotPast(since)
 		}
-		how := inspect.Explaining{For: duration, Since: now.Sub(from.At), Timeline: html != ""}
+		how := inspect.Explaining{For: duration, Since: now.Sub(from.At), Limits: explain.Limits{StallAfter: stallAfter}, Timeline: html != ""}
 		for _, path := range events {
 			if _, err := os.Stat(path); err != nil && path != textfile.Stdin {
 				return exit.Usagef("cannot read --events: %v", err)

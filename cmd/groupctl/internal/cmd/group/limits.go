@@ -106,15 +106,20 @@ func whyAgeUnknown(lag *inspect.GroupLag) string {
 	if lag == nil {
 		return "its lag could not be read"
 	}
-	uncommitted, unread := 0, 0
+	uncommitted, unread, undated := 0, 0, 0
 	for _, p := range lag.Partitions {
 		switch {
-		case p.Age != nil:
+		case p.Age != nil, p.Unsubscribed:
 		case p.Uncommitted:
 			uncommitted++
+		case p.Next != nil:
+			undated++
 		default:
 			unread++
 		}
+	}
+	if undated > 0 {
+		return "the timestamp of the next record is missing or in the future in " + output.Count(undated, "partition")
 	}
 	if unread > 0 {
 		return fmt.Sprintf("the next record of %d partitions could not be read, which needs READ on their topics", unread)

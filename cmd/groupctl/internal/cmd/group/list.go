@@ -176,7 +176,7 @@ func groupAge(g inspect.Group) string {
 	}
 	var most *watch.Millis
 	for _, p := range g.Lag.Partitions {
-		if p.Age != nil && (most == nil || *p.Age > *most) {
+		if p.Age != nil && !p.Unsubscribed && (most == nil || *p.Age > *most) {
 			most = p.Age
 		}
 	}

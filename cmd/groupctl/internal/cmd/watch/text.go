@@ -251,6 +251,9 @@ func lagText(l *watch.LagChange) string {
 		owner = ", owner " + memberText(*l.Owner)
 	}
 	where := fmt.Sprintf("%s: %s", output.Name(l.Group), output.PartitionName(l.Topic, l.Partition))
+	if l.Abandoned {
+		return fmt.Sprintf("%s is no longer consumed, after a stall of %s", where, output.Duration(&l.For))
+	}
 	if !l.Stalled {
 		return fmt.Sprintf("%s resumed after %s, %s behind%s", where, output.Duration(&l.For), output.Count(int(l.Lag), "record"), owner)
 	}
@@ -261,7 +264,14 @@ func lagText(l *watch.LagChange) string {
 	if l.LostIn != nil {
 		age += " and deleted by retention in " + output.Duration(l.LostIn)
 	}
-	return fmt.Sprintf("%s stalled at offset %d for %s, %s behind%s%s", where, l.Committed, output.Duration(&l.For), output.Count(int(l.Lag), "record"), age, owner)
+	position, cause := fmt.Sprintf("at offset %d", l.Committed), ""
+	if l.Committed < 0 {
+		position = "before its first commit"
+	}
+	if l.Transaction != nil {
+		cause = ", blocked by " + output.Printable(l.Transaction.String())
+	}
+	return fmt.Sprintf("%s stalled %s for %s, %s behind%s%s%s", where, position, output.Duration(&l.For), output.Count(int(l.Lag), "record"), age, owner, cause)
 }
 
 func sightText(s *watch.SightChange) string {

@@ -67,7 +67,7 @@ and until the group's first rebalance.`,
 	}
 	command.Flags().DurationVar(&flags.duration, "for", 0, "how long to watch, such as 10m (default: until interrupted)")
 	command.Flags().Float64Var(&flags.rate, "rate", 2, "maximum requests per second to each broker")
-	command.Flags().DurationVar(&flags.stallAfter, "stall-after", time.Minute, "report a partition as stalled if it has lag and its committed offset has not moved for this long")
+	command.Flags().DurationVar(&flags.stallAfter, "stall-after", time.Minute, "report a partition as stalled once records have waited this long without a change of its committed offset")
 	command.Flags().StringVar(&flags.controllers, "controllers", "", "query these controller listeners for the quorum leader, instead of the brokers: host:port,host:port")
 	command.RunE = func(command *cobra.Command, args []string) error {
 		what, err := flags.watched(args)

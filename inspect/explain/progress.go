@@ -1,0 +1,214 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/groupkit/groupkit/inspect/explain/internal/about"
+	"github.com/groupkit/groupkit/inspect/watch"
+	"github.com/groupkit/groupkit/internal/shell"
+)
+
+// Backlog describes the records that are waiting for a group in one partition.
+type Backlog struct {
+	Topic     string
+	Partition int32
+	// Owner is the member that owns the partition now, or nil.
+	Owner *watch.MemberRef
+	// Committed is the committed offset. If it is nil, the backlog is the records that arrived after
+	// the partition was assigned.
+	Committed *int64
+	// Record is the offset of the first waiting record, or nil if it could not be read.
+	Record *int64
+	// Lag is the size of the backlog in offsets.
+	Lag int64
+	// Waited is how long records have waited without a change of the committed offset.
+	Waited time.Duration
+	// Unconfirmed means that Waited is only an upper bound, because the earlier commits or the
+	// record's timestamp are unknown.
+	Unconfirmed bool
+	// Stalled means that the partition had an owner for at least [Limits].StallAfter of that time.
+	Stalled bool
+	// Transaction is the open transaction that hides the backlog, or nil.
+	Transaction *watch.Transaction
+}
+
+func (b *Backlog) name() string { return fmt.Sprintf("%s-%d", b.Topic, b.Partition) }
+
+// withoutProgress returns the findings for backlogs whose committed offset does not move.
+func (h *history) withoutProgress() []*finding {
+	var blocked, stalled []Observation
+	advanced := h.selfAssigned()
+	for _, o := range h.backlogs {
+		b := o.Backlog
+		switch {
+		case b.Waited < h.limits.StallAfter:
+			continue
+		case b.Stalled, !h.isEmpty():
+		case advanced.Before(o.At.Add(h.limits.StallAfter - b.Waited)):
+			continue // nobody consumes it, or the next commit is not due yet
+		}
+		if b.Transaction != nil {
+			blocked = append(blocked, o)
+		} else {
+			stalled = append(stalled, o)
+		}
+	}
+	var found []*finding
+	if len(blocked) > 0 {
+		found = append(found, h.blocked(blocked))
+	}
+	if len(stalled) > 0 {
+		found = append(found, h.stalled(stalled))
+	}
+	return found
+}
+
+// stallFinding quotes the backlogs, and also returns the most telling one.
+func (h *history) stallFinding(cause Cause, backlogs []Observation) (*finding, *Backlog) {
+	v := find(cause, Possible, "")
+	slices.SortStableFunc(backlogs, func(a, b Observation) int { return cmp.Compare(b.Backlog.Waited, a.Backlog.Waited) })
+	worst, members := backlogs[0].Backlog, map[string]watch.MemberRef{}
+	for _, o := range backlogs {
+		b := o.Backlog
+		if v.Sure == Possible && b.Stalled && !b.Unconfirmed {
+			v.Sure, worst = Likely, b
+		}
+		position, owner := "has no committed offset", "it has no owner now"
+		if b.Committed != nil {
+			position = fmt.Sprintf("is committed at offset %d", *b.Committed)
+		}
+		if b.Owner != nil {
+			members[b.Owner.ID], owner = *b.Owner, "its owner is "+named(*b.Owner)
+		}
+		v.quote(o.At, o.Source, fmt.Sprintf("%s %s, with a lag of %d; %s", b.name(), position, b.Lag, owner))
+	}
+	v.Members = sortedRefs(members)
+	return v, worst
+}
+
+// waitedIn describes how long records have waited in worst, one of n partitions.
+func waitedIn(worst *Backlog, n int) string {
+	text := about.Duration(worst.Waited) + " in " + worst.name()
+	if worst.Unconfirmed {
+		text = "up to " + text
+	}
+	if n > 1 {
+		text += ", and also in " + many(n-1, "other partition")
+	}
+	return text
+}
+
+func (h *history) blocked(backlogs []Observation) *finding {
+	v, worst := h.stallFinding(OpenTransaction, backlogs)
+	t := worst.Transaction
+	v.Says = fmt.Sprintf("Records have waited for %s: read_committed consumers cannot read past offset %d while %s is open.", waitedIn(worst, len(backlogs)), t.Offset, t)
+	v.Do = doFindProducer
+	if t.ID != nil && t.AbortsIn != nil {
+		v.Do = fmt.Sprintf("Restart the producer whose transactional.id is %q, which aborts the transaction. Otherwise the coordinator aborts it in %s. Restarting or adding consumers does not help.", *t.ID, about.Duration(t.AbortsIn.Duration()))
+	}
+	return v
+}
+
+func (h *history) stalled(backlogs []Observation) *finding {
+	v, worst := h.stallFinding(Stalled, backlogs)
+	v.Says = fmt.Sprintf("The group is not committing: records have waited for %s.", waitedIn(worst, len(backlogs)))
+	departures := 0
+	for _, d := range h.gone {
+		if backlogs[0].At.Sub(d.rebalance.at) <= worst.Waited && owns(d.member, worst) {
+			departures++
+		}
+	}
+	switch {
+	case departures >= 2:
+		v.Says += fmt.Sprintf(" Its owner went away %s in that time, as in a crash loop.", times(departures))
+		v.Do = doFindCrashOnRecord
+	case worst.Committed == nil:
+		v.Says += " It has never committed an offset there."
+		v.Do = doFindCommit
+	default:
+		v.Do = doFindHang
+	}
+	if v.Sure == Possible {
+		v.Do = doConfirmStall + " " + v.Do
+	}
+	if v.Sure == Likely && worst.Record != nil && worst.Committed != nil {
+		// The record may come after markers or aborted records, so a relative reset could miss it.
+		v.Do += fmt.Sprintf(" To skip the record at offset %d, run groupctl %s after stopping the members, or with --live if they use groupkit.", *worst.Record,
+			shell.OfGroup("reset", h.group, "--topic", fmt.Sprintf("%s:%d", worst.Topic, worst.Partition), "--to", fmt.Sprint(*worst.Record+1), "--execute"))
+	}
+	return v
+}
+
+func owns(m watch.Member, b *Backlog) bool {
+	return slices.ContainsFunc(m.Assigned, func(of watch.TopicPartitions) bool {
+		return of.Topic == b.Topic && slices.Contains(of.Partitions, b.Partition)
+	})
+}
+
+// isEmpty reports whether the last poll showed no members.
+func (h *history) isEmpty() bool {
+	return len(h.polls) > 0 && len(h.polls[len(h.polls)-1].Look.Members) == 0
+}
+
+// selfAssigned returns when the offsets of a group without members last advanced, if they keep
+// advancing, as with consumers that assign partitions themselves. Otherwise it returns zero.
+func (h *history) selfAssigned() time.Time {
+	if !h.isEmpty() {
+		return time.Time{}
+	}
+	var emptied time.Time
+	if n := len(h.rebalances); n > 0 {
+		emptied = h.rebalances[n-1].at
+	}
+	var advances []time.Time
+	for _, all := range h.commits {
+		for i, o := range all {
+			// A poll reports only changes.
+			if o.At.After(emptied) && (o.Source == SourcePoll || i > 0 && o.Commit.Offset > all[i-1].Commit.Offset) {
+				advances = append(advances, o.At)
+			}
+		}
+	}
+	slices.SortFunc(advances, time.Time.Compare)
+	if countBursts(advances) < minRepeats { // fewer could be offset resets
+		return time.Time{}
+	}
+	last := advances[len(advances)-1]
+	if usual, _ := gaps(advances); h.polls[len(h.polls)-1].At.Sub(last) > max(3*usual, h.limits.StallAfter) {
+		return time.Time{}
+	}
+	return last
+}
+
+// withProgress adds the group's progress to the findings about its rebalances. A stall replaces
+// the verdict Fine, and precedes every verdict that does not name a fault.
+func (h *history) withProgress(all []*finding) []*finding {
+	if v := h.ordinary; v.Cause == Empty {
+		if at := h.selfAssigned(); !at.IsZero() {
+			v.Cause, v.Sure, v.Do, v.Members = Fine, Likely, doNothing, nil
+			v.Says = "The group has no members, but its offsets keep advancing: its consumers assign partitions themselves, as Flink does."
+			v.quote(at, h.commitSource(), "the last commit that advanced an offset")
+		} else if len(h.backlogs) > 0 {
+			worst := slices.MaxFunc(h.backlogs, func(a, b Observation) int { return cmp.Compare(a.Backlog.Waited, b.Backlog.Waited) })
+			v.Says += fmt.Sprintf(" Records have waited for %s.", waitedIn(worst.Backlog, len(h.backlogs)))
+		}
+	}
+	stalls := h.withoutProgress()
+	if len(stalls) == 0 {
+		return all
+	}
+	all = slices.DeleteFunc(all, func(f *finding) bool { return f.Cause == Fine })
+	faults := 0
+	for faults < len(all) && all[faults].namesFault() {
+		faults++
+	}
+	return slices.Insert(all, faults, stalls...)
+}
+
+func (f *finding) namesFault() bool {
+	return f.Cause != Empty && f.Cause != Unexplained && !strings.HasPrefix(f.Do, "Nothing")
+}

@@ -1,0 +1,239 @@
+package inspect
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/groupkit/groupkit/inspect/explain"
+	"github.com/groupkit/groupkit/inspect/internal/poll"
+	"github.com/groupkit/groupkit/inspect/internal/progress"
+	"github.com/groupkit/groupkit/inspect/internal/rpc"
+	"github.com/groupkit/groupkit/inspect/internal/wire"
+	"github.com/groupkit/groupkit/inspect/offsetslog"
+	"github.com/groupkit/groupkit/inspect/problem"
+	"github.com/groupkit/groupkit/inspect/watch"
+)
+
+// commitHistory records when a group's committed offsets last changed.
+type commitHistory struct {
+	// from is the start of the period in which every change is known.
+	from    time.Time
+	changed map[rpc.PartitionID]timedOffset
+}
+
+// timedOffset is an offset, and when it was committed or written.
+type timedOffset struct {
+	offset int64
+	at     time.Time
+}
+
+// addLogged records the commits in the log that took effect.
+func (h *commitHistory) addLogged(entries []LogEntry) {
+	for _, e := range entries {
+		c := e.Commit
+		if c == nil || c.Offset == nil || e.Transaction != nil && e.Transaction.Outcome != offsetslog.TransactionCommitted {
+			continue
+		}
+		p := rpc.PartitionID{Topic: c.Topic, Partition: c.Partition}
+		if was, known := h.changed[p]; !known || was.offset != *c.Offset {
+			h.changed[p] = timedOffset{*c.Offset, e.Timestamp}
+		}
+	}
+}
+
+// addPolled records a change that polling found, unless a later one is known.
+func (h *commitHistory) addPolled(at time.Time, c *explain.Commit) {
+	if p := (rpc.PartitionID{Topic: c.Topic, Partition: c.Partition}); at.After(h.changed[p].at) {
+		h.changed[p] = timedOffset{c.Offset, at}
+	}
+}
+
+// lagOf returns the group with its lag, or nil and the reason.
+func (in *Inspector) lagOf(ctx context.Context, group string) (*Group, string) {
+	ctx, cancel := rpc.Step(ctx, 0.4)
+	defer cancel()
+	answer, _ := in.DescribeGroups(ctx, GroupDetails{Lag: true, Age: true}, group) // the error is also in Errors
+	why := ""
+	if len(answer.Errors) > 0 {
+		why = "whether the group is making progress: " + answer.Errors[0].Message
+	}
+	if len(answer.Data) == 0 || answer.Data[0].Lag == nil {
+		return nil, why
+	}
+	return &answer.Data[0], why
+}
+
+// backlogs returns an observation for each partition in which records were waiting at now, and
+// the assigned partitions for which that cannot be determined.
+func (in *Inspector) backlogs(ctx context.Context, group *Group, now time.Time, observed []explain.Observation, commits *commitHistory, stallAfter time.Duration) (found []explain.Observation, unclear []string) {
+	if wire.OrEmpty(group.Type) == wire.TypeShare {
+		return nil, nil // it has neither owners nor commits
+	}
+	owners := ownershipIn(observed)
+	assigned := map[rpc.PartitionID]time.Time{}
+	for _, row := range group.Lag.Partitions {
+		if row.Uncommitted && row.Member != nil && row.Start != nil && row.End != nil && *row.Start < *row.End {
+			if clock := owners.clock(row.id(), time.Time{}, now); !clock.Since().IsZero() {
+				assigned[row.id()] = clock.Since()
+			}
+		}
+	}
+	arrived := in.firstArrivals(ctx, assigned)
+	for _, row := range group.Lag.Partitions {
+		b := &explain.Backlog{Topic: row.Topic, Partition: row.Partition, Committed: row.Committed, Record: row.Next, Transaction: row.Transaction}
+		var since time.Time
+		switch first, ok := arrived[row.id()]; {
+		case row.Unsubscribed:
+			continue
+		case ok:
+			position := row.position(first.offset)
+			position.From, position.Uncommitted = first.offset, true
+			if position.Blocked() {
+				b.Transaction = &watch.Transaction{Offset: position.Stable}
+			}
+			since, b.Lag = first.at, max(*row.End-first.offset, 1)
+		case !assigned[row.id()].IsZero():
+			unclear = append(unclear, fmt.Sprintf("%s-%d", row.Topic, row.Partition))
+			continue
+		case row.Lag == nil, row.Age != nil && *row.Age == 0, row.Age == nil && !row.position(progress.Unread).HasBacklog():
+			continue
+		default:
+			since, b.Unconfirmed = commits.waitingSince(row, now, stallAfter)
+			b.Lag = *row.Lag
+		}
+		clock := owners.clock(row.id(), since, now)
+		b.Waited, b.Stalled = max(now.Sub(since), 0), clock.Stalled(time.Time{}, stallAfter)
+		if i := slices.IndexFunc(group.Members, func(m Member) bool { return m.ID == wire.OrEmpty(row.Member) }); i >= 0 {
+			m := &group.Members[i]
+			b.Owner = &watch.MemberRef{ID: m.ID, Instance: m.Instance, ClientID: m.ClientID, Host: m.Host}
+		}
+		found = append(found, explain.Observation{At: now, Source: explain.SourcePoll, Backlog: b})
+	}
+	return found, unclear
+}
+
+// waitingSince returns since when a partition's backlog has waited without progress, and whether
+// the wait may have been shorter.
+func (h *commitHistory) waitingSince(row PartitionLag, now time.Time, stallAfter time.Duration) (since time.Time, unconfirmed bool) {
+	change, changed := h.changed[row.id()]
+	switch {
+	case changed && change.offset != *row.Committed:
+		return now, false // it has committed since the lag was read
+	case row.Age == nil && changed:
+		return change.at, true
+	case row.Age == nil:
+		return h.from, true
+	}
+	since = now.Add(-row.Age.Duration())
+	switch {
+	case changed && change.at.After(since):
+		return change.at, false
+	case changed || !since.Before(h.from):
+		return since, false
+	case now.Sub(h.from) >= stallAfter:
+		return h.from, false
+	}
+	return since, true
+}
+
+// firstArrivals returns the first record that each partition received after the given time.
+// Partitions without one, or whose leader does not respond, are omitted.
+func (in *Inspector) firstArrivals(ctx context.Context, after map[rpc.PartitionID]time.Time) map[rpc.PartitionID]timedOffset {
+	if len(after) == 0 {
+		return nil
+	}
+	ctx, cancel := rpc.Step(ctx, 0.5)
+	defer cancel()
+	topics := map[string]bool{}
+	for p := range after {
+		topics[p.Topic] = true
+	}
+	leaders := in.cluster.Leaders(ctx, wire.SortedKeys(topics), nil).ByName
+	byLeader := map[int32]map[rpc.PartitionID]int64{}
+	for p, at := range after {
+		if leader := rpc.LeaderIn(leaders, p); leader >= 0 {
+			if byLeader[leader] == nil {
+				byLeader[leader] = map[rpc.PartitionID]int64{}
+			}
+			byLeader[leader][p] = at.UnixMilli()
+		}
+	}
+	var mu sync.Mutex
+	arrived := map[rpc.PartitionID]timedOffset{}
+	rpc.EachNode(slices.Collect(maps.Keys(byLeader)), func(leader int32) {
+		found, _ := in.cluster.OffsetsAfter(ctx, leader, byLeader[leader])
+		mu.Lock()
+		defer mu.Unlock()
+		for p, first := range found {
+			if _, wanted := after[p]; wanted && first.Offset >= 0 {
+				arrived[p] = timedOffset{first.Offset, time.UnixMilli(first.Timestamp)}
+			}
+		}
+	})
+	return arrived
+}
+
+// unclearProgress describes partitions that may or may not be consumed.
+func unclearProgress(partitions []string) string {
+	return fmt.Sprintf("whether the members consume %s: the group has no committed offset there, and no record arrived after the assignment", problem.FewOf(partitions))
+}
+
+// ownership has the times at which each partition got and lost an owner, alternately.
+type ownership map[rpc.PartitionID][]time.Time
+
+// ownershipIn derives the ownership from the generations and the polls of a stable group.
+func ownershipIn(observed []explain.Observation) ownership {
+	states := slices.DeleteFunc(slices.Clone(observed), func(o explain.Observation) bool {
+		return o.Record == nil && (o.Look == nil || !o.Look.Settled())
+	})
+	slices.SortStableFunc(states, func(a, b explain.Observation) int { return a.At.Compare(b.At) })
+	changes, before := ownership{}, map[rpc.PartitionID]bool{}
+	for _, o := range states {
+		var members []watch.Member
+		if o.Record != nil {
+			members = o.Record.Members
+		} else {
+			members = o.Look.Members
+		}
+		now := poll.Assigned(members)
+		for p := range now {
+			if !before[p] {
+				changes[p] = append(changes[p], o.At)
+			}
+		}
+		for p := range before {
+			if !now[p] {
+				changes[p] = append(changes[p], o.At)
+			}
+		}
+		before = now
+	}
+	return changes
+}
+
+// clock replays a partition's ownership for a backlog that waited during [from, to].
+func (o ownership) clock(p rpc.PartitionID, from, to time.Time) *progress.Clock {
+	var clock progress.Clock
+	times := o[p]
+	for i := 0; i < len(times); i += 2 {
+		got, lost := times[i], to
+		if i+1 < len(times) && times[i+1].Before(to) {
+			lost = times[i+1]
+		}
+		if got.Before(from) {
+			got = from
+		}
+		if got.After(lost) {
+			continue
+		}
+		clock.Observe(got, false)
+		clock.Observe(got, true)
+		clock.Observe(lost, true)
+	}
+	clock.Observe(to, false)
+	return &clock
+}

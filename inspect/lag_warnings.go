@@ -1,0 +1,84 @@
+package inspect
+
+import (
+	"fmt"
+
+	"github.com/groupkit/groupkit/inspect/internal/wire"
+	"github.com/groupkit/groupkit/internal/shell"
+)
+
+// lagWarnings reports committed offsets outside the log, with one warning for each direction.
+func lagWarnings(group string, lag *GroupLag) []Problem {
+	var warnings []Problem
+	lost, beyond := 0, 0
+	var lostIn, beyondIn *PartitionLag
+	for i := range lag.Partitions {
+		row := &lag.Partitions[i]
+		switch {
+		case row.Committed == nil, row.Unsubscribed:
+		case row.Lost > 0:
+			if lost++; lostIn == nil || row.Lost > lostIn.Lost {
+				lostIn = row
+			}
+		case row.isBeyondEnd():
+			if beyond++; beyondIn == nil {
+				beyondIn = row
+			}
+		}
+	}
+	if lostIn != nil {
+		warnings = append(warnings, Problem{
+			Code: CodeCommittedBeforeStart, Target: group,
+			Message: fmt.Sprintf("the group %q has committed offsets before the log start offset in %d partitions, so records were deleted unconsumed: most in %s-%d (committed %d, log start %d); its members resume according to auto.offset.reset",
+				group, lost, lostIn.Topic, lostIn.Partition, *lostIn.Committed, *lostIn.Start),
+		})
+	}
+	if beyondIn != nil {
+		warnings = append(warnings, Problem{
+			Code: CodeCommittedBeyondEnd, Target: group,
+			Message: fmt.Sprintf("the group %q has committed offsets past the log end offset in %d partitions, such as %d in %s-%d, which ends at %d: the topic was recreated, or records were lost in an unclean election",
+				group, beyond, *beyondIn.Committed, beyondIn.Topic, beyondIn.Partition, *beyondIn.End),
+		})
+	}
+	return warnings
+}
+
+// markUnsubscribed marks the partitions of topics that the group's members no longer consume, and
+// returns a warning for each such topic with lag.
+func markUnsubscribed(group *Group) []Problem {
+	if wire.OrEmpty(group.State) != stateStable {
+		return nil
+	}
+	consumed := map[string]bool{}
+	for i := range group.Members {
+		m := &group.Members[i]
+		if m.Assigned == nil {
+			return nil
+		}
+		for _, topic := range m.Topics {
+			consumed[topic] = true
+		}
+		for _, of := range m.Assigned { // the broker does not report the topics that match a pattern
+			consumed[of.Topic] = true
+		}
+	}
+	if len(consumed) == 0 {
+		return nil
+	}
+	lags := map[string]int64{}
+	for i := range group.Lag.Partitions {
+		row := &group.Lag.Partitions[i]
+		if row.Unsubscribed = !consumed[row.Topic]; row.Unsubscribed && row.Lag != nil && *row.Lag > 0 {
+			lags[row.Topic] += *row.Lag
+		}
+	}
+	var warnings []Problem
+	for _, topic := range wire.SortedKeys(lags) {
+		warnings = append(warnings, Problem{
+			Code: CodeTopicUnsubscribed, Target: group.Group,
+			Message: fmt.Sprintf("the group %q has a lag of %d in the topic %q, to which none of its members subscribes; if that is intended, run: groupctl %s",
+				group.Group, lags[topic], topic, shell.OfGroup("delete-offsets", group.Group, "--topic", topic, "--execute")),
+		})
+	}
+	return warnings
+}

@@ -1,0 +1,77 @@
+package metrics_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/groupkit/groupkit/inspect/metrics"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+)
+
+// The group has no offsets at all, so its topics are unknown whenever its member is down.
+func TestACrashLoopBeforeTheFirstCommitStaysStalled(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newFake(t)
+		exporter := start(t, fake.NewClient(t), metrics.Options{Rate: 10})
+		for range 7 {
+			stop := join(t, fake, "billing")
+			time.Sleep(25 * time.Second)
+			produce(t, fake, 1)
+			stop()
+			time.Sleep(40 * time.Second)
+		}
+		if got := scrape(t, exporter)[`groupkit_partition_stalled_seconds{group="billing",topic="orders",partition="0"}`]; got < 300 {
+			t.Errorf("got a stall of %vs while the member is down, want over 300s:\n%s", got, exporter.Text())
+		}
+		commit(t, fake, "billing", 7)
+		await(t, exporter, `groupkit_group_stalled_partitions{group="billing"}`, 0)
+		await(t, exporter, `groupkit_group_progress_total{group="billing"}`, 1)
+	})
+}
+
+func TestOneDeletedOffsetIsNoLoss(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newFake(t)
+		produce(t, fake, 5)
+		commit(t, fake, "marker", 4)
+		commit(t, fake, "billing", 2)
+		var before kadm.Offsets
+		before.AddOffset("orders", 0, 5, -1)
+		if _, err := kadm.NewClient(fake.NewClient(t)).DeleteRecords(t.Context(), before); err != nil {
+			t.Fatal(err)
+		}
+		exporter := start(t, fake.NewClient(t), metrics.Options{})
+		await(t, exporter, `groupkit_group_lost_records{group="billing"}`, 3)
+		await(t, exporter, `groupkit_group_lost_records{group="marker"}`, 0)
+	})
+}
+
+func TestAgeExcludesTheDurationOfThePoll(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newFake(t)
+		commit(t, fake, "billing", 0)
+		produce(t, fake, 1)
+		written := time.Now()
+		exporter := start(t, fake.NewClient(t), metrics.Options{Rate: 0.5})
+		age := await(t, exporter, `groupkit_group_lag{group="billing"}`, 1)[`groupkit_group_age_seconds{group="billing"}`]
+		if polled := time.Since(written).Seconds(); age <= 0 || age > polled-5 {
+			t.Errorf("got age %vs from a poll that ended after %vs, want the age when the commits were read", age, polled)
+		}
+	})
+}
+
+func TestExcludedGroupsHaveNoSeries(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := newFake(t)
+		commit(t, fake, "billing", 0)
+		commit(t, fake, "debug-1", 0)
+		exporter := start(t, fake.NewClient(t), metrics.Options{Exclude: func(group string) bool { return strings.HasPrefix(group, "debug-") }})
+		all := await(t, exporter, `groupkit_group_members{group="billing"}`, 0)
+		if text := string(exporter.Text()); strings.Contains(text, "debug-1") || all[`groupkit_left_out{what="excluded"}`] != 1 {
+			t.Errorf("want one excluded group and no series for it, got:\n%s", text)
+		}
+	})
+}

@@ -1,0 +1,30 @@
+package watch
+
+import "fmt"
+
+// Transaction is an open transaction that keeps read_committed consumers from reading past its first
+// record.
+type Transaction struct {
+	// Offset is the offset of its first record, which is the partition's last stable offset.
+	Offset int64 `json:"offset"`
+	// ProducerID identifies its producer. Nil without READ on the topic, and before Kafka 2.8.
+	ProducerID *int64 `json:"producerId"`
+	// ID is the producer's transactional.id. Nil without DESCRIBE on that ID, before Kafka 3.0, and
+	// for a hanging transaction, which no coordinator knows (KIP-664).
+	ID *string `json:"transactionalId"`
+	// OpenFor is the time since it began, and AbortsIn is the time until its coordinator aborts it
+	// (transaction.timeout.ms). Nil if ID is.
+	OpenFor  *Millis `json:"openForMs"`
+	AbortsIn *Millis `json:"abortsInMs"`
+}
+
+// String names the transaction as precisely as it is known, such as `the transaction "payments-1"`.
+func (t Transaction) String() string {
+	switch {
+	case t.ID != nil:
+		return fmt.Sprintf("the transaction %q", *t.ID)
+	case t.ProducerID != nil:
+		return fmt.Sprintf("a transaction of producer %d", *t.ProducerID)
+	}
+	return "a transaction"
+}
