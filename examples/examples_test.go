@@ -33,33 +33,33 @@ func TestSingletonReportsInOneMemberAtATime(t *testing.T) {
 	cluster := fakeCluster(t, 0)
 	one, other := which(t, "^reporting", start(t, cluster, "singleton"), start(t, cluster, "singleton"))
 	if _, both := other.says("^reporting"); both {
-		t.Error("both report")
+		t.Error("both members report, want one")
 	}
 	one.stop()
 	if _, ok := one.says("^no longer reporting: the member was closed"); !ok {
-		t.Error("the one that was stopped did not stop reporting first")
+		t.Error("the stopped member printed no end of its term, want it before the exit")
 	}
-	eventually(t, "the other reports", func() bool { _, ok := other.says("^reporting"); return ok })
-	eventually(t, "it handles records", func() bool {
+	eventually(t, "the other member reports", func() bool { _, ok := other.says("^reporting"); return ok })
+	eventually(t, "the other member handles records", func() bool {
 		produce(t, cluster, 6)
 		_, ok := other.says("^handled")
 		return ok
 	})
 }
 
-func TestElectTellsAllWhereTheLeaderIs(t *testing.T) {
+func TestElectPublishesTheLeadersAddress(t *testing.T) {
 	t.Parallel()
 	cluster := fakeCluster(t, 0)
 	a, b := start(t, cluster, "elect", "-address", "a:1"), start(t, cluster, "elect", "-address", "b:1")
 	leader, follower := which(t, "^leading", a, b)
 	at := map[*program]string{a: "a:1", b: "b:1"}
-	eventually(t, "the follower knows where the leader is", func() bool { _, ok := follower.says("^the leader is at " + at[leader]); return ok })
+	eventually(t, "the follower prints the leader's address", func() bool { _, ok := follower.says("^the leader is at " + at[leader]); return ok })
 	high := start(t, cluster, "elect", "-address", "high:1", "-priority", "5")
-	eventually(t, "the higher one leads", func() bool { _, ok := high.says("^leading"); return ok })
+	eventually(t, "the candidate with the higher priority leads", func() bool { _, ok := high.says("^leading"); return ok })
 	if _, ok := leader.says("^no longer leading: .*a candidate with a higher priority is taking over"); !ok {
-		t.Error("the leader was not told why")
+		t.Error("the former leader printed no cause, want the takeover by a higher priority")
 	}
-	eventually(t, "all know", func() bool {
+	eventually(t, "both followers print the new leader's address", func() bool {
 		_, knowsA := a.says("^the leader is at high:1")
 		_, knowsB := b.says("^the leader is at high:1")
 		return knowsA && knowsB
@@ -79,37 +79,37 @@ func TestCanaryGetsOnePartition(t *testing.T) {
 	t.Parallel()
 	cluster := fakeCluster(t, 0)
 	stable := start(t, cluster, "canary")
-	eventually(t, "the stable version has all", func() bool { return stable.last("^stable has") == "stable has [{orders [0 1 2 3 4 5]}]" })
+	eventually(t, "the stable version owns all partitions", func() bool { return stable.last("^stable has") == "stable has [{orders [0 1 2 3 4 5]}]" })
 	canary := start(t, cluster, "canary", "-canary")
-	eventually(t, "the canary has one", func() bool {
+	eventually(t, "the canary owns one partition", func() bool {
 		return strings.Count(canary.last("^canary has"), " ") == 3 && strings.Count(stable.last("^stable has"), " ") == 7
 	})
 	canary.stop()
-	eventually(t, "the stable version has all again", func() bool { return stable.last("^stable has") == "stable has [{orders [0 1 2 3 4 5]}]" })
+	eventually(t, "the stable version owns all partitions again", func() bool { return stable.last("^stable has") == "stable has [{orders [0 1 2 3 4 5]}]" })
 }
 
-func TestLagIsWhatThePlanGoesBy(t *testing.T) {
+func TestLagWeighsPartitionsByLag(t *testing.T) {
 	t.Parallel()
 	cluster := fakeCluster(t, 12_000)
 	p := start(t, cluster, "lag")
-	eventually(t, "a plan with the lag", func() bool {
+	eventually(t, "a plan is weighted by lag", func() bool {
 		_, ok := p.says(`^assigned: highest member load 120\d\d, lowest 120\d\d$`)
 		return ok
 	})
 }
 
-func TestDrainLeavesWithNothing(t *testing.T) {
+func TestDrainLeavesWithoutPartitions(t *testing.T) {
 	t.Parallel()
 	cluster := fakeCluster(t, 0)
 	a, b := start(t, cluster, "drain", "-limit", "10m"), start(t, cluster, "drain", "-limit", "1s")
-	eventually(t, "both have half", func() bool {
+	eventually(t, "each member owns half", func() bool {
 		return strings.Count(a.last("^has"), " ") == 4 && strings.Count(b.last("^has"), " ") == 4
 	})
 	a.stop()
 	if _, ok := a.says("^drained"); !ok || a.last("^has") != "has []" {
-		t.Error("it did not leave with nothing")
+		t.Errorf("the last assignment is %q, want it empty and the member drained", a.last("^has"))
 	}
-	eventually(t, "the other has all", func() bool { return b.last("^has") == "has [{orders [0 1 2 3 4 5]}]" })
+	eventually(t, "the other member owns all partitions", func() bool { return b.last("^has") == "has [{orders [0 1 2 3 4 5]}]" })
 }
 
 func TestTransactionsCommitUnderALeader(t *testing.T) {
@@ -121,7 +121,7 @@ func TestTransactionsCommitUnderALeader(t *testing.T) {
 	}
 }
 
-func TestMembersSayWhatIsInTheWay(t *testing.T) {
+func TestExamplesReportAMissingTopic(t *testing.T) {
 	t.Parallel()
 	cluster := fakeCluster(t, 0)
 	for _, name := range []string{"consume", "canary", "drain", "lag", "singleton"} {
@@ -132,7 +132,7 @@ func TestMembersSayWhatIsInTheWay(t *testing.T) {
 				args = append(args, "-limit", "0s")
 			}
 			p := start(t, cluster, name, args...)
-			eventually(t, "it names the topic that does not exist", func() bool { _, ok := p.says(`topic .*missing.* does not exist`); return ok })
+			eventually(t, "the program names the missing topic", func() bool { _, ok := p.says(`topic .*missing.* does not exist`); return ok })
 		})
 	}
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// binaries is the folder with all examples, built.
+// binaries is the directory of the compiled examples.
 var binaries string
 
 func TestMain(m *testing.M) {
@@ -34,7 +34,7 @@ func buildAndRun(m *testing.M) (code int, err error) {
 		return 0, err
 	}
 	defer os.RemoveAll(binaries)
-	// To link is most of the work, and less of it without what debuggers read.
+	// Linking takes most of the time, and is faster without debug information.
 	build := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", binaries+string(filepath.Separator), "./...")
 	if out, err := build.CombinedOutput(); err != nil {
 		return 0, fmt.Errorf("the examples cannot be built: %w: %s", err, out)
@@ -42,8 +42,7 @@ func buildAndRun(m *testing.M) (code int, err error) {
 	return m.Run(), nil
 }
 
-// fakeCluster starts a cluster in this process with the topics of the examples, and
-// writes so many records to "orders".
+// fakeCluster starts an in-process cluster with the examples' topics, and produces records to "orders".
 func fakeCluster(t *testing.T, records int) *kfake.Cluster {
 	t.Helper()
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(6, "orders", "invoices"))
@@ -70,7 +69,7 @@ func produce(t *testing.T, cluster *kfake.Cluster, records int) {
 	}
 }
 
-// program is an example that runs.
+// program is a running example.
 type program struct {
 	t       *testing.T
 	what    string
@@ -115,22 +114,22 @@ func launch(t *testing.T, name string, args ...string) *program {
 	t.Cleanup(func() {
 		p.stop()
 		if t.Failed() {
-			t.Logf("%s said:\n%s", p.what, strings.Join(p.said(), "\n"))
+			t.Logf("the output of %s:\n%s", p.what, strings.Join(p.output(), "\n"))
 		}
 	})
 	return p
 }
 
-func (p *program) said() []string {
+func (p *program) output() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return append([]string(nil), p.lines...)
 }
 
-// says tells whether a line fits the pattern, and which.
+// says returns the first line of output that matches the pattern.
 func (p *program) says(pattern string) (line string, ok bool) {
 	expression := regexp.MustCompile(pattern)
-	for _, line := range p.said() {
+	for _, line := range p.output() {
 		if expression.MatchString(line) {
 			return line, true
 		}
@@ -138,10 +137,10 @@ func (p *program) says(pattern string) (line string, ok bool) {
 	return "", false
 }
 
-// last returns the last line that fits the pattern.
+// last returns the last line of output that matches the pattern.
 func (p *program) last(pattern string) (found string) {
 	expression := regexp.MustCompile(pattern)
-	for _, line := range p.said() {
+	for _, line := range p.output() {
 		if expression.MatchString(line) {
 			found = line
 		}
@@ -149,24 +148,24 @@ func (p *program) last(pattern string) (found string) {
 	return found
 }
 
-// stop ends the program as a deploy would, and holds it to exit code 0.
+// stop sends SIGTERM, and checks that the program exits with code 0.
 func (p *program) stop() {
 	p.t.Helper()
-	_ = p.command.Process.Signal(syscall.SIGTERM) // fails where it has exited
+	_ = p.command.Process.Signal(syscall.SIGTERM) // fails if it has already exited
 	select {
 	case <-p.exited:
 	case <-time.After(time.Until(deadline(p.t))):
-		p.t.Errorf("%s does not end; it is killed", p.what)
+		p.t.Errorf("%s is still running after SIGTERM, want it to exit; killing it", p.what)
 		_ = p.command.Process.Kill()
 		<-p.exited
 	}
 	if p.failure != nil {
-		p.t.Errorf("%s ended with %v", p.what, p.failure)
+		p.t.Errorf("%s exited with %v, want exit code 0", p.what, p.failure)
 	}
 }
 
-// deadline is as late as it can be for a test to say what is missing. Programs and ports are
-// real, so a busy machine makes them slow.
+// deadline leaves the test just enough time to report a failure. Programs and ports are real, so a busy
+// machine slows them down.
 func deadline(t *testing.T) time.Time {
 	if end, ok := t.Deadline(); ok {
 		return end.Add(-10 * time.Second)
@@ -178,15 +177,15 @@ func eventually(t *testing.T, what string, cond func() bool) {
 	t.Helper()
 	for end := deadline(t); !cond(); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatalf("this did not come about: %s", what)
+			t.Fatalf("timed out waiting until %s", what)
 		}
 	}
 }
 
-// which waits until one of two programs says something, and returns it and the other.
+// which waits until one of two programs prints a matching line, and returns that program first.
 func which(t *testing.T, pattern string, a, b *program) (one, other *program) {
 	t.Helper()
-	eventually(t, "one says "+pattern, func() bool {
+	eventually(t, "a program prints "+pattern, func() bool {
 		if _, ok := a.says(pattern); ok {
 			one, other = a, b
 			return true

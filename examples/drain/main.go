@@ -28,7 +28,7 @@ func main() {
 	topic := flag.String("topic", "orders", "the topic to consume")
 	limit := flag.Duration("limit", 20*time.Second, "maximum time to drain")
 	flag.Parse()
-	asked, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	signaled, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 
 	owned := make(chan []assign.TopicPartitions, 1) // the latest assignment
@@ -57,13 +57,13 @@ func main() {
 	ctx, end := context.WithCancel(context.Background())
 	go func() {
 		defer end()
-		<-asked.Done()
+		<-signaled.Done()
 		fmt.Println("draining")
 		if err := m.SetTraits(member.Traits{Draining: true}); err != nil {
 			log.Print(err)
 			return
 		}
-		late := time.After(*limit)
+		timeout := time.After(*limit)
 		for {
 			select {
 			case has := <-owned:
@@ -71,7 +71,7 @@ func main() {
 					fmt.Println("drained")
 					return
 				}
-			case <-late: // for example, there is no other member
+			case <-timeout: // for example, there is no other member
 				fmt.Println("drain timed out; leaving with partitions")
 				return
 			}

@@ -43,11 +43,11 @@ func Handle(ctx context.Context, handle member.Handler, records ...*kgo.Record) 
 	return call
 }
 
-// observe returns a handler that hands each call to see, on the goroutine of the call.
+// observe wraps handle, and passes each completed call to see on the handler's goroutine.
 func observe(handle member.Handler, see func(Call)) member.Handler {
 	return func(ctx context.Context, records []*kgo.Record) (err error) {
 		call := Call{Records: records, Began: time.Now(), Panicked: true}
-		defer func() { // also when handle panics, whose stack stays whole this way
+		defer func() { // also runs after a panic, without recovering it, which preserves its stack
 			call.Took = time.Since(call.Began)
 			call.Handled = int(handling.Of(ctx).Handled.Load())
 			if call.Err = err; err == nil && !call.Panicked {

@@ -27,12 +27,12 @@ func Test(t *testing.T, f func(t *testing.T, kafka *Kafka)) {
 type Kafka struct {
 	t       *testing.T
 	cluster *kafkatest.Cluster
-	client  *kgo.Client // made when it is first needed
+	client  *kgo.Client // created on first use
 
-	topics map[string]topic // as the client knows them
+	topics map[string]topic // as cached by client
 }
 
-// topic is what changes when a topic gets more partitions, or is created again.
+// A topic's value changes when it gets more partitions or is recreated.
 type topic struct {
 	id         [16]byte
 	partitions int
@@ -91,7 +91,7 @@ func (k *Kafka) ProduceRecords(records ...*kgo.Record) {
 		}
 		now := topic{info.TopicID, len(k.cluster.PartitionInfos(r.Topic))}
 		if k.topics[r.Topic] != now {
-			k.client.PurgeTopicsFromProducing(r.Topic) // it would go by what it knows for minutes
+			k.client.PurgeTopicsFromProducing(r.Topic) // kgo would use its cached metadata for minutes
 			k.topics[r.Topic] = now
 		}
 	}

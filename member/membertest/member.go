@@ -24,7 +24,7 @@ type Member struct {
 
 	kafka *Kafka
 	cfg   member.Config
-	stop  context.CancelFunc // the signal to end
+	stop  context.CancelFunc // starts the graceful shutdown
 	done  chan struct{}
 	err   error // what RunUntil returned; read after done is closed
 
@@ -145,8 +145,8 @@ func (m *Member) Events() []member.Event {
 	return slices.Clone(m.events)
 }
 
-// patience is how long WaitCommitted waits in virtual time.
-const patience = time.Hour
+// maxCommitWait is how long WaitCommitted waits in virtual time.
+const maxCommitWait = time.Hour
 
 // WaitCommitted blocks until the group has committed every record in the
 // member's topics, whichever member handled it, or until this member's RunUntil
@@ -160,13 +160,13 @@ func (m *Member) WaitCommitted() {
 		if len(missing) == 0 {
 			return
 		}
-		if time.Since(began) > patience {
-			m.kafka.t.Fatalf("group %q has not committed everything after %s: %s; the member is %s", m.cfg.Group, patience, strings.Join(missing, ", "), m.Health())
+		if time.Since(began) > maxCommitWait {
+			m.kafka.t.Fatalf("group %q has not committed everything after %s: %s; the member is %s", m.cfg.Group, maxCommitWait, strings.Join(missing, ", "), m.Health())
 		}
 		select {
 		case <-m.done:
 			return
-		case <-time.After(max(10*time.Millisecond, time.Since(began)/50)): // a look costs real time
+		case <-time.After(max(10*time.Millisecond, time.Since(began)/50)): // each check costs real time
 		}
 	}
 }

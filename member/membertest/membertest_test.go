@@ -14,7 +14,7 @@ import (
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
-// sum is a handler under test: it adds numbers up.
+// sum is a handler that adds up the records' values.
 type sum struct{ total int }
 
 func (s *sum) handle(ctx context.Context, records []*kgo.Record) error {
@@ -44,7 +44,7 @@ func TestHandleReturnsWhatTheHandlerReported(t *testing.T) {
 		t.Errorf("%d records are handled, want 1", call.Handled)
 	}
 	if !errors.Is(call.Err, strconv.ErrSyntax) {
-		t.Errorf("the handler returned %v", call.Err)
+		t.Errorf("the handler returned %v, want ErrSyntax", call.Err)
 	}
 	if call := membertest.Handle(t.Context(), s.handle, kgo.StringRecord("1"), kgo.StringRecord("2")); call.Handled != 2 {
 		t.Errorf("%d records are handled when the handler returns nil, want 2", call.Handled)
@@ -60,8 +60,8 @@ func TestHandleReturnsWhatTheHandlerReported(t *testing.T) {
 	}
 }
 
-// A record that fails is tried again, set aside and committed past, in virtual time.
-func TestARecordThatFailsIsSetAside(t *testing.T) {
+// A failing record is retried, dead-lettered and committed, in virtual time.
+func TestAFailingRecordIsDeadLettered(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("numbers", 2)
 		kafka.CreateTopic("numbers.dead", 1)
@@ -81,24 +81,24 @@ func TestARecordThatFailsIsSetAside(t *testing.T) {
 			t.Errorf("the sum is %d, want 8", s.total)
 		}
 		if waited := time.Since(began); waited < 20*time.Minute {
-			t.Errorf("the pauses took %s of virtual time, want two of 10m", waited)
+			t.Errorf("the backoffs took %s of virtual time, want two of 10m", waited)
 		}
 		if handled := values(m.Handled()); !slices.Equal(slices.Sorted(slices.Values(handled)), []string{"1", "3", "4"}) {
-			t.Errorf("handled: %v", handled)
+			t.Errorf("handled %v, want 1, 3 and 4", handled)
 		}
 		if dead := values(kafka.Records("numbers.dead")); !slices.Equal(dead, []string{"x"}) {
-			t.Errorf("set aside: %v", dead)
+			t.Errorf("dead-lettered %v, want x", dead)
 		}
 		if at := kafka.Committed("sums", "numbers"); at[0] != 3 || at[1] != 1 {
-			t.Errorf("committed: %v", at)
+			t.Errorf("committed %v, want 3 and 1", at)
 		}
 		if err := m.Stop(); err != nil {
-			t.Errorf("Run returned %v", err)
+			t.Errorf("Stop returned %v, want nil", err)
 		}
 	})
 }
 
-// A handler that is at work when the member stops may finish, and what it did is committed.
+// A handler that is in flight at shutdown may finish, and its record is committed.
 func TestStopLetsAHandlerFinish(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("numbers", 1)
@@ -113,15 +113,14 @@ func TestStopLetsAHandlerFinish(t *testing.T) {
 		}))
 		time.Sleep(2 * time.Second)
 		if err := m.Stop(); err != nil {
-			t.Errorf("Run returned %v", err)
+			t.Errorf("Stop returned %v, want nil", err)
 		}
 		if at := kafka.Committed("sums", "numbers"); at[0] != 1 {
-			t.Errorf("committed: %v, want the record that was under way", at)
+			t.Errorf("committed %v, want 1, past the record that was in flight", at)
 		}
 	})
 }
 
-// Run's own error is what Wait returns.
 func TestWaitReturnsWhyRunEnded(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("numbers", 1)
@@ -129,12 +128,12 @@ func TestWaitReturnsWhyRunEnded(t *testing.T) {
 		m := kafka.Start(member.Config{Group: "sums", Topics: []string{"numbers"}}, new(sum).handle)
 		var failure *member.Failure
 		if err := m.Wait(); !errors.As(err, &failure) || failure.Attempts != 5 {
-			t.Errorf("Run returned %v", err)
+			t.Errorf("Wait returned %v, want a Failure after 5 attempts", err)
 		}
 		if calls := m.Calls(); len(calls) != 5 || !errors.Is(calls[4].Err, strconv.ErrSyntax) {
-			t.Errorf("the handler was called %d times", len(calls))
+			t.Errorf("the handler was called %d times, want 5 calls that end with ErrSyntax", len(calls))
 		}
-		m.WaitCommitted() // returns, because nobody will commit it
+		m.WaitCommitted() // returns because RunUntil has returned
 	})
 }
 
@@ -147,7 +146,7 @@ func TestMembersShareATopic(t *testing.T) {
 		second := kafka.Start(cfg, new(sum).handle)
 		time.Sleep(time.Minute)
 		if len(first.Partitions()) != 1 || len(second.Partitions()) != 1 {
-			t.Fatalf("the members have %d and %d partitions", len(first.Partitions()), len(second.Partitions()))
+			t.Fatalf("the members have %d and %d partitions, want 1 each", len(first.Partitions()), len(second.Partitions()))
 		}
 		if err := first.Stop(); err != nil {
 			t.Fatal(err)
@@ -156,7 +155,7 @@ func TestMembersShareATopic(t *testing.T) {
 		kafka.ProduceRecords(&kgo.Record{Topic: "numbers", Partition: 1, Value: []byte("2")})
 		second.WaitCommitted()
 		if handled := second.Handled(); len(handled) != 2 {
-			t.Errorf("the second member handled %v", values(handled))
+			t.Errorf("the second member handled %v, want 2 records", values(handled))
 		}
 	})
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// buckets are those that the conventions ask for, in seconds.
+// buckets are the boundaries that the semantic conventions recommend, in seconds.
 var buckets = []float64{.005, .01, .025, .05, .075, .1, .25, .5, .75, 1, 2.5, 5, 7.5, 10}
 
 type meter struct {
@@ -23,16 +23,16 @@ type meter struct {
 	retries  metric.Int64Counter
 }
 
-// newMeter returns a meter, parts of which measure nothing if the provider refuses them. That is
-// reported to OpenTelemetry's error handler.
+// newMeter returns a meter. An instrument that the provider rejects is reported to OpenTelemetry's error
+// handler, and measures nothing.
 func newMeter(provider metric.MeterProvider, group attribute.KeyValue) *meter {
-	made := provider.Meter(instrumentation, metric.WithSchemaURL(semconv.SchemaURL))
+	scope := provider.Meter(instrumentation, metric.WithSchemaURL(semconv.SchemaURL))
 	m := &meter{group: group}
 	var errs [4]error
-	m.duration, errs[0] = messagingconv.NewProcessDuration(made, metric.WithExplicitBucketBoundaries(buckets...))
-	m.records, errs[1] = made.Int64Counter("groupkit.handler.records", metric.WithUnit("{record}"), metric.WithDescription("Records that the member finished processing, by outcome."))
-	m.retries, errs[2] = made.Int64Counter("groupkit.handler.retries", metric.WithUnit("{record}"), metric.WithDescription("Records that were passed to the handler again."))
-	m.consumed, errs[3] = messagingconv.NewClientConsumedMessages(made)
+	m.duration, errs[0] = messagingconv.NewProcessDuration(scope, metric.WithExplicitBucketBoundaries(buckets...))
+	m.records, errs[1] = scope.Int64Counter("groupkit.handler.records", metric.WithUnit("{record}"), metric.WithDescription("Records that the member finished processing, by outcome."))
+	m.retries, errs[2] = scope.Int64Counter("groupkit.handler.retries", metric.WithUnit("{record}"), metric.WithDescription("Records that were passed to the handler again."))
+	m.consumed, errs[3] = messagingconv.NewClientConsumedMessages(scope)
 	for _, err := range errs {
 		if err != nil {
 			global.Handle(err)
@@ -46,7 +46,7 @@ func (m *meter) delivered(ctx context.Context, topic string, records int) {
 	m.consumed.Add(ctx, int64(records), process, messagingconv.SystemKafka, m.group, semconv.MessagingDestinationName(topic))
 }
 
-// call measures a call of the handler. ctx is that of its span.
+// call records a handler call. ctx carries its span.
 func (m *meter) call(ctx context.Context, topic string, call member.HandlerCall) {
 	where := attribute.NewSet(m.group, semconv.MessagingDestinationName(topic))
 	attrs := []attribute.KeyValue{m.group, semconv.MessagingDestinationName(topic), outcomeKey.String(string(call.Outcome))}

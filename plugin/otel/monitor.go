@@ -39,8 +39,8 @@ func Monitor(group string, options ...Option) member.Monitor {
 	}
 	measure := newMeter(s.metrics, t.group)
 	return func(ctx context.Context, records []*kgo.Record) (context.Context, func(member.HandlerCall)) {
-		span, again := ctx.Value(spanKey{}).(trace.Span)
-		if !again {
+		span, retried := ctx.Value(spanKey{}).(trace.Span)
+		if !retried {
 			ctx, span = t.start(ctx, records)
 			ctx = context.WithValue(ctx, spanKey{}, span)
 			measure.delivered(ctx, records[0].Topic, len(records))
@@ -53,8 +53,8 @@ func Monitor(group string, options ...Option) member.Monitor {
 	}
 }
 
-// spanKey is the key of the span that a monitor made, which goes on if its records are tried again.
-// The handler may have put another one into its context.
+// spanKey is the context key of the monitor's span, which continues across retries. The context's current
+// span may be one that the handler started.
 type spanKey struct{}
 
 type tracer struct {
@@ -63,8 +63,8 @@ type tracer struct {
 	propagator propagation.TextMapPropagator
 }
 
-// start starts the span of records, which are of one partition. That of a single one continues the
-// trace of its producer.
+// start starts the span for records of one partition. The span of a single record continues its producer's
+// trace.
 func (t *tracer) start(ctx context.Context, records []*kgo.Record) (context.Context, trace.Span) {
 	first := records[0]
 	attrs := []attribute.KeyValue{
@@ -74,7 +74,7 @@ func (t *tracer) start(ctx context.Context, records []*kgo.Record) (context.Cont
 	options := []trace.SpanStartOption{trace.WithSpanKind(trace.SpanKindConsumer), trace.WithLinks(t.links(records)...)}
 	if len(records) == 1 {
 		attrs = append(attrs, recordAttrs(first)...)
-		if !trace.SpanContextFromContext(ctx).IsValid() { // that of kotel continues the trace already
+		if !trace.SpanContextFromContext(ctx).IsValid() { // otherwise kotel's span already continues the trace
 			ctx = t.propagator.Extract(ctx, kotel.NewRecordCarrier(first))
 		}
 	} else {
@@ -126,12 +126,12 @@ func recordAttrs(r *kgo.Record) (attrs []attribute.KeyValue) {
 	return attrs
 }
 
-// finish notes in the span what became of its records, and ends it unless they are tried again in it.
+// finish records a call's outcome in the span, and ends the span unless a retry continues it.
 func finish(span trace.Span, returned time.Time, call member.HandlerCall) {
 	failed := call.Err != nil && !errors.Is(call.Err, member.ErrHalted)
 	err := call.Err
 	if failed && !utf8.ValidString(err.Error()) {
-		// Errors quote records, and a single string like this keeps OTLP from exporting a whole batch of spans.
+		// Errors may quote records, and one invalid string makes OTLP drop a whole batch of spans.
 		err = errors.New(strings.ToValidUTF8(err.Error(), "\uFFFD"))
 	}
 	if failed {

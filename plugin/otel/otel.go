@@ -97,8 +97,8 @@ func WithPropagator(propagator propagation.TextMapPropagator) Option {
 	return func(s *settings) { s.propagator = propagator }
 }
 
-// A globalPropagator is the global one, which may be set later. Without one no trace would ever be
-// continued, so that W3C's stands in.
+// A globalPropagator delegates to the global propagator, which may be set later. It falls back to W3C's,
+// because no trace would be continued otherwise.
 type globalPropagator struct{}
 
 var w3c = propagation.NewCompositeTextMapPropagator(propagation.TraceContext{}, propagation.Baggage{})

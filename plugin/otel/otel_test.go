@@ -28,7 +28,7 @@ import (
 
 var errBad = errors.New("bad order")
 
-// A lab has members whose spans and metrics stay in memory, and a producer that is traced too.
+// A lab runs members with in-memory spans and metrics, and a traced producer.
 type lab struct {
 	*membertest.Kafka
 	t        *testing.T
@@ -36,7 +36,7 @@ type lab struct {
 	traces   *sdktrace.TracerProvider
 	reader   *sdkmetric.ManualReader
 	meters   *sdkmetric.MeterProvider
-	orders   map[string]trace.SpanContext // of the program that produced them, by value
+	orders   map[string]trace.SpanContext // the producer's spans, by record value
 }
 
 // test produces each order in a trace of its own, to one partition of topic "orders".
@@ -72,29 +72,29 @@ func (l *lab) options() []otel.Option {
 	return []otel.Option{otel.WithTracerProvider(l.traces), otel.WithMeterProvider(l.meters)}
 }
 
-// handle starts a member of group "billing" that is instrumented.
+// handle starts an instrumented member of group "billing".
 func (l *lab) handle(config member.Config, handler member.Handler) *membertest.Member {
 	config.Group, config.Topics = "billing", []string{"orders"}
 	otel.Instrument(&config, l.options()...)
 	return l.Start(config, handler)
 }
 
-// spans returns those of the name, in the order in which they ended.
+// spans returns the spans with the given name, in the order in which they ended.
 func (l *lab) spans(name string) tracetest.SpanStubs {
 	return slices.DeleteFunc(l.exporter.GetSpans(), func(s tracetest.SpanStub) bool { return s.Name != name })
 }
 
-// span returns the only one of the name.
+// span returns the only span with the given name.
 func (l *lab) span(name string) tracetest.SpanStub {
 	l.t.Helper()
 	found := l.spans(name)
 	if len(found) != 1 {
-		l.t.Fatalf("there are %d spans %q, want 1", len(found), name)
+		l.t.Fatalf("got %d spans named %q, want 1", len(found), name)
 	}
 	return found[0]
 }
 
-// texts are all strings in a span that its record or its handler brought about.
+// texts returns all strings in a span that may come from its record or its handler.
 func texts(s tracetest.SpanStub) []string {
 	all := []string{s.Name, s.Status.Description}
 	attributes := s.Attributes
@@ -107,8 +107,8 @@ func texts(s tracetest.SpanStub) []string {
 	return all
 }
 
-// words are the events of a span, with the attempt, and its status.
-func words(s tracetest.SpanStub) string {
+// summary lists a span's events with their attempts, and its status.
+func summary(s tracetest.SpanStub) string {
 	var all []string
 	for _, event := range s.Events {
 		for _, a := range event.Attributes {
@@ -120,7 +120,7 @@ func words(s tracetest.SpanStub) string {
 	return strings.Join(append(all, s.Status.Code.String()), ", ")
 }
 
-// OTLP takes no string that is no UTF-8, and drops all spans that are exported with it.
+// OTLP rejects invalid UTF-8, and drops all spans that are exported with it.
 func TestSpansOfBinaryRecordsCanBeExported(t *testing.T) {
 	test(t, []string{"\xff\xfe", "panic \xff"}, func(t *testing.T, l *lab) {
 		l.handle(member.Config{
@@ -138,7 +138,7 @@ func TestSpansOfBinaryRecordsCanBeExported(t *testing.T) {
 		for _, span := range spans {
 			for _, text := range texts(span) {
 				if !utf8.ValidString(text) {
-					t.Errorf("a span has %q", text)
+					t.Errorf("a span contains %q, want valid UTF-8", text)
 				}
 			}
 		}
@@ -148,7 +148,7 @@ func TestSpansOfBinaryRecordsCanBeExported(t *testing.T) {
 	})
 }
 
-// In one trace: the shop's order, its record on the way, the handler, and what that produced.
+// One trace covers the order, its publish and receive spans, the handler and the handler's output.
 func TestTheHandlersSpanContinuesTheProducersTrace(t *testing.T) {
 	test(t, []string{"1"}, func(t *testing.T, l *lab) {
 		var m *membertest.Member
@@ -169,14 +169,14 @@ func TestTheHandlersSpanContinuesTheProducersTrace(t *testing.T) {
 		} {
 			got, want := l.span(child), l.span(parent).SpanContext
 			if got.Parent.SpanID() != want.SpanID() || got.SpanContext.TraceID() != l.orders["1"].TraceID() {
-				t.Errorf("%q is not a child of %q in the trace of the order", child, parent)
+				t.Errorf("span %q has another parent or trace, want a child of %q in the order's trace", child, parent)
 			}
 		}
 		if len(process.Links) != 1 || process.Links[0].SpanContext.SpanID() != l.span("orders publish").SpanContext.SpanID() {
 			t.Errorf("got links %v, want one to the producer's span", process.Links)
 		}
-		if process.SpanKind != trace.SpanKindConsumer || words(process) != "Unset" {
-			t.Errorf("the span is of kind %s with %s", process.SpanKind, words(process))
+		if process.SpanKind != trace.SpanKindConsumer || summary(process) != "Unset" {
+			t.Errorf("got a span of kind %s with %s, want consumer and Unset", process.SpanKind, summary(process))
 		}
 		if got, want := attribute.NewSet(process.Attributes...), attribute.NewSet(
 			attribute.String("messaging.system", "kafka"),
@@ -215,22 +215,22 @@ func TestFailuresAreEventsOfTheSpan(t *testing.T) {
 				if len(spans) != 2 {
 					t.Fatalf("%d spans, want 2", len(spans))
 				}
-				if got, want := words(spans[0]), "exception 1, retried 1, Unset"; got != want {
-					t.Errorf("the record that was handled has %s, want %s", got, want)
+				if got, want := summary(spans[0]), "exception 1, retried 1, Unset"; got != want {
+					t.Errorf("the handled record's span has %s, want %s", got, want)
 				}
-				if got, want := words(spans[1]), "exception 1, retried 1, exception 2, "+last+" 2, Error"; got != want {
-					t.Errorf("the record that was not has %s, want %s", got, want)
+				if got, want := summary(spans[1]), "exception 1, retried 1, exception 2, "+last+" 2, Error"; got != want {
+					t.Errorf("the failed record's span has %s, want %s", got, want)
 				}
 				if got := spans[1].Status; got.Code != codes.Error || got.Description != errBad.Error() {
-					t.Errorf("the status is %+v", got)
+					t.Errorf("the status is %+v, want Error with the handler's message", got)
 				}
 			})
 		})
 	}
 }
 
-// Who reads the dead letter goes on in the trace of the record, below the handler that failed.
-func TestADeadLetterCarriesTheTraceOn(t *testing.T) {
+// A consumer of the dead-letter topic continues the record's trace, below the span of the failed handler.
+func TestADeadLetterRecordContinuesTheTrace(t *testing.T) {
 	for name, batches := range map[string]bool{"Each": false, "batches": true} {
 		t.Run(name, func(t *testing.T) {
 			test(t, []string{"1", "2", "bad", "4"}, func(t *testing.T, l *lab) {
@@ -255,22 +255,22 @@ func TestADeadLetterCarriesTheTraceOn(t *testing.T) {
 					Attempts: 1, DeadLetterTopic: "dead",
 					OnFailure: func(context.Context, member.Failure) member.Decision { return member.DeadLetter },
 				}, handler).WaitCommitted()
-				letters := l.Records("dead")
-				if len(letters) != 1 {
-					t.Fatalf("%d dead letters, want 1", len(letters))
+				dead := l.Records("dead")
+				if len(dead) != 1 {
+					t.Fatalf("got %d dead-letter records, want 1", len(dead))
 				}
-				written := trace.SpanContextFromContext(propagation.TraceContext{}.Extract(t.Context(), kotel.NewRecordCarrier(letters[0])))
+				written := trace.SpanContextFromContext(propagation.TraceContext{}.Extract(t.Context(), kotel.NewRecordCarrier(dead[0])))
 				publish := l.span("dead publish")
 				if written.SpanID() != publish.SpanContext.SpanID() || written.TraceID() != l.orders["bad"].TraceID() {
-					t.Errorf("the dead letter's headers name %s, want the span %s of trace %s", written.SpanID(), publish.SpanContext.SpanID(), l.orders["bad"].TraceID())
+					t.Errorf("the dead-letter record's headers name %s, want the span %s of trace %s", written.SpanID(), publish.SpanContext.SpanID(), l.orders["bad"].TraceID())
 				}
 				spans := l.spans("process orders")
 				failed := slices.IndexFunc(spans, func(s tracetest.SpanStub) bool { return s.SpanContext.SpanID() == publish.Parent.SpanID() })
 				if failed < 0 {
-					t.Fatal("the dead letter was not written in the span of a handler")
+					t.Fatal("the dead-letter write has another parent, want a handler's span")
 				}
-				if got, want := words(spans[failed]), "exception 1, dead-lettered 1, Error"; got != want {
-					t.Errorf("that has %s, want %s", got, want)
+				if got, want := summary(spans[failed]), "exception 1, dead-lettered 1, Error"; got != want {
+					t.Errorf("the parent span has %s, want %s", got, want)
 				}
 			})
 		})
@@ -282,17 +282,17 @@ func TestTheSpanOfABatchLinksToEachProducer(t *testing.T) {
 		l.handle(member.Config{}, func(ctx context.Context, records []*kgo.Record) error {
 			for _, r := range records {
 				if got := trace.SpanContextFromContext(r.Context).TraceID(); got != l.orders[string(r.Value)].TraceID() {
-					t.Errorf("record.Context of order %s is of trace %s", r.Value, got)
+					t.Errorf("record.Context of order %s has the trace %s, want that of the order", r.Value, got)
 				}
 			}
 			return nil
 		}).WaitCommitted()
 		spans := l.spans("process orders")
-		if len(spans) != 2 { // the first call is always with one record
+		if len(spans) != 2 { // the first call always has one record
 			t.Fatalf("%d spans, want 2", len(spans))
 		}
 		if got := spans[0].SpanContext.TraceID(); got != l.orders["1"].TraceID() {
-			t.Errorf("a batch of one record is of trace %s, want that of the record", got)
+			t.Errorf("a batch of one record has the trace %s, want that of the record", got)
 		}
 		batch := spans[1]
 		if batch.Parent.IsValid() || len(batch.Links) != 3 {
@@ -304,14 +304,14 @@ func TestTheSpanOfABatchLinksToEachProducer(t *testing.T) {
 			}
 		}
 		if !slices.Contains(batch.Attributes, attribute.Int("messaging.batch.message_count", 3)) {
-			t.Errorf("the attributes are %v", batch.Attributes)
+			t.Errorf("the attributes are %v, want a message count of 3", batch.Attributes)
 		}
 	})
 }
 
-// The member is cut off while a record is handled: the context that carries the span ends with the
-// partition, and the record is handled again, also after it reported progress.
-func TestATracedContextEndsWithThePartition(t *testing.T) {
+// The broker hangs during a call. The context that carries the span is canceled with the lease, and the
+// record is redelivered although the handler called Progress.
+func TestATracedContextIsCanceledWithTheLease(t *testing.T) {
 	test(t, []string{"1"}, func(t *testing.T, l *lab) {
 		calls := 0
 		m := l.handle(member.Config{StallTimeout: 20 * time.Second}, member.Each(func(ctx context.Context, r *kgo.Record) error {
@@ -325,8 +325,8 @@ func TestATracedContextEndsWithThePartition(t *testing.T) {
 			for {
 				select {
 				case <-work.Done():
-					if why := context.Cause(work); why == nil || errors.Is(why, context.Canceled) || why != context.Cause(ctx) { //nolint:errorlint // the very same
-						t.Errorf("the work ended because %v", why)
+					if why := context.Cause(work); why == nil || errors.Is(why, context.Canceled) || why != context.Cause(ctx) { //nolint:errorlint // identity is intended
+						t.Errorf("the context's cause is %v, want the handler's, and not context.Canceled", why)
 					}
 					return work.Err()
 				case <-time.After(10 * time.Second):
@@ -337,25 +337,25 @@ func TestATracedContextEndsWithThePartition(t *testing.T) {
 		m.WaitCommitted()
 		for _, e := range m.Events() {
 			if e.Kind == member.EventStalled {
-				t.Error("Progress does not count")
+				t.Error("got a stall, want Progress on the derived context to prevent it")
 			}
 		}
 		spans := l.spans("process orders")
 		if len(spans) != 2 {
 			t.Fatalf("%d spans, want 2", len(spans))
 		}
-		if got, want := words(spans[0])+"; "+words(spans[1]), "exception 1, interrupted 1, Error; Unset"; got != want {
+		if got, want := summary(spans[0])+"; "+summary(spans[1]), "exception 1, interrupted 1, Error; Unset"; got != want {
 			t.Errorf("the spans have %s, want %s", got, want)
 		}
 		for _, span := range spans {
 			if span.SpanContext.TraceID() != l.orders["1"].TraceID() {
-				t.Error("a span is of another trace")
+				t.Error("a span has another trace, want that of the order")
 			}
 		}
 	})
 }
 
-// A program that has hooks of its own, or none, uses the monitor alone.
+// A program with its own client hooks, or none, uses Monitor without Instrument.
 func TestTheMonitorAloneContinuesTheTrace(t *testing.T) {
 	test(t, []string{"1"}, func(t *testing.T, l *lab) {
 		l.Start(member.Config{
@@ -390,7 +390,7 @@ func TestHandlersAreMeasured(t *testing.T) {
 		note := func(name string, attrs attribute.Set, value string) {
 			for _, key := range []attribute.Key{"messaging.consumer.group.name", "messaging.destination.name"} {
 				if !attrs.HasValue(key) {
-					t.Errorf("%s has no %s", name, key)
+					t.Errorf("%s lacks the attribute %s, want it on every data point", name, key)
 				}
 			}
 			outcome, _ := attrs.Value("groupkit.outcome")
@@ -428,7 +428,7 @@ func TestHandlersAreMeasured(t *testing.T) {
 			}
 		}
 		if len(got) != len(want) {
-			t.Errorf("got %v", got)
+			t.Errorf("got %v, want only %v", got, want)
 		}
 	})
 }

@@ -14,24 +14,24 @@ import (
 	"github.com/groupkit/groupkit/plugin/otel"
 )
 
-// house is the propagator of a company that has headers of its own.
-type house struct{ propagation.TraceContext }
+// custom is a propagator with its own header names.
+type custom struct{ propagation.TraceContext }
 
-type houseCarrier struct{ propagation.TextMapCarrier }
+type customCarrier struct{ propagation.TextMapCarrier }
 
-func (c houseCarrier) Get(key string) string { return c.TextMapCarrier.Get("house-" + key) }
+func (c customCarrier) Get(key string) string { return c.TextMapCarrier.Get("custom-" + key) }
 
-func (c houseCarrier) Set(key, value string) { c.TextMapCarrier.Set("house-"+key, value) }
+func (c customCarrier) Set(key, value string) { c.TextMapCarrier.Set("custom-"+key, value) }
 
-func (h house) Extract(ctx context.Context, from propagation.TextMapCarrier) context.Context {
-	return h.TraceContext.Extract(ctx, houseCarrier{from})
+func (h custom) Extract(ctx context.Context, from propagation.TextMapCarrier) context.Context {
+	return h.TraceContext.Extract(ctx, customCarrier{from})
 }
 
-func (h house) Inject(ctx context.Context, to propagation.TextMapCarrier) {
-	h.TraceContext.Inject(ctx, houseCarrier{to})
+func (h custom) Inject(ctx context.Context, to propagation.TextMapCarrier) {
+	h.TraceContext.Inject(ctx, customCarrier{to})
 }
 
-// Traces go on without a global propagator, and with one that is set after the member was configured.
+// Traces continue without a global propagator, and with one that is set after the monitor was created.
 func TestTheGlobalPropagatorMayComeLateOrNever(t *testing.T) {
 	provider := sdktrace.NewTracerProvider()
 	monitor := otel.Monitor("billing", otel.WithTracerProvider(provider))
@@ -39,15 +39,15 @@ func TestTheGlobalPropagatorMayComeLateOrNever(t *testing.T) {
 		ctx, span := provider.Tracer("shop").Start(t.Context(), "order")
 		record := &kgo.Record{Topic: "orders"}
 		how.Inject(ctx, kotel.NewRecordCarrier(record))
-		its, _ := monitor(t.Context(), []*kgo.Record{record})
-		return trace.SpanContextFromContext(its).TraceID() == span.SpanContext().TraceID()
+		handlerCtx, _ := monitor(t.Context(), []*kgo.Record{record})
+		return trace.SpanContextFromContext(handlerCtx).TraceID() == span.SpanContext().TraceID()
 	}
 	if !continues(propagation.TraceContext{}) {
-		t.Error("without a global propagator the handler is in another trace")
+		t.Error("without a global propagator the handler has a new trace, want the producer's")
 	}
-	defer global.SetTextMapPropagator(propagation.TraceContext{}) // for other tests; the first one cannot be had back
-	global.SetTextMapPropagator(house{})
-	if !continues(house{}) {
-		t.Error("with a global propagator the handler is in another trace")
+	defer global.SetTextMapPropagator(propagation.TraceContext{}) // for other tests; the default cannot be restored
+	global.SetTextMapPropagator(custom{})
+	if !continues(custom{}) {
+		t.Error("with a global propagator the handler has a new trace, want the producer's")
 	}
 }

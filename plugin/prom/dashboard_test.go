@@ -22,8 +22,8 @@ var (
 	constant    = regexp.MustCompile(`(?m)^\s*[A-Z]\w+\s+(?:EventKind|HealthState|Outcome|CauseKind|State) = "([\w-]+)"`)
 )
 
-// words returns the constants of package member that may be the value of a label.
-func words(t *testing.T) (all []string) {
+// labelValues returns the constants of package member that a label may have as its value.
+func labelValues(t *testing.T) (all []string) {
 	t.Helper()
 	sources, err := filepath.Glob("../../member/*.go")
 	if err != nil {
@@ -39,7 +39,7 @@ func words(t *testing.T) (all []string) {
 		}
 	}
 	if len(all) < 50 {
-		t.Fatalf("only %d constants are found", len(all))
+		t.Fatalf("found %d constants, want at least 50", len(all))
 	}
 	return all
 }
@@ -57,9 +57,8 @@ func labelsOf(m *prom.Metrics) map[string][]string {
 	return labels
 }
 
-// TestTheDashboardAsksForWhatThereIs holds each expression to the names of the metrics, of their labels,
-// and of the values that the labels can have.
-func TestTheDashboardAsksForWhatThereIs(t *testing.T) {
+// Each expression may use only metrics, labels and label values that exist.
+func TestTheDashboardQueriesExistingSeries(t *testing.T) {
 	var board struct {
 		Panels     []struct{ Targets []struct{ Expr string } }
 		Templating struct{ List []struct{ Query any } }
@@ -83,15 +82,15 @@ func TestTheDashboardAsksForWhatThereIs(t *testing.T) {
 		}
 	}
 	if len(expressions) < 20 {
-		t.Fatalf("only %d expressions are found", len(expressions))
+		t.Fatalf("found %d expressions, want at least 20", len(expressions))
 	}
 
-	values := append(words(t), "follower")
+	values := append(labelValues(t), "follower")
 	metrics := labelsOf(prom.New("g"))
 	for _, expression := range expressions {
 		used := selector.FindAllStringSubmatch(expression, -1)
 		if len(used) == 0 {
-			t.Errorf("%s asks for no metric", expression)
+			t.Errorf("%s queries no groupkit metric, want at least one", expression)
 		}
 		var all []string
 		for _, u := range used {
@@ -103,16 +102,16 @@ func TestTheDashboardAsksForWhatThereIs(t *testing.T) {
 			}
 			labels, found := metrics[name]
 			if !found {
-				t.Errorf("%s asks for %s, which does not exist", expression, u[1])
+				t.Errorf("%s queries %s, want a metric that exists", expression, u[1])
 			}
 			all = append(all, labels...)
 			for _, m := range matcher.FindAllStringSubmatch(u[2], -1) {
 				if !slices.Contains(labels, m[1]) {
-					t.Errorf("%s asks for label %s, which %s lacks", expression, m[1], name)
+					t.Errorf("%s matches the label %s, want a label of %s", expression, m[1], name)
 				}
 				for value := range strings.SplitSeq(m[2], "|") {
 					if !strings.HasPrefix(value, "$") && !slices.Contains(values, value) {
-						t.Errorf("%s asks for the value %s, which %s cannot have", expression, value, m[1])
+						t.Errorf("%s matches the value %s, want one that %s can have", expression, value, m[1])
 					}
 				}
 			}
@@ -120,7 +119,7 @@ func TestTheDashboardAsksForWhatThereIs(t *testing.T) {
 		for _, by := range grouping.FindAllStringSubmatch(expression, -1) {
 			for label := range strings.SplitSeq(by[1], ", ") {
 				if label != "le" && !slices.Contains(all, label) {
-					t.Errorf("%s groups by %s, which its metrics lack", expression, label)
+					t.Errorf("%s groups by %s, want a label of its metrics", expression, label)
 				}
 			}
 		}

@@ -38,7 +38,7 @@ func TestHandlersAreMeasured(t *testing.T) {
 			return nil
 		}))
 		m.WaitCommitted()
-		says(t, serve(t, promhttp.HandlerFor(registry, promhttp.HandlerOpts{})),
+		awaitSeries(t, serve(t, promhttp.HandlerFor(registry, promhttp.HandlerOpts{})),
 			`groupkit_handler_records_total{group="g",outcome="handled",topic="orders"} 3`,
 			`groupkit_handler_records_total{group="g",outcome="dead-lettered",topic="orders"} 1`,
 			`groupkit_handler_retries_total{group="g",topic="orders"} 3`,
@@ -52,7 +52,7 @@ func TestHandlersAreMeasured(t *testing.T) {
 	})
 }
 
-// TestCountersBeginAtZero asks for series of events, causes and records before there is one.
+// Series for events, causes and outcomes exist before their first increment.
 func TestCountersBeginAtZero(t *testing.T) {
 	metrics := prom.New("g")
 	metrics.Monitor(t.Context(), []*kgo.Record{{Topic: "orders"}})
@@ -75,7 +75,7 @@ func TestCountersBeginAtZero(t *testing.T) {
 		"outcome " + string(member.OutcomeHandled), "outcome " + string(member.OutcomeSkipped), "outcome " + string(member.OutcomeDeadLettered),
 	} {
 		if !zero[series] {
-			t.Errorf("there is no series for the %s", series)
+			t.Errorf("got no zero series for %s, want one", series)
 		}
 	}
 }

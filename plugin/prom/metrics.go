@@ -75,14 +75,14 @@ type Metrics struct {
 	handled *prometheus.HistogramVec
 	records *prometheus.CounterVec
 	retries *prometheus.CounterVec
-	topics  sync.Map // of which records were handled
+	topics  sync.Map // the topics whose series exist
 
 	leader, term, generation, owned, leaseLeft, state, health, ready, lag, queued, calls, paused, blocked *prometheus.Desc
 
 	mu         sync.Mutex
 	member     *member.Member // nil before Watch
 	current    member.State
-	began      int32 // the generation in which the term that is on began
+	began      int32 // the generation in which the current term began
 	assigned   int32
 	partitions int
 }
@@ -235,7 +235,7 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 	for _, c := range m.counters() {
 		c.Collect(to)
 	}
-	tell := func(d *prometheus.Desc, value float64, labels ...string) {
+	send := func(d *prometheus.Desc, value float64, labels ...string) {
 		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
 	}
 	m.mu.Lock()
@@ -244,40 +244,40 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 	leading := state == member.StateLeading
 	if watched != nil {
 		state = watched.State()
-		leading = watched.Leading() // which looks at the clock
+		leading = watched.Leading() // also checks the lease against the clock
 	}
 	if !leading {
 		began = 0
 	}
-	tell(m.leader, number(leading))
-	tell(m.term, float64(began))
-	tell(m.generation, float64(assigned))
+	send(m.leader, number(leading))
+	send(m.term, float64(began))
+	send(m.generation, float64(assigned))
 	for _, s := range []member.State{member.StateJoining, member.StateSyncing, member.StateFollowing, member.StateLeading, member.StateResigning, member.StateLeaderless, member.StateFenced, member.StateClosed} {
-		tell(m.state, number(s == state), string(s))
+		send(m.state, number(s == state), string(s))
 	}
 	if watched == nil {
-		tell(m.owned, float64(partitions))
+		send(m.owned, float64(partitions))
 		return
 	}
 	health := watched.Health()
-	tell(m.owned, float64(health.Owned))
-	tell(m.ready, number(health.Ready()))
-	tell(m.leaseLeft, health.Lease.Seconds())
+	send(m.owned, float64(health.Owned))
+	send(m.ready, number(health.Ready()))
+	send(m.leaseLeft, health.Lease.Seconds())
 	for _, s := range []member.HealthState{member.HealthJoining, member.HealthIdle, member.HealthWorking, member.HealthStalled, member.HealthFenced, member.HealthClosed} {
-		tell(m.health, number(s == health.State), string(s))
+		send(m.health, number(s == health.State), string(s))
 	}
 	for _, p := range watched.Partitions() {
 		n := strconv.Itoa(int(p.Partition))
-		tell(m.lag, float64(p.Lag), p.Topic, n)
-		tell(m.queued, float64(p.Queued), p.Topic, n)
+		send(m.lag, float64(p.Lag), p.Topic, n)
+		send(m.queued, float64(p.Queued), p.Topic, n)
 		running := 0.0
 		if !p.Since.IsZero() {
 			running = time.Since(p.Since).Seconds()
 		}
-		tell(m.calls, running, p.Topic, n)
-		tell(m.paused, number(p.Paused), p.Topic, n)
+		send(m.calls, running, p.Topic, n)
+		send(m.paused, number(p.Paused), p.Topic, n)
 		if p.Blocked != "" {
-			tell(m.blocked, time.Since(p.BlockedSince).Seconds(), p.Topic, n, string(p.Blocked))
+			send(m.blocked, time.Since(p.BlockedSince).Seconds(), p.Topic, n, string(p.Blocked))
 		}
 	}
 }

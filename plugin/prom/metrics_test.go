@@ -24,13 +24,12 @@ import (
 	"github.com/groupkit/groupkit/plugin/prom"
 )
 
-// TestMetricsAreScraped runs a member, scrapes it over HTTP as Prometheus does, and
-// reads what is said of it while it leads, falls behind and closes.
+// TestMetricsAreScraped scrapes a member over HTTP while it leads, lags and closes.
 func TestMetricsAreScraped(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(2, "t"))
-		// A connection takes time, as everywhere: an event knows the generation once the member
-		// has its client.
+		// Dialing takes time, as it does in production, so the client is attached before the first event that
+		// needs the generation.
 		dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 			time.Sleep(time.Millisecond)
 			return cluster.Dial(ctx, network, address)
@@ -64,38 +63,37 @@ func TestMetricsAreScraped(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		says(t, scraper,
+		awaitSeries(t, scraper,
 			`groupkit_leader{group="g"} 1`, `groupkit_term{group="g"} 1`, `groupkit_terms_total{group="g"} 1`, `groupkit_generation{group="g"} 1`,
 			`groupkit_partitions_owned{group="g"} 2`, `groupkit_rebalances_total{cause="first",group="g"} 1`, `groupkit_fallbacks_total{group="g"} 1`,
 			`groupkit_plan_duration_seconds_count{group="g"} 1`, `groupkit_plan_moves_total{group="g"} \d+`,
-			`groupkit_lease_remaining_seconds{group="g"} (3\d|40)\.\d+`, // 45 s less a tenth
+			`groupkit_lease_remaining_seconds{group="g"} (3\d|40)\.\d+`, // 45 s minus a tenth
 			`groupkit_state{group="g",state="leading"} 1`, `groupkit_state{group="g",state="joining"} 0`,
 			`groupkit_health{group="g",health="working"} 1`, `groupkit_health{group="g",health="idle"} 0`,
 			`groupkit_handler_lag{group="g",partition="[01]",topic="t"} [1-5]`, `groupkit_handler_queued_records{group="g",partition="[01]",topic="t"} [1-5]`,
 			`groupkit_handler_seconds{group="g",partition="[01]",topic="t"} [\d.e-]*[1-9]`,
 			`groupkit_events_total{group="g",kind="planned"} 1`, `groupkit_events_total{group="g",kind="fallback"} 1`,
-			// kprom's, of the same client.
+			// kprom's metrics for the same client.
 			`kafka_connects_total{node_id="0"} [1-9]\d*`, `kafka_write_bytes_total{node_id="0"} [1-9].*`, `kafka_read_bytes_total{node_id="0"} [1-9].*`,
 			`kafka_produce_bytes_total{node_id="0",topic="t"} [1-9].*`, `kafka_fetch_bytes_total{node_id="0",topic="t"} [1-9].*`,
 			`kafka_buffered_fetch_records_total \d+`,
 		)
 		metrics.Observe(member.Event{Kind: member.EventOutOfRange, Records: 7})
-		says(t, scraper, `groupkit_missed_records_total{group="g"} 7`)
+		awaitSeries(t, scraper, `groupkit_missed_records_total{group="g"} 7`)
 		close(release)
-		says(t, scraper, `groupkit_handler_lag{group="g",partition="0",topic="t"} 0`, `groupkit_handler_lag{group="g",partition="1",topic="t"} 0`, `groupkit_health{group="g",health="idle"} 1`)
+		awaitSeries(t, scraper, `groupkit_handler_lag{group="g",partition="0",topic="t"} 0`, `groupkit_handler_lag{group="g",partition="1",topic="t"} 0`, `groupkit_health{group="g",health="idle"} 1`)
 		if err := m.Close(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		if err := <-done; err != nil {
 			t.Error(err)
 		}
-		says(t, scraper, `groupkit_leader{group="g"} 0`, `groupkit_term{group="g"} 0`, `groupkit_partitions_owned{group="g"} 0`, `groupkit_lease_remaining_seconds{group="g"} 0`,
+		awaitSeries(t, scraper, `groupkit_leader{group="g"} 0`, `groupkit_term{group="g"} 0`, `groupkit_partitions_owned{group="g"} 0`, `groupkit_lease_remaining_seconds{group="g"} 0`,
 			`groupkit_state{group="g",state="closed"} 1`, `groupkit_health{group="g",health="closed"} 1`)
 	})
 }
 
-// serve answers with a handler, and returns a client of it that needs no port: whatever the
-// address, it comes there.
+// serve serves handler on a virtual network, and returns a client for it.
 func serve(t *testing.T, handler http.Handler) *http.Client {
 	t.Helper()
 	var network kfake.VirtualNetwork
@@ -115,8 +113,8 @@ func serve(t *testing.T, handler http.Handler) *http.Client {
 	return &http.Client{Transport: connections}
 }
 
-// says waits until a scrape has a line for each of the patterns.
-func says(t *testing.T, client *http.Client, patterns ...string) {
+// awaitSeries waits until a scrape has a line for each pattern.
+func awaitSeries(t *testing.T, client *http.Client, patterns ...string) {
 	t.Helper()
 	deadline := time.Now().Add(time.Minute)
 	for {
@@ -139,16 +137,14 @@ func says(t *testing.T, client *http.Client, patterns ...string) {
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("missing:\n%s\nin:\n%s", strings.Join(missing, "\n"), body)
+			t.Fatalf("the scrape lacks:\n%s\ngot:\n%s", strings.Join(missing, "\n"), body)
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
 }
 
-// TestAGroupThatTheBrokerHostsHasNoLeader tells the metrics what the hooks of a leader tell
-// when a member that speaks KIP-848 joins its group and leaves again, as
-// TestLeadershipEndsWhileTheBrokerHostsTheGroup has it happen on brokers.
-func TestAGroupThatTheBrokerHostsHasNoLeader(t *testing.T) {
+// The test replays the events of a leader whose group converts to server-side assignment (KIP-848) and back.
+func TestAServerSideGroupHasNoLeader(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		metrics := prom.New("g")
 		registry := prometheus.NewPedanticRegistry()
@@ -166,21 +162,21 @@ func TestAGroupThatTheBrokerHostsHasNoLeader(t *testing.T) {
 		}
 
 		metrics.Observe(member.Event{Kind: member.EventLeading, Generation: 3, From: member.StateFollowing, State: member.StateLeading})
-		says(t, scraper, append(state(member.StateLeading), `groupkit_leader{group="g"} 1`, `groupkit_term{group="g"} 3`)...)
+		awaitSeries(t, scraper, append(state(member.StateLeading), `groupkit_leader{group="g"} 1`, `groupkit_term{group="g"} 3`)...)
 
 		metrics.Observe(member.Event{Kind: member.EventResigned, Err: member.ErrLeaderless, From: member.StateLeading, State: member.StateResigning})
-		says(t, scraper, append(state(member.StateResigning), `groupkit_leader{group="g"} 0`, `groupkit_term{group="g"} 0`)...)
+		awaitSeries(t, scraper, append(state(member.StateResigning), `groupkit_leader{group="g"} 0`, `groupkit_term{group="g"} 0`)...)
 		metrics.Observe(member.Event{Kind: member.EventLeaderless, Err: member.ErrLeaderless, State: member.StateResigning})
 		metrics.Observe(member.Event{Kind: member.EventLeadReturned, Err: member.ErrLeaderless, From: member.StateResigning, State: member.StateLeaderless})
-		says(t, scraper, append(state(member.StateLeaderless), `groupkit_leader{group="g"} 0`, `groupkit_term{group="g"} 0`,
+		awaitSeries(t, scraper, append(state(member.StateLeaderless), `groupkit_leader{group="g"} 0`, `groupkit_term{group="g"} 0`,
 			`groupkit_events_total{group="g",kind="leaderless"} 1`, `groupkit_terms_total{group="g"} 1`)...)
 
 		metrics.Observe(member.Event{Kind: member.EventLed, From: member.StateLeaderless, State: member.StateFollowing})
-		says(t, scraper, append(state(member.StateFollowing), `groupkit_leader{group="g"} 0`)...)
+		awaitSeries(t, scraper, append(state(member.StateFollowing), `groupkit_leader{group="g"} 0`)...)
 	})
 }
 
-// TestHooksAlone has metrics without a Member to watch.
+// TestHooksAlone uses Observe without Watch.
 func TestHooksAlone(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		metrics := prom.New("g")
@@ -188,6 +184,6 @@ func TestHooksAlone(t *testing.T) {
 		registry.MustRegister(metrics)
 		metrics.Observe(member.Event{Kind: member.EventAssigned, Generation: 7, State: member.StateFollowing, Assigned: []assign.TopicPartitions{{Topic: "t", Partitions: []int32{1, 2}}}})
 		scraper := serve(t, promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
-		says(t, scraper, `groupkit_partitions_owned{group="g"} 2`, `groupkit_generation{group="g"} 7`, `groupkit_rebalances_total{cause="follower",group="g"} 1`, `groupkit_state{group="g",state="following"} 1`)
+		awaitSeries(t, scraper, `groupkit_partitions_owned{group="g"} 2`, `groupkit_generation{group="g"} 7`, `groupkit_rebalances_total{cause="follower",group="g"} 1`, `groupkit_state{group="g",state="following"} 1`)
 	})
 }

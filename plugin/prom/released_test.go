@@ -10,7 +10,7 @@ import (
 	"github.com/groupkit/groupkit/plugin/prom"
 )
 
-// What programs written against 153a1e2 use.
+// The API that was released in 153a1e2.
 var (
 	_ prometheus.Collector                          = (*prom.Metrics)(nil)
 	_ func(group string) *prom.Metrics              = prom.New
@@ -20,8 +20,8 @@ var (
 	_ func(*prom.Metrics, chan<- *prometheus.Desc)  = (*prom.Metrics).Describe
 )
 
-// Dashboards and alerts written for 153a1e2 find their metrics, with the same labels.
-func TestMetricsOfEarlierVersionsAreThere(t *testing.T) {
+// The metrics of 153a1e2 still exist with the same labels, so its dashboards and alerts keep working.
+func TestReleasedMetricsStillExist(t *testing.T) {
 	described := make(chan *prometheus.Desc, 1000)
 	prom.New("g").Describe(described)
 	close(described)

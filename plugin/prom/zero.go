@@ -1,10 +1,10 @@
 package prom
 
-// Series that are known from the start begin at 0. Prometheus sees no increase in one that begins at
-// 1, so that an alert would miss the first dead letter of a process.
+// Series that are known in advance start at 0. Prometheus sees no increase in a series that starts at 1, so
+// an alert would miss a process's first dead-letter record.
 //
-// These are words and not the constants of package member, so that this module needs no newer version
-// of the library for a new kind. A test of package member compares them.
+// These are strings instead of the constants of package member, so that a new kind does not make this module
+// require a newer library. A test in package member compares them.
 var (
 	kinds = []string{
 		"joining", "syncing", "elected", "isolated", "vetoed", "fallback", "planned", "assigned", "leading",
@@ -17,13 +17,13 @@ var (
 		follower,
 		"first", "joined", "left", "restarted", "subscription", "traits", "topic", "revoked", "warmed-up", "forced", "paused", "resumed", "unknown",
 	}
-	outcomes = []string{"handled", "skipped", "dead-lettered"} // of records that are done with
+	outcomes = []string{"handled", "skipped", "dead-lettered"} // of finished records
 )
 
-// follower stands for the causes of rounds that another member led.
+// follower is the cause label of rebalances that another member led.
 const follower = "follower"
 
-// beginAtZero makes the series of all kinds and causes.
+// beginAtZero creates the series of all kinds and causes.
 func (m *Metrics) beginAtZero() {
 	for _, kind := range kinds {
 		m.events.WithLabelValues(kind)
@@ -33,7 +33,7 @@ func (m *Metrics) beginAtZero() {
 	}
 }
 
-// topicAtZero makes the series of a topic when its first record is about to be handled.
+// topicAtZero creates the series of a topic before its first record is handled.
 func (m *Metrics) topicAtZero(topic string) {
 	if _, known := m.topics.LoadOrStore(topic, true); known {
 		return

@@ -1,4 +1,4 @@
 package goroutine
 
-// ID returns a number that no other goroutine has that runs now. A later one may have it.
+// ID returns a number that is unique among running goroutines. A later goroutine may reuse it.
 func ID() uintptr { return id() }

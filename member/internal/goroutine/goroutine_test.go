@@ -6,8 +6,7 @@ import (
 	"testing"
 )
 
-// Each goroutine keeps its ID while its stack grows and it moves between threads, and no other has
-// it meanwhile.
+// A goroutine keeps a unique ID while its stack grows and it moves between threads.
 func TestGoroutinesDiffer(t *testing.T) {
 	for name, id := range map[string]func() uintptr{"ID": ID, "by a stack trace": traceID} {
 		t.Run(name, func(t *testing.T) {
@@ -23,7 +22,7 @@ func TestGoroutinesDiffer(t *testing.T) {
 					for range 10 {
 						runtime.Gosched()
 						if now := deep(1000, id); now != ids[i] {
-							t.Errorf("a goroutine was %d and is %d", ids[i], now)
+							t.Errorf("the ID changed from %d to %d, want it constant", ids[i], now)
 						}
 					}
 				})
@@ -32,7 +31,7 @@ func TestGoroutinesDiffer(t *testing.T) {
 			seen := make(map[uintptr]bool)
 			for _, id := range ids {
 				if id == 0 || seen[id] {
-					t.Errorf("%d is the ID of two goroutines, or of none", id)
+					t.Errorf("got the ID %d, want one that is unique and not 0", id)
 				}
 				seen[id] = true
 			}

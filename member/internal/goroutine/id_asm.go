@@ -2,6 +2,6 @@
 
 package goroutine
 
-// id returns the address at which the runtime keeps the goroutine's state. A stack trace, which has
-// the goroutine's number, takes thousands of times longer.
+// id returns the address of the runtime's state for the goroutine. Parsing a stack trace takes thousands of
+// times longer.
 func id() uintptr

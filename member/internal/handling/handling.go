@@ -5,16 +5,16 @@ import (
 	"sync/atomic"
 )
 
-// A Call is one call of a handler. The handler changes it by member.Progress.
+// A Call is one handler call. The handler updates it through member.Progress.
 type Call struct {
-	Records int          // how many it was called with
-	Handled atomic.Int64 // how many of them are handled
-	Beats   atomic.Int64 // how often it reported progress
-	Halting atomic.Bool  // whether it should begin no further record
+	Records int          // the number of records in the call
+	Handled atomic.Int64 // the number of leading records that are handled
+	Beats   atomic.Int64 // the number of Progress calls
+	Halting atomic.Bool  // whether the handler should start no further record
 	Single  atomic.Bool  // whether an error concerns one record; read after the call
 }
 
-// Progress reports that the first n records are handled. Handled never goes back.
+// Progress reports that the first n records are handled. Handled never decreases.
 func (c *Call) Progress(n int) {
 	c.Beats.Add(1)
 	for {
@@ -25,13 +25,13 @@ func (c *Call) Progress(n int) {
 	}
 }
 
-// Key is the key by which a context holds its *Call.
+// Key is the context key of the *Call.
 type Key struct{}
 
-// CallKey is the key by which package member finds its own part of the call.
+// CallKey is the context key of the consumer's own state for the call.
 type CallKey struct{}
 
-// Of returns the call that ctx belongs to, nil outside of a handler.
+// Of returns the call that ctx belongs to, or nil outside a handler.
 func Of(ctx context.Context) *Call {
 	c, _ := ctx.Value(Key{}).(*Call)
 	return c

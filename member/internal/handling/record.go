@@ -6,10 +6,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A recordContext is the context of a record during one call of a handler: it has the record's
-// values, and ends with the call.
+// A recordContext is a record's context during one handler call. It has the record's values, and is canceled
+// with the call.
 type recordContext struct {
-	context.Context // of the call
+	context.Context // the call's context
 	values          context.Context
 }
 
@@ -17,7 +17,7 @@ type recordContext struct {
 func (c *recordContext) Value(key any) any {
 	switch key {
 	case Key{}, CallKey{}:
-		return c.Context.Value(key) // the values may be those of a record of an earlier call
+		return c.Context.Value(key) // c.values may come from an earlier call
 	case recycleKey:
 		return nil
 	}
@@ -27,7 +27,8 @@ func (c *recordContext) Value(key any) any {
 	return c.Context.Value(key)
 }
 
-// Values returns a context with the values of the record's, if there is one record, and of no call.
+// Values returns a context with the values of a single record, without its cancellation. For a batch it
+// returns context.Background.
 func Values(records []*kgo.Record) context.Context {
 	if len(records) != 1 || records[0].Context == nil {
 		return context.Background()
@@ -38,24 +39,23 @@ func Values(records []*kgo.Record) context.Context {
 	return context.WithoutCancel(records[0].Context)
 }
 
-// LendWith is Lend for a call that is monitored. It returns ctx with the values, and records for it.
-// If there is one record, its context is the same.
+// LendWith is Lend for a monitored call. It returns ctx with the given values added, and the records to use
+// with it. A single record gets that same context.
 func LendWith(ctx, values context.Context, records []*kgo.Record) (context.Context, []*kgo.Record) {
-	its := &recordContext{ctx, context.WithoutCancel(values)}
+	merged := &recordContext{ctx, context.WithoutCancel(values)}
 	if len(records) != 1 {
-		return its, Lend(ctx, records)
+		return merged, Lend(ctx, records)
 	}
 	record := *records[0]
-	record.Context = its
-	return its, []*kgo.Record{&record}
+	record.Context = merged
+	return merged, []*kgo.Record{&record}
 }
 
-// Lend returns the records for a call with the context ctx. Records that have a context are copied,
-// and the context of a copy keeps the values and ends with ctx: hooks of a client, kotel's for one,
-// give records a context that never ends, and tracing code works in that.
+// Lend returns the records to pass to a call with the context ctx. A record that has a context is copied, and
+// the copy's context keeps the values but is canceled with ctx. Hooks such as kotel's give records a context
+// that is never canceled, and tracing code does its work under that context.
 //
-// The records themselves stay as they are, because hooks of the client and what an earlier call left
-// running may still read them.
+// The original records are not modified, because hooks and goroutines of an earlier call may still read them.
 func Lend(ctx context.Context, records []*kgo.Record) []*kgo.Record {
 	own := 0
 	for _, r := range records {
@@ -77,7 +77,7 @@ func Lend(ctx context.Context, records []*kgo.Record) []*kgo.Record {
 		}
 		l := &loans[0]
 		loans = loans[1:]
-		// Without its end, so that context.Cause finds that of the call.
+		// WithoutCancel makes context.Cause find the call's cause.
 		l.context = recordContext{ctx, context.WithoutCancel(r.Context)}
 		l.record = *r
 		l.record.Context = &l.context
@@ -86,15 +86,15 @@ func Lend(ctx context.Context, records []*kgo.Record) []*kgo.Record {
 	return lent
 }
 
-// recycleKey is the key by which kgo finds the pool of a record (kgo.WithPools). A copy is of
-// none: its Recycle would panic, and with the key hidden does nothing.
+// recycleKey is the context key under which kgo finds a record's pool (kgo.WithPools). A copy belongs to no
+// pool, so Recycle would panic. Hiding the key makes it a no-op.
 var recycleKey = func() any {
-	var asked keyRecorder
-	(&kgo.Record{Context: &asked}).Recycle()
-	return asked.key
+	var recorder keyRecorder
+	(&kgo.Record{Context: &recorder}).Recycle()
+	return recorder.key
 }()
 
-// A keyRecorder is a context that records for which key it was asked.
+// A keyRecorder is a context that records the last key that was looked up.
 type keyRecorder struct {
 	context.Context
 	key any
