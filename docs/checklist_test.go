@@ -91,11 +91,11 @@ func TestChecklistConfigSurvivesAnOutage(t *testing.T) {
 				const bad = rate * seconds / 1000
 				dead := kafka.Records("orders.dead")
 				if len(dead) != bad {
-					t.Fatalf("got %d dead letters, want the %d bad records", len(dead), bad)
+					t.Fatalf("got %d dead-letter records, want the %d bad records", len(dead), bad)
 				}
 				for _, r := range dead {
 					if !isBad(numberOf(r)) {
-						t.Errorf("got the good record %s as a dead letter, want only bad ones", r.Value)
+						t.Errorf("the good record %s was dead-lettered, want only bad ones", r.Value)
 					}
 				}
 				handled, last := m.Handled(), map[string]int{}

@@ -16,7 +16,7 @@ type option struct{ kip848, also string }
 
 var optionRow = regexp.MustCompile("(?m)^\\| `(\\w+)` \\|(.*)\\|$")
 
-// optionsOf returns the rows of a part of the page, by the name of the option.
+// optionsOf returns the rows in a section of the page, by option name.
 func optionsOf(t *testing.T, part string) map[string]option {
 	t.Helper()
 	rows := make(map[string]option)
@@ -26,7 +26,7 @@ func optionsOf(t *testing.T, part string) map[string]option {
 			cells[i] = strings.TrimSpace(cells[i])
 		}
 		if _, twice := rows[match[1]]; twice {
-			t.Errorf("%s has two rows", match[1])
+			t.Errorf("%s has two rows, want one", match[1])
 		}
 		row := option{}
 		if len(cells) == 4 {
@@ -37,7 +37,7 @@ func optionsOf(t *testing.T, part string) map[string]option {
 	return rows
 }
 
-// fields returns the exported fields of a struct, and those of structs in it without a name.
+// fields returns the exported fields of a struct, including those of embedded structs.
 func fields(of reflect.Type) (names []string) {
 	for _, field := range reflect.VisibleFields(of) {
 		if field.IsExported() && !field.Anonymous {
@@ -47,8 +47,8 @@ func fields(of reflect.Type) (names []string) {
 	return names
 }
 
-// TestEveryOptionHasARow asks who adds a field to member.Config, HooksConfig or ElectionConfig for a row
-// in configuration.md: its default, when one wants it, and whether it works on KIP-848.
+// Each field of member.Config, HooksConfig and ElectionConfig needs a row in configuration.md, with its
+// default, its purpose, and whether it works with KIP-848.
 func TestEveryOptionHasARow(t *testing.T) {
 	page, err := os.ReadFile("reference/configuration.md")
 	if err != nil {
@@ -56,7 +56,7 @@ func TestEveryOptionHasARow(t *testing.T) {
 	}
 	ofMember, ofElect, found := strings.Cut(string(page), "\n## Election options\n")
 	if !found {
-		t.Fatal("configuration.md has no part on Elect")
+		t.Fatal("configuration.md has no section \"Election options\", want one")
 	}
 	rows, alone := optionsOf(t, ofMember), optionsOf(t, ofElect)
 	hooks, elect := fields(reflect.TypeFor[member.HooksConfig]()), fields(reflect.TypeFor[member.ElectionConfig]())
@@ -66,12 +66,12 @@ func TestEveryOptionHasARow(t *testing.T) {
 			t.Errorf("member.Config.%s has no row in configuration.md; add one", name)
 			continue
 		}
-		if works := !refusedOnKIP848(t, name); works != strings.HasPrefix(row.kip848, "yes") || !works != strings.HasPrefix(row.kip848, "no") {
-			t.Errorf("configuration.md says %q of %s on KIP-848, and member.New accepts it there: %t", row.kip848, name, works)
+		if works := !rejectedOnKIP848(t, name); works != strings.HasPrefix(row.kip848, "yes") || !works != strings.HasPrefix(row.kip848, "no") {
+			t.Errorf("configuration.md says %q for %s with KIP-848, want it to agree with member.New, which accepts it: %t", row.kip848, name, works)
 		}
 		for other, names := range map[string][]string{"Hooks": hooks, "Elect": elect} {
 			if has, says := slices.Contains(names, name), strings.Contains(row.also, other); has != says {
-				t.Errorf("configuration.md says that %s is for %q, and %s has it: %t", name, row.also, other, has)
+				t.Errorf("configuration.md lists %s for %q, want it to agree with %s, which has the field: %t", name, row.also, other, has)
 			}
 		}
 		delete(rows, name)
@@ -93,9 +93,9 @@ func TestEveryOptionHasARow(t *testing.T) {
 	}
 }
 
-// refusedOnKIP848 reports whether New refuses a config with the protocol and the field. The config has
-// no topics, so that New always fails, and names all that is wrong.
-func refusedOnKIP848(t *testing.T, name string) bool {
+// rejectedOnKIP848 reports whether New rejects the field together with ConsumerProtocol. The config has no
+// topics, so New always fails and lists all problems.
+func rejectedOnKIP848(t *testing.T, name string) bool {
 	t.Helper()
 	cfg := member.Config{GroupProtocol: member.ConsumerProtocol}
 	if field := reflect.ValueOf(&cfg).Elem().FieldByName(name); name != "GroupProtocol" && name != "Topics" {
@@ -103,12 +103,12 @@ func refusedOnKIP848(t *testing.T, name string) bool {
 	}
 	_, err := member.New(cfg)
 	if err == nil {
-		t.Fatalf("New accepts a config with nothing but %s", name)
+		t.Fatalf("New accepted a config with only %s, want an error", name)
 	}
 	return strings.Contains(err.Error(), "ConsumerProtocol and "+name+",")
 }
 
-// fill sets something that is not zero.
+// fill sets v to a non-zero value.
 func fill(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Bool:
@@ -131,6 +131,6 @@ func fill(v reflect.Value) {
 	case reflect.Func:
 		v.Set(reflect.MakeFunc(v.Type(), func([]reflect.Value) []reflect.Value { return nil }))
 	default:
-		panic("fill knows no " + v.Kind().String())
+		panic("fill does not support " + v.Kind().String())
 	}
 }

@@ -1,5 +1,5 @@
-// Package docs holds the pages to the code: what they show compiles, and what they name
-// is there.
+// Package docs checks the manual against the code: snippets compile, and the links, tests and files that it
+// names exist.
 package docs
 
 import (
@@ -18,7 +18,7 @@ import (
 	"testing"
 )
 
-// pages returns the text of every page, by its path from the top of the repository.
+// pages returns the text of every page, by its path from the repository root.
 func pages(t *testing.T) map[string]string {
 	t.Helper()
 	paths, err := filepath.Glob("*.md")
@@ -45,7 +45,7 @@ func pages(t *testing.T) map[string]string {
 		text[name] = string(content)
 	}
 	if len(text) < 10 {
-		t.Fatalf("only %d pages are found", len(text))
+		t.Fatalf("found %d pages, want at least 10", len(text))
 	}
 	return text
 }
@@ -77,7 +77,7 @@ var imports = map[string]string{
 	"time":       "time",
 }
 
-// given is what snippets leave to their reader.
+// given declares the names that snippets use without defining them.
 const given = `package snippets
 
 import (
@@ -111,7 +111,7 @@ var (
 	process        func(context.Context, *kgo.Record) error
 	report         func(context.Context, member.Fence) error
 
-	// What other modules have.
+	// Stand-ins for packages of other modules.
 	otel struct {
 		Instrument func(*member.Config)
 		Monitor    func(group string) member.Monitor
@@ -130,7 +130,7 @@ type promMetrics struct {
 
 var goFence = regexp.MustCompile("(?ms)^```go\n(.*?)^```$")
 
-// TestSnippetsCompile builds every piece of Go on the pages as the body of a function.
+// TestSnippetsCompile builds each Go snippet as the body of a function.
 func TestSnippetsCompile(t *testing.T) {
 	root, err := filepath.Abs("..")
 	if err != nil {
@@ -158,7 +158,7 @@ func TestSnippetsCompile(t *testing.T) {
 		}
 	}
 	if len(overlay) < 5 {
-		t.Fatalf("only %d snippets are found", len(overlay)-1)
+		t.Fatalf("found %d snippets, want at least 5", len(overlay)-1)
 	}
 	list, err := json.Marshal(map[string]any{"Replace": overlay})
 	if err != nil {
@@ -175,12 +175,12 @@ func TestSnippetsCompile(t *testing.T) {
 	}
 }
 
-// program makes a file of a snippet. Errors of the compiler name the line of the page.
+// program wraps a snippet in a source file. Compiler errors refer to the line in the page.
 func program(snippet, page string, line int) (string, error) {
 	var body []string
 	for text := range strings.Lines(snippet) {
 		if strings.TrimSpace(text) == "…" {
-			text = "\n" // what is left out
+			text = "\n" // omitted code
 		}
 		body = append(body, text)
 	}
@@ -192,7 +192,7 @@ func program(snippet, page string, line int) (string, error) {
 		return "", err
 	}
 	used := make(map[string]bool)
-	uses := make(map[int]string) // by where they go: what snippets declare they need not use
+	uses := make(map[int]string) // blank uses to insert, by offset, because snippets may leave variables unused
 	use := func(at token.Pos, declared ...ast.Expr) {
 		for _, d := range declared {
 			if name, ok := d.(*ast.Ident); ok && name.Name != "_" {
@@ -235,7 +235,7 @@ var (
 	noWord  = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
 
-// TestLinksLeadSomewhere looks for the file, and the heading, that each link names.
+// TestLinksLeadSomewhere checks that the file and heading of each link exist.
 func TestLinksLeadSomewhere(t *testing.T) {
 	all := pages(t)
 	anchors := func(text string) (found []string) {
@@ -254,7 +254,7 @@ func TestLinksLeadSomewhere(t *testing.T) {
 				target = filepath.Join(filepath.Dir(page), l[1])
 			}
 			if _, err := os.Stat(filepath.Join("..", target)); err != nil {
-				t.Errorf("%s: the link to %s leads nowhere", page, l[1])
+				t.Errorf("%s: the link target %s does not exist", page, l[1])
 			}
 			if l[2] != "" && !slices.Contains(anchors(all[target]), l[2]) {
 				t.Errorf("%s: %s has no heading for #%s", page, target, l[2])
@@ -281,8 +281,7 @@ var (
 	namedFile = regexp.MustCompile("`([\\w/]+\\.go)`")
 )
 
-// TestNamedTestsExist looks for the tests that pages name, or the beginning of whose names
-// they give, as go test -run takes it.
+// TestNamedTestsExist checks the test names in the pages. A name may be a prefix, as for go test -run.
 func TestNamedTestsExist(t *testing.T) {
 	var exist []string
 	for _, path := range goFiles(t) {
@@ -306,7 +305,7 @@ func TestNamedTestsExist(t *testing.T) {
 	}
 }
 
-// TestNamedFilesExist looks for files like `elect_rule.go` or `member/lease.go`.
+// TestNamedFilesExist checks file names such as `keeper.go` or `member/run.go`.
 func TestNamedFilesExist(t *testing.T) {
 	exist := goFiles(t)
 	for page, text := range pages(t) {

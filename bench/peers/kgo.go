@@ -31,7 +31,7 @@ func readyKgo(g assign.Group) (func() (func() assign.Assignment, error), error) 
 		}
 		plan, ok := into.(*kgo.BalancePlan)
 		if !ok {
-			return nil, fmt.Errorf("kgo's plan is a %T", into)
+			return nil, fmt.Errorf("kgo returned a plan of the unexpected type %T", into)
 		}
 		return func() assign.Assignment { return fromMaps(plan.AsMemberIDMap()) }, nil
 	}, nil

@@ -89,5 +89,5 @@ func solve(problem wire.Problem, result *wire.Result) error {
 		}
 		return nil
 	}
-	return fmt.Errorf("no peer %q", result.Assignor)
+	return fmt.Errorf("unknown peer %q", result.Assignor)
 }

@@ -203,7 +203,7 @@ func noteSlow(slow map[string]string, s scenario, c contestant, first measuremen
 	switch {
 	case c.byWeight || s.Mixed || s.Weights != nil:
 	case first.NotMeasured != "":
-		slow[c.Name] = "not run: ignores weights, and gave no plan with equal weights"
+		slow[c.Name] = "not run: ignores weights, and returned no plan with equal weights"
 	case first.Median > l.cutOff/4:
 		slow[c.Name] = "not run: ignores weights, and took " + duration(first.Median) + " with equal weights"
 	}
@@ -222,7 +222,7 @@ func save(seen results) error {
 func load() (seen results, err error) {
 	text, err := os.ReadFile(savedPath())
 	if err != nil {
-		return results{}, fmt.Errorf("no results of a run: %w", err)
+		return results{}, fmt.Errorf("cannot read the results of the last run: %w", err)
 	}
 	if err := json.Unmarshal(text, &seen); err != nil {
 		return results{}, fmt.Errorf("%s: %w", savedPath(), err)

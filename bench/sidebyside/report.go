@@ -29,7 +29,7 @@ func writeResults(seen results, images string) error {
 	before, rest, begins := bytes.Cut(page, []byte(beginMark))
 	_, after, ends := bytes.Cut(rest, []byte(endMark))
 	if !begins || !ends {
-		return fmt.Errorf("%s lacks the lines %q and %q: put them where the report goes", path, beginMark, endMark)
+		return fmt.Errorf("%s lacks the lines %q and %q: add them around the report", path, beginMark, endMark)
 	}
 	var report bytes.Buffer
 	report.Write(before)

@@ -222,7 +222,7 @@ func (r *runner) roll(ctx context.Context) (measurement, error) {
 func (r *runner) solve(ctx context.Context, p wire.Problem) (wire.Result, error) {
 	cutOff := min(r.cutOff, time.Until(r.deadline))
 	if cutOff <= 0 {
-		return wire.Result{}, errors.New("not run: the time for the whole run was up")
+		return wire.Result{}, errors.New("not run: the run's time limit was reached")
 	}
 	ctx, cancel := context.WithTimeout(ctx, cutOff)
 	defer cancel()
@@ -231,11 +231,11 @@ func (r *runner) solve(ctx context.Context, p wire.Problem) (wire.Result, error)
 	case err == nil:
 		return results[0], nil
 	case ctx.Err() != nil && cutOff < r.cutOff:
-		return wire.Result{}, errors.New("not finished: the time for the whole run was up")
+		return wire.Result{}, errors.New("not finished: the run's time limit was reached")
 	case ctx.Err() != nil:
 		return wire.Result{}, fmt.Errorf("cut off after %.0f s", cutOff.Seconds())
 	case errors.Is(err, io.EOF):
-		return wire.Result{}, errors.New("its process ended, most likely out of memory")
+		return wire.Result{}, errors.New("its process exited, probably out of memory")
 	}
 	return wire.Result{}, err
 }
@@ -254,7 +254,7 @@ func (r *runner) target(ctx context.Context, g assign.Group, a assign.Assignment
 func (r *runner) describe(step string, g assign.Group, a assign.Assignment) measurement {
 	m := measurement{Scenario: r.scenario.Name, Peer: r.contestant.Name, Step: step}
 	if err := assign.Validate(g, assign.Plan{Assignment: a}); err != nil {
-		m.NotMeasured = "plan not valid: " + err.Error()
+		m.NotMeasured = "invalid plan: " + err.Error()
 		return m
 	}
 	m.Stats = assign.Measure(g, assign.Plan{Assignment: a})

@@ -114,7 +114,7 @@ func (p *Planner) Receive() (Result, error) {
 		return r, fmt.Errorf("read a result: %w", err)
 	}
 	if r.Error != "" {
-		return r, fmt.Errorf("%s of problem %s: %s", r.Assignor, r.ID, r.Error)
+		return r, fmt.Errorf("%s failed on problem %s: %s", r.Assignor, r.ID, r.Error)
 	}
 	return r, nil
 }

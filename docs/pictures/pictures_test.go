@@ -11,9 +11,8 @@ import (
 	"github.com/groupkit/groupkit/assign"
 )
 
-// TestPicturesAreWhatAssignorsPlan: the committed pictures are those that the command
-// draws, and the page shows each of them.
-func TestPicturesAreWhatAssignorsPlan(t *testing.T) {
+// The committed pictures equal the generated ones, and the page shows each of them.
+func TestAssignorPicturesAreCurrent(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join("..", "library", "assignors.md"))
 	if err != nil {
 		t.Fatal(err)
@@ -25,7 +24,7 @@ func TestPicturesAreWhatAssignorsPlan(t *testing.T) {
 		}
 		got, err := os.ReadFile(filepath.Join("..", s.file()))
 		if err != nil || !bytes.Equal(got, want) {
-			t.Errorf("%s is not what is drawn (%v); go generate ./docs/pictures", s.file(), err)
+			t.Errorf("%s differs from the generated picture (%v); run go generate ./docs/pictures", s.file(), err)
 		}
 		if !strings.Contains(string(page), "](../"+s.file()+")") {
 			t.Errorf("assignors.md does not show %s", s.file())
@@ -33,8 +32,8 @@ func TestPicturesAreWhatAssignorsPlan(t *testing.T) {
 	}
 }
 
-// TestThePictureOfDeploysIsThatOfTheTable: the committed picture shows the numbers of the page.
-func TestThePictureOfDeploysIsThatOfTheTable(t *testing.T) {
+// The committed picture shows the numbers in the page's table.
+func TestTheDeployPictureIsCurrent(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join("..", deploysPage))
 	if err != nil {
 		t.Fatal(err)
@@ -45,7 +44,7 @@ func TestThePictureOfDeploysIsThatOfTheTable(t *testing.T) {
 	}
 	got, err := os.ReadFile(filepath.Join("..", deploysPicture))
 	if err != nil || !bytes.Equal(got, want) {
-		t.Errorf("%s is not what is drawn (%v); go generate ./docs/pictures", deploysPicture, err)
+		t.Errorf("%s differs from the generated picture (%v); run go generate ./docs/pictures", deploysPicture, err)
 	}
 	if !strings.Contains(string(page), "](../"+deploysPicture+")") {
 		t.Errorf("%s does not show %s", deploysPage, deploysPicture)
@@ -63,7 +62,7 @@ func TestAChartHasTheNumbersOfATable(t *testing.T) {
 	}
 	for _, page := range []string{"no table", "| setup | a |\n|---|---|\n| x | fast |\n"} {
 		if _, err := readChart(page); err == nil {
-			t.Errorf("%q is taken for a table of numbers", page)
+			t.Errorf("readChart(%q) returned nil, want an error", page)
 		}
 	}
 }
@@ -75,7 +74,7 @@ func TestScenesAreValidPlans(t *testing.T) {
 			t.Fatalf("%s: %v", s.name, err)
 		}
 		if len(s.captions) != len(plans) {
-			t.Errorf("%s: %d captions for %d plans", s.name, len(s.captions), len(plans))
+			t.Errorf("%s: got %d captions, want one for each of %d plans", s.name, len(s.captions), len(plans))
 		}
 		for i := range plans {
 			if err := assign.Validate(groups[i], plans[i]); err != nil {

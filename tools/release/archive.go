@@ -14,8 +14,8 @@ type file struct {
 	data []byte
 }
 
-// tarred packs files that belong to root. It has no entries for folders, so that unpacking
-// into a prefix leaves the rights of those that are there.
+// tarred returns a tar archive of files owned by root. It has no directory entries, so unpacking it into a
+// prefix keeps the permissions of existing directories.
 func tarred(files []file, at time.Time) ([]byte, error) {
 	var out bytes.Buffer
 	w := tar.NewWriter(&out)

@@ -11,13 +11,13 @@ import (
 	"golang.org/x/crypto/x509roots/fallback/bundle"
 )
 
-// newImage returns an image in the format of `docker save`, which `docker load` and `podman load`
-// read: the program, and Mozilla's root certificates for TLS, on nothing else. It runs as nobody.
+// newImage returns an image in the format of `docker save`, for `docker load` and `podman load`. It contains
+// only the program and Mozilla's root certificates, and runs as the user nobody.
 func newImage(program []byte, architecture string, about about) ([]byte, error) {
 	var roots strings.Builder
 	for root := range bundle.Roots() {
 		if root.Constraint != nil {
-			continue // a file cannot say that a root may only vouch for some certificates
+			continue // a PEM file cannot express a root's constraints
 		}
 		if err := pem.Encode(&roots, &pem.Block{Type: "CERTIFICATE", Bytes: root.Certificate}); err != nil {
 			return nil, err

@@ -17,7 +17,7 @@ func TestImage(t *testing.T) {
 		t.Fatal(err)
 	}
 	if again, _ := newImage([]byte("program"), "arm64", build); !bytes.Equal(image, again) {
-		t.Error("the same program gives another image")
+		t.Error("two builds of the same program differ, want identical images")
 	}
 	files := map[string][]byte{}
 	for r := tar.NewReader(bytes.NewReader(image)); ; {
@@ -36,15 +36,15 @@ func TestImage(t *testing.T) {
 		Layers   []string
 	}
 	if err := json.Unmarshal(files["manifest.json"], &manifest); err != nil || len(manifest) != 1 {
-		t.Fatalf("%s: %v", files["manifest.json"], err)
+		t.Fatalf("got the manifest %s, %v; want one entry", files["manifest.json"], err)
 	}
 	if got := strings.Join(manifest[0].RepoTags, " "); got != "groupctl:v1.2.3 groupctl:latest" {
-		t.Errorf("tags %s", got)
+		t.Errorf("got the tags %s, want v1.2.3 and latest", got)
 	}
 	if config := string(files[manifest[0].Config]); !strings.Contains(config, `"User":"65534:65534"`) || !strings.Contains(config, `"architecture":"arm64"`) {
-		t.Errorf("config %s", config)
+		t.Errorf("got the config %s, want user 65534 and architecture arm64", config)
 	}
 	if len(files[manifest[0].Layers[0]]) < 50_000 {
-		t.Error("the layer has no certificates")
+		t.Error("the layer is below 50 kB, want it to contain the root certificates")
 	}
 }

@@ -1,11 +1,10 @@
-// Release builds what people install from the commit that is checked out: an archive of groupctl for
-// each platform, an image for each architecture of Linux, and their checksums. The same commit and
-// the same version of Go give the same bytes.
+// Release builds the release artifacts of the checked-out commit: a groupctl archive for each platform, an
+// image for each Linux architecture, and their checksums. The build is reproducible for a given commit and Go
+// version.
 //
 //	go -C tools run ./release [-out FOLDER] [-platforms linux/amd64,...]
 //
-// It is a program of our own because GoReleaser brings over 300 modules, and needs a Docker engine
-// for images.
+// The project does not use GoReleaser, which brings over 300 modules and needs a Docker engine for images.
 package main
 
 import (
@@ -40,11 +39,11 @@ func main() {
 	}
 }
 
-// release builds the commit that is checked out in the folder repository.
+// release builds the commit that is checked out in repository.
 func release(repository, out string, platforms []string) error {
 	for _, platform := range platforms {
 		if !slices.Contains(strings.Split(allPlatforms, ","), platform) {
-			return fmt.Errorf("there is no release for %q, only for %s", platform, allPlatforms)
+			return fmt.Errorf("unsupported platform %q; use one of %s", platform, allPlatforms)
 		}
 	}
 	temporary, err := os.MkdirTemp("", "groupctl-release-")
@@ -53,10 +52,10 @@ func release(repository, out string, platforms []string) error {
 	}
 	defer os.RemoveAll(temporary)
 
-	// A clone has the commit and nothing else. Go also finds no commit in a linked worktree.
+	// A clone excludes uncommitted changes. Go also finds no VCS information in a linked worktree.
 	root := filepath.Join(temporary, "source")
-	if said, err := exec.Command("git", "clone", "--quiet", repository, root).CombinedOutput(); err != nil {
-		return fmt.Errorf("cannot clone %s: %w\n%s", repository, err, said)
+	if output, err := exec.Command("git", "clone", "--quiet", repository, root).CombinedOutput(); err != nil {
+		return fmt.Errorf("cannot clone %s: %w\n%s", repository, err, output)
 	}
 	here := filepath.Join(temporary, "groupctl-here")
 	if err := build(root, runtime.GOOS+"/"+runtime.GOARCH, here); err != nil {
@@ -67,7 +66,7 @@ func release(repository, out string, platforms []string) error {
 		return err
 	}
 	if changes, err := exec.Command("git", "-C", repository, "status", "--porcelain").Output(); err == nil && len(changes) > 0 {
-		log.Printf("changes that are not committed are left out of %s", about.version)
+		log.Printf("uncommitted changes are not included in %s", about.version)
 	}
 	shared, err := sharedFiles(root, here, temporary)
 	if err != nil {
@@ -115,23 +114,23 @@ func release(repository, out string, platforms []string) error {
 	return os.WriteFile(filepath.Join(out, "checksums.txt"), []byte(sums.String()), 0o644)
 }
 
-// build compiles groupctl. Settings of this machine that would change the program do not apply.
+// build compiles groupctl, and overrides the local settings that would change the binary.
 func build(root, platform, out string) error {
 	system, architecture, _ := strings.Cut(platform, "/")
 	command := exec.Command("go", "build", "-trimpath", "-buildvcs=true", "-ldflags=-s -w", "-o", out, "./cmd/groupctl")
 	command.Dir = root
 	command.Env = append(os.Environ(), "GOOS="+system, "GOARCH="+architecture,
 		"CGO_ENABLED=0", "GOFLAGS=", "GOWORK=off", "GOEXPERIMENT=", "GOAMD64=v1", "GOARM64=v8.0", "GOFIPS140=off")
-	if said, err := command.CombinedOutput(); err != nil {
-		return fmt.Errorf("cannot build for %s: %w\n%s", platform, err, said)
+	if output, err := command.CombinedOutput(); err != nil {
+		return fmt.Errorf("cannot build for %s: %w\n%s", platform, err, output)
 	}
 	return nil
 }
 
-// about is what a program says of its own build.
+// about is the build information of a binary.
 type about struct {
 	version, commit string
-	time            time.Time // of the commit; all files have it
+	time            time.Time // the commit time, used for all files
 }
 
 func readBuild(path string) (about, error) {
@@ -149,13 +148,13 @@ func readBuild(path string) (about, error) {
 		}
 	}
 	if err == nil && (a.commit == "" || a.time.IsZero() || !strings.HasPrefix(a.version, "v")) {
-		err = errors.New("the build knows no commit; run this in a git clone, with git installed")
+		err = errors.New("the binary has no VCS information; run this in a git clone, with git installed")
 	}
 	return a, err
 }
 
-// sharedFiles returns what is the same on all platforms, where a prefix such as /usr/local has it:
-// license, README, completions and man pages, which the program at path writes.
+// sharedFiles returns the platform-independent files, with paths relative to a prefix such as /usr/local: the
+// license, the README, and the completions and man pages that the binary at path generates.
 func sharedFiles(root, path, temporary string) ([]file, error) {
 	var files []file
 	for _, name := range []string{"LICENSE", "README.md"} {
@@ -178,8 +177,8 @@ func sharedFiles(root, path, temporary string) ([]file, error) {
 		files = append(files, file{name: completion[1], mode: 0o644, data: script})
 	}
 	folder := filepath.Join(temporary, "man1")
-	if said, err := exec.Command(path, "man", folder).CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("cannot write the man pages: %w: %s", err, said)
+	if output, err := exec.Command(path, "man", folder).CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("cannot write the man pages: %w: %s", err, output)
 	}
 	pages, err := os.ReadDir(folder) // sorted
 	if err != nil {

@@ -34,7 +34,7 @@ func main() {
 	if err != nil || packages.PrintErrors(pkgs) > 0 {
 		log.Fatal("the packages do not load: ", err)
 	}
-	w := &writer{imports: map[string]string{"reflect": "reflect", "testing": "testing"}} // those of the tests themselves
+	w := &writer{imports: map[string]string{"reflect": "reflect", "testing": "testing"}} // the generated tests' own imports
 	for _, p := range pkgs {
 		if p.Name == "main" || strings.Contains(p.PkgPath, "/internal/") {
 			continue // no program can import it
@@ -153,7 +153,7 @@ func (w *writer) constant(as string, o *types.Const) {
 	fmt.Fprintf(&w.constants, "same[%s](t, %q, %s, %s)\n", w.text(o.Type()), as, as, value)
 }
 
-// filled returns the type arguments that stand in for parameters, or false where one is constrained.
+// filled returns placeholder type arguments, or false if a parameter is constrained.
 func filled(parameters *types.TypeParamList) ([]types.Type, bool) {
 	var arguments []types.Type
 	for p := range parameters.TypeParams() {

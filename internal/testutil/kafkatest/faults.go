@@ -21,15 +21,15 @@ type Fault string
 
 // The faults. With all except AnswersLate, the client gets no valid response.
 const (
-	NeverAnswers     Fault = "never answers"
-	AnswersLate      Fault = "answers late"
+	NeverAnswers     Fault = "never responds"
+	AnswersLate      Fault = "responds late"
 	Closes           Fault = "closes"
 	SendsGarbage     Fault = "sends garbage"
-	Truncates        Fault = "truncates the answer"
-	CutsOff          Fault = "closes in the middle of the answer"
-	WrongCorrelation Fault = "answers another request"
-	AbsurdCounts     Fault = "counts absurdly"
-	AbsurdSize       Fault = "announces an absurd size"
+	Truncates        Fault = "truncates the response"
+	CutsOff          Fault = "closes in the middle of the response"
+	WrongCorrelation Fault = "sends the wrong correlation ID"
+	AbsurdCounts     Fault = "sends huge counts"
+	AbsurdSize       Fault = "announces a huge size"
 	// RandomBytes mutates, truncates or replaces the response. The result may still be valid.
 	RandomBytes Fault = "sends random bytes"
 )

@@ -150,7 +150,7 @@ var notBrokers = map[string]func(net.Conn){
 		_, _ = conn.Read(make([]byte, 1024))
 		_, _ = conn.Write([]byte("HTTP/1.1 400 Bad Request\r\n\r\n"))
 	},
-	"answers with nonsense": func(conn net.Conn) {
+	"sends an invalid response": func(conn net.Conn) {
 		request := make([]byte, 1024)
 		_, _ = conn.Read(request)
 		_, _ = conn.Write(append([]byte{0, 0, 0, 12}, append(request[8:12], 9, 9, 9, 9, 9, 9, 9, 9)...))

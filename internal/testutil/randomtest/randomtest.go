@@ -43,14 +43,14 @@ func choose(n int) (choice, error) {
 	if seeded {
 		var err error
 		if c.first, err = strconv.ParseUint(seed, 10, 64); err != nil {
-			return c, fmt.Errorf("%s is %q; give a whole number from 0 on", seedVariable, seed)
+			return c, fmt.Errorf("%s is %q; use a non-negative integer", seedVariable, seed)
 		}
 	}
 	duration, timed := os.LookupEnv(timeVariable)
 	if timed {
 		var err error
 		if c.duration, err = time.ParseDuration(duration); err != nil || c.duration <= 0 {
-			return c, fmt.Errorf("%s is %q; give a duration, such as 30s", timeVariable, duration)
+			return c, fmt.Errorf("%s is %q; use a positive duration, such as 30s", timeVariable, duration)
 		}
 	}
 	switch {
@@ -93,7 +93,7 @@ func Cases(t *testing.T, n int) iter.Seq[*rand.Rand] {
 			}
 		}
 		if passed = true; c.duration > 0 {
-			fmt.Fprintf(t.Output(), "%s: %d cases from seed %d on\n", t.Name(), ran, c.first)
+			fmt.Fprintf(t.Output(), "%s: %d cases from seed %d\n", t.Name(), ran, c.first)
 		}
 	}
 }

@@ -22,31 +22,30 @@ import (
 
 // Config has the connection settings for a cluster.
 type Config struct {
-	// Brokers is bootstrap.servers, empty if it is not given.
+	// Brokers is bootstrap.servers, or empty if it is not set.
 	Brokers string
 
 	TLS bool
-	// CA, Certificate and Key are PEM; empty for the machine's own authorities, and
-	// for a client without a certificate.
+	// CA, Certificate and Key are PEM. An empty CA selects the system roots, and an empty Certificate means
+	// no client certificate.
 	CA, Certificate, Key []byte
-	// AnyHost is whether a broker's certificate may be for another host.
+	// AnyHost disables hostname verification.
 	AnyHost bool
-	// MinTLS and MaxTLS are versions of package tls, and CipherSuites those for TLS 1.2;
-	// zero for the defaults of groupctl.
+	// MinTLS and MaxTLS are versions of package tls, and CipherSuites applies to TLS 1.2. Zero values select
+	// groupctl's defaults.
 	MinTLS, MaxTLS uint16
 	CipherSuites   []uint16
 
 	// Mechanism is the SASL mechanism in Kafka's spelling, empty for none.
 	Mechanism string
 	Credentials
-	// AsKafkaReads are the credentials as Kafka's tools read them from a file that was saved
-	// in UTF-8 and has letters beyond ASCII: they take each byte for a letter. It is nil if
-	// that makes no difference.
+	// AsKafkaReads are the credentials decoded as ISO-8859-1, which is how Kafka's tools read a UTF-8 file
+	// with non-ASCII characters. It is nil if that makes no difference.
 	AsKafkaReads *Credentials
 	OAuth        OAuth
 	AWS          msk.Identity
 
-	// Warnings are sentences on settings that have no effect.
+	// Warnings describe settings that have no effect.
 	Warnings []string
 }
 
@@ -75,7 +74,7 @@ func parse(content []byte, folder string, getenv func(string) string) (Config, e
 	r := &reader{properties: properties, getenv: getenv}
 	c, err := r.config(folder)
 	if r.err != nil {
-		return c, r.err // it is the cause of what else is wrong
+		return c, r.err // any other error is a consequence of this one
 	}
 	if err != nil || c.User == "" {
 		return c, err
@@ -124,8 +123,7 @@ func (r *reader) config(folder string) (Config, error) {
 	return c, nil
 }
 
-// withoutProtocol warns of a file that describes a login or certificates, and does not say
-// that they are to be used.
+// withoutProtocol warns about SASL or TLS settings in a file without security.protocol.
 func (r *reader) withoutProtocol() []string {
 	for _, key := range []string{"sasl.jaas.config", "sasl.mechanism", "ssl.truststore.location", "ssl.truststore.certificates", "ssl.keystore.location", "ssl.keystore.key"} {
 		if r.has(key) {
@@ -135,7 +133,7 @@ func (r *reader) withoutProtocol() []string {
 	return nil
 }
 
-// secure reads what there is on TLS.
+// secure reads the TLS settings.
 func (c *Config) secure(r *reader, folder string) error {
 	if err := r.otherClass("ssl.engine.factory.class", "use a copy of the file without it, if the certificates work without that class"); err != nil {
 		return err
@@ -151,7 +149,7 @@ func (c *Config) secure(r *reader, folder string) error {
 	return c.versions(r)
 }
 
-// versions reads which versions of TLS and which ciphers are allowed.
+// versions reads the allowed TLS versions and cipher suites.
 func (c *Config) versions(r *reader) error {
 	names := func(key string) []string {
 		return strings.FieldsFunc(r.get(key), func(letter rune) bool { return letter == ',' || letter <= ' ' })
@@ -171,7 +169,7 @@ func (c *Config) versions(r *reader) error {
 	if len(suites) == 0 {
 		return nil
 	}
-	newest := false // TLS 1.3 has suites of its own, which are all strong and all allowed by Go
+	newest := false // whether a TLS 1.3 suite is listed; Go always allows all of those
 	for _, suite := range tls.CipherSuites() {
 		switch {
 		case !slices.Contains(suites, suite.Name):

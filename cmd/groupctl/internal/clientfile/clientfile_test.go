@@ -16,17 +16,17 @@ func TestJAAS(t *testing.T) {
 		"M required;": {"M", map[string]string{}},
 	} {
 		if got, err := parseJAAS(text); err != nil || got.module != want.module || !maps.Equal(got.options, want.options) {
-			t.Errorf("%s: %+v, %v", text, got, err)
+			t.Errorf("%s: got %+v, %v; want %+v", text, got, err, want)
 		}
 	}
 	for _, bad := range []string{"", ";", "a required", `a required username="x`, "a required username;", "a required =;", "a required x = ;", "a required; b required;"} {
 		if got, err := parseJAAS(bad); err == nil {
-			t.Errorf("%q is taken for %+v", bad, got)
+			t.Errorf("%q: got %+v, want an error", bad, got)
 		}
 	}
 }
 
-// noEnvironment is one without variables.
+// noEnvironment is an empty environment.
 func noEnvironment(string) string { return "" }
 
 func mustParse(t *testing.T, text string) Config {
@@ -40,7 +40,7 @@ func mustParse(t *testing.T, text string) Config {
 
 const loginLines = "sasl.mechanism=PLAIN\nsasl.jaas.config=x.PlainLoginModule required username=u password=secret;\n"
 
-func TestWhatChangesNothingIsPassedOver(t *testing.T) {
+func TestIrrelevantPropertiesAreIgnored(t *testing.T) {
 	plain, login, secured := "security.protocol=PLAINTEXT\n", "security.protocol=SASL_PLAINTEXT\n"+loginLines, "security.protocol=SSL\n"
 	for _, test := range []struct{ lines, more string }{
 		{plain, "group.id=x\nauto.offset.reset=earliest\n"},
@@ -56,13 +56,13 @@ func TestWhatChangesNothingIsPassedOver(t *testing.T) {
 		{secured, "ssl.engine.factory.class=org.apache.kafka.common.security.ssl.DefaultSslEngineFactory\n"},
 	} {
 		if got, want := mustParse(t, test.lines+test.more), mustParse(t, test.lines); !reflect.DeepEqual(got, want) {
-			t.Errorf("%s makes it %+v", test.more, got)
+			t.Errorf("with %s: got %+v, want %+v", test.more, got, want)
 		}
 	}
 }
 
-func TestNoSecurityIsDroppedInSilence(t *testing.T) {
-	for text, says := range map[string]string{
+func TestIneffectiveSecurityPropertiesCauseAWarning(t *testing.T) {
+	for text, want := range map[string]string{
 		loginLines:                       "sasl.jaas.config (line 2) has no effect without security.protocol",
 		"ssl.truststore.location=ca.pem": "ssl.truststore.location (line 1) has no effect without security.protocol",
 		"security_protocol=SSL":          "security_protocol (line 1) is not a known Kafka client property, and has no effect; write security.protocol",
@@ -70,22 +70,22 @@ func TestNoSecurityIsDroppedInSilence(t *testing.T) {
 		"security.protocol=SSL\nssl.hunter2\\ hunter2=x":        "a property (line 2) is not a known Kafka client property",
 		"security.protocol=SSL\nSSL.Keystore.Location=me.pem\n": "write ssl.keystore.location",
 	} {
-		if got := mustParse(t, text).Warnings; len(got) != 1 || !strings.Contains(got[0], says) || strings.Contains(got[0], "hunter2") {
-			t.Errorf("%q: %q, not %q", text, got, says)
+		if got := mustParse(t, text).Warnings; len(got) != 1 || !strings.Contains(got[0], want) || strings.Contains(got[0], "hunter2") {
+			t.Errorf("%q: got %q, want one warning with %q and no secret", text, got, want)
 		}
 	}
 }
 
-// The names are those of security that clients and brokers of Kafka 4.4.0 list by
-// AdminClientConfig.configNames and AbstractKafkaConfig.CONFIG_DEF.
-func TestNoNameOfKafkaIsTakenForAMistake(t *testing.T) {
+// The file has the security properties in AdminClientConfig.configNames and AbstractKafkaConfig.CONFIG_DEF of
+// Kafka 4.4.0.
+func TestAllSecurityPropertiesOfKafkaAreKnown(t *testing.T) {
 	names, err := os.ReadFile("testdata/kafka-4.4.0-names.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range strings.Fields(string(names)) {
 		if !isKnown(name) {
-			t.Errorf("%s is said to have no effect because Kafka did not know it", name)
+			t.Errorf("isKnown(%q) = false, want true", name)
 		}
 	}
 }
@@ -93,7 +93,7 @@ func TestNoNameOfKafkaIsTakenForAMistake(t *testing.T) {
 func TestFilesThatCannotBeUsed(t *testing.T) {
 	const login = "\nsasl.jaas.config=x.PlainLoginModule required username=u password=secret;"
 	const secured = "security.protocol=SSL\n"
-	for text, says := range map[string]string{
+	for text, want := range map[string]string{
 		"security.protocol=SASL_PLAINTEXT" + login:                                                                        "(Kerberos, the default), which groupctl does not support",
 		"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN":                                                          "sasl.jaas.config is missing",
 		"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=u\nsasl.password=secret":                   "sasl.username (line 3) is a librdkafka property",
@@ -111,13 +111,13 @@ func TestFilesThatCannotBeUsed(t *testing.T) {
 		"bootstrap.servers=a:1,\\" + login + "\nsasl.mechanism=PLAIN\nsecurity.protocol=SASL_SSL": "sasl.jaas.config is part of another value",
 		"a=secret\\u": "line 1: \\u is not followed by",
 	} {
-		if c, err := parse([]byte(text), t.TempDir(), noEnvironment); err == nil || !strings.Contains(err.Error(), says) || strings.Contains(err.Error(), "secret") {
-			t.Errorf("%q: %+v, %v", text, c, err)
+		if c, err := parse([]byte(text), t.TempDir(), noEnvironment); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
+			t.Errorf("%q: got %+v, %v; want an error with %q and no secret", text, c, err, want)
 		}
 	}
 }
 
-func TestVersionsAndCiphersAreHeeded(t *testing.T) {
+func TestTLSVersionsAndCiphersAreApplied(t *testing.T) {
 	const secured = "security.protocol=SSL\n"
 	for text, want := range map[string]Config{
 		"ssl.enabled.protocols=TLSv1.3":                                                  {MinTLS: 0x0304},
@@ -128,7 +128,7 @@ func TestVersionsAndCiphersAreHeeded(t *testing.T) {
 	} {
 		got := mustParse(t, secured+text)
 		if got.MinTLS != want.MinTLS || got.MaxTLS != want.MaxTLS || !reflect.DeepEqual(got.CipherSuites, want.CipherSuites) {
-			t.Errorf("%s: %+v", text, got)
+			t.Errorf("%s: got %+v, want the versions and ciphers of %+v", text, got, want)
 		}
 	}
 }
@@ -157,10 +157,10 @@ func TestValuesComeFromConfigProviders(t *testing.T) {
 	} {
 		c, err := parse([]byte(file(password)), folder, getenv)
 		if err != nil || c.Password != want {
-			t.Errorf("%s: %q, %v", password, c.Password, err)
+			t.Errorf("%s: got %q, %v; want %q", password, c.Password, err, want)
 		}
 	}
-	for password, says := range map[string]string{
+	for password, want := range map[string]string{
 		"${f:@/secrets.properties:other}": "a key that is not in the file",
 		"${f:@/missing:password}":         "a file that cannot be read: no such file",
 		"${d:@:../password}":              "a directory, but the last part of the ${…} reference is not a file name",
@@ -168,13 +168,13 @@ func TestValuesComeFromConfigProviders(t *testing.T) {
 		"${vault:secret/kafka:password}":  "an unsupported provider in config.providers",
 	} {
 		_, err := parse([]byte(file(password)), folder, getenv)
-		if err == nil || !strings.HasPrefix(err.Error(), "sasl.jaas.config (line 9) refers to "+says) {
-			t.Errorf("%s: %v", password, err)
+		if err == nil || !strings.HasPrefix(err.Error(), "sasl.jaas.config (line 9) refers to "+want) {
+			t.Errorf("%s: got %v, want an error about %s", password, err, want)
 		}
 	}
 }
 
-func TestLettersBeyondASCIIHaveTwoReadings(t *testing.T) {
+func TestNonASCIIPasswordsHaveTwoDecodings(t *testing.T) {
 	file := func(password string) []byte {
 		return []byte("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=PlainLoginModule required username=u password=\"" + password + "\";\n")
 	}
@@ -186,10 +186,10 @@ func TestLettersBeyondASCIIHaveTwoReadings(t *testing.T) {
 	} {
 		c, err := parse(file(test.password), "", noEnvironment)
 		if err != nil || c.Password != test.reads {
-			t.Errorf("%s: %q, %v", test.name, c.Password, err)
+			t.Errorf("%s: got %q, %v; want %q", test.name, c.Password, err, test.reads)
 		}
 		if c.AsKafkaReads == nil != (test.kafkaReads == "") || c.AsKafkaReads != nil && c.AsKafkaReads.Password != test.kafkaReads {
-			t.Errorf("%s: Kafka reads %+v", test.name, c.AsKafkaReads)
+			t.Errorf("%s: AsKafkaReads is %+v, want the password %q, or nil if that is empty", test.name, c.AsKafkaReads, test.kafkaReads)
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// supported are the properties of security that are heeded.
+// supported lists the security properties that groupctl applies.
 var supported = []string{
 	"security.protocol", "sasl.mechanism", "sasl.jaas.config",
 	"ssl.truststore.type", "ssl.truststore.location", "ssl.truststore.certificates", "ssl.truststore.password",
@@ -17,9 +17,9 @@ var supported = []string{
 	"sasl.oauthbearer.client.credentials.client.id", "sasl.oauthbearer.client.credentials.client.secret",
 }
 
-// indifferent are properties, or beginnings of them, that change nothing for a connection
-// from here: of brokers, of Kerberos beside another mechanism, and of the inside of a JVM.
-var indifferent = []string{
+// irrelevant lists properties, and prefixes that end in a dot, that do not affect groupctl's connection:
+// those of brokers, of Kerberos when another mechanism is used, and of the JVM.
+var irrelevant = []string{
 	"security.providers", "security.inter.broker.protocol", "ssl.protocol", "ssl.provider", "ssl.secure.random.implementation",
 	"ssl.keymanager.algorithm", "ssl.trustmanager.algorithm", "ssl.client.auth", "ssl.principal.mapping.rules", "ssl.allow.",
 	"sasl.kerberos.", "sasl.login.refresh.", "sasl.login.retry.", "sasl.login.connect.", "sasl.login.read.",
@@ -27,8 +27,8 @@ var indifferent = []string{
 	"sasl.oauthbearer.",
 }
 
-// classes are properties that put a class of Java in the place of Kafka's own, and those that
-// groupctl has an equal of. Another one may be what lets the client in.
+// classes maps the properties that name a Java class to the classes that groupctl has an equivalent of. Any
+// other class may be required to authenticate.
 var classes = map[string][]string{
 	"ssl.engine.factory.class":             {"DefaultSslEngineFactory"},
 	"sasl.login.class":                     {"DefaultLogin"},
@@ -37,9 +37,8 @@ var classes = map[string][]string{
 	"sasl.client.callback.handler.class":   {"SaslClientCallbackHandler", "IAMClientCallbackHandler"},
 }
 
-// overlooked returns what is to be said of properties that look like security and have no
-// effect. Kafka's tools pass over them, so that they are no error; but nobody is to believe
-// in security that is not there.
+// overlooked returns warnings for unknown properties that look like security settings. Kafka's tools ignore
+// them, so they are not errors, but the user must not rely on them.
 func (r *reader) overlooked(about ...string) (warnings []string) {
 	for _, key := range slices.Sorted(maps.Keys(r.properties)) {
 		plain := strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(key))
@@ -51,18 +50,18 @@ func (r *reader) overlooked(about ...string) (warnings []string) {
 			instead = "; write " + plain
 		}
 		if strings.Trim(plain, "abcdefghijklmnopqrstuvwxyz.") != "" || len(plain) > 60 {
-			name = "a property" // it may be a password that slipped into this place
+			name = "a property" // it may be a misplaced password
 		}
 		warnings = append(warnings, fmt.Sprintf("%s is not a known Kafka client property, and has no effect%s", r.properties[key].where(name), instead))
 	}
 	return warnings
 }
 
-// joined returns an error if a backslash too many at the end of a line made a property of
-// security part of the value before it, so that it would be dropped in silence.
+// joined returns an error if a stray trailing backslash made a security property part of the previous value,
+// which would silently drop it.
 func (r *reader) joined() error {
 	if strings.EqualFold(r.get("security.protocol"), "PLAINTEXT") {
-		return nil // the file says that it wants none
+		return nil // security is explicitly disabled
 	}
 	for _, key := range slices.Sorted(maps.Keys(r.properties)) {
 		p := r.properties[key]
@@ -71,7 +70,7 @@ func (r *reader) joined() error {
 		}
 		for _, lost := range supported {
 			if key == "sasl.jaas.config" && strings.HasPrefix(lost, "ssl.") {
-				continue // options of a login module have these names too
+				continue // login module options have these names too
 			}
 			_, after, found := strings.Cut(p.value, lost)
 			after = strings.TrimLeft(after, " \t\f")
@@ -86,12 +85,12 @@ func (r *reader) joined() error {
 func isKnown(key string) bool {
 	_, isClass := classes[key]
 	return isClass || slices.Contains(supported, key) ||
-		slices.ContainsFunc(indifferent, func(beginning string) bool {
-			return key == beginning || strings.HasSuffix(beginning, ".") && strings.HasPrefix(key, beginning)
+		slices.ContainsFunc(irrelevant, func(prefix string) bool {
+			return key == prefix || strings.HasSuffix(prefix, ".") && strings.HasPrefix(key, prefix)
 		})
 }
 
-// otherClass returns an error if the file wants a class that groupctl has no equal of.
+// otherClass returns an error if the property names a class that groupctl has no equivalent of.
 func (r *reader) otherClass(key, instead string) error {
 	class := r.get(key)
 	if class == "" || slices.Contains(classes[key], class[strings.LastIndexByte(class, '.')+1:]) {

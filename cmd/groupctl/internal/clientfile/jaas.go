@@ -12,14 +12,14 @@ type login struct {
 	options map[string]string
 }
 
-// Errors of sasl.jaas.config show nothing of it.
+// These errors never quote sasl.jaas.config, which contains secrets.
 var (
 	errNoEntry = errors.New(`it is not of the form 'CLASS required username="…" password="…";'`)
 	errOption  = errors.New(`an option is not of the form name="value"`)
 	errEntries = errors.New("it has several login modules; keep only one")
 )
 
-// parseJAAS reads what sasl.jaas.config holds, as Kafka's JaasConfig does:
+// parseJAAS parses the value of sasl.jaas.config as Kafka's JaasConfig does:
 //
 //	org.apache.kafka.common.security.scram.ScramLoginModule required username="a" password="b";
 func parseJAAS(text string) (login, error) {
@@ -49,8 +49,8 @@ type jaasToken struct {
 
 func (t jaasToken) is(sign byte) bool { return t.sign && t.text[0] == sign }
 
-// jaasTokens splits as Java's StreamTokenizer is set up to: a slash outside of quotes begins
-// a comment, and a quoted string ends with its line at the latest.
+// jaasTokens splits text as Kafka's StreamTokenizer does: an unquoted slash starts a comment, and a quoted
+// string ends at the end of its line at the latest.
 func jaasTokens(text string) (tokens []jaasToken) {
 	for i := 0; i < len(text); {
 		switch c := text[i]; {
@@ -77,7 +77,7 @@ func jaasTokens(text string) (tokens []jaasToken) {
 	return tokens
 }
 
-// jaasComment returns how long the comment is that a text begins with.
+// jaasComment returns the length of the comment at the start of text.
 func jaasComment(text string) int {
 	end, mark := strings.IndexAny(text, "\r\n"), 0
 	if strings.HasPrefix(text, "/*") {
@@ -89,8 +89,7 @@ func jaasComment(text string) int {
 	return end + mark
 }
 
-// jaasString reads the quoted string that a text begins with, and returns how long it is
-// there.
+// jaasString returns the value of the quoted string at the start of text, and its encoded length.
 func jaasString(text string) (value string, size int) {
 	var b strings.Builder
 	i := 1
@@ -124,7 +123,7 @@ func jaasString(text string) (value string, size int) {
 	return b.String(), i
 }
 
-// octal returns how many digits of a number up to \377 a text begins with.
+// octal returns the number of digits in the octal escape, up to \377, at the start of text.
 func octal(text string) int {
 	digits := 0
 	for digits < len(text) && digits < 3 && text[digits] >= '0' && text[digits] <= '7' {

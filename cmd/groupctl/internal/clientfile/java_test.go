@@ -14,10 +14,9 @@ import (
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/textfile"
 )
 
-var askJava = flag.Bool("ask-java", false, "write what is in testdata/java anew, with openssl and a JDK of 11 or later")
+var askJava = flag.Bool("ask-java", false, "regenerate testdata/java; needs openssl and JDK 11 or later")
 
-// TestPropertiesAreReadAsJavaReadsThem compares with what java.util.Properties read in random
-// texts of all that its format has.
+// The expected results were recorded from java.util.Properties, for random texts that use its whole syntax.
 func TestPropertiesAreReadAsJavaReadsThem(t *testing.T) {
 	const recorded = "testdata/java/properties.txt"
 	if *askJava {
@@ -25,7 +24,7 @@ func TestPropertiesAreReadAsJavaReadsThem(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	answers, err := os.ReadFile(recorded)
+	results, err := os.ReadFile(recorded)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,13 +36,13 @@ func TestPropertiesAreReadAsJavaReadsThem(t *testing.T) {
 		return string(decoded)
 	}
 	compared := 0
-	for line := range strings.Lines(string(answers)) {
+	for line := range strings.Lines(string(results)) {
 		fields := strings.Fields(line)
 		text := decode(strings.TrimPrefix(fields[0], "text:"))
-		want, refused := map[string]string{}, false
+		want, rejected := map[string]string{}, false
 		for _, field := range fields[1:] {
 			key, value, isPair := strings.Cut(field, ":")
-			if refused = !isPair; isPair {
+			if rejected = !isPair; isPair {
 				want[decode(key)] = decode(value)
 			}
 		}
@@ -52,19 +51,19 @@ func TestPropertiesAreReadAsJavaReadsThem(t *testing.T) {
 		for key, property := range read {
 			got[key] = property.value
 		}
-		delete(got, "") // a value without a name, which nobody asks for
+		delete(got, "") // an empty key is never looked up
 		delete(want, "")
-		if refused != (err != nil) || !refused && !maps.Equal(got, want) {
-			t.Errorf("%q\nis  %q, %v\nnot %q, refused: %v", text, got, err, want, refused)
+		if rejected != (err != nil) || !rejected && !maps.Equal(got, want) {
+			t.Errorf("%q\ngot  %q, %v\nwant %q, rejected: %v", text, got, err, want, rejected)
 		}
 		compared++
 	}
 	if compared < 1000 {
-		t.Errorf("only %d texts were compared", compared)
+		t.Errorf("compared %d texts, want at least 1000", compared)
 	}
 }
 
-// randomProperties are texts, one a line in Base64, of the pieces that the format knows.
+// randomProperties returns n random properties texts, one per line in Base64.
 func randomProperties(n int) string {
 	pieces := []string{"a", "b", "key", "value", `\`, `\`, `\\`, "\n", "\n", "\r\n", "\r", " ", "  ", "\t", "\f", "=", "=", ":", "#", "!", `"`,
 		`\u00e4`, `\uD83D\uDE00`, `\u65E5`, `\u12`, `\t`, `\n`, `\q`, "\xE4", "\xC3\xA4", "\v"}
@@ -86,9 +85,9 @@ func javaReads(t *testing.T, texts string) []byte {
 	if err := os.WriteFile(path, []byte(texts), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	answers, err := exec.Command("java", "testdata/java/Properties.java", path).Output()
+	results, err := exec.Command("java", "testdata/java/Properties.java", path).Output()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return answers
+	return results
 }

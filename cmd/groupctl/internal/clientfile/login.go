@@ -10,7 +10,7 @@ import (
 // Credentials are a user name and its secret.
 type Credentials struct {
 	User, Password string
-	// Token is whether these are the id and the HMAC of a delegation token.
+	// Token means that these are the ID and HMAC of a delegation token.
 	Token bool
 }
 
@@ -23,7 +23,7 @@ var modules = map[string]string{
 	"OAUTHBEARER": "OAuthBearerLoginModule", "AWS_MSK_IAM": "IAMLoginModule",
 }
 
-// login reads who logs in, and how.
+// login reads the SASL mechanism and its credentials.
 func (c *Config) login(r *reader) error {
 	c.Mechanism = strings.ToUpper(r.get("sasl.mechanism"))
 	switch module := modules[c.Mechanism]; {
@@ -79,7 +79,7 @@ func (r *reader) credentials(entry login) (Credentials, error) {
 	return found, nil
 }
 
-// identity reads the options of AWS's login module. Those left out are about retries and logs.
+// identity reads the options of AWS's login module, except those for retries and logging.
 func identity(entry login) msk.Identity {
 	option := func(name string) string { return entry.options[name] }
 	return msk.Identity{

@@ -11,16 +11,16 @@ import (
 // user and password are the client id and client secret.
 type OAuth struct {
 	Endpoint, File string
-	Command        string // of the shell; Kafka's files have none
+	Command        string // a shell command; Kafka's files cannot set one
 	Scope          string
-	// Extensions go to the brokers beside the token (RFC 7628).
+	// Extensions are sent to the brokers with the token (RFC 7628).
 	Extensions map[string]string
-	// CA is PEM with authorities that the endpoint's certificate may be from.
+	// CA holds additional root certificates for the endpoint, in PEM.
 	CA []byte
 }
 
-// tokens reads what Kafka's OAuthBearerLoginCallbackHandler reads: properties, which win, and
-// options of the login module.
+// tokens reads the settings of Kafka's OAuthBearerLoginCallbackHandler. Properties take precedence over login
+// module options.
 func (c *Config) tokens(r *reader, entry login) error {
 	const endpoint = "sasl.oauthbearer.token.endpoint.url"
 	c.OAuth.Scope = cmp.Or(r.get("sasl.oauthbearer.scope"), entry.options["scope"])
@@ -35,7 +35,7 @@ func (c *Config) tokens(r *reader, entry login) error {
 	address, err := url.Parse(r.get(endpoint))
 	switch {
 	case !r.has(endpoint):
-		return nil // flags may name another place
+		return nil // flags may supply the token source
 	case err != nil:
 		return fmt.Errorf("%s is not a valid URL", r.where(endpoint))
 	case address.Scheme == "file":
@@ -48,7 +48,7 @@ func (c *Config) tokens(r *reader, entry login) error {
 	if c.User == "" || c.Password == "" {
 		return fmt.Errorf("%s has no clientId or no clientSecret", r.where("sasl.jaas.config"))
 	}
-	// How the endpoint is trusted stands in the login module too.
+	// The endpoint's truststore is configured in the login module too.
 	secured := &reader{properties: map[string]property{}, getenv: r.getenv}
 	for name, value := range entry.options {
 		secured.properties[name] = property{value: value}

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// pemBlock finds what Kafka's DefaultSslEngineFactory finds: any blanks end the lines.
+// pemBlock matches a block as Kafka's DefaultSslEngineFactory does, with any whitespace between lines.
 const pemBlock = `-----BEGIN ([A-Z0-9 ]+)-----([A-Za-z0-9+/=\s]*)-----END [A-Z0-9 ]+-----`
 
 // NormalPEM restores the line breaks that Go requires in PEM blocks. Property values often have

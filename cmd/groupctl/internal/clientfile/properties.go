@@ -8,7 +8,7 @@ import (
 	"unicode/utf16"
 )
 
-// property is one value of a file, and the lines that it stands on.
+// property is a value and the range of lines that it spans.
 type property struct {
 	value       string
 	first, last int
@@ -18,16 +18,15 @@ type property struct {
 func (p property) where(key string) string {
 	switch p.first {
 	case 0:
-		return key // the file does not have it
+		return key // the property is not in the file
 	case p.last:
 		return fmt.Sprintf("%s (line %d)", key, p.first)
 	}
 	return fmt.Sprintf("%s (lines %d to %d, joined by a backslash at the end)", key, p.first, p.last)
 }
 
-// parseProperties reads text as java.util.Properties.load does: a pair a line, comments
-// after # or !, lines continued by a backslash at their end. Of a key that is given twice
-// the last value counts. Lines have to end in "\n".
+// parseProperties parses text as java.util.Properties.load does: one pair per line, comments after # or !,
+// and a trailing backslash to continue a line. The last value of a repeated key wins. Lines must end in "\n".
 func parseProperties(text string) (map[string]property, error) {
 	values := map[string]property{}
 	lines := strings.Split(text, "\n")
@@ -61,14 +60,14 @@ func parseProperties(text string) (map[string]property, error) {
 	return values, nil
 }
 
-// continues says whether a line ends in a backslash that is not itself escaped.
+// continues reports whether a line ends in an unescaped backslash.
 func continues(line string) bool {
 	backslashes := len(line) - len(strings.TrimRight(line, `\`))
 	return backslashes%2 == 1
 }
 
-// splitPair splits at the first separator that is not escaped: = or :, with blanks
-// around, or blanks alone.
+// splitPair splits a line at its first unescaped separator: = or : with optional whitespace, or whitespace
+// alone.
 func splitPair(line string) (key, value string) {
 	end := len(line)
 	for i := 0; i < len(line); i++ {
@@ -86,7 +85,7 @@ func splitPair(line string) (key, value string) {
 	return line[:end], value
 }
 
-// errEscape shows nothing of the text, which may be a password.
+// errEscape does not quote the text, which may be a password.
 var errEscape = errors.New(`\u is not followed by four hexadecimal digits; write \\ for a backslash`)
 
 func unescape(s string) (string, error) {

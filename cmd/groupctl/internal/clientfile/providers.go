@@ -11,8 +11,8 @@ import (
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/textfile"
 )
 
-// The reader gives the values of a file as Kafka's clients use them: without blanks around,
-// and with what config.providers name put in (KIP-297, KIP-421). It keeps the first error.
+// A reader returns values as Kafka's clients use them: trimmed, and with the variables of config.providers
+// resolved (KIP-297, KIP-421). It keeps the first error.
 type reader struct {
 	properties map[string]property
 	getenv     func(string) string
@@ -23,7 +23,7 @@ func (r *reader) has(key string) bool { _, ok := r.properties[key]; return ok }
 
 func (r *reader) where(key string) string { return r.properties[key].where(key) }
 
-// get returns the value of a key, empty if the file has none.
+// get returns the value of a key, or "" if it is not set.
 func (r *reader) get(key string) string {
 	value := r.properties[key].value
 	if strings.Contains(value, "${") && r.properties["config.providers"].value != "" {
@@ -35,8 +35,8 @@ func (r *reader) get(key string) string {
 	return strings.TrimFunc(value, func(letter rune) bool { return letter <= ' ' })
 }
 
-// resolve puts in what ${provider:path:key} and ${provider:key} stand for. A provider that
-// the file does not name stands for itself, as with Kafka.
+// resolve substitutes ${provider:path:key} and ${provider:key}. As in Kafka, a variable of an undeclared
+// provider is left unchanged.
 func (r *reader) resolve(value string) (string, error) {
 	variables := regexp.MustCompile(`\$\{([^}:]*):(?:([^}]*?):)?([^}]*)\}`)
 	named := strings.Split(r.properties["config.providers"].value, ",")
@@ -94,8 +94,7 @@ func (r *reader) provide(provider, path, key string) (string, error) {
 	return "", errors.New("refers to an unsupported provider in config.providers; groupctl supports FileConfigProvider, DirectoryConfigProvider and EnvVarConfigProvider")
 }
 
-// withoutPath takes the path out of an error: where it stands in a file, a slip of the pen may
-// have put a password behind it.
+// withoutPath removes the path from an error, because a typo in the file may have appended a password to it.
 func withoutPath(err error) error {
 	if at, ok := errors.AsType[*os.PathError](err); ok {
 		return at.Err

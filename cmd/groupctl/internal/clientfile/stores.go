@@ -23,8 +23,7 @@ type store struct{ authorities, chain, key []byte }
 
 var errStorePassword = errors.New("its password is missing or wrong; test the password with keytool -list")
 
-// stores reads the certificates. They are in the file itself, or in stores of any of
-// Kafka's types, which are told apart by what they hold.
+// stores reads the certificates, which are inline or in stores. A store's type is detected from its content.
 func (c *Config) stores(r *reader, folder string) error {
 	trusted, err := r.store("truststore", folder)
 	if err != nil {
@@ -55,8 +54,8 @@ func (r *reader) store(kind, folder string) (store, error) {
 		return store{}, nil
 	}
 	if !filepath.IsAbs(location) {
-		// As for Kafka's tools, relative to where the program runs; if there is no such
-		// file, beside the configuration.
+		// As in Kafka's tools, the path is relative to the working directory. If there is no such file, it is
+		// relative to the configuration file.
 		if _, err := os.Stat(location); err != nil {
 			location = filepath.Join(folder, location)
 		}
@@ -80,7 +79,7 @@ func (r *reader) store(kind, folder string) (store, error) {
 	}
 	switch {
 	case err != nil:
-	// Without these two, it would be taken for a store that is not given.
+	// Without these two checks, an empty store would be treated as not configured.
 	case kind == "truststore" && !holds(s.authorities, "CERTIFICATE"):
 		err = errors.New("it contains no trusted certificate")
 	case kind == "keystore" && !holds(s.key, "PRIVATE KEY"):
@@ -92,7 +91,7 @@ func (r *reader) store(kind, folder string) (store, error) {
 	return s, nil
 }
 
-// holds returns whether there is a block of a kind in PEM, such as an EC PRIVATE KEY.
+// holds reports whether the PEM text has a block whose type ends in kind, such as EC PRIVATE KEY.
 func holds(text []byte, kind string) bool {
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		if strings.HasSuffix(block.Type, kind) {
@@ -102,8 +101,8 @@ func holds(text []byte, kind string) bool {
 	return false
 }
 
-// readPKCS12 reads a store of trusted certificates, or one of a key and its chain. As in Java,
-// the first certificate of the chain is trusted if the second serves as a truststore.
+// readPKCS12 reads a store with trusted certificates, or with a key and its chain. As in Java, a key store
+// that is used as a truststore trusts the first certificate of its chain.
 func readPKCS12(content []byte, password string) (s store, err error) {
 	trusted, err := pkcs12.DecodeTrustStore(content, password)
 	if errors.Is(err, pkcs12.ErrIncorrectPassword) {
@@ -133,7 +132,7 @@ func readPKCS12(content []byte, password string) (s store, err error) {
 
 func readJKS(content []byte, password, keyPassword string) (s store, err error) {
 	entries := keystore.New(keystore.WithOrderedAliases())
-	// Certificates are not encrypted: as in Java, they are read without a password too.
+	// Certificates are not encrypted, so as in Java they can be read without a password.
 	if err := entries.Load(bytes.NewReader(content), []byte(password)); err != nil && (password != "" || len(entries.Aliases()) == 0) {
 		return s, errStorePassword
 	}
@@ -157,7 +156,7 @@ func readJKS(content []byte, password, keyPassword string) (s store, err error) 
 	return s, nil
 }
 
-// decrypted returns PEM in which an encrypted key is replaced by the key itself.
+// decrypted returns the decrypted key if the PEM text has an encrypted one, and otherwise the text.
 func decrypted(text []byte, password string) ([]byte, error) {
 	for rest := text; ; {
 		var block *pem.Block

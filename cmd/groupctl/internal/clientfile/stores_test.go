@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// keytoolStores makes the stores in testdata/java: a key of "client", an authority that it
-// issued its own certificate with, and the certificate alone as what is trusted.
+// keytoolStores generates testdata/java: key stores with a self-signed certificate for "client", and
+// truststores with only a certificate.
 const keytoolStores = `set -e; cd testdata/java; rm -f own.* trusted.*
 key() { keytool -genkeypair -alias client -keyalg EC -dname CN=client -validity 36500 -storepass changeit "$@"; }
 key -keystore own.p12 -storetype PKCS12
@@ -34,11 +34,11 @@ func TestStoresOfJavaAreRead(t *testing.T) {
 	for _, test := range []struct {
 		text        string
 		trusts, has bool
-		refused     string
+		wantErr     string
 	}{
 		{trusted + "trusted.p12" + trustedPassword, true, false, ""},
 		{trusted + "trusted.jks\nssl.truststore.type=JKS" + trustedPassword, true, false, ""},
-		{trusted + "trusted.jks", true, false, ""}, // as in Java, where a password is for the check only
+		{trusted + "trusted.jks", true, false, ""}, // as in Java, the password only verifies integrity
 		{trusted + "own.p12" + trustedPassword, true, false, ""},
 		{trusted + "own.jks" + trustedPassword, true, false, ""},
 		{own + "own.p12" + ownPassword, false, true, ""},
@@ -53,27 +53,27 @@ func TestStoresOfJavaAreRead(t *testing.T) {
 		{trusted + "Properties.java", false, false, "it contains no trusted certificate"},
 	} {
 		c, err := parse([]byte(test.text), "testdata/java", noEnvironment)
-		if test.refused != "" {
-			if err == nil || !strings.Contains(err.Error(), test.refused) || strings.Contains(err.Error(), "hunter2") {
-				t.Errorf("%s: %v, not %q", test.text, err, test.refused)
+		if test.wantErr != "" {
+			if err == nil || !strings.Contains(err.Error(), test.wantErr) || strings.Contains(err.Error(), "hunter2") {
+				t.Errorf("%s: got %v, want an error with %q and no password", test.text, err, test.wantErr)
 			}
 			continue
 		}
 		if err != nil {
-			t.Errorf("%s: %v", test.text, err)
+			t.Errorf("%s: got %v, want no error", test.text, err)
 			continue
 		}
 		if trusts := x509.NewCertPool().AppendCertsFromPEM(c.CA); trusts != test.trusts {
-			t.Errorf("%s: trusts somebody: %v", test.text, trusts)
+			t.Errorf("%s: has trusted certificates: %v, want %v", test.text, trusts, test.trusts)
 		}
 		if pair, err := tls.X509KeyPair(c.Certificate, c.Key); (err == nil) != test.has || err == nil && pair.Leaf.Subject.CommonName != "client" {
-			t.Errorf("%s: %v", test.text, err)
+			t.Errorf("%s: loading the key pair returned %v, want a pair for client: %v", test.text, err, test.has)
 		}
 	}
 }
 
-// A store that is empty or cut off is refused: it must not be taken for one that is not given.
-func TestDamagedStoresAreRefused(t *testing.T) {
+// An empty or truncated store must not be treated as not configured.
+func TestDamagedStoresAreRejected(t *testing.T) {
 	folder := t.TempDir()
 	for _, name := range []string{"trusted.p12", "trusted.jks", "own.p12", "own.jks", "own.pem"} {
 		content, err := os.ReadFile(filepath.Join("testdata/java", name))
@@ -87,7 +87,7 @@ func TestDamagedStoresAreRefused(t *testing.T) {
 			for _, kind := range []string{"truststore", "keystore"} {
 				text := "security.protocol=SSL\nssl." + kind + ".location=store\nssl." + kind + ".password=changeit\nssl.key.password=changeit"
 				if _, err := parse([]byte(text), folder, noEnvironment); err == nil {
-					t.Errorf("%d bytes of %s serve as %s", size, name, kind)
+					t.Errorf("%d bytes of %s were accepted as a %s, want an error", size, name, kind)
 				}
 			}
 		}

@@ -28,15 +28,15 @@ import (
 // Identity selects the AWS credentials. The zero value uses the default credential chain.
 type Identity struct {
 	Profile string
-	// Role is the ARN of a role to assume, with the identity that there is without it.
+	// Role is the ARN of a role to assume with the base credentials.
 	Role, RoleSession, ExternalID string
-	// KeyID, Key and SessionToken are credentials to use in the place of others.
+	// KeyID, Key and SessionToken are static credentials that replace the default chain.
 	KeyID, Key, SessionToken string
-	TokenRegion              string // of the service that lets assume a role; by default the brokers'
+	TokenRegion              string // the STS region; by default that of the brokers
 }
 
-// renewal is how long before their end credentials are renewed. What is signed with them is
-// valid for 15 minutes at most, and for no longer than they are.
+// renewal is how long before their expiry credentials are refreshed. A signature is valid for at most 15
+// minutes, and no longer than its credentials.
 const renewal = 5 * time.Minute
 
 // Mechanism returns the SASL mechanism for an identity. broker is the address of any broker.
@@ -67,7 +67,7 @@ func Mechanism(ctx context.Context, as Identity, broker string) (sasl.Mechanism,
 		}), window)
 	}
 	if found.Region != "" && os.Getenv("AWS_REGION") == "" && os.Getenv("AWS_DEFAULT_REGION") == "" {
-		// If the brokers have names of your own, the mechanism looks for the region only here.
+		// For brokers with custom host names, the mechanism reads the region only from the environment.
 		if err := os.Setenv("AWS_REGION", found.Region); err != nil {
 			return nil, err
 		}
@@ -83,8 +83,8 @@ func Mechanism(ctx context.Context, as Identity, broker string) (sasl.Mechanism,
 
 var region = regexp.MustCompile(`^[a-z]+(-[a-z]+)+-[0-9]+$`)
 
-// regionOf returns the region in the name of a broker of MSK, such as
-// b-1.orders.a1b2c3.c4.kafka.eu-west-1.amazonaws.com, and "" for other names.
+// regionOf returns the region in an MSK host name such as b-1.orders.a1b2c3.c4.kafka.eu-west-1.amazonaws.com,
+// or "" for other names.
 func regionOf(broker string) string {
 	name, _, found := strings.Cut(broker, ".amazonaws.com")
 	labels := strings.Split(name, ".")

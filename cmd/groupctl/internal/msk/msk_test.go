@@ -21,13 +21,13 @@ import (
 
 const broker = "b-1.orders.a1b2c3.c4.kafka.eu-west-1.amazonaws.com:9098"
 
-// TestMain makes a mock the proxy of this process, which has AWS's SDK ask for nothing outside
-// of it, not even a name. Servers on this machine are reached without the proxy.
+// TestMain routes this process through a mock proxy, so that the AWS SDK makes no external request, not even
+// a DNS lookup. Local servers bypass the proxy.
 func TestMain(m *testing.M) {
-	var strangers atomic.Int32
+	var external atomic.Int32
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		strangers.Add(1)
-		fmt.Fprintf(os.Stderr, "%s %s was asked for\n", r.Method, r.Host)
+		external.Add(1)
+		fmt.Fprintf(os.Stderr, "unexpected external request: %s %s\n", r.Method, r.Host)
 		w.WriteHeader(http.StatusForbidden)
 	}))
 	for _, variable := range os.Environ() {
@@ -41,28 +41,28 @@ func TestMain(m *testing.M) {
 	os.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	code := m.Run()
 	proxy.Close()
-	if strangers.Load() > 0 {
+	if external.Load() > 0 {
 		code = 1
 	}
 	os.Exit(code)
 }
 
-// alone points all that the SDK may read or ask to an empty folder and to a service. It returns the folder.
-func alone(t *testing.T, service string) string {
+// isolate points the SDK at an empty config directory, which it returns, and at the given endpoint.
+func isolate(t *testing.T, service string) string {
 	t.Helper()
 	folder := t.TempDir()
 	t.Setenv("AWS_ENDPOINT_URL", service)
-	t.Setenv("AWS_ENDPOINT_URL_STS", service) // the first is not for credentials
+	t.Setenv("AWS_ENDPOINT_URL_STS", service) // AWS_ENDPOINT_URL does not apply to credentials
 	t.Setenv("AWS_CONFIG_FILE", filepath.Join(folder, "config"))
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", filepath.Join(folder, "credentials"))
 	t.Setenv("AWS_REGION", "")
 	return folder
 }
 
-// nobody refuses connections.
-const nobody = "http://127.0.0.1:1"
+// closedPort refuses connections.
+const closedPort = "http://127.0.0.1:1"
 
-// firstMessage is what a client sends to log in.
+// firstMessage returns the client's first SASL message.
 func firstMessage(t *testing.T, as Identity, broker string) (map[string]string, error) {
 	t.Helper()
 	mechanism, err := Mechanism(t.Context(), as, broker)
@@ -80,9 +80,9 @@ func firstMessage(t *testing.T, as Identity, broker string) (map[string]string, 
 	return fields, nil
 }
 
-// TestTheSignatureIsThatOfTheVendorsSigner signs the same request at the same time by AWS's SDK.
-func TestTheSignatureIsThatOfTheVendorsSigner(t *testing.T) {
-	alone(t, nobody)
+// The AWS SDK signs the same request with the same timestamp.
+func TestTheSignatureMatchesTheAWSSigner(t *testing.T) {
+	isolate(t, closedPort)
 	for _, session := range []string{"", "session/+token=="} {
 		got, err := firstMessage(t, Identity{KeyID: "AKIDEXAMPLE", Key: "secret/+key", SessionToken: session}, broker)
 		if err != nil {
@@ -109,26 +109,26 @@ func TestTheSignatureIsThatOfTheVendorsSigner(t *testing.T) {
 		}
 		for name, values := range address.Query() {
 			if got[strings.ToLower(name)] != values[0] {
-				t.Errorf("with the session %q, %s is %q, and of AWS's signer %q", session, name, got[strings.ToLower(name)], values[0])
+				t.Errorf("with the session token %q, %s is %q, want the AWS signer's %q", session, name, got[strings.ToLower(name)], values[0])
 			}
 		}
 	}
 }
 
-// serveAWS stands for AWS's token service and for the agent of EKS Pod Identity. Each answer
-// has a new key, which expires after lifetime.
+// serveAWS mocks STS and the EKS Pod Identity agent. Each response has a new key, which expires after
+// lifetime.
 func serveAWS(t *testing.T, lifetime time.Duration) string {
 	t.Helper()
-	answers := 0
+	responses := 0
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		answers++
+		responses++
 		expires := time.Now().Add(lifetime).UTC().Format(time.RFC3339)
 		if r.URL.Path == "/pod" {
 			if r.Header.Get("Authorization") != "of-the-pod" {
 				w.WriteHeader(http.StatusForbidden)
 				return
 			}
-			fmt.Fprintf(w, `{"AccessKeyId":"pod-%d","SecretAccessKey":"s","Token":"t","Expiration":%q}`, answers, expires)
+			fmt.Fprintf(w, `{"AccessKeyId":"pod-%d","SecretAccessKey":"s","Token":"t","Expiration":%q}`, responses, expires)
 			return
 		}
 		if err := r.ParseForm(); err != nil {
@@ -145,7 +145,7 @@ func serveAWS(t *testing.T, lifetime time.Duration) string {
 			return
 		}
 		fmt.Fprintf(w, `<%[1]sResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/"><%[1]sResult><Credentials><AccessKeyId>%[2]s-%[3]d</AccessKeyId>
-			<SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken><Expiration>%[4]s</Expiration></Credentials></%[1]sResult></%[1]sResponse>`, action, who, answers, expires)
+			<SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken><Expiration>%[4]s</Expiration></Credentials></%[1]sResult></%[1]sResponse>`, action, who, responses, expires)
 	}))
 	t.Cleanup(server.Close)
 	return server.URL
@@ -173,7 +173,7 @@ func TestWhereCredentialsComeFrom(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			service := serveAWS(t, time.Hour)
-			folder := alone(t, service)
+			folder := isolate(t, service)
 			for name, content := range map[string]string{"config": config, "account": "of-the-account", "pod": "of-the-pod"} {
 				if err := os.WriteFile(filepath.Join(folder, name), []byte(content), 0o600); err != nil {
 					t.Fatal(err)
@@ -184,18 +184,18 @@ func TestWhereCredentialsComeFrom(t *testing.T) {
 			}
 			got, err := firstMessage(t, test.as, broker)
 			if who := strings.SplitN(got["x-amz-credential"], "/2", 2)[0]; err != nil || who != test.want {
-				t.Errorf("%q logs in, not %q: %v", who, test.want, err)
+				t.Errorf("authenticated as %q, want %q; error: %v", who, test.want, err)
 			}
 			if !strings.Contains(got["x-amz-credential"], "/eu-west-1/") {
-				t.Errorf("the region is not the broker's: %s", got["x-amz-credential"])
+				t.Errorf("got the credential %s, want the broker's region eu-west-1", got["x-amz-credential"])
 			}
 		})
 	}
 }
 
 func TestCredentialsAreRenewedBeforeTheyExpire(t *testing.T) {
-	service := serveAWS(t, renewal-time.Second) // each is due at once
-	folder := alone(t, service)
+	service := serveAWS(t, renewal-time.Second) // every key is due for renewal immediately
+	folder := isolate(t, service)
 	t.Setenv("AWS_CONTAINER_CREDENTIALS_FULL_URI", service+"/pod")
 	t.Setenv("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", filepath.Join(folder, "pod"))
 	if err := os.WriteFile(filepath.Join(folder, "pod"), []byte("of-the-pod"), 0o600); err != nil {
@@ -207,40 +207,40 @@ func TestCredentialsAreRenewedBeforeTheyExpire(t *testing.T) {
 	}
 	for _, want := range []string{"pod-1/", "pod-2/"} {
 		if _, message, err := mechanism.Authenticate(t.Context(), broker); err != nil || !strings.Contains(string(message), want) {
-			t.Errorf("%s, %v, not %s", message, err, want)
+			t.Errorf("got %s, %v; want the key %s", message, err, want)
 		}
 	}
 }
 
-func TestBrokersWithNamesOfYourOwn(t *testing.T) {
-	folder := alone(t, nobody)
+func TestBrokersWithCustomHostNames(t *testing.T) {
+	folder := isolate(t, closedPort)
 	const own = "kafka.example.org:9098"
 	keys := Identity{KeyID: "a", Key: "s"}
 	if got, err := firstMessage(t, keys, own); err == nil || !strings.Contains(err.Error(), "region") {
-		t.Errorf("without a region: %v, %v", got, err)
+		t.Errorf("without a region: got %v, %v; want an error about the region", got, err)
 	}
 	if err := os.WriteFile(filepath.Join(folder, "config"), []byte("[profile prod]\nregion=eu-central-1\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	keys.Profile = "prod"
 	if got, err := firstMessage(t, keys, own); err != nil || !strings.Contains(got["x-amz-credential"], "/eu-central-1/") {
-		t.Errorf("with the region of a profile: %v, %v", got, err)
+		t.Errorf("got %v, %v; want the profile's region eu-central-1", got, err)
 	}
 }
 
-func TestNobodyToLogInAs(t *testing.T) {
-	alone(t, nobody)
+func TestMissingCredentialsAreAnError(t *testing.T) {
+	isolate(t, closedPort)
 	if got, err := firstMessage(t, Identity{}, broker); err == nil || !strings.Contains(err.Error(), "no AWS credentials found") {
-		t.Errorf("%v, %v", got, err)
+		t.Errorf("got %v, %v; want an error about missing credentials", got, err)
 	}
 	if got, err := firstMessage(t, Identity{Profile: "missing"}, broker); err == nil || !strings.Contains(err.Error(), "missing") {
-		t.Errorf("%v, %v", got, err)
+		t.Errorf("got %v, %v; want an error that names the profile", got, err)
 	}
 }
 
 func TestAProfileThatAWSDoesNotKnowIsNamed(t *testing.T) {
-	alone(t, nobody)
+	isolate(t, closedPort)
 	if _, err := Mechanism(t.Context(), Identity{Profile: "prod"}, broker); err == nil || !strings.Contains(err.Error(), `no profile "prod"; choose one`) {
-		t.Error(err)
+		t.Errorf("got %v, want an error that names the profile and the remedy", err)
 	}
 }

@@ -19,7 +19,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the files in testdata")
 
-// example is a group of which the first member leaves while another joins.
+// example returns the picture of a group whose first member leaves while another joins.
 func example(t *testing.T, members, partitions int, weighed bool) Picture {
 	t.Helper()
 	r := rand.New(rand.NewPCG(1, 2))
@@ -90,7 +90,7 @@ func TestSVG(t *testing.T) {
 				t.Fatal(err)
 			}
 			if !bytes.Equal(got.Bytes(), want) {
-				t.Errorf("the picture changed; look at it with -update, in %s", golden)
+				t.Errorf("the picture differs from %s; rerun with -update and review it", golden)
 			}
 			wellFormed(t, got.Bytes())
 		})
@@ -100,7 +100,7 @@ func TestSVG(t *testing.T) {
 func wellFormed(t *testing.T, svg []byte) {
 	t.Helper()
 	if bytes.ContainsAny(svg, "\x1b\u202e") || bytes.Contains(svg, []byte("NaN")) || bytes.Contains(svg, []byte("Inf")) {
-		t.Error("the picture holds a control character, or no number")
+		t.Error("the picture contains a control character, NaN or Inf, want none")
 	}
 	decoder := xml.NewDecoder(bytes.NewReader(svg))
 	for {
@@ -120,7 +120,7 @@ func TestThinPartitionsAreDrawnTogether(t *testing.T) {
 	}
 	wellFormed(t, b.Bytes())
 	if b.Len() > 1<<20 || !strings.Contains(b.String(), "partitions of orders") {
-		t.Errorf("%d bytes", b.Len())
+		t.Errorf("got %d bytes, want at most 1 MiB with merged blocks", b.Len())
 	}
 }
 
@@ -149,7 +149,7 @@ func TestBar(t *testing.T) {
 		{1, 0, ""}, {math.NaN(), 1, ""}, {1, math.NaN(), ""}, {math.Inf(1), 1, "████"},
 	} {
 		if got := Bar(test.value, test.most, 4); got != test.want {
-			t.Errorf("%v of %v: %q, want %q", test.value, test.most, got, test.want)
+			t.Errorf("Bar(%v, %v) = %q, want %q", test.value, test.most, got, test.want)
 		}
 	}
 }
@@ -160,7 +160,7 @@ func TestNumber(t *testing.T) {
 		2.5e6: "2.5M", 1e9: "1G", 1e30: "1.0e+12E",
 	} {
 		if got := Number(n); got != want {
-			t.Errorf("%v: %s, want %s", n, got, want)
+			t.Errorf("Number(%v) = %s, want %s", n, got, want)
 		}
 	}
 }
@@ -168,7 +168,7 @@ func TestNumber(t *testing.T) {
 func TestShort(t *testing.T) {
 	for in, want := range map[string]string{"abc": "abc", "abcdefgh": "abcdefgh", "abcdefghi": "abc…fghi", "日本日本日本日本日": "日本日…本日本日"} {
 		if got := Short(in, 8); got != want || utf8.RuneCountInString(got) > 8 {
-			t.Errorf("%s: %s, want %s", in, got, want)
+			t.Errorf("Short(%s) = %s, want %s", in, got, want)
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 
 const (
 	pageMargin   = 24.0
-	leastLeft    = 64.0 // room for the numbers of the scale
+	leastLeft    = 64.0 // room for the axis labels
 	marginRight  = 28.0
 	headHeight   = 78.0
 	panelHead    = 40.0
@@ -27,8 +27,8 @@ const (
 	grid  = "#e4e7eb"
 )
 
-// palette is of colours that stay apart in print and for most eyes; light says on which
-// of them dark text is read.
+// palette has colours that stay distinct in print and with most colour blindness. light marks those that need
+// dark text.
 var palette = []struct {
 	fill  string
 	light bool
@@ -37,16 +37,16 @@ var palette = []struct {
 	{"#e15759", false}, {"#edc948", true}, {"#9c755f", false}, {"#8cb8e8", true}, {"#5f6c7b", false},
 }
 
-// drawing is the geometry that follows from the picture.
+// drawing is a picture with its computed geometry.
 type drawing struct {
 	bytes.Buffer
 	Picture
-	pitch, column float64 // from column to column, and how wide one is
+	pitch, column float64 // the distance between columns, and their width
 	labels        float64 // the height of the labels under a panel
 	slanted       bool
 	most          float64 // the weight at the top of the scale
 	tick          float64
-	width, left   float64 // of the page, and where the columns begin
+	width, left   float64 // the page width, and the x of the first column
 }
 
 // SVG writes the picture as stacked panels on one scale. Members are columns, and partitions are
@@ -82,7 +82,7 @@ func (p Picture) SVG(w io.Writer) error {
 	return err
 }
 
-// measure sets the geometry: columns as wide as the page gives, but never too thin to see.
+// measure computes the geometry. Columns fill the page, but keep a minimum width.
 func (d *drawing) measure() {
 	members := float64(max(len(d.Members), 1))
 	d.pitch = min(max(1080/members, 30), 150)
@@ -99,7 +99,7 @@ func (d *drawing) measure() {
 	switch {
 	case d.slanted:
 		d.labels = 34 + float64(longest)*4.5
-		// The first one begins left of its column.
+		// The first label starts to the left of its column.
 		d.left = max(leastLeft, float64(longest)*4.9-d.pitch/2+pageMargin/2)
 	case notes:
 		d.labels = 52
@@ -113,7 +113,7 @@ func (d *drawing) measure() {
 		}
 	}
 	if d.most < 1/mostWeight {
-		d.most = 1 // there is nothing to see
+		d.most = 1 // all weights are zero
 	}
 	d.tick = math.Pow(10, math.Floor(math.Log10(d.most/4)))
 	for _, factor := range []float64{1, 2, 5, 10} {
@@ -173,8 +173,7 @@ func (d *drawing) panel(top float64, panel Panel, before bool) {
 	}
 }
 
-// columnHead tells the weight of a column above it, and where that is not their number how
-// many partitions it has.
+// columnHead writes a column's weight above it, and its partition count if the unit is not partitions.
 func (d *drawing) columnHead(x, y float64, column []Block) {
 	text := Number(weightOf(column))
 	if d.Unit != "partitions" && d.pitch >= 84 {
@@ -202,7 +201,7 @@ func (d *drawing) label(x, base float64, m *Member, absent bool) {
 		x+5, base+14, colour, escape(slantedLabel(m)))
 }
 
-// slantedLabel is what a member is called where there is no room for a second line.
+// slantedLabel returns a member's label for when there is no room for a second line.
 func slantedLabel(m *Member) string {
 	if m.Note == "" {
 		return m.Name
@@ -210,7 +209,7 @@ func slantedLabel(m *Member) string {
 	return Short(m.Name+" · "+m.Note, 30)
 }
 
-// blocks stacks a column. Neighbours too thin to be told apart are drawn as one.
+// blocks draws a column. Adjacent blocks that are too thin to distinguish are merged.
 func (d *drawing) blocks(x, base, scale float64, column []Block, before bool) {
 	y := base
 	for start := 0; start < len(column); {
@@ -256,8 +255,8 @@ func (d *drawing) block(x, y, width, height float64, blocks []Block, before bool
 	d.WriteString("</g>\n")
 }
 
-// shape draws one block: what leaves is pale with a dashed edge, what arrived is hatched
-// with a dark one.
+// shape draws one block. An outgoing partition is pale with a dashed border, and an incoming one is hatched
+// with a dark border.
 func (d *drawing) shape(x, y, width, height float64, fill string, moves, before bool) {
 	height = max(height, 0.1)
 	switch {
@@ -325,7 +324,7 @@ func (d *drawing) text(x, y, size float64, fill, anchor, weight, text string) {
 		x, y, size, weight, fill, anchor, escape(text))
 }
 
-// escape makes text fit for XML and for eyes: what cannot be shown becomes U+FFFD.
+// escape escapes text for XML, and replaces unprintable characters with U+FFFD.
 func escape(text string) string {
 	shown := strings.Map(func(r rune) rune {
 		if r == ' ' || unicode.IsPrint(r) {

@@ -13,7 +13,7 @@ import (
 type Picture struct {
 	Title    string
 	Subtitle string
-	Unit     string // what weights count, such as "partitions"
+	Unit     string // the unit of the weights, such as "partitions"
 	Topics   []string
 	Members  []Member
 	Panels   []Panel
@@ -22,11 +22,10 @@ type Picture struct {
 // A Member is a column of every panel.
 type Member struct {
 	ID       string
-	Name     string // what is written under the column
+	Name     string // the label under the column
 	Note     string // a second line, such as "joins" or "rack a"
 	Capacity float64
-	// Joins and Leaves say that it is not there in the first panel, or in the
-	// others.
+	// Joins means that the member is absent from the first panel, and Leaves from the others.
 	Joins, Leaves bool
 }
 
@@ -43,7 +42,7 @@ type Block struct {
 	Topic     int // in Picture.Topics
 	Partition int32
 	Weight    float64
-	Moves     bool // it has another member in the first panel, or in one of the others
+	Moves     bool // its owner differs between the first panel and another
 }
 
 // Before adds a panel for the current assignment, and marks the partitions that any plan moves.
@@ -90,7 +89,7 @@ func (p *Picture) add(title, note string, g assign.Group, a assign.Assignment, m
 				panel.Columns[i] = append(panel.Columns[i], b)
 			}
 		}
-		// What moves is on top, where it is seen to come or go.
+		// Moving partitions go on top, where they are easiest to see.
 		slices.SortFunc(panel.Columns[i], func(l, r Block) int {
 			if l.Moves != r.Moves {
 				if r.Moves {
@@ -107,7 +106,7 @@ func (p *Picture) add(title, note string, g assign.Group, a assign.Assignment, m
 	p.Panels = append(p.Panels, panel)
 }
 
-// mostWeight is what any number of partitions can weigh without their sum being infinite.
+// mostWeight caps a weight, so that sums stay finite.
 const mostWeight = 1e290
 
 // Weights returns the partition weights that assignors use. If all are zero, each partition has

@@ -67,7 +67,7 @@ func Latin1(content []byte) string {
 	for i, b := range content {
 		letters[i] = rune(b)
 	}
-	text, _ := Decode([]byte(string(letters))) // UTF-8 is always read
+	text, _ := Decode([]byte(string(letters))) // valid UTF-8 cannot fail
 	return text
 }
 
@@ -93,11 +93,11 @@ func (r *reader) Read(p []byte) (int, error) {
 
 var errUTF32 = errors.New("the text is in UTF-32, which groupctl does not support; save it in UTF-8")
 
-// decoded finds out how a text is encoded, from its first bytes.
+// decoded detects the encoding from the first bytes, and returns a reader that decodes it.
 func decoded(source *bufio.Reader) (io.Reader, error) {
 	start, err := source.Peek(1)
-	// The other bytes are waited for only if the first may be the start of a mark, or of
-	// UTF-16: a line that is just "\n" may be all there is for a while.
+	// Wait for more bytes only if the first may start a byte-order mark or UTF-16, because a lone "\n" may be
+	// all that a pipe has for a while.
 	if err == nil && start[0] != '\n' {
 		start, err = source.Peek(2)
 	}
@@ -124,7 +124,7 @@ func decoded(source *bufio.Reader) (io.Reader, error) {
 	return transform.NewReader(source, transform.Chain(utf16, new(plain))), nil
 }
 
-// plain ends lines in "\n", and takes bytes that are not UTF-8 for letters of ISO-8859-1.
+// plain normalizes line endings to "\n", and decodes invalid UTF-8 as ISO-8859-1.
 type plain struct{ afterCR bool }
 
 func (p *plain) Reset() { p.afterCR = false }
@@ -147,7 +147,7 @@ func (p *plain) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err erro
 		ended := p.afterCR
 		p.afterCR = letter == '\r'
 		switch {
-		case letter == '\n' && ended: // of CR LF
+		case letter == '\n' && ended: // the LF of CR LF
 		case letter == '\r':
 			dst[nDst] = '\n'
 			nDst++

@@ -11,7 +11,7 @@ import (
 	"unicode/utf16"
 )
 
-// utf16Of encodes text with the lower byte of each unit first, or last.
+// utf16Of encodes text as UTF-16, little-endian if lowFirst is true.
 func utf16Of(text string, lowFirst bool) string {
 	var b strings.Builder
 	for _, unit := range utf16.Encode([]rune(text)) {
@@ -24,7 +24,7 @@ func utf16Of(text string, lowFirst bool) string {
 	return b.String()
 }
 
-// saved is a text in the forms in which people have it.
+// saved returns text in each supported encoding and line ending.
 func saved(text string) map[string]string {
 	return map[string]string{
 		"UTF-8":                             text,
@@ -39,17 +39,17 @@ func saved(text string) map[string]string {
 	}
 }
 
-func TestTextIsTheSameInWhateverItWasSaved(t *testing.T) {
+func TestAllEncodingsDecodeToTheSameText(t *testing.T) {
 	const text = "first=päßwörd ☕ 😀\n\n  second\tline\n"
 	for name, content := range saved(text) {
 		t.Run(name, func(t *testing.T) {
 			got, err := Decode([]byte(content))
 			if err != nil || got != text {
-				t.Errorf("%q, %v", got, err)
+				t.Errorf("got %q, %v; want %q", got, err, text)
 			}
 			slow, err := io.ReadAll(NewReader(iotest.OneByteReader(strings.NewReader(content))))
 			if err != nil || string(slow) != text {
-				t.Errorf("byte by byte: %q, %v", slow, err)
+				t.Errorf("byte by byte: got %q, %v; want %q", slow, err, text)
 			}
 		})
 	}
@@ -66,21 +66,21 @@ func TestBytesThatAreNotUTF8AreLatin1(t *testing.T) {
 		"\n":               "\n",
 	} {
 		if got, err := Decode([]byte(content)); err != nil || got != want {
-			t.Errorf("%q: %q, %v", content, got, err)
+			t.Errorf("%q: got %q, %v; want %q", content, got, err, want)
 		}
 	}
 }
 
-func TestLatin1IsEachByteALetter(t *testing.T) {
+func TestLatin1DecodesEachByteAsACharacter(t *testing.T) {
 	if got := Latin1([]byte("ä\r\nb")); got != "Ã¤\nb" {
-		t.Errorf("%q", got)
+		t.Errorf("got %q, want %q", got, "Ã¤\nb")
 	}
 }
 
-func TestUTF32IsRefusedByItsName(t *testing.T) {
+func TestUTF32IsRejectedByName(t *testing.T) {
 	for _, content := range []string{"\xFF\xFE\x00\x00a\x00\x00\x00", "\x00\x00\xFE\xFF\x00\x00\x00a"} {
 		if got, err := Decode([]byte(content)); err == nil || !strings.Contains(err.Error(), "UTF-32") {
-			t.Errorf("%q is read as %q, %v", content, got, err)
+			t.Errorf("%q: got %q, %v; want an error about UTF-32", content, got, err)
 		}
 	}
 }
@@ -92,17 +92,17 @@ func TestALineArrivesBeforeTheNextIsWritten(t *testing.T) {
 	for _, line := range []string{"\n", "{}\r\n", "ä\n"} {
 		go func() { _, _ = io.WriteString(out, line) }()
 		if got, err := lines.ReadString('\n'); err != nil || got != strings.ReplaceAll(line, "\r", "") {
-			t.Errorf("%q, %v", got, err)
+			t.Errorf("got %q, %v; want the line %q without CR", got, err, line)
 		}
 	}
 }
 
-func TestLargeFilesAreRefused(t *testing.T) {
+func TestLargeFilesAreRejected(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "large")
 	if err := os.WriteFile(path, make([]byte, MostBytes+1), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Read(path); err == nil {
-		t.Error("a file of any size is read")
+		t.Error("Read accepted a file above MostBytes, want an error")
 	}
 }

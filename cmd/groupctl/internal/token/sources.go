@@ -45,29 +45,29 @@ func FromCommand(command string) Source {
 		if runtime.GOOS == "windows" {
 			shell = []string{"cmd", "/C"}
 		}
-		var out, complaints bytes.Buffer
+		var out, stderr bytes.Buffer
 		run := exec.CommandContext(ctx, shell[0], append(shell[1:], command)...)
-		run.Stdout, run.Stderr = &out, &complaints
-		run.WaitDelay = time.Second // for what the shell has started
+		run.Stdout, run.Stderr = &out, &stderr
+		run.WaitDelay = time.Second // bounds the wait for the shell's child processes
 		if err := run.Run(); err != nil {
 			if ctx.Err() != nil {
 				err = ctx.Err()
 			}
-			return issued{}, fmt.Errorf("the token command failed: %w%s", err, lastLine(complaints.String()))
+			return issued{}, fmt.Errorf("the token command failed: %w%s", err, lastLine(stderr.String()))
 		}
 		text, err := textfile.Decode(out.Bytes())
 		if err != nil {
 			return issued{}, err
 		}
 		token := issued{text: text}
-		var answer struct {
+		var response struct {
 			Token     string  `json:"access_token"`
 			ExpiresIn float64 `json:"expires_in"`
 		}
-		if json.Unmarshal([]byte(text), &answer) == nil && answer.Token != "" {
-			token.text = answer.Token
-			if answer.ExpiresIn > 0 {
-				token.expires = time.Now().Add(time.Duration(answer.ExpiresIn * float64(time.Second)))
+		if json.Unmarshal([]byte(text), &response) == nil && response.Token != "" {
+			token.text = response.Token
+			if response.ExpiresIn > 0 {
+				token.expires = time.Now().Add(time.Duration(response.ExpiresIn * float64(time.Second)))
 			}
 		}
 		if _, err := token.checked(); err != nil {
@@ -77,9 +77,9 @@ func FromCommand(command string) Source {
 	})
 }
 
-// lastLine returns what a command complained about in the end.
-func lastLine(complaints string) string {
-	lines := strings.Split(strings.TrimSpace(complaints), "\n")
+// lastLine returns the last line of a command's stderr in parentheses, or "".
+func lastLine(stderr string) string {
+	lines := strings.Split(strings.TrimSpace(stderr), "\n")
 	line := []rune(strings.TrimSpace(lines[len(lines)-1]))
 	if len(line) == 0 {
 		return ""
@@ -91,8 +91,8 @@ func lastLine(complaints string) string {
 type Client struct {
 	URL        string // https, or http for tests
 	ID, Secret string
-	Scope      string // with blanks between several; may be empty
-	// CA is PEM with authorities to trust beside the machine's own.
+	Scope      string // space-separated; may be empty
+	// CA holds root certificates to trust in addition to the system's, in PEM.
 	CA []byte
 }
 
@@ -131,16 +131,16 @@ func (c Client) Source() Source {
 	})
 }
 
-// explain says why there is no token, with the host alone of the address.
+// explain describes a failed token request. It names only the host of the URL.
 func (c Client) explain(err error) error {
 	host := "the token endpoint"
 	if endpoint, err := url.Parse(c.URL); err == nil {
 		host += " at " + endpoint.Host
 	}
-	if refusal, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
-		why := refusal.Response.Status
-		if refusal.ErrorCode != "" {
-			why = strings.TrimSpace(refusal.ErrorCode + " " + refusal.ErrorDescription)
+	if rejection, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
+		why := rejection.Response.Status
+		if rejection.ErrorCode != "" {
+			why = strings.TrimSpace(rejection.ErrorCode + " " + rejection.ErrorDescription)
 		}
 		return fmt.Errorf("%s rejected the request: %s; check the client id, client secret and scope", host, why)
 	}

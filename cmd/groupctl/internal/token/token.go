@@ -13,17 +13,17 @@ import (
 // Source returns a token for one authentication. It is safe for concurrent use.
 type Source func(context.Context) (string, error)
 
-// issued is a token, and when it expires; zero if that is not known.
+// issued is a token and its expiry, which is zero if unknown.
 type issued struct {
 	text    string
 	expires time.Time
 }
 
-// unknownLifetime is how long a token is used that does not say when it expires.
+// unknownLifetime is how long a token without an expiry is used.
 const unknownLifetime = time.Minute
 
-// cached asks for a new token when four fifths of the lifetime of the last one are over, as
-// Kafka's clients do. If there is none to be had, the last one serves until it expires.
+// cached fetches a new token after four fifths of the last one's lifetime, as Kafka's clients do. If that
+// fails, it uses the last token until it expires.
 func cached(fetch func(context.Context) (issued, error)) Source {
 	turn := make(chan struct{}, 1)
 	var last issued
@@ -62,7 +62,7 @@ var (
 	errNoToken = errors.New("it contains more than a token; a token has no spaces or line breaks")
 )
 
-// checked refuses what cannot be a token, and looks up when a JWT expires.
+// checked rejects text that cannot be a token, and reads the expiry of a JWT.
 func (i issued) checked() (issued, error) {
 	switch i.text = strings.TrimSpace(i.text); {
 	case i.text == "":

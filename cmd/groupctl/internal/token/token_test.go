@@ -17,13 +17,13 @@ import (
 
 func TestATokenIsRenewedBeforeItExpires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		asked, broken := 0, false
+		requests, broken := 0, false
 		source := cached(func(context.Context) (issued, error) {
 			if broken {
-				return issued{}, errors.New("no answer")
+				return issued{}, errors.New("no response")
 			}
-			asked++
-			return issued{fmt.Sprint("token-", asked), time.Now().Add(10 * time.Minute)}, nil
+			requests++
+			return issued{fmt.Sprint("token-", requests), time.Now().Add(10 * time.Minute)}, nil
 		})
 		start := time.Now()
 		for _, step := range []struct {
@@ -34,14 +34,14 @@ func TestATokenIsRenewedBeforeItExpires(t *testing.T) {
 			{0, false, "token-1"},
 			{7 * time.Minute, false, "token-1"},
 			{8 * time.Minute, false, "token-2"},
-			{17 * time.Minute, true, "token-2"}, // it serves until it expires
+			{17 * time.Minute, true, "token-2"}, // used until it expires
 			{18 * time.Minute, true, ""},
 			{19 * time.Minute, false, "token-3"},
 		} {
 			time.Sleep(time.Until(start.Add(step.at)))
 			broken = step.broken
 			if got, err := source(t.Context()); got != step.want || (err != nil) != (step.want == "") {
-				t.Errorf("after %v: %q, %v, not %q", step.at, got, err, step.want)
+				t.Errorf("after %v: got %q, %v; want %q", step.at, got, err, step.want)
 			}
 		}
 	})
@@ -64,7 +64,7 @@ func TestWhenATokenExpires(t *testing.T) {
 		{"of another token", issued{text: "opaque"}, time.Time{}},
 	} {
 		if got, err := test.token.checked(); err != nil || !got.expires.Equal(test.want) {
-			t.Errorf("%s: %v, %v", test.name, got.expires, err)
+			t.Errorf("%s: got %v, %v; want %v", test.name, got.expires, err, test.want)
 		}
 	}
 }
@@ -73,14 +73,14 @@ func TestATokenFromAFileMayBeReplaced(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "token")
 	source := FromFile(path)
 	if _, err := source(t.Context()); err == nil {
-		t.Error("a file that is not there has a token")
+		t.Error("got a token from a missing file, want an error")
 	}
 	for content, want := range map[string]string{"first\n": "first", "\xEF\xBB\xBFsecond\r\n": "second", "": "", "two words": "", "two\nlines": ""} {
 		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		if got, err := source(t.Context()); got != want || (err != nil) != (want == "") {
-			t.Errorf("%q: %q, %v", content, got, err)
+			t.Errorf("%q: got %q, %v; want %q, or an error if that is empty", content, got, err, want)
 		}
 	}
 }
@@ -91,27 +91,27 @@ func TestATokenFromACommand(t *testing.T) {
 		`echo '{"access_token":"of-json","expires_in":60}'`: "of-json",
 	} {
 		if got, err := FromCommand(command)(t.Context()); got != want || err != nil {
-			t.Errorf("%s: %q, %v", command, got, err)
+			t.Errorf("%s: got %q, %v; want %q", command, got, err, want)
 		}
 	}
-	for command, says := range map[string]string{
+	for command, wantErr := range map[string]string{
 		"echo hunter2 >/dev/null; echo log in first >&2; exit 3": "exit status 3 (log in first)",
 		"true":                "it contains no token",
 		"echo hunter2 hunter": "it contains more than a token",
 	} {
-		if got, err := FromCommand(command)(t.Context()); err == nil || !strings.Contains(err.Error(), says) || strings.Contains(err.Error(), "hunter2") {
-			t.Errorf("%s: %q, %v", command, got, err)
+		if got, err := FromCommand(command)(t.Context()); err == nil || !strings.Contains(err.Error(), wantErr) || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%s: got %q, %v; want an error with %q and no secret", command, got, err, wantErr)
 		}
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	if _, err := FromCommand("sleep 600")(ctx); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("a command that hangs: %v", err)
+		t.Errorf("a command that hangs returned %v, want DeadlineExceeded", err)
 	}
 }
 
 func TestATokenFromAnEndpoint(t *testing.T) {
-	asked := 0
+	requests := 0
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id, secret, _ := r.BasicAuth()
 		w.Header().Set("Content-Type", "application/json")
@@ -120,8 +120,8 @@ func TestATokenFromAnEndpoint(t *testing.T) {
 			fmt.Fprint(w, `{"error":"invalid_client"}`)
 			return
 		}
-		asked++
-		fmt.Fprintf(w, `{"access_token":"token-%d","token_type":"bearer","expires_in":600}`, asked)
+		requests++
+		fmt.Fprintf(w, `{"access_token":"token-%d","token_type":"bearer","expires_in":600}`, requests)
 	}))
 	defer server.Close()
 	authority := "-----BEGIN CERTIFICATE-----\n" + base64.StdEncoding.EncodeToString(server.Certificate().Raw) + "\n-----END CERTIFICATE-----\n"
@@ -129,31 +129,31 @@ func TestATokenFromAnEndpoint(t *testing.T) {
 	source := client.Source()
 	for range 2 {
 		if got, err := source(t.Context()); got != "token-1" || err != nil {
-			t.Errorf("%q, %v", got, err)
+			t.Errorf("got %q, %v; want the cached token-1", got, err)
 		}
 	}
-	refused, stranger, gone := client, client, client
-	refused.Secret = "hunter22"
-	stranger.CA = nil
+	wrongSecret, untrusted, gone := client, client, client
+	wrongSecret.Secret = "hunter22"
+	untrusted.CA = nil
 	gone.URL = "https://127.0.0.1:1/hunter2"
 	for _, test := range []struct {
-		client Client
-		says   string
+		client  Client
+		wantErr string
 	}{
-		{refused, "rejected the request: invalid_client; check"},
-		{stranger, "cannot be reached: tls: failed to verify certificate"},
+		{wrongSecret, "rejected the request: invalid_client; check"},
+		{untrusted, "cannot be reached: tls: failed to verify certificate"},
 		{gone, "the token endpoint at 127.0.0.1:1 cannot be reached"},
 	} {
-		if got, err := test.client.Source()(t.Context()); err == nil || !strings.Contains(err.Error(), test.says) || strings.Contains(err.Error(), "hunter2") {
-			t.Errorf("%q, %v, not %q", got, err, test.says)
+		if got, err := test.client.Source()(t.Context()); err == nil || !strings.Contains(err.Error(), test.wantErr) || strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("got %q, %v; want an error with %q and no secret", got, err, test.wantErr)
 		}
 	}
 }
 
-func TestAddressesThatAreNoEndpoint(t *testing.T) {
+func TestInvalidEndpointURLsAreRejected(t *testing.T) {
 	for _, address := range []string{"", "issuer/token", "ftp://issuer/token", "https:///token", "https://issuer/token sasl.jaas.config=hunter2", "https://%zz hunter2"} {
 		if err := (Client{URL: address, ID: "a", Secret: "b"}).Check(); err == nil || strings.Contains(err.Error(), "hunter2") {
-			t.Errorf("%q: %v", address, err)
+			t.Errorf("%q: got %v, want an error without the secret", address, err)
 		}
 	}
 	if err := (Client{URL: "https://issuer/token", ID: "a", Secret: "b"}).Check(); err != nil {

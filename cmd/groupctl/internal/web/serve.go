@@ -15,15 +15,15 @@ import (
 	"github.com/groupkit/groupkit/cmd/groupctl/internal/playground"
 )
 
-// The page's way to its engine is page/engine.js, and nothing else of it knows where that runs.
+// Only page/engine.js knows where the page's engine runs.
 //
 //go:embed page
 var page embed.FS
 
-// types are set, because a machine may have other ones for the endings of files.
+// types are explicit, because the system's MIME types may differ.
 var types = map[string]string{".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml"}
 
-// port is where the page is if nobody else listens there, so that links to its steps work.
+// port is the preferred port, which the manual's links to the tour use.
 const port = 4092
 
 // Handler serves the page and its API at address, such as 127.0.0.1:8080. It rejects cross-origin
@@ -69,8 +69,8 @@ func Handler(e *playground.Engine, address string) http.Handler {
 	})
 }
 
-// stream sends updates as server-sent events until the page is closed. A page that connects again
-// begins anew, because groupctl may have been started again.
+// stream sends updates as server-sent events until the page is closed. A page that reconnects gets the full
+// state, because groupctl may have restarted.
 func stream(e *playground.Engine, w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	var version int64

@@ -24,7 +24,7 @@ func start(t *testing.T) *playground.Engine {
 	return e
 }
 
-func TestOnlyThePageIsAnswered(t *testing.T) {
+func TestOnlySameOriginRequestsAreServed(t *testing.T) {
 	const address = "127.0.0.1:8080"
 	handler := Handler(start(t), address)
 	for _, test := range []struct {
@@ -40,7 +40,7 @@ func TestOnlyThePageIsAnswered(t *testing.T) {
 		{"a page without an origin", address, "/do", http.Header{"Origin": {"null"}}, 403},
 		{"a picture on another page", address, "/updates", http.Header{"Sec-Fetch-Site": {"cross-site"}}, 403},
 		{"another path", address, "/etc", nil, 404},
-		{"a file beside the page", address, "/..%2fserve.go", nil, 404},
+		{"a file outside the page", address, "/..%2fserve.go", nil, 404},
 	} {
 		method, body := "GET", ""
 		if test.path == "/do" {
@@ -51,10 +51,10 @@ func TestOnlyThePageIsAnswered(t *testing.T) {
 		for name, values := range test.header {
 			request.Header[name] = values
 		}
-		answer := httptest.NewRecorder()
-		handler.ServeHTTP(answer, request)
-		if answer.Code != test.want {
-			t.Errorf("%s: %d, want %d: %s", test.what, answer.Code, test.want, answer.Body)
+		response := httptest.NewRecorder()
+		handler.ServeHTTP(response, request)
+		if response.Code != test.want {
+			t.Errorf("%s: got status %d, want %d: %s", test.what, response.Code, test.want, response.Body)
 		}
 	}
 }
@@ -83,8 +83,8 @@ func TestTheManualLinksToTheTour(t *testing.T) {
 	}
 }
 
-func TestActionsThatAreRefused(t *testing.T) {
-	handler := Handler(start(t), "example.com") // which httptest asks for
+func TestInvalidActionsAreRejected(t *testing.T) {
+	handler := Handler(start(t), "example.com") // httptest's default host
 	for body, want := range map[string]int{
 		"":                                  400,
 		"{":                                 400,
@@ -93,10 +93,10 @@ func TestActionsThatAreRefused(t *testing.T) {
 		`"` + strings.Repeat("x", 5000):     400,
 		`{"do":"kill","broker":"<b>1</b>"}`: 400,
 	} {
-		answer := httptest.NewRecorder()
-		handler.ServeHTTP(answer, httptest.NewRequest("POST", "/do", strings.NewReader(body)))
-		if answer.Code != want {
-			t.Errorf("%.30q: %d, want %d", body, answer.Code, want)
+		response := httptest.NewRecorder()
+		handler.ServeHTTP(response, httptest.NewRequest("POST", "/do", strings.NewReader(body)))
+		if response.Code != want {
+			t.Errorf("%.30q: got status %d, want %d", body, response.Code, want)
 		}
 	}
 }

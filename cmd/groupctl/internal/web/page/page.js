@@ -1,9 +1,9 @@
 'use strict';
 const $ = selector => document.querySelector(selector);
 const still = matchMedia('(prefers-reduced-motion: reduce)');
-let state, steps, assignors; // as the engine has them
+let state, steps, assignors; // as last received from the engine
 
-// make returns an element. Texts are never read as HTML, because people choose names.
+// make returns an element. Text is never parsed as HTML, because users choose names.
 function make(tag, {data, ...properties} = {}, ...children) {
   const element = Object.assign(document.createElement(tag), properties);
   Object.assign(element.dataset, data);
@@ -11,18 +11,18 @@ function make(tag, {data, ...properties} = {}, ...children) {
   return element;
 }
 
-// act has the engine do something, and shows why if it does not.
+// act sends an action to the engine, and shows the error if it is rejected.
 async function act(action) {
   $('#trouble').textContent = '';
   $('#trouble').textContent = await engine.act(action);
 }
 
-// switches are the buttons of a broker or member. The first keeps its key, and so the focus.
+// switches returns the buttons of a broker or member. The first keeps its key, and so the focus.
 const switches = (condition, who) => (condition == 'up' ? [['kill', 'Kill'], ['cut', 'Disconnect']] : [['start', 'Start']]).map(([verb, textContent], i) =>
   make('button', {textContent, ariaLabel: `${textContent} ${who.broker ? 'broker ' : ''}${Object.values(who)}`, data: {key: `${i} ${Object.values(who)}`}, onclick: () => act({do: verb, ...who})}));
 
-// redraw replaces what is in a place. The focus stays, and who is in charge glides there from where
-// the one before was.
+// redraw replaces the children of an element. It keeps the focus, and animates each leader marker from its
+// previous position.
 const places = new Map();
 addEventListener('resize', () => places.clear());
 function redraw(place, ...children) {
@@ -39,7 +39,7 @@ function redraw(place, ...children) {
   }
 }
 
-// A row of the table says who is in charge of something, and who can take over.
+// row returns a table row that shows a leader and the brokers that can take over.
 function row({key, name, leader, replicas, inSync}) {
   return make('tr', {data: {row: key}}, make('th', {scope: 'row', title: name}, make('span', {className: 'name', textContent: name}), leader == null ? make('small', {className: 'bad', textContent: 'no leader'}) : null),
     state.brokers.map(b => {
@@ -62,7 +62,7 @@ function drawBrokers() {
     make('tfoot', {}, make('tr', {}, make('td'), state.brokers.map(b => make('td', {}, switches(b.condition, {broker: b.id}))))));
 }
 
-// A lane is a partition that a member reads: a dot for each record, and how many there were.
+// A lane shows a partition that a member consumes: a dot for each record, and the offset or lag.
 const lane = (group, number) => make('span', {className: 'lane', data: {glide: `${group.name} ${number}`, lane: `${group.name} ${number}`}},
   `${state.partitions[number].topic}-${number}`, make('span', {className: 'track'}), make('span', {className: 'count'}));
 
@@ -74,7 +74,7 @@ const memberOf = group => m => make('li', {className: m.condition == 'up' ? '' :
   make('span', {className: 'lanes'}, m.partitions.map(number => lane(group, number))),
   make('span', {className: 'switches'}, switches(m.condition, {member: m.name})));
 
-// The form of a group stays while its members change, so that nobody is disturbed who types.
+// A group's form is reused while its members change, so that typing is not interrupted.
 const sections = new Map();
 function sectionOf(group) {
   const name = group.name, input = make('input', {value: name, maxLength: 100, required: true, ariaLabel: `New name of ${name}`});
@@ -103,7 +103,7 @@ function drawGroups() {
   });
 }
 
-// flow shows the records that were read since the last time.
+// flow animates the records that were consumed since the last update.
 const seen = new Map();
 function flow() {
   for (const group of state.groups) {
@@ -129,11 +129,11 @@ const sentence = event => make('li', {data: {about: event.about}}, make('time', 
 $('#unclean').onchange = event => act({do: 'unclean', on: event.target.checked});
 $('#prefer').onclick = () => act({do: 'prefer'});
 $('#second').onclick = () => act({do: 'group', group: ['audit', 'search', 'billing'].find(name => !state.groups.some(g => g.name == name)) ?? 'another'});
-$('#go').onclick = event => event.detail < 2 && act({do: 'go'}); // a double click is one
+$('#go').onclick = event => event.detail < 2 && act({do: 'go'}); // a double click counts once
 const wanted = () => location.hash.slice(1);
 addEventListener('hashchange', () => act({do: 'visit', to: wanted()}));
 
-// guide shows where the tour is. The address of the page leads there.
+// guide shows the current step of the tour, and puts it in the page's URL.
 let step;
 function guide(tour) {
   const {id, question, shows} = steps.find(s => s.id == tour.step);
@@ -143,7 +143,7 @@ function guide(tour) {
     $('#steps').replaceChildren(...steps.map((s, i) => make('li', {}, make('a', {href: `#${s.id}`, ariaCurrent: s.id == id ? 'step' : null, ariaLabel: s.name},
       make('span', {textContent: i + 1}), make('span', {className: 'name', textContent: s.name})))));
     $('#question').textContent = question;
-    $('#cluster').prepend(shows == 'members' ? $('#groups') : $('#brokers').parentElement); // what it is about comes first
+    $('#cluster').prepend(shows == 'members' ? $('#groups') : $('#brokers').parentElement); // the step's subject comes first
   }
   $('#lesson').textContent = tour.say;
   $('#go').textContent = tour.next;
@@ -156,7 +156,7 @@ function guide(tour) {
 let drawn;
 engine.updates(update => {
   state = update.state;
-  if (!update.since) { // it begins anew
+  if (!update.since) { // a full snapshot
     $('#events').replaceChildren();
     $('#trouble').textContent = '';
     $('#cluster').hidden = false;

@@ -1,6 +1,6 @@
 'use strict';
-// engine is the page's way to the playground, which runs as WebAssembly in a worker. groupctl has the
-// same two functions.
+// engine connects the page to the playground, which runs as WebAssembly in a worker. The version in groupctl
+// has the same two functions.
 const worker = new Worker('worker.js');
 const engine = {
   act: action => new Promise(done => {

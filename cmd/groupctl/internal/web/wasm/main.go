@@ -18,7 +18,7 @@ func main() {
 	if err != nil {
 		panic(err) // the page shows it
 	}
-	// A message is an action, with a port that gets why it was refused, or "".
+	// A message is an action, with a port that receives its error, or "".
 	js.Global().Set("onmessage", js.FuncOf(func(_ js.Value, args []js.Value) any {
 		text, port := args[0].Get("data").String(), args[0].Get("ports").Index(0)
 		go func() {
@@ -27,11 +27,11 @@ func main() {
 			if err == nil {
 				err = engine.Do(context.Background(), action)
 			}
-			refused := ""
+			problem := ""
 			if err != nil {
-				refused = err.Error()
+				problem = err.Error()
 			}
-			port.Call("postMessage", refused)
+			port.Call("postMessage", problem)
 		}()
 		return nil
 	}))

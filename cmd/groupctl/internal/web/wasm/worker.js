@@ -1,7 +1,7 @@
 'use strict';
 importScripts('wasm_exec.js');
-// The program is compressed here, because not every web server does it, and is not called .gz, because
-// some would then say that the browser has to unpack it.
+// The program is compressed in advance, because not every web server compresses. It is not named .gz, because
+// some servers would then set Content-Encoding.
 (async () => {
   const file = await fetch('engine.bin');
   if (!file.ok) throw new Error(`engine.bin cannot be loaded (${file.status})`);
@@ -9,4 +9,4 @@ importScripts('wasm_exec.js');
   const go = new Go(), {instance} = await WebAssembly.instantiate(program, go.importObject);
   await go.run(instance);
   throw new Error('it exited');
-})().catch(error => setTimeout(() => { throw error; })); // so that the page hears of it
+})().catch(error => setTimeout(() => { throw error; })); // reaches the page's worker.onerror

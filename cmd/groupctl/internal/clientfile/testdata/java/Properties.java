@@ -6,7 +6,7 @@ import java.util.Base64;
 import java.util.StringJoiner;
 import java.util.TreeMap;
 
-/** Prints what java.util.Properties reads in each text of a file, one a line in Base64. */
+/** Parses each Base64 line of a file with java.util.Properties, and prints the result. */
 class Properties {
     public static void main(String[] args) throws Exception {
         for (String line : Files.readAllLines(Path.of(args[0]))) {
@@ -24,7 +24,7 @@ class Properties {
     }
 
     static String encode(Object text) {
-        // Half of a pair of surrogates becomes U+FFFD in UTF-16, as in Go, and "?" in UTF-8.
+        // A lone surrogate becomes U+FFFD in UTF-16, as in Go, but "?" in UTF-8.
         var whole = new String(((String) text).getBytes(StandardCharsets.UTF_16BE), StandardCharsets.UTF_16BE);
         return Base64.getEncoder().encodeToString(whole.getBytes(StandardCharsets.UTF_8));
     }
