@@ -1,3 +1,4 @@
-// Package goroutine tells goroutines apart, which Go has no way to ask for: kgo calls a hook on the
-// goroutine that produces a record, and with nothing else by which a handler's records are known.
+// Package goroutine identifies goroutines, for which Go has no API. kgo calls its produce hook on the
+// producing goroutine, and that is the only way to attribute a record with an unrelated context to its
+// handler.
 package goroutine

@@ -1,3 +1,3 @@
-// Package handling is what the context of a handler knows of its call. Package member, which
-// calls handlers, and package membertest, which calls them in a test, share it.
+// Package handling holds the state of a handler call that the handler reaches through its context.
+// Package member and package membertest both call handlers, and share it.
 package handling
