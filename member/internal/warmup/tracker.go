@@ -12,6 +12,11 @@ import (
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 )
 
+// settleTime is how long a batch stays unready after a later rebalance. That rebalance may have moved other
+// partitions, whose new owners cannot commit their fencing tokens, and so cannot start, during the next.
+// The delay stops no partition, because the batch's owner keeps consuming.
+const settleTime = time.Second
+
 // Config configures a Tracker.
 type Config struct {
 	Timeout time.Duration // member.Config.WarmUp
@@ -36,6 +41,7 @@ type batch struct {
 	prepared map[kgox.TopicPartition]bool // has an entry for each of its partitions
 	since    time.Time
 	timer    *time.Timer
+	settling *time.Timer // nil unless the batch is waiting for settleTime
 	ready    bool
 }
 
@@ -60,18 +66,14 @@ func (t *Tracker) Assigned(listed []memberbytes.Partitions, assigned []assign.To
 		return keep || groupmeta.Contains(assigned, tp.Topic, tp.Partition)
 	})
 
-	started, changed := t.update(wanted)
+	started := t.update(wanted)
 	for _, tp := range slices.SortedFunc(maps.Keys(started), kgox.TopicPartition.Compare) {
 		t.cfg.Prepare(tp, func() { t.markPrepared(started[tp], tp) })
 	}
-	if changed {
-		t.cfg.Rejoin(readyReason)
-	}
 }
 
-// update makes the batches hold exactly the wanted partitions. It returns the new ones, and whether a batch
-// became ready because it lost its unprepared partitions.
-func (t *Tracker) update(wanted map[kgox.TopicPartition]int) (started map[kgox.TopicPartition]*batch, changed bool) {
+// update makes the batches hold exactly the wanted partitions. It returns the new ones.
+func (t *Tracker) update(wanted map[kgox.TopicPartition]int) (started map[kgox.TopicPartition]*batch) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	fresh := maps.Clone(wanted)
@@ -81,8 +83,12 @@ func (t *Tracker) update(wanted map[kgox.TopicPartition]int) (started map[kgox.T
 			delete(fresh, tp)
 			return !keep
 		})
-		changed = b.finish(false) || changed
-		return len(b.prepared) == 0
+		if len(b.prepared) == 0 {
+			b.stop()
+			return true
+		}
+		t.settleLocked(b)
+		return false
 	})
 
 	started = make(map[kgox.TopicPartition]*batch, len(fresh))
@@ -96,7 +102,30 @@ func (t *Tracker) update(wanted map[kgox.TopicPartition]int) (started map[kgox.T
 		}
 		b.prepared[tp], started[tp] = false, b
 	}
-	return started, changed
+	return started
+}
+
+// settleLocked keeps an unready batch unready for settleTime, unless it expires first.
+func (t *Tracker) settleLocked(b *batch) {
+	if b.ready {
+		return
+	}
+	if b.settling != nil {
+		b.settling.Stop()
+	}
+	var timer *time.Timer
+	timer = time.AfterFunc(settleTime, func() {
+		t.mu.Lock()
+		if b.settling == timer {
+			b.settling = nil
+		}
+		finished := b.finish(false)
+		t.mu.Unlock()
+		if finished {
+			t.cfg.Rejoin(readyReason)
+		}
+	})
+	b.settling = timer
 }
 
 const (
@@ -125,10 +154,10 @@ func (t *Tracker) expire(b *batch) {
 	}
 }
 
-// finish marks the batch ready if it has expired or is fully prepared, and reports whether the leader has
-// to be told.
+// finish marks the batch ready if it has expired or is fully prepared and settled, and reports whether the
+// leader has to be told.
 func (b *batch) finish(expired bool) bool {
-	if b.ready {
+	if b.ready || b.settling != nil && !expired {
 		return false
 	}
 	for _, prepared := range b.prepared {
@@ -136,9 +165,17 @@ func (b *batch) finish(expired bool) bool {
 			return false
 		}
 	}
+	b.stop()
+	return true
+}
+
+// stop ends the batch's wait.
+func (b *batch) stop() {
 	b.ready = true
 	b.timer.Stop()
-	return len(b.prepared) > 0
+	if b.settling != nil {
+		b.settling.Stop()
+	}
 }
 
 // Report returns the warm-ups for a JoinGroup request.
