@@ -8,7 +8,7 @@ BIN := $(CURDIR)/.cache/bin
 PLUGINS := plugin/otel plugin/prom
 
 # Modules whose code is checked.
-MODULES := . integration integration/browser simulate bench tools $(PLUGINS)
+MODULES := . examples/stateful integration integration/browser simulate bench tools $(PLUGINS)
 
 .PHONY: help demo kafka playground test unit unit-race unit-modules simulate fuzz integration full predict soak lint bench bench-deploy bench-inspect cost
 
@@ -80,7 +80,7 @@ integration: ## tests on a real Kafka in containers
 	integration/engine.sh run -- integration/test.sh
 
 full: ## all tests on a real Kafka, including older versions, ZooKeeper and other clients, and browser tests (30 minutes)
-	scripts/debian-packages.sh chromium=chromium
+	scripts/debian-packages.sh chromium=chromium pg_createcluster=postgresql
 	go -C integration/browser test -count=1 .
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run TestWatchToleratesBrokerFaults ./inspect
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run TestTenTimes ./assign ./member ./member/internal/planner ./inspect/... ./cmd/groupctl
@@ -131,7 +131,7 @@ endif
 # Setups to measure alone, such as "groupkit,kgo".
 SETUPS ?=
 
-bench-deploy: ## deploy downtime compared with kgo, Java and sarama (25 minutes); SETUPS=groupkit,kgo selects setups
+bench-deploy: ## deploy downtime compared with kgo, Java and sarama, and with state to load (30 minutes); SETUPS=groupkit,kgo selects setups
 	scripts/debian-packages.sh mvn=maven 'javac=openjdk-17-jdk-headless|openjdk-21-jdk-headless'
 	go -C integration build -o $(BIN)/deploy ./deploy
 	cd integration && ./engine.sh run -- $(BIN)/deploy -setups '$(SETUPS)'

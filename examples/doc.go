@@ -1,6 +1,7 @@
 // Package examples holds small programs, one per folder, to copy and adapt. Start with quickstart,
 // which has a custom assignor and a leader hook, or consume, which is a minimal consumer.
-// See sink for batches that span partitions.
+// See sink for batches that span partitions, and stateful for exact per-partition state in
+// PostgreSQL. stateful is a separate module: run it with `go -C examples/stateful run .`.
 //
 // The programs connect to localhost:9092, or to the address in -brokers, and their topics must
 // exist. `go run ./examples/broker` serves an emulated cluster with those topics, and `make kafka` a

@@ -1,0 +1,112 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member"
+)
+
+var errFenced = errors.New("the database has a higher fencing token: " +
+	"another member owns the partition, or the group was deleted and partitions.fence must be reset to 0")
+
+// A counter is the member.PartitionHandler of one partition. Its methods are never called
+// concurrently, so it needs no lock.
+type counter struct {
+	db        *pgxpool.Pool
+	partition member.Partition
+	fence     int64
+	counts    map[string]int64
+	loaded    int64 // the highest version that load has read
+}
+
+// load reads the counts that changed since the last load, and returns how many there were.
+func (c *counter) load(ctx context.Context) (changed int64, err error) {
+	rows, _ := c.db.Query(ctx, // ForEachRow returns the error
+		`SELECT key, count, version FROM counts WHERE topic = $1 AND partition = $2 AND version > $3`,
+		c.partition.Topic, c.partition.Number, c.loaded)
+	var key []byte
+	var count, version, highest int64
+	result, err := pgx.ForEachRow(rows, []any{&key, &count, &version}, func() error {
+		c.counts[string(key)], highest = count, max(highest, version)
+		return nil
+	})
+	if err != nil {
+		return 0, fmt.Errorf("load the counts: %w", err)
+	}
+	c.loaded = max(c.loaded, highest)
+	return result.RowsAffected(), nil
+}
+
+// Start stores the fencing token, which rejects all further writes of earlier owners. Only then does
+// it load the counts that they changed during the warm-up.
+func (c *counter) Start(ctx context.Context, fence member.Fence) (int64, error) {
+	var offset int64
+	err := c.db.QueryRow(ctx, `
+		INSERT INTO partitions (topic, partition, fence) VALUES ($1, $2, $3)
+		ON CONFLICT (topic, partition) DO UPDATE SET fence = $3 WHERE partitions.fence <= $3
+		RETURNING coalesce(next_offset, $4)`,
+		c.partition.Topic, c.partition.Number, fence.Number, member.Committed).Scan(&offset)
+	if errors.Is(err, pgx.ErrNoRows) {
+		return 0, errFenced
+	}
+	if err != nil {
+		return 0, fmt.Errorf("store the fencing token: %w", err)
+	}
+	c.fence = fence.Number
+	changed, err := c.load(ctx)
+	if err != nil {
+		return 0, err
+	}
+	slog.Info("started", "partition", c.partition, "fence", c.fence, "offset", offset, "changed", changed)
+	return offset, nil
+}
+
+// Handle stores the new counts and the next offset atomically, if the fencing token is still current.
+// It writes totals, not increments, so a retry is harmless if only the database's response was lost.
+func (c *counter) Handle(ctx context.Context, records []*kgo.Record) error {
+	updated := make(map[string]int64)
+	for _, record := range records {
+		updated[string(record.Key)]++
+	}
+	var keys [][]byte
+	var totals []int64
+	for key := range updated {
+		updated[key] += c.counts[key]
+		keys, totals = append(keys, []byte(key)), append(totals, updated[key])
+	}
+	// The transaction is a single statement. A process that is paused between BEGIN and COMMIT would
+	// keep its row lock, and block the next owner's Start.
+	result, err := c.db.Exec(ctx, `
+		WITH owned AS (
+			UPDATE partitions SET next_offset = $4
+			WHERE topic = $1 AND partition = $2 AND fence = $3 AND coalesce(next_offset, 0) <= $4
+			RETURNING topic, partition, next_offset
+		)
+		INSERT INTO counts (topic, partition, key, count, version)
+		SELECT topic, partition, key, count, next_offset
+		FROM owned, unnest($5::bytea[], $6::bigint[]) AS updated (key, count)
+		ON CONFLICT (topic, partition, key) DO UPDATE SET count = excluded.count, version = excluded.version`,
+		c.partition.Topic, c.partition.Number, c.fence, records[len(records)-1].Offset+1, keys, totals)
+	if err != nil {
+		return fmt.Errorf("store the counts: %w", err)
+	}
+	if result.RowsAffected() == 0 {
+		return errFenced
+	}
+	maps.Copy(c.counts, updated) // last, because a failed call is repeated with the same records
+	return nil
+}
+
+// Close has nothing to save, because Handle has stored every change.
+func (c *counter) Close(_ context.Context, cause error) error {
+	slog.Info("closed", "partition", c.partition, "cause", cause)
+	return nil
+}
