@@ -61,11 +61,20 @@ func (g *group) stop() error {
 	return errors.Join(errs...)
 }
 
-// settled reports whether all members have handled records recently, and no record has waited long.
+// kill kills all members.
+func (g *group) kill() {
+	for _, p := range g.processes {
+		if p != nil {
+			p.kill()
+		}
+	}
+}
+
+// settled reports whether all started members have handled records recently, and no record has waited long.
 func (g *group) settled(w *writes) bool {
 	lately := time.Now().Add(-2 * time.Second)
 	for _, p := range g.processes {
-		if p.handled.Load() < lately.UnixMicro() {
+		if p != nil && p.handled.Load() < lately.UnixMicro() {
 			return false
 		}
 	}

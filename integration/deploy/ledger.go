@@ -131,3 +131,33 @@ func waited(written, handled []time.Time, s span) (total time.Duration) {
 	}
 	return total
 }
+
+// waits summarizes the time from the acknowledgement of records to their first handling.
+type waits struct {
+	Records      int
+	P99, Longest time.Duration
+}
+
+// waits measures every record that was written within the span, however short its wait. An unhandled
+// record has waited until the end of the span.
+func (h *handlings) waits(w *writes, s span) waits {
+	var all []time.Duration
+	for partition, written := range w.list() {
+		handled := h.list(partition)
+		for offset, from := range written {
+			if from.Before(s.from) || !from.Before(s.to) {
+				continue
+			}
+			to := s.to
+			if offset < len(handled) && !handled[offset].IsZero() {
+				to = handled[offset]
+			}
+			all = append(all, max(0, to.Sub(from))) // a consumer can be faster than the acknowledgement
+		}
+	}
+	if len(all) == 0 {
+		return waits{}
+	}
+	slices.Sort(all)
+	return waits{Records: len(all), P99: all[(len(all)*99+99)/100-1], Longest: all[len(all)-1]}
+}

@@ -63,3 +63,19 @@ func TestRedeliveriesCountAtTheTimeOfRedelivery(t *testing.T) {
 		}
 	}
 }
+
+func TestWaitsCoverEveryRecordWrittenWithinTheSpan(t *testing.T) {
+	w, h := newWrites(2), newHandlings(2)
+	for offset := range 199 {
+		w.note(0, int64(offset), at(2000))
+		h.note(0, int64(offset), at(2000+offset+1))
+	}
+	for offset, times := range [][2]int{{999, 60000}, {8000, 30000}, {9000, 60000}} {
+		w.note(1, int64(offset), at(times[0]))
+		h.note(1, int64(offset), at(times[1]))
+	}
+	want := waits{Records: 200, P99: 198 * time.Millisecond, Longest: 22 * time.Second}
+	if got := h.waits(w, span{at(1000), at(9000)}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}

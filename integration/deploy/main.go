@@ -1,9 +1,10 @@
 // Command deploy measures the cost of a rolling deploy: how long partitions have no handler, and
-// how many records are redelivered.
+// how many records are redelivered. For consumers that load state, it measures how long records wait
+// during a scale-up and a deploy.
 //
 //	go run ./deploy [-setups "groupkit,kgo"]
 //
-// `make bench-deploy` runs it, and it prints the table of docs/reference/benchmarks.md. simulate/deploy_test.go
+// `make bench-deploy` runs it, and it prints the tables of docs/reference/benchmarks.md. simulate/deploy_test.go
 // measures the same in virtual time, for CI.
 package main
 
@@ -40,11 +41,33 @@ func main() {
 	}
 }
 
-func compare(ctx context.Context, names string) (err error) {
+// compare runs the scenarios of the named setups.
+func compare(ctx context.Context, names string) error {
 	setups, err := choose(names)
 	if err != nil {
 		return err
 	}
+	var stateless, stateful []setup
+	for _, s := range setups {
+		if s.stateful {
+			stateful = append(stateful, s)
+		} else {
+			stateless = append(stateless, s)
+		}
+	}
+	if len(stateless) > 0 {
+		if err := compareStateless(ctx, stateless); err != nil {
+			return err
+		}
+	}
+	if len(stateful) > 0 {
+		return compareStateful(ctx, stateful)
+	}
+	return nil
+}
+
+// compareStateless measures a deploy, a crash and a coordinator failure, and prints their table.
+func compareStateless(ctx context.Context, setups []setup) (err error) {
 	if err := buildJava(ctx, setups); err != nil {
 		return err
 	}

@@ -17,6 +17,7 @@ const stopTimeout = 30 * time.Second
 // A process is a group member in a child process.
 type process struct {
 	command *exec.Cmd
+	grace   time.Duration // how long it may take to stop
 	stdin   io.Closer
 	stderr  bytes.Buffer
 	handled atomic.Int64  // when it last handled a record, in microseconds
@@ -29,7 +30,10 @@ func startProcess(setup setup, s seat, h *handlings) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &process{command: command, ended: make(chan struct{})}
+	p := &process{command: command, grace: stopTimeout, ended: make(chan struct{})}
+	if setup.stateful {
+		p.grace += warmUp
+	}
 	p.command.Stderr = &p.stderr
 	p.command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C reaches only the parent
 	if p.stdin, err = p.command.StdinPipe(); err != nil {
@@ -68,9 +72,9 @@ func (p *process) stop() error {
 	}
 	select {
 	case <-p.ended:
-	case <-time.After(stopTimeout):
+	case <-time.After(p.grace):
 		p.kill()
-		return fmt.Errorf("a member did not stop within %s, and was killed", stopTimeout)
+		return fmt.Errorf("a member did not stop within %s, and was killed", p.grace)
 	}
 	if p.failed != nil {
 		return fmt.Errorf("a member stopped with an error: %w: %s", p.failed, p.stderr.String())

@@ -21,6 +21,8 @@ type setup struct {
 	Name string // for the table and -setups
 	run  func(context.Context, seat) error
 	java map[string]string // properties of the Java consumer, which is used instead of run
+
+	stateful bool // it loads state for each partition, and runs in the stateful scenario
 }
 
 var setups = []setup{
@@ -44,6 +46,8 @@ var setups = []setup{
 	{Name: "Java", java: map[string]string{"partition.assignment.strategy": "org.apache.kafka.clients.consumer.CooperativeStickyAssignor"}},
 	{Name: "Java KIP-848", java: map[string]string{"group.protocol": "consumer"}},
 	{Name: "sarama", run: runSarama},
+	{Name: "groupkit WarmUp", run: runWarmUp, stateful: true},
+	{Name: "kgo stateful", run: runLoadingClient, stateful: true},
 }
 
 // choose returns the setups with the given comma-separated names, or all.

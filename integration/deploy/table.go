@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -15,6 +16,17 @@ func table(results []result) string {
 			fmt.Fprintf(&b, " | %.0f | %d", f.Waited.Seconds(), f.Redelivered)
 		}
 		b.WriteString(" |\n")
+	}
+	return b.String()
+}
+
+// statefulTable returns the phases of each stateful setup as a table in Markdown.
+func statefulTable(setups [][]phase) string {
+	var b strings.Builder
+	b.WriteString("| Setup | Phase | Duration | Records | p99 wait | Longest wait | Redelivered |\n|---|---|--:|--:|--:|--:|--:|\n")
+	for _, p := range slices.Concat(setups...) {
+		fmt.Fprintf(&b, "| %s | %s | %.0f s | %d | %.3f s | %.3f s | %d |\n",
+			p.Setup, p.Name, p.Took.Seconds(), p.Waits.Records, p.Waits.P99.Seconds(), p.Waits.Longest.Seconds(), p.Redelivered)
 	}
 	return b.String()
 }

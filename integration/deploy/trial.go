@@ -46,6 +46,10 @@ type trial struct {
 	groups      []*group
 }
 
+func newTrial(c *cluster.Cluster, client *kgo.Client) *trial {
+	return &trial{cluster: c, client: client, topic: fmt.Sprintf("deploy-%d", time.Now().UnixNano()), writes: newWrites(partitions)}
+}
+
 // try measures the setups.
 func try(ctx context.Context, c *cluster.Cluster, setups []setup) ([]result, error) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Seeds()...))
@@ -53,7 +57,7 @@ func try(ctx context.Context, c *cluster.Cluster, setups []setup) ([]result, err
 		return nil, err
 	}
 	defer client.Close()
-	t := &trial{cluster: c, client: client, topic: fmt.Sprintf("deploy-%d", time.Now().UnixNano()), writes: newWrites(partitions)}
+	t := newTrial(c, client)
 	if err := t.prepare(ctx, setups); err != nil {
 		return nil, err
 	}
@@ -98,7 +102,7 @@ func (t *trial) run(ctx context.Context) (results []result, err error) {
 	defer writing.Wait()
 	defer cancel(nil)
 	writing.Go(func() { cancel(write(ctx, t.cluster.Seeds(), t.topic, t.writes)) })
-	if err := t.settle(ctx); err != nil {
+	if err := t.settle(ctx, t.groups...); err != nil {
 		return nil, err
 	}
 	if err := t.awaitIdle(ctx); err != nil {
@@ -123,7 +127,7 @@ func (t *trial) run(ctx context.Context) (results []result, err error) {
 		for i := range results {
 			*trouble.into(&results[i]) = costs[i]
 		}
-		if err := t.settle(ctx); err != nil {
+		if err := t.settle(ctx, t.groups...); err != nil {
 			return nil, err
 		}
 	}
@@ -179,7 +183,7 @@ func (t *trial) loseCoordinator(ctx context.Context, results []result) error {
 	if err := t.cluster.Restart(ctx, t.coordinator); err != nil {
 		return err
 	}
-	return t.settle(ctx)
+	return t.settle(ctx, t.groups...)
 }
 
 // each applies a disruption to every group and measures it for the same duration. The groups are
@@ -235,19 +239,19 @@ func (t *trial) awaitIdle(ctx context.Context) error {
 	}
 }
 
-// settle waits until all groups handle all partitions.
-func (t *trial) settle(ctx context.Context) error {
+// settle waits until the groups handle all partitions.
+func (t *trial) settle(ctx context.Context, groups ...*group) error {
 	deadline := time.Now().Add(settleTimeout)
 	for {
 		if err := pause(ctx, 3*time.Second); err != nil {
 			return err
 		}
-		unsettled := slices.IndexFunc(t.groups, func(g *group) bool { return !g.settled(t.writes) })
+		unsettled := slices.IndexFunc(groups, func(g *group) bool { return !g.settled(t.writes) })
 		if unsettled < 0 {
 			return nil
 		}
 		if time.Now().After(deadline) {
-			return fmt.Errorf("%s does not handle all partitions after %s", t.groups[unsettled].setup.Name, settleTimeout)
+			return fmt.Errorf("%s does not handle all partitions after %s", groups[unsettled].setup.Name, settleTimeout)
 		}
 	}
 }
