@@ -43,7 +43,7 @@ TAGS := -tags synctests
 
 # Packages whose tests share nothing between goroutines, so that the race detector would find nothing.
 PURE := ./assign/... ./inspect/predict ./inspect/watch ./inspect/explain ./internal/memberbytes ./internal/testutil/randomtest \
-  $(addprefix ./member/internal/,ballot buffer events groupmeta load monitor progress request start xsync)
+  $(addprefix ./member/internal/,autobalance ballot buffer estimate events groupmeta load meter monitor progress request start xsync)
 
 # With a second processor the race detector crashes if two timers of a bubble end at once
 # (github.com/golang/go/issues/78156). Packages still run side by side.
@@ -84,6 +84,8 @@ full: ## all tests on a real Kafka, including older versions, ZooKeeper and othe
 	go -C integration/browser test -count=1 .
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run TestWatchToleratesBrokerFaults ./inspect
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run TestTenTimes ./assign ./member ./member/internal/planner ./inspect/... ./cmd/groupctl
+	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run TestAutoBalance ./member
+	go test $(TAGS) -count=1 ./member/internal/autobalance -seed 101 -seeds 3
 	GROUPKIT_FULL=1 simulate/test.sh -run TestALargeGroup
 	GROUPKIT_FULL=1 integration/engine.sh run -- integration/test.sh
 

@@ -2,6 +2,7 @@ package member_test
 
 import (
 	"context"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -45,6 +46,9 @@ func runAutoBalanced(t *testing.T, k *membertest.Kafka, cfg member.Config, takes
 func TestAutoBalanceRelievesASlowMember(t *testing.T) {
 	for name, concurrency := range map[string]int{"Concurrency": 1, "hidden pool": 0} {
 		t.Run(name, func(t *testing.T) {
+			if concurrency > 0 && os.Getenv("GROUPKIT_FULL") == "" {
+				t.Skip("runs in `make full`")
+			}
 			membertest.Test(t, func(t *testing.T, k *membertest.Kafka) {
 				k.CreateTopic("t", 12)
 				events := make(chan member.Event, 100)

@@ -16,6 +16,13 @@ var (
 	trace     = flag.Bool("trace", false, "log each rebalance")
 )
 
+// skipIfQuick skips a slow test, unless GROUPKIT_FULL or -seeds is set.
+func skipIfQuick(t *testing.T) {
+	if os.Getenv("GROUPKIT_FULL") == "" && *seedCount == 0 {
+		t.Skip("runs in `make full`")
+	}
+}
+
 func seeds() (list []uint64) {
 	n := *seedCount
 	if n == 0 && os.Getenv("GROUPKIT_FULL") != "" {
@@ -121,6 +128,9 @@ func TestRegularLoads(t *testing.T) {
 	}{{even, 0, 0}, {hot, 3, 4}, {expensive, 3, 4}, {slow, 3, 4}, {shifting, 10, 40}} {
 		for _, busy := range []float64{0.8, 0.9} {
 			t.Run(fmt.Sprintf("%s/%.0f", target.name, 100*busy), func(t *testing.T) {
+				if busy < 0.9 {
+					skipIfQuick(t)
+				}
 				var y tally
 				for _, seed := range seeds() {
 					s := target.load(scenario{concurrency: 1}, seed, busy, 1)
@@ -138,9 +148,7 @@ func TestRegularLoads(t *testing.T) {
 
 // Irregular loads are compared with the same assignor given the true weights.
 func TestIrregularLoads(t *testing.T) {
-	if os.Getenv("GROUPKIT_FULL") == "" && *seedCount == 0 {
-		t.Skip("slow; set GROUPKIT_FULL=1")
-	}
+	skipIfQuick(t)
 	daily := func(s scenario) scenario { // compressed into the hour
 		rate := s.rate
 		s.rate = func(n int, at float64) float64 { return rate(n, at) * (0.65 - 0.35*math.Cos(2*math.Pi*at/3600)) }
