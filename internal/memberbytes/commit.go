@@ -22,6 +22,7 @@ const (
 
 	ownerKey = "owner="
 	fenceKey = "fence="
+	loadKey  = "load="
 	// movedKey precedes the ID of the live reset that wrote the commit. Members ignore it.
 	movedKey = "moved="
 	// maxFence prevents overflow, because any client that can commit can write a fencing token.
@@ -68,7 +69,8 @@ func MarkMoved(metadata, id string) string {
 
 // RestoreNotes returns the metadata for recommitting an older offset. Notes missing from old are
 // copied from now, the current metadata, and the fencing token is raised to at least fence. The
-// owner's token never decreases.
+// owner's token never decreases. A load note that is copied to another member's metadata is marked as
+// inherited, because that member did not measure it.
 func RestoreNotes(old, now string, fence int64) string {
 	notes := map[string]string{}
 	for _, metadata := range []string{now, old} {
@@ -84,6 +86,10 @@ func RestoreNotes(old, now string, fence int64) string {
 		notes[ownerKey] = strconv.FormatInt(owner, 10)
 	}
 	metadata, _, _ := strings.Cut(old, commitNote)
+	if load, ok := ReadLoad(now); ok && !strings.Contains(old, LoadNote) && !strings.HasPrefix(now, metadata+commitNote) {
+		load.Inherited = true
+		notes[loadKey] = strings.TrimPrefix(load.Note(), LoadNote)
+	}
 	for _, key := range slices.Sorted(maps.Keys(notes)) { // sorting puts the partitions note last
 		metadata += commitNote + key + notes[key]
 	}

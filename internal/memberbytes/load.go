@@ -20,7 +20,7 @@ import (
 //	error    uint8   percent
 //
 // Readers ignore other versions, unknown flags and further bytes.
-const LoadNote = commitNote + "load="
+const LoadNote = commitNote + loadKey
 
 const (
 	loadVersion = 1

@@ -15,6 +15,30 @@ func TestALoadNoteSurvivesAReset(t *testing.T) {
 	}
 }
 
+func TestALoadNoteCoexistsWithTheOtherNotes(t *testing.T) {
+	load := Load{At: time.Unix(1_800_000_000, 0), Rate: 64, Cost: 0.25, Slots: 1}
+	committed := "m" + FenceNote + "7" + OwnerNote + "5" + load.Note() + PartitionsNote + "12"
+	for _, test := range []struct {
+		metadata, member, moved string
+		inherited               bool
+	}{
+		{metadata: committed, member: "m"},
+		{metadata: MarkMoved(committed, "id"), member: "m", moved: "id"},
+		{metadata: RestoreNotes("leader", committed, 7), member: "leader", inherited: true},
+	} {
+		member, fence := ReadFence(test.metadata)
+		_, partitions, _ := strings.Cut(test.metadata, PartitionsNote) // as released members read it
+		if member != test.member || fence != 7 || ReadOwner(test.metadata) != 5 || ReadMoved(test.metadata) != test.moved || partitions != "12" {
+			t.Errorf("got %q, want member %q, fence 7, owner 5, moved %q, and 12 partitions last", test.metadata, test.member, test.moved)
+		}
+		want := load
+		want.Inherited = test.inherited
+		if got, _ := ReadLoad(test.metadata); got != want {
+			t.Errorf("got %+v from %q, want %+v", got, test.metadata, want)
+		}
+	}
+}
+
 func FuzzReadLoad(f *testing.F) {
 	f.Add(Load{Rate: math.Inf(1), Cost: math.NaN(), Slots: -1}.Note())
 	f.Add(LoadNote + "AQ")

@@ -58,6 +58,9 @@ func (c *Committer) notes(parts []Partition) map[kgox.TopicPartition]string {
 }
 
 func appendNotes(req *kmsg.OffsetCommitRequest, notes map[kgox.TopicPartition]string) {
+	if len(notes) == 0 {
+		return
+	}
 	for i := range req.Topics {
 		for j := range req.Topics[i].Partitions {
 			p := &req.Topics[i].Partitions[j]
