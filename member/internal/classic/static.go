@@ -18,7 +18,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
-// A static member that restarts groupmeta.Subset its session gets its previous assignment without a rebalance
+// A static member that restarts within its session gets its previous assignment without a rebalance
 // (KIP-345), whatever it subscribes to now. So before it joins, it reads the subscription that the
 // coordinator stores for its instance id. If that differs, it joins with the stored subscription
 // and then rejoins with its own, which triggers a rebalance. Joining with its own at once would
