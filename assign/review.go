@@ -13,6 +13,7 @@ type Review struct {
 	// The most recently validated plan; valid is nil if it was invalid.
 	valid    table
 	withheld int
+	partial  bool
 }
 
 // NewReview returns a Review for g. It retains g.
@@ -45,13 +46,13 @@ func (r *Review) Assign(a Assignor) (Plan, error) {
 // [NewReview].
 func (r *Review) Validate(plan Plan) (err error) {
 	r.valid, err = r.ix.validate(r.group.Topics, plan)
-	r.withheld = len(plan.Withheld)
+	r.withheld, r.partial = len(plan.Withheld), plan.Partial
 	return err
 }
 
 // Measure is like the function [Measure], for the group passed to [NewReview].
 func (r *Review) Measure(plan Plan) Stats {
-	return r.ix.measure(r.ix.place(plan), r.owners, len(plan.Withheld))
+	return r.ix.measure(r.ix.place(plan), r.owners, len(plan.Withheld), plan.Partial)
 }
 
 // MeasureValid measures the plan most recently passed to Validate, as it was at
@@ -61,7 +62,7 @@ func (r *Review) MeasureValid() (Stats, bool) {
 	if r.valid == nil {
 		return Stats{}, false
 	}
-	return r.ix.measure(r.valid, r.owners, r.withheld), true
+	return r.ix.measure(r.valid, r.owners, r.withheld, r.partial), true
 }
 
 // Withhold is like the function [Withhold], for the group passed to

@@ -53,13 +53,14 @@ type Stats struct {
 }
 
 // Measure returns the stats of a plan for g. A withheld partition counts toward
-// its future owner. Invalid entries (see [Validate]) are ignored.
+// its future owner. Invalid entries (see [Validate]) are ignored. For a
+// partial plan, LowerBound covers only the assigned partitions.
 func Measure(g Group, plan Plan) Stats {
 	ix := newIndex(g)
-	return ix.measure(ix.place(plan), ix.owned(), len(plan.Withheld))
+	return ix.measure(ix.place(plan), ix.owned(), len(plan.Withheld), plan.Partial)
 }
 
-func (ix *index) measure(placed, owned table, withheld int) Stats {
+func (ix *index) measure(placed, owned table, withheld int, partial bool) Stats {
 	s := Stats{Members: len(ix.members), Withheld: withheld}
 	counts := make([]int, len(ix.members))
 	topicCounts := make([]int, len(ix.members))
@@ -72,6 +73,9 @@ func (ix *index) measure(placed, owned table, withheld int) Stats {
 		clear(topicCounts)
 		for p, m := range placed[t] {
 			if m == unassigned {
+				if partial {
+					weights[t][p] = 0
+				}
 				continue
 			}
 			s.Partitions++

@@ -124,6 +124,8 @@ func (r *reader) member() assign.Member {
 		{"maxWeight", false, func() { m.MaxWeight = r.number() }},
 		{"labels", false, func() { m.Labels = r.labels() }},
 		{"draining", false, func() { m.Draining = r.boolean() }},
+		{"refused", false, func() { m.Refused = list(r, r.topicPartitions) }},
+		{"data", false, func() { m.Data = r.bytes() }},
 	})
 	return m
 }

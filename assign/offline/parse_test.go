@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/groupkit/groupkit/assign"
 )
 
 func TestParseRejectsInvalidInput(t *testing.T) {
@@ -55,6 +57,7 @@ func TestParseRejectsInvalidInput(t *testing.T) {
 		{member(`,"maxPartitions":2.5`), "members[0].maxPartitions is 2.5"},
 		{member(`,"maxWeight":-2`), "maxWeight -2"},
 		{member(`,"draining":"no"`), `members[0].draining is "no"; use true or false`},
+		{member(`,"data":"?"`), `members[0].data is "?"; use a base64 string`},
 		{member(`,"labels":[]`), "members[0].labels is a list; use an object"},
 		{member(`,"labels":{"a":1}`), `members[0].labels."a" is 1; use a string`},
 		{member(`,"labels":{"a":"1","a":"1"}`), `members[0].labels has the label "a" twice`},
@@ -82,6 +85,27 @@ func TestParseRejectsInvalidInput(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), test.says) || strings.ContainsAny(err.Error(), "\n\x1b\u202e") {
 			t.Errorf("Parse(%s) = %v, want an error containing %q", test.line, err, test.says)
 		}
+	}
+}
+
+// A group that OnPlan saves must be valid input, whichever fields its members have.
+func TestEveryMemberFieldSurvivesARoundTrip(t *testing.T) {
+	partition := []assign.TopicPartitions{{Topic: "t", Partitions: []int32{0}}}
+	want := assign.Member{
+		ID: "m", Instance: "i", Rack: "r", Topics: []string{"t"}, Owned: partition, Generation: 3, Capacity: 2, MaxPartitions: 4,
+		MaxWeight: 5, Labels: map[string]string{"a": "b"}, Draining: true, Refused: partition, Data: []byte{0xff, 0},
+	}
+	for field, value := range reflect.ValueOf(want).Fields() {
+		if value.IsZero() {
+			t.Errorf("the test does not set Member.%s", field.Name)
+		}
+	}
+	line, err := json.Marshal(Problem{ID: "x", Group: assign.Group{Members: []assign.Member{want}}, Options: DefaultOptions()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := Parse(line); err != nil || !reflect.DeepEqual(got.Group.Members[0], want) {
+		t.Errorf("Parse(%s) = %+v, %v; want %+v", line, got.Group.Members, err, want)
 	}
 }
 

@@ -1,6 +1,7 @@
 package offline
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -291,6 +292,18 @@ func (r *reader) string() string {
 	}
 	r.strings[string(text)] = decoded
 	return decoded
+}
+
+// bytes reads a base64 string, as encoding/json writes for a []byte.
+func (r *reader) bytes() []byte {
+	r.next()
+	start := r.at
+	data, err := base64.StdEncoding.DecodeString(r.string())
+	if err != nil {
+		r.at = start
+		r.want("a base64 string")
+	}
+	return data
 }
 
 func (r *reader) number() float64 {
