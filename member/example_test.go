@@ -13,6 +13,43 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
+// Use a custom assignor in your own kgo client. This one assigns only the even partitions.
+func ExampleBalancer() {
+	cluster, err := kfake.NewCluster(kfake.SeedTopics(4, "orders")) // stands in for a real cluster
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer cluster.Close()
+
+	even := assign.Partial(assign.New("even", func(g assign.Group) (assign.Plan, error) {
+		plan := assign.NewPlan(g)
+		members := plan.Assignment.Members() // all subscribe to the same topics
+		for _, topic := range g.Topics {
+			for p := int32(0); p < topic.Partitions; p += 2 {
+				plan.Give(members[int(p/2)%len(members)], topic.Name, p)
+			}
+		}
+		return plan, nil
+	}))
+	assigned := make(chan map[string][]int32, 1)
+	client, err := kgo.NewClient(
+		kgo.SeedBrokers(cluster.ListenAddrs()...),
+		kgo.ConsumerGroup("billing"),
+		kgo.ConsumeTopics("orders"),
+		kgo.Balancers(member.Balancer(even)),
+		kgo.OnPartitionsAssigned(func(_ context.Context, _ *kgo.Client, added map[string][]int32) { assigned <- added }),
+	)
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer client.Close()
+
+	fmt.Println(<-assigned) // poll here
+
+	// Output:
+	// map[orders:[0 2]]
+}
+
 // Add hooks to your own kgo client, and keep your poll loop.
 func ExampleHooks() {
 	cluster, err := kfake.NewCluster(kfake.SeedTopics(4, "orders")) // stands in for a real cluster

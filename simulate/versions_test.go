@@ -55,6 +55,9 @@ func TestMembersOfTwoVersionsShareAGroup(t *testing.T) {
 		sources["153a1e2"][path] = strings.ReplaceAll(source, "committing sync.Mutex", "committing requestLock")
 	}
 	sources["153a1e2"]["member/requestlock.go"] = sources["59eaf87"]["member/requestlock.go"]
+	sources["59eaf87"]["export/export.go"] = `package export
+		import "github.com/groupkit/groupkit/internal/memberbytes"
+		var ReadFence, RestoreNotes, ParsePauseNote = memberbytes.ReadFence, memberbytes.RestoreNotes, memberbytes.ParsePauseNote`
 
 	mod := read("go.mod")
 	added := map[string]string{filepath.Join(here, "together_test.go"): filepath.Join(here, "testdata/versions/together_test.go")}

@@ -82,7 +82,7 @@ func RestoreNotes(old, now string, fence int64) string {
 	if _, had := ReadFence(old); fence > had {
 		notes[fenceKey] = strconv.FormatInt(fence, 10)
 	}
-	if owner := ReadOwner(now); owner > ReadOwner(old) {
+	if owner := max(ReadOwner(old), ReadOwner(now)); owner > 0 {
 		notes[ownerKey] = strconv.FormatInt(owner, 10)
 	}
 	metadata, _, _ := strings.Cut(old, commitNote)

@@ -23,6 +23,7 @@ type leader struct {
 	t          *testing.T
 	planner    *Planner
 	protocol   groupmeta.Protocol
+	passive    bool // as member.Balancer
 	generation int32
 	events     []events.Event
 
@@ -119,7 +120,7 @@ func (l *leader) sync(partitions int32, members ...joinedMember) map[string][]by
 	l.generation++
 	r := l.planner.Begin(Input{
 		Protocol: l.protocol, Previous: l.adopted, Settings: settings, Reasons: l.reasons, Recompute: l.reasons != nil,
-		Unrevoked: !l.protocol.Cooperative && l.adopted == nil,
+		Unrevoked: !l.protocol.Cooperative && l.adopted == nil && !l.passive, Passive: l.passive,
 	})
 	for topic := range r.Read(members) {
 		if topic != "t" {

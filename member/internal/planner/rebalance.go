@@ -105,7 +105,9 @@ func (r *Rebalance) Read(members []kmsg.JoinGroupResponseMember) map[string]stru
 			r.isolated = append(r.isolated, isolated{m.ID, m.Instance, err})
 		case !r.pause.addRequest(&m, raw.ProtocolMetadata):
 			r.group.Members = append(r.group.Members, m)
-			r.warm.add(&m, reader.Note())
+			if !r.in.Passive { // finishing a warm-up can take a FollowUp
+				r.warm.add(&m, reader.Note())
+			}
 		}
 	}
 	r.pause.checkSupport(members)

@@ -83,7 +83,7 @@ func (r *Rebalance) Explain(err error) error {
 		return err
 	}
 	return fmt.Errorf("the coordinator rejected the assignment for generation %d: %w. The group's metadata record is about %d bytes, of which the metadata of member %s takes %d; "+
-		"if the record exceeds max.message.bytes of __consumer_offsets (1 MiB by default), use fewer topics or shorter labels, or raise the limit",
+		"if the record exceeds max.message.bytes of __consumer_offsets (1 MiB by default), use fewer topics, shorter labels or less data, or raise the limit",
 		r.info.Generation, err, r.size.bytes, r.size.largest, r.size.largestBytes)
 }
 

@@ -58,5 +58,26 @@ func init() {
 			return string(leader.Payload)
 		}}
 	}
-	releases = append(releases, libraryVersion{"COMMIT", join, elect})
+	observe := func(h *Host, traits func(float64, map[string]string), announced func(string)) versionProcess {
+		cfg := old.Config{Group: "g", Topics: []string{"t"}, Client: h.Opts()}
+		cfg.OnPlan = func(_ context.Context, r old.Round) (oldassign.Plan, error) {
+			for _, m := range r.Problem.Members {
+				traits(m.Capacity, m.Labels)
+			}
+			return r.Proposed, nil
+		}
+		cfg.OnEvent = func(e old.Event) {
+			if e.Kind == old.EventAssigned && !e.Leader {
+				announced(e.LeaderID)
+			}
+		}
+		m, err := old.New(cfg)
+		if err != nil {
+			h.c.t.Fatal(err)
+		}
+		go func() { _ = m.Run(context.Background(), func(context.Context, []*kgo.Record) error { return nil }) }()
+		h.c.t.Cleanup(func() { h.closed(m.Close) })
+		return versionProcess{close: m.Close, owned: func() int { return m.Health().Owned }}
+	}
+	releases = append(releases, libraryVersion{"COMMIT", join, elect, observe})
 }

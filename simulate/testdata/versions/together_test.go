@@ -3,12 +3,16 @@ package simulate
 import (
 	"context"
 	"fmt"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	oldbytes "github.com/groupkit/release-59eaf87/export"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -17,6 +21,10 @@ type libraryVersion struct {
 	name  string
 	join  func(*Host, memberSettings, member.Handler) versionProcess
 	elect func(*Host) versionProcess
+
+	// Only releases have these. observe starts a member that reports the traits that it reads as the
+	// leader, and the announcements that it receives as a follower.
+	observe func(h *Host, traits func(capacity float64, labels map[string]string), announced func(leader string)) versionProcess
 }
 
 // releases is filled by the copies of release_test.go.
@@ -87,6 +95,7 @@ func TestTogether(t *testing.T) {
 				t.Run("deploy/"+c.name, func(t *testing.T) { deployAndRollBack(t, release, c.settings, c.static) })
 			}
 			t.Run("election", func(t *testing.T) { shareAnElection(t, release) })
+			t.Run("notes", func(t *testing.T) { sendNotesTo(t, release) })
 			t.Run("static restart", func(t *testing.T) { restartUnderAnOldLeader(t, release) })
 		})
 	}
@@ -209,4 +218,64 @@ func restartUnderAnOldLeader(t *testing.T, release libraryVersion) {
 			t.Errorf("got %d of %d records redelivered, want none", twice, total)
 		}
 	})
+}
+
+// sendNotesTo fills the user data with JoinData and Plan.Data of the maximum size. The release must
+// still read the traits and the announcement that share it.
+func sendNotesTo(t *testing.T, release libraryVersion) {
+	simulate(t, Setup{Topics: map[string]int32{"t": 6}}, func(t *T, c *Cluster) {
+		label := strings.Repeat("x", 5<<10)
+		var traitsRead, leaderKnown atomic.Bool
+		observe := func(name string) versionProcess {
+			defer time.Sleep(time.Minute)
+			return release.observe(c.Host(name),
+				func(capacity float64, labels map[string]string) {
+					if capacity == 2 && labels["l"] == label {
+						traitsRead.Store(true)
+					}
+				},
+				func(leader string) { leaderKnown.Store(leader != "") })
+		}
+		first := observe("first")
+		current := c.Host("current").Join(member.Config{WarmUp: time.Minute, HooksConfig: member.HooksConfig{
+			Announce: true, Traits: member.Traits{Capacity: 2, Labels: map[string]string{"l": label}},
+			JoinData: func() []byte { return make([]byte, 8<<10) },
+			OnPlan: func(_ context.Context, r member.Round) (assign.Plan, error) {
+				r.Proposed.Data = make(map[string][]byte)
+				for _, m := range r.Problem.Members {
+					r.Proposed.Data[m.ID] = make([]byte, 2<<10)
+				}
+				return r.Proposed, nil
+			},
+		}}, nil)
+		time.Sleep(30 * time.Second) // less than WarmUp
+		if !traitsRead.Load() || current.Health().Owned != 3 {
+			t.Errorf("the old leader read the traits: %t, and assigned %d partitions; want true and 3", traitsRead.Load(), current.Health().Owned)
+		}
+
+		first.stop(t)
+		time.Sleep(time.Minute)
+		if second := observe("second"); !leaderKnown.Load() || second.owned() != 3 {
+			t.Errorf("the old follower read the announcement: %t, and owns %d partitions; want true and 3", leaderKnown.Load(), second.owned())
+		}
+		if failed := current.Events(member.EventDataDropped, member.EventFallback); len(failed) > 0 {
+			t.Errorf("got %v, want all data to be sent", failed[0].Err)
+		}
+	})
+}
+
+// 153a1e2 has neither commit notes nor pauses.
+func TestTogetherWithTheParsersOf59eaf87(t *testing.T) {
+	metadata := "m" + memberbytes.FenceNote + "7" + memberbytes.OwnerNote + "9"
+	if id, fence := oldbytes.ReadFence(metadata); id != "m" || fence != 7 {
+		t.Errorf("ReadFence(%q) = %q, %d; want m, 7", metadata, id, fence)
+	}
+	if got := oldbytes.RestoreNotes("", metadata, 7); memberbytes.ReadOwner(got) != 9 {
+		t.Errorf("the old RestoreNotes returned %q, want it to keep owner token 9", got)
+	}
+	note := memberbytes.JoinNote{Data: make([]byte, 8<<10), Warms: true, Warming: []memberbytes.WarmUp{{Partitions: memberbytes.Partitions{"t": {0}}}}}
+	data, err := memberbytes.AddJoinNote(memberbytes.AddAble(nil, 3), note, 3)
+	if got := oldbytes.ParsePauseNote(data); err != nil || got.Able != 1 || got.Asks != 0 {
+		t.Errorf("got pause note %+v and error %v, want support without a request", got, err)
+	}
 }

@@ -1,0 +1,75 @@
+package memberbytes
+
+import (
+	"bytes"
+	"encoding/json"
+	"reflect"
+	"strings"
+	"testing"
+)
+
+const traitsPrefix = "\xff\xff\xff\xffgk\x01"
+
+// These bytes are a wire format that later versions must be able to read.
+func TestNotesWireFormat(t *testing.T) {
+	note := JoinNote{Data: []byte("hi"), Warms: true, Warming: []WarmUp{{Partitions: Partitions{"t": {1}}, Since: 5, Ready: true}}}
+	const fields = `"data":"aGk=","warms":true,"warming":[{"partitions":{"t":[1]},"since":5,"ready":true}]}`
+	for want, before := range map[string][]byte{
+		"\x00\x00\x00\x07gk\x01{" + fields:       nil,
+		traitsPrefix + `{"capacity":2,` + fields: []byte(traitsPrefix + `{"capacity":2}`),
+	} {
+		if got, err := AddJoinNote(before, note, 7); err != nil || string(got) != want {
+			t.Errorf("got %q and error %v, want %q", got, err, want)
+		}
+		if got := ParseJoinNote([]byte(want)); !reflect.DeepEqual(got, note) {
+			t.Errorf("ParseJoinNote(%q) = %+v, want %+v", want, got, note)
+		}
+	}
+
+	got := ParseAssignmentNote([]byte("gk\x01" + `{"leader":"a","data":"aGk=","warmUp":[{"t":[1]}],"moving":true}`))
+	if want := (AssignmentNote{Data: []byte("hi"), WarmUp: []Partitions{{"t": {1}}}, Moving: true}); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+// A note changes neither the traits nor the pause support that it is added to, and fits MaxTraits or fails.
+func FuzzAddJoinNote(f *testing.F) {
+	f.Add("data", []byte("hi"), true)
+	f.Add(`"warms"}`, []byte(nil), false)
+	f.Add(strings.Repeat("x", 8<<10), make([]byte, 8<<10), true)
+	f.Fuzz(func(t *testing.T, label string, data []byte, warms bool) {
+		before := AddAble(encodeNote(TraitsPrefix, Traits{Labels: map[string]string{"l": label}}), -1)
+		after, err := AddJoinNote(before, JoinNote{Data: data, Warms: warms}, -1)
+		if err != nil || len(before) > MaxTraits {
+			if !bytes.Equal(after, before) {
+				t.Fatalf("got %q with error %v, want the user data unchanged", after, err)
+			}
+			return
+		}
+		if got := ParseJoinNote(after); !bytes.Equal(got.Data, data) || got.Warms != warms {
+			t.Errorf("got %+v from %q, want data %q and warms %t", got, after, data, warms)
+		}
+		want, _ := ParseTraits(before)
+		if got, ok := ParseTraits(after); !ok || !reflect.DeepEqual(got, want) || ParsePauseNote(after) != ParsePauseNote(before) {
+			t.Errorf("got %q, want the traits and pause note of %q", after, before)
+		}
+	})
+}
+
+// Only valid JSON within the size limit gives a note.
+func FuzzParseNotes(f *testing.F) {
+	f.Add(`{"data":"aGk=","warms":true,"warming":[{"partitions":{"t":[1]},"since":5}],"warmUp":[{"t":[1]}]}`)
+	f.Add(`{"data":"aGk=","warms":1,"moving":1}`)
+	f.Add(`{"data":"` + strings.Repeat("A", MaxTraits) + `"}`)
+	f.Fuzz(func(t *testing.T, body string) {
+		joined, assigned, valid := []byte(traitsPrefix+body), []byte(traitsPrefix[4:]+body), json.Valid([]byte(body))
+		if got := ParseJoinNote(joined); (!valid || len(joined) > MaxTraits) && !reflect.DeepEqual(got, JoinNote{}) {
+			t.Errorf("ParseJoinNote(%q) = %+v, want no note", joined, got)
+		}
+		if got := ParseAssignmentNote(assigned); (!valid || len(assigned) > MaxAnnouncement) && !got.IsZero() {
+			t.Errorf("ParseAssignmentNote(%q) = %+v, want no note", assigned, got)
+		}
+		ParseJoinNote([]byte(body)) // with any prefix
+		ParseAssignmentNote([]byte(body))
+	})
+}
