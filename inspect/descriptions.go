@@ -112,7 +112,7 @@ func classicGroup(g kmsg.DescribeGroupsResponseGroup, coordinator int32) describ
 		// Coordinators return member metadata only while the group is stable.
 		if g.State == stateStable {
 			decoded, err := offsetslog.ReadMember(g.ProtocolType, g.Protocol, m.ProtocolMetadata, m.MemberAssignment)
-			member.Topics, member.Owned, member.Assigned = decoded.Topics, decoded.Owned, decoded.Assigned
+			member.Topics, member.Owned, member.Assigned, member.WarmUps = decoded.Topics, decoded.Owned, decoded.Assigned, decoded.WarmUps
 			member.Rack, member.Traits, member.Candidacy = decoded.Rack, decoded.Traits, decoded.Candidacy
 			d.metadata = append(d.metadata, memberMetadata{decoded, err})
 			if offsetslog.IsElection(g.ProtocolType) {
@@ -345,7 +345,7 @@ func watchGroup(d described) watch.Group {
 	for i, m := range g.Members {
 		member := watch.Member{
 			MemberRef: watch.MemberRef{ID: m.ID, Instance: m.Instance, ClientID: m.ClientID, Host: m.Host},
-			Topics:    m.Topics, Assigned: m.Assigned,
+			Topics:    m.Topics, Assigned: m.Assigned, WarmUps: m.WarmUps,
 		}
 		switch {
 		case group.Type == wire.TypeConsumer:

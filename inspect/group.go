@@ -92,6 +92,9 @@ type Member struct {
 	// Target is the member's target assignment in a consumer or streams group. Nil for the other
 	// types.
 	Target []TopicPartitions `json:"target"`
+	// WarmUps are the partitions that a groupkit member prepares before it takes them over. Nil if
+	// there are none, and while a classic group rebalances.
+	WarmUps []WarmUp `json:"warmUps"`
 	// Classic reports whether a member of a consumer group uses the classic protocol, as happens
 	// during a migration. Nil if unknown.
 	Classic *bool `json:"classic"`
@@ -119,6 +122,9 @@ type HoldUp struct {
 
 // TopicPartitions are partitions of one topic, sorted.
 type TopicPartitions = watch.TopicPartitions
+
+// A WarmUp is a set of partitions that a member prepares while another member still consumes them.
+type WarmUp = watch.WarmUp
 
 // Elected is the winner of a member.Elect election, as announced to the members in the group's last
 // rebalance. Kafka's group leader only counts the votes, and may be another member.

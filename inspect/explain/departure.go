@@ -95,7 +95,7 @@ func (h *history) findSuccessor(i int, d *departure, sameName []arrival, claimed
 		if a.rebalance >= i {
 			return
 		}
-		if r := h.rebalances[a.rebalance]; !claimed[a.id] && h.rebalances[i].at.Sub(r.at) <= within && r.was(m.ID) != nil && r.sameName(m) == 1 {
+		if r := h.rebalances[a.rebalance]; !claimed[a.id] && h.rebalances[i].apart(r) <= within && r.was(m.ID) != nil && r.sameName(m) == 1 {
 			claimed[a.id] = true
 			d.successor, d.next = r, a.id
 			return

@@ -137,8 +137,8 @@ func mergeDuplicates(all []Evidence) []Evidence {
 // change.
 func (h *history) attributeFollowUps() {
 	for i, r := range h.rebalances {
-		if r.isQuiet() && len(r.causesOf("revoked")) > 0 {
-			r.follows = true // according to the leader's log
+		if r.isQuiet() && len(r.causesOf("revoked")) > 0 || r.continuesWarmUp() {
+			r.follows = true // according to the leader's log or the members' metadata
 			if i > 0 && h.rebalances[i-1].by != nil {
 				h.rebalances[i-1].by.claim(r)
 			}
@@ -194,7 +194,7 @@ func (h *history) unexplained() *finding {
 func (h *history) claimOrdinary() []*rebalance {
 	var taken []*rebalance
 	for _, r := range h.rebalances {
-		if r.by == nil && (!r.isQuiet() || r.isRequested()) {
+		if r.by == nil && (!r.isQuiet() || r.isRequested() && !r.continuesWarmUp()) {
 			h.ordinary.claim(r)
 		}
 		if r.by == h.ordinary {
@@ -208,7 +208,8 @@ func (h *history) claimOrdinary() []*rebalance {
 // leader logged it, a static member restarted, or a member handed over its
 // partitions. Elections, Connect and Streams do so routinely.
 func (r *rebalance) isRequested() bool {
-	return r.software != consumers || r.restarted != nil || r.handedOver != nil || len(r.causesOf("forced"))+len(r.causesOf("traits"))+len(r.causesOf("restarted")) > 0
+	return r.software != consumers || r.restarted != nil || r.handedOver != nil || r.beginsWarmUp() ||
+		len(r.causesOf("forced"))+len(r.causesOf("traits"))+len(r.causesOf("restarted")) > 0
 }
 
 // addLosses lowers a [Fine] verdict to [Possible] if members logged that they were out of the
@@ -271,6 +272,9 @@ func changes(r *rebalance) string {
 		}
 		if r.handedOver != nil {
 			return fmt.Sprintf("the same members; %s handed its partitions over, and left soon after", named(r.handedOver.MemberRef))
+		}
+		if r.beginsWarmUp() {
+			return "the same members; a warm handover began"
 		}
 		if r.restarted != nil {
 			return fmt.Sprintf("the same members; %s, a static member, had restarted just before", named(r.restarted.MemberRef))

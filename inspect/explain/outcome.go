@@ -2,6 +2,7 @@ package explain
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -184,7 +185,9 @@ func (h *history) summarize(f outcomes, v *finding) {
 	}
 	if followed := v.Explains - len(f.rebalances); followed > 0 && len(parts) > 0 {
 		what := many(followed, "rebalance") + " followed from an earlier one"
-		if f.rebalances[0].after.Type == "classic" {
+		if slices.ContainsFunc(h.rebalances, (*rebalance).continuesWarmUp) {
+			what += ", because a warm handover takes three"
+		} else if f.rebalances[0].after.Type == "classic" {
 			what += ", because cooperative groups rebalance twice"
 		}
 		parts = append(parts, what)

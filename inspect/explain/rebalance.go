@@ -47,7 +47,9 @@ type rebalance struct {
 	// handedOver is a member that lost its partitions here and left soon after,
 	// or nil.
 	handedOver *watch.Member
-	software   software
+	// warmed is how long the group has had warm-ups in all, up to this rebalance.
+	warmed   time.Duration
+	software software
 	// by is the finding that explains the rebalance, or nil. follows means that
 	// it is the second phase of the previous one.
 	by      *finding
@@ -205,6 +207,7 @@ func newHistory(group string, observations []Observation, limits Limits) *histor
 		r.joined, r.left = compare(r.before, r.after)
 		r.software = h.software
 	}
+	h.timeWarmUps()
 	return h
 }
 

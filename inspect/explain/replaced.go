@@ -77,7 +77,7 @@ func (h *history) replacements(departures []*departure) []replacement {
 			continue
 		}
 		for _, r := range h.rebalances {
-			if len(r.before.Members) == 0 || r.by != nil || r.at.Sub(d.rebalance.at).Abs() > replacedWithin {
+			if len(r.before.Members) == 0 || r.by != nil || r.apart(d.rebalance) > replacedWithin {
 				continue
 			}
 			i := slices.IndexFunc(r.joined, func(m watch.Member) bool { return !taken[m.ID] && m.ID != d.member.ID })

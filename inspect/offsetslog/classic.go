@@ -27,6 +27,7 @@ type ClassicMember struct {
 	Rack     *string
 	Traits   *Traits
 	Assigned []watch.TopicPartitions
+	WarmUps  []watch.WarmUp
 	// JoinedWith is the generation that the member had when it joined, nil if it did not send
 	// it.
 	JoinedWith *int32
@@ -55,7 +56,7 @@ func ReadMember(protocolType, assignor string, subscription, assignment []byte) 
 	}
 	exactly := protocolType != ProtocolConsumer
 	member, subscriptionErr := readSubscription(assignor, subscription, exactly)
-	assignmentErr := member.readAssignment(assignment, exactly)
+	assignmentErr := member.readAssignment(subscription, assignment, exactly)
 	if exactly {
 		return member, nil
 	}
@@ -104,7 +105,7 @@ func readSubscription(assignor string, raw []byte, exactly bool) (ClassicMember,
 	return member, nil
 }
 
-func (m *ClassicMember) readAssignment(raw []byte, exactly bool) error {
+func (m *ClassicMember) readAssignment(subscription, raw []byte, exactly bool) error {
 	// A member that the leader omitted gets an empty assignment.
 	if len(raw) == 0 {
 		m.Assigned = []watch.TopicPartitions{}
@@ -122,5 +123,6 @@ func (m *ClassicMember) readAssignment(raw []byte, exactly bool) error {
 		assigned.Add(topic.Topic, topic.Partitions...)
 	}
 	m.Assigned, m.UserData = assigned.Sorted(), len(assignment.UserData) > 0
+	m.WarmUps = readWarmUps(subscription, assignment.UserData)
 	return nil
 }

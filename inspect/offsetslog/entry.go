@@ -122,6 +122,8 @@ type Member struct {
 	Owned []watch.TopicPartitions `json:"owned"`
 	// Assigned is the assignment from a classic group's leader, or nil if not recorded.
 	Assigned []watch.TopicPartitions `json:"assigned"`
+	// WarmUps are the partitions that a groupkit member prepares before it takes them over.
+	WarmUps []watch.WarmUp `json:"warmUps,omitempty"`
 	// Assignor is the server-side assignor that a member of a consumer group requests, or nil for
 	// the broker's default.
 	Assignor *string `json:"assignor"`

@@ -106,6 +106,18 @@ type Group struct {
 // Settled reports whether no rebalance is in progress.
 func (g Group) Settled() bool { return g.State == "Stable" || g.State == "Empty" }
 
+// A WarmUp is a set of partitions that a member prepares while another member still consumes them.
+// See member.Config.WarmUp.
+type WarmUp struct {
+	Partitions []TopicPartitions `json:"partitions"`
+	// Since is when the member began, by its own clock. It reports that when it next rejoins, so
+	// nil means that the warm-up began with the current generation.
+	Since *time.Time `json:"since"`
+	// Ready reports whether the member has finished or its WarmUp has expired. The partitions are
+	// then being revoked from their owner.
+	Ready bool `json:"ready"`
+}
+
 // Member is the polled state of one group member.
 type Member struct {
 	MemberRef
@@ -117,6 +129,8 @@ type Member struct {
 	// Owned lists the partitions that the member still owns, if they differ from Assigned. Nil if
 	// not reported.
 	Owned []TopicPartitions `json:"owned,omitempty"`
+	// WarmUps are the partitions that a groupkit member prepares before it takes them over.
+	WarmUps []WarmUp `json:"warmUps,omitempty"`
 	// JoinedWith is the previous generation that a classic member reported when it joined the
 	// current one. Nil if it reported none or had none.
 	JoinedWith *int32 `json:"joinedWith,omitempty"`

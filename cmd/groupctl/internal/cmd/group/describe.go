@@ -26,7 +26,8 @@ generation, consumer lag, members and assignments. SINCE is when the generation 
 
 For a classic group, the leader and generation are read from __consumer_offsets. The other
 types have no leader, and GENERATION is the group epoch. While such a group is reconciling,
-HELD-UP-BY lists the members that others are waiting for.
+HELD-UP-BY lists the members that others are waiting for. WARMING-UP lists the groupkit
+members that are preparing partitions which they will take over (member.Config.WarmUp).
 
 For a groupkit election (member.Elect), ELECTED is the winner, BALLOT is its fencing token,
 and PAYLOAD is the data that it published, such as its address. Kafka's group leader only
@@ -111,6 +112,7 @@ func groupTables(t *output.Table, groups []inspect.Group, partitions bool) {
 	}
 	memberTable(t, groups, who)
 	row := groupRows(t, len(groups) > 1)
+	warmUpTable(t, row, groups, who)
 	holdUpTable(t, row, groups, who)
 	transactionTable(t, row, groups)
 	if partitions {
