@@ -65,7 +65,8 @@ var ErrTermDone = leadership.ErrDone
 var ErrFenced = errors.New("another process has this member's instance id")
 
 // ErrRevoked is the context.Cause of a handler that is still running
-// Config.DrainTimeout after its partition was revoked.
+// Config.DrainTimeout after its partition was revoked. The cause passed to
+// PartitionHandler.Close wraps it after every revoke and graceful shutdown.
 var ErrRevoked = consume.ErrRevoked
 
 // ErrAbandoned means that a handler was still running half of

@@ -33,12 +33,17 @@ const Committed = -1
 // transaction as the state, make that transaction conditional on the fencing
 // token, and return the stored offset from Start. That offset overrides the
 // group's, and so also 'groupctl group reset'. Offsets are committed to Kafka
-// periodically, so state that only Close saves is lost in a crash.
+// periodically, so state that only Close saves is lost in a crash. Prefer writes
+// of one statement: an owner that freezes inside a transaction keeps its row
+// locks, and they block the next owner's Start.
 type PartitionHandler interface {
 	// Start is called once the member owns the partition. It returns the next
 	// offset to consume, or [Committed]. It may take minutes. After an error it
 	// is called again after Config.Backoff, with a new context and a higher
 	// fencing token.
+	//
+	// The previous owner may have written since open loaded the state. Claim the
+	// store with the token, and then read what changed.
 	//
 	// ctx stays live while the member owns the partition, even without records,
 	// and until Close has returned. It is canceled before another member can
@@ -53,7 +58,10 @@ type PartitionHandler interface {
 	Start(ctx context.Context, fence Fence) (offset int64, err error)
 
 	// Handle processes records as a [Handler] does. A failed call is repeated
-	// with the same records, so it must leave the state unchanged.
+	// with the same records, so it must leave the state unchanged. A write that
+	// timed out may have succeeded: compare the stored offset before repeating
+	// it. If the store rejects the token, return the error; the member is losing
+	// the partition, and cancels ctx when it finds out.
 	Handle(ctx context.Context, records []*kgo.Record) error
 
 	// Close is called exactly once, after the last Handle and before the final

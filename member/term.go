@@ -61,10 +61,11 @@ func leadFunc(lead func(context.Context, Term) error) leadership.LeadFunc {
 	}
 }
 
-// A Fence is a fencing token: a number that increases with each term. It lets
-// an external store reject late writes from a former leader. The store keeps
-// the highest token that it has seen, and rejects writes with a lower one. In a
-// database, store Number in a 64-bit column:
+// A Fence is a fencing token: a number that increases with each term, or with
+// each owner of a partition (see [PartitionHandler]). It lets an external store
+// reject late writes from a former leader or owner. The store keeps the highest
+// token that it has seen, and rejects writes with a lower one. In a database,
+// store Number in a 64-bit column:
 //
 //	UPDATE job SET state = $1, fence = $2 WHERE id = $3 AND fence <= $2
 //
