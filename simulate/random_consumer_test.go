@@ -75,6 +75,7 @@ func (w *randomRun) memberConfig(p *runProcess) member.Config {
 	if w.warms && !p.kip848 && w.roll(5) > 0 {
 		cfg.WarmUp = w.session
 	}
+	cfg.AutoBalance = w.balances && !p.kip848 && w.roll(5) > 0
 	if w.byKey {
 		cfg.Order, cfg.MaxAhead = member.ByKey, maxAhead
 	}

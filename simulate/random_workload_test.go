@@ -23,6 +23,7 @@ type workload struct {
 	seeks       bool
 	stateful    bool // with RunPartitions
 	warms       bool // most classic members have WarmUp
+	balances    bool // most classic members have AutoBalance
 
 	data bool // members and leaders send each other data
 }
@@ -42,6 +43,7 @@ func drawWorkload(seed uint64) workload {
 		}
 	}
 	l.data = l.kind != "Elect" && oneIn(3)
+	l.balances = l.kind == "Run" && oneIn(3)
 	return l
 }
 
@@ -53,7 +55,7 @@ func (l workload) String() string {
 	}{
 		{"Hold", l.holds}, {"ByKey", l.byKey}, {"tuned", l.tuned}, {"DeadLetter", l.deadLetters},
 		{"RetryDelays", l.retries}, {"forward", l.forwards}, {"Pause", l.pauses}, {"Seek", l.seeks},
-		{"RunPartitions", l.stateful}, {"WarmUp", l.warms}, {"data", l.data},
+		{"RunPartitions", l.stateful}, {"WarmUp", l.warms}, {"data", l.data}, {"AutoBalance", l.balances},
 	} {
 		if feature.on {
 			names = append(names, feature.name)
