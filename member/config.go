@@ -141,6 +141,9 @@ type Config struct {
 	// assignor. Set it on all members. With a leader that is an older version, a
 	// [Balancer] or another client, partitions move without a warm-up.
 	//
+	// While a member waits for the next owner of its partitions, it can exceed
+	// Traits.MaxPartitions, and Kafka does not convert the group to KIP-848.
+	//
 	// The default StopTimeout grows by WarmUp, and an explicit StopTimeout must
 	// be at least 5 s longer than WarmUp. With HandOver, the percentages given
 	// for StopTimeout and HandOver apply to StopTimeout minus WarmUp. WarmUp

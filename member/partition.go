@@ -53,8 +53,9 @@ type PartitionHandler interface {
 	// fence is a fencing token for writes to external stores. fence.Number is
 	// higher than that of every earlier owner of this partition, because it is
 	// committed before Start. The numbering can start over in the cases listed
-	// for [Fence]. Do not compare it with the token of a term or of another
-	// partition.
+	// for [Fence]. A token can also repeat if a delayed commit overwrites it, and
+	// a static member is replaced in the 30 s before it notices. Do not compare
+	// it with the token of a term or of another partition.
 	Start(ctx context.Context, fence Fence) (offset int64, err error)
 
 	// Handle processes records as a [Handler] does. A failed call is repeated

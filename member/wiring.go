@@ -95,7 +95,7 @@ func (m *Member) wireMembership() {
 				Retain:  func(keep func(kgox.TopicPartition) bool) { m.consumer.Retain(keep) },
 				Rejoin:  func(reason string) { m.group.Rejoin(reason) },
 			})
-			owner.WarmUps = m.warmUps.Report
+			owner.WarmUps, owner.WarmUpTimeout = m.warmUps.Report, cfg.WarmUp
 		}
 		if cfg.AutoBalance {
 			owner.AutoBalance = autobalance.New(cfg.CommitInterval)

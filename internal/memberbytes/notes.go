@@ -24,6 +24,8 @@ type JoinNote struct {
 	// Warms means that the member prepares partitions before it takes them over.
 	Warms   bool     `json:"warms,omitempty"`
 	Warming []WarmUp `json:"warming,omitempty"`
+	// WarmUpMillis is the member's Config.WarmUp.
+	WarmUpMillis int32 `json:"warmUpMs,omitempty"`
 }
 
 // A WarmUp is a set of partitions that a member is preparing, and that move together.

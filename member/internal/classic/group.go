@@ -45,7 +45,8 @@ type Config struct {
 }
 
 // An Owner is the consumer that a Group belongs to. It drains and commits partitions before it revokes
-// them, watches the coordinator, and passes its own requests to RequestWritten. All fields but WarmUps are required.
+// them, watches the coordinator, and passes its own requests to RequestWritten. All fields but those for
+// warm-ups are required.
 type Owner struct {
 	// Ready is closed once the Group is attached. The client does not join earlier.
 	Ready <-chan struct{}
@@ -58,6 +59,8 @@ type Owner struct {
 	Assigned func(traits []byte, owned []assign.TopicPartitions, note memberbytes.AssignmentNote)
 	// WarmUps returns the partitions that the member is preparing. If it is nil, the member prepares none.
 	WarmUps func() []memberbytes.WarmUp
+	// WarmUpTimeout is the longest time that a warm-up takes.
+	WarmUpTimeout time.Duration
 	// StoreToken makes a term's fencing token durable before the term begins. It calls blocked if it
 	// has to wait for work that kgo's group goroutine may hold up. If retry is not nil, it runs during the term.
 	StoreToken func(t *leadership.Term, owned func() (generation int32, partitions []assign.TopicPartitions), blocked func()) (retry func())

@@ -2,6 +2,7 @@ package classic
 
 import (
 	"fmt"
+	"math"
 
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member/internal/events"
@@ -15,6 +16,7 @@ const maxJoinData = 8 << 10
 func (g *Group) joinNote() (note memberbytes.JoinNote) {
 	if owner := g.cfg.Owner; owner != nil && owner.WarmUps != nil {
 		note.Warms, note.Warming = true, owner.WarmUps()
+		note.WarmUpMillis = int32(min(owner.WarmUpTimeout.Milliseconds(), math.MaxInt32))
 	}
 	if g.cfg.JoinData == nil {
 		return note

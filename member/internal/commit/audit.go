@@ -37,16 +37,34 @@ func (w *StrayWatch) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.Broker
 
 // findStrays reports whether a stray has overwritten the offset of a partition, which then has to be
 // committed again. It checks first, because a blind commit could give an old position to a recreated topic.
+// If a stray has overwritten the owner's token, it restores that at once, so that the next owner does not reuse it.
 func (c *Committer) findStrays(ctx context.Context, parts []Partition) (found bool) {
 	if last := c.cfg.Strays.last.Load(); last == nil || time.Since(*last) > strayLifetime || len(parts) == 0 {
 		return false
 	}
+	var outdated []Partition
 	c.eachStored(ctx, parts, func(p Partition, stored request.Commit) {
 		id, _ := c.cfg.Client.GroupMetadata()
-		if writer, _ := memberbytes.ReadFence(stored.Metadata); writer == id && stored.Offset >= 0 && p.Correct(stored.EpochOffset) {
-			found = true
+		if writer, _ := memberbytes.ReadFence(stored.Metadata); writer != id || stored.Offset < 0 {
+			return
+		}
+		found = p.Correct(stored.EpochOffset) || found
+		if memberbytes.ReadOwner(stored.Metadata) < c.owners[p] {
+			outdated = append(outdated, p)
 		}
 	})
+	if len(outdated) == 0 {
+		return found
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.settings.Session/3)
+	defer cancel()
+	err := c.commit(ctx, outdated, func(p Partition) (kgo.EpochOffset, bool) {
+		o := p.Offsets()
+		return o.Position, o.committable() && o.Position.Offset >= 0
+	})
+	if err != nil { // the next audit tries again
+		c.cfg.Logger.Debug("the fencing tokens of partitions were not restored", "group", c.settings.Group, "err", err)
+	}
 	return found
 }
 

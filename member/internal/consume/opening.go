@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -146,7 +148,8 @@ func (r *Run) startupFailed(o *opening, attempt int, err error) {
 func (r *Run) closeUnstarted(tp topicPartition, handler PartitionHandler) {
 	ctx, cancel := context.WithTimeout(r.ctx, r.cfg.DrainTimeout)
 	defer cancel()
-	_ = r.closeHandler(ctx, tp, handler, ErrNotStarted) // there is nothing to commit
+	defer context.AfterFunc(r.cfg.Budget.Deadlines().Drain, cancel)() // a shutdown may leave less time
+	_ = r.closeHandler(ctx, tp, handler, ErrNotStarted)               // there is nothing to commit
 }
 
 func (r *Run) closeHandler(ctx context.Context, tp topicPartition, handler PartitionHandler, cause error) error {
@@ -157,8 +160,8 @@ func (r *Run) closeHandler(ctx context.Context, tp topicPartition, handler Parti
 	return err
 }
 
-// stopOpenings cancels all warm-ups at the end of a run. The returned function waits for every opening, for
-// as long as drain would.
+// stopOpenings cancels all warm-ups at the end of a run. The returned function waits for every opening, and
+// for the handlers of lost partitions, for as long as drain would.
 func (r *Run) stopOpenings() (wait func() error) {
 	r.consumer.Retain(func(topicPartition) bool { return false })
 	ctx, cancel := context.WithTimeout(r.cfg.Budget.Deadlines().Abandon, r.cfg.DrainTimeout*3/2)
@@ -171,6 +174,11 @@ func (r *Run) stopOpenings() (wait func() error) {
 		done := make(chan struct{})
 		go func() {
 			r.openings.Wait()
+			for _, w := range r.consumer.unfinishedWorkers() {
+				if !w.endsBefore(ctx) {
+					return
+				}
+			}
 			close(done)
 		}()
 		select {
@@ -180,6 +188,24 @@ func (r *Run) stopOpenings() (wait func() error) {
 		if xsync.Closed(done) {
 			return nil
 		}
-		return fmt.Errorf("an open function, or the Close of a handler that was not started, is still running: %w", ErrAbandoned)
+		return fmt.Errorf("an open function, or a handler that was lost or never started, is still running: %w", ErrAbandoned)
 	}
+}
+
+// unfinishedWorkers returns the workers that are still running, except those that were abandoned.
+func (co *Consumer) unfinishedWorkers() (workers []*worker) {
+	co.mu.Lock()
+	defer co.mu.Unlock()
+	latest := slices.Collect(maps.Values(co.lingering))
+	for _, p := range co.partitions {
+		latest = append(latest, p.worker())
+	}
+	for _, w := range latest {
+		for w = w.running(); w != nil; w = w.before.running() {
+			if !w.abandoned.Load() {
+				workers = append(workers, w)
+			}
+		}
+	}
+	return workers
 }

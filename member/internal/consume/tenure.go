@@ -57,8 +57,22 @@ func (r *Run) serveOnce(p *partition, o *opening) (again bool) {
 		return false
 	}
 	p.setOpening(nil)
+	worked := false
+	defer func() {
+		if !worked { // Handle has exited the goroutine, which stops the run
+			t.cancel(errShutDown)
+			r.endTenure(p, t)
+		}
+	}()
 	r.work(p)
+	worked = true
+	r.endTenure(p, t)
+	closing, _ := p.drainState()
+	return !closing && !r.isHalted() && r.consumer.rewindToCommitted(p)
+}
 
+// endTenure calls Close, and allows the final commit if that succeeds with a live context.
+func (r *Run) endTenure(p *partition, t *tenure) {
 	cause, live := ErrRevoked, t.ctx.Err() == nil
 	switch ended := context.Cause(t.ctx); {
 	case !live && (ended == nil || errors.Is(ended, lease.ErrExpired)): // Err reads the clock before the cause is set
@@ -71,13 +85,11 @@ func (r *Run) serveOnce(p *partition, o *opening) (again bool) {
 	if !live {
 		t.cancel(cause)
 	}
-	saved := r.closeHandler(t.ctx, p.id, handler, cause) == nil && live
+	saved := r.closeHandler(t.ctx, p.id, t.handler, cause) == nil && live
 	t.cancel(cause)
 	if saved {
-		p.setTenure(nil) // which allows the final commit
+		p.setTenure(nil)
 	}
-	closing, _ := p.drainState()
-	return !closing && !r.isHalted() && r.consumer.rewindToCommitted(p)
 }
 
 // startWithRetries calls Start until it succeeds. It returns nil if the partition is revoked or the run ends first.
@@ -153,13 +165,14 @@ func (r *Run) startTenure(p *partition, t *tenure) error {
 		return fmt.Errorf("the partition handler's Start failed: %w", err)
 	}
 
-	p.mu.Lock()
-	t.started = true
-	moves := offset >= 0 && offset != p.position.Offset && t.ctx.Err() == nil
-	p.mu.Unlock()
-	if moves {
+	// A revocation makes the seek fail. Until started is set, it also cancels the tenure, so that the
+	// handler gets no last batch from the wrong offset.
+	if offset >= 0 && offset != p.Offsets().Position.Offset && t.ctx.Err() == nil {
 		co.seek(p, offset)
 	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	t.started = true
 	return nil
 }
 
@@ -168,7 +181,7 @@ func (r *Run) startTenure(p *partition, t *tenure) error {
 func (co *Consumer) rewindToCommitted(p *partition) bool {
 	p.mu.Lock()
 	offset := p.committed.Offset
-	if offset < 0 { // only Seek forgets the committed offset
+	if p.seeks > 0 && (offset < p.seekedTo || offset > p.position.Offset) { // unknown, or from before the last Seek
 		offset = p.seekedTo
 	}
 	p.mu.Unlock()

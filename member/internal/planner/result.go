@@ -69,6 +69,11 @@ func (r *Rebalance) FollowUps(heartbeat time.Duration) (list []FollowUp) {
 	if r.finishedDiverted() {
 		list = append(list, FollowUp{heartbeat, "reassigning partitions whose warm-up has finished"})
 	}
+	// The next owner normally rejoins earlier. But a static one may be replaced, without a rebalance, by a
+	// process that does not warm up.
+	if r.warm.timeout > 0 {
+		list = append(list, FollowUp{r.warm.timeout + heartbeat, "a member did not report the end of its warm-up"})
+	}
 	if end, holds := r.firstHoldEnd(); holds {
 		list = append(list, FollowUp{max(0, time.Until(end)), "the hold on a departed member's partitions expired"})
 	}

@@ -3,6 +3,7 @@ package planner
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/kgox"
@@ -16,11 +17,13 @@ import (
 
 // warmUps are the warm moves of a rebalance. The zero value has none.
 type warmUps struct {
-	able    map[string]bool // members that prepare partitions
+	able    map[string]time.Duration // the WarmUp of members that prepare partitions
 	reports map[kgox.TopicPartition]warmReport
+	ready   map[kgox.TopicPartition][]string // the members that are ready for a partition
 
 	prepare  map[string][]memberbytes.Partitions // by next owner, with one entry per current owner
 	keeping  map[string]bool                     // owners of partitions whose next owner is not ready
+	timeout  time.Duration                       // the shortest WarmUp of the next owners that are not ready
 	released bool                                // some partitions move because their next owner is ready
 	diverted []kgox.TopicPartition               // the target differs from the assignor's, to finish their warm-up
 }
@@ -29,7 +32,6 @@ type warmUps struct {
 type warmReport struct {
 	member string
 	since  int64
-	ready  bool
 }
 
 // add records the note of a member. Of several members that prepare a partition, the earliest keeps it.
@@ -38,15 +40,19 @@ func (w *warmUps) add(m *assign.Member, note memberbytes.JoinNote) {
 		return
 	}
 	if w.able == nil {
-		w.able, w.reports = make(map[string]bool), make(map[kgox.TopicPartition]warmReport)
+		w.able, w.reports = make(map[string]time.Duration), make(map[kgox.TopicPartition]warmReport)
+		w.ready = make(map[kgox.TopicPartition][]string)
 	}
-	w.able[m.ID] = true
+	w.able[m.ID] = time.Duration(max(0, note.WarmUpMillis)) * time.Millisecond
 	for _, batch := range note.Warming {
 		for topic, numbers := range batch.Partitions {
 			for _, n := range numbers {
 				tp := kgox.TP(topic, n)
 				if other, taken := w.reports[tp]; canOwn(m, tp) && (!taken || batch.Since < other.since) {
-					w.reports[tp] = warmReport{m.ID, batch.Since, batch.Ready}
+					w.reports[tp] = warmReport{m.ID, batch.Since}
+				}
+				if batch.Ready {
+					w.ready[tp] = append(w.ready[tp], m.ID)
 				}
 			}
 		}
@@ -95,7 +101,7 @@ func (r *Rebalance) decideAroundWarmUps() assign.Plan {
 		to := planned[tp.Topic][tp.Partition]
 		return to == member || to == "" || to == owners[tp.Topic][tp.Partition]
 	})
-	if len(next) > 0 {
+	if len(next) > 0 && !r.in.Passive { // which could not move them on afterwards
 		target.Assignment, r.provisional = reassign(target.Assignment, next), true
 		r.warm.diverted = slices.Collect(maps.Keys(next))
 	}
@@ -112,7 +118,7 @@ func (r *Rebalance) delayForWarmUps(target assign.Plan) assign.Plan {
 	owners, index := present.Ownership().Owners(), membersByID(present.Members)
 	w.prepare, w.keeping = make(map[string][]memberbytes.Partitions), make(map[string]bool)
 	delayed := make(map[kgox.TopicPartition]string)
-	for next := range w.able {
+	for next, timeout := range w.able {
 		byOwner := make(map[string]memberbytes.Partitions)
 		for _, list := range target.Assignment[next] {
 			for _, p := range list.Partitions {
@@ -134,10 +140,13 @@ func (r *Rebalance) delayForWarmUps(target assign.Plan) assign.Plan {
 			w.prepare[next] = batches
 			for topic, numbers := range byOwner[owner] {
 				for _, p := range numbers {
-					if report := w.reports[kgox.TP(topic, p)]; report.member == next && report.ready {
+					if slices.Contains(w.ready[kgox.TP(topic, p)], next) {
 						w.released = true
 					} else {
 						delayed[kgox.TP(topic, p)], w.keeping[owner] = owner, true
+						if w.timeout == 0 || 0 < timeout && timeout < w.timeout {
+							w.timeout = timeout
+						}
 					}
 				}
 			}
