@@ -45,8 +45,8 @@ type Cluster struct {
 
 	terms    exclusive     // checks that terms do not overlap
 	handling exclusive     // checks that handlers of a partition do not overlap
-	handlers handlerLedger // checks the lifecycle of partition handlers
 	calls    *callLedger   // checks the handler calls that members report
+	owners   *ownerLedger  // checks the handlers of RunPartitions
 	ledger   *commitLedger // nil unless commits are checked
 	keys     *keyLedger    // nil unless per-key order is checked
 
@@ -73,7 +73,7 @@ func newCluster(t *T, jvm *jvm, setup Setup) *Cluster {
 	c := &Cluster{
 		t: t, jvm: jvm, config: setup.Config, groupConfigs: map[string]map[string]string{}, closed: make(chan struct{}), waiting: map[int32]chan []byte{}, fences: map[string]member.Fence{}, topics: map[[16]byte]string{}, versions: map[int16][]byte{},
 		frozen: map[int32]*frozenBroker{}, joined: map[string]time.Time{},
-		terms: exclusive{t: t, what: "leading"}, handling: exclusive{t: t, what: "handling"}, calls: newCallLedger(t),
+		terms: exclusive{t: t, what: "leading"}, handling: exclusive{t: t, what: "handling"}, calls: newCallLedger(t), owners: newOwnerLedger(t),
 	}
 	ports := make([]int, setup.Brokers)
 	for i := range ports {

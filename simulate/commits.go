@@ -2,7 +2,6 @@ package simulate
 
 import (
 	"encoding/binary"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -48,7 +47,7 @@ func (c *Cluster) CheckCommits() {
 
 // partition returns the entry of a partition; l.mu is held.
 func (l *commitLedger) partition(group, topic string, partition int32) *handledPartition {
-	name := fmt.Sprintf("%s-%d of group %s", topic, partition, group)
+	name := partitionName(group, topic, partition)
 	p := l.partitions[name]
 	if p == nil {
 		p = &handledPartition{handled: map[int64]bool{}}

@@ -43,6 +43,7 @@
 //   - [Host.Join], [Host.Elect] and [Host.Hook] to start a member, a candidate, or a client with hooks. Their
 //     events are logged and recorded, and the scenario closes them. [Host.Client] returns a plain kgo client,
 //     for example for admin requests.
+//   - [Host.JoinPartitions] to start a member with RunPartitions, whose handlers a [Stateful] scripts.
 //   - [Host.Cut], [Host.Clog], [Host.DelayJoins], Up.Hold and Down.Hold to delay a host's traffic.
 //     [Host.RejectWrites] fails its Produce requests, and [Host.Kill] crashes its processes.
 //   - [Cluster.Move], [Cluster.Freeze], [Cluster.SlowReplication], [Cluster.SetPartitions]
@@ -53,6 +54,10 @@
 // second member has a [member.Monitor], which must get the outcome of each handler call exactly once. These
 // checks also pass if no work is done, so a scenario needs its own assertion, such as c.handling.wantTakeover.
 //
+// A partition handler counts as handling its partition from Start until that call's context is canceled. Each
+// Start must get a higher fencing token than all earlier ones of the partition. A handler's methods must be called
+// one at a time and in order, and Close exactly once, with a cause that matches its history.
+//
 // # Randomized runs
 //
 // A randomized run starts and stops members with Run (five of every seven seeds), clients with Hooks, or
@@ -61,13 +66,19 @@
 //
 // The seed also selects the workload, which the run's output line names:
 //
-//	Hold         the leader holds the partitions of a static member for two sessions
-//	ByKey        five keys per partition, and one call in 20 fails
-//	tuned        members differ in Each, BatchWait, MaxBatch, Concurrency, BufferBytes and StallTimeout
-//	DeadLetter   one record in 40 always fails and is dead-lettered, and one call in 20 fails
-//	RetryDelays  failed records pass through two retry topics first, unless the error is permanent
-//	forward      handlers produce a result for each record, without waiting for it
-//	Pause, Seek  are called for random partitions; Seek goes back and forward, also from handlers
+//	Hold           the leader holds the partitions of a static member for two sessions
+//	ByKey          five keys per partition, and one call in 20 fails
+//	tuned          members differ in Each, BatchWait, MaxBatch, Concurrency, BufferBytes and StallTimeout
+//	DeadLetter     one record in 40 always fails and is dead-lettered, and one call in 20 fails
+//	RetryDelays    failed records pass through two retry topics first, unless the error is permanent
+//	forward        handlers produce a result for each record, without waiting for it
+//	Pause, Seek    are called for random partitions; Seek goes back and forward, also from handlers
+//	RunPartitions  most members use it; open and Start take up to three sessions, and they and Close may fail
+//	stored         all do, and Start returns the offset that Handle has stored, instead of Committed
+//	WarmUp         most classic members have one, of up to two sessions
+//	AutoBalance    most classic members have it
+//	Data           JoinData changes with each JoinGroup, and OnPlan returns it, unless the group mixes protocols
+//	Balancer       a kgo client with member.Balancer and a topic of its own comes and goes, and sometimes leads
 //
 // At all times:
 //
@@ -77,14 +88,16 @@
 //   - a record is committed only after it was handled and a broker has stored its result, or a broker has
 //     stored it in a retry or dead-letter topic, or Seek has skipped it;
 //   - no member commits below another member's offset, except after its own Seek;
+//   - with stored offsets, each handler continues exactly where the stored state ends;
 //   - with ByKey, records of one key are handled in order, one at a time;
 //   - no call exceeds MaxBatch or begins while its partition is paused, and the first call after Seek
 //     begins at the new offset.
 //
 // There is one exception. For two sessions after the coordinator has converted a classic group to KIP-848,
 // a classic member from before the conversion may overlap with another member, by a session and one
-// handler call at most, and either may commit last. The output counts the conversions, and the overlaps
-// and backward commits ("rewinds") that they excused.
+// handler call at most, and either may commit last or have the higher token. The output counts the conversions,
+// and the overlaps, backward commits ("rewinds") and tokens that they excused. Each handler call counts, so one
+// conversion can excuse many overlaps. EVENTS=1 logs each overlap as "excused".
 //
 // With "reset" in FAULTS the offsets of groups with Run are reset occasionally while they run. Each
 // record from the new offset on has to be handled again before it is committed. Such runs have no failing records,
@@ -98,7 +111,7 @@
 // (495 s in an election, whose rebalance timeout is three sessions). It has recovered when the following
 // holds for a session:
 //
-//   - exactly one process leads, or none if all are observers or a member uses KIP-848;
+//   - exactly one process leads, or none if all are observers, a member uses KIP-848, or a Balancer was elected;
 //   - every subscribed partition has one owner, which subscribes to it and keeps to its MaxPartitions;
 //   - with Run, a record that is written to each of these partitions in that time is handled, and so are
 //     the records that were in retry topics.
@@ -110,7 +123,8 @@
 // has kept a dead member whose JoinGroup timed out, the run removes it, as an operator has to, counts it,
 // and waits again. Every 120 sessions the pause is longer: rebalances have to end within 2 min (5 min with
 // the usual timeouts), all records have to be committed and either handled or dead-lettered, and every member
-// has to be ready, with no error and no lag.
+// has to be ready, with no error and no lag. Only the handlers of owned partitions may be open then, so a warm-up
+// that never ends fails the run, and each member must have got its own data back.
 //
 // A healthy, reachable leader keeps its term, whatever happens to other processes. A leader is healthy if
 // the run is not stopping it. It is reachable if no fault has affected its network or the cluster for a
@@ -140,5 +154,5 @@
 //
 // Not simulated: authorization, quotas, transactional offset commits, topic deletion, and a suspended client
 // process, for which delaying its network is the closest substitute. Randomized runs do not cover ReplayTopic,
-// Hold.Label, the creation of retry topics, or records large enough to trim the buffer.
+// Hold.Label, abandoned handlers, the creation of retry topics, or records large enough to trim the buffer.
 package simulate

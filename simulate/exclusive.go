@@ -75,6 +75,7 @@ func (e *exclusive) end(on string, ended *turn) {
 	if e.allowed != nil && ended.successor != "" && over > 0 {
 		if allowed = e.allowed(ended.who, ended.successor); over <= allowed {
 			e.excused++
+			e.t.Logf("excused: %s continued %s %s for %s after %s began", ended.who, e.what, on, over, ended.successor)
 		}
 	}
 	overlapped := ended.successor != "" && over > allowed && !e.failed[on]

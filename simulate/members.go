@@ -41,7 +41,7 @@ func (m *Member) Stop(context.Context) error {
 	m.end()
 	err := <-m.closed
 	if took := time.Since(began); took > 25*time.Second+m.warmUp {
-		m.host.c.t.Errorf("%s took %s to stop (%v), want at most 25 s plus a WarmUp of %s", m.host.Name, took, err, m.warmUp)
+		m.host.c.t.Errorf("%s took %s to stop (%v), want at most 25 s plus WarmUp", m.host.Name, took, err)
 	}
 	return err
 }
@@ -75,8 +75,12 @@ func (h *Host) Join(cfg member.Config, handler member.Handler) *Member {
 func (h *Host) JoinEach(cfg member.Config, handler member.Handler) *Member {
 	h.c.t.Helper()
 	cfg.Group = cmp.Or(cfg.Group, "g")
-	checked := h.handles(cfg.Group, handler)
-	return h.join(cfg, member.Each(func(ctx context.Context, r *kgo.Record) error { return checked(ctx, []*kgo.Record{r}) }))
+	return h.join(cfg, each(h.handles(cfg.Group, handler)))
+}
+
+// each calls a handler with one record at a time.
+func each(handler member.Handler) member.Handler {
+	return member.Each(func(ctx context.Context, r *kgo.Record) error { return handler(ctx, []*kgo.Record{r}) })
 }
 
 func (h *Host) join(cfg member.Config, handler member.Handler) *Member {
@@ -89,6 +93,7 @@ func (h *Host) join(cfg member.Config, handler member.Handler) *Member {
 	})
 }
 
+// start creates a member, and calls run with a context that Stop cancels.
 func (h *Host) start(cfg member.Config, run func(context.Context, *member.Member) error) *Member {
 	h.c.t.Helper()
 	if cfg.Topics == nil {
@@ -192,7 +197,7 @@ func (h *Host) handles(group string, handler member.Handler) member.Handler {
 		}
 		ctx, cancel := h.whileAlive(ctx)
 		defer cancel()
-		h.c.handling.begin(ctx, fmt.Sprintf("%s-%d of group %s", records[0].Topic, records[0].Partition, group), h.Name)
+		h.c.handling.begin(ctx, partitionName(group, records[0].Topic, records[0].Partition), h.Name)
 		end := h.c.keys.begin(h.Name, group, records[0])
 		err := handler(ctx, records)
 		if err == nil {
@@ -201,6 +206,10 @@ func (h *Host) handles(group string, handler member.Handler) member.Handler {
 		end(err == nil)
 		return err
 	}
+}
+
+func partitionName(group, topic string, partition int32) string {
+	return fmt.Sprintf("%s-%d of group %s", topic, partition, group)
 }
 
 // A recorder keeps the events of one member, and logs them.

@@ -28,6 +28,7 @@ func (w *randomRun) prepareConsumers() {
 	w.c.CheckCommits()
 	w.c.handling.allowed = w.conversions.overlap
 	w.c.ledger.allowed = w.conversions.rewind
+	w.c.owners.allowed = w.conversions.rewind
 	if w.byKey {
 		w.c.CheckKeys()
 	}
@@ -65,15 +66,12 @@ func (w *randomRun) retryTopics(topic string) (names []string) {
 
 func (w *randomRun) memberConfig(p *runProcess) member.Config {
 	cfg := member.Config{
-		Topics: p.topics, HandOver: p.handOver, Client: w.options(p), HooksConfig: w.hooksConfig(p),
+		Topics: p.topics, HandOver: p.handOver, WarmUp: p.warmUp, Client: w.options(p), HooksConfig: w.hooksConfig(p),
 		BatchWait: p.tuning.BatchWait, MaxBatch: p.tuning.MaxBatch, Concurrency: p.tuning.Concurrency,
 		BufferBytes: p.tuning.BufferBytes, StallTimeout: p.tuning.StallTimeout, RetryDelays: w.retryDelays(),
 	}
 	if p.kip848 {
 		cfg.GroupProtocol = member.ConsumerProtocol
-	}
-	if w.warms && !p.kip848 && w.roll(5) > 0 {
-		cfg.WarmUp = w.session
 	}
 	cfg.AutoBalance = w.balances && !p.kip848 && w.roll(5) > 0
 	if w.byKey {
@@ -90,14 +88,14 @@ func (w *randomRun) memberConfig(p *runProcess) member.Config {
 	return cfg
 }
 
-// run starts a process that consumes with Member.Run.
+// run starts a process that consumes with Member.Run or Member.RunPartitions.
 func (w *randomRun) run(p *runProcess) {
 	join := p.host.Join
-	if p.tuning.Each {
+	switch {
+	case p.stateful:
+		join = func(cfg member.Config, handle member.Handler) *Member { return w.joinPartitions(p, cfg, handle) }
+	case p.tuning.Each:
 		join = p.host.JoinEach
-	}
-	if w.stateful {
-		join = func(cfg member.Config, handler member.Handler) *Member { return w.joinPartitions(p, cfg, handler) }
 	}
 	m := join(w.memberConfig(p), func(ctx context.Context, records []*kgo.Record) error {
 		err := w.handle(ctx, p, records)

@@ -5,6 +5,7 @@ package simulate
 import (
 	"fmt"
 	"maps"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -61,7 +62,9 @@ func (w *randomRun) checkIdle(stopProducing func()) {
 			w.outcomes.checkFinished(w.subscribed())
 		}
 		w.checkHealthy()
+		w.checkHandlers()
 	}
+	w.checkData()
 	w.calm = false
 }
 
@@ -83,18 +86,21 @@ func (w *randomRun) observe(e exchange) {
 	if *requests >= 0 && e.responded.Sub(w.t.began) >= *requests {
 		w.exchanges = append(w.exchanges, e)
 	}
-	if !w.mixed || e.key() != kmsg.JoinGroup {
+	if !w.mixed && !w.plain || e.key() != kmsg.JoinGroup {
 		return
 	}
 	_, response, err := e.decode()
 	if err != nil {
 		w.t.Fatalf("%s: %v", e.host, err)
 	}
-	switch response.(*kmsg.JoinGroupResponse).ErrorCode {
-	case kerr.CoordinatorNotAvailable.Code:
+	switch joined := response.(*kmsg.JoinGroupResponse); {
+	case joined.ErrorCode == kerr.CoordinatorNotAvailable.Code && w.mixed:
 		w.timedOut[e.host] = true
-	case 0:
+	case joined.ErrorCode == 0:
 		delete(w.timedOut, e.host)
+		if w.leaderID = joined.LeaderID; joined.MemberID == joined.LeaderID && strings.HasPrefix(e.host, plainHost) {
+			w.plainLed++
+		}
 	}
 }
 

@@ -116,6 +116,9 @@ func (w *randomRun) leaderProblem() string {
 	if slices.ContainsFunc(w.processes, func(p *runProcess) bool { return p.kip848 }) {
 		want = 0 // server-side assignment has no leader
 	}
+	if w.plainLeads() {
+		want = 0
+	}
 	if leading != want {
 		return fmt.Sprintf("%d of %d processes lead, want %d", leading, len(w.processes), want)
 	}

@@ -30,6 +30,8 @@ type processConfig struct {
 	traits   member.Traits
 	kip848   bool
 	handOver bool
+	stateful bool // it uses RunPartitions
+	warmUp   time.Duration
 	tuning   tuning
 
 	priority int32
@@ -49,6 +51,7 @@ type runProcess struct {
 	stopping atomic.Bool
 
 	assigned []assign.TopicPartitions // from its last event; guarded by randomRun.mu
+	data     []byte                   // the same
 }
 
 func (w *randomRun) newConfig() (config processConfig) {
@@ -62,6 +65,10 @@ func (w *randomRun) newConfig() (config processConfig) {
 		config.kip848 = w.mixed && w.roll(3) == 0
 		config.handOver = !config.kip848 && w.roll(2) == 0
 		config.tuning = w.drawTuning()
+		config.stateful = w.stored || w.partitions && w.roll(4) > 0
+		if w.warm && !config.kip848 && w.roll(5) > 0 {
+			config.warmUp = w.session / 2 * time.Duration(1+w.roll(4))
+		}
 	}
 	w.subscribe(&config)
 	return config
@@ -110,8 +117,8 @@ func (c processConfig) String() string {
 	if c.topics == nil {
 		return fmt.Sprintf("priority %d, observer %t", c.priority, c.observer)
 	}
-	return fmt.Sprintf("instance %q, topics %v, MaxPartitions %d, KIP-848 %t, HandOver %t, %+v",
-		c.instance, c.topics, c.traits.MaxPartitions, c.kip848, c.handOver, c.tuning)
+	return fmt.Sprintf("instance %q, topics %v, MaxPartitions %d, KIP-848 %t, HandOver %t, RunPartitions %t, WarmUp %s, %+v",
+		c.instance, c.topics, c.traits.MaxPartitions, c.kip848, c.handOver, c.stateful, c.warmUp, c.tuning)
 }
 
 // remove takes a process out of the run, and returns a function that shuts it down and waits for that.
@@ -169,6 +176,8 @@ func (w *randomRun) hooksConfig(p *runProcess) member.HooksConfig {
 	cfg := member.HooksConfig{Traits: p.traits, OnEvent: func(e member.Event) { w.event(p, e) }}
 	if !p.kip848 {
 		cfg.Hold.For = w.holdFor()
+	}
+	if w.data && !p.kip848 {
 		w.exchangeData(p, &cfg)
 	}
 	if w.traits {

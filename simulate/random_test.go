@@ -3,10 +3,12 @@
 package simulate
 
 import (
+	"bytes"
 	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -65,25 +67,27 @@ type randomRun struct {
 	selection
 
 	// Only the run's goroutine changes these fields.
-	processes []*runProcess
-	started   int
-	last      *runProcess // the target of the last step
-	leaving   sync.WaitGroup
-	reset     int                      // number of resets started
-	calm      bool                     // no faults are injected
-	spared    *runProcess              // if set, no fault hits this process or the cluster
-	thaw      func()                   // thaws the frozen broker; nil if there is none
-	grown     time.Time                // when a topic last grew
-	removed   int                      // members removed by removeDead
-	checks    int                      // number of liveness checks
-	slowest   time.Duration            // the slowest recovery in these checks
-	paused    int                      // calls of Pause
-	resumes   []func()                 // end the pauses
-	still     map[standstill]time.Time // when each standstill began; see checkProgress
+	processes   []*runProcess
+	started     int
+	last        *runProcess // the target of the last step
+	leaving     sync.WaitGroup
+	reset       int                      // number of resets started
+	calm        bool                     // no faults are injected
+	spared      *runProcess              // if set, no fault hits this process or the cluster
+	thaw        func()                   // thaws the frozen broker; nil if there is none
+	grown       time.Time                // when a topic last grew
+	removed     int                      // members removed by removeDead
+	checks      int                      // number of liveness checks
+	slowest     time.Duration            // the slowest recovery in these checks
+	paused      int                      // calls of Pause
+	resumes     []func()                 // end the pauses
+	plainClient *plainClient             // nil while none runs
+	still       map[standstill]time.Time // when each standstill began; see checkProgress
 
 	health      *leaderHealth
 	conversions *conversions
 	outcomes    *outcomeLedger // with Run
+	offsets     offsetStore
 
 	mu         sync.Mutex
 	random     *rand.Rand
@@ -91,9 +95,12 @@ type randomRun struct {
 	rebalances int
 	faulty     int // number of faults
 	sought     int // calls of Seek
+	warmed     int // rebalances that only ended a warm-up
+	plainLed   int // rebalances that the plain client led
 
-	elected *runProcess      // the group leader of the last rebalance
-	noticed map[string]int32 // by topic, the highest partition that was ever assigned, plus one
+	elected  *runProcess      // the group leader of the last rebalance
+	leaderID string           // its member ID, in runs with a plain client
+	noticed  map[string]int32 // by topic, the highest partition that was ever assigned, plus one
 
 	exchanges []exchange      // to be printed
 	timedOut  map[string]bool // hosts with a JoinGroup that timed out, and none that succeeded since
@@ -112,7 +119,9 @@ func TestRandomizedRun(t *testing.T) {
 	}
 	if selected.resets { // a reset skips records and ends pauses, which the checks of these features do not expect
 		load.deadLetters, load.retries, load.forwards, load.pauses, load.seeks = false, false, false, false, false
+		load.stored = false // Start would override the reset
 	}
+	load.plain = load.plain && !selected.mixed // only a classic group elects it
 	if load.kind == "Elect" {
 		pace.rebalance = 3 * pace.session // the default of ElectionConfig
 	}
@@ -136,7 +145,7 @@ func TestRandomizedRun(t *testing.T) {
 		w = &randomRun{
 			pace: pace, t: t, c: c, workload: load, selection: selected, health: newLeaderHealth(c, pace),
 			random:  rand.New(rand.NewPCG(*seed, 0)),
-			noticed: map[string]int32{}, timedOut: map[string]bool{},
+			noticed: map[string]int32{}, timedOut: map[string]bool{}, offsets: offsetStore{next: map[place]int64{}},
 			conversions: &conversions{c: c, session: pace.session, classic: map[string]assignments{}},
 		}
 		c.onResponse = w.observe
@@ -162,14 +171,20 @@ func (w *randomRun) report(took time.Duration) {
 	if w.deadLetters || w.forwards {
 		parts = append(parts, w.outcomes.summary())
 	}
-	if w.stateful {
-		parts = append(parts, w.c.handlers.summary())
-	}
 	if w.pauses || w.seeks {
 		parts = append(parts, fmt.Sprintf("%d pauses, %d seeks", w.paused, w.sought))
 	}
+	if w.partitions {
+		parts = append(parts, w.c.owners.summary())
+	}
+	if w.warm {
+		parts = append(parts, fmt.Sprintf("%d warm moves", w.warmed))
+	}
+	if w.plain {
+		parts = append(parts, fmt.Sprintf("%d plans of a Balancer", w.plainLed))
+	}
 	if converted, _ := w.c.conversions(); converted > 0 {
-		parts = append(parts, fmt.Sprintf("%d conversions excused %d overlaps and %d rewinds", converted, w.c.handling.excused, w.c.ledger.excused))
+		parts = append(parts, fmt.Sprintf("%d conversions excused %d overlaps, %d rewinds and %d tokens", converted, w.c.handling.excused, w.c.ledger.excused, w.c.owners.excused))
 	}
 	if w.resets {
 		parts = append(parts, fmt.Sprintf("%d resets that moved %d offsets", w.reset, w.c.ledger.resets))
@@ -189,6 +204,10 @@ func (w *randomRun) execute() {
 	}
 	if w.kind == "Hooks" {
 		w.keepGroup()
+	}
+	if w.plain {
+		w.c.SetPartitions(plainTopic, 1)
+		w.stepPlain() // first, so that it is elected
 	}
 	stop := w.produce("t")
 	troubled := 120 * w.session // between two idle checks
@@ -230,6 +249,9 @@ func (w *randomRun) step() {
 	}
 	if (w.pauses || w.seeks) && len(w.processes) > 0 && w.roll(3) == 0 {
 		w.control()
+	}
+	if w.plain && w.roll(6) == 0 {
+		w.stepPlain()
 	}
 	switch {
 	case w.resets && w.roll(20) == 0:
@@ -274,9 +296,13 @@ func (w *randomRun) event(p *runProcess, e member.Event) {
 	case member.EventElected:
 		w.rebalances++
 		w.elected = p
+	case member.EventPlanned:
+		if slices.ContainsFunc(e.Causes, func(c member.Cause) bool { return c.Kind == member.CauseWarmedUp }) {
+			w.warmed++
+		}
 	case member.EventAssigned:
-		if len(e.Data) > 0 && string(e.Data) != p.host.Name {
-			w.t.Errorf("%s received the data %q, want its own name", p.host.Name, e.Data)
+		if p.data = e.Data; len(e.Data) > 0 && !bytes.HasPrefix(e.Data, p.dataPrefix()) {
+			w.t.Errorf("%s was assigned the data %q, want its own, which starts with %q", p.host.Name, e.Data, p.dataPrefix())
 		}
 		if p.assigned = e.Assigned; !p.kip848 {
 			w.conversions.assigned(p.host.Name)

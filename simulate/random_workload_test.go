@@ -12,6 +12,8 @@ import (
 type workload struct {
 	kind  string // Run, Hooks or Elect
 	holds bool   // the leader holds the partitions of static members while they restart
+	data  bool   // members send JoinData, and leaders Plan.Data
+	plain bool   // a client with member.Balancer comes and goes
 
 	// With Run only.
 	byKey       bool
@@ -21,11 +23,10 @@ type workload struct {
 	forwards    bool // handlers produce a result for each record
 	pauses      bool
 	seeks       bool
-	stateful    bool // with RunPartitions
-	warms       bool // most classic members have WarmUp
+	partitions  bool // most members use RunPartitions
+	stored      bool // all do, and Start returns the offset that Handle has stored
+	warm        bool // most members have a WarmUp
 	balances    bool // most classic members have AutoBalance
-
-	data bool // members and leaders send each other data
 }
 
 func drawWorkload(seed uint64) workload {
@@ -38,11 +39,15 @@ func drawWorkload(seed uint64) workload {
 		l.byKey, l.tuned, l.deadLetters = oneIn(4), !oneIn(4), oneIn(2)
 		l.retries = l.deadLetters && !oneIn(3)
 		l.forwards, l.pauses, l.seeks = oneIn(3), oneIn(3), oneIn(3)
-		if l.stateful = oneIn(3); l.stateful {
-			l.byKey, l.retries, l.seeks, l.warms = false, false, false, !oneIn(4)
+		l.partitions = !l.byKey && !l.retries && !oneIn(4)
+		l.warm = oneIn(4) || l.partitions && !oneIn(3)
+		if l.stored = l.partitions && oneIn(2); l.stored { // only Handle may move the position
+			l.deadLetters, l.forwards, l.seeks = false, false, false
 		}
 	}
-	l.data = l.kind != "Elect" && oneIn(3)
+	if l.kind != "Elect" {
+		l.data, l.plain = oneIn(3), oneIn(2)
+	}
 	l.balances = l.kind == "Run" && oneIn(3)
 	return l
 }
@@ -55,7 +60,8 @@ func (l workload) String() string {
 	}{
 		{"Hold", l.holds}, {"ByKey", l.byKey}, {"tuned", l.tuned}, {"DeadLetter", l.deadLetters},
 		{"RetryDelays", l.retries}, {"forward", l.forwards}, {"Pause", l.pauses}, {"Seek", l.seeks},
-		{"RunPartitions", l.stateful}, {"WarmUp", l.warms}, {"data", l.data}, {"AutoBalance", l.balances},
+		{"RunPartitions", l.partitions}, {"stored", l.stored}, {"WarmUp", l.warm}, {"Data", l.data}, {"Balancer", l.plain},
+		{"AutoBalance", l.balances},
 	} {
 		if feature.on {
 			names = append(names, feature.name)

@@ -120,6 +120,8 @@ awk -v seconds=$(($(date +%s) - began)) '
     conversions += number("conversions"); overlaps += number("overlaps"); rewinds += number("rewinds")
     consuming += /: Run/; retried += number("retried"); dead_lettered += number("dead-lettered"); forwarded += number("results")
     pauses += number("pauses"); seeks += number("seeks")
+    opened += number("handlers opened"); started += number("started"); lost += number("lost"); tokens += number("tokens")
+    warm += number("warm moves"); plain += number("plans of a Balancer")
   }
   END {
     printf "%d runs, %d of them failed: %.0f virtual hours, %d rebalances, %d faults and %d records; %d s for the last batch\n",
@@ -127,7 +129,8 @@ awk -v seconds=$(($(date +%s) - began)) '
     printf "liveness: %d recoveries checked; %d faults of other processes while a leader was healthy\n", recoveries, tests
     printf "workload: %d runs consumed; %d records retried, %d dead-lettered, %d results, %d pauses, %d seeks\n",
       consuming, retried, dead_lettered, forwarded, pauses, seeks
-    printf "overlap allowance: %d conversions to KIP-848 excused %d overlaps and %d rewinds\n", conversions, overlaps, rewinds
+    printf "partition handlers: %d opened, %d started, %d lost; %d warm moves, %d plans of a Balancer\n", opened, started, lost, warm, plain
+    printf "overlap allowance: %d conversions to KIP-848 excused %d overlaps, %d rewinds and %d tokens\n", conversions, overlaps, rewinds, tokens
     printf "lease allowance: %d terms of a healthy leader ended because other processes exhausted a join phase\n", expired
     if (dead) printf "dead members that Kafka kept, and that were removed as docs/concepts/rebalance-protocols.md says: %d\n", dead
   }' "$results"

@@ -96,6 +96,8 @@ func TestTogether(t *testing.T) {
 			}
 			t.Run("election", func(t *testing.T) { shareAnElection(t, release) })
 			t.Run("notes", func(t *testing.T) { sendNotesTo(t, release) })
+			t.Run("warm-up", func(t *testing.T) { warmUpWithARelease(t, release) })
+			t.Run("static rollback during a warm-up", func(t *testing.T) { rollBackDuringAWarmUp(t, release) })
 			t.Run("static restart", func(t *testing.T) { restartUnderAnOldLeader(t, release) })
 		})
 	}
@@ -278,4 +280,58 @@ func TestTogetherWithTheParsersOf59eaf87(t *testing.T) {
 	if got := oldbytes.ParsePauseNote(data); err != nil || got.Able != 1 || got.Asks != 0 {
 		t.Errorf("got pause note %+v and error %v, want support without a request", got, err)
 	}
+}
+
+// warmUpWithARelease adds a member that warms up to a group with one member of each version. It waits for
+// its open function only if the current version leads. A member of the release never waits.
+func warmUpWithARelease(t *testing.T, release libraryVersion) {
+	for _, versions := range [][2]libraryVersion{{release, currentVersion}, {currentVersion, release}} {
+		t.Run(versions[0].name+" leads", func(t *testing.T) {
+			simulate(t, Setup{Topics: map[string]int32{"t": 12}}, func(t *T, c *Cluster) {
+				c.Produce("t", time.Second)
+				var l ledger
+				var members []versionProcess
+				for _, v := range versions {
+					members = append(members, v.join(c.Host(v.name), memberSettings{}, l.handler(0)))
+					time.Sleep(time.Minute)
+				}
+				warm := c.Host("warm").JoinPartitions(warmConfig(), Stateful{Open: slowOpen(openTime), Handle: l.handler(0)})
+				time.Sleep(openTime / 2)
+				want := 0
+				if versions[0].name == release.name {
+					want = 4
+				}
+				if got := warm.Health().Owned; got != want || !members[0].leading() {
+					t.Errorf("the new member owns %d partitions while it opens, want %d under a leader of version %s", got, want, versions[0].name)
+				}
+				time.Sleep(openTime)
+				wantOwned(t, 4, warm)
+
+				late := release.join(c.Host("late"), memberSettings{}, l.handler(0))
+				time.Sleep(10 * time.Second)
+				if got := late.owned(); got != 3 {
+					t.Errorf("a new member of the release owns %d partitions after 10 s, want 3", got)
+				}
+				if total, twice := l.awaitHandled(t, c); twice > 0 {
+					t.Errorf("got %d of %d records redelivered, want none", twice, total)
+				}
+			})
+		})
+	}
+}
+
+// rollBackDuringAWarmUp replaces a static next owner with the release, which causes no rebalance and never
+// reports the end of the warm-up.
+func rollBackDuringAWarmUp(t *testing.T, release libraryVersion) {
+	simulate(t, Setup{}, func(t *T, c *Cluster) {
+		a := startWarm(c, "a")
+		b := c.Host("b").JoinPartitions(warmConfig(kgo.InstanceID("b")), Stateful{Open: slowOpen(time.Hour)})
+		time.Sleep(10 * time.Second)
+		shut(t, b)
+		old := release.join(c.Host("old"), memberSettings{instance: "b"}, Work(0))
+		time.Sleep(warmUp + 10*time.Second)
+		if wantOwned(t, 2, a); old.owned() != 2 {
+			t.Errorf("the replacement owns %d partitions after WarmUp, want 2", old.owned())
+		}
+	})
 }

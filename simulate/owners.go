@@ -1,0 +1,235 @@
+package simulate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member"
+)
+
+// Stateful scripts the partition handlers of a member. A nil function succeeds at once, and Start then
+// returns member.Committed.
+type Stateful struct {
+	Open   func(context.Context, member.Partition) error
+	Start  func(context.Context, member.Partition) (offset int64, err error)
+	Handle member.Handler
+	Close  func(ctx context.Context, cause error) error
+
+	// Each wraps Handle in [member.Each].
+	Each bool
+}
+
+// JoinPartitions is Join for [member.Member.RunPartitions].
+func (h *Host) JoinPartitions(cfg member.Config, script Stateful) *Member {
+	h.c.t.Helper()
+	cfg.Group = cmp.Or(cfg.Group, "g")
+	if script.Handle == nil {
+		script.Handle = Work(0)
+	}
+	if script.Handle = h.handles(cfg.Group, script.Handle); script.Each {
+		script.Handle = each(script.Handle)
+	}
+	return h.start(cfg, func(ctx context.Context, m *member.Member) error {
+		return m.RunPartitions(ctx, func(ctx context.Context, p member.Partition) (member.PartitionHandler, error) {
+			if script.Open != nil {
+				if err := script.Open(ctx, p); err != nil {
+					return nil, err
+				}
+			}
+			return h.c.owners.add(&checkedHandler{
+				HandlerLife: HandlerLife{Host: h.Name, Partition: p},
+				host:        h, script: script, resource: partitionName(cfg.Group, p.Topic, p.Number),
+			}), nil
+		})
+	})
+}
+
+// A HandlerLife is the history of one partition handler. Times are zero until the step has succeeded.
+type HandlerLife struct {
+	Host      string
+	Partition member.Partition
+
+	Opened, Started, Closed time.Time
+	Token                   int64 // of the last Start
+	Cause                   error // of Close
+	Canceled                bool  // Close got a canceled context
+}
+
+// An ownerLedger checks the lifecycle and the fencing tokens of partition handlers. Cluster.handling checks that
+// their ownership periods overlap neither each other nor the handler calls of other members.
+type ownerLedger struct {
+	t *T
+
+	// allowed reports whether a host's token may be lower than that of another host. If nil, none may.
+	allowed func(who, other string) bool
+
+	mu       sync.Mutex
+	handlers []*checkedHandler
+	highest  map[string]HandlerLife     // by resource, the Start with the highest token
+	running  map[string]*checkedHandler // by host and resource, from Start until Close has returned
+	excused  int                        // number of allowed tokens that did not increase
+}
+
+// newOwnerLedger fails the scenario if a handler is still open after all members are closed.
+func newOwnerLedger(t *T) *ownerLedger {
+	l := &ownerLedger{t: t, highest: map[string]HandlerLife{}, running: map[string]*checkedHandler{}}
+	t.Cleanup(func() {
+		for range 60 { // a handler may outlast its member
+			if len(l.unclosed()) == 0 {
+				return
+			}
+			time.Sleep(time.Minute)
+		}
+		t.Errorf("the handlers %+v were never closed, want one Close each", l.unclosed())
+	})
+	return l
+}
+
+func (l *ownerLedger) add(k *checkedHandler) *checkedHandler {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	k.ledger, k.Opened, l.handlers = l, time.Now(), append(l.handlers, k)
+	l.t.Logf("%s has opened %s", k.Host, k.Partition)
+	return k
+}
+
+// find returns the handlers that match, in the order in which they were opened.
+func (l *ownerLedger) find(match func(HandlerLife) bool) (found []HandlerLife) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, k := range l.handlers {
+		if match(k.HandlerLife) {
+			found = append(found, k.HandlerLife)
+		}
+	}
+	return found
+}
+
+// of returns the handlers of a host.
+func (l *ownerLedger) of(host string) []HandlerLife {
+	return l.find(func(h HandlerLife) bool { return h.Host == host })
+}
+
+func (l *ownerLedger) unclosed() []HandlerLife {
+	return l.find(func(h HandlerLife) bool { return h.Closed.IsZero() })
+}
+
+// A checkedHandler runs a script, and reports to the ledger, whose lock guards its mutable fields.
+type checkedHandler struct {
+	HandlerLife
+	ledger   *ownerLedger
+	host     *Host
+	script   Stateful
+	resource string
+
+	calling string          // the method that is running, or ""
+	owning  context.Context // of the last Start
+}
+
+// enter checks that a method may be called now, and calls check with the ledger's lock held.
+func (k *checkedHandler) enter(method string, check func() (problem string)) (leave func()) {
+	l := k.ledger
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var problem string
+	switch {
+	case k.calling != "":
+		problem = "during " + k.calling + ", want one call at a time"
+	case !k.Closed.IsZero():
+		problem = "after Close, want no further call"
+	default:
+		problem = check()
+	}
+	if k.calling = method; problem != "" {
+		l.t.Errorf("%s calls %s for %s %s", k.Host, method, k.resource, problem)
+	}
+	return func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		k.calling = ""
+	}
+}
+
+// Start implements member.PartitionHandler.
+func (k *checkedHandler) Start(ctx context.Context, fence member.Fence) (offset int64, err error) {
+	l := k.ledger
+	defer k.enter("Start", func() string {
+		l.t.Logf("%s starts %s with the token %d", k.Host, k.Partition, fence.Number)
+		other, highest := l.running[k.Host+k.resource], l.highest[k.resource]
+		k.Token, k.owning, l.running[k.Host+k.resource] = fence.Number, ctx, k
+		switch {
+		case !k.Started.IsZero():
+			return "again after it succeeded, want once"
+		case other != nil && other != k:
+			return "before its previous handler is closed, want Close first"
+		case k.host.killed(): // a real process would not get here
+		case k.Token > highest.Token:
+			l.highest[k.resource] = k.HandlerLife
+		case l.allowed != nil && k.Host != highest.Host && l.allowed(k.Host, highest.Host):
+			l.excused++
+		default:
+			return fmt.Sprintf("with the token %d, want one above the %d of %s", k.Token, highest.Token, highest.Host)
+		}
+		return ""
+	})()
+	alive, _ := k.host.whileAlive(ctx) // canceled with the ownership, which outlasts this call
+	if !k.host.killed() {
+		k.host.c.handling.begin(alive, k.resource, k.Host)
+	}
+	if offset = member.Committed; k.script.Start != nil {
+		offset, err = k.script.Start(alive, k.Partition)
+	}
+	if err == nil {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		k.Started = time.Now()
+	}
+	return offset, err
+}
+
+// Handle implements member.PartitionHandler.
+func (k *checkedHandler) Handle(ctx context.Context, records []*kgo.Record) error {
+	defer k.enter("Handle", func() string {
+		if r := records[0]; k.Started.IsZero() || r.Topic != k.Partition.Topic || r.Partition != k.Partition.Number {
+			return fmt.Sprintf("with records of %s-%d after a Start at %v, want its own records after a successful Start", r.Topic, r.Partition, k.Started)
+		}
+		return ""
+	})()
+	return k.script.Handle(ctx, records)
+}
+
+// Close implements member.PartitionHandler.
+func (k *checkedHandler) Close(ctx context.Context, cause error) (err error) {
+	l := k.ledger
+	defer k.enter("Close", func() string {
+		l.t.Logf("%s closes %s: %v", k.Host, k.Partition, cause)
+		k.Closed, k.Cause, k.Canceled = time.Now(), cause, ctx.Err() != nil
+		switch lost := errors.Is(cause, member.ErrLost); {
+		case k.Started.IsZero() != errors.Is(cause, member.ErrNotStarted):
+			return fmt.Sprintf("with the cause %q after a Start at %v, want ErrNotStarted if and only if it never started", cause, k.Started)
+		case k.Started.IsZero():
+		case !lost && !errors.Is(cause, member.ErrRevoked):
+			return fmt.Sprintf("with the cause %q, want ErrRevoked or ErrLost", cause)
+		case lost && !k.Canceled:
+			return "with ErrLost and a live context, want it canceled"
+		case !k.Canceled && k.owning.Err() != nil:
+			return "with a live context after that of Start was canceled, want both canceled"
+		}
+		return ""
+	})()
+	if k.script.Close != nil {
+		err = k.script.Close(ctx, cause)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.running[k.Host+k.resource] == k {
+		delete(l.running, k.Host+k.resource)
+	}
+	return err
+}
