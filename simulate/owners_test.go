@@ -49,8 +49,6 @@ func TestStaticReplacementsGetHigherTokens(t *testing.T) {
 // The member must restore the higher token, or a static replacement would get it again.
 func TestATokenThatWasOvertaken(t *testing.T) {
 	simulate(t, Setup{Topics: map[string]int32{"t": 1}}, func(t *T, c *Cluster) {
-		c.Host("leader").Join(member.Config{Topics: []string{"none"}}, nil)
-		time.Sleep(time.Minute)
 		cfg, h := member.Config{Client: []kgo.Opt{kgo.InstanceID("i")}}, c.Host("a")
 		starts := 0
 		a := h.JoinPartitions(cfg, Stateful{Start: func(context.Context, member.Partition) (int64, error) {

@@ -165,27 +165,23 @@ func (r *Run) closeHandler(ctx context.Context, tp topicPartition, handler Parti
 func (r *Run) stopOpenings() (wait func() error) {
 	r.consumer.Retain(func(topicPartition) bool { return false })
 	ctx, cancel := context.WithTimeout(r.cfg.Budget.Deadlines().Abandon, r.cfg.DrainTimeout*3/2)
+	done := make(chan struct{})
+	go func() { // now, because the final commit may outlast ctx
+		r.openings.Wait()
+		close(done)
+	}()
 	return func() error {
 		defer cancel()
 		if r.open == nil {
-			r.openings.Wait()
+			<-done
 			return nil
 		}
-		done := make(chan struct{})
-		go func() {
-			r.openings.Wait()
-			for _, w := range r.consumer.unfinishedWorkers() {
-				if !w.endsBefore(ctx) {
-					return
-				}
-			}
-			close(done)
-		}()
 		select {
 		case <-done:
 		case <-ctx.Done():
 		}
-		if xsync.Closed(done) {
+		late := func(w *worker) bool { return !w.endsBefore(ctx) }
+		if xsync.Closed(done) && !slices.ContainsFunc(r.consumer.unfinishedWorkers(), late) {
 			return nil
 		}
 		return fmt.Errorf("an open function, or a handler that was lost or never started, is still running: %w", ErrAbandoned)
