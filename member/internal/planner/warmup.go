@@ -101,7 +101,7 @@ func (r *Rebalance) decideAroundWarmUps() assign.Plan {
 		to := planned[tp.Topic][tp.Partition]
 		return to == member || to == "" || to == owners[tp.Topic][tp.Partition]
 	})
-	if len(next) > 0 && !r.in.Passive { // which could not move them on afterwards
+	if len(next) > 0 {
 		target.Assignment, r.provisional = reassign(target.Assignment, next), true
 		r.warm.diverted = slices.Collect(maps.Keys(next))
 	}
