@@ -41,7 +41,7 @@ const (
 	EventPlanned EventKind = "planned"
 	// EventAssigned: the member received the SyncGroup response, and
 	// Event.Assigned is its complete new assignment. On the leader, this means
-	// that the group has adopted its plan.
+	// that the group has adopted the leader's plan.
 	EventAssigned EventKind = "assigned"
 	// EventLeading: this member's term started.
 	EventLeading EventKind = "leading"

@@ -61,12 +61,14 @@ type Member struct {
 // kgo.ErrClientClosed. Do not use it to join another group: kgo sends all
 // JoinGroup requests to a broker over one connection, so they block each other.
 //
-// A handler can produce without waiting for the result: its input is committed
-// only after the brokers acknowledge its output. A write that fails after the
-// handler returned counts as a handler failure. If it fails earlier, kgo
-// reports the error to the handler, through ProduceSync or the Produce promise,
-// and the handler's return value decides. If the handler returns nil, the input
-// is committed and EventProduceFailed is emitted.
+// A handler can produce without waiting for the result: the commit of its input
+// record waits for the brokers to acknowledge its output. If a write fails, the
+// outcome depends on when:
+//
+//   - After the handler returns: the failed write counts as a handler failure.
+//   - Before the handler returns: kgo reports the error through ProduceSync or
+//     the Produce promise, and the handler can return it. If the handler returns
+//     nil anyway, the input record is committed and EventProduceFailed is emitted.
 //
 // Commits wait for records produced on the handler's goroutine, or on any
 // goroutine with the handler's context or one derived from it. They do not wait

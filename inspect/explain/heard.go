@@ -75,9 +75,13 @@ func (h Heard) Without(group string) string {
 // "kind" or "event", and the error in "error" or "err". Package member logs such lines through
 // slog's JSON handler, with the message "group member" or "election" followed by the kind.
 //
-// You can pass a service's entire log. ReadSaid counts and ignores lines whose "group" is another
-// group, lines older than the argument since, and lines that are not about membership. It skips
-// lines that are not a JSON object, have no time, or exceed 1 MiB.
+// You can pass a service's entire log. ReadSaid counts every line in Heard.Lines, and ignores lines
+// that:
+//
+//   - are not about membership;
+//   - name another group in "group" (counted in Heard.Others);
+//   - predate the since parameter (counted in Heard.Early);
+//   - are not a JSON object, have no time, or exceed 1 MiB (counted in Heard.Skipped).
 //
 // If r fails or there are more than a million events, ReadSaid returns an error together with the
 // events read so far.

@@ -80,8 +80,8 @@ type Snapshot struct {
 type BrokerChange struct {
 	Node int32 `json:"node"`
 	Up   bool  `json:"up"`
-	// Address is the advertised address, and WasAt is the previous one if it differs. Empty if not
-	// reported.
+	// Address is the advertised address, and WasAt is the previous one if it differs. Each is
+	// empty if it was not reported.
 	Address string `json:"address,omitempty"`
 	WasAt   string `json:"wasAt,omitempty"`
 }
