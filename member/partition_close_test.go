@@ -71,16 +71,65 @@ func TestAShutdownWaitsForTheCloseOfALostPartition(t *testing.T) {
 		}
 		m := kafka.StartPartitions(statefulConfig(), store.open("a"))
 		time.Sleep(10 * time.Second)
-		id, _ := m.Client().GroupMetadata()
-		leave := kmsg.NewPtrLeaveGroupRequest()
-		leave.Group, leave.Members = "g", []kmsg.LeaveGroupRequestMember{{MemberID: id}}
-		if _, err := leave.RequestWith(t.Context(), m.Client()); err != nil {
-			t.Fatal(err)
-		}
+		evict(t, m)
 		<-closing
 		time.Sleep(4 * time.Second) // until kgo has noticed too
 		if err := m.Stop(); err != nil || !returned.Load() {
 			t.Errorf("RunPartitions returned %v, and Close had returned: %t; want nil and true", err, returned.Load())
 		}
+	})
+}
+
+// evict removes a member from group "g" without its knowledge.
+func evict(t *testing.T, m *membertest.Member) {
+	id, _ := m.Client().GroupMetadata()
+	leave := kmsg.NewPtrLeaveGroupRequest()
+	leave.Group, leave.Members = "g", []kmsg.LeaveGroupRequestMember{{MemberID: id}}
+	if _, err := leave.RequestWith(t.Context(), m.Client()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestALossDuringStartCancelsTheContextOfClose(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 1)
+		store := newCountStore(t, 0)
+		store.onStart = func(ctx context.Context) error {
+			<-ctx.Done()
+			return ctx.Err()
+		}
+		m := kafka.StartPartitions(statefulConfig(), store.open("a"))
+		time.Sleep(10 * time.Second)
+		evict(t, m)
+		time.Sleep(10 * time.Second)
+		if h := store.snapshot()[0]; h.closes != 1 || h.closeErr == nil {
+			t.Errorf("got %d closes with context error %v, want one with a canceled context", h.closes, h.closeErr)
+		}
+	})
+}
+
+type outageHandler struct{ member.PartitionHandler }
+
+func (outageHandler) Handle(context.Context, []*kgo.Record) error {
+	return errors.New("the database is down")
+}
+
+func TestAnExpiredLeaseClosesAHandlerDuringItsBackoff(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 1)
+		kafka.Produce("t", "1")
+		store, cfg := newCountStore(t, 0), statefulConfig()
+		cfg.Backoff = func(int) time.Duration { return time.Hour }
+		kafka.StartPartitions(cfg, func(ctx context.Context, p member.Partition) (member.PartitionHandler, error) {
+			h, err := store.open("a")(ctx, p)
+			return outageHandler{h}, err
+		})
+		time.Sleep(10 * time.Second)
+		kafka.Hang()
+		time.Sleep(42 * time.Second) // past the lease, within the session
+		if h := store.snapshot()[0]; !errors.Is(h.cause, member.ErrLost) {
+			t.Errorf("the handler was closed with cause %v, want ErrLost", h.cause)
+		}
+		kafka.Recover()
 	})
 }

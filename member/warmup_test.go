@@ -150,6 +150,36 @@ func TestACanceledMoveEndsItsWarmUp(t *testing.T) {
 	})
 }
 
+func TestAVetoCancelsAWarmUpAndReplanRestartsIt(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 6)
+		store, cfg := newCountStore(t, slowOpen), warmConfig()
+		var frozen atomic.Bool
+		cfg.OnPlan = func(_ context.Context, round member.Round) (assign.Plan, error) {
+			if frozen.Load() {
+				return assign.Plan{}, member.ErrVeto
+			}
+			return round.Proposed, nil
+		}
+		a := kafka.StartPartitions(cfg, store.open("a"))
+		time.Sleep(2 * slowOpen)
+		b := kafka.StartPartitions(cfg, store.open("b"))
+		time.Sleep(slowOpen / 2)
+		frozen.Store(true)
+		a.Replan("freeze")
+		time.Sleep(2 * cfg.WarmUp)
+		checkOwned(t, 6, a)
+
+		frozen.Store(false)
+		a.Replan("thaw")
+		produceSteadily(kafka, 6, 2*slowOpen)
+		checkOwned(t, 3, a, b)
+		if wait := store.takeMaxWait(); wait > time.Second {
+			t.Errorf("a record waited %s, want at most 1s", wait)
+		}
+	})
+}
+
 func TestOverlappingScaleUpsEndBalanced(t *testing.T) {
 	for _, assignor := range []assign.Assignor{assign.CooperativeSticky(), assign.Balanced{}, assign.New("by-range", assign.Range().Assign)} {
 		t.Run(assignor.Name(), func(t *testing.T) {

@@ -26,7 +26,7 @@ type claim struct {
 // member. Concurrent calls share one request.
 //
 // The token is the stored one plus 1, but at least the generation shifted by counterBits. So it also
-// increases after a client that does not store tokens has owned the partition.
+// increases after a client that does not store tokens has owned the partition in an earlier generation.
 func (c *Committer) Claim(ctx context.Context, p Partition) (token int64, err error) {
 	for {
 		// A shared request is also canceled when another partition is revoked or lost.

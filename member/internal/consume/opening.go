@@ -109,7 +109,7 @@ func (r *Run) startOpening(o *opening) {
 		select {
 		case o.handler <- handler:
 		case <-ctx.Done():
-			r.closeUnstarted(o.id, handler)
+			r.closeUnstarted(r.ctx, o.id, handler)
 		}
 	})
 }
@@ -145,8 +145,8 @@ func (r *Run) startupFailed(o *opening, attempt int, err error) {
 	r.consumer.emit(events.Event{Kind: events.HandlerFailed, Topic: o.id.Topic, Partition: o.id.Partition, Attempt: attempt, Err: err})
 }
 
-func (r *Run) closeUnstarted(tp topicPartition, handler PartitionHandler) {
-	ctx, cancel := context.WithTimeout(r.ctx, r.cfg.DrainTimeout)
+func (r *Run) closeUnstarted(ctx context.Context, tp topicPartition, handler PartitionHandler) {
+	ctx, cancel := context.WithTimeout(ctx, r.cfg.DrainTimeout)
 	defer cancel()
 	defer context.AfterFunc(r.cfg.Budget.Deadlines().Drain, cancel)() // a shutdown may leave less time
 	_ = r.closeHandler(ctx, tp, handler, ErrNotStarted)               // there is nothing to commit

@@ -230,7 +230,8 @@ func (r *Run) giveSlot() {
 	}
 }
 
-// sleep waits for d, and returns false if the partition is revoked or repositioned, or the run ends, first.
+// sleep waits for d, and returns false if the partition is revoked or repositioned, or its tenure or the
+// run ends, first.
 func (r *Run) sleep(l *lane, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -252,6 +253,8 @@ func wait[T any](r *Run, l *lane, c <-chan T) bool {
 	case <-l.of.over:
 		return false
 	case <-moved:
+		return false
+	case <-l.of.tenureDone():
 		return false
 	}
 }

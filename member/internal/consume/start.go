@@ -19,6 +19,7 @@ type startQuery struct {
 	offset    kgo.Offset      // from which kgo would fetch
 	committed kgo.EpochOffset // by the group
 	seeks     int             // of the partition; a later Seek overrides the result
+	repeats   *startQuery     // the unresolved query that this one repeats, if any
 }
 
 // AdjustOffsets is the client's kgo.AdjustFetchOffsetsFn. It resolves where newly assigned partitions start,
@@ -116,8 +117,8 @@ func (co *Consumer) resolveLate(ctx context.Context, parts []*partition) bool {
 	var late []*startQuery
 	for _, p := range parts {
 		p.mu.Lock()
-		if p.unresolved != nil {
-			late = append(late, p.unresolved)
+		if q := p.unresolved; q != nil {
+			late = append(late, &startQuery{of: p, offset: q.offset, committed: q.committed, seeks: q.seeks, repeats: q})
 		}
 		p.mu.Unlock()
 	}
@@ -152,7 +153,7 @@ func (q *startQuery) apply(result start.Result, stopOnGap bool) (e events.Event,
 	if known {
 		p.highest = max(p.highest, result.End)
 	}
-	if q.seeks != p.seeks {
+	if q.seeks != p.seeks || q.repeats != nil && q.repeats != p.unresolved { // records may have arrived meanwhile
 		return events.Event{}, false
 	}
 	if result.Outcome != start.Unknown { // findGap and checkEmptied verify an assumed offset later

@@ -53,7 +53,9 @@ func (r *Run) serveOnce(p *partition, o *opening) (again bool) {
 
 	t := r.startWithRetries(p, o, handler)
 	if t == nil {
-		r.closeUnstarted(p.id, handler)
+		ctx, cancel := r.whileOwned(p)
+		defer cancel()
+		r.closeUnstarted(ctx, p.id, handler)
 		return false
 	}
 	p.setOpening(nil)
@@ -69,6 +71,26 @@ func (r *Run) serveOnce(p *partition, o *opening) (again bool) {
 	r.endTenure(p, t)
 	closing, _ := p.drainState()
 	return !closing && !r.isHalted() && r.consumer.rewindToCommitted(p)
+}
+
+// whileOwned returns a context that is canceled once the partition is lost or its drain has timed out.
+func (r *Run) whileOwned(p *partition) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(r.ctx)
+	current, suspended := r.cfg.Session.Lease()
+	p.mu.Lock() // a loss closes over and expired together
+	expired := xsync.Closed(p.expired)
+	p.mu.Unlock()
+	if expired || current == nil || suspended != nil {
+		cancel()
+	}
+	go func() {
+		select {
+		case <-p.expired:
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, cancel
 }
 
 // endTenure calls Close, and allows the final commit if that succeeds with a live context.
@@ -223,6 +245,16 @@ func (p *partition) cancelTenureLocked(cause error, onlyStarting bool) {
 
 // tenureEndedLocked reports whether the partition's own handler may not be called any more.
 func (p *partition) tenureEndedLocked() bool { return p.tenure != nil && p.tenure.ctx.Err() != nil }
+
+// tenureDone returns a channel that is closed when the tenure ends, or nil if there is none.
+func (p *partition) tenureDone() <-chan struct{} {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.tenure == nil {
+		return nil
+	}
+	return p.tenure.ctx.Done()
+}
 
 func (p *partition) tenureEnded() bool {
 	p.mu.Lock()

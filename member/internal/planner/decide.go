@@ -60,6 +60,7 @@ func (r *Rebalance) decide() assign.Plan {
 		decided.Assignment.Sort()
 		return decided
 	}
+	r.kept = true
 	return r.keep()
 }
 
@@ -88,6 +89,7 @@ func (r *Rebalance) propose(limit time.Duration) assign.Plan {
 	}
 	r.review = nil // a call that timed out may still use it
 	r.fallBack(fmt.Errorf("members keep their partitions because assignor %q failed: %w", assignor.Name(), err))
+	r.kept = cfg.OnPlan == nil // otherwise OnPlan decides
 	return r.keep()
 }
 

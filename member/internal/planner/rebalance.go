@@ -68,6 +68,7 @@ type Rebalance struct {
 	causes      []events.Cause
 	target      assign.Plan // the assignment that the group converges to
 	provisional bool        // target is a fallback, so the next rebalance computes a new one
+	kept        bool        // decide returned the current ownership because of a veto or a failure
 	sent        assign.Plan // target without the withheld partitions
 	encoded     groupmeta.Assignments
 	sentAt      time.Time // just before SyncGroup

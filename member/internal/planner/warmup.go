@@ -95,6 +95,9 @@ func (r *Rebalance) decideAroundWarmUps() assign.Plan {
 	}
 	target := r.decide()
 	r.group.Members, r.review = members, nil
+	if r.kept {
+		return r.keep() // with the real owners, which cancels the moves
+	}
 
 	planned := target.Assignment.Owners()
 	maps.DeleteFunc(next, func(tp kgox.TopicPartition, member string) bool {
