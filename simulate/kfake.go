@@ -4,10 +4,13 @@ import (
 	"bufio"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"net"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/kgox"
 )
 
 // A kfakeConnection serves the requests that the JVM does not. ApiVersions and FindCoordinator, the most frequent
@@ -39,12 +42,40 @@ func (k *kfakeConnection) request(frame []byte) []byte {
 	if key == kmsg.Metadata && response != nil {
 		return k.c.hideFenced(frame, response, version)
 	}
+	if key == kmsg.OffsetForLeaderEpoch && response != nil {
+		return k.c.endLastEpoch(frame, response, version)
+	}
 	if key == kmsg.ApiVersions && response != nil {
 		k.c.mu.Lock()
 		k.c.versions[version] = response
 		k.c.mu.Unlock()
 	}
 	return response
+}
+
+// endLastEpoch corrects an OffsetForLeaderEpoch response from a new leader that has written nothing yet.
+// Kafka returns the log end offset. kfake returns an undefined offset, which kgo reports as data loss.
+func (c *Cluster) endLastEpoch(request, frame []byte, version int16) []byte {
+	asked, response := kmsg.NewPtrOffsetForLeaderEpochRequest(), &kmsg.OffsetForLeaderEpochResponse{Version: version}
+	if err := errors.Join(readRequest(request, asked), readResponse(frame, response)); err != nil {
+		c.t.Fatalf("%v", err)
+	}
+	epochs := make(map[kgox.TopicPartition]int32)
+	for _, topic := range asked.Topics {
+		for _, p := range topic.Partitions {
+			epochs[kgox.TP(topic.Topic, p.Partition)] = p.LeaderEpoch
+		}
+	}
+	for _, topic := range response.Topics {
+		for i := range topic.Partitions {
+			p := &topic.Partitions[i]
+			epoch, info := epochs[kgox.TP(topic.Topic, p.Partition)], c.PartitionInfo(topic.Topic, p.Partition)
+			if p.ErrorCode == 0 && p.EndOffset < 0 && info != nil && epoch < info.Epoch {
+				p.LeaderEpoch, p.EndOffset = epoch, info.HighWatermark
+			}
+		}
+	}
+	return appendResponse(request, response)
 }
 
 func (k *kfakeConnection) roundTrip(frame []byte) []byte {
