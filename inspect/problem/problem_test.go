@@ -1,9 +1,11 @@
 package problem_test
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"math"
 	"net"
 	"strings"
@@ -13,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/inspect/internal/exchange"
 	"github.com/groupkit/groupkit/inspect/problem"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 )
@@ -86,5 +89,18 @@ func TestSASLFailureAdvice(t *testing.T) {
 		if p := problem.UnreachableCluster(client, refusal); !strings.Contains(p.Message, says) {
 			t.Errorf("got message %q, want it to contain %q", p.Message, says)
 		}
+	}
+}
+
+func TestATimeoutAfterARejectedHandshakeNamesTheCertificate(t *testing.T) {
+	client, err := kgo.NewClient(kgo.SeedBrokers("127.0.0.1:1")) // never used to connect
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	alert := &net.OpError{Op: "remote error", Err: errors.New("tls: bad certificate")}
+	p := problem.UnreachableCluster(client, exchange.Late{Err: context.DeadlineExceeded, Last: alert})
+	if want := "check the client certificate"; !strings.Contains(p.Message, want) {
+		t.Errorf("got %q, want a message with %q", p.Message, want)
 	}
 }
