@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
@@ -71,23 +70,14 @@ func TestAShutdownWaitsForTheCloseOfALostPartition(t *testing.T) {
 		}
 		m := kafka.StartPartitions(statefulConfig(), store.open("a"))
 		time.Sleep(10 * time.Second)
-		evict(t, m)
+		id, _ := m.Client().GroupMetadata()
+		remove(t, m.Client(), id)
 		<-closing
 		time.Sleep(4 * time.Second) // until kgo has noticed too
 		if err := m.Stop(); err != nil || !returned.Load() {
 			t.Errorf("RunPartitions returned %v, and Close had returned: %t; want nil and true", err, returned.Load())
 		}
 	})
-}
-
-// evict removes a member from group "g" without its knowledge.
-func evict(t *testing.T, m *membertest.Member) {
-	id, _ := m.Client().GroupMetadata()
-	leave := kmsg.NewPtrLeaveGroupRequest()
-	leave.Group, leave.Members = "g", []kmsg.LeaveGroupRequestMember{{MemberID: id}}
-	if _, err := leave.RequestWith(t.Context(), m.Client()); err != nil {
-		t.Fatal(err)
-	}
 }
 
 func TestALossDuringStartCancelsTheContextOfClose(t *testing.T) {
@@ -100,7 +90,8 @@ func TestALossDuringStartCancelsTheContextOfClose(t *testing.T) {
 		}
 		m := kafka.StartPartitions(statefulConfig(), store.open("a"))
 		time.Sleep(10 * time.Second)
-		evict(t, m)
+		id, _ := m.Client().GroupMetadata()
+		remove(t, m.Client(), id)
 		time.Sleep(10 * time.Second)
 		if h := store.snapshot()[0]; h.closes != 1 || h.closeErr == nil {
 			t.Errorf("got %d closes with context error %v, want one with a canceled context", h.closes, h.closeErr)

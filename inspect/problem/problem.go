@@ -219,12 +219,12 @@ func UnreachableCluster(client *kgo.Client, err error) Problem {
 	seeds, _ := client.OptValue(kgo.SeedBrokers).([]string)
 	where := strings.Join(seeds, ", ")
 	p := Problem{Code: Unreachable, Target: Cluster, Cause: err}
-	if late, ok := errors.AsType[exchange.Late](err); ok && late.Last != nil && (isCertificate(late.Last) || isTLSAlert(late.Last)) {
-		err = late.Last // slow handshakes used up the timeout, but the cause is known
+	late, isLate := errors.AsType[exchange.Late](err)
+	if isCertificate(late.Last) || isTLSAlert(late.Last) {
+		err, isLate = late.Last, false // slow handshakes used up the timeout, but the cause is known
 	}
 	firstRead, isFirstRead := errors.AsType[*kgo.ErrFirstReadEOF](err)
 	kafka, isKafka := errors.AsType[*kerr.Error](err)
-	late, isLate := errors.AsType[exchange.Late](err)
 	of, isAdvertised := errors.AsType[BrokerError](err)
 	why := err // why a connection was closed
 	if isFirstRead {
