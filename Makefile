@@ -38,7 +38,7 @@ test: ## unit tests, simulations and tests on a real Kafka; on Debian as root it
 	scripts/get-plugins.sh $(PLUGINS)
 	scripts/slowest.sh
 
-# The clock of tests that have a client goes on only with this tag; see internal/testutil/virtualtime.
+# Virtual time advances in tests with a kgo client only under this tag; see internal/testutil/virtualtime.
 TAGS := -tags synctests
 
 # Packages whose tests share nothing between goroutines, so that the race detector would find nothing.

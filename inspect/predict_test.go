@@ -111,9 +111,8 @@ func TestElectionState(t *testing.T) {
 	})
 }
 
-// KRaft before 3.9 never holds unclean elections, whatever the configuration: "return false; //
-// TODO: support configuring unclean leader election." (ConfigurationControlManager in Kafka 3.7 and
-// 3.8). Those versions support DescribeQuorum up to v1.
+// KRaft before 3.9 never holds unclean elections, whatever the configuration (see
+// ConfigurationControlManager in Kafka 3.7 and 3.8). Those versions support DescribeQuorum up to v1.
 func TestOldControllersHoldNoUncleanElections(t *testing.T) {
 	for name, test := range map[string]struct {
 		version int16

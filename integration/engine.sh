@@ -220,7 +220,7 @@ prepare_private() {
   ENGINE=unix://$SOCKET
 }
 
-# release gives up this run's hold on the engine. If another run holds the lock for a minute, that
+# release ends this run's use of the engine. If another run holds the lock for a minute, that
 # run is using the engine and will stop it.
 release() {
   trap '' INT TERM HUP

@@ -30,7 +30,7 @@ type node struct {
 	created, written time.Time
 }
 
-// nodes holds the znodes that an answer is built from.
+// nodes holds the znodes from which a result is built.
 type nodes struct {
 	controller, epoch, migration, clusterID node
 	// brokers are the children of /brokers/ids, or nil if it does not exist.
