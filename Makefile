@@ -99,9 +99,9 @@ SOAK_RUN ?= TestSoak
 soak: ## over 300 leader failovers, then 1,000 rebalances and 5 million records under random faults, on a real Kafka (25 minutes)
 	GROUPKIT_FULL=1 GROUPKIT_FIGURES=1 GROUPKIT_SOAK=$(SOAK) integration/engine.sh run -- integration/test.sh -timeout 90m -parallel 8 -v -run '$(SOAK_RUN)' ./soak
 
-release-snapshot: ## archives, images and checksums of groupctl for this commit, into dist/
+release-snapshot: ## archives, images and checksums of groupctl for this commit, into dist/; PLATFORMS=linux/amd64 selects platforms
 	rm -rf dist
-	go -C tools run ./release
+	go -C tools run ./release $(if $(PLATFORMS),-platforms $(PLATFORMS))
 
 lint: $(BIN)/staticcheck ## gofmt, go vet, staticcheck, and tidy go.mod files
 	@files=$$(gofmt -l $(wildcard *.go) */) || exit 1; \
