@@ -32,24 +32,29 @@ func BalancerEager() BalancerOption { return func(cfg *balancerConfig) { cfg.eag
 //
 //	kgo.Balancers(member.Balancer(assignor))
 //
-// It needs no Attach or Close, and shares a group with [Hooks], [Member] and
-// any other client that offers the assignor's name. It rebalances
-// cooperatively, unless you pass [BalancerEager] or the assignor is named
-// "range", "roundrobin" or "sticky"; see [Protocol].
+// Unlike [Hooks], a Balancer needs no Attach or Close. The client can share a
+// group with any client that offers a protocol with the assignor's name,
+// including Hooks and [Member]. It rebalances cooperatively, unless you pass
+// [BalancerEager] or the assignor is named "range", "roundrobin" or "sticky";
+// see [Protocol].
 //
-// As the leader, it validates the plan, withholds partitions until their owners
-// have revoked them, and sends assign.Plan.Data. If the assignor fails, panics,
-// returns an invalid plan or takes more than 5 s, members keep their partitions.
-// A member with unreadable metadata gets no partitions.
+// When the client is the group leader, the Balancer runs the assignor and
+// validates its plan. It withholds each moving partition until the current
+// owner has revoked it, and sends [assign.Plan.Data] to the members. If the
+// assignor fails, panics, returns an invalid plan or takes more than 5 s,
+// members keep their partitions. A member with unreadable metadata gets no
+// partitions.
 //
-// A Balancer has no client, so it cannot trigger a rebalance, and never
-// withholds a partition that would need one. Like kgo's own balancers, it may
-// therefore assign a partition that an unreadable member, or a member of a
-// group that is switching to an eager protocol, has not revoked yet. Use
-// [Hooks] to prevent that. Also use Hooks for [Hooks.Replan], for the features
-// of [HooksConfig] (traits, JoinData, weights, OnPlan, Lead, Hold and events),
-// and on any client that may become the leader of a group whose members set
-// Config.WarmUp.
+// Use Hooks instead in these cases:
+//
+//   - You need [Hooks.Replan], or a feature of [HooksConfig], such as Lead,
+//     OnPlan, weights or events.
+//   - Other members of the group set [Config.WarmUp], and this client may
+//     become their leader.
+//   - A partition must not have two owners even while a member's metadata is
+//     unreadable, or while the group switches to an eager protocol. Preventing
+//     that takes an extra rebalance, which a Balancer cannot trigger. kgo's own
+//     balancers have the same limitation.
 //
 // Balancer panics if the assignor is nil or has no name, or if "cooperative-sticky"
 // is made eager.

@@ -16,29 +16,39 @@ type Config struct {
 	Group  string
 	Topics []string
 
-	// HooksConfig holds the assignors and hooks. If Protocols is empty, the
-	// member offers assign.CooperativeSticky, which other Kafka clients also
-	// support. With RetryDelays it offers assign.Balanced first, so that Topics
-	// are balanced separately from their retry topics.
+	// HooksConfig holds the assignors and hooks. If its Protocols field is empty,
+	// the member offers [assign.CooperativeSticky], which other Kafka clients
+	// also support. If RetryDelays is set, the member also offers
+	// [assign.Balanced] and prefers it, so that no member ends up with only retry
+	// topics.
 	HooksConfig
 
 	// GroupProtocol selects the rebalance protocol. The default is
-	// [ClassicProtocol]. [ConsumerProtocol] has no group leader, so New rejects
-	// it in combination with [StallRelease] or any HooksConfig field other than
-	// OnEvent and Logger.
+	// [ClassicProtocol].
+	//
+	// [ConsumerProtocol] (KIP-848) has no group leader, so [New] rejects it
+	// together with any setting that needs a leader: AutoBalance, HandOver,
+	// WarmUp, [StallRelease], and every HooksConfig field except OnEvent and
+	// Logger.
 	GroupProtocol GroupProtocol
 
-	// AutoBalance assigns partitions by measured load instead of by count. Each member measures the
-	// handler time that its partitions need, and how many calls it can serve at once, and reports both in
-	// its commit metadata. The leader triggers a rebalance when a member is at risk of falling behind and
-	// moving partitions would help, and emits EventLoadRebalance. See also [Member.Load].
+	// AutoBalance assigns partitions by measured load instead of by count. Each
+	// member measures how much handler time its partitions need, and how many
+	// handler calls it can run at once. It reports both in the metadata of its
+	// offset commits. When a member is at risk of falling behind and moving
+	// partitions would help, the leader triggers a rebalance and emits
+	// [EventLoadRebalance]. See also [Member.Load].
 	//
-	// Without Protocols, the member runs assign.Balanced under the name "cooperative-sticky", so
-	// you can turn AutoBalance on and off in a rolling deploy. It takes effect once the group
-	// leader runs with AutoBalance set. If you set Protocols, their assignors receive the
-	// measurements as partition weights and member capacities. Both are scaled so that a typical
-	// member has capacity 1, and Traits.MaxWeight uses the same scale. The leader also calls the
-	// assignor for dry runs, possibly concurrently with a rebalance.
+	// If Protocols is empty, the member runs [assign.Balanced] under the protocol
+	// name "cooperative-sticky". That is also the name of the default assignor,
+	// so you can turn AutoBalance on and off in a rolling deploy. It takes effect
+	// once the group leader has it set.
+	//
+	// If you set Protocols, your assignors receive the measurements as partition
+	// weights and member capacities. Their unit is the capacity of a typical
+	// member, so a weight of 0.5 uses half of such a member. [Traits.MaxWeight]
+	// is in the same unit. The leader also calls the assignor to test whether a
+	// rebalance would help, so calls can be concurrent.
 	//
 	// New rejects AutoBalance with [ConsumerProtocol], Weights or ReplanOnLoad, or if Protocols has only
 	// built-in assignors that ignore weights.
@@ -49,16 +59,19 @@ type Config struct {
 	Order Order
 
 	// Concurrency limits the number of concurrent handler calls. The default is
-	// one per assigned partition, or 100 with ByKey. Abandoned handlers (see
-	// DrainTimeout) do not count. The handler of a lost partition stops
-	// counting half of DrainTimeout after its context is canceled.
+	// one per assigned partition, or 100 with [ByKey].
+	//
+	// A call that is still running half of DrainTimeout after its partition was
+	// lost, or that was abandoned (see DrainTimeout), no longer counts toward the
+	// limit.
 	Concurrency int
 
-	// MaxAhead applies with [ByKey]. It limits how many records of a partition
-	// the member passes to the handler, counting from the oldest unhandled
-	// record. Commits cannot pass that record, so at most MaxAhead records per
+	// MaxAhead limits how far the member works ahead of a slow record, and
+	// requires [ByKey]. A record is passed to the handler only if it is within
+	// MaxAhead records of its partition's oldest unhandled record. The committed
+	// offset cannot pass that oldest record, so at most MaxAhead records per
 	// partition are redelivered after a crash. The default is 10,000.
-	// EventHeldUp reports that the limit was reached.
+	// [EventHeldUp] reports that the limit was reached.
 	MaxAhead int
 
 	// MaxBatch limits the number of records per handler call. A call gets the
@@ -73,15 +86,20 @@ type Config struct {
 	// default is 0: the handler is called as soon as it is free. It cannot be used with ByKey.
 	BatchWait time.Duration
 
-	// BufferBytes limits the memory of records that wait for their handlers: keys, values, headers,
-	// and 200 bytes for each record. The default is 64 MiB. Each partition has an even share, and may
-	// borrow what the others leave free. A partition whose share is full is not fetched until its
-	// handler has caught up.
+	// BufferBytes limits the memory used by fetched records that wait for the
+	// handler. A record counts as its key, value and headers, plus 200 bytes. The
+	// default is 64 MiB. Each partition gets an equal share, and can also use
+	// space that the other partitions leave free. When a partition has no space
+	// left, the member stops fetching it until its handler catches up.
 	//
-	// With fetches in flight the live heap stays below four times BufferBytes for one broker and
-	// uncompressed records. Each further broker adds a fetch, and compression multiplies its size.
-	// Unless Client sets them, kgo.FetchMaxBytes starts at an eighth of BufferBytes and grows up to
-	// 32 MiB while handlers keep up, and kgo.FetchMaxPartitionBytes shrinks while handlers are behind.
+	// Fetch responses in flight need additional memory. With one broker and
+	// uncompressed records, the live heap stays below 4 × BufferBytes. Each
+	// further broker adds one response in flight, and a compressed response takes
+	// its decompressed size.
+	//
+	// The member adapts kgo.FetchMaxBytes and kgo.FetchMaxPartitionBytes to the
+	// speed of the handlers, unless you set these options in Client.
+	// FetchMaxBytes starts at an eighth of BufferBytes, and can grow to 32 MiB.
 	BufferBytes int64
 
 	// CommitInterval is the minimum time between commits, except for retries of
@@ -90,78 +108,95 @@ type Config struct {
 	CommitInterval time.Duration
 
 	// DrainTimeout is how long in-flight handlers may continue when their
-	// partition is revoked or the member closes. Their contexts are then
-	// canceled. At 1.5 × DrainTimeout, the member abandons handlers that are
-	// still running, emits EventAbandoned and releases the partition. The final
-	// commit must complete within 2 × DrainTimeout. With ByKey, the member also
-	// uses this time to handle any records at lower offsets than one that is
-	// already handled, so that nothing is redelivered.
+	// partition is revoked or the member closes. Counted from that moment:
+	//
+	//   - At DrainTimeout, the handlers' contexts are canceled.
+	//   - At 1.5 × DrainTimeout, the member abandons handlers that are still
+	//     running: it stops waiting for them and emits [EventAbandoned].
+	//   - At 2 × DrainTimeout, the member gives up on the final commit.
+	//
+	// With [ByKey], the member also uses DrainTimeout to handle records that
+	// precede an already handled record. It can then commit them all, and none is
+	// redelivered.
 	//
 	// The default is 15 s, or a quarter of kgo.RebalanceTimeout if Client sets
 	// that. The maximum is a third of the rebalance timeout, because the
 	// coordinator evicts a member that does not rejoin in time.
 	DrainTimeout time.Duration
 
-	// StopTimeout limits the duration of a graceful shutdown, even if handlers
-	// or brokers hang. It runs from the cancellation of the context of
-	// [Member.RunUntil], or the call to Close or Leave, until the client is
-	// closed. Handlers get at most 60% of it, even if DrainTimeout is longer,
-	// and another 20% to return after their contexts are canceled. The rest is
-	// for committing and leaving the group. Close and Leave also wait for Lead,
-	// without a time limit.
+	// StopTimeout limits the duration of a graceful shutdown, even if handlers or
+	// brokers hang. The time starts when the context of [Member.RunUntil] is
+	// canceled, or when [Member.Close] or [Member.Leave] is called. It is divided
+	// as follows:
 	//
-	// The default is 25 s, because Kubernetes kills a process 30 s after
-	// SIGTERM. Setting DrainTimeout above 15 s raises the default to 5/3 of
-	// DrainTimeout; a longer kgo.RebalanceTimeout does not. WarmUp is added to
-	// the default.
+	//   - Handlers get up to 60% to finish, even if DrainTimeout is longer.
+	//   - Their contexts are then canceled, and they get up to 20% to return.
+	//   - The rest is for committing, leaving the group and closing the client.
+	//
+	// The limit does not apply to Lead: Close and Leave wait until it returns.
+	//
+	// The default is 25 s, because Kubernetes kills a process 30 s after SIGTERM.
+	// If you set DrainTimeout above 15 s, the default grows so that DrainTimeout
+	// is 60% of it. If you set WarmUp, it is added to the default.
 	StopTimeout time.Duration
 
 	// HandOver makes [Member.RunUntil] move the member's partitions to other
-	// members before it shuts down. Handlers keep running meanwhile, so each
-	// partition pauses only between its last record on this member and its
-	// first on the new owner. The handover can use 40% of StopTimeout; any
-	// remaining partitions are then revoked as usual. A static member then
-	// leaves the group, as with [Member.Leave]. By default, all partitions are
-	// revoked at once.
+	// members before it shuts down. The member keeps consuming each partition
+	// until that partition moves, which shortens the pause in consumption.
+	// Without HandOver, the member stops consuming all its partitions, and they
+	// are reassigned only after it has left.
 	//
-	// HandOver requires a cooperative protocol, and a leader that uses this
-	// package with an assignor that honors [Traits.Draining], as the default
+	// The handover can take up to 40% of StopTimeout. Partitions that have not
+	// moved by then are revoked as usual. Afterwards, even a static member leaves
+	// the group, as with [Member.Leave].
+	//
+	// HandOver requires cooperative rebalancing. The group leader must also use
+	// this package, with an assignor that honors [Traits.Draining]. The default
 	// assignor does.
 	HandOver bool
 
-	// WarmUp is how long this member may prepare for a partition, for example
-	// by loading state, before the partition moves to it (a warm handover). The
-	// current owner keeps consuming while this member runs the open function of
-	// [Member.RunPartitions]. The partition moves when open returns or WarmUp
-	// expires, together with the other partitions that were planned to move
-	// between the same two members. A partition without a live owner moves at
-	// once. The default, 0, disables warm handover.
+	// WarmUp is how long this member may prepare for a partition, for example by
+	// loading state, before the partition moves to it. The default, 0, disables
+	// warm-ups.
 	//
-	// It applies to scale-up, Replan and HandOver, with any cooperative
-	// assignor. Set it on all members. With a leader that is an older version, a
-	// [Balancer] or another client, partitions move without a warm-up.
+	// The member prepares by running the open function of [Member.RunPartitions],
+	// while the current owner keeps consuming. The partition moves when open
+	// returns, or when WarmUp expires. Partitions that move between the same two
+	// members wait for each other, and move together. A partition without a live
+	// owner moves immediately.
 	//
-	// While a member waits for the next owner of its partitions, it can exceed
-	// Traits.MaxPartitions, and Kafka does not convert the group to KIP-848.
+	// Warm-ups work with any cooperative assignor, whether partitions move
+	// because of a new member, [Member.Replan] or HandOver. Set WarmUp on all
+	// members. Partitions move without a warm-up if the group leader is a
+	// [Balancer], an older version of this package or another Kafka client.
+	// WarmUp cannot be used with [ConsumerProtocol].
 	//
-	// The default StopTimeout grows by WarmUp, and an explicit StopTimeout must
-	// be at least 5 s longer than WarmUp. With HandOver, the percentages given
-	// for StopTimeout and HandOver apply to StopTimeout minus WarmUp. WarmUp
-	// cannot be used with ConsumerProtocol.
+	// During a warm-up, the current owner can exceed its [Traits.MaxPartitions],
+	// and Kafka does not convert the group to KIP-848.
+	//
+	// A shutdown with HandOver waits for the warm-ups of the next owners. WarmUp
+	// is therefore added to the default StopTimeout, and an explicit StopTimeout
+	// must be at least WarmUp plus 5 s. With HandOver, the percentages documented
+	// for StopTimeout and HandOver refer to StopTimeout minus WarmUp.
 	WarmUp time.Duration
 
 	// Attempts is how many times the handler is called with the same records
-	// before OnFailure decides. A [Permanent] error skips the remaining
-	// attempts. The default is 5, or 1 with RetryDelays, so that a failing
-	// record does not block its partition. Dead-letter writes get the same
-	// number of attempts, and at least 5 with RetryDelays.
+	// before the member gives up and calls OnFailure. A [Permanent] error skips
+	// the remaining attempts. The default is 5. With RetryDelays the default is
+	// 1, so that a failing record goes straight to a retry topic and does not
+	// block its partition.
+	//
+	// A failed write to DeadLetterTopic is also tried Attempts times. With
+	// RetryDelays, it is tried at least 5 times.
 	Attempts int
 
-	// Backoff returns the delay after a failed attempt. Attempts count from 1,
-	// and restart after each OnFailure decision. Backoff is also called after
-	// the last attempt if OnFailure returns [Retry]. It runs on the handler's
-	// goroutine. The default doubles from 100 ms to 10 s with ±20% jitter, and
-	// is also used if Backoff panics.
+	// Backoff returns how long to wait after a failed attempt before the next
+	// attempt. attempt is the number of the failed attempt, starting at 1. If
+	// OnFailure returns [Retry], the member waits for the backoff of the last
+	// attempt, and the numbering then starts again at 1.
+	//
+	// The default doubles from 100 ms to 10 s with ±20% jitter, and is also used
+	// if Backoff panics. Backoff runs on the handler's goroutine.
 	Backoff func(attempt int) time.Duration
 
 	// OnFailure decides what happens to records that still fail after all
@@ -171,34 +206,39 @@ type Config struct {
 	OnFailure func(ctx context.Context, failure Failure) Decision
 
 	// DeadLetterTopic is the topic (DLQ) that the [DeadLetter] decision writes
-	// to. That decision requires it, and it has no other effect. The member
-	// does not create the topic. EventDeadLetterTopic reports a missing or
-	// unwritable topic at startup.
+	// to. Setting it does not dead-letter any record; OnFailure must also return
+	// DeadLetter. The member does not create the topic. EventDeadLetterTopic
+	// reports a missing or unwritable topic at startup.
 	//
-	// It must not be in Topics, or match a pattern in Topics unless Client
-	// includes kgo.ConsumeExcludeTopics. Otherwise the member would consume its
-	// own dead-letter records and fail on them again.
+	// The member must not consume this topic, or it would fail on its own
+	// dead-letter records again. [New] therefore rejects a DeadLetterTopic that
+	// is in Topics or matches a pattern in Topics. To keep such a pattern,
+	// exclude the topic with kgo.ConsumeExcludeTopics in Client.
 	DeadLetterTopic string
 
-	// RetryDelays enables retry topics. A failed record is redelivered after
-	// each delay in turn, while later records continue, including those with
-	// the same key. The original offset can be committed once the retry topic
-	// has acknowledged the record, which emits EventRetryLater. OnFailure
-	// decides if the record fails after the last delay, fails with a
-	// [Permanent] error, or cannot be written to the retry topic. The default
-	// is no retry topics.
+	// RetryDelays enables retry topics, so that a failing record does not block
+	// its partition. With delays of 10 s and 1 min, a failed record is
+	// redelivered after 10 s and, if it fails again, after another minute. Later
+	// records are handled meanwhile, even those with the same key. The default is
+	// no retry topics.
 	//
-	// There is one retry topic per topic and delay, named after the topic, the
-	// group and the delay in milliseconds: "orders-billing-retry-10000". The
-	// member consumes them along with Topics, and creates them whenever they are
-	// missing, with the partition count, replica count and durability configs
-	// of the source topic. If it cannot, it emits EventRetryTopic. Names
-	// and headers follow Spring Kafka.
+	// The member writes the failed record to a retry topic, emits
+	// [EventRetryLater], and can then commit the original offset. It calls
+	// OnFailure only if the record fails after the last delay, fails with a
+	// [Permanent] error, or cannot be written to the retry topic.
 	//
-	// The handler receives retried records with their original topic and
-	// timestamp, and a negative Partition, as for ReplayTopic. Delays must be
-	// whole milliseconds, up to 30 days. RetryDelays cannot be used with
-	// kgo.ConsumeRegex.
+	// There is one retry topic per topic and delay. For topic "orders", group
+	// "billing" and a delay of 10,000 ms, it is "orders-billing-retry-10000".
+	// Names and headers follow Spring Kafka. The member consumes retry topics
+	// along with Topics. It creates a missing retry topic with the partition
+	// count, replica count and durability configs of the source topic, and emits
+	// [EventRetryTopic] if that fails.
+	//
+	// The handler receives a retried record with its original topic and
+	// timestamp. Its Partition is negative, as explained for ReplayTopic.
+	//
+	// Delays must be whole milliseconds, up to 30 days. RetryDelays cannot be
+	// used with kgo.ConsumeRegex.
 	RetryDelays []time.Duration
 
 	// RetrySuffix is the part of a retry topic's name between the topic and the
@@ -207,24 +247,31 @@ type Config struct {
 	// characters that topic names do not allow.
 	RetrySuffix string
 
-	// ReplayTopic is the topic to which 'groupctl dead-letters replay' writes
-	// dead-letter records for this group only. That command expects the name
-	// "GROUP.replay". The member consumes the topic along with Topics, but does
-	// not create it.
+	// ReplayTopic is a topic from which the member receives dead-letter records
+	// for another try. The command 'groupctl dead-letters replay' writes to it,
+	// and expects the name "GROUP.replay", where GROUP is the group ID. Unlike a
+	// replay to the original topic, this reaches no other group. The member
+	// consumes ReplayTopic along with Topics, but does not create it.
 	//
-	// The handler receives replayed records with their original topic and
-	// timestamp, and a negative Partition, so that topic, partition and offset
-	// still identify a record uniquely. [Origin] returns the original position.
-	// Passing such a record's topic and partition to [Member.Pause], Resume or
-	// Seek addresses its partition of ReplayTopic.
+	// The handler receives a replayed record with its original topic and
+	// timestamp, but with its offset in ReplayTopic. Its Partition is negative,
+	// so that it cannot be mistaken for the record at that offset in the original
+	// topic. [Origin] returns the original partition and offset.
+	//
+	// [Member.Pause], [Member.Resume] and [Member.Seek] accept the topic and
+	// negative partition of such a record. They then act on the partition of
+	// ReplayTopic that the record came from.
 	ReplayTopic string
 
-	// StallTimeout is how long a partition may have work without making progress before the member
-	// is not ready. It covers every [Blocker], such as a handler that keeps failing. Zero, the default,
-	// disables the check; blockers are then still reported in Health.Err.
+	// StallTimeout is how long a partition with pending work may go without
+	// progress. After that, the partition counts as stalled and [Health.Ready]
+	// returns false. This applies whatever the [Blocker] is, for example a
+	// handler that keeps failing or a commit that is rejected. The default, 0,
+	// disables the timeout; [Health.Err] still reports blocked partitions.
 	//
-	// OnStall applies only to a call that neither returns nor calls [Progress] for this long. Backoff,
-	// and time in which the coordinator does not acknowledge the member, do not count toward that.
+	// The OnStall action is taken only for a hung handler: a single call that
+	// neither returns nor calls [Progress] for StallTimeout. Time spent in
+	// Backoff, or waiting for an unresponsive coordinator, does not count.
 	StallTimeout time.Duration
 
 	// OnStall selects the action to take, in addition to emitting EventStalled,
@@ -254,9 +301,10 @@ type Config struct {
 	// Java client. kgo.RebalanceTimeout is the session timeout plus 45 s, and
 	// at least a minute.
 	//
-	// A custom kgo.RecordPartitioner receives dead-letter and retry records
-	// with Partition set to the original partition modulo the partition count
-	// of the destination topic. These records always use acks=all, and ignore
-	// the default produce topic and kgo.ManualFlushing.
+	// The member also writes dead-letter and retry records with this client. It
+	// always uses acks=all for them, and ignores kgo.DefaultProduceTopic and
+	// kgo.ManualFlushing. A custom kgo.RecordPartitioner sees these records with
+	// Partition already set: it is the original partition, modulo the partition
+	// count of the destination topic.
 	Client []kgo.Opt
 }

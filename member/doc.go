@@ -1,7 +1,7 @@
 // Package member runs Kafka consumer group members on franz-go (kgo), with
 // custom assignors, a leader hook and at-least-once record processing.
 //
-// It has four layers, and each can be used alone:
+// It has four entry points, and each can be used alone:
 //
 //   - [Member] is a complete consumer: it polls, calls your handler and
 //     commits. It supports the classic protocol and server-side assignment
@@ -20,10 +20,10 @@
 // can be called again. [Member.RunPartitions] gives each partition a handler of
 // its own, for stateful consumers.
 //
-// All handle partitions concurrently, and each partition's records in offset
-// order, one call at a time. With [ByKey], only records with the same key stay
-// in order. Buffering is bounded: a partition whose queue is full stops
-// fetching.
+// All three methods handle different partitions concurrently, and each
+// partition's records in offset order, one call at a time. With [ByKey], only
+// records with the same key stay in order. Buffering is bounded: a partition
+// whose queue is full stops fetching.
 //
 // A partition goes through these states:
 //
@@ -37,20 +37,22 @@
 //     records were handled. A failed commit is retried for as long as the
 //     member owns the partition.
 //   - When a partition is revoked, its in-flight handler may finish, and the
-//     handled records are committed. After [Config].DrainTimeout the handler's
-//     context is canceled, and later the member stops waiting for it.
-//   - Handlers run under a lease, on followers as well as on the leader, so a
-//     handler's context is canceled before another member can own its
-//     partition. If the coordinator acknowledges the member again before
-//     reassigning its partitions, the handler is called again.
-//   - A handler that fails or panics is retried, and then [Config].OnFailure
-//     decides.
+//     handled records are committed. After [Config.DrainTimeout] the handler's
+//     context is canceled. If the handler still does not return, the member
+//     abandons it: it releases the partition without waiting any longer.
+//   - A handler's context is canceled before another member can own its
+//     partition. To ensure this, every member runs handlers only while it has a
+//     lease; see "Leadership and leases" below. If the lease expires but the
+//     member turns out to still own its partitions, the handler is called
+//     again.
+//   - A handler that fails or panics is retried. If it keeps failing,
+//     [Config.OnFailure] decides what happens to the records.
 //   - Shutdown takes at most [Config].StopTimeout, even if handlers or brokers
 //     hang.
 //   - A handler that makes no progress for [Config].StallTimeout is reported,
 //     and the member can release the partition or leave the group.
-//   - A partition that has work but makes no progress is reported with its
-//     [Blocker], and its lag stays current.
+//   - A partition that has work but makes no progress is reported with the
+//     reason (a [Blocker]). Its reported lag continues to be updated.
 //
 // The limits of leases, described below, apply to handlers too.
 //
@@ -79,11 +81,13 @@
 //     partitions, [EventIsolated] names it, and the rebalance continues for the
 //     others.
 //
-// In a cooperative group, an isolated member may still own partitions. If the
-// leader has not assigned before, or could decode that member in its last
-// rebalance, it withholds all unclaimed partitions for one rebalance and then
-// triggers another. This is safe if the member follows its assignment; a member
-// that never reads its assignment may keep consuming.
+// In a cooperative group, a newly isolated member may still be consuming
+// partitions, and the leader cannot tell which. The leader therefore assigns
+// only the partitions that other members report as their own, and then triggers
+// a second rebalance to assign the rest. By then, the isolated member has
+// received an empty assignment and revoked its partitions. A new leader treats
+// every isolated member as newly isolated. None of this stops a faulty client
+// that ignores its assignment.
 //
 // # Leadership and leases
 //
@@ -94,14 +98,16 @@
 // returns [ErrTermDone].
 //
 // A lease is the period for which a member can be sure that the coordinator has
-// not replaced it. The coordinator can replace a member that it has not
-// acknowledged for the session timeout, or that fails to rejoin within the
-// rebalance timeout. The lease expires earlier than that, by a tenth of the
-// shorter timeout. Lead's context is canceled as soon as the client learns that
-// it is no longer the leader, and at the latest when its lease expires. During
-// a term, the package sends its own heartbeats to renew the lease. If the
-// process or its machine was suspended past the expiry, the first call to
-// ctx.Err afterwards returns an error, and ctx.Done is closed shortly after.
+// not replaced it. Each heartbeat that the coordinator acknowledges renews the
+// lease. The coordinator can replace a member after the session timeout without
+// a heartbeat, or after the rebalance timeout without a rejoin. The lease
+// expires before that can happen. The safety margin is a tenth of the shorter
+// of the two timeouts.
+//
+// Lead's context is canceled as soon as the client learns that it is no longer
+// the leader, and at the latest when its lease expires. If the lease expires
+// while the process or its machine is suspended, ctx.Err returns an error as
+// soon as the process resumes, and ctx.Done is closed shortly after.
 //
 // No client can prevent two leaders from overlapping in these cases:
 //
@@ -110,9 +116,10 @@
 //   - An administrator removes the member, or a second process joins with the
 //     same instance ID. The successor can start before the coordinator informs
 //     this member. [HooksConfig].TakeoverDelay makes the successor wait.
-//   - The client is closed, or leaves the group, before Hooks.Close. The term
-//     ends when LeaveGroup is written, which leaves Lead no time to return.
-//     TakeoverDelay covers this case too.
+//   - You close your own client, or make it leave the group, before calling
+//     [Hooks.Close]. Lead is then canceled only as the LeaveGroup request is
+//     sent, so the successor can start before Lead has returned. TakeoverDelay
+//     covers this case too.
 //   - A broker that is partitioned from its cluster keeps acknowledging
 //     heartbeats after the group has moved to another coordinator.
 //
@@ -139,24 +146,19 @@
 //   - [EventFenced]: the coordinator did not acknowledge the member in time.
 //   - [ErrFenced]: another process has the member's instance ID.
 //
-// [HealthFenced] covers the last two.
+// [Member.Health] reports the last two cases as [HealthFenced].
 //
 // # Goroutines
 //
 // The documentation of each callback says which goroutine calls it.
 //
-// Hooks start goroutines for each term of this member, and to check whether the
-// group uses server-side assignment (after each rebalance as a follower, and
-// before each as the leader). Hooks.Close waits for these. Each assignor or
-// hook call with a deadline also has its own goroutine, which ends with the
-// call. Hooks.Close does not wait for such a call; during a rebalance, the
-// client's Close waits for it until its deadline.
+// [Hooks.Close] waits for the goroutines that Hooks start, including the one
+// that runs Lead. The exception is a call of an assignor, Weights or OnPlan. If
+// such a call is part of a rebalance, closing the kgo client waits for it, for
+// at most [HooksConfig.PlanTimeout].
 //
-// A Member has a goroutine that renews the lease and, until it has joined,
-// another that diagnoses why it cannot join. Run adds a goroutine per
-// partition, which calls the handler, and one each for commits, for tracking
-// end offsets and progress, and for detecting stalls. With ByKey, each
-// in-flight record also has a goroutine, and with RunPartitions each open
-// function. Run and Close wait for all of them,
-// except abandoned handlers.
+// A [Member] calls the handler on one goroutine per partition, or on one per
+// in-flight record with [ByKey]. It also has background goroutines, for example
+// for commits and to renew its lease. Run and Close wait for all of these
+// goroutines, except those of abandoned handlers (see [ErrAbandoned]).
 package member

@@ -17,10 +17,10 @@ import (
 
 // A Leader identifies the winner of an election.
 type Leader struct {
-	Member   string // member ID
-	Priority int32
-	Payload  []byte // ElectionConfig.Payload
-	Fence    Fence  // fencing token of its term
+	Member   string // the leader's member ID
+	Priority int32  // the leader's ElectionConfig.Priority
+	Payload  []byte // the leader's ElectionConfig.Payload
+	Fence    Fence  // the fencing token of the leader's term
 }
 
 // An Election is one process's participation in a leader election. It needs a
@@ -69,7 +69,8 @@ func Elect(name string, cfg ElectionConfig) (*Election, error) {
 // Leader returns the leader as of this process's last rebalance. It returns
 // false if there is none, or if the coordinator has been unresponsive for so
 // long that the leader may have changed. Processes learn of a change at
-// different times, so use the fencing token to reject work by a former leader.
+// different times, so use the fencing token ([Leader.Fence]) to reject work by
+// a former leader.
 func (e *Election) Leader() (Leader, bool) {
 	leader, _ := e.leader()
 	return leader, leader.Member != ""
@@ -85,7 +86,8 @@ func (e *Election) leader() (_ Leader, changed <-chan struct{}) {
 
 // Leaders yields the current leader and then each change, until ctx is canceled
 // or the election is closed. An empty Leader.Member means that there is no
-// known leader. A slow reader skips to the latest change.
+// known leader. If the leader changes several times while the loop body runs,
+// only the latest leader is yielded.
 //
 //	for leader := range election.Leaders(ctx) {
 //		connect(string(leader.Payload))
@@ -111,8 +113,9 @@ func (e *Election) Leaders(ctx context.Context) iter.Seq[Leader] {
 }
 
 // WaitLeader blocks until there is a leader, and returns it. If ctx is canceled
-// first, the error wraps its cause and, if this process is not in the group,
-// the reason for that.
+// first, the error wraps the context's cause. If this process has been unable
+// to join the election, the error also says why. After Close, WaitLeader
+// returns [ErrClosed].
 func (e *Election) WaitLeader(ctx context.Context) (Leader, error) {
 	for leader := range e.Leaders(ctx) {
 		if leader.Member != "" {
@@ -159,9 +162,11 @@ func (e *Election) SetPayload(payload []byte) error {
 	return nil
 }
 
-// Close ends the term, if this process is the leader, waits for Lead to return,
-// and leaves the group, so that another candidate takes over immediately. If
-// ctx is canceled first, Close returns an error and continues in the
-// background; the process stays in the group, and no other candidate leads,
-// until Lead has returned. Close may be called more than once.
+// Close leaves the election. If this process is the leader, Close first cancels
+// Lead and waits for it to return. Another candidate then takes over
+// immediately.
+//
+// If ctx is canceled first, Close returns an error and continues in the
+// background. No other candidate can lead until Lead has returned. Close may be
+// called more than once.
 func (e *Election) Close(ctx context.Context) error { return e.election.Close(ctx) }

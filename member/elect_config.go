@@ -26,9 +26,12 @@ type ElectionConfig struct {
 	// early it is restarted, unless it returns [ErrTermDone]. Returning does
 	// not end the term; Resign does.
 	//
-	// After Resign, Close or a takeover by another candidate, the next term
-	// starts once Lead has returned. If the lease expires, Lead has a tenth of
-	// SessionTimeout to return, or of RebalanceTimeout if that is shorter.
+	// After Resign, Close or a takeover by another candidate, the next leader
+	// waits until this Lead has returned. If this process loses contact with the
+	// coordinator, the next leader cannot wait. ctx is then canceled shortly
+	// before the coordinator can evict the process, and Lead must return within
+	// that margin. The margin is a tenth of SessionTimeout or of
+	// RebalanceTimeout, whichever is shorter.
 	Lead func(ctx context.Context, term Term) error
 
 	// Priority selects the leader: the candidate with the highest priority
@@ -46,21 +49,26 @@ type ElectionConfig struct {
 	// candidate, until [Election.Stand] is called.
 	Observer bool
 
-	// Payload is published to all participants while this process is the
-	// leader, for example its address. The limit is 1 KiB. At that size,
-	// max.message.bytes of __consumer_offsets allows 300 candidates; with a
-	// payload as short as an address, it allows thousands.
+	// Payload is data that all participants can read in [Leader.Payload] while
+	// this process is the leader, for example its address. The limit is 1 KiB.
+	//
+	// Large payloads limit the number of candidates, because Kafka stores the
+	// whole group in one record of __consumer_offsets. That topic's
+	// max.message.bytes allows about 300 candidates with 1 KiB each, and
+	// thousands with a short address each.
 	Payload []byte
 
 	// OnEvent, if set, is called for one event at a time, on one of the
-	// election's goroutines. EventElected means that this process is Kafka's
-	// group leader and computes the election result, not that it won.
-	// EventAssigned has the winner's member ID in Event.LeaderID. OnEvent must
-	// not block, or call Close or Resign. Panics are recovered and logged.
+	// election's goroutines. It must not block, or call Close or Resign. Panics
+	// are recovered and logged.
+	//
+	// [EventLeading] means that this process won, and [EventAssigned] has the
+	// winner's member ID in [Event.LeaderID]. [EventElected] means only that
+	// Kafka chose this process as group leader, to compute who wins.
 	OnEvent func(Event)
 
-	// SessionTimeout is how long the coordinator waits for a heartbeat before
-	// it evicts the process, and so the failover time after a crash. The
+	// SessionTimeout is how long the coordinator waits for a heartbeat before it
+	// evicts the process. This is the failover time after the leader crashes. The
 	// default is 10 s and the maximum 45 min. By default, brokers accept 6 s to
 	// 30 min (group.min.session.timeout.ms, group.max.session.timeout.ms).
 	SessionTimeout time.Duration
@@ -70,16 +78,19 @@ type ElectionConfig struct {
 	// leader's term ends if a rebalance does not complete within this time.
 	RebalanceTimeout time.Duration
 
-	// HeartbeatInterval is the time between heartbeats, and so the longest that
-	// this process takes to learn of a resignation. The default is a tenth of
-	// SessionTimeout, capped at 500 ms.
+	// HeartbeatInterval is the time between heartbeats. It is also the longest
+	// that this process takes to notice that the leader has resigned. The default
+	// is a tenth of SessionTimeout, capped at 500 ms. The maximum is a third of
+	// SessionTimeout.
 	HeartbeatInterval time.Duration
 
 	// TakeoverDelay is how long a new leader waits before its term starts. It
-	// must be 0 (the default) or at least SessionTimeout. There is no wait if
-	// the previous leader announced the end of its term. The delay covers the
-	// one case that a lease cannot: an administrator removing the leader from
-	// the group.
+	// must be 0 (the default) or at least SessionTimeout.
+	//
+	// Set it if an administrator might remove the leader from the group. The
+	// removed leader keeps running until it finds out, and could otherwise
+	// overlap with its successor. There is no wait if the previous leader
+	// reported the end of its term, as it does after Resign.
 	TakeoverDelay time.Duration
 
 	// Logger logs each event. The default is no logging.

@@ -24,17 +24,19 @@ var (
 	// ErrClosed means that the Hooks or Member were closed.
 	ErrClosed = shutdown.ErrClosed
 
-	// ErrSucceeded means that the leader was replaced: the coordinator named
-	// another leader, or none.
+	// ErrSucceeded means that this member is no longer the leader: after a
+	// rebalance, another member leads, or no member does. The name refers to a
+	// successor, not to success.
 	ErrSucceeded = leadership.ErrSucceeded
 
-	// ErrLeaderless means that a KIP-848 member joined, which switched the
-	// group to server-side assignment. If the coordinator is slow to confirm
-	// this, the term ends with ErrSucceeded instead.
+	// ErrLeaderless means that a member using the KIP-848 protocol joined. The
+	// group switched to server-side assignment, and so has no leader. If the
+	// coordinator is slow to confirm the switch, the error is [ErrSucceeded]
+	// instead.
 	ErrLeaderless = classic.ErrLeaderless
 
-	// ErrLeaseExpired means that the coordinator did not acknowledge the member
-	// in time.
+	// ErrLeaseExpired means that the coordinator has not acknowledged a heartbeat
+	// for so long that it may be about to evict the member.
 	ErrLeaseExpired = lease.ErrExpired
 
 	// ErrLost means that the coordinator evicted the member, or the client
@@ -48,34 +50,39 @@ var (
 	ErrResigned = election.ErrResigned
 )
 
-// ErrVeto is returned by OnPlan to reject the proposed plan. Members keep their
-// partitions, and unowned partitions go to the subscribers with the fewest.
+// ErrVeto is the error that [HooksConfig.OnPlan] returns to reject the proposed
+// assignment. Members then keep their partitions, and each unowned partition
+// goes to the subscriber that has the fewest partitions.
 var ErrVeto = planner.ErrVeto
 
-// ErrTermDone is returned by Lead, possibly wrapped, when its work for this
-// term is finished. The member emits EventLeadDone, and does not call Lead
-// again in this term. It remains the leader, so Lead does not run on any other
-// member either. Lead runs again in the next term, on whichever member leads
-// then.
+// ErrTermDone is the error that [HooksConfig.Lead] should return, possibly
+// wrapped, when it has finished its work for the current [Term] of leadership.
+// Without it, Lead would be restarted. The member emits [EventLeadDone] and
+// remains the leader, so Lead runs on no member until the next term starts.
 var ErrTermDone = leadership.ErrDone
 
-// ErrFenced means that another process has the member's instance ID. With the
-// classic protocol the older process gets this error; with KIP-848, the newer
-// process does.
+// ErrFenced means that two processes use the same static instance ID
+// (group.instance.id), and the coordinator rejected this process. With the
+// classic protocol, it rejects the process that joined first. With KIP-848, it
+// rejects the process that joined last.
 var ErrFenced = errors.New("another process has this member's instance id")
 
-// ErrRevoked is the context.Cause of a handler that is still running
-// Config.DrainTimeout after its partition was revoked. The cause passed to
-// PartitionHandler.Close wraps it after every revoke and graceful shutdown.
+// ErrRevoked means that a partition was revoked. It appears in two places:
+//
+//   - If a handler is still running [Config.DrainTimeout] after the revocation,
+//     its context is canceled with ErrRevoked as the context.Cause.
+//   - The cause passed to [PartitionHandler.Close] wraps ErrRevoked after a
+//     revocation or a graceful shutdown.
 var ErrRevoked = consume.ErrRevoked
 
-// ErrAbandoned means that a handler was still running half of
-// Config.DrainTimeout after its context was canceled. The handler keeps
-// running, and may overlap with the partition's next owner.
+// ErrAbandoned means that the member stopped waiting for a handler that ignored
+// the cancellation of its context. The member waits for half of
+// [Config.DrainTimeout] after the cancellation. The handler keeps running, and
+// may overlap with the partition's next owner.
 var ErrAbandoned = consume.ErrAbandoned
 
-// ErrHalted is returned by a handler that stops early because of [Halting]. It
-// does not count as a failure.
+// ErrHalted is the error that a handler should return when it stops early
+// because [Halting] reported true. It does not count as a failure.
 var ErrHalted = consume.ErrHalted
 
 // ErrStalled means that a handler made no progress for Config.StallTimeout.
@@ -85,8 +92,10 @@ var ErrStalled = consume.ErrStalled
 // finds it in Failure.Err.
 var ErrPermanent = consume.ErrPermanent
 
-// ErrNotStarted is the cause passed to PartitionHandler.Close if Start was not
-// called or never succeeded, for example because a warm-up was canceled.
+// ErrNotStarted is the cause passed to [PartitionHandler.Close] if the
+// handler's Start method was not called or never succeeded. For example, the
+// member prepared the handler for a partition (see [Config.WarmUp]), but the
+// partition then went to another member.
 var ErrNotStarted = consume.ErrNotStarted
 
 // ErrNotAssigned means that the member does not own the partition, or is
@@ -105,10 +114,11 @@ var ErrRecreated = consume.ErrRecreated
 // to its retry topic; see Config.RetryDelays.
 var ErrRetryTopic = retry.ErrRetryTopic
 
-// ErrDeadLetter is wrapped by Failure.Err when OnFailure returned [DeadLetter]
-// but the records could not be written to Config.DeadLetterTopic. OnFailure is
-// then called again, and should return a different decision if the partition
-// must not wait for that topic.
+// ErrDeadLetter means that records could not be written to
+// [Config.DeadLetterTopic] after a [DeadLetter] decision. The member then calls
+// [Config.OnFailure] again, with a [Failure.Err] that wraps ErrDeadLetter.
+// Returning DeadLetter again retries the write, and the partition waits until
+// the write succeeds.
 var ErrDeadLetter = retry.ErrDeadLetter
 
 // A PanicError is a panic recovered from a user-supplied function.

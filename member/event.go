@@ -22,9 +22,10 @@ const (
 	EventJoining EventKind = "joining"
 	// EventSyncing: the member joined as a follower, and is sending SyncGroup.
 	EventSyncing EventKind = "syncing"
-	// EventElected: the coordinator chose this member to compute the
-	// assignment. Its term starts later, with EventLeading. In an [Election],
-	// this process computes the election result, and another process may win.
+	// EventElected: the coordinator chose this member as group leader, to compute
+	// the assignment. Lead does not run yet; it starts with [EventLeading]. In an
+	// [Election], the group leader only computes who wins, and the winner may be
+	// another process.
 	EventElected EventKind = "elected"
 	// EventIsolated: the member named in Event.Subject has unreadable metadata,
 	// and gets no partitions. Err is the cause.
@@ -32,9 +33,10 @@ const (
 	// EventVetoed: OnPlan vetoed the proposed plan, so members keep their
 	// partitions.
 	EventVetoed EventKind = "vetoed"
-	// EventFallback: an assignor or hook failed with Err, so members keep their
-	// partitions in this rebalance. If only Weights or the lag request failed,
-	// the assignor runs with equal weights instead.
+	// EventFallback: an assignor or hook failed with [Event.Err], so members keep
+	// their partitions in this rebalance. If the failure was only in obtaining
+	// partition weights (from Weights, or from the group's lag), the assignor
+	// still runs, with equal weights.
 	EventFallback EventKind = "fallback"
 	// EventPlanned: the leader is sending the plan in Event.Plan. Event.Stats
 	// describes its balance and moves.
@@ -43,7 +45,7 @@ const (
 	// Event.Assigned is its complete new assignment. On the leader, this means
 	// that the group has adopted the leader's plan.
 	EventAssigned EventKind = "assigned"
-	// EventLeading: this member's term started.
+	// EventLeading: this member's [Term] of leadership started, so Lead starts.
 	EventLeading EventKind = "leading"
 	// EventLeadFailed: Lead panicked, or returned during its term with anything
 	// other than ErrTermDone. It is restarted after the delay given in
@@ -52,35 +54,38 @@ const (
 	// EventLeadDone: Lead returned ErrTermDone, and does not run again in this
 	// term. Err is the returned error.
 	EventLeadDone EventKind = "lead-done"
-	// EventLoadUnknown: a check of ReplanOnLoad or AutoBalance failed with Err.
-	// The next check runs on schedule.
+	// EventLoadUnknown: the leader could not determine the group's load for
+	// [HooksConfig.ReplanOnLoad] or [Config.AutoBalance]. [Event.Err] is the
+	// cause. The leader tries again at the next periodic check.
 	EventLoadUnknown EventKind = "load-unknown"
 	// EventLoadRebalance: Config.AutoBalance is triggering a rebalance.
 	// Event.Reason says why, and Event.Loads has each member's utilization
 	// before and after the rebalance.
 	EventLoadRebalance EventKind = "load-rebalance"
-	// EventOversized: Config.AutoBalance found that, for a minute, a single
-	// partition has needed more handler time than any one member can provide,
-	// so no assignment can keep up with it. Event.Topic and Event.Partition
-	// identify the partition. The leader emits this event.
+	// EventOversized: a single partition needs more handler time than any one
+	// member can provide, so it falls behind wherever it is assigned. With
+	// [Config.AutoBalance], the leader emits this event once that has been true
+	// for a minute. Event.Topic and Event.Partition identify the partition.
 	EventOversized EventKind = "oversized"
-	// EventResigned: the term ended; Err is the cause. Lead may still be
-	// running.
+	// EventResigned: this member's [Term] of leadership ended, voluntarily or
+	// not. [Event.Err] is the cause. Lead's context is canceled, but Lead may
+	// still be running.
 	EventResigned EventKind = "resigned"
-	// EventLeadReturned: after the term ended, Lead and the term's other
-	// goroutines have returned.
+	// EventLeadReturned: the term has ended and Lead has returned, so no leader
+	// work is running on this member any more.
 	EventLeadReturned EventKind = "lead-returned"
 	// EventLeaderless: a KIP-848 member joined, so the group uses server-side
 	// assignment and has no leader.
 	EventLeaderless EventKind = "leaderless"
-	// EventLed: after EventLeaderless, another member is now the leader.
+	// EventLed: the group has a leader again after [EventLeaderless], and that
+	// leader is another member.
 	EventLed EventKind = "led"
 	// EventLost: the member lost its membership and all its partitions, or the
 	// group rejected its join; Err is the cause. The member rejoins. Repeated
 	// rejections are reported every five minutes, and when the cause changes.
 	EventLost EventKind = "lost"
-	// EventDataDropped: the member joins without the result of JoinData, because
-	// that panicked or does not fit. Err is the cause.
+	// EventDataDropped: [HooksConfig.JoinData] panicked or returned too much
+	// data, so the member joins without the data. [Event.Err] is the cause.
 	EventDataDropped EventKind = "data-dropped"
 
 	// EventUnattached: Hooks.Attach was not called within 3 s of the client's
@@ -97,31 +102,34 @@ const (
 // is the offset of the first affected record, and Event.Records is their
 // number. Err, Reason and Attempt are also fields of [Event].
 const (
-	// EventWaiting: the member cannot try to join, because no broker is
-	// reachable, a topic does not exist, or no topic matches the patterns. Err
-	// is the cause. It is checked every heartbeat interval until the member has
-	// joined, and reported again when the cause changes.
+	// EventWaiting: the member has not started to join its group, because no
+	// broker is reachable, a topic does not exist, or no topic matches the
+	// patterns. [Event.Err] is the cause. The member checks again every heartbeat
+	// interval, and repeats the event only if the cause changes.
 	EventWaiting EventKind = "waiting"
-	// EventRevoked: the partitions in Event.Assigned were drained, committed
-	// and released.
+	// EventRevoked: the member has finished revoking the partitions in
+	// [Event.Assigned]. It has waited for their handlers and committed their
+	// offsets.
 	EventRevoked EventKind = "revoked"
 	// EventAbandoned: a handler did not return in time when its partition was
 	// revoked or the member closed; see Config.DrainTimeout. Offset and Records
 	// identify the records that it has not marked with Progress. They are not
 	// committed, and another member may handle them concurrently.
 	EventAbandoned EventKind = "abandoned"
-	// EventHandlerFailed: a handler call failed with Event.Err on the records
-	// identified by Event.Offset and Event.Records. Event.Attempt is the number
-	// of the attempt. Event.Records is 0 if the handler had marked all of them
-	// with Progress. The event is also emitted when a write to the dead-letter
-	// topic or a retry topic is not acknowledged, and, with Event.Records 0,
-	// when the open function of [Member.RunPartitions], or the Start or Close
-	// method of its [PartitionHandler], fails.
+	// EventHandlerFailed: a handler call failed with [Event.Err]. Event.Offset
+	// and Event.Records identify the records that it did not mark with
+	// [Progress], and Event.Attempt is the number of the attempt.
+	//
+	// The event also reports these failures:
+	//
+	//   - A write to the dead-letter topic or a retry topic failed.
+	//   - The open function of [Member.RunPartitions] failed, or the Start or
+	//     Close method of a [PartitionHandler] did. Event.Records is then 0.
 	EventHandlerFailed EventKind = "handler-failed"
-	// EventProduceFailed: a record that the handler produced with
-	// [Member.Client] failed with Err before the handler finished its input,
-	// which Offset and Records identify. The input is committed without that
-	// output.
+	// EventProduceFailed: the handler produced a record with [Member.Client], the
+	// write failed with [Event.Err], and the handler then reported success
+	// anyway. Its input records are committed, so the output is lost.
+	// Event.Offset and Event.Records identify the input records.
 	EventProduceFailed EventKind = "produce-failed"
 	// EventSkipped: OnFailure returned Skip for the records identified by
 	// Offset and Records.
@@ -130,43 +138,51 @@ const (
 	// which was written to a retry topic. It is redelivered after the next
 	// delay in Config.RetryDelays.
 	EventRetryLater EventKind = "retry-later"
-	// EventRetryTopic: the retry topic named in Topic cannot be created or
-	// used; Err is the cause. It is checked at startup, and then every minute
-	// until it is fixed.
+	// EventRetryTopic: the retry topic named in Event.Topic cannot be created or
+	// used; [Event.Err] is the cause. The member checks its retry topics at
+	// startup, and then every minute until the problem is fixed.
 	EventRetryTopic EventKind = "retry-topic"
 	// EventDeadLettered: OnFailure returned DeadLetter for the records
 	// identified by Offset and Records, and the brokers acknowledged the write.
 	EventDeadLettered EventKind = "dead-lettered"
-	// EventDeadLetterTopic: Config.DeadLetterTopic, named in Topic, is missing
-	// or not writable; Err is the cause. It is checked at startup, and then
-	// every minute until it is fixed.
+	// EventDeadLetterTopic: [Config.DeadLetterTopic] is missing or not writable.
+	// Event.Topic is its name, and [Event.Err] is the cause. The member checks
+	// the topic at startup, and then every minute until the problem is fixed.
 	EventDeadLetterTopic EventKind = "dead-letter-topic"
 	// EventPartitionStopped: OnFailure returned StopPartition for the records
 	// identified by Offset and Records. Err is the *Failure.
 	EventPartitionStopped EventKind = "partition-stopped"
-	// EventStalled: the handler has made no progress for Config.StallTimeout on
-	// the records identified by Offset and Records. The event is also emitted,
-	// without applying Config.OnStall, if the handler cannot be called for that
-	// long: an abandoned handler of the partition is still running, stalled
-	// handlers of other partitions occupy all of Config.Concurrency, or
-	// dead-letter records or handler output are unacknowledged.
+	// EventStalled: the handler has made no progress for [Config.StallTimeout] on
+	// the records identified by Event.Offset and Event.Records.
+	//
+	// The event is also emitted if the handler cannot be called for that long.
+	// [Config.OnStall] then does not apply. The possible reasons are:
+	//
+	//   - An earlier call for the partition was abandoned (see [ErrAbandoned]),
+	//     and is still running.
+	//   - Stalled calls for other partitions use up [Config.Concurrency].
+	//   - The brokers have not acknowledged a dead-letter record, or a record
+	//     that the handler produced.
 	EventStalled EventKind = "stalled"
 	// EventBlocked: the partition has made no progress for a minute, or for
-	// Config.StallTimeout if that is shorter. Reason is the [Blocker], and Err
-	// has the details. Config.OnStall does not apply. Conditions that have
-	// their own event, such as a stalled handler, are not reported again.
+	// [Config.StallTimeout] if that is shorter. [Event.Reason] is the [Blocker],
+	// and [Event.Err] has the details. The event is not emitted for a problem
+	// that has its own event, such as [EventStalled]. It never triggers
+	// [Config.OnStall].
 	EventBlocked EventKind = "blocked"
-	// EventHeldUp: with [ByKey], the unhandled record at Event.Offset has
-	// blocked further records for a second, because Config.MaxAhead or
-	// Config.BufferBytes was reached. Event.Records is the number of later
-	// records already handled. The event is emitted at most every five minutes.
+	// EventHeldUp: with [ByKey], one slow record is holding up its partition. The
+	// member has worked as far ahead of that record as [Config.MaxAhead] or
+	// [Config.BufferBytes] allows, and has been waiting for a second.
+	// Event.Offset is the slow record's offset, and Event.Records is the number
+	// of later records already handled. The event is emitted at most every five
+	// minutes.
 	EventHeldUp EventKind = "held-up"
 	// EventRecovered: a partition is no longer stalled or blocked, or can be fetched again.
 	EventRecovered EventKind = "recovered"
-	// EventFenced: the coordinator did not acknowledge the member in time, or
-	// rejected it, so another member may own its partitions. Err is the cause.
-	// All handler contexts are canceled. The member has not left the group, so
-	// its State is unchanged.
+	// EventFenced: the member canceled all its handlers, because another member
+	// may now own its partitions. The coordinator either did not acknowledge a
+	// heartbeat in time or rejected the member; [Event.Err] says which. The
+	// member has not left the group, so its [State] is unchanged.
 	EventFenced EventKind = "fenced"
 	// EventAcknowledged: after EventFenced, the coordinator acknowledged the
 	// member again, and handlers resume.
@@ -174,17 +190,20 @@ const (
 	// EventCommitFailed: an offset commit failed, and will be retried. Attempt
 	// counts consecutive failures.
 	EventCommitFailed EventKind = "commit-failed"
-	// EventFetchFailed: a fetch failed, and will be retried within 5 s. Attempt
-	// counts consecutive failures. A persistent error is reported once, and
-	// then every five minutes. A Partition of -1 means the whole topic. With
-	// KIP-848, an empty Topic means that heartbeats keep failing.
+	// EventFetchFailed: a fetch failed, and will be retried within 5 s.
+	// Event.Attempt counts consecutive failures. If the error persists, the event
+	// is repeated every five minutes. Event.Partition is -1 if the error affects
+	// the whole topic. With KIP-848, the event also reports heartbeats that keep
+	// failing, and Event.Topic is then empty.
 	EventFetchFailed EventKind = "fetch-failed"
-	// EventOutOfRange: the group's offset is outside the log. If records were
-	// deleted before the group handled them, Event.Offset is the first deleted
-	// offset and Event.Records is their number. If the group's offset is past
-	// the log end, Event.Offset is the log end offset and Event.Records is the
-	// distance between the two. Event.Err says which case applies, and where
-	// the member continues. See Config.OnOutOfRange.
+	// EventOutOfRange: the group's offset is outside the log; see
+	// [Config.OnOutOfRange]. [Event.Err] says where the member continues, and
+	// which of these cases applies:
+	//
+	//   - Records were deleted before the group handled them. Event.Offset is the
+	//     first missed offset, and Event.Records is the number of missed offsets.
+	//   - The group's offset is past the log end offset. Event.Offset is the log
+	//     end offset, and Event.Records is the distance between the two.
 	EventOutOfRange EventKind = "out-of-range"
 	// EventRecreated: the topic in Event.Topic was deleted, and possibly
 	// recreated; see Config.OnRecreated.
@@ -198,31 +217,64 @@ type Event struct {
 	Time       time.Time
 	Group      string
 	Member     string // this member's ID
-	Generation int32  // 0 if unknown
-	Protocol   string
+	Generation int32  // the group's generation; 0 if unknown
+	Protocol   string // the protocol that the coordinator chose
 
 	// From and State are the member's states before and after the event. They
 	// differ only if the event changed the state.
 	From, State State
 
-	// Reason is a human-readable cause, if one is known and it is not an error.
+	// Reason explains the event in human-readable form. It may be empty. If an
+	// error caused the event, see Err instead.
 	Reason string
 
-	Topics   []string                 // EventJoining: the subscribed topics; empty with KIP-848
-	Subject  string                   // EventIsolated: the isolated member's ID
-	Plan     *assign.Plan             // EventPlanned
-	Stats    *assign.Stats            // EventPlanned
-	Causes   []Cause                  // EventPlanned: the causes of the rebalance
-	Took     time.Duration            // EventPlanned: the time taken to compute the plan
-	Assigned []assign.TopicPartitions // EventAssigned, EventRevoked
-	Data     []byte                   // EventAssigned: this member's entry in assign.Plan.Data
-	Leader   bool                     // EventAssigned: this member is the leader
-	LeaderID string                   // EventAssigned: the leader's ID, if it is this member or uses Announce; always set in an Election
-	Loads    []LoadChange             // EventLoadRebalance: sorted by member ID
-	Err      error
+	// Topics are the subscribed topics in [EventJoining]. The list is empty with
+	// KIP-848.
+	Topics []string
 
-	// These fields are set in the consumer events of a Member. Offset and
-	// Records give the first offset and the number of the affected records.
+	// Subject is the ID of the member with unreadable metadata in
+	// [EventIsolated].
+	Subject string
+
+	// Plan is the plan that the leader is sending in [EventPlanned].
+	Plan *assign.Plan
+
+	// Stats describes the balance and moves of the plan in [EventPlanned].
+	Stats *assign.Stats
+
+	// Causes are the reasons for the rebalance in [EventPlanned].
+	Causes []Cause
+
+	// Took is the time taken to compute the plan in [EventPlanned].
+	Took time.Duration
+
+	// Assigned is the member's complete new assignment in [EventAssigned], and
+	// the revoked partitions in [EventRevoked].
+	Assigned []assign.TopicPartitions
+
+	// Data is what the leader sent to this member through [assign.Plan.Data]. It
+	// is set in [EventAssigned].
+	Data []byte
+
+	// Leader is true in [EventAssigned] if this member is the leader.
+	Leader bool
+
+	// LeaderID is the leader's member ID in [EventAssigned]. On a follower in a
+	// consumer group, it is empty unless the leader has [HooksConfig.Announce]
+	// set. In an [Election], it is the winner's ID.
+	LeaderID string
+
+	// Loads has each member's utilization in [EventLoadRebalance], sorted by
+	// member ID.
+	Loads []LoadChange
+
+	// Err is the error that caused the event, if any.
+	Err error
+
+	// These fields are set in events about a [Member]'s partitions and records.
+	// Offset is the offset of the first affected record, and Records is the
+	// number of affected records. Attempt is the number of the failed attempt,
+	// starting at 1.
 	Topic     string
 	Partition int32
 	Offset    int64

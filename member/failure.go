@@ -19,12 +19,13 @@ type Failure struct {
 	Topic     string
 	Partition int32
 
-	// Records are the affected records, at least one. With [Each], this is the
-	// record that failed. For a batch handler, it is every record not marked
-	// with [Progress], and most of them may be valid; see [Skip].
+	// Records are the records that failed; there is at least one. With [Each], it
+	// is the one record that failed. For a batch handler, it is every record that
+	// was not marked with [Progress], so most of the records may be valid; see
+	// [Skip].
 	Records []*kgo.Record
 
-	Attempts int   // the number of attempts since the last decision
+	Attempts int   // the attempts made; starts again after each OnFailure decision
 	Err      error // the error of the last attempt; a *PanicError if the handler panicked
 
 }
@@ -56,18 +57,21 @@ const (
 	// Retry waits for Config.Backoff, and then makes up to Config.Attempts more
 	// calls.
 	Retry
-	// Skip treats the record as handled, and emits EventSkipped. If the Failure
-	// has several records, the member first redelivers each record alone, in
-	// order and with its own Config.Attempts, and skips only those that still
-	// fail. OnFailure is called again for such a record only if the batch's
-	// error was [Permanent] and the record's error is not, as when an outage
-	// begins during the redelivery.
+	// Skip treats the record as handled, and emits [EventSkipped].
+	//
+	// If the [Failure] has several records, most of them may be valid. The member
+	// therefore passes each record to the handler on its own, in order and with
+	// up to [Config.Attempts] calls. It skips only the records that still fail.
+	//
+	// OnFailure is normally not called again for those records. The exception is
+	// a record that fails with an ordinary error after its batch failed with a
+	// [Permanent] error, because the new cause may be an outage and not a bad
+	// record.
 	Skip
-	// DeadLetter writes the record to Config.DeadLetterTopic, with headers for
-	// its origin and the error; see [DeadLetterTopicHeader]. As with Skip,
-	// several records are first redelivered one by one, and only those that
-	// still fail are written. If the batch's error was [Permanent] and a
-	// record's error is not, OnFailure is called again for that record.
+	// DeadLetter writes the record to [Config.DeadLetterTopic], with headers for
+	// its origin and the error; see [DeadLetterTopicHeader]. If the [Failure] has
+	// several records, the member first retries them one by one as described for
+	// [Skip], and writes only those that still fail.
 	//
 	// A record counts as handled once the brokers acknowledge the write, which
 	// emits EventDeadLettered. Failed writes are retried with Config.Backoff,
@@ -76,20 +80,25 @@ const (
 	// an Err that wraps [ErrDeadLetter]. Return Skip or StopPartition then, or
 	// DeadLetter to keep trying.
 	DeadLetter
-	// StopPartition keeps the partition but stops fetching and handling it,
-	// until [Member.Resume] is called or the partition is reassigned. It emits
-	// EventPartitionStopped, and [Member.Health] reports the member as stalled
-	// meanwhile.
+	// StopPartition stops fetching and handling the partition, until
+	// [Member.Resume] is called or the partition is reassigned. The member still
+	// owns the partition, and its other partitions continue. It emits
+	// [EventPartitionStopped], and [Member.Health] reports [HealthStalled] while
+	// the partition is stopped.
 	StopPartition
 )
 
 // Headers added to dead-letter records, after the original headers. Their
 // values are text.
 const (
-	DeadLetterTopicHeader     = memberbytes.LetterTopic
+	// DeadLetterTopicHeader holds the original record's topic.
+	DeadLetterTopicHeader = memberbytes.LetterTopic
+	// DeadLetterPartitionHeader holds the original record's partition.
 	DeadLetterPartitionHeader = memberbytes.LetterPartition
-	DeadLetterOffsetHeader    = memberbytes.LetterOffset
-	DeadLetterErrorHeader     = memberbytes.LetterError
+	// DeadLetterOffsetHeader holds the original record's offset.
+	DeadLetterOffsetHeader = memberbytes.LetterOffset
+	// DeadLetterErrorHeader holds the message of the handler's error.
+	DeadLetterErrorHeader = memberbytes.LetterError
 	// DeadLetterGroupHeader holds the ID of the group that failed to handle the
 	// record.
 	DeadLetterGroupHeader = memberbytes.LetterGroup
@@ -107,9 +116,10 @@ const (
 // Config.Attempts and Config.RetryDelays, and calls OnFailure immediately. The
 // result has the same message as err, and is nil if err is nil.
 //
-// A batch handler can return it too. With RetryDelays, or if OnFailure returns
-// [Skip] or [DeadLetter], each record is then redelivered alone, and its own
-// result decides what happens to it.
+// A handler that processes several records at once can return it too. Before
+// any record of such a batch is skipped, dead-lettered or written to a retry
+// topic, the member passes each record to the handler on its own. Only the
+// records that fail again are affected.
 func Permanent(err error) error {
 	if err == nil {
 		return nil

@@ -15,12 +15,14 @@ import (
 // A Handler processes a batch of records from one partition, in offset order.
 // It must not modify the records or the slice.
 //
-// Returning nil marks all records as handled. They are committed once the
-// brokers have acknowledged any output that the handler produced with
-// [Member.Client]. If the handler returns an error or panics, it is retried
-// with the records that it has not marked with [Progress]; see
-// [Config].Attempts and [Permanent]. If it had marked all of them, the error
-// only emits EventHandlerFailed.
+// Returning nil marks all records as handled, and the member then commits them.
+// If the handler produced records with [Member.Client], the commit waits until
+// the brokers have acknowledged those records.
+//
+// If the handler returns an error or panics, it is called again with the
+// records that it has not marked with [Progress]; see [Config.Attempts] and
+// [Permanent]. If it has marked all of them, there is no retry, and the member
+// only emits [EventHandlerFailed].
 //
 // Each partition has its own goroutine, which makes one call at a time, so
 // calls for different partitions run concurrently. With [ByKey], each call gets
@@ -28,14 +30,15 @@ import (
 //
 // ctx is canceled when the partition is lost or the member must stop, and
 // always before another member can own the partition; see the package
-// documentation. Once Done is closed, context.Cause returns the reason. ctx.Err
-// reads the clock, so after the process was suspended it can return an error
-// slightly before Done is closed. Contexts derived from ctx do not read the
-// clock.
+// documentation. Once ctx.Done is closed, context.Cause returns the reason.
 //
-// If a client hook set record.Context, as tracing hooks do, the handler gets a
-// copy of the record. Its Context keeps those values and otherwise behaves like
-// ctx: it is canceled at the same time and with the same cause, and works with
+// After the process was suspended, for example by a VM pause, ctx.Done can be
+// closed slightly late. ctx.Err has no such delay, because it checks the clock.
+// Call it on ctx itself; derived contexts do not check the clock.
+//
+// If a kgo hook has set record.Context, as tracing hooks do, you can use that
+// context in place of ctx. The handler gets a copy of the record whose Context
+// keeps the hook's values, is canceled together with ctx, and works with
 // [Progress] and [Halting].
 type Handler func(ctx context.Context, records []*kgo.Record) error
 
@@ -50,8 +53,10 @@ func (handle Handler) work() (consume.Work, error) {
 // reports [Progress] after each. An error therefore affects only one record,
 // and a revoked partition is released after the current record.
 //
-// If other partitions are waiting for a Config.Concurrency slot, the partition
-// yields its slot between records, unless the Handler is wrapped in another.
+// When [Config.Concurrency] is used up, partitions take turns: the Handler
+// stops between two records so that a waiting partition can run, and continues
+// later. This works only if you pass the Handler directly to the member,
+// without wrapping it in another Handler.
 func Each(handle func(ctx context.Context, record *kgo.Record) error) Handler {
 	return recordHandler(handle).each
 }
@@ -80,18 +85,22 @@ func Progress(ctx context.Context, n int) {
 	}
 }
 
-// Halting reports whether the current [Handler] call should stop early, because
-// its partition is being revoked, [Member.Pause] or [Member.Seek] was called,
-// or the member is closing. The handler should then finish its in-flight work
-// and return [ErrHalted]; the records marked with [Progress] are committed,
-// except after Seek. Returning nil instead marks all records as handled.
-// Outside a handler, Halting reports whether ctx is canceled.
+// Halting reports whether the current [Handler] call should stop early. It
+// becomes true when the partition is being revoked, the member is closing, or
+// [Member.Pause] or [Member.Seek] is called for the partition. Outside a
+// handler, Halting reports whether ctx is canceled.
+//
+// When Halting is true, the handler should finish the record that it is working
+// on, and return [ErrHalted]. It must not return nil, which would mark all of
+// its records as handled. The records that it marked with [Progress] are
+// committed, unless Seek was called.
 //
 // During a revocation or shutdown, Halting stays false in two kinds of calls,
-// so that they can finish. With [ByKey], these are the calls for records at
-// lower offsets than one that is already handled. With Config.BatchWait, it is
-// the call for the final, incomplete batch. The contexts of these calls are
-// canceled after Config.DrainTimeout.
+// which get [Config.DrainTimeout] to finish:
+//
+//   - With [ByKey], a call for a record that precedes an already handled
+//     record. Finishing it lets the member commit both records.
+//   - With [Config.BatchWait], the call for the final, incomplete batch.
 func Halting(ctx context.Context) bool {
 	c := handling.Of(ctx)
 	return ctx.Err() != nil || c != nil && c.Halting.Load()

@@ -22,8 +22,10 @@ const (
 	// HealthWorking: handlers are running, or records are queued. Health.Err is
 	// set if a partition is blocked.
 	HealthWorking HealthState = "working"
-	// HealthStalled: a partition has made no progress for Config.StallTimeout, was stopped, or keeps
-	// getting fetch errors; or its dead-letter or retry records are rejected.
+	// HealthStalled: at least one partition is not being consumed; see
+	// [Health.Stalled]. The partition has made no progress for
+	// [Config.StallTimeout], was stopped, keeps getting fetch errors, or has a
+	// dead-letter or retry record that the brokers reject.
 	HealthStalled HealthState = "stalled"
 	// HealthFenced: no handler may run, because the coordinator is not
 	// acknowledging the member, or another process has its instance ID.
@@ -38,19 +40,21 @@ type Health struct {
 	Owned int  // the number of owned partitions
 	Runs  bool // whether Run is active
 
-	// Lease is how much longer handlers may run without another acknowledgement
-	// from the coordinator. It is 0 if no handler may run, and before the
-	// member has joined.
+	// Lease is how much longer handlers may run if the coordinator acknowledges
+	// no further heartbeat. It is 0 if no handler may run, and before the member
+	// has joined.
 	Lease time.Duration
 
 	// Stalled lists the partitions that have made no progress for
 	// Config.StallTimeout, were stopped by StopPartition, or cannot be fetched.
 	Stalled []PartitionStatus
 
-	// Err explains why the member is stalled, fenced, rejoining or unable to
-	// join (as in EventWaiting), or why it closed without a call to Close. It
-	// is also set on a ready member if a partition is blocked and
-	// Config.StallTimeout has not passed; see PartitionStatus.Blocked.
+	// Err explains why the member is unhealthy: why it is stalled, fenced or
+	// unable to join, or why it closed without a call to Close.
+	//
+	// Err can also be set while the member is ready. It then describes a
+	// partition that is blocked (see [PartitionStatus.Blocked]) but does not
+	// count as stalled yet.
 	Err error
 }
 
@@ -125,32 +129,40 @@ type PartitionStatus struct {
 	// is known.
 	Position, Committed int64
 
-	// HighWatermark is the end of the partition, and -1 until it is known. Lag is the number of
-	// offsets from Position to HighWatermark, and 0 until both can be determined. While Run is in
-	// progress and the partition leader responds, both values are at most about 15 s old, also if
-	// the partition is paused or blocked.
+	// HighWatermark is the partition's high watermark, or -1 until it is known.
+	// Lag is the number of offsets from Position to HighWatermark, or 0 until it
+	// is known. Both are refreshed at least about every 15 s, even if the
+	// partition is paused or blocked. That requires an active Run and a partition
+	// leader that responds.
 	HighWatermark, Lag int64
 
 	// Queued is the number of buffered records, including those in flight.
 	Queued int
 
 	// Ahead is the number of records past Position that are already handled,
-	// which happens only with [ByKey]. They are redelivered after a crash.
-	// HeldUp is true while Config.MaxAhead or BufferBytes blocks further
-	// records; see EventHeldUp.
-	Ahead  int
+	// which happens only with [ByKey]. They cannot be committed yet, so they are
+	// redelivered after a crash.
+	Ahead int
+
+	// HeldUp is true while the member cannot work further ahead of the record at
+	// Position, because it has reached [Config.MaxAhead] or [Config.BufferBytes];
+	// see [EventHeldUp].
 	HeldUp bool
 
-	// Since is when the current call of the handler began, the oldest if there are several, and zero
-	// if none is in flight. Stalled is true once the partition has made no progress for
-	// Config.StallTimeout, and while its dead-letter or retry records are rejected.
-	Since   time.Time
+	// Since is when the in-flight handler call began, or zero if there is none.
+	// If several calls are in flight ([ByKey]), it refers to the oldest.
+	Since time.Time
+
+	// Stalled is true if the partition has made no progress for
+	// [Config.StallTimeout], or if the brokers are rejecting its dead-letter or
+	// retry records.
 	Stalled bool
 
-	// Blocked is the reason why the partition makes no progress, BlockedSince is when that began,
-	// and Err has the details. All three are zero if the partition makes progress or has nothing to
-	// do. An error sets them at once; an unresponsive broker sets them within about 30 s. None of
-	// this requires Config.StallTimeout.
+	// Blocked is the reason why the partition makes no progress, BlockedSince is
+	// when the problem began, and Err has the details. All three are zero if the
+	// partition makes progress or has nothing to do. An error is reported
+	// immediately, and an unresponsive broker within about 30 s, even without
+	// [Config.StallTimeout].
 	Blocked      Blocker
 	BlockedSince time.Time
 	Err          error
@@ -168,41 +180,56 @@ type PartitionStatus struct {
 	// 15 s of its last occurrence.
 	FetchErr error
 
-	// Rate is the partition's growth in offsets per second. Demand is the handler time needed to
-	// keep up with that rate, in seconds per second: 0.5 keeps a handler busy half of the time.
-	// Both are 0 without Config.AutoBalance, and until they are measured. Demand excludes waiting,
-	// failed calls, and any per-call overhead that larger batches would avoid.
+	// Rate is how fast the partition grows, in offsets per second. Demand is the
+	// handler time needed to keep up with that rate, in seconds per second: 0.5
+	// means that a handler would be busy half of the time. Both are measured only
+	// with [Config.AutoBalance], and are 0 until then.
+	//
+	// Demand does not count waiting or failed calls. It also leaves out per-call
+	// overhead that would disappear with larger batches.
 	Rate, Demand float64
 }
 
-// A Blocker is the reason why a partition makes no progress, see [PartitionStatus]. Future versions
-// may add reasons.
+// A Blocker is the reason why a partition makes no progress; see
+// [PartitionStatus.Blocked]. Future versions may add reasons.
 //
-// A paused partition, a retry that is not due and a batch that waits for Config.BatchWait are not
-// blocked.
+// Intentional waits do not count as blocked: a paused partition, a record in a
+// retry topic whose delay has not passed, or a batch that waits for
+// [Config.BatchWait].
 type Blocker string
 
 const (
-	// BlockedByFailure means that the handler failed on a record and is retrying it. A retry that calls
-	// [Progress] is not blocked, unless the handler has kept failing for a minute, or for
-	// Config.StallTimeout if that is shorter.
+	// BlockedByFailure means that the handler failed on a record and is retrying
+	// it. If the retry calls [Progress], the partition does not count as blocked
+	// at first. It does once the failures have continued for a minute, or for
+	// [Config.StallTimeout] if that is shorter.
 	BlockedByFailure Blocker = "handler-failing"
-	// BlockedByStall means that a handler has not returned or called [Progress] for
-	// Config.StallTimeout, or for a minute if that is not set; or that the partition's handler
-	// cannot be called because another call is stalled.
+	// BlockedByStall means that a handler call has neither returned nor called
+	// [Progress] for [Config.StallTimeout], or for a minute if no StallTimeout is
+	// set. It also applies to a partition whose handler cannot be called because
+	// it waits for another call that is stalled.
 	BlockedByStall Blocker = "handler-stalled"
-	// BlockedByStop means that the partition was stopped, see PartitionStatus.Stopped.
+	// BlockedByStop means that the member stopped consuming the partition, for
+	// example after a [StopPartition] decision. [PartitionStatus.Stopped] has the
+	// reason.
 	BlockedByStop Blocker = "stopped"
-	// BlockedByWrite means that the brokers reject or do not acknowledge the handler's results, a
-	// dead-letter record or a record for a retry topic.
+	// BlockedByWrite means that the partition waits for a write that the brokers
+	// reject or do not acknowledge. The write is a record that the handler
+	// produced with [Member.Client], a dead-letter record, or a record for a
+	// retry topic.
 	BlockedByWrite Blocker = "write"
-	// BlockedByStart means that the partition's start offset is unknown: the coordinator withholds
-	// the committed offset, or kgo.AdjustFetchOffsetsFn has not returned. With
-	// [Member.RunPartitions], it also means that the open function or PartitionHandler.Start fails,
-	// or has taken a minute.
+	// BlockedByStart means that the member cannot start consuming a newly
+	// assigned partition, for one of these reasons:
+	//
+	//   - The coordinator has not returned the committed offset, for example
+	//     because an open transaction is committing offsets for the group.
+	//   - The function set with kgo.AdjustFetchOffsetsFn has not returned.
+	//   - With [Member.RunPartitions], the open function or
+	//     [PartitionHandler.Start] fails, or has been running for a minute.
 	BlockedByStart Blocker = "start"
-	// BlockedByFetch means that fetches fail or do not return the records that the partition leader
-	// has, or that the partition leader is unavailable.
+	// BlockedByFetch means that records cannot be fetched: fetch requests fail,
+	// the partition leader is unavailable, or fetches return nothing although the
+	// partition has unread records.
 	BlockedByFetch Blocker = "fetch"
 	// BlockedByTransaction means that an open transaction holds back records from a member with
 	// kgo.ReadCommitted.

@@ -43,7 +43,7 @@ func NewHooks(cfg HooksConfig) (*Hooks, error) {
 }
 
 // Opts returns options to pass to kgo.NewClient along with your own. They
-// include a kgo.Hook and kgo.Balancers, which you must not override. Use them
+// include kgo.Balancers, so do not set that option yourself. Use the options
 // for one client only.
 //
 // These additional options are recommended:
@@ -53,30 +53,36 @@ func NewHooks(cfg HooksConfig) (*Hooks, error) {
 //     in-flight fetch to the same broker.
 //   - [Dialer]. Without it, a broker restart can make kgo drop its membership,
 //     which ends the term.
-//   - kgo.RebalanceTimeout well above the session timeout, such as 90 s.
-//     Otherwise a rebalance that waits for crashed members can outlast the
-//     leader's lease.
+//   - kgo.RebalanceTimeout well above the session timeout, such as 90 s. A
+//     rebalance can wait a whole session timeout for a crashed member, and the
+//     leader's term ends if that wait comes close to the rebalance timeout.
 //
-// You can also set kgo.GroupProtocol, to the same value on all members. With a
-// protocol type other than "consumer", the coordinator rejects KIP-848 members,
-// so the group never switches to server-side assignment. It also rejects
-// standard consumers. Commits, lag and DescribeGroups still work, but
-// kafka-consumer-groups.sh does not list the group.
+// To ensure that the group always has a leader, set kgo.GroupProtocol on all
+// members to the same protocol type, other than "consumer". The coordinator
+// then rejects KIP-848 members, so the group never switches to server-side
+// assignment. The drawbacks are that standard consumers cannot join either, and
+// kafka-consumer-groups.sh does not list the group. Commits, lag and
+// DescribeGroups still work.
 func (h *Hooks) Opts() []kgo.Opt { return h.group.Opts() }
 
 // Attach connects h to the client that was created with Opts. Call it as soon
 // as kgo.NewClient returns.
 //
-// Until then, the assignors and OnPlan work, but Lead does not start and this
-// member cannot trigger rebalances: for SetTraits, Replan, ReplanOnLoad, an
-// expired Hold, or partitions withheld because of an isolated member. If Attach
-// is not called within 3 s of a rebalance, the hooks emit EventUnattached and
-// log a warning. The client stays in its group.
+// Until Attach is called, the client takes part in its group and runs the
+// assignors and OnPlan, but Lead does not start. The hooks also cannot trigger
+// a rebalance, which SetTraits, Replan, ReplanOnLoad and Hold rely on. If
+// Attach has not been called 3 s after a rebalance, the hooks emit
+// [EventUnattached] and log a warning.
 //
-// Attach returns an error if the client was not created with Opts, has no group
-// or an invalid group ID, or uses KIP-848, or if h is already attached to
-// another client. It also fails unless the client's session timeout is longer
-// than PlanTimeout and, if TakeoverDelay is set, no longer than TakeoverDelay.
+// Attach returns an error in these cases:
+//
+//   - The client was not created with [Hooks.Opts], has no valid group ID, or
+//     uses KIP-848.
+//   - h is already attached to another client.
+//   - [HooksConfig.PlanTimeout] is not shorter than the client's session
+//     timeout.
+//   - [HooksConfig.TakeoverDelay] is set, and is shorter than the session
+//     timeout.
 func (h *Hooks) Attach(client *kgo.Client) error {
 	if client == nil {
 		return errors.New("cannot attach a nil client: pass the client that kgo.NewClient created with Hooks.Opts")
@@ -128,23 +134,24 @@ func (h *Hooks) SetTraits(traits Traits) error {
 // SetAnnounce(false) on every member.
 func (h *Hooks) SetAnnounce(on bool) { h.group.SetAnnounce(on) }
 
-// Replan triggers a rebalance that recomputes the assignment. This also holds
-// between the two steps of a cooperative rebalance, when the leader would
-// otherwise reuse its previous plan. Call it on the leader when an input to its
-// assignor or hooks has changed. reason is a short description that appears
-// among the causes of the rebalance.
+// Replan triggers a rebalance that recomputes the assignment. Call it on the
+// leader when an input to its assignor or hooks has changed. reason is a short
+// description that appears among the causes of the rebalance.
 //
-// Replan triggers at most one rebalance per ReplanInterval. Further calls
-// within the interval are coalesced into one rebalance at its end, unless
-// another rebalance happens first.
+// Replan triggers at most one rebalance per [HooksConfig.ReplanInterval].
+// Further calls within the interval are combined into one rebalance at its end,
+// unless another rebalance happens first.
 //
-// On a follower, Replan also triggers a rebalance. The leader does not learn
-// the reason, however, and if it is between those two steps, it reuses its
-// previous plan.
+// On a follower, Replan also triggers a rebalance, but the leader does not
+// learn the reason. If a cooperative rebalance is still moving partitions, the
+// leader then only completes those moves, without running the assignor. On the
+// leader, Replan always makes the assignor run.
 func (h *Hooks) Replan(reason string) { h.group.Replan(reason) }
 
-// Leading reports whether this member is the leader: it was elected, the group
-// adopted its plan, and its lease has not expired.
+// Leading reports whether this member is the group leader, with a [Term] in
+// progress. It becomes true once the group has received the member's first
+// assignment as leader. It becomes false as soon as another member might have
+// taken over, for example because heartbeats are not acknowledged.
 func (h *Hooks) Leading() bool { return h.group.Leading() }
 
 // State returns the member's current state in its group.

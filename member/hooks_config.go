@@ -22,23 +22,28 @@ type HooksConfig struct {
 	// preference.
 	Protocols []Protocol
 
-	// Traits describe this member to the leader. They are not sent under the
-	// protocol name "sticky", whose user data has no room for them.
+	// Traits describe this member to the leader, for example its capacity. They
+	// are not sent if the protocol is named "sticky", because that protocol has a
+	// fixed format for the subscription's user data.
 	Traits Traits
 
-	// JoinData, if set, returns up to 8 KiB to send with each JoinGroup. The
-	// leader's assignor and OnPlan see them in assign.Member.Data. Unlike
-	// Traits, a change neither triggers a rebalance nor makes the leader
-	// recompute its plan between the two steps of a cooperative rebalance. The
-	// data is not sent under the protocol name "sticky". If it is too large,
-	// alone or together with Traits, the member emits EventDataDropped and
-	// joins without it.
+	// JoinData, if set, returns up to 8 KiB of your own data to send to the
+	// leader with each JoinGroup request. The leader's assignor and OnPlan find
+	// the data in [assign.Member.Data]. Unlike a change of Traits, a change of
+	// the data causes no new assignment; the leader sees it the next time that it
+	// computes an assignment.
+	//
+	// If the data is too large, alone or together with Traits, the member emits
+	// [EventDataDropped] and joins without it. Like Traits, the data is not sent
+	// if the protocol is named "sticky".
 	//
 	// The client's group management waits for each call, so JoinData must not
 	// block. To send data back, set assign.Plan.Data.
 	JoinData func() []byte
 
-	// Classes maps topic names to classes; see assign.Topic.Class.
+	// Classes groups topics into classes, such as one per tenant. It maps a topic
+	// name to a class name. [assign.Balanced] spreads the partitions of each
+	// class evenly over the members; see [assign.Topic.Class].
 	Classes map[string]string
 
 	// Weights, if set, returns the load of each partition whenever this member
@@ -56,12 +61,14 @@ type HooksConfig struct {
 	// is sent. It returns the plan to send: Round.Proposed, modified or not, or
 	// a different plan. Returning [ErrVeto] keeps the current owners.
 	//
-	// Like an assignor, OnPlan returns the target assignment. In a cooperative
-	// group, moving partitions are withheld until their owners have revoked
-	// them. The follow-up rebalance reuses the target without calling the
-	// assignor or OnPlan, unless a member, subscription or topic has changed.
-	// OnPlan is also skipped if the earlier steps use up PlanTimeout; members
-	// then keep their partitions.
+	// Like an assignor, OnPlan returns the final owner of each partition. A
+	// cooperative group takes two rebalances to get there: owners revoke the
+	// moving partitions in the first, and the new owners receive them in the
+	// second. The second rebalance does not call the assignor or OnPlan again,
+	// unless a member, subscription or topic has changed.
+	//
+	// If Weights and the assignor use up PlanTimeout, OnPlan is not called and
+	// members keep their partitions.
 	//
 	// Each call runs on its own goroutine. The client's group management waits
 	// for it, for at most PlanTimeout.
@@ -72,10 +79,10 @@ type HooksConfig struct {
 	// canceled. ctx is canceled before another member can lead, so return
 	// promptly. Once Done is closed, context.Cause(ctx) returns the reason.
 	//
-	// Check ctx.Err before each action that must not overlap with another
-	// leader. It reads the clock, whereas Done can be closed slightly late
-	// after the process was suspended. Call it on ctx itself, because derived
-	// contexts do not read the clock.
+	// Check ctx.Err before each action that must not overlap with another leader.
+	// After the process was suspended, ctx.Done can be closed slightly late, but
+	// ctx.Err is accurate because it checks the clock. Call it on ctx itself;
+	// derived contexts do not check the clock.
 	//
 	// If the work finishes early, return [ErrTermDone], and Lead is not called
 	// again until the next term. Any other return during the term, including
@@ -89,14 +96,17 @@ type HooksConfig struct {
 	Lead func(ctx context.Context, term Term) error
 
 	// TakeoverDelay is how long a newly elected leader waits before its term
-	// starts, so that the previous leader's lease has expired. It must be 0
-	// (the default) or at least the longest session timeout in the group. The
-	// successor does the waiting, so set it on all members.
+	// starts, so that the previous leader has certainly stopped. It must be 0
+	// (the default) or at least the longest session timeout in the group. Any
+	// member can become the next leader, so set it on all members.
 	//
-	// The delay covers the leader changes that a lease cannot: another process
-	// takes a static member's instance ID, an administrator removes the member,
-	// a KIP-848 member joins and immediately leaves, or a client leaves before
-	// Hooks.Close.
+	// Normally, a leader stops before the coordinator can replace it. The delay
+	// is for the cases in which the coordinator replaces it without warning:
+	//
+	//   - Another process joins with the leader's static instance ID.
+	//   - An administrator removes the leader from the group.
+	//   - A KIP-848 member joins and immediately leaves.
+	//   - The leader's client leaves the group before [Hooks.Close] is called.
 	TakeoverDelay time.Duration
 
 	// OnEvent, if set, is called for one event at a time, on the goroutine that
@@ -110,10 +120,10 @@ type HooksConfig struct {
 	// cause of the rebalance to the user data of each assignment. Followers
 	// that use this package report both in EventAssigned.
 	//
-	// While assignments carry this data, or assign.Plan.Data,
-	// the coordinator rejects KIP-848
-	// members with "unsupported custom assignor". Call SetAnnounce(false)
-	// before migrating to that protocol.
+	// Kafka cannot convert a group to KIP-848 while its assignments carry user
+	// data, whether from Announce or from [assign.Plan.Data]. The coordinator
+	// rejects KIP-848 members with "unsupported custom assignor". Call
+	// SetAnnounce(false) on every member before you migrate.
 	Announce bool
 
 	// Hold reserves the partitions of departed members for a limited time. It
@@ -129,12 +139,14 @@ type HooksConfig struct {
 	// Replan. The default is 10 s.
 	ReplanInterval time.Duration
 
-	// PlanTimeout limits the combined time of Weights (or the lag request), the
-	// assignor and OnPlan in one rebalance. The default is a third of the
-	// session timeout. It must be below the session timeout, because the client
-	// sends no heartbeats meanwhile, and it is capped at 90% of the rebalance
-	// timeout. A call that times out continues in the background, and that
-	// function is not called again until it returns.
+	// PlanTimeout limits how long the leader takes to compute an assignment. It
+	// covers Weights (or fetching the group's lag), the assignor and OnPlan
+	// together. The default is a third of the session timeout. It must be below
+	// the session timeout, because the client sends no heartbeats meanwhile. A
+	// value above 90% of the rebalance timeout is reduced to that.
+	//
+	// A function that times out keeps running in the background, and is not
+	// called again until it has returned.
 	PlanTimeout time.Duration
 
 	// Logger logs each event, and the stack traces of recovered panics. The
@@ -148,14 +160,15 @@ type HooksConfig struct {
 // their own. Hold applies only to members that can be identified across
 // restarts: static members, and members with the configured label.
 //
-// The leader cannot tell a permanent departure from a crash, so partitions are
-// also reserved after Close, Leave and StallLeave. They are not reserved for a
-// draining member. To remove a member permanently, set Config.HandOver, or call
-// SetTraits with Draining and close the member once it has no partitions, as
-// examples/drain does.
+// The leader cannot tell a permanent departure from a crash, so it also
+// reserves partitions after [Member.Close], [Member.Leave] and [StallLeave]. To
+// remove a member without that delay, move its partitions away first. Either
+// set [Config.HandOver], or set [Traits.Draining] with SetTraits and close the
+// member once it has no partitions, as examples/drain does.
 //
-// The leader's configuration applies. A new leader does not know about members
-// that left before its term, so restarting the leader does move its partitions.
+// Only the group leader's Hold takes effect, so set it on all members. A new
+// leader does not know which members left before it took over. Restarting the
+// leader itself therefore does move its partitions.
 type Hold struct {
 	// For is how long partitions are reserved. The default, 0, disables Hold.
 	// The time starts at the first rebalance without the member, which is one
@@ -199,16 +212,16 @@ type LoadPolicy struct {
 	// Every is the interval between checks. The default, 0, disables them.
 	Every time.Duration
 
-	// Imbalance is the threshold above which the load counts as uneven. It is
-	// compared with a ratio: the load of the busiest member, divided by a lower
-	// bound on that load under any assignment (MaxLoad / LowerBound in
-	// assign.Stats). A ratio of 1 is perfectly even. The default is 1.25.
+	// Imbalance is the threshold above which the load counts as uneven. The
+	// default, 1.25, means that the busiest member has 25% more load than it
+	// would in an ideal assignment. The ratio that is compared with Imbalance is
+	// MaxLoad / LowerBound in [assign.Stats], so 1 is perfectly even.
 	Imbalance float64
 
 	// Looks is how many consecutive checks must find the load uneven before the
-	// leader triggers a rebalance. The default is 3. Each time that the
-	// resulting rebalance changes nothing, the number doubles, up to 32 ×
-	// Looks.
+	// leader triggers a rebalance. The default is 3. If such a rebalance moves no
+	// partitions, the leader backs off: it requires twice as many checks the next
+	// time, up to 32 × Looks.
 	Looks int
 }
 

@@ -61,18 +61,20 @@ type Member struct {
 // kgo.ErrClientClosed. Do not use it to join another group: kgo sends all
 // JoinGroup requests to a broker over one connection, so they block each other.
 //
-// A handler can produce without waiting for the result: the commit of its input
-// record waits for the brokers to acknowledge its output. If a write fails, the
-// outcome depends on when:
+// A handler can produce without waiting for the result, because the member
+// commits the handler's input only after the brokers have acknowledged its
+// output. What happens when such a write fails depends on the timing:
 //
-//   - After the handler returns: the failed write counts as a handler failure.
-//   - Before the handler returns: kgo reports the error through ProduceSync or
-//     the Produce promise, and the handler can return it. If the handler returns
-//     nil anyway, the input record is committed and EventProduceFailed is emitted.
+//   - If it fails after the handler has returned, the member treats the call as
+//     failed, as if the handler had returned an error.
+//   - If it fails while the handler is running, kgo reports the error through
+//     ProduceSync or the Produce promise, and the handler should return it. If
+//     the handler returns nil, the input is committed without the output, and
+//     the member emits [EventProduceFailed].
 //
-// Commits wait for records produced on the handler's goroutine, or on any
-// goroutine with the handler's context or one derived from it. They do not wait
-// for other records, which Close flushes.
+// A record counts as a handler's output if it is produced on the handler's
+// goroutine, or with the handler's context or a context derived from it.
+// Commits do not wait for any other records. Close flushes those.
 func (m *Member) Client() *kgo.Client { return m.client }
 
 // Leading reports whether this member is the group leader; see [Hooks.Leading].
@@ -110,8 +112,8 @@ func (m *Member) SetAnnounce(on bool) {
 
 // Pause stops delivering a partition's records until [Member.Resume] is called.
 // It returns false, and does nothing, if the member does not own the partition.
-// The member stays in the group, keeps the partition and its lease, and commits
-// handled records. Fetching continues until the partition's queue is full; see
+// The member still owns a paused partition, and commits the records that were
+// already handled. Fetching continues until the partition's queue is full; see
 // Config.BufferBytes.
 //
 // Pause does not wait for an in-flight handler, so handlers can call it.
@@ -119,10 +121,10 @@ func (m *Member) SetAnnounce(on bool) {
 // record. Records that the handler leaves unfinished or fails on are
 // redelivered after Resume.
 //
-// A pause survives rebalances in which the partition stays or comes straight
-// back. It ends when the partition moves to another member, or when 'groupctl
-// group reset --live' changes the group's offsets. A paused partition is not
-// stalled, and [Member.Health] stays ready.
+// The partition stays paused across rebalances, as long as it is assigned to
+// this member again. The pause ends when the partition moves to another member,
+// or when 'groupctl group reset --live' changes the group's offsets. A paused
+// partition does not count as stalled, so [Member.Health] stays ready.
 func (m *Member) Pause(topic string, number int32) bool { return m.consumer.Pause(topic, number) }
 
 // Resume restarts a partition that was paused by [Member.Pause] or stopped by
@@ -138,8 +140,8 @@ func (m *Member) Resume(topic string, number int32) bool { return m.consumer.Res
 //
 // Seek does not wait for an in-flight handler, so handlers can call it.
 // [Halting] becomes true for that handler, but its context is not canceled, and
-// the next call waits for it to return. Its remaining work is neither committed
-// nor retried.
+// the next call waits for it to return. Whatever that handler still does is
+// ignored: its records are neither committed nor retried.
 //
 // Seek returns [ErrNotAssigned] if the member does not own the partition. If
 // offset is out of range, Config.OnOutOfRange applies. If the partition moves

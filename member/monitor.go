@@ -12,43 +12,58 @@ import (
 // A Monitor observes handler calls, for tracing and metrics. The packages
 // plugin/otel and plugin/prom each provide one.
 //
-// It is called before each handler call, with the records of that call. With
-// [Each], it is called once per record. The member can tell that a handler uses
-// Each only by calling it, so the first call for each partition gets a single
-// record.
+// The Monitor is called before each handler call, with the records of that
+// call. With [Each], it is called once per record. While monitors are set, the
+// first handler call for each partition gets a single record, because the
+// member uses that call to detect Each.
 //
 // ctx carries the values of record.Context if the call has one record, and is
 // never canceled. For a retry after Config.Backoff, ctx is the context that the
 // Monitor returned for the previous attempt.
 //
-// The returned context, if not nil, supplies the values of the handler's
-// context, of record.Context if the call has one record, and of any dead-letter
-// write. It does not affect cancellation, [Progress] or [Halting].
+// The Monitor can return a context with additional values, such as a span, or
+// nil. The member adds those values to the handler's context and to the context
+// of any dead-letter write. If the call has one record, it also adds them to
+// record.Context. The returned context does not affect cancellation, [Progress]
+// or [Halting].
 //
 // done, if not nil, is called once per handler call, as soon as the outcome is
 // known. For a retry, that is just before the next attempt.
 //
-// Both functions run on the handler's goroutine, and must not block or modify
-// the records. Panics are recovered and logged.
+// The Monitor and done run on the handler's goroutine, and must not block or
+// modify the records. Panics are recovered and logged.
 type Monitor func(ctx context.Context, records []*kgo.Record) (values context.Context, done func(HandlerCall))
 
 // A HandlerCall describes a completed handler call to a [Monitor].
 type HandlerCall struct {
-	// Outcome is what happened to the unhandled records, or OutcomeHandled if
-	// there were none.
+	// Outcome says what the member did with the records that the call left
+	// unhandled. It is [OutcomeHandled] if the call handled all its records.
 	Outcome Outcome
 
-	// Continued is true if the handler will be called again for the remaining
-	// records, and the Monitor will then receive the context that it returned
-	// for this call. If it is false, that context is not used again, so a
+	// Continued is true if the handler will be called again for the unhandled
+	// records. That next call passes the [Monitor] the context that it returned
+	// for this call. If Continued is false, the context is not used again, so a
 	// tracing Monitor can end its span.
 	Continued bool
 
-	Handled int           // the number of leading records that were handled
-	Left    int           // the number of unhandled records
-	Attempt int           // counts calls with the same first record from 1; restarts after each OnFailure decision
-	Took    time.Duration // excludes waiting for produce acknowledgements and for OnFailure
-	Err     error         // nil if the handler returned nil; a *PanicError if it panicked
+	// Handled is the number of records that were handled, counted from the start
+	// of the batch.
+	Handled int
+
+	// Left is the number of records that were not handled.
+	Left int
+
+	// Attempt is 1 for the first call, and increases with each retry of the same
+	// record. It starts again at 1 after each OnFailure decision.
+	Attempt int
+
+	// Took is how long the handler ran. It excludes the time that the member then
+	// waited for produce acknowledgements or for OnFailure.
+	Took time.Duration
+
+	// Err is the error that the handler returned, or a *[PanicError] if it
+	// panicked.
+	Err error
 }
 
 // An Outcome is what happened to records after a handler call.

@@ -20,63 +20,83 @@ type Partition struct {
 // String formats the partition as "orders[3]".
 func (p Partition) String() string { return fmt.Sprintf("%s[%d]", p.Topic, p.Number) }
 
-// Committed is an offset value returned by PartitionHandler.Start to continue
-// at the group's committed offset, or at kgo.ConsumeStartOffset if there is
-// none.
+// Committed is a special offset that [PartitionHandler.Start] can return. It
+// makes the member start at the group's committed offset. If the group has none
+// for the partition, kgo.ConsumeStartOffset applies.
 const Committed = -1
 
 // A PartitionHandler processes one partition while the member owns it; see
 // [Member.RunPartitions]. Its methods are never called concurrently, so it needs
 // no lock for its state. Panics count as errors.
 //
-// To keep state exact through crashes, store the next offset in the same
-// transaction as the state, make that transaction conditional on the fencing
-// token, and return the stored offset from Start. That offset overrides the
-// group's, and so also 'groupctl group reset'. Offsets are committed to Kafka
-// periodically, so state that only Close saves is lost in a crash. Prefer writes
-// of one statement: an owner that freezes inside a transaction keeps its row
-// locks, and they block the next owner's Start.
+// To apply each record to your state exactly once, even after a crash:
+//
+//  1. Store the next offset in the same transaction as the state.
+//  2. Make that transaction conditional on the fencing token passed to Start.
+//  3. Return the stored offset from Start.
+//
+// The offset that Start returns overrides the group's committed offset, so
+// 'groupctl group reset' has no effect on such a handler.
+//
+// Do not save state only in Close. The member commits offsets periodically, so
+// after a crash the records behind the unsaved state would not be redelivered.
+//
+// In a SQL database, prefer single statements to multi-statement transactions.
+// An owner that freezes inside a transaction keeps its row locks, which block
+// the next owner's Start.
 type PartitionHandler interface {
 	// Start is called once the member owns the partition. It returns the next
 	// offset to consume, or [Committed]. It may take minutes. After an error it
 	// is called again after Config.Backoff, with a new context and a higher
 	// fencing token.
 	//
-	// The previous owner may have written since open loaded the state. Claim the
-	// store with the token, and then read what changed.
+	// The previous owner may have changed the stored state since the open
+	// function of [Member.RunPartitions] loaded it. Start should therefore first
+	// write the fencing token to the store, which locks out that owner, and then
+	// read any changes.
 	//
-	// ctx stays live while the member owns the partition, even without records,
-	// and until Close has returned. It is canceled before another member can
-	// own the partition, within the limits that apply to HooksConfig.Lead. If
-	// the partition is revoked during Start, ctx is canceled at once.
+	// ctx remains valid after Start returns, so you can use it for background
+	// work. It lasts while the member owns the partition, until Close has
+	// returned. It is canceled before another member can own the partition, with
+	// the exceptions listed under "Leadership and leases" in the package
+	// documentation. If the partition is revoked during Start, ctx is canceled
+	// immediately.
 	//
 	// fence is a fencing token for writes to external stores. fence.Number is
-	// higher than that of every earlier owner of this partition, because it is
-	// committed before Start. The numbering can start over in the cases listed
-	// for [Fence]. A token can also repeat if a delayed commit overwrites it, and
-	// a static member is replaced in the 30 s before it notices. Do not compare
-	// it with the token of a term or of another partition.
+	// higher than that of every earlier owner of this partition. Do not compare
+	// it with the token of another partition or of a leader's [Term].
+	//
+	// The token is stored with the partition's committed offset, so the numbering
+	// can start over in the cases listed for [Fence]. In one rare case, two
+	// owners get the same token: a delayed commit overwrites the stored token,
+	// and a static member is replaced within the 30 s that it takes to repair
+	// that.
 	Start(ctx context.Context, fence Fence) (offset int64, err error)
 
 	// Handle processes records as a [Handler] does. A failed call is repeated
-	// with the same records, so it must leave the state unchanged. A write that
-	// timed out may have succeeded: compare the stored offset before repeating
-	// it. If the store rejects the token, return the error; the member is losing
-	// the partition, and cancels ctx when it finds out.
+	// with the same records, so a call that fails must leave the state unchanged.
+	// A write that timed out may still have succeeded, so check the offset in the
+	// store before you repeat the write.
+	//
+	// If the store rejects the fencing token, return that error. It means that
+	// the partition has a new owner, and ctx is canceled as soon as the member
+	// finds out.
 	Handle(ctx context.Context, records []*kgo.Record) error
 
-	// Close is called exactly once, after the last Handle and before the final
-	// commit. If it fails, there is no final commit. It shares
-	// Config.DrainTimeout with the last Handle. cause wraps one of these:
+	// Close is called exactly once, after the last call of Handle and before the
+	// partition's final commit. If Close fails, that commit is skipped. The last
+	// Handle and Close together must finish within [Config.DrainTimeout]. cause
+	// wraps one of these errors:
 	//
-	//   - [ErrRevoked]: the partition moves, or the member shuts down, in which
-	//     case cause also wraps [ErrClosed].
+	//   - [ErrRevoked]: the partition moves, or the member shuts down. In a
+	//     shutdown, cause also wraps [ErrClosed].
 	//   - [ErrLost]: another member may already own the partition.
 	//   - [ErrNotStarted]: Start was not called or never succeeded.
 	//
-	// After a loss, or if Handle outlasts DrainTimeout, ctx is already canceled
-	// and nothing more is committed. If the member turns out to still own a
-	// lost partition, it opens a new handler.
+	// If the partition was lost, or Handle took longer than DrainTimeout, Close
+	// gets a ctx that is already canceled, and nothing more is committed. If a
+	// lost partition turns out to still belong to the member, the member opens a
+	// new handler for it.
 	Close(ctx context.Context, cause error) error
 }
 

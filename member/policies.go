@@ -25,21 +25,24 @@ const (
 	// StallRelease cancels the handler's context, and asks the leader to assign
 	// the partition to another member until the handler has returned.
 	//
-	// The partition does not move if the leader is not a [Member], if the
-	// protocol is "sticky" (whose user data has no room for the request), or if
-	// no other member subscribes to the topic. The constraints of
-	// assign.Balanced still apply: co-partitioned partitions move together, and
-	// a partition that is pinned to this member alone stays and is listed in
-	// Plan.Unmet. OnPlan sees the request in assign.Member.Refused, and may
-	// ignore it.
+	// The partition stays with this member in these cases:
+	//
+	//   - The group leader is not a [Member].
+	//   - The protocol is named "sticky", which cannot carry the request.
+	//   - No other member subscribes to the topic.
+	//   - An [assign.Pin] allows only this member to own the partition.
+	//   - [HooksConfig.OnPlan] ignores the request, which it can see in
+	//     [assign.Member.Refused].
+	//
+	// With [assign.Balanced.CoPartition], the co-partitioned partitions move too.
 	StallRelease
 	// StallLeave cancels the handler's context, leaves the group, and makes Run
 	// return [ErrStalled]. Exit the process then, because the handler is hung.
 	//
 	// Before the member leaves, the other handlers get Config.DrainTimeout to
-	// finish, and Lead, if it is running, gets a tenth of the session timeout
-	// to return. A leader with [Hold] that can identify the member reserves its
-	// partitions until it returns.
+	// finish, and Lead, if it is running, gets a tenth of the session timeout to
+	// return. If [Hold] applies to the member, its partitions are reserved for it
+	// instead of being reassigned immediately.
 	StallLeave
 )
 
@@ -51,19 +54,19 @@ const (
 type OutOfRangeAction int
 
 const (
-	// OutOfRangeReset continues at the earliest available record. If the member
-	// has not consumed the partition yet, it continues at
-	// kgo.ConsumeResetOffset, which defaults to the same.
+	// OutOfRangeReset continues consuming, by default at the earliest available
+	// record. kgo.ConsumeResetOffset can select another position, but applies
+	// only if this member has not consumed any record of the partition yet.
 	OutOfRangeReset OutOfRangeAction = iota
 	// OutOfRangeStop makes Run return [ErrOutOfRange] before any record past
 	// the gap is handled. The committed offset is unchanged, so the next Run
 	// and the partition's next owner also stop, until you reset the group's
 	// offset to one within the log.
 	//
-	// Transaction markers count as missed records, because Kafka does not
-	// report what was deleted. If another client committed the offset just
-	// before a marker, and retention then emptied the log, Run stops even
-	// though no record was missed.
+	// Run can also stop when only a transaction marker was deleted, because Kafka
+	// does not report what the deleted offsets held. This happens if another
+	// client committed the offset of a marker, and retention then emptied the
+	// log.
 	OutOfRangeStop
 )
 
@@ -74,9 +77,10 @@ type RecreatedAction int
 
 const (
 	// RecreatedResubscribe releases the deleted topic's partitions, emits
-	// EventRecreated, and subscribes to the new topic as soon as it exists. It
-	// starts at the earliest record, or at a kgo.ConsumeStartOffset other than
-	// the end.
+	// [EventRecreated], and subscribes to the new topic as soon as it exists. The
+	// member reads the new topic from kgo.ConsumeStartOffset. If that option
+	// selects the end of the log, the member starts at the earliest record
+	// instead, so that it misses no records.
 	RecreatedResubscribe RecreatedAction = iota
 	// RecreatedStop makes Run return [ErrRecreated].
 	RecreatedStop

@@ -6,7 +6,8 @@ import (
 	"github.com/groupkit/groupkit/member/internal/planner"
 )
 
-// A Round describes a rebalance to OnPlan: the group and the proposed plan.
+// A Round is the argument of [HooksConfig.OnPlan]. It describes one rebalance:
+// the group, and the plan that the assignor proposes.
 type Round struct {
 	Group      string // the group ID
 	Generation int32  // the generation that the plan is for
@@ -18,13 +19,14 @@ type Round struct {
 	Cooperative bool
 
 	// Problem is the assignor's input: the members and topics. It must not be
-	// modified. A partition whose move is waiting for [Config.WarmUp] counts as
-	// owned by its next owner.
+	// modified. If a member is preparing to take over a partition (see
+	// [Config.WarmUp]), Problem already shows that member as the owner.
 	Problem assign.Group
 
-	// Held lists the IDs of departed members whose partitions [Hold] reserves.
-	// They still appear in Round.Problem. Partitions assigned to them stay
-	// unowned.
+	// Held lists the IDs of members that have left, but whose partitions [Hold]
+	// reserves. These members still appear in Problem. If the plan assigns a
+	// partition to one of them, no member consumes that partition while the
+	// reservation lasts.
 	Held []string
 
 	// Causes are the known reasons for the rebalance.
@@ -39,9 +41,9 @@ type Round struct {
 	Proposed assign.Plan
 	Stats    assign.Stats
 
-	// Previous is the last assignment that the group adopted in this term, and
-	// PreviousMembers are its members. Both are nil in the first rebalance of a
-	// term.
+	// Previous is the last assignment that this leader sent and the group
+	// received, and PreviousMembers are the members at that time. Both are nil in
+	// the first rebalance of a [Term].
 	Previous        assign.Assignment
 	PreviousMembers []assign.Member
 }
@@ -57,21 +59,21 @@ func newRound(p planner.Proposal) Round {
 // A CauseKind classifies the reason for a rebalance.
 type CauseKind string
 
-// The kinds of causes. Except for CauseFirst, CauseForced and CauseUnknown, the
-// leader derives them by comparing the group with the last rebalance in which
-// its plan was adopted.
+// The kinds of causes. The leader detects most of them by comparing the group's
+// members and topics with those of the last rebalance that it completed.
 const (
-	// CauseFirst means that this is the leader's first rebalance, so it has
-	// nothing to compare with.
+	// CauseFirst means that this is the member's first rebalance as leader. It
+	// has no earlier state of the group to compare with, so it cannot tell what
+	// changed.
 	CauseFirst CauseKind = "first"
 	// CauseJoined means that Cause.Member joined the group.
 	CauseJoined CauseKind = "joined"
 	// CauseLeft means that Cause.Member left or was evicted.
 	CauseLeft CauseKind = "left"
-	// CauseRestarted means that a member restarted and rejoined. Cause.Member
-	// is its new member ID. The leader recognizes a restarted member by its
-	// group.instance.id or, for a dynamic member, by its value for the label
-	// that [Hold.Label] names, such as a pod name.
+	// CauseRestarted means that a member restarted and rejoined. Cause.Member is
+	// its new member ID. The leader recognizes a static member by its
+	// group.instance.id. It recognizes a dynamic member only if [Hold.Label] is
+	// set, by the value of that label.
 	CauseRestarted CauseKind = "restarted"
 	// CauseSubscription means that Cause.Member changed its subscription.
 	CauseSubscription CauseKind = "subscription"
@@ -107,9 +109,9 @@ const (
 // A Cause is one reason for a rebalance. A rebalance can have several.
 type Cause struct {
 	Kind   CauseKind `json:"kind"`
-	Member string    `json:"member,omitempty"`
-	Topic  string    `json:"topic,omitempty"`
-	Detail string    `json:"detail,omitempty"`
+	Member string    `json:"member,omitempty"` // the ID of the member that caused the rebalance, if any
+	Topic  string    `json:"topic,omitempty"`  // the topic that changed; set for CauseTopic
+	Detail string    `json:"detail,omitempty"` // a human-readable explanation; may be empty
 }
 
 // String returns a short description of the cause.

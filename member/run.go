@@ -13,24 +13,25 @@ import (
 )
 
 // Run handles records until ctx is canceled or the member is closed, and then
-// returns nil. It returns early with:
+// returns nil. Only one call may be active at a time. Run returns early with
+// one of these errors:
 //
 //   - a *[Failure], if the handler failed and the decision was [StopMember];
+//   - [ErrOutOfRange], if [Config.OnOutOfRange] is [OutOfRangeStop];
+//   - [ErrRecreated], if [Config.OnRecreated] is [RecreatedStop];
 //   - [ErrFenced], if another process took the member's instance ID;
 //   - [ErrStalled], if a handler stalled and Config.OnStall is [StallLeave];
 //   - kgo.ErrClientClosed, if the client was closed directly instead of through
 //     the member.
 //
-// Except for a Failure, these errors are final: later calls return the same
-// error. Run also returns [ErrOutOfRange] with [OutOfRangeStop], and
-// [ErrRecreated] with [RecreatedStop]. After Close, it returns [ErrClosed].
-// Only one call may be active at a time.
+// The last three errors are final: every later call returns the same error. A
+// call after Close returns [ErrClosed].
 //
 // Canceling ctx cancels in-flight handlers immediately; use [Member.RunUntil]
 // for a graceful shutdown. If the member is closed instead, handlers get
-// Config.DrainTimeout to finish. Run waits for handlers as it does for a
-// revoked partition, within Config.StopTimeout, and returns [ErrAbandoned] if
-// one is still running.
+// Config.DrainTimeout to finish. In both cases, Run returns within
+// [Config.StopTimeout]. If a handler ignores the cancellation and is still
+// running, Run returns [ErrAbandoned].
 //
 // Handled records are committed before Run returns. Records that were fetched
 // but not handled go to the next Run, or to the partition's next owner. The
@@ -80,13 +81,16 @@ func (m *Member) RunUntil(ctx context.Context, handle Handler) error {
 //		return loadSnapshot(ctx, p.Topic, p.Number)
 //	})
 //
-// open only prepares a handler. With Config.WarmUp, another member still owns
-// the partition then, so open must not write. It runs on its own goroutine,
-// outside Config.Concurrency, and may take minutes. Its context is canceled if
-// the partition is no longer needed, and at the latest after Close. A failure is
-// retried with Config.Backoff, emits EventHandlerFailed, shows in [Member.Health]
-// once the member owns the partition, and causes no rebalance. Every handler
-// that open returns is closed exactly once.
+// open creates the handler for a partition, and may take minutes. It must not
+// write to external state, because with [Config.WarmUp] it runs while another
+// member still owns the partition. Each call runs on its own goroutine, and
+// does not count toward [Config.Concurrency]. Its context is canceled if the
+// member no longer needs the partition, and at the latest after Close. Every
+// handler that open returns is closed exactly once.
+//
+// If open fails, the member emits [EventHandlerFailed] and calls it again after
+// [Config.Backoff]. This causes no rebalance. Once the member owns the
+// partition, [Member.Health] also reports the failure.
 //
 // RunPartitions works with both group protocols. It returns an error if the
 // config has [ByKey], RetryDelays or ReplayTopic.
@@ -207,11 +211,14 @@ func (m *Member) clientClosed() error {
 // Config.DrainTimeout to finish. Close takes at most Config.StopTimeout, even
 // if brokers hang, unless Lead takes longer to return.
 //
-// A static member (kgo.InstanceID) stays in the group until its session
-// expires, so that a restart moves nothing. It leaves only through
-// [Member.Leave], or if it has just revoked partitions that other members are
-// waiting for. If the leader uses [Hold], it also reserves the partitions of a
-// closed member that has the label named by Hold.Label.
+// A static member (kgo.InstanceID) does not leave the group on Close. It keeps
+// its partitions until its session expires, so that a restart moves nothing.
+// Use [Member.Leave] to make it leave. As an exception, a static member also
+// leaves if it has just revoked partitions and other members are waiting for
+// them.
+//
+// If the leader uses [Hold], it can also reserve the partitions of a member
+// that has left.
 //
 // If ctx is canceled first, Close returns its error and continues in the
 // background. The member stays in the group until Lead has returned, so exit

@@ -16,9 +16,10 @@ const (
 	// StateSyncing: the member has joined, and is computing or waiting for the
 	// assignment.
 	StateSyncing State = "syncing"
-	// StateFollowing: the member has its assignment and is not leading. Its
-	// term may be pending: waiting for Attach, for TakeoverDelay, or for the
-	// previous term's Lead to return.
+	// StateFollowing: the member has its assignment and is not leading. A newly
+	// elected leader is also in this state until its term starts, while it waits
+	// for [Hooks.Attach], for [HooksConfig.TakeoverDelay], or for the Lead of its
+	// previous term to return.
 	StateFollowing State = "following"
 	// StateLeading: this member's term is in progress.
 	StateLeading State = "leading"

@@ -9,14 +9,14 @@ import (
 	"github.com/groupkit/groupkit/member/internal/leadership"
 )
 
-// A Term is one uninterrupted period of leadership. It starts when the group
-// adopts the member's first plan, and lasts through rebalances until leadership
-// is lost.
+// A Term is one uninterrupted period in which a member is the leader. It starts
+// when the group receives the first assignment that the member computed. It
+// continues through later rebalances, until the member loses the leadership.
 type Term struct {
 	Group      string
 	Member     string // this member's ID
 	Generation int32  // the generation in which the term began
-	Protocol   string
+	Protocol   string // the protocol that the coordinator chose
 
 	number int64 // of the fencing token
 	check  func(context.Context) error
@@ -28,11 +28,11 @@ func (t Term) Fence() Fence {
 	return Fence{Group: t.Group, Member: t.Member, Number: cmp.Or(t.number, int64(t.Generation))}
 }
 
-// Check confirms with the coordinator that the member is still the leader. It
-// returns nil if that was true when the coordinator responded and the lease has
-// not expired. It takes three round trips, and also renews the lease. If the
-// coordinator is loading the group, for example after a broker restart, Check
-// waits.
+// Check confirms with the coordinator that the member is still the leader. A
+// nil result means that the member was the leader when the coordinator
+// responded, and that its term has not ended since. Check takes three round
+// trips, and also counts as a heartbeat. If the coordinator is loading the
+// group, for example after a broker restart, Check waits.
 //
 // After the term has ended, Check returns the context.Cause of Lead's context,
 // which wraps ErrLost, ErrLeaseExpired, ErrLeaderless, ErrSucceeded, ErrLeft,
@@ -61,11 +61,11 @@ func leadFunc(lead func(context.Context, Term) error) leadership.LeadFunc {
 	}
 }
 
-// A Fence is a fencing token: a number that increases with each term, or with
-// each owner of a partition (see [PartitionHandler]). It lets an external store
-// reject late writes from a former leader or owner. The store keeps the highest
-// token that it has seen, and rejects writes with a lower one. In a database,
-// store Number in a 64-bit column:
+// A Fence is a fencing token: a number that increases with each [Term] of
+// leadership, or with each new owner of a partition (see [PartitionHandler]).
+// It lets an external store reject late writes from a former leader or owner.
+// The store keeps the highest token that it has seen, and rejects writes with a
+// lower one. In a database, store Number in a 64-bit column:
 //
 //	UPDATE job SET state = $1, fence = $2 WHERE id = $3 AND fence <= $2
 //
@@ -73,34 +73,36 @@ func leadFunc(lead func(context.Context, Term) error) leadership.LeadFunc {
 // started. Each term starts in a new generation, so a later term has a higher
 // token, whichever member leads. With [Hooks], Number is the generation itself.
 //
-// Generations restart at 1 when an empty group switches between the classic
-// protocol and KIP-848. A [Member] keeps tokens increasing across the switch by
-// storing the highest token in the metadata of its committed offsets, and does
-// so before its term starts. Tokens can still restart at 1 in these cases:
+// Kafka restarts generations at 1 when an empty group switches between the
+// classic protocol and KIP-848. To keep tokens increasing anyway, a [Member]
+// stores its token in the metadata of its committed offsets before each term
+// starts. Tokens can still restart at 1 in these cases:
 //
-//   - Nothing was committed, or only by clients that do not store the token:
-//     [Hooks] on your own client, other Kafka clients, and older versions of
-//     Member. Their commits also erase the stored token for their partitions.
-//   - A former leader never owned a partition, so its tokens were not stored.
+//   - The group switched protocols, and no token was stored. Only a Member that
+//     owns a partition stores its token.
+//   - The group switched protocols after other clients erased the stored token
+//     by committing. These are Hooks on your own client, other Kafka clients,
+//     and older versions of Member.
 //   - The group was deleted with its offsets, by an administrator or by the
 //     coordinator. The coordinator deletes an empty group once its offsets have
 //     expired (offsets.retention.minutes). If the group never committed, that
 //     happens at the next check (offsets.retention.check.interval.ms, ten
 //     minutes by default).
 //
-// If this can happen to your group, combine the token with a number that
-// increases with each deployment, or store it under an ID that is unique to
-// each incarnation of the group.
+// After tokens restart, the store rejects the current leader's writes. If that
+// can happen to your group, combine the token with a number that increases with
+// each deployment, or store it under a new key whenever the group is recreated.
 //
 // In an [Election], Number is the time at which the term was granted, in Unix
-// milliseconds on the clock of the process that computed the result. It is
-// always higher than every token that the candidates have seen. It therefore
-// increases even if the group was deleted, unless that clock was ahead by more
-// than the time during which no candidate ran.
+// milliseconds. It is raised if necessary to exceed every token that the
+// candidates have seen. Because it is a time, it keeps increasing even if the
+// group is deleted. The exception is clock skew: if the previous token came
+// from a clock that was a minute ahead, and all candidates restart within that
+// minute, the next token can be lower.
 type Fence struct {
 	Group  string `json:"group"`
-	Member string `json:"member"` // the leader's member ID, unique to one run of a client
-	Number int64  `json:"number"` // increases with each term
+	Member string `json:"member"` // the member ID of the leader or partition owner
+	Number int64  `json:"number"` // the token; higher for each new leader or owner
 }
 
 // Compare returns -1 if f belongs to an earlier term than other, 0 for the same

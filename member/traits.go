@@ -14,14 +14,15 @@ type Traits struct {
 	Capacity float64 `json:"capacity,omitempty"`
 
 	// MaxPartitions caps the number of partitions assigned to the member, and
-	// MaxWeight caps their total weight; 0 means no cap. See assign.Member.
-	// Leaders that do not support these fields ignore them.
+	// MaxWeight caps their total weight; 0 means no cap. See assign.Member. Only
+	// [assign.Balanced] enforces the caps, and a leader that runs an older
+	// version of this package ignores them.
 	MaxPartitions int32   `json:"maxPartitions,omitempty"`
 	MaxWeight     float64 `json:"maxWeight,omitempty"`
 
-	// Labels are user-defined key-value pairs for assignors and hooks. The
-	// label "groupkit.refused" is reserved: a [Member] sets it for
-	// StallRelease, if it fits within the size limit.
+	// Labels are user-defined key-value pairs for assignors and hooks. Do not use
+	// the key "groupkit.refused": a [Member] uses it to tell the leader which
+	// partitions it wants to release (see [StallRelease]).
 	Labels map[string]string `json:"labels,omitempty"`
 
 	// Draining asks the leader to assign this member no partitions.

@@ -15,10 +15,10 @@ type Call struct {
 	// Records are the records passed to the handler.
 	Records []*kgo.Record
 
-	// Handled is the number of leading records that were handled: all of them
-	// if the handler returned nil, otherwise those marked with member.Progress.
-	// With member.Each, these are the records for which the function returned
-	// nil.
+	// Handled is the number of records that were handled, counted from the start
+	// of Records. If the handler returned nil, that is all of them. Otherwise it
+	// is the number that the handler marked with [member.Progress], which
+	// [member.Each] does after each successful record.
 	Handled int
 
 	// Err is the handler's return value. After a panic, Err is nil and Panicked

@@ -17,8 +17,9 @@ import (
 )
 
 // A Member is a running member that records its handler calls and events. Its
-// methods may be called from any goroutine of the test, but the handler must
-// not call those that wait.
+// methods may be called from any goroutine of the test. The handler must not
+// call the methods that wait for the member, such as Stop, Wait and
+// WaitCommitted.
 type Member struct {
 	*member.Member
 
@@ -149,10 +150,12 @@ func (m *Member) Events() []member.Event {
 const maxCommitWait = time.Hour
 
 // WaitCommitted blocks until the group has committed every record in the
-// member's topics, whichever member handled it, or until this member's RunUntil
-// has returned. With kgo.ConsumeRegex, all matching topics count, even if the
-// member has not discovered them yet. It fails the test after an hour of
-// virtual time.
+// member's topics. It does not matter which member of the group handled a
+// record. WaitCommitted returns early if this member stops, and fails the test
+// after an hour of virtual time.
+//
+// With kgo.ConsumeRegex, it waits for all matching topics, even those that the
+// member has not discovered yet.
 func (m *Member) WaitCommitted() {
 	m.kafka.t.Helper()
 	for began := time.Now(); ; {
