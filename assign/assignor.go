@@ -14,10 +14,10 @@ type Assignor interface {
 	Name() string
 
 	// Assign returns the target assignment for g, in which each partition of
-	// every subscribed topic has exactly one owner that subscribes to the
-	// topic. Assign must be deterministic, and must not modify or retain g. The
-	// caller owns the Plan but must not modify its slices, which may alias
-	// those of g.
+	// every subscribed topic has exactly one owner that subscribes to the topic.
+	// Assign must be deterministic, and must not modify or retain g. The slices
+	// in the returned Plan may share memory with g, so the caller must use
+	// [Plan.Clone] before modifying them.
 	Assign(g Group) (Plan, error)
 }
 

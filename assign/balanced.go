@@ -9,9 +9,10 @@ import (
 // DefaultTolerance is the default for Balanced.Tolerance.
 const DefaultTolerance = 0.05
 
-// Exact is a value for Balanced.Tolerance. Balancing continues until no move
-// would reduce the imbalance by more than 0.1% of the fair share. It moves more
-// partitions and takes longer than the default.
+// Exact is a value for [Balanced.Tolerance] that balances load as evenly as
+// possible. Balancing then stops only when no move would improve a member's
+// load by more than 0.1% of its fair share. Compared with the default, this
+// moves more partitions and takes longer.
 const Exact = -1
 
 // exactTolerance is the tolerance used for Exact. Smaller gains are not worth a move, and finding
@@ -39,26 +40,28 @@ const exactTolerance = 0.001
 //
 // With equal weights and equal capacities, Balanced balances partition counts
 // and the result is optimal: no plan has more even counts, and no equally even
-// plan moves fewer partitions. If subscriptions are equal too, any two members
-// differ by at most one partition per topic, per class and in total. If
-// subscriptions differ, or a cap keeps a member below its share, Balanced
-// minimizes the number of partitions above each topic's even share, and ignores
-// classes.
+// plan moves fewer partitions.
+//
+//   - If all members have the same subscriptions, their partition counts differ
+//     by at most one. This holds per topic, per class and in total.
+//   - If subscriptions differ, or a cap keeps a member below its share,
+//     Balanced spreads each topic as evenly as it can, and ignores classes.
 //
 // With unequal weights or capacities, the result is a heuristic:
 //
-//   - Unowned partitions go to the least loaded member, heaviest first. Single
-//     moves and pairwise swaps then reduce the loads until neither helps.
-//   - Owned partitions move only if a member exceeds a cap, or is more than
-//     Tolerance from its fair share, which is computed over the whole group. An
-//     assignment within the tolerance is kept, even if individual topics are
-//     uneven.
-//   - Topic, class and rack goals apply only to partitions that are unowned or
-//     moving anyway, and only while loads stay within half the tolerance. A
-//     member's share of a topic or class is proportional to its capacity, plus
-//     the tolerance, rounded up.
-//   - Fitting partitions under weight caps is a bin-packing problem, so a
-//     weight cap can be exceeded even when a packing exists.
+//   - Unowned partitions go to the least loaded member, heaviest first.
+//     Balanced then moves single partitions and swaps pairs of partitions, for
+//     as long as that improves the balance.
+//   - Owned partitions move only if a member exceeds a cap, or its total load
+//     is outside Tolerance. They do not move just because a topic is spread
+//     unevenly.
+//   - Goals 3 and 5 affect only partitions that are unowned or moving anyway,
+//     and only while loads stay within half of Tolerance. For goal 3, each
+//     topic and class is spread in proportion to member capacity, within
+//     Tolerance.
+//   - Fitting partitions under weight caps is a bin-packing problem, so
+//     Balanced may exceed a [Member.MaxWeight] even though some other plan
+//     would not.
 //
 // Time and memory grow with the number of partitions and with the total number
 // of subscriptions (member-topic pairs).
@@ -67,43 +70,50 @@ type Balanced struct {
 	// variants of the assignor. All members of a group must use the same name.
 	ProtocolName string
 
-	// Tolerance is how far a member's load may deviate from its fair share, as
-	// a fraction of that share, before partitions move. Balancing then
-	// continues to half the tolerance, so that small changes do not cause
-	// further moves. Zero means [DefaultTolerance]; [Exact] allows almost no
-	// imbalance. Tolerance has no effect if all weights and all capacities are
-	// equal.
+	// Tolerance is how far a member's load may deviate from its fair share before
+	// partitions move. The fair share is the member's part of the total weight,
+	// in proportion to its capacity. Zero means [DefaultTolerance], which is 0.05
+	// or 5%. [Exact] allows almost no imbalance.
+	//
+	// Once partitions have to move, Balanced brings loads within half the
+	// tolerance, so that the next small change moves nothing. Tolerance has no
+	// effect if all weights are equal and all capacities are equal.
 	Tolerance float64
 
 	// MaxMoves limits how many partitions change owner in one plan; 0 means no
-	// limit. The most loaded members are relieved first, and later rebalances
-	// continue the work. Moves forced by a constraint, such as a cap, always
-	// happen and do not count.
+	// limit. Partitions move off the most loaded members first, and later
+	// rebalances make the remaining moves. The limit does not apply to moves that
+	// a constraint requires, such as [Member.MaxPartitions].
 	MaxMoves int
 
-	// IgnoreTopics disables balancing within each topic and class.
+	// IgnoreTopics balances only each member's total load. By default, Balanced
+	// also spreads each topic, and each [Topic.Class], evenly over the members.
 	IgnoreTopics bool
 
-	// IgnoreRacks disables rack-aware assignment. FollowerFetching indicates
-	// that members fetch from replicas in their own rack (KIP-392), so that any
-	// replica counts as rack-local, not only the leader.
-	IgnoreRacks      bool
+	// IgnoreRacks disables rack-aware assignment. By default, Balanced prefers to
+	// assign a partition to a member in the rack of the partition's leader.
+	IgnoreRacks bool
+
+	// FollowerFetching tells Balanced that members can fetch from follower
+	// replicas (KIP-392). A member in the rack of any replica is then as good as
+	// a member in the leader's rack.
 	FollowerFetching bool
 
-	// CoPartition lists sets of topics to keep co-partitioned, as joins
-	// require: within a set, partitions with the same number go to the same
-	// member. Sets that share a topic are merged. A set uses the class and
-	// racks of its first topic by name.
+	// CoPartition lists sets of topics to keep co-partitioned, as joins require:
+	// within a set, partitions with the same number go to the same member. Sets
+	// that share a topic are merged. For class and rack decisions, Balanced looks
+	// only at the alphabetically first topic of each set.
 	//
-	// Co-partitioned partitions count as one unit with their combined weight,
-	// so Balanced balances by weight unless all topics are in sets of the same
-	// size. Tolerance has no effect if all partitions have the same weight,
-	// even when the sets differ in size.
+	// Partitions that must stay together move as one unit, whose weight is the
+	// sum of their weights. If the sets differ in size, or some topics are in no
+	// set, the units have unequal weights, and Balanced uses its heuristic
+	// instead of finding the optimum. Tolerance still has no effect if all
+	// partitions have the same weight and all members the same capacity.
 	CoPartition [][]string
 
 	// Pins restrict partitions to certain members. If several pins cover a
-	// partition, all of them apply as long as some member satisfies them;
-	// otherwise earlier pins take precedence.
+	// partition, it goes to a member that satisfies all of them. If there is no
+	// such member, earlier pins take precedence over later pins.
 	Pins []Pin
 }
 

@@ -7,7 +7,9 @@ import (
 	"strings"
 )
 
-// A Constraint names a rule that a plan satisfies when possible.
+// A Constraint names a placement rule of [Balanced]. If a rule cannot be
+// satisfied for a partition, the partition is assigned anyway and listed in
+// [Plan.Unmet].
 type Constraint string
 
 // The constraints of [Balanced].

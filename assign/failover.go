@@ -7,13 +7,15 @@ import (
 )
 
 // Failover is the "failover" assignor, for active/standby groups. The member
-// with the lowest priority number gets all partitions. If it leaves, the next
-// member takes over until it returns. Each topic goes to the first member in
-// that order that subscribes to it. The zero value is ready to use.
+// with the lowest priority number gets all partitions. While that member is
+// away, the member with the next lowest number takes over. If subscriptions
+// differ, each topic goes to its subscriber with the lowest number. The zero
+// value is ready to use.
 //
 // The priority is read from a member label. Members with a missing or
-// non-numeric label come last, followed only by draining members. Ties are
-// broken in favor of static members, then by instance ID, then by member ID.
+// non-numeric label rank after those with a priority, and draining members rank
+// last. Ties are broken in favor of static members, then by instance ID, then
+// by member ID.
 type Failover struct {
 	// ProtocolName overrides the protocol name "failover".
 	ProtocolName string

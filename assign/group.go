@@ -36,9 +36,9 @@ type Member struct {
 	// rebalance (KIP-429). The claim may be stale; see [Group.Ownership].
 	Owned []TopicPartitions `json:"owned,omitempty"`
 
-	// Generation is the generation in which the member owned the partitions in
-	// Owned (KIP-792). Zero or less means unknown, and any known generation
-	// takes precedence.
+	// Generation is the group generation in which the member owned the partitions
+	// in Owned (KIP-792). If two members claim a partition, the higher Generation
+	// wins. Zero or less means unknown, and loses to any known generation.
 	Generation int32 `json:"generation,omitempty"`
 
 	// Capacity is how much load the member can take, relative to the other
@@ -65,8 +65,9 @@ type Member struct {
 	// eligible subscriber, if there is one.
 	Refused []TopicPartitions `json:"refused,omitempty"`
 
-	// Data is what the member attached to this JoinGroup, with
-	// member.HooksConfig.JoinData. It comes from another process, so validate it.
+	// Data is the application data that the member sent when it joined; see
+	// JoinData in member.HooksConfig. It comes from another process, so validate
+	// it.
 	Data []byte `json:"data,omitempty"`
 }
 
@@ -75,16 +76,18 @@ type Topic struct {
 	Name string `json:"name"`
 
 	// Partitions is the number of partitions, which are numbered from 0. Zero
-	// means that the topic is missing or unknown, and is not assigned.
+	// means that the topic is missing or unknown, so there is nothing to assign.
 	Partitions int32 `json:"partitions"`
 
-	// Weights is the non-negative load of each partition, indexed by partition,
-	// in any unit, such as bytes per second or lag. Partitions past the end of
-	// the slice get its median, or 1 if it is empty.
+	// Weights is the load of each partition, indexed by partition number. Values
+	// must not be negative, and can be in any unit, such as bytes per second or
+	// lag. If the slice is too short, the remaining partitions get the median of
+	// the given weights. If it is empty, every partition has weight 1.
 	Weights []float64 `json:"weights,omitempty"`
 
-	// Class names a set of topics, such as those of one tenant. Assignors that
-	// balance each topic also balance each class.
+	// Class optionally groups this topic with others, such as the topics of one
+	// tenant. [Balanced] spreads the partitions of all topics with the same Class
+	// evenly over the members, as it does for a single topic.
 	Class string `json:"class,omitempty"`
 
 	// Racks lists the racks of each partition's replicas, indexed by partition,

@@ -1,10 +1,10 @@
 package assign
 
 // Keep returns the plan with the fewest changes. Each partition stays with its
-// owner as long as the owner subscribes to the topic. Unowned partitions go to
-// the subscriber with the fewest partitions, with ties broken in the member
-// order of [Group.Ownership]. Keep accepts any Group and cannot fail, which
-// makes it a safe fallback.
+// owner as long as the owner subscribes to the topic. Each unowned partition
+// goes to the subscriber with the fewest partitions. Ties are broken as in
+// [Group.Ownership]. Keep accepts any Group and cannot fail, which makes it a
+// safe fallback.
 func Keep(g Group) Plan {
 	ix := newIndex(g)
 	return ix.plan(ix.keep())

@@ -1,19 +1,20 @@
 package assign
 
-// LimitMoves wraps the assignor a to limit how many partitions change owner in
-// one plan. The argument most is that limit, and must be at least 1. Each plan
-// moves partitions toward the target assignment that the wrapped assignor
-// computes, starting with the fullest members, and later rebalances continue
-// from there. The wrapper keeps the assignor's name.
+// LimitMoves wraps an assignor so that no more than a given number of
+// partitions change owner in one rebalance. most is that number; values below 1
+// mean 1. The wrapper computes the assignment of a, and makes only some of the
+// moves toward it, starting with the members that have the most partitions.
+// Later rebalances make the remaining moves. The wrapper has the same name as
+// a.
 //
-// If the target does not depend on current ownership, as with [Range], the
-// group reaches it once enough rebalances have made all the moves. Partition
-// counts can be less even in the meantime.
+// If a ignores current ownership, as [Range] does, the group reaches a's
+// assignment after enough rebalances. Partition counts can be less even in the
+// meantime.
 //
-// Unowned partitions go directly to their target. So do partitions whose owner
-// is draining or no longer subscribed, and these moves do not count. If the
-// wrapped assignor returns an invalid plan (see [Validate]), that plan is
-// returned unchanged. A [Partial] assignor is not limited.
+// The limit does not apply to a partition that has no owner, or whose owner is
+// draining or no longer subscribes to the topic. It also does not apply if a is
+// a [Partial] assignor. If a returns an invalid plan (see [Validate]), the
+// wrapper returns that plan unchanged.
 //
 // With [Balanced], use [Balanced.MaxMoves] instead, which also respects its
 // constraints.

@@ -3,11 +3,12 @@ package assign
 // Ownership returns the owner of each partition at the start of the rebalance:
 // the valid claims in Member.Owned.
 //
-// A claim is valid if the partition exists in a subscribed topic, and no other
-// member claims it with a later generation (KIP-792). Within a generation the
-// first member wins, in this order: static members before dynamic members, then
-// by instance ID, then by member ID. A member that has unsubscribed from a
-// topic still owns the partitions that it claims, until it revokes them.
+// A claim is ignored if the partition does not exist, or if no member
+// subscribes to its topic. If several members claim a partition, the claim with
+// the latest generation wins (KIP-792). Ties go to static members, then to the
+// lowest instance ID, then to the lowest member ID. A member that has
+// unsubscribed from a topic still owns the partitions that it claims, until it
+// revokes them.
 //
 // The result has an entry for every member, sorted as described for
 // [Assignment].

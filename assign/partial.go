@@ -1,9 +1,12 @@
 package assign
 
-// Partial wraps an assignor that assigns only some partitions. Its plans have
-// Plan.Partial set, so omitted partitions are valid, and nobody consumes them.
-// If the assignor fails, a leader in package member keeps the current owners and
-// assigns nothing else. The wrapper has the same name as a.
+// Partial wraps an assignor that deliberately leaves some partitions
+// unassigned, which [Validate] would otherwise reject. The wrapper sets
+// [Plan.Partial] in each plan, and has the same name as a. No member consumes
+// the unassigned partitions.
+//
+// If a partial assignor fails during a rebalance, package member keeps the
+// current owners and leaves all other partitions unassigned.
 func Partial(a Assignor) Assignor { return partial{a} }
 
 // IsPartial reports whether the assignor was returned by [Partial].

@@ -11,17 +11,18 @@ type Plan struct {
 	// Assignment holds the partitions of each member.
 	Assignment Assignment `json:"assignment"`
 
-	// Withheld lists partitions that have an owner in the target but stay
-	// unassigned in this rebalance; see [Withhold]. Assignors leave it empty.
+	// Withheld lists partitions that stay unassigned in this rebalance, because
+	// their current owner has to revoke them first. [Withhold] sets it; assignors
+	// leave it empty.
 	Withheld []Withheld `json:"withheld,omitempty"`
 
 	// Unmet lists the constraints that could not be satisfied, with one entry
 	// per partition. These partitions are still assigned.
 	Unmet []Unmet `json:"unmet,omitempty"`
 
-	// Data holds bytes to send to members with their partitions, by member ID.
-	// A leader in package member accepts up to 2 KiB per member, which arrive in
-	// EventAssigned.
+	// Data holds application data to send to members with their assignments, by
+	// member ID. Package member allows up to 2 KiB per member, and delivers the
+	// data in Event.Data of EventAssigned.
 	Data map[string][]byte `json:"data,omitempty"`
 
 	// Partial allows the plan to leave partitions unassigned; see [Partial].
@@ -40,7 +41,7 @@ type Withheld struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 
-	// Member is the owner of the partition in the target assignment.
+	// Member is the ID of the member that will receive the partition.
 	Member string `json:"member"`
 
 	// Owner is the current owner, or empty if unknown.

@@ -7,12 +7,12 @@ import "slices"
 // evenly, the first members get one extra partition. Topics with the same
 // subscribers and partition count are therefore co-partitioned.
 //
-// Range is rack-aware (KIP-881) for a topic in which some partition has no
-// replica in some subscriber's rack. Members then first get partitions with a
-// replica in their own rack, up to their even share, and the remainder is split
-// into ranges. Topics with the same subscribers and partition count are matched
-// together, so they stay co-partitioned. Any replica in Topic.Racks counts, and
-// a member without a rack matches every partition.
+// Range is rack-aware (KIP-881). Racks matter only for topics that some
+// subscriber cannot read entirely from replicas in its own rack. For such a
+// topic, each member first gets partitions that have a replica in its rack, up
+// to its even share. The remaining partitions are then split into ranges.
+// Co-partitioned topics stay co-partitioned. A member without a rack is treated
+// as local to every partition.
 //
 // Range produces the same assignments as
 // org.apache.kafka.clients.consumer.RangeAssignor in Kafka 4.4. It ignores

@@ -25,12 +25,14 @@ type Rendezvous struct {
 	// ProtocolName overrides the protocol name "rendezvous".
 	ProtocolName string
 
-	// Bound caps a member's partition count, as a multiple of its fair share by
-	// capacity, rounded up. 1 makes counts as even as possible; 1.25 allows 25%
-	// more than the fair share. A lower bound moves more partitions when
+	// Bound caps a member's partition count, as a multiple of its fair share. The
+	// fair share is proportional to the member's capacity, and the cap is rounded
+	// up. A Bound of 1 makes counts as even as possible, and 1.25 allows 25% more
+	// than the fair share. The smaller Bound is, the more partitions move when
 	// membership changes. Zero means 1.25; other values below 1 are an error.
-	// If subscriptions differ and no subscriber has room for a partition, it
-	// goes to the subscriber with the highest hash.
+	//
+	// If subscriptions differ, all subscribers of a topic may be at their cap. A
+	// partition then goes to the subscriber with the highest hash anyway.
 	Bound float64
 }
 

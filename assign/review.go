@@ -3,8 +3,9 @@ package assign
 import "slices"
 
 // A Review runs [Validate], [Measure] and [Withhold] on several plans for one
-// group, without indexing the group each time. The group must not change while
-// the Review is in use. A Review is not safe for concurrent use.
+// group. It is faster than those functions, because it prepares its lookup
+// tables only once. The group must not change while the Review is in use. A
+// Review is not safe for concurrent use.
 type Review struct {
 	group  Group
 	ix     *index
@@ -55,9 +56,10 @@ func (r *Review) Measure(plan Plan) Stats {
 	return r.ix.measure(r.ix.place(plan), r.owners, len(plan.Withheld), plan.Partial)
 }
 
-// MeasureValid measures the plan most recently passed to Validate, as it was at
-// that time. It returns false if that plan was invalid, or if no plan has been
-// validated.
+// MeasureValid returns the stats of the plan most recently passed to
+// [Review.Validate]. It is faster than [Review.Measure], because it reuses the
+// work of validation, and so it does not see later changes to the plan. It
+// returns false if that plan was invalid, or if no plan has been validated.
 func (r *Review) MeasureValid() (Stats, bool) {
 	if r.valid == nil {
 		return Stats{}, false

@@ -17,9 +17,9 @@ var ErrUnsettled = errors.New("the group has not settled")
 // claim their new assignment in the next generation. Membership does not
 // change, and g is not modified.
 //
-// Settle calls the assignor once and reuses the target in follow-up rebalances,
-// as a leader in package member does. Two rebalances are therefore enough for
-// any assignor that returns a target.
+// Settle calls the assignor once and reuses its result in the follow-up
+// rebalance, as package member does. An assignor that follows the [Assignor]
+// contract therefore settles in at most two rebalances.
 //
 // limit is the maximum number of rebalances; 0 or less means 10. If partitions
 // are still withheld at the limit, Settle returns the last plan and an error

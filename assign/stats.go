@@ -13,8 +13,8 @@ type Stats struct {
 	Members int `json:"members"`
 	Idle    int `json:"idle"`
 
-	// Partitions is the number of assigned partitions, including withheld
-	// partitions.
+	// Partitions is the number of assigned partitions, including those in
+	// [Plan.Withheld]. Withheld is the number of withheld partitions.
 	Partitions int `json:"partitions"`
 	Withheld   int `json:"withheld"`
 
@@ -22,24 +22,22 @@ type Stats struct {
 	// count of any member.
 	CountSpread int `json:"countSpread"`
 
-	// TopicSpread is the largest CountSpread of any single topic, among its subscribers.
+	// TopicSpread measures the most unevenly spread topic. It is the difference
+	// between the highest and lowest number of that topic's partitions that any
+	// of its subscribers has.
 	TopicSpread int `json:"topicSpread"`
 
 	// MaxLoad and MinLoad are the highest and the lowest load of any member.
 	MaxLoad float64 `json:"maxLoad"`
 	MinLoad float64 `json:"minLoad"`
 
-	// LowerBound is a lower bound on the MaxLoad of any plan. It is the largest
-	// of:
+	// LowerBound is a value below which no plan for this group can bring MaxLoad.
+	// A plan whose MaxLoad is close to LowerBound is close to optimal. The bound
+	// cannot always be reached.
 	//
-	//   - the total weight divided by the total capacity of members with a
-	//     subscription;
-	//   - each partition's weight divided by the largest capacity among its
-	//     subscribers;
-	//   - the load needed to fit the k heaviest partitions, if each weighed as
-	//     much as the lightest of them;
-	//   - a load at which a search found that the heaviest partitions cannot be
-	//     packed.
+	// It is at least the average load, which is the total weight divided by the
+	// total capacity of the subscribed members. It is higher if a few partitions
+	// are too heavy to be spread evenly.
 	LowerBound float64 `json:"lowerBound"`
 
 	// MovedPartitions is the number of partitions that change owner, and

@@ -4,8 +4,8 @@ import "slices"
 
 // Sticky returns the "sticky" assignor (KIP-54). Partition counts are as even
 // as subscriptions and Member.Refused allow, and as few partitions as possible
-// change owner. Both results are optimal, whereas Java's StickyAssignor
-// approximates them.
+// change owner. Sticky finds the optimum for both goals, whereas Java's
+// StickyAssignor approximates it.
 //
 // Sticky ignores weights, capacities, caps and racks. A draining member gets no
 // partitions, as long as the topic has another subscriber. It uses the

@@ -58,9 +58,10 @@ func (e *PlanError) Error() string {
 func (e *PlanError) Unwrap() error { return ErrInvalidPlan }
 
 // Validate returns a [*PlanError] unless plan assigns each partition of every
-// subscribed topic in g to exactly one subscriber. A withheld partition counts
-// as assigned to its future owner. Members that are missing from the plan get
-// no partitions. If plan.Partial is set, partitions may be unassigned.
+// subscribed topic in g to exactly one subscriber. A partition in
+// [Plan.Withheld] counts as assigned to its future owner. Members that are
+// missing from the plan get no partitions. If plan.Partial is set, partitions
+// may be unassigned.
 func Validate(g Group, plan Plan) error {
 	_, err := newIndex(g).validate(g.Topics, plan)
 	return err

@@ -1,7 +1,8 @@
 // Package offline runs the assignors of package assign on JSON Lines input, so
 // that plans can be computed, compared and stored without a cluster. Each input
-// line is a problem, and produces one result line. "groupctl plan --input"
-// calls [Solver.Run] on files.
+// line is a [Problem]: a group, and the assignors to run on it. Each problem
+// produces one result line. "groupctl plan --input" calls [Solver.Run] on
+// files.
 //
 // A problem, shown here on several lines:
 //

@@ -14,14 +14,15 @@ type Options struct {
 	// PerTopic balances each topic and each topic class individually.
 	PerTopic bool
 
-	// Racks prefers members in the rack of the partition leader. With
-	// FollowerFetching, the rack of any replica counts (KIP-392).
+	// Racks prefers to assign a partition to a member in the rack of the
+	// partition's leader. If FollowerFetching is also set, the rack of any
+	// replica is as good (KIP-392).
 	Racks            bool
 	FollowerFetching bool
 
-	// Tolerance is how far a member's load may deviate from its fair share, as
-	// a fraction of that share, before partitions move. Unlike in
-	// [assign.Balanced], 0 means exact.
+	// Tolerance is how far a member's load may deviate from its fair share, as a
+	// fraction of that share, before partitions move. Here, 0 means
+	// [assign.Exact], whereas in [assign.Balanced] it selects the default.
 	Tolerance float64
 
 	// MaxMoves limits how many partitions change owner; 0 means no limit.

@@ -28,13 +28,14 @@ type Problem struct {
 const (
 	// MaxPartitions limits the total number of partitions across all topics.
 	MaxPartitions = 10_000_000
-	// MaxPairs limits members × topics, regardless of subscriptions.
+	// MaxPairs limits the number of members multiplied by the number of topics,
+	// whether or not the members subscribe to those topics.
 	MaxPairs = 100_000_000
 )
 
-// Check returns an error if p is invalid. The error lists every problem: those
-// that [assign.Group.Check] and [Build] find, an empty assignor list, and an
-// exceeded size limit.
+// Check returns an error if p is invalid. The error lists everything that is
+// wrong: errors from [assign.Group.Check] and [Build], an empty assignor list,
+// and an exceeded size limit.
 func (p Problem) Check() error {
 	errs := []error{p.Group.Check()}
 	partitions := int64(0)

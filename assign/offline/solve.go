@@ -18,8 +18,8 @@ type Stats struct {
 
 // An Outcome is the result of one assignor for a problem.
 type Outcome struct {
-	// Assignment is the target assignment, which an eager group reaches in one
-	// rebalance.
+	// Assignment is the final owner of each partition, as the assignor computed
+	// it. A group with eager rebalancing reaches it in one rebalance.
 	Assignment assign.Assignment `json:"assignment"`
 	Stats      Stats             `json:"stats"`
 
@@ -61,7 +61,8 @@ func (r Result) line() any {
 // A Solver runs assignors on problems. The zero value is ready to use, and is
 // safe for concurrent use.
 type Solver struct {
-	// Settle also simulates the rebalances of a cooperative group.
+	// Settle makes the Solver also simulate the rebalances of a cooperative
+	// group, and report the result in [Outcome.Settled] and [Outcome.Rounds].
 	Settle bool
 }
 
