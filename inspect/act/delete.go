@@ -14,11 +14,13 @@ import (
 	"github.com/groupkit/groupkit/inspect/predict"
 )
 
-// BeforeDelete returns an Actor whose [Actor.DeleteGroup] and [Actor.DeleteOffsets] call f just
-// before they change anything, on the caller's goroutine. f receives a preview of the deletion and
-// the current offsets. Store the offsets to restore them later with [Actor.PlanUndo]. They are
-// empty if the preview warns with [CodeNoUndo]. If f fails, nothing is deleted, and the error has
-// [CodeNotSaved].
+// BeforeDelete returns a copy of the Actor that lets you save offsets before they are deleted. Its
+// [Actor.DeleteGroup] and [Actor.DeleteOffsets] call f just before they change anything, on the
+// caller's goroutine. If f fails, nothing is deleted, and the error has [CodeNotSaved].
+//
+// f receives a preview of the deletion and the current offsets. Store the offsets, and pass them to
+// [Actor.PlanUndo] to restore them. If the group's type does not support that, the offsets are
+// empty and the preview warns with [CodeNoUndo].
 func (a *Actor) BeforeDelete(f func(preview inspect.Answer[*Removal], before SavedOffsets) error) *Actor {
 	with := *a
 	with.beforeDelete = f

@@ -50,7 +50,7 @@ type Removal struct {
 type CommittedOffset struct {
 	predict.TopicPartition
 	Offset int64 `json:"offset"`
-	// Done is whether the coordinator deleted it.
+	// Done reports whether the coordinator deleted the offset.
 	Done bool `json:"done"`
 }
 
@@ -61,7 +61,7 @@ type RemovedMember struct {
 	Instance *string `json:"instance"`
 	ClientID string  `json:"clientId"`
 	Host     string  `json:"host"`
-	// Done is whether the coordinator removed it.
+	// Done reports whether the coordinator removed the member.
 	Done bool `json:"done"`
 
 	classic bool // uses the classic protocol, possibly in a consumer group

@@ -20,7 +20,8 @@ import (
 	"github.com/groupkit/groupkit/internal/sideclient"
 )
 
-// CodeCannotPause means that a group cannot be reset while its members are running.
+// CodeCannotPause means that [Actor.ResetLive] cannot pause the group, and so cannot reset its
+// offsets while its members are running. The message gives the reason.
 const CodeCannotPause inspect.Code = "CANNOT_PAUSE"
 
 const (
@@ -36,8 +37,8 @@ const (
 // group, which means that all members briefly revoke their partitions. If the group cannot be
 // paused, Answer.Errors has [CodeCannotPause] with the reason. PlanLive does not change the group.
 //
-// A group can be paused if it uses the classic protocol and every member is a member.Member of this
-// version or later. An empty group needs no pause.
+// A group can be paused if it uses the classic protocol, and all its members are member.Member
+// instances from a groupkit version that supports live resets. An empty group needs no pause.
 //
 // It requires DESCRIBE on the group. If the group is rebalancing, it waits until the rebalance
 // completes or ctx is done.
@@ -164,21 +165,22 @@ func notPausedBy(unable []string) string {
 // back and leaves. The members then get their partitions back and resume from the new offsets. If
 // save is nil, the reset cannot be undone.
 //
-// The members keep committing until the group is paused, so [PartitionReset.From],
-// [PartitionReset.Again] and [PartitionReset.Skipped] in the result are recomputed from their last
-// commits. A [ShiftBy] position also counts from those commits; all other target offsets stay as
-// planned. A group without members needs no pause, and is reset with [Actor.Reset].
+// The members keep committing until the group is paused, so the result can differ from the plan.
+// The From, Again and Skipped fields of each [PartitionReset] are recomputed from the last commits.
+// A [ShiftBy] position is also relative to those commits. All other target offsets stay as planned.
+// A group without members needs no pause, and is reset with [Actor.Reset].
 //
-// If another live reset has committed in one of the partitions since the plan was made, ResetLive
-// returns [CodeCannotPause] instead of overwriting offsets that the members have not yet used.
+// If another live reset has changed one of the partitions since the plan was made, ResetLive fails
+// with [CodeCannotPause]. Otherwise it would undo that reset before the members had acted on it.
 //
-// ResetLive joins through a second client with the same options as the actor's, except for hooks,
-// so the actor's client may belong to a member of the group.
+// ResetLive joins the group with a temporary client, which copies the options of the Actor's client
+// except its hooks. It is therefore safe to create the Actor with the client of one of the group's
+// members.
 //
-// If a member, the leader or the coordinator fails, ResetLive retries until ctx is done. If this
-// process dies, the group resumes after 10 s, from either the old or the planned offsets. An error
-// with [CodeCannotPause] means that nothing was changed. Each offset that does not have its planned
-// value is reported in Errors with [CodeNotReset].
+// If a member, the group leader or the coordinator fails, ResetLive retries until ctx is done. If
+// this process dies, the group resumes after 10 s, from either the old or the planned offsets. An
+// error with [CodeCannotPause] means that nothing was changed. Each offset that does not have its
+// planned value is reported in Errors with [CodeNotReset].
 //
 // It requires READ on the group and the topics, and the ACLs of PlanReset.
 func (a *Actor) ResetLive(ctx context.Context, plan inspect.Answer[*Reset], save func(SavedOffsets) error) (inspect.Answer[*Reset], error) {

@@ -18,8 +18,8 @@ type MemberName struct {
 	id, instance string
 }
 
-// MemberID identifies a member by the ID that the coordinator assigned, in full or as groupctl's
-// tables shorten it, if that is unique.
+// MemberID identifies a member by the ID that the coordinator assigned. The shortened ID that
+// groupctl prints in tables also works, if it matches only one member.
 func MemberID(id string) MemberName { return MemberName{id: id} }
 
 // Instance identifies a static member by its group.instance.id.

@@ -20,8 +20,9 @@ const CodeOtherGroups inspect.Code = "OTHER_GROUPS"
 // maxFileOffsets bounds the memory that an offset file can take.
 const maxFileOffsets = 1_000_000
 
-// ReadPosition reads an offset file as [ReadOffsets] does. A plan for the resulting position warns
-// with [CodeOtherGroups] if lines were left out.
+// ReadPosition reads an offset file in the format of [ReadOffsets], and returns a Position that
+// resets to those offsets. If the file also has lines for other groups, a plan for the Position
+// warns with [CodeOtherGroups].
 func ReadPosition(text io.Reader, group string) (Position, error) {
 	file, err := readOffsetFile(text, group)
 	if err != nil {

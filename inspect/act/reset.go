@@ -77,9 +77,9 @@ type PartitionReset struct {
 	// Start and End are the log start offset and the high watermark.
 	Start int64 `json:"start"`
 	End   int64 `json:"end"`
-	// Again is the number of offsets that the group will reprocess, and Skipped is the number that
-	// it will skip. Both are nil if the field From or To is nil, because auto.offset.reset then
-	// applies.
+	// Again is the number of offsets that the group will process again, and Skipped is the number
+	// that it will skip. Both are nil if From or To is nil, because the group's position then
+	// depends on auto.offset.reset.
 	Again   *int64 `json:"again"`
 	Skipped *int64 `json:"skipped"`
 	// Done reports whether the committed offset, read back after the reset, equals
@@ -95,11 +95,12 @@ type Commit struct {
 	Metadata    string `json:"metadata"`
 }
 
-// PlanReset plans an offset reset without changing anything. [predict.AllPartitions] selects all
-// partitions of a topic. If no partitions are given, the plan covers the partitions that a
-// [ToOffsets] or [ToGroup] position has offsets for. With any other position, it covers all
-// partitions in which the group has committed. The group need not exist if the partitions can be
-// determined without it.
+// PlanReset plans an offset reset for the given partitions, without changing anything.
+// [predict.AllPartitions] selects all partitions of a topic. The group need not exist yet, unless
+// it is needed to determine the partitions.
+//
+// If no partitions are given, the plan covers all partitions in which the group has committed. With
+// [ToOffsets] or [ToGroup], it covers the partitions for which that position has an offset instead.
 //
 // Positions behave as in Kafka's ConsumerGroupCommand. An out-of-range offset is replaced by the
 // nearest valid one, with a warning. Errors reports active members ([CodeGroupNotEmpty]) and each

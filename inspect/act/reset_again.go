@@ -15,8 +15,8 @@ const CodeTopicRecreated inspect.Code = "TOPIC_RECREATED"
 
 // PlanUndo plans a reset to the offsets that a reset or a deletion saved. Offsets are restored with
 // their commit metadata. If a partition had no committed offset when the offsets were saved, its
-// offset is deleted. A fencing token (member.Fence) in the commit metadata is not restored: it
-// keeps its current value.
+// offset is deleted. Package member keeps a fencing token (member.Fence) in the commit metadata.
+// That token keeps its current value, because it must never decrease.
 //
 // Otherwise it behaves like [Actor.PlanReset], so an offset that is now out of range is replaced by
 // the nearest valid one, with a warning. If a topic was recreated since the offsets were saved, it
@@ -62,11 +62,13 @@ func recreatedTopics(plan *Reset, was, now map[string]string) (warnings []inspec
 // The target offsets stay the same, and their effect is recomputed. Plans can be stored with
 // encoding/json.
 //
-// Errors reports partitions in which the group has committed since ([CodeOffsetsMoved]) or whose
-// target is now out of range ([CodeOutOfRange]), and [Actor.Reset] rejects such a plan. If the
-// argument anyway is true, both are reported as warnings instead, and an out-of-range offset is
-// replaced by the nearest valid one. The original plan's errors carry over, except those about
-// active members. Otherwise it behaves like [Actor.PlanReset].
+// [Actor.Reset] rejects the new plan if it has Errors. These report each partition in which the
+// group has committed since the earlier plan ([CodeOffsetsMoved]), or whose target is now out of
+// range ([CodeOutOfRange]). Set anyway to turn both into warnings. An out-of-range target is then
+// replaced by the nearest valid offset.
+//
+// Errors of the earlier plan remain errors, except that the check for active members is repeated.
+// In other respects, PlanAgain behaves like [Actor.PlanReset].
 func (a *Actor) PlanAgain(ctx context.Context, plan inspect.Answer[*Reset], anyway bool) (inspect.Answer[*Reset], error) {
 	if plan.Data == nil {
 		return plan, nil

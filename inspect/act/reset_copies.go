@@ -8,8 +8,9 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 )
 
-// CodeRewindsCopies means that a reset also rewinds the group's retry topics or replay topic, which
-// contain copies of other records.
+// CodeRewindsCopies warns that a reset also rewinds the group's retry topics or replay topic. These
+// topics hold copies of records that failed earlier, so the group would repeat those retries and
+// replays.
 const CodeRewindsCopies inspect.Code = "REWINDS_COPIES"
 
 // rewoundCopies warns about each retry or replay topic that a plan rewinds. It

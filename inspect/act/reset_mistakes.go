@@ -15,10 +15,11 @@ const (
 	// CodeFutureTime means that the target time is in the future, so the plan skips all waiting
 	// records.
 	CodeFutureTime inspect.Code = "FUTURE_TIME"
-	// CodeTimestampAsOffset means that an offset past the log end looks like a Unix timestamp.
+	// CodeTimestampAsOffset means that the requested offset is past the log end and looks like a
+	// Unix timestamp. The caller probably meant [ToTime].
 	CodeTimestampAsOffset inspect.Code = "TIMESTAMP_AS_OFFSET"
-	// CodeSkipsNoRecord means that a forward shift passes only transaction markers, aborted records or
-	// compacted offsets.
+	// CodeSkipsNoRecord means that a forward [ShiftBy] would not skip any record. The offsets that
+	// it passes hold only transaction markers or aborted records, or were removed by compaction.
 	CodeSkipsNoRecord inspect.Code = "SKIPS_NO_RECORD"
 )
 

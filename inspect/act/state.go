@@ -14,8 +14,8 @@ import (
 	"github.com/groupkit/groupkit/inspect/predict"
 )
 
-// CodeKeepsState means that the application has its own state, which an offset reset does not
-// rewind.
+// CodeKeepsState warns that the group appears to belong to Kafka Streams or Flink. Such
+// applications keep state of their own, which an offset reset does not rewind.
 const CodeKeepsState inspect.Code = "KEEPS_STATE"
 
 // otherTool names the tool that resets a share or streams group. It returns ""
