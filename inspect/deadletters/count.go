@@ -15,9 +15,9 @@ type Counts struct {
 	Letters int64 `json:"letters"`
 	// Ordinary is the number of other records, which have no dead-letter headers.
 	Ordinary int64 `json:"ordinary"`
-	// Kinds has one entry per combination of error, origin topic and group. It holds the 1,000 most
-	// frequent, sorted by descending count. If there are more, a count can be too low by up to a
-	// thousandth of Counts.Letters.
+	// Kinds has one entry per combination of error, origin topic and group, sorted by descending
+	// count. It holds at most the 1,000 most frequent combinations. If the topic has more, the
+	// counts are approximate: each can be too low by up to 0.1% of Letters.
 	Kinds []Kind `json:"kinds"`
 	// Others is the number of dead-letter records that are not counted in Kinds.
 	Others int64 `json:"others"`
@@ -31,7 +31,8 @@ type Kind struct {
 	// Topic and Group are the origin topic and the group that failed, or nil if not in the headers.
 	Topic *string `json:"topic"`
 	Group *string `json:"group"`
-	// Error is the error message with IDs replaced by #, or nil if not in the headers.
+	// Error is the error message, with IDs replaced by # so that similar errors count together. It
+	// is nil if the headers have no error.
 	Error   *string `json:"error"`
 	Letters int64   `json:"letters"`
 	// Replayed is the number of these records that were replayed before and failed again.
@@ -48,8 +49,9 @@ type Kind struct {
 // end, and skips records of aborted transactions. An open transaction hides all later records of
 // its partition, and causes the warning [CodeOpenTransaction].
 //
-// It holds one fetch of 4 MiB in memory, and stops decompressing it after 8 MiB. A batch is always
-// decompressed whole; one of more than 256 MiB is skipped and reported in Errors.
+// Memory use is bounded: Count fetches 4 MiB at a time, and decompresses about 8 MiB at a time. A
+// larger record batch is still decompressed as a whole. If a batch exceeds 256 MiB, it is skipped
+// and reported in Errors.
 //
 // If ctx is done first, the answer has the partial counts, and Errors has
 // [inspect.CodeLogTruncated]. If the topic does not exist, Data is nil. Records without dead-letter
@@ -102,6 +104,7 @@ func (t *Topic) ordinaryRecords(has string, letters bool) inspect.Problem {
 	return inspect.Problem{Code: CodeOriginUnknown, Target: t.name, Message: message}
 }
 
-// CodeManyKinds means that there are more combinations of error, origin topic and group than
-// [Counts.Kinds] can hold, or too many combinations of group and topic for one replay.
+// CodeManyKinds means that the records are too varied. Either they have more combinations of error,
+// origin topic and group than [Counts.Kinds] can hold, or more combinations of group and topic than
+// one replay can handle.
 const CodeManyKinds inspect.Code = "MANY_KINDS"

@@ -7,12 +7,17 @@ import (
 // Filter selects dead-letter records. A record must match every field that is set, so the zero
 // value matches all.
 type Filter struct {
-	// Error is a case-insensitive substring of the error. The character # matches any number or
-	// word, so a [Kind.Error] used as a filter matches all records of that kind. An escape such as
-	// \n also matches its character, and a final … is ignored. For a Java exception, the root cause
-	// and the exception that the headers name are both searched.
+	// Error selects records whose error contains this text, ignoring case. For a Java exception,
+	// both the outer exception and its root cause are searched.
+	//
+	// You can paste a [Kind.Error] or an error that groupctl printed, because of these rules:
+	//
+	//   - The character # matches any number or word.
+	//   - An escape sequence such as \n also matches the character that it stands for.
+	//   - A trailing … is ignored.
 	Error string `json:"error,omitempty"`
-	// Topic is the origin topic. Partition and Offset, if not nil, are the position in it.
+	// Topic selects records that were originally consumed from this topic. Partition and Offset, if
+	// not nil, select by the original partition and offset.
 	Topic     string `json:"topic,omitempty"`
 	Partition *int32 `json:"partition,omitempty"`
 	Offset    *int64 `json:"offset,omitempty"`
@@ -21,9 +26,10 @@ type Filter struct {
 	// Since (inclusive) and Until (exclusive) bound the time at which the record was dead-lettered.
 	Since time.Time `json:"since,omitzero"`
 	Until time.Time `json:"until,omitzero"`
-	// At lists positions in the dead-letter topic. Empty matches all.
+	// At selects records by their position in the dead-letter topic. If it is empty, all positions
+	// match.
 	At []Place `json:"at,omitempty"`
-	// MinReplays is the minimum number of previous replays.
+	// MinReplays selects records that have already been replayed at least this many times.
 	MinReplays int64 `json:"minReplays,omitempty"`
 }
 

@@ -16,8 +16,9 @@ type Letter struct {
 	// Partition and Offset are its position in the dead-letter topic.
 	Partition int32 `json:"partition"`
 	Offset    int64 `json:"offset"`
-	// Written is when it was dead-lettered, or nil if it has no usable timestamp. Kafka Connect and
-	// Kafka Streams copy the original record's timestamp instead.
+	// Written is the dead-letter record's timestamp, or nil if it has no usable timestamp. This is
+	// normally when the record was dead-lettered, but Kafka Connect and Kafka Streams keep the
+	// original record's timestamp.
 	Written *time.Time `json:"written"`
 	// Origin is the position of the original record, or nil if not in the headers.
 	Origin *Origin `json:"origin"`

@@ -23,11 +23,17 @@ const CodeNotSent inspect.Code = "NOT_SENT"
 // fast as possible if rate is 0. Each record keeps its original key, value and headers, and gets
 // headers with its origin and replay count.
 //
-// Progress is committed after each batch of at most 500 records, so if the process is killed, the
-// next replay of the same [Request] duplicates at most one batch. If ctx is canceled, Replay
-// finishes the current batch. It also stops if another replay of the same request is running, and
-// at a record that the destination rejects (see Request.Skip). Errors then has [CodeNotSent], and
-// [Replay.Sent] counts the acknowledged records, which the next replay does not send again.
+// Replay commits its progress after each batch of at most 500 records. If the process is killed,
+// the next replay of the same [Request] therefore duplicates at most one batch.
+//
+// Replay stops early in these cases:
+//
+//   - ctx is canceled. Replay first finishes the current batch.
+//   - Another replay of the same request is running.
+//   - The destination rejects a record. Use [Request.Skip] to get past it.
+//
+// Errors then has [CodeNotSent]. [Replay.Sent] counts the acknowledged records, which the next
+// replay does not send again.
 //
 // It requires WRITE on the destination topics, READ on the group that stores the progress
 // ([Replay.Progress]), and the ACLs of PlanReplay.

@@ -64,9 +64,9 @@ func progressOf(group string) string {
 	return ""
 }
 
-// IsProgress reports whether a group exists only to store the progress of a replay
-// ([Replay].Progress). Such a group shows lag whenever there are new dead-letter records, which is
-// harmless.
+// IsProgress reports whether a group is one that [Topic.Replay] created to store its position in a
+// dead-letter topic; see [Replay.Progress]. Such a group shows lag whenever new dead-letter records
+// arrive, so lag monitoring should ignore it.
 func IsProgress(group inspect.Group) bool {
 	topic := progressOf(group.Group)
 	return topic != "" && len(group.Members) == 0 &&

@@ -16,17 +16,19 @@ import (
 )
 
 const (
-	// CodeGroupUnknown means that records do not name the group to replay them to.
+	// CodeGroupUnknown means that some records have no header that names the group that failed, so
+	// their destination is unknown. Set [Request.Group].
 	CodeGroupUnknown inspect.Code = "GROUP_UNKNOWN"
-	// CodeOriginUnknown means that records do not name their origin topic.
+	// CodeOriginUnknown means that some records have no header that names the topic from which they
+	// were consumed.
 	CodeOriginUnknown inspect.Code = "ORIGIN_UNKNOWN"
 	// CodeNotRead means that a group does not consume the topic to which its records would be
 	// replayed.
 	CodeNotRead inspect.Code = "NOT_READ"
 	// CodeOtherReaders means that other groups would also receive the records.
 	CodeOtherReaders inspect.Code = "OTHER_READERS"
-	// CodeCameBack means that records failed again after each replay, and have reached
-	// [Request.MaxReplays].
+	// CodeCameBack means that some records are not replayed, because they have already been
+	// replayed [Request.MaxReplays] times and failed each time.
 	CodeCameBack inspect.Code = "CAME_BACK"
 	// CodeSkipped means that records are left out because of Request.Skip.
 	CodeSkipped inspect.Code = "SKIPPED"
@@ -37,17 +39,18 @@ const DefaultReplays = 3
 
 // Request selects the records to replay and their destination.
 //
-// By default a record goes to the replay topic of the group that failed, which only that group
-// consumes. Its name is the group name plus ".replay", and the members set it as
-// Config.ReplayTopic.
+// By default, a record goes to the replay topic of the group that failed to process it, so that no
+// other group receives it again. That topic is named after the group, as in "billing.replay". The
+// group's members must set it as member.Config.ReplayTopic.
 type Request struct {
 	Filter Filter `json:"filter"`
 	// ReplayTopic overrides the name of the replay topic.
 	ReplayTopic string `json:"replayTopic,omitempty"`
 	// ToOrigin sends records to their origin topics, where every subscribed group receives them.
 	ToOrigin bool `json:"toOrigin,omitempty"`
-	// Group is the group for records that do not name one. This includes those of Kafka Connect, whose
-	// group is otherwise derived from the connector's name.
+	// Group is the group to replay to if a record's headers name none. It also applies to records
+	// from Kafka Connect, whose headers name only the connector. If Group is empty, their group is
+	// derived from the connector's name.
 	Group string `json:"group,omitempty"`
 	// MaxReplays limits how often a record is replayed. The default is [DefaultReplays].
 	MaxReplays int64 `json:"-"`
@@ -60,8 +63,9 @@ type Request struct {
 // Replay is the plan or the result of a replay.
 type Replay struct {
 	Topic string `json:"topic"`
-	// Progress is the group whose committed offsets store the replay's progress. Repeating the same
-	// request resumes from them.
+	// Progress is the ID of a consumer group that the replay uses to store its position, as
+	// committed offsets in the dead-letter topic. Repeating the same [Request] resumes from that
+	// position.
 	Progress string `json:"progress"`
 	// Routes are sorted by group and topic.
 	Routes []Route `json:"routes"`
