@@ -21,7 +21,8 @@ const (
 	maxOtherGroups = 100
 )
 
-// Heard is the result of reading a member event log for one group.
+// Heard is the result of [ReadSaid]: the events that one group's members logged, and counts of the
+// lines that were ignored.
 type Heard struct {
 	// Said has the members' events, in the order of the file.
 	Said []Observation
@@ -35,8 +36,8 @@ type Heard struct {
 	MoreOthers int
 }
 
-// Without explains in one sentence why the log has no events for the group, or returns "" if it has
-// some.
+// Without returns a sentence for the user that explains why the log has no events for the group. It
+// returns "" if the log has such events.
 func (h Heard) Without(group string) string {
 	const limit = 5
 	lines := many(h.Lines, "line")
@@ -70,10 +71,12 @@ func (h Heard) Without(group string) string {
 	return fmt.Sprintf("none of its %s is about group %q; %d %s about %s", lines, group, of+h.MoreOthers, plural(of+h.MoreOthers, "is", "are"), listed(quoted))
 }
 
-// ReadSaid reads the events that a group's members logged, one JSON object per line. A line has the
-// fields of the type [Said] at the top level, with "time" in ISO 8601 with a zone, the kind in
-// "kind" or "event", and the error in "error" or "err". Package member logs such lines through
-// slog's JSON handler, with the message "group member" or "election" followed by the kind.
+// ReadSaid reads the events that a group's members logged, one JSON object per line. Package member
+// writes such lines if its Logger uses slog's JSON handler.
+//
+// To supply events from another client, write the JSON fields of [Said] at the top level of each
+// line, and add "time" in ISO 8601 format with a time zone. "event" is accepted for "kind", and
+// "err" for "error".
 //
 // You can pass a service's entire log. ReadSaid counts every line in Heard.Lines, and ignores lines
 // that:

@@ -28,7 +28,8 @@ type Observation struct {
 	Look *watch.Group
 	// Absent means that the coordinator knows no such group, from SourcePoll.
 	Absent bool
-	// Record is a generation or an epoch in the log, from SourceLog.
+	// Record is a record of the group in __consumer_offsets, with its generation or group epoch
+	// ([SourceLog]).
 	Record *watch.GroupRecord
 	// Commit is a committed offset. With SourcePoll, it was committed between the previous poll and
 	// Observation.At.
@@ -57,14 +58,15 @@ type TopicSize struct {
 // Limits are the thresholds above which a rebalance counts as slow, and a partition as stalled. The
 // zero value is ready to use.
 type Limits struct {
-	// Slow is the threshold for the time that a group waits for its members. 0 means 5 seconds,
-	// because members learn of a rebalance from their heartbeats, by default every 3 seconds.
+	// Slow is how long a rebalance may wait for members to rejoin before it counts as slow. 0 means
+	// 5 seconds. Some waiting is normal, because members learn of a rebalance only with their next
+	// heartbeat, by default every 3 seconds.
 	Slow time.Duration
-	// SlowPlan is the threshold for the time that the leader takes to compute the assignment. 0
-	// means 3 seconds.
+	// SlowPlan is how long the group leader may take to compute the assignment before that counts
+	// as slow. 0 means 3 seconds.
 	SlowPlan time.Duration
-	// StallAfter is the threshold for the time that records wait without a change of the committed
-	// offset. 0 means one minute.
+	// StallAfter is how long a partition may have waiting records but no new commit before it
+	// counts as stalled. 0 means one minute.
 	StallAfter time.Duration
 }
 

@@ -18,8 +18,8 @@ type Backlog struct {
 	Partition int32
 	// Owner is the member that owns the partition now, or nil.
 	Owner *watch.MemberRef
-	// Committed is the committed offset. If it is nil, the backlog is the records that arrived after
-	// the partition was assigned.
+	// Committed is the committed offset, or nil if the group has none. In that case, the backlog
+	// counts only the records that arrived after the partition was assigned.
 	Committed *int64
 	// Record is the offset of the first waiting record, or nil if it could not be read.
 	Record *int64
@@ -30,7 +30,8 @@ type Backlog struct {
 	// Unconfirmed means that Waited is only an upper bound, because the earlier commits or the
 	// record's timestamp are unknown.
 	Unconfirmed bool
-	// Stalled means that the partition had an owner for at least [Limits].StallAfter of that time.
+	// Stalled reports whether records have waited for at least [Limits.StallAfter] without a new
+	// commit. Only time in which the partition had an owner counts.
 	Stalled bool
 	// Transaction is the open transaction that hides the backlog, or nil.
 	Transaction *watch.Transaction

@@ -23,7 +23,8 @@ type Said struct {
 	// "elected", "planned", "assigned", "isolated", "fenced", "acknowledged", "lost", "leaderless",
 	// "led", "closed" and "left".
 	Kind string `json:"kind"`
-	// Subject is the member that the event is about, if it is another one.
+	// Subject is the ID of another member that the event is about, such as the member with
+	// unreadable metadata in an "isolated" event.
 	Subject string `json:"subject,omitempty"`
 	// Generation is the generation of the event, 0 if it is not known.
 	Generation int32 `json:"generation,omitempty"`

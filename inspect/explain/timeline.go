@@ -31,8 +31,8 @@ type Client struct {
 	watch.MemberRef
 	// Verdicts are the verdicts about the client, as indices in [Diagnosis.Verdicts].
 	Verdicts []int
-	// Had lists the client's assignments in time order. It has no entries for periods when the
-	// client was not a member.
+	// Had lists the client's successive assignments, oldest first. Periods in which the client was
+	// not a member have no entry.
 	Had []Had
 	// Events are sorted by start time.
 	Events []ClientEvent
@@ -91,8 +91,8 @@ type Rebalance struct {
 	IsEpoch    bool
 	// Members is the number of members after the rebalance.
 	Members int
-	// Unseen is the number of rebalances since the previous one that are known only from a gap in
-	// the generations.
+	// Unseen is the number of rebalances that were missed between the previous observed rebalance
+	// and this one. It is derived from the skipped generation numbers.
 	Unseen int
 	// Verdict is the verdict that accounts for it, as an index in [Diagnosis.Verdicts], or nil
 	// for an ordinary rebalance.
@@ -102,8 +102,8 @@ type Rebalance struct {
 // Unowned is a period in which partitions had no live owner.
 type Unowned struct {
 	Span
-	// Partitions is the number of partitions without an owner. The field Of is the group's total
-	// number of partitions.
+	// Partitions is the number of partitions without an owner, and Of is the group's total number
+	// of partitions, as in "3 of 12".
 	Partitions, Of int
 }
 
@@ -112,8 +112,9 @@ type Period struct {
 	// Span is the range. A zero Span.From means the first observation, and a zero Span.To means the
 	// last.
 	Span
-	// Seen lists the periods in which every rebalance was observed. Nil means the whole time from
-	// the first to the last observation.
+	// Seen lists the periods in which the group was observed without gaps, so that no rebalance was
+	// missed. The timeline marks the remaining time as [Timeline.Unseen]. Nil means the whole time
+	// from the first to the last observation.
 	Seen []Span
 }
 

@@ -27,8 +27,8 @@ type Content struct {
 	explain.Diagnosis
 	// ClusterID names the cluster, empty if it is not known.
 	ClusterID string
-	// Missing lists sentences about unavailable data, such as the warnings and errors of an
-	// inspect.Answer. The page shows them together with [explain.Diagnosis.Unknown].
+	// Missing lists messages about data that could not be read, such as the warnings and errors of
+	// an inspect.Answer. The page shows them together with [explain.Diagnosis.Unknown].
 	Missing []string
 }
 
