@@ -21,8 +21,9 @@ import (
 type Options struct {
 	// Groups are the groups to monitor, whether or not they exist. Empty means all.
 	Groups []string
-	// Exclude reports whether a group should have no series. It is called once for each group that is
-	// not in Groups, on the goroutines of [Exporter.Run], and must not block. Nil excludes none.
+	// Exclude, if set, returns true for groups that should not be exported. It is called once for
+	// each discovered group, but not for groups named in Groups. It runs on the goroutines of
+	// [Exporter.Run], and must not block.
 	Exclude func(group string) bool
 	// Rate is the maximum number of requests per second to each broker. 0 means 2.
 	Rate float64
@@ -200,8 +201,9 @@ func (e *Exporter) checkMissing(ctx context.Context, names []string) {
 	}
 }
 
-// Healthy returns nil while the exporter is working, whether or not brokers respond. Use it as a
-// liveness check: a restart helps only if it returns an error.
+// Healthy returns an error if the exporter itself is stuck: no poll has ended, with or without
+// success, for several minutes. Unreachable brokers do not cause an error, because restarting the
+// exporter would not help. Use it as a liveness check.
 func (e *Exporter) Healthy() error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
