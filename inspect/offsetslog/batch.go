@@ -14,8 +14,9 @@ const (
 	batchRecords = 57
 )
 
-// Batches splits fetched data into record batches, so that only one is decompressed at a time. An
-// incomplete trailing batch is yielded last, and fails to decode as truncated.
+// Batches splits the raw bytes of a fetch response into record batches, so that the caller can
+// decompress them one at a time. If the data ends in the middle of a batch, the incomplete batch is
+// yielded last.
 func Batches(raw []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for len(raw) > 0 {

@@ -23,9 +23,11 @@ func valueReader(value []byte, newest, firstFlexible int16) (recordReader, error
 	return reader, nil
 }
 
-// Read decodes a record whose key was already parsed, so that callers can skip most records by key
-// alone. ids collects the topic IDs that are used in place of names, and may be nil for a record of
-// a classic group.
+// Read decodes a record into an [Entry]. Pass the key that [ParseKey] returned for the record.
+//
+// Some records refer to topics by ID. The entry then has the ID in place of the topic name, and
+// Read adds the ID to the set ids, so that the caller can look up the name. ids may be nil for a
+// record of a classic group.
 func Read(r *kgo.Record, key Key, ids map[[16]byte]bool) Entry {
 	entry := Entry{
 		Offset: r.Offset, Timestamp: wire.TimeOrZero(r.Timestamp.UnixMilli()), Kind: key.Kind,

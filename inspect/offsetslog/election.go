@@ -40,8 +40,9 @@ func readCandidacy(raw []byte) (*Candidacy, error) {
 	}, nil
 }
 
-// VerdictReader determines the winner of a member.Elect election from its members' assignments,
-// which should all hold the same result.
+// VerdictReader finds the winner of a leader election run with member.Elect. Each member's
+// assignment holds a copy of the election result. Pass every assignment to [VerdictReader.Read],
+// and then call [VerdictReader.Elected].
 type VerdictReader struct {
 	raw     []byte // the first assignment that was decoded
 	verdict memberbytes.Verdict

@@ -19,20 +19,22 @@ const (
 	recordConsumerMember   = 5
 	recordConsumerTargetAt = 6
 	recordConsumerTarget   = 7
-	RecordConsumerCurrent  = 8
-	recordShareMember      = 10
-	recordShareEpoch       = 11
-	recordShareTargetAt    = 12
-	recordShareTarget      = 13
-	recordShareCurrent     = 14
-	recordShareState       = 15
-	recordConsumerPattern  = 16
-	recordStreamsEpoch     = 17
-	recordStreamsMember    = 19
-	recordStreamsTargetAt  = 20
-	recordStreamsTarget    = 21
-	recordStreamsCurrent   = 22
-	recordStreamsTopology  = 23
+	// RecordConsumerCurrent is the type of the record that holds the current assignment of a member
+	// of a consumer group (KIP-848).
+	RecordConsumerCurrent = 8
+	recordShareMember     = 10
+	recordShareEpoch      = 11
+	recordShareTargetAt   = 12
+	recordShareTarget     = 13
+	recordShareCurrent    = 14
+	recordShareState      = 15
+	recordConsumerPattern = 16
+	recordStreamsEpoch    = 17
+	recordStreamsMember   = 19
+	recordStreamsTargetAt = 20
+	recordStreamsTarget   = 21
+	recordStreamsCurrent  = 22
+	recordStreamsTopology = 23
 )
 
 // RecordType describes one record type.
@@ -102,14 +104,15 @@ func recordTypeOf(number int16) (RecordType, bool) {
 	return RecordType{}, false
 }
 
-// Key is a parsed record key. Its strings alias the record's bytes, so clone them to retain them.
+// Key is a parsed record key. Its strings share memory with the record, so copy them with
+// strings.Clone if you keep them.
 type Key struct {
-	Number int16
+	Number int16 // the record type number at the start of the key
 	RecordType
 	Group     string
 	topic     string // restPartition
 	partition int32  // restPartition
-	Name      string // restMember, restPattern
+	Name      string // the member ID or subscription pattern, if the record is about one
 }
 
 // Errors returned by [ParseKey].
