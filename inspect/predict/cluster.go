@@ -20,8 +20,9 @@ type Cluster struct {
 	// ELR reports whether eligible leader replicas are enabled (KIP-966,
 	// eligible.leader.replicas.version 1 or later).
 	ELR bool
-	// StrictMinISR is whether leaders require MinISR in-sync replicas even of a partition that
-	// has fewer replicas, as they do before Kafka 3.7.
+	// StrictMinISR selects the behavior before Kafka 3.7: a partition with fewer replicas than
+	// min.insync.replicas always rejects writes with acks=all. Later versions accept such writes
+	// while all replicas are in sync.
 	StrictMinISR bool
 	// Partitions may be in any order, which the outcome preserves.
 	Partitions []Partition
@@ -38,15 +39,17 @@ type Broker struct {
 	// Down reports whether the broker is not running. If it is down but not fenced, no controller
 	// has noticed yet.
 	Down bool
-	// Stale reports that the broker went down and restarted while there was no controller, so the
-	// metadata still shows its old state. It does not serve requests.
+	// Stale reports that the broker restarted while the cluster had no controller. The metadata
+	// still shows the broker's state from before the restart, but it cannot serve requests until it
+	// has registered again.
 	Stale bool
-	// Clean reports whether the broker's last shutdown was clean, which matters when it returns.
-	// Metadata does not include this; false is the conservative choice.
+	// Clean reports whether the broker's last shutdown was clean. Only then does it remain an
+	// eligible leader replica (ELR) when it returns. Cluster metadata does not include this fact,
+	// so leave it false if you do not know.
 	Clean bool
 }
 
-// Voter is one of the controllers.
+// Voter is a KRaft controller that votes in the metadata quorum.
 type Voter struct {
 	ID   int32
 	Down bool
@@ -65,12 +68,12 @@ type Partition struct {
 	// ELR are the eligible leader replicas, which left the ISR but can be elected safely once it is
 	// empty.
 	ELR []int32
-	// LastKnownELR is the metadata field of that name. In Kafka 4.x it holds at most the last
-	// leader of an offline partition.
+	// LastKnownELR is the partition's last known ELR, as in Kafka's metadata. In Kafka 4.x, it is
+	// either empty or holds the last leader of an offline partition.
 	LastKnownELR []int32
-	// MinISR is min.insync.replicas as configured for the topic. Leaders cap it at the number of
-	// replicas, unless [Cluster.StrictMinISR] is set. When the controller computes the ELR, it caps
-	// the value at the replica count of the topic's partition 0. Less than 1 counts as 1.
+	// MinISR is the topic's min.insync.replicas. Pass the configured value, even if it exceeds the
+	// number of replicas; the model limits it as Kafka does (see [Cluster.StrictMinISR]). A value
+	// below 1 counts as 1.
 	MinISR int
 	// Unclean is unclean.leader.election.enable as configured for the topic.
 	Unclean bool

@@ -25,7 +25,8 @@ type Outcome struct {
 	After Cluster `json:"-"`
 }
 
-// Idle is a node on which a step has no effect.
+// Idle reports a step that had no effect on a node, because the node was already down or already
+// up.
 type Idle struct {
 	// Step is the number of the step, starting at 1.
 	Step int
@@ -42,8 +43,9 @@ type Change struct {
 	// To is the leader afterwards, nil if the partition is offline.
 	To     *int32 `json:"to"`
 	Reason Rule   `json:"reason"`
-	// Alternatives lists other possible leaders, with -1 for none. It is set if several nodes
-	// change at once and the result depends on the order in which the controller notices them.
+	// Alternatives lists other brokers that could become the leader instead of To; -1 stands for no
+	// leader. It is set if several nodes go down or return at once, and the result depends on the
+	// order in which the controller notices them.
 	Alternatives []int32 `json:"alternatives"`
 }
 
@@ -63,9 +65,10 @@ type CoordinatorChange struct {
 type Controller struct {
 	// From is the previous controller, or nil if unknown.
 	From *int32 `json:"from"`
-	// Candidates lists the possible active controllers afterwards: the previous one if it stays up,
-	// and otherwise every live voter, since the winner is unpredictable (KIP-595). Empty without a
-	// majority, and nil if the voters are unknown.
+	// Candidates lists the nodes that could be the active controller after the steps. If the
+	// previous controller stays up, it is the only candidate. Otherwise every live voter is a
+	// candidate, because the winner of a Raft election is unpredictable (KIP-595). The list is
+	// empty if the quorum loses its majority, and nil if the voters are unknown.
 	Candidates []int32 `json:"candidates"`
 	Quorum     Quorum  `json:"quorum"`
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Rolling is the predicted result of a rolling restart. Its outcome is the combined effect of all
-// rounds, after every node has returned.
+// Rolling is the predicted result of a rolling restart. The embedded Outcome is the combined effect
+// of all steps, after every node has returned. Rounds has the effect of each step.
 type Rolling struct {
 	Outcome
 	// Rounds are in the order of the steps.

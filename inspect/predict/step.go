@@ -36,9 +36,12 @@ const AllPartitions int32 = -1
 // broker and controller loses both roles. Nodes that are already down stay down.
 func Crash(nodes ...int32) Step { return Step{kind: crash, nodes: nodes} }
 
-// Stop shuts nodes down gracefully, as SIGTERM does: brokers hand over their leaderships, and then
-// voters leave. Without a controller majority, a broker waits up to five minutes for one. Most
-// supervisors allow less, so the model then treats the broker as killed.
+// Stop shuts nodes down gracefully, as SIGTERM does. Brokers first hand their partitions over to
+// new leaders, and then controllers leave the quorum.
+//
+// A controlled shutdown needs an active controller. If the quorum has no majority, a broker waits
+// for up to five minutes, which is longer than most process supervisors allow. The model therefore
+// treats that case as a [Crash].
 func Stop(nodes ...int32) Step { return Step{kind: stop, nodes: nodes} }
 
 // CrashRacks is [Crash] for all brokers in the racks, as when an availability zone fails.
