@@ -46,13 +46,14 @@ const (
 	NodeNotFound Code = "NODE_NOT_FOUND"
 	// Reassigning: replicas of partitions are being added or removed.
 	Reassigning Code = "REASSIGNING"
-	// NoEffect: a step stops a node that is already down, or restarts one that is already up.
+	// NoEffect: a step of a prediction stops a node that is already down, or restarts a node that
+	// is already up.
 	NoEffect Code = "NO_EFFECT"
 	// OffsetsTopicAbsent: __consumer_offsets does not exist yet, so no group has a coordinator.
 	OffsetsTopicAbsent Code = "OFFSETS_TOPIC_ABSENT"
-	// OffsetsTopicConcealed: the brokers do not show __consumer_offsets, but it may exist, because
-	// they list groups or reject ListGroups. The service hides the topic or stores groups
-	// elsewhere.
+	// OffsetsTopicConcealed: __consumer_offsets is missing from the metadata, but the cluster has
+	// groups or does not allow listing them. The cluster is probably a managed or Kafka-compatible
+	// service that hides the topic, or stores groups elsewhere.
 	OffsetsTopicConcealed Code = "OFFSETS_TOPIC_CONCEALED"
 	// StateTopicAbsent: __transaction_state or __share_group_state does not exist yet, so there is
 	// no transaction or share coordinator.
@@ -82,9 +83,11 @@ const (
 	RecordNotFound Code = "GROUP_RECORD_NOT_FOUND"
 	// RecordUnreadable: the group's record, or the log around it, cannot be decoded.
 	RecordUnreadable Code = "GROUP_RECORD_UNREADABLE"
-	// RecordStale: the leader in the group's record is no longer a member.
+	// RecordStale: the group's latest record in __consumer_offsets is out of date, because the
+	// leader that it names is no longer a member.
 	RecordStale Code = "GROUP_RECORD_STALE"
-	// LogTruncated: a read limit was reached before the requested range was read.
+	// LogTruncated: the result is incomplete, because reading a topic stopped at a size or time
+	// limit. It does not mean that Kafka truncated the log.
 	LogTruncated Code = "LOG_TRUNCATED"
 	// CommittedBeforeStart: records were deleted before the group consumed
 	// them.
@@ -99,7 +102,8 @@ const (
 	TimestampUnusable Code = "TIMESTAMP_UNUSABLE"
 	// MemberUnreadable: a member's metadata cannot be decoded.
 	MemberUnreadable Code = "MEMBER_UNREADABLE"
-	// ElectionUnclear: the assignments of an election's members do not identify a winner.
+	// ElectionUnclear: the group is a leader election run with member.Elect, but the winner cannot
+	// be determined from the members' assignments.
 	ElectionUnclear Code = "ELECTION_UNCLEAR"
 	// SubscribedByPattern: a member subscribes with a regular expression that the broker resolves,
 	// so its topics are unknown.
@@ -146,9 +150,10 @@ func (e BrokerError) Error() string { return fmt.Sprintf("broker %d: %v", e.Node
 // Unwrap returns the underlying error.
 func (e BrokerError) Unwrap() error { return e.Err }
 
-// From converts the error of a failed request into a Problem. The argument doing names the failed
-// action, and completes the phrase "cannot …". acl is the ACL that the request requires, such as
-// "DESCRIBE on the group".
+// From converts the error of a failed request into a Problem. target becomes [Problem.Target].
+// doing describes the failed action, such as "describe the group"; the message puts "cannot" before
+// it. acl is the ACL that the request requires, such as "DESCRIBE on the group", which the message
+// names if access was denied.
 func From(err error, target, doing, acl string) Problem {
 	p := Problem{Target: target, Cause: err}
 	who := "the broker"

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Reasons groups names by the error that they failed with, so that one missing ACL causes one
-// problem rather than one per name.
+// Reasons collects the errors of many resources, such as topics or groups, and merges equal errors.
+// One missing ACL then causes one [Problem], instead of one per resource.
 type Reasons struct {
 	order []string
 	names map[string][]string
@@ -28,9 +28,10 @@ func (r *Reasons) Add(name string, err error) {
 	r.names[reason] = append(r.names[reason], name)
 }
 
-// Problems returns one problem per distinct error, built by the callback. The callback's argument
-// "which" lists the affected names for use in a message. Its argument "target" is the affected name
-// if there is only one, and otherwise "cluster".
+// Problems calls the function problem once per distinct error, and returns the results. The
+// function receives the error and two strings. which is the list of affected names, formatted for a
+// message. target is the value for [Problem.Target]: the name if only one is affected, and
+// otherwise "cluster".
 func (r *Reasons) Problems(problem func(err error, which, target string) Problem) []Problem {
 	var all []Problem
 	for _, reason := range r.order {
@@ -43,7 +44,8 @@ func (r *Reasons) Problems(problem func(err error, which, target string) Problem
 	return all
 }
 
-// FewOf formats the first three names, and counts the rest.
+// FewOf formats a list of names for a message. It shows the first three names, followed by the
+// number of remaining names.
 func FewOf(names []string) string {
 	const limit = 3
 	var quoted []string
