@@ -34,12 +34,14 @@ type Config struct {
 	// get coordinator events, poll results must include __consumer_offsets, even if it is not
 	// selected.
 	Topics []string
-	// OnlyCoordinators suppresses all partition and broker events.
+	// OnlyCoordinators suppresses all partition and broker events. Partition polls are then used
+	// only to report changes of group coordinators.
 	OnlyCoordinators bool
 	// StallAfter is how long the committed offset of a partition with lag may stay unchanged before
 	// a stall is reported. 0 means one minute.
 	StallAfter time.Duration
-	// Patience is how long polls may fail before that is reported. 0 means two seconds.
+	// Patience is how long polls may keep failing before the Differ emits a [KindSight] event. 0
+	// means two seconds.
 	Patience time.Duration
 }
 

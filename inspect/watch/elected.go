@@ -2,17 +2,18 @@ package watch
 
 import "bytes"
 
-// Elected is the winner of a member.Elect election, as announced to the members in the group's last
-// completed rebalance. Kafka's group leader only counts the votes, and may be another member.
+// Elected is the winner of a leader election run with member.Elect, as of the group's last
+// completed rebalance. The winner need not be Kafka's group leader, which only computes the result.
 type Elected struct {
 	// Member is the winner's member ID, or nil if there is no leader.
 	Member *string `json:"member"`
-	// Ballot is the number of the current term of leadership, or of the last term if there is no
-	// leader. It increases with every term and is the value in the term's fencing token. It is
-	// usually the time of the vote in milliseconds, and is 0 before the first term.
+	// Ballot is the winner's fencing token (member.Fence.Number), which increases with each new
+	// leader. It is usually the time of the election in Unix milliseconds. If there is no leader,
+	// it is the last leader's token, or 0 if there never was a leader.
 	Ballot int64 `json:"ballot"`
-	// HandsOver reports whether the leader was asked to end its term, because it resigned or a
-	// candidate with a higher priority is taking over. It remains the leader until it confirms.
+	// HandsOver reports whether the leader has been asked to step down, because it resigned or a
+	// candidate with a higher priority is taking over. It remains the leader until it confirms that
+	// it has stopped.
 	HandsOver bool `json:"handsOver"`
 	// Priority and Payload are the values that the winner published. Payload is at most 1 KiB, and
 	// nil if there is none. PayloadText is Payload as a string, or nil if it is not valid UTF-8.

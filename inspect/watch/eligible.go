@@ -2,9 +2,10 @@ package watch
 
 import "slices"
 
-// Eligible adds the eligible leader replicas to known partitions whose leader epoch and ISR match.
-// It is a separate poll because it needs another request, and only for partitions that are
-// [Partition.Degraded].
+// Eligible tells the Differ the eligible leader replicas (ELR) of partitions, which it uses to
+// determine the cause of later elections. Metadata responses lack the ELR, so it needs a separate
+// request. Make that request only for partitions for which [Partition.Degraded] is true. A
+// partition is ignored if its leader, leader epoch or ISR differs from the last poll.
 func (d *Differ) Eligible(partitions []Partition) {
 	for _, p := range partitions {
 		topic := d.topics[p.Topic]

@@ -75,8 +75,9 @@ type Snapshot struct {
 	AbsentTopics []string `json:"absentTopics,omitempty"`
 }
 
-// BrokerChange reports that a broker joined or left the set of live brokers. A broker that is up in
-// both polls but has a new address was replaced or moved in between.
+// BrokerChange reports that a broker joined or left the set of live brokers. It also reports a live
+// broker whose address changed between two polls, which means that the broker was replaced or
+// moved.
 type BrokerChange struct {
 	Node int32 `json:"node"`
 	Up   bool  `json:"up"`
@@ -94,8 +95,8 @@ type ControllerChange struct {
 	// FromEpoch and ToEpoch are the controller epochs.
 	FromEpoch *int32 `json:"fromEpoch"`
 	ToEpoch   *int32 `json:"toEpoch"`
-	// Unseen is the number of unobserved epochs between FromEpoch and ToEpoch. Not every epoch has
-	// a controller, because a failed candidacy also uses one.
+	// Unseen is the number of epochs between FromEpoch and ToEpoch that no poll observed. Each was
+	// either a short-lived controller or an election without a winner.
 	Unseen int32 `json:"unseen"`
 }
 
@@ -119,7 +120,7 @@ const (
 	CauseUnknown Cause = "unknown"
 )
 
-// LeaderChange is an election of one partition.
+// LeaderChange reports a leader election in one partition.
 type LeaderChange struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
@@ -130,8 +131,9 @@ type LeaderChange struct {
 	// FromEpoch and ToEpoch are the leader epochs, or nil if not reported.
 	FromEpoch *int32 `json:"fromEpoch"`
 	ToEpoch   *int32 `json:"toEpoch"`
-	// Unseen is the number of unobserved epochs between FromEpoch and ToEpoch. Each is a missed
-	// election or, with ZooKeeper and before Kafka 3.6, possibly a follower that left the ISR.
+	// Unseen is the number of leader epochs between FromEpoch and ToEpoch that no poll observed.
+	// Each is normally a missed election. With ZooKeeper, and before Kafka 3.6, the epoch also
+	// increases when a follower leaves the ISR.
 	Unseen int32 `json:"unseen"`
 	// Cause is the cause of the last election, and Evidence lists the observations behind it.
 	Cause    Cause    `json:"cause"`
@@ -162,8 +164,8 @@ type ISRChange struct {
 	// ISR is the new ISR, a subset of Replicas.
 	ISR      []int32 `json:"isr"`
 	Replicas []int32 `json:"replicas"`
-	// WereReplicas is the previous replica list, if its members or order changed. ISRChange.Left
-	// and ISRChange.Joined may then both be empty.
+	// WereReplicas is the previous replica list. It is set only if the replicas or their order
+	// changed. Left and Joined describe the ISR, so both can be empty in that case.
 	WereReplicas []int32 `json:"wereReplicas,omitempty"`
 }
 
@@ -174,7 +176,8 @@ type CoordinatorChange struct {
 	// From and To are brokers, nil for none.
 	From *int32 `json:"from"`
 	To   *int32 `json:"to"`
-	// Cause and Evidence are those of the election of that partition.
+	// Cause is the reason why the group's partition of __consumer_offsets changed its leader, and
+	// Evidence lists the observations that show it.
 	Cause    Cause    `json:"cause"`
 	Evidence []string `json:"evidence"`
 }
@@ -191,8 +194,8 @@ type GroupChange struct {
 	ToType   *string `json:"toType"`
 	// Members is the number of members, or nil if unknown.
 	Members *int `json:"members"`
-	// Joined lists the members of a new group, unless a following [KindGeneration] event reports
-	// them.
+	// Joined lists the members of a newly created group. It is empty if a [KindGeneration] event
+	// follows, because that event lists them.
 	Joined []MemberRef `json:"joined,omitempty"`
 }
 
@@ -214,12 +217,13 @@ const (
 	SourcePoll Source = "poll"
 )
 
-// GenerationChange reports a completed rebalance, or the last of several.
+// GenerationChange reports a completed rebalance. If several rebalances happened between two polls,
+// one GenerationChange covers them all.
 type GenerationChange struct {
 	Group string `json:"group"`
-	// From and To are generations, or group epochs with server-side assignment. Nil if unknown: for
-	// a classic group they require READ on __consumer_offsets. They are equal if a static member
-	// was replaced.
+	// From and To are the old and new generation, or group epoch with server-side assignment. They
+	// are equal if a static member was replaced without a rebalance. They are nil if unknown, as
+	// for a classic group without READ on __consumer_offsets.
 	From *int32 `json:"from"`
 	To   *int32 `json:"to"`
 	// Unseen is the number of unobserved generations between the old and the new generation, or nil
@@ -231,7 +235,7 @@ type GenerationChange struct {
 	// Members is the number of members.
 	Members int `json:"members"`
 	// FromLeader and ToLeader are the member IDs of the old and new group leader, or nil if
-	// unknown. In a member.Elect election the group leader only counts the votes.
+	// unknown. For the winner of a leader election run with member.Elect, see ToElected.
 	FromLeader *string `json:"fromLeader"`
 	ToLeader   *string `json:"toLeader"`
 	// FromElected and ToElected are the old and new winner of a member.Elect election. Nil, and
@@ -245,7 +249,7 @@ type GenerationChange struct {
 	// NotStable is how long the group was not stable. It is zero if the log shows that a static
 	// member was replaced without a rebalance.
 	NotStable Span `json:"notStable"`
-	// Source is the origin of this event.
+	// Source says whether the rebalance was found in __consumer_offsets or by polling.
 	Source Source `json:"source"`
 }
 
@@ -294,10 +298,12 @@ type LagChange struct {
 	Committed int64 `json:"committed"`
 	End       int64 `json:"end"`
 	Lag       int64 `json:"lag"`
-	// For is how long the committed offset has been unchanged while the next record was due.
+	// For is how long records have been waiting without a new commit. In a retry topic, the time
+	// before a record is due does not count.
 	For Millis `json:"forMs"`
-	// Age is the age of the oldest unprocessed record or, in a retry topic, how long it is overdue.
-	// Nil when commits resume, if the record cannot be read, or if the age is unknown.
+	// Age is the age of the oldest unprocessed record. In a retry topic, it is how long that record
+	// is overdue. It is nil if the age is unknown, and in the event that reports that commits have
+	// resumed.
 	Age *Millis `json:"ageMs"`
 	// LostIn is the time until retention may delete that record, or nil if unknown.
 	LostIn *Millis `json:"lostInMs"`
@@ -311,9 +317,13 @@ type LagChange struct {
 // SightChange reports that polling a part of the cluster failed or recovered. Changes during the
 // outage are reported by the events that follow, with Event.After set to the last successful poll.
 type SightChange struct {
-	// Part is what was polled: "partitions", "elr" (the eligible leader replicas of
-	// under-replicated partitions, used to determine causes), "controller", "controllers" (through
-	// the controller listeners), "groups", "offsets", "log", "topic NAME" or "group NAME".
+	// Part names the data that was polled:
+	//
+	//   - "partitions", "controller", "groups" or "offsets";
+	//   - "controllers": the active controller, polled through the controllers' own listeners;
+	//   - "elr": the eligible leader replicas of under-replicated partitions;
+	//   - "log": the records of __consumer_offsets;
+	//   - "topic NAME" or "group NAME": a single topic or group.
 	Part string `json:"part"`
 	// Node is the broker that was polled, or nil if any broker could serve the request.
 	Node *int32 `json:"node"`

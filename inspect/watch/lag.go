@@ -20,12 +20,14 @@ type lagState struct {
 
 // Offsets processes a poll of one group's offsets, and returns the resulting events.
 //
-// A partition stalls once records have waited for [Config.StallAfter] while it had an owner and its
-// committed offset did not change. The time adds up across rebalances and owners, so a crash loop
-// stalls too. A record in a retry topic waits only once it is due.
+// A partition is stalled once it has had waiting records but no new commit for [Config.StallAfter].
+// Only time in which the partition has an owner counts. That time adds up across rebalances and
+// owners, so a consumer in a crash loop also causes a stall. A record in a retry topic counts as
+// waiting only once it is due.
 //
-// The stall is reported again if the transaction that blocks it changes. It ends when the offset
-// changes, when no record is waiting, or after ten minutes without an owner or a poll.
+// A stall ends when the committed offset changes or no record is waiting. It also ends if the
+// partition has had no owner, or has not been polled, for ten minutes. If an open transaction
+// causes the stall, it is reported again whenever a different transaction becomes the cause.
 func (d *Differ) Offsets(look OffsetsLook) []Event {
 	state, known := d.groups.known[look.Group]
 	if !known || state.absent {

@@ -28,9 +28,9 @@ func keyOf(part string, node *int32) outageKey {
 	return outageKey{part, *node}
 }
 
-// Failed processes a failed poll. It returns one event once polls of the same part of the cluster
-// ([FailedLook.Part]) have been failing for [Config.Patience], or immediately if this poll alone
-// took that long.
+// Failed processes a failed poll. Once polls of the same [FailedLook.Part] have been failing for
+// [Config.Patience], it returns one [KindSight] event for the outage. That time counts from the
+// start of the first failed poll, so a single slow poll can be enough.
 func (d *Differ) Failed(look FailedLook) []Event {
 	if look.Began.IsZero() {
 		look.Began = look.At
@@ -80,9 +80,10 @@ func (d *Differ) hasOutage(part string, node int32) bool {
 	return current != nil && current.reported
 }
 
-// Gone discards the poll failures of brokers that went down, because broker events already report
-// those. With [Config.OnlyCoordinators], which suppresses broker events, it returns recovery events
-// instead.
+// Gone tells the Differ that brokers went down, so that it stops tracking their failed polls. It
+// normally returns no events, because a [KindBroker] event already explains the failures.
+// [Config.OnlyCoordinators] suppresses that event, so Gone then returns a [KindSight] event to end
+// each reported outage.
 func (d *Differ) Gone(nodes []int32, at time.Time) []Event {
 	var over []outageKey
 	for key, current := range d.outages {

@@ -67,8 +67,8 @@ func (d *Differ) Partitions(look PartitionsLook) []Event {
 	return append(events, d.deleted(look.Unanswered, at, look.At)...)
 }
 
-// SortPartitions sorts partitions by topic and number, which saves a [Differ] a copy of
-// them.
+// SortPartitions sorts partitions by topic and number. Sorting them before you pass them to a
+// [Differ] is optional, but saves the Differ from making a sorted copy.
 func SortPartitions(all []Partition) { slices.SortStableFunc(all, byName) }
 
 func byName(a, b Partition) int {

@@ -6,10 +6,12 @@ import (
 	"time"
 )
 
-// Records processes records from __consumer_offsets, and returns the resulting events. A group's
-// generations come from the log once its records can be ordered relative to a poll: the log was
-// read to its end before and after the poll, with no record of the group in between. Until then,
-// and after a gap, they come from polling.
+// Records processes records from __consumer_offsets, and returns the resulting events.
+//
+// The Differ uses a group's records only after it has matched a poll of the group to a position in
+// the log. That takes one read to the end of the log before the poll and one after it, with no
+// record of the group in between. Until then, it derives the group's rebalances from polls. It does
+// so again after records were skipped ([RecordsLook.Gaps]).
 func (d *Differ) Records(look RecordsLook) []Event {
 	if look.Answered.IsZero() {
 		look.Answered = look.At

@@ -9,11 +9,12 @@ type Transaction struct {
 	Offset int64 `json:"offset"`
 	// ProducerID identifies its producer. Nil without READ on the topic, and before Kafka 2.8.
 	ProducerID *int64 `json:"producerId"`
-	// ID is the producer's transactional.id. Nil without DESCRIBE on that ID, before Kafka 3.0, and
-	// for a hanging transaction, which no coordinator knows (KIP-664).
+	// ID is the producer's transactional.id. It is nil if DESCRIBE on that ID is denied, or if the
+	// brokers are older than Kafka 3.0. It is also nil for a hanging transaction, which no
+	// coordinator knows about (KIP-664).
 	ID *string `json:"transactionalId"`
-	// OpenFor is the time since it began, and AbortsIn is the time until its coordinator aborts it
-	// (transaction.timeout.ms). Nil if ID is.
+	// OpenFor is the time since the transaction began, and AbortsIn is the time until its
+	// coordinator aborts it (transaction.timeout.ms). Both are nil if ID is nil.
 	OpenFor  *Millis `json:"openForMs"`
 	AbortsIn *Millis `json:"abortsInMs"`
 }
