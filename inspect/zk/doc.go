@@ -14,9 +14,9 @@
 // During a KRaft migration (KIP-866), the KRaft controller claims /controller with a persistent
 // znode that holds its epoch as kraftControllerEpoch, so that no broker can take over. It records
 // its progress in /migration. [inspect.Controller].Mode is the mode of the active controller, and
-// [inspect.Migration].Stage is the stage of the migration. ZooKeeper is no longer updated after the
-// migration, so use [inspect.Inspector.Controller] then. That method is accurate as soon as one
-// broker runs in KRaft mode.
+// [inspect.Migration].Stage is the stage of the migration. After the migration, ZooKeeper is no
+// longer updated, so use [inspect.Inspector.Controller] instead. You can switch to it as soon as
+// one broker runs in KRaft mode.
 //
 // # Access
 //

@@ -37,8 +37,8 @@ type Event struct {
 	// had no owner.
 	From *int32 `json:"from"`
 	To   *int32 `json:"to"`
-	// Missed is the number of unobserved elections between the old and the new controller,
-	// according to the epoch.
+	// Missed is the number of controller elections that happened between From and To but were not
+	// observed. It is derived from the controller epoch.
 	Missed int `json:"missed"`
 	// Up and Down are the brokers whose sessions began and ended, for BrokersChanged.
 	Up   []int32 `json:"up"`
