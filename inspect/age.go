@@ -172,8 +172,9 @@ func sumAges(groups map[string]*Group) {
 }
 
 // Older reports whether the group has an unprocessed record older than the given age, or returns
-// nil if that is unknown. It ignores Unsubscribed partitions, and requires [GroupDetails].Age. The
-// receiver may be nil.
+// nil if that is unknown. It ignores topics that the group no longer consumes
+// ([PartitionLag.Unsubscribed]). The lag must have been read with [GroupDetails.Age]. The receiver
+// may be nil.
 func (l *GroupLag) Older(than time.Duration) *bool {
 	if l == nil {
 		return nil

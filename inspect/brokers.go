@@ -12,9 +12,10 @@ import (
 // Broker describes one broker and its partition load.
 type Broker struct {
 	ID int32 `json:"id"`
-	// Up reports whether the cluster metadata lists the broker as alive. It is false if the broker
-	// is down or fenced by the controller (KIP-631). Without a controller no broker is fenced, so
-	// Up can be stale; [CheckLiveness] detects that.
+	// Up reports whether the cluster metadata lists the broker as alive. It is false once the
+	// controller has fenced the broker (KIP-631), for example because the broker is down. While the
+	// cluster has no controller, a dead broker still appears to be up; use [CheckLiveness] to
+	// detect that.
 	Up bool `json:"up"`
 	// Host and Port are the broker's advertised address on the listener in use. Nil if the broker
 	// is down and its address is unknown.
@@ -35,9 +36,9 @@ type BrokerLoad struct {
 	Preferred *int `json:"preferred"`
 	// Replicas is the number of replicas on the broker, including leaders.
 	Replicas *int `json:"replicas"`
-	// Skew is the relative deviation of the broker's leader count (BrokerLoad.Leads) from the
-	// average of the brokers that are up: 0 is average, 0.5 is 50% above it, and -1 means that the
-	// broker leads nothing. Nil if the broker is down, or if no partition has a leader.
+	// Skew compares Leads with the average of all live brokers. 0 is average, 0.5 is 50% above
+	// average, and -1 means that the broker leads nothing. It is nil if the broker is down, or if
+	// no partition has a leader.
 	Skew *float64 `json:"skew"`
 }
 
@@ -98,9 +99,9 @@ func (in *Inspector) Brokers(ctx context.Context) (Answer[[]Broker], error) {
 	return answer, nil
 }
 
-// LoadOf counts the leaders and replicas of the given partitions on each broker. The argument up
-// lists the IDs of the live brokers. These brokers get an entry even if they host nothing, and
-// [BrokerLoad.Skew] is set only for them.
+// LoadOf counts how many of the given partitions each broker leads and hosts, and returns the
+// counts by broker ID. Pass the IDs of the live brokers as up. Each live broker gets an entry even
+// if it hosts nothing. [BrokerLoad.Skew] is set only for live brokers.
 func LoadOf(up []int32, partitions []Partition) map[int32]BrokerLoad {
 	type count struct{ leads, preferred, replicas int }
 	counts := map[int32]*count{}

@@ -98,11 +98,11 @@ type ZooKeeper struct {
 
 // Stages of a KRaft migration, as inferred from ZooKeeper.
 const (
-	// MigrationBegun: the KRaft controllers are waiting for all brokers to register. A broker is
-	// still the controller.
+	// MigrationBegun: the KRaft controllers are waiting for all brokers to register. The active
+	// controller is still a broker, elected through ZooKeeper.
 	MigrationBegun = "begun"
-	// MigrationCopies: a KRaft controller has claimed /controller and is copying the metadata from
-	// ZooKeeper.
+	// MigrationCopies: a KRaft controller has become the active controller, by claiming the
+	// /controller znode, and is copying the metadata from ZooKeeper.
 	MigrationCopies = "copies"
 	// MigrationWritesBoth: the dual-write phase. Brokers may run in either mode, and the KRaft
 	// controller also writes metadata changes to ZooKeeper.
@@ -110,7 +110,7 @@ const (
 	// MigrationSilent: the KRaft controller has not written to ZooKeeper for 30 seconds. Either the
 	// migration was finalized, which ZooKeeper does not record, or the controller is down.
 	MigrationSilent = "silent"
-	// MigrationUndone: the migration was rolled back, and a broker holds /controller again.
+	// MigrationUndone: the migration was rolled back, and a broker is the active controller again.
 	MigrationUndone = "undone"
 )
 
@@ -136,17 +136,16 @@ type Migration struct {
 // brokers set to a random live broker to spread admin requests (getRandomAliveBrokerId in
 // KafkaApis).
 //
-// The request goes to up to five brokers concurrently. Each forwards it to the controller that it
-// knows, and the response with the highest epoch wins. If the quorum has no leader,
-// [Controller.Node] is nil and the answer reports [CodeNoLeader]. Directories and endpoints require
-// DescribeQuorum v2 (Kafka 3.9). [Controller.Dynamic] comes from the finalized features in
-// ApiVersions (KIP-584).
+// The request goes to up to five brokers concurrently. Each broker forwards it to the node that it
+// believes to be the controller, and Controller uses the response with the highest epoch. If the
+// quorum has no leader, [Controller.Node] is nil and the answer reports [CodeNoLeader]. Directories
+// and endpoints require DescribeQuorum v2 (Kafka 3.9). [Controller.Dynamic] comes from the
+// finalized features in ApiVersions (KIP-584).
 //
-// Just after the controller's host has died, the call takes about 10 seconds
-// (socket.connection.setup.timeout.ms), even if a new controller is already active. It takes up to
-// 30 seconds on brokers that were forwarding a request at the time
-// (socket.connection.setup.timeout.max.ms). If the deadline comes first, Node is nil and the answer
-// reports [CodeTimeout].
+// Just after the controller's host has died, brokers keep trying to reach it, even if a new
+// controller is already active. The call then takes about 10 seconds
+// (socket.connection.setup.timeout.ms), and can take up to 30. If the context's deadline passes
+// first, Node is nil and the answer reports [CodeTimeout].
 //
 // If the brokers do not support DescribeQuorum (ZooKeeper mode, Kafka before 3.0, and some other
 // servers), the answer has only the cluster ID and [CodeUnsupported]. Controller requires DESCRIBE

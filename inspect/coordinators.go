@@ -15,8 +15,9 @@ import (
 	"github.com/groupkit/groupkit/inspect/problem"
 )
 
-// Coordinator is the coordinator of a group, a transactional ID or a share partition. It is
-// determined in two ways that should agree: from the hash of the name, and with FindCoordinator.
+// Coordinator is the coordinator of a group, a transactional ID or a share partition. The
+// coordinator is found in two ways, which should agree. The first hashes the name to a partition of
+// an internal topic and takes that partition's leader. The second is a FindCoordinator request.
 type Coordinator struct {
 	// Kind is "group", "transaction" or "share".
 	Kind string `json:"kind"`
@@ -27,14 +28,14 @@ type Coordinator struct {
 	Topic string `json:"topic"`
 	// Hash is the result of the function [Hash] for Coordinator.Name.
 	Hash int32 `json:"hash"`
-	// Partition is the partition of the internal topic to which the name hashes; see
-	// [OffsetsPartition]. It is nil if Coordinator.Modulus, the partition count used for hashing,
-	// is unknown.
+	// Partition is the partition of Topic to which Name hashes; see [OffsetsPartition]. It is nil
+	// if Modulus is unknown.
 	Partition *int32 `json:"partition"`
 	// PartitionCount is the current partition count of Topic.
 	PartitionCount *int32 `json:"partitionCount"`
-	// Modulus is the partition count with which the brokers hash names. It differs from
-	// PartitionCount if partitions were added since the brokers started. Nil if not known.
+	// Modulus is the partition count that the brokers use to map a name to a partition, or nil if
+	// unknown. Brokers read the count at startup, so it differs from PartitionCount if partitions
+	// were added later.
 	Modulus *int32 `json:"modulus"`
 	// Leader is the leader of Partition, or nil if there is none or it is unknown.
 	Leader *int32 `json:"leader"`
@@ -42,15 +43,16 @@ type Coordinator struct {
 	LeaderEpoch *int32 `json:"leaderEpoch"`
 	// ISR are the in-sync replicas of Partition, which can take over. Nil if not known.
 	ISR []int32 `json:"isr"`
-	// MinISR and UnderMinISR are as in [Partition]. A coordinator whose partition is under min ISR
-	// cannot write. Nil if min.insync.replicas could not be read.
+	// MinISR is the min.insync.replicas of Topic, and UnderMinISR reports whether Partition has
+	// fewer in-sync replicas than that. If so, the coordinator cannot write, so commits fail. Both
+	// are nil if the setting could not be read.
 	MinISR      *int32 `json:"minIsr"`
 	UnderMinISR *bool  `json:"underMinIsr"`
 	// Coordinator is the broker that FindCoordinator returned, or nil if it returned none.
 	Coordinator *int32 `json:"coordinator"`
-	// Agrees reports whether the partition leader (the field Leader) is the broker that
-	// FindCoordinator returned (the field Coordinator), and all brokers return the same
-	// coordinator. Nil if either field is nil.
+	// Agrees reports whether both ways of finding the coordinator give the same broker. It is true
+	// if the fields Leader and Coordinator are equal, and no broker names a different coordinator.
+	// It is nil if either field is nil.
 	Agrees *bool `json:"agrees"`
 }
 
@@ -59,24 +61,25 @@ type Coordinator struct {
 // so thousands of names need about one request per broker. Brokers before 3.0 need one request per
 // name.
 //
-// FindCoordinator would create __consumer_offsets, so Coordinators first checks that the topic
-// exists. Unless [CreateInternalTopics] is set, the rows have only the hash in these cases:
+// A FindCoordinator request makes the brokers create __consumer_offsets if it is missing. Unless
+// [CreateInternalTopics] is set, Coordinators therefore sends the request only if it can see the
+// topic. In the following cases it cannot, and each row has the hash but no coordinator:
 //
 //   - The topic does not exist: [CodeOffsetsTopicAbsent].
 //   - DESCRIBE on the topic is denied, so it may not exist: [CodeNotAuthorized].
-//   - The brokers do not show the topic, but list groups: [CodeOffsetsTopicConcealed].
+//   - The brokers hide the topic, although they list groups: [CodeOffsetsTopicConcealed].
 //
-// If the partition leader and the FindCoordinator result differ, both are read again after a short
-// pause, because a leader change may still be propagating. A remaining difference is returned with
-// the warning [CodeCoordinatorMismatch]. Other Kafka-compatible servers, such as Redpanda, may
-// place groups differently. The same warning is returned if brokers disagree with each other, which
-// is checked for the first 1,000 names.
+// The coordinator should be the leader of the group's partition of __consumer_offsets. If
+// FindCoordinator names another broker, Coordinators checks again after a short pause, because a
+// leader change may still be propagating. If they still differ, it warns with
+// [CodeCoordinatorMismatch]. That can be normal on other Kafka-compatible servers, such as
+// Redpanda. It also warns if brokers disagree with each other about any of the first 1,000 names.
 //
 // Brokers hash names with the partition count that the topic had when they started. If partitions
-// were added since, [Coordinator.Partition] is computed with that earlier count too, with the
-// warning [CodeStateTopicResized]. To detect this, Coordinators looks up synthetic names on each
-// broker, which creates no groups, and if necessary reads the broker's configuration. A resize goes
-// undetected if the ACLs allow neither.
+// were added since, [Coordinator.Partition] also uses the earlier count, and the answer warns with
+// [CodeStateTopicResized]. Coordinators detects this by looking up made-up group names, which
+// creates no groups, or by reading the broker configuration. If the ACLs allow neither, the resize
+// goes undetected.
 //
 // A group whose partition has no leader ([CodeNoLeader]) or too few in-sync replicas
 // ([CodeUnderMinISR]) can neither commit nor rebalance, and is reported in Errors. The ISR check
@@ -315,8 +318,8 @@ func anyDisagrees(rows []Coordinator) bool {
 func Hash(group string) int32 { return offsetslog.Hash(group) }
 
 // OffsetsPartition returns the partition of __consumer_offsets whose leader coordinates a group.
-// partitions is the topic's partition count when the brokers started, 50 by default. It panics if
-// partitions is not positive. See [offsetslog.Partition].
+// Pass the partition count that the topic had when the brokers started, which is 50 by default. It
+// panics if partitions is not positive. See [offsetslog.Partition].
 func OffsetsPartition(group string, partitions int32) int32 {
 	return offsetslog.Partition(group, partitions)
 }

@@ -11,7 +11,7 @@
 //
 // Methods return an [Answer] and an error. The error is non-nil only if there is no result at all:
 // no broker responded, the context was done before the first response, or an argument is not a
-// valid name. The error is then a [Problem], and is also the first of the Answer's Errors.
+// valid name. In that case the error is a [Problem], and also appears first in [Answer.Errors].
 //
 // Otherwise the Answer holds whatever could be read. [Answer.Errors] lists the requested data that
 // is missing, and [Answer.Warnings] lists caveats about the data that is present. An unknown field

@@ -37,15 +37,14 @@ const (
 // their completion.
 //
 // In ZooKeeper mode there is no quorum. Errors then has [CodeUnsupported], and predictions omit the
-// controller. They still cover partition leaders, which are elected by the same rules, without
-// eligible leader replicas (PartitionLeaderElectionAlgorithms).
+// controller. They still cover partition leaders, because ZooKeeper mode uses the same election
+// rules, except that it has no eligible leader replicas.
 //
 // The metadata lacks three facts, so ElectionState makes assumptions:
 //
 //   - A broker that is down is assumed to have crashed rather than shut down cleanly.
-//   - A voter is considered down if it has not fetched for 10 s. The node of a fenced broker may
-//     still vote, for example during startup. Such a voter is observed for up to 2 s, and is
-//     considered up if it fetches.
+//   - A quorum voter is assumed to be down if it has not fetched for 10 s. If a voter is also a
+//     fenced broker, ElectionState watches it for up to 2 s, and counts it as up if it fetches.
 //   - The controller is assumed to have the same configuration as the responding broker.
 //
 // KRaft before Kafka 3.9 ignores unclean.leader.election.enable. The result then has unclean

@@ -20,21 +20,23 @@ type Explaining struct {
 	// For is how long to poll the group's coordinator. 0 means 5 seconds, which is enough to see
 	// the current state. Use a minute or more to observe rebalances as they happen.
 	For time.Duration
-	// Stop, when closed, ends polling early. The diagnosis is then based on the polls so far and on
-	// __consumer_offsets. If Stop is closed before the first poll, Explain returns immediately. Nil
-	// polls for [Explaining.For].
+	// Stop ends polling early when it is closed. Explain then bases its diagnosis on the polls so
+	// far and on __consumer_offsets. If Stop is closed before the first poll, Explain returns
+	// immediately. Stop may be nil.
 	//
-	// Canceling the context instead also aborts reading the log. An error then reports that, and no
-	// verdict declares the group healthy with certainty.
+	// Prefer Stop to canceling the context, which also aborts reading __consumer_offsets. Explain
+	// then reports an error, and cannot confirm that the group is healthy.
 	Stop <-chan struct{}
 	// Since is how far back to read __consumer_offsets and the members' event logs. 0 means one
 	// hour.
 	Since time.Duration
-	// Said returns the events that members have logged since the given time, as parsed by
-	// [explain.ReadSaid]. It is called once, after polling. Observations that it returns together
-	// with an error are still used. Nil means no member events.
+	// Said optionally supplies events from the members' own logs, which can reveal causes that the
+	// brokers do not show. It should return the events logged after since, for example by calling
+	// [explain.ReadSaid]. It is called once, after polling. If it returns both events and an error,
+	// the events are still used.
 	Said func(ctx context.Context, since time.Time) ([]explain.Observation, error)
-	// NoLog skips __consumer_offsets.
+	// NoLog skips reading __consumer_offsets. Without that history, Explain misses rebalances that
+	// happened before it started polling.
 	NoLog bool
 	// NoLag skips the group's lag, so that the verdicts cover only its rebalances.
 	NoLag bool
@@ -60,8 +62,8 @@ const (
 // or more in that case. Log timestamps come from the coordinator's clock, and are compared with the
 // local clock with a tolerance of about two seconds.
 //
-// After polling, it reads the group's lag once, as [Inspector.DescribeGroups] does with Age, to find
-// the partitions in which records wait while the committed offset stands still.
+// After polling, it reads the group's lag once, as [Inspector.DescribeGroups] does with
+// [GroupDetails.Age]. This finds stalled partitions, which have waiting records but no new commits.
 //
 // Explain reads at most the latest 50,000 rebalance entries and 50,000 commits, within [LogBudget].
 // Polling stops at 200,000 observations. If a limit is reached or some polls fail, a warning gives

@@ -22,8 +22,8 @@ type LogRange struct {
 	// From excludes entries before this offset. To continue after an earlier result, pass its
 	// [OffsetsHistory.End].
 	From int64
-	// Kinds selects the kinds of entries, and nil selects all. Groups commit far more often than
-	// they rebalance, so omitting LogCommit extends the history that fits within the limits.
+	// Kinds selects the kinds of entries, and nil selects all. Most entries are commits, so leave
+	// out [LogCommit] to see further back within Limit.
 	Kinds []LogKind
 	// Limit is the maximum number of entries; the latest are kept. If it is not positive, it is
 	// 10,000.
@@ -47,8 +47,8 @@ type OffsetsHistory struct {
 	// Start and End are the partition's log start and end offsets at the time of reading.
 	Start int64 `json:"start"`
 	End   int64 `json:"end"`
-	// From is the start of the range that was read completely: the field Entries has every matching
-	// entry from this offset to the log end offset.
+	// From is the offset at which the history begins. Entries has every matching entry between From
+	// and End.
 	From int64 `json:"from"`
 	// Complete reports whether reading reached the start of the requested range or of the log. It
 	// is false if [LogRange.Limit], [LogBudget], the 8 MiB size limit or an error stopped it
@@ -63,8 +63,8 @@ type OffsetsHistory struct {
 	// belong to other groups or to kinds that were not selected.
 	Records int64 `json:"records"`
 	Others  int64 `json:"others"`
-	// Unknown summarizes, by type, the records that cannot be attributed to a group. They are
-	// included in OffsetsHistory.Records, but not in OffsetsHistory.Others.
+	// Unknown counts, by record type, the records whose group could not be determined. Records
+	// includes them, and Others does not.
 	Unknown []UnknownRecords `json:"unknown"`
 }
 
@@ -92,10 +92,10 @@ type UnknownRecords struct {
 // history is truncated, with the warning [CodeLogTruncated]. If a request fails partway, the
 // entries read so far are returned, and the failure is in Errors.
 //
-// If the whole log has no record of the group, Errors has [CodeGroupNotFound], or
-// [CodeRecordNotFound] if a broker lists the group or some brokers do not respond. Errors also
-// reports a topic that does not exist or cannot be read. If the brokers do not show the topic but
-// list groups, the code is [CodeOffsetsTopicConcealed].
+// If the log has no record of the group, Errors has [CodeGroupNotFound]. The code is
+// [CodeRecordNotFound] instead if the group may still exist, because a broker lists it or some
+// brokers do not respond. Errors also reports if __consumer_offsets does not exist, cannot be read,
+// or is hidden by the brokers ([CodeOffsetsTopicConcealed]).
 //
 // OffsetsLog requires DESCRIBE and READ on __consumer_offsets. Records of consumer and share groups
 // refer to topics by ID, and resolving those requires DESCRIBE on the topics. Without it, the ID

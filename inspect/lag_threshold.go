@@ -3,10 +3,14 @@ package inspect
 // Exceeds reports whether the group's lag is greater than the given number of records, or returns
 // nil if that cannot be determined. The receiver may be nil.
 //
-// A partition may have any lag if its lag is unknown, or if its committed offset is past the log
-// end offset because the topic was recreated or lost records. A partition without a committed
-// offset may have any lag from zero to the size of its log, because auto.offset.reset decides where
-// members start.
+// The result is true if the known lag alone is greater than records. Otherwise it is nil if one of
+// these partitions could change the result:
+//
+//   - A partition whose lag is unknown.
+//   - A partition whose committed offset is past the log end offset, as after the topic was
+//     recreated.
+//   - A partition without a committed offset. Depending on auto.offset.reset, its lag is anything
+//     up to the size of its log.
 func (l *GroupLag) Exceeds(records int64) *bool {
 	if l == nil {
 		return nil

@@ -36,8 +36,10 @@ type Partition struct {
 	// min.insync.replicas and have every acknowledged record, so they can be elected when the ISR
 	// is empty. Nil if the brokers do not report them, and empty if the feature is disabled.
 	ELR []int32 `json:"elr"`
-	// LastKnownELR are the last eligible replicas, kept when the ISR and the ELR are both empty. If
-	// there is only one, it is elected when it returns. Nil or empty as for ELR.
+	// LastKnownELR lists the replicas that were last eligible to lead, once both the ISR and the
+	// ELR are empty. If it has exactly one replica, the controller elects that replica when its
+	// broker returns. It is nil if the brokers do not report it, and empty if the feature is
+	// disabled.
 	LastKnownELR []int32 `json:"lastKnownElr"`
 	// Offline reports whether the partition has no leader, and so cannot be produced to or consumed
 	// from.
@@ -55,8 +57,8 @@ type Partition struct {
 	// not be read.
 	MinISR *int32 `json:"minIsr"`
 	// UnderMinISR reports whether the ISR is so small that the leader rejects writes with acks=all.
-	// If the leader runs Kafka 3.7 or later, MinISR is capped at the number of replicas. Nil if
-	// MinISR is nil.
+	// Since Kafka 3.7, a leader accepts such writes if all replicas are in sync, even if they are
+	// fewer than MinISR. Nil if MinISR is nil.
 	UnderMinISR *bool `json:"underMinIsr"`
 }
 
@@ -73,11 +75,14 @@ func (p Partition) NotPreferred() bool {
 // A topic that does not exist is omitted, with [CodeTopicNotFound] in Errors. Partitions never
 // creates a topic, except on brokers before 0.11, where a request cannot disable auto-creation.
 //
-// It requires DESCRIBE on each topic. An unauthorized topic is omitted: with [CodeNotAuthorized] if
-// it was named, and otherwise silently. MinISR and UnderMinISR require DESCRIBE_CONFIGS. Without it
-// they are nil, with one warning for all affected topics. Reassignments are read only if a replica
-// is out of sync, and require DESCRIBE on the cluster. Without it, a partition that is being
-// reassigned counts as under-replicated.
+// Partitions needs these ACLs:
+//
+//   - DESCRIBE on each topic. An unauthorized topic is omitted. If you named it, Errors has
+//     [CodeNotAuthorized].
+//   - DESCRIBE_CONFIGS on each topic, for MinISR and UnderMinISR. Without it, both are nil and the
+//     answer has a warning.
+//   - DESCRIBE on the cluster, to recognize reassignments. Without it, a partition that is being
+//     reassigned counts as under-replicated.
 //
 // Partitions are read with DescribeTopicPartitions (KIP-966) in pages of 2,000, which avoids
 // holding a second copy of a large cluster in memory. If a page fails, the earlier rows are
