@@ -6,7 +6,7 @@
 #
 # After a failure the rest still runs. The failures are listed at the end.
 set -uo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/.." || exit
 FUZZTIME=${FUZZTIME:-10s}
 failed=()
 

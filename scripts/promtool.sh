@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # promtool.sh ARGS... runs Prometheus's promtool. If that is missing, it extracts the binary from
-# Debian's package into .cache/bin, because installing the package would start a server. Without
-# apt-get it exits with 3.
+# Debian's package into .cache/bin, because installing it needs root and may start a server.
+# Without apt-get it exits with 3.
 set -euo pipefail
 bin=$(cd "$(dirname "$0")/.." && pwd)/.cache/bin
 export PATH=$PATH:$bin
@@ -13,11 +13,13 @@ if ! command -v promtool >/dev/null; then
   folder=$(mktemp -d)
   trap 'rm -rf "$folder"' EXIT
   cd "$folder"
+  # Debian 12 has promtool in the package prometheus. Newer distributions package it separately.
+  download() { apt-get -o Acquire::Retries=3 download promtool || apt-get -o Acquire::Retries=3 download prometheus; }
   {
-    apt-get -o Acquire::Retries=3 download prometheus ||
-      { [ "$(id -u)" = 0 ] && apt-get -o DPkg::Lock::Timeout=300 -o Acquire::Retries=3 update && apt-get -o Acquire::Retries=3 download prometheus; }
-  } >log 2>&1 || { cat log >&2; echo "apt-get could not download prometheus, which has promtool" >&2; exit 1; }
-  dpkg-deb --fsys-tarfile prometheus_*.deb | tar -x ./usr/bin/promtool
+    download ||
+      { [ "$(id -u)" = 0 ] && apt-get -o DPkg::Lock::Timeout=300 -o Acquire::Retries=3 update && download; }
+  } >log 2>&1 || { cat log >&2; echo "apt-get could not download promtool or prometheus: run apt-get update as root, or install promtool" >&2; exit 1; }
+  dpkg-deb --fsys-tarfile ./*.deb | tar -x ./usr/bin/promtool
   mkdir -p "$bin"
   mv usr/bin/promtool "$bin/promtool.$$"
   mv "$bin/promtool.$$" "$bin/promtool" # atomic, for concurrent runs
