@@ -10,7 +10,7 @@ PLUGINS := plugin/otel plugin/prom
 # Modules whose code is checked.
 MODULES := . examples/stateful integration integration/browser simulate bench tools $(PLUGINS)
 
-.PHONY: help demo kafka playground test unit unit-race unit-modules simulate fuzz integration full predict soak lint bench bench-deploy bench-inspect cost
+.PHONY: help demo kafka playground test unit unit-race unit-modules simulate fuzz integration full predict soak lint vulncheck bench bench-deploy bench-inspect cost
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | expand -t 14
@@ -111,6 +111,12 @@ lint: $(BIN)/staticcheck ## gofmt, go vet, staticcheck, and tidy go.mod files
 
 $(BIN)/staticcheck: tools/go.mod tools/go.sum
 	go -C tools build -o $@ honnef.co/go/tools/cmd/staticcheck
+
+vulncheck: $(BIN)/govulncheck ## known vulnerabilities in the library, groupctl and the plugins; needs vuln.go.dev
+	@code=0; for module in . $(PLUGINS); do echo "$$module:"; $(BIN)/govulncheck -C $$module ./... || code=1; done; exit $$code
+
+$(BIN)/govulncheck: tools/go.mod tools/go.sum
+	go -C tools build -o $@ golang.org/x/vuln/cmd/govulncheck
 
 # A regexp of the cells to measure alone, such as "live.*forward". integration/bench/cost_grid_test.go
 # lists the cells, and the variables for an existing broker and for CPU profiles.

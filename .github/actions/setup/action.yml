@@ -1,0 +1,19 @@
+name: Set up
+description: Installs Go and the test dependencies that the runner lacks. It has Docker, Java 17, Maven and gcc.
+
+runs:
+  using: composite
+  steps:
+    # The newest patch release. simulate/seeded.sh edits the runtime, so it depends on the minor version.
+    - uses: actions/setup-go@v6
+      with:
+        go-version: "1.26"
+        check-latest: true
+        cache-dependency-path: "**/go.sum"
+    # The project's scripts install packages only as root. promtool.sh needs only current package lists.
+    - name: Install kcat and promtool
+      shell: bash
+      run: |
+        sudo apt-get -o Acquire::Retries=3 update
+        sudo apt-get -o Acquire::Retries=3 install -y --no-install-recommends kcat
+        scripts/promtool.sh --version

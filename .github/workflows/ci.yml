@@ -1,0 +1,47 @@
+name: CI
+
+on:
+  push:
+  pull_request:
+
+permissions:
+  contents: read
+
+# A push cancels the previous run of its branch, except on main.
+concurrency:
+  group: ci-${{ github.ref == 'refs/heads/main' && github.sha || github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  test:
+    name: Lint and test
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0 # scripts/get-plugins.sh needs the commits that the plugins require
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: .ci/run
+
+  build:
+    name: Build for every platform
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0 # the version comes from the latest tag
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+          cache: false # it would take the place of the test job's cache, which has the same key
+      - run: make release-snapshot
+      - name: Run the demo from the Linux archive
+        run: |
+          (cd dist && sha256sum --check checksums.txt)
+          tar -xzf dist/groupctl_*_linux_amd64.tar.gz -C "$RUNNER_TEMP"
+          "$RUNNER_TEMP/bin/groupctl" demo

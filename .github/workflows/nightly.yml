@@ -1,0 +1,85 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: nightly-${{ github.ref }}
+  cancel-in-progress: false
+
+jobs:
+  full:
+    name: Full test suite
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      # The runner has PostgreSQL and Chromium, but Ubuntu denies Chromium the user namespaces of its sandbox.
+      - name: Allow Chromium's sandbox
+        run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - run: make full
+
+  simulate:
+    name: New simulation seeds (${{ matrix.timeouts }} timeouts)
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        timeouts: [short, usual]
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      # Each job of each run has its own 1,000 seeds. Re-running a job repeats its seeds.
+      - name: Simulate 500 hours
+        env:
+          JOB_INDEX: ${{ strategy.job-index }}
+          TIMEOUTS: ${{ matrix.timeouts }}
+        run: |
+          seed=$((100000000 + GITHUB_RUN_NUMBER * 10000 + JOB_INDEX * 1000))
+          make simulate SEED="$seed" WALKS=250 HOURS=2 TIMEOUTS="$TIMEOUTS"
+
+  franz-go:
+    name: Newest franz-go
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: scripts/upgrade-franz-go.sh
+      - run: make --keep-going unit simulate integration
+
+  plugins:
+    name: Plugins with the library version that they require
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: scripts/get-plugins.sh -test plugin/*
+
+  vulncheck:
+    name: Known vulnerabilities
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: make vulncheck
