@@ -1,20 +1,19 @@
 package assign
 
-// LimitMoves wraps an assignor so that no more than a given number of
-// partitions change owner in one rebalance. most is that number; values below 1
-// mean 1. The wrapper computes the assignment of a, and makes only some of the
-// moves toward it, starting with the members that have the most partitions.
-// Later rebalances make the remaining moves. The wrapper has the same name as
-// a.
+// LimitMoves wraps an assignor to limit how many partitions change owner in one
+// rebalance. The argument most is the limit; values below 1 mean 1. The wrapper
+// runs the assignor, but makes only some of the moves that it proposes,
+// starting with the members that have the most partitions. Later rebalances
+// make the remaining moves. The wrapper keeps the assignor's name.
 //
-// If a ignores current ownership, as [Range] does, the group reaches a's
-// assignment after enough rebalances. Partition counts can be less even in the
-// meantime.
+// If the assignor ignores current ownership, as [Range] does, the group reaches
+// its assignment after enough rebalances. Partition counts can be less even in
+// the meantime.
 //
 // The limit does not apply to a partition that has no owner, or whose owner is
-// draining or no longer subscribes to the topic. It also does not apply if a is
-// a [Partial] assignor. If a returns an invalid plan (see [Validate]), the
-// wrapper returns that plan unchanged.
+// draining or no longer subscribes to the topic. The wrapper returns a plan
+// unchanged if it is invalid (see [Validate]) or comes from a [Partial]
+// assignor.
 //
 // With [Balanced], use [Balanced.MaxMoves] instead, which also respects its
 // constraints.

@@ -2,8 +2,8 @@ package assign
 
 // Partial wraps an assignor that deliberately leaves some partitions
 // unassigned, which [Validate] would otherwise reject. The wrapper sets
-// [Plan.Partial] in each plan, and has the same name as a. No member consumes
-// the unassigned partitions.
+// [Plan.Partial] in each plan, and keeps the assignor's name. No member
+// consumes the unassigned partitions.
 //
 // If a partial assignor fails during a rebalance, package member keeps the
 // current owners and leaves all other partitions unassigned.

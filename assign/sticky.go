@@ -14,8 +14,8 @@ import "slices"
 func Sticky() Assignor { return sticky("sticky") }
 
 // CooperativeSticky returns the "cooperative-sticky" assignor. It computes the
-// same target as [Sticky], but moves partitions with the cooperative protocol
-// (KIP-429); see [Withhold].
+// same assignment as [Sticky], but moves partitions with the cooperative
+// protocol (KIP-429); see [Withhold].
 func CooperativeSticky() Assignor { return sticky("cooperative-sticky") }
 
 // sticky is count-based Balanced under the given protocol name.

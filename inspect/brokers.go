@@ -100,8 +100,8 @@ func (in *Inspector) Brokers(ctx context.Context) (Answer[[]Broker], error) {
 }
 
 // LoadOf counts how many of the given partitions each broker leads and hosts, and returns the
-// counts by broker ID. Pass the IDs of the live brokers as up. Each live broker gets an entry even
-// if it hosts nothing. [BrokerLoad.Skew] is set only for live brokers.
+// counts by broker ID. The argument up lists the IDs of the live brokers. Each live broker gets an
+// entry even if it hosts nothing. [BrokerLoad.Skew] is set only for live brokers.
 func LoadOf(up []int32, partitions []Partition) map[int32]BrokerLoad {
 	type count struct{ leads, preferred, replicas int }
 	counts := map[int32]*count{}

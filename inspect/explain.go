@@ -31,12 +31,12 @@ type Explaining struct {
 	// hour.
 	Since time.Duration
 	// Said optionally supplies events from the members' own logs, which can reveal causes that the
-	// brokers do not show. It should return the events logged after since, for example by calling
-	// [explain.ReadSaid]. It is called once, after polling. If it returns both events and an error,
-	// the events are still used.
+	// brokers do not show. It should return the events logged since the given time, for example by
+	// calling [explain.ReadSaid]. It is called once, after polling. If it returns both events and
+	// an error, the events are still used.
 	Said func(ctx context.Context, since time.Time) ([]explain.Observation, error)
-	// NoLog skips reading __consumer_offsets. Without that history, Explain misses rebalances that
-	// happened before it started polling.
+	// NoLog skips reading __consumer_offsets. Without that history, Explain can miss rebalances
+	// that happened before it started polling.
 	NoLog bool
 	// NoLag skips the group's lag, so that the verdicts cover only its rebalances.
 	NoLag bool

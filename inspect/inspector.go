@@ -73,7 +73,7 @@ func SkipGroups() Option {
 // default, or if rate is not positive, there is no limit. Rate-limited calls take longer, so allow
 // for that in their deadlines. Two kinds of requests are not limited: those that the kgo client
 // routes to a group's coordinator, and those that it sends on its own, for example to connect.
-// [Inspector.Watch] has a separate limit, [Watched].Rate.
+// [Inspector.Watch] has a separate limit, [Watched.Rate].
 func Rate(rate float64) Option {
 	return func(in *Inspector) {
 		if rate > 0 {

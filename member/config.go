@@ -61,9 +61,9 @@ type Config struct {
 	// Concurrency limits the number of concurrent handler calls. The default is
 	// one per assigned partition, or 100 with [ByKey].
 	//
-	// A call that is still running half of DrainTimeout after its partition was
-	// lost, or that was abandoned (see DrainTimeout), no longer counts toward the
-	// limit.
+	// A hung call does not use up the limit forever. Once its partition is
+	// revoked or lost and its context is canceled, the call stops counting after
+	// half of DrainTimeout.
 	Concurrency int
 
 	// MaxAhead limits how far the member works ahead of a slow record, and
@@ -80,10 +80,12 @@ type Config struct {
 	// ByKey, a call always gets one record.
 	MaxBatch int
 
-	// BatchWait is how long to wait for a full batch, counted from when the oldest record was queued.
-	// The handler is called earlier if the partition is revoked, the member shuts down gracefully, or
-	// the partition's share of BufferBytes is full. The wait does not count toward StallTimeout. The
-	// default is 0: the handler is called as soon as it is free. It cannot be used with ByKey.
+	// BatchWait is how long to wait for a full batch, counted from when the
+	// oldest record was queued. The handler is called earlier if the partition is
+	// revoked, the member shuts down gracefully, or the partition's share of
+	// BufferBytes is full. The wait does not count toward StallTimeout. The
+	// default is 0: the handler is called as soon as it is free. BatchWait cannot
+	// be used with [ByKey].
 	BatchWait time.Duration
 
 	// BufferBytes limits the memory used by fetched records that wait for the
@@ -113,7 +115,7 @@ type Config struct {
 	//   - At DrainTimeout, the handlers' contexts are canceled.
 	//   - At 1.5 × DrainTimeout, the member abandons handlers that are still
 	//     running: it stops waiting for them and emits [EventAbandoned].
-	//   - At 2 × DrainTimeout, the member gives up on the final commit.
+	//   - At 2 × DrainTimeout, the final commit times out.
 	//
 	// With [ByKey], the member also uses DrainTimeout to handle records that
 	// precede an already handled record. It can then commit them all, and none is
@@ -181,19 +183,19 @@ type Config struct {
 	WarmUp time.Duration
 
 	// Attempts is how many times the handler is called with the same records
-	// before the member gives up and calls OnFailure. A [Permanent] error skips
-	// the remaining attempts. The default is 5. With RetryDelays the default is
-	// 1, so that a failing record goes straight to a retry topic and does not
-	// block its partition.
+	// before the member calls OnFailure. A [Permanent] error skips the remaining
+	// attempts. The default is 5. With RetryDelays the default is 1, so that a
+	// failing record goes straight to a retry topic and does not block its
+	// partition.
 	//
 	// A failed write to DeadLetterTopic is also tried Attempts times. With
 	// RetryDelays, it is tried at least 5 times.
 	Attempts int
 
-	// Backoff returns how long to wait after a failed attempt before the next
-	// attempt. attempt is the number of the failed attempt, starting at 1. If
-	// OnFailure returns [Retry], the member waits for the backoff of the last
-	// attempt, and the numbering then starts again at 1.
+	// Backoff returns how long to wait before retrying a failed handler call. Its
+	// argument is the number of the failed attempt, starting at 1. If OnFailure
+	// returns [Retry], the member waits for the backoff of the last attempt, and
+	// the numbering then starts again at 1.
 	//
 	// The default doubles from 100 ms to 10 s with ±20% jitter, and is also used
 	// if Backoff panics. Backoff runs on the handler's goroutine.
@@ -235,16 +237,17 @@ type Config struct {
 	// [EventRetryTopic] if that fails.
 	//
 	// The handler receives a retried record with its original topic and
-	// timestamp. Its Partition is negative, as explained for ReplayTopic.
+	// timestamp. Its Partition is negative, to tell it apart from the records of
+	// the original topic. [Origin] returns the original partition and offset.
 	//
 	// Delays must be whole milliseconds, up to 30 days. RetryDelays cannot be
 	// used with kgo.ConsumeRegex.
 	RetryDelays []time.Duration
 
 	// RetrySuffix is the part of a retry topic's name between the topic and the
-	// delay. The default is "-GROUP-retry". Use "-retry" to take over the retry
-	// topics of Spring Kafka. It must be set if the group ID contains
-	// characters that topic names do not allow.
+	// delay. The default is "-GROUP-retry", where GROUP is the group ID. Use
+	// "-retry" to take over the retry topics of Spring Kafka. RetrySuffix must be
+	// set if the group ID contains characters that topic names do not allow.
 	RetrySuffix string
 
 	// ReplayTopic is a topic from which the member receives dead-letter records

@@ -138,10 +138,10 @@ func (e *Election) Leading() bool { return e.election.Leading() }
 func (e *Election) State() State { return State(e.events.State()) }
 
 // Resign ends the term, if this process is the leader, and withdraws its
-// candidacy until [Election.Stand]. Another candidate, if there is one, takes
-// over within a heartbeat interval plus two round trips. Resign waits for Lead
-// to return. If ctx is canceled first, Resign returns an error and the
-// resignation continues in the background.
+// candidacy until [Election.Stand] is called. Another candidate, if there is
+// one, takes over within a heartbeat interval plus two round trips. Resign
+// waits for Lead to return. If ctx is canceled first, Resign returns an error
+// and the resignation continues in the background.
 func (e *Election) Resign(ctx context.Context) error { return e.election.Resign(ctx) }
 
 // Stand makes this process a candidate, after Resign or if it started with

@@ -34,11 +34,11 @@ type ElectionConfig struct {
 	// RebalanceTimeout, whichever is shorter.
 	Lead func(ctx context.Context, term Term) error
 
-	// Priority selects the leader: the candidate with the highest priority
-	// wins, and ties are broken arbitrarily. A candidate with a higher priority
-	// than the current leader takes over: the leader's term ends, and the new
-	// term starts once its Lead has returned. Candidates with equal priority
-	// never displace each other.
+	// Priority selects the leader: the candidate with the highest priority wins,
+	// and ties are broken arbitrarily. A candidate with a higher priority than
+	// the current leader takes over: the current leader's Lead is canceled, and
+	// the new leader starts once that Lead has returned. Candidates with equal
+	// priority never displace each other.
 	Priority int32
 
 	// NoTakeover prevents this candidate from displacing a current leader,

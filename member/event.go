@@ -111,10 +111,11 @@ const (
 	// [Event.Assigned]. It has waited for their handlers and committed their
 	// offsets.
 	EventRevoked EventKind = "revoked"
-	// EventAbandoned: a handler did not return in time when its partition was
-	// revoked or the member closed; see Config.DrainTimeout. Offset and Records
-	// identify the records that it has not marked with Progress. They are not
-	// committed, and another member may handle them concurrently.
+	// EventAbandoned: the member stopped waiting for a handler that did not
+	// return in time during a revocation or shutdown; see [Config.DrainTimeout].
+	// Event.Offset and Event.Records identify the handler's unfinished records.
+	// These records are not committed, so another member may handle them while
+	// the abandoned handler is still running.
 	EventAbandoned EventKind = "abandoned"
 	// EventHandlerFailed: a handler call failed with [Event.Err]. Event.Offset
 	// and Event.Records identify the records that it did not mark with
@@ -134,9 +135,9 @@ const (
 	// EventSkipped: OnFailure returned Skip for the records identified by
 	// Offset and Records.
 	EventSkipped EventKind = "skipped"
-	// EventRetryLater: the handler failed with Err on the record at Offset,
-	// which was written to a retry topic. It is redelivered after the next
-	// delay in Config.RetryDelays.
+	// EventRetryLater: the handler failed with [Event.Err] on the record at
+	// Event.Offset, and the member wrote the record to a retry topic. The record
+	// is redelivered after the next delay in [Config.RetryDelays].
 	EventRetryLater EventKind = "retry-later"
 	// EventRetryTopic: the retry topic named in Event.Topic cannot be created or
 	// used; [Event.Err] is the cause. The member checks its retry topics at

@@ -32,9 +32,9 @@ import (
 // always before another member can own the partition; see the package
 // documentation. Once ctx.Done is closed, context.Cause returns the reason.
 //
-// After the process was suspended, for example by a VM pause, ctx.Done can be
-// closed slightly late. ctx.Err has no such delay, because it checks the clock.
-// Call it on ctx itself; derived contexts do not check the clock.
+// After the process was suspended, ctx.Done can be closed slightly late.
+// ctx.Err has no such delay, because it checks the clock. Call it on ctx
+// itself; derived contexts do not check the clock.
 //
 // If a kgo hook has set record.Context, as tracing hooks do, you can use that
 // context in place of ctx. The handler gets a copy of the record whose Context
@@ -91,9 +91,9 @@ func Progress(ctx context.Context, n int) {
 // handler, Halting reports whether ctx is canceled.
 //
 // When Halting is true, the handler should finish the record that it is working
-// on, and return [ErrHalted]. It must not return nil, which would mark all of
-// its records as handled. The records that it marked with [Progress] are
-// committed, unless Seek was called.
+// on, and return [ErrHalted]. Returning nil would mark all of its records as
+// handled, including those that it did not get to. The records that it marked
+// with [Progress] are committed, unless Seek was called.
 //
 // During a revocation or shutdown, Halting stays false in two kinds of calls,
 // which get [Config.DrainTimeout] to finish:

@@ -131,9 +131,9 @@ type PartitionStatus struct {
 
 	// HighWatermark is the partition's high watermark, or -1 until it is known.
 	// Lag is the number of offsets from Position to HighWatermark, or 0 until it
-	// is known. Both are refreshed at least about every 15 s, even if the
-	// partition is paused or blocked. That requires an active Run and a partition
-	// leader that responds.
+	// is known. Neither is more than about 15 s old, even if the partition is
+	// paused or blocked. That requires an active Run and a partition leader that
+	// responds.
 	HighWatermark, Lag int64
 
 	// Queued is the number of buffered records, including those in flight.
@@ -167,9 +167,9 @@ type PartitionStatus struct {
 	BlockedSince time.Time
 	Err          error
 
-	// Stopped is the reason why the partition was stopped: the *Failure for
-	// which OnFailure returned StopPartition, or ErrOutOfRange with
-	// OutOfRangeStop.
+	// Stopped is the reason why the member stopped consuming the partition, or
+	// nil. After a [StopPartition] decision it is the *[Failure]. With
+	// [OutOfRangeStop] it wraps [ErrOutOfRange].
 	Stopped error
 
 	// Paused is true between [Member.Pause] and Resume.
@@ -183,7 +183,7 @@ type PartitionStatus struct {
 	// Rate is how fast the partition grows, in offsets per second. Demand is the
 	// handler time needed to keep up with that rate, in seconds per second: 0.5
 	// means that a handler would be busy half of the time. Both are measured only
-	// with [Config.AutoBalance], and are 0 until then.
+	// with [Config.AutoBalance], and are 0 until the first measurement.
 	//
 	// Demand does not count waiting or failed calls. It also leaves out per-call
 	// overhead that would disappear with larger batches.

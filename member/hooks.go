@@ -160,10 +160,10 @@ func (h *Hooks) State() State { return State(h.events.State()) }
 // Dialer returns a kgo.Dialer option that keeps a client with [Hooks] in its
 // group during a broker restart. A [Member] does this automatically.
 //
-// Without it, kgo drops its classic group membership, which cancels Lead, after
-// two consecutive refused connections while it looks for the coordinator. When
-// one of three brokers restarts, that affects about one member in six. With
-// this dialer, kgo keeps retrying for the session timeout.
+// Without it, kgo drops its membership if two connections in a row are refused
+// while it looks for the coordinator. That also cancels Lead. When one of three
+// brokers restarts, that affects about one member in six. With this dialer, kgo
+// keeps retrying for the session timeout.
 //
 // dial opens the connections. If it is nil, a net.Dialer with a 10 s timeout is
 // used, as in kgo. kgo rejects kgo.DialTLSConfig together with a dialer, so for

@@ -74,10 +74,12 @@ type HooksConfig struct {
 	// for it, for at most PlanTimeout.
 	OnPlan func(ctx context.Context, round Round) (assign.Plan, error)
 
-	// Lead, if set, runs while this member is the group leader. It starts when
-	// the group adopts the first plan of the term, and should run until ctx is
-	// canceled. ctx is canceled before another member can lead, so return
-	// promptly. Once Done is closed, context.Cause(ctx) returns the reason.
+	// Lead, if set, runs while this member is the group leader. Use it for work
+	// that only one member should do. It starts once the group has received this
+	// member's first assignment as leader, which begins a [Term], and should run
+	// until ctx is canceled. ctx is canceled before another member can lead, so
+	// return promptly. Once ctx.Done is closed, context.Cause(ctx) returns the
+	// reason.
 	//
 	// Check ctx.Err before each action that must not overlap with another leader.
 	// After the process was suspended, ctx.Done can be closed slightly late, but
@@ -85,11 +87,11 @@ type HooksConfig struct {
 	// derived contexts do not check the clock.
 	//
 	// If the work finishes early, return [ErrTermDone], and Lead is not called
-	// again until the next term. Any other return during the term, including
-	// nil, or a panic emits EventLeadFailed. Lead is then restarted with the
-	// same ctx and term, after a backoff that doubles from 1 s to 30 s. A run
-	// longer than 30 s resets the backoff. The return value is ignored once ctx
-	// is canceled.
+	// again until the next term. Any other result, including nil or a panic,
+	// counts as a failure. The member then emits [EventLeadFailed] and restarts
+	// Lead with the same ctx and term, after a backoff that doubles from 1 s to
+	// 30 s. A run longer than 30 s resets the backoff. The return value is
+	// ignored once ctx is canceled.
 	//
 	// Lead runs on its own goroutine, never concurrently with itself, and does
 	// not block rebalances. It must not call Close, which waits for it.

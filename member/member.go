@@ -74,7 +74,7 @@ type Member struct {
 //
 // A record counts as a handler's output if it is produced on the handler's
 // goroutine, or with the handler's context or a context derived from it.
-// Commits do not wait for any other records. Close flushes those.
+// Commits do not wait for other records, but Close flushes them.
 func (m *Member) Client() *kgo.Client { return m.client }
 
 // Leading reports whether this member is the group leader; see [Hooks.Leading].

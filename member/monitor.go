@@ -41,9 +41,9 @@ type HandlerCall struct {
 	Outcome Outcome
 
 	// Continued is true if the handler will be called again for the unhandled
-	// records. That next call passes the [Monitor] the context that it returned
-	// for this call. If Continued is false, the context is not used again, so a
-	// tracing Monitor can end its span.
+	// records. The [Monitor] is then called again too, with the context that it
+	// returned for this call. If Continued is false, the context is not used
+	// again, so a tracing Monitor can end its span.
 	Continued bool
 
 	// Handled is the number of records that were handled, counted from the start

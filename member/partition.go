@@ -39,7 +39,7 @@ const Committed = -1
 // 'groupctl group reset' has no effect on such a handler.
 //
 // Do not save state only in Close. The member commits offsets periodically, so
-// after a crash the records behind the unsaved state would not be redelivered.
+// a crash would lose the state of records that are already committed.
 //
 // In a SQL database, prefer single statements to multi-statement transactions.
 // An owner that freezes inside a transaction keeps its row locks, which block

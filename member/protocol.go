@@ -23,8 +23,8 @@ const (
 	// if Config.RetryDelays is set.
 	//
 	// With older brokers, the client falls back to the classic protocol with
-	// franz-go's cooperative-sticky assignor. All members are then in
-	// StateFollowing, and Lead never runs.
+	// franz-go's cooperative-sticky assignor. Every member then reports
+	// [StateFollowing], even the group leader.
 	ConsumerProtocol
 )
 

@@ -41,8 +41,8 @@ func (t Term) Fence() Fence {
 // still be valid, and work can continue until Lead's context is canceled. ctx
 // can be Lead's context, or one with an earlier deadline.
 //
-// Check is safe for concurrent use, but OnEvent must not call it: if the term
-// is lost, Check ends it, which emits an event.
+// Check is safe for concurrent use. OnEvent must not call it, because Check may
+// itself emit an event.
 func (t Term) Check(ctx context.Context) error {
 	if t.check == nil {
 		return errors.New("cannot check a Term that this package did not create; use the Term passed to Lead")

@@ -171,7 +171,8 @@ func notPausedBy(unable []string) string {
 // A group without members needs no pause, and is reset with [Actor.Reset].
 //
 // If another live reset has changed one of the partitions since the plan was made, ResetLive fails
-// with [CodeCannotPause]. Otherwise it would undo that reset before the members had acted on it.
+// with [CodeCannotPause]. This keeps it from undoing that reset before the members have acted on
+// it.
 //
 // ResetLive joins the group with a temporary client, which copies the options of the Actor's client
 // except its hooks. It is therefore safe to create the Actor with the client of one of the group's

@@ -64,8 +64,8 @@ func recreatedTopics(plan *Reset, was, now map[string]string) (warnings []inspec
 //
 // [Actor.Reset] rejects the new plan if it has Errors. These report each partition in which the
 // group has committed since the earlier plan ([CodeOffsetsMoved]), or whose target is now out of
-// range ([CodeOutOfRange]). Set anyway to turn both into warnings. An out-of-range target is then
-// replaced by the nearest valid offset.
+// range ([CodeOutOfRange]). If the argument anyway is true, both are warnings instead. An
+// out-of-range target is then replaced by the nearest valid offset.
 //
 // Errors of the earlier plan remain errors, except that the check for active members is repeated.
 // In other respects, PlanAgain behaves like [Actor.PlanReset].
