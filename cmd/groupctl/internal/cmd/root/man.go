@@ -15,7 +15,7 @@ import (
 
 func newManCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:     "man FOLDER",
+		Use:     "man DIRECTORY",
 		Short:   "Write the man pages to a directory",
 		Long:    `Write one man page per command, such as groupctl-group-describe.1, to a directory.`,
 		Hidden:  true, // release archives already include the pages
