@@ -10,9 +10,9 @@ import (
 
 // A Load is what a member with Config.AutoBalance has measured about itself.
 type Load struct {
-	// Demand is the sum of PartitionStatus.Demand: the number of handler calls that must run at once to
-	// keep up. It is too high while a limit inside the handler has not been measured, and for 75 s
-	// after partitions arrive from a member in that state.
+	// Demand is the number of handler calls that must run at once to keep up. It is the sum of
+	// PartitionStatus.Demand. Until a limit inside the handler has been measured, time spent waiting
+	// for that limit counts as demand.
 	Demand float64
 
 	// Capacity is the number of calls that the member can serve at once: Config.Concurrency, or a lower

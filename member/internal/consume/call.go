@@ -36,7 +36,7 @@ type call struct {
 	yielded bool          // Each returned nil before the last record
 	span    *monitor.Span // nil unless the call is the handler's
 
-	timing *meter.Call // nil unless the handler is being timed
+	timing *meter.Call // nil without AutoBalance
 
 	askedToStop  atomic.Pointer[time.Time] // nil before askToStop
 	slotReleased atomic.Bool

@@ -10,7 +10,7 @@ import (
 
 // LoadNote implements commit.Config.Note.
 func LoadNote(p commit.Partition) string {
-	if load, ok := p.(*partition).load(); ok {
+	if load, ok := p.(*partition).meter.Load(time.Now()); ok {
 		return load.Note()
 	}
 	return ""
@@ -21,13 +21,6 @@ func InheritLoad(p commit.Partition, metadata string) {
 	if load, ok := memberbytes.ReadLoad(metadata); ok {
 		p.(*partition).meter.Inherit(load)
 	}
-}
-
-func (p *partition) load() (memberbytes.Load, bool) {
-	if p.meter == nil {
-		return memberbytes.Load{}, false
-	}
-	return p.meter.Load(time.Now())
 }
 
 // meterArrivalsLocked passes the partition's totals to its meter.

@@ -65,8 +65,9 @@ func (p *partition) status(facts progress.Facts, limits progress.Limits) Status 
 		s.Ahead = len(p.keys.entries) - p.keys.open
 		s.HeldUp = p.heldUpLocked() != nil
 	}
-	load, _ := p.load()
-	s.Rate, s.Demand = load.Rate, load.Demand()
+	if p.meter != nil {
+		s.Rate, s.Demand = p.meter.Demand()
+	}
 	from := p.handledUpToLocked()
 	if from < 0 && p.watched.estimate != nil {
 		from = *p.watched.estimate

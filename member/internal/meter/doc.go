@@ -15,5 +15,5 @@
 //
 // The package does no I/O, reads no clock and starts no goroutine. One mutex guards a
 // [Meter] and its partitions, and nothing is called while it is held. A limited number of
-// calls is timed per second, so the overhead does not grow with throughput.
+// steps is timed per second, so the overhead does not grow with throughput.
 package meter

@@ -12,6 +12,7 @@ import (
 // number of slots, and that calls either queue for them (a pool) or share them (the CPU). That says which
 // part of each call was service and which was waiting. Under the right model, service does not depend on
 // how many calls were in flight when the call began: with too many slots it rises, with too few it falls.
+// A queue also shows on a saturated member, because it predicts when a call ends better than no limit does.
 
 // slotCounts are the limits that are tested.
 var slotCounts = [...]int{1, 2, 3, 4, 5, 6, 7, 8, 10, 12, 14, 16, 20, 24, 28, 32, 40, 50, 64, 80, 100, 128, 192, 256}
@@ -28,6 +29,8 @@ const (
 
 	minSlope     = 0.05 // below which calls do not count as slowing each other down
 	maxOvertaken = 0.15 // the fraction of calls that may end without a slot, if calls queue
+	minLead      = 0.25 // the fraction of contests by which a queue must win more than it loses
+	minContests  = 300  // below which none is forgotten
 	confirmAfter = 3    // updates, before another model is chosen
 )
 
@@ -36,6 +39,8 @@ type model struct {
 	total            float64 // recent service
 	overtaken        float64 // recent steps that ended without a slot
 	product, squares float64 // sums of the deviation in service times that in concurrency, and of its square
+
+	contests, lead float64 // steps whose end it predicted differently than unlimited; wins minus losses
 }
 
 // A limit finds the number of calls that a member can serve at once.
@@ -44,10 +49,11 @@ type limit struct {
 	counts     []int // the slot counts below configured
 	models     []model
 
-	variation           float64 // the sum of squared deviations in concurrency
-	steps, full, steady float64 // recent steps; those that took the last configured slot; those that began at the usual concurrency
+	variation            float64 // the sum of squared deviations in concurrency
+	steps, full, crowded float64 // recent steps; those that took the last configured slot; those that began beside others
 
 	chosen, candidate, votes int
+	proven                   bool    // chosen is more than a guess
 	scale                    float64 // changes with chosen, by the ratio of the two models' service
 
 	slots int
@@ -68,6 +74,9 @@ func newLimit(configured int) limit {
 func (l *limit) queueing(i int) int { return 1 + 2*i }
 func (l *limit) sharing(i int) int  { return 2 + 2*i }
 
+// sameKind reports whether two models differ at most in their number of slots.
+func sameKind(a, b int) bool { return a == b || a != unlimited && b != unlimited && a%2 == b%2 }
+
 // A step is a handler call, or a part of one, that succeeded.
 type step struct {
 	service  []float64 // by model
@@ -84,11 +93,14 @@ type usual struct {
 	at          float64
 	concurrency float64   // logarithmic
 	service     []float64 // per record, by model
+	last        []float64 // the same, of the last step
 }
 
 func (l *limit) add(u *usual, s step) {
 	if u.service == nil {
-		u.service = make([]float64, len(l.models))
+		u.service, u.last = make([]float64, len(l.models)), make([]float64, len(l.models))
+	} else {
+		l.compare(u, s)
 	}
 	u.steps++
 	weight := max(1/u.steps, min((s.at-u.at)/5, 0.1)) // at least 10 steps and 5 s
@@ -99,8 +111,8 @@ func (l *limit) add(u *usual, s step) {
 	if s.inFlight == l.configured {
 		l.full++
 	}
-	if s.inFlight > 1 && math.Abs(deviation) < 0.05 {
-		l.steady++
+	if s.inFlight > 1 {
+		l.crowded++
 	}
 	if u.steps > 2 {
 		l.variation += deviation * deviation
@@ -112,12 +124,32 @@ func (l *limit) add(u *usual, s step) {
 			product := deviation * min(service/mean-1, 4)
 			m.product, m.squares = m.product+product, m.squares+product*product
 		}
-		u.service[i] += weight * (service - mean)
+		u.service[i], u.last[i] = mean+weight*(service-mean), service
 	}
 	for i := 0; i < len(l.counts) && l.counts[i] <= s.position; i++ {
 		l.models[l.queueing(i)].overtaken++
 	}
 }
+
+// compare counts for each queue whether it predicted the end of a step better than unlimited did. The
+// prediction is that a step needs the same service as the partition's last one.
+func (l *limit) compare(u *usual, s step) {
+	miss := func(model int) float64 { return math.Abs(s.service[model] - u.last[model]*s.size) }
+	base, tie := miss(unlimited), 0.02*s.service[unlimited]
+	for i := range l.counts {
+		model := l.queueing(i)
+		m, own := &l.models[model], miss(model)
+		if i == 0 && !l.inOrder(model) { // it does not predict which of the steps ends next
+			own *= float64(s.inFlight)
+		}
+		if math.Abs(base-own) > tie {
+			m.contests, m.lead = m.contests+1, m.lead+math.Copysign(1, base-own)
+		}
+	}
+}
+
+// inOrder reports whether steps end in an order that a first-in, first-out queue allows.
+func (l *limit) inOrder(model int) bool { return l.models[model].overtaken <= maxOvertaken*l.steps }
 
 // slope returns by how many percent a model's service rises if 1% more calls are in flight.
 func (l *limit) slope(model int) (slope, standardError float64) {
@@ -130,7 +162,8 @@ func (l *limit) update(seconds float64) {
 	if l.steps == 0 {
 		return
 	}
-	if best := l.best(); best != l.candidate {
+	best, proven := l.best()
+	if best != l.candidate {
 		l.candidate, l.votes = best, 0
 	}
 	if l.votes++; l.votes >= confirmAfter && l.candidate != l.chosen {
@@ -139,12 +172,17 @@ func (l *limit) update(seconds float64) {
 			l.chosen = l.candidate
 		}
 	}
+	if best == l.chosen {
+		l.proven = proven
+	}
 	switch {
+	case l.chosen != unlimited && !l.proven:
+		l.slots, l.kind = l.counts[(l.chosen-1)/2], memberbytes.SuspectedLimit
 	case l.chosen != unlimited:
 		l.slots, l.kind = l.counts[(l.chosen-1)/2], memberbytes.KnownLimit
 	case l.full > 0.02*l.steps:
 		l.slots, l.kind = l.configured, memberbytes.KnownLimit
-	case l.steady > 0.9*l.steps && l.variation < 10:
+	case l.saturated():
 		l.slots, l.kind = l.sustained(), memberbytes.SuspectedLimit
 	default:
 		l.slots, l.kind = l.sustained(), memberbytes.NoLimit
@@ -155,32 +193,68 @@ func (l *limit) update(seconds float64) {
 	if l.variation > minEvidence {
 		evidence = math.Exp(-seconds / evidenceSeconds)
 	}
-	l.steps, l.full, l.steady, l.variation = l.steps*recent, l.full*recent, l.steady*recent, l.variation*evidence
+	l.steps, l.full, l.crowded, l.variation = l.steps*recent, l.full*recent, l.crowded*recent, l.variation*evidence
 	for i, m := range l.models {
-		l.models[i] = model{m.total * recent, m.overtaken * recent, m.product * evidence, m.squares * evidence * evidence}
+		if m.contests > minContests {
+			m.contests, m.lead = m.contests*recent, m.lead*recent
+		}
+		l.models[i] = model{m.total * recent, m.overtaken * recent, m.product * evidence, m.squares * evidence * evidence, m.contests, m.lead}
 	}
 }
 
-// best returns the model that fits the evidence.
-func (l *limit) best() int {
+// best returns the model that fits the evidence, and whether the evidence rules out that there is no limit.
+func (l *limit) best() (model int, proven bool) {
 	certainty := 3.5 // standard errors
-	if l.chosen != unlimited {
+	if l.chosen != unlimited && l.proven {
 		certainty = 1.5
 	}
-	if slope, err := l.slope(unlimited); len(l.counts) == 0 || slope < minSlope || slope < certainty*err {
-		return unlimited
+	if queue := l.bestQueue(certainty); queue != unlimited {
+		return queue, true
 	}
-	for i := l.level(l.queueing); i < len(l.counts); i++ {
-		if l.models[l.queueing(i)].overtaken > maxOvertaken*l.steps {
+	if all, err := l.slope(unlimited); len(l.counts) > 0 && all >= max(minSlope, certainty*err) {
+		for i := l.level(l.queueing); i < len(l.counts); i++ {
+			if !l.inOrder(l.queueing(i)) {
+				continue
+			}
+			if slope, err := l.slope(l.queueing(i)); slope < all/4+err {
+				return l.queueing(i), true
+			}
+			break
+		}
+		return l.sharing(l.level(l.sharing)), true
+	}
+	if l.saturated() { // then only the order in which steps end hints at a queue
+		for i := 0; i < len(l.counts) && 2*l.counts[i] <= l.sustained(); i++ {
+			if l.models[l.queueing(i)].overtaken <= 0.01*l.steps {
+				return l.queueing(i), false
+			}
+		}
+	}
+	return unlimited, true
+}
+
+// bestQueue returns the queue that predicts steps best, among those whose service does not depend on the
+// concurrency. It returns unlimited if no queue is clearly better than that.
+func (l *limit) bestQueue(certainty float64) int {
+	best, most := unlimited, 0.0
+	for i := range l.counts {
+		model := l.queueing(i)
+		m := l.models[model]
+		// A single slot explains any order, because a step's service begins when the last one ends.
+		if i > 0 && !l.inOrder(model) || m.lead <= max(minLead*m.contests, certainty*math.Sqrt(m.contests)) {
 			continue
 		}
-		all, _ := l.slope(unlimited)
-		if slope, err := l.slope(l.queueing(i)); slope < all/4+err {
-			return l.queueing(i)
+		if slope, err := l.slope(model); m.lead > most && math.Abs(slope) < minSlope+2*err {
+			best, most = model, m.lead
 		}
-		break
 	}
-	return l.sharing(l.level(l.sharing))
+	return best
+}
+
+// saturated reports whether the member is always busy, at a concurrency that varies too little to show a limit.
+func (l *limit) saturated() bool {
+	slope, err := l.slope(unlimited)
+	return l.crowded > 0.9*l.steps && (l.variation < 10 || slope+2*err > 0.3)
 }
 
 // level returns the index of the slot count at which the slope of a family of models is closest to 0. If

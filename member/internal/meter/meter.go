@@ -10,8 +10,10 @@ import (
 )
 
 const (
-	// maxTimed is how many calls are timed in each second.
-	maxTimed = 4000
+	// maxTimed is how many steps are timed in each second, besides two for each running call.
+	maxTimed = 2000
+	// longStep is the duration from which a step counts even if other calls were not timed.
+	longStep = 0.25
 	// minStep is how many seconds of records a step of a call should cover.
 	minStep   = 0.002
 	maxStride = 1 << 16
@@ -26,18 +28,21 @@ type Config struct {
 
 // A Meter measures one member.
 type Meter struct {
-	cfg    Config
-	epoch  time.Time
-	resume atomic.Int64 // calls are not timed before this many nanoseconds after epoch
+	cfg     Config
+	epoch   time.Time
+	resume  atomic.Int64 // calls are not timed before this many nanoseconds after epoch
+	running atomic.Int32 // calls, timed or not
 
 	// Times are seconds since epoch.
 	mu      sync.Mutex
 	now     float64   // of the latest change to flight
+	ended   float64   // when the last step ended
 	flight  []*Call   // oldest first
 	shared  []float64 // by slot count: the service that a call has received since epoch, if calls share the slots
 	service []float64 // scratch space, by model
 	second  float64   // when the current second began
 	timed   int       // in that second
+	resumed bool      // after a pause in timing, and calls that began during the pause are still running
 	limit   limit
 	perCall map[string]*float64 // by topic: the latest per-call cost that a partition could determine
 }
@@ -59,79 +64,13 @@ func (m *Meter) Capacity() int {
 	return m.cfg.Concurrency
 }
 
-// A Call is a handler call that is being timed. It belongs to the handler's goroutine. It consists of
-// steps if the handler takes one record at a time.
-type Call struct {
-	// Due is the number of handled records at which to call Next.
-	Due int
-
-	partition *Partition
-	ended     bool
-	handled   int // before this step
-	began     float64
-	inFlight  int       // when the step began, including itself
-	admitted  []float64 // by slot count: since when the step has a slot, if calls queue for them; -1 before
-	shared    []float64 // Meter.shared when the step began
-}
-
-// Begin starts to time a handler call. It returns nil if the call is not timed.
-func (p *Partition) Begin(now time.Time) *Call {
-	m := p.meter
-	since := now.Sub(m.epoch)
-	if int64(since) < m.resume.Load() {
-		return nil
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.advance(since.Seconds())
-	if m.timed++; m.timed >= maxTimed {
-		m.resume.Store(int64((m.second + 1) * float64(time.Second)))
-	}
-	n := len(m.shared)
-	numbers := make([]float64, 2*n)
-	c := &Call{partition: p, admitted: numbers[:n], shared: numbers[n:]}
-	m.enter(c)
-	return c
-}
-
-// Next ends a step after the call has handled the given number of records in all, and begins another.
-func (c *Call) Next(now time.Time, handled int) {
-	m := c.partition.meter
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if c.ended { // the handler has left a goroutine running
-		return
-	}
-	m.advance(now.Sub(m.epoch).Seconds())
-	m.leave(c, Result{Handled: handled, Single: true})
-	c.handled = handled
-	m.enter(c)
-}
-
-// A Result is the outcome of a call.
-type Result struct {
-	Handled     int  // records
-	Single      bool // the handler takes one record at a time
-	Failed      bool
-	Interrupted bool // it was cut short, through no fault of the handler
-}
-
-// End ends the call.
-func (c *Call) End(now time.Time, r Result) {
-	m := c.partition.meter
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.advance(now.Sub(m.epoch).Seconds())
-	m.leave(c, r)
-	c.ended = true
-}
-
 // advance accounts for the time up to now. Callers read the clock before they lock, so now may be in the past.
 func (m *Meter) advance(now float64) {
 	if now <= m.now {
 		return
 	}
-	if n := len(m.flight); n > 0 {
+	if len(m.flight) > 0 {
+		n := max(len(m.flight), int(m.running.Load()))
 		each := (now - m.now) / float64(n)
 		for i, slots := range m.limit.counts {
 			m.shared[i] += each * float64(min(slots, n))
@@ -139,13 +78,25 @@ func (m *Meter) advance(now float64) {
 	}
 	if m.now = now; now >= m.second+1 {
 		m.limit.update(now - m.second)
+		m.resumed = m.resumed || m.timed >= maxTimed
 		m.second, m.timed = now, 0
 	}
 }
 
-func (m *Meter) enter(c *Call) {
+// enter begins a step.
+func (m *Meter) enter(c *Call, handled int) {
+	running := int(m.running.Load())
+	if m.timed++; m.timed >= maxTimed+2*running {
+		m.resume.Store(int64((m.second + 1) * float64(time.Second)))
+	}
+	if n := len(m.shared); c.shared == nil {
+		numbers := make([]float64, 2*n)
+		c.admitted, c.shared = numbers[:n], numbers[n:]
+	}
 	m.flight = append(m.flight, c)
-	c.began, c.inFlight, c.Due = m.now, len(m.flight), c.handled+c.partition.stride
+	c.handled, c.began, c.inFlight = handled, m.now, len(m.flight)
+	c.partial = m.resumed && 10*c.inFlight < 9*running
+	m.resumed = c.partial
 	copy(c.shared, m.shared)
 	for i, slots := range m.limit.counts {
 		if c.admitted[i] = -1; c.inFlight <= slots {
@@ -169,6 +120,9 @@ func (m *Meter) leave(c *Call, r Result) {
 			}
 		}
 	}
+	if len(l.counts) > 0 { // with one slot, the order of the queue does not matter
+		m.service[l.queueing(0)], m.ended = m.now-max(c.began, m.ended), m.now
+	}
 
 	p, records := c.partition, r.Handled-c.handled
 	if r.Interrupted {
@@ -177,12 +131,16 @@ func (m *Meter) leave(c *Call, r Result) {
 	if p.countOutcome(r.Failed); r.Failed || records <= 0 {
 		return
 	}
-	switch took := m.service[unlimited]; {
+	took := m.service[unlimited]
+	switch stride := p.stride.Load(); {
 	case !r.Single:
-	case took < minStep && records >= p.stride:
-		p.stride = min(2*p.stride, maxStride)
+	case took < minStep && records >= int(stride):
+		p.stride.Store(min(2*stride, maxStride))
 	case took > 4*minStep:
-		p.stride = max(int(float64(records)*2*minStep/took), 1)
+		p.stride.Store(int32(max(float64(records)*2*minStep/took, 1)))
+	}
+	if c.partial && took < longStep { // the models did not see the calls that it may have waited for
+		return
 	}
 	l.add(&p.usual, step{service: m.service, size: p.size(records, r.Single), inFlight: c.inFlight, position: position, at: m.now})
 	p.addStep(m.service[l.chosen], records, r.Single)

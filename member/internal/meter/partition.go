@@ -3,6 +3,7 @@ package meter
 import (
 	"cmp"
 	"math"
+	"sync/atomic"
 	"time"
 
 	"github.com/groupkit/groupkit/internal/memberbytes"
@@ -25,12 +26,13 @@ type Partition struct {
 	meter   *Meter
 	perCall *float64 // the topic's
 
-	stride   int // records per step
+	stride   atomic.Int32 // records per step
 	usual    usual
 	failures float64 // the recent fraction of calls
 
 	cost             estimate.Mean
-	scale            float64 // limit.scale that cost and fit are expressed in
+	model            int     // that cost and fit are expressed in
+	scale            float64 // limit.scale of that model
 	fit              fit
 	service, records float64 // since sampled
 	started, sampled float64 // -1 before the first step
@@ -49,7 +51,9 @@ func (m *Meter) Partition(topic string) *Partition {
 	if m.perCall[topic] == nil {
 		m.perCall[topic] = new(float64)
 	}
-	return &Partition{meter: m, perCall: m.perCall[topic], stride: 1, cost: estimate.Mean{Kind: estimate.Duration}, scale: m.limit.scale, started: -1}
+	p := &Partition{meter: m, perCall: m.perCall[topic], cost: estimate.Mean{Kind: estimate.Duration}, model: m.limit.chosen, scale: m.limit.scale, started: -1}
+	p.stride.Store(1)
+	return p
 }
 
 // Inherit provides the load that the previous owner reported.
@@ -102,6 +106,22 @@ func (p *Partition) Load(now time.Time) (memberbytes.Load, bool) {
 	return load, load.Cost > 0 || load.Failing
 }
 
+// Demand returns the partition's offsets per second, and the handler seconds per second that they need
+// on this member. Unlike Load, it does not use the cost that an earlier owner measured.
+func (p *Partition) Demand() (rate, demand float64) {
+	p.meter.mu.Lock()
+	defer p.meter.mu.Unlock()
+	p.rescale()
+	rate, cost := p.rate.Value(), p.cost.Value()
+	if !p.cost.Known() && p.usual.service != nil {
+		cost = p.usual.service[p.model]
+	}
+	if !p.rate.Known() && p.inherited != nil {
+		rate = p.inherited.Rate
+	}
+	return rate, rate * cost * cmp.Or(p.density.Value(), 1)
+}
+
 func (p *Partition) countOutcome(failed bool) {
 	if p.failures *= 0.9; failed {
 		p.failures += 0.1
@@ -110,10 +130,17 @@ func (p *Partition) countOutcome(failed bool) {
 
 // rescale converts the history to the model that is now chosen.
 func (p *Partition) rescale() {
-	if factor := p.meter.limit.scale / p.scale; factor != 1 {
-		p.scale, p.service, p.fit = p.meter.limit.scale, p.service*factor, p.fit.scaled(factor)
-		p.cost.Scale(factor)
+	l := &p.meter.limit
+	if p.model == l.chosen && p.scale == l.scale {
+		return
 	}
+	factor := l.scale / p.scale
+	p.service, p.fit = p.service*factor, p.fit.scaled(factor)
+	if p.cost.Scale(factor); p.cost.Known() && !sameKind(p.model, l.chosen) {
+		// Another kind of model divides the service among the partitions in another way.
+		p.cost.Seed(p.usual.service[l.chosen], min(p.usual.steps, 10))
+	}
+	p.model, p.scale = l.chosen, l.scale
 }
 
 // size returns the cost of a step, in records of a full batch.

@@ -1,0 +1,205 @@
+package meter_test
+
+import (
+	"cmp"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/meter"
+)
+
+// A discipline is how a resource inside the handler serves more calls than it has slots.
+type discipline string
+
+const (
+	inOrder  discipline = "in-order"  // a mutex or a channel
+	atRandom discipline = "at-random" // database/sql
+	shared   discipline = "shared"    // a CPU
+)
+
+// A handler is one member without a Concurrency limit, with Poisson arrivals.
+type handler struct {
+	discipline
+	slots int     // 0 for no limit
+	busy  float64 // utilization; without a limit, as if there were 3 slots
+	noise float64 // the standard deviation of the logarithm of a call's service
+}
+
+type call struct {
+	partition int
+	left      float64 // seconds of service
+	timing    *meter.Call
+}
+
+// run returns each partition's note after every second, and its true cost. Costs differ by a factor of 4.
+func (h handler) run(meanCost float64, seconds int) (notes [][]memberbytes.Load, costs []float64) {
+	random, epoch := rand.New(rand.NewPCG(1, 1)), time.Unix(0, 0)
+	m, size := meter.New(meter.Config{}, epoch), cmp.Or(h.slots, 3)
+	var parts []*meter.Partition
+	for n := range 9 * size {
+		parts, costs = append(parts, m.Partition("t")), append(costs, meanCost*3/7*float64(int(1)<<(n%3)))
+	}
+	rate := h.busy * float64(size) / meanCost
+	queued := make([]int, len(parts))
+	var calls []*call // those that are served come first
+	var now, arrival float64
+	clock := func() time.Time { return epoch.Add(time.Duration(now * float64(time.Second))) }
+	begin := func(n int) {
+		calls = append(calls, &call{n, costs[n] * math.Exp(h.noise*random.NormFloat64()-h.noise*h.noise/2), parts[n].Begin(clock())})
+	}
+	for len(notes) < seconds {
+		served, speed := calls, 1.0
+		if h.slots > 0 && len(calls) > h.slots && h.discipline == shared {
+			speed = float64(h.slots) / float64(len(calls))
+		} else if h.slots > 0 && len(calls) > h.slots {
+			served = calls[:h.slots]
+		}
+		next, first := min(arrival, float64(len(notes)+1)), -1
+		for i, c := range served {
+			if end := now + c.left/speed; end < next {
+				next, first = end, i
+			}
+		}
+		for _, c := range served {
+			c.left -= (next - now) * speed
+		}
+		switch now = next; {
+		case first >= 0:
+			c := calls[first]
+			c.timing.End(clock(), meter.Result{Handled: 1, Single: true})
+			calls = slices.Delete(calls, first, first+1)
+			if free := h.slots - 1; h.discipline == atRandom && len(calls) > free {
+				i := free + random.IntN(len(calls)-free)
+				calls[free], calls[i] = calls[i], calls[free]
+			}
+			if queued[c.partition]--; queued[c.partition] > 0 {
+				begin(c.partition)
+			}
+		case now == arrival:
+			n := random.IntN(len(parts))
+			if queued[n]++; queued[n] == 1 {
+				begin(n)
+			}
+			arrival += random.ExpFloat64() / rate
+		default:
+			loads := make([]memberbytes.Load, len(parts))
+			for n, p := range parts {
+				loads[n], _ = p.Load(clock())
+			}
+			notes = append(notes, loads)
+		}
+	}
+	return notes, costs
+}
+
+// fraction returns the fraction of the seconds after the first minute in which the notes satisfy holds.
+func fraction(notes [][]memberbytes.Load, holds func([]memberbytes.Load) bool) float64 {
+	notes = notes[60:]
+	return float64(len(slices.DeleteFunc(slices.Clone(notes), func(loads []memberbytes.Load) bool { return !holds(loads) }))) / float64(len(notes))
+}
+
+// costError returns the summed error of the costs as a fraction of their sum. Costs count as the time for
+// which a record occupies the whole member.
+func costError(loads []memberbytes.Load, costs []float64, slots int) float64 {
+	var missed, sum float64
+	for n, load := range loads {
+		if slots > 0 {
+			load.Cost *= float64(slots) / load.Slots
+		}
+		missed, sum = missed+math.Abs(load.Cost-costs[n]), sum+costs[n]
+	}
+	return missed / sum
+}
+
+func TestWaitingForAPoolIsNotCost(t *testing.T) {
+	for _, h := range []handler{
+		{inOrder, 1, 0.5, 0.3}, {inOrder, 1, 0.8, 0}, {inOrder, 1, 4, 0}, {inOrder, 1, 4, 0.3},
+		{inOrder, 3, 0.8, 0.3}, {inOrder, 3, 1.3, 0}, {inOrder, 10, 0.8, 0.3}, {inOrder, 10, 4, 0.3},
+		{atRandom, 1, 0.5, 0.3}, {atRandom, 1, 4, 0.3}, {atRandom, 10, 0.8, 0.3},
+	} {
+		notes, costs := h.run(0.2, 180)
+		right := fraction(notes, func(loads []memberbytes.Load) bool {
+			return loads[0].Limit == memberbytes.KnownLimit && int(loads[0].Slots) == h.slots && costError(loads, costs, h.slots) < 0.15
+		})
+		if right < 0.9 {
+			t.Errorf("%+v: the limit and costs were right for %.0f%% of the time, want 90%%; the last note is %+v", h, 100*right, notes[len(notes)-1][0])
+		}
+	}
+}
+
+func TestAFastHandlerIsMeasuredBySampling(t *testing.T) {
+	for _, h := range []handler{{inOrder, 10, 0.8, 0.3}, {inOrder, 10, 1.3, 0.3}, {busy: 4, noise: 0.3}} {
+		notes, costs := h.run(0.002, 15) // at least 4,000 calls per second
+		loads := notes[len(notes)-1]
+		if known := loads[0].Limit == memberbytes.KnownLimit; known != (h.slots > 0) || known && int(loads[0].Slots) != h.slots {
+			t.Errorf("%+v: got %+v, want the handler's limit", h, loads[0])
+		}
+		if got := costError(loads, costs, h.slots); got > 0.1 {
+			t.Errorf("%+v: the costs are off by %.0f%%, want at most 10%%", h, 100*got)
+		}
+	}
+}
+
+// In these cases the costs of the partitions are uncertain, but the leader must learn of the overload.
+func TestAnOverloadedMemberNeverReportsNoLimit(t *testing.T) {
+	for _, d := range []discipline{atRandom, shared} {
+		for _, slots := range []int{1, 3} {
+			for _, busy := range []float64{1.3, 4} {
+				h := handler{d, slots, busy, 1}
+				notes, costs := h.run(0.2, 180)
+				if got := fraction(notes, func(loads []memberbytes.Load) bool { return loads[0].Limit != memberbytes.NoLimit }); got < 1 {
+					t.Errorf("%+v: reported a limit for %.0f%% of the time, want always", h, 100*got)
+				}
+				var utilization float64
+				for _, load := range notes[len(notes)-1] {
+					utilization += busy * float64(slots) / 0.2 / float64(len(costs)) * load.Cost / load.Slots
+				}
+				if math.Abs(utilization/busy-1) > 0.25 {
+					t.Errorf("%+v: got a utilization of %.2f, want %.1f within 25%%", h, utilization, busy)
+				}
+			}
+		}
+	}
+}
+
+func TestHandlersThatOnlySleepHaveNoLimit(t *testing.T) {
+	for _, noise := range []float64{0, 0.3, 1} {
+		for _, busy := range []float64{0.5, 4} {
+			h := handler{busy: busy, noise: noise}
+			notes, costs := h.run(0.2, 180)
+			if got := fraction(notes, func(loads []memberbytes.Load) bool { return loads[0].Limit == memberbytes.NoLimit }); got < 1 {
+				t.Errorf("%+v: reported no limit for %.0f%% of the time, want always", h, 100*got)
+			}
+			if got := costError(notes[len(notes)-1], costs, 0); got > 0.25 {
+				t.Errorf("%+v: the costs are off by %.0f%%, want at most 25%%", h, 100*got)
+			}
+		}
+	}
+}
+
+func TestAMovedPartitionReportsItsOldCostWhileCachesAreCold(t *testing.T) {
+	now := time.Unix(0, 0)
+	p := meter.New(meter.Config{Concurrency: 1}, now).Partition("t")
+	p.Inherit(memberbytes.Load{Rate: 1, Cost: 0.1, Slots: 1})
+	work := func(seconds int, takes time.Duration) memberbytes.Load {
+		for range seconds {
+			p.Begin(now).End(now.Add(takes), meter.Result{Handled: 1, Single: true})
+			now = now.Add(time.Second)
+		}
+		load, _ := p.Load(now)
+		return load
+	}
+	if load := work(70, 500*time.Millisecond); load.Cost != 0.1 || !load.Inherited {
+		t.Errorf("got %+v after 70 s, want the inherited cost of 0.1", load)
+	}
+	if _, demand := p.Demand(); math.Abs(demand-0.5) > 0.01 {
+		t.Errorf("got a demand of %.2f, want 0.5, as measured on this member", demand)
+	}
+	if load := work(20, 200*time.Millisecond); math.Abs(load.Cost-0.2) > 0.01 || load.Inherited {
+		t.Errorf("got %+v after 90 s, want a measured cost of 0.2", load)
+	}
+}
