@@ -23,6 +23,10 @@ func TestFailureModes(t *testing.T) {
 		}
 		return 0.07
 	}
+	outage := func(w *world) {
+		w.at(200, func() { w.down = true })
+		w.at(400, func() { w.down = false })
+	}
 	only := func(work map[int]float64) func(int, float64) float64 {
 		return func(n int, _ float64) float64 { return max(work[n], 0.04) }
 	}
@@ -37,6 +41,8 @@ func TestFailureModes(t *testing.T) {
 		{name: "low and fluctuating load", s: steady(scenario{concurrency: 1, poisson: true, noise: 1}, func(n int, _ float64) float64 { return 0.005 * float64(1+n%8) })},
 		{name: "even Poisson load", s: steady(scenario{concurrency: 1, poisson: true, noise: 0.5}, flat(0.1))},
 		{name: "handlers only sleep", s: steady(scenario{poisson: true, noise: 0.5}, func(n int, at float64) float64 { return 4 * skewed(n, at) })},
+		{name: "handlers sleep for very uneven times", s: steady(scenario{poisson: true, noise: 1.5}, func(n int, at float64) float64 { return 4 * skewed(n, at) })},
+		{name: "handlers that only sleep catch up after an outage", s: steady(scenario{script: outage}, func(n int, at float64) float64 { return 4 * skewed(n, at) })},
 		{name: "a batching sink is always busy", s: steady(scenario{concurrency: 1, batch: 1000, perCall: 0.3, poisson: true, cost: flat(0.001)}, skewed)},
 		{name: "a short burst", s: steady(one, func(n int, at float64) float64 {
 			if n%8 == 0 && at >= 300 && at < 305 {
@@ -44,10 +50,8 @@ func TestFailureModes(t *testing.T) {
 			}
 			return 0.08
 		})},
-		{name: "catching up after an outage", s: steady(scenario{concurrency: 1, script: func(w *world) {
-			w.at(200, func() { w.down = true })
-			w.at(400, func() { w.down = false })
-		}}, flat(0.08))},
+		{name: "catching up after an outage", s: steady(scenario{concurrency: 1, script: outage}, flat(0.08))},
+		{name: "a pool catches up after an outage", s: steady(scenario{pool: 1, script: outage}, flat(0.08))},
 		{name: "a shared downstream slows down", s: steady(scenario{concurrency: 1, speed: func(m int, at float64) float64 {
 			if at -= 4 * float64(m); at > 300 && at < 500 {
 				return 0.4

@@ -16,6 +16,11 @@ const (
 	minPadding = 0.01 // of the total weight, so that idle partitions are spread too
 	// maxRefusals bounds the size of the assignor's input.
 	maxRefusals = 1 << 18
+
+	// A plan leaves room to clear each backlog in catchUpTime seconds. The room is at most maxCatchUp of
+	// the partition's weight, so that the plan still fits when the backlog is gone.
+	catchUpTime = 180
+	maxCatchUp  = 0.1
 )
 
 // loads is a snapshot of the estimates for one group. It is immutable.
@@ -29,6 +34,7 @@ type loads struct {
 // A demand is the load of a partition, in typical members.
 type demand struct {
 	weight, variance float64
+	catchUp          float64 // further weight, for its backlog
 	excess           float64 // how many times the partition needs what a member can give it, at least
 }
 
@@ -84,6 +90,7 @@ func (p *Policy) measure(g assign.Group, owned assign.Assignment) *loads {
 			if d.weight > most {
 				d.weight, d.variance = most, d.variance*square(most/d.weight)
 			}
+			d.catchUp = min(max(part.lag()-rate*p.usualLag, 0)*cost/catchUpTime, maxCatchUp*d.weight)
 			demands[n] = d
 		}
 		fillUnknown(demands, known[i])
@@ -226,6 +233,7 @@ func weights(demands []demand, padding float64) []float64 {
 		if list[n] = d.weight + padding; scatter <= noise {
 			list[n] = mean + padding
 		}
+		list[n] += d.catchUp
 	}
 	return list
 }

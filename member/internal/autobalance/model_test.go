@@ -17,12 +17,13 @@ import (
 )
 
 // This file is a discrete-event model of a group, with the real meter, notes, policy and assignor.
-// Times are in seconds. Package member tests the same with real members, far more slowly.
+// Times are in seconds. members_test.go runs scenarios with real members, far more slowly.
 
 // A scenario is a group and its load. Zero values are 8 members, 64 partitions and an hour.
 type scenario struct {
 	members, partitions int
 	length, settle      float64 // waits and moves count after settle
+	silence             float64 // before the first record
 
 	concurrency int     // Config.Concurrency
 	pool        int     // slots inside the handler; 0 for no limit
@@ -50,6 +51,7 @@ type scenario struct {
 // A result is what happened after settle.
 type result struct {
 	p99               float64
+	longest           float64 // wait, from the start
 	moves, rebalances int
 	allMoves          int // from the start
 	oversized         []autobalance.Oversized
@@ -143,7 +145,7 @@ func (s scenario) run(t *testing.T, seed uint64) *world {
 		w.parts = append(w.parts, p)
 		w.give(p, w.workers[n%s.members])
 	}
-	w.every(1, 1, w.produce)
+	w.every(1, 1+s.silence, w.produce)
 	w.every(1, 1+w.random.Float64(), func() {
 		for _, p := range w.parts {
 			w.commit(p)
@@ -158,6 +160,9 @@ func (s scenario) run(t *testing.T, seed uint64) *world {
 		w.every(30, 0, w.checkTruth)
 	} else if !s.off {
 		w.every(autobalance.Interval(s.partitions).Seconds(), 5*w.random.Float64(), w.check)
+	}
+	if *trace && !s.oracle {
+		w.every(60, 30, w.logMembers)
 	}
 	if s.script != nil {
 		s.script(w)
@@ -244,15 +249,14 @@ func (w *world) call(m *worker, p *partition) {
 	}
 	timing := p.meter.Begin(w.time())
 	serve := func() {
+		w.longest = max(w.longest, w.now-records[0])
 		if m.serving++; w.now > w.settle {
 			for _, at := range records {
 				w.waits = append(w.waits, w.now-at)
 			}
 		}
 		w.at(w.now+took, func() {
-			if timing != nil {
-				timing.End(w.time(), meter.Result{Handled: len(records), Single: w.batch == 0, Failed: failed})
-			}
+			timing.End(w.time(), meter.Result{Handled: len(records), Single: w.batch == 0, Failed: failed})
 			p.handled, p.calls, m.calls, m.serving = p.handled+len(records), p.calls-1, m.calls-1, m.serving-1
 			if len(m.waiting) > 0 {
 				if w.randomPool {
@@ -362,6 +366,24 @@ func (w *world) check() {
 		}
 		w.rebalance()
 	}
+}
+
+// logMembers logs each member's true demand in slots, and the demand, slots and kind of limit that it reports.
+func (w *world) logMembers() {
+	line := fmt.Sprintf("%4.0f s:", w.now)
+	for n, truth := range w.utilizations() {
+		var demand float64
+		var last memberbytes.Load
+		for _, p := range w.parts {
+			if load, ok := memberbytes.ReadLoad(p.stored.Metadata); ok && p.last.number == n {
+				if demand += load.Demand(); !load.Inherited {
+					last = load
+				}
+			}
+		}
+		line += fmt.Sprintf(" | %.2f %5.2f/%-2.0f%c", truth, demand, last.Slots, " ?!"[last.Limit])
+	}
+	w.t.Log(line)
 }
 
 // utilizations returns the true demand on each member, in slots.

@@ -29,6 +29,9 @@ const (
 	linkLifetime  = 3600
 )
 
+// maxGrowth is the change in a topic's traffic up to which its partitions are assumed to keep their shares.
+const maxGrowth = 1.3
+
 // A partition is what the leader knows about one partition.
 type partition struct {
 	rate   estimate.Mean // offsets per second
@@ -85,6 +88,7 @@ func (p *Policy) Observe(at time.Time, reading Reading) {
 	for topic := range p.topics {
 		if len(reading[topic]) < len(p.topics[topic]) { // unsubscribed or recreated
 			delete(p.topics, topic)
+			delete(p.totals, topic)
 		}
 	}
 	for topic, samples := range reading {
@@ -98,10 +102,32 @@ func (p *Policy) Observe(at time.Time, reading Reading) {
 			}
 			parts[i].addNote(at, now, elapsed, s)
 		}
-		if changed >= max(3, len(parts)/10) { // the traffic has shifted, also where that is not proven yet
-			for i := range parts {
-				parts[i].rate.Doubt(doubtExposure)
-			}
+		if p.totals[topic] == nil {
+			p.totals[topic] = new(estimate.Mean)
+		}
+		followTraffic(parts, p.totals[topic], changed, now, elapsed)
+	}
+}
+
+// followTraffic applies changes that show in a topic as a whole sooner than in each of its partitions.
+// changed is the number of partitions whose own rate has just changed.
+func followTraffic(parts []partition, total *estimate.Mean, changed int, now, elapsed float64) {
+	var latest, estimated float64
+	complete := true
+	for i := range parts {
+		latest, estimated = latest+parts[i].latest, estimated+parts[i].rate.Value()
+		complete = complete && parts[i].endAt == now && parts[i].rate.Known()
+	}
+	factor := 1.0
+	if complete && elapsed >= 1 && total.Add(latest*elapsed, elapsed, elapsed) && estimated > 0 {
+		factor = total.Value() / estimated
+	}
+	shifted := changed >= max(3, len(parts)/10) || factor > maxGrowth || factor < 1/maxGrowth
+	for i := range parts {
+		if shifted {
+			parts[i].rate.Doubt(doubtExposure)
+		} else {
+			parts[i].rate.Scale(factor)
 		}
 	}
 }

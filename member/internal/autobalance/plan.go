@@ -48,6 +48,17 @@ type outcome struct {
 	relief      float64 // the same for the members at risk
 	moves       int
 	moved       float64 // weight
+
+	// The highest utilization, including backlogs, among the members that give or take load.
+	peakBefore, peakAfter float64
+}
+
+// worthwhile reports whether the gain justifies a rebalance.
+func (o outcome) worthwhile(l *loads) bool {
+	if l.mean >= 1 && o.gain < overloadedGain*l.total {
+		return false
+	}
+	return o.relief >= minGain && o.gain >= minGain+movePrice*o.moved && o.peakAfter <= o.peakBefore-minGain
 }
 
 // Plan runs the assignor without applying the result. It returns nil if a rebalance would not help.
@@ -69,13 +80,14 @@ func (p *Proposal) Plan(a assign.Assignor) (*Decision, error) {
 		}
 	}
 	l := p.loads
-	if best.relief < minGain || best.gain < minGain+movePrice*best.moved || l.mean >= 1 && best.gain < overloadedGain*l.total {
+	if !best.worthwhile(l) {
 		return nil, nil
 	}
 
 	d := &Decision{proposal: p, limit: limit}
 	for _, id := range p.owned.Members() {
-		d.Changes = append(d.Changes, Change{id, l.utilization(id, p.owned[id]), best.utilization[id]})
+		before, _ := l.utilization(id, p.owned[id])
+		d.Changes = append(d.Changes, Change{id, before, best.utilization[id]})
 	}
 	var before, after float64
 	for _, c := range d.Changes {
@@ -101,10 +113,14 @@ func (p *Proposal) predict(target assign.Assignment) outcome {
 	goal := min((l.mean+l.risk())/2, 1)
 	o := outcome{utilization: make(map[string]float64, len(l.members))}
 	for _, id := range p.owned.Members() {
-		before, after := l.utilization(id, p.owned[id]), l.utilization(id, target[id])
-		gain := (max(before, goal) - max(after, goal)) * l.members[id].capacity
+		before, backlogBefore := l.utilization(id, p.owned[id])
+		after, backlogAfter := l.utilization(id, target[id])
+		gain := (max(before+backlogBefore, goal) - max(after+backlogAfter, goal)) * l.members[id].capacity
 		if _, atRisk := slices.BinarySearch(p.atRisk, id); atRisk {
 			o.relief += gain
+		}
+		if after != before {
+			o.peakBefore, o.peakAfter = max(o.peakBefore, before+backlogBefore), max(o.peakAfter, after+backlogAfter)
 		}
 		o.utilization[id], o.gain = after, o.gain+gain
 	}
@@ -114,16 +130,16 @@ func (p *Proposal) predict(target assign.Assignment) outcome {
 	return o
 }
 
-// utilization returns the load that valid partitions would put on a member.
-func (l *loads) utilization(id string, partitions []assign.TopicPartitions) float64 {
-	sum := 0.0
+// utilization returns the load that valid partitions would put on a member: for new records, and to catch up.
+func (l *loads) utilization(id string, partitions []assign.TopicPartitions) (steady, catchUp float64) {
 	for _, tp := range partitions {
 		demands := l.topics[tp.Topic]
 		for _, n := range tp.Partitions {
-			sum += demands[n].weight
+			steady, catchUp = steady+demands[n].weight, catchUp+demands[n].catchUp
 		}
 	}
-	return sum / l.members[id].capacity
+	capacity := l.members[id].capacity
+	return steady / capacity, catchUp / capacity
 }
 
 // appliesTo reports whether g is still the group of the proposal.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/estimate"
 )
 
 const (
@@ -42,11 +43,13 @@ const (
 // A Policy holds what a leader has learned about its group.
 type Policy struct {
 	patience float64 // how long a partition with lag may go without a commit
+	usualLag float64 // of a partition that keeps up
 
 	mu       sync.Mutex
 	epoch    time.Time
 	observed float64
 	topics   map[string][]partition
+	totals   map[string]*estimate.Mean // offsets per second, by topic
 
 	checked     float64
 	watches     map[string]watch // by member ID
@@ -67,7 +70,10 @@ type watch struct {
 
 // New returns a policy for a group whose members commit at the given interval.
 func New(commitInterval time.Duration) *Policy {
-	return &Policy{patience: max(30, 3*commitInterval.Seconds()), topics: make(map[string][]partition), pausedSince: -1}
+	return &Policy{
+		patience: max(30, 3*commitInterval.Seconds()), usualLag: 2 + commitInterval.Seconds(),
+		topics: make(map[string][]partition), totals: make(map[string]*estimate.Mean), pausedSince: -1,
+	}
 }
 
 func (p *Policy) clock(at time.Time) float64 { return at.Sub(p.epoch).Seconds() }
@@ -84,6 +90,7 @@ func (p *Policy) Forget() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	clear(p.topics)
+	clear(p.totals)
 	p.epoch, p.observed, p.checked, p.pausedSince = time.Time{}, 0, 0, -1
 	p.watches, p.oversized, p.decided, p.rest, p.restEnd, p.retryAt = nil, nil, nil, 0, 0, 0
 }

@@ -92,18 +92,19 @@ func (sh shape) load(s scenario, seed uint64, busy float64, slots int) scenario 
 		}
 		return work[0][n] / s.cost(n, at)
 	}
-	s.settle = 600
+	s.silence, s.settle = 20, 600
 	return s
 }
 
 // A tally summarizes the runs of one row of a table.
 type tally struct {
-	p99, moves []float64
-	missed     []string
+	p99, moves, longest []float64
+	missed              []string
 }
 
-func (y *tally) add(seed uint64, w *world, met bool, want string) {
+func (y *tally) add(seed uint64, w result, met bool, want string) {
 	y.p99, y.moves = append(y.p99, w.p99), append(y.moves, float64(w.moves))
+	y.longest = append(y.longest, w.longest)
 	if !met {
 		y.missed = append(y.missed, fmt.Sprintf("seed %d: %.1f s, %d moves (want %s)", seed, w.p99, w.moves, want))
 	}
@@ -113,14 +114,20 @@ func (y *tally) add(seed uint64, w *world, met bool, want string) {
 func (y *tally) report(t *testing.T) {
 	slices.Sort(y.p99)
 	slices.Sort(y.moves)
+	slices.Sort(y.longest)
 	n := len(y.p99)
-	t.Logf("met on %d of %d seeds; p99 wait: median %.1f s, worst %.1f s; moves: median %.0f, most %.0f", n-len(y.missed), n, y.p99[n/2], y.p99[n-1], y.moves[n/2], y.moves[n-1])
+	t.Logf("met on %d of %d seeds; p99 wait: median %.1f s, worst %.1f s; moves: median %.0f, most %.0f; longest wait from the start: median %.0f s, worst %.0f s",
+		n-len(y.missed), n, y.p99[n/2], y.p99[n-1], y.moves[n/2], y.moves[n-1], y.longest[n/2], y.longest[n-1])
 	if 10*len(y.missed) > n {
 		t.Errorf("missed on %q", y.missed)
 	}
 }
 
 func TestRegularLoads(t *testing.T) {
+	testRegularLoads(t, func(s scenario, t *testing.T, seed uint64) result { return s.run(t, seed).result })
+}
+
+func testRegularLoads(t *testing.T, run func(scenario, *testing.T, uint64) result) {
 	for _, target := range []struct {
 		shape
 		p99   float64
@@ -134,11 +141,11 @@ func TestRegularLoads(t *testing.T) {
 				var y tally
 				for _, seed := range seeds() {
 					s := target.load(scenario{concurrency: 1}, seed, busy, 1)
-					w := s.run(t, seed)
+					r := run(s, t, seed)
 					if s.off = true; target.shape == even {
-						target.p99 = s.run(t, seed).p99
+						target.p99 = run(s, t, seed).p99 + 0.01
 					}
-					y.add(seed, w, w.p99 <= target.p99 && w.moves <= target.moves, fmt.Sprintf("%.0f s, %d", target.p99, target.moves))
+					y.add(seed, r, r.p99 <= target.p99 && r.moves <= target.moves, fmt.Sprintf("%.1f s, %d", target.p99, target.moves))
 				}
 				y.report(t)
 			})
@@ -171,6 +178,7 @@ func TestIrregularLoads(t *testing.T) {
 		{name: "pool-of-1", s: scenario{pool: 1}, slots: 1},
 		{name: "noisy-pool-of-3", s: scenario{pool: 3, partitions: 256, poisson: true, noise: 0.5, length: 1800}, slots: 3},
 		{name: "unordered-pool", s: scenario{pool: 1, randomPool: true, poisson: true, noise: 0.3}, slots: 1},
+		{name: "unordered-pool-of-3", s: scenario{pool: 3, partitions: 256, randomPool: true, poisson: true, noise: 0.3, length: 1800}, slots: 3},
 		{name: "batches", s: scenario{concurrency: 1, batch: 100, perCall: 0.1, poisson: true, noise: 0.2}, slots: 1},
 		{name: "by-key", s: scenario{keyed: true, concurrency: 100, pool: 4, poisson: true, noise: 0.3, length: 1800}, slots: 4},
 		{name: "daily-cycle", s: scenario{concurrency: 1, poisson: true}, slots: 1, modify: daily},
@@ -187,7 +195,7 @@ func TestIrregularLoads(t *testing.T) {
 					w := s.run(t, seed)
 					s.oracle = true
 					limit := 2*s.run(t, seed).p99 + 1
-					y.add(seed, w, w.p99 <= limit, fmt.Sprintf("%.1f s", limit))
+					y.add(seed, w.result, w.p99 <= limit, fmt.Sprintf("%.1f s", limit))
 				}
 				y.report(t)
 			})

@@ -61,7 +61,9 @@ func (r *run) add(deviation float64, s sample) bool {
 func (m *Mean) Add(amount, exposure, seconds float64) (changed bool) {
 	s := sample{amount, exposure}
 	defer m.learnNoise(s)
-	if m.Known() {
+	if m.Known() && m.total.amount == 0 && amount > 0 {
+		m.up, m.down = run{score: alarm}, run{} // after silence, a second sample proves the change
+	} else if m.Known() {
 		level := m.Value()
 		expected := level * exposure
 		variance := m.variance(max(level, (level+amount/exposure)/2)) * exposure * (1 + exposure/m.total.exposure)
@@ -98,9 +100,7 @@ func (m *Mean) learnNoise(s sample) {
 	difference := s.amount/s.exposure - p.amount/p.exposure
 	noise := difference * difference / (m.growth((p.amount+s.amount)/(p.exposure+s.exposure)) * (1/p.exposure + 1/s.exposure))
 	known := m.variance(1)
-	if m.pairs >= 3 {
-		noise = min(noise, 9*known+0.01)
-	}
+	noise = min(noise, 9*known+0.01)
 	m.pairs = min(m.pairs+1, noiseSamples)
 	m.noise = known + (noise-known)/float64(m.pairs+1)
 }
