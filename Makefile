@@ -133,7 +133,7 @@ else ifdef CELLS
 else
 	scripts/debian-packages.sh mvn=maven 'javac=openjdk-17-jdk-headless|openjdk-21-jdk-headless'
 	go test -run NONE -bench BenchmarkAdapter -benchtime 30x ./member/internal/planner
-	integration/engine.sh run -- integration/test.sh $(COST) -bench 'BenchmarkGrid|BenchmarkHeap|BenchmarkRebalance|BenchmarkByKey' ./bench
+	integration/engine.sh run -- integration/test.sh $(COST) -bench 'BenchmarkGrid|BenchmarkAutoBalance|BenchmarkHeap|BenchmarkRebalance|BenchmarkByKey' ./bench
 endif
 
 # Setups to measure alone, such as "groupkit,kgo".

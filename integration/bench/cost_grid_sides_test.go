@@ -17,6 +17,7 @@ type gridSide string
 
 const (
 	gridMember   gridSide = "Member"
+	gridBalanced gridSide = "Member with AutoBalance"
 	gridPlain    gridSide = "plain loop"
 	gridParallel gridSide = "goroutine per partition"
 	gridDefaults gridSide = "plain loop, kgo defaults"
@@ -46,8 +47,8 @@ func (j *gridJob) consume(ctx context.Context, ledger *gridLedger) error {
 	// Forwarders choose the output partition, so that acknowledgements arrive in input order.
 	opts := []kgo.Opt{kgo.SeedBrokers(j.Seeds...), kgo.RecordPartitioner(kgo.ManualPartitioner())}
 	work := gridWork{handler: j.Cell.Handler, output: j.Output, ledger: ledger}
-	if j.Side == gridMember {
-		m, err := member.New(member.Config{Group: j.Group, Topics: []string{j.Topic}, Client: opts})
+	if j.Side == gridMember || j.Side == gridBalanced {
+		m, err := member.New(member.Config{Group: j.Group, Topics: []string{j.Topic}, Client: opts, AutoBalance: j.Side == gridBalanced})
 		if err != nil {
 			return err
 		}
