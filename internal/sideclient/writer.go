@@ -1,10 +1,12 @@
 package sideclient
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -39,13 +41,15 @@ type Writer struct {
 type mode int
 
 const (
-	batched mode = iota
-	single       // one record at a time, of any size
+	direct  mode = iota // writes of one record, which never wait for each other
+	flushed             // writes of several records, through a flusher
+	single              // one record at a time, of any size
 )
 
 type producer struct {
 	*kgo.Client
-	writes int // in flight
+	flusher *flusher // only in mode flushed
+	writes  int      // in flight
 }
 
 // NewWriter returns a writer whose clients have the user's configuration plus more. The caller must
@@ -74,13 +78,17 @@ func IsUnknownTopic(err error) bool {
 //
 // Only the brokers limit a record's size: Kafka counts it after compression, and kgo before.
 func (w *Writer) Write(ctx context.Context, records ...*kgo.Record) (written int, err error) {
+	m := direct
+	if len(records) > 1 {
+		m = flushed
+	}
 	for written < len(records) {
 		rest := records[written:]
 		errs := []error{kerr.MessageTooLarge}
 		if large := slices.IndexFunc(rest, w.exceedsBatch); large < 0 {
-			errs = w.produce(ctx, batched, rest)
+			errs = w.produce(ctx, m, rest)
 		} else if large > 0 {
-			errs = w.produce(ctx, batched, rest[:large])
+			errs = w.produce(ctx, m, rest[:large])
 		}
 		for i, err := range errs {
 			if IsTooLarge(err) { // kgo also fails the records that were queued with it
@@ -124,23 +132,24 @@ func (w *Writer) writeAlone(ctx context.Context, r *kgo.Record) (err error) {
 	return err
 }
 
-// produce writes copies of the records, because kgo and hooks modify them, and returns the error of each.
+// produce writes one or more leading records, and returns the error of each. It writes copies, because kgo
+// and hooks modify them.
 func (w *Writer) produce(ctx context.Context, m mode, records []*kgo.Record) []error {
 	p, err := w.acquire(m)
 	if err != nil {
-		return slices.Repeat([]error{err}, len(records))
+		return []error{err}
 	}
-	errs := make([]error, len(records))
-	copies, index := make([]*kgo.Record, len(records)), make(map[*kgo.Record]int, len(records))
+	copies := make([]*kgo.Record, len(records))
 	for i, r := range records {
 		copies[i] = &kgo.Record{Topic: r.Topic, Partition: r.Partition, Key: r.Key, Value: r.Value, Headers: slices.Clone(r.Headers), Context: r.Context}
-		index[copies[i]] = i
 	}
-	results := p.ProduceSync(ctx, copies...)
-	for _, result := range results {
-		errs[index[result.Record]] = result.Err
+	var errs []error
+	if m == flushed {
+		errs = p.flusher.produce(ctx, copies)
+	} else {
+		errs = []error{p.ProduceSync(ctx, copies[0]).FirstErr()}
 	}
-	if err := results.FirstErr(); err != nil && !IsTooLarge(err) {
+	if err := cmp.Or(errs...); err != nil && !IsTooLarge(err) {
 		p.ForceMetadataRefresh() // the topic may have more partitions by now
 	}
 	w.release(p, slices.ContainsFunc(errs, IsUnknownTopic))
@@ -160,6 +169,9 @@ func (w *Writer) acquire(m mode) (*producer, error) {
 			return nil, fmt.Errorf("cannot create a producer: %w", err)
 		}
 		w.current[m] = &producer{Client: client}
+		if m == flushed {
+			w.current[m].flusher = newFlusher(client)
+		}
 		w.open[w.current[m]] = true
 	}
 	w.current[m].writes++
@@ -170,7 +182,10 @@ func (w *Writer) newClient(m mode) (*kgo.Client, error) {
 	minAge, _ := w.user.OptValue(kgo.MetadataMinAge).(time.Duration)
 	opts := append(slices.Clone(w.more), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.ProducerLinger(0),
 		kgo.MetadataMinAge(min(minAge, metadataMinAge)), kgo.UnknownTopicRetries(unknownTopicRetries))
-	if m == single {
+	switch m {
+	case flushed:
+		opts = append(opts, kgo.ManualFlushing(), kgo.MaxBufferedRecords(math.MaxInt32))
+	case single:
 		opts = append(opts, kgo.BrokerMaxWriteBytes(maxBatchBytes), kgo.ProducerBatchMaxBytes(maxBatchBytes), kgo.WithCompressor(w.compressor))
 	}
 	client, err := New(w.user, opts...)
@@ -179,7 +194,7 @@ func (w *Writer) newClient(m mode) (*kgo.Client, error) {
 	}
 	redirects, _ := client.OptValue(kgo.DefaultProduceTopicAlways).(bool)
 	holds, _ := client.OptValue(kgo.ManualFlushing).(bool)
-	if redirects || holds {
+	if redirects || holds && m != flushed {
 		client.Close()
 		return nil, errors.New("cannot turn off kgo.DefaultProduceTopicAlways or kgo.ManualFlushing for this write, because a custom kgo.Opt type hides the option: pass the option to the client exactly as kgo returns it")
 	}
@@ -199,7 +214,7 @@ func (w *Writer) release(p *producer, stale bool) {
 }
 
 func (w *Writer) isCurrentLocked(p *producer) bool {
-	return w.current[batched] == p || w.current[single] == p
+	return w.current[direct] == p || w.current[flushed] == p || w.current[single] == p
 }
 
 func (w *Writer) closeUnusedAndUnlock() {

@@ -1,0 +1,73 @@
+package sideclient_test
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/internal/sideclient"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+)
+
+// slowBuffering lets the broker respond to one record before kgo buffers the next.
+type slowBuffering struct{}
+
+func (slowBuffering) OnProduceRecordBuffered(*kgo.Record) { time.Sleep(time.Second) }
+
+// The broker rejects one record of each write until the writer compresses it. Concurrent writes share
+// the partition, so a rejection also fails their records.
+func TestNoRecordOvertakesARejectedOne(t *testing.T) {
+	const perWrite = 4
+	for _, writes := range []int{1, 3} {
+		for large := range perWrite {
+			t.Run(fmt.Sprintf("%d writes, record %d is large", writes, large), func(t *testing.T) {
+				kafkatest.InVirtualTime(t, func(t *testing.T) {
+					fake := kafkatest.NewCluster(t)
+					if err := fake.CreateTopic("dead", 1, map[string]string{"max.message.bytes": "1000"}); err != nil {
+						t.Fatal(err)
+					}
+					client := fake.NewClient(t, kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ConsumeTopics("dead"))
+					w := sideclient.NewWriter(client, kgo.WithHooks(slowBuffering{}))
+					defer w.Close()
+					var writing sync.WaitGroup
+					for key := range byte(writes) {
+						var records []*kgo.Record
+						for n := range byte(perWrite) {
+							records = append(records, &kgo.Record{Topic: "dead", Key: []byte{key}, Value: []byte{n}})
+						}
+						records[large].Value = bytes.Repeat(records[large].Value, 10_000)
+						writing.Go(func() {
+							if written, err := w.Write(t.Context(), records...); written != perWrite || err != nil {
+								t.Errorf("key %d: got %d records written and error %v, want %d and none", key, written, err, perWrite)
+							}
+						})
+					}
+					writing.Wait()
+
+					ends, err := kadm.NewClient(client).ListEndOffsets(t.Context(), "dead")
+					if err != nil {
+						t.Fatal(err)
+					}
+					order := make([][]byte, writes)
+					for left := ends["dead"][0].Offset; left > 0; {
+						client.PollFetches(t.Context()).EachRecord(func(r *kgo.Record) {
+							order[r.Key[0]] = append(order[r.Key[0]], r.Value[0])
+							left--
+						})
+					}
+					for key, got := range order {
+						if want := []byte{0, 1, 2, 3}; !slices.Equal(got, want) {
+							t.Errorf("key %d: got records %v, want %v", key, got, want)
+						}
+					}
+				})
+			})
+		}
+	}
+}
