@@ -217,8 +217,8 @@ func electionsRequireAlter(t *testing.T, c *cluster.Cluster) {
 	} else {
 		t.Log(err)
 	}
-	if len(answer.Data) != 1 || answer.Data[0].Done || answer.Data[0].Result != act.ResultUnknown || answer.Data[0].Predicted == nil {
-		t.Errorf("without ALTER: got %+v, want one predicted election that is not done", answer.Data)
+	if len(answer.Data) != 1 || answer.Data[0].Done || answer.Data[0].Result != "CLUSTER_AUTHORIZATION_FAILED" || answer.Data[0].Predicted == nil {
+		t.Errorf("without ALTER: got %+v, want one predicted election that was refused", answer.Data)
 	}
 	answer, err = act.New(loginAs(t, c, "full").client).Elect(ctx, act.Preferred(), first)
 	if err != nil || answer.Err() != nil || len(answer.Warnings) > 0 || len(answer.Data) != 1 || !answer.Data[0].Done || *answer.Data[0].From == *answer.Data[0].To {

@@ -58,7 +58,7 @@ const CodeConsent inspect.Code = "CONSENT_NEEDED"
 const CodeNotAsPredicted inspect.Code = "LEADER_NOT_AS_PREDICTED"
 
 // ResultUnknown is the result of an election whose outcome the controller did not report: the whole
-// request failed or was rejected, or the response omitted the partition.
+// request failed, or the response omitted the partition.
 const ResultUnknown predict.ElectionResult = "UNKNOWN"
 
 // Election is the predicted or actual outcome of an election for one partition.
@@ -75,10 +75,11 @@ type Election struct {
 	To *int32 `json:"to"`
 	// Result is the controller's result: [predict.ElectionDone], a Kafka error name, or
 	// [ResultUnknown]. It is the predicted result in a preview, and for a partition that was not
-	// sent because it needs no election.
+	// sent because it needs no election. If the whole election is refused, it is
+	// CLUSTER_AUTHORIZATION_FAILED or UNSUPPORTED_VERSION.
 	Result predict.ElectionResult `json:"result"`
-	// Done reports whether the controller responded, so that Election.Result and Election.To are
-	// observed rather than predicted.
+	// Done reports whether the controller responded for this partition, so that Election.Result and
+	// Election.To are observed rather than predicted.
 	Done bool `json:"done"`
 }
 
@@ -213,7 +214,7 @@ func sortLike(rows []Election, named []predict.TopicPartition) {
 // Rejected elections are reported in Errors. A leader that differs from the prediction causes the
 // warning [CodeNotAsPredicted]. Partitions are sent in batches of 1,000. If a request fails or its
 // response omits partitions, Errors has one entry for that request, and the affected rows have
-// [ResultUnknown].
+// [ResultUnknown], unless the request was not authorized.
 //
 // Elect returns an error if nothing was done: no broker responded, the controller rejected the
 // whole request, an unclean election lacks consent ([CodeConsent]), or the brokers are older than
@@ -246,14 +247,20 @@ func (a *Actor) Elect(ctx context.Context, kind Kind, partitions ...predict.Topi
 			Message: fmt.Sprintf("cannot run the unclean election of %s: these brokers support only preferred elections; unclean elections require Kafka 2.4", fewOf(requested)),
 		}
 		answer.Errors = append(answer.Errors, p)
+		setResults(requested, predict.ElectionResult(kerr.UnsupportedVersion.Message))
 		return answer, p
 	}
+	setResults(requested, ResultUnknown)
 	responded := false
 	for rows := range slices.Chunk(requested, electionBatchSize) {
-		for _, row := range rows {
-			row.Result = ResultUnknown
-		}
 		if err := a.request(ctx, kind, rows); err != nil {
+			// Only this error proves that nothing ran. NOT_CONTROLLER, for example, can follow the election.
+			if errors.Is(err, kerr.ClusterAuthorizationFailed) {
+				if !responded {
+					rows = requested
+				}
+				setResults(rows, predict.ElectionResult(kerr.ClusterAuthorizationFailed.Message))
+			}
 			p := problemOf(err, fmt.Sprintf("run the %v election of %s", kind, fewOf(rows)))
 			answer.Errors = append(answer.Errors, p)
 			if !responded {
@@ -273,6 +280,12 @@ func (a *Actor) Elect(ctx context.Context, kind Kind, partitions ...predict.Topi
 		}
 	}
 	return answer, nil
+}
+
+func setResults(rows []*Election, result predict.ElectionResult) {
+	for _, row := range rows {
+		row.Result = result
+	}
 }
 
 // onlyPreferred reports whether the brokers support only ElectLeaders v0, which

@@ -197,6 +197,9 @@ func TestElectReportsRejections(t *testing.T) {
 		if problem, ok := errors.AsType[inspect.Problem](err); !ok || problem.Code != inspect.CodeNotAuthorized || !strings.Contains(problem.Message, "ALTER on the cluster") || len(answer.Errors) != 1 {
 			t.Errorf("got %v, %+v, want NOT_AUTHORIZED naming ALTER on the cluster", err, answer)
 		}
+		if len(answer.Data) == 0 || slices.ContainsFunc(answer.Data, func(row act.Election) bool { return row.Done || row.Result != "CLUSTER_AUTHORIZATION_FAILED" }) {
+			t.Errorf("got rows %+v, want CLUSTER_AUTHORIZATION_FAILED in each", answer.Data)
+		}
 	})
 }
 
@@ -322,6 +325,9 @@ func TestUncleanElectionIsRejectedOnOldBrokers(t *testing.T) {
 		answer, err := actor.Elect(t.Context(), act.Unclean(act.RecordsMayBeLost), orders(2)...)
 		if problem, ok := errors.AsType[inspect.Problem](err); !ok || problem.Code != inspect.CodeUnsupported {
 			t.Errorf("got %v, %+v, want UNSUPPORTED", err, answer)
+		}
+		if len(answer.Data) != 1 || answer.Data[0].Result != "UNSUPPORTED_VERSION" {
+			t.Errorf("got rows %+v, want one with UNSUPPORTED_VERSION", answer.Data)
 		}
 		if n := elected.Load(); n != 0 {
 			t.Errorf("got %d ElectLeaders requests, want 0", n)

@@ -128,7 +128,7 @@ func elect(command *cobra.Command, s *session.Session, kind act.Kind, execute bo
 					acted = fmt.Sprintf("ran the %v election for %s", kind, output.Count(held, "partition"))
 				}
 				if unknown > 0 {
-					acted = fmt.Sprintf("requested the %v election for %s, of which %d have an unknown outcome", kind, output.Count(held+unknown, "partition"), unknown)
+					acted = fmt.Sprintf("requested the %v election for %s; the outcome is unknown for %s", kind, output.Count(held+unknown, "partition"), output.Count(unknown, "partition"))
 				}
 				return reply, err
 			}
@@ -165,7 +165,7 @@ func electTable(t *output.Table, rows []act.Election, executed bool) {
 	t.Row(head...)
 	for _, r := range rows {
 		to, reason := r.Predicted, string(r.Reason)
-		if executed && (r.Done || r.Result == act.ResultUnknown) {
+		if executed && (r.Done || r.Result != predict.ElectionNotNeeded) {
 			to = r.To
 		}
 		if reason == "" {
