@@ -48,7 +48,7 @@ func (h *history) withoutProgress() []*finding {
 		switch {
 		case b.Waited < h.limits.StallAfter:
 			continue
-		case b.Stalled, !h.isEmpty():
+		case h.isStalled(o), !h.isEmpty():
 		case advanced.Before(o.At.Add(h.limits.StallAfter - b.Waited)):
 			continue // nobody consumes it, or the next commit is not due yet
 		}
@@ -75,7 +75,7 @@ func (h *history) stallFinding(cause Cause, backlogs []Observation) (*finding, *
 	worst, members := backlogs[0].Backlog, map[string]watch.MemberRef{}
 	for _, o := range backlogs {
 		b := o.Backlog
-		if v.Sure == Possible && b.Stalled && !b.Unconfirmed {
+		if v.Sure == Possible && h.isStalled(o) && !b.Unconfirmed {
 			v.Sure, worst = Likely, b
 		}
 		position, owner := "has no committed offset", "it has no owner now"
@@ -117,12 +117,7 @@ func (h *history) blocked(backlogs []Observation) *finding {
 func (h *history) stalled(backlogs []Observation) *finding {
 	v, worst := h.stallFinding(Stalled, backlogs)
 	v.Says = fmt.Sprintf("The group is not committing: records have waited for %s.", waitedIn(worst, len(backlogs)))
-	departures := 0
-	for _, d := range h.gone {
-		if backlogs[0].At.Sub(d.rebalance.at) <= worst.Waited && owns(d.member, worst) {
-			departures++
-		}
-	}
+	departures := h.ownersGone(worst, backlogs[0].At)
 	switch {
 	case departures >= 2:
 		v.Says += fmt.Sprintf(" Its owner went away %s in that time, as in a crash loop.", times(departures))
@@ -142,6 +137,22 @@ func (h *history) stalled(backlogs []Observation) *finding {
 			shell.OfGroup("reset", h.group, "--topic", fmt.Sprintf("%s:%d", worst.Topic, worst.Partition), "--to", fmt.Sprint(*worst.Record+1), "--execute"))
 	}
 	return v
+}
+
+// isStalled reports whether a backlog has waited under an owner for long enough, or has outlasted
+// several owners. Members that exit on their first record own the partition for only a moment each.
+func (h *history) isStalled(o Observation) bool {
+	return o.Backlog.Stalled || h.ownersGone(o.Backlog, o.At) >= minRepeats
+}
+
+// ownersGone counts the owners that went away while a backlog, observed at now, was waiting.
+func (h *history) ownersGone(b *Backlog, now time.Time) (n int) {
+	for _, d := range h.gone {
+		if now.Sub(d.rebalance.at) <= b.Waited && owns(d.member, b) {
+			n++
+		}
+	}
+	return n
 }
 
 func owns(m watch.Member, b *Backlog) bool {

@@ -51,6 +51,7 @@ func progressCases() []progressCase {
 		})), []Cause{OpenTransaction}, Likely, `transactional.id is "payments-1"`},
 		{"a transaction has no name", stable(waiting(func(b *Backlog) { b.Transaction = &watch.Transaction{Offset: 8} })), []Cause{OpenTransaction}, Likely, "hanging"},
 		{"the only member crash-loops", slices.Concat(loop, empty, []Observation{waiting(func(b *Backlog) { b.Owner = nil })}), []Cause{Stalled, LeavesRepeatedly}, Likely, "went away 4 times"},
+		{"each member exits at once", slices.Concat(loop, empty, []Observation{waiting(unowned)}), []Cause{Stalled, LeavesRepeatedly}, Likely, "To skip the record"},
 		{"nobody consumes", append(slices.Clone(empty), waiting(unowned)), []Cause{Empty}, Certain, "Records have waited for 9m in orders-0"},
 		{"two resets of an empty group", slices.Concat(empty, commits(570, 590, 10, 0)), []Cause{Empty}, Certain, "no members"},
 		{"a consumer assigns itself", slices.Concat(empty, commits(0, 590, 30, 0)), []Cause{Fine}, Likely, "assign partitions themselves"},
