@@ -29,18 +29,25 @@ func lagWarnings(group string, lag *GroupLag) []Problem {
 	if lostIn != nil {
 		warnings = append(warnings, Problem{
 			Code: CodeCommittedBeforeStart, Target: group,
-			Message: fmt.Sprintf("the group %q has committed offsets before the log start offset in %d partitions, so records were deleted unconsumed: most in %s-%d (committed %d, log start %d); its members resume according to auto.offset.reset",
-				group, lost, lostIn.Topic, lostIn.Partition, *lostIn.Committed, *lostIn.Start),
+			Message: fmt.Sprintf("the group %q has committed offsets before the log start offset in %s, so records were deleted unconsumed: most in %s-%d (committed %d, log start %d); its members resume according to auto.offset.reset",
+				group, countPartitions(lost), lostIn.Topic, lostIn.Partition, *lostIn.Committed, *lostIn.Start),
 		})
 	}
 	if beyondIn != nil {
 		warnings = append(warnings, Problem{
 			Code: CodeCommittedBeyondEnd, Target: group,
-			Message: fmt.Sprintf("the group %q has committed offsets past the log end offset in %d partitions, such as %d in %s-%d, which ends at %d: the topic was recreated, or records were lost in an unclean election",
-				group, beyond, *beyondIn.Committed, beyondIn.Topic, beyondIn.Partition, *beyondIn.End),
+			Message: fmt.Sprintf("the group %q has committed offsets past the log end offset in %s, such as %d in %s-%d, which ends at %d: the topic was recreated, or records were lost in an unclean election",
+				group, countPartitions(beyond), *beyondIn.Committed, beyondIn.Topic, beyondIn.Partition, *beyondIn.End),
 		})
 	}
 	return warnings
+}
+
+func countPartitions(n int) string {
+	if n == 1 {
+		return "1 partition"
+	}
+	return fmt.Sprintf("%d partitions", n)
 }
 
 // markUnsubscribed marks the partitions of topics that the group's members no longer consume, and

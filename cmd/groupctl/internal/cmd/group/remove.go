@@ -56,7 +56,7 @@ Needs DESCRIBE on the group and its topics. --execute also needs DELETE on the g
 			attempt: fmt.Sprintf("tried to delete the group %q", args[0]),
 			hint:    "add --execute to delete the group",
 			summary: func(r *act.Removal) string {
-				return fmt.Sprintf("deleted the group %q with %d committed offsets", r.Group, len(r.Offsets))
+				return fmt.Sprintf("deleted the group %q with %s", r.Group, output.Count(len(r.Offsets), "committed offset"))
 			},
 		})
 	}
