@@ -2,6 +2,8 @@ package sideclient_test
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -9,6 +11,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/sideclient"
@@ -70,4 +73,33 @@ func TestNoRecordOvertakesARejectedOne(t *testing.T) {
 			})
 		}
 	}
+}
+
+// The first write holds the flush, because the broker does not respond. The second waits for its turn.
+func TestWritesEndWhileAFlushHangs(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "dead"))
+		w := sideclient.NewWriter(fake.NewClient(t))
+		records := []*kgo.Record{{Topic: "dead"}, {Topic: "dead"}}
+		if _, err := w.Write(t.Context(), records...); err != nil {
+			t.Fatal(err)
+		}
+		fake.Hang(0)
+		first := make(chan error)
+		go func() {
+			_, err := w.Write(t.Context(), records...)
+			first <- err
+		}()
+		time.Sleep(time.Second)
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if written, err := w.Write(ctx, records...); written != 0 || !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("waiting write: got %d records written and error %v, want 0 and the context's error", written, err)
+		}
+		w.Close()
+		if err := <-first; !errors.Is(err, kgo.ErrClientClosed) {
+			t.Errorf("flushing write: got error %v, want %v", err, kgo.ErrClientClosed)
+		}
+	})
 }
