@@ -353,6 +353,7 @@ func watchGroup(d described) watch.Group {
 		case i < len(d.metadata) && !offsetslog.IsElection(group.ProtocolType):
 			metadata := d.metadata[i]
 			member.JoinedWith, member.UserData, member.Resetting = metadata.JoinedWith, metadata.UserData, metadata.Resetting
+			member.LoadRebalances = metadata.LoadRebalances
 			if metadata.err != nil {
 				member.Unreadable = metadata.err.Error()
 			}

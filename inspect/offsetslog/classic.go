@@ -28,6 +28,8 @@ type ClassicMember struct {
 	Traits   *Traits
 	Assigned []watch.TopicPartitions
 	WarmUps  []watch.WarmUp
+	// LoadRebalances counts the rebalances that the member has triggered with member.Config.AutoBalance.
+	LoadRebalances int32
 	// JoinedWith is the generation that the member had when it joined, nil if it did not send
 	// it.
 	JoinedWith *int32
@@ -75,6 +77,7 @@ func readSubscription(assignor string, raw []byte, exactly bool) (ClassicMember,
 	}
 	member := ClassicMember{Topics: wire.SortedTopics(metadata.Topics), Rack: wire.NilIfEmpty(metadata.Rack)}
 	member.Resetting = len(metadata.Topics) == 0 && memberbytes.ParsePauseNote(metadata.UserData).Asks > 0
+	member.LoadRebalances = max(memberbytes.ParseJoinNote(metadata.UserData).LoadRebalances, 0)
 	if metadata.Version >= 2 {
 		member.JoinedWith = wire.Known(metadata.Generation)
 	}

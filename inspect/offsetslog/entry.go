@@ -124,6 +124,8 @@ type Member struct {
 	Assigned []watch.TopicPartitions `json:"assigned"`
 	// WarmUps are the partitions that a groupkit member prepares before it takes them over.
 	WarmUps []watch.WarmUp `json:"warmUps,omitempty"`
+	// LoadRebalances counts the rebalances that the member has triggered with member.Config.AutoBalance.
+	LoadRebalances int32 `json:"loadRebalances,omitempty"`
 	// Assignor is the server-side assignor that a member of a consumer group requests, or nil for
 	// the broker's default.
 	Assignor *string `json:"assignor"`

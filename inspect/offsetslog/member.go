@@ -40,7 +40,7 @@ func DecodeGeneration(value []byte) (*Generation, error) {
 		decoded, _ := ReadMember(wire.OrEmpty(generation.ProtocolType), wire.OrEmpty(generation.Assignor), subscription, assignment)
 		member.Rack, member.Traits, member.Resetting = decoded.Rack, decoded.Traits, decoded.Resetting
 		member.Topics, member.Owned, member.Assigned = decoded.Topics, decoded.Owned, decoded.Assigned
-		member.WarmUps = decoded.WarmUps
+		member.WarmUps, member.LoadRebalances = decoded.WarmUps, decoded.LoadRebalances
 		generation.Members = append(generation.Members, member)
 		if IsElection(wire.OrEmpty(generation.ProtocolType)) {
 			_ = verdict.Read(assignment)

@@ -131,6 +131,8 @@ type Member struct {
 	Owned []TopicPartitions `json:"owned,omitempty"`
 	// WarmUps are the partitions that a groupkit member prepares before it takes them over.
 	WarmUps []WarmUp `json:"warmUps,omitempty"`
+	// LoadRebalances counts the rebalances that the member has triggered with member.Config.AutoBalance.
+	LoadRebalances int32 `json:"loadRebalances,omitempty"`
 	// JoinedWith is the previous generation that a classic member reported when it joined the
 	// current one. Nil if it reported none or had none.
 	JoinedWith *int32 `json:"joinedWith,omitempty"`

@@ -26,6 +26,11 @@ type JoinNote struct {
 	Warming []WarmUp `json:"warming,omitempty"`
 	// WarmUpMillis is the member's Config.WarmUp.
 	WarmUpMillis int32 `json:"warmUpMs,omitempty"`
+
+	// LoadRebalances counts the rebalances that the member's AutoBalance has triggered. Only observers
+	// read it. Unlike a flag, it still shows in later generations, and unlike assignment user data, it
+	// does not keep the group from migrating to KIP-848.
+	LoadRebalances int32 `json:"loadRebalances,omitempty"`
 }
 
 // A WarmUp is a set of partitions that a member is preparing, and that move together.
@@ -38,7 +43,7 @@ type WarmUp struct {
 // AddJoinNote adds a note to a subscription's user data, which may be nil; see [AddAble] for generation.
 // If the result would exceed [MaxTraits], it returns data unchanged and an error.
 func AddJoinNote(data []byte, note JoinNote, generation int32) ([]byte, error) {
-	if len(note.Data) == 0 && !note.Warms {
+	if len(note.Data) == 0 && !note.Warms && note.LoadRebalances == 0 {
 		return data, nil
 	}
 	var joined []byte
@@ -60,7 +65,8 @@ func ParseJoinNote(data []byte) (n JoinNote) {
 		return n
 	}
 	body := data[prefixLength:]
-	if !bytes.Contains(body, []byte(`"data"`)) && !bytes.Contains(body, []byte(`"warms"`)) || json.Unmarshal(body, &n) != nil {
+	has := func(key string) bool { return bytes.Contains(body, []byte(key)) }
+	if !has(`"data"`) && !has(`"warms"`) && !has(`"loadRebalances"`) || json.Unmarshal(body, &n) != nil {
 		return JoinNote{}
 	}
 	return n

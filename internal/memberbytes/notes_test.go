@@ -26,6 +26,11 @@ func TestNotesWireFormat(t *testing.T) {
 		}
 	}
 
+	const counted = "\x00\x00\x00\x07gk\x01" + `{"pauses":1,"loadRebalances":2}`
+	if got, err := AddJoinNote(AddAble(nil, 7), JoinNote{LoadRebalances: 2}, 7); err != nil || string(got) != counted || ParseJoinNote(got).LoadRebalances != 2 {
+		t.Errorf("got %q, read as %+v, and error %v, want %q", got, ParseJoinNote(got), err, counted)
+	}
+
 	got := ParseAssignmentNote([]byte("gk\x01" + `{"leader":"a","data":"aGk=","warmUp":[{"t":[1]}],"moving":true}`))
 	if want := (AssignmentNote{Data: []byte("hi"), WarmUp: []Partitions{{"t": {1}}}, Moving: true}); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)

@@ -133,7 +133,7 @@ func loggedMember(m offsetslog.Member, protocolType string) watch.Member {
 		MemberRef: watch.MemberRef{ID: m.ID, Instance: m.Instance, ClientID: m.ClientID, Host: m.Host},
 		Topics:    m.Topics, Assigned: m.Assigned, Resetting: m.Resetting,
 		SessionTimeout: millis(m.SessionTimeout), RebalanceTimeout: millis(m.RebalanceTimeout),
-		WarmUps: m.WarmUps,
+		WarmUps: m.WarmUps, LoadRebalances: m.LoadRebalances,
 	}
 	if m.Topics == nil && protocolType == offsetslog.ProtocolConsumer {
 		member.Unreadable = "its subscription cannot be decoded"

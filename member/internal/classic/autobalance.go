@@ -72,6 +72,9 @@ func (g *Group) checkLoad(t *term, s kgox.Settings) error {
 	}
 	if policy.Decide(decision); decision != nil {
 		t.Emit(events.Event{Kind: events.LoadRebalance, Reason: decision.Reason, Loads: decision.Changes})
+		g.mu.Lock()
+		g.trigger.forLoad = true
+		g.mu.Unlock()
 		g.Replan(decision.Reason)
 	}
 	return err

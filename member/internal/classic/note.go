@@ -14,6 +14,9 @@ const maxJoinData = 8 << 10
 
 // joinNote collects the variable part of the member's next JoinGroup.
 func (g *Group) joinNote() (note memberbytes.JoinNote) {
+	g.mu.Lock()
+	note.LoadRebalances = g.trigger.countJoin()
+	g.mu.Unlock()
 	if owner := g.cfg.Owner; owner != nil && owner.WarmUps != nil {
 		note.Warms, note.Warming = true, owner.WarmUps()
 		note.WarmUpMillis = int32(min(owner.WarmUpTimeout.Milliseconds(), math.MaxInt32))

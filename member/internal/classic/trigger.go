@@ -30,6 +30,18 @@ type trigger struct {
 	reasons   []string
 	recompute bool      // see planner.Input
 	replanned time.Time // when Replan last triggered a rebalance
+
+	forLoad        bool  // AutoBalance has requested the next rebalance
+	loadRebalances int32 // see memberbytes.JoinNote
+}
+
+// countJoin is called before each JoinGroup, and returns loadRebalances.
+func (t *trigger) countJoin() int32 {
+	if t.forLoad {
+		t.forLoad = false
+		t.loadRebalances++
+	}
+	return t.loadRebalances
 }
 
 func (t *trigger) addReason(reason string) {
@@ -41,7 +53,7 @@ func (t *trigger) addReason(reason string) {
 // take hands the pending requests to the current rebalance.
 func (t *trigger) take() (reasons []string, recompute bool) {
 	reasons, recompute = t.reasons, t.recompute
-	t.reasons, t.recompute = nil, false
+	t.reasons, t.recompute, t.forLoad = nil, false, false
 	return reasons, recompute
 }
 
