@@ -261,50 +261,30 @@ func (h *history) loggedExpiry(d *departure) bool {
 // wasDropped reports whether the group waited for the member and then continued
 // without it.
 func (h *history) wasDropped(d *departure) bool {
-	r := d.rebalance
-	if r.waited < h.limits.Slow {
-		return false
-	}
-	if !h.wasAwaited(d) {
+	r, waited := d.rebalance, h.awaited(d)
+	if waited < h.limits.Slow {
 		return false
 	}
 	longest, session := h.longestBefore(r), h.sessionOf(d.member)
-	if session > 0 && r.waited+h.limits.Slow < longest {
+	if session > 0 && waited+h.limits.Slow < longest {
 		// Too early for the rebalance timeout: the member left, or its session
 		// expired.
-		if r.waited < session*8/10 {
+		if waited < session*8/10 {
 			return false
 		}
 		d.how, d.sure = howExpired, Likely
-		d.quote(r.waitedSince, r.waitSource, fmt.Sprintf("the group waited for %s for at least %s and continued without it, before the rebalance timeout of %s expired; its session timeout is %s", named(d.member.MemberRef), about.Duration(r.waited), about.Duration(longest), about.Duration(session)))
+		d.quote(r.waitedSince, r.waitSource, fmt.Sprintf("the group waited for %s for at least %s and continued without it, before the rebalance timeout of %s expired; its session timeout is %s", named(d.member.MemberRef), about.Duration(waited), about.Duration(longest), about.Duration(session)))
 		return true
 	}
 	d.how, d.sure = howDropped, Likely
-	d.quote(r.waitedSince, r.waitSource, fmt.Sprintf("the group waited for %s for at least %s and continued without it", named(d.member.MemberRef), about.Duration(r.waited)))
+	d.quote(r.waitedSince, r.waitSource, fmt.Sprintf("the group waited for %s for at least %s and continued without it", named(d.member.MemberRef), about.Duration(waited)))
 	if longest > 0 {
 		d.quote(r.at, r.source, fmt.Sprintf("the members' rebalance timeout is %s", about.Duration(longest)))
-		if r.waited > longest*3/4 {
+		if waited > longest*3/4 {
 			d.sure = Certain
 		}
 	}
 	return true
-}
-
-// wasAwaited reports whether the group was still waiting for the member when
-// the wait ended.
-func (h *history) wasAwaited(d *departure) bool {
-	if d.rebalance.waitSource == SourceMember {
-		// The wait continued after all others had joined.
-		return d.rebalance.waitedForAbsent
-	}
-	w := h.waitOf(d.rebalance)
-	// If the wait began before the first poll, only the log shows the earlier
-	// members.
-	if w == nil || w.before == nil && d.rebalance.source != SourceLog || w.before != nil && len(w.before.Members) == 0 {
-		return false
-	}
-	_, there := w.last[d.member.ID]
-	return there
 }
 
 func (h *history) waitOf(r *rebalance) *wait {

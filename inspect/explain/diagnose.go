@@ -156,11 +156,27 @@ func (h *history) attributeFollowUps() {
 			continue
 		}
 		before := h.rebalances[i-1]
-		if r.by == nil && !r.partial && before.by != nil && !before.follows && r.isQuiet() && r.at.Sub(before.at) < followWithin {
+		if r.by == nil && !r.partial && before.by != nil && !before.follows && r.isQuiet() && (r.at.Sub(before.at) < followWithin || r.assignsWithheld(before)) {
 			before.by.claim(r)
 			r.follows = true
 		}
 	}
+}
+
+// assignsWithheld reports whether r assigns partitions that the previous rebalance revoked. A busy member
+// can take longer than followWithin to release them.
+func (r *rebalance) assignsWithheld(previous *rebalance) bool {
+	withheld := countAssigned(previous.after)
+	return withheld < countAssigned(previous.before) && withheld < countAssigned(r.after)
+}
+
+func countAssigned(g watch.Group) (n int) {
+	for _, m := range g.Members {
+		for _, tp := range m.Assigned {
+			n += len(tp.Partitions)
+		}
+	}
+	return n
 }
 
 func (r *rebalance) isQuiet() bool { return len(r.joined)+len(r.left) == 0 }
@@ -205,10 +221,10 @@ func (h *history) claimOrdinary() []*rebalance {
 }
 
 // isRequested reports whether a member triggered the rebalance on purpose: the
-// leader logged it, a static member restarted, or a member handed over its
-// partitions. Elections, Connect and Streams do so routinely.
+// leader logged it or balances load, a static member restarted, or a member
+// handed over its partitions. Elections, Connect and Streams do so routinely.
 func (r *rebalance) isRequested() bool {
-	return r.software != consumers || r.restarted != nil || r.handedOver != nil || r.beginsWarmUp() ||
+	return r.software != consumers || r.restarted != nil || r.handedOver != nil || r.beginsWarmUp() || r.isForLoad() ||
 		len(r.causesOf("forced"))+len(r.causesOf("traits"))+len(r.causesOf("restarted")) > 0
 }
 
@@ -269,6 +285,9 @@ func changes(r *rebalance) string {
 	if len(parts) == 0 {
 		if words := r.describeCauses(); words != "" {
 			return "the same members; the leader's reason: " + words
+		}
+		if r.loadBalancer() != nil {
+			return r.describeForLoad()
 		}
 		if r.handedOver != nil {
 			return fmt.Sprintf("the same members; %s handed its partitions over, and left soon after", named(r.handedOver.MemberRef))

@@ -20,8 +20,8 @@
 // A verdict is [Certain] if the observations rule out every other cause, [Likely] if another cause
 // would be a coincidence, and otherwise [Possible]. Verdicts are sorted by confidence, and then by
 // the number of rebalances that they explain. Rebalances without a known cause count as
-// [Unexplained]. If members only joined, left or restarted, or if nothing happened, the verdict is
-// [Fine].
+// [Unexplained]. The verdict is [Fine] if nothing happened, if members only joined, left or
+// restarted, or if member.Config.AutoBalance moved partitions.
 //
 // A group with a stalled [Backlog] is never [Fine]. Its verdict [Stalled] or [OpenTransaction] comes
 // before every verdict that may be routine.

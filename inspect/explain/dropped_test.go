@@ -57,3 +57,31 @@ func TestCommitBetweenRebalancesIsNotLate(t *testing.T) {
 		}
 	}
 }
+
+// The leader starts a second rebalance as soon as a follower is evicted, so no poll
+// sees a stable group in between.
+func TestPollsAloneNameAnEvictedFollower(t *testing.T) {
+	a, b, d := member("a-1", 0, 1), member("b-1", 2, 3), member("d-1")
+	for _, m := range []*watch.Member{&a, &b, &d} {
+		m.SessionTimeout, m.RebalanceTimeout = 0, 0 // only the log has them
+	}
+	const preparing = "PreparingRebalance"
+	stable := []Observation{polled(0, "Stable", a, b)}
+	waits := []Observation{polled(1, preparing, a, b, d), polled(13, preparing, a, b, d)}
+	again := func(until float64) []Observation {
+		return []Observation{polled(13.5, preparing, a, d), polled(until, preparing, a, d), polled(until+0.5, "Stable", a, d)}
+	}
+	for name, c := range map[string]struct {
+		seen  []Observation
+		named bool
+	}{
+		"a second rebalance follows":            {slices.Concat(stable, waits, again(16)), true},
+		"the wait began before the first poll":  {slices.Concat(waits, again(16)), true},
+		"it left while another member was slow": {slices.Concat(stable, waits, again(40)), false},
+	} {
+		v := Diagnose("g", c.seen, Limits{}).Verdicts[0]
+		if named := len(v.Members) == 1 && v.Members[0].ID == b.ID; v.Cause != SlowToRejoin || named != c.named {
+			t.Errorf("%s: got verdict %+v, want %s with b-1 named = %t", name, v, SlowToRejoin, c.named)
+		}
+	}
+}

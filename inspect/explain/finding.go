@@ -47,6 +47,9 @@ func (h *history) accounts(all []*finding) []Account {
 			if r.by == by {
 				of.Rebalances++
 				of.At = append(of.At, r.at.UTC())
+				if by == h.ordinary && r.isForLoad() {
+					of.AutoBalance++
+				}
 			}
 		}
 		if of.Rebalances == 0 {

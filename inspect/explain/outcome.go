@@ -17,7 +17,8 @@ type outcomes struct {
 	gone       map[*rebalance][]outcome
 	end        time.Time // time of the last observation
 	joined     int       // new members, excluding returns
-	requested  int       // rebalances that a member requested
+	requested  int       // rebalances that a member requested, other than for load
+	forLoad    int       // rebalances that AutoBalance triggered
 }
 
 // outcome is a departure and the client's return, if any.
@@ -47,7 +48,9 @@ func (h *history) outcomesOf(rebalances []*rebalance, departures []*departure) o
 	}
 	for _, r := range rebalances {
 		all.joined += max(0, len(r.joined)-returns[r])
-		if r.isQuiet() && r.isRequested() {
+		if r.isForLoad() {
+			all.forLoad++
+		} else if r.isQuiet() && r.isRequested() {
 			all.requested++
 		}
 	}
@@ -176,6 +179,11 @@ func (h *history) summarize(f outcomes, v *finding) {
 		parts = append(parts, many(f.joined, "member")+" joined")
 	}
 	parts = append(parts, n.clauses()...)
+	if f.forLoad == 1 {
+		parts = append(parts, "AutoBalance moved partitions off a busy member")
+	} else if f.forLoad > 1 {
+		parts = append(parts, "AutoBalance moved partitions off a busy member "+times(f.forLoad))
+	}
 	switch {
 	case f.requested == 0:
 	case v.Explains == 1 && (h.software == consumers || h.software == candidates):
@@ -238,8 +246,9 @@ func (h *history) describeRequested(n int) string {
 }
 
 // areFrequent reports whether ordinary rebalances are frequent enough to need
-// attention.
+// attention. AutoBalance limits its own frequency.
 func (f outcomes) areFrequent() bool {
-	n := len(f.rebalances)
-	return n > maxOrdinary && f.rebalances[n-1].at.Sub(f.rebalances[0].at) < time.Duration(n-1)*restartWithin
+	others := slices.DeleteFunc(slices.Clone(f.rebalances), (*rebalance).isForLoad)
+	n := len(others)
+	return n > maxOrdinary && others[n-1].at.Sub(others[0].at) < time.Duration(n-1)*restartWithin
 }

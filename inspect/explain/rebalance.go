@@ -361,6 +361,9 @@ func (h *history) rebalancesFromPolls() {
 			h.rebalances = append(h.rebalances, r)
 		}
 		if o.Look.Settled() {
+			if settled == nil {
+				h.addRebalanceInProgress(o)
+			}
 			settled = o.Look
 		}
 	}

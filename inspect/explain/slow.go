@@ -22,7 +22,7 @@ func (h *history) slow(departures []*departure) []*finding {
 			continue
 		}
 		if slices.ContainsFunc(departures, func(d *departure) bool {
-			return d.rebalance == r && d.how == howExpired && (d.loggedExpiry || h.wasAwaited(d) || d.returned == r)
+			return d.rebalance == r && d.how == howExpired && (d.loggedExpiry || h.awaited(d) > 0 || d.returned == r)
 		}) {
 			continue // the group waited for a session to expire
 		}

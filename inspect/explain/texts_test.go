@@ -35,6 +35,9 @@ func allCases() [][]Observation {
 	for _, c := range progressCases() {
 		all = append(all, c.seen)
 	}
+	for _, c := range loadCases() {
+		all = append(all, c.seen)
+	}
 	return append(all, rareCases()...)
 }
 

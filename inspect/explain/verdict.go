@@ -113,6 +113,9 @@ type Account struct {
 	// If there are more than 20, the list has the first ten and the last ten.
 	Rebalances int         `json:"rebalances"`
 	At         []time.Time `json:"at"`
+	// AutoBalance is how many of the ordinary rebalances member.Config.AutoBalance triggered. It does
+	// not count the second phase of a cooperative rebalance.
+	AutoBalance int `json:"autoBalance,omitempty"`
 }
 
 // Verdict is one finding of a [Diagnosis]: a cause, with its evidence and a remedy.

@@ -2,6 +2,7 @@ package explain
 
 import (
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/groupkit/groupkit/inspect/watch"
@@ -9,13 +10,15 @@ import (
 
 // wait is a period in which polls showed an unstable group.
 type wait struct {
-	from, to time.Time // the first and the last poll
-	states   []stateAt
-	members  map[string]watch.Member // seen in any poll
-	last     map[string]watch.Member // at the last poll in PreparingRebalance
-	before   *watch.Group            // the previous stable state, or nil
-	over     bool
-	after    *watch.Group // the stable state that ended the wait
+	from, to      time.Time // the first and the last poll
+	states        []stateAt
+	members       map[string]watch.Member // seen in any poll
+	lastSeen      map[string]time.Time    // each member's last poll in PreparingRebalance
+	first         *watch.Group            // the first poll
+	before        *watch.Group            // the previous stable state, or nil
+	lastPreparing time.Time               // the last poll in PreparingRebalance
+	over          bool
+	after         *watch.Group // the stable state that ended the wait
 	// grew is the start of the join phase, or the latest arrival in it.
 	// longestQuiet is the longest time without an arrival.
 	grew         time.Time
@@ -68,7 +71,7 @@ func (h *history) findWaits() {
 			continue
 		}
 		if open == nil {
-			open = &wait{from: o.At, before: settled, members: map[string]watch.Member{}, peak: map[identity]int{}}
+			open = &wait{from: o.At, before: settled, first: poll, lastSeen: map[string]time.Time{}, members: map[string]watch.Member{}, peak: map[identity]int{}}
 			again := generation.Add(pollInterval)
 			if !generation.IsZero() && again.Before(o.At) && reflect.DeepEqual(*last, *poll) {
 				open.from = again // the polls in between were identical
@@ -81,9 +84,12 @@ func (h *history) findWaits() {
 		open.add(o.At, poll.State)
 		for _, m := range poll.Members {
 			open.members[m.ID] = m
+			if poll.State == "PreparingRebalance" {
+				open.lastSeen[m.ID] = o.At
+			}
 		}
 		if poll.State == "PreparingRebalance" {
-			open.last = byID(*poll)
+			open.lastPreparing = o.At
 		}
 	}
 	if open != nil {
@@ -117,6 +123,14 @@ func (w *wait) grow(at time.Time, poll *watch.Group) {
 // preparing returns a lower bound on the wait for members.
 func (w wait) preparing() time.Duration { return w.in("PreparingRebalance") }
 
+// preparingUntil returns the part of preparing that is not after t.
+func (w wait) preparingUntil(t time.Time) time.Duration {
+	if i := slices.IndexFunc(w.states, func(s stateAt) bool { return s.at.After(t) }); i >= 0 {
+		w.states = w.states[:i]
+	}
+	return w.preparing()
+}
+
 // completing returns a lower bound on the wait for the leader's assignment.
 func (w wait) completing() time.Duration { return w.in("CompletingRebalance") }
 
@@ -140,4 +154,48 @@ func (w wait) failedSyncs() int {
 		}
 	}
 	return n
+}
+
+// awaited returns how long the group waited for a member before it continued without it. It
+// returns 0 if the member went away while the group was still waiting for others.
+func (h *history) awaited(d *departure) time.Duration {
+	r := d.rebalance
+	if r.waitSource == SourceMember {
+		if r.waitedForAbsent { // the wait continued after all others had joined
+			return r.waited
+		}
+		return 0
+	}
+	w := h.waitOf(r)
+	if w == nil {
+		return 0
+	}
+	seen, there := w.lastSeen[d.member.ID]
+	switch {
+	case !there, w.before != nil && len(w.before.Members) == 0:
+		return 0
+	case seen.Equal(w.lastPreparing):
+		return r.waited
+	case r.source == SourcePoll:
+		// Another rebalance often follows an eviction at once, and polls see both as one.
+		if waited := w.preparingUntil(seen); r.waited-waited < h.limits.Slow {
+			return waited
+		}
+	}
+	return 0
+}
+
+// addRebalanceInProgress adds the rebalance that was in progress at the first poll and is complete at
+// end, if the group waited long and then lost a member. Nothing else can be said about such a rebalance.
+func (h *history) addRebalanceInProgress(end Observation) {
+	if len(h.waits) == 0 {
+		return
+	}
+	w := h.waits[0]
+	if _, left := compare(*w.first, *end.Look); w.after != end.Look || len(left) == 0 || w.longestQuiet < h.limits.Slow {
+		return
+	}
+	h.rebalances = append(h.rebalances, &rebalance{
+		at: end.At, source: SourcePoll, before: *w.first, after: *end.Look, waited: w.preparing(), waitedSince: w.from, waitSource: SourcePoll,
+	})
 }

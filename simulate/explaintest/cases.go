@@ -60,6 +60,25 @@ func joinGarbled(ctx context.Context, g *Group) {
 	g.startPlain("garbled", kgo.Balancers(garbledBalancer{kgo.CooperativeStickyBalancer()}))
 }
 
+// evictedAtTimeout returns a case in which the member "slow" misses a rebalance. The first member leads.
+func evictedAtTimeout(name string, members ...string) Case {
+	timeout := kgo.RebalanceTimeout(12 * time.Second)
+	return Case{
+		Name: name, defaultLimits: true,
+		setUp: func(g *Group) {
+			for i, member := range members {
+				g.Start(member, timeout, kgo.BlockRebalanceOnPoll())
+				g.AwaitMembers(i + 1)
+			}
+		},
+		provoke: func(ctx context.Context, g *Group) {
+			g.started()[slices.Index(members, "slow")].slowDown(ctx, 20*time.Second)
+			g.Start("d", timeout)
+		},
+		cause: explain.SlowToRejoin, says: "slow-", missedBy: []Source{fromLog},
+	}
+}
+
 func classicCases() []Case {
 	return []Case{
 		{
@@ -101,24 +120,9 @@ func classicCases() []Case {
 			},
 			cause: explain.SlowToRejoin, says: "slow-", missedBy: []Source{fromLog},
 		},
-		{
-			Name: "a member that is evicted at the rebalance timeout", defaultLimits: true,
-			setUp: func(g *Group) {
-				// The slow member joins first, so that it leads. Another leader would start a second
-				// rebalance at once. A poll that sees it takes both for one, and cannot name the member.
-				opts := []kgo.Opt{kgo.RebalanceTimeout(12 * time.Second), kgo.BlockRebalanceOnPoll()}
-				g.Start("slow", opts...)
-				g.AwaitMembers(1)
-				g.Start("a", opts...)
-				g.Start("b", opts...)
-				g.AwaitMembers(3)
-			},
-			provoke: func(ctx context.Context, g *Group) {
-				g.started()[0].slowDown(ctx, 20*time.Second)
-				g.Start("d", kgo.RebalanceTimeout(12*time.Second))
-			},
-			cause: explain.SlowToRejoin, says: "slow-", missedBy: []Source{fromLog},
-		},
+		evictedAtTimeout("a leader that is evicted at the rebalance timeout", "slow", "a", "b"),
+		// The leader starts a second rebalance at once, and polls see both as one.
+		evictedAtTimeout("a follower that is evicted at the rebalance timeout", "a", "b", "slow"),
 		{
 			Name: "a rolling restart without static membership", setUp: three(),
 			provoke: func(ctx context.Context, g *Group) {

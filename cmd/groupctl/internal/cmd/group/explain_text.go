@@ -96,6 +96,8 @@ func accounts(t *output.Table, d explain.Diagnosis) {
 	line := func(n int, what string) { t.Row(fmt.Sprintf("%6d  %s", n, what)) }
 	for _, a := range d.Accounts {
 		switch {
+		case a.AutoBalance > 0:
+			line(a.Rebalances, fmt.Sprintf("normal, of which AutoBalance triggered %d", a.AutoBalance))
 		case a.Cause == explain.Fine:
 			line(a.Rebalances, "normal: members joined, left or requested a rebalance")
 		case a.Verdict != nil:
