@@ -106,6 +106,9 @@ type Member struct {
 	// Lag is the member's lag in records, summed over those of its partitions whose lag is known.
 	// Nil unless requested, if no lag is known, and in a share group.
 	Lag *int64 `json:"lag"`
+	// Load is the load that member.Config.AutoBalance measured. It is requested together with Lag.
+	// Nil if the group reports no load, and while it rebalances.
+	Load *MemberLoad `json:"load,omitempty"`
 }
 
 // HoldUp is a member that has not reached the group's target epoch.

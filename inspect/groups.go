@@ -24,7 +24,8 @@ type GroupDetails struct {
 	// classic groups, the start time of the generation, and the partitions that members of consumer
 	// groups have yet to revoke.
 	Log bool
-	// Lag computes the consumer lag of groups and members.
+	// Lag computes the consumer lag of groups and members. It also adds their measured load, if they
+	// report any; see [PartitionLoad].
 	Lag bool
 	// Age adds the age of the oldest unprocessed record to the lag. It fetches one record from each
 	// partition with lag, which requires READ on the topic. Without READ it searches by timestamp;

@@ -112,6 +112,9 @@ type PartitionLag struct {
 	// consumers. Nil if there is none, for share groups, and unless Age is requested. With [Rate],
 	// only its Offset is set.
 	Transaction *watch.Transaction `json:"transaction"`
+	// Load is the load that member.Config.AutoBalance measured. Nil if the committed offset has no
+	// valid report, if the partition is Unsubscribed, or if the group no longer reports load.
+	Load *PartitionLoad `json:"load,omitempty"`
 }
 
 // measure sets a row's offsets and lag. committed is nil if the group has no offset there.
@@ -387,4 +390,7 @@ func (l *lagReader) addLag(group *Group, topics map[string]*rpc.TopicLeaders, en
 	}
 	l.warnings = append(l.warnings, markUnsubscribed(group)...)
 	l.warnings = append(l.warnings, lagWarnings(group.Group, lag)...)
+	if commits := l.commits[group.Group].Value; commits != nil {
+		addLoad(group, commits.ByName, time.Now())
+	}
 }

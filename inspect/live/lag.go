@@ -2,9 +2,8 @@ package live
 
 import (
 	"context"
-	"slices"
+	"maps"
 
-	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/inspect"
 )
 
@@ -25,49 +24,19 @@ func (r *reader) lag(ctx context.Context, g *Group) bool {
 			return false
 		}
 	}
-	weights := make(map[string]map[int32]float64)
-	for i := range rows {
-		if weight, ok := toConsume(&rows[i]); ok {
-			if weights[rows[i].Topic] == nil {
-				weights[rows[i].Topic] = make(map[int32]float64)
-			}
-			weights[rows[i].Topic][rows[i].Partition] = weight
-		}
-	}
+	weights := weigh(rows, toConsume)
 	if len(weights) == 0 && len(answer.Errors) > 0 {
 		r.errors = append(r.errors, answer.Errors...)
 		return false
 	}
-	for i := range g.Problem.Topics {
-		t := &g.Problem.Topics[i]
-		lags, unknown := make([]float64, t.Partitions), []int32{}
-		var known []float64
-		for p := range t.Partitions {
-			weight, ok := weights[t.Name][p]
-			if !ok {
-				unknown = append(unknown, p)
-				continue
-			}
-			lags[p] = weight
-			known = append(known, weight)
-		}
-		if len(unknown) > 0 {
-			median := 1.0
-			if slices.Sort(known); len(known) > 0 {
-				median = known[len(known)/2]
-			}
-			for _, p := range unknown {
-				lags[p] = median
-			}
-			r.warn(inspect.CodeNoLeader, t.Name, "the lag is unknown in %d partitions of the topic %q, such as %d, which has no leader or was not reported by the brokers; they are weighted with the topic's median", len(unknown), t.Name, unknown[0])
-		}
-		t.Weights = lags
-	}
-	if allZero(g.Problem) {
+	fill(g.Problem, weights, func(topic string, unknown []int32) float64 {
+		r.warn(inspect.CodeNoLeader, topic, "the lag is unknown in %d partitions of the topic %q, such as %d, which has no leader or was not reported by the brokers; they are weighted with the topic's median", len(unknown), topic, unknown[0])
+		return median(maps.Values(weights[topic]), 1)
+	})
+	if dropIfZero(g.Problem) {
 		r.warn(CodeNotPlannable, g.Seen.Group, "the group %q has no lag, so all partitions have equal weight", g.Seen.Group)
-		for i := range g.Problem.Topics {
-			g.Problem.Topics[i].Weights = nil
-		}
+	} else {
+		g.Unit = "records of lag"
 	}
 	return true
 }
@@ -81,13 +50,4 @@ func toConsume(p *inspect.PartitionLag) (float64, bool) {
 		return float64(*p.End - *p.Start), true
 	}
 	return 0, false
-}
-
-func allZero(g assign.Group) bool {
-	for i := range g.Topics {
-		if slices.ContainsFunc(g.Topics[i].Weights, func(w float64) bool { return w != 0 }) {
-			return false
-		}
-	}
-	return true
 }

@@ -33,6 +33,14 @@ type Options struct {
 	// WeighLag sets each partition's weight to the group's lag in it, in records. If the group has
 	// no lag, partitions have no weights.
 	WeighLag bool
+	// WeighLoad sets each partition's weight to its measured demand, if the group reports load (see
+	// [inspect.PartitionLoad]). Otherwise partitions have no weights. WeighLag takes precedence.
+	//
+	// A weight is a percentage of the median capacity of the members, and each member's Capacity is
+	// relative to that median, so weight divided by Capacity is utilization in percent. If no member has a
+	// known limit, a weight is a percentage of one busy handler. Weights are not corrected for the speed
+	// of the member that measured them.
+	WeighLoad bool
 }
 
 // Group is a running group, both as the cluster describes it and as input for an assignor.
@@ -41,6 +49,8 @@ type Group struct {
 	Seen inspect.Group
 	// Problem is the group as an input for package assign. It always passes [assign.Group.Check].
 	Problem assign.Group
+	// Unit describes the unit of the weights, such as "records of lag". It is empty if there are none.
+	Unit string
 }
 
 // reader collects the problems of one Read call.
@@ -70,6 +80,9 @@ func Read(ctx context.Context, in *inspect.Inspector, group string, options Opti
 	seen, g := r.read(ctx, group)
 	if g != nil && options.WeighLag && !r.lag(ctx, g) {
 		g = nil
+	}
+	if g != nil && options.WeighLoad && !options.WeighLag {
+		r.load(ctx, g)
 	}
 	answer := inspect.Answer[*Group]{
 		ClusterID: seen.ClusterID, ObservedAt: seen.ObservedAt, Data: g,

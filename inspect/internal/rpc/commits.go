@@ -2,9 +2,12 @@ package rpc
 
 import (
 	"context"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
 // CommittedOffset is a group's committed offset in one partition.
@@ -12,8 +15,17 @@ type CommittedOffset struct {
 	Offset int64
 	// Lag is the lag that the broker reports for a share group, or negative if it reports none.
 	Lag int64
+	// LoadNote is the commit's metadata if that has a [memberbytes.LoadNote], and otherwise empty.
+	LoadNote string
 	// Err is the partition-level error.
 	Err error
+}
+
+func withLoad(metadata *string) string {
+	if metadata == nil || !strings.Contains(*metadata, memberbytes.LoadNote) {
+		return ""
+	}
+	return *metadata
 }
 
 // GroupCommits are the committed offsets of one group. Newer brokers identify topics by ID only.
@@ -85,7 +97,7 @@ func ReadCommits(resp *kmsg.OffsetFetchResponse, groups []string, results map[st
 		for _, t := range g.Topics {
 			of := commits.topic(t.Topic, t.TopicID)
 			for _, p := range t.Partitions {
-				of[p.Partition] = CommittedOffset{Offset: p.Offset, Lag: -1, Err: kerr.ErrorForCode(p.ErrorCode)}
+				of[p.Partition] = CommittedOffset{Offset: p.Offset, Lag: -1, LoadNote: withLoad(p.Metadata), Err: kerr.ErrorForCode(p.ErrorCode)}
 			}
 		}
 		results[g.Group] = GroupResult[*GroupCommits]{commits, kerr.ErrorForCode(g.ErrorCode)}
@@ -99,7 +111,7 @@ func commitsOfOne(resp *kmsg.OffsetFetchResponse) GroupResult[*GroupCommits] {
 	for _, t := range resp.Topics {
 		of := commits.topic(t.Topic, [16]byte{})
 		for _, p := range t.Partitions {
-			of[p.Partition] = CommittedOffset{Offset: p.Offset, Lag: -1, Err: kerr.ErrorForCode(p.ErrorCode)}
+			of[p.Partition] = CommittedOffset{Offset: p.Offset, Lag: -1, LoadNote: withLoad(p.Metadata), Err: kerr.ErrorForCode(p.ErrorCode)}
 			if err == nil && resp.Version < 2 {
 				err = kerr.ErrorForCode(p.ErrorCode) // v0 and v1 have no group-level error
 			}

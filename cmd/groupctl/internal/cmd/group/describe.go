@@ -55,6 +55,16 @@ start and end offsets. STABLE is the last stable offset, the limit for read_comm
 consumers. BLOCKED-BY names an open transaction that hides all unprocessed records of a
 partition from them, and ABORTS-IN is the time until it times out.
 
+A group with member.Config.AutoBalance also shows its measured load:
+
+  DEMAND       handler calls that must run at once to keep up; a trailing + means that some
+               of the member's partitions are not measured
+  CAPACITY     handler calls that the member can serve at once, if it has reached a limit
+  UTILIZATION  DEMAND divided by CAPACITY; above 100%, the member falls behind
+  RATE, COST   with --partitions: new offsets per second, and handler time per offset
+  REPORTED     with --partitions: age of the measurement, which is "stale" after a minute,
+               and "inherited" if an earlier owner measured COST
+
 ` + limitsHelp + `
 
 Needs DESCRIBE on each group and its topics. A precise AGE also needs READ on the topics, and
@@ -225,7 +235,13 @@ func topicLagTable(t *output.Table, row func(string, ...string), groups []inspec
 }
 
 func partitionLagTable(t *output.Table, row func(string, ...string), groups []inspect.Group, who func(string) string) {
-	first := true
+	first, load := true, reportsLoad(groups)
+	optional := func(loadCells ...string) []string {
+		if !load {
+			return nil
+		}
+		return loadCells
+	}
 	for _, g := range groups {
 		if g.Lag == nil {
 			continue
@@ -236,15 +252,17 @@ func partitionLagTable(t *output.Table, row func(string, ...string), groups []in
 				t.OmitIfAll("0", "LOST")
 				t.OmitIfAll("0s", "AGE")
 				t.OmitIfAll(output.Unknown, "DUE-IN", "LOST-IN")
-				row("GROUP", "TOPIC", "PARTITION", "LAG", "COMMITTED", "START", "STABLE", "END", "AGE", "DUE-IN", "LOST-IN", "LOST", "MEMBER")
+				head := []string{"TOPIC", "PARTITION", "LAG", "COMMITTED", "START", "STABLE", "END", "AGE", "DUE-IN", "LOST-IN", "LOST"}
+				row("GROUP", slices.Concat(head, optional("RATE", "COST", "DEMAND", "REPORTED"), []string{"MEMBER"})...)
 				first = false
 			}
 			owner := output.Unknown
 			if p.Member != nil {
 				owner = who(*p.Member)
 			}
-			row(output.Name(g.Group), output.Name(p.Topic), strconv.Itoa(int(p.Partition)), output.Number(p.Lag), committed(p), output.Number(p.Start), output.Number(p.Stable), output.Number(p.End), output.Duration(p.Age), output.Duration(p.DueIn), output.Duration(p.LostIn),
-				strconv.FormatInt(p.Lost, 10), owner)
+			cells := []string{output.Name(p.Topic), strconv.Itoa(int(p.Partition)), output.Number(p.Lag), committed(p), output.Number(p.Start), output.Number(p.Stable), output.Number(p.End),
+				output.Duration(p.Age), output.Duration(p.DueIn), output.Duration(p.LostIn), strconv.FormatInt(p.Lost, 10)}
+			row(output.Name(g.Group), slices.Concat(cells, optional(partitionLoadCells(p.Load)...), []string{owner})...)
 		}
 	}
 }

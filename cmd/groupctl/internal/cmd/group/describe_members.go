@@ -30,7 +30,7 @@ func memberIDs(groups []inspect.Group) []string {
 // memberTable omits empty and redundant columns. Each member has one line per topic, or a single line
 // in a wide table.
 func memberTable(t *output.Table, groups []inspect.Group, who func(string) string) {
-	head := []string{"GROUP", "MEMBER", "LEADS", "COUNTS", "ELECTED", "CANDIDATE", "PRIORITY", "PAYLOAD", "INSTANCE", "CLIENT", "HOST", "RACK", "EPOCH", "TRAITS", "LAG", "PARTITIONS", "TOPICS", "ASSIGNED", "TARGET"}
+	head := []string{"GROUP", "MEMBER", "LEADS", "COUNTS", "ELECTED", "CANDIDATE", "PRIORITY", "PAYLOAD", "INSTANCE", "CLIENT", "HOST", "RACK", "EPOCH", "TRAITS", "LAG", "DEMAND", "CAPACITY", "UTILIZATION", "PARTITIONS", "TOPICS", "ASSIGNED", "TARGET"}
 	var rows [][]string
 	leads, epochs, clients, topics, targets := false, false, false, false, false
 	elections, others := false, false
@@ -55,8 +55,9 @@ func memberTable(t *output.Table, groups []inspect.Group, who func(string) strin
 			about := append([]string{output.Name(g.Group), who(m.ID), leader}, candidacy...)
 			about = append(about,
 				output.OptionalName(m.Instance), output.Name(m.ClientID), strings.TrimPrefix(output.Name(m.Host), "/"), output.OptionalName(m.Rack), output.Number(m.Epoch),
-				traits(m.Traits), output.Number(m.Lag), partitionCount(m.Assigned), output.Names(m.Topics),
+				traits(m.Traits), output.Number(m.Lag),
 			)
+			about = append(append(about, memberLoadCells(m.Load)...), partitionCount(m.Assigned), output.Names(m.Topics))
 			if t.Wide() {
 				rows = append(rows, append(about, output.Assignment(m.Assigned), output.Assignment(m.Target)))
 				continue
@@ -74,7 +75,9 @@ func memberTable(t *output.Table, groups []inspect.Group, who func(string) strin
 	if len(rows) == 0 {
 		return
 	}
+	load := reportsLoad(groups)
 	shown := map[string]bool{
+		"DEMAND": load, "CAPACITY": load, "UTILIZATION": load,
 		"GROUP": len(groups) > 1, "LEADS": leads, "CLIENT": clients || t.Wide(), "EPOCH": epochs || t.Wide(),
 		"TOPICS": topics || t.Wide(), "TARGET": targets || t.Wide(),
 		"COUNTS": elections && t.Wide(), "ELECTED": elections, "CANDIDATE": elections, "PRIORITY": elections, "PAYLOAD": elections,

@@ -40,11 +40,11 @@ type livePlan struct {
 	// Problem is an --input line that reproduces the results.
 	Problem offline.Problem `json:"problem"`
 
-	group     inspect.Group
-	current   assign.Group // before members were added or removed
-	assignors []string
-	weighted  bool
-	settled   bool
+	group      inspect.Group
+	current    assign.Group // before members were added or removed
+	assignors  []string
+	weightUnit string // empty if all partitions weigh the same
+	settled    bool
 }
 
 func planLive(command *cobra.Command, s *session.Session, id string, flags planFlags, options offline.Options) error {
@@ -80,12 +80,18 @@ func planLive(command *cobra.Command, s *session.Session, id string, flags planF
 
 // plan reads the group and runs the assignors. On failure the plan is nil, and r has the error.
 func (r *planner) plan(ctx context.Context, in *inspect.Inspector, id string, flags planFlags, options offline.Options) (inspect.Answer[*live.Group], *livePlan) {
-	answer, err := live.Read(ctx, in, id, live.Options{WeighLag: flags.weights == "lag"})
+	answer, err := live.Read(ctx, in, id, live.Options{WeighLag: flags.weights == "lag", WeighLoad: flags.weights == "load" || flags.weights == ""})
 	r.warnings, r.errors = answer.Warnings, answer.Errors
 	if err != nil {
 		return answer, nil
 	}
 	group := answer.Data
+	if flags.weights == "load" && group.Unit == "" {
+		r.warnings = append(r.warnings, inspect.Problem{
+			Code: live.CodeNotPlannable, Target: id,
+			Message: fmt.Sprintf("--weights load has no effect, because the group %q reports no load; its members need member.Config.AutoBalance and traffic", id),
+		})
+	}
 	changed, ok := r.change(group, flags)
 	if !ok {
 		return answer, nil
@@ -100,7 +106,7 @@ func (r *planner) plan(ctx context.Context, in *inspect.Inspector, id string, fl
 	return answer, &livePlan{
 		ID: id, Results: results, Before: group.Problem.Ownership(), Problem: problem,
 		group: group.Seen, current: group.Problem, assignors: flags.assignors,
-		weighted: slices.ContainsFunc(group.Problem.Topics, func(t assign.Topic) bool { return t.Weights != nil }), settled: flags.settle,
+		weightUnit: group.Unit, settled: flags.settle,
 	}
 }
 

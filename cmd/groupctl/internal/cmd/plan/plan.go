@@ -46,8 +46,11 @@ move, and how balanced the result is. Nothing is changed.
 
 With a GROUP, the input is the live group: its members, subscriptions, current assignment, and
 the racks of members and replicas. Classic and KIP-848 groups are supported. --add-members and
---remove simulate membership changes, --weights lag weights each partition by its consumer
-lag, and --svg draws the assignment before and after.
+--remove simulate membership changes, and --svg draws the assignment before and after.
+
+--weights sets the weight of each partition: its measured load, its consumer lag, or equal
+weights. The default is load for a group with member.Config.AutoBalance, and otherwise equal.
+Load is not corrected for the speed of the member that measured it.
 
 With --input, the command reads one problem per line (JSON Lines) and writes one result per
 line, in the same order and without the -o json envelope. docs/groupctl/plan.md describes the
@@ -75,7 +78,7 @@ Needs DESCRIBE on the group and on the topics.`,
 	set.StringVar(&flags.input, "input", "", "read problems as JSON Lines from this file, or from standard input with -")
 	set.BoolVar(&flags.settle, "settle", false, "also show a cooperative group's final assignment, and how many rebalances it takes")
 	set.StringArrayVar(&flags.assignors, "assignor", []string{"balanced"}, "the assignor to run; repeatable")
-	set.StringVar(&flags.weights, "weights", "", "partition weights: lag, in records (default: equal weights)")
+	set.StringVar(&flags.weights, "weights", "", "partition weights: load, lag or equal (default: load if the group reports it, else equal)")
 	set.IntVar(&flags.addMembers, "add-members", 0, "simulate this many new members, subscribed to all of the group's topics")
 	set.StringArrayVar(&flags.remove, "remove", nil, "simulate this member leaving, by full or shortened member id or by instance id; repeatable")
 	set.StringVar(&flags.svg, "svg", "", "write an SVG of the assignment before and after to this file")
@@ -125,8 +128,8 @@ func checkOfflineFlags(command *cobra.Command, args []string) error {
 }
 
 func (f planFlags) check(command *cobra.Command) error {
-	if f.weights != "" && f.weights != "lag" {
-		return exit.Usagef("invalid --weights %q: use --weights lag, or omit it", f.weights)
+	if !slices.Contains([]string{"", "load", "lag", "equal"}, f.weights) {
+		return exit.Usagef("invalid --weights %q: use load, lag or equal", f.weights)
 	}
 	if f.addMembers < 0 || f.addMembers > maxAddedMembers {
 		return exit.Usagef("invalid --add-members %d: use a number from 0 to %d", f.addMembers, maxAddedMembers)

@@ -70,10 +70,7 @@ func (p *livePlan) names() []string {
 }
 
 func (p *livePlan) unit() string {
-	if p.weighted {
-		return "records of lag"
-	}
-	return "partitions"
+	return cmp.Or(p.weightUnit, "partitions")
 }
 
 // column is a member of the group before or after the simulated change.
@@ -162,7 +159,7 @@ func (p *livePlan) members(t *output.Table, assignor string) {
 		load := totalWeight(weights, a[c.ID])
 		bar = planview.Bar(load, most, barCells)
 		text = planview.Number(load)
-		if p.weighted {
+		if p.weightUnit != "" {
 			text += fmt.Sprintf(" in %d", a.Count(c.ID))
 		}
 		return bar + strings.Repeat("·", barCells-len([]rune(bar))), text
@@ -244,7 +241,7 @@ func (p *livePlan) picture() planview.Picture {
 		pic.Topics = append(pic.Topics, p.current.Topics[i].Name)
 	}
 	pic.Subtitle = fmt.Sprintf("%d partitions of %d topics, weighted by %s", partitions, len(p.current.Topics), p.unit())
-	if !p.weighted {
+	if p.weightUnit == "" {
 		pic.Subtitle = fmt.Sprintf("%d partitions of %d topics, equally weighted", partitions, len(p.current.Topics))
 	}
 	slices.Sort(pic.Topics)
