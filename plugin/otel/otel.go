@@ -43,8 +43,8 @@
 //	groupkit.handler.retries            counter    records that were passed to the handler again
 //
 // All have the attributes messaging.destination.name (the topic) and
-// messaging.consumer.group.name. [Watch] adds health and lag. Client metrics
-// come from kotel.
+// messaging.consumer.group.name. [OnEvent] counts the member's events, and
+// [Watch] adds health, lag and measured load. Client metrics come from kotel.
 package otel
 
 import (
@@ -61,11 +61,11 @@ import (
 )
 
 // Instrument adds tracing and metrics to config: a [Monitor] for the handler,
-// and the hooks of franz-go's kotel plugin for the client. Call it once, after
-// setting Config.Group and before member.New.
+// [OnEvent] for events, and the hooks of franz-go's kotel plugin for the client.
+// Call it once, before member.New. Set Config.Group and your own Config.OnEvent,
+// if any, first.
 //
-// If Config.Client already has kotel hooks, append Monitor to Config.Monitors
-// instead.
+// If Config.Client already has kotel hooks, use Monitor and OnEvent instead.
 func Instrument(config *member.Config, options ...Option) {
 	s := newSettings(options)
 	config.Client = append(config.Client[:len(config.Client):len(config.Client)], kgo.WithHooks(kotel.NewKotel(
@@ -73,6 +73,12 @@ func Instrument(config *member.Config, options ...Option) {
 		kotel.WithMeter(kotel.NewMeter(kotel.MeterProvider(s.metrics))),
 	).Hooks()...))
 	config.Monitors = append(config.Monitors[:len(config.Monitors):len(config.Monitors)], Monitor(config.Group, options...))
+	count, own := OnEvent(config.Group, options...), config.OnEvent
+	config.OnEvent = func(e member.Event) {
+		if count(e); own != nil {
+			own(e)
+		}
+	}
 }
 
 // An Option overrides a provider or the propagator. The defaults are

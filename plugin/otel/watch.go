@@ -29,8 +29,14 @@ var healthStates = []member.HealthState{member.HealthJoining, member.HealthIdle,
 //	groupkit.handler.paused   1 from Pause to Resume
 //	groupkit.handler.blocked  seconds without progress, by groupkit.cause, a member.Blocker; present
 //	                          only while the partition is blocked
+//	groupkit.handler.demand   member.PartitionStatus.Demand
+//	groupkit.load.demand      handler calls that must run at once to keep up
+//	groupkit.load.capacity    handler calls that the member can serve at once
 //
-// All have messaging.consumer.group.name, and the handler gauges also messaging.destination.name and
+// The last three need member.Config.AutoBalance, and are absent while member.Member.Load is zero. A member
+// without a known limit has no capacity.
+//
+// All gauges have messaging.consumer.group.name, and the handler gauges also messaging.destination.name and
 // messaging.destination.partition.id. Unregister the result if the process outlives the member. Watch
 // returns an error if the meter provider rejects an instrument.
 func Watch(m *member.Member, options ...Option) (metric.Registration, error) {
@@ -40,7 +46,11 @@ func Watch(m *member.Member, options ...Option) (metric.Registration, error) {
 	lag, lagErr := meter.Int64ObservableGauge("groupkit.handler.lag", metric.WithUnit("{record}"), metric.WithDescription("Offsets between the position and the end of the partition."))
 	paused, pausedErr := meter.Int64ObservableGauge("groupkit.handler.paused", metric.WithDescription("Whether the application has paused the partition."))
 	blocked, blockedErr := meter.Float64ObservableGauge("groupkit.handler.blocked", metric.WithUnit("s"), metric.WithDescription("How long the partition has had work without making progress."))
-	if err := errors.Join(healthErr, readyErr, lagErr, pausedErr, blockedErr); err != nil {
+	calls := metric.WithUnit("{call}")
+	partitionDemand, partitionErr := meter.Float64ObservableGauge("groupkit.handler.demand", calls, metric.WithDescription("Handler calls that must run at once to keep up with the partition."))
+	demand, demandErr := meter.Float64ObservableGauge("groupkit.load.demand", calls, metric.WithDescription("Handler calls that must run at once to keep up with the member's partitions."))
+	capacity, capacityErr := meter.Float64ObservableGauge("groupkit.load.capacity", calls, metric.WithDescription("Handler calls that the member can serve at once."))
+	if err := errors.Join(healthErr, readyErr, lagErr, pausedErr, blockedErr, partitionErr, demandErr, capacityErr); err != nil {
 		return nil, fmt.Errorf("creating the member's gauges: %w", err)
 	}
 	name, _ := m.Client().OptValue(kgo.ConsumerGroup).(string)
@@ -51,16 +61,27 @@ func Watch(m *member.Member, options ...Option) (metric.Registration, error) {
 		for _, state := range healthStates {
 			to.ObserveInt64(health, number(state == current.State), metric.WithAttributes(group, healthKey.String(string(state))))
 		}
+		load := m.Load()
+		measured := load != member.Load{}
+		if measured {
+			to.ObserveFloat64(demand, load.Demand, metric.WithAttributes(group))
+		}
+		if load.Capacity > 0 {
+			to.ObserveFloat64(capacity, load.Capacity, metric.WithAttributes(group))
+		}
 		for _, p := range m.Partitions() {
 			where := metric.WithAttributes(group, semconv.MessagingDestinationName(p.Topic), partitionAttr(p.Partition))
 			to.ObserveInt64(lag, p.Lag, where)
 			to.ObserveInt64(paused, number(p.Paused), where)
+			if measured {
+				to.ObserveFloat64(partitionDemand, p.Demand, where)
+			}
 			if p.Blocked != "" {
 				to.ObserveFloat64(blocked, time.Since(p.BlockedSince).Seconds(), where, metric.WithAttributes(causeKey.String(string(p.Blocked))))
 			}
 		}
 		return nil
-	}, health, ready, lag, paused, blocked)
+	}, health, ready, lag, paused, blocked, partitionDemand, demand, capacity)
 }
 
 func number(is bool) int64 {

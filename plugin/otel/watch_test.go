@@ -81,3 +81,24 @@ func TestWatchShowsBlockedAndPausedPartitions(t *testing.T) {
 		check()
 	})
 }
+
+// Two records arrive per second, and each takes a second.
+func TestWatchShowsTheMeasuredLoad(t *testing.T) {
+	test(t, nil, func(t *testing.T, l *lab) {
+		m := l.handle(member.Config{AutoBalance: true, Concurrency: 4, Order: member.ByKey},
+			member.Each(func(context.Context, *kgo.Record) error { time.Sleep(time.Second); return nil }))
+		if _, err := otel.Watch(m.Member, l.options()...); err != nil {
+			t.Fatal(err)
+		}
+		for n := range 120 {
+			l.ProduceRecords(&kgo.Record{Topic: "orders", Key: fmt.Append(nil, n)})
+			time.Sleep(time.Second / 2)
+		}
+		got := l.gauges()
+		for _, want := range []string{"groupkit.handler.demand billing orders 0 = 2", "groupkit.load.demand billing = 2", "groupkit.load.capacity billing = 4"} {
+			if !slices.Contains(got, want) {
+				t.Errorf("got gauges %q, want %q among them", got, want)
+			}
+		}
+	})
+}

@@ -39,6 +39,9 @@
 //	groupkit_handler_paused              gauge      by "topic" and "partition": 1 from Pause to Resume
 //	groupkit_handler_blocked_seconds     gauge      by "topic", "partition" and "cause", a member.Blocker: time
 //	                                                without progress; present only while the partition is blocked
+//	groupkit_handler_demand              gauge      by "topic" and "partition": member.PartitionStatus.Demand
+//	groupkit_load_demand                 gauge      handler calls that must run at once to keep up
+//	groupkit_load_capacity               gauge      handler calls that the member can serve at once
 //	groupkit_handler_duration_seconds    histogram  by "topic" and "outcome", a member.Outcome: time per handler
 //	                                                call (per record with Each)
 //	groupkit_handler_records_total       counter    by "topic" and "outcome": finished records, which were
@@ -47,6 +50,11 @@
 //	groupkit_missed_records_total        counter    records deleted before the group handled them, or missing
 //	                                                between the log end and the group's offset
 //	groupkit_events_total                counter    by "kind": all events
+//
+// The demand and capacity gauges need member.Config.AutoBalance, and are absent
+// while member.Member.Load is zero. A member without a known limit has no
+// capacity. The leader counts the rebalances that AutoBalance triggers in
+// groupkit_events_total{kind="load-rebalance"}.
 package prom
 
 import (
@@ -78,6 +86,8 @@ type Metrics struct {
 	topics  sync.Map // the topics whose series exist
 
 	leader, term, generation, owned, leaseLeft, state, health, ready, lag, queued, calls, paused, blocked *prometheus.Desc
+
+	demand, capacity, partitionDemand *prometheus.Desc
 
 	mu         sync.Mutex
 	member     *member.Member // nil before Watch
@@ -129,6 +139,10 @@ func New(group string) *Metrics {
 		paused:     gauge("handler_paused", "Whether the application has paused the partition.", "topic", "partition"),
 		blocked:    gauge("handler_blocked_seconds", "How long the partition has had work without making progress.", "topic", "partition", "cause"),
 		current:    member.StateJoining,
+
+		demand:          gauge("load_demand", "Handler calls that must run at once to keep up with the member's partitions."),
+		capacity:        gauge("load_capacity", "Handler calls that the member can serve at once."),
+		partitionDemand: gauge("handler_demand", "Handler calls that must run at once to keep up with the partition.", "topic", "partition"),
 	}
 	m.beginAtZero()
 	return m
@@ -221,7 +235,7 @@ func (m *Metrics) Describe(to chan<- *prometheus.Desc) {
 	for _, c := range m.counters() {
 		c.Describe(to)
 	}
-	for _, d := range []*prometheus.Desc{m.leader, m.term, m.generation, m.owned, m.leaseLeft, m.state, m.health, m.ready, m.lag, m.queued, m.calls, m.paused, m.blocked} {
+	for _, d := range []*prometheus.Desc{m.leader, m.term, m.generation, m.owned, m.leaseLeft, m.state, m.health, m.ready, m.lag, m.queued, m.calls, m.paused, m.blocked, m.demand, m.capacity, m.partitionDemand} {
 		to <- d
 	}
 }
@@ -266,8 +280,19 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 	for _, s := range []member.HealthState{member.HealthJoining, member.HealthIdle, member.HealthWorking, member.HealthStalled, member.HealthFenced, member.HealthClosed} {
 		send(m.health, number(s == health.State), string(s))
 	}
+	load := watched.Load()
+	measured := load != member.Load{}
+	if measured {
+		send(m.demand, load.Demand)
+	}
+	if load.Capacity > 0 {
+		send(m.capacity, load.Capacity)
+	}
 	for _, p := range watched.Partitions() {
 		n := strconv.Itoa(int(p.Partition))
+		if measured {
+			send(m.partitionDemand, p.Demand, p.Topic, n)
+		}
 		send(m.lag, float64(p.Lag), p.Topic, n)
 		send(m.queued, float64(p.Queued), p.Topic, n)
 		running := 0.0
