@@ -401,6 +401,9 @@ func TestHandlersAreMeasured(t *testing.T) {
 				continue
 			}
 			for _, m := range scope.Metrics {
+				if m.Name == "groupkit.events" { // not a handler metric
+					continue
+				}
 				switch data := m.Data.(type) {
 				case metricdata.Histogram[float64]:
 					for _, p := range data.DataPoints {

@@ -82,20 +82,20 @@ func TestWatchShowsBlockedAndPausedPartitions(t *testing.T) {
 	})
 }
 
-// Two records arrive per second, and each takes a second.
+// One record arrives per second, and takes 0.9 s. The gauges are rounded.
 func TestWatchShowsTheMeasuredLoad(t *testing.T) {
 	test(t, nil, func(t *testing.T, l *lab) {
-		m := l.handle(member.Config{AutoBalance: true, Concurrency: 4, Order: member.ByKey},
-			member.Each(func(context.Context, *kgo.Record) error { time.Sleep(time.Second); return nil }))
+		m := l.handle(member.Config{AutoBalance: true, Concurrency: 4},
+			member.Each(func(context.Context, *kgo.Record) error { time.Sleep(900 * time.Millisecond); return nil }))
 		if _, err := otel.Watch(m.Member, l.options()...); err != nil {
 			t.Fatal(err)
 		}
-		for n := range 120 {
-			l.ProduceRecords(&kgo.Record{Topic: "orders", Key: fmt.Append(nil, n)})
-			time.Sleep(time.Second / 2)
+		for range 60 {
+			l.Produce("orders", "order")
+			time.Sleep(time.Second)
 		}
 		got := l.gauges()
-		for _, want := range []string{"groupkit.handler.demand billing orders 0 = 2", "groupkit.load.demand billing = 2", "groupkit.load.capacity billing = 4"} {
+		for _, want := range []string{"groupkit.handler.demand billing orders 0 = 1", "groupkit.load.demand billing = 1", "groupkit.load.capacity billing = 4"} {
 			if !slices.Contains(got, want) {
 				t.Errorf("got gauges %q, want %q among them", got, want)
 			}
