@@ -23,10 +23,9 @@ type Group struct {
 	// Assignor is the protocol that the members of a classic group selected, or the server-side
 	// assignor of any other group type.
 	Assignor *string `json:"assignor"`
-	// Generation is the rebalance counter: the generation of a classic group's last completed
-	// rebalance, or the group epoch for the other types. The two are the same counter. A classic
-	// group that is converted to a consumer group continues from its generation, and offset commits
-	// carry either value in the same field.
+	// Generation counts the group's rebalances. For a classic group, it is the generation of the
+	// last completed rebalance. For the other types, it is the group epoch. The count continues
+	// when a classic group is converted to a consumer group.
 	Generation *int32 `json:"generation"`
 	// Epoch is the group epoch of a consumer, share or streams group. It increases when members,
 	// subscriptions or topics change. Nil for a classic group.
@@ -34,24 +33,26 @@ type Group struct {
 	// TargetEpoch is the group epoch for which the target assignment was computed. While it is less
 	// than Epoch, a new target assignment is pending. Nil for a classic group.
 	TargetEpoch *int32 `json:"targetEpoch"`
-	// Since is when Generation began, by the coordinator's clock, or nil if unknown. For a classic
-	// group it is the time of the state change in its latest record. For a stable group that is the
-	// end of the last rebalance; a static member that rejoins does not change it. For the other
-	// types it is when the epoch was incremented.
+	// Since is when the current Generation began, by the coordinator's clock, or nil if unknown.
+	// For a stable classic group, that is the end of the last rebalance; the restart of a static
+	// member does not change it. For the other group types, it is when the group epoch last
+	// increased.
 	Since *time.Time `json:"since"`
-	// HeldUpBy lists the members of a consumer or streams group that have not reached the target
-	// epoch, sorted by ID. Empty if there are none, and nil for the other types.
+	// HeldUpBy lists the members that a rebalance of a consumer or streams group is still waiting
+	// for, sorted by ID. These members have not reached TargetEpoch. It is empty if there are none,
+	// and nil for the other group types.
 	HeldUpBy []HoldUp `json:"heldUpBy"`
-	// Lag is the group's consumer lag. Nil unless requested with [GroupDetails], or if neither the
-	// members nor the committed offsets could be read.
+	// Lag is the group's consumer lag, if [GroupDetails.Lag] requested it. It is nil otherwise, and
+	// also if neither the members nor the committed offsets could be read.
 	Lag *GroupLag `json:"lag"`
 	// Leader is the member ID of a classic group's leader, which computes the assignment in each
-	// rebalance. Nil for an empty group and for the other types, which have no leader. In a
-	// member.Elect election, the group leader only counts the votes; the winner is in Elected.
+	// rebalance. Nil for an empty group and for the other types, which have no leader. If the group
+	// is a leader election run with member.Elect, the winner is in Elected and may be another
+	// member.
 	Leader *string `json:"leader"`
-	// Elected is the winner of a member.Elect election, read from the coordinator's response. Nil
-	// for other groups and for an election without members. It is also nil, with a warning, if the
-	// winner is unknown, as during a rebalance.
+	// Elected is the winner, if the group is a leader election run with member.Elect. It is nil for
+	// other groups, and if the election has no members. If the winner is unknown, as during a
+	// rebalance, it is nil and the answer has a warning.
 	Elected *Elected `json:"elected"`
 	// Coordinator is the broker that described the group.
 	Coordinator *int32 `json:"coordinator"`
@@ -75,43 +76,52 @@ type Member struct {
 	// Leader reports whether the member is the group leader, or is nil if unknown. It is true only
 	// in classic groups. For the winner of a member.Elect election, see [Group.Elected].
 	Leader *bool `json:"leader"`
-	// Epoch is the member epoch. It is the epoch of the target assignment that the member has
-	// reached or, while the member revokes partitions, is moving to. Nil in a classic group.
+	// Epoch is the member epoch (KIP-848), which shows how far the member has followed the group's
+	// assignments. The member is up to date if Epoch equals [Group.TargetEpoch] and the member has
+	// nothing left to revoke. It is nil in a classic group.
 	Epoch *int32 `json:"epoch"`
-	// Topics are the subscribed topics, sorted. Nil if unknown: while a classic group rebalances,
-	// for a regular expression that the broker resolves, and for protocol types that do not use
-	// Kafka's consumer format.
+	// Topics are the subscribed topics, sorted. It is nil if they are unknown, which happens in
+	// these cases:
+	//
+	//   - The group is a classic group that is rebalancing.
+	//   - The member subscribes with a regular expression that the broker resolves.
+	//   - The group does not use Kafka's consumer format, as with Kafka Connect.
 	Topics []string `json:"topics"`
 	// Assigned is the member's current assignment, by topic. Nil if unknown, as for Topics.
 	Assigned []TopicPartitions `json:"assigned"`
-	// Owned lists the partitions that the member owns. In a classic group these are the partitions
-	// that it reported when it joined, before the latest assignment: nil if it reported none, and
-	// empty with an eager assignor. In a consumer or streams group it is Assigned plus the
-	// partitions pending revocation. Nil in a share group, whose members share partitions.
+	// Owned lists the partitions that the member owns. Its meaning depends on the group type:
+	//
+	//   - Classic: the partitions that the member reported when it last joined, before it received
+	//     Assigned. It is empty with an eager assignor, and nil if the member did not report any.
+	//   - Consumer or streams: Assigned, plus the partitions that the member still has to revoke.
+	//   - Share: always nil, because members share partitions.
 	Owned []TopicPartitions `json:"owned"`
 	// Target is the member's target assignment in a consumer or streams group. Nil for the other
 	// types.
 	Target []TopicPartitions `json:"target"`
-	// WarmUps are the partitions that a groupkit member prepares before it takes them over. Nil if
-	// there are none, and while a classic group rebalances.
+	// WarmUps lists the partitions that the member is preparing to take over, if it uses
+	// member.Config.WarmUp. It is nil if there are none, and while a classic group rebalances.
 	WarmUps []WarmUp `json:"warmUps"`
 	// Classic reports whether a member of a consumer group uses the classic protocol, as happens
 	// during a migration. Nil if unknown.
 	Classic *bool `json:"classic"`
-	// Traits are the member.Traits that a groupkit member sent. Nil for other clients, and in
-	// groups that are not classic.
+	// Traits are the capacity, limits, labels and draining flag that a groupkit member sent to the
+	// group leader. It is nil for other clients, and in groups that are not classic.
 	Traits *Traits `json:"traits"`
-	// Candidacy is the metadata of a participant in a member.Elect election. Nil in other groups.
+	// Candidacy is the member's priority and payload, if the group is a leader election run with
+	// member.Elect. It is nil in other groups.
 	Candidacy *Candidacy `json:"candidacy"`
-	// Lag is the member's lag in records, summed over those of its partitions whose lag is known.
-	// Nil unless requested, if no lag is known, and in a share group.
+	// Lag is the total lag of the member's partitions, in records. Partitions whose lag is unknown
+	// are left out. Lag is nil if [GroupDetails.Lag] was not set, if no partition's lag is known,
+	// or in a share group.
 	Lag *int64 `json:"lag"`
 	// Load is the load that member.Config.AutoBalance measured. It is requested together with Lag.
 	// Nil if the group reports no load, and while it rebalances.
 	Load *MemberLoad `json:"load,omitempty"`
 }
 
-// HoldUp is a member that has not reached the group's target epoch.
+// HoldUp is a member that a rebalance of a consumer or streams group is waiting for, because the
+// member has not reached [Group.TargetEpoch] yet.
 type HoldUp struct {
 	Member string `json:"member"`
 	// Epoch is the member epoch.
@@ -126,14 +136,16 @@ type HoldUp struct {
 // TopicPartitions are partitions of one topic, sorted.
 type TopicPartitions = watch.TopicPartitions
 
-// A WarmUp is a set of partitions that a member prepares while another member still consumes them.
+// A WarmUp is a set of partitions that a member is preparing to take over, for example by loading
+// state, while their current owner still consumes them. See member.Config.WarmUp.
 type WarmUp = watch.WarmUp
 
-// Elected is the winner of a member.Elect election, as announced to the members in the group's last
-// rebalance. Kafka's group leader only counts the votes, and may be another member.
+// Elected is the winner of a leader election run with member.Elect, as of the group's last
+// rebalance. The winner need not be Kafka's group leader, which only computes the result.
 type Elected = watch.Elected
 
-// Candidacy is the metadata that an election participant sent in the last completed rebalance.
+// Candidacy describes a process that takes part in a leader election run with member.Elect, as of
+// the group's last completed rebalance.
 type Candidacy = offsetslog.Candidacy
 
 // Traits are the properties that a groupkit member reports to the group leader. See member.Traits.

@@ -27,11 +27,16 @@ type GroupDetails struct {
 	// Lag computes the consumer lag of groups and members. It also adds their measured load, if they
 	// report any; see [PartitionLoad].
 	Lag bool
-	// Age adds the age of the oldest unprocessed record to the lag. It fetches one record from each
-	// partition with lag, which requires READ on the topic. Without READ it searches by timestamp;
-	// see [PartitionLag]. The Inspector caches the results across calls. With DESCRIBE_CONFIGS on
-	// the topic, Age also reports how soon retention may delete the record. It also identifies the
-	// open transactions that block the group.
+	// Age adds these details to the lag:
+	//
+	//   - The age of the oldest unprocessed record ([PartitionLag.Age]). This fetches one record
+	//     from each partition with lag, which needs READ on the topic. Without READ, the age is
+	//     estimated.
+	//   - How soon retention may delete that record ([PartitionLag.LostIn]). This needs
+	//     DESCRIBE_CONFIGS on the topic.
+	//   - Any open transaction that blocks the group ([PartitionLag.Transaction]).
+	//
+	// The Inspector caches the records' timestamps across calls.
 	Age bool
 	// Topic restricts the result to groups that consume this topic: those with committed offsets
 	// for it, or with a member assigned to it. Empty selects all groups.
@@ -57,20 +62,22 @@ func (in *Inspector) Groups(ctx context.Context, groups ...string) (Answer[[]Gro
 // silently omit unauthorized groups. A group that is listed but cannot be described keeps its row,
 // with nil for the missing fields.
 //
-// A named group that no broker lists is tried as every type, because its coordinator may be moving
-// or may not have responded. If __consumer_offsets is hidden, or the brokers do not list groups,
-// the request goes to every broker. No topic is created.
+// If no broker lists a named group, DescribeGroups still tries to describe it with the API of each
+// group type, because its coordinator may be moving or unresponsive. It never creates
+// __consumer_offsets.
 //
 // # Data from __consumer_offsets
 //
-// No API returns the leader and generation of a classic group. They come from the group's record in
-// __consumer_offsets, which is read backwards from the end of the partition within [LogBudget]. A
-// newer tombstone hides an older record. Brokers write the record when a rebalance completes, so
-// during a rebalance the answer has the previous generation and the warning [CodeRebalancing]. If
-// the topic cannot be read, both fields are nil, and a warning gives the reason.
+// No Kafka API returns the leader and generation of a classic group. With [GroupDetails.Log],
+// DescribeGroups reads them from the group's latest record in __consumer_offsets. It searches
+// backwards from the end of the partition, within the limits of [LogBudget]. Brokers write that
+// record when a rebalance completes, so during a rebalance the answer has the previous generation
+// and the warning [CodeRebalancing]. If the topic cannot be read, both fields are nil, and a
+// warning gives the reason.
 //
-// For the other group types, the log provides only [Group.Since], the partitions that members of a
-// consumer group must revoke, and the epoch of a group that its coordinator does not describe.
+// For the other group types, __consumer_offsets adds [Group.Since] and the partitions that members
+// still have to revoke. It also supplies the group epoch if the coordinator does not describe the
+// group.
 //
 // # Lag
 //
@@ -87,8 +94,9 @@ func (in *Inspector) Groups(ctx context.Context, groups ...string) (Answer[[]Gro
 // also require DESCRIBE on the group's topics. [GroupDetails.Log] requires DESCRIBE and READ on
 // __consumer_offsets, and [GroupDetails.Lag] requires DESCRIBE on the consumed topics.
 //
-// Listing may use half of the remaining time, and describing half of the rest. The log and the lag
-// are then read concurrently.
+// So that one slow step cannot use up the deadline, listing the groups gets at most half of the
+// time, and describing them at most half of what remains. __consumer_offsets and the lag are then
+// read concurrently.
 func (in *Inspector) DescribeGroups(ctx context.Context, details GroupDetails, groups ...string) (Answer[[]Group], error) {
 	answer := newAnswer[[]Group]()
 	groups, invalid := uniqueNames("group", groups)

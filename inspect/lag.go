@@ -38,7 +38,8 @@ type GroupLag struct {
 	// partitions.
 	Lost int64 `json:"lost"`
 	// Age is the age of the group's oldest unprocessed record: the largest [PartitionLag.Age]. Nil
-	// if the age is unknown for any partition. Age and LostIn ignore Unsubscribed partitions.
+	// if the age is unknown for any partition. Age and LostIn ignore topics that the group no
+	// longer consumes ([PartitionLag.Unsubscribed]).
 	Age *watch.Millis `json:"ageMs"`
 	// LostIn is the time until retention may delete an unprocessed record: the smallest
 	// [PartitionLag.LostIn]. Nil if no partition has that field set.
@@ -70,9 +71,9 @@ type PartitionLag struct {
 	Stable *int64 `json:"stable"`
 	// End is the high watermark, where read_uncommitted consumers (Kafka's default) stop.
 	End *int64 `json:"end"`
-	// Lag is the high watermark minus the committed offset, or minus the log start offset if that
-	// is greater. It is never negative. Nil if there is no committed offset or an offset is
-	// unknown.
+	// Lag is End minus Committed, and is never negative. If retention has deleted records past the
+	// committed offset, Lag counts from Start instead. It is nil if there is no committed offset,
+	// or if an offset is unknown.
 	//
 	// For a share group it is the lag that the broker reports, which excludes records that were
 	// already delivered. Brokers before 4.2 report none, so it is then the high watermark minus the
@@ -84,33 +85,42 @@ type PartitionLag struct {
 	// were deleted before the group consumed them. It is 0 if there are none or the number is
 	// unknown.
 	Lost int64 `json:"lost"`
-	// Age is the age of the oldest unprocessed record, from its timestamp and the local clock. It
-	// is 0 if the group is caught up. Transaction markers and aborted records are ignored, and
-	// records of open transactions count. Age is nil unless requested with [GroupDetails], if the
-	// partition has records but no committed offset, or if the record could not be read.
+	// Age is the age of the oldest unprocessed record: the local time minus the record's timestamp.
+	// It is 0 if the group is caught up. Transaction markers and aborted records are ignored, but
+	// records of open transactions count.
 	//
-	// In a retry topic, Age is how long the record is overdue, and 0 until it is due. The due time
-	// comes from the headers that groupkit and Spring Kafka write. Without READ on the topic, it
-	// comes from the delay at the end of the topic name, as in "orders-retry-10000".
+	// Age is nil if [GroupDetails.Age] was not set, if the record could not be read, or if the
+	// partition has records but no committed offset.
 	//
-	// Without READ on the topic, the timestamp is found with ListOffsets, accurate to one second if
-	// records were written in timestamp order. Transaction markers then count as records, and Age
-	// is nil if only one offset remains, because it may be a marker.
+	// In a retry topic, records are meant to wait until they are due. Age is then how long the
+	// record is overdue, and 0 until it is due. The due time comes from the headers that groupkit
+	// and Spring Kafka write.
+	//
+	// Without READ on the topic, Age is estimated with ListOffsets requests. The estimate is
+	// accurate to one second if records were written in timestamp order. It cannot tell transaction
+	// markers from records, so Age is nil if the lag is a single offset. A retry topic's delay is
+	// then taken from its name, as in "orders-retry-10000".
 	Age *watch.Millis `json:"ageMs"`
 	// DueIn is the time until the oldest unprocessed record of a retry topic is due. Nil unless
 	// such a record is waiting.
 	DueIn *watch.Millis `json:"dueInMs"`
-	// LostIn is the time until retention (retention.ms) may delete the oldest unprocessed record; 0
-	// means at any moment. Brokers delete whole segments, so the deletion may come later. Nil if
-	// there is no such record, if the topic has no time-based deletion, if retention.bytes may
-	// delete the record sooner, or without DESCRIBE_CONFIGS on the topic.
+	// LostIn is the time until retention.ms allows the brokers to delete the oldest unprocessed
+	// record; 0 means that they already may. Brokers delete whole segments, so the deletion can
+	// come later. LostIn is nil in these cases:
+	//
+	//   - There is no unprocessed record.
+	//   - The topic has no time-based retention, or retention.bytes may delete the record sooner.
+	//   - DESCRIBE_CONFIGS on the topic is denied.
 	LostIn *watch.Millis `json:"lostInMs"`
-	// Next is the offset of the oldest unprocessed record. It is greater than Committed if markers,
-	// aborted records or gaps come first. Nil if there is no such record, or it was not read for Age.
+	// Next is the offset of the oldest unprocessed record. It is greater than Committed if the
+	// offsets in between hold only transaction markers or aborted records, or were removed by
+	// compaction. It is nil if there is no such record, or if the record was not fetched (see
+	// [GroupDetails.Age]).
 	Next *int64 `json:"next"`
-	// Transaction is the open transaction that hides all unprocessed records from read_committed
-	// consumers. Nil if there is none, for share groups, and unless Age is requested. With [Rate],
-	// only its Offset is set.
+	// Transaction is the open transaction that keeps read_committed consumers from reading any of
+	// the unprocessed records. It is nil if there is none, if [GroupDetails.Age] was not set, or
+	// for a share group. If the Inspector has the [Rate] option, only the transaction's Offset is
+	// filled in.
 	Transaction *watch.Transaction `json:"transaction"`
 	// Load is the load that member.Config.AutoBalance measured. Nil if the committed offset has no
 	// valid report, if the partition is Unsubscribed, or if the group no longer reports load.

@@ -8,9 +8,10 @@ import (
 	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
-// PartitionLoad is the load of a partition, as a member with member.Config.AutoBalance reported it in
-// the metadata of the latest commit. Any client that may commit can write such a report. All numbers are
-// finite and not negative.
+// PartitionLoad is the measured load of a partition. A member with member.Config.AutoBalance
+// reports it in the metadata of each offset commit, and this is the latest report. All numbers are
+// finite and not negative. They are not verified otherwise, because any client that may commit for
+// the group can write a report.
 type PartitionLoad struct {
 	// Rate is the partition's growth in offsets per second. It is 0 until it is measured.
 	Rate float64 `json:"rate"`
@@ -18,23 +19,28 @@ type PartitionLoad struct {
 	Cost float64 `json:"costSeconds"`
 	// Demand is Rate times Cost: the number of handler calls that must run at once to keep up.
 	Demand float64 `json:"demand"`
-	// Age is the age of the report, from the member's clock and the local clock.
+	// Age is the time since the member wrote the report. It compares the member's clock with the
+	// local clock, so clock skew affects it.
 	Age watch.Millis `json:"ageMs"`
-	// Stale means that the report is over a minute old, because the partition is idle or stuck. Rate
-	// is then limited to the lag divided by Age, so an idle partition has no demand.
+	// Stale means that the report is over a minute old, because the partition is idle or stuck. The
+	// reported rate may no longer hold, so Rate is then capped at the partition's lag divided by
+	// Age. An idle partition therefore has no demand.
 	Stale bool `json:"stale"`
-	// Inherited means that an earlier owner measured Cost.
+	// Inherited means that Cost was measured by an earlier owner of the partition, not by the
+	// member that wrote the report.
 	Inherited bool `json:"inherited"`
 }
 
 // MemberLoad is the load of a member, from the [PartitionLoad] of its partitions.
 type MemberLoad struct {
-	// Demand is the total demand of the member's partitions, except for the Unmeasured ones.
+	// Demand is the sum of [PartitionLoad.Demand] over the member's partitions. Partitions without
+	// a report are left out.
 	Demand float64 `json:"demand"`
-	// Unmeasured is the number of its partitions without a report.
+	// Unmeasured is the number of the member's partitions that have no load report.
 	Unmeasured int `json:"unmeasured"`
-	// Capacity is the number of handler calls that the member can serve at once. Nil unless the member
-	// has reached a limit, such as its Concurrency, and has measured one of its partitions itself.
+	// Capacity is the number of handler calls that the member can run at once. It is nil until the
+	// member has reached a limit, such as member.Config.Concurrency. It is also nil while all of
+	// the member's reports are inherited from earlier owners.
 	Capacity *float64 `json:"capacity"`
 	// Utilization is Demand divided by Capacity, or nil without a Capacity. Above 1, the member falls
 	// behind.

@@ -46,7 +46,7 @@ type Consent string
 // RecordsMayBeLost confirms that the caller accepts the data loss of an unclean election.
 const RecordsMayBeLost Consent = "records may be lost"
 
-// ErrConsent is the cause of the error of [Actor.Elect] for an unclean election
+// ErrConsent is wrapped by the error that [Actor.Elect] returns if an unclean election is requested
 // without [RecordsMayBeLost].
 var ErrConsent = errors.New("an unclean election loses any records that the new leader lacks; pass act.RecordsMayBeLost to confirm")
 
@@ -74,9 +74,11 @@ type Election struct {
 	// To is the leader observed after the election. Nil if there is none or it was not checked.
 	To *int32 `json:"to"`
 	// Result is the controller's result: [predict.ElectionDone], a Kafka error name, or
-	// [ResultUnknown]. It is the predicted result in a preview, and for a partition that was not
-	// sent because it needs no election. If the whole election is refused, it is
-	// CLUSTER_AUTHORIZATION_FAILED or UNSUPPORTED_VERSION.
+	// [ResultUnknown]. If the whole election is refused, it is CLUSTER_AUTHORIZATION_FAILED or
+	// UNSUPPORTED_VERSION.
+	//
+	// In a preview, Result is the predicted result. It is also the predicted result if the
+	// partition needed no election, because no request is sent then.
 	Result predict.ElectionResult `json:"result"`
 	// Done reports whether the controller responded for this partition, so that Election.Result and
 	// Election.To are observed rather than predicted.
@@ -96,9 +98,10 @@ func New(client *kgo.Client) *Actor {
 	return &Actor{client: client, in: inspect.New(client, inspect.SkipMinISR(), inspect.SkipGroups()), groupctl: []string{"groupctl"}}
 }
 
-// WithCommands returns an Actor whose messages suggest commands with the given prefix, such as
-// "groupctl", "-b", "kafka:9092". The default is "groupctl". The words appear in messages, so they
-// must not contain secrets.
+// WithCommands returns a copy of the Actor that suggests a different command line. Some errors and
+// warnings suggest a groupctl command as a remedy, and the given words replace "groupctl" at the
+// start of that command. For example, pass "groupctl", "-b", "kafka:9092" to include the broker
+// address. The words appear in messages, so they must not contain secrets.
 func (a *Actor) WithCommands(words ...string) *Actor {
 	with := *a
 	with.groupctl = slices.Clone(words)

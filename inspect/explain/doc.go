@@ -7,11 +7,11 @@
 //
 // # Analysis
 //
-// The observations are first reduced to completed rebalances, each with its members before and
-// after. Each rebalance is attributed to the difference between the two, and each departure is
-// classified by how the member left. A verdict collects the rebalances that share a cause. Every
-// rebalance counts toward only one verdict, so [Diagnosis.Accounts] add up to the total. Why a
-// rebalance was slow is analyzed separately from why it started.
+// The analysis first reconstructs the completed rebalances from the observations. It finds the
+// cause of each by comparing the group before and after, and by determining how each departed
+// member left. A [Verdict] collects the rebalances that share a cause. Every rebalance counts
+// toward only one cause; see [Diagnosis.Accounts]. Why a rebalance was slow is analyzed separately
+// from why it started.
 //
 // Rolling restarts are identified first, because a deployment makes every member leave. A client is
 // reported as leaving repeatedly only if it leaves at least three times, and more often than the
@@ -23,6 +23,8 @@
 // [Unexplained]. The verdict is [Fine] if nothing happened, if members only joined, left or
 // restarted, or if member.Config.AutoBalance moved partitions.
 //
-// A group with a stalled [Backlog] is never [Fine]. Its verdict [Stalled] or [OpenTransaction] comes
-// before every verdict that may be routine.
+// A group is never reported as [Fine] if one of its partitions is stalled, which means that records
+// are waiting but the committed offset does not advance. The verdict is then [Stalled] or
+// [OpenTransaction]. It is listed before verdicts that may describe normal operation, such as a
+// rolling restart.
 package explain

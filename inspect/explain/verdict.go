@@ -14,7 +14,8 @@ const (
 	LeavesRepeatedly Cause = "leaves-repeatedly"
 	// SlowToRejoin: the group waits a long time for members to rejoin.
 	SlowToRejoin Cause = "slow-to-rejoin"
-	// SlowPlan: the group waits a long time for the leader's assignment.
+	// SlowPlan: rebalances are slow, because the group leader takes a long time to compute the
+	// assignment.
 	SlowPlan Cause = "slow-plan"
 	// RollingRestart: members were restarted one after the other.
 	RollingRestart Cause = "rolling-restart"
@@ -36,7 +37,8 @@ const (
 	BetweenTypes Cause = "between-types"
 	// LiveReset: the group was paused and resumed to reset its offsets.
 	LiveReset Cause = "live-reset"
-	// Stalled: records are waiting in a partition, and its committed offset does not change.
+	// Stalled: records are waiting in a partition, but the group's committed offset does not
+	// advance.
 	Stalled Cause = "stalled"
 	// OpenTransaction: a partition is stalled because an open transaction hides its records.
 	OpenTransaction Cause = "open-transaction"
@@ -78,8 +80,8 @@ type Diagnosis struct {
 	To   time.Time `json:"to"`
 	// Sources are the sources of the observations.
 	Sources []Source `json:"sources"`
-	// Rebalances is the number of observed completed rebalances. Unseen is the number of additional
-	// ones, inferred from gaps in the generations.
+	// Rebalances is the number of completed rebalances that were observed. Unseen is the number of
+	// further rebalances that must have happened, because the generation skipped numbers.
 	Rebalances int `json:"rebalances"`
 	Unseen     int `json:"unseen"`
 	// Accounts count the observed rebalances by cause. Each rebalance counts once, so the counts
@@ -94,7 +96,8 @@ type Diagnosis struct {
 	Members *int   `json:"members"`
 	// Verdicts are sorted, the most likely first. There is at least one.
 	Verdicts []Verdict `json:"verdicts"`
-	// Unknown lists what could not be observed, and how to observe it.
+	// Unknown has one message for each kind of information that the diagnosis lacked, with advice
+	// on how to obtain it.
 	Unknown []string `json:"unknown"`
 	// Timeline is the members' history. It is set only by [Replay], and is not included in JSON.
 	Timeline *Timeline `json:"-"`
@@ -106,8 +109,9 @@ type Account struct {
 	// left or requested one, and [Unexplained] for those without a known cause.
 	Cause Cause `json:"cause"`
 	// Verdict is the index in [Diagnosis.Verdicts] of the verdict that explains these rebalances.
-	// Ordinary rebalances have one only if nothing else was found, or if they left the group
-	// without members ([Empty]). Otherwise it is nil for them.
+	// It is usually nil for ordinary rebalances, which need no explanation. They have a verdict
+	// only if the diagnosis found nothing else, or if they left the group without members
+	// ([Empty]).
 	Verdict *int `json:"verdict"`
 	// Rebalances is the number of rebalances with this cause, and At lists their completion times.
 	// If there are more than 20, the list has the first ten and the last ten.

@@ -23,8 +23,8 @@ import (
 const (
 	// CodeNoMembers: the group has no members, so its subscriptions are unknown.
 	CodeNoMembers inspect.Code = "NO_MEMBERS"
-	// CodeNotPlannable: package assign cannot model the group, or a part of it. The message says
-	// why, and what is used instead, if anything.
+	// CodeNotPlannable: the group, or a part of it, cannot be represented as an [assign.Group]. The
+	// message says why, and names any assumption that [Read] made instead.
 	CodeNotPlannable inspect.Code = "NOT_PLANNABLE"
 )
 
@@ -33,13 +33,16 @@ type Options struct {
 	// WeighLag sets each partition's weight to the group's lag in it, in records. If the group has
 	// no lag, partitions have no weights.
 	WeighLag bool
-	// WeighLoad sets each partition's weight to its measured demand, if the group reports load (see
-	// [inspect.PartitionLoad]). Otherwise partitions have no weights. WeighLag takes precedence.
+	// WeighLoad sets each partition's weight to its measured demand; see [inspect.PartitionLoad].
+	// If the group reports no load, partitions have no weights. WeighLoad is ignored if WeighLag is
+	// set.
 	//
-	// A weight is a percentage of the median capacity of the members, and each member's Capacity is
-	// relative to that median, so weight divided by Capacity is utilization in percent. If no member has a
-	// known limit, a weight is a percentage of one busy handler. Weights are not corrected for the speed
-	// of the member that measured them.
+	// A weight of 100 is the full capacity of the median member, and that member has a Capacity of
+	// 1. A member's total weight divided by its Capacity is therefore its utilization in percent.
+	// If no member has a known capacity, a weight of 100 is one continuously busy handler call.
+	//
+	// A slower member measures a higher demand for the same work. Weights are not corrected for
+	// that.
 	WeighLoad bool
 }
 
@@ -70,9 +73,9 @@ func (r *reader) warn(code inspect.Code, target, format string, args ...any) {
 // warning. If a classic group is rebalancing, Read retries until it is stable or ctx runs out of
 // time.
 //
-// If missing data would make a plan take partitions from their owners, Data is nil and the error
-// joins all Errors. Other missing data is reported in Errors and Warnings, with Data set and a nil
-// error.
+// Read fails if data is missing that an assignor needs in order to leave partitions with their
+// current owners. Data is then nil, and the error joins all of the answer's Errors. If only less
+// important data is missing, Read succeeds, and reports what is missing in Errors and Warnings.
 //
 // It requires DESCRIBE on the group and its topics.
 func Read(ctx context.Context, in *inspect.Inspector, group string, options Options) (inspect.Answer[*Group], error) {

@@ -30,8 +30,8 @@ type ClassicMember struct {
 	WarmUps  []watch.WarmUp
 	// LoadRebalances counts the rebalances that the member has triggered with member.Config.AutoBalance.
 	LoadRebalances int32
-	// JoinedWith is the generation that the member had when it joined, nil if it did not send
-	// it.
+	// JoinedWith is the generation that the member reported in its JoinGroup request, which is the
+	// last generation that it took part in. It is nil if the member reported none.
 	JoinedWith *int32
 	// UserData reports whether the assignment includes user data.
 	UserData bool
@@ -44,10 +44,10 @@ type ClassicMember struct {
 // ReadMember decodes the subscription and the assignment of a member of a classic group. Clients
 // write both, so they are untrusted, and parts that cannot be decoded are omitted.
 //
-// A custom protocol type may also use the consumer format. Its bytes are accepted only if
-// re-encoding the result reproduces them exactly. Otherwise the result is empty, without an error.
-// Kafka Connect uses a different format, without partitions. Use [VerdictReader] for the assignment
-// of an election.
+// If the protocol type is not "consumer", ReadMember still tries the consumer format, because
+// custom types may use it. It accepts the result only if encoding it again reproduces the same
+// bytes. Otherwise it returns an empty result and no error. Members of Kafka Connect have no
+// partitions. For the assignment in a leader election run with member.Elect, use [VerdictReader].
 func ReadMember(protocolType, assignor string, subscription, assignment []byte) (ClassicMember, error) {
 	if protocolType == ProtocolConnect {
 		return ClassicMember{}, nil

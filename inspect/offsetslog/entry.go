@@ -9,43 +9,43 @@ import (
 // Kind is the kind of an [Entry].
 type Kind string
 
-// Entry kinds. The numbers in parentheses are the record types (CoordinatorRecordType in Kafka
-// 4.4).
+// Entry kinds. The record type numbers are those of CoordinatorRecordType in Kafka 4.4.
 const (
 	// KindGeneration: the state of a classic group, written when a rebalance completes, when the
-	// group becomes empty, and when a static member rejoins with a new member ID (2).
+	// group becomes empty, and when a static member rejoins with a new member ID. Record type 2.
 	KindGeneration Kind = "generation"
-	// KindCommit: an offset was committed or deleted (0, 1).
+	// KindCommit: an offset was committed or deleted. Record types 0 and 1.
 	KindCommit Kind = "commit"
 	// KindTransactionEnd: a transaction that held commits of the group was
 	// committed or aborted (a control record).
 	KindTransactionEnd Kind = "transactionEnd"
 	// KindEpoch: the group epoch of a consumer, share or streams group, which increases when
-	// members or topics change (3, 11, 17).
+	// members or topics change. Record types 3, 11 and 17.
 	KindEpoch Kind = "epoch"
-	// KindMember: a member joined, changed its metadata, or left (5, 10, 19).
+	// KindMember: a member joined, changed its metadata, or left. Record types 5, 10 and 19.
 	KindMember Kind = "member"
-	// KindTargetEpoch: a target assignment was made for a group epoch (6, 12,
-	// 20).
+	// KindTargetEpoch: a target assignment was made for a group epoch. Record types 6, 12 and 20.
 	KindTargetEpoch Kind = "targetEpoch"
-	// KindTarget: a member's target assignment (7, 13, 21).
+	// KindTarget: a member's target assignment. Record types 7, 13 and 21.
 	KindTarget Kind = "target"
-	// KindCurrent: a member's current assignment and reconciliation state (8, 14, 22).
+	// KindCurrent: a member's current assignment and reconciliation state. Record types 8, 14 and
+	// 22.
 	KindCurrent Kind = "current"
-	// KindTopics: a consumer group's subscribed topics, written by brokers before 4.1 (4).
+	// KindTopics: a consumer group's subscribed topics, written by brokers before 4.1. Record type
+	// 4.
 	KindTopics Kind = "topics"
-	// KindPattern: the topics that a pattern of a consumer group matches (16).
+	// KindPattern: the topics that match a consumer group's subscription pattern. Record type 16.
 	KindPattern Kind = "pattern"
-	// KindShareState: the partitions for which a share group keeps state (15).
+	// KindShareState: the partitions for which a share group keeps state. Record type 15.
 	KindShareState Kind = "shareState"
-	// KindTopology: the topology of a streams group (23).
+	// KindTopology: the topology of a streams group. Record type 23.
 	KindTopology Kind = "topology"
 )
 
 // Entry is one decoded record of __consumer_offsets. Entry.Kind determines which of the detail
-// fields (Generation through ShareState) are set; the others are nil and omitted from JSON. For a
-// tombstone or an unreadable record, the only detail field that can be set is Entry.Commit, which
-// then has just the data from the record's key.
+// fields (Generation through ShareState) are set; the others are nil and omitted from JSON. A
+// tombstone or an unreadable record has no details, except that a commit still has its topic and
+// partition in [Entry.Commit].
 type Entry struct {
 	// Offset is the record's offset in its partition.
 	Offset int64 `json:"offset"`
@@ -65,16 +65,16 @@ type Entry struct {
 	// Unreadable is the reason why the record's value could not be decoded, or nil.
 	Unreadable *string `json:"unreadable"`
 
-	Generation  *Generation  `json:"generation,omitempty"`  // KindGeneration
-	Commit      *Commit      `json:"commit,omitempty"`      // KindCommit
-	Transaction *Transaction `json:"transaction,omitempty"` // KindTransactionEnd, transactional KindCommit
+	Generation  *Generation  `json:"generation,omitempty"`  // set for KindGeneration
+	Commit      *Commit      `json:"commit,omitempty"`      // set for KindCommit
+	Transaction *Transaction `json:"transaction,omitempty"` // set for KindTransactionEnd, and for KindCommit in a transaction
 	// Epoch is the group epoch (KindEpoch), the target assignment's epoch (KindTargetEpoch), or the
 	// topology epoch (KindTopology).
 	Epoch      *int32      `json:"epoch,omitempty"`
-	Details    *Member     `json:"details,omitempty"`    // KindMember
-	Assignment *Assignment `json:"assignment,omitempty"` // KindTarget, KindCurrent
-	Topics     *Topics     `json:"topics,omitempty"`     // KindTopics, KindPattern, KindTopology
-	ShareState *ShareState `json:"shareState,omitempty"` // KindShareState
+	Details    *Member     `json:"details,omitempty"`    // set for KindMember
+	Assignment *Assignment `json:"assignment,omitempty"` // set for KindTarget and KindCurrent
+	Topics     *Topics     `json:"topics,omitempty"`     // set for KindTopics, KindPattern and KindTopology
+	ShareState *ShareState `json:"shareState,omitempty"` // set for KindShareState
 }
 
 // Generation is the state of a classic group (GroupMetadataValue).
@@ -86,8 +86,8 @@ type Generation struct {
 	// Assignor is the protocol that the members agreed on, nil for a group
 	// without members.
 	Assignor *string `json:"assignor"`
-	// Leader is the member ID of the group leader, or nil for an empty group. In a member.Elect
-	// election it only counts the votes.
+	// Leader is the member ID of the group leader, or nil for an empty group. If the group is a
+	// leader election run with member.Elect, the winner is in Elected and may be another member.
 	Leader *string `json:"leader"`
 	// Elected is the winner of a member.Elect election. Nil, and omitted from JSON, for other
 	// groups, for an empty group, or if it cannot be decoded.
@@ -132,7 +132,8 @@ type Member struct {
 	// Classic reports whether a member of a consumer group uses the classic protocol, as during an
 	// online migration.
 	Classic bool `json:"classic"`
-	// Traits are the member.Traits that a groupkit member sent.
+	// Traits are the capacity, limits, labels and draining flag that a groupkit member sent to the
+	// group leader.
 	Traits *Traits `json:"traits"`
 	// Resetting reports whether the member joined only to pause the group for a live offset reset.
 	Resetting bool `json:"resetting,omitempty"`
@@ -149,7 +150,8 @@ type Traits struct {
 	MaxPartitions int32             `json:"maxPartitions,omitempty"`
 	MaxWeight     float64           `json:"maxWeight,omitempty"`
 	Labels        map[string]string `json:"labels"`
-	// Draining is whether the member asks for no more partitions.
+	// Draining reports whether the member is about to leave, and has asked the leader to move all
+	// its partitions to other members.
 	Draining bool `json:"draining"`
 }
 
@@ -185,7 +187,8 @@ const (
 
 // Assignment is the current or target assignment of a member of a consumer, share or streams group.
 type Assignment struct {
-	// Epoch and PreviousEpoch are the member's epochs (KindCurrent only).
+	// Epoch and PreviousEpoch are the member's current and previous member epoch. They are set only
+	// in a current assignment ([KindCurrent]).
 	Epoch         *int32 `json:"epoch"`
 	PreviousEpoch *int32 `json:"previousEpoch"`
 	// State is the member's reconciliation state (KindCurrent only): "Stable", "Unrevoked" (it must
@@ -195,9 +198,10 @@ type Assignment struct {
 	// Assigned lists the partitions, and is nil for a streams group. A deleted or unauthorized
 	// topic is named by its ID.
 	Assigned []watch.TopicPartitions `json:"assigned"`
-	// Revoking lists the partitions pending revocation (KindCurrent of consumer groups).
+	// Revoking lists the partitions that the member still has to revoke. It is set only in the
+	// current assignment ([KindCurrent]) of a member of a consumer group.
 	Revoking []watch.TopicPartitions `json:"revoking"`
-	// Tasks are those of a streams group, nil for other types.
+	// Tasks are the member's tasks in a streams group. It is nil for other group types.
 	Tasks *Tasks `json:"tasks,omitempty"`
 }
 

@@ -167,12 +167,13 @@ type Head struct {
 	Since        int64
 	protocolType string
 	assignor     *string
-	// Tombstone: the group was deleted, or converted to another type.
+	// Tombstone reports whether the record is a tombstone, which means that the group was deleted
+	// or converted to another type.
 	Tombstone bool
 }
 
-// DecodeHead decodes the head of a GroupMetadataValue. It skips the members that follow, whose
-// count a malformed record could inflate.
+// DecodeHead decodes the start of a classic group's record (GroupMetadataValue), without the list
+// of members. Use [DecodeGeneration] if you need the members.
 func DecodeHead(value []byte) (Head, error) {
 	if len(value) == 0 {
 		return Head{Tombstone: true, Since: -1}, nil

@@ -44,7 +44,8 @@ type partitionKey struct {
 	partition int32
 }
 
-// Degraded reports whether some replicas are out of sync, in which case the ELR matters.
+// Degraded reports whether some replicas are out of sync. Only such a partition can have eligible
+// leader replicas; see [Differ.Eligible].
 func (p Partition) Degraded() bool { return len(p.ISR) < len(p.Replicas) }
 
 // ControllerLook is the result of one poll of the controller.
@@ -72,12 +73,12 @@ type GroupsLook struct {
 	Groups []Group
 	// Absent lists the requested groups that do not exist.
 	Absent []string
-	// Forgotten lists the groups in GroupsLook.Absent that are no longer polled, unless they
-	// reappear.
+	// Forgotten lists the groups in Absent that the caller will stop polling, so that the Differ
+	// can discard their state.
 	Forgotten []string
-	// Appeared lists the groups in GroupsLook.Groups that are new: an earlier listing of the
-	// cluster's groups did not have them. Any other group that is observed for the first time
-	// becomes part of a snapshot.
+	// Appeared lists the groups in Groups that were created since the caller last listed the
+	// cluster's groups. The Differ reports them as new. It assumes that any other group that it
+	// sees for the first time already existed, and reports it in a [Snapshot].
 	Appeared []string
 }
 
@@ -106,15 +107,16 @@ type Group struct {
 // Settled reports whether no rebalance is in progress.
 func (g Group) Settled() bool { return g.State == "Stable" || g.State == "Empty" }
 
-// A WarmUp is a set of partitions that a member prepares while another member still consumes them.
-// See member.Config.WarmUp.
+// A WarmUp is a set of partitions that a member is preparing to take over, for example by loading
+// state, while their current owner still consumes them. See member.Config.WarmUp.
 type WarmUp struct {
 	Partitions []TopicPartitions `json:"partitions"`
-	// Since is when the member began, by its own clock. It reports that when it next rejoins, so
-	// nil means that the warm-up began with the current generation.
+	// Since is when the member began to prepare, by its own clock. The member reports this time
+	// only when it next rejoins the group. Until then Since is nil, and the warm-up began with the
+	// current generation.
 	Since *time.Time `json:"since"`
-	// Ready reports whether the member has finished or its WarmUp has expired. The partitions are
-	// then being revoked from their owner.
+	// Ready reports whether the member has finished preparing, or has run out of time to prepare.
+	// The current owner then revokes the partitions.
 	Ready bool `json:"ready"`
 }
 
@@ -133,8 +135,8 @@ type Member struct {
 	WarmUps []WarmUp `json:"warmUps,omitempty"`
 	// LoadRebalances counts the rebalances that the member has triggered with member.Config.AutoBalance.
 	LoadRebalances int32 `json:"loadRebalances,omitempty"`
-	// JoinedWith is the previous generation that a classic member reported when it joined the
-	// current one. Nil if it reported none or had none.
+	// JoinedWith is the generation that a classic member reported in its JoinGroup request, which
+	// is the last generation that it took part in. It is nil if the member is new or reported none.
 	JoinedWith *int32 `json:"joinedWith,omitempty"`
 	// Epoch is the group epoch that a KIP-848 member has reached.
 	Epoch *int32 `json:"epoch,omitempty"`
@@ -167,10 +169,11 @@ type RecordsLook struct {
 	// Answered is when the response arrived. If it is zero, the field At is used.
 	Answered time.Time
 	Records  []GroupRecord
-	// Begun lists the partitions of __consumer_offsets that the poller starts to follow with this
-	// read.
+	// Begun lists the partitions of __consumer_offsets that the caller is reading for the first
+	// time.
 	Begun []int32
-	// Partitions lists the partitions that were read up to their end as of RecordsLook.At or later.
+	// Partitions lists the partitions of __consumer_offsets that were read to the end, so that no
+	// record written before At is still unread.
 	Partitions []int32
 	// Gaps lists the partitions in which records were skipped, because they grew faster than the
 	// read limit or can no longer be read.
@@ -190,7 +193,8 @@ type GroupRecord struct {
 	Elected    *Elected
 	Protocol   *string
 	Members    []Member
-	// Tombstone: the group was deleted or converted; the fields above are empty.
+	// Tombstone reports that the group was deleted or converted to another type. The record then
+	// has no generation, leader or members.
 	Tombstone bool
 }
 
@@ -208,11 +212,12 @@ type Offset struct {
 	// Committed is -1 if nothing is committed.
 	Committed int64
 	End       int64
-	// From is where the unprocessed offsets begin, if that is after Committed: at the log start
-	// offset or, without a commit, where the log ended when the partition was assigned.
+	// From is the first unprocessed offset, if that is greater than Committed. It is the log start
+	// offset if retention has deleted records past Committed. If the group has no commit, it is the
+	// log end offset at the time when the partition was assigned.
 	From int64
-	// CaughtUp reports that the offsets before End hold nothing to process, such as only transaction
-	// markers.
+	// CaughtUp reports that the group has no records to process even if Committed is less than End,
+	// for example because only transaction markers remain.
 	CaughtUp bool
 	// Transaction is the open transaction that hides the unprocessed records, or nil.
 	Transaction *Transaction
@@ -229,8 +234,9 @@ type FailedLook struct {
 	// Part and Node are as in [SightChange].
 	Part string
 	Node *int32
-	// Of is a key that tells polls apart when one part of the cluster needs several. The part
-	// recovers when all of its polls succeed. The key does not appear in events.
+	// Of distinguishes the polls of one Part, if the part needs several requests. Use any key that
+	// is unique to the request; it does not appear in events. An outage of the part ends only when
+	// the polls for all keys succeed.
 	Of            string
 	Code, Message string
 }
