@@ -37,9 +37,9 @@ type Options struct {
 	// If the group reports no load, partitions have no weights. WeighLoad is ignored if WeighLag is
 	// set.
 	//
-	// A weight of 100 is the full capacity of the median member, and that member has a Capacity of
-	// 1. A member's total weight divided by its Capacity is therefore its utilization in percent.
-	// If no member has a known capacity, a weight of 100 is one continuously busy handler call.
+	// A weight of 100 is the full capacity of the median member, whose Capacity is 1. A member's
+	// total weight divided by its Capacity is therefore its utilization in percent. If no member has
+	// a known capacity, a weight of 100 is one continuously busy handler call.
 	//
 	// A slower member measures a higher demand for the same work. Weights are not corrected for
 	// that.
