@@ -3,8 +3,10 @@ package member_test
 import (
 	"context"
 	"os"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -130,4 +132,92 @@ func TestAutoBalanceRejectsContradictions(t *testing.T) {
 			t.Errorf("got %v, want an error with %q", err, want)
 		}
 	}
+}
+
+// sleeper is a PartitionHandler that takes 100 ms per record.
+type sleeper struct{}
+
+func (sleeper) Start(context.Context, member.Fence) (int64, error) { return member.Committed, nil }
+func (sleeper) Close(context.Context, error) error                 { return nil }
+func (sleeper) Handle(_ context.Context, records []*kgo.Record) error {
+	time.Sleep(time.Duration(len(records)) * 100 * time.Millisecond)
+	return nil
+}
+
+func TestAutoBalanceRespectsOtherOptions(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, k *membertest.Kafka) {
+		k.CreateTopic("t", 6)
+		k.CreateTopic("u", 6)
+		var weighed, prepared atomic.Bool
+		var rebalances atomic.Int32
+		members := make(map[string]*member.Member)
+		ctx, stop := context.WithCancel(context.Background())
+		var running sync.WaitGroup
+		defer func() { stop(); running.Wait() }()
+		for name, ceiling := range map[string]int32{"a": 0, "b": 0, "c": 4} {
+			cfg := member.Config{Group: "g", Topics: []string{"t", "u"}, Client: k.Client(), AutoBalance: true, Concurrency: 1, MaxBatch: 5, WarmUp: time.Minute}
+			cfg.Traits = member.Traits{MaxPartitions: ceiling, Labels: map[string]string{"name": name}}
+			cfg.Protocols = []member.Protocol{{Assignor: assign.Balanced{
+				CoPartition: [][]string{{"t", "u"}}, Pins: []assign.Pin{{Topic: "t", Partitions: []int32{0}, Label: "name=a"}},
+			}}}
+			cfg.OnPlan = func(_ context.Context, r member.Round) (assign.Plan, error) {
+				weighed.Store(len(r.Problem.Topics[0].Weights) > 0 && r.Problem.Topics[0].Weights[0] > 0.4)
+				return r.Proposed, nil
+			}
+			cfg.OnEvent = func(e member.Event) {
+				if e.Kind == member.EventLoadRebalance {
+					rebalances.Add(1)
+				}
+			}
+			m, err := member.New(cfg)
+			if err != nil {
+				t.Fatal(err)
+			}
+			members[name] = m
+			running.Go(func() {
+				err := m.RunPartitions(ctx, func(_ context.Context, p member.Partition) (member.PartitionHandler, error) {
+					time.Sleep(5 * time.Second)
+					owned := slices.ContainsFunc(m.Partitions(), func(s member.PartitionStatus) bool { return s.Topic == p.Topic && s.Partition == p.Number })
+					if rebalances.Load() > 0 && !owned {
+						prepared.Store(true)
+					}
+					return sleeper{}, nil
+				})
+				if err != nil {
+					t.Errorf("RunPartitions returned %v, want nil", err)
+				}
+			})
+		}
+		time.Sleep(40 * time.Second)
+
+		// Member a owns the pinned partition and another, which together need 120% of it.
+		rates := []int{6, 1, 1, 1, 1, 1}
+		other := members["a"].Partitions()[1].Partition
+		rates[other] = 6
+		for range 120 {
+			var records []*kgo.Record
+			for p, rate := range rates {
+				for range rate {
+					records = append(records, &kgo.Record{Topic: "t", Partition: int32(p)})
+				}
+			}
+			k.ProduceRecords(records...)
+			time.Sleep(time.Second)
+		}
+
+		if rebalances.Load() != 1 || !weighed.Load() || !prepared.Load() {
+			t.Errorf("got %d load rebalances, weights in OnPlan: %t, a warm-up: %t; want one, with both", rebalances.Load(), weighed.Load(), prepared.Load())
+		}
+		owners := map[string][]string{"t": make([]string, 6), "u": make([]string, 6)}
+		for name, m := range members {
+			for _, p := range m.Partitions() {
+				if owners[p.Topic][p.Partition] = name; p.Lag > 6 {
+					t.Errorf("got a lag of %d in %s/%d, want at most a second of records", p.Lag, p.Topic, p.Partition)
+				}
+			}
+		}
+		if got := owners["t"]; got[0] != "a" || got[other] == "a" || !slices.Equal(got, owners["u"]) || len(members["c"].Partitions()) > 4 {
+			t.Errorf("got the owners %v, want partition 0 on a, %d elsewhere, both topics alike, and at most 4 on c", owners, other)
+		}
+	})
 }

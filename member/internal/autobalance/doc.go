@@ -13,6 +13,7 @@
 //     more than the measurement error: for about 10 s if its demand exceeds its
 //     capacity, and for a minute otherwise.
 //   - It proposes nothing while costs are changing across the group.
+//   - It plans for long-term averages if a topic's rates have not kept their levels for minutes.
 //   - The rebalance uses the weights and the assignor of the dry run.
 //   - Rebalances that follow each other closely are ever further apart.
 //   - A partition that reports nothing keeps its last cost, or else has its topic's mean.

@@ -1,6 +1,10 @@
 package autobalance_test
 
-import "testing"
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+)
 
 // steady returns 15 minutes in which each partition brings the given seconds of work per second.
 func steady(s scenario, work func(partition int, at float64) float64) scenario {
@@ -70,6 +74,9 @@ func TestFailureModes(t *testing.T) {
 			check: func(w *world) bool { return w.workers[1].owned <= 8 }},
 		{name: "a new member gets its share", s: steady(scenario{concurrency: 1, script: func(w *world) { w.at(300, w.join) }}, flat(0.1)),
 			check: func(w *world) bool { return w.workers[8].owned == 7 && w.allMoves == 7 }},
+		{name: "a vetoed rebalance is rarely repeated", s: steady(scenario{concurrency: 1, veto: true}, skewed), rebalances: 2},
+		{name: "a slow member without a limit cannot keep up with one partition", oversized: 1,
+			s: steady(scenario{speed: func(m int, _ float64) float64 { return min(0.4+float64(m), 1) }}, only(map[int]float64{0: 0.6, 1: 0.6}))},
 		{name: "half of the members report nothing", s: steady(scenario{concurrency: 1, silent: func(m int) bool { return m >= 4 }}, skewed), rebalances: 1},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -84,6 +91,58 @@ func TestFailureModes(t *testing.T) {
 			if missed > 0 {
 				t.Errorf("missed on %d of %d seeds, want none", missed, len(seeds()))
 			}
+		})
+	}
+}
+
+// Short bursts that move between partitions are over before a rebalance can help. The leader needs some
+// minutes to learn that, so waits may be longer than without AutoBalance.
+func TestBursts(t *testing.T) {
+	for _, burst := range []struct{ length, period int }{{20, 40}, {10, 40}, {40, 40}, {120, 240}, {300, 600}} {
+		t.Run(fmt.Sprintf("%ds-every-%ds", burst.length, burst.period), func(t *testing.T) {
+			if burst.length != 20 {
+				skipIfQuick(t)
+			}
+			var y tally
+			for _, seed := range seeds() {
+				s := steady(scenario{concurrency: 1, settle: 600}, func(n int, at float64) float64 {
+					chosen := rand.NewPCG(seed<<32+uint64(int(at)/burst.period), uint64(n)).Uint64()%10 == 0
+					if chosen && int(at)%burst.period < burst.length {
+						return 0.6
+					}
+					return 0.04
+				})
+				s.length = 3600
+				w := s.run(t, seed)
+				s.off = true
+				limit := 2 * s.run(t, seed).p99
+				y.add(seed, w.result, w.p99 <= limit, fmt.Sprintf("%.0f s", limit))
+			}
+			y.report(t)
+		})
+	}
+}
+
+func TestATroubledMemberIsRelieved(t *testing.T) {
+	for name, s := range map[string]scenario{
+		"its speed fluctuates": steady(scenario{concurrency: 1, members: 16, partitions: 128, speed: func(m int, at float64) float64 {
+			if m > 0 || at < 100 {
+				return 1
+			}
+			return 0.3 * float64(1+int(at/30)%2)
+		}}, flat(0.08)),
+		"its calls time out": steady(scenario{concurrency: 1, timesOut: func(n int) bool { return n%8 == 0 }}, flat(0.07)),
+		"it is too slow for any partition": steady(scenario{concurrency: 1, partitions: 16, poisson: true, noise: 0.5,
+			speed: func(m int, _ float64) float64 { return min(0.25+float64(m), 1) }}, flat(0.3)),
+	} {
+		t.Run(name, func(t *testing.T) {
+			var y tally
+			for _, seed := range seeds() {
+				s.length, s.settle = 1800, 900
+				w := s.run(t, seed)
+				y.add(seed, w.result, w.p99 <= 20, "20 s")
+			}
+			y.report(t)
 		})
 	}
 }

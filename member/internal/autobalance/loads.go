@@ -29,6 +29,7 @@ type loads struct {
 	members map[string]*memberLoad
 	mean    float64 // the group's utilization
 	total   float64 // its capacity
+	bursty  float64 // the fraction of the load that is planned for by long-term averages
 }
 
 // A demand is the load of a partition, in typical members.
@@ -37,6 +38,9 @@ type demand struct {
 	catchUp          float64 // further weight, for its backlog
 	excess           float64 // how many times the partition needs what a member can give it, at least
 }
+
+// A pastSpeed is the last measured capacity of a member, for when it owns nothing.
+type pastSpeed struct{ capacity, at float64 }
 
 type memberLoad struct {
 	capacity float64
@@ -60,48 +64,59 @@ func (p *Policy) measure(g assign.Group, owned assign.Assignment) *loads {
 	s := newSpeeds(known, declared)
 
 	l := &loads{topics: make(map[string][]demand, len(g.Topics)), members: make(map[string]*memberLoad, len(g.Members))}
-	largest := 0.0
+	largest, speeds := 0.0, make(map[string]pastSpeed, len(g.Members))
 	for i := range g.Members {
 		id := g.Members[i].ID
 		m := &memberLoad{capacity: s.capacity(id, declared[id])}
 		if w := s.writers[id]; w != nil {
 			m.limit, m.reports = w.newest.limit, true
 		}
+		if past, ok := p.speeds[id]; ok && owned.Count(id) == 0 && p.observed < past.at+linkLifetime {
+			m.capacity = min(m.capacity, past.capacity)
+			speeds[id] = pastSpeed{m.capacity, past.at}
+		} else if m.reports && owned.Count(id) > 0 {
+			speeds[id] = pastSpeed{m.capacity, p.observed}
+		}
 		if l.members[id] = m; !g.Members[i].Draining {
 			l.total, largest = l.total+m.capacity, max(largest, m.capacity)
 		}
 	}
-	l.total, largest = cmp.Or(l.total, 1), cmp.Or(largest, 1)
+	l.total, largest, p.speeds = cmp.Or(l.total, 1), cmp.Or(largest, 1), speeds
 
 	costs, neutral := s.costs(known)
 	for i, t := range g.Topics {
 		demands := make([]demand, max(t.Partitions, 0))
+		rates, persistence := p.traffic[t.Name].forecast(known[i])
 		for n := range min(len(demands), len(known[i])) {
 			part, cost := &known[i][n], costs[i][n]
-			r, rate := part.report, part.rate.Value()
-			d := demand{weight: rate * cost, variance: square(part.rate.Error()*cost) + square(rate*cost*r.err)}
+			r, rate := part.report, rates[n]
+			d := demand{weight: rate * cost, variance: square(persistence*part.rate.Error()*cost) + square(rate*cost*r.err)}
 			most := largest // a partition cannot be split, so it uses no more than one member or one slot
 			if r.cost > 0 && !r.keyed && r.limit != memberbytes.SuspectedLimit {
 				most /= s.slotsOf(r)
 			}
 			if r.cost > 0 && (!r.keyed || r.limit == memberbytes.KnownLimit) {
-				d.excess = (d.weight - 2*math.Sqrt(d.variance)) / most
+				least := d.weight - 2*math.Sqrt(d.variance)
+				if d.excess = least / most; !r.keyed && r.limit == memberbytes.NoLimit { // then a slow owner keeps it
+					d.excess = least / cost * r.cost
+				}
 			}
 			if d.weight > most {
 				d.weight, d.variance = most, d.variance*square(most/d.weight)
 			}
-			d.catchUp = min(max(part.lag()-rate*p.usualLag, 0)*cost/catchUpTime, maxCatchUp*d.weight)
+			d.catchUp = persistence * min(max(part.lag()-rate*p.usualLag, 0)*cost/catchUpTime, maxCatchUp*d.weight)
 			demands[n] = d
 		}
 		fillUnknown(demands, known[i])
 		for _, d := range demands {
-			l.mean += d.weight / l.total
+			l.mean, l.bursty = l.mean+d.weight/l.total, l.bursty+(1-persistence)*d.weight/l.total
 		}
 		l.topics[t.Name] = demands
 	}
 	if neutral == 0 {
 		return l
 	}
+	l.bursty /= cmp.Or(l.mean, 1)
 	byName := make(map[string][]float64, len(g.Topics))
 	for i, t := range g.Topics {
 		byName[t.Name] = costs[i]
@@ -203,6 +218,9 @@ func (l *loads) apply(g assign.Group, owned assign.Assignment) assign.Group {
 		if load := l.members[m.ID]; load != nil {
 			if m.Capacity = load.capacity; load.sick {
 				sick = append(sick, m)
+			}
+			if m.MaxWeight > 0 { // padding is not load
+				m.MaxWeight += padding * math.Ceil(float64(partitions)*load.capacity/l.total)
 			}
 		}
 	}

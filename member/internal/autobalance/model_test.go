@@ -41,6 +41,8 @@ type scenario struct {
 	cold     float64                           // the factor on costs in the first minute after a move
 	crowding float64                           // the increase in cost for each partition of the member
 	fails    func(member int, at float64) bool // at once, and the record is skipped
+	timesOut func(partition int) bool          // a tenth of its calls fail after 3 s, and the record is skipped
+	veto     bool                              // OnPlan keeps the current assignment
 	silent   func(member int) bool             // the member has no AutoBalance
 	script   func(w *world)
 
@@ -247,6 +249,9 @@ func (w *world) call(m *worker, p *partition) {
 	if failed {
 		took = 0.001
 	}
+	if w.timesOut != nil && w.timesOut(p.number) && w.random.IntN(10) == 0 {
+		failed, took = true, 3
+	}
 	timing := p.meter.Begin(w.time())
 	serve := func() {
 		w.longest = max(w.longest, w.now-records[0])
@@ -414,6 +419,9 @@ func (w *world) rebalance() {
 		plan, err := a.Assign(g)
 		if err != nil {
 			w.t.Fatal(err)
+		}
+		if w.veto {
+			plan = assign.Keep(g)
 		}
 		owners := plan.Assignment.Owners()["t"]
 		for _, p := range w.parts {

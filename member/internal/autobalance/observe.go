@@ -17,6 +17,7 @@ type Sample struct {
 	End       int64
 	Committed int64
 	Metadata  string // of the committed offset
+	Delayed   bool   // records wait on purpose, as in a retry topic
 }
 
 // Times are in seconds since the policy's first reading.
@@ -29,19 +30,19 @@ const (
 	linkLifetime  = 3600
 )
 
-// maxGrowth is the change in a topic's traffic up to which its partitions are assumed to keep their shares.
-const maxGrowth = 1.3
-
 // A partition is what the leader knows about one partition.
 type partition struct {
-	rate   estimate.Mean // offsets per second
-	latest float64       // the rate between the last two readings
-	end    int64
-	endAt  float64
+	rate    estimate.Mean // offsets per second
+	latest  float64       // the rate between the last two readings
+	span    float64       // the time between them
+	history history
+	end     int64
+	endAt   float64
 
 	committed int64
 	movedAt   float64 // when the commit last advanced, or there was no lag
 	failing   bool
+	delayed   bool
 
 	report  report
 	since   float64 // of the first report by this writer
@@ -66,7 +67,7 @@ type link struct {
 }
 
 func (p *partition) lag() float64 {
-	if p.committed < 0 {
+	if p.committed < 0 || p.delayed {
 		return 0
 	}
 	return float64(max(p.end-p.committed, 0))
@@ -88,7 +89,7 @@ func (p *Policy) Observe(at time.Time, reading Reading) {
 	for topic := range p.topics {
 		if len(reading[topic]) < len(p.topics[topic]) { // unsubscribed or recreated
 			delete(p.topics, topic)
-			delete(p.totals, topic)
+			delete(p.traffic, topic)
 		}
 	}
 	for topic, samples := range reading {
@@ -102,45 +103,23 @@ func (p *Policy) Observe(at time.Time, reading Reading) {
 			}
 			parts[i].addNote(at, now, elapsed, s)
 		}
-		if p.totals[topic] == nil {
-			p.totals[topic] = new(estimate.Mean)
+		if p.traffic[topic] == nil {
+			p.traffic[topic] = new(traffic)
 		}
-		followTraffic(parts, p.totals[topic], changed, now, elapsed)
-	}
-}
-
-// followTraffic applies changes that show in a topic as a whole sooner than in each of its partitions.
-// changed is the number of partitions whose own rate has just changed.
-func followTraffic(parts []partition, total *estimate.Mean, changed int, now, elapsed float64) {
-	var latest, estimated float64
-	complete := true
-	for i := range parts {
-		latest, estimated = latest+parts[i].latest, estimated+parts[i].rate.Value()
-		complete = complete && parts[i].endAt == now && parts[i].rate.Known()
-	}
-	factor := 1.0
-	if complete && elapsed >= 1 && total.Add(latest*elapsed, elapsed, elapsed) && estimated > 0 {
-		factor = total.Value() / estimated
-	}
-	shifted := changed >= max(3, len(parts)/10) || factor > maxGrowth || factor < 1/maxGrowth
-	for i := range parts {
-		if shifted {
-			parts[i].rate.Doubt(doubtExposure)
-		} else {
-			parts[i].rate.Scale(factor)
-		}
+		p.traffic[topic].add(parts, changed, now, elapsed)
 	}
 }
 
 // addOffsets reports whether the rate has changed.
 func (p *partition) addOffsets(now float64, s Sample) (changed bool) {
+	p.delayed = s.Delayed
 	switch seconds := now - p.endAt; {
 	case s.End < 0:
 	case p.end < 0 || s.End < p.end:
-		p.end, p.endAt = s.End, now
+		p.span, p.end, p.endAt = 0, s.End, now
 	case seconds >= 1:
 		changed = p.rate.Add(float64(s.End-p.end), seconds, seconds)
-		p.latest, p.end, p.endAt = float64(s.End-p.end)/seconds, s.End, now
+		p.latest, p.span, p.end, p.endAt = float64(s.End-p.end)/seconds, seconds, s.End, now
 	}
 	if s.Committed >= 0 && s.Committed != p.committed || p.lag() == 0 {
 		p.movedAt = now
@@ -154,7 +133,7 @@ func (p *partition) addOffsets(now float64, s Sample) (changed bool) {
 func (p *partition) addNote(at time.Time, now, elapsed float64, s Sample) {
 	note, ok := memberbytes.ReadLoad(s.Metadata)
 	if s.Committed >= 0 {
-		p.failing = note.Failing
+		p.failing = note.Failing && (p.lag() > 0 || at.Sub(note.At).Seconds() <= staleNote)
 	}
 	if !ok {
 		return

@@ -14,6 +14,8 @@ const (
 	// enoughGain is the part of the full plan's gain that a plan with fewer moves has to achieve.
 	enoughGain = 0.97
 	maxDryRuns = 6
+	// overloadWeight is how much more load counts above a member's capacity than below it.
+	overloadWeight = 4
 	// overloadedGain is the part of an overloaded group's capacity that a plan has to put to use.
 	overloadedGain = 0.05
 )
@@ -49,7 +51,8 @@ type outcome struct {
 	moves       int
 	moved       float64 // weight
 
-	// The highest utilization, including backlogs, among the members that give or take load.
+	// The highest utilization, including backlogs, among the members that give or take load. peakBefore
+	// is reduced by twice its standard error, so that noise does not pass a partition from member to member.
 	peakBefore, peakAfter float64
 }
 
@@ -111,16 +114,22 @@ func limitMoves(a assign.Assignor, limit int) assign.Assignor {
 func (p *Proposal) predict(target assign.Assignment) outcome {
 	l := p.loads
 	goal := min((l.mean+l.risk())/2, 1)
+	harm := func(utilization float64) float64 {
+		if l.mean < 1 && utilization > 1 {
+			return 1 + overloadWeight*(utilization-1)
+		}
+		return max(utilization, goal)
+	}
 	o := outcome{utilization: make(map[string]float64, len(l.members))}
 	for _, id := range p.owned.Members() {
 		before, backlogBefore := l.utilization(id, p.owned[id])
 		after, backlogAfter := l.utilization(id, target[id])
-		gain := (max(before+backlogBefore, goal) - max(after+backlogAfter, goal)) * l.members[id].capacity
+		gain := (harm(before+backlogBefore) - harm(after+backlogAfter)) * l.members[id].capacity
 		if _, atRisk := slices.BinarySearch(p.atRisk, id); atRisk {
 			o.relief += gain
 		}
 		if after != before {
-			o.peakBefore, o.peakAfter = max(o.peakBefore, before+backlogBefore), max(o.peakAfter, after+backlogAfter)
+			o.peakBefore, o.peakAfter = max(o.peakBefore, before+backlogBefore-2*l.members[id].err), max(o.peakAfter, after+backlogAfter)
 		}
 		o.utilization[id], o.gain = after, o.gain+gain
 	}

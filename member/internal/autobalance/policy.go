@@ -9,7 +9,6 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/memberbytes"
-	"github.com/groupkit/groupkit/member/internal/estimate"
 )
 
 const (
@@ -34,6 +33,7 @@ const (
 	maxPause   = 240 // after which changing costs count as normal
 
 	minRest, maxRest = 10, 900 // after a rebalance; doubles with each
+	overloadRest     = 240     // the longest that an overloaded member waits
 	calmTime         = 120     // without a rebalance, after which the rest halves
 	retryTime        = 20      // after a dry run without a gain
 
@@ -49,7 +49,8 @@ type Policy struct {
 	epoch    time.Time
 	observed float64
 	topics   map[string][]partition
-	totals   map[string]*estimate.Mean // offsets per second, by topic
+	traffic  map[string]*traffic
+	speeds   map[string]pastSpeed // by member ID
 
 	checked     float64
 	watches     map[string]watch // by member ID
@@ -58,21 +59,24 @@ type Policy struct {
 
 	rest, restEnd float64
 	retryAt       float64
-	decided       *Decision // until a rebalance uses it
+	decided       *Decision         // until a rebalance uses it
+	rebalanced    assign.Assignment // before the last decision
+	vetoed        bool              // the rebalance before that one moved nothing, as if OnPlan had vetoed it
 }
 
 // A watch is the recent history of one member.
 type watch struct {
 	overloaded int     // consecutive checks
 	atRisk     float64 // seconds; counts down while it is not
-	steadyAt   float64
+
+	driftingSince, steadyAt float64
 }
 
 // New returns a policy for a group whose members commit at the given interval.
 func New(commitInterval time.Duration) *Policy {
 	return &Policy{
 		patience: max(30, 3*commitInterval.Seconds()), usualLag: 2 + commitInterval.Seconds(),
-		topics: make(map[string][]partition), totals: make(map[string]*estimate.Mean), pausedSince: -1,
+		topics: make(map[string][]partition), traffic: make(map[string]*traffic), pausedSince: -1,
 	}
 }
 
@@ -90,7 +94,8 @@ func (p *Policy) Forget() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	clear(p.topics)
-	clear(p.totals)
+	clear(p.traffic)
+	p.speeds, p.rebalanced, p.vetoed = nil, nil, false
 	p.epoch, p.observed, p.checked, p.pausedSince = time.Time{}, 0, 0, -1
 	p.watches, p.oversized, p.decided, p.rest, p.restEnd, p.retryAt = nil, nil, nil, 0, 0, 0
 }
@@ -108,7 +113,7 @@ func (p *Policy) Weigh(g assign.Group, a assign.Assignor) (assign.Group, assign.
 	return p.measure(g, owned).apply(g, owned), a
 }
 
-// An Oversized partition needs more than any member can give it.
+// An Oversized partition needs more than one member can give it.
 type Oversized struct {
 	Topic     string
 	Partition int32
@@ -127,6 +132,7 @@ func (p *Policy) Check(g assign.Group) (*Proposal, []Oversized) {
 	proposal := &Proposal{group: g, owned: owned, loads: l}
 	watches := make(map[string]watch, len(l.members))
 	var reporting, drifting int
+	var overloaded bool
 	for _, id := range slices.Sorted(maps.Keys(l.members)) {
 		m := l.members[id]
 		w := p.watches[id].next(m, l.risk(), now, elapsed)
@@ -136,8 +142,8 @@ func (p *Policy) Check(g assign.Group) (*Proposal, []Oversized) {
 		if now < w.steadyAt {
 			drifting++
 		}
-		if (w.overloaded >= overloadChecks || w.atRisk >= riskTime) && (now >= w.steadyAt || p.pausedTooLong(now)) {
-			proposal.atRisk = append(proposal.atRisk, id)
+		if (w.overloaded >= overloadChecks || w.atRisk >= riskTime) && (now >= w.steadyAt || now > w.driftingSince+maxPause) {
+			proposal.atRisk, overloaded = append(proposal.atRisk, id), overloaded || w.overloaded >= overloadChecks
 		}
 	}
 	p.watches = watches
@@ -152,7 +158,11 @@ func (p *Policy) Check(g assign.Group) (*Proposal, []Oversized) {
 	}
 
 	oversized := p.findOversized(g, l, now)
-	if len(proposal.atRisk) == 0 || now < max(p.restEnd, p.retryAt) || shared && !p.pausedTooLong(now) {
+	restEnd := p.restEnd
+	if overloaded && !p.vetoed {
+		restEnd = min(restEnd, restEnd-p.rest+overloadRest)
+	}
+	if len(proposal.atRisk) == 0 || now < max(restEnd, p.retryAt) || shared && !p.pausedTooLong(now) {
 		return nil, oversized
 	}
 	return proposal, oversized
@@ -163,7 +173,10 @@ func (p *Policy) pausedTooLong(now float64) bool {
 }
 
 // risk returns the utilization at which records wait about twice as long as in a balanced group.
-func (l *loads) risk() float64 { return min(max(minRisk, l.mean+0.4*(1-l.mean)), 1) }
+// Bursts need headroom, so they put a member at risk sooner.
+func (l *loads) risk() float64 {
+	return min(max(minRisk*(1-l.bursty), l.mean+(0.4-0.2*l.bursty)*(1-l.mean)), 1)
+}
 
 func (w watch) next(m *memberLoad, risk, now, elapsed float64) watch {
 	least := m.utilization - certainty*m.err
@@ -176,6 +189,9 @@ func (w watch) next(m *memberLoad, risk, now, elapsed float64) watch {
 		w.atRisk = max(w.atRisk-2*elapsed, 0)
 	}
 	if m.drifts {
+		if now >= w.steadyAt {
+			w.driftingSince = now
+		}
 		w.steadyAt = now + driftPause
 	}
 	return w
@@ -229,8 +245,11 @@ func (p *Policy) Decide(d *Decision) {
 	}
 	calm := math.Floor(max(now-p.restEnd, 0) / calmTime)
 	p.rest = min(max(2*p.rest/math.Exp2(calm), minRest), maxRest)
-	p.restEnd, p.decided = now+p.rest, d
+	if p.vetoed = p.rebalanced.Equal(d.proposal.owned); p.vetoed {
+		p.rest = maxRest
+	}
+	p.restEnd, p.decided, p.rebalanced = now+p.rest, d, d.proposal.owned
 	for id, w := range p.watches {
-		p.watches[id] = watch{steadyAt: w.steadyAt}
+		p.watches[id] = watch{driftingSince: w.driftingSince, steadyAt: w.steadyAt}
 	}
 }

@@ -51,7 +51,10 @@ func (g *Group) autoBalance(t *term, s kgox.Settings) {
 // checkLoad triggers a rebalance if the policy finds that it would help.
 func (g *Group) checkLoad(t *term, s kgox.Settings) error {
 	policy, r := g.cfg.Owner.AutoBalance, g.lastAdopted()
-	if r == nil || g.events.Rebalancing() {
+	g.mu.Lock()
+	pending := g.trigger.recompute
+	g.mu.Unlock()
+	if r == nil || pending || g.events.Rebalancing() {
 		return nil
 	}
 	group, settled := r.Settled()
@@ -61,7 +64,7 @@ func (g *Group) checkLoad(t *term, s kgox.Settings) error {
 	proposal, oversized := policy.Check(group)
 	for _, p := range oversized {
 		t.Emit(events.Event{Kind: events.Oversized, Topic: p.Topic, Partition: p.Partition,
-			Reason: "records arrive faster than one member can handle them; spread the keys, speed up the handler, or use ByKey"})
+			Reason: "records arrive faster than its owner can handle them; spread the keys, speed up the handler, or use ByKey"})
 	}
 	if proposal == nil {
 		return nil
@@ -109,7 +112,8 @@ func (g *Group) readLoad(ctx context.Context, topics []assign.Topic, timeout tim
 	reading := make(autobalance.Reading, len(topics))
 	var parts []kgox.TopicPartition
 	for _, t := range topics {
-		reading[t.Name] = slices.Repeat([]autobalance.Sample{{End: -1, Committed: -1}}, int(max(t.Partitions, 0)))
+		delayed := g.cfg.Owner.RetryDelay != nil && g.cfg.Owner.RetryDelay(t.Name) > 0
+		reading[t.Name] = slices.Repeat([]autobalance.Sample{{End: -1, Committed: -1, Delayed: delayed}}, int(max(t.Partitions, 0)))
 		for n := range t.Partitions {
 			parts = append(parts, kgox.TP(t.Name, n))
 		}
@@ -134,6 +138,9 @@ func (g *Group) readLoad(ctx context.Context, topics []assign.Topic, timeout tim
 		}
 	}
 	at := time.Now()
+	if deadline, ok := ctx.Deadline(); ok { // the notes are useful even if a broker does not respond
+		timeout = min(timeout, deadline.Sub(at)/2)
+	}
 	for tp, end := range request.Offsets(ctx, client, parts, kgox.AtEnd, kgox.ReadUncommitted, timeout) {
 		sample(tp).End = end
 	}

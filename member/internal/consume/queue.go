@@ -37,6 +37,7 @@ func (p *partition) add(polled kgo.FetchPartition, from *buffer.Response) (pause
 	p.unknownTopic = false
 	p.truncateLocked(polled.Records[0].Offset)
 	next := after(polled.Records[len(polled.Records)-1])
+	span := next.Offset - polled.Records[0].Offset // includes aborted records
 	records, bytes := polled.Records[:0], int64(0)
 	for _, r := range polled.Records {
 		size := buffer.SizeOf(r)
@@ -45,7 +46,7 @@ func (p *partition) add(polled kgo.FetchPartition, from *buffer.Response) (pause
 			records, bytes = append(records, r), bytes+size
 		}
 	}
-	p.polled, p.kept = p.polled+int64(len(polled.Records)), p.kept+int64(len(records))
+	p.polled, p.kept = p.polled+span, p.kept+int64(len(records))
 	if len(records) == 0 {
 		p.passLocked(next)
 		return false

@@ -7,7 +7,7 @@
 //	Arrived ─► rate
 //
 // A partition's demand is its rate times its cost. The cost is the handler time of one
-// record in a full batch, and counts only calls that succeed. If the handler hides a
+// record in a full batch, plus its share of failed calls. If the handler hides a
 // limit, such as a connection pool or the CPU, the time spent waiting for it is not cost.
 //
 // A partition that another member has measured keeps that cost for its first 75 s here,

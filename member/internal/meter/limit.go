@@ -49,8 +49,11 @@ type limit struct {
 	counts     []int // the slot counts below configured
 	models     []model
 
-	variation            float64 // the sum of squared deviations in concurrency
-	steps, full, crowded float64 // recent steps; those that took the last configured slot; those that began beside others
+	variation  float64 // the sum of squared deviations in concurrency
+	steps      float64 // recent
+	full       float64 // of them, those that took the last configured slot
+	crowded    float64 // those that began beside others
+	backlogged float64 // those that began as soon as the partition's last one ended
 
 	chosen, candidate, votes int
 	proven                   bool    // chosen is more than a guess
@@ -101,6 +104,9 @@ func (l *limit) add(u *usual, s step) {
 		u.service, u.last = make([]float64, len(l.models)), make([]float64, len(l.models))
 	} else {
 		l.compare(u, s)
+	}
+	if took := s.service[unlimited]; math.Abs(s.at-took-u.at) < 0.01*took {
+		l.backlogged++
 	}
 	u.steps++
 	weight := max(1/u.steps, min((s.at-u.at)/5, 0.1)) // at least 10 steps and 5 s
@@ -194,6 +200,7 @@ func (l *limit) update(seconds float64) {
 		evidence = math.Exp(-seconds / evidenceSeconds)
 	}
 	l.steps, l.full, l.crowded, l.variation = l.steps*recent, l.full*recent, l.crowded*recent, l.variation*evidence
+	l.backlogged *= recent
 	for i, m := range l.models {
 		if m.contests > minContests {
 			m.contests, m.lead = m.contests*recent, m.lead*recent
@@ -223,7 +230,7 @@ func (l *limit) best() (model int, proven bool) {
 		}
 		return l.sharing(l.level(l.sharing)), true
 	}
-	if l.saturated() { // then only the order in which steps end hints at a queue
+	if l.saturated() && l.backlogged > l.steps/2 { // then only the order in which steps end hints at a queue
 		for i := 0; i < len(l.counts) && 2*l.counts[i] <= l.sustained(); i++ {
 			if l.models[l.queueing(i)].overtaken <= 0.01*l.steps {
 				return l.queueing(i), false

@@ -58,7 +58,7 @@ func New(cfg Config, now time.Time) *Meter {
 func (m *Meter) Capacity() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.limit.kind == memberbytes.KnownLimit {
+	if m.limit.kind == memberbytes.KnownLimit || m.limit.chosen != unlimited {
 		return m.limit.slots
 	}
 	return m.cfg.Concurrency
@@ -128,7 +128,7 @@ func (m *Meter) leave(c *Call, r Result) {
 	if r.Interrupted {
 		return
 	}
-	if p.countOutcome(r.Failed); r.Failed || records <= 0 {
+	if p.countOutcome(r.Failed, m.service[l.chosen]); r.Failed || records <= 0 {
 		return
 	}
 	took := m.service[unlimited]

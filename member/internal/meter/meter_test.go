@@ -203,3 +203,23 @@ func TestAMovedPartitionReportsItsOldCostWhileCachesAreCold(t *testing.T) {
 		t.Errorf("got %+v after 90 s, want a measured cost of 0.2", load)
 	}
 }
+
+// Calls that overlap evenly end in order, as those of a saturated queue do.
+func TestEvenlyOverlappingCallsAreNoQueue(t *testing.T) {
+	now := time.Unix(0, 0)
+	m := meter.New(meter.Config{Concurrency: 4, Keyed: true}, now)
+	p := m.Partition("t")
+	var running []*meter.Call
+	for n := range int64(200) { // two records a second, which take 1.3 s each
+		running = append(running, p.Begin(now))
+		p.Arrived(now, meter.Arrivals{End: n})
+		if len(running) == 3 {
+			running[0].End(now.Add(300*time.Millisecond), meter.Result{Handled: 1, Single: true})
+			running = running[1:]
+		}
+		now = now.Add(500 * time.Millisecond)
+	}
+	if _, demand := p.Demand(); math.Abs(demand-2.6) > 0.1 || m.Capacity() != 4 {
+		t.Errorf("got a demand of %.1f and a capacity of %d, want 2.6 and 4", demand, m.Capacity())
+	}
+}

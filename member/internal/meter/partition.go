@@ -68,7 +68,7 @@ func (p *Partition) Inherit(load memberbytes.Load) {
 // Arrivals are the running totals of a partition.
 type Arrivals struct {
 	End          int64 // the end offset; -1 if unknown
-	Polled, Kept int64 // records, and those of them that are for the handler, unlike transaction markers
+	Polled, Kept int64 // offsets, and the records among them for the handler, unlike markers and aborted records
 }
 
 // Arrived records the totals. Call it every few seconds.
@@ -122,9 +122,14 @@ func (p *Partition) Demand() (rate, demand float64) {
 	return rate, rate * cost * cmp.Or(p.density.Value(), 1)
 }
 
-func (p *Partition) countOutcome(failed bool) {
-	if p.failures *= 0.9; failed {
-		p.failures += 0.1
+// countOutcome counts a step. Occasional failures, such as timeouts, are part of the cost. An outage is not.
+func (p *Partition) countOutcome(failed bool, service float64) {
+	if p.failures *= 0.9; !failed {
+		return
+	}
+	if p.failures += 0.1; p.failures < 0.4 {
+		p.rescale()
+		p.service += service
 	}
 }
 

@@ -1,0 +1,95 @@
+package autobalance_test
+
+import (
+	"encoding/base64"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/autobalance"
+)
+
+// fourMembers returns a group with eight partitions per topic. Member m<i> owns partitions i and i+4.
+func fourMembers(topics ...string) (g assign.Group) {
+	for _, name := range topics {
+		g.Topics = append(g.Topics, assign.Topic{Name: name, Partitions: 8})
+	}
+	for i := range int32(4) {
+		m := assign.Member{ID: fmt.Sprint("m", i), Topics: topics}
+		for _, name := range topics {
+			m.Owned = append(m.Owned, assign.TopicPartitions{Topic: name, Partitions: []int32{i, i + 4}})
+		}
+		g.Members = append(g.Members, m)
+	}
+	return g
+}
+
+func TestOnlyAStuckMemberRefusesPartitions(t *testing.T) {
+	for _, delayed := range []bool{false, true} {
+		policy := autobalance.New(time.Second)
+		for second := int64(0); second <= 120; second += 5 {
+			at, reading := epoch.Add(time.Duration(second)*time.Second), autobalance.Reading{}
+			for n := range 8 {
+				load := memberbytes.Load{At: at, Rate: 10, Cost: 0.01, Slots: 1, Limit: memberbytes.KnownLimit}
+				reading["t"] = append(reading["t"], autobalance.Sample{End: 10 * second, Committed: 10 * second,
+					Metadata: fmt.Sprint("m", n%4) + memberbytes.FenceNote + "1" + load.Note()})
+				waiting := autobalance.Sample{Delayed: delayed}
+				if n%4 == 0 {
+					waiting.End = 1
+				}
+				reading["r1"], reading["r2"] = append(reading["r1"], waiting), append(reading["r2"], waiting)
+			}
+			policy.Observe(at, reading)
+		}
+		g, _ := policy.Weigh(fourMembers("r1", "r2", "t"), balanced)
+		for _, m := range g.Members {
+			if got, want := len(m.Refused) > 0, m.ID == "m0" && !delayed; got != want {
+				t.Errorf("records wait for a retry delay: %t; %s refuses partitions: got %t, want %t", delayed, m.ID, got, want)
+			}
+		}
+	}
+}
+
+func TestAnIdleGroupMeetsItsWeightCaps(t *testing.T) {
+	g := fourMembers("t")
+	for i := range g.Members {
+		g.Members[i].MaxWeight = 0.3
+	}
+	g, _ = autobalance.New(time.Second).Weigh(g, balanced)
+	if plan, err := balanced.Assign(g); err != nil || len(plan.Unmet) > 0 {
+		t.Errorf("got error %v and unmet constraints %v, want neither", err, plan.Unmet)
+	}
+}
+
+func TestNoNoteMakesAGroupInvalid(t *testing.T) {
+	g := fourMembers("t")
+	for seed := range uint64(50) {
+		random, policy := rand.New(rand.NewPCG(seed, 1)), autobalance.New(time.Second)
+		offset := func() int64 { return random.Int64()>>random.IntN(64) - 1 }
+		for second := 0; second < 600; second += 5 {
+			reading := autobalance.Reading{}
+			for range 8 {
+				note := []byte{1}
+				for range 12 {
+					note = append(note, []byte{0, 1, 255, byte(random.Uint32())}[random.IntN(4)])
+				}
+				metadata := fmt.Sprint("m", random.IntN(5)) + memberbytes.FenceNote + "1" + memberbytes.LoadNote + base64.RawURLEncoding.EncodeToString(note)
+				reading["t"] = append(reading["t"], autobalance.Sample{End: offset(), Committed: offset(), Metadata: metadata})
+			}
+			policy.Observe(epoch.Add(time.Duration(second)*time.Second), reading)
+			if proposal, _ := policy.Check(g); proposal != nil {
+				decision, err := proposal.Plan(balanced)
+				if err != nil {
+					t.Fatalf("seed %d: the dry run failed with %v, want no error", seed, err)
+				}
+				policy.Decide(decision)
+			}
+			if weighed, _ := policy.Weigh(g, balanced); weighed.Check() != nil {
+				t.Fatalf("seed %d: got %v, want a valid group", seed, weighed.Check())
+			}
+		}
+	}
+}

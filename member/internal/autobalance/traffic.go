@@ -1,0 +1,119 @@
+package autobalance
+
+import (
+	"math"
+
+	"github.com/groupkit/groupkit/member/internal/estimate"
+)
+
+// A plan is made for the next minutes. If a topic's rates change and then stay, the current rates predict
+// those minutes best. If its traffic comes in bursts, the long-term averages do, and a plan that fits one
+// burst is worse than none. The leader learns which is the case by checking both predictions.
+
+// Times are in seconds.
+const (
+	averageTime  = 900  // the time constant of history.average
+	forecastTime = 120  // after which a prediction is checked
+	lessonTime   = 1800 // the time constant of what the checks have shown
+
+	// maxGrowth is the change in a topic's traffic up to which its partitions are assumed to keep their shares.
+	maxGrowth = 1.3
+)
+
+// A history is the long-term traffic of a partition.
+type history struct {
+	average, age float64
+
+	// The current prediction.
+	rate, base        float64 // the rate and the average when it was made
+	arrived, duration float64 // since then; the duration is negative before the first prediction
+}
+
+// traffic is what the leader knows about the arrivals in a topic as a whole.
+type traffic struct {
+	total estimate.Mean // offsets per second
+
+	// Sums over the checks, of the differences from the average: predicted × actual, predicted², actual².
+	product, predicted, actual, checks float64
+}
+
+// add takes in a reading. changed is the number of partitions whose rate has just changed.
+func (t *traffic) add(parts []partition, changed int, now, elapsed float64) {
+	t.follow(parts, changed, now, elapsed)
+	keep := math.Exp(-elapsed / lessonTime)
+	t.product, t.predicted, t.actual, t.checks = t.product*keep, t.predicted*keep, t.actual*keep, t.checks*keep
+	for i := range parts {
+		if p := &parts[i]; p.endAt == now && p.span > 0 {
+			t.check(p, i)
+		}
+	}
+}
+
+// follow applies changes that show in the topic as a whole sooner than in each of its partitions.
+func (t *traffic) follow(parts []partition, changed int, now, elapsed float64) {
+	var latest, estimated float64
+	complete := true
+	for i := range parts {
+		latest, estimated = latest+parts[i].latest, estimated+parts[i].rate.Value()
+		complete = complete && parts[i].endAt == now && parts[i].span > 0
+	}
+	factor := 1.0
+	if complete && elapsed >= 1 && t.total.Add(latest*elapsed, elapsed, elapsed) && estimated > 0 {
+		factor = t.total.Value() / estimated
+	}
+	shifted := changed >= max(3, len(parts)/10) || factor > maxGrowth || factor < 1/maxGrowth
+	for i := range parts {
+		if shifted {
+			parts[i].rate.Doubt(doubtExposure)
+		} else {
+			parts[i].rate.Scale(factor)
+		}
+	}
+}
+
+// check updates the history of partition n, and checks its prediction if that is due.
+func (t *traffic) check(p *partition, n int) {
+	h := &p.history
+	if h.age == 0 { // staggered, so that periodic bursts cannot hide
+		h.duration = -math.Mod(float64(n)*math.Phi, 1) * forecastTime
+	}
+	h.age += p.span
+	h.average += (p.latest - h.average) * min(p.span/min(h.age, averageTime), 1)
+	started := h.duration > 0 || h.duration == 0 && h.age > p.span
+	h.arrived, h.duration = h.arrived+p.latest*p.span, h.duration+p.span
+	if started && h.duration >= forecastTime {
+		predicted, actual := h.rate-h.base, h.arrived/h.duration-h.base
+		t.product, t.predicted, t.actual, t.checks = t.product+predicted*actual, t.predicted+predicted*predicted, t.actual+actual*actual, t.checks+1
+	}
+	if !started && h.duration >= 0 || h.duration >= forecastTime {
+		h.rate, h.base, h.arrived, h.duration = p.rate.Value(), h.average, 0, 0
+	}
+}
+
+// forecast returns the rates to plan with, and how far they follow the current rates, from 0 to 1.
+func (t *traffic) forecast(parts []partition) (rates []float64, persistence float64) {
+	if t == nil {
+		return nil, 1
+	}
+	var mean, scatter, prior float64
+	for i := range parts {
+		mean += parts[i].history.average / float64(len(parts))
+	}
+	for i := range parts {
+		average := parts[i].history.average
+		scatter, prior = scatter+square(average-mean)/float64(len(parts)), prior+2*square(average)
+	}
+	// Until there is evidence, changes are expected to last.
+	persistence = min(max(((t.product+prior+1e-9)/(t.predicted+prior+1e-9)-0.3)/0.4, 0), 1)
+	rates = make([]float64, len(parts))
+	for i := range parts {
+		p := &parts[i]
+		if rates[i] = p.rate.Value(); persistence < 1 && p.history.age > 0 {
+			// Bursts also make the averages differ by chance.
+			chance := t.actual / t.checks * forecastTime / min(max(p.history.age, forecastTime), 2*averageTime)
+			average := mean + (p.history.average-mean)*max(1-chance/(scatter+1e-9), 0)
+			rates[i] = average + persistence*(rates[i]-average)
+		}
+	}
+	return rates, persistence
+}
