@@ -50,8 +50,8 @@ type Config struct {
 	// is in the same unit. The leader also calls the assignor to test whether a
 	// rebalance would help, so calls can be concurrent.
 	//
-	// New rejects AutoBalance with [ConsumerProtocol], Weights or ReplanOnLoad, or if Protocols has only
-	// built-in assignors that ignore weights.
+	// New rejects AutoBalance with [ConsumerProtocol], Weights or ReplanOnLoad,
+	// or if Protocols has only built-in assignors that ignore weights.
 	AutoBalance bool
 
 	// Order selects the ordering guarantee: per partition (the default), or per
