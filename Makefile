@@ -10,7 +10,7 @@ PLUGINS := plugin/otel plugin/prom
 # Modules whose code is checked.
 MODULES := . examples/stateful integration integration/browser simulate bench tools $(PLUGINS)
 
-.PHONY: help demo kafka playground test unit unit-race unit-modules simulate fuzz integration full predict soak lint vulncheck bench bench-deploy bench-inspect cost
+.PHONY: help demo kafka playground test unit unit-race unit-modules simulate fuzz integration full predict soak lint vulncheck bench bench-deploy bench-skew bench-inspect cost
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | expand -t 14
@@ -143,6 +143,14 @@ bench-deploy: ## deploy downtime compared with kgo, Java and sarama, and with st
 	scripts/debian-packages.sh mvn=maven 'javac=openjdk-17-jdk-headless|openjdk-21-jdk-headless'
 	go -C integration build -o $(BIN)/deploy ./deploy
 	cd integration && ./engine.sh run -- $(BIN)/deploy -setups '$(SETUPS)'
+
+# Flags of integration/skew, such as "-loads hot -length 3m -settle 1m". Only the default run replaces the chart.
+SKEW ?= -chart $(CURDIR)/docs/images/skew.svg
+
+bench-skew: ## waits under skewed loads: AutoBalance compared with kgo, Java and sarama (14 minutes); SKEW=-h lists the flags
+	scripts/debian-packages.sh mvn=maven 'javac=openjdk-17-jdk-headless|openjdk-21-jdk-headless'
+	go -C integration build -o $(BIN)/skew ./skew
+	cd integration && $(if $(findstring -brokers,$(SKEW)),,./engine.sh run --) $(BIN)/skew $(SKEW)
 
 bench: ## Kafka's, kgo's and sarama's assignors compared with ours, into bench/RESULTS.md
 	$(MAKE) -C bench full

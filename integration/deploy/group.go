@@ -6,6 +6,8 @@ import (
 	"log"
 	"sync"
 	"time"
+
+	"github.com/groupkit/groupkit/integration/internal/ledger"
 )
 
 const (
@@ -20,11 +22,11 @@ type group struct {
 	setup     setup
 	seats     [members]seat
 	processes [members]*process
-	handlings *handlings
+	handlings *ledger.Handlings
 }
 
 func newGroup(s setup, seeds []string, name, topic string) *group {
-	g := &group{setup: s, handlings: newHandlings(partitions)}
+	g := &group{setup: s, handlings: ledger.NewHandlings(partitions)}
 	for i := range g.seats {
 		g.seats[i] = seat{Setup: s.Name, Seeds: seeds, Group: name, Topic: topic, Name: fmt.Sprintf("%s-%d", name, i)}
 	}
@@ -71,12 +73,12 @@ func (g *group) kill() {
 }
 
 // settled reports whether all started members have handled records recently, and no record has waited long.
-func (g *group) settled(w *writes) bool {
+func (g *group) settled(w *ledger.Writes) bool {
 	lately := time.Now().Add(-2 * time.Second)
 	for _, p := range g.processes {
 		if p != nil && p.handled.Load() < lately.UnixMicro() {
 			return false
 		}
 	}
-	return g.handlings.missing(w, lately) == 0
+	return g.handlings.Missing(w, lately) == 0
 }

@@ -15,9 +15,11 @@ import (
 	"log"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/peers"
 )
 
 // concurrentSetups is the number of setups measured concurrently. With more, the results would measure CPU
@@ -68,8 +70,10 @@ func compare(ctx context.Context, names string) error {
 
 // compareStateless measures a deploy, a crash and a coordinator failure, and prints their table.
 func compareStateless(ctx context.Context, setups []setup) (err error) {
-	if err := buildJava(ctx, setups); err != nil {
-		return err
+	if slices.ContainsFunc(setups, func(s setup) bool { return s.java != nil }) {
+		if err := peers.BuildJava(ctx); err != nil {
+			return err
+		}
 	}
 	c, err := cluster.New(ctx)
 	if err != nil {

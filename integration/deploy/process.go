@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/groupkit/groupkit/integration/internal/ledger"
 )
 
 // stopTimeout is how long a member may take to stop before it is killed, as in Kubernetes.
@@ -25,7 +27,7 @@ type process struct {
 	failed  error         // its exit error; valid after ended is closed
 }
 
-func startProcess(setup setup, s seat, h *handlings) (*process, error) {
+func startProcess(setup setup, s seat, h *ledger.Handlings) (*process, error) {
 	command, err := setup.command(s)
 	if err != nil {
 		return nil, err
@@ -57,7 +59,7 @@ func startProcess(setup setup, s seat, h *handlings) (*process, error) {
 			var offset, micros int64
 			if _, err := fmt.Sscanf(line, "%d %d %d\n", &partition, &offset, &micros); err == nil {
 				p.handled.Store(micros)
-				h.note(partition, offset, time.UnixMicro(micros))
+				h.Note(partition, offset, time.UnixMicro(micros))
 			}
 		}
 		p.failed = p.command.Wait()

@@ -7,12 +7,14 @@ import (
 	"os"
 	"os/exec"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/integration/internal/peers"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -73,7 +75,11 @@ func choose(names string) ([]setup, error) {
 // command returns the command that starts a member in this seat.
 func (setup setup) command(s seat) (*exec.Cmd, error) {
 	if setup.java != nil {
-		return javaCommand(setup.java, s), nil
+		args := []string{s.Topic, strconv.FormatInt(s.Begin.UnixMilli(), 10), "bootstrap.servers=" + strings.Join(s.Seeds, ","), "group.id=" + s.Group}
+		for name, value := range setup.java {
+			args = append(args, name+"="+value)
+		}
+		return peers.JavaCommand("Consume", args...), nil
 	}
 	text, err := json.Marshal(s)
 	if err != nil {
@@ -124,43 +130,7 @@ func runClient(more ...kgo.Opt) func(context.Context, seat) error {
 	}
 }
 
-// runSarama consumes as sarama's example does, with the cooperative strategy.
+// runSarama consumes with sarama's defaults and the cooperative strategy.
 func runSarama(ctx context.Context, s seat) error {
-	config := sarama.NewConfig()
-	config.Version = sarama.V4_1_0_0
-	config.Consumer.Offsets.Initial = sarama.OffsetOldest
-	config.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{sarama.NewBalanceStrategyCooperativeSticky()}
-	group, err := sarama.NewConsumerGroup(s.Seeds, s.Group, config)
-	if err != nil {
-		return err
-	}
-	for ctx.Err() == nil {
-		if err := group.Consume(ctx, []string{s.Topic}, saramaHandler{}); err != nil && ctx.Err() == nil {
-			fmt.Fprintln(os.Stderr, err)
-			time.Sleep(time.Second)
-		}
-	}
-	return group.Close()
-}
-
-// saramaHandler implements sarama.ConsumerGroupHandler.
-type saramaHandler struct{}
-
-func (saramaHandler) Setup(sarama.ConsumerGroupSession) error   { return nil }
-func (saramaHandler) Cleanup(sarama.ConsumerGroupSession) error { return nil }
-
-// ConsumeClaim runs as long as the member owns the partition.
-func (saramaHandler) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
-	for {
-		select {
-		case message, ok := <-claim.Messages():
-			if !ok {
-				return nil
-			}
-			handle(message.Partition, message.Offset)
-			session.MarkMessage(message, "")
-		case <-session.Context().Done():
-			return nil
-		}
-	}
+	return peers.RunSarama(ctx, peers.SaramaConfig(), s.Seeds, s.Group, s.Topic, func(m *sarama.ConsumerMessage) { handle(m.Partition, m.Offset) })
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/ledger"
 )
 
 const (
@@ -25,7 +26,7 @@ const (
 type phase struct {
 	Setup, Name string
 	Took        time.Duration
-	Waits       waits
+	Waits       ledger.Waits
 	Redelivered int
 }
 
@@ -93,17 +94,17 @@ func (t *trial) runStateful(ctx context.Context, g *group) (phases []phase, err 
 		}},
 		{"Rolling deploy", func() error { return t.surge(ctx, g) }},
 	} {
-		s := span{from: time.Now()}
+		s := ledger.Span{From: time.Now()}
 		if err := step.do(); err != nil {
 			return nil, err
 		}
-		s.to = time.Now()
-		if err := t.awaitHandled(ctx, g, s.to); err != nil {
+		s.To = time.Now()
+		if err := t.awaitHandled(ctx, g, s.To); err != nil {
 			return nil, err
 		}
 		p := phase{
-			Setup: g.setup.Name, Name: step.name, Took: s.to.Sub(s.from),
-			Waits: g.handlings.waits(t.writes, s), Redelivered: g.handlings.cost(t.writes, s).Redelivered,
+			Setup: g.setup.Name, Name: step.name, Took: s.To.Sub(s.From),
+			Waits: g.handlings.Waits(t.writes, s), Redelivered: g.handlings.Cost(t.writes, s).Redelivered,
 		}
 		log.Printf("%s: %s: %+v", p.Setup, p.Name, p.Waits)
 		phases = append(phases, p)
@@ -138,7 +139,7 @@ func (t *trial) surge(ctx context.Context, g *group) error {
 // awaitHandled waits until the group has handled every record that was written before the given time.
 func (t *trial) awaitHandled(ctx context.Context, g *group, before time.Time) error {
 	for {
-		missing := g.handlings.missing(t.writes, before)
+		missing := g.handlings.Missing(t.writes, before)
 		if missing == 0 {
 			return nil
 		}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/groupkit/groupkit/integration/internal/ledger"
 )
 
 // table returns the results as a table in Markdown, with partition-seconds and redelivered records.
@@ -12,7 +14,7 @@ func table(results []result) string {
 	b.WriteString("| Setup | Deploy | Redelivered | Crash | Redelivered | Coordinator failure | Redelivered |\n|---|---|---|---|---|---|---|\n")
 	for _, r := range results {
 		fmt.Fprintf(&b, "| %s", r.Setup)
-		for _, f := range []cost{r.Deploy, r.Crash, r.Coordinator} {
+		for _, f := range []ledger.Cost{r.Deploy, r.Crash, r.Coordinator} {
 			fmt.Fprintf(&b, " | %.0f | %d", f.Waited.Seconds(), f.Redelivered)
 		}
 		b.WriteString(" |\n")

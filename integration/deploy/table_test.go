@@ -3,12 +3,14 @@ package main
 import (
 	"testing"
 	"time"
+
+	"github.com/groupkit/groupkit/integration/internal/ledger"
 )
 
 func TestTheTableHasARowForEachSetup(t *testing.T) {
 	got := table([]result{
-		{Setup: "ours", Deploy: cost{1500 * time.Millisecond, 0}, Crash: cost{20 * time.Second, 3}},
-		{Setup: "theirs", Coordinator: cost{time.Minute, 4}},
+		{Setup: "ours", Deploy: ledger.Cost{Waited: 1500 * time.Millisecond, Redelivered: 0}, Crash: ledger.Cost{Waited: 20 * time.Second, Redelivered: 3}},
+		{Setup: "theirs", Coordinator: ledger.Cost{Waited: time.Minute, Redelivered: 4}},
 	})
 	want := `| Setup | Deploy | Redelivered | Crash | Redelivered | Coordinator failure | Redelivered |
 |---|---|---|---|---|---|---|

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/ledger"
 )
 
 const (
@@ -33,7 +34,7 @@ const (
 // A result is the cost of one setup.
 type result struct {
 	Setup                      string
-	Deploy, Crash, Coordinator cost
+	Deploy, Crash, Coordinator ledger.Cost
 }
 
 // A trial measures several setups concurrently, each in its own group on the same topic.
@@ -42,12 +43,12 @@ type trial struct {
 	client      *kgo.Client
 	topic       string
 	coordinator int32 // the broker that coordinates all groups
-	writes      *writes
+	writes      *ledger.Writes
 	groups      []*group
 }
 
 func newTrial(c *cluster.Cluster, client *kgo.Client) *trial {
-	return &trial{cluster: c, client: client, topic: fmt.Sprintf("deploy-%d", time.Now().UnixNano()), writes: newWrites(partitions)}
+	return &trial{cluster: c, client: client, topic: fmt.Sprintf("deploy-%d", time.Now().UnixNano()), writes: ledger.NewWrites(partitions)}
 }
 
 // try measures the setups.
@@ -115,10 +116,10 @@ func (t *trial) run(ctx context.Context) (results []result, err error) {
 	for _, trouble := range []struct {
 		lasts time.Duration
 		do    func(context.Context, *group) error
-		into  func(*result) *cost
+		into  func(*result) *ledger.Cost
 	}{
-		{(members + 1) * restartInterval, deploy, func(r *result) *cost { return &r.Deploy }},
-		{crashDuration, crash, func(r *result) *cost { return &r.Crash }},
+		{(members + 1) * restartInterval, deploy, func(r *result) *ledger.Cost { return &r.Deploy }},
+		{crashDuration, crash, func(r *result) *ledger.Cost { return &r.Crash }},
 	} {
 		costs, err := t.each(ctx, trouble.lasts, trouble.do)
 		if err != nil {
@@ -138,7 +139,7 @@ func (t *trial) run(ctx context.Context) (results []result, err error) {
 	writing.Wait()
 	time.Sleep(2 * time.Second)
 	for _, g := range t.groups {
-		if missing := g.handlings.missing(t.writes, time.Now()); missing > 0 {
+		if missing := g.handlings.Missing(t.writes, time.Now()); missing > 0 {
 			return nil, fmt.Errorf("%s did not handle %d records", g.setup.Name, missing)
 		}
 	}
@@ -168,16 +169,16 @@ func crash(_ context.Context, g *group) error {
 
 // loseCoordinator kills the coordinator of all groups, and restarts it.
 func (t *trial) loseCoordinator(ctx context.Context, results []result) error {
-	s := span{from: time.Now()}
-	s.to = s.from.Add(coordinatorOutage)
+	s := ledger.Span{From: time.Now()}
+	s.To = s.From.Add(coordinatorOutage)
 	if err := t.cluster.Kill(ctx, t.coordinator); err != nil {
 		return err
 	}
-	if err := pause(ctx, time.Until(s.to)+2*noticeable); err != nil {
+	if err := pause(ctx, time.Until(s.To)+2*ledger.Noticeable); err != nil {
 		return err
 	}
 	for i, g := range t.groups {
-		results[i].Coordinator = g.handlings.cost(t.writes, s)
+		results[i].Coordinator = g.handlings.Cost(t.writes, s)
 		log.Printf("%s: %+v", g.setup.Name, results[i].Coordinator)
 	}
 	if err := t.cluster.Restart(ctx, t.coordinator); err != nil {
@@ -188,8 +189,8 @@ func (t *trial) loseCoordinator(ctx context.Context, results []result) error {
 
 // each applies a disruption to every group and measures it for the same duration. The groups are
 // staggered, so that they interfere less.
-func (t *trial) each(ctx context.Context, lasts time.Duration, do func(context.Context, *group) error) ([]cost, error) {
-	costs, errs := make([]cost, len(t.groups)), make([]error, len(t.groups))
+func (t *trial) each(ctx context.Context, lasts time.Duration, do func(context.Context, *group) error) ([]ledger.Cost, error) {
+	costs, errs := make([]ledger.Cost, len(t.groups)), make([]error, len(t.groups))
 	var doing sync.WaitGroup
 	for i, g := range t.groups {
 		doing.Go(func() {
@@ -197,15 +198,15 @@ func (t *trial) each(ctx context.Context, lasts time.Duration, do func(context.C
 				if err := pause(ctx, time.Duration(i)*restartInterval/time.Duration(len(t.groups))); err != nil {
 					return err
 				}
-				s := span{from: time.Now()}
-				s.to = s.from.Add(lasts)
+				s := ledger.Span{From: time.Now()}
+				s.To = s.From.Add(lasts)
 				if err := do(ctx, g); err != nil {
 					return fmt.Errorf("%s: %w", g.setup.Name, err)
 				}
-				if err := pause(ctx, time.Until(s.to)+2*noticeable); err != nil {
+				if err := pause(ctx, time.Until(s.To)+2*ledger.Noticeable); err != nil {
 					return err
 				}
-				costs[i] = g.handlings.cost(t.writes, s)
+				costs[i] = g.handlings.Cost(t.writes, s)
 				log.Printf("%s: %+v", g.setup.Name, costs[i])
 				return nil
 			}()
@@ -220,14 +221,14 @@ func (t *trial) each(ctx context.Context, lasts time.Duration, do func(context.C
 func (t *trial) awaitIdle(ctx context.Context) error {
 	const window, most = 10 * time.Second, 0.001 // the fraction of all partitions' time
 	for deadline := time.Now().Add(idleTimeout); ; {
-		s := span{from: time.Now()}
-		s.to = s.from.Add(window)
-		if err := pause(ctx, window+2*noticeable); err != nil {
+		s := ledger.Span{From: time.Now()}
+		s.To = s.From.Add(window)
+		if err := pause(ctx, window+2*ledger.Noticeable); err != nil {
 			return err
 		}
 		worst := 0.0
 		for _, g := range t.groups {
-			worst = max(worst, g.handlings.cost(t.writes, s).Waited.Seconds()/(partitions*window.Seconds()))
+			worst = max(worst, g.handlings.Cost(t.writes, s).Waited.Seconds()/(partitions*window.Seconds()))
 		}
 		if worst <= most {
 			return nil

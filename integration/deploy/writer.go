@@ -6,13 +6,15 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/integration/internal/ledger"
 )
 
 // tick is the time between two records of a partition.
 const tick = 200 * time.Millisecond
 
 // write writes a record to each partition every tick until ctx is canceled, and then flushes.
-func write(ctx context.Context, seeds []string, topic string, w *writes) error {
+func write(ctx context.Context, seeds []string, topic string, w *ledger.Writes) error {
 	client, err := kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(-1))
 	if err != nil {
 		return err
@@ -32,7 +34,7 @@ func write(ctx context.Context, seeds []string, topic string, w *writes) error {
 		for partition := range int32(partitions) {
 			client.Produce(context.WithoutCancel(ctx), &kgo.Record{Topic: topic, Partition: partition}, func(r *kgo.Record, err error) {
 				if err == nil {
-					w.note(r.Partition, r.Offset, time.Now())
+					w.Note(r.Partition, r.Offset, time.Now())
 					return
 				}
 				select {

@@ -1,9 +1,9 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Members of Kafka's own client, for the comparison of deploys; see Consume.java. -->
+<!-- Members of Kafka's own client, for the benchmarks in deploy/ and skew/. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>io.groupkit</groupId>
-  <artifactId>deploy</artifactId>
+  <artifactId>peers</artifactId>
   <version>1</version>
 
   <properties>
@@ -11,7 +11,7 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <kafka.version>4.4.0</kafka.version>
     <!-- Everything that a build makes goes here. -->
-    <output>${project.basedir}/../../../.cache/deploy</output>
+    <output>${project.basedir}/../../../../.cache/peers</output>
   </properties>
 
   <dependencies>

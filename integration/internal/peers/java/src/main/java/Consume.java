@@ -13,7 +13,7 @@ import org.apache.kafka.common.errors.WakeupException;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 
 /**
- * The Java counterpart of members.go. Arguments: the topic, the start time in Unix milliseconds, and
+ * The Java counterpart of deploy/members.go. Arguments: the topic, the start time in Unix milliseconds, and
  * consumer properties as name=value. It shuts down on SIGTERM, and exits when its standard input closes.
  */
 public class Consume {
