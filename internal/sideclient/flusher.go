@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -14,53 +16,77 @@ import (
 // those that are buffered afterwards. If buffering and sending overlapped, the last records of a write
 // could therefore overtake a rejected one.
 //
-// Writes that arrive during a flush wait for it, and share the next flush.
+// Writes that arrive during a flush wait for it, and share the next flush. Each write returns as soon as
+// its own records are acknowledged.
 type flusher struct {
 	client *kgo.Client
-	turn   chan struct{} // semaphore held while buffering and flushing
+	turn   chan struct{} // semaphore held from buffering until all buffered writes have ended
 
-	mu      sync.Mutex
-	waiting []*flushedWrite
-	known   map[string]bool // topics with an acknowledged record
+	mu       sync.Mutex
+	waiting  []*flushedWrite
+	flushing int             // writes
+	known    map[string]bool // topics with an acknowledged record
 }
 
+// flushPatience is how long a write waits for the flush of other writes, which may be stuck on a
+// partition that it does not need.
+const flushPatience = 2 * time.Second
+
 type flushedWrite struct {
-	ctx     context.Context
-	records []*kgo.Record
-	errs    []error
-	done    chan struct{}
+	ctx      context.Context
+	records  []*kgo.Record
+	errs     []error
+	buffered chan struct{}
+	end      context.CancelFunc // called when each record has its result
 }
 
 func newFlusher(client *kgo.Client) *flusher {
 	return &flusher{client: client, turn: make(chan struct{}, 1), known: make(map[string]bool)}
 }
 
-// produce writes one or more leading records, and returns the error of each.
+// produce writes one or more leading records, and returns the error of each. It writes none if other
+// writes block it for flushPatience.
 func (f *flusher) produce(ctx context.Context, records []*kgo.Record) []error {
+	pending, end := context.WithCancel(context.Background()) // each record has ctx
+	defer end()
 	f.mu.Lock()
 	// kgo buffers the records of a new topic only when its metadata arrives, which is during the flush.
 	if unknown := slices.IndexFunc(records, func(r *kgo.Record) bool { return !f.known[r.Topic] }); unknown >= 0 {
 		records = records[:unknown+1]
 	}
-	w := &flushedWrite{ctx: ctx, records: records, errs: make([]error, len(records)), done: make(chan struct{})}
+	w := &flushedWrite{ctx: ctx, records: records, errs: make([]error, len(records)), buffered: make(chan struct{}), end: end}
 	f.waiting = append(f.waiting, w)
 	f.mu.Unlock()
 
 	select {
 	case f.turn <- struct{}{}:
-		f.flush(w)
-		<-f.turn
+		f.bufferWaiting()
 	case <-ctx.Done():
 		if f.withdraw(w) {
 			return []error{ctx.Err()}
 		}
-	case <-w.done:
+	case <-time.After(flushPatience):
+		if f.withdraw(w) {
+			return nil
+		}
+	case <-w.buffered:
 	}
-	<-w.done
+	<-w.buffered
+	_ = f.client.Flush(pending)
+	<-pending.Done()
+
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if last := len(records) - 1; w.errs[last] == nil {
+		f.known[records[last].Topic] = true
+	}
+	if f.flushing--; f.flushing == 0 {
+		<-f.turn
+	}
 	return w.errs
 }
 
-// withdraw removes a waiting write. It returns false if a flush has taken the write.
+// withdraw removes a waiting write. It returns false if the write is being buffered.
 func (f *flusher) withdraw(w *flushedWrite) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -71,34 +97,24 @@ func (f *flusher) withdraw(w *flushedWrite) bool {
 	return at >= 0
 }
 
-// flush sends all waiting writes, unless an earlier flush has sent own.
-func (f *flusher) flush(own *flushedWrite) {
-	var writes []*flushedWrite
+// bufferWaiting buffers all waiting writes, and then lets them flush.
+func (f *flusher) bufferWaiting() {
 	f.mu.Lock()
-	if slices.Contains(f.waiting, own) {
-		writes, f.waiting = f.waiting, nil
-	}
+	writes := f.waiting
+	f.waiting, f.flushing = nil, len(writes)
 	f.mu.Unlock()
 
-	var promised sync.WaitGroup
 	for _, w := range writes {
+		var results atomic.Int64
 		for i, r := range w.records {
-			promised.Add(1)
 			f.client.Produce(w.ctx, r, func(_ *kgo.Record, err error) {
-				w.errs[i] = err
-				promised.Done()
+				if w.errs[i] = err; results.Add(1) == int64(len(w.errs)) {
+					w.end()
+				}
 			})
 		}
 	}
-	_ = f.client.Flush(context.Background()) // each record has the context of its write
-	promised.Wait()
-
-	f.mu.Lock()
-	defer f.mu.Unlock()
 	for _, w := range writes {
-		if last := len(w.records) - 1; w.errs[last] == nil {
-			f.known[w.records[last].Topic] = true
-		}
-		close(w.done)
+		close(w.buffered)
 	}
 }

@@ -132,8 +132,8 @@ func (w *Writer) writeAlone(ctx context.Context, r *kgo.Record) (err error) {
 	return err
 }
 
-// produce writes one or more leading records, and returns the error of each. It writes copies, because kgo
-// and hooks modify them.
+// produce writes some leading records, and returns the error of each. It writes copies, because kgo and
+// hooks modify them.
 func (w *Writer) produce(ctx context.Context, m mode, records []*kgo.Record) []error {
 	p, err := w.acquire(m)
 	if err != nil {
@@ -145,7 +145,9 @@ func (w *Writer) produce(ctx context.Context, m mode, records []*kgo.Record) []e
 	}
 	var errs []error
 	if m == flushed {
-		errs = p.flusher.produce(ctx, copies)
+		if errs = p.flusher.produce(ctx, copies); len(errs) == 0 {
+			w.retire(p)
+		}
 	} else {
 		errs = []error{p.ProduceSync(ctx, copies[0]).FirstErr()}
 	}
@@ -211,6 +213,15 @@ func (w *Writer) release(p *producer, stale bool) {
 		clear(w.current)
 	}
 	w.closeUnusedAndUnlock()
+}
+
+// retire leaves a blocked flusher to its writes. The next write gets another.
+func (w *Writer) retire(p *producer) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.current[flushed] == p {
+		delete(w.current, flushed)
+	}
 }
 
 func (w *Writer) isCurrentLocked(p *producer) bool {

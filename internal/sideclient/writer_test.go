@@ -11,8 +11,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/sideclient"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
@@ -101,5 +103,41 @@ func TestWritesEndWhileAFlushHangs(t *testing.T) {
 		if err := <-first; !errors.Is(err, kgo.ErrClientClosed) {
 			t.Errorf("flushing write: got error %v, want %v", err, kgo.ErrClientClosed)
 		}
+	})
+}
+
+func TestAStuckPartitionDoesNotBlockOtherWrites(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		fake := kafkatest.NewCluster(t, kfake.NumBrokers(2), kfake.SeedTopics(2, "dead"))
+		for p := range int32(2) {
+			if err := fake.MoveTopicPartition("dead", p, p); err != nil {
+				t.Fatal(err)
+			}
+		}
+		fake.ControlKey(int16(kmsg.Produce), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			fake.KeepControl()
+			topic := r.(*kmsg.ProduceRequest).Topics[0]
+			resp := r.ResponseKind().(*kmsg.ProduceResponse)
+			resp.Topics = []kmsg.ProduceResponseTopic{{Topic: topic.Topic, TopicID: topic.TopicID,
+				Partitions: []kmsg.ProduceResponseTopicPartition{{Partition: 1, ErrorCode: kerr.NotEnoughReplicasAfterAppend.Code}}}}
+			return resp, nil, topic.Partitions[0].Partition == 1
+		})
+		w := sideclient.NewWriter(fake.NewClient(t), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		var writing sync.WaitGroup
+		for n := range int32(6) {
+			records := slices.Repeat([]*kgo.Record{{Topic: "dead", Partition: (n + 1) % 2}}, 3)
+			writing.Go(func() {
+				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+				defer cancel()
+				written, err := w.Write(ctx, records...)
+				if p := records[0].Partition; written != 3*int(1-p) {
+					t.Errorf("partition %d: got %d records written and error %v, want all of them in partition 0 only", p, written, err)
+				}
+			})
+			time.Sleep(500 * time.Millisecond)
+		}
+		time.Sleep(time.Minute)
+		w.Close()
+		writing.Wait()
 	})
 }
