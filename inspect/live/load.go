@@ -67,10 +67,17 @@ func (r *reader) applyLoad(g *Group, described inspect.Group) {
 	if len(capacities) == 0 {
 		g.Unit = "% of one busy handler"
 	}
-	for i := range g.Problem.Members {
+	var declared []float64
+	for _, m := range g.Problem.Members {
+		declared = append(declared, m.EffectiveCapacity())
+	}
+	usual := median(slices.Values(declared), 1)
+	for i := range g.Problem.Members { // both kinds of capacity are relative to a typical member
 		m := &g.Problem.Members[i]
 		if capacity, known := capacities[m.ID]; known {
 			m.Capacity = capacity / typical
+		} else if m.Capacity != 0 || usual != 1 {
+			m.Capacity = min(max(declared[i]/usual, 1e-6), 1e6)
 		}
 		m.MaxWeight = min(m.MaxWeight, math.MaxFloat64/(2*percent)) * percent
 	}

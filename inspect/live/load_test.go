@@ -13,13 +13,15 @@ func TestLoadBecomesWeightsAndCapacities(t *testing.T) {
 	for name, c := range map[string]struct {
 		demands    []float64
 		capacities []float64 // of the members a, b and c; 0 is no limit
+		declared   float64   // by each member
 		want       string
 	}{
-		"limits":     {[]float64{1, 2, 0}, []float64{2, 4, 0}, `[25 50 0] "% of a member's capacity", capacities 0.5 1 0, 0 warnings`},
-		"no limit":   {[]float64{1, 2, 0}, []float64{0, 0, 0}, `[100 200 0] "% of one busy handler", capacities 0 0 0, 0 warnings`},
-		"gaps":       {[]float64{1, empty, unmeasured}, []float64{1, 1, 1}, `[100 0 100] "% of a member's capacity", capacities 1 1 1, 1 warnings`},
-		"idle":       {[]float64{0, 0, 0}, []float64{2, 4, 0}, `[] "", capacities 0 0 0, 1 warnings`},
-		"no reports": {[]float64{unmeasured, empty, unmeasured}, []float64{0, 0, 0}, `[] "", capacities 0 0 0, 0 warnings`},
+		"limits":     {[]float64{1, 2, 0}, []float64{2, 4, 0}, 0, `[25 50 0] "% of a member's capacity", capacities 0.5 1 0, 0 warnings`},
+		"no limit":   {[]float64{1, 2, 0}, []float64{0, 0, 0}, 0, `[100 200 0] "% of one busy handler", capacities 0 0 0, 0 warnings`},
+		"traits":     {[]float64{1, 1, 1}, []float64{2, 0, 0}, 8, `[50 50 50] "% of a member's capacity", capacities 1 1 1, 0 warnings`},
+		"gaps":       {[]float64{1, empty, unmeasured}, []float64{1, 1, 1}, 0, `[100 0 100] "% of a member's capacity", capacities 1 1 1, 1 warnings`},
+		"idle":       {[]float64{0, 0, 0}, []float64{2, 4, 0}, 0, `[] "", capacities 0 0 0, 1 warnings`},
+		"no reports": {[]float64{unmeasured, empty, unmeasured}, []float64{0, 0, 0}, 0, `[] "", capacities 0 0 0, 0 warnings`},
 	} {
 		g := &Group{Problem: assign.Group{Topics: []assign.Topic{{Name: "t", Partitions: 3}}}}
 		described := inspect.Group{Lag: &inspect.GroupLag{}}
@@ -34,7 +36,7 @@ func TestLoadBecomesWeightsAndCapacities(t *testing.T) {
 				p.Start, p.End = new(int64(7)), new(int64(7))
 			}
 			described.Members, described.Lag.Partitions = append(described.Members, m), append(described.Lag.Partitions, p)
-			g.Problem.Members = append(g.Problem.Members, assign.Member{ID: id})
+			g.Problem.Members = append(g.Problem.Members, assign.Member{ID: id, Capacity: c.declared})
 		}
 		r := new(reader)
 		r.applyLoad(g, described)

@@ -86,7 +86,8 @@ func (r *planner) plan(ctx context.Context, in *inspect.Inspector, id string, fl
 		return answer, nil
 	}
 	group := answer.Data
-	if flags.weights == "load" && group.Unit == "" {
+	explained := slices.ContainsFunc(r.warnings, func(p inspect.Problem) bool { return p.Code == live.CodeNotPlannable && p.Target == id })
+	if flags.weights == "load" && group.Unit == "" && !explained {
 		r.warnings = append(r.warnings, inspect.Problem{
 			Code: live.CodeNotPlannable, Target: id,
 			Message: fmt.Sprintf("--weights load has no effect, because the group %q reports no load; its members need member.Config.AutoBalance and traffic", id),
