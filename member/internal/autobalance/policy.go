@@ -158,6 +158,9 @@ func (p *Policy) Check(g assign.Group) (*Proposal, []Oversized) {
 	}
 
 	oversized := p.findOversized(g, l, now)
+	if p.vetoed && !p.rebalanced.Equal(owned) { // the last rebalance went through
+		p.rest, p.restEnd, p.vetoed = minRest, now, false
+	}
 	restEnd := p.restEnd
 	if overloaded && !p.vetoed {
 		restEnd = min(restEnd, restEnd-p.rest+overloadRest)

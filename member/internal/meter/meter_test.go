@@ -223,3 +223,17 @@ func TestEvenlyOverlappingCallsAreNoQueue(t *testing.T) {
 		t.Errorf("got a demand of %.1f and a capacity of %d, want 2.6 and 4", demand, m.Capacity())
 	}
 }
+
+func TestRecordsThatSkipTheHandlerAreNoDemand(t *testing.T) {
+	for kept, want := range map[int64]float64{0: 0, 500: 25, 1000: 50} {
+		now := time.Unix(0, 0)
+		p := meter.New(meter.Config{}, now).Partition("t")
+		p.Begin(now).End(now.Add(50*time.Millisecond), meter.Result{Handled: 1, Single: true})
+		for second := range int64(10) {
+			p.Arrived(now.Add(time.Duration(second)*time.Second), meter.Arrivals{End: 1000 * second, Polled: 1000 * second, Kept: kept * second})
+		}
+		if _, got := p.Demand(); math.Abs(got-want) > 0.01 {
+			t.Errorf("%d records in 1,000 offsets: got a demand of %.2f, want %v", kept, got, want)
+		}
+	}
+}

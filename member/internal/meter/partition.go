@@ -95,7 +95,7 @@ func (p *Partition) Load(now time.Time) (memberbytes.Load, bool) {
 	p.rescale()
 	load := memberbytes.Load{Slots: float64(m.limit.slots), Limit: m.limit.kind}
 	if cost := p.cost.Value(); cost > 0 {
-		load.Cost, load.Error = cost*cmp.Or(p.density.Value(), 1), p.cost.Error()/cost
+		load.Cost, load.Error = cost*p.recordsPerOffset(), p.cost.Error()/cost
 	} else if p.inherited != nil {
 		load, load.Inherited = *p.inherited, true
 	}
@@ -119,7 +119,15 @@ func (p *Partition) Demand() (rate, demand float64) {
 	if !p.rate.Known() && p.inherited != nil {
 		rate = p.inherited.Rate
 	}
-	return rate, rate * cost * cmp.Or(p.density.Value(), 1)
+	return rate, rate * cost * p.recordsPerOffset()
+}
+
+// recordsPerOffset is never 0, because a cost of 0 means that it is unknown.
+func (p *Partition) recordsPerOffset() float64 {
+	if !p.density.Known() {
+		return 1
+	}
+	return max(p.density.Value(), 1e-6)
 }
 
 // countOutcome counts a step. Occasional failures, such as timeouts, are part of the cost. An outage is not.
