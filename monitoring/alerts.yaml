@@ -48,7 +48,8 @@ groups:
           summary: The group {{ $labels.group }} keeps rebalancing.
           runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#groupkeepsrebalancing
 
-      # Ignores the verdict, because no deployment takes this long.
+      # Ignores the verdict, because members that crash in turn look like a deployment. Raise "for" if
+      # your deployments take over an hour, as they can with member.Config.WarmUp.
       - alert: GroupNeverSettles
         expr: increase(groupkit_group_rebalances_total[15m]) > 3
         for: 1h

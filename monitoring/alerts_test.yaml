@@ -45,6 +45,19 @@ tests:
         values: 1x90
     promql_expr_test: *nothing
 
+  - name: AutoBalance moves partitions three times in two minutes, and then every ten minutes
+    interval: 1m
+    input_series:
+      - series: groupkit_look_timestamp_seconds
+        values: 0+60x90
+      - series: groupkit_group_members{group="orders"}
+        values: 3x90
+      - series: groupkit_group_rebalances_total{group="orders"}
+        values: 0x4 4 6x9 8x9 10x9 12x9 14x9 16x9 18x9 20x9 22x4
+      - series: groupkit_group_verdict{group="orders",verdict="fine"}
+        values: 1x90
+    promql_expr_test: *nothing
+
   - name: all members are replaced at once, and the group is empty for four minutes
     interval: 1m
     input_series:
