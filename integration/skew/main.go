@@ -54,7 +54,7 @@ func parseFlags() (p plan, err error) {
 	setupNames := flag.String("setups", "", "comma-separated setups; all if empty: "+names(setups))
 	loadNames := flag.String("loads", "", "comma-separated loads; all if empty: "+names(loads))
 	featured := flag.String("featured", "hot", "the load for -chart and -sizes; the first of -loads if that omits it")
-	sizes := flag.String("sizes", "7,10,12,16", fmt.Sprintf("comma-separated group sizes to try in addition to %d", members))
+	sizes := flag.String("sizes", "7,12,16", fmt.Sprintf("comma-separated group sizes to try in addition to %d", members))
 	flag.Uint64Var(&p.seed, "seed", 2026, "the seed of the partitions' rates and costs")
 	flag.DurationVar(&p.length, "length", 12*time.Minute, "how long records are written")
 	flag.DurationVar(&p.settle, "settle", 6*time.Minute, "the first part of -length, which the tables leave out")
