@@ -22,9 +22,9 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/peers"
 )
 
-// concurrentSetups is the number of setups measured concurrently. With more, the results would measure CPU
-// contention on two cores.
-const concurrentSetups = 2
+// concurrentSetups is the number of setups measured concurrently. A trial takes four minutes, so with fewer
+// the whole run would exceed 30 minutes. More would add CPU contention on two cores.
+const concurrentSetups = 3
 
 func main() {
 	if os.Getenv(memberVariable) != "" {
@@ -100,6 +100,7 @@ func compareStateless(ctx context.Context, setups []setup) (err error) {
 			results[n+i*len(trials)] = r
 		}
 	}
-	fmt.Print(table(results))
+	fmt.Println(table(results))
+	fmt.Println(waitsTable(results))
 	return nil
 }

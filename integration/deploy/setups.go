@@ -22,10 +22,12 @@ import (
 type setup struct {
 	Name string // for the table and -setups
 	run  func(context.Context, seat) error
-	java map[string]string // properties of the Java consumer, which is used instead of run
+	java func(seat) []string // name=value properties of the Java consumer, which is used instead of run
 
 	stateful bool // it loads state for each partition, and runs in the stateful scenario
 }
+
+const javaCooperative = "partition.assignment.strategy=org.apache.kafka.clients.consumer.CooperativeStickyAssignor"
 
 var setups = []setup{
 	{Name: "groupkit HandOver", run: runGroupkit(func(s seat, config *member.Config) {
@@ -45,9 +47,15 @@ var setups = []setup{
 	})},
 	{Name: "kgo", run: runClient()},
 	{Name: "kgo KIP-848", run: runClient(kgo.ServerSideBalancer())},
-	{Name: "Java", java: map[string]string{"partition.assignment.strategy": "org.apache.kafka.clients.consumer.CooperativeStickyAssignor"}},
-	{Name: "Java KIP-848", java: map[string]string{"group.protocol": "consumer"}},
-	{Name: "sarama", run: runSarama},
+	{Name: "kgo tuned", run: tuning{}.runClient},
+	{Name: "kgo tuned static", run: tuning{static: true}.runClient},
+	{Name: "Java", java: func(seat) []string { return []string{javaCooperative} }},
+	{Name: "Java KIP-848", java: func(seat) []string { return []string{"group.protocol=consumer"} }},
+	{Name: "Java tuned", java: tuning{}.java},
+	{Name: "Java tuned static", java: tuning{static: true}.java},
+	{Name: "sarama", run: func(ctx context.Context, s seat) error { return runSarama(ctx, s, peers.SaramaConfig()) }},
+	{Name: "sarama tuned", run: tuning{}.runSarama},
+	{Name: "sarama tuned static", run: tuning{static: true}.runSarama},
 	{Name: "groupkit WarmUp", run: runWarmUp, stateful: true},
 	{Name: "kgo stateful", run: runLoadingClient, stateful: true},
 }
@@ -76,10 +84,7 @@ func choose(names string) ([]setup, error) {
 func (setup setup) command(s seat) (*exec.Cmd, error) {
 	if setup.java != nil {
 		args := []string{s.Topic, strconv.FormatInt(s.Begin.UnixMilli(), 10), "bootstrap.servers=" + strings.Join(s.Seeds, ","), "group.id=" + s.Group}
-		for name, value := range setup.java {
-			args = append(args, name+"="+value)
-		}
-		return peers.JavaCommand("Consume", args...), nil
+		return peers.JavaCommand("Consume", append(args, setup.java(s)...)...), nil
 	}
 	text, err := json.Marshal(s)
 	if err != nil {
@@ -130,7 +135,6 @@ func runClient(more ...kgo.Opt) func(context.Context, seat) error {
 	}
 }
 
-// runSarama consumes with sarama's defaults and the cooperative strategy.
-func runSarama(ctx context.Context, s seat) error {
-	return peers.RunSarama(ctx, peers.SaramaConfig(), s.Seeds, s.Group, s.Topic, func(m *sarama.ConsumerMessage) { handle(m.Partition, m.Offset) })
+func runSarama(ctx context.Context, s seat, config *sarama.Config) error {
+	return peers.RunSarama(ctx, config, s.Seeds, s.Group, s.Topic, func(m *sarama.ConsumerMessage) { handle(m.Partition, m.Offset) })
 }

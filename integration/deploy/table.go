@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/groupkit/groupkit/integration/internal/ledger"
 )
 
 // table returns the results as a table in Markdown, with partition-seconds and redelivered records.
@@ -14,8 +12,22 @@ func table(results []result) string {
 	b.WriteString("| Setup | Deploy | Redelivered | Crash | Redelivered | Coordinator failure | Redelivered |\n|---|---|---|---|---|---|---|\n")
 	for _, r := range results {
 		fmt.Fprintf(&b, "| %s", r.Setup)
-		for _, f := range []ledger.Cost{r.Deploy, r.Crash, r.Coordinator} {
+		for _, f := range []impact{r.Deploy, r.Crash, r.Coordinator} {
 			fmt.Fprintf(&b, " | %.0f | %d", f.Waited.Seconds(), f.Redelivered)
+		}
+		b.WriteString(" |\n")
+	}
+	return b.String()
+}
+
+// waitsTable returns the p99 and the longest wait of each setup as a table in Markdown.
+func waitsTable(results []result) string {
+	var b strings.Builder
+	b.WriteString("| Setup | Deploy p99 | Longest | Crash p99 | Longest | Coordinator failure p99 | Longest |\n|---|--:|--:|--:|--:|--:|--:|\n")
+	for _, r := range results {
+		fmt.Fprintf(&b, "| %s", r.Setup)
+		for _, f := range []impact{r.Deploy, r.Crash, r.Coordinator} {
+			fmt.Fprintf(&b, " | %.3f s | %.3f s", f.Waits.P99.Seconds(), f.Waits.Longest.Seconds())
 		}
 		b.WriteString(" |\n")
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -9,8 +10,8 @@ import (
 
 func TestTheTableHasARowForEachSetup(t *testing.T) {
 	got := table([]result{
-		{Setup: "ours", Deploy: ledger.Cost{Waited: 1500 * time.Millisecond, Redelivered: 0}, Crash: ledger.Cost{Waited: 20 * time.Second, Redelivered: 3}},
-		{Setup: "theirs", Coordinator: ledger.Cost{Waited: time.Minute, Redelivered: 4}},
+		{Setup: "ours", Deploy: impact{Cost: ledger.Cost{Waited: 1500 * time.Millisecond, Redelivered: 0}}, Crash: impact{Cost: ledger.Cost{Waited: 20 * time.Second, Redelivered: 3}}},
+		{Setup: "theirs", Coordinator: impact{Cost: ledger.Cost{Waited: time.Minute, Redelivered: 4}}},
 	})
 	want := `| Setup | Deploy | Redelivered | Crash | Redelivered | Coordinator failure | Redelivered |
 |---|---|---|---|---|---|---|
@@ -19,5 +20,12 @@ func TestTheTableHasARowForEachSetup(t *testing.T) {
 `
 	if got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestTheWaitsTableShowsShortWaits(t *testing.T) {
+	got := waitsTable([]result{{Setup: "ours", Crash: impact{Waits: ledger.Waits{P99: 42 * time.Millisecond, Longest: 3 * time.Second}}}})
+	if want := "| ours | 0.000 s | 0.000 s | 0.042 s | 3.000 s | 0.000 s | 0.000 s |\n"; !strings.HasSuffix(got, want) {
+		t.Errorf("got\n%s\nwant the row\n%s", got, want)
 	}
 }

@@ -34,7 +34,13 @@ const (
 // A result is the cost of one setup.
 type result struct {
 	Setup                      string
-	Deploy, Crash, Coordinator ledger.Cost
+	Deploy, Crash, Coordinator impact
+}
+
+// An impact is the effect of one disruption on a group.
+type impact struct {
+	ledger.Cost
+	Waits ledger.Waits // of all records, without a cut-off
 }
 
 // A trial measures several setups concurrently, each in its own group on the same topic.
@@ -49,6 +55,10 @@ type trial struct {
 
 func newTrial(c *cluster.Cluster, client *kgo.Client) *trial {
 	return &trial{cluster: c, client: client, topic: fmt.Sprintf("deploy-%d", time.Now().UnixNano()), writes: ledger.NewWrites(partitions)}
+}
+
+func (t *trial) impact(g *group, s ledger.Span) impact {
+	return impact{Cost: g.handlings.Cost(t.writes, s), Waits: g.handlings.WaitsSoFar(t.writes, s)}
 }
 
 // try measures the setups.
@@ -116,10 +126,10 @@ func (t *trial) run(ctx context.Context) (results []result, err error) {
 	for _, trouble := range []struct {
 		lasts time.Duration
 		do    func(context.Context, *group) error
-		into  func(*result) *ledger.Cost
+		into  func(*result) *impact
 	}{
-		{(members + 1) * restartInterval, deploy, func(r *result) *ledger.Cost { return &r.Deploy }},
-		{crashDuration, crash, func(r *result) *ledger.Cost { return &r.Crash }},
+		{(members + 1) * restartInterval, deploy, func(r *result) *impact { return &r.Deploy }},
+		{crashDuration, crash, func(r *result) *impact { return &r.Crash }},
 	} {
 		costs, err := t.each(ctx, trouble.lasts, trouble.do)
 		if err != nil {
@@ -178,7 +188,7 @@ func (t *trial) loseCoordinator(ctx context.Context, results []result) error {
 		return err
 	}
 	for i, g := range t.groups {
-		results[i].Coordinator = g.handlings.Cost(t.writes, s)
+		results[i].Coordinator = t.impact(g, s)
 		log.Printf("%s: %+v", g.setup.Name, results[i].Coordinator)
 	}
 	if err := t.cluster.Restart(ctx, t.coordinator); err != nil {
@@ -189,8 +199,8 @@ func (t *trial) loseCoordinator(ctx context.Context, results []result) error {
 
 // each applies a disruption to every group and measures it for the same duration. The groups are
 // staggered, so that they interfere less.
-func (t *trial) each(ctx context.Context, lasts time.Duration, do func(context.Context, *group) error) ([]ledger.Cost, error) {
-	costs, errs := make([]ledger.Cost, len(t.groups)), make([]error, len(t.groups))
+func (t *trial) each(ctx context.Context, lasts time.Duration, do func(context.Context, *group) error) ([]impact, error) {
+	costs, errs := make([]impact, len(t.groups)), make([]error, len(t.groups))
 	var doing sync.WaitGroup
 	for i, g := range t.groups {
 		doing.Go(func() {
@@ -206,7 +216,7 @@ func (t *trial) each(ctx context.Context, lasts time.Duration, do func(context.C
 				if err := pause(ctx, time.Until(s.To)+2*ledger.Noticeable); err != nil {
 					return err
 				}
-				costs[i] = g.handlings.Cost(t.writes, s)
+				costs[i] = t.impact(g, s)
 				log.Printf("%s: %+v", g.setup.Name, costs[i])
 				return nil
 			}()
