@@ -55,10 +55,10 @@ const exactTolerance = 0.001
 //   - Owned partitions move only if a member exceeds a cap, or its total load
 //     is outside Tolerance. They do not move just because a topic is spread
 //     unevenly.
-//   - Goals 3 and 5 affect only partitions that are unowned or moving anyway,
-//     and only while loads stay within half of Tolerance. For goal 3, each
-//     topic and class is spread in proportion to member capacity, within
-//     Tolerance.
+//   - Topic balance and rack locality (goals 3 and 5) never cause a move. They
+//     only select the member for a partition that is unowned or moving anyway,
+//     provided that loads stay within half of Tolerance. Topics and classes are
+//     spread in proportion to member capacity.
 //   - Fitting partitions under weight caps is a bin-packing problem, so
 //     Balanced may exceed a [Member.MaxWeight] even though some other plan
 //     would not.
@@ -105,10 +105,9 @@ type Balanced struct {
 	// only at the alphabetically first topic of each set.
 	//
 	// Partitions that must stay together move as one unit, whose weight is the
-	// sum of their weights. If the sets differ in size, or some topics are in no
-	// set, the units have unequal weights, and Balanced uses its heuristic
-	// instead of finding the optimum. Tolerance still has no effect if all
-	// partitions have the same weight and all members the same capacity.
+	// sum of their weights. Units can therefore differ in weight even if
+	// partitions do not, as when two of three topics are co-partitioned. The plan
+	// may then not be optimal.
 	CoPartition [][]string
 
 	// Pins restrict partitions to certain members. If several pins cover a

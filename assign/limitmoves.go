@@ -6,9 +6,9 @@ package assign
 // starting with the members that have the most partitions. Later rebalances
 // make the remaining moves. The wrapper keeps the assignor's name.
 //
-// If the assignor ignores current ownership, as [Range] does, the group reaches
-// its assignment after enough rebalances. Partition counts can be less even in
-// the meantime.
+// This also works for an assignor that ignores current ownership, such as
+// [Range]: each rebalance brings the group closer to that assignor's plan.
+// Partition counts can be uneven until the plan is reached.
 //
 // The limit does not apply to a partition that has no owner, or whose owner is
 // draining or no longer subscribes to the topic. The wrapper returns a plan

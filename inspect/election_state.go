@@ -43,8 +43,9 @@ const (
 // The metadata lacks three facts, so ElectionState makes assumptions:
 //
 //   - A broker that is down is assumed to have crashed rather than shut down cleanly.
-//   - A quorum voter is assumed to be down if it has not fetched for 10 s. If a voter is also a
-//     fenced broker, ElectionState watches it for up to 2 s, and counts it as up if it fetches.
+//   - A quorum voter is assumed to be down if it has not fetched for 10 s. A node that is both
+//     voter and broker may be fenced as a broker but still vote, so ElectionState waits up to 2 s
+//     to see whether it fetches.
 //   - The controller is assumed to have the same configuration as the responding broker.
 //
 // KRaft before Kafka 3.9 ignores unclean.leader.election.enable. The result then has unclean

@@ -115,8 +115,9 @@ type Member struct {
 	// are left out. Lag is nil if [GroupDetails.Lag] was not set, if no partition's lag is known,
 	// or in a share group.
 	Lag *int64 `json:"lag"`
-	// Load is the load that member.Config.AutoBalance measured. It is requested together with Lag.
-	// Nil if the group reports no load, and while it rebalances.
+	// Load is how busy the member's handlers are, as measured by member.Config.AutoBalance. It is
+	// nil if [GroupDetails.Lag] was not set, if the group does not use AutoBalance, or during a
+	// rebalance.
 	Load *MemberLoad `json:"load,omitempty"`
 }
 

@@ -250,7 +250,7 @@ type (
 	LogEntry = offsetslog.Entry
 	// LoggedGeneration is the state of a classic group.
 	LoggedGeneration = offsetslog.Generation
-	// LoggedMember is a member as recorded in the log.
+	// LoggedMember is a member as recorded in __consumer_offsets.
 	LoggedMember = offsetslog.Member
 	// LoggedCommit is a committed offset.
 	LoggedCommit = offsetslog.Commit

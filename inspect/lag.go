@@ -97,9 +97,9 @@ type PartitionLag struct {
 	// and Spring Kafka write.
 	//
 	// Without READ on the topic, Age is estimated with ListOffsets requests. The estimate is
-	// accurate to one second if records were written in timestamp order. It cannot tell transaction
-	// markers from records, so Age is nil if the lag is a single offset. A retry topic's delay is
-	// then taken from its name, as in "orders-retry-10000".
+	// accurate to one second if records were written in timestamp order. If the lag is a single
+	// offset, Age is nil, because that offset may be a transaction marker. For a retry topic, the
+	// estimate takes the delay from the topic's name, such as 10 s from "orders-retry-10000".
 	Age *watch.Millis `json:"ageMs"`
 	// DueIn is the time until the oldest unprocessed record of a retry topic is due. Nil unless
 	// such a record is waiting.
@@ -122,8 +122,9 @@ type PartitionLag struct {
 	// for a share group. If the Inspector has the [Rate] option, only the transaction's Offset is
 	// filled in.
 	Transaction *watch.Transaction `json:"transaction"`
-	// Load is the load that member.Config.AutoBalance measured. Nil if the committed offset has no
-	// valid report, if the partition is Unsubscribed, or if the group no longer reports load.
+	// Load is the handler time that the partition needs, as member.Config.AutoBalance reported it
+	// with the last commit. It is nil if that commit has no valid report, if Unsubscribed is true,
+	// or if the group no longer uses AutoBalance.
 	Load *PartitionLoad `json:"load,omitempty"`
 }
 

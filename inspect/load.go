@@ -9,9 +9,9 @@ import (
 )
 
 // PartitionLoad is the measured load of a partition. A member with member.Config.AutoBalance
-// reports it in the metadata of each offset commit, and this is the latest report. All numbers are
-// finite and not negative. They are not verified otherwise, because any client that may commit for
-// the group can write a report.
+// reports it in the metadata of each offset commit, and this is the latest report. Any client that
+// may commit for the group can write a report, so the numbers are untrusted. They are checked only
+// to be finite and not negative.
 type PartitionLoad struct {
 	// Rate is the partition's growth in offsets per second. It is 0 until it is measured.
 	Rate float64 `json:"rate"`
@@ -31,7 +31,8 @@ type PartitionLoad struct {
 	Inherited bool `json:"inherited"`
 }
 
-// MemberLoad is the load of a member, from the [PartitionLoad] of its partitions.
+// MemberLoad is how busy a member's handlers are. It sums up the [PartitionLoad] reports of the
+// member's partitions.
 type MemberLoad struct {
 	// Demand is the sum of [PartitionLoad.Demand] over the member's partitions. Partitions without
 	// a report are left out.
@@ -39,8 +40,8 @@ type MemberLoad struct {
 	// Unmeasured is the number of the member's partitions that have no load report.
 	Unmeasured int `json:"unmeasured"`
 	// Capacity is the number of handler calls that the member can run at once. It is nil until the
-	// member has reached a limit, such as member.Config.Concurrency. It is also nil while all of
-	// the member's reports are inherited from earlier owners.
+	// member has measured one of its partitions and has run into a limit, such as
+	// member.Config.Concurrency or a connection pool.
 	Capacity *float64 `json:"capacity"`
 	// Utilization is Demand divided by Capacity, or nil without a Capacity. Above 1, the member falls
 	// behind.

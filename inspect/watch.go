@@ -74,9 +74,8 @@ type Watched struct {
 //
 // With READ on __consumer_offsets, Watch also follows that topic, called the log below. The log
 // shows every generation of a classic group and its leader, even for rebalances that are too fast
-// for polling. These events have the source [watch.SourceLog]. A group's first event is delayed
-// until Watch has matched a poll of the group to a position in the log, so that no later event is
-// missed or duplicated.
+// for polling. These events have the source [watch.SourceLog]. A group's first event can be delayed
+// while Watch finds the group's current position in the log.
 //
 // Watch falls back to polling (watch.SourcePoll) in these cases:
 //
@@ -84,7 +83,8 @@ type Watched struct {
 //   - Part of the log was skipped, because Watch was more than 100,000 records behind or some
 //     records could not be decoded. The fallback lasts until the log is read again.
 //   - A group's partition grows faster than Watch reads it, which is 4 MiB about once a second.
-//   - A group changes so often that no poll could be matched to the log for 12 seconds.
+//   - A group changes so often that Watch cannot find its current position in the log within 12
+//     seconds.
 //   - Polling shows a change that does not appear in the log, as on Kafka-compatible servers that
 //     store groups elsewhere.
 //
@@ -92,9 +92,10 @@ type Watched struct {
 // show who joined or left and which partitions moved. The generation and leader of a classic group
 // are then nil. The winner of a leader election run with member.Elect is still reported.
 //
-// Lag is read every 10 seconds, or up to once a second if StallAfter is under 30 seconds. Share
-// groups are skipped, because their partitions have no owners. If access to one of a group's topics
-// is denied, an event reports that its lag is unknown.
+// To detect stalls, Watch reads lag every 10 seconds. If [Watched.StallAfter] is under 30 seconds,
+// it reads more often, up to once a second. Share groups are skipped, because their partitions have
+// no owners. If access to one of a group's topics is denied, an event reports that its lag is
+// unknown.
 //
 // Watch creates no topic. If __consumer_offsets does not exist, every group is reported as absent.
 // If the topic is hidden, Watch polls each group on the broker that lists it, and a watch.KindSight

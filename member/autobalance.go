@@ -10,14 +10,16 @@ import (
 
 // A Load is what a member with Config.AutoBalance has measured about itself.
 type Load struct {
-	// Demand is the number of handler calls that must run at once to keep up. It is the sum of
-	// PartitionStatus.Demand. Until a limit inside the handler has been measured, time spent waiting
-	// for that limit counts as demand.
+	// Demand is the number of handler calls that must run at once to keep up: 200 records per
+	// second at 25 ms each are a demand of 5. It is the sum of [PartitionStatus.Demand]. If calls
+	// queue inside the handler, as for a connection pool, Demand is too high until the member
+	// detects that bottleneck.
 	Demand float64
 
-	// Capacity is the number of calls that the member can serve at once: Config.Concurrency, or a lower
-	// limit that was measured inside the handler. It is 0 if there is neither. Demand divided by
-	// Capacity is the member's utilization, and above 1 it falls behind.
+	// Capacity is the number of handler calls that the member can serve at once. It is
+	// [Config.Concurrency], unless the member detects a tighter bottleneck inside the handler, such
+	// as a connection pool. It is 0 if no limit is known. The member falls behind if Demand exceeds
+	// a nonzero Capacity.
 	Capacity float64
 }
 
@@ -34,8 +36,8 @@ func (m *Member) Load() Load {
 	return load
 }
 
-// A LoadChange is a member's utilization before a rebalance, and as predicted after it. At 1, its demand
-// equals its capacity.
+// A LoadChange is a member's utilization before a rebalance, and the predicted utilization after
+// it. Utilization is [Load.Demand] divided by [Load.Capacity]; above 1, the member falls behind.
 type LoadChange struct {
 	Member        string
 	Before, After float64

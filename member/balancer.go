@@ -51,13 +51,12 @@ func BalancerEager() BalancerOption { return func(cfg *balancerConfig) { cfg.eag
 //     OnPlan, weights or events.
 //   - Other members of the group set [Config.WarmUp], and this client may
 //     become their leader.
-//   - A partition must not have two owners even while a member's metadata is
-//     unreadable, or while the group switches to an eager protocol. Preventing
-//     that takes an extra rebalance, which a Balancer cannot trigger. kgo's own
-//     balancers have the same limitation.
+//   - A partition must never have two owners. With a Balancer, as with kgo's
+//     own balancers, it can have two while a member's metadata is unreadable,
+//     or while the group switches to an eager protocol.
 //
-// Balancer panics if the assignor is nil or has no name, or if "cooperative-sticky"
-// is made eager.
+// Balancer panics if the assignor is nil or has no name, or if you pass
+// BalancerEager with an assignor named "cooperative-sticky".
 func Balancer(assignor assign.Assignor, opts ...BalancerOption) kgo.GroupBalancer {
 	var cfg balancerConfig
 	for _, opt := range opts {

@@ -61,9 +61,9 @@ type Config struct {
 	// Concurrency limits the number of concurrent handler calls. The default is
 	// one per assigned partition, or 100 with [ByKey].
 	//
-	// A hung call does not use up the limit forever. Once its partition is
-	// revoked or lost and its context is canceled, the call stops counting after
-	// half of DrainTimeout.
+	// A hung call counts toward the limit while the member owns its partition. If
+	// the partition is revoked or lost, the call stops counting when the member
+	// abandons it; see [ErrAbandoned].
 	Concurrency int
 
 	// MaxAhead limits how far the member works ahead of a slow record, and
@@ -117,9 +117,9 @@ type Config struct {
 	//     running: it stops waiting for them and emits [EventAbandoned].
 	//   - At 2 × DrainTimeout, the final commit times out.
 	//
-	// With [ByKey], the member also uses DrainTimeout to handle records that
-	// precede an already handled record. It can then commit them all, and none is
-	// redelivered.
+	// With [ByKey], the member also starts new calls during DrainTimeout to close
+	// gaps. For example, if offset 6 is handled but 5 is still queued, it handles
+	// 5, so that both can be committed.
 	//
 	// The default is 15 s, or a quarter of kgo.RebalanceTimeout if Client sets
 	// that. The maximum is a third of the rebalance timeout, because the
@@ -138,8 +138,9 @@ type Config struct {
 	// The limit does not apply to Lead: Close and Leave wait until it returns.
 	//
 	// The default is 25 s, because Kubernetes kills a process 30 s after SIGTERM.
-	// If you set DrainTimeout above 15 s, the default grows so that DrainTimeout
-	// is 60% of it. If you set WarmUp, it is added to the default.
+	// If DrainTimeout is above 15 s, the default grows in proportion: a
+	// DrainTimeout of 30 s makes it 50 s. Setting WarmUp lengthens the default by
+	// WarmUp.
 	StopTimeout time.Duration
 
 	// HandOver makes [Member.RunUntil] move the member's partitions to other
@@ -173,8 +174,9 @@ type Config struct {
 	// [Balancer], an older version of this package or another Kafka client.
 	// WarmUp cannot be used with [ConsumerProtocol].
 	//
-	// During a warm-up, the current owner can exceed its [Traits.MaxPartitions],
-	// and Kafka does not convert the group to KIP-848.
+	// The current owner keeps the partition during a warm-up, even if that
+	// exceeds its [Traits.MaxPartitions]. Kafka cannot convert a group to KIP-848
+	// while a warm-up is in progress.
 	//
 	// A shutdown with HandOver waits for the warm-ups of the next owners. WarmUp
 	// is therefore added to the default StopTimeout, and an explicit StopTimeout

@@ -54,7 +54,8 @@
 //   - A partition that has work but makes no progress is reported with the
 //     reason (a [Blocker]). Its reported lag continues to be updated.
 //
-// The limits of leases, described below, apply to handlers too.
+// A lease cannot rule out every overlap. The exceptions listed under
+// "Leadership and leases" apply to handlers too.
 //
 // # Rebalances
 //
@@ -81,13 +82,11 @@
 //     partitions, [EventIsolated] names it, and the rebalance continues for the
 //     others.
 //
-// In a cooperative group, a newly isolated member may still be consuming
-// partitions, and the leader cannot tell which. The leader therefore assigns
-// only the partitions that other members report as their own, and then triggers
-// a second rebalance to assign the rest. By then, the isolated member has
-// received an empty assignment and revoked its partitions. A new leader treats
-// every isolated member as newly isolated. None of this stops a faulty client
-// that ignores its assignment.
+// In a cooperative group, an isolated member may still be consuming partitions,
+// and the leader cannot tell which. Partitions that no other member owns
+// therefore stay unassigned for one extra rebalance, in which the isolated
+// member revokes its partitions. A new leader repeats that extra rebalance. A
+// faulty client that ignores its assignment can still keep consuming.
 //
 // # Leadership and leases
 //
@@ -153,9 +152,9 @@
 // The documentation of each callback says which goroutine calls it.
 //
 // [Hooks.Close] waits for the goroutines that Hooks start, including the one
-// that runs Lead. The exception is a call of an assignor, Weights or OnPlan. If
-// such a call is part of a rebalance, closing the kgo client waits for it, for
-// at most [HooksConfig.PlanTimeout].
+// that runs Lead. It does not wait for a running assignor, Weights or OnPlan.
+// During a rebalance, closing the kgo client waits for those three, for at most
+// [HooksConfig.PlanTimeout].
 //
 // A [Member] calls the handler on one goroutine per partition, or on one per
 // in-flight record with [ByKey]. It also has background goroutines, for example

@@ -62,10 +62,10 @@ const (
 	// Event.Reason says why, and Event.Loads has each member's utilization
 	// before and after the rebalance.
 	EventLoadRebalance EventKind = "load-rebalance"
-	// EventOversized: a partition's records arrive faster than its owner could
-	// handle them even without other partitions. With [Config.AutoBalance], the
-	// leader emits this event once that has been true for a minute. Event.Topic
-	// and Event.Partition identify the partition.
+	// EventOversized: one partition alone has overloaded its owner for a minute:
+	// its records arrive faster than that member can handle them. The leader
+	// emits this event if [Config.AutoBalance] is set. Event.Topic and
+	// Event.Partition identify the partition.
 	EventOversized EventKind = "oversized"
 	// EventResigned: this member's [Term] of leadership ended, voluntarily or
 	// not. [Event.Err] is the cause. Lead's context is canceled, but Lead may

@@ -63,10 +63,9 @@ const (
 	// therefore passes each record to the handler on its own, in order and with
 	// up to [Config.Attempts] calls. It skips only the records that still fail.
 	//
-	// OnFailure is normally not called again for those records. The exception is
-	// a record that fails with an ordinary error after its batch failed with a
-	// [Permanent] error, because the new cause may be an outage and not a bad
-	// record.
+	// The member does not call OnFailure again for each record, with one
+	// exception: the batch's error was [Permanent], but the record's own error is
+	// not. The new error may mean an outage, so OnFailure decides again.
 	Skip
 	// DeadLetter writes the record to [Config.DeadLetterTopic], with headers for
 	// its origin and the error; see [DeadLetterTopicHeader]. If the [Failure] has

@@ -98,8 +98,9 @@ func Progress(ctx context.Context, n int) {
 // During a revocation or shutdown, Halting stays false in two kinds of calls,
 // which get [Config.DrainTimeout] to finish:
 //
-//   - With [ByKey], a call for a record that precedes an already handled
-//     record. Finishing it lets the member commit both records.
+//   - With [ByKey], a call that holds up the commit of later records. For
+//     example, if offset 6 is already handled, the call for offset 5 may
+//     finish, so that both can be committed.
 //   - With [Config.BatchWait], the call for the final, incomplete batch.
 func Halting(ctx context.Context) bool {
 	c := handling.Of(ctx)

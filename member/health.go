@@ -185,8 +185,9 @@ type PartitionStatus struct {
 	// means that a handler would be busy half of the time. Both are measured only
 	// with [Config.AutoBalance], and are 0 until the first measurement.
 	//
-	// Demand does not count waiting or failed calls. It also leaves out per-call
-	// overhead that would disappear with larger batches.
+	// Demand is based on the handler's time per record in full batches, because a
+	// member that falls behind gets full batches. It includes occasional failed
+	// calls, but not backoff or other waits.
 	Rate, Demand float64
 }
 
@@ -200,14 +201,14 @@ type Blocker string
 
 const (
 	// BlockedByFailure means that the handler failed on a record and is retrying
-	// it. If the retry calls [Progress], the partition does not count as blocked
-	// at first. It does once the failures have continued for a minute, or for
+	// it. Normally this is reported at once. If the retries call [Progress], it
+	// is reported only after they have kept failing for a minute, or for
 	// [Config.StallTimeout] if that is shorter.
 	BlockedByFailure Blocker = "handler-failing"
 	// BlockedByStall means that a handler call has neither returned nor called
 	// [Progress] for [Config.StallTimeout], or for a minute if no StallTimeout is
-	// set. It also applies to a partition whose handler cannot be called because
-	// it waits for another call that is stalled.
+	// set. A stalled call can block other partitions too, for example by using up
+	// [Config.Concurrency].
 	BlockedByStall Blocker = "handler-stalled"
 	// BlockedByStop means that the member stopped consuming the partition, for
 	// example after a [StopPartition] decision. [PartitionStatus.Stopped] has the

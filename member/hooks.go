@@ -142,16 +142,16 @@ func (h *Hooks) SetAnnounce(on bool) { h.group.SetAnnounce(on) }
 // Further calls within the interval are combined into one rebalance at its end,
 // unless another rebalance happens first.
 //
-// On a follower, Replan also triggers a rebalance, but the leader does not
-// learn the reason. If a cooperative rebalance is still moving partitions, the
-// leader then only completes those moves, without running the assignor. On the
-// leader, Replan always makes the assignor run.
+// Only a call on the leader guarantees that the assignor runs. A call on a
+// follower also triggers a rebalance, but the leader does not learn the reason,
+// and skips the assignor if partitions are still moving from an earlier
+// cooperative rebalance.
 func (h *Hooks) Replan(reason string) { h.group.Replan(reason) }
 
 // Leading reports whether this member is the group leader, with a [Term] in
-// progress. It becomes true once the group has received the member's first
-// assignment as leader. It becomes false as soon as another member might have
-// taken over, for example because heartbeats are not acknowledged.
+// progress. It becomes true once the group has received the first assignment
+// that this member computed. It becomes false as soon as another member might
+// have taken over, for example because heartbeats are not acknowledged.
 func (h *Hooks) Leading() bool { return h.group.Leading() }
 
 // State returns the member's current state in its group.

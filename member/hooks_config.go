@@ -75,11 +75,11 @@ type HooksConfig struct {
 	OnPlan func(ctx context.Context, round Round) (assign.Plan, error)
 
 	// Lead, if set, runs while this member is the group leader. Use it for work
-	// that only one member should do. It starts once the group has received this
-	// member's first assignment as leader, which begins a [Term], and should run
-	// until ctx is canceled. ctx is canceled before another member can lead, so
-	// return promptly. Once ctx.Done is closed, context.Cause(ctx) returns the
-	// reason.
+	// that only one member should do. It starts once the group has received the
+	// first assignment that this member computed, which begins a [Term]. Lead
+	// should run until ctx is canceled. ctx is canceled before another member can
+	// lead, so return promptly. Once ctx.Done is closed, context.Cause(ctx)
+	// returns the reason.
 	//
 	// Check ctx.Err before each action that must not overlap with another leader.
 	// After the process was suspended, ctx.Done can be closed slightly late, but

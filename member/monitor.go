@@ -13,9 +13,9 @@ import (
 // plugin/otel and plugin/prom each provide one.
 //
 // The Monitor is called before each handler call, with the records of that
-// call. With [Each], it is called once per record. While monitors are set, the
-// first handler call for each partition gets a single record, because the
-// member uses that call to detect Each.
+// call. With [Each], it is called once per record. Setting a Monitor has one
+// side effect on batch handlers: their first call for each partition gets only
+// one record.
 //
 // ctx carries the values of record.Context if the call has one record, and is
 // never canceled. For a retry after Config.Backoff, ctx is the context that the

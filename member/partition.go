@@ -67,10 +67,9 @@ type PartitionHandler interface {
 	// it with the token of another partition or of a leader's [Term].
 	//
 	// The token is stored with the partition's committed offset, so the numbering
-	// can start over in the cases listed for [Fence]. In one rare case, two
-	// owners get the same token: a delayed commit overwrites the stored token,
-	// and a static member is replaced within the 30 s that it takes to repair
-	// that.
+	// can start over in the cases listed for [Fence]. Rarely, a static member's
+	// replacement gets the same token as its predecessor. This can happen for up
+	// to 30 s after a timed-out commit reaches Kafka late.
 	Start(ctx context.Context, fence Fence) (offset int64, err error)
 
 	// Handle processes records as a [Handler] does. A failed call is repeated

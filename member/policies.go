@@ -63,10 +63,9 @@ const (
 	// and the partition's next owner also stop, until you reset the group's
 	// offset to one within the log.
 	//
-	// Run can also stop when only a transaction marker was deleted, because Kafka
-	// does not report what the deleted offsets held. This happens if another
-	// client committed the offset of a marker, and retention then emptied the
-	// log.
+	// On a transactional topic, this can be a false alarm. If the last commit
+	// came from another client, the only deleted offset may be a transaction
+	// marker, which the member cannot tell from a record.
 	OutOfRangeStop
 )
 

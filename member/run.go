@@ -85,8 +85,9 @@ func (m *Member) RunUntil(ctx context.Context, handle Handler) error {
 // write to external state, because with [Config.WarmUp] it runs while another
 // member still owns the partition. Each call runs on its own goroutine, and
 // does not count toward [Config.Concurrency]. Its context is canceled if the
-// member no longer needs the partition, and at the latest after Close. Every
-// handler that open returns is closed exactly once.
+// member no longer needs the partition, and at the latest when the returned
+// handler has been closed. Every handler that open returns is closed exactly
+// once.
 //
 // If open fails, the member emits [EventHandlerFailed] and calls it again after
 // [Config.Backoff]. This causes no rebalance. Once the member owns the

@@ -80,9 +80,9 @@ func leadFunc(lead func(context.Context, Term) error) leadership.LeadFunc {
 //
 //   - The group switched protocols, and no token was stored. Only a Member that
 //     owns a partition stores its token.
-//   - The group switched protocols after other clients erased the stored token
-//     by committing. These are Hooks on your own client, other Kafka clients,
-//     and older versions of Member.
+//   - Another client erased the stored token, and the group then switched
+//     protocols. A commit by anything other than a current version of Member
+//     erases the token, even by your own client with [Hooks].
 //   - The group was deleted with its offsets, by an administrator or by the
 //     coordinator. The coordinator deletes an empty group once its offsets have
 //     expired (offsets.retention.minutes). If the group never committed, that

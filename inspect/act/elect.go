@@ -29,7 +29,8 @@ type Kind struct {
 func Preferred() Kind { return Kind{} }
 
 // Unclean is the election that gives an offline partition a leader, even one that is out of sync.
-// [Actor.Elect] requires consent to be [RecordsMayBeLost]; [Actor.Preview] ignores it.
+// Pass [RecordsMayBeLost] as consent, or [Actor.Elect] refuses the election. [Actor.Preview] needs
+// no consent.
 func Unclean(consent Consent) Kind { return Kind{unclean: true, consent: consent} }
 
 // String returns "preferred" or "unclean".
@@ -215,9 +216,9 @@ func sortLike(rows []Election, named []predict.TopicPartition) {
 // [Election.To].
 //
 // Rejected elections are reported in Errors. A leader that differs from the prediction causes the
-// warning [CodeNotAsPredicted]. Partitions are sent in batches of 1,000. If a request fails or its
-// response omits partitions, Errors has one entry for that request, and the affected rows have
-// [ResultUnknown], unless the request was not authorized.
+// warning [CodeNotAsPredicted]. Each request covers up to 1,000 partitions, and a failed or
+// incomplete request adds one entry to Errors. Partitions for which the election may or may not
+// have run get [ResultUnknown].
 //
 // Elect returns an error if nothing was done: no broker responded, the controller rejected the
 // whole request, an unclean election lacks consent ([CodeConsent]), or the brokers are older than

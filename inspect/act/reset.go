@@ -96,11 +96,12 @@ type Commit struct {
 }
 
 // PlanReset plans an offset reset for the given partitions, without changing anything.
-// [predict.AllPartitions] selects all partitions of a topic. The group need not exist yet, unless
-// it is needed to determine the partitions.
+// [predict.AllPartitions] selects all partitions of a topic. If you name the partitions, the group
+// need not exist yet.
 //
-// If no partitions are given, the plan covers all partitions in which the group has committed. With
-// [ToOffsets] or [ToGroup], it covers the partitions for which that position has an offset instead.
+// If no partitions are given, the plan covers all partitions in which the group has committed.
+// There are two exceptions: [ToOffsets] covers the partitions in its map, and [ToGroup] covers
+// those in which the other group has committed.
 //
 // Positions behave as in Kafka's ConsumerGroupCommand. An out-of-range offset is replaced by the
 // nearest valid one, with a warning. Errors reports active members ([CodeGroupNotEmpty]) and each

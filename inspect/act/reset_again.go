@@ -18,9 +18,9 @@ const CodeTopicRecreated inspect.Code = "TOPIC_RECREATED"
 // offset is deleted. Package member keeps a fencing token (member.Fence) in the commit metadata.
 // That token keeps its current value, because it must never decrease.
 //
-// Otherwise it behaves like [Actor.PlanReset], so an offset that is now out of range is replaced by
-// the nearest valid one, with a warning. If a topic was recreated since the offsets were saved, it
-// warns with [CodeTopicRecreated].
+// As with [Actor.PlanReset], an offset that is now out of range is replaced by the nearest valid
+// one, with a warning. If a topic was recreated since the offsets were saved, it warns with
+// [CodeTopicRecreated].
 func (a *Actor) PlanUndo(ctx context.Context, before SavedOffsets) (inspect.Answer[*Reset], error) {
 	wanted := make([]PartitionReset, 0, len(before.Offsets))
 	for _, saved := range before.Offsets {
@@ -67,8 +67,9 @@ func recreatedTopics(plan *Reset, was, now map[string]string) (warnings []inspec
 // range ([CodeOutOfRange]). If the argument anyway is true, both are warnings instead. An
 // out-of-range target is then replaced by the nearest valid offset.
 //
-// Errors of the earlier plan remain errors, except that the check for active members is repeated.
-// In other respects, PlanAgain behaves like [Actor.PlanReset].
+// The new plan inherits the errors of the earlier plan, except [CodeGroupNotEmpty] and
+// [CodeCannotPause]. It checks again whether the group has members. In other respects, PlanAgain
+// behaves like [Actor.PlanReset].
 func (a *Actor) PlanAgain(ctx context.Context, plan inspect.Answer[*Reset], anyway bool) (inspect.Answer[*Reset], error) {
 	if plan.Data == nil {
 		return plan, nil

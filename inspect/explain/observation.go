@@ -26,7 +26,7 @@ type Observation struct {
 
 	// Look is the group as its coordinator described it in one poll ([SourcePoll]).
 	Look *watch.Group
-	// Absent means that the coordinator knows no such group, from SourcePoll.
+	// Absent means that a poll found no such group ([SourcePoll]).
 	Absent bool
 	// Record is a record of the group in __consumer_offsets, with its generation or group epoch
 	// ([SourceLog]).
@@ -38,7 +38,7 @@ type Observation struct {
 	Topic *TopicSize
 	// Said is an event that a member logged, from SourceMember.
 	Said *Said
-	// Backlog is the records that were waiting in a partition, from SourcePoll.
+	// Backlog describes the records that a poll found waiting in a partition ([SourcePoll]).
 	Backlog *Backlog
 }
 

@@ -117,8 +117,9 @@ type Account struct {
 	// If there are more than 20, the list has the first ten and the last ten.
 	Rebalances int         `json:"rebalances"`
 	At         []time.Time `json:"at"`
-	// AutoBalance is how many of the ordinary rebalances member.Config.AutoBalance triggered. It does
-	// not count the second phase of a cooperative rebalance.
+	// AutoBalance is how many of these rebalances were triggered by member.Config.AutoBalance to
+	// even out load. It is set only if Cause is [Fine]. A cooperative move takes two rebalances,
+	// and only the first counts here.
 	AutoBalance int `json:"autoBalance,omitempty"`
 }
 

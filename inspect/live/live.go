@@ -37,9 +37,9 @@ type Options struct {
 	// If the group reports no load, partitions have no weights. WeighLoad is ignored if WeighLag is
 	// set.
 	//
-	// A weight of 100 is the full capacity of the median member, whose Capacity is 1. A member's
-	// total weight divided by its Capacity is therefore its utilization in percent. If no member has
-	// a known capacity, a weight of 100 is one continuously busy handler call.
+	// Weights are percentages of what the median member can handle, and that member's Capacity is
+	// 1. For example, a total weight of 150 on a member with Capacity 2 keeps it 75% busy. If no
+	// member's capacity is known, a weight of 100 means one continuously busy handler call.
 	//
 	// A slower member measures a higher demand for the same work. Weights are not corrected for
 	// that.
@@ -73,9 +73,9 @@ func (r *reader) warn(code inspect.Code, target, format string, args ...any) {
 // warning. If a classic group is rebalancing, Read retries until it is stable or ctx runs out of
 // time.
 //
-// Read fails if data is missing that an assignor needs in order to leave partitions with their
-// current owners. Data is then nil, and the error joins all of the answer's Errors. If only less
-// important data is missing, Read succeeds, and reports what is missing in Errors and Warnings.
+// Read fails if essential data is missing, such as the group's members or their topics' partitions.
+// Data is then nil, and the error joins all of the answer's Errors. If only less important data is
+// missing, Read succeeds, and reports what is missing in Errors and Warnings.
 //
 // It requires DESCRIBE on the group and its topics.
 func Read(ctx context.Context, in *inspect.Inspector, group string, options Options) (inspect.Answer[*Group], error) {

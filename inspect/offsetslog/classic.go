@@ -28,7 +28,8 @@ type ClassicMember struct {
 	Traits   *Traits
 	Assigned []watch.TopicPartitions
 	WarmUps  []watch.WarmUp
-	// LoadRebalances counts the rebalances that the member has triggered with member.Config.AutoBalance.
+	// LoadRebalances counts the rebalances that the member, as group leader, has triggered to even
+	// out load; see member.Config.AutoBalance.
 	LoadRebalances int32
 	// JoinedWith is the generation that the member reported in its JoinGroup request, which is the
 	// last generation that it took part in. It is nil if the member reported none.

@@ -103,7 +103,7 @@ type Generation struct {
 	Left   []string `json:"left"`
 }
 
-// Member is a member as recorded in the log.
+// Member is a member as recorded in __consumer_offsets.
 type Member struct {
 	ID       string  `json:"id"`
 	Instance *string `json:"instance"`
@@ -122,9 +122,11 @@ type Member struct {
 	Owned []watch.TopicPartitions `json:"owned"`
 	// Assigned is the assignment from a classic group's leader, or nil if not recorded.
 	Assigned []watch.TopicPartitions `json:"assigned"`
-	// WarmUps are the partitions that a groupkit member prepares before it takes them over.
+	// WarmUps lists the partitions that the member is preparing to take over; see
+	// member.Config.WarmUp.
 	WarmUps []watch.WarmUp `json:"warmUps,omitempty"`
-	// LoadRebalances counts the rebalances that the member has triggered with member.Config.AutoBalance.
+	// LoadRebalances counts the rebalances that the member, as group leader, has triggered to even
+	// out load; see member.Config.AutoBalance.
 	LoadRebalances int32 `json:"loadRebalances,omitempty"`
 	// Assignor is the server-side assignor that a member of a consumer group requests, or nil for
 	// the broker's default.
@@ -174,7 +176,7 @@ type Transaction struct {
 	ProducerID    int64 `json:"producerId"`
 	ProducerEpoch int16 `json:"producerEpoch"`
 	// Outcome is "committed", "aborted", or "open" if the records read contain no marker for the
-	// transaction. An open commit is not in effect yet.
+	// transaction. While the transaction is open, its offset commit is not in effect.
 	Outcome string `json:"outcome"`
 }
 

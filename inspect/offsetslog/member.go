@@ -163,7 +163,7 @@ func memberState(state int8) string {
 type Head struct {
 	Generation int32
 	Leader     *string
-	// Since is when the group entered its state, in milliseconds, or negative if not recorded.
+	// Since is when the group entered its state, in Unix milliseconds, or negative if not recorded.
 	Since        int64
 	protocolType string
 	assignor     *string

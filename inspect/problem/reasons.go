@@ -29,9 +29,9 @@ func (r *Reasons) Add(name string, err error) {
 }
 
 // Problems calls the function problem once per distinct error, and returns the results. The
-// function receives the error and two strings. which is the list of affected names, formatted for a
-// message. target is the value for [Problem.Target]: the name if only one is affected, and
-// otherwise "cluster".
+// function's argument "which" lists the affected names, formatted for a message. Its argument
+// "target" is the value for [Problem.Target]: the name if only one is affected, and otherwise
+// "cluster".
 func (r *Reasons) Problems(problem func(err error, which, target string) Problem) []Problem {
 	var all []Problem
 	for _, reason := range r.order {

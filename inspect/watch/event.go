@@ -246,8 +246,8 @@ type GenerationChange struct {
 	Assignor *string `json:"assignor"`
 	// Moved is the number of partitions that changed owner, or nil if unknown.
 	Moved *int `json:"moved"`
-	// NotStable is how long the group was not stable. It is zero if the log shows that a static
-	// member was replaced without a rebalance.
+	// NotStable is how long the group was not stable. It is zero if __consumer_offsets shows that a
+	// static member was replaced without a rebalance.
 	NotStable Span `json:"notStable"`
 	// Source says whether the rebalance was found in __consumer_offsets or by polling.
 	Source Source `json:"source"`

@@ -91,9 +91,9 @@ type Group struct {
 	ProtocolType string  `json:"protocolType,omitempty"`
 	Assignor     *string `json:"assignor"`
 	// Generation is the group epoch with server-side assignment, or a classic group's latest
-	// generation in the log. Nil if unknown.
+	// generation in __consumer_offsets. Nil if unknown.
 	Generation *int32 `json:"generation"`
-	// Leader is the latest group leader in the log, or nil if unknown.
+	// Leader is the member ID of the latest group leader in __consumer_offsets, or nil if unknown.
 	Leader *string `json:"leader"`
 	// Elected is the winner of a member.Elect election. Nil, and omitted from JSON, for other
 	// groups or if unknown, as during a rebalance.
@@ -131,9 +131,11 @@ type Member struct {
 	// Owned lists the partitions that the member still owns, if they differ from Assigned. Nil if
 	// not reported.
 	Owned []TopicPartitions `json:"owned,omitempty"`
-	// WarmUps are the partitions that a groupkit member prepares before it takes them over.
+	// WarmUps lists the partitions that the member is preparing to take over; see
+	// member.Config.WarmUp.
 	WarmUps []WarmUp `json:"warmUps,omitempty"`
-	// LoadRebalances counts the rebalances that the member has triggered with member.Config.AutoBalance.
+	// LoadRebalances counts the rebalances that the member, as group leader, has triggered to even
+	// out load; see member.Config.AutoBalance.
 	LoadRebalances int32 `json:"loadRebalances,omitempty"`
 	// JoinedWith is the generation that a classic member reported in its JoinGroup request, which
 	// is the last generation that it took part in. It is nil if the member is new or reported none.
@@ -147,7 +149,7 @@ type Member struct {
 	// decoded or not reported.
 	Unreadable string `json:"unreadable,omitempty"`
 	// SessionTimeout and RebalanceTimeout are a classic member's timeouts, or 0 if unknown. They
-	// are available only from the log.
+	// are available only from __consumer_offsets.
 	SessionTimeout   Millis `json:"sessionTimeoutMs,omitempty"`
 	RebalanceTimeout Millis `json:"rebalanceTimeoutMs,omitempty"`
 	// UserData reports whether the member's assignment includes user data.
@@ -212,9 +214,9 @@ type Offset struct {
 	// Committed is -1 if nothing is committed.
 	Committed int64
 	End       int64
-	// From is the first unprocessed offset, if that is greater than Committed. It is the log start
-	// offset if retention has deleted records past Committed. If the group has no commit, it is the
-	// log end offset at the time when the partition was assigned.
+	// From is the first unprocessed offset, and is needed only in two cases. If retention has
+	// deleted records past Committed, set it to the log start offset. If the group has no commit,
+	// set it to the log end offset at the time when the partition was assigned.
 	From int64
 	// CaughtUp reports that the group has no records to process even if Committed is less than End,
 	// for example because only transaction markers remain.

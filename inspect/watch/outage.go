@@ -55,9 +55,10 @@ func (d *Differ) Failed(look FailedLook) []Event {
 	}}}
 }
 
-// Saw records a successful poll, and returns a recovery event if that ends a reported outage. The
-// arguments part, node and of identify the poll, like the fields of the same names in [FailedLook].
-// Call Saw before passing the poll's result, so that the recovery event comes first.
+// Saw records a successful poll, and returns a recovery event if that ends a reported outage.
+// Identify the poll with the values that you would put in [FailedLook.Part], [FailedLook.Node] and
+// [FailedLook.Of]. Call Saw before passing the poll's result, so that the recovery event comes
+// first.
 func (d *Differ) Saw(part string, node *int32, of string, at time.Time) []Event {
 	key := keyOf(part, node)
 	current, ok := d.outages[key]
@@ -80,10 +81,10 @@ func (d *Differ) hasOutage(part string, node int32) bool {
 	return current != nil && current.reported
 }
 
-// Gone tells the Differ that brokers went down, so that it stops tracking their failed polls. It
-// normally returns no events, because a [KindBroker] event already explains the failures.
-// [Config.OnlyCoordinators] suppresses that event, so Gone then returns a [KindSight] event to end
-// each reported outage.
+// Gone tells the Differ that brokers went down, so that it no longer waits for their polls to
+// recover. It normally returns no events. With [Config.OnlyCoordinators] there are no [KindBroker]
+// events, so Gone returns a [KindSight] recovery event for each outage that was reported for those
+// brokers.
 func (d *Differ) Gone(nodes []int32, at time.Time) []Event {
 	var over []outageKey
 	for key, current := range d.outages {

@@ -8,10 +8,11 @@ import (
 
 // Records processes records from __consumer_offsets, and returns the resulting events.
 //
-// The Differ uses a group's records only after it has matched a poll of the group to a position in
-// the log. That takes one read to the end of the log before the poll and one after it, with no
-// record of the group in between. Until then, it derives the group's rebalances from polls. It does
-// so again after records were skipped ([RecordsLook.Gaps]).
+// The Differ ignores a group's records until it knows which of them are new. To
+// establish that, read the log to its end, poll the group, and read to the end
+// again. If the second read has no record of the group, the Differ reports
+// later rebalances from records instead of from polls. After records were
+// skipped ([RecordsLook.Gaps]), the same steps are needed again.
 func (d *Differ) Records(look RecordsLook) []Event {
 	if look.Answered.IsZero() {
 		look.Answered = look.At

@@ -13,9 +13,10 @@ import (
 
 const eventKey = attribute.Key("groupkit.event") // a member.EventKind
 
-// OnEvent returns a function for member.Config.OnEvent that counts the events of a member of the given
-// group in groupkit.events, by groupkit.event. The group leader counts the rebalances that AutoBalance
-// triggers as "load-rebalance". [Instrument] installs the function for you. It is safe for concurrent use.
+// OnEvent returns a function for member.Config.OnEvent that counts a member's events. The metric is
+// groupkit.events, and its attribute groupkit.event holds the event kind. For example,
+// "load-rebalance" counts the rebalances that AutoBalance triggers. [Instrument] installs the
+// function for you. It is safe for concurrent use.
 func OnEvent(group string, options ...Option) func(member.Event) {
 	meter := newSettings(options).metrics.Meter(instrumentation, metric.WithSchemaURL(semconv.SchemaURL))
 	events, err := meter.Int64Counter("groupkit.events", metric.WithUnit("{event}"), metric.WithDescription("Member events, by kind."))

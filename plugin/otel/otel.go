@@ -8,8 +8,8 @@
 // # Traces
 //
 // Each handled record gets a "process TOPIC" span, which continues the
-// producer's trace and links to the producer's span. The span is in the
-// handler's context and in record.Context, and both are still canceled when the
+// producer's trace and links to the producer's span. The handler finds the span
+// in its ctx and in record.Context. Both contexts are canceled as usual if the
 // partition is lost. Records that the handler produces with Member.Client
 // continue the trace. A retried or replayed record is identified by its
 // original topic, partition and offset.
@@ -61,9 +61,9 @@ import (
 )
 
 // Instrument adds tracing and metrics to config: a [Monitor] for the handler,
-// [OnEvent] for events, and the hooks of franz-go's kotel plugin for the client.
-// Call it once, before member.New. Set Config.Group and your own Config.OnEvent,
-// if any, first.
+// [OnEvent] for events, and the hooks of franz-go's kotel plugin for the
+// client. Call it once, after you have set Config.Group and any Config.OnEvent
+// of your own, and before member.New.
 //
 // If Config.Client already has kotel hooks, use Monitor and OnEvent instead.
 func Instrument(config *member.Config, options ...Option) {

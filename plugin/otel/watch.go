@@ -33,8 +33,9 @@ var healthStates = []member.HealthState{member.HealthJoining, member.HealthIdle,
 //	groupkit.load.demand      handler calls that must run at once to keep up
 //	groupkit.load.capacity    handler calls that the member can serve at once
 //
-// The last three need member.Config.AutoBalance, and are absent while member.Member.Load is zero. A member
-// without a known limit has no capacity.
+// The last three gauges need member.Config.AutoBalance, and are absent until the member has
+// measured its load. groupkit.load.capacity is absent while no limit on concurrent handler calls is
+// known.
 //
 // All gauges have messaging.consumer.group.name, and the handler gauges also messaging.destination.name and
 // messaging.destination.partition.id. Unregister the result if the process outlives the member. Watch

@@ -52,8 +52,9 @@
 //	groupkit_events_total                counter    by "kind": all events
 //
 // The demand and capacity gauges need member.Config.AutoBalance, and are absent
-// while member.Member.Load is zero. A member without a known limit has no
-// capacity. The leader counts the rebalances that AutoBalance triggers in
+// until the member has measured its load. groupkit_load_capacity is absent
+// while no limit on concurrent handler calls is known. The leader counts the
+// rebalances that AutoBalance triggers in
 // groupkit_events_total{kind="load-rebalance"}.
 package prom
 
@@ -223,7 +224,8 @@ func (m *Metrics) Monitor(_ context.Context, records []*kgo.Record) (context.Con
 	}
 }
 
-// Watch adds the metrics that are read from the member on each scrape.
+// Watch enables the health, lease, load and per-partition gauges, which are
+// read from the member on each scrape.
 func (m *Metrics) Watch(watched *member.Member) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
