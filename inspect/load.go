@@ -39,6 +39,9 @@ type MemberLoad struct {
 	Demand float64 `json:"demand"`
 	// Unmeasured is the number of the member's partitions that have no load report.
 	Unmeasured int `json:"unmeasured"`
+	// Inherited is the number of the member's active partitions whose cost was measured by an earlier owner.
+	// Demand is inaccurate if that owner was faster or slower than this member.
+	Inherited int `json:"inherited"`
 	// Capacity is the number of handler calls that the member can run at once. It is nil until the
 	// member has measured one of its partitions and has run into a limit, such as
 	// member.Config.Concurrency or a connection pool.
@@ -112,7 +115,9 @@ func addMemberLoads(group *Group, newest map[string]memberbytes.Load) {
 		}
 		sum := sums[*row.Member]
 		if row.Load != nil {
-			sum.Demand += row.Load.Demand
+			if sum.Demand += row.Load.Demand; row.Load.Inherited && !row.Load.Stale {
+				sum.Inherited++
+			}
 		} else {
 			sum.Unmeasured++
 		}

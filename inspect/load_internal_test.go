@@ -60,18 +60,18 @@ func TestLoadFromCommitMetadata(t *testing.T) {
 		want     string
 	}{
 		"no reports": {[]string{"", "a"}, "none, none; null"},
-		"measured":   {[]string{own, own}, "1 3s, 1 3s; {demand:2,unmeasured:0,capacity:2,utilization:1}"},
+		"measured":   {[]string{own, own}, "1 3s, 1 3s; {demand:2,unmeasured:0,inherited:0,capacity:2,utilization:1}"},
 		"missing, invalid and without a cost": {
 			[]string{own, "", "a" + memberbytes.LoadNote + "!", loadReport("a", 0, func(l *memberbytes.Load) { l.Cost = 0 })},
-			"1 3s, none, none, none; {demand:1,unmeasured:3,capacity:2,utilization:0.5}"},
+			"1 3s, none, none, none; {demand:1,unmeasured:3,inherited:0,capacity:2,utilization:0.5}"},
 		"the newest report has no known limit": {
 			[]string{loadReport("a", 0, func(l *memberbytes.Load) { l.Limit = memberbytes.SuspectedLimit }), own},
-			"1 0s, 1 3s; {demand:2,unmeasured:0,capacity:null,utilization:null}"},
-		"stale":                         {[]string{loadReport("a", 2*time.Minute, nil)}, "0.25 2m0s stale; {demand:0.25,unmeasured:0,capacity:2,utilization:0.125}"},
-		"inherited":                     {[]string{own, loadReport("a", 0, inherited)}, "1 3s, 1 0s inherited; {demand:2,unmeasured:0,capacity:2,utilization:1}"},
-		"written by the previous owner": {[]string{loadReport("b", 0, nil)}, "1 0s inherited; {demand:1,unmeasured:0,capacity:null,utilization:null}"},
+			"1 0s, 1 3s; {demand:2,unmeasured:0,inherited:0,capacity:null,utilization:null}"},
+		"stale":                         {[]string{loadReport("a", 2*time.Minute, nil)}, "0.25 2m0s stale; {demand:0.25,unmeasured:0,inherited:0,capacity:2,utilization:0.125}"},
+		"inherited":                     {[]string{own, loadReport("a", 0, inherited)}, "1 3s, 1 0s inherited; {demand:2,unmeasured:0,inherited:1,capacity:2,utilization:1}"},
+		"written by the previous owner": {[]string{loadReport("b", 0, nil)}, "1 0s inherited; {demand:1,unmeasured:0,inherited:1,capacity:null,utilization:null}"},
 		"left over from AutoBalance":    {[]string{loadReport("b", time.Hour, nil), loadReport("a", time.Hour, inherited), loadReport("b", -time.Hour, nil)}, "none, none, none; null"},
-		"from the future":               {[]string{loadReport("a", -time.Hour, nil)}, "1 0s; {demand:1,unmeasured:0,capacity:2,utilization:0.5}"},
+		"from the future":               {[]string{loadReport("a", -time.Hour, nil)}, "1 0s; {demand:1,unmeasured:0,inherited:0,capacity:2,utilization:0.5}"},
 	} {
 		if got := summarizeLoad(loadOf(c.metadata...)); got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)

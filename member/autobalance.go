@@ -55,8 +55,8 @@ func (cfg *Config) checkAutoBalance() error {
 	if cfg.ReplanOnLoad != (LoadPolicy{}) {
 		errs = append(errs, errors.New("the config has both AutoBalance and ReplanOnLoad, but AutoBalance decides when to rebalance: remove one of them"))
 	}
-	if len(cfg.Protocols) > 0 && !slices.ContainsFunc(cfg.Protocols, func(p Protocol) bool { return !ignoresWeights(p.Assignor) }) {
-		errs = append(errs, errors.New("AutoBalance has no effect, because all assignors in Protocols ignore weights: remove Protocols, or add assign.Balanced"))
+	if len(cfg.Protocols) > 0 && ignoresWeights(cfg.Protocols[0].Assignor) {
+		errs = append(errs, errors.New("AutoBalance has no effect, because the group prefers the first assignor in Protocols, and that assignor ignores weights: remove Protocols, or list assign.Balanced first"))
 	}
 	return errors.Join(errs...)
 }

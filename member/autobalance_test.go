@@ -125,7 +125,7 @@ func TestAutoBalanceRejectsContradictions(t *testing.T) {
 		"ConsumerProtocol and AutoBalance": {GroupProtocol: member.ConsumerProtocol},
 		"AutoBalance and Weights":          {HooksConfig: member.HooksConfig{Weights: weights}},
 		"AutoBalance and ReplanOnLoad":     {HooksConfig: member.HooksConfig{ReplanOnLoad: member.LoadPolicy{Every: time.Second}}},
-		"ignore weights":                   {HooksConfig: member.HooksConfig{Protocols: []member.Protocol{{Assignor: assign.Range()}, {Assignor: assign.CooperativeSticky()}}}},
+		"ignores weights":                  {HooksConfig: member.HooksConfig{Protocols: []member.Protocol{{Assignor: assign.CooperativeSticky()}, {Assignor: assign.Balanced{}}}}},
 	} {
 		cfg.Group, cfg.Topics, cfg.AutoBalance = "g", []string{"t"}, true
 		if _, err := member.New(cfg); err == nil || !strings.Contains(err.Error(), want) {

@@ -51,7 +51,7 @@ type Config struct {
 	// rebalance would help, so calls can be concurrent.
 	//
 	// New rejects AutoBalance with [ConsumerProtocol], Weights or ReplanOnLoad,
-	// or if Protocols has only built-in assignors that ignore weights.
+	// or if the first of Protocols is a built-in assignor that ignores weights.
 	AutoBalance bool
 
 	// Order selects the ordering guarantee: per partition (the default), or per

@@ -163,7 +163,7 @@ var (
 	doSlowAutoscaler = "Nothing, unless an autoscaler adds and removes members that often. In that case, lengthen its cooldown."
 
 	doFindTrigger = advice{
-		consumers: "Find out what triggers rebalances that often: the evidence has the leader's reasons.",
+		consumers: "Extra rebalances are normal while members hand over partitions in a deployment. If there was none, find out what triggers rebalances that often: the evidence has the leader's reasons.",
 		connect:   "Find out which connectors are created, changed, restarted or deleted that often: each change causes a rebalance.",
 		streams:   "Kafka Streams rebalances every probing.rebalance.interval.ms (10 minutes by default) while warmup replicas restore state. If that never ends, check the lag of the warmup replicas, and raise max.warmup.replicas.",
 	}

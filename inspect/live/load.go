@@ -63,6 +63,9 @@ func (r *reader) applyLoad(g *Group, described inspect.Group) {
 		return
 	}
 
+	if slices.ContainsFunc(described.Members, func(m inspect.Member) bool { return m.Load != nil && m.Load.Inherited > 0 }) {
+		r.warn(CodeNotPlannable, g.Seen.Group, "some partitions of the group %q have just moved, and still have the cost that their last owner measured; plan again in two minutes", g.Seen.Group)
+	}
 	g.Unit = "% of a member's capacity"
 	if len(capacities) == 0 {
 		g.Unit = "% of one busy handler"

@@ -22,13 +22,16 @@ func memberLoadCells(l *inspect.MemberLoad) []string {
 	if l == nil || l.Demand == 0 && l.Unmeasured > 0 && l.Capacity == nil {
 		return []string{output.Unknown, output.Unknown, output.Unknown}
 	}
-	atLeast := ""
+	about, atLeast := "", ""
+	if l.Inherited > 0 {
+		about = "~"
+	}
 	if l.Unmeasured > 0 {
 		atLeast = "+"
 	}
-	cells := []string{decimal(l.Demand, 2) + atLeast, output.Unknown, output.Unknown}
+	cells := []string{about + decimal(l.Demand, 2) + atLeast, output.Unknown, output.Unknown}
 	if l.Capacity != nil {
-		cells[1], cells[2] = decimal(*l.Capacity, 0), decimal(100**l.Utilization, 0)+"%"+atLeast
+		cells[1], cells[2] = decimal(*l.Capacity, 0), about+decimal(100**l.Utilization, 0)+"%"+atLeast
 	}
 	return cells
 }

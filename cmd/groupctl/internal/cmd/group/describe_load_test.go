@@ -13,6 +13,7 @@ func TestLoadCells(t *testing.T) {
 	for want, cells := range map[string][]string{
 		"1.50 2 75%":   memberLoadCells(&inspect.MemberLoad{Demand: 1.5, Capacity: new(2.0), Utilization: new(0.75)}),
 		"1.50+ 2 75%+": memberLoadCells(&inspect.MemberLoad{Demand: 1.5, Unmeasured: 1, Capacity: new(2.0), Utilization: new(0.75)}),
+		"~1.50 2 ~75%": memberLoadCells(&inspect.MemberLoad{Demand: 1.5, Inherited: 1, Capacity: new(2.0), Utilization: new(0.75)}),
 		"1.50 - -":     memberLoadCells(&inspect.MemberLoad{Demand: 1.5}),
 		"- - -":        memberLoadCells(&inspect.MemberLoad{Unmeasured: 3}),
 
