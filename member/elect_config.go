@@ -27,11 +27,13 @@ type ElectionConfig struct {
 	// not end the term; Resign does.
 	//
 	// After Resign, Close or a takeover by another candidate, the next leader
-	// waits until this Lead has returned. If this process loses contact with the
-	// coordinator, the next leader cannot wait. ctx is then canceled shortly
-	// before the coordinator can evict the process, and Lead must return within
-	// that margin. The margin is a tenth of SessionTimeout or of
-	// RebalanceTimeout, whichever is shorter.
+	// waits until this Lead has returned.
+	//
+	// If this process loses contact with the coordinator, the next leader starts
+	// once this process is evicted, even if Lead is still running. To avoid an
+	// overlap, ctx is canceled ahead of the earliest possible eviction, by a tenth
+	// of SessionTimeout or RebalanceTimeout, whichever is shorter. For example, if
+	// the shorter timeout is 10 s, Lead has 1 s to return.
 	Lead func(ctx context.Context, term Term) error
 
 	// Priority selects the leader: the candidate with the highest priority wins,

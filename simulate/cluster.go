@@ -312,8 +312,9 @@ func (c *Cluster) grow(topic string, partitions int32) {
 	}
 }
 
-// Move makes a broker the coordinator of all groups; it may be the current coordinator. While it loads the groups,
-// it accepts every heartbeat, as Kafka does, and fails most other requests with COORDINATOR_LOAD_IN_PROGRESS.
+// Move makes a broker the coordinator of all groups; it may be the current coordinator. The loading argument is
+// how long the broker takes to load the groups. During that time it accepts every heartbeat, as Kafka does, and
+// fails most other requests with COORDINATOR_LOAD_IN_PROGRESS.
 func (c *Cluster) Move(broker int32, loading time.Duration) {
 	c.mu.Lock()
 	c.coordinator = broker

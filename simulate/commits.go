@@ -39,8 +39,8 @@ type handledPartition struct {
 	seekers   []string // hosts that called Seek, and may rewind until another host commits
 }
 
-// CheckCommits fails the scenario if a record is lost. Call it before members start, and only if no records are
-// skipped.
+// CheckCommits fails the scenario if a member commits a record that was not handled. Call it before members start.
+// Do not use it in a scenario that skips records on purpose.
 func (c *Cluster) CheckCommits() {
 	c.ledger = &commitLedger{t: c.t, partitions: map[string]*handledPartition{}}
 }

@@ -50,19 +50,19 @@
 //     and [Cluster.SetGroupConfig] to change the cluster.
 //   - [Cluster.Produce] to write records, and [Work] as a slow handler.
 //
-// Every scenario checks that no two members lead a group, or handle a partition, at the same time. Every
-// second member has a [member.Monitor], which must get the outcome of each handler call exactly once. These
-// checks also pass if no work is done, so a scenario needs its own assertion, such as c.handling.wantTakeover.
+// Every scenario checks that no two members lead a group, or handle a partition, at the same time. Half of the
+// members have a [member.Monitor], which must get the outcome of each handler call exactly once. An idle group
+// passes these checks too, so a scenario must also assert that the expected work happened.
 //
-// A partition handler counts as handling its partition from Start until that call's context is canceled. Each
-// Start must get a higher fencing token than all earlier ones of the partition. A handler's methods must be called
-// one at a time and in order, and Close exactly once, with a cause that matches its history.
+// With RunPartitions, a handler counts as handling its partition from the call of Start until Start's context is
+// canceled. Each Start must get a higher fencing token than all earlier ones of the partition. A handler's methods
+// must be called one at a time and in order. Close must be called exactly once, with the correct cause.
 //
 // # Randomized runs
 //
-// A randomized run starts and stops members with Run (five of every seven seeds), clients with Hooks, or
-// candidates of [member.Elect], and injects the faults listed at the top of walks.sh. Only members with Run
-// consume. Every instance ID belongs to one live process.
+// A randomized run starts and stops processes, and injects the faults listed at the top of walks.sh. For five of
+// every seven seeds, the processes are members that consume with Run. For the others, they are kgo clients with
+// Hooks or candidates of [member.Elect], and consume nothing. Live processes never share an instance ID.
 //
 // The seed also selects the workload, which the run's output line names:
 //
@@ -74,7 +74,7 @@
 //	forward        handlers produce a result for each record, without waiting for it
 //	Pause, Seek    are called for random partitions; Seek goes back and forward, also from handlers
 //	RunPartitions  most members use it; open and Start take up to three sessions, and they and Close may fail
-//	stored         all do, and Start returns the offset that Handle has stored, instead of Committed
+//	stored         all members use RunPartitions, and Start returns the offset that Handle has stored
 //	WarmUp         most classic members have one, of up to two sessions
 //	AutoBalance    most classic members have it
 //	Data           JoinData changes with each JoinGroup, and OnPlan returns it, unless the group mixes protocols
@@ -85,19 +85,18 @@
 //   - Run returns only when its process is stopped, and then without an error;
 //   - terms never overlap, and each has a higher fencing token than all earlier terms;
 //   - no partition is handled by two members;
-//   - a record is committed only after it was handled and a broker has stored its result, or a broker has
-//     stored it in a retry or dead-letter topic, or Seek has skipped it;
+//   - a record is committed only if it was handled and its result (if any) is on a broker, if it is in a
+//     retry or dead-letter topic, or if Seek has skipped it;
 //   - no member commits below another member's offset, except after its own Seek;
 //   - with stored offsets, each handler continues exactly where the stored state ends;
 //   - with ByKey, records of one key are handled in order, one at a time;
 //   - no call exceeds MaxBatch or begins while its partition is paused, and the first call after Seek
 //     begins at the new offset.
 //
-// There is one exception. For two sessions after the coordinator has converted a classic group to KIP-848,
-// a classic member from before the conversion may overlap with another member, by a session and one
-// handler call at most, and either may commit last or have the higher token. The output counts the conversions,
-// and the overlaps, backward commits ("rewinds") and tokens that they excused. Each handler call counts, so one
-// conversion can excuse many overlaps. EVENTS=1 logs each overlap as "excused".
+// The checks are relaxed for two session timeouts after the coordinator converts a classic group to KIP-848. A
+// classic member from before the conversion may then overlap with another member, for at most a session timeout
+// plus one handler call. Commits may go backward ("rewinds"), and fencing tokens may fail to increase. The output
+// counts these violations as "excused", with one overlap per handler call. EVENTS=1 logs each overlap.
 //
 // With "reset" in FAULTS the offsets of groups with Run are reset occasionally while they run. Each
 // record from the new offset on has to be handled again before it is committed. Such runs have no failing records,
@@ -106,45 +105,44 @@
 // # Liveness
 //
 // Every few minutes the faults stop: the network heals, pauses end and the coordinator finishes loading. A
-// frozen broker stays frozen, but is fenced. From then on the group has two session timeouts and three
-// rebalance timeouts to recover, plus Hold.For: 110 s with the short timeouts, 360 s with the usual ones
-// (495 s in an election, whose rebalance timeout is three sessions). It has recovered when the following
-// holds for a session:
+// frozen broker stays frozen, but is fenced. The group must then recover within two session timeouts plus three
+// rebalance timeouts plus Hold.For. That is 110 s by default, and 360 s with TIMEOUTS=usual (495 s for an
+// election). It has recovered when the following holds for one session timeout:
 //
-//   - exactly one process leads, or none if all are observers, a member uses KIP-848, or a Balancer was elected;
+//   - exactly one process leads (none does if all are observers, if a member uses KIP-848, or if the group
+//     leader is a kgo client with member.Balancer);
 //   - every subscribed partition has one owner, which subscribes to it and keeps to its MaxPartitions;
 //   - with Run, a record that is written to each of these partitions in that time is handled, and so are
 //     the records that were in retry topics.
 //
-// Meanwhile no member may be ready while one of its partitions has records and makes no progress for three
-// sessions and 20 s.
+// A member must not report ready if one of its partitions has had records waiting, without progress, for three
+// session timeouts plus 20 s.
 //
-// A new partition is exempt until it is first assigned, for kgo.MetadataMaxAge (5 min) at most. If Kafka
-// has kept a dead member whose JoinGroup timed out, the run removes it, as an operator has to, counts it,
-// and waits again. Every 120 sessions the pause is longer: rebalances have to end within 2 min (5 min with
-// the usual timeouts), all records have to be committed and either handled or dead-lettered, and every member
-// has to be ready, with no error and no lag. Only the handlers of owned partitions may be open then, so a warm-up
-// that never ends fails the run, and each member must have got its own data back.
+// A new partition may remain unassigned for up to kgo.MetadataMaxAge (5 min). Kafka can keep a dead member whose
+// JoinGroup timed out. The run then removes that member, as an operator would, and waits again.
+//
+// Every 120 session timeouts, the faults stop for longer, and the group must become idle. Rebalances must end
+// within 2 min (5 min with TIMEOUTS=usual). All records must be committed, and either handled or dead-lettered.
+// Every member must be ready, with no error and no lag, and must have received its own JoinData back from OnPlan.
+// No handler may be open for a partition that its member does not own, so an endless warm-up fails the run.
 //
 // A healthy, reachable leader keeps its term, whatever happens to other processes. A leader is healthy if
 // the run is not stopping it. It is reachable if no fault has affected its network or the cluster for a
 // session timeout plus a rebalance timeout. Its term may then end only by design: a candidate of higher
-// priority takes over, or a KIP-848 member joins. The line of each run has the number of recoveries, the
-// slowest one, and the "tests of a healthy leader": the faults and crashes of other processes that such a
-// leader had to survive.
+// priority takes over, or a KIP-848 member joins. Each run's output line counts the faults and crashes that such a
+// leader survived, as "tests of a healthy leader". It also has the number of recoveries, and the slowest one.
 //
-// There is one exception, which the output also counts. The lease may expire if the coordinator has had the
-// leader's JoinGroup, and has responded to its heartbeats with REBALANCE_IN_PROGRESS in one generation, for
-// almost the whole rebalance timeout, and another process had a fault in that time. The leader cannot tell
-// this from a lost JoinGroup; see TestAJoinPhaseThatTakesTheWholeTimeoutEndsATerm.
+// There is one exception, which the output also counts. A fault in another process can keep a rebalance waiting
+// for almost the whole rebalance timeout. To the leader, this looks as if its own JoinGroup was lost, so its lease
+// may expire. See TestAJoinPhaseThatTakesTheWholeTimeoutEndsATerm.
 //
 // # Reproducing a run
 //
-// A failure prints the last events, and the command that reproduces the run exactly. For that, each run has its
-// own process, on a copy of Go's runtime in which the seed determines all randomness (seeded.sh). Building the
-// standard library with it takes 90 s of CPU time, once. CI does that too, so that a fixed seed never fails by
-// chance. Scenarios use the ordinary runtime. Reproducing a run needs the same code, command, and versions of
-// Go and Java. Two runs are identical if the log hashes at the end of their lines are equal.
+// A failure prints the last events, and the command that reproduces the run exactly. To be deterministic, each run
+// has its own process, on a copy of Go's runtime in which the seed determines all randomness (seeded.sh). The
+// first build with that runtime takes 90 s of CPU time. Randomized runs in CI use it too, so a fixed seed never
+// fails by chance. Scenarios use the ordinary runtime. Reproducing a run needs the same code, command, and
+// versions of Go and Java. Two runs are identical if their output lines end in the same log hash.
 //
 // # Limits
 //

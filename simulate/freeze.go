@@ -26,12 +26,13 @@ func (c *Cluster) Coordinator() int32 {
 // Freeze stops a broker, usually [Cluster.Coordinator], until thaw is called or the scenario ends. Its
 // connections stay open and it accepts new ones, but it responds to nothing.
 //
-// After failover (8 to 12 s on a real cluster) the controller fences the broker: it leaves the metadata
-// of the other brokers, and the next broker that is not frozen takes over its partitions and, after
-// loading, its groups. See [Cluster.Move] for loading.
+// The failover argument is how long the controller takes to fence the frozen broker (8 to 12 s on a real
+// cluster). The broker then disappears from the metadata, and the next broker that is not frozen takes over
+// its partitions and groups. The loading argument is how long that successor takes to load the groups, as
+// in [Cluster.Move].
 //
 // A thawed broker returns to the metadata and handles the requests that it received meanwhile. It does
-// not get its roles back. A coordinator that thaws before the failover reloads its groups.
+// not get its roles back. A coordinator that thaws before it is fenced reloads its groups.
 func (c *Cluster) Freeze(broker int32, failover, loading time.Duration) (thaw func()) {
 	frozen := &frozenBroker{thawed: make(chan struct{})}
 	c.mu.Lock()

@@ -70,8 +70,8 @@ func (h *Host) Join(cfg member.Config, handler member.Handler) *Member {
 	return h.join(cfg, h.handles(cfg.Group, handler))
 }
 
-// JoinEach is Join with [member.Each] around the checks, so that the member recognizes it. The handler
-// gets one record at a time.
+// JoinEach is like [Host.Join], but the member runs a [member.Each] handler, which calls handler with one
+// record at a time.
 func (h *Host) JoinEach(cfg member.Config, handler member.Handler) *Member {
 	h.c.t.Helper()
 	cfg.Group = cmp.Or(cfg.Group, "g")

@@ -105,8 +105,8 @@ func (h *Host) breakIf(matches func(*connection) bool) {
 	})
 }
 
-// Kill is SIGKILL for the processes of the host, as far as others can tell: its connections end, it makes no
-// new ones, and its handlers and Lead no longer count as running. Close its members to free them.
+// Kill simulates SIGKILL for the host's processes. Their connections close, they cannot reconnect, and the
+// overlap checks treat their handlers and Lead as stopped. Close the members to free their resources.
 func (h *Host) Kill() {
 	h.c.t.Logf("%s is killed", h.Name)
 	h.kill()

@@ -33,8 +33,9 @@ type Outcome struct {
 	Rounds  int               `json:"rounds,omitempty"`
 }
 
-// A Result is one output line. It has either Results, keyed by assignor name,
-// or Err.
+// A Result is the response to one [Problem], and is written as one line of
+// JSON. If the problem was solved, Results maps each assignor's name to its
+// outcome. Otherwise Err says what failed.
 type Result struct {
 	ID      *string // nil if the ID could not be parsed
 	Results map[string]Outcome

@@ -11,8 +11,9 @@ import (
 	"github.com/groupkit/groupkit/bench/wire"
 )
 
-// A Peer is an assignor under benchmark. Ready converts the group to the peer's input format, plan
-// computes one assignment, and convert translates the result. Only plan is timed.
+// A Peer is an assignor under benchmark. It runs in three steps, each of which returns the next:
+// Ready converts the group to the peer's input format, plan computes one assignment, and convert
+// translates the result. Only plan is timed.
 type Peer struct {
 	Name  string
 	Ready func(assign.Group) (plan func() (convert func() assign.Assignment, err error), err error)

@@ -1,6 +1,6 @@
-// Command pictures draws what docs/library/assignors.md shows: what each assignor makes of a small
-// group, before and after something changes. It also draws the table of docs/reference/benchmarks.md. It writes
-// assignors-*.svg and deploys.svg into the images folder of the manual:
+// Command pictures generates some of the figures in docs/images. The files assignors-*.svg show how
+// each assignor assigns a small group, before and after a change. deploys.svg charts the deploy table
+// of docs/reference/benchmarks.md. The argument is the manual's directory:
 //
 //	go run ./docs/pictures docs
 package main

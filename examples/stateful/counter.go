@@ -45,8 +45,8 @@ func (c *counter) load(ctx context.Context) (changed int64, err error) {
 	return result.RowsAffected(), nil
 }
 
-// Start stores the fencing token, which rejects all further writes of earlier owners. Only then does
-// it load the counts that they changed during the warm-up.
+// Start first stores the fencing token, so that the database rejects further writes from earlier
+// owners. It then loads the counts that changed while this member was warming up.
 func (c *counter) Start(ctx context.Context, fence member.Fence) (int64, error) {
 	var offset int64
 	err := c.db.QueryRow(ctx, `

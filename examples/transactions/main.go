@@ -1,6 +1,5 @@
-// Command transactions adds the hooks to an existing kgo client: a transactional session that reads
-// one topic and writes another exactly once. It keeps its own poll loop, and gains an assignor and a
-// leader hook.
+// Command transactions adds a custom assignor and a leader hook to a kgo client that keeps its own
+// poll loop. The client uses transactions to read one topic and write another exactly once.
 package main
 
 import (

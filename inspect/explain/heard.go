@@ -30,8 +30,9 @@ type Heard struct {
 	// no time, or exceed 1 MiB. Early counts the lines about the group that are older than the
 	// since argument of [ReadSaid].
 	Lines, Skipped, Early int
-	// Others counts the lines about each other group, for the first 100 groups. MoreOthers counts
-	// the lines about any further groups.
+	// Others is for logs that also cover groups other than the requested one. It maps each such
+	// group's ID to its number of lines, and holds at most 100 groups. MoreOthers is the total number
+	// of lines about the groups that did not fit.
 	Others     map[string]int
 	MoreOthers int
 }

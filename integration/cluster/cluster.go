@@ -138,8 +138,8 @@ func (c *Cluster) start(ctx context.Context, config *config, ref string, labels 
 	return c.WaitReady(ctx)
 }
 
-// Close removes the cluster and its data, unless it is kept. Repeated calls return the first
-// result.
+// Close removes the cluster and its data, except for a shared cluster under GROUPKIT_KEEP_CLUSTER=1.
+// Repeated calls return the first result.
 func (c *Cluster) Close() error {
 	c.closing.Do(func() {
 		defer c.engine.Close()

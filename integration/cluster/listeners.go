@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// A Listener is added to the plaintext listener that this package uses.
+// A Listener is an additional broker listener, such as one with TLS or SASL; see [WithListeners].
 type Listener struct {
 	// Name is uppercase, such as "LOGIN".
 	Name string

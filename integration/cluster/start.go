@@ -12,8 +12,8 @@ var ownClusters = make(chan struct{}, 2)
 // Start starts a cluster for one test, and removes it when the test or the process ends. If the
 // test failed, it logs the tail of each node's log.
 //
-// It waits until fewer than two other tests have their own cluster. Without a Docker engine the
-// test fails; it is never skipped.
+// At most two tests have their own cluster at a time, so Start may wait for another test to end.
+// Without a Docker engine the test fails; it is never skipped.
 func Start(t testing.TB, options ...Option) *Cluster {
 	t.Helper()
 	ownClusters <- struct{}{}

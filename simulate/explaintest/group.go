@@ -1,6 +1,6 @@
 // Package explaintest provokes each known cause of rebalances in a consumer group, and checks that
 // [inspect.Inspector.Explain] diagnoses it. The simulation and the integration tests run the same
-// cases, each with its own [Env]. Only real brokers have __consumer_offsets as a source.
+// cases, each with its own [Env]. Diagnosis from __consumer_offsets is tested only on real brokers.
 package explaintest
 
 import (

@@ -43,8 +43,8 @@ the time of the last successful poll.
 
 /healthz returns 200 while the exporter is working, even if Kafka is down.
 
-Needs DESCRIBE on the groups and their topics. Precise ages need READ on the topics.
-Generations and verdicts need READ on __consumer_offsets.`,
+Needs DESCRIBE on the groups and their topics. Precise lag in seconds needs READ on the topics.
+Generations and the causes of rebalances need READ on __consumer_offsets.`,
 		Example: `  groupctl -b localhost:9092 exporter
   groupctl -b localhost:9092 exporter orders billing
   groupctl -b localhost:9092 exporter --exclude 'console-consumer-.*'

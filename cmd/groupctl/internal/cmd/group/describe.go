@@ -30,9 +30,9 @@ HELD-UP-BY lists the members that others are waiting for. WARMING-UP lists the g
 members that are preparing partitions which they will take over (member.Config.WarmUp).
 
 For a groupkit election (member.Elect), ELECTED is the winner, BALLOT is its fencing token,
-and PAYLOAD is the data that it published, such as its address. Kafka's group leader only
-counts the votes, and is shown under COUNTS with -o wide. In JSON, the winner is
-.elected.member and the group leader is .leader.
+and PAYLOAD is the data that it published, such as its address. The winner can differ from
+Kafka's group leader, which only runs the election (COUNTS, with -o wide). In JSON, the winner
+is .elected.member and the group leader is .leader.
 
 Tables shorten member ids. They show the client id only if the member id does not start with
 it, and the subscription only if it differs from the assignment. -o wide and -o json show
@@ -52,8 +52,8 @@ is higher. These columns appear only when they have a value:
 
 --partitions shows each partition's committed offset ("none", or - if unknown), and its log
 start and end offsets. STABLE is the last stable offset, the limit for read_committed
-consumers. BLOCKED-BY names an open transaction that hides all unprocessed records of a
-partition from them, and ABORTS-IN is the time until it times out.
+consumers. If an open transaction keeps those consumers from reading any further, BLOCKED-BY
+names it, and ABORTS-IN is the time until it times out.
 
 A group with member.Config.AutoBalance also shows its measured load:
 

@@ -43,8 +43,8 @@ member's logger in a slog group.
 members. It contains group ids, client ids and hosts. An existing file is replaced atomically.
 
 Needs DESCRIBE on the group and its topics. The history needs DESCRIBE and READ on
-__consumer_offsets. Naming a stuck record or an open transaction needs READ on the topic, and
-DESCRIBE on the transactional id.`,
+__consumer_offsets. To identify a stuck record or an open transaction, the command needs READ
+on the topic and DESCRIBE on the transactional id.`,
 		Example: `  groupctl -b localhost:9092 group explain orders
   groupctl -b localhost:9092 group explain orders --events pod-1.jsonl --events pod-2.jsonl
   groupctl -b localhost:9092 group explain orders --since 2026-01-31T12:00:00Z

@@ -30,13 +30,13 @@ By default, the brokers crash at the same time. --clean models a controlled shut
 (SIGTERM), in which brokers hand over leadership first. --brokers-back and --racks-back name
 the brokers that come back afterwards, including brokers that are down now.
 
-With --one-by-one, the cluster settles after each step: first the brokers in the order given,
-then each rack as a whole. They all stay down until the last is down, and then come back in
-the same way.
+With --one-by-one, the brokers go down one at a time in the order given, followed by the racks,
+one whole rack at a time. The cluster settles after each step. Brokers that come back do so
+only after the last one has gone down, and also one at a time.
 
 --rolling models a rolling restart: each broker or rack is back and in sync before the next
-goes down. One table shows the cluster during each round, and the others show the changes that
-remain at the end.
+goes down. The ROUND table shows the cluster while each one is down. The other tables show the
+changes that remain after the last restart.
 
   REASON             NEW LEADER
   in-sync            the first in-sync replica, in replica order

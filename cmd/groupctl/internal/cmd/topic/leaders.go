@@ -28,11 +28,15 @@ func newLeadersCommand(s *session.Session) *cobra.Command {
 	command := &cobra.Command{
 		Use:   "leaders [TOPIC...]",
 		Short: "Show which broker leads each partition",
-		Long: `Show each partition's leader, preferred leader, replicas in election order, in-sync replicas
-(ISR) and eligible leader replicas (ELR). If the ISR and ELR are both empty, LAST-ELR lists the
-last known eligible replicas; if there is only one, it becomes the leader when it returns.
+		Long: `Show each partition's leader, preferred leader and replicas. Replicas are listed in order of
+preference for leadership.
 
-STATE shows the worst of the first three conditions, and the last two if they apply:
+  ISR       in-sync replicas
+  ELR       eligible leader replicas: not in the ISR, but safe to elect if it is empty
+  LAST-ELR  the last replicas that were eligible, once ISR and ELR are both empty; if only
+            one is listed, it becomes the leader when its broker returns
+
+STATE is ok, or lists the conditions below. Of the first three, only the worst is shown:
 
   offline           the partition has no leader
   under-min-isr     too few replicas are in sync for producers with acks=all
@@ -45,8 +49,8 @@ internal topics, and a partition is shown if it matches any of them. An empty re
 error. The command never creates a topic.
 
 Brokers serve this data from a cache, so the command also checks that each leader responds and
-that the cluster has a controller. If a check fails, the data may be stale. That is a warning,
-or with a filter flag an error with exit code 5.
+that the cluster has a controller. If a check fails, the data may be stale. The command then
+prints a warning. With a filter flag, it reports an error instead and exits with 5.
 
 Needs DESCRIBE on each topic, and DESCRIBE_CONFIGS on it for min.insync.replicas. Without
 DESCRIBE on the cluster, the controller and reassignments are not checked.`,
