@@ -34,7 +34,9 @@ playground: ## build the `groupctl demo --web` page as a static site
 
 test: ## unit tests, simulations and tests on a real Kafka; on Debian as root it installs what is missing
 	rm -rf .cache/tests
-	$(MAKE) unit simulate integration
+	simulate/build.sh >/dev/null # first, because two installations of packages cannot overlap
+	$(MAKE) -j2 unit simulate
+	$(MAKE) integration
 	scripts/get-plugins.sh $(PLUGINS)
 	scripts/slowest.sh
 
@@ -49,23 +51,25 @@ PURE := ./assign/... ./inspect/predict ./inspect/watch ./inspect/explain ./inter
 # (github.com/golang/go/issues/78156). Packages still run side by side.
 RACE := -race -cpu 1
 
-# They take longest, and packages run in the order in which they are named.
-FIRST := ./member ./inspect ./cmd/groupctl
+# Packages whose tests take minutes with the race detector. They use it only in `make full`.
+HEAVY := ./inspect ./cmd/groupctl/... ./docs/... ./examples/...
 
 # The race detector would sleep for a second after each package, and it makes collections slow.
 unit: export GORACE ?= atexit_sleep_ms=0
 unit: export GOGC ?= 400
-unit: ## tests that need no Kafka, with the race detector
+unit: ## tests that need no Kafka, most with the race detector
 	scripts/c-compiler.sh
 	scripts/gotest.sh $(TAGS) -timeout 20m $(PURE)
 	cd integration && ../scripts/gotest.sh $(TAGS) ./released/...
-	@$(MAKE) --no-print-directory -j2 unit-race unit-modules
+	@MAKEFLAGS= $(MAKE) --no-print-directory -j2 unit-race unit-modules
 
+# Packages start in the order in which they are named, and member takes longest.
 unit-race:
-	scripts/gotest.sh $(RACE) $(TAGS) -timeout 20m $(FIRST) $$(go list ./... | grep -vxF "$$(go list $(PURE))")
+	scripts/gotest.sh $(RACE) $(TAGS) -timeout 20m ./member $$(go list ./... | grep -vxF "$$(go list $(PURE) $(HEAVY))")
 
 # Each of these keeps one processor busy at most, so they run beside the others.
 unit-modules:
+	scripts/gotest.sh -p 1 -cpu 1 $(TAGS) -timeout 20m $(HEAVY)
 	for plugin in $(PLUGINS); do ( cd $$plugin && ../../scripts/gotest.sh $(RACE) $(TAGS) ./... ) || exit 1; done
 	cd tools && ../scripts/gotest.sh ./...
 
@@ -79,8 +83,9 @@ fuzz: ## random tests and fuzz targets with new inputs, FUZZTIME=10s each; SEED=
 integration: ## tests on a real Kafka in containers
 	integration/engine.sh run -- integration/test.sh
 
-full: ## all tests on a real Kafka, including older versions, ZooKeeper and other clients, and browser tests (30 minutes)
+full: ## all tests on a real Kafka, including older versions, ZooKeeper and other clients, and browser tests (40 minutes)
 	scripts/debian-packages.sh chromium=chromium pg_createcluster=postgresql
+	go test $(RACE) $(TAGS) -count=1 -timeout 20m $(HEAVY)
 	go -C integration/browser test -count=1 .
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run TestWatchToleratesBrokerFaults ./inspect
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run TestTenTimes ./assign ./member ./member/internal/planner ./inspect/... ./cmd/groupctl
