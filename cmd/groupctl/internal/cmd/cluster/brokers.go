@@ -27,8 +27,8 @@ topics:
   REPLICAS   replicas that it hosts
   SKEW       LEADS relative to the average of the live brokers; +50% is 1.5 times that
 
-UP is the controller's view. The exit code is 5 if a broker that is shown as up does not
-respond, or if the cluster has no controller.
+UP says whether the controller considers the broker alive. The exit code is 5 if a broker that
+is shown as up does not respond, or if the cluster has no controller.
 
 Needs DESCRIBE on each topic; unauthorized topics are not counted. Without DESCRIBE on the
 cluster, the controller is not checked.`,

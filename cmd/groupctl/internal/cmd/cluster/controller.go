@@ -27,13 +27,13 @@ func newControllerCommand(s *session.Session) *cobra.Command {
 LAG is a node's lag in records. CAUGHT-UP is when it last had the whole metadata log, by the
 controller's clock.
 
-The data comes from DescribeQuorum. Under KRaft, the controller id in a Metadata response,
-which many tools show, is a random broker.
+The data comes from DescribeQuorum. Other tools may show a different controller, because they
+use the id in the Metadata response. Under KRaft, that id is a random broker.
 
 Brokers in ZooKeeper mode (before Kafka 4.0) do not expose the controller, so use --zookeeper
-to read the znode /controller. During a migration, HELD-BY shows whether the controller is a
-ZooKeeper broker or a KRaft node. Add --watch to print each election until interrupted, as
-text or with -o jsonl as one JSON object per line.
+to read the znode /controller. During a migration to KRaft, HELD-BY shows whether the
+controller is a ZooKeeper-mode broker or a KRaft node. Add --watch to print each election until
+interrupted; -o jsonl prints one JSON object per election.
 
 With --zookeeper, the TLS flags apply to ZooKeeper, and --user (without --sasl) uses digest
 authentication.

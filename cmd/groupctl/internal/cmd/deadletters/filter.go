@@ -25,8 +25,8 @@ type filterFlags struct {
 }
 
 const filterHelp = `Dead-letter records of groupkit, Spring Kafka, Kafka Connect and Kafka Streams are supported.
-Filters can be combined. --error matches a substring of the error, and accepts what
-'dead-letters list' prints: # stands for any number or word.`
+Filters can be combined. --error matches a substring of the error. You can paste an error
+from 'dead-letters list', in which # stands for any number or word.`
 
 func (f *filterFlags) addTo(command *cobra.Command) {
 	flags := command.Flags()

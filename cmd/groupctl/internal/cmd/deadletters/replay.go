@@ -39,10 +39,12 @@ original topics instead, and lists the other groups that will receive the record
 
 ` + filterHelp + `
 
-Progress is stored as the offsets of a group with the prefix "TOPIC.replay-". Run the same command
-again to resume, or to send records that were dead-lettered since. A killed replay resends at
-most one batch of 500 records. Records that have failed --max-replays replays are skipped.
-A replay stops at a record that the target topic rejects; add --skip to resume without it.
+Run the same command again to resume a replay, or to send newer dead-letter records. Progress
+is stored in a consumer group whose name starts with "TOPIC.replay-". If the command is killed,
+the next run sends at most 500 records a second time.
+
+Records that were already replayed --max-replays times are skipped. If the target topic rejects
+a record, the replay stops; add --skip to resume without that record.
 
 The exit code is 5 if some records were not sent.
 

@@ -50,8 +50,8 @@ The exit code is 0 only if every step had its expected effect. Output to a termi
 colored unless NO_COLOR is set.
 
 On a real cluster it needs CREATE, DELETE, READ, WRITE and DESCRIBE on those topics, and
-READ, DELETE and DESCRIBE on those groups. The four commands print a warning or an error
-for anything that you are not authorized to see.`,
+READ, DELETE and DESCRIBE on those groups. The demo prints a warning or an error for
+anything else that you are not authorized to see.`,
 		Example: `  groupctl demo
   groupctl demo --web
   groupctl demo --brokers localhost:9092`,

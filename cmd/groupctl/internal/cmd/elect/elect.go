@@ -42,8 +42,8 @@ Without a topic, it covers all partitions that need an election, including inter
   PREFERRED_LEADER_NOT_AVAILABLE  the preferred replica is down or out of sync
   UNKNOWN                         the controller did not respond
 
-RESULT is the controller's response. Partitions that need no election are not sent to the
-controller. -o json uses the same values.
+A preview shows the EXPECTED outcome. With --execute, RESULT is the controller's response;
+partitions that need no election are left out of the request. -o json uses the same values.
 
 The exit code is 5 if the election is rejected for some partitions, for example because
 their preferred replica is down.
@@ -81,8 +81,8 @@ Without a topic, it covers all offline partitions.
   ELIGIBLE_LEADERS_NOT_AVAILABLE  all replicas are down, so the partition stays offline
   UNKNOWN                         the controller did not respond
 
-RESULT is the controller's response. Partitions that need no election are not sent to the
-controller. -o json uses the same values.
+A preview shows the EXPECTED outcome. With --execute, RESULT is the controller's response;
+partitions that need no election are left out of the request. -o json uses the same values.
 
 Needs DESCRIBE on the cluster and the topics, and DESCRIBE_CONFIGS on the topics. --execute
 also needs ALTER on the cluster.`,

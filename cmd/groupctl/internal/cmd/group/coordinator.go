@@ -22,9 +22,10 @@ func newCoordinatorCommand(s *session.Session) *cobra.Command {
 __consumer_offsets, and that partition's LEADER should be the COORDINATOR that the cluster
 reports. AGREES is yes if they match and all brokers report the same coordinator.
 
-OF is the partition count that the brokers hash with. If partitions were added to the topic
-after the brokers started, it is the old count, and a warning says so. To detect this,
-groupctl sends FindCoordinator for made-up names, which brokers can log as ACL denials.
+The OF column is the partition count of __consumer_offsets. If that topic gains partitions,
+running brokers keep hashing with the old count. OF then shows the old count, with a warning.
+To detect this, groupctl sends FindCoordinator for made-up names, and brokers may log those
+requests as ACL denials.
 
 With --transactional-id, the arguments are transactional ids, and the topic is
 __transaction_state. With --share, they are share partitions (GROUP:TOPIC:PARTITION, with a

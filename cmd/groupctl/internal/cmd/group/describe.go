@@ -25,26 +25,26 @@ func newDescribeCommand(s *session.Session) *cobra.Command {
 generation, consumer lag, members and assignments. SINCE is when the generation began, in UTC.
 
 For a classic group, the leader and generation are read from __consumer_offsets. The other
-types have no leader, and GENERATION is the group epoch. While such a group is reconciling,
+types have no leader, and GENERATION is the group epoch. While such a group moves partitions,
 HELD-UP-BY lists the members that others are waiting for. WARMING-UP lists the groupkit
-members that are preparing partitions which they will take over (member.Config.WarmUp).
+members that are loading state for partitions they will take over (member.Config.WarmUp).
 
 For a groupkit election (member.Elect), ELECTED is the winner, BALLOT is its fencing token,
 and PAYLOAD is the data that it published, such as its address. The winner can differ from
-Kafka's group leader, which only runs the election (COUNTS, with -o wide). In JSON, the winner
-is .elected.member and the group leader is .leader.
+Kafka's group leader, which only runs the election; -o wide marks that member in the COUNTS
+column. In JSON, the winner is .elected.member and the group leader is .leader.
 
-Tables shorten member ids. They show the client id only if the member id does not start with
-it, and the subscription only if it differs from the assignment. -o wide and -o json show
+Tables shorten member ids and omit redundant values: a client id that is already the start of
+the member id, and a subscription that matches the assigned topics. -o wide and -o json show
 everything.
 
-Lag is the high watermark minus the committed offset, or minus the log start offset if that
-is higher. These columns appear only when they have a value:
+Lag is the high watermark minus the committed offset. Records that retention has already
+deleted do not count. These columns appear only when they have a value:
 
-  AGE          age of the oldest unprocessed record, counted from its due time in a retry
-               topic; a trailing + means that it is unknown for some partitions
-  DUE-IN       with --partitions: time until that record is due, in a retry topic
-  LOST-IN      time until retention can delete that record
+  AGE          age of the oldest unprocessed record; in a retry topic, the time since that
+               record was due; a trailing + means that some partitions' ages are unknown
+  DUE-IN       with --partitions: time until the next record of a retry topic is due
+  LOST-IN      time until retention can delete the oldest unprocessed record
   UNCOMMITTED  partitions without a committed offset; they have no lag, because the start
                position depends on the consumer's auto.offset.reset
   UNKNOWN      partitions whose lag could not be read; totals then end in +
@@ -53,17 +53,18 @@ is higher. These columns appear only when they have a value:
 --partitions shows each partition's committed offset ("none", or - if unknown), and its log
 start and end offsets. STABLE is the last stable offset, the limit for read_committed
 consumers. If an open transaction keeps those consumers from reading any further, BLOCKED-BY
-names it, and ABORTS-IN is the time until it times out.
+names the transaction, and ABORTS-IN is the time until the transaction times out.
 
 A group with member.Config.AutoBalance also shows its measured load:
 
-  DEMAND       handler calls that must run at once to keep up; a trailing + means that some
+  DEMAND       concurrent handler calls needed to keep up; a trailing + means that some
                of the member's partitions are not measured
-  CAPACITY     handler calls that the member can serve at once, if it has reached a limit
+  CAPACITY     concurrent handler calls that the member can run; shown once it has reached
+               a limit, such as its Concurrency
   UTILIZATION  DEMAND divided by CAPACITY; above 100%, the member falls behind
   RATE, COST   with --partitions: new offsets per second, and handler time per offset
-  REPORTED     with --partitions: age of the measurement, which is "stale" after a minute,
-               and "inherited" if an earlier owner measured COST
+  REPORTED     with --partitions: age of the measurement; "stale" marks one older than a
+               minute, and "inherited" a COST that the partition's previous owner measured
 
 ` + limitsHelp + `
 

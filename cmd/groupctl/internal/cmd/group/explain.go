@@ -33,11 +33,11 @@ coordinator for five seconds (--for). If that topic is not readable, or if no re
 completes, polling is the only source, so poll longer, such as --for 2m. Ctrl-C stops polling
 and prints the diagnosis so far. A second Ctrl-C exits immediately.
 
---events FILE adds a member's log, and can be repeated. Only these logs reveal a client that
-the coordinator rejects. The file is the output of a groupkit member with slog's JSON handler,
-or has one JSON object per line, such as {"time": "2026-01-02T15:04:05Z", "member": "...",
-"kind": "lost", "error": "..."}. These fields must be at the top level, so do not put the
-member's logger in a slog group.
+--events FILE adds a member's log to the evidence, and can be repeated. A client that the
+coordinator rejects appears only in its own log. The file has one JSON object per line, such as
+{"time": "2026-01-02T15:04:05Z", "member": "...", "kind": "lost", "error": "..."}. A groupkit
+member writes this format with slog's JSON handler. Do not put its logger in a slog group,
+because the fields must be at the top level.
 
 --html FILE also writes a self-contained HTML report with the verdicts and a timeline of the
 members. It contains group ids, client ids and hosts. An existing file is replaced atomically.

@@ -18,8 +18,9 @@ import (
 	"github.com/groupkit/groupkit/inspect/act"
 )
 
-const undoHelp = `--execute first saves the offsets to a file (--save), for 'group reset --undo'. If the default
-file cannot be written, it warns and continues. Share and streams groups cannot be restored.`
+const undoHelp = `--execute first saves the offsets to a file, so that 'group reset --undo' can restore them. If
+saving fails, the deletion continues with a warning, unless you named the file with --save.
+The offsets of share and streams groups cannot be restored.`
 
 func newDeleteCommand(s *session.Session) *cobra.Command {
 	var execute bool

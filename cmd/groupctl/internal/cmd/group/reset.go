@@ -48,21 +48,21 @@ func newResetCommand(s *session.Session) *cobra.Command {
                              semicolons are accepted, and - is standard input
 
 Without --topic, the reset covers every partition in the source group or file, or else every
-partition that the group has committed. An out-of-range offset is clamped to the log. AGAIN
-and SKIPPED count offsets, as --by does, which includes transaction markers.
+partition that the group has committed. An out-of-range offset is clamped to the log. AGAIN,
+SKIPPED and --by count offsets, so they include transaction markers as well as records.
 
 The group must be empty; otherwise nothing changes, and the error lists its members. Stop
 them first, and remove stopped static members with 'group remove-member'. --wait 5m waits for
-them to leave, and for open transactions that hold offsets of the group.
+the members to leave, and for any transaction that commits the group's offsets to end.
 
 --live resets a running group. groupctl joins the group and pauses it for a few seconds:
 members finish their in-flight records, and then resume from the new offsets. Every member
-must be a groupkit member.Member that supports this, and the group must not use KIP-848.
-Otherwise nothing changes, and the error says why.
+must be a groupkit member.Member newer than the first release, and the group must not use
+KIP-848. Otherwise nothing changes, and the error says why.
 
 --save-plan FILE saves the preview, and --plan FILE --execute later commits exactly those
-offsets. It fails if the group has committed since, or if an offset is now out of range,
-unless you add --anyway.
+offsets. The second command fails if the group has committed since the preview, or if an
+offset is now out of range. --anyway overrides both checks.
 
 --execute first saves the current offsets to a file (--save) and prints its name. --undo FILE
 restores them. Add --topic to restore only some, for example if a topic was deleted since.
@@ -72,8 +72,8 @@ warns if it recognizes one.
 
 The exit code is 5 if some offsets were not reset.
 
-Needs DESCRIBE on the group and its topics. --execute also needs READ on both. Undoing a
-partition's first commit needs DELETE on the group.`,
+Needs DESCRIBE on the group and its topics. --execute also needs READ on both. --undo needs
+DELETE on the group if a partition had no committed offset before the reset.`,
 		Example: `  groupctl -b localhost:9092 group reset orders --to 2h
   groupctl -b localhost:9092 group reset orders --to start --topic orders:0,3 --execute
   groupctl -b localhost:9092 group reset orders --to 2h --save-plan plan.json

@@ -28,7 +28,7 @@ reject acks=all writes), coordinator moves, and whether the controller quorum su
 
 By default, the brokers crash at the same time. --clean models a controlled shutdown
 (SIGTERM), in which brokers hand over leadership first. --brokers-back and --racks-back name
-the brokers that come back afterwards, including brokers that are down now.
+brokers that then come back. You can also name brokers that are already down.
 
 With --one-by-one, the brokers go down one at a time in the order given, followed by the racks,
 one whole rack at a time. The cluster settles after each step. Brokers that come back do so

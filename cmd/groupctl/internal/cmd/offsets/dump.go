@@ -37,7 +37,7 @@ func newDumpCommand(s *session.Session) *cobra.Command {
   - consumer, share and streams groups: epochs, members, and target and current assignments
   - all groups: offset commits with their transaction outcome, and deletions
 
-Record types that are unknown to Kafka 4.4 are only counted.
+Records of a type that Kafka 4.4 does not define are counted, but not decoded.
 
 The log is read backwards from its end until --limit, --since or --records is reached. Kafka
 compacts the topic, so older history has only the latest record for each key.

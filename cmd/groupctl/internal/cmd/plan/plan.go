@@ -50,12 +50,12 @@ the racks of members and replicas. Classic and KIP-848 groups are supported. --a
 
 --weights sets the weight of each partition: its measured load, its consumer lag, or equal
 weights. The default is load for a group with member.Config.AutoBalance, and otherwise equal.
-Load is not corrected for the speed of the member that measured it.
+Load is used as reported, so the partitions of a slow member look heavier.
 
-With --input, the command reads one problem per line (JSON Lines) and writes one result per
-line, in the same order and without the -o json envelope. docs/groupctl/plan.md describes the
-format. An invalid line produces a result with an "error" field; processing continues, and the
-exit code is 1.
+With --input, each line of the file describes a group in JSON. The command writes one result
+per line, in the same order and without the -o json envelope. docs/groupctl/plan.md describes
+the format. An invalid line produces a result with an "error" field; processing continues, and
+the exit code is 1.
 
 --pin restricts partitions to a static member, or to members with a label. For example,
 --pin orders=label:tier=gold keeps all of orders on members labeled tier=gold, and

@@ -32,9 +32,9 @@ func newLeadersCommand(s *session.Session) *cobra.Command {
 preference for leadership.
 
   ISR       in-sync replicas
-  ELR       eligible leader replicas: not in the ISR, but safe to elect if it is empty
-  LAST-ELR  the last replicas that were eligible, once ISR and ELR are both empty; if only
-            one is listed, it becomes the leader when its broker returns
+  ELR       eligible leader replicas: not in the ISR, but safe to elect if the ISR is empty
+  LAST-ELR  if ISR and ELR are both empty, the replicas that were eligible last; if only one
+            is listed, it becomes the leader when its broker returns
 
 STATE is ok, or lists the conditions below. Of the first three, only the worst is shown:
 
@@ -44,9 +44,9 @@ STATE is ok, or lists the conditions below. Of the first three, only the worst i
   reassigning       a reassignment is adding replicas
   not-preferred     the leader is not the first replica
 
-Without arguments, all topics except internal ones are shown. The filter flags also cover
-internal topics, and a partition is shown if it matches any of them. An empty result is not an
-error. The command never creates a topic.
+Without arguments, all topics except internal ones are shown. Filter flags such as --offline
+also search internal topics. With several filters, a partition needs to match only one. An
+empty result is not an error. The command never creates a topic.
 
 Brokers serve this data from a cache, so the command also checks that each leader responds and
 that the cluster has a controller. If a check fails, the data may be stale. The command then

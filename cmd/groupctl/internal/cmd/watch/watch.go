@@ -44,8 +44,8 @@ func NewCommand(s *session.Session) *cobra.Command {
 Further arguments select topics or groups. A named group does not have to exist yet.
 
 Changes appear within about two seconds, at the default --rate of two requests per second to
-each broker. On a single-broker cluster it can take five seconds, so raise --rate. A cause is
-shown only if the evidence rules out all others.
+each broker. On a single-broker cluster they can take five seconds; raise --rate to see them
+sooner. An election's cause is shown only if no other cause is possible.
 
 If the controller's host dies, its successor appears after about ten seconds, because brokers
 keep forwarding requests to the dead host. To avoid that delay, pass the controllers' own
@@ -55,9 +55,9 @@ The command runs until interrupted, or for the duration of --for. --timeout appl
 the first response; later outages are reported, and the watch continues. -o jsonl prints one
 JSON object per event.
 
-Needs DESCRIBE on the topics, the groups and, for the controller, the cluster. The generation
-and leader of a classic group need READ on __consumer_offsets. They are shown as ? without it,
-and until the group's first rebalance.`,
+Needs DESCRIBE on the topics, the groups and, for the controller, the cluster. A classic
+group's generation and leader are shown as ? until it next rebalances. Without READ on
+__consumer_offsets, they stay unknown.`,
 		Example: `  groupctl -b localhost:9092 watch
   groupctl -b localhost:9092 watch groups orders billing
   groupctl -b localhost:9092 watch elections --controllers kafka-1:9093,kafka-2:9093,kafka-3:9093
