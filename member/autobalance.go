@@ -10,10 +10,10 @@ import (
 
 // A Load is what a member with Config.AutoBalance has measured about itself.
 type Load struct {
-	// Demand is the number of handler calls that must run at once to keep up: 200 records per
-	// second at 25 ms each are a demand of 5. It is the sum of [PartitionStatus.Demand]. If calls
-	// queue inside the handler, as for a connection pool, Demand is too high until the member
-	// detects that bottleneck.
+	// Demand is the number of handler calls that must run at once to keep up: 200 records per second
+	// at 25 ms each are a demand of 5. It is the sum of [PartitionStatus.Demand]. Waiting inside the
+	// handler, for example for a pooled connection, inflates Demand until the member detects that
+	// bottleneck.
 	Demand float64
 
 	// Capacity is the number of handler calls that the member can serve at once. It is

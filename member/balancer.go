@@ -19,8 +19,9 @@ type balancerConfig struct {
 	logger *slog.Logger
 }
 
-// BalancerLogger logs each plan, each fallback with its cause, and each member
-// with unreadable metadata. The default is no logging.
+// BalancerLogger makes a [Balancer] log each assignment that it computes, each
+// failure of the assignor, and each member with unreadable metadata. The
+// default is no logging.
 func BalancerLogger(logger *slog.Logger) BalancerOption {
 	return func(cfg *balancerConfig) { cfg.logger = logger }
 }

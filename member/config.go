@@ -40,15 +40,16 @@ type Config struct {
 	// [EventLoadRebalance]. See also [Member.Load].
 	//
 	// If Protocols is empty, the member runs [assign.Balanced] under the protocol
-	// name "cooperative-sticky". That is also the name of the default assignor,
-	// so you can turn AutoBalance on and off in a rolling deploy. It takes effect
-	// once the group leader has it set.
+	// name "cooperative-sticky". That is also the name of the default assignor, so
+	// you can turn AutoBalance on and off in a rolling deploy. Balancing by load
+	// starts once the group leader has AutoBalance set.
 	//
 	// If you set Protocols, your assignors receive the measurements as partition
-	// weights and member capacities. Their unit is the capacity of a typical
-	// member, so a weight of 0.5 uses half of such a member. [Traits.MaxWeight]
-	// is in the same unit. The leader also calls the assignor to test whether a
-	// rebalance would help, so calls can be concurrent.
+	// weights and member capacities. A typical member has capacity 1, so a
+	// partition with weight 0.5 would keep that member half busy.
+	// [Traits.MaxWeight] uses the same scale. Your assignors must be safe for
+	// concurrent use, because the leader also calls them to test whether a
+	// rebalance would help.
 	//
 	// New rejects AutoBalance with [ConsumerProtocol], Weights or ReplanOnLoad,
 	// or if the first of Protocols is a built-in assignor that ignores weights.
@@ -135,12 +136,13 @@ type Config struct {
 	//   - Their contexts are then canceled, and they get up to 20% to return.
 	//   - The rest is for committing, leaving the group and closing the client.
 	//
-	// The limit does not apply to Lead: Close and Leave wait until it returns.
+	// Close and Leave wait for [HooksConfig.Lead] to return, even past
+	// StopTimeout.
 	//
 	// The default is 25 s, because Kubernetes kills a process 30 s after SIGTERM.
 	// If DrainTimeout is above 15 s, the default grows in proportion: a
-	// DrainTimeout of 30 s makes it 50 s. Setting WarmUp lengthens the default by
-	// WarmUp.
+	// DrainTimeout of 30 s makes it 50 s. [Config.WarmUp], if set, is added to the
+	// default.
 	StopTimeout time.Duration
 
 	// HandOver makes [Member.RunUntil] move the member's partitions to other
@@ -180,8 +182,8 @@ type Config struct {
 	//
 	// A shutdown with HandOver waits for the warm-ups of the next owners. WarmUp
 	// is therefore added to the default StopTimeout, and an explicit StopTimeout
-	// must be at least WarmUp plus 5 s. With HandOver, the percentages documented
-	// for StopTimeout and HandOver refer to StopTimeout minus WarmUp.
+	// must be at least WarmUp plus 5 s. With HandOver, WarmUp is subtracted from
+	// StopTimeout before the rest is divided among the phases of the shutdown.
 	WarmUp time.Duration
 
 	// Attempts is how many times the handler is called with the same records
@@ -195,9 +197,9 @@ type Config struct {
 	Attempts int
 
 	// Backoff returns how long to wait before retrying a failed handler call. Its
-	// argument is the number of the failed attempt, starting at 1. If OnFailure
-	// returns [Retry], the member waits for the backoff of the last attempt, and
-	// the numbering then starts again at 1.
+	// argument is the number of the failed attempt, starting at 1. For example, if
+	// OnFailure returns [Retry] after 5 attempts, the member waits for Backoff(5),
+	// and the next call is attempt 1 again.
 	//
 	// The default doubles from 100 ms to 10 s with ±20% jitter, and is also used
 	// if Backoff panics. Backoff runs on the handler's goroutine.
@@ -254,8 +256,8 @@ type Config struct {
 
 	// ReplayTopic is a topic from which the member receives dead-letter records
 	// for another try. The command 'groupctl dead-letters replay' writes to it,
-	// and expects the name "GROUP.replay", where GROUP is the group ID. Unlike a
-	// replay to the original topic, this reaches no other group. The member
+	// and expects the name "GROUP.replay", where GROUP is the group ID. Other
+	// groups that consume the original topic do not see these records. The member
 	// consumes ReplayTopic along with Topics, but does not create it.
 	//
 	// The handler receives a replayed record with its original topic and
@@ -270,9 +272,9 @@ type Config struct {
 
 	// StallTimeout is how long a partition with pending work may go without
 	// progress. After that, the partition counts as stalled and [Health.Ready]
-	// returns false. This applies whatever the [Blocker] is, for example a
-	// handler that keeps failing or a commit that is rejected. The default, 0,
-	// disables the timeout; [Health.Err] still reports blocked partitions.
+	// returns false. Any cause counts, such as a handler that keeps failing or a
+	// rejected commit; see [Blocker]. The default, 0, disables the timeout;
+	// [Health.Err] still reports blocked partitions.
 	//
 	// The OnStall action is taken only for a hung handler: a single call that
 	// neither returns nor calls [Progress] for StallTimeout. Time spent in

@@ -82,11 +82,11 @@
 //     partitions, [EventIsolated] names it, and the rebalance continues for the
 //     others.
 //
-// In a cooperative group, an isolated member may still be consuming partitions,
-// and the leader cannot tell which. Partitions that no other member owns
-// therefore stay unassigned for one extra rebalance, in which the isolated
-// member revokes its partitions. A new leader repeats that extra rebalance. A
-// faulty client that ignores its assignment can still keep consuming.
+// In a cooperative group, the leader cannot tell which partitions a member with
+// unreadable metadata is still consuming. Any partition without a known owner
+// therefore stays unassigned for one extra rebalance, so that the member can
+// revoke it. This delay recurs after a change of leader. A faulty client that
+// ignores its assignment can still keep consuming.
 //
 // # Leadership and leases
 //

@@ -39,8 +39,9 @@ var (
 	// for so long that it may be about to evict the member.
 	ErrLeaseExpired = lease.ErrExpired
 
-	// ErrLost means that the coordinator evicted the member, or the client
-	// dropped its membership. The returned error also wraps the cause.
+	// ErrLost means that the coordinator evicted the member, or the client dropped
+	// its membership. An error that wraps ErrLost usually also wraps the reason,
+	// such as kerr.UnknownMemberID.
 	ErrLost = lease.ErrLost
 
 	// ErrLeft means that the client left the group.
@@ -57,8 +58,8 @@ var ErrVeto = planner.ErrVeto
 
 // ErrTermDone is the error that [HooksConfig.Lead] should return, possibly
 // wrapped, when it has finished its work for the current [Term] of leadership.
-// Without it, Lead would be restarted. The member emits [EventLeadDone] and
-// remains the leader, so Lead runs on no member until the next term starts.
+// The member then emits [EventLeadDone] instead of restarting Lead. It remains
+// the leader, so no member runs Lead until the next term.
 var ErrTermDone = leadership.ErrDone
 
 // ErrFenced means that two processes use the same static instance ID

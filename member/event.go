@@ -16,9 +16,8 @@ type EventKind string
 // field Event.Err. Lead, OnPlan, Weights, JoinData and ReplanOnLoad are fields
 // of [HooksConfig].
 const (
-	// EventJoining: the member is sending JoinGroup. The first join takes two
-	// requests, because the first only obtains a member ID (KIP-394); that
-	// request is logged at debug level.
+	// EventJoining: the member is sending JoinGroup. A new member sends an extra
+	// JoinGroup to obtain its member ID (KIP-394), which is logged at debug level.
 	EventJoining EventKind = "joining"
 	// EventSyncing: the member joined as a follower, and is sending SyncGroup.
 	EventSyncing EventKind = "syncing"
@@ -62,10 +61,10 @@ const (
 	// Event.Reason says why, and Event.Loads has each member's utilization
 	// before and after the rebalance.
 	EventLoadRebalance EventKind = "load-rebalance"
-	// EventOversized: one partition alone has overloaded its owner for a minute:
-	// its records arrive faster than that member can handle them. The leader
-	// emits this event if [Config.AutoBalance] is set. Event.Topic and
-	// Event.Partition identify the partition.
+	// EventOversized: for a minute, the records of a single partition have arrived
+	// faster than its owner can handle them. The leader emits this event if
+	// [Config.AutoBalance] is set. Event.Topic and Event.Partition identify the
+	// partition.
 	EventOversized EventKind = "oversized"
 	// EventResigned: this member's [Term] of leadership ended, voluntarily or
 	// not. [Event.Err] is the cause. Lead's context is canceled, but Lead may
@@ -77,8 +76,8 @@ const (
 	// EventLeaderless: a KIP-848 member joined, so the group uses server-side
 	// assignment and has no leader.
 	EventLeaderless EventKind = "leaderless"
-	// EventLed: the group has a leader again after [EventLeaderless], and that
-	// leader is another member.
+	// EventLed: the group has returned from server-side assignment (see
+	// [EventLeaderless]), and another member is now its leader.
 	EventLed EventKind = "led"
 	// EventLost: the member lost its membership and all its partitions, or the
 	// group rejected its join; Err is the cause. The member rejoins. Repeated
@@ -88,9 +87,9 @@ const (
 	// data, so the member joins without the data. [Event.Err] is the cause.
 	EventDataDropped EventKind = "data-dropped"
 
-	// EventUnattached: Hooks.Attach was not called within 3 s of the client's
-	// first rebalance. Err lists the features that do not work without it. It
-	// is emitted once.
+	// EventUnattached: [Hooks.Attach] was not called within 3 s of the client's
+	// first rebalance. Event.Err lists the features that need Attach. The event is
+	// emitted once.
 	EventUnattached EventKind = "unattached"
 	// EventClosed: the Hooks, the client or the Member was closed. It is a
 	// Member's last event.
@@ -132,8 +131,8 @@ const (
 	// anyway. Its input records are committed, so the output is lost.
 	// Event.Offset and Event.Records identify the input records.
 	EventProduceFailed EventKind = "produce-failed"
-	// EventSkipped: OnFailure returned Skip for the records identified by
-	// Offset and Records.
+	// EventSkipped: [Config.OnFailure] returned [Skip] for the records identified
+	// by Event.Offset and Event.Records.
 	EventSkipped EventKind = "skipped"
 	// EventRetryLater: the handler failed with [Event.Err] on the record at
 	// Event.Offset, and the member wrote the record to a retry topic. The record
@@ -143,21 +142,23 @@ const (
 	// used; [Event.Err] is the cause. The member checks its retry topics at
 	// startup, and then every minute until the problem is fixed.
 	EventRetryTopic EventKind = "retry-topic"
-	// EventDeadLettered: OnFailure returned DeadLetter for the records
-	// identified by Offset and Records, and the brokers acknowledged the write.
+	// EventDeadLettered: the records identified by Event.Offset and Event.Records
+	// were written to [Config.DeadLetterTopic], after a [DeadLetter] decision.
 	EventDeadLettered EventKind = "dead-lettered"
 	// EventDeadLetterTopic: [Config.DeadLetterTopic] is missing or not writable.
 	// Event.Topic is its name, and [Event.Err] is the cause. The member checks
 	// the topic at startup, and then every minute until the problem is fixed.
 	EventDeadLetterTopic EventKind = "dead-letter-topic"
-	// EventPartitionStopped: OnFailure returned StopPartition for the records
-	// identified by Offset and Records. Err is the *Failure.
+	// EventPartitionStopped: [Config.OnFailure] returned [StopPartition] for the
+	// records identified by Event.Offset and Event.Records. Event.Err is the
+	// *[Failure].
 	EventPartitionStopped EventKind = "partition-stopped"
 	// EventStalled: the handler has made no progress for [Config.StallTimeout] on
 	// the records identified by Event.Offset and Event.Records.
 	//
-	// The event is also emitted if the handler cannot be called for that long.
-	// [Config.OnStall] then does not apply. The possible reasons are:
+	// The event is also emitted, without the [Config.OnStall] action, if records
+	// wait for StallTimeout because the handler cannot be called. The possible
+	// reasons are:
 	//
 	//   - An earlier call for the partition was abandoned (see [ErrAbandoned]),
 	//     and is still running.
@@ -188,8 +189,8 @@ const (
 	// EventAcknowledged: after EventFenced, the coordinator acknowledged the
 	// member again, and handlers resume.
 	EventAcknowledged EventKind = "acknowledged"
-	// EventCommitFailed: an offset commit failed, and will be retried. Attempt
-	// counts consecutive failures.
+	// EventCommitFailed: an offset commit failed, and will be retried.
+	// Event.Attempt counts consecutive failures.
 	EventCommitFailed EventKind = "commit-failed"
 	// EventFetchFailed: a fetch failed, and will be retried within 5 s.
 	// Event.Attempt counts consecutive failures. If the error persists, the event
@@ -229,24 +230,27 @@ type Event struct {
 	// error caused the event, see Err instead.
 	Reason string
 
-	// Topics are the subscribed topics in [EventJoining]. The list is empty with
-	// KIP-848.
+	// Topics are the member's subscribed topics. The field is set for
+	// [EventJoining], except with KIP-848.
 	Topics []string
 
-	// Subject is the ID of the member with unreadable metadata in
+	// Subject is the ID of the member whose metadata is unreadable. It is set for
 	// [EventIsolated].
 	Subject string
 
-	// Plan is the plan that the leader is sending in [EventPlanned].
+	// Plan is the assignment that the leader computed. It is set for
+	// [EventPlanned].
 	Plan *assign.Plan
 
-	// Stats describes the balance and moves of the plan in [EventPlanned].
+	// Stats says how balanced Plan is, and how many partitions it moves. It is set
+	// for [EventPlanned].
 	Stats *assign.Stats
 
-	// Causes are the reasons for the rebalance in [EventPlanned].
+	// Causes are the reasons for the rebalance. They are set for [EventPlanned].
 	Causes []Cause
 
-	// Took is the time taken to compute the plan in [EventPlanned].
+	// Took is how long the leader took to compute Plan. It is set for
+	// [EventPlanned].
 	Took time.Duration
 
 	// Assigned is the member's complete new assignment in [EventAssigned], and

@@ -63,21 +63,23 @@ const (
 	// therefore passes each record to the handler on its own, in order and with
 	// up to [Config.Attempts] calls. It skips only the records that still fail.
 	//
-	// The member does not call OnFailure again for each record, with one
-	// exception: the batch's error was [Permanent], but the record's own error is
-	// not. The new error may mean an outage, so OnFailure decides again.
+	// Normally, OnFailure is called only once for the whole batch. But if the
+	// batch failed with a [Permanent] error and a single record then fails with an
+	// ordinary error, an outage may have begun. OnFailure is then called again for
+	// that record.
 	Skip
 	// DeadLetter writes the record to [Config.DeadLetterTopic], with headers for
 	// its origin and the error; see [DeadLetterTopicHeader]. If the [Failure] has
 	// several records, the member first retries them one by one as described for
 	// [Skip], and writes only those that still fail.
 	//
-	// A record counts as handled once the brokers acknowledge the write, which
-	// emits EventDeadLettered. Failed writes are retried with Config.Backoff,
-	// so a record can be written twice. After Config.Attempts, or immediately
-	// if the record is too large for the topic, OnFailure is called again with
-	// an Err that wraps [ErrDeadLetter]. Return Skip or StopPartition then, or
-	// DeadLetter to keep trying.
+	// Once the brokers acknowledge the write, the record counts as handled and the
+	// member emits [EventDeadLettered]. Failed writes are retried with
+	// Config.Backoff, so a record can be written twice.
+	//
+	// If the write fails Config.Attempts times, or the record is too large for the
+	// topic, OnFailure is called again with an Err that wraps [ErrDeadLetter]. It
+	// can return Skip or StopPartition to give up, or DeadLetter to keep trying.
 	DeadLetter
 	// StopPartition stops fetching and handling the partition, until
 	// [Member.Resume] is called or the partition is reassigned. The member still

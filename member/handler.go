@@ -32,9 +32,9 @@ import (
 // always before another member can own the partition; see the package
 // documentation. Once ctx.Done is closed, context.Cause returns the reason.
 //
-// After the process was suspended, ctx.Done can be closed slightly late.
-// ctx.Err has no such delay, because it checks the clock. Call it on ctx
-// itself; derived contexts do not check the clock.
+// If the process is suspended and loses its partitions meanwhile, ctx.Err
+// reports that as soon as the process resumes. ctx.Done and contexts derived
+// from ctx react slightly later, so check ctx.Err before critical writes.
 //
 // If a kgo hook has set record.Context, as tracing hooks do, you can use that
 // context in place of ctx. The handler gets a copy of the record whose Context
@@ -74,8 +74,8 @@ func (handle recordHandler) each(ctx context.Context, records []*kgo.Record) err
 
 // Progress marks the first n records of the current [Handler] call as handled.
 // They can then be committed, and are not redelivered if the handler fails on
-// later records. The count never decreases. Every call counts as progress for
-// Config.StallTimeout, even with the same n.
+// later records. Passing a smaller n later unmarks nothing. Every call of
+// Progress restarts the [Config.StallTimeout] timer, even if n is unchanged.
 //
 // Progress may be called from any goroutine until the handler returns. Outside
 // a handler, it does nothing.

@@ -38,7 +38,7 @@ const (
 type Health struct {
 	State HealthState
 	Owned int  // the number of owned partitions
-	Runs  bool // whether Run is active
+	Runs  bool // whether Run, RunUntil or RunPartitions is running
 
 	// Lease is how much longer handlers may run if the coordinator acknowledges
 	// no further heartbeat. It is 0 if no handler may run, and before the member
@@ -60,7 +60,7 @@ type Health struct {
 
 // Ready reports whether the member is in the group and consuming all its
 // partitions. Use it for readiness probes. It is false if the member owns
-// partitions while Run is not active.
+// partitions but [Member.Run] is not running to consume them.
 func (h Health) Ready() bool {
 	return (h.State == HealthIdle || h.State == HealthWorking) && (h.Runs || h.Owned == 0)
 }
@@ -131,9 +131,9 @@ type PartitionStatus struct {
 
 	// HighWatermark is the partition's high watermark, or -1 until it is known.
 	// Lag is the number of offsets from Position to HighWatermark, or 0 until it
-	// is known. Neither is more than about 15 s old, even if the partition is
-	// paused or blocked. That requires an active Run and a partition leader that
-	// responds.
+	// is known. While Run is running and the partition leader responds, both are
+	// refreshed about every 15 s or sooner, even for a paused or blocked
+	// partition.
 	HighWatermark, Lag int64
 
 	// Queued is the number of buffered records, including those in flight.
@@ -160,9 +160,9 @@ type PartitionStatus struct {
 
 	// Blocked is the reason why the partition makes no progress, BlockedSince is
 	// when the problem began, and Err has the details. All three are zero if the
-	// partition makes progress or has nothing to do. An error is reported
-	// immediately, and an unresponsive broker within about 30 s, even without
-	// [Config.StallTimeout].
+	// partition makes progress or has nothing to do. They are set immediately
+	// after an error, and within about 30 s if a broker stops responding. They do
+	// not require [Config.StallTimeout].
 	Blocked      Blocker
 	BlockedSince time.Time
 	Err          error
@@ -185,9 +185,9 @@ type PartitionStatus struct {
 	// means that a handler would be busy half of the time. Both are measured only
 	// with [Config.AutoBalance], and are 0 until the first measurement.
 	//
-	// Demand is based on the handler's time per record in full batches, because a
-	// member that falls behind gets full batches. It includes occasional failed
-	// calls, but not backoff or other waits.
+	// Demand assumes that the handler gets full batches, as it would if the member
+	// fell behind. Time spent in occasional failed calls counts as handler time;
+	// backoff and other waits do not.
 	Rate, Demand float64
 }
 
@@ -200,10 +200,10 @@ type PartitionStatus struct {
 type Blocker string
 
 const (
-	// BlockedByFailure means that the handler failed on a record and is retrying
-	// it. Normally this is reported at once. If the retries call [Progress], it
-	// is reported only after they have kept failing for a minute, or for
-	// [Config.StallTimeout] if that is shorter.
+	// BlockedByFailure means that the handler failed on a record, and the member
+	// is retrying it. The partition normally counts as blocked from the first
+	// failure. If the handler calls [Progress] during the retries, the failures
+	// must first last a minute, or [Config.StallTimeout] if that is shorter.
 	BlockedByFailure Blocker = "handler-failing"
 	// BlockedByStall means that a handler call has neither returned nor called
 	// [Progress] for [Config.StallTimeout], or for a minute if no StallTimeout is

@@ -106,11 +106,11 @@ func (h *Hooks) Attach(client *kgo.Client) error {
 	return h.group.Attach(client)
 }
 
-// Close ends the term, if this member is the leader, and waits for Lead to
-// return. The client stays in the group and still computes assignments if
-// elected, but Lead does not run again. Call Close before closing the client,
-// so that no other member can lead while Lead is still running. Close may be
-// called more than once.
+// Close cancels [HooksConfig.Lead], if it is running, and waits for it to
+// return. This ends the member's [Term] as leader. The client stays in the
+// group and still computes assignments if elected, but Lead does not run again.
+// Call Close before closing the client, so that no other member can lead while
+// Lead is still running. Close may be called more than once.
 func (h *Hooks) Close() {
 	h.group.Stop()
 	h.events.Close(ErrClosed)
@@ -128,10 +128,11 @@ func (h *Hooks) SetTraits(traits Traits) error {
 	return err
 }
 
-// SetAnnounce changes HooksConfig.Announce. On the leader, it triggers a
-// rebalance to resend the assignments. On a follower, it takes effect when that
-// member becomes the leader. To let KIP-848 members join, call
-// SetAnnounce(false) on every member.
+// SetAnnounce changes [HooksConfig.Announce], which tells followers who the
+// leader is. On the leader, a change triggers a rebalance. On a follower, it
+// takes effect when that member becomes the leader. KIP-848 members cannot join
+// while the leader has Announce set, so call SetAnnounce(false) on every member
+// before you migrate.
 func (h *Hooks) SetAnnounce(on bool) { h.group.SetAnnounce(on) }
 
 // Replan triggers a rebalance that recomputes the assignment. Call it on the
@@ -143,9 +144,9 @@ func (h *Hooks) SetAnnounce(on bool) { h.group.SetAnnounce(on) }
 // unless another rebalance happens first.
 //
 // Only a call on the leader guarantees that the assignor runs. A call on a
-// follower also triggers a rebalance, but the leader does not learn the reason,
-// and skips the assignor if partitions are still moving from an earlier
-// cooperative rebalance.
+// follower also triggers a rebalance, but the leader does not receive the
+// reason. If partitions are still moving from an earlier cooperative rebalance,
+// the leader then only completes those moves.
 func (h *Hooks) Replan(reason string) { h.group.Replan(reason) }
 
 // Leading reports whether this member is the group leader, with a [Term] in
@@ -160,10 +161,10 @@ func (h *Hooks) State() State { return State(h.events.State()) }
 // Dialer returns a kgo.Dialer option that keeps a client with [Hooks] in its
 // group during a broker restart. A [Member] does this automatically.
 //
-// Without it, kgo drops its membership if two connections in a row are refused
-// while it looks for the coordinator. That also cancels Lead. When one of three
-// brokers restarts, that affects about one member in six. With this dialer, kgo
-// keeps retrying for the session timeout.
+// By default, kgo drops its membership, and Lead is canceled, if two
+// connections in a row are refused while it looks for the coordinator. In a
+// three-broker cluster, a broker restart does this to about one member in six.
+// With this dialer, kgo keeps retrying for the session timeout.
 //
 // dial opens the connections. If it is nil, a net.Dialer with a 10 s timeout is
 // used, as in kgo. kgo rejects kgo.DialTLSConfig together with a dialer, so for

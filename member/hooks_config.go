@@ -82,9 +82,9 @@ type HooksConfig struct {
 	// returns the reason.
 	//
 	// Check ctx.Err before each action that must not overlap with another leader.
-	// After the process was suspended, ctx.Done can be closed slightly late, but
-	// ctx.Err is accurate because it checks the clock. Call it on ctx itself;
-	// derived contexts do not check the clock.
+	// If the term ends while the process is suspended, ctx.Err reports that as
+	// soon as the process resumes. ctx.Done and contexts derived from ctx react
+	// slightly later.
 	//
 	// If the work finishes early, return [ErrTermDone], and Lead is not called
 	// again until the next term. Any other result, including nil or a panic,
@@ -118,9 +118,10 @@ type HooksConfig struct {
 	// logged.
 	OnEvent func(Event)
 
-	// Announce makes this member, when it is the leader, add its ID and the
-	// cause of the rebalance to the user data of each assignment. Followers
-	// that use this package report both in EventAssigned.
+	// Announce makes this member, when it is the leader, add its ID and the cause
+	// of the rebalance to the user data of each assignment. Followers that use
+	// this package receive them in [EventAssigned], as Event.LeaderID and
+	// Event.Reason.
 	//
 	// Kafka cannot convert a group to KIP-848 while its assignments carry user
 	// data, whether from Announce or from [assign.Plan.Data]. The coordinator

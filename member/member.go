@@ -85,8 +85,8 @@ func (m *Member) Leading() bool { return m.group != nil && m.group.Leading() }
 func (m *Member) State() State { return State(m.events.State()) }
 
 // SetTraits replaces this member's traits; see [Hooks.SetTraits]. It returns an
-// error with KIP-848, which has no leader. During a handover (Config.HandOver),
-// the member keeps draining regardless of the new traits.
+// error with KIP-848, which has no leader. During a shutdown with
+// [Config.HandOver], Traits.Draining stays true whatever you pass.
 func (m *Member) SetTraits(traits Traits) error {
 	if m.group == nil {
 		return errors.New("traits have no effect with KIP-848, which has no group leader: use ClassicProtocol")

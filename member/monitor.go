@@ -17,9 +17,9 @@ import (
 // side effect on batch handlers: their first call for each partition gets only
 // one record.
 //
-// ctx carries the values of record.Context if the call has one record, and is
-// never canceled. For a retry after Config.Backoff, ctx is the context that the
-// Monitor returned for the previous attempt.
+// ctx is never canceled. If the handler call has only one record, ctx carries
+// the values of that record's Context. For a retry after Config.Backoff, ctx is
+// the context that the Monitor returned for the previous attempt.
 //
 // The Monitor can return a context with additional values, such as a span, or
 // nil. The member adds those values to the handler's context and to the context
@@ -27,8 +27,9 @@ import (
 // record.Context. The returned context does not affect cancellation, [Progress]
 // or [Halting].
 //
-// done, if not nil, is called once per handler call, as soon as the outcome is
-// known. For a retry, that is just before the next attempt.
+// If the Monitor returns a done function, the member calls it once, when the
+// [Outcome] of the handler call is known. If the call failed and is retried,
+// done is called just before the retry.
 //
 // The Monitor and done run on the handler's goroutine, and must not block or
 // modify the records. Panics are recovered and logged.
@@ -73,9 +74,10 @@ const (
 	// OutcomeHandled: all records were handled. The handler may still have
 	// returned an error after marking them with Progress.
 	OutcomeHandled Outcome = "handled"
-	// OutcomeRetried: the remaining records are retried. They are retried one
-	// by one if OnFailure returned Skip or DeadLetter for a batch, and through
-	// a retry topic if Config.RetryDelays is set.
+	// OutcomeRetried: the unhandled records will be passed to the handler again,
+	// directly or through a retry topic. This is also the outcome when OnFailure
+	// returns [Skip] or [DeadLetter] for a batch, because each record is then
+	// first retried on its own.
 	OutcomeRetried Outcome = "retried"
 	// OutcomeSkipped: OnFailure returned Skip.
 	OutcomeSkipped Outcome = "skipped"

@@ -66,10 +66,10 @@ type PartitionHandler interface {
 	// higher than that of every earlier owner of this partition. Do not compare
 	// it with the token of another partition or of a leader's [Term].
 	//
-	// The token is stored with the partition's committed offset, so the numbering
-	// can start over in the cases listed for [Fence]. Rarely, a static member's
-	// replacement gets the same token as its predecessor. This can happen for up
-	// to 30 s after a timed-out commit reaches Kafka late.
+	// Tokens can start over, for example if the group's offsets are deleted; see
+	// [Fence]. Rarely, a restarted static member gets the same token as before.
+	// This can happen if a delayed commit overwrote the token in Kafka within the
+	// last 30 s.
 	Start(ctx context.Context, fence Fence) (offset int64, err error)
 
 	// Handle processes records as a [Handler] does. A failed call is repeated

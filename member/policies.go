@@ -22,8 +22,9 @@ const (
 	// StallReport only reports the stall, through EventStalled and
 	// [Member.Health].
 	StallReport StallAction = iota
-	// StallRelease cancels the handler's context, and asks the leader to assign
-	// the partition to another member until the handler has returned.
+	// StallRelease cancels the handler's context, and asks the leader to move the
+	// partition to another member. The member withdraws this request when the
+	// stalled handler returns.
 	//
 	// The partition stays with this member in these cases:
 	//
@@ -63,9 +64,9 @@ const (
 	// and the partition's next owner also stop, until you reset the group's
 	// offset to one within the log.
 	//
-	// On a transactional topic, this can be a false alarm. If the last commit
-	// came from another client, the only deleted offset may be a transaction
-	// marker, which the member cannot tell from a record.
+	// On a transactional topic, Run can stop although no record was lost. This
+	// happens if another client committed the offset of a transaction marker, and
+	// retention then deleted that marker.
 	OutOfRangeStop
 )
 

@@ -14,8 +14,8 @@ type Round struct {
 	Leader     string // this member's ID
 	Protocol   string // the protocol that the coordinator chose
 
-	// Cooperative is true if moving partitions are withheld until their owners
-	// have revoked them.
+	// Cooperative is true if the group rebalances cooperatively (KIP-429): a
+	// partition reaches its new owner only after the old owner has revoked it.
 	Cooperative bool
 
 	// Problem is the assignor's input: the members and topics. It must not be
@@ -92,8 +92,8 @@ const (
 	// time to prepare has run out.
 	CauseWarmedUp CauseKind = "warmed-up"
 
-	// CauseForced means that this member triggered the rebalance. Cause.Detail
-	// gives the reason.
+	// CauseForced means that the leader itself triggered the rebalance, for
+	// example through [Hooks.Replan]. Cause.Detail gives the reason.
 	CauseForced CauseKind = "forced"
 	// CausePaused means that Cause.Member is a tool, such as 'groupctl group
 	// reset --live', that joined to change the group's offsets. The group is

@@ -24,8 +24,8 @@ import (
 //   - kgo.ErrClientClosed, if the client was closed directly instead of through
 //     the member.
 //
-// The last three errors are final: every later call returns the same error. A
-// call after Close returns [ErrClosed].
+// After ErrFenced, ErrStalled or kgo.ErrClientClosed, every later call of Run
+// returns the same error. A call after Close returns [ErrClosed].
 //
 // Canceling ctx cancels in-flight handlers immediately; use [Member.RunUntil]
 // for a graceful shutdown. If the member is closed instead, handlers get
@@ -66,8 +66,9 @@ func (m *Member) Run(ctx context.Context, handle Handler) error {
 // RunUntil returns nil if ctx was canceled or the member was closed, and all
 // handlers have returned. Otherwise it returns the same errors as [Member.Run].
 // It always closes the member, unless it fails because another Run is active.
-// If the error says that Lead has not returned, exit the process: the member
-// stays in the group until Lead returns.
+// If [HooksConfig.Lead] ignores its cancellation, RunUntil returns an error
+// that says so. Exit the process then, because the member stays in the group
+// until Lead returns.
 func (m *Member) RunUntil(ctx context.Context, handle Handler) error {
 	work, err := handle.work()
 	return m.runUntil(ctx, work, err)
@@ -218,8 +219,8 @@ func (m *Member) clientClosed() error {
 // leaves if it has just revoked partitions and other members are waiting for
 // them.
 //
-// If the leader uses [Hold], it can also reserve the partitions of a member
-// that has left.
+// With [Hold], the leader can delay the reassignment even if the member has
+// left.
 //
 // If ctx is canceled first, Close returns its error and continues in the
 // background. The member stays in the group until Lead has returned, so exit

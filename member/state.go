@@ -3,9 +3,9 @@ package member
 // A State is a member's status in its group. Each transition is reported by an
 // [Event] in which Event.From differs from Event.State.
 //
-// The state is StateLeading for the whole term, including rebalances. It is
-// then StateResigning until Lead has returned, even if the member rejoins
-// meanwhile.
+// A leader stays in StateLeading for its whole [Term], even during rebalances.
+// When the term ends, the state is StateResigning until [HooksConfig.Lead] has
+// returned, even if the member rejoins meanwhile.
 type State string
 
 // The member states. The initial state is StateJoining.

@@ -96,9 +96,9 @@ func leadFunc(lead func(context.Context, Term) error) leadership.LeadFunc {
 // In an [Election], Number is the time at which the term was granted, in Unix
 // milliseconds. It is raised if necessary to exceed every token that the
 // candidates have seen. Because it is a time, it keeps increasing even if the
-// group is deleted. The exception is clock skew: if the previous token came
-// from a clock that was a minute ahead, and all candidates restart within that
-// minute, the next token can be lower.
+// group is deleted. Only clock skew can break this. For example, suppose that a
+// token came from a clock that was a minute ahead. If all candidates restart
+// within that minute, they forget that token, and the next one can be lower.
 type Fence struct {
 	Group  string `json:"group"`
 	Member string `json:"member"` // the member ID of the leader or partition owner

@@ -10,7 +10,7 @@ import (
 // of its subscription, and are limited to 16 KiB when encoded.
 type Traits struct {
 	// Capacity is how much load the member can take, relative to the other
-	// members; 0 means 1. See assign.Member.
+	// members. The default, 0, is treated as 1. See assign.Member.
 	Capacity float64 `json:"capacity,omitempty"`
 
 	// MaxPartitions caps the number of partitions assigned to the member, and

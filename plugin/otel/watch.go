@@ -33,13 +33,15 @@ var healthStates = []member.HealthState{member.HealthJoining, member.HealthIdle,
 //	groupkit.load.demand      handler calls that must run at once to keep up
 //	groupkit.load.capacity    handler calls that the member can serve at once
 //
-// The last three gauges need member.Config.AutoBalance, and are absent until the member has
-// measured its load. groupkit.load.capacity is absent while no limit on concurrent handler calls is
-// known.
+// The demand and capacity gauges need member.Config.AutoBalance, and are absent until the member
+// has measured its load. groupkit.load.capacity is absent while no limit on concurrent handler
+// calls is known.
 //
-// All gauges have messaging.consumer.group.name, and the handler gauges also messaging.destination.name and
-// messaging.destination.partition.id. Unregister the result if the process outlives the member. Watch
-// returns an error if the meter provider rejects an instrument.
+// All gauges have the attribute messaging.consumer.group.name. The groupkit.handler gauges also
+// have messaging.destination.name and messaging.destination.partition.id.
+//
+// When you close the member, call Unregister on the returned Registration. Watch returns an error
+// if the meter provider rejects an instrument.
 func Watch(m *member.Member, options ...Option) (metric.Registration, error) {
 	meter := newSettings(options).metrics.Meter(instrumentation, metric.WithSchemaURL(semconv.SchemaURL))
 	health, healthErr := meter.Int64ObservableGauge("groupkit.health", metric.WithDescription("The member's health state."))

@@ -149,9 +149,9 @@ func New(group string) *Metrics {
 	return m
 }
 
-// Observe records an event; use it as member.HooksConfig.OnEvent. If you use
-// member.Hooks on your own client instead of a member.Member, Observe is the
-// only source of metrics, so the handler, health and lease metrics are absent.
+// Observe records an event; use it as member.HooksConfig.OnEvent. It also works
+// with member.Hooks on your own client, but the handler, health and lease
+// metrics need a member.Member.
 func (m *Metrics) Observe(e member.Event) {
 	m.events.WithLabelValues(string(e.Kind)).Inc()
 	m.mu.Lock()
