@@ -17,8 +17,8 @@ type Answer[T any] struct {
 	// Data is the result. If nothing could be read, it is T's zero value: a nil slice, or a struct
 	// of nil fields.
 	Data T `json:"data"`
-	// Warnings report missing details of the items in Data, and reasons to doubt those items. An
-	// item that is missing entirely is reported in Errors instead. The slice is never nil.
+	// Warnings describe items in Data that are incomplete or may be wrong. An item that is missing
+	// entirely is reported in Errors instead. The slice is never nil.
 	Warnings []Problem `json:"warnings"`
 	// Errors report each requested item that is missing from Data, and why. Never nil.
 	Errors []Problem `json:"errors"`

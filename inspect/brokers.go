@@ -17,8 +17,8 @@ type Broker struct {
 	// cluster has no controller, a dead broker still appears to be up; use [CheckLiveness] to
 	// detect that.
 	Up bool `json:"up"`
-	// Host and Port are the broker's advertised address on the listener in use. Nil if the broker
-	// is down and its address is unknown.
+	// Host and Port are the broker's advertised address on the listener that the client connects
+	// to. Nil if the broker is down and its address is unknown.
 	Host *string `json:"host"`
 	Port *int32  `json:"port"`
 	// Rack is the broker's rack. Nil if it has none, or if the broker is down and its rack is

@@ -52,9 +52,9 @@ type Controller struct {
 // QuorumNode is one node's progress in replicating the metadata log.
 type QuorumNode struct {
 	Node int32 `json:"node"`
-	// Directory is the ID of the node's log directory (KIP-853), in Kafka's format. A node whose
-	// disk was replaced counts as a different voter with the same node ID. Nil if unknown, as for
-	// static voters.
+	// Directory is the ID of the node's log directory (KIP-853), in Kafka's format. Replacing a
+	// node's disk changes this ID, and Kafka then treats the node as a different voter. Nil if
+	// unknown, as in a statically configured quorum.
 	Directory *string `json:"directory"`
 	// LogEndOffset is the node's log end offset as known to the active controller. Nil if the node
 	// has not fetched since that controller became active.
@@ -138,9 +138,9 @@ type Migration struct {
 //
 // The request goes to up to five brokers concurrently. Each broker forwards it to the node that it
 // believes to be the controller, and Controller uses the response with the highest epoch. If the
-// quorum has no leader, [Controller.Node] is nil and the answer reports [CodeNoLeader]. Directories
-// and endpoints require DescribeQuorum v2 (Kafka 3.9). [Controller.Dynamic] comes from the
-// finalized features in ApiVersions (KIP-584).
+// quorum has no leader, [Controller.Node] is nil and the answer reports [CodeNoLeader].
+// [QuorumNode.Directory] and [QuorumNode.Endpoints] require DescribeQuorum v2 (Kafka 3.9).
+// [Controller.Dynamic] comes from the finalized features in ApiVersions (KIP-584).
 //
 // Just after the controller's host has died, brokers keep trying to reach it, even if a new
 // controller is already active. The call then takes about 10 seconds

@@ -26,10 +26,10 @@ type Coordinator struct {
 	Name string `json:"name"`
 	// Topic is the internal topic in which the coordinators store their state.
 	Topic string `json:"topic"`
-	// Hash is the result of the function [Hash] for Coordinator.Name.
+	// Hash is the hash of the Name field, from which Kafka derives the partition; see [Hash].
 	Hash int32 `json:"hash"`
 	// Partition is the partition of Topic to which Name hashes; see [OffsetsPartition]. It is nil
-	// if Modulus is unknown.
+	// if the partition count that the brokers use (Modulus) is unknown.
 	Partition *int32 `json:"partition"`
 	// PartitionCount is the current partition count of Topic.
 	PartitionCount *int32 `json:"partitionCount"`
@@ -41,7 +41,8 @@ type Coordinator struct {
 	Leader *int32 `json:"leader"`
 	// LeaderEpoch is the leader epoch of Partition, or nil if unknown.
 	LeaderEpoch *int32 `json:"leaderEpoch"`
-	// ISR are the in-sync replicas of Partition, which can take over. Nil if not known.
+	// ISR are the in-sync replicas of Partition: the brokers that can become the coordinator. Nil
+	// if not known.
 	ISR []int32 `json:"isr"`
 	// MinISR is the min.insync.replicas of Topic, and UnderMinISR reports whether Partition has
 	// fewer in-sync replicas than that. If so, the coordinator cannot write, so commits fail. Both
@@ -61,25 +62,25 @@ type Coordinator struct {
 // so thousands of names need about one request per broker. Brokers before 3.0 need one request per
 // name.
 //
-// A FindCoordinator request makes the brokers create __consumer_offsets if it is missing. Unless
-// [CreateInternalTopics] is set, Coordinators therefore sends the request only if it can see the
-// topic. In the following cases it cannot, and each row has the hash but no coordinator:
+// A FindCoordinator request makes the brokers create __consumer_offsets if it is missing. To avoid
+// that, Coordinators sends the request only if it can see the topic, or if [CreateInternalTopics]
+// is set. Otherwise each result has a hash but no coordinator, and a problem code gives the reason:
 //
 //   - The topic does not exist: [CodeOffsetsTopicAbsent].
-//   - DESCRIBE on the topic is denied, so it may not exist: [CodeNotAuthorized].
-//   - The brokers hide the topic, although they list groups: [CodeOffsetsTopicConcealed].
+//   - DESCRIBE on the topic is denied, so its existence cannot be checked: [CodeNotAuthorized].
+//   - The brokers hide the topic, as some managed services do: [CodeOffsetsTopicConcealed].
 //
 // The coordinator should be the leader of the group's partition of __consumer_offsets. If
 // FindCoordinator names another broker, Coordinators checks again after a short pause, because a
-// leader change may still be propagating. If they still differ, it warns with
-// [CodeCoordinatorMismatch]. That can be normal on other Kafka-compatible servers, such as
-// Redpanda. It also warns if brokers disagree with each other about any of the first 1,000 names.
+// leader change may still be propagating. If the mismatch remains, the answer warns with
+// [CodeCoordinatorMismatch]. A mismatch can be normal on Kafka-compatible servers such as Redpanda.
+// The answer also warns if brokers disagree with each other about any of the first 1,000 names.
 //
-// Brokers hash names with the partition count that the topic had when they started. If partitions
-// were added since, [Coordinator.Partition] also uses the earlier count, and the answer warns with
-// [CodeStateTopicResized]. Coordinators detects this by looking up made-up group names, which
-// creates no groups, or by reading the broker configuration. If the ACLs allow neither, the resize
-// goes undetected.
+// Brokers map a group to a partition using the partition count that __consumer_offsets had when
+// they started. If partitions were added since, [Coordinator.Partition] also uses the earlier
+// count, and the answer warns with [CodeStateTopicResized]. Coordinators detects the resize by
+// looking up made-up group names, which creates no groups, or by reading the broker configuration.
+// If the ACLs allow neither, the resize goes undetected.
 //
 // A group whose partition has no leader ([CodeNoLeader]) or too few in-sync replicas
 // ([CodeUnderMinISR]) can neither commit nor rebalance, and is reported in Errors. The ISR check
@@ -107,7 +108,7 @@ func (in *Inspector) TransactionCoordinators(ctx context.Context, ids ...string)
 // ShareCoordinators is like [Inspector.Coordinators] for share partitions (KIP-932), whose topic is
 // __share_group_state. Each key has the form GROUP:TOPIC:PARTITION, where TOPIC is a topic name or
 // a topic ID in Kafka's format. If TOPIC could be either, an existing topic of that name takes
-// precedence. Rows contain the ID.
+// precedence. The returned keys always use the topic ID.
 //
 // A malformed key is an error with [CodeInvalidName]. A key whose topic does not exist is omitted,
 // with [CodeTopicNotFound].

@@ -18,8 +18,8 @@
 // is nil (null in JSON), never -1 or a guess. A nil slice is unknown, and an empty slice is known
 // to be empty.
 //
-// Rows follow the order of the arguments, without duplicates. Without arguments they are sorted by
-// name.
+// If you name groups or topics, the results are in that order, without duplicates. If you name
+// none, the results are sorted by name.
 //
 // # Timeouts
 //
@@ -27,9 +27,9 @@
 // as a handshake with an unresponsive broker, is left to the client's own timeouts, and its result
 // is discarded.
 //
-// If a method needs several requests, each step gets a share of the remaining time, so a broker
-// that hangs costs only part of the result. Set a deadline on the context. Without one, each step
-// times out after 30 seconds, including its retries.
+// If a method needs several requests, each step gets a share of the remaining time. If a broker
+// hangs, the other steps can still return their data. Set a deadline on the context. Without one,
+// each step times out after 30 seconds, including its retries.
 //
 // # Freshness
 //

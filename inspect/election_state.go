@@ -43,13 +43,12 @@ const (
 // The metadata lacks three facts, so ElectionState makes assumptions:
 //
 //   - A broker that is down is assumed to have crashed rather than shut down cleanly.
-//   - A quorum voter is assumed to be down if it has not fetched for 10 s. A node that is both
-//     voter and broker may be fenced as a broker but still vote, so ElectionState waits up to 2 s
-//     to see whether it fetches.
+//   - A quorum voter is assumed to be down if it has not fetched for 10 s. If the voter is also a
+//     broker and that broker is fenced, the voter must fetch within 2 s to count as up.
 //   - The controller is assumed to have the same configuration as the responding broker.
 //
-// KRaft before Kafka 3.9 ignores unclean.leader.election.enable. The result then has unclean
-// elections disabled, with the warning [CodeUnsupported].
+// KRaft before Kafka 3.9 ignores unclean.leader.election.enable. On such a cluster, ElectionState
+// reports unclean elections as disabled, and warns with [CodeUnsupported].
 func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster], error) {
 	answer := newAnswer[predict.Cluster]()
 	metadata, err := in.cluster.Metadata(ctx, []string{rpc.OffsetsTopicName})

@@ -38,9 +38,10 @@ type Explaining struct {
 	// NoLog skips reading __consumer_offsets. Without that history, Explain can miss rebalances
 	// that happened before it started polling.
 	NoLog bool
-	// NoLag skips the group's lag, so that the verdicts cover only its rebalances.
+	// NoLag skips reading the group's lag. Explain then diagnoses only rebalances, not stalled
+	// partitions.
 	NoLag bool
-	// Limits are the thresholds for verdicts.
+	// Limits are the thresholds above which a rebalance counts as slow, or a partition as stalled.
 	Limits explain.Limits
 	// Timeline enables [explain.Diagnosis.Timeline], which package explain/webpage renders as HTML.
 	Timeline bool
@@ -55,22 +56,22 @@ const (
 // likely first. Each verdict names a cause, with evidence and a remedy. Package explain describes the
 // analysis.
 //
-// It reads the group's generations, members and commits from its partition of __consumer_offsets.
-// It also polls the coordinator twice a second for [Explaining.For]. Polling shows how long the
-// coordinator waits for members, and reveals rebalances that never complete and so never reach the
-// log. If access to the log is denied, Explain warns and relies on polling alone; poll for a minute
-// or more in that case. Log timestamps come from the coordinator's clock, and are compared with the
-// local clock with a tolerance of about two seconds.
+// Explain reads the group's generations, members and commits from __consumer_offsets (the log). It
+// also polls the coordinator twice a second, for the duration [Explaining.For]. Polling shows how
+// long the coordinator waits for members, and reveals rebalances that never complete and so never
+// reach the log. If access to the log is denied, Explain warns and relies on polling alone; poll
+// for a minute or more in that case. Log timestamps come from the coordinator's clock, and are
+// compared with the local clock with a tolerance of about two seconds.
 //
 // After polling, it reads the group's lag once, as [Inspector.DescribeGroups] does with
 // [GroupDetails.Age]. This finds stalled partitions, which have waiting records but no new commits.
 //
-// Explain reads at most the latest 50,000 rebalance entries and 50,000 commits, within [LogBudget].
-// Polling stops at 200,000 observations. If a limit is reached or some polls fail, a warning gives
-// the period that is not covered.
+// From __consumer_offsets, Explain reads at most the latest 50,000 rebalance entries and 50,000
+// commits, within [LogBudget]. Polling stops once it has recorded 200,000 events. If a limit is
+// reached or some polls fail, a warning gives the period that is not covered.
 //
-// It creates no topic. If __consumer_offsets is hidden, Explain looks for the group on every
-// broker, and sends FindCoordinator only with [CreateInternalTopics].
+// If the brokers hide __consumer_offsets, Explain looks for the group on every broker. It then
+// sends FindCoordinator, which could create that topic, only if [CreateInternalTopics] is set.
 //
 // If the group does not exist, Errors has [CodeGroupNotFound] and the diagnosis says so. Explain
 // requires DESCRIBE on the group and its topics, and for the log DESCRIBE and READ on

@@ -76,9 +76,9 @@ type Member struct {
 	// Leader reports whether the member is the group leader, or is nil if unknown. It is true only
 	// in classic groups. For the winner of a member.Elect election, see [Group.Elected].
 	Leader *bool `json:"leader"`
-	// Epoch is the member epoch (KIP-848), which shows how far the member has followed the group's
-	// assignments. The member is up to date if Epoch equals [Group.TargetEpoch] and the member has
-	// nothing left to revoke. It is nil in a classic group.
+	// Epoch is the member epoch (KIP-848), which advances as the member adopts each new assignment.
+	// The member is up to date if Epoch equals [Group.TargetEpoch] and the member has nothing left
+	// to revoke. It is nil in a classic group.
 	Epoch *int32 `json:"epoch"`
 	// Topics are the subscribed topics, sorted. It is nil if they are unknown, which happens in
 	// these cases:
@@ -87,7 +87,8 @@ type Member struct {
 	//   - The member subscribes with a regular expression that the broker resolves.
 	//   - The group does not use Kafka's consumer format, as with Kafka Connect.
 	Topics []string `json:"topics"`
-	// Assigned is the member's current assignment, by topic. Nil if unknown, as for Topics.
+	// Assigned is the member's current assignment, by topic. Nil if unknown, as while a classic
+	// group rebalances, or in a Kafka Connect group.
 	Assigned []TopicPartitions `json:"assigned"`
 	// Owned lists the partitions that the member owns. Its meaning depends on the group type:
 	//
@@ -130,7 +131,8 @@ type HoldUp struct {
 	// Revoke lists the partitions that the member must revoke. If it is empty, the member only has
 	// to receive its target assignment with its next heartbeat.
 	Revoke []TopicPartitions `json:"revoke"`
-	// Waiting lists the IDs of the members that are waiting for those partitions, sorted.
+	// Waiting lists the sorted IDs of the members that are waiting to receive the partitions in
+	// Revoke.
 	Waiting []string `json:"waiting"`
 }
 

@@ -24,8 +24,9 @@ type GroupDetails struct {
 	// classic groups, the start time of the generation, and the partitions that members of consumer
 	// groups have yet to revoke.
 	Log bool
-	// Lag computes the consumer lag of groups and members. It also adds their measured load, if they
-	// report any; see [PartitionLoad].
+	// Lag computes the consumer lag of groups and members. If a group uses
+	// member.Config.AutoBalance, Lag also adds the load that its members measured; see
+	// [PartitionLoad].
 	Lag bool
 	// Age adds these details to the lag:
 	//
@@ -46,8 +47,8 @@ type GroupDetails struct {
 	Topic string
 }
 
-// Groups returns the named groups, or all, with details from __consumer_offsets and without
-// lag. See [Inspector.DescribeGroups].
+// Groups returns the named groups, or all groups if none is named. It is [Inspector.DescribeGroups]
+// with only [GroupDetails.Log] set, so it does not read lag.
 func (in *Inspector) Groups(ctx context.Context, groups ...string) (Answer[[]Group], error) {
 	return in.DescribeGroups(ctx, GroupDetails{Log: true}, groups...)
 }

@@ -59,12 +59,13 @@ type OffsetsHistory struct {
 	Complete bool `json:"complete"`
 	// Entries are in log order, oldest first.
 	Entries []LogEntry `json:"entries"`
-	// Records is the number of records read, for all groups. Others is how many of those records
-	// belong to other groups or to kinds that were not selected.
+	// Records is the number of records read from the partition, which many groups share. The field
+	// Others is how many of them were skipped because they belong to another group or do not match
+	// [LogRange.Kinds].
 	Records int64 `json:"records"`
 	Others  int64 `json:"others"`
-	// Unknown counts, by record type, the records whose group could not be determined. Records
-	// includes them, and Others does not.
+	// Unknown has a count, per record type, of the records whose key could not be decoded. These
+	// records are counted in the field Records, but not in Others.
 	Unknown []UnknownRecords `json:"unknown"`
 }
 
@@ -94,8 +95,8 @@ type UnknownRecords struct {
 //
 // If the log has no record of the group, Errors has [CodeGroupNotFound]. The code is
 // [CodeRecordNotFound] instead if the group may still exist, because a broker lists it or some
-// brokers do not respond. Errors also reports if __consumer_offsets does not exist, cannot be read,
-// or is hidden by the brokers ([CodeOffsetsTopicConcealed]).
+// brokers do not respond. Errors also has an entry if __consumer_offsets does not exist, cannot be
+// read, or is hidden by the brokers ([CodeOffsetsTopicConcealed]).
 //
 // OffsetsLog requires DESCRIBE and READ on __consumer_offsets. Records of consumer and share groups
 // refer to topics by ID, and resolving those requires DESCRIBE on the topics. Without it, the ID

@@ -89,8 +89,8 @@ func Rate(rate float64) Option {
 // records, 64 MiB, 3 seconds.
 //
 // If a group's last rebalance is not found within the limits, its leader and generation are nil,
-// with the warning [CodeRecordNotFound]. If a batch decompresses to more than 16 MiB, the warning
-// is [CodeRecordUnreadable].
+// with the warning [CodeRecordNotFound]. A record batch that decompresses to more than 16 MiB
+// cannot be read, and causes the warning [CodeRecordUnreadable].
 func LogBudget(records, bytes int64, wait time.Duration) Option {
 	return func(in *Inspector) {
 		if records > 0 {

@@ -29,10 +29,11 @@ type GroupLag struct {
 	// StableRecords is the total lag for read_committed consumers: the sum of
 	// [PartitionLag.StableLag].
 	StableRecords int64 `json:"stableRecords"`
-	// Uncommitted is the number of partitions without a committed offset. They have no lag, because
-	// each member's auto.offset.reset decides where it starts.
+	// Uncommitted is the number of partitions without a committed offset. Their lag is undefined,
+	// because the starting offset depends on the consumer's auto.offset.reset.
 	Uncommitted int `json:"uncommitted"`
-	// Unknown is the number of partitions whose lag is unknown for any other reason.
+	// Unknown is the number of partitions whose lag could not be read. It excludes the partitions
+	// counted in Uncommitted.
 	Unknown int `json:"unknown"`
 	// Lost is the number of records that were deleted before the group consumed them, over all
 	// partitions.
@@ -97,9 +98,10 @@ type PartitionLag struct {
 	// and Spring Kafka write.
 	//
 	// Without READ on the topic, Age is estimated with ListOffsets requests. The estimate is
-	// accurate to one second if records were written in timestamp order. If the lag is a single
-	// offset, Age is nil, because that offset may be a transaction marker. For a retry topic, the
-	// estimate takes the delay from the topic's name, such as 10 s from "orders-retry-10000".
+	// accurate to one second if records were written in timestamp order. There is no estimate if
+	// the lag is a single offset, because that offset may be a transaction marker. For a retry
+	// topic, the estimate takes the retry delay from the topic's name, such as 10 s from
+	// "orders-retry-10000".
 	Age *watch.Millis `json:"ageMs"`
 	// DueIn is the time until the oldest unprocessed record of a retry topic is due. Nil unless
 	// such a record is waiting.

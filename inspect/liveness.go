@@ -16,11 +16,11 @@ import (
 // brokers serve metadata from a cache, which shows a failed broker as healthy until the controller
 // fences it, and indefinitely if there is no controller.
 //
-// [Inspector.Partitions] then sends a request to each leader, [Inspector.Brokers] to each broker
-// that is listed as up, and the coordinator lookups, such as [Inspector.Coordinators], to each
-// coordinator. A broker that does not respond is reported in Errors with [CodeNotResponding].
-// Partitions and Brokers also report a missing controller, with [CodeNoController]. That check
-// requires DESCRIBE on the cluster, and is skipped without it.
+// With this option, [Inspector.Partitions] contacts each leader, and [Inspector.Brokers] contacts
+// each broker that is listed as up. [Inspector.Coordinators] and the other coordinator lookups
+// contact each coordinator. A broker that does not respond is reported in Errors with
+// [CodeNotResponding]. Partitions and Brokers also report a missing controller, with
+// [CodeNoController]. That check requires DESCRIBE on the cluster, and is skipped without it.
 //
 // In an unhealthy cluster the checks can use most of the time until the context's deadline.
 func CheckLiveness() Option {

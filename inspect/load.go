@@ -26,8 +26,8 @@ type PartitionLoad struct {
 	// reported rate may no longer hold, so Rate is then capped at the partition's lag divided by
 	// Age. An idle partition therefore has no demand.
 	Stale bool `json:"stale"`
-	// Inherited means that Cost was measured by an earlier owner of the partition, not by the
-	// member that wrote the report.
+	// Inherited means that Cost was measured by an earlier owner of the partition, so it may not
+	// reflect the speed of the current owner.
 	Inherited bool `json:"inherited"`
 }
 
@@ -39,8 +39,9 @@ type MemberLoad struct {
 	Demand float64 `json:"demand"`
 	// Unmeasured is the number of the member's partitions that have no load report.
 	Unmeasured int `json:"unmeasured"`
-	// Inherited is the number of the member's active partitions whose cost was measured by an earlier owner.
-	// Demand is inaccurate if that owner was faster or slower than this member.
+	// Inherited is the number of the member's partitions whose [PartitionLoad.Cost] was measured by
+	// an earlier owner. Stale reports are not counted. Demand is inaccurate if the earlier owner
+	// was faster or slower than this member.
 	Inherited int `json:"inherited"`
 	// Capacity is the number of handler calls that the member can run at once. It is nil until the
 	// member has measured one of its partitions and has run into a limit, such as

@@ -36,10 +36,9 @@ type Partition struct {
 	// min.insync.replicas and have every acknowledged record, so they can be elected when the ISR
 	// is empty. Nil if the brokers do not report them, and empty if the feature is disabled.
 	ELR []int32 `json:"elr"`
-	// LastKnownELR lists the replicas that were last eligible to lead, once both the ISR and the
-	// ELR are empty. If it has exactly one replica, the controller elects that replica when its
-	// broker returns. It is nil if the brokers do not report it, and empty if the feature is
-	// disabled.
+	// LastKnownELR is the controller's last resort when the ISR and the eligible leader replicas
+	// (ELR) are both empty. If it lists exactly one replica, that replica becomes the leader when
+	// its broker returns. It is nil if the brokers do not report it, and empty if ELR is disabled.
 	LastKnownELR []int32 `json:"lastKnownElr"`
 	// Offline reports whether the partition has no leader, and so cannot be produced to or consumed
 	// from.
@@ -57,8 +56,8 @@ type Partition struct {
 	// not be read.
 	MinISR *int32 `json:"minIsr"`
 	// UnderMinISR reports whether the ISR is so small that the leader rejects writes with acks=all.
-	// Since Kafka 3.7, a leader accepts such writes if all replicas are in sync, even if they are
-	// fewer than MinISR. Nil if MinISR is nil.
+	// The ISR needs MinISR replicas. Since Kafka 3.7, a partition with fewer replicas than MinISR
+	// only needs all of them in sync. Nil if MinISR is nil.
 	UnderMinISR *bool `json:"underMinIsr"`
 }
 
@@ -92,7 +91,7 @@ func (p Partition) NotPreferred() bool {
 //
 // Leaders come from the responding broker's metadata cache. While there is no controller (see
 // [Inspector.Controller]), a dead broker is still shown as the leader; [CheckLiveness] detects
-// that. The election order follows Kafka's PartitionChangeBuilder.
+// that. Kafka's leader election rules are in PartitionChangeBuilder.
 func (in *Inspector) Partitions(ctx context.Context, topics ...string) (Answer[[]Partition], error) {
 	answer := newAnswer[[]Partition]()
 	topics, invalid := uniqueNames("topic", topics)

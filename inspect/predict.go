@@ -8,9 +8,10 @@ import (
 	"github.com/groupkit/groupkit/inspect/problem"
 )
 
-// Predict simulates the steps without changing the cluster. It reports each partition's new leader
-// and the rule that elects it, the partitions that would go offline, the groups whose coordinator
-// would move, and whether the controller quorum would keep its majority.
+// Predict simulates a sequence of steps, such as broker crashes, without changing the cluster. It
+// reports each partition's new leader and the rule that elects it, the partitions that would go
+// offline, the groups whose coordinator would move, and whether the controller quorum would keep
+// its majority.
 //
 //	in.Predict(ctx, predict.Crash(2, 3))
 //	in.Predict(ctx, predict.Stop(2), predict.Return(2), predict.ElectPreferred())
@@ -26,8 +27,8 @@ func (in *Inspector) Predict(ctx context.Context, steps ...predict.Step) (Answer
 	})
 }
 
-// PredictRolling is like [Inspector.Predict] for a rolling restart; see [predict.Roll]. The nodes
-// that a step takes down return before the next step.
+// PredictRolling is like [Inspector.Predict] for a rolling restart; see [predict.Roll]. Each step
+// takes some nodes down, and they restart before the next step.
 //
 //	in.PredictRolling(ctx, predict.StopRacks("a"), predict.StopRacks("b"))
 func (in *Inspector) PredictRolling(ctx context.Context, steps ...predict.Step) (Answer[predict.Rolling], error) {

@@ -30,8 +30,8 @@ type Watched struct {
 	// the brokers can. Watch polls every seed once a second, which requires DESCRIBE on the
 	// cluster.
 	//
-	// While no controller responds, Watch emits a [watch.KindSight] event and asks the brokers
-	// instead. Controllers is ignored if only groups are watched.
+	// If no controller responds, Watch reports the failure with a [watch.KindSight] event and polls
+	// the brokers instead. This field is ignored if only groups are watched.
 	Controllers *kgo.Client
 	// StallAfter is how long an assigned partition may have waiting records but no new commit
 	// before Watch reports it as stalled. 0 means one minute. See [watch.Differ.Offsets].
@@ -49,9 +49,9 @@ type Watched struct {
 //	}
 //
 // Watch runs until ctx is done or the loop exits. Unresponsive brokers do not end it. If polls fail
-// for more than two seconds, Watch yields a [watch.KindSight] event. It yields another when they
-// succeed again, followed by the changes that it missed. The only error is a [Problem] for an
-// invalid name in the arguments, which ends the sequence.
+// for more than two seconds, Watch reports the outage with a [watch.KindSight] event. It yields
+// another such event when polls succeed again, followed by the changes that it missed. The only
+// error is a [Problem] for an invalid name in the arguments, which ends the sequence.
 //
 // # Latency and load
 //
@@ -75,16 +75,16 @@ type Watched struct {
 // With READ on __consumer_offsets, Watch also follows that topic, called the log below. The log
 // shows every generation of a classic group and its leader, even for rebalances that are too fast
 // for polling. These events have the source [watch.SourceLog]. A group's first event can be delayed
-// while Watch finds the group's current position in the log.
+// while Watch searches the log for the group's current state.
 //
-// Watch falls back to polling (watch.SourcePoll) in these cases:
+// In these cases, Watch detects rebalances by polling (watch.SourcePoll) instead of from the log:
 //
 //   - The log cannot be read, which a watch.KindSight event reports.
 //   - Part of the log was skipped, because Watch was more than 100,000 records behind or some
 //     records could not be decoded. The fallback lasts until the log is read again.
-//   - A group's partition grows faster than Watch reads it, which is 4 MiB about once a second.
-//   - A group changes so often that Watch cannot find its current position in the log within 12
-//     seconds.
+//   - A group's partition of the log grows faster than Watch can read it, about 4 MiB per second.
+//   - A group changes so often that Watch cannot find the group's current state in the log within
+//     12 seconds.
 //   - Polling shows a change that does not appear in the log, as on Kafka-compatible servers that
 //     store groups elsewhere.
 //
@@ -98,8 +98,8 @@ type Watched struct {
 // unknown.
 //
 // Watch creates no topic. If __consumer_offsets does not exist, every group is reported as absent.
-// If the topic is hidden, Watch polls each group on the broker that lists it, and a watch.KindSight
-// event reports that the log is not read.
+// If the brokers hide that topic, Watch reports this with a watch.KindSight event, and polls each
+// group on the broker that lists the group.
 //
 // Give Watch a dedicated client. If the client also consumes, its fetches can wait up to five
 // seconds for records, and block the fetches of Watch.
