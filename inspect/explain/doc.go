@@ -15,7 +15,7 @@
 //
 // Rolling restarts are identified first, because a deployment makes every member leave. A client is
 // reported as leaving repeatedly only if it leaves at least three times, and more often than the
-// others. A shutdown of the whole group does not count.
+// other clients. Leaving during a shutdown of the whole group does not count.
 //
 // A verdict is [Certain] if the observations rule out every other cause, [Likely] if another cause
 // would be a coincidence, and otherwise [Possible]. Verdicts are sorted by confidence, and then by
@@ -25,6 +25,6 @@
 //
 // A group is never reported as [Fine] if one of its partitions is stalled, which means that records
 // are waiting but the committed offset does not advance. The verdict is then [Stalled] or
-// [OpenTransaction]. It is listed before verdicts that may describe normal operation, such as a
-// rolling restart.
+// [OpenTransaction]. That verdict comes before any that may describe normal operation, such as
+// [RollingRestart].
 package explain

@@ -30,9 +30,8 @@ type Heard struct {
 	// no time, or exceed 1 MiB. Early counts the lines about the group that are older than the
 	// since argument of [ReadSaid].
 	Lines, Skipped, Early int
-	// Others is for logs that also cover groups other than the requested one. It maps each such
-	// group's ID to its number of lines, and holds at most 100 groups. MoreOthers is the total number
-	// of lines about the groups that did not fit.
+	// Others maps the ID of each other group in the log to the number of lines about that group. It
+	// holds at most 100 groups; MoreOthers is the number of lines about any further groups.
 	Others     map[string]int
 	MoreOthers int
 }
@@ -76,8 +75,8 @@ func (h Heard) Without(group string) string {
 // writes such lines if its Logger uses slog's JSON handler.
 //
 // To supply events from another client, write the JSON fields of [Said] at the top level of each
-// line, and add "time" in ISO 8601 format with a time zone. "event" is accepted for "kind", and
-// "err" for "error".
+// line, and add "time" in ISO 8601 format with a time zone. You may write "event" instead of
+// "kind", and "err" instead of "error".
 //
 // You can pass a service's entire log. ReadSaid counts every line in Heard.Lines, and ignores lines
 // that:

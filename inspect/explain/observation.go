@@ -31,12 +31,12 @@ type Observation struct {
 	// Record is a record of the group in __consumer_offsets, with its generation or group epoch
 	// ([SourceLog]).
 	Record *watch.GroupRecord
-	// Commit is a committed offset. With SourcePoll, it was committed between the previous poll and
-	// Observation.At.
+	// Commit is a committed offset. If a poll found it ([SourcePoll]), the commit happened between
+	// the previous poll and Observation.At.
 	Commit *Commit
 	// Topic is the number of partitions of a topic.
 	Topic *TopicSize
-	// Said is an event that a member logged, from SourceMember.
+	// Said is an event that a member logged ([SourceMember]).
 	Said *Said
 	// Backlog describes the records that a poll found waiting in a partition ([SourcePoll]).
 	Backlog *Backlog

@@ -27,13 +27,14 @@ type Backlog struct {
 	Lag int64
 	// Waited is how long records have waited without a change of the committed offset.
 	Waited time.Duration
-	// Unconfirmed means that Waited is only an upper bound, because the earlier commits or the
-	// record's timestamp are unknown.
+	// Unconfirmed means that the real wait may be shorter than Backlog.Waited, because the commit
+	// history or the first waiting record's timestamp is unknown.
 	Unconfirmed bool
 	// Stalled reports whether records have waited for at least [Limits.StallAfter] without a new
 	// commit. Only time in which the partition had an owner counts.
 	Stalled bool
-	// Transaction is the open transaction that hides the backlog, or nil.
+	// Transaction is the open transaction that keeps read_committed consumers from reading the
+	// waiting records, or nil.
 	Transaction *watch.Transaction
 }
 

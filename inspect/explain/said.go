@@ -19,9 +19,9 @@ type Said struct {
 	Instance string `json:"instance,omitempty"`
 	ClientID string `json:"clientId,omitempty"`
 	Host     string `json:"host,omitempty"`
-	// Kind is the event kind, as in package member. The analysis uses "joining", "syncing",
-	// "elected", "planned", "assigned", "isolated", "fenced", "acknowledged", "lost", "leaderless",
-	// "led", "closed" and "left".
+	// Kind is a member.EventKind value. The analysis uses "joining", "syncing", "elected",
+	// "planned", "assigned", "isolated", "fenced", "acknowledged", "lost", "leaderless", "led",
+	// "closed" and "left".
 	Kind string `json:"kind"`
 	// Subject is the ID of another member that the event is about, such as the member with
 	// unreadable metadata in an "isolated" event.
@@ -34,14 +34,14 @@ type Said struct {
 	// Protocol is the name of the assignor. Topics are what the member subscribes to.
 	Protocol string   `json:"protocol,omitempty"`
 	Topics   []string `json:"topics,omitempty"`
-	// State is the member's new state, if the event changed it. "leaderless" means that the
-	// broker assigns partitions (KIP-848).
+	// State is the member's new member.State, if the event changed it. For example, a member is
+	// "leaderless" if the broker assigns the partitions (KIP-848).
 	State string `json:"state,omitempty"`
 	// SessionTimeout and RebalanceTimeout are the timeouts that the member joins with, or 0 if
 	// unknown.
 	SessionTimeout   watch.Millis `json:"sessionTimeoutMs,omitempty"`
 	RebalanceTimeout watch.Millis `json:"rebalanceTimeoutMs,omitempty"`
-	// Causes are the reasons for a rebalance, according to the leader.
+	// Causes are the reasons for a rebalance, as the group leader logged them.
 	Causes []SaidCause `json:"causes,omitempty"`
 }
 

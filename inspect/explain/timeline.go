@@ -53,7 +53,7 @@ type ClientEvent struct {
 	// only its end is known.
 	Span
 	Kind EventKind
-	// Error is what the client logged, for [ClientRefused].
+	// Error is the error that the client logged. It is set only for [ClientRefused].
 	Error string
 }
 
@@ -68,11 +68,11 @@ const (
 	// ClientWent: the client is gone, and it is unknown whether it left or timed out.
 	ClientWent EventKind = "went"
 	// ClientSilent: the client's session expired, because it crashed, paused or was disconnected.
-	// The event starts at its last known activity.
+	// The event's Span starts at the client's last known activity.
 	ClientSilent EventKind = "silent"
 	// ClientDropped: the client did not rejoin in time, and the rebalance completed without it.
 	ClientDropped EventKind = "dropped"
-	// ClientSlow: the group waited for the client.
+	// ClientSlow: the client delayed a rebalance, for example by rejoining late.
 	ClientSlow EventKind = "slow"
 	// ClientRestarted: a static member restarted and rejoined.
 	ClientRestarted EventKind = "restarted"
@@ -94,8 +94,8 @@ type Rebalance struct {
 	// Unseen is the number of rebalances that were missed between the previous observed rebalance
 	// and this one. It is derived from the skipped generation numbers.
 	Unseen int
-	// Verdict is the verdict that accounts for it, as an index in [Diagnosis.Verdicts], or nil
-	// for an ordinary rebalance.
+	// Verdict is the index in [Diagnosis.Verdicts] of the verdict that explains this rebalance. It
+	// is nil for an ordinary rebalance, such as one in which a member joined.
 	Verdict *int
 }
 

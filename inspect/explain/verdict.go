@@ -23,8 +23,8 @@ const (
 	SessionExpired Cause = "session-expired"
 	// DuplicateInstance: two processes use the same instance id.
 	DuplicateInstance Cause = "duplicate-instance"
-	// ProtocolMismatch: members have different protocols, so one is rejected or the group
-	// alternates between assignors.
+	// ProtocolMismatch: members list different assignors or protocol types. Either the coordinator
+	// rejects a member, or the group alternates between assignors.
 	ProtocolMismatch Cause = "protocol-mismatch"
 	// SubscriptionChanged: members changed their subscriptions.
 	SubscriptionChanged Cause = "subscription-changed"
@@ -35,12 +35,13 @@ const (
 	// BetweenTypes: the group mixes classic and KIP-848 members, or rejects the members of one
 	// protocol.
 	BetweenTypes Cause = "between-types"
-	// LiveReset: the group was paused and resumed to reset its offsets.
+	// LiveReset: the group was paused to reset its offsets, as with groupctl's --live flag.
 	LiveReset Cause = "live-reset"
 	// Stalled: records are waiting in a partition, but the group's committed offset does not
 	// advance.
 	Stalled Cause = "stalled"
-	// OpenTransaction: a partition is stalled because an open transaction hides its records.
+	// OpenTransaction: a partition is stalled because consumers cannot read past an open
+	// transaction.
 	OpenTransaction Cause = "open-transaction"
 	// Unexplained: rebalances without a known cause.
 	Unexplained Cause = "unexplained"
@@ -84,9 +85,9 @@ type Diagnosis struct {
 	// further rebalances that must have happened, because the generation skipped numbers.
 	Rebalances int `json:"rebalances"`
 	Unseen     int `json:"unseen"`
-	// Accounts count the observed rebalances by cause. Each rebalance counts once, so the counts
-	// add up to Diagnosis.Rebalances. The entries follow the order of Diagnosis.Verdicts, with
-	// ordinary and then unexplained rebalances last. Accounts is empty if there was no rebalance.
+	// Accounts has one entry per cause, with the number of observed rebalances that it triggered.
+	// The numbers add up to Diagnosis.Rebalances. Entries are in the order of Diagnosis.Verdicts,
+	// except that [Fine] and then [Unexplained] come last.
 	Accounts []Account `json:"accounts"`
 	// NotStable is the total time for which the group was observed not to be stable.
 	NotStable watch.Millis `json:"notStableMs"`
@@ -105,21 +106,20 @@ type Diagnosis struct {
 
 // Account counts the rebalances that share one cause.
 type Account struct {
-	// Cause is the verdict's cause. It is [Fine] for ordinary rebalances, in which members joined,
-	// left or requested one, and [Unexplained] for those without a known cause.
+	// Cause is the cause of these rebalances. It is [Fine] for ordinary rebalances, in which a
+	// member joined, left or requested a rebalance. It is [Unexplained] if no cause is known.
 	Cause Cause `json:"cause"`
 	// Verdict is the index in [Diagnosis.Verdicts] of the verdict that explains these rebalances.
-	// It is usually nil for ordinary rebalances, which need no explanation. They have a verdict
-	// only if the diagnosis found nothing else, or if they left the group without members
-	// ([Empty]).
+	// For ordinary rebalances (Account.Cause is [Fine]), it is nil unless the diagnosis has a
+	// [Fine] or [Empty] verdict.
 	Verdict *int `json:"verdict"`
 	// Rebalances is the number of rebalances with this cause, and At lists their completion times.
 	// If there are more than 20, the list has the first ten and the last ten.
 	Rebalances int         `json:"rebalances"`
 	At         []time.Time `json:"at"`
 	// AutoBalance is how many of these rebalances were triggered by member.Config.AutoBalance to
-	// even out load. It is set only if Cause is [Fine]. A cooperative move takes two rebalances,
-	// and only the first counts here.
+	// even out load. It is set only if Cause is [Fine]. With cooperative rebalancing, moving a
+	// partition takes two rebalances, and only the first counts here.
 	AutoBalance int `json:"autoBalance,omitempty"`
 }
 

@@ -19,8 +19,8 @@ const (
 	protocolSticky = "sticky"
 )
 
-// ClassicMember is the decoded subscription and assignment of a member of a classic group. Unknown
-// fields are nil.
+// ClassicMember is the decoded subscription and assignment of a member of a classic group. A field
+// is nil if its value is unknown.
 type ClassicMember struct {
 	Topics   []string
 	Owned    []watch.TopicPartitions
@@ -36,19 +36,21 @@ type ClassicMember struct {
 	JoinedWith *int32
 	// UserData reports whether the assignment includes user data.
 	UserData bool
-	// Resetting reports whether the member joined only to pause the group for a live offset reset.
+	// Resetting reports whether the member joined only to pause the running group while its offsets
+	// are reset.
 	Resetting bool
-	// Candidacy is the metadata of an election participant. Such members have no partitions.
+	// Candidacy is set if the member takes part in a member.Elect election. Such members have no
+	// partitions.
 	Candidacy *Candidacy
 }
 
 // ReadMember decodes the subscription and the assignment of a member of a classic group. Clients
 // write both, so they are untrusted, and parts that cannot be decoded are omitted.
 //
-// If the protocol type is not "consumer", ReadMember still tries the consumer format, because
-// custom types may use it. It accepts the result only if encoding it again reproduces the same
-// bytes. Otherwise it returns an empty result and no error. Members of Kafka Connect have no
-// partitions. For the assignment in a leader election run with member.Elect, use [VerdictReader].
+// For Kafka Connect, the result is empty. For a member.Elect election, only
+// [ClassicMember.Candidacy] is set; use [VerdictReader] to find the winner. For any other protocol
+// type than "consumer", ReadMember decodes only data that exactly matches the consumer format, and
+// returns no error.
 func ReadMember(protocolType, assignor string, subscription, assignment []byte) (ClassicMember, error) {
 	if protocolType == ProtocolConnect {
 		return ClassicMember{}, nil

@@ -66,8 +66,8 @@ func (r *VerdictReader) Read(raw []byte) error {
 	return nil
 }
 
-// Elected returns the result on which all assignments agree, or nil if none could be decoded or
-// they differ.
+// Elected returns the winner. It returns nil if no assignment could be decoded, or if the
+// assignments disagree.
 func (r *VerdictReader) Elected() *watch.Elected {
 	if r.raw == nil || r.differ {
 		return nil
@@ -87,8 +87,8 @@ func asText(raw []byte) *string {
 	return new(string(raw))
 }
 
-// Problem returns the reason why the winner is unknown, or nil if it is known. Pass stable as false
-// while the group is rebalancing.
+// Problem returns the reason why the winner is unknown, or nil if it is known. Set stable to false
+// if the group is rebalancing.
 func (r *VerdictReader) Problem(group string, stable bool) *problem.Problem {
 	switch {
 	case !stable:

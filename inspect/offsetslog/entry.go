@@ -54,10 +54,11 @@ type Entry struct {
 	Timestamp time.Time `json:"timestamp"`
 	Kind      Kind      `json:"kind"`
 	// Type is the group type that writes such records: "classic", "consumer", "share" or "streams".
-	// Nil for commits and transaction markers, which several types share.
+	// Nil for commits and transaction markers, which are not specific to one group type.
 	Type *string `json:"type"`
-	// Deleted reports whether the record is a tombstone. For KindMember, the member left. For
-	// KindGeneration and KindEpoch, the group was deleted or converted to another type.
+	// Deleted reports whether the record is a tombstone. A [KindMember] tombstone means that the
+	// member left. A [KindGeneration] or [KindEpoch] tombstone means that the group was deleted or
+	// converted to another type.
 	Deleted bool `json:"deleted"`
 	// Member is the ID of the member that the record is about, nil if it is
 	// about the group.
@@ -131,13 +132,14 @@ type Member struct {
 	// Assignor is the server-side assignor that a member of a consumer group requests, or nil for
 	// the broker's default.
 	Assignor *string `json:"assignor"`
-	// Classic reports whether a member of a consumer group uses the classic protocol, as during an
+	// Classic reports whether a member of a KIP-848 group uses the classic protocol, as during an
 	// online migration.
 	Classic bool `json:"classic"`
 	// Traits are the capacity, limits, labels and draining flag that a groupkit member sent to the
 	// group leader.
 	Traits *Traits `json:"traits"`
-	// Resetting reports whether the member joined only to pause the group for a live offset reset.
+	// Resetting reports whether the member joined only to pause the running group while its offsets
+	// are reset.
 	Resetting bool `json:"resetting,omitempty"`
 	// ProcessID and Tags are set for members of streams groups.
 	ProcessID *string           `json:"processId,omitempty"`
@@ -175,8 +177,8 @@ type Commit struct {
 type Transaction struct {
 	ProducerID    int64 `json:"producerId"`
 	ProducerEpoch int16 `json:"producerEpoch"`
-	// Outcome is "committed", "aborted", or "open" if the records read contain no marker for the
-	// transaction. While the transaction is open, its offset commit is not in effect.
+	// Outcome is "committed", "aborted" or "open". It is "open" if no commit or abort marker was
+	// read for the transaction. While the transaction is open, its offset commit is not in effect.
 	Outcome string `json:"outcome"`
 }
 

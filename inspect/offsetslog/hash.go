@@ -25,8 +25,8 @@ func Hash(group string) int32 {
 // % partitions, like Utils.abs and GroupMetadataManager.partitionFor. partitions is the topic's
 // partition count, 50 by default.
 //
-// abs(MinInt32) is 0, as in Kafka, because it has no positive counterpart. Masking the sign bit
-// instead, as is often advised, gives the wrong partition for every negative hash.
+// As in Kafka, a hash of math.MinInt32 maps to partition 0. If you compute the partition yourself,
+// do not replace abs with hash & 0x7fffffff, which gives different results for negative hashes.
 //
 // It panics if partitions is not positive.
 func Partition(group string, partitions int32) int32 {

@@ -40,7 +40,7 @@ const (
 // RecordType describes one record type.
 type RecordType struct {
 	Kind Kind
-	// GroupType is the group type, or "" if several types share the record type.
+	// GroupType is the type of group that writes such records, or "" if several group types do.
 	GroupType string
 	// rest identifies the key fields after the group.
 	rest keyRest
@@ -122,8 +122,8 @@ var (
 )
 
 // ParseKey parses a key without allocating, so that records of other groups are cheap to skip. It
-// returns ErrUnknownType or ErrBrokenKey on failure. The type number is set even then, if the key
-// has one.
+// returns ErrUnknownType or ErrBrokenKey on failure. Even on failure, [Key.Number] holds the record
+// type, or -1 if the key is too short to have one.
 func ParseKey(raw []byte) (Key, error) {
 	reader := kbin.Reader{Src: raw}
 	key := Key{Number: reader.Int16()}

@@ -10,7 +10,7 @@ import (
 // newestGroupMetadata is the highest supported version of GroupMetadataValue.
 const newestGroupMetadata = 4
 
-// DecodeGeneration reads a GroupMetadataValue with its members.
+// DecodeGeneration decodes a classic group's record (GroupMetadataValue), including its members.
 func DecodeGeneration(value []byte) (*Generation, error) {
 	head, reader, err := readHead(value)
 	if err != nil {
@@ -109,7 +109,8 @@ func decodeMember(number int16, value []byte) (*Member, error) {
 }
 
 // DecodeAssignment decodes the value of a record with a member's target or current assignment.
-// number is the record type ([Key.Number]), and ids is as for [Read].
+// number is the record type ([Key.Number]), and the IDs of the assigned topics are added to ids, as
+// in [Read].
 func DecodeAssignment(number int16, value []byte, ids map[[16]byte]bool) (*Assignment, error) {
 	reader, err := valueReader(value, 0, 0)
 	if err != nil {

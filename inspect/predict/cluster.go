@@ -13,7 +13,8 @@ type Cluster struct {
 	// Voters are the members of the controller quorum. If nil, the quorum is assumed to keep its
 	// majority.
 	Voters []Voter
-	// Observers are controllers that do not vote (KIP-853). Steps may name them, with no effect.
+	// Observers are controllers that do not vote (KIP-853). A [Step] may crash or stop an observer,
+	// but that changes no leader.
 	Observers []int32
 	// Controller is the node that is the active controller, nil if not known.
 	Controller *int32
@@ -24,9 +25,9 @@ type Cluster struct {
 	// min.insync.replicas always rejects writes with acks=all. Later versions accept such writes
 	// while all replicas are in sync.
 	StrictMinISR bool
-	// Partitions may be in any order, which the outcome preserves.
+	// Partitions may be in any order. The [Outcome] lists them in the same order.
 	Partitions []Partition
-	// Groups may be in any order, which the outcome preserves.
+	// Groups may be in any order. The [Outcome] lists them in the same order.
 	Groups []Group
 }
 
@@ -36,12 +37,12 @@ type Broker struct {
 	Rack string // empty if it has none
 	// Fenced reports whether the controller has fenced the broker.
 	Fenced bool
-	// Down reports whether the broker is not running. If it is down but not fenced, no controller
-	// has noticed yet.
+	// Down reports whether the broker is not running. A broker can be down but not yet fenced,
+	// until the controller notices.
 	Down bool
 	// Stale reports that the broker restarted while the cluster had no controller. The metadata
-	// still shows the broker's state from before the restart, but it cannot serve requests until it
-	// has registered again.
+	// still shows the broker's state from before the restart, but the broker cannot serve requests
+	// until it has registered again.
 	Stale bool
 	// Clean reports whether the broker's last shutdown was clean. Only then does it remain an
 	// eligible leader replica (ELR) when it returns. Cluster metadata does not include this fact,
@@ -65,15 +66,14 @@ type Partition struct {
 	Leader int32
 	// ISR are the in-sync replicas.
 	ISR []int32
-	// ELR are the eligible leader replicas, which left the ISR but can be elected safely once it is
-	// empty.
+	// ELR are the eligible leader replicas: replicas that left the ISR, but can be elected safely
+	// if the ISR becomes empty.
 	ELR []int32
 	// LastKnownELR is the partition's last known ELR, as in Kafka's metadata. In Kafka 4.x, it is
 	// either empty or holds the last leader of an offline partition.
 	LastKnownELR []int32
-	// MinISR is the topic's min.insync.replicas. Pass the configured value, even if it exceeds the
-	// number of replicas; the model limits it as Kafka does (see [Cluster.StrictMinISR]). A value
-	// below 1 counts as 1.
+	// MinISR is the topic's configured min.insync.replicas; a value below 1 counts as 1. It may
+	// exceed the number of replicas. See [Cluster.StrictMinISR] for how that affects writes.
 	MinISR int
 	// Unclean is unclean.leader.election.enable as configured for the topic.
 	Unclean bool
@@ -90,7 +90,7 @@ type Group struct {
 // OffsetsTopic is the topic whose partitions' leaders coordinate the groups.
 const OffsetsTopic = "__consumer_offsets"
 
-// InRack returns the brokers of a rack, in the order of Brokers.
+// InRack returns the brokers of a rack, in the order of Cluster.Brokers.
 func (c Cluster) InRack(rack string) []int32 {
 	var ids []int32
 	for _, b := range c.Brokers {

@@ -23,9 +23,10 @@
 //	unclean            if the topic allows it: the first live replica
 //	no-leader          no rule matches: the partition is offline
 //
-// A preferred election tries the first replica before all others (preferred). A manual unclean
-// election may use the unclean rule regardless of the topic's setting. Without a controller
-// majority there are no elections (no-quorum), and partitions keep their leaders, dead or alive.
+// Two more rules exist. With "preferred", a preferred election tries the first replica before all
+// others. With "no-quorum", the controllers have no majority, so partitions keep their leaders,
+// dead or alive. A manual unclean election may use the "unclean" rule even if the topic does not
+// allow it.
 //
 // In ZooKeeper mode, up to Kafka 3.9, the same rules apply except those of KIP-966
 // (PartitionLeaderElectionAlgorithms). [Cluster.ELR] is then false, and [Cluster.Voters] is nil.
@@ -40,18 +41,17 @@
 //	         It is unfenced, offline partitions elect a leader, and it catches up and
 //	         joins the ISR of each of its partitions that has a leader.
 //
-// The cluster settles after each step. The replicas of a partition with a new leader, and those on
-// returned brokers, are assumed to catch up. A replica that was already lagging under an unchanged
-// leader is assumed to keep lagging.
+// After each step, the model assumes that replicas catch up if their partition has a new leader or
+// their broker has returned. Any other replica that was out of sync stays out of sync.
 //
 // The nodes of one step go down or return simultaneously. The controller still handles them one at
-// a time, in an unpredictable order. If that order decides the leader, the change lists the
-// alternatives.
+// a time, in an unpredictable order. If that order decides the leader, [Change.Alternatives] lists
+// the other possible leaders.
 //
 // # Limits
 //
-// The model does not cover replicas that fall out of sync in the meantime, disk failures or other
-// operator actions. The periodic preferred election (auto.leader.rebalance.enable, every 5 minutes)
-// happens only as an explicit step. Any live voter can become the next controller, so all are
-// listed.
+// The model does not simulate new replication lag, new disk failures, or operator actions other
+// than the steps. To simulate the periodic preferred election (auto.leader.rebalance.enable), add
+// an [ElectPreferred] step. The next controller is unpredictable, so [Controller.Candidates] lists
+// every live voter.
 package predict

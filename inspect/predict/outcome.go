@@ -15,8 +15,9 @@ type Outcome struct {
 	// UnderMinISR lists all partitions with fewer in-sync replicas than min.insync.replicas
 	// afterwards, including offline ones. They reject writes with acks=all.
 	UnderMinISR []UnderMinISR `json:"underMinIsr"`
-	// Elections are the results of [ElectPreferred] and [ElectUnclean] steps: one for each named
-	// partition or, if none was named, for each partition that needed an election.
+	// Elections are the results of [ElectPreferred] and [ElectUnclean] steps. Each partition that a
+	// step names has an entry. If a step names none, only partitions that needed an election have
+	// one.
 	Elections []Election `json:"-"`
 	// Idle lists the nodes on which a step had no effect: already down for [Crash] or [Stop], or
 	// already up for [Return].
@@ -52,7 +53,7 @@ type Change struct {
 // CoordinatorChange is a group whose coordinator changes.
 type CoordinatorChange struct {
 	Group string `json:"group"`
-	// Partition of __consumer_offsets, whose leader coordinates the group.
+	// Partition is the partition of __consumer_offsets whose leader coordinates the group.
 	Partition int32  `json:"partition"`
 	From      *int32 `json:"from"`
 	// To is nil if the group has no coordinator, so that members can neither join nor commit.
@@ -81,8 +82,8 @@ type Quorum struct {
 	Up     []int32 `json:"up"`
 	// Majority is the number of voters required, or nil if the voters are unknown.
 	Majority *int `json:"majority"`
-	// Kept reports whether a majority is up. Without one there are no elections. Nil if the voters
-	// are unknown, in which case a majority is assumed.
+	// Kept reports whether a majority of the voters is up, which leader elections require. It is
+	// nil if the voters are unknown; the model then assumes a majority.
 	Kept *bool `json:"kept"`
 }
 

@@ -9,7 +9,7 @@ import (
 // of all steps, after every node has returned. Rounds has the effect of each step.
 type Rolling struct {
 	Outcome
-	// Rounds are in the order of the steps.
+	// Rounds has one entry for each step passed to [Roll], in order.
 	Rounds []Round `json:"rounds,omitempty"`
 }
 
@@ -17,15 +17,16 @@ type Rolling struct {
 type Round struct {
 	// Nodes are those that go down in this round.
 	Nodes []int32 `json:"nodes"`
-	// Outcome is the state while those nodes are down, compared with the state before the round.
+	// Outcome compares the cluster while the round's nodes are down with the cluster before the
+	// round.
 	Outcome
 }
 
 // Roll simulates a rolling restart. Each step takes nodes down with [Stop], [Crash], [StopRacks] or
-// [CrashRacks]. They return, and the cluster settles, before the next step. Nodes that are already
-// down stay down, and are listed in [Outcome.Idle].
+// [CrashRacks]. Those nodes restart and catch up before the next step. Nodes that are already down
+// stay down, and are listed in [Outcome.Idle].
 //
-// It panics on any other kind of step, and returns the same errors as [Run].
+// Roll panics if a step does not stop or crash nodes, and returns the same errors as [Run].
 func Roll(c Cluster, steps ...Step) (Rolling, error) {
 	r := Rolling{Rounds: []Round{}}
 	var all []Step

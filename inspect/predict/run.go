@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// ErrUnknownNode is wrapped by the error of [Run] if a step names a node that is neither a broker
-// nor a voter.
+// ErrUnknownNode is wrapped by the error of [Run] if a step names a node that is not a broker,
+// voter or observer.
 var ErrUnknownNode = errors.New("no such node")
 
 // ErrUnknownRack is wrapped by the error of [Run] if a step names a rack without brokers.

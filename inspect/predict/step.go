@@ -2,8 +2,8 @@ package predict
 
 import "slices"
 
-// Step is one event in a simulation. The cluster settles after each step. Create one with [Crash],
-// [Stop], [Return], [ElectPreferred] or [ElectUnclean].
+// Step is one event in a simulation. Its elections complete before the next step starts. Create one
+// with [Crash], [Stop], [Return], [ElectPreferred] or [ElectUnclean].
 type Step struct {
 	kind       stepKind
 	nodes      []int32
@@ -76,11 +76,12 @@ func ElectPreferred(partitions ...TopicPartition) Step {
 	return Step{kind: electPreferred, partitions: partitions, all: len(partitions) == 0}
 }
 
-// ElectUnclean elects a leader for each given offline partition, even one that is out of sync.
-// Records that the new leader lacks are lost. Without arguments it covers all partitions.
+// ElectUnclean elects a leader for each given offline partition, even if the only live replicas are
+// out of sync. Records that the new leader lacks are lost. Without arguments it covers all
+// partitions.
 //
-// [AllPartitions] selects all partitions of a topic. Partitions that were not named individually
-// appear in the outcome's Elections only if they need an election.
+// To select a whole topic, use [AllPartitions] as the partition number. [Outcome.Elections] then
+// lists only those of its partitions that needed an election.
 func ElectUnclean(partitions ...TopicPartition) Step {
 	return Step{kind: electUnclean, partitions: partitions, all: len(partitions) == 0}
 }

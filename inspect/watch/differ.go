@@ -30,9 +30,9 @@ type Differ struct {
 
 // Config configures a [Differ]. The zero value is ready to use.
 type Config struct {
-	// Topics selects the topics whose leader and ISR changes produce events; nil selects all. To
-	// get coordinator events, poll results must include __consumer_offsets, even if it is not
-	// selected.
+	// Topics selects the topics whose leader and ISR changes produce events; nil selects all.
+	// Coordinator events are derived from the partitions of __consumer_offsets, so poll that topic
+	// even if you do not list it here.
 	Topics []string
 	// OnlyCoordinators suppresses all partition and broker events. Partition polls are then used
 	// only to report changes of group coordinators.
@@ -40,8 +40,8 @@ type Config struct {
 	// StallAfter is how long the committed offset of a partition with lag may stay unchanged before
 	// a stall is reported. 0 means one minute.
 	StallAfter time.Duration
-	// Patience is how long polls may keep failing before the Differ emits a [KindSight] event. 0
-	// means two seconds.
+	// Patience is how long polls may keep failing before the Differ reports an outage
+	// ([KindSight]). 0 means two seconds.
 	Patience time.Duration
 }
 

@@ -3,7 +3,7 @@ package watch
 import "bytes"
 
 // Elected is the winner of a leader election run with member.Elect, as of the group's last
-// completed rebalance. The winner need not be Kafka's group leader, which only computes the result.
+// completed rebalance. The winner need not be Kafka's group leader, which only computes who wins.
 type Elected struct {
 	// Member is the winner's member ID, or nil if there is no leader.
 	Member *string `json:"member"`
@@ -11,9 +11,9 @@ type Elected struct {
 	// leader. It is usually the time of the election in Unix milliseconds. If there is no leader,
 	// it is the last leader's token, or 0 if there never was a leader.
 	Ballot int64 `json:"ballot"`
-	// HandsOver reports whether the leader has been asked to step down, because it resigned or a
-	// candidate with a higher priority is taking over. It remains the leader until it confirms that
-	// it has stopped.
+	// HandsOver reports whether the winner has been asked to step down, because it resigned or a
+	// candidate with a higher priority is taking over. The winner still leads until it confirms
+	// that it has stopped.
 	HandsOver bool `json:"handsOver"`
 	// Priority and Payload are the values that the winner published. Payload is at most 1 KiB, and
 	// nil if there is none. PayloadText is Payload as a string, or nil if it is not valid UTF-8.

@@ -2,10 +2,10 @@ package watch
 
 import "slices"
 
-// Eligible tells the Differ the eligible leader replicas (ELR) of partitions, which it uses to
-// determine the cause of later elections. Metadata responses lack the ELR, so it needs a separate
-// request. Make that request only for partitions for which [Partition.Degraded] is true. A
-// partition is ignored if its leader, leader epoch or ISR differs from the last poll.
+// Eligible records the eligible leader replicas (ELR) of partitions, which help the Differ find the
+// cause of later elections. Metadata responses lack the ELR, so request it separately for each
+// partition for which [Partition.Degraded] is true. Eligible ignores a partition whose leader,
+// leader epoch or ISR differs from the last poll.
 func (d *Differ) Eligible(partitions []Partition) {
 	for _, p := range partitions {
 		topic := d.topics[p.Topic]

@@ -95,8 +95,8 @@ type ControllerChange struct {
 	// FromEpoch and ToEpoch are the controller epochs.
 	FromEpoch *int32 `json:"fromEpoch"`
 	ToEpoch   *int32 `json:"toEpoch"`
-	// Unseen is the number of epochs between FromEpoch and ToEpoch that no poll observed. Each was
-	// either a short-lived controller or an election without a winner.
+	// Unseen is the number of epochs between FromEpoch and ToEpoch that no poll observed. Each such
+	// epoch had either a short-lived controller or an election without a winner.
 	Unseen int32 `json:"unseen"`
 }
 
@@ -104,8 +104,8 @@ type ControllerChange struct {
 type Cause string
 
 const (
-	// CauseBrokerGone: the previous leader was killed, fenced or shut down. An in-sync replica took
-	// over, or none could.
+	// CauseBrokerGone: the previous leader was killed, fenced or shut down. Either an in-sync
+	// replica took over, or the partition went offline.
 	CauseBrokerGone Cause = "broker-gone"
 	// CauseBrokerBack: the partition was offline, and an electable replica returned.
 	CauseBrokerBack Cause = "broker-back"
@@ -124,8 +124,8 @@ const (
 type LeaderChange struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
-	// From and To are broker IDs, or nil for no leader. They are equal if the epoch shows that
-	// elections took place and the same broker leads again.
+	// From and To are broker IDs, or nil for no leader. They are equal if the leader epoch
+	// increased between two polls, but the same broker leads in both.
 	From *int32 `json:"from"`
 	To   *int32 `json:"to"`
 	// FromEpoch and ToEpoch are the leader epochs, or nil if not reported.
@@ -164,8 +164,8 @@ type ISRChange struct {
 	// ISR is the new ISR, a subset of Replicas.
 	ISR      []int32 `json:"isr"`
 	Replicas []int32 `json:"replicas"`
-	// WereReplicas is the previous replica list. It is set only if the replicas or their order
-	// changed. Left and Joined describe the ISR, so both can be empty in that case.
+	// WereReplicas is the previous replica list, set only if the replicas or their order changed.
+	// If the ISR stayed the same, ISRChange.Left and ISRChange.Joined are empty.
 	WereReplicas []int32 `json:"wereReplicas,omitempty"`
 }
 
@@ -221,9 +221,9 @@ const (
 // one GenerationChange covers them all.
 type GenerationChange struct {
 	Group string `json:"group"`
-	// From and To are the old and new generation, or group epoch with server-side assignment. They
-	// are equal if a static member was replaced without a rebalance. They are nil if unknown, as
-	// for a classic group without READ on __consumer_offsets.
+	// From and To are the old and new generation; with server-side assignment, they are group
+	// epochs. They are equal if a static member was replaced without a rebalance. They are nil if
+	// unknown, for example for a classic group if you may not read __consumer_offsets.
 	From *int32 `json:"from"`
 	To   *int32 `json:"to"`
 	// Unseen is the number of unobserved generations between the old and the new generation, or nil
@@ -293,8 +293,9 @@ type LagChange struct {
 	// Abandoned reports that the stall ended without progress, because the partition has had no
 	// owner for ten minutes, or its topic or offset was deleted.
 	Abandoned bool `json:"abandoned,omitempty"`
-	// Committed is the committed offset, and End is the high watermark. If the group has never
-	// committed, Committed is -1 and Lag counts the offsets written since the partition was assigned.
+	// Committed is the committed offset, End is the high watermark, and Lag is the distance between
+	// them. If the group has never committed, Committed is -1 and Lag counts the offsets written
+	// since the partition was assigned.
 	Committed int64 `json:"committed"`
 	End       int64 `json:"end"`
 	Lag       int64 `json:"lag"`
@@ -302,10 +303,10 @@ type LagChange struct {
 	// before a record is due does not count.
 	For Millis `json:"forMs"`
 	// Age is the age of the oldest unprocessed record. In a retry topic, it is how long that record
-	// is overdue. It is nil if the age is unknown, and in the event that reports that commits have
-	// resumed.
+	// is overdue. Age is nil if unknown, or if this event reports that commits have resumed.
 	Age *Millis `json:"ageMs"`
-	// LostIn is the time until retention may delete that record, or nil if unknown.
+	// LostIn is the time until retention may delete the oldest unprocessed record, or nil if
+	// unknown.
 	LostIn *Millis `json:"lostInMs"`
 	// Owner is the member that owns the partition, or last did. Nil if that is unknown.
 	Owner *MemberRef `json:"owner"`
@@ -314,8 +315,9 @@ type LagChange struct {
 	Transaction *Transaction `json:"transaction,omitempty"`
 }
 
-// SightChange reports that polling a part of the cluster failed or recovered. Changes during the
-// outage are reported by the events that follow, with Event.After set to the last successful poll.
+// SightChange reports that polling a part of the cluster failed or recovered. If the cluster
+// changed during the outage, events report that after the recovery. Their Event.After is the time
+// of the last successful poll before the outage.
 type SightChange struct {
 	// Part names the data that was polled:
 	//

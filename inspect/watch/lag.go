@@ -26,8 +26,8 @@ type lagState struct {
 // waiting only once it is due.
 //
 // A stall ends when the committed offset changes or no record is waiting. It also ends if the
-// partition has had no owner, or has not been polled, for ten minutes. If an open transaction
-// causes the stall, it is reported again whenever a different transaction becomes the cause.
+// partition has had no owner, or has not been polled, for ten minutes. While a stall lasts, it is
+// reported again if a different open transaction starts to block the partition.
 func (d *Differ) Offsets(look OffsetsLook) []Event {
 	state, known := d.groups.known[look.Group]
 	if !known || state.absent {

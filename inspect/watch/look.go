@@ -14,8 +14,8 @@ type PartitionsLook struct {
 	Addresses map[int32]string
 	// Partitions are the partitions of the requested topics.
 	Partitions []Partition
-	// Unanswered lists the topics for which the response had an error. Their previous state is
-	// kept.
+	// Unanswered lists the topics for which the response had an error. The Differ keeps their
+	// previous state.
 	Unanswered []string
 }
 
@@ -69,16 +69,16 @@ type GroupsLook struct {
 	Answered time.Time
 	// Node is the coordinator that responded.
 	Node int32
-	// Groups are the groups that it described.
+	// Groups are the groups that the coordinator described.
 	Groups []Group
 	// Absent lists the requested groups that do not exist.
 	Absent []string
 	// Forgotten lists the groups in Absent that the caller will stop polling, so that the Differ
 	// can discard their state.
 	Forgotten []string
-	// Appeared lists the groups in Groups that were created since the caller last listed the
-	// cluster's groups. The Differ reports them as new. It assumes that any other group that it
-	// sees for the first time already existed, and reports it in a [Snapshot].
+	// Appeared names the entries of GroupsLook.Groups that were created since the caller last
+	// listed the cluster's groups. The Differ reports them as new. Any other unfamiliar group
+	// counts as already existing, and is reported in a [Snapshot].
 	Appeared []string
 }
 
@@ -90,8 +90,8 @@ type Group struct {
 	State        string  `json:"state"`
 	ProtocolType string  `json:"protocolType,omitempty"`
 	Assignor     *string `json:"assignor"`
-	// Generation is the group epoch with server-side assignment, or a classic group's latest
-	// generation in __consumer_offsets. Nil if unknown.
+	// Generation is a classic group's latest generation in __consumer_offsets. With server-side
+	// assignment, it is the group epoch. Nil if unknown.
 	Generation *int32 `json:"generation"`
 	// Leader is the member ID of the latest group leader in __consumer_offsets, or nil if unknown.
 	Leader *string `json:"leader"`
@@ -111,12 +111,11 @@ func (g Group) Settled() bool { return g.State == "Stable" || g.State == "Empty"
 // state, while their current owner still consumes them. See member.Config.WarmUp.
 type WarmUp struct {
 	Partitions []TopicPartitions `json:"partitions"`
-	// Since is when the member began to prepare, by its own clock. The member reports this time
-	// only when it next rejoins the group. Until then Since is nil, and the warm-up began with the
-	// current generation.
+	// Since is when the member began to prepare, by its own clock. It is nil if the warm-up began
+	// in the current generation, because the member reports the time only when it next rejoins.
 	Since *time.Time `json:"since"`
 	// Ready reports whether the member has finished preparing, or has run out of time to prepare.
-	// The current owner then revokes the partitions.
+	// Once Ready is true, the current owner revokes the partitions.
 	Ready bool `json:"ready"`
 }
 
@@ -128,8 +127,8 @@ type Member struct {
 	Topics []string `json:"topics"`
 	// Assigned is the member's assignment, sorted. Nil if not reported.
 	Assigned []TopicPartitions `json:"assigned"`
-	// Owned lists the partitions that the member still owns, if they differ from Assigned. Nil if
-	// not reported.
+	// Owned lists the partitions that a KIP-848 member owns now. During a rebalance, they can differ
+	// from its target assignment (Member.Assigned). Nil if not reported.
 	Owned []TopicPartitions `json:"owned,omitempty"`
 	// WarmUps lists the partitions that the member is preparing to take over; see
 	// member.Config.WarmUp.
@@ -142,8 +141,8 @@ type Member struct {
 	JoinedWith *int32 `json:"joinedWith,omitempty"`
 	// Epoch is the group epoch that a KIP-848 member has reached.
 	Epoch *int32 `json:"epoch,omitempty"`
-	// Classic reports whether a member of a consumer group uses the classic protocol. Nil if not
-	// reported.
+	// Classic reports whether a member of a KIP-848 group still uses the classic protocol. Nil if
+	// not reported.
 	Classic *bool `json:"classic,omitempty"`
 	// Unreadable is the reason why the member's subscription cannot be decoded. Empty if it was
 	// decoded or not reported.
@@ -154,7 +153,8 @@ type Member struct {
 	RebalanceTimeout Millis `json:"rebalanceTimeoutMs,omitempty"`
 	// UserData reports whether the member's assignment includes user data.
 	UserData bool `json:"userData,omitempty"`
-	// Resetting reports whether the member joined only to pause the group for a live offset reset.
+	// Resetting reports whether the member joined only to pause the running group while its offsets
+	// are reset.
 	Resetting bool `json:"resetting,omitempty"`
 }
 
@@ -177,15 +177,16 @@ type RecordsLook struct {
 	// Partitions lists the partitions of __consumer_offsets that were read to the end, so that no
 	// record written before At is still unread.
 	Partitions []int32
-	// Gaps lists the partitions in which records were skipped, because they grew faster than the
-	// read limit or can no longer be read.
+	// Gaps lists the partitions of __consumer_offsets in which the caller skipped records, because
+	// it could not keep up or can no longer read the partition.
 	Gaps []int32
 }
 
 // GroupRecord is one record of a classic group in __consumer_offsets.
 type GroupRecord struct {
 	Group string
-	// Written is the record's timestamp, which is when the leader's assignment arrived.
+	// Written is the record's timestamp: when the coordinator received the group leader's
+	// assignment.
 	Written time.Time
 	// Entered is when the group entered the recorded state. For a rebalance, that is when all
 	// members had joined. Zero if not recorded.
@@ -214,17 +215,18 @@ type Offset struct {
 	// Committed is -1 if nothing is committed.
 	Committed int64
 	End       int64
-	// From is the first unprocessed offset, and is needed only in two cases. If retention has
-	// deleted records past Committed, set it to the log start offset. If the group has no commit,
-	// set it to the log end offset at the time when the partition was assigned.
+	// From is the first unprocessed offset. Leave it 0 if that is Offset.Committed. If retention
+	// has deleted unprocessed records, set From to the log start offset. If the group has no
+	// commit, set it to the log end offset at the time when the partition was assigned.
 	From int64
 	// CaughtUp reports that the group has no records to process even if Committed is less than End,
 	// for example because only transaction markers remain.
 	CaughtUp bool
-	// Transaction is the open transaction that hides the unprocessed records, or nil.
+	// Transaction is the open transaction that keeps read_committed consumers from reading the
+	// unprocessed records, or nil.
 	Transaction *Transaction
-	// Due is when the record at the committed offset is due, if it is waiting in a retry topic.
-	// Otherwise it is zero.
+	// Due is set only for a retry topic. It is the time from which the record at the committed
+	// offset may be retried.
 	Due time.Time
 }
 
@@ -233,12 +235,12 @@ type FailedLook struct {
 	// Began is when the poll started, and At is when it failed. If Began is zero, the poll counts
 	// as having started when it failed.
 	Began, At time.Time
-	// Part and Node are as in [SightChange].
+	// Part and Node name the data and the broker that were polled; see [SightChange].
 	Part string
 	Node *int32
-	// Of distinguishes the polls of one Part, if the part needs several requests. Use any key that
-	// is unique to the request; it does not appear in events. An outage of the part ends only when
-	// the polls for all keys succeed.
+	// Of identifies the request, if polling one FailedLook.Part takes several requests. It can be
+	// any unique string, and does not appear in events. An outage ends only when every failed
+	// request has succeeded again.
 	Of            string
 	Code, Message string
 }

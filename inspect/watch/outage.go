@@ -29,8 +29,8 @@ func keyOf(part string, node *int32) outageKey {
 }
 
 // Failed processes a failed poll. Once polls of the same [FailedLook.Part] have been failing for
-// [Config.Patience], it returns one [KindSight] event for the outage. That time counts from the
-// start of the first failed poll, so a single slow poll can be enough.
+// [Config.Patience], it returns one [KindSight] event for the outage. The time is measured from the
+// start of the first failed poll, so a single poll that times out can trigger the event.
 func (d *Differ) Failed(look FailedLook) []Event {
 	if look.Began.IsZero() {
 		look.Began = look.At
@@ -57,8 +57,8 @@ func (d *Differ) Failed(look FailedLook) []Event {
 
 // Saw records a successful poll, and returns a recovery event if that ends a reported outage.
 // Identify the poll with the values that you would put in [FailedLook.Part], [FailedLook.Node] and
-// [FailedLook.Of]. Call Saw before passing the poll's result, so that the recovery event comes
-// first.
+// [FailedLook.Of]. Call Saw before you pass the poll's result to the Differ, so that the recovery
+// event comes first.
 func (d *Differ) Saw(part string, node *int32, of string, at time.Time) []Event {
 	key := keyOf(part, node)
 	current, ok := d.outages[key]
@@ -81,10 +81,10 @@ func (d *Differ) hasOutage(part string, node int32) bool {
 	return current != nil && current.reported
 }
 
-// Gone tells the Differ that brokers went down, so that it no longer waits for their polls to
-// recover. It normally returns no events. With [Config.OnlyCoordinators] there are no [KindBroker]
-// events, so Gone returns a [KindSight] recovery event for each outage that was reported for those
-// brokers.
+// Gone tells the Differ that brokers went down, which ends any polling outage on those brokers. It
+// normally returns no events, because a [KindBroker] event reports the loss.
+// [Config.OnlyCoordinators] suppresses broker events, so in that mode Gone returns a [KindSight]
+// recovery event for each reported outage.
 func (d *Differ) Gone(nodes []int32, at time.Time) []Event {
 	var over []outageKey
 	for key, current := range d.outages {

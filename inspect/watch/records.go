@@ -8,11 +8,10 @@ import (
 
 // Records processes records from __consumer_offsets, and returns the resulting events.
 //
-// The Differ ignores a group's records until it knows which of them are new. To
-// establish that, read the log to its end, poll the group, and read to the end
-// again. If the second read has no record of the group, the Differ reports
-// later rebalances from records instead of from polls. After records were
-// skipped ([RecordsLook.Gaps]), the same steps are needed again.
+// The Differ reports a group's rebalances from polls until it can tell new records from old ones.
+// To make it switch to records, pass it a read of the log to its end, a poll of the group, and a
+// second read to the end. It switches if the second read has no record of the group. Repeat these
+// steps after you skip records ([RecordsLook.Gaps]).
 func (d *Differ) Records(look RecordsLook) []Event {
 	if look.Answered.IsZero() {
 		look.Answered = look.At

@@ -5,16 +5,18 @@ import "fmt"
 // Transaction is an open transaction that keeps read_committed consumers from reading past its first
 // record.
 type Transaction struct {
-	// Offset is the offset of its first record, which is the partition's last stable offset.
+	// Offset is the offset of the transaction's first record, which is the partition's last stable
+	// offset.
 	Offset int64 `json:"offset"`
-	// ProducerID identifies its producer. Nil without READ on the topic, and before Kafka 2.8.
+	// ProducerID identifies the transaction's producer. It is nil if READ on the topic is denied,
+	// or if the brokers are older than Kafka 2.8.
 	ProducerID *int64 `json:"producerId"`
 	// ID is the producer's transactional.id. It is nil if DESCRIBE on that ID is denied, or if the
 	// brokers are older than Kafka 3.0. It is also nil for a hanging transaction, which no
 	// coordinator knows about (KIP-664).
 	ID *string `json:"transactionalId"`
 	// OpenFor is the time since the transaction began, and AbortsIn is the time until its
-	// coordinator aborts it (transaction.timeout.ms). Both are nil if ID is nil.
+	// coordinator aborts it (transaction.timeout.ms). Both are nil if Transaction.ID is unknown.
 	OpenFor  *Millis `json:"openForMs"`
 	AbortsIn *Millis `json:"abortsInMs"`
 }

@@ -7,7 +7,7 @@
 // diagnosis, but no record data.
 //
 // The timeline requires a diagnosis from [explain.Replay], or from package inspect with
-// Explaining.Timeline set. Otherwise the report says that it is missing.
+// Explaining.Timeline set. With any other diagnosis, the report says that the timeline is missing.
 package webpage
 
 import (
