@@ -4,9 +4,8 @@ package assign
 // org.apache.kafka.clients.consumer.ConsumerPartitionAssignor in Kafka's Java
 // client.
 //
-// Only the group leader calls Assign, and its group management goroutine waits
-// for the call. No heartbeats are sent meanwhile, so Assign should return well
-// within the session timeout.
+// Only the group leader calls Assign. The leader sends no heartbeats until the
+// call returns, so Assign should return well within the session timeout.
 type Assignor interface {
 	// Name returns the protocol name that members offer in JoinGroup. The
 	// coordinator selects a protocol that all members offer, so every member of

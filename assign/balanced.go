@@ -10,9 +10,9 @@ import (
 const DefaultTolerance = 0.05
 
 // Exact is a value for [Balanced.Tolerance] that balances load as evenly as
-// possible. Balancing then stops only when no move would improve a member's
-// load by more than 0.1% of its fair share. Compared with the default, this
-// moves more partitions and takes longer.
+// possible. Balanced then keeps moving partitions as long as a move improves a
+// member's load by more than 0.1% of its fair share. Compared with the default,
+// this moves more partitions and takes longer.
 const Exact = -1
 
 // exactTolerance is the tolerance used for Exact. Smaller gains are not worth a move, and finding
@@ -101,13 +101,13 @@ type Balanced struct {
 
 	// CoPartition lists sets of topics to keep co-partitioned, as joins require:
 	// within a set, partitions with the same number go to the same member. Sets
-	// that share a topic are merged. For class and rack decisions, Balanced looks
-	// only at the alphabetically first topic of each set.
+	// that share a topic are merged. Balanced uses the [Topic.Class] and
+	// [Topic.Racks] of a set's alphabetically first topic for the whole set.
 	//
-	// Partitions that must stay together move as one unit, whose weight is the
-	// sum of their weights. Units can therefore differ in weight even if
-	// partitions do not, as when two of three topics are co-partitioned. The plan
-	// may then not be optimal.
+	// Partitions that must stay together move as one unit, and their weights add
+	// up. For example, if two of three topics are co-partitioned, Balanced places
+	// units of weight 2 and units of weight 1. With such unequal weights, the plan
+	// may not be optimal.
 	CoPartition [][]string
 
 	// Pins restrict partitions to certain members. If several pins cover a

@@ -17,8 +17,7 @@ const (
 	// ConstraintCoPartition keeps partitions with the same number on one
 	// member, for each set of topics in Balanced.CoPartition.
 	ConstraintCoPartition Constraint = "coPartition"
-	// ConstraintPin assigns a partition to the instance or label that it is
-	// pinned to.
+	// ConstraintPin assigns a partition to a member that its [Pin] selects.
 	ConstraintPin Constraint = "pin"
 	// ConstraintRefused keeps a partition off members that list it in
 	// Member.Refused.
@@ -47,9 +46,9 @@ type Pin struct {
 	// topic; an empty slice is an error.
 	Partitions []int32 `json:"partitions,omitempty"`
 
-	// Instance selects the owner by instance ID (Member.Instance). Label
-	// selects the eligible members by a label, written as "key=value". Set
-	// exactly one of the two.
+	// Instance pins the partitions to the member with this [Member.Instance].
+	// Label pins them to the members that have this label, written as "key=value".
+	// Set exactly one of the two.
 	Instance string `json:"instance,omitempty"`
 	Label    string `json:"label,omitempty"`
 }

@@ -2,9 +2,9 @@ package assign
 
 // Keep returns the plan with the fewest changes. Each partition stays with its
 // owner as long as the owner subscribes to the topic. Each unowned partition
-// goes to the subscriber with the fewest partitions. Ties are broken as in
-// [Group.Ownership]. Keep accepts any Group and cannot fail, which makes it a
-// safe fallback.
+// goes to the subscriber with the fewest partitions. Ties go to static members,
+// then to the lowest instance ID or member ID. Keep accepts any Group and
+// cannot fail, which makes it a safe fallback.
 func Keep(g Group) Plan {
 	ix := newIndex(g)
 	return ix.plan(ix.keep())

@@ -1,22 +1,21 @@
 package assign
 
 // LimitMoves wraps an assignor to limit how many partitions change owner in one
-// rebalance. The argument most is the limit; values below 1 mean 1. The wrapper
-// runs the assignor, but makes only some of the moves that it proposes,
-// starting with the members that have the most partitions. Later rebalances
-// make the remaining moves. The wrapper keeps the assignor's name.
+// rebalance. The second argument is the limit; values below 1 mean 1. If the
+// assignor proposes more moves than that, the wrapper first moves partitions
+// off the members that have the most. Later rebalances make the remaining
+// moves. The wrapper keeps the assignor's name.
 //
 // This also works for an assignor that ignores current ownership, such as
 // [Range]: each rebalance brings the group closer to that assignor's plan.
 // Partition counts can be uneven until the plan is reached.
 //
 // The limit does not apply to a partition that has no owner, or whose owner is
-// draining or no longer subscribes to the topic. The wrapper returns a plan
-// unchanged if it is invalid (see [Validate]) or comes from a [Partial]
-// assignor.
+// draining or no longer subscribes to the topic. Nor does it apply to an
+// invalid plan (see [Validate]) or to the plan of a [Partial] assignor.
 //
-// With [Balanced], use [Balanced.MaxMoves] instead, which also respects its
-// constraints.
+// With [Balanced], use [Balanced.MaxMoves] instead. Unlike LimitMoves, it never
+// postpones a move that a pin or a cap requires.
 func LimitMoves(a Assignor, most int) Assignor {
 	if IsPartial(a) {
 		return a

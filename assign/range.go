@@ -7,11 +7,12 @@ import "slices"
 // evenly, the first members get one extra partition. Topics with the same
 // subscribers and partition count are therefore co-partitioned.
 //
-// Range is rack-aware (KIP-881). If every subscriber's rack has a replica of every partition of a
-// topic, racks make no difference. Otherwise, each member first gets partitions that have a replica
-// in its rack, up to its even share. The remaining partitions are then split into ranges.
-// Co-partitioned topics stay co-partitioned. A member without a rack is treated as local to every
-// partition.
+// Range is rack-aware (KIP-881). Each member first gets partitions that have a
+// replica in its rack, up to its even share. The remaining partitions are then
+// split into ranges. Co-partitioned topics stay co-partitioned. A member
+// without a rack is treated as local to every partition. Racks make no
+// difference to a topic whose partitions all have replicas in all subscribers'
+// racks.
 //
 // Range produces the same assignments as
 // org.apache.kafka.clients.consumer.RangeAssignor in Kafka 4.4. It ignores

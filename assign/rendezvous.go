@@ -17,10 +17,11 @@ import (
 // member joins, it takes a share from each. Static members are hashed by
 // instance ID, so restarting one moves nothing.
 //
-// Hashing alone balances counts only approximately, so Bound caps each member:
-// excess partitions go to the member with the next highest hash. Rendezvous
-// ignores current ownership, weights and racks. A draining member gets no
-// partitions, as long as the topic has another subscriber.
+// Hashing alone balances counts only approximately, so Bound caps each member's
+// partition count. If the member with the highest hash for a partition is full,
+// the member with the next highest hash gets the partition. Rendezvous ignores
+// current ownership, weights and racks. A draining member gets no partitions,
+// as long as the topic has another subscriber.
 type Rendezvous struct {
 	// ProtocolName overrides the protocol name "rendezvous".
 	ProtocolName string

@@ -56,10 +56,10 @@ func (r *Review) Measure(plan Plan) Stats {
 	return r.ix.measure(r.ix.place(plan), r.owners, len(plan.Withheld), plan.Partial)
 }
 
-// MeasureValid returns the stats of the plan most recently passed to
-// [Review.Validate]. It is faster than [Review.Measure], because it reuses the
-// work of validation, and so it does not see later changes to the plan. It
-// returns false if that plan was invalid, or if no plan has been validated.
+// MeasureValid returns the stats of the last plan passed to [Review.Validate],
+// as the plan was at that time. It reuses the work of validation, so it is
+// faster than [Review.Measure]. It returns false if that plan was invalid, or
+// if no plan has been validated.
 func (r *Review) MeasureValid() (Stats, bool) {
 	if r.valid == nil {
 		return Stats{}, false

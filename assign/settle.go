@@ -13,9 +13,8 @@ var ErrUnsettled = errors.New("the group has not settled")
 // Settle simulates the rebalances of a cooperative group (KIP-429) until no
 // partition is withheld. It returns the final plan and the number of
 // rebalances, which is 1 if nothing had to be withheld. In each rebalance,
-// members receive the result of [Withhold], revoke their other partitions, and
-// claim their new assignment in the next generation. Membership does not
-// change, and g is not modified.
+// [Withhold] holds back the partitions that change owner, and their old owners
+// revoke them. Membership does not change, and g is not modified.
 //
 // Settle calls the assignor once and reuses its result in the follow-up
 // rebalance, as package member does. An assignor that follows the [Assignor]
@@ -23,8 +22,8 @@ var ErrUnsettled = errors.New("the group has not settled")
 //
 // limit is the maximum number of rebalances; 0 or less means 10. If partitions
 // are still withheld at the limit, Settle returns the last plan and an error
-// that wraps [ErrUnsettled]. This always happens if the assignor itself
-// withholds partitions. If the assignor fails or returns an invalid plan (a
+// that wraps [ErrUnsettled]. An assignor that sets [Plan.Withheld] itself
+// always causes this error. If the assignor fails or returns an invalid plan (a
 // [*PlanError]), Settle returns that error and rounds is 0.
 func Settle(g Group, a Assignor, limit int) (plan Plan, rounds int, err error) {
 	if limit <= 0 {

@@ -22,22 +22,22 @@ type Stats struct {
 	// count of any member.
 	CountSpread int `json:"countSpread"`
 
-	// TopicSpread measures the most unevenly spread topic. It is the difference
-	// between the highest and lowest number of that topic's partitions that any
-	// of its subscribers has.
+	// TopicSpread is like CountSpread, but for the most unevenly spread topic. For
+	// example, it is 3 if one subscriber has 5 partitions of that topic and
+	// another has only 2.
 	TopicSpread int `json:"topicSpread"`
 
 	// MaxLoad and MinLoad are the highest and the lowest load of any member.
 	MaxLoad float64 `json:"maxLoad"`
 	MinLoad float64 `json:"minLoad"`
 
-	// LowerBound is a value below which no plan for this group can bring MaxLoad.
-	// A plan whose MaxLoad is close to LowerBound is close to optimal. The bound
+	// LowerBound is a lower bound on the MaxLoad of any plan for this group. A
+	// plan whose MaxLoad is close to LowerBound is close to optimal. The bound
 	// cannot always be reached.
 	//
-	// It is at least the average load, which is the total weight divided by the
-	// total capacity of the subscribed members. It is higher if a few partitions
-	// are too heavy to be spread evenly.
+	// LowerBound is at least the average load, which is the total weight divided
+	// by the total capacity of the subscribed members. It is higher if a few
+	// partitions are too heavy to be spread evenly.
 	LowerBound float64 `json:"lowerBound"`
 
 	// MovedPartitions is the number of partitions that change owner, and

@@ -3,14 +3,15 @@ package assign
 import "slices"
 
 // Withhold converts a target assignment into the plan that is safe to send in
-// the current rebalance of a cooperative group (KIP-429). A partition that
-// another member still owns is moved from Assignment to Withheld; it can be
-// assigned once that member has revoked it and rejoined. The group has settled
-// when Withheld is empty.
+// the current rebalance of a cooperative group (KIP-429). If the target gives a
+// partition to a new owner, Withhold lists the partition in [Plan.Withheld]
+// instead of [Plan.Assignment]. The partition can be assigned once its current
+// owner has revoked it and rejoined. The group has settled when Withheld is
+// empty.
 //
-// [Group.Ownership] determines the current owner. If the target leaves a
-// partition with that owner, it is not withheld, even if other members also
-// claim it. Partitions that are not in g are left unchanged.
+// If several members claim a partition, [Group.Ownership] decides which one
+// owns it. A partition that stays with that owner is not withheld. Partitions
+// that are not in g are left unchanged.
 //
 // Withhold does not modify target, but the result may share slices with it, so
 // clone a slice before modifying it.

@@ -20,9 +20,9 @@
 // The required fields are "id", each topic's "name" and "partitions", and each
 // member's "id" and "topics". The other fields correspond to those of
 // [assign.Group] and [Options]. Field names are case-sensitive. Unknown fields,
-// duplicate fields, wrong types and trailing data are errors. null means
-// unknown, and is accepted for any optional field, a topic's partition count, a
-// partition's weight and a replica's rack.
+// duplicate fields, wrong types and trailing data are errors. Use null for an
+// unknown value. It is accepted in any optional field, as a topic's
+// "partitions", and inside "weights" and "racks".
 //
 // The output is a result, or an error for an invalid line:
 //

@@ -11,7 +11,8 @@ import (
 
 // Options configure the "balanced" assignor. Start from [DefaultOptions].
 type Options struct {
-	// PerTopic balances each topic and each topic class individually.
+	// PerTopic spreads each topic, and each [assign.Topic.Class], evenly over the
+	// members. If it is false, only each member's total load is balanced.
 	PerTopic bool
 
 	// Racks prefers to assign a partition to a member in the rack of the
@@ -21,8 +22,8 @@ type Options struct {
 	FollowerFetching bool
 
 	// Tolerance is how far a member's load may deviate from its fair share, as a
-	// fraction of that share, before partitions move. Here, 0 means
-	// [assign.Exact], whereas in [assign.Balanced] it selects the default.
+	// fraction of that share, before partitions move. Unlike in [assign.Balanced],
+	// 0 does not mean the default: it means as even as possible ([assign.Exact]).
 	Tolerance float64
 
 	// MaxMoves limits how many partitions change owner; 0 means no limit.

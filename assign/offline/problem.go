@@ -17,7 +17,8 @@ type Problem struct {
 	// and its members may subscribe to topics that it does not list.
 	Group assign.Group
 
-	// Assignors lists names from [Assignors]; nil means "balanced".
+	// Assignors names the assignors to run; nil means "balanced". The function
+	// [Assignors] returns the valid names.
 	Assignors []string
 
 	// Options configure the "balanced" assignor.

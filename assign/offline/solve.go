@@ -67,8 +67,8 @@ type Solver struct {
 	Settle bool
 }
 
-// Solve runs each assignor that p lists once, on the calling goroutine, and
-// checks each plan with [assign.Validate]. The whole call fails if p fails
+// Solve runs each of p.Assignors once, on the calling goroutine, and checks
+// each plan with [assign.Validate]. The whole call fails if p fails
 // [Problem.Check], or if any assignor fails or panics.
 func (s Solver) Solve(p Problem) (map[string]Outcome, error) {
 	if err := p.Check(); err != nil {

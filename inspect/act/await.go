@@ -10,9 +10,9 @@ import (
 	"github.com/groupkit/groupkit/inspect/internal/rpc"
 )
 
-// AwaitEmpty waits until a group has no members, polling once a second. If waiting is not nil, it
-// is called with the remaining members, initially and whenever they change. A stopped static member
-// remains until its session times out or it is removed.
+// AwaitEmpty waits until a group has no members, polling once a second. The optional callback
+// waiting receives the remaining members, initially and whenever they change. A stopped static
+// member remains until its session times out or it is removed.
 //
 // If ctx is done first, AwaitEmpty returns an error with [CodeGroupNotEmpty] that names the
 // members, or the reason why the group could not be described.

@@ -19,8 +19,8 @@ import (
 // caller's goroutine. If f fails, nothing is deleted, and the error has [CodeNotSaved].
 //
 // f receives a preview of the deletion and the current offsets. Store the offsets, and pass them to
-// [Actor.PlanUndo] to restore them. If the group's type does not support that, the offsets are
-// empty and the preview warns with [CodeNoUndo].
+// [Actor.PlanUndo] to restore them. The offsets of share and streams groups cannot be restored. For
+// those groups, f receives no offsets, and the preview warns with [CodeNoUndo].
 func (a *Actor) BeforeDelete(f func(preview inspect.Answer[*Removal], before SavedOffsets) error) *Actor {
 	with := *a
 	with.beforeDelete = f
@@ -86,8 +86,9 @@ func (a *Actor) DeleteGroup(ctx context.Context, group string) (inspect.Answer[*
 // PreviewDeleteOffsets returns the committed offsets that [Actor.DeleteOffsets] would delete.
 // [predict.AllPartitions] selects all partitions of a topic. Errors reports members that subscribe
 // to one of the topics ([CodeSubscribed]), and partitions without a committed offset
-// ([CodeNotCommitted]). A share group must be empty ([CodeGroupNotEmpty]), and its offsets are deleted
-// by topic ([CodeWholeTopics]). It returns an error if the committed offsets cannot be read.
+// ([CodeNotCommitted]). For a share group, Errors also reports any members ([CodeGroupNotEmpty]),
+// and topics that are only partly selected ([CodeWholeTopics]). The call returns an error if the
+// committed offsets cannot be read.
 //
 // It requires DESCRIBE on the group and its topics.
 func (a *Actor) PreviewDeleteOffsets(ctx context.Context, group string, partitions ...predict.TopicPartition) (inspect.Answer[*Removal], error) {

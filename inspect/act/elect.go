@@ -69,8 +69,8 @@ type Election struct {
 	From *int32 `json:"from"`
 	// Predicted is the new leader according to package predict, or nil for none.
 	Predicted *int32 `json:"predicted"`
-	// Reason is the election rule that selects the predicted leader. It is empty if the leader does
-	// not change.
+	// Reason is the rule by which Kafka's controller would choose the Predicted leader. It is empty
+	// if the leader does not change.
 	Reason predict.Rule `json:"reason"`
 	// To is the leader observed after the election. Nil if there is none or it was not checked.
 	To *int32 `json:"to"`
@@ -81,8 +81,8 @@ type Election struct {
 	// In a preview, Result is the predicted result. It is also the predicted result if the
 	// partition needed no election, because no request is sent then.
 	Result predict.ElectionResult `json:"result"`
-	// Done reports whether the controller responded for this partition, so that Election.Result and
-	// Election.To are observed rather than predicted.
+	// Done reports whether the controller responded for this partition. If so, Result and To are
+	// the actual outcome, not a prediction.
 	Done bool `json:"done"`
 }
 
@@ -99,10 +99,10 @@ func New(client *kgo.Client) *Actor {
 	return &Actor{client: client, in: inspect.New(client, inspect.SkipMinISR(), inspect.SkipGroups()), groupctl: []string{"groupctl"}}
 }
 
-// WithCommands returns a copy of the Actor that suggests a different command line. Some errors and
-// warnings suggest a groupctl command as a remedy, and the given words replace "groupctl" at the
-// start of that command. For example, pass "groupctl", "-b", "kafka:9092" to include the broker
-// address. The words appear in messages, so they must not contain secrets.
+// WithCommands returns a copy of the Actor that changes how errors and warnings suggest groupctl
+// commands. Each suggested command starts with the given words instead of "groupctl". For example,
+// pass "groupctl", "-b", "kafka:9092" to include the broker address. The words appear in messages,
+// so they must not contain secrets.
 func (a *Actor) WithCommands(words ...string) *Actor {
 	with := *a
 	with.groupctl = slices.Clone(words)
@@ -126,9 +126,9 @@ const (
 )
 
 // Preview predicts the election for the given partitions, or for all partitions if none is given,
-// without changing anything. [predict.AllPartitions] selects all partitions of a topic. Each
-// explicitly named partition gets a row, in argument order. Other partitions get a row only if they
-// need an election.
+// without changing anything. [predict.AllPartitions] selects all partitions of a topic. The result
+// has one [Election] for each partition that you name individually, in argument order. It includes
+// other partitions only if they need an election.
 //
 // Errors reports partitions that do not exist, partitions of unauthorized topics
 // ([inspect.CodeNotAuthorized]), and elections that would be rejected. The requests and ACLs are
@@ -221,8 +221,8 @@ func sortLike(rows []Election, named []predict.TopicPartition) {
 // have run get [ResultUnknown].
 //
 // Elect returns an error if nothing was done: no broker responded, the controller rejected the
-// whole request, an unclean election lacks consent ([CodeConsent]), or the brokers are older than
-// Kafka 2.4 and support only preferred elections ([inspect.CodeUnsupported]).
+// whole request, an unclean election lacks consent ([CodeConsent]), or an unclean election was
+// requested from brokers older than Kafka 2.4 ([inspect.CodeUnsupported]).
 //
 // It requires ALTER on the cluster, and the ACLs of Preview.
 func (a *Actor) Elect(ctx context.Context, kind Kind, partitions ...predict.TopicPartition) (inspect.Answer[[]Election], error) {

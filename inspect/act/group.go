@@ -24,7 +24,8 @@ const (
 	CodeSubscribed inspect.Code = "GROUP_SUBSCRIBED_TO_TOPIC"
 	// CodeWholeTopics means that the offsets of a share group can be deleted only for whole topics.
 	CodeWholeTopics inspect.Code = "WHOLE_TOPICS_ONLY"
-	// CodeNoUndo means that [Actor.PlanUndo] cannot restore the offsets of this type of group.
+	// CodeNoUndo means that [Actor.PlanUndo] cannot restore the deleted offsets, because they
+	// belong to a share or streams group.
 	CodeNoUndo inspect.Code = "NO_UNDO"
 	// CodeMemberNotFound means that the group has no such member.
 	CodeMemberNotFound inspect.Code = "MEMBER_NOT_FOUND"

@@ -32,10 +32,11 @@ const (
 	resetHold = 3 * stablePoll
 )
 
-// PlanLive converts a plan from [Actor.PlanReset], [Actor.PlanAgain] or [Actor.PlanUndo] for use
-// with [Actor.ResetLive], so that active members are no longer an error. ResetLive must pause the
-// group, which means that all members briefly revoke their partitions. If the group cannot be
-// paused, Answer.Errors has [CodeCannotPause] with the reason. PlanLive does not change the group.
+// PlanLive prepares a reset of a group whose members are running. It converts a plan from
+// [Actor.PlanReset], [Actor.PlanAgain] or [Actor.PlanUndo] for use with [Actor.ResetLive], and
+// removes the plan's [CodeGroupNotEmpty] error. ResetLive must pause the group, which means that
+// all members briefly revoke their partitions. If the group cannot be paused, Answer.Errors has
+// [CodeCannotPause] with the reason. PlanLive does not change the group.
 //
 // A group can be paused if it uses the classic protocol, and all its members are member.Member
 // instances from a groupkit version that supports live resets. An empty group needs no pause.
@@ -166,22 +167,22 @@ func notPausedBy(unable []string) string {
 // save is nil, the reset cannot be undone.
 //
 // The members keep committing until the group is paused, so the result can differ from the plan.
-// The From, Again and Skipped fields of each [PartitionReset] are recomputed from the last commits.
-// A [ShiftBy] position is also relative to those commits. All other target offsets stay as planned.
-// A group without members needs no pause, and is reset with [Actor.Reset].
+// ResetLive uses their last commits to recompute [PartitionReset.From], [PartitionReset.Again],
+// [PartitionReset.Skipped], and the targets of a [ShiftBy]. All other target offsets stay as
+// planned. A group without members needs no pause, and is reset with [Actor.Reset].
 //
 // If another live reset has changed one of the partitions since the plan was made, ResetLive fails
-// with [CodeCannotPause]. This keeps it from undoing that reset before the members have acted on
-// it.
+// with [CodeCannotPause]. Otherwise the second reset could overwrite the first before the members
+// had acted on it.
 //
 // ResetLive joins the group with a temporary client, which copies the options of the Actor's client
 // except its hooks. It is therefore safe to create the Actor with the client of one of the group's
 // members.
 //
 // If a member, the group leader or the coordinator fails, ResetLive retries until ctx is done. If
-// this process dies, the group resumes after 10 s, from either the old or the planned offsets. An
-// error with [CodeCannotPause] means that nothing was changed. Each offset that does not have its
-// planned value is reported in Errors with [CodeNotReset].
+// the process that calls ResetLive dies, the group resumes after 10 s, from either the old or the
+// planned offsets. An error with [CodeCannotPause] means that nothing was changed. Each offset that
+// does not have its planned value is reported in Errors with [CodeNotReset].
 //
 // It requires READ on the group and the topics, and the ACLs of PlanReset.
 func (a *Actor) ResetLive(ctx context.Context, plan inspect.Answer[*Reset], save func(SavedOffsets) error) (inspect.Answer[*Reset], error) {

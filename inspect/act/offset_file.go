@@ -43,12 +43,12 @@ func ReadPosition(text io.Reader, group string) (Position, error) {
 //	topic,partition,offset
 //
 // This is the format of --export and --from-file in kafka-consumer-groups.sh. In a file for several
-// groups, every line starts with the group, and lines of other groups are skipped. Mixing the two
-// formats is an error.
+// groups, every line starts with the group, and lines of other groups are skipped. A file must not
+// mix lines with and without a group.
 //
-// Semicolons or whitespace may replace the commas. Empty lines, trailing separators and comments that
-// start with # are ignored. An optional header row names the columns, which may then be in any order
-// and include others.
+// Semicolons or whitespace may replace the commas. Empty lines, trailing separators and comments
+// that start with # are ignored. If a header row names the columns, they may be in any order, and
+// extra columns are allowed.
 //
 // The limits are 64 KiB per line and a million offsets. Errors include the line number.
 func ReadOffsets(text io.Reader, group string) (map[predict.TopicPartition]int64, error) {

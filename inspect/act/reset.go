@@ -107,10 +107,10 @@ type Commit struct {
 // nearest valid one, with a warning. Errors reports active members ([CodeGroupNotEmpty]) and each
 // partition that could not be planned; [Actor.Reset] rejects such a plan.
 //
-// The warning [CodeKeepsState] means that the application appears to be Kafka Streams or Flink,
-// which offsets alone do not rewind. [CodeRewindsCopies] means that retries or replays would be
-// repeated. [CodeFutureTime], [CodeTimestampAsOffset] and [CodeSkipsNoRecord] name likely mistakes
-// in the position.
+// The warning [CodeKeepsState] means that the group appears to use Kafka Streams or Flink, whose
+// state a reset does not rewind. [CodeRewindsCopies] means that the reset also rewinds the group's
+// retry or replay topics. [CodeFutureTime], [CodeTimestampAsOffset] and [CodeSkipsNoRecord] name
+// likely mistakes in the position.
 //
 // It requires DESCRIBE on the group and the topics.
 func (a *Actor) PlanReset(ctx context.Context, group string, position Position, partitions ...predict.TopicPartition) (inspect.Answer[*Reset], error) {

@@ -15,8 +15,8 @@ const CodeTopicRecreated inspect.Code = "TOPIC_RECREATED"
 
 // PlanUndo plans a reset to the offsets that a reset or a deletion saved. Offsets are restored with
 // their commit metadata. If a partition had no committed offset when the offsets were saved, its
-// offset is deleted. Package member keeps a fencing token (member.Fence) in the commit metadata.
-// That token keeps its current value, because it must never decrease.
+// offset is deleted. A fencing token (member.Fence) in the commit metadata is not restored, because
+// it must never decrease.
 //
 // As with [Actor.PlanReset], an offset that is now out of range is replaced by the nearest valid
 // one, with a warning. If a topic was recreated since the offsets were saved, it warns with
@@ -58,14 +58,14 @@ func recreatedTopics(plan *Reset, was, now map[string]string) (warnings []inspec
 	return warnings
 }
 
-// PlanAgain revalidates an earlier plan, possibly from another process, against the current state.
-// The target offsets stay the same, and their effect is recomputed. Plans can be stored with
-// encoding/json.
+// PlanAgain checks an earlier plan against the group's current offsets, and returns a new plan. Use
+// it to apply a plan that was stored with encoding/json. The target offsets stay the same, but the
+// numbers of repeated and skipped offsets are recomputed.
 //
-// [Actor.Reset] rejects the new plan if it has Errors. These report each partition in which the
-// group has committed since the earlier plan ([CodeOffsetsMoved]), or whose target is now out of
-// range ([CodeOutOfRange]). If the argument anyway is true, both are warnings instead. An
-// out-of-range target is then replaced by the nearest valid offset.
+// The new plan has Errors if the group has committed in a partition since the earlier plan
+// ([CodeOffsetsMoved]), or if a target is now out of range ([CodeOutOfRange]). [Actor.Reset]
+// rejects such a plan. Set anyway to true to turn both errors into warnings, and to replace an
+// out-of-range target with the nearest valid offset.
 //
 // The new plan inherits the errors of the earlier plan, except [CodeGroupNotEmpty] and
 // [CodeCannotPause]. It checks again whether the group has members. In other respects, PlanAgain

@@ -19,9 +19,10 @@ import (
 const (
 	// CodeOutOfRange means that the requested offset is outside the partition's offset range.
 	CodeOutOfRange inspect.Code = "OFFSET_OUT_OF_RANGE"
-	// CodeOtherCluster means that the offsets were saved on another cluster.
+	// CodeOtherCluster means that a stored plan or [SavedOffsets] comes from another cluster.
 	CodeOtherCluster inspect.Code = "OTHER_CLUSTER"
-	// CodeNotSaved means that nothing was changed, because the current offsets could not be saved.
+	// CodeNotSaved means that nothing was changed, because the callback that saves the current
+	// offsets failed.
 	CodeNotSaved inspect.Code = "NOT_SAVED"
 	// CodeOffsetsMoved means that the group has committed since the plan was made.
 	CodeOffsetsMoved inspect.Code = "OFFSETS_MOVED"
@@ -29,7 +30,7 @@ const (
 	CodeNotReset inspect.Code = "NOT_RESET"
 )
 
-// Reset applies a plan from [Actor.PlanReset] or [Actor.PlanUndo] unchanged. It first calls save
+// Reset commits the offsets planned by [Actor.PlanReset] or [Actor.PlanUndo]. It first calls save
 // with the current offsets, and changes nothing if save fails. If save is nil, the reset cannot be
 // undone. Afterwards it reads all offsets back, and reports each mismatch in Errors with
 // [CodeNotReset].

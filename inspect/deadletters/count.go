@@ -13,22 +13,23 @@ type Counts struct {
 	Topic string `json:"topic"`
 	// Letters is the total number of dead-letter records.
 	Letters int64 `json:"letters"`
-	// Ordinary is the number of other records, which have no dead-letter headers.
+	// Ordinary is the number of records in the topic that have no dead-letter headers.
 	Ordinary int64 `json:"ordinary"`
 	// Kinds has one entry per combination of error, origin topic and group, sorted by descending
 	// count. It holds at most the 1,000 most frequent combinations. If the topic has more, the
 	// counts are approximate: each can be too low by up to 0.1% of Letters.
 	Kinds []Kind `json:"kinds"`
-	// Others is the number of dead-letter records that are not counted in Kinds.
+	// Others is the number of dead-letter records that Kinds leaves out because of its size limit.
 	Others int64 `json:"others"`
-	// Hidden is the number of offsets that cannot be read until an open transaction ends, whether or
-	// not their records match the filter.
+	// Hidden is the number of offsets that cannot be read until an open transaction ends. The
+	// filter does not apply to this count.
 	Hidden int64 `json:"hidden"`
 }
 
 // Kind counts the dead-letter records with the same error, origin topic and group.
 type Kind struct {
-	// Topic and Group are the origin topic and the group that failed, or nil if not in the headers.
+	// Topic is the topic that the records came from, and Group is the group that failed to process
+	// them. Each is nil if not in the headers.
 	Topic *string `json:"topic"`
 	Group *string `json:"group"`
 	// Error is the error message, with IDs replaced by # so that similar errors count together. It
@@ -104,7 +105,7 @@ func (t *Topic) ordinaryRecords(has string, letters bool) inspect.Problem {
 	return inspect.Problem{Code: CodeOriginUnknown, Target: t.name, Message: message}
 }
 
-// CodeManyKinds means that the records are too varied. Either they have more combinations of error,
-// origin topic and group than [Counts.Kinds] can hold, or more combinations of group and topic than
-// one replay can handle.
+// CodeManyKinds means that you need a narrower [Filter]. [Topic.Count] warns with it if
+// [Counts.Kinds] is incomplete. [Topic.PlanReplay] fails with it if the records come from too many
+// groups and topics.
 const CodeManyKinds inspect.Code = "MANY_KINDS"

@@ -30,7 +30,7 @@ type Letter struct {
 	// Error is the processing error, or nil if not in the headers. For a Java exception it is the
 	// class and message of the root cause.
 	Error *string `json:"error"`
-	// Replays is the number of times that it was replayed and failed again.
+	// Replays is the number of times that the record was replayed and failed again.
 	Replays int64 `json:"replays"`
 	// Record is the dead-letter record as fetched.
 	Record *kgo.Record `json:"-"`

@@ -19,9 +19,9 @@ import (
 // CodeNotSent means that a replay stopped before all records were sent.
 const CodeNotSent inspect.Code = "NOT_SENT"
 
-// Replay applies a plan from [Topic.PlanReplay] unchanged. It sends rate records per second, or as
-// fast as possible if rate is 0. Each record keeps its original key, value and headers, and gets
-// headers with its origin and replay count.
+// Replay sends the records that [Topic.PlanReplay] selected. rate is in records per second, and 0
+// means no limit. Each record keeps its original key, value and headers, and gets headers with its
+// origin and replay count.
 //
 // Replay commits its progress after each batch of at most 500 records. If the process is killed,
 // the next replay of the same [Request] therefore duplicates at most one batch.
@@ -32,8 +32,8 @@ const CodeNotSent inspect.Code = "NOT_SENT"
 //   - Another replay of the same request is running.
 //   - The destination rejects a record. Use [Request.Skip] to get past it.
 //
-// Errors then has [CodeNotSent]. [Replay.Sent] counts the acknowledged records, which the next
-// replay does not send again.
+// If Replay stops early, the answer's Errors has [CodeNotSent]. [Replay.Sent] counts the
+// acknowledged records, which the next replay does not send again.
 //
 // It requires WRITE on the destination topics, READ on the group that stores the progress
 // ([Replay.Progress]), and the ACLs of PlanReplay.

@@ -25,7 +25,8 @@ const (
 	// CodeNotRead means that a group does not consume the topic to which its records would be
 	// replayed.
 	CodeNotRead inspect.Code = "NOT_READ"
-	// CodeOtherReaders means that other groups would also receive the records.
+	// CodeOtherReaders means that groups other than the one that failed would also receive the
+	// replayed records.
 	CodeOtherReaders inspect.Code = "OTHER_READERS"
 	// CodeCameBack means that some records are not replayed, because they have already been
 	// replayed [Request.MaxReplays] times and failed each time.
@@ -44,19 +45,17 @@ const DefaultReplays = 3
 // group's members must set it as member.Config.ReplayTopic.
 type Request struct {
 	Filter Filter `json:"filter"`
-	// ReplayTopic overrides the name of the replay topic.
+	// ReplayTopic is the topic to send the records to. The default is "<group>.replay".
 	ReplayTopic string `json:"replayTopic,omitempty"`
 	// ToOrigin sends records to their origin topics, where every subscribed group receives them.
 	ToOrigin bool `json:"toOrigin,omitempty"`
-	// Group is the group to replay to if a record's headers name none. It also applies to records
-	// from Kafka Connect, whose headers name only the connector. If Group is empty, their group is
-	// derived from the connector's name.
+	// Group is the group to replay to if a record's headers name no group. Kafka Connect's headers
+	// name only the connector, so for its records Group defaults to "connect-" plus that name.
 	Group string `json:"group,omitempty"`
 	// MaxReplays limits how often a record is replayed. The default is [DefaultReplays].
 	MaxReplays int64 `json:"-"`
-	// Skip lists records to leave out, such as one that the destination rejects. Changing
-	// Request.Skip or Request.MaxReplays does not start a new replay: the request still resumes
-	// from its saved progress.
+	// Skip lists records to leave out, such as one that the destination rejects. If you repeat a
+	// request with a different Skip or MaxReplays, the replay still resumes where it stopped.
 	Skip []Place `json:"-"`
 }
 
@@ -101,8 +100,9 @@ type Route struct {
 // maxRoutes bounds the size of a plan.
 const maxRoutes = 1000
 
-// PlanReplay plans a replay without changing the cluster. The plan starts where the same request
-// last finished or was interrupted, and ends at the current end of the topic.
+// PlanReplay plans a replay without changing the cluster. The plan covers records up to the current
+// end of the topic. If the same request was replayed before, the plan starts where that replay
+// stopped.
 //
 // Errors has [CodeGroupUnknown] if records name no group, and [CodeNotRead] if a group does not
 // consume its destination topic. [Topic.Replay] rejects a plan with errors. Warnings has

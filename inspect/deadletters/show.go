@@ -17,8 +17,8 @@ type Letters struct {
 }
 
 // Find returns the first records that match a filter, up to the given limit. Records without
-// dead-letter headers are included, with a warning. Apart from keeping these records in memory, it
-// behaves like [Topic.Count].
+// dead-letter headers are included, with a warning. Find keeps all returned records in memory. Its
+// errors and ACLs are those of [Topic.Count].
 func (t *Topic) Find(ctx context.Context, filter Filter, limit int) (inspect.Answer[*Letters], error) {
 	var answer inspect.Answer[*Letters]
 	l, err := find(ctx, t, &filter, &answer)

@@ -29,7 +29,7 @@ type Topic struct {
 type Option func(*Topic)
 
 // OnProgress sets a function that is called after each fetch, on the reading goroutine, with the
-// number of offsets read and the total.
+// number of offsets read so far and the total number to read.
 func OnProgress(progress func(read, all int64)) Option {
 	return func(t *Topic) { t.progress = progress }
 }

@@ -33,16 +33,15 @@ type Options struct {
 	// WeighLag sets each partition's weight to the group's lag in it, in records. If the group has
 	// no lag, partitions have no weights.
 	WeighLag bool
-	// WeighLoad sets each partition's weight to its measured demand; see [inspect.PartitionLoad].
-	// If the group reports no load, partitions have no weights. WeighLoad is ignored if WeighLag is
-	// set.
+	// WeighLoad sets each partition's weight to the load that members with AutoBalance measure; see
+	// [inspect.PartitionLoad]. If the group reports no load, partitions have no weights. WeighLoad
+	// is ignored if WeighLag is set.
 	//
-	// Weights are percentages of what the median member can handle, and that member's Capacity is
-	// 1. For example, a total weight of 150 on a member with Capacity 2 keeps it 75% busy. If no
-	// member's capacity is known, a weight of 100 means one continuously busy handler call.
+	// A total weight of 100 fully occupies the median member, which gets Capacity 1. A member with
+	// Capacity 2 and a total weight of 150 is therefore 75% busy. If no member's capacity is known,
+	// a weight of 100 keeps one handler busy all the time.
 	//
-	// A slower member measures a higher demand for the same work. Weights are not corrected for
-	// that.
+	// Load is measured in handler time, so a partition weighs more while a slow member owns it.
 	WeighLoad bool
 }
 
@@ -70,8 +69,8 @@ func (r *reader) warn(code inspect.Code, target, format string, args ...any) {
 // Read reads a classic or consumer (KIP-848) group: its members with their subscriptions, owned
 // partitions, racks and traits, and the topics' partitions with the racks of their replicas. A
 // member with an unknown subscription is assumed to subscribe to its assigned topics, with a
-// warning. If a classic group is rebalancing, Read retries until it is stable or ctx runs out of
-// time.
+// warning. If a classic group is rebalancing, Read retries until the group is stable or ctx
+// expires.
 //
 // Read fails if essential data is missing, such as the group's members or their topics' partitions.
 // Data is then nil, and the error joins all of the answer's Errors. If only less important data is

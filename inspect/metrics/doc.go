@@ -11,9 +11,9 @@
 // # Failures
 //
 // If a poll fails, the affected metrics keep their last known values, so a broker outage never
-// appears as zero or absent lag. groupkit_group_look_failed and groupkit_look_problems report the
-// failure, labeled with a Code from package inspect/problem. groupkit_group_look_timestamp_seconds
-// is the time of the last successful poll.
+// appears as zero or absent lag. The metrics groupkit_group_look_failed and groupkit_look_problems
+// (a "look" is a poll) report the failure, labeled with a Code from package inspect/problem.
+// groupkit_group_look_timestamp_seconds is the time of the last successful poll.
 //
 // An empty group still reports its lag, which grows. A deleted group has no series. Counters start
 // at 0 when the process starts, and when a group is recreated.

@@ -19,7 +19,7 @@ import (
 
 // Options configures an [Exporter]. The zero value is ready to use.
 type Options struct {
-	// Groups are the groups to monitor, whether or not they exist. Empty means all.
+	// Groups are the groups to monitor. They need not exist yet. An empty list means all groups.
 	Groups []string
 	// Exclude, if set, returns true for groups that should not be exported. It is called once for
 	// each discovered group, but not for groups named in Groups. It runs on the goroutines of
@@ -30,14 +30,15 @@ type Options struct {
 	// Every is the interval between lag polls. 0 means 30 seconds. With many groups, Rate can make
 	// a poll take longer.
 	Every time.Duration
-	// MaxSeries limits the number of series per scrape. 0 means 50,000. Above the limit, groups
-	// with neither members nor lag are dropped first, then those with the least lag. Partitions are
-	// dropped in the same order.
+	// MaxSeries limits the number of series per scrape. 0 means 50,000. Above the limit, the series
+	// of partitions are dropped first, starting with the least lag; stalled partitions go last. If
+	// that is not enough, groups are dropped: first empty groups without lag, then those with the
+	// least lag.
 	MaxSeries int
 	// NoAge disables the record age metrics, which fetch one record from each partition with lag.
 	NoAge bool
-	// StallAfter is how long records may wait in an assigned partition, without a change of its
-	// committed offset, before it counts as stalled. 0 means one minute.
+	// StallAfter is the threshold for stalls. An assigned partition counts as stalled if it has
+	// waiting records and its committed offset has not changed for this long. 0 means one minute.
 	StallAfter time.Duration
 	// Logger receives a message when polling fails and when it recovers. Nil disables logging.
 	Logger *slog.Logger

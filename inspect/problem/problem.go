@@ -25,7 +25,7 @@ type Code string
 const (
 	// Unreachable: the cluster, or a required broker, could not be reached.
 	Unreachable Code = "BROKER_UNREACHABLE"
-	// Timeout: the deadline passed, or one step used up its share of the time.
+	// Timeout: the deadline passed, or one of the call's requests used up the time allotted to it.
 	Timeout Code = "TIMEOUT"
 	// Canceled: the context was canceled.
 	Canceled Code = "CANCELED"
@@ -46,8 +46,8 @@ const (
 	NodeNotFound Code = "NODE_NOT_FOUND"
 	// Reassigning: replicas of partitions are being added or removed.
 	Reassigning Code = "REASSIGNING"
-	// NoEffect: a step of a prediction stops a node that is already down, or restarts a node that
-	// is already up.
+	// NoEffect: a step passed to inspect.Inspector.Predict stops a node that is already down, or
+	// restarts a node that is already up.
 	NoEffect Code = "NO_EFFECT"
 	// OffsetsTopicAbsent: __consumer_offsets does not exist yet, so no group has a coordinator.
 	OffsetsTopicAbsent Code = "OFFSETS_TOPIC_ABSENT"
@@ -78,10 +78,11 @@ const (
 	Migrating Code = "MIGRATING_TO_KRAFT"
 	// Rebalancing: the group is rebalancing.
 	Rebalancing Code = "GROUP_REBALANCING"
-	// RecordNotFound: the group's record was not found in __consumer_offsets within the read
-	// limits.
+	// RecordNotFound: the group's metadata record is not in __consumer_offsets, or reading stopped
+	// at a size or time limit before finding it.
 	RecordNotFound Code = "GROUP_RECORD_NOT_FOUND"
-	// RecordUnreadable: the group's record, or the log around it, cannot be decoded.
+	// RecordUnreadable: the group's metadata record in __consumer_offsets, or the log around it,
+	// cannot be decoded.
 	RecordUnreadable Code = "GROUP_RECORD_UNREADABLE"
 	// RecordStale: the group's latest record in __consumer_offsets is out of date, because the
 	// leader that it names is no longer a member.
@@ -108,7 +109,8 @@ const (
 	// SubscribedByPattern: a member subscribes with a regular expression that the broker resolves,
 	// so its topics are unknown.
 	SubscribedByPattern Code = "SUBSCRIBED_BY_PATTERN"
-	// EventsSkipped: a member event log has unreadable lines, or no lines about the group.
+	// EventsSkipped: a log file passed to "groupctl group explain --events" has unreadable lines,
+	// or no lines about the group.
 	EventsSkipped Code = "EVENTS_SKIPPED"
 )
 
@@ -150,10 +152,9 @@ func (e BrokerError) Error() string { return fmt.Sprintf("broker %d: %v", e.Node
 // Unwrap returns the underlying error.
 func (e BrokerError) Unwrap() error { return e.Err }
 
-// From converts the error of a failed request into a Problem. target becomes [Problem.Target].
-// doing describes the failed action, such as "describe the group"; the message puts "cannot" before
-// it. acl is the ACL that the request requires, such as "DESCRIBE on the group", which the message
-// names if access was denied.
+// From converts the error of a failed request into a Problem. target becomes [Problem.Target]. The
+// argument doing is the failed action: "describe the group" gives the message "cannot describe the
+// group…". If access was denied, the message also names acl, such as "DESCRIBE on the group".
 func From(err error, target, doing, acl string) Problem {
 	p := Problem{Target: target, Cause: err}
 	who := "the broker"

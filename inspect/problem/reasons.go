@@ -28,10 +28,9 @@ func (r *Reasons) Add(name string, err error) {
 	r.names[reason] = append(r.names[reason], name)
 }
 
-// Problems calls the function problem once per distinct error, and returns the results. The
-// function's argument "which" lists the affected names, formatted for a message. Its argument
-// "target" is the value for [Problem.Target]: the name if only one is affected, and otherwise
-// "cluster".
+// Problems returns one [Problem] per distinct error, built by the given callback. The callback
+// receives the error, the affected names as formatted by [FewOf], and a value for [Problem.Target].
+// That value is the affected name, or "cluster" if there are several.
 func (r *Reasons) Problems(problem func(err error, which, target string) Problem) []Problem {
 	var all []Problem
 	for _, reason := range r.order {

@@ -22,9 +22,9 @@ const (
 // The default port is 2181.
 //
 // In the result, [inspect.Controller.ZooKeeper] is set, and the KRaft quorum fields are nil. The
-// controller epoch comes from /controller_epoch, which is incremented in the transaction that
-// creates /controller; both values belong to the same election. During a KRaft migration, Mode is
-// the mode of the active controller, and the warning [inspect.CodeMigrating] describes the stage.
+// controller and its epoch (/controller_epoch) always come from the same election. During a KRaft
+// migration, Mode is the mode of the active controller, and the warning [inspect.CodeMigrating]
+// describes the stage.
 //
 // If /controller does not exist, Errors has [inspect.CodeNoLeader]. The returned error is non-nil
 // only if ZooKeeper did not respond, and is an [inspect.Problem].

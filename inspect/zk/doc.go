@@ -7,16 +7,17 @@
 // # Controller election in ZooKeeper mode
 //
 // Every broker tries to create the ephemeral znode /controller, and the one that succeeds is the
-// controller. When its session ends, the znode disappears and all brokers try again. The same
-// transaction increments /controller_epoch, which lets brokers reject requests from a former
-// controller (KafkaZkClient.registerControllerAndIncrementControllerEpoch).
+// controller. The winner increments /controller_epoch in the same transaction
+// (KafkaZkClient.registerControllerAndIncrementControllerEpoch), so that brokers can reject
+// requests from a former controller. When the controller's session ends, /controller disappears and
+// all brokers try again.
 //
-// During a KRaft migration (KIP-866), the KRaft controller claims /controller with a persistent
-// znode that holds its epoch as kraftControllerEpoch, so that no broker can take over. It records
-// its progress in /migration. [inspect.Controller].Mode is the mode of the active controller, and
-// [inspect.Migration].Stage is the stage of the migration. After the migration, ZooKeeper is no
-// longer updated, so use [inspect.Inspector.Controller] instead. You can switch to it as soon as
-// one broker runs in KRaft mode.
+// During a KRaft migration (KIP-866), the KRaft controller makes /controller a persistent znode, so
+// that no broker can take over. It records the migration's progress in /migration.
+// [inspect.Controller].Mode is the mode of the active controller, and [inspect.Migration].Stage is
+// the stage of the migration. After the migration, ZooKeeper is no longer updated, so use
+// [inspect.Inspector.Controller] instead. That method works as soon as one broker runs in KRaft
+// mode.
 //
 // # Access
 //

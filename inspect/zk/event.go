@@ -18,8 +18,8 @@ const (
 	// BrokersChanged: brokers' sessions began or ended.
 	BrokersChanged Kind = "brokersChanged"
 	// MigrationChanged: the KRaft migration started, reached another stage, moved to another KRaft
-	// controller, or was rolled back. Its end is not reported, because ZooKeeper does not record
-	// it.
+	// controller, or was rolled back. There is no event when the migration completes, because
+	// ZooKeeper does not record that.
 	MigrationChanged Kind = "migrationChanged"
 	// Disconnected: no ZooKeeper server responds. Changes in the meantime are reported after
 	// Reconnected.

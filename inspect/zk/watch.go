@@ -18,13 +18,13 @@ const retryPause = time.Second
 // in the order observed. connect is as for [Controller].
 //
 // It uses ZooKeeper watches on /controller, /brokers/ids and /migration, and does not poll. If
-// changes happen faster than they can be read, it reports the last one and the number missed. A
-// dead broker is detected when its session expires, after zookeeper.session.timeout.ms (18 s by
-// default).
+// several elections happen before Watch can read the znode, it reports the last one and counts the
+// others in [Event.Missed]. A dead broker is detected when its session expires, after
+// zookeeper.session.timeout.ms (18 s by default).
 //
-// The sequence survives lost connections and sessions, and ends when ctx is done. It yields an
-// error, an [inspect.Problem], only if the initial read fails, and then ends. Events are yielded on
-// the caller's goroutine, and further changes wait while it handles one.
+// The sequence survives lost connections and sessions, and ends when ctx is done. If the initial
+// read fails, the sequence yields an [inspect.Problem] and ends. It yields no other errors. Events
+// are yielded on the caller's goroutine, so a slow loop body delays later events.
 func Watch(ctx context.Context, connect string, options ...Option) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)
