@@ -19,6 +19,7 @@ import (
 )
 
 func TestResetsMatchKafkasTool(t *testing.T) {
+	cluster.Full(t)
 	t.Parallel()
 	resetsMatchKafkasTool(t, cluster.Shared(t))
 }
