@@ -36,13 +36,13 @@ that replica is live and in sync. Add --execute to run it. No records are lost.
 
 Without a topic, it covers all partitions that need an election, including internal topics.
 
-  EXPECTED, RESULT                MEANING
+  OUTCOME                         MEANING
   ELECTED                         the broker shown becomes the leader
   ELECTION_NOT_NEEDED             the preferred replica is already the leader
   PREFERRED_LEADER_NOT_AVAILABLE  the preferred replica is down or out of sync
   UNKNOWN                         the controller did not respond
 
-A preview shows the EXPECTED outcome. With --execute, RESULT is the controller's response;
+A preview shows the outcome in the EXPECTED column, and --execute in the RESULT column;
 partitions that need no election are left out of the request. -o json uses the same values.
 
 The exit code is 5 if the election is rejected for some partitions, for example because
@@ -75,13 +75,13 @@ broker of an in-sync or eligible replica instead: 'topic leaders --offline' show
 
 Without a topic, it covers all offline partitions.
 
-  EXPECTED, RESULT                MEANING
+  OUTCOME                         MEANING
   ELECTED                         the broker shown becomes the leader
   ELECTION_NOT_NEEDED             the partition already has a leader
   ELIGIBLE_LEADERS_NOT_AVAILABLE  all replicas are down, so the partition stays offline
   UNKNOWN                         the controller did not respond
 
-A preview shows the EXPECTED outcome. With --execute, RESULT is the controller's response;
+A preview shows the outcome in the EXPECTED column, and --execute in the RESULT column;
 partitions that need no election are left out of the request. -o json uses the same values.
 
 Needs DESCRIBE on the cluster and the topics, and DESCRIBE_CONFIGS on the topics. --execute
