@@ -10,7 +10,7 @@ PLUGINS := plugin/otel plugin/prom
 # Modules whose code is checked.
 MODULES := . examples/stateful integration integration/browser simulate bench tools $(PLUGINS)
 
-.PHONY: help demo kafka playground test unit unit-member unit-others simulate fuzz integration full predict soak lint vulncheck bench bench-deploy bench-skew bench-inspect cost
+.PHONY: help demo kafka playground test unit unit-race unit-modules simulate fuzz integration full predict soak lint vulncheck bench bench-deploy bench-skew bench-inspect cost
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | expand -t 14
@@ -34,9 +34,7 @@ playground: ## build the `groupctl demo --web` page as a static site
 
 test: ## unit tests, simulations and tests on a real Kafka; on Debian as root it installs what is missing
 	rm -rf .cache/tests
-	simulate/build.sh >/dev/null # first, because two installations of packages cannot overlap
-	$(MAKE) -j2 unit simulate
-	$(MAKE) integration
+	$(MAKE) unit simulate integration
 	scripts/get-plugins.sh $(PLUGINS)
 	scripts/slowest.sh
 
@@ -59,19 +57,19 @@ unit: export GORACE ?= atexit_sleep_ms=0
 unit: export GOGC ?= 400
 unit: ## tests that need no Kafka, most with the race detector
 	scripts/c-compiler.sh
-	@MAKEFLAGS= $(MAKE) --no-print-directory -j2 unit-member unit-others
+	scripts/gotest.sh $(TAGS) -timeout 20m $(PURE)
+	cd integration && ../scripts/gotest.sh $(TAGS) ./released/...
+	@$(MAKE) --no-print-directory -j2 unit-race unit-modules
 
-unit-member:
-	scripts/gotest.sh $(RACE) $(TAGS) -timeout 20m ./member
+# Packages start in the order in which they are named, and member takes longest.
+unit-race:
+	scripts/gotest.sh $(RACE) $(TAGS) -timeout 20m ./member $$(go list ./... | grep -vxF "$$(go list $(PURE) $(HEAVY))")
 
-# These yield to member and the simulation, which take longest and use one processor each.
-unit-others:
-	nice scripts/gotest.sh $(TAGS) -timeout 20m $(PURE)
-	cd integration && nice ../scripts/gotest.sh $(TAGS) ./released/...
-	for plugin in $(PLUGINS); do ( cd $$plugin && nice ../../scripts/gotest.sh $(RACE) $(TAGS) ./... ) || exit 1; done
-	cd tools && nice ../scripts/gotest.sh ./...
-	nice scripts/gotest.sh -cpu 1 $(TAGS) -timeout 20m $(HEAVY)
-	nice scripts/gotest.sh $(RACE) $(TAGS) -timeout 20m $$(go list ./... | grep -vxF "$$(go list ./member $(PURE) $(HEAVY))")
+# Each of these keeps one processor busy at most, so they run beside the others.
+unit-modules:
+	scripts/gotest.sh -p 1 -cpu 1 $(TAGS) -timeout 20m $(HEAVY)
+	for plugin in $(PLUGINS); do ( cd $$plugin && ../../scripts/gotest.sh $(RACE) $(TAGS) ./... ) || exit 1; done
+	cd tools && ../scripts/gotest.sh ./...
 
 simulate: ## members against Kafka's coordinator in virtual time; SEED, WALKS or HOURS select only the random runs
 	$(if $(SEED)$(WALKS)$(HOURS),,simulate/test.sh)
