@@ -15,7 +15,8 @@
 //   - It proposes nothing while costs are changing across the group.
 //   - It plans for long-term averages if a topic's rates have not kept their levels for minutes.
 //   - The rebalance uses the weights and the assignor of the dry run.
-//   - Rebalances that follow each other closely are ever further apart.
+//   - Rebalances that follow each other closely are ever further apart, up to 15 minutes,
+//     or 4 minutes while a member is overloaded and no rebalance was vetoed.
 //   - A partition that reports nothing keeps its last cost, or else has its topic's mean.
 //   - No note can make a weight or capacity invalid.
 //
