@@ -136,3 +136,21 @@ func TestAnnouncementsKeepKIP848MembersOutUntilARebalanceWithoutThem(t *testing.
 		awaitShare(t, c, leader, follower)
 	})
 }
+
+// The previous owner revokes a partition at its own heartbeat, whenever that is. The new member must not take
+// another heartbeat interval to notice.
+func TestANewKIP848MemberGetsRevokedPartitionsPromptly(t *testing.T) {
+	for phase := range 5 {
+		simulate(t, Setup{Last: 50}, func(t *T, c *Cluster) {
+			cfg := member.Config{GroupProtocol: member.ConsumerProtocol}
+			owner := c.Host("owner").Join(cfg, nil)
+			time.Sleep(time.Minute + time.Duration(phase)*time.Second)
+			joiner := c.Host("joiner").Join(cfg, nil)
+			time.Sleep(20 * time.Second)
+			revoked, assigned := lastOf(owner, member.EventRevoked), lastOf(joiner, member.EventAssigned)
+			if gap := assigned.Time.Sub(revoked.Time); len(assigned.Assigned) == 0 || gap < 0 || gap > 600*time.Millisecond {
+				t.Errorf("the new member got %v %s after the owner revoked them, want partitions within 600ms", assigned.Assigned, gap)
+			}
+		})
+	}
+}

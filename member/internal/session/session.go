@@ -68,6 +68,7 @@ type Session struct {
 	created          atomic.Pointer[kgo.Client] // known before the first request
 	usesKIP848       atomic.Bool                // the protocol of the client's last join
 	switched         chan struct{}              // capacity 1: usesKIP848 became true
+	admitted         chan struct{}              // capacity 1: the coordinator accepted a KIP-848 join
 	rejoining        atomic.Bool                // a KIP-848 member is in a rebalance of the classic fallback
 	rangeUnsupported atomic.Bool                // the brokers' group.consumer.assignors omits range
 	synced           atomic.Pointer[time.Time]  // when the last SyncGroup or successful KIP-848 heartbeat was sent
@@ -86,7 +87,7 @@ type Session struct {
 
 // New returns a session. Pass its Opts to the client, and then call Attach and Run.
 func New(cfg Config) *Session {
-	s := &Session{cfg: cfg, switched: make(chan struct{}, 1)}
+	s := &Session{cfg: cfg, switched: make(chan struct{}, 1), admitted: make(chan struct{}, 1)}
 	s.keeper = lease.NewKeeper(s.heartbeat,
 		func(cause error) {
 			cfg.Suspended(cause)
@@ -124,6 +125,7 @@ func (s *Session) Run(ctx context.Context) {
 	background.Go(func() { s.reportObstacles(ctx) })
 	if s.cfg.Classic == nil {
 		background.Go(func() { s.followBrokerTimeout(ctx) })
+		background.Go(func() { s.pollAfterJoins(ctx) })
 	}
 	s.keeper.Run(ctx, s.settings)
 }
