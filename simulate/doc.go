@@ -133,8 +133,9 @@
 // leader survived, as "tests of a healthy leader". It also has the number of recoveries, and the slowest one.
 //
 // There is one exception, which the output also counts. A fault in another process can keep a rebalance waiting
-// for almost the whole rebalance timeout. To the leader, this looks as if its own JoinGroup was lost, so its lease
-// may expire. See TestAJoinPhaseThatTakesTheWholeTimeoutEndsATerm.
+// for almost the whole rebalance timeout, including any time for which the leader waited in vain for a SyncGroup
+// response. To the leader, this looks as if its own JoinGroup was lost, so its lease may expire. See
+// TestAJoinPhaseThatTakesTheWholeTimeoutEndsATerm.
 //
 // # Reproducing a run
 //

@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,30 +32,39 @@ type joinPhases struct {
 type joinPhase struct {
 	generation  int32
 	first, last time.Time
+	syncing     time.Time // when the host's SyncGroup arrived, if this join phase interrupted it
 }
 
 // observe records a response of the coordinator.
 func (j *joinPhases) observe(e exchange) {
-	if e.key() != kmsg.Heartbeat {
-		return
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	switch e.key() {
+	case kmsg.SyncGroup:
+		request, response := new(kmsg.SyncGroupRequest), new(kmsg.SyncGroupResponse)
+		if j.decode(e, request, response); response.ErrorCode == kerr.RebalanceInProgress.Code {
+			j.phases[e.host] = joinPhase{generation: request.Generation, first: e.responded, last: e.responded, syncing: e.arrived}
+		}
+	case kmsg.Heartbeat:
+		request, response := new(kmsg.HeartbeatRequest), new(kmsg.HeartbeatResponse)
+		if j.decode(e, request, response); response.ErrorCode != kerr.RebalanceInProgress.Code {
+			return
+		}
+		phase := j.phases[e.host]
+		if phase.generation != request.Generation || e.arrived.Sub(phase.last) > 2*j.interval {
+			phase = joinPhase{generation: request.Generation, first: e.arrived}
+		}
+		phase.last = e.arrived
+		j.phases[e.host] = phase
 	}
-	request := kmsg.NewPtrHeartbeatRequest()
+}
+
+func (j *joinPhases) decode(e exchange, request kmsg.Request, response kmsg.Response) {
 	err := readRequest(e.request, request)
-	response := request.ResponseKind().(*kmsg.HeartbeatResponse)
+	response.SetVersion(request.GetVersion())
 	if err = errors.Join(err, readResponse(e.response, response)); err != nil {
 		j.c.t.Fatalf("%s: %v", e.host, err)
 	}
-	if response.ErrorCode != kerr.RebalanceInProgress.Code {
-		return
-	}
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	phase := j.phases[e.host]
-	if phase.generation != request.Generation || e.arrived.Sub(phase.last) > 2*j.interval {
-		phase = joinPhase{generation: request.Generation, first: e.arrived}
-	}
-	phase.last = e.arrived
-	j.phases[e.host] = phase
 }
 
 // exhausted reports whether a join phase has just used up the host's lease, although the coordinator got its
@@ -65,9 +75,11 @@ func (j *joinPhases) exhausted(host string) (began time.Time, ok bool) {
 	j.mu.Unlock()
 	// The lease counts from the heartbeat before the first, or the one before that if the generation was new.
 	lease := j.rebalance - min(j.session, j.rebalance)/10
-	lasted := time.Since(phase.first) >= lease-5*j.interval/2 && time.Since(phase.last) <= 2*j.interval
+	// A member that never got its assignment has been rebalancing since its SyncGroup.
+	began = cmp.Or(phase.syncing, phase.first)
+	lasted := time.Since(began) >= lease-5*j.interval/2 && time.Since(phase.last) <= 2*j.interval
 	joined := j.c.lastJoin(host).Sub(phase.first).Abs() <= j.session/2
-	return phase.first, lasted && joined
+	return began, lasted && joined
 }
 
 // The leader gets the same responses whether the coordinator has its JoinGroup and waits for other members,
