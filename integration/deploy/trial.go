@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// restartInterval is the interval between two member restarts.
+	// restartInterval is about the average interval between two member restarts.
 	restartInterval = 10 * time.Second
 	// settleTimeout limits the time until a group handles all partitions.
 	settleTimeout = 5 * time.Minute
@@ -156,10 +156,14 @@ func (t *trial) run(ctx context.Context) (results []result, err error) {
 	return results, nil
 }
 
+// restartSeconds are the intervals of a deploy. With a constant interval, every restart would come at the same
+// point between two heartbeats, and that one point would decide the result.
+var restartSeconds = [members]float64{10, 8.5, 11.5, 9, 12, 8, 10.5, 11, 9.5, 12.5}
+
 // deploy replaces all members, one at a time.
 func deploy(ctx context.Context, g *group) error {
-	for i := range members {
-		next := time.Now().Add(restartInterval)
+	for i, seconds := range restartSeconds {
+		next := time.Now().Add(time.Duration(seconds * float64(time.Second)))
 		if err := g.replace(i); err != nil {
 			return err
 		}
