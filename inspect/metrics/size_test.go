@@ -59,7 +59,7 @@ func TestTenTimesTheGroupsTakeTheExporterTenTimesTheWork(t *testing.T) {
 					prepare(fake, groups, &options)
 					work.During(func() {
 						exporter := start(t, fake.NewClient(t, kgo.WithHooks(work)), options)
-						time.Sleep(35 * time.Second)
+						time.Sleep(45 * time.Second) // the rate limit stretches the largest first poll to 37 s
 						text := string(exporter.Text())
 						work.Add("bytes of the answer", len(text))
 						if last := kafkatest.GroupName(groups - 1); !strings.Contains(text, `groupkit_group_members{group="`+last+`"} 1`) {
