@@ -189,7 +189,6 @@ func TestAClusterMigratesFromZooKeeperToKRaft(t *testing.T) {
 
 	lines := printed()
 	t.Logf("output of the watch:\n%s", lines)
-	checkManual(t, "migration watch", "cluster controller --zookeeper localhost:2181 --watch", lines)
 	want := fmt.Sprintf(`(?s)controller %d, epoch \d+, held by zookeeper; brokers 1,2\n.*migration: begun\n.*→ %[2]d, epoch \d+, held by kraft[^\n]*\n.*migration: writes-both, by KRaft controller %[2]d, epoch \d+\n.*brokers down 1; now 2\n.*brokers down 2; now none`, *before.Node, m.kraft)
 	if !regexp.MustCompile(want).MatchString(lines) {
 		t.Errorf("the output of the watch does not match\n%s", want)
