@@ -251,6 +251,7 @@ func classicCases() []Case {
 			},
 			duration: 80 * time.Second, // three joins, each of which waits for the slow member
 			cause:    explain.LeavesRepeatedly, also: []explain.Cause{explain.SlowToRejoin},
+			effect: explain.Stalled, // the flapper may get the same partition each time, and leave before it commits
 		},
 	}
 }
