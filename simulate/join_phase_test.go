@@ -183,6 +183,38 @@ func TestAGroupIsConvertedWhileItsLeaderJoins(t *testing.T) {
 // converted the group to KIP-848.
 func endedByConversion(c *Cluster, resigned member.Event) bool {
 	_, converted := c.conversions()
-	return errors.Is(resigned.Err, member.ErrLost) && errors.Is(resigned.Err, kerr.RebalanceInProgress) &&
-		resigned.Time.Sub(converted).Abs() < time.Second
+	return lostInJoin(resigned) && resigned.Time.Sub(converted).Abs() < time.Second
+}
+
+// lostInJoin reports whether a term ended because the leader's JoinGroup got REBALANCE_IN_PROGRESS.
+func lostInJoin(resigned member.Event) bool {
+	return errors.Is(resigned.Err, member.ErrLost) && errors.Is(resigned.Err, kerr.RebalanceInProgress)
+}
+
+// Kafka fails the pending JoinGroup requests before it checks whether it can convert the group. So a KIP-848 member
+// interrupts a rebalance even if it is rejected.
+func TestARejectedKIP848MemberInterruptsARebalance(t *testing.T) {
+	simulate(t, Setup{}, func(t *T, c *Cluster) {
+		cfg := member.Config{HooksConfig: member.HooksConfig{Announce: true}}
+		leader := c.Host("leader").Join(cfg, nil)
+		time.Sleep(10 * time.Second)
+		slow := c.Host("slow")
+		follower := slow.Join(cfg, nil)
+		time.Sleep(time.Minute)
+		slow.Cut(20 * time.Second)
+		third := c.Host("third").Join(cfg, nil)
+		time.Sleep(10 * time.Second)
+		if _, err := visitAs848(t, c); err == nil {
+			t.Fatal("the KIP-848 member joined, want it rejected")
+		}
+		time.Sleep(time.Second)
+		if end := lastOf(leader, member.EventResigned); !lostInJoin(end) {
+			t.Errorf("the term ended with %v, want ErrLost and REBALANCE_IN_PROGRESS", end.Err)
+		}
+		await(t, "the group recovers", func() (bool, string) {
+			owned := len(leader.Partitions()) + len(follower.Partitions()) + len(third.Partitions())
+			leads := leader.Leading() || follower.Leading() || third.Leading()
+			return owned == 4 && leads, fmt.Sprintf("%d partitions owned, a leader: %t", owned, leads)
+		})
+	})
 }

@@ -35,6 +35,7 @@ type leaderHealth struct {
 	applied   int       // faults of other processes while the leader was healthy
 	disturbed time.Time // when the last fault or crash of any process ends
 	excused   int       // terms that ended because other processes exhausted a join phase
+	failed    int       // terms that ended because a KIP-848 join failed the leader's JoinGroup
 }
 
 func newLeaderHealth(c *Cluster, p pace) *leaderHealth {
@@ -135,7 +136,11 @@ func (l *leaderHealth) event(p *runProcess, e member.Event) {
 		if l.leader == p {
 			l.leader = nil
 		}
-		if !l.healthy(p) || l.displaced(p, e.Err) || endedByConversion(l.c, e) {
+		if !l.healthy(p) || l.displaced(p, e.Err) {
+			return
+		}
+		if endedByConversion(l.c, e) || lostInJoin(e) && time.Since(l.kip848) < time.Second {
+			l.failed++
 			return
 		}
 		// Without a fault during the join phase, nothing excuses a member that is late.
@@ -168,6 +173,9 @@ func (l *leaderHealth) summary() string {
 	summary := fmt.Sprintf("%d tests of a healthy leader", l.applied)
 	if l.excused > 0 {
 		summary += fmt.Sprintf(", %d terms ended by a long join phase", l.excused)
+	}
+	if l.failed > 0 {
+		summary += fmt.Sprintf(", %d joins failed by a KIP-848 member", l.failed)
 	}
 	return summary
 }
