@@ -22,10 +22,6 @@ import (
 	"github.com/groupkit/groupkit/integration/internal/peers"
 )
 
-// concurrentSetups is the number of setups measured concurrently. A trial takes four minutes, so with fewer
-// the whole run would exceed 30 minutes. More would add CPU contention on two cores.
-const concurrentSetups = 3
-
 func main() {
 	if os.Getenv(memberVariable) != "" {
 		if err := runMember(); err != nil {
@@ -84,21 +80,19 @@ func compareStateless(ctx context.Context, setups []setup) (err error) {
 			err = closed
 		}
 	}()
-	// Adjacent setups go into different trials, because two Java setups take too long to start
-	// together.
-	trials := make([][]setup, (len(setups)+concurrentSetups-1)/concurrentSetups)
-	for i, s := range setups {
-		trials[i%len(trials)] = append(trials[i%len(trials)], s)
-	}
-	results := make([]result, len(setups))
-	for n, some := range trials {
-		measured, err := try(ctx, c, some)
+	var results []result
+	for _, together := range trials {
+		chosen := slices.DeleteFunc(slices.Clone(together), func(s setup) bool {
+			return !slices.ContainsFunc(setups, func(wanted setup) bool { return wanted.Name == s.Name })
+		})
+		if len(chosen) == 0 {
+			continue
+		}
+		measured, err := try(ctx, c, chosen)
 		if err != nil {
 			return err
 		}
-		for i, r := range measured {
-			results[n+i*len(trials)] = r
-		}
+		results = append(results, measured...)
 	}
 	fmt.Println(table(results))
 	fmt.Println(waitsTable(results))

@@ -29,36 +29,49 @@ type setup struct {
 
 const javaCooperative = "partition.assignment.strategy=org.apache.kafka.clients.consumer.CooperativeStickyAssignor"
 
-var setups = []setup{
-	{Name: "groupkit HandOver", run: runGroupkit(func(s seat, config *member.Config) {
-		config.HandOver = true
-		config.Client = append(config.Client, kgo.InstanceID(s.Name))
-	})},
-	{Name: "groupkit", run: runGroupkit(func(seat, *member.Config) {})},
-	{Name: "groupkit static", run: runGroupkit(func(s seat, config *member.Config) {
-		config.Client = append(config.Client, kgo.InstanceID(s.Name))
-	})},
-	{Name: "groupkit Hold", run: runGroupkit(func(s seat, config *member.Config) {
-		config.Hold = member.Hold{For: time.Minute, Label: "pod"}
-		config.Traits = member.Traits{Labels: map[string]string{"pod": s.Name}}
-	})},
-	{Name: "groupkit KIP-848", run: runGroupkit(func(_ seat, config *member.Config) {
-		config.GroupProtocol = member.ConsumerProtocol
-	})},
-	{Name: "kgo", run: runClient()},
-	{Name: "kgo KIP-848", run: runClient(kgo.ServerSideBalancer())},
-	{Name: "kgo tuned", run: tuning{}.runClient},
-	{Name: "kgo tuned static", run: tuning{static: true}.runClient},
-	{Name: "Java", java: func(seat) []string { return []string{javaCooperative} }},
-	{Name: "Java KIP-848", java: func(seat) []string { return []string{"group.protocol=consumer"} }},
-	{Name: "Java tuned", java: tuning{}.java},
-	{Name: "Java tuned static", java: tuning{static: true}.java},
-	{Name: "sarama", run: func(ctx context.Context, s seat) error { return runSarama(ctx, s, peers.SaramaConfig()) }},
-	{Name: "sarama tuned", run: tuning{}.runSarama},
-	{Name: "sarama tuned static", run: tuning{static: true}.runSarama},
-	{Name: "groupkit WarmUp", run: runWarmUp, stateful: true},
-	{Name: "kgo stateful", run: runLoadingClient, stateful: true},
+// trials lists the setups without state. Those of one trial run concurrently, so that comparable setups see the
+// same machine noise. Java runs alone, because a starting JVM delays every other process on two cores.
+var trials = [][]setup{
+	{
+		{Name: "groupkit", run: runGroupkit(func(seat, *member.Config) {})},
+		{Name: "kgo", run: runClient()},
+		{Name: "sarama", run: func(ctx context.Context, s seat) error { return runSarama(ctx, s, peers.SaramaConfig()) }},
+	},
+	{{Name: "Java", java: func(seat) []string { return []string{javaCooperative} }}},
+	{
+		{Name: "groupkit HandOver", run: runGroupkit(func(s seat, config *member.Config) {
+			config.HandOver = true
+			config.Client = append(config.Client, kgo.InstanceID(s.Name))
+		})},
+		{Name: "kgo tuned", run: tuning{}.runClient},
+		{Name: "sarama tuned", run: tuning{}.runSarama},
+	},
+	{{Name: "Java tuned", java: tuning{}.java}},
+	{
+		{Name: "groupkit static", run: runGroupkit(func(s seat, config *member.Config) {
+			config.Client = append(config.Client, kgo.InstanceID(s.Name))
+		})},
+		{Name: "kgo tuned static", run: tuning{static: true}.runClient},
+		{Name: "sarama tuned static", run: tuning{static: true}.runSarama},
+	},
+	{{Name: "Java tuned static", java: tuning{static: true}.java}},
+	{
+		{Name: "groupkit Hold", run: runGroupkit(func(s seat, config *member.Config) {
+			config.Hold = member.Hold{For: time.Minute, Label: "pod"}
+			config.Traits = member.Traits{Labels: map[string]string{"pod": s.Name}}
+		})},
+		{Name: "groupkit KIP-848", run: runGroupkit(func(_ seat, config *member.Config) {
+			config.GroupProtocol = member.ConsumerProtocol
+		})},
+		{Name: "kgo KIP-848", run: runClient(kgo.ServerSideBalancer())},
+	},
+	{{Name: "Java KIP-848", java: func(seat) []string { return []string{"group.protocol=consumer"} }}},
 }
+
+var setups = append(slices.Concat(trials...),
+	setup{Name: "groupkit WarmUp", run: runWarmUp, stateful: true},
+	setup{Name: "kgo stateful", run: runLoadingClient, stateful: true},
+)
 
 // choose returns the setups with the given comma-separated names, or all.
 func choose(names string) ([]setup, error) {
