@@ -142,7 +142,7 @@ endif
 # Setups to measure alone, such as "groupkit,kgo".
 SETUPS ?=
 
-bench-deploy: ## deploy downtime compared with kgo, Java and sarama, and with state to load (40 minutes); SETUPS=groupkit,kgo selects setups
+bench-deploy: ## deploy downtime compared with kgo, Java and sarama, and with state to load (45 minutes); SETUPS=groupkit,kgo selects setups
 	scripts/debian-packages.sh mvn=maven 'javac=openjdk-17-jdk-headless|openjdk-21-jdk-headless'
 	go -C integration build -o $(BIN)/deploy ./deploy
 	cd integration && ./engine.sh run -- $(BIN)/deploy -setups '$(SETUPS)'

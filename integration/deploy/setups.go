@@ -30,7 +30,8 @@ type setup struct {
 const javaCooperative = "partition.assignment.strategy=org.apache.kafka.clients.consumer.CooperativeStickyAssignor"
 
 // trials lists the setups without state. Those of one trial run concurrently, so that comparable setups see the
-// same machine noise. Java runs alone, because a starting JVM delays every other process on two cores.
+// same machine noise. Java runs alone, because a starting JVM delays every other process on two cores. So do the
+// setups whose waits are so short that the noise would dominate them.
 var trials = [][]setup{
 	{
 		{Name: "groupkit", run: runGroupkit(func(seat, *member.Config) {})},
@@ -38,14 +39,12 @@ var trials = [][]setup{
 		{Name: "sarama", run: func(ctx context.Context, s seat) error { return runSarama(ctx, s, peers.SaramaConfig()) }},
 	},
 	{{Name: "Java", java: func(seat) []string { return []string{javaCooperative} }}},
-	{
-		{Name: "groupkit HandOver", run: runGroupkit(func(s seat, config *member.Config) {
-			config.HandOver = true
-			config.Client = append(config.Client, kgo.InstanceID(s.Name))
-		})},
-		{Name: "kgo tuned", run: tuning{}.runClient},
-		{Name: "sarama tuned", run: tuning{}.runSarama},
-	},
+	{{Name: "groupkit HandOver", run: runGroupkit(func(s seat, config *member.Config) {
+		config.HandOver = true
+		config.Client = append(config.Client, kgo.InstanceID(s.Name))
+	})}},
+	{{Name: "kgo tuned", run: tuning{}.runClient}},
+	{{Name: "sarama tuned", run: tuning{}.runSarama}},
 	{{Name: "Java tuned", java: tuning{}.java}},
 	{
 		{Name: "groupkit static", run: runGroupkit(func(s seat, config *member.Config) {
