@@ -54,6 +54,13 @@ func (c *Consumer) Failed() {
 	c.failed = true
 }
 
+// Failing reports whether the last heartbeat failed.
+func (c *Consumer) Failing() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.failed
+}
+
 // SetRevoking records that the member starts or finishes revoking partitions.
 func (c *Consumer) SetRevoking(revoking bool) {
 	c.mu.Lock()

@@ -2,8 +2,7 @@ package session
 
 import (
 	"context"
-
-	"github.com/groupkit/groupkit/member/internal/xsync"
+	"time"
 )
 
 // pollsPerInterval is how many heartbeats a new KIP-848 member sends in each of the brokers' heartbeat intervals.
@@ -15,20 +14,24 @@ const pollsPerInterval = 10
 // partitions until the new member's own next heartbeat. Polling lasts for an interval and a half, because the
 // coordinator needs time to compute the assignment, and the owners need time to commit.
 func (s *Session) pollAfterJoins(ctx context.Context) {
-	for {
+	for left := 0; ; {
+		s.mu.Lock()
+		interval := s.broker.interval
+		s.mu.Unlock()
+		var due <-chan time.Time
+		if left > 0 && interval > 0 {
+			due = time.After(interval / pollsPerInterval)
+		}
 		select {
 		case <-ctx.Done():
 			return
 		case <-s.admitted:
-		}
-		s.mu.Lock()
-		interval := s.broker.interval
-		s.mu.Unlock()
-		for range pollsPerInterval * 3 / 2 {
-			if !xsync.Sleep(ctx, interval/pollsPerInterval) {
-				return
+			left = pollsPerInterval * 3 / 2
+		case <-due:
+			// In an outage, extra heartbeats would bypass kgo's backoff and use up its retries.
+			if left--; !s.heartbeats.Failing() {
+				s.client.ForceRebalance() // with KIP-848, this only sends a heartbeat
 			}
-			s.client.ForceRebalance() // with KIP-848, this only sends a heartbeat
 		}
 	}
 }
