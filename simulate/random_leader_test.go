@@ -31,6 +31,7 @@ type leaderHealth struct {
 	processes map[string]*runProcess // by host name
 	joined    map[int32]time.Time    // by priority, when a candidate last got a JoinGroup response
 	kip848    time.Time              // when a KIP-848 member last got a response
+	visited   time.Time              // the same, for a request to join
 	leader    *runProcess
 	applied   int       // faults of other processes while the leader was healthy
 	disturbed time.Time // when the last fault or crash of any process ends
@@ -103,6 +104,9 @@ func (l *leaderHealth) observe(e exchange) {
 	switch p := l.processes[e.host]; {
 	case e.key() == kmsg.ConsumerGroupHeartbeat:
 		l.kip848 = e.responded
+		if request := new(kmsg.ConsumerGroupHeartbeatRequest); readRequest(e.request, request) == nil && request.MemberEpoch == 0 {
+			l.visited = e.responded
+		}
 	case e.key() == kmsg.JoinGroup && p != nil && !p.observer:
 		l.joined[p.priority] = e.responded
 	case p != nil && p == l.leader:
@@ -139,7 +143,7 @@ func (l *leaderHealth) event(p *runProcess, e member.Event) {
 		if !l.healthy(p) || l.displaced(p, e.Err) {
 			return
 		}
-		if endedByConversion(l.c, e) || lostInJoin(e) && time.Since(l.kip848) < time.Second {
+		if endedByConversion(l.c, e) || lostInJoin(e) && time.Since(l.visited) < time.Second {
 			l.failed++
 			return
 		}

@@ -116,10 +116,10 @@ func (c Case) check(t testing.TB, from Source, d explain.Diagnosis, offsetsLog b
 		if from == fromAll && offsetsLog {
 			want = len(causes)
 		}
-		for _, v := range d.Verdicts {
+		for i, v := range d.Verdicts {
 			if slices.Contains(causes, v.Cause) {
 				found++
-			} else if v.Sure != explain.Possible && v.Cause != c.effect {
+			} else if v.Sure != explain.Possible && (i == 0 || v.Cause != c.effect) {
 				t.Errorf("from %s: got the extra verdict %s, want only %v: %s", from, v.Cause, causes, got)
 			}
 		}
