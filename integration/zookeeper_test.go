@@ -213,7 +213,9 @@ func zooKeeperControllerIsReplaced(t *testing.T, c *cluster.Cluster) int32 {
 	if err := following.Wait(); err != nil {
 		t.Errorf("groupctl exited with %v after SIGINT, want success", err)
 	}
-	checkManual(t, "zookeeper watch", "cluster controller --zookeeper localhost:2181 --watch", printed)
+	if !elected.MatchString(printed) {
+		t.Errorf("groupctl printed\n%s\nwant a line for the new controller", printed)
+	}
 
 	// The killed broker also led a partition and coordinated a group.
 	e := watched.await(t, "the next in-sync replica leads", leaderChangeOf(topic, 0, &survivors[0]))

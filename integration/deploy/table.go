@@ -20,14 +20,14 @@ func table(results []result) string {
 	return b.String()
 }
 
-// waitsTable returns the p99 and the longest wait of each setup as a table in Markdown.
+// waitsTable returns the p99 and the longest wait of each setup, in seconds, as a table in Markdown.
 func waitsTable(results []result) string {
 	var b strings.Builder
-	b.WriteString("| Setup | Deploy p99 | Longest | Crash p99 | Longest | Coordinator failure p99 | Longest |\n|---|--:|--:|--:|--:|--:|--:|\n")
+	b.WriteString("| Setup | Deploy | Crash | Coordinator failure |\n|---|--:|--:|--:|\n")
 	for _, r := range results {
 		fmt.Fprintf(&b, "| %s", r.Setup)
 		for _, f := range []impact{r.Deploy, r.Crash, r.Coordinator} {
-			fmt.Fprintf(&b, " | %.3f s | %.3f s", f.Waits.P99.Seconds(), f.Waits.Longest.Seconds())
+			fmt.Fprintf(&b, " | %.2f/%.2f", f.Waits.P99.Seconds(), f.Waits.Longest.Seconds())
 		}
 		b.WriteString(" |\n")
 	}

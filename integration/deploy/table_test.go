@@ -25,7 +25,7 @@ func TestTheTableHasARowForEachSetup(t *testing.T) {
 
 func TestTheWaitsTableShowsShortWaits(t *testing.T) {
 	got := waitsTable([]result{{Setup: "ours", Crash: impact{Waits: ledger.Waits{P99: 42 * time.Millisecond, Longest: 3 * time.Second}}}})
-	if want := "| ours | 0.000 s | 0.000 s | 0.042 s | 3.000 s | 0.000 s | 0.000 s |\n"; !strings.HasSuffix(got, want) {
+	if want := "| ours | 0.00/0.00 | 0.04/3.00 | 0.00/0.00 |\n"; !strings.HasSuffix(got, want) {
 		t.Errorf("got\n%s\nwant the row\n%s", got, want)
 	}
 }
