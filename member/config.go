@@ -248,8 +248,8 @@ type Config struct {
 	// used with kgo.ConsumeRegex.
 	RetryDelays []time.Duration
 
-	// RetrySuffix is the part of a retry topic's name between the topic and the
-	// delay. The default is "-GROUP-retry", where GROUP is the group ID. Use
+	// RetrySuffix names the retry topics: TOPIC + RetrySuffix + "-" + DELAY. The
+	// default is "-GROUP-retry", as in "orders-billing-retry-10000". Use
 	// "-retry" to take over the retry topics of Spring Kafka. RetrySuffix must be
 	// set if the group ID contains characters that topic names do not allow.
 	RetrySuffix string

@@ -346,7 +346,7 @@ func TestFailingDeadLetterWritesAreOnlyReported(t *testing.T) {
 					cfg.Attempts, cfg.DeadLetterTopic, cfg.StallTimeout, cfg.OnStall = 1, "dead", stall, member.StallLeave
 					cfg.OnFailure = func(context.Context, member.Failure) member.Decision { return member.DeadLetter }
 				}, handle)
-				const want = "dead-letter records are not acknowledged"
+				const want = "acknowledge a write to the dead-letter topic"
 				if e := r.await(t, member.EventStalled); errors.Is(e.Err, member.ErrStalled) || !strings.Contains(e.Err.Error(), want) || e.Offset != 1 {
 					t.Errorf("got %+v, want a stall at offset 1 that says %q and is not ErrStalled", e, want)
 				}

@@ -229,8 +229,13 @@ type LoadPolicy struct {
 }
 
 func (p LoadPolicy) check() error {
-	if p.Every < 0 || p.Looks < 0 || p.Imbalance != 0 && !(p.Imbalance >= 1) {
-		return fmt.Errorf("invalid ReplanOnLoad %+v: Every and Looks must not be negative, and Imbalance must be at least 1, or 0 for the default", p)
+	switch {
+	case p.Every < 0:
+		return fmt.Errorf("invalid ReplanOnLoad.Every %s: must not be negative", p.Every)
+	case p.Looks < 0:
+		return fmt.Errorf("invalid ReplanOnLoad.Looks %d: must not be negative", p.Looks)
+	case p.Imbalance != 0 && !(p.Imbalance >= 1):
+		return fmt.Errorf("invalid ReplanOnLoad.Imbalance %g: must be at least 1, or 0 for the default", p.Imbalance)
 	}
 	return nil
 }

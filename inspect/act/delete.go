@@ -84,11 +84,13 @@ func (a *Actor) DeleteGroup(ctx context.Context, group string) (inspect.Answer[*
 }
 
 // PreviewDeleteOffsets returns the committed offsets that [Actor.DeleteOffsets] would delete.
-// [predict.AllPartitions] selects all partitions of a topic. Errors reports members that subscribe
-// to one of the topics ([CodeSubscribed]), and partitions without a committed offset
-// ([CodeNotCommitted]). For a share group, Errors also reports any members ([CodeGroupNotEmpty]),
-// and topics that are only partly selected ([CodeWholeTopics]). The call returns an error if the
-// committed offsets cannot be read.
+// [predict.AllPartitions] selects all partitions of a topic. The call returns an error if the
+// committed offsets cannot be read. The answer's Errors field lists what cannot be deleted, and why:
+//
+//   - [CodeSubscribed]: a member subscribes to the topic.
+//   - [CodeNotCommitted]: the partition has no committed offset.
+//   - [CodeGroupNotEmpty]: a share group has members.
+//   - [CodeWholeTopics]: only some partitions of a share group's topic are selected.
 //
 // It requires DESCRIBE on the group and its topics.
 func (a *Actor) PreviewDeleteOffsets(ctx context.Context, group string, partitions ...predict.TopicPartition) (inspect.Answer[*Removal], error) {

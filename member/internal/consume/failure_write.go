@@ -15,8 +15,8 @@ import (
 
 // What a lane is waiting for, as the watchdog and the progress rule report it.
 var (
-	errRetryPending      = errors.New("a record for a retry topic is not acknowledged")
-	errDeadLetterPending = errors.New("the dead-letter records are not acknowledged")
+	errRetryPending      = errors.New("still waiting for the brokers to acknowledge a write to a retry topic")
+	errDeadLetterPending = errors.New("still waiting for the brokers to acknowledge a write to the dead-letter topic")
 )
 
 // hasRetryTopic reports whether one of the failed records goes to a retry topic.

@@ -40,8 +40,9 @@ func NewCommand(s *session.Session) *cobra.Command {
   - rebalances: joins, leaves, the leader or elected member, partitions moved, and duration
   - partitions on which a group makes no progress
 
-'watch elections' omits groups, and 'watch groups' shows only groups and their coordinators.
-Further arguments select topics or groups. A named group does not have to exist yet.
+'watch elections [TOPIC...]' shows only the controller, brokers, partition leaders and ISRs.
+'watch groups [GROUP...]' shows only groups and their coordinators. A named group does not
+have to exist yet.
 
 Changes appear within about two seconds, at the default --rate of two requests per second to
 each broker. On a single-broker cluster they can take five seconds; raise --rate to see them
