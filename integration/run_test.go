@@ -15,18 +15,20 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
+var runScenarios = map[string]func(*testing.T, *cluster.Cluster, member.GroupProtocol){
+	"partitions are handed over without redelivery":     partitionsAreHandedOver,
+	"a recreated topic is consumed again":               recreatedTopicIsConsumed,
+	"failed records are skipped, dead-lettered or wait": failuresFollowDecisions,
+	"failed records are retried later":                  failuresAreRetried,
+	"new topics and partitions are consumed":            newPartitionsAreConsumed,
+}
+
 // TestRun consumes a real log with both protocols. Network partitions, evictions, fencing and stuck
 // handlers are covered in simulate/.
 func TestRun(t *testing.T) {
 	t.Parallel()
 	for _, protocol := range []member.GroupProtocol{member.ClassicProtocol, member.ConsumerProtocol} {
-		for name, run := range map[string]func(*testing.T, *cluster.Cluster, member.GroupProtocol){
-			"partitions are handed over without redelivery":     partitionsAreHandedOver,
-			"a recreated topic is consumed again":               recreatedTopicIsConsumed,
-			"failed records are skipped, dead-lettered or wait": failuresFollowDecisions,
-			"failed records are retried later":                  failuresAreRetried,
-			"new topics and partitions are consumed":            newPartitionsAreConsumed,
-		} {
+		for name, run := range runScenarios {
 			t.Run(fmt.Sprintf("%s/%s", protocol, name), func(t *testing.T) {
 				t.Parallel()
 				run(t, cluster.Shared(t), protocol)

@@ -1,0 +1,111 @@
+package integration
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/integration/cluster"
+	"github.com/groupkit/groupkit/integration/internal/harness"
+	"github.com/groupkit/groupkit/member"
+)
+
+// TestMembersOnTheOldestSupportedKafka runs the library against Kafka 3.9, whose group coordinator is
+// a different implementation from that of Kafka 4.
+func TestMembersOnTheOldestSupportedKafka(t *testing.T) {
+	cluster.Full(t)
+	t.Parallel()
+	for name, option := range map[string]cluster.Option{"KRaft": cluster.WithVersion("3.9.2"), "ZooKeeper": cluster.WithZooKeeper()} {
+		t.Run(name, func(t *testing.T) {
+			c := cluster.Start(t, option)
+			for name, run := range runScenarios {
+				t.Run(name, func(t *testing.T) { run(t, c, member.ClassicProtocol) })
+			}
+			t.Run("a rolling deploy", func(t *testing.T) { productionConfigIsDeployed(t, c) })
+			t.Run("an election", func(t *testing.T) { electionHasASuccessor(t, c) })
+		})
+	}
+}
+
+// productionConfigIsDeployed restarts each member of a group with the options of
+// docs/start/production-checklist.md and a leader hook, under live traffic.
+func productionConfigIsDeployed(t *testing.T, c *cluster.Cluster) {
+	const size, partitions = 3, 6
+	topic, group := harness.NewTopic(t, c, partitions), harness.UniqueName(t, "group")
+	b := newRecordLog()
+	var (
+		mu      sync.Mutex
+		leading bool
+		tokens  []int64
+	)
+	lead := func(ctx context.Context, term member.Term) error {
+		mu.Lock()
+		if leading {
+			t.Errorf("the term with token %d began before the previous term ended", term.Fence().Number)
+		}
+		leading, tokens = true, append(tokens, term.Fence().Number)
+		mu.Unlock()
+		<-ctx.Done()
+		mu.Lock()
+		defer mu.Unlock()
+		leading = false
+		return nil
+	}
+	var all []*runner
+	start := func(seat int) *runner {
+		r := startRunner(t, c, group, topic, b, func(cfg *member.Config) {
+			cfg.HandOver, cfg.AutoBalance, cfg.Announce, cfg.StallTimeout, cfg.Lead = true, true, true, 5*time.Minute, lead
+			cfg.Client = append(cfg.Client, kgo.InstanceID(fmt.Sprint("pod-", seat)))
+		})
+		all = append(all, r)
+		return r
+	}
+	seats := make([]*runner, size)
+	settle := func() {
+		t.Helper()
+		awaitOwned(t, []int{2, 2, 2}, seats...)
+		harness.Eventually(t, "a member leads", func() (bool, string) {
+			mu.Lock()
+			defer mu.Unlock()
+			return leading, fmt.Sprint(tokens)
+		})
+	}
+	for i := range seats {
+		seats[i] = start(i)
+	}
+	settle()
+	written := startPacedWriter(t, c, topic, 10*time.Millisecond)
+	for i := range seats {
+		seats[i].close(t)
+		seats[i] = start(i)
+		settle()
+	}
+	b.awaitDistinct(t, written())
+
+	var tenures []tenure
+	for _, r := range all {
+		r.close(t)
+		tenures = append(tenures, r.tenures()...)
+	}
+	noTwoOwners(t, tenures)
+	if twice := b.redelivered(); len(twice) > 0 {
+		t.Errorf("got %d redelivered records, want none: %.100v", len(twice), twice)
+	}
+	if len(tokens) < 2 || !slices.IsSorted(tokens) || len(slices.Compact(slices.Clone(tokens))) != len(tokens) {
+		t.Errorf("got the fencing tokens %v, want two or more that increase", tokens)
+	}
+}
+
+func electionHasASuccessor(t *testing.T, c *cluster.Cluster) {
+	election := harness.UniqueName(t, "election")
+	patient := func(cfg *member.ElectionConfig) { cfg.SessionTimeout = 30 * time.Second }
+	candidates := []*elector{elect(t, c, election, "first", patient), elect(t, c, election, "second", patient)}
+	leader := awaitAgreement(t, candidates...)
+	leader.leave(t)
+	awaitAgreement(t, slices.DeleteFunc(candidates, func(e *elector) bool { return e == leader })...)
+}
