@@ -35,9 +35,9 @@ type problem struct {
 	caps    *caps
 }
 
-// newProblem applies the constraints of b to g. Constraints that cannot be satisfied are dropped
-// and recorded in unmet, in this order: draining, co-partitioning, pins, refusals. Caps are applied
-// later, during placement.
+// newProblem applies the constraints of b to g. Their priority is: draining, co-partitioning, pins,
+// refusals. Those that cannot be satisfied are recorded in unmet. Caps are applied later, during
+// placement.
 func newProblem(g Group, b *Balanced) *problem {
 	p := &problem{ix: newIndex(g)}
 	nonDraining := p.nonDraining()

@@ -97,8 +97,8 @@ type Config struct {
 	//
 	// Fetch responses in flight need additional memory. With one broker and
 	// uncompressed records, the live heap stays below 4 × BufferBytes. Each
-	// further broker adds one response in flight, and a compressed response takes
-	// its decompressed size.
+	// further broker adds up to two responses, and a compressed response takes its
+	// decompressed size.
 	//
 	// The member adapts kgo.FetchMaxBytes and kgo.FetchMaxPartitionBytes to the
 	// speed of the handlers, unless you set these options in Client.
@@ -308,8 +308,8 @@ type Config struct {
 	// Java client. kgo.RebalanceTimeout is the session timeout plus 45 s, and
 	// at least a minute.
 	//
-	// The member also writes dead-letter and retry records with this client. It
-	// always uses acks=all for them, and ignores kgo.DefaultProduceTopic and
+	// A separate producer with these options writes dead-letter and retry records.
+	// It always uses acks=all, and ignores kgo.DefaultProduceTopic and
 	// kgo.ManualFlushing. A custom kgo.RecordPartitioner sees these records with
 	// Partition already set: it is the original partition, modulo the partition
 	// count of the destination topic.
