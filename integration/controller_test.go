@@ -135,7 +135,7 @@ func sameAsTool(t *testing.T, c *cluster.Cluster, in *inspect.Inspector, control
 	harness.Eventually(t, "Kafka's tool reports the same controller", func() (bool, string) {
 		ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 		defer cancel()
-		out, err := c.Exec(ctx, *controller.Node, "java", "-cp", "/opt/kafka/libs/*", "org.apache.kafka.tools.MetadataQuorumCommand",
+		out, err := c.Tool(ctx, *controller.Node, "MetadataQuorumCommand",
 			"--bootstrap-server", c.InternalSeeds()[slotOf(c, *controller.Node)], "describe", "--status")
 		match := toolsLeader.FindStringSubmatch(out)
 		same := err == nil && match != nil && match[1] == fmt.Sprint(*controller.Node) && match[2] == strconv.Itoa(int(*controller.Epoch))

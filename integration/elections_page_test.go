@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/inspect"
@@ -72,7 +73,7 @@ func electionsAreDocumented(t *testing.T, c *cluster.Cluster) {
 	controller := *controllerOf(t, in, func(inspect.Controller) bool { return true }, harness.Patience).Node
 	second, third := controller%3+1, (controller+1)%3+1
 	createPlacedTopic(t, c, "orders", [][]int32{{controller, second, third}, {second, third, controller}, {third, controller, second}})
-	group := groupCoordinatedBy(t, in, controller)
+	group := groupCoordinatedBy(t, client, controller)
 	startReader(t, c, group, "orders", kgo.ClientID("worker-a"))
 	harness.WaitStable(t, c, group, "orders", 1, 3)
 	other := startReader(t, c, group, "orders", kgo.ClientID("worker-b"))
@@ -101,18 +102,24 @@ func electionsAreDocumented(t *testing.T, c *cluster.Cluster) {
 }
 
 // groupCoordinatedBy returns a group name that maps to the broker.
-func groupCoordinatedBy(t *testing.T, in *inspect.Inspector, broker int32) string {
+func groupCoordinatedBy(t *testing.T, client *kgo.Client, broker int32) string {
 	t.Helper()
+	in := inspect.New(client, inspect.CreateInternalTopics())
 	candidates := []string{"billing", "invoices", "shipping", "accounting", "mailing", "search", "audit", "reports"}
+	for i := range 100 { // Kafka places replicas at random, so a few names can miss a broker
+		candidates = append(candidates, fmt.Sprint("billing-", i))
+	}
 	var found string
-	harness.Eventually(t, fmt.Sprintf("one of %v is coordinated by broker %d", candidates, broker), func() (bool, string) {
+	harness.Eventually(t, fmt.Sprintf("a group is coordinated by broker %d", broker), func() (bool, string) {
+		// On a busy machine, the broker may have been fenced and lost its partitions.
+		_, elected := kadm.NewClient(client).ElectLeaders(t.Context(), kadm.ElectPreferredReplica, nil)
 		answer, err := in.Coordinators(t.Context(), candidates...)
 		for _, row := range answer.Data {
 			if row.Coordinator != nil && *row.Coordinator == broker && found == "" {
 				found = row.Name
 			}
 		}
-		return found != "", fmt.Sprint(err, answer.Err())
+		return found != "", fmt.Sprint(elected, err, answer.Err())
 	})
 	return found
 }

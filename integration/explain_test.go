@@ -26,9 +26,11 @@ var busyMachine = explain.Limits{Slow: 8 * time.Second, SlowPlan: 5 * time.Secon
 // TestExplainFindsTheCause runs the cases of the simulation on real brokers, which adds
 // __consumer_offsets as a source. GROUPKIT_DOCS=1 writes groupctl's output into the manual.
 // GROUPKIT_REPORTS names a directory for the HTML reports and the members' logs.
+//
+// It does not run alongside other tests. Those can stall the machine for longer than a session, and
+// the diagnosis then correctly reports slow or evicted members.
 func TestExplainFindsTheCause(t *testing.T) {
 	cluster.Full(t)
-	t.Parallel()
 	c := cluster.Shared(t)
 	for _, test := range explaintest.Cases() {
 		t.Run(test.Name, func(t *testing.T) {

@@ -98,9 +98,8 @@ func resetsMatchKafkasTool(t *testing.T, c *cluster.Cluster) {
 		for _, p := range plan.Data.Partitions {
 			ours = append(ours, fmt.Sprintf("%d to %v", p.Partition, p.To))
 		}
-		command := append([]string{"java", "-Xmx64m", "-XX:TieredStopAtLevel=1", "-cp", "/opt/kafka/libs/*", "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
-			"--bootstrap-server", c.InternalSeeds()[0], "--reset-offsets", "--dry-run", "--timeout", "60000", "--group", group, "--topic", topic}, strings.Fields(test.flag)...)
-		out, err := c.Exec(ctx, 1, command...)
+		args := append([]string{"--bootstrap-server", c.InternalSeeds()[0], "--reset-offsets", "--dry-run", "--timeout", "60000", "--group", group, "--topic", topic}, strings.Fields(test.flag)...)
+		out, err := c.Tool(ctx, 1, "consumer.group.ConsumerGroupCommand", args...)
 		cancel()
 		if err != nil {
 			t.Fatal(err)

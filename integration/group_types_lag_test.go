@@ -44,7 +44,7 @@ func kafkasLag(t *testing.T, c *cluster.Cluster, tool, group, topic string) map[
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
-	out, err := c.Exec(ctx, 1, "java", "-cp", "/opt/kafka/libs/*", tool, "--bootstrap-server", c.InternalSeeds()[0], "--timeout", "60000", "--describe", "--offsets", "--group", group)
+	out, err := c.Tool(ctx, 1, tool, "--bootstrap-server", c.InternalSeeds()[0], "--timeout", "60000", "--describe", "--offsets", "--group", group)
 	if err != nil {
 		t.Fatal(err, out)
 	}
@@ -97,7 +97,7 @@ func TestShareGroupLagMatchesKafkasTool(t *testing.T) {
 	produceTo(t, c, topic, map[int32]int{0: 4, 2: 7})
 	want := map[int32]int64{0: 4, 1: 0, 2: 7}
 	shown := awaitLag(t, c, group, topic, want)
-	if got := kafkasLag(t, c, "org.apache.kafka.tools.consumer.group.ShareGroupCommand", group, topic); !maps.Equal(got, want) {
+	if got := kafkasLag(t, c, "consumer.group.ShareGroupCommand", group, topic); !maps.Equal(got, want) {
 		t.Errorf("Kafka's tool reports %v, want %v", got, want)
 	}
 	if *shown.Type != "share" || *shown.State != "Empty" || shown.Lag.Unknown != 0 || shown.Lag.Uncommitted != 0 {
@@ -131,7 +131,7 @@ func TestStreamsGroupLagMatchesKafkasTool(t *testing.T) {
 	if shown.Lag.Uncommitted != 1 || shown.Lag.Unknown != 0 || len(shown.Members) != 1 || *shown.Type != "streams" || time.Since(*shown.Since) > 5*harness.Patience {
 		t.Errorf("got %+v with lag %+v, want a streams group with one member and one uncommitted partition", shown, shown.Lag)
 	}
-	got := kafkasLag(t, c, "org.apache.kafka.tools.streams.StreamsGroupCommand", group, topic)
+	got := kafkasLag(t, c, "streams.StreamsGroupCommand", group, topic)
 	for partition, lag := range want {
 		if got[partition] != lag {
 			t.Errorf("Kafka's tool reports %v, want %v", got, want)

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"context"
 	"crypto/rand"
 	"encoding/base64"
 	"errors"
@@ -92,7 +93,9 @@ func TestCustomProtocolTypeExcludesConsumers(t *testing.T) {
 	if err != nil || groups[group].ProtocolType != "groupkit" {
 		t.Errorf("got protocol type %q and error %v, want groupkit", groups[group].ProtocolType, err)
 	}
-	tool, err := c.Exec(t.Context(), 1, "java", "-Xmx64m", "-XX:TieredStopAtLevel=1", "-cp", "/opt/kafka/libs/*", "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
+	defer cancel()
+	tool, err := c.Tool(ctx, 1, "consumer.group.ConsumerGroupCommand",
 		"--bootstrap-server", c.InternalSeeds()[0], "--timeout", "60000", "--list")
 	if err != nil || strings.Contains(tool, group) {
 		t.Errorf("Kafka's tool: got %q and error %v, want a list without the group", tool, err)

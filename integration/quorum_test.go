@@ -94,7 +94,7 @@ func compareReplication(t *testing.T, c *cluster.Cluster, in *inspect.Inspector)
 	before := controllerOf(t, in, caughtUp, harness.Patience)
 	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
 	defer cancel()
-	out, err := c.Exec(ctx, *before.Node, "java", "-cp", "/opt/kafka/libs/*", "org.apache.kafka.tools.MetadataQuorumCommand",
+	out, err := c.Tool(ctx, *before.Node, "MetadataQuorumCommand",
 		"--bootstrap-server", c.InternalSeeds()[slotOf(c, *before.Node)], "describe", "--replication")
 	if err != nil {
 		return after, fmt.Sprint(err, out)

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -82,7 +83,9 @@ func reassignmentIsNotUnderReplication(t *testing.T, g groupctl) {
 		_, err := g.tryJSON(t, 0, &rows, "topic", "leaders", topic)
 		return err == nil && slices.Equal(rows[0].AddingReplicas, []int32{3}) && len(rows[0].ISR) == 2 && !rows[0].UnderReplicated, fmt.Sprintf("%v %+v", err, rows)
 	})
-	out, err := g.c.Exec(t.Context(), 1, "java", "-cp", "/opt/kafka/libs/*", "org.apache.kafka.tools.TopicCommand",
+	ctx, cancel := context.WithTimeout(t.Context(), harness.Patience)
+	defer cancel()
+	out, err := g.c.Tool(ctx, 1, "TopicCommand",
 		"--bootstrap-server", g.c.InternalSeeds()[0], "--describe", "--under-replicated-partitions", "--topic", topic)
 	if err != nil || strings.Contains(out, topic) {
 		t.Errorf("Kafka's tool: %v, %q; want no partition", err, out)

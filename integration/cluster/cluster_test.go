@@ -65,7 +65,7 @@ func TestCluster(t *testing.T) {
 	})
 
 	t.Run("exec", func(t *testing.T) {
-		out, err := c.Exec(ctx, 1, "java", "-cp", "/opt/kafka/libs/*", "org.apache.kafka.tools.TopicCommand",
+		out, err := c.Tool(ctx, 1, "TopicCommand",
 			"--list", "--bootstrap-server", c.InternalSeeds()[1])
 		if err != nil {
 			t.Fatal(err)

@@ -5,19 +5,33 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/moby/moby/api/pkg/stdcopy"
 	"github.com/moby/moby/client"
 )
 
+// Tool runs one of Kafka's command-line tools in the node's container, and returns its standard
+// output. The class is relative to org.apache.kafka.tools. The command must be safe to repeat: a
+// tool's own timeouts can expire on a busy machine, so Tool retries those until ctx is canceled.
+//
+//	cluster.Tool(ctx, 1, "TopicCommand", "--list", "--bootstrap-server", cluster.InternalSeeds()[0])
+func (c *Cluster) Tool(ctx context.Context, id int32, class string, args ...string) (string, error) {
+	command := append([]string{
+		"java", "-Xmx64m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp", "/opt/kafka/libs/*", "org.apache.kafka.tools." + class,
+	}, args...)
+	for {
+		out, err := c.Exec(ctx, id, command...)
+		// Some tools report a timeout, but exit with 0.
+		if ctx.Err() != nil || !strings.Contains(fmt.Sprint(out, err), "TimeoutException") {
+			return out, err
+		}
+	}
+}
+
 // Exec runs a command in the node's container and returns its standard output. If the command
 // fails, the error has its exit code and the tail of both output streams. If ctx is canceled, the
-// command keeps running in the container.
-//
-// The jars of Kafka's clients and tools are in /opt/kafka/libs:
-//
-//	cluster.Exec(ctx, 1, "java", "-cp", "/opt/kafka/libs/*",
-//		"org.apache.kafka.tools.TopicCommand", "--list", "--bootstrap-server", cluster.InternalSeeds()[0])
+// command keeps running in the container. The jars of Kafka's clients and tools are in /opt/kafka/libs.
 func (c *Cluster) Exec(ctx context.Context, id int32, command ...string) (string, error) {
 	n, err := c.node(id)
 	if err != nil {
