@@ -89,7 +89,7 @@ full: ## all tests on a real Kafka, including older versions, ZooKeeper and othe
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run TestTenTimes ./assign ./member ./member/internal/planner ./inspect/... ./cmd/groupctl
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run TestAutoBalance ./member
 	go test $(TAGS) -count=1 -skip 'TestWithRealMembers/.*/80' ./member/internal/autobalance -seeds 1
-	GROUPKIT_FULL=1 simulate/test.sh -run TestALargeGroup
+	GROUPKIT_FULL=1 simulate/test.sh -run TestRequestsPerMemberDoNotGrowWithTheGroup
 	GROUPKIT_FULL=1 integration/engine.sh run -- integration/test.sh
 
 predict: ## compare predictions with Kafka for each broker and each pair of five brokers (20 minutes)

@@ -281,7 +281,8 @@ var (
 	namedFile = regexp.MustCompile("`([\\w/]+\\.go)`")
 )
 
-// TestNamedTestsExist checks the test names in the pages. A name may be a prefix, as for go test -run.
+// TestNamedTestsExist checks the test names in the pages and Makefiles, because go test -run passes
+// if it matches nothing. A name may be a prefix.
 func TestNamedTestsExist(t *testing.T) {
 	var exist []string
 	for _, path := range goFiles(t) {
@@ -296,7 +297,15 @@ func TestNamedTestsExist(t *testing.T) {
 			exist = append(exist, string(d[1]))
 		}
 	}
-	for page, text := range pages(t) {
+	texts := pages(t)
+	for _, makefile := range []string{"Makefile", "bench/Makefile"} {
+		text, err := os.ReadFile("../" + makefile)
+		if err != nil {
+			t.Fatal(err)
+		}
+		texts[makefile] = string(text)
+	}
+	for page, text := range texts {
 		for _, name := range named.FindAllString(text, -1) {
 			if !slices.ContainsFunc(exist, func(test string) bool { return strings.HasPrefix(test, name) }) {
 				t.Errorf("%s names %s, which does not exist", page, name)
