@@ -71,7 +71,8 @@ func leadFunc(lead func(context.Context, Term) error) leadership.LeadFunc {
 //
 // In a consumer group, the token is based on the generation in which the term
 // started. Each term starts in a new generation, so a later term has a higher
-// token, whichever member leads. With [Hooks], Number is the generation itself.
+// token, whichever member leads. Until generations restart, Number is the
+// generation itself.
 //
 // Kafka restarts generations at 1 when an empty group switches between the
 // classic protocol and KIP-848. To keep tokens increasing anyway, a [Member]
@@ -80,7 +81,7 @@ func leadFunc(lead func(context.Context, Term) error) leadership.LeadFunc {
 //
 //   - The group switched protocols, and no token was stored. Only a Member that
 //     owns a partition stores its token.
-//   - Another client erased the stored token, and the group then switched
+//   - Another client erased the stored token, before or after the group switched
 //     protocols. A commit by anything other than a current version of Member
 //     erases the token, even by your own client with [Hooks].
 //   - The group was deleted with its offsets, by an administrator or by the

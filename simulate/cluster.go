@@ -38,6 +38,7 @@ type Cluster struct {
 	topics       map[[16]byte]string
 	versions     map[int16][]byte        // kfake's ApiVersions responses, by request version
 	fences       map[string]member.Fence // the latest fencing token of each group
+	onlyClassic  bool                    // all groups are classic consumer groups, so fencing tokens are generations
 	converted    []time.Time             // see conversions
 	joined       map[string]time.Time    // by host, when its last JoinGroup arrived
 
@@ -193,7 +194,11 @@ func (c *Cluster) heal() {
 }
 
 // checkFence checks that a new term has a higher fencing token than all earlier terms.
-func (c *Cluster) checkFence(fence member.Fence) {
+func (c *Cluster) checkFence(term member.Term) {
+	fence := term.Fence()
+	if c.onlyClassic && fence.Number != int64(term.Generation) {
+		c.t.Errorf("the term of generation %d has the fencing token %d, want the generation", term.Generation, fence.Number)
+	}
 	c.mu.Lock()
 	newest := c.fences[fence.Group]
 	if fence.Compare(newest) > 0 {

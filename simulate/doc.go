@@ -84,6 +84,7 @@
 //
 //   - Run returns only when its process is stopped, and then without an error;
 //   - terms never overlap, and each has a higher fencing token than all earlier terms;
+//   - in a consumer group without KIP-848 members, a term's token is its generation;
 //   - no partition is handled by two members;
 //   - a record is committed only if it was handled and its result (if any) is on a broker, if it is in a
 //     retry or dead-letter topic, or if Seek has skipped it;

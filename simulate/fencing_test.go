@@ -3,6 +3,7 @@ package simulate
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -98,6 +99,50 @@ func TestFencingTokensAreGenerations(t *testing.T) {
 		}
 		if len(terms) < 3 {
 			t.Errorf("got %d terms, want at least 3", len(terms))
+		}
+	})
+}
+
+// A leader's SyncGroup response arrives after its eviction, so it reads the commits of a later generation. It
+// must not conclude that generations have restarted. Its tokens would jump ahead, and then fall back once another
+// client has erased them.
+func TestAnEvictedLeaderDoesNotRaiseTheFencingToken(t *testing.T) {
+	simulate(t, Setup{}, func(t *T, c *Cluster) {
+		c.Produce("t", time.Second)
+		var terms []member.Term // terms do not overlap, so no lock is needed
+		cfg := member.Config{HooksConfig: member.HooksConfig{Lead: func(ctx context.Context, term member.Term) error {
+			terms = append(terms, term)
+			<-ctx.Done()
+			return nil
+		}}}
+		var armed atomic.Bool
+		late, lateCfg := c.Host("late"), cfg
+		lateCfg.OnEvent = func(e member.Event) {
+			if e.Kind == member.EventPlanned && armed.Swap(false) {
+				late.Down.Hold(time.Minute)
+			}
+		}
+		late.Join(lateCfg, nil)
+		time.Sleep(time.Minute)
+		for i := range 3 { // at a low generation, the group would catch up with the raised token
+			visitor := c.Host(fmt.Sprint("visitor", i)).Join(member.Config{}, nil)
+			time.Sleep(10 * time.Second)
+			shut(t, visitor)
+			time.Sleep(10 * time.Second)
+		}
+		armed.Store(true)
+		successor := c.Host("successor").Join(cfg, nil)
+		time.Sleep(3 * time.Minute)
+		shut(t, successor)
+		time.Sleep(time.Minute)
+
+		if len(terms) != 3 {
+			t.Fatalf("got %d terms, want 3", len(terms))
+		}
+		for _, term := range terms {
+			if term.Fence().Number != int64(term.Generation) {
+				t.Errorf("the term of generation %d has the fencing token %d, want the generation", term.Generation, term.Fence().Number)
+			}
 		}
 	})
 }

@@ -179,7 +179,7 @@ func (h *Host) leads(lead func(context.Context, member.Term) error) func(context
 		}
 		alive, _ := h.whileAlive(ctx) // canceled with the term, which may outlast this call
 		h.c.terms.begin(alive, "group "+term.Group, h.Name)
-		h.c.checkFence(term.Fence())
+		h.c.checkFence(term)
 		if lead != nil {
 			return lead(ctx, term)
 		}

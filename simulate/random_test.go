@@ -142,6 +142,7 @@ func TestRandomizedRun(t *testing.T) {
 	}()
 	simulate(t, setup, func(t *T, c *Cluster) {
 		from := realTime()
+		c.onlyClassic = !selected.mixed && load.kind != "Elect"
 		w = &randomRun{
 			pace: pace, t: t, c: c, workload: load, selection: selected, health: newLeaderHealth(c, pace),
 			random:  rand.New(rand.NewPCG(*seed, 0)),

@@ -24,13 +24,9 @@ func (g *Group) issueToken(t *term, client *kgo.Client, s kgox.Settings, blocked
 	for timeout := s.Session / 3; t.Context().Err() == nil; timeout *= 2 {
 		ctx, cancel := context.WithTimeout(t.Context(), timeout)
 		commits, err := request.Commits(ctx, client, s.Group, nil)
+		done := request.IsFatal(err) || err == nil && g.setToken(ctx, t, client, commits)
 		cancel()
-		if err == nil {
-			_, now := client.GroupMetadata()
-			began := t.Info().Generation
-			t.SetToken(nextToken(began, max(now, began), t.hasMember, commits))
-		}
-		if err == nil || request.IsFatal(err) {
+		if done {
 			break
 		}
 		xsync.Sleep(t.Context(), s.Heartbeat/10)
@@ -46,6 +42,29 @@ func (g *Group) issueToken(t *term, client *kgo.Client, s kgox.Settings, blocked
 		}
 		return r.Info().Generation, r.Sent().Assignment[t.Info().Member]
 	}, blocked)
+}
+
+// setToken sets the token of t from the group's commits. It reports false if the coordinator did not
+// confirm a token other than the generation.
+func (g *Group) setToken(ctx context.Context, t *term, client *kgo.Client, commits []request.Commit) bool {
+	began := t.Info().Generation
+	next := func() int64 {
+		_, now := client.GroupMetadata()
+		latest := g.lastAdopted()
+		return nextToken(began, max(now, began), func(id string) bool {
+			return t.hasMember(id) || latest != nil && latest.HasMember(id)
+		}, commits)
+	}
+	if next() == int64(began) {
+		return true
+	}
+	// An evicted member also reads commits of future generations. Its later commits would spread the
+	// raised token, which falls back to the generation once another client erases it.
+	if t.Check(ctx) != nil {
+		return false
+	}
+	t.SetToken(next())
+	return true
 }
 
 // nextToken returns the token of a term that began in the given generation. The group was replaced if a
