@@ -194,11 +194,7 @@ func (c *Cluster) heal() {
 }
 
 // checkFence checks that a new term has a higher fencing token than all earlier terms.
-func (c *Cluster) checkFence(term member.Term) {
-	fence := term.Fence()
-	if c.onlyClassic && fence.Number != int64(term.Generation) {
-		c.t.Errorf("the term of generation %d has the fencing token %d, want the generation", term.Generation, fence.Number)
-	}
+func (c *Cluster) checkFence(fence member.Fence) {
 	c.mu.Lock()
 	newest := c.fences[fence.Group]
 	if fence.Compare(newest) > 0 {

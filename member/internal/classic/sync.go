@@ -102,7 +102,11 @@ func (g *Group) leadLocked(r *planner.Rebalance) (started *term) {
 	g.adopted = r
 	switch {
 	case g.terms.current != nil:
-		g.terms.current.Lease().Renew(r.SentAt(), nil)
+		t := g.terms.current
+		t.Lease().Renew(r.SentAt(), nil)
+		if t.rebalances != nil {
+			t.rebalances = append(t.rebalances, r)
+		}
 	case g.ctx.Err() != nil:
 	case g.client == nil:
 		if g.terms.pending != nil {

@@ -14,8 +14,8 @@ import (
 // A term is a leadership.Term with the rebalance that started it.
 type term struct {
 	*leadership.Term
-	won       time.Time            // its lease and TakeoverDelay count from here
-	hasMember func(id string) bool // of that rebalance; dropped once the token is known
+	won        time.Time            // its lease and TakeoverDelay count from here
+	rebalances []*planner.Rebalance // that one and later ones, until the token is known; guarded by the Group's lock
 }
 
 // terms are this member's terms. The Group's lock guards them.
@@ -27,7 +27,7 @@ type terms struct {
 
 func (g *Group) newTerm(r *planner.Rebalance) *term {
 	info := leadership.Info{Group: r.Info().Group, Member: r.Info().LeaderID, Generation: r.Info().Generation, Protocol: r.Protocol().Name}
-	return &term{Term: leadership.New(g.ctx, info, g.events.Emit), won: r.SentAt(), hasMember: r.HasMember}
+	return &term{Term: leadership.New(g.ctx, info, g.events.Emit), won: r.SentAt(), rebalances: []*planner.Rebalance{r}}
 }
 
 // installLocked makes t the current term. The caller must then call runTerm, without the lock.
@@ -58,7 +58,7 @@ func (g *Group) runTerm(t *term) {
 	hasToken, blocked := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(hasToken)
-		retryToken = g.issueToken(t, source.Client, s, sync.OnceFunc(func() { close(blocked) }))
+		retryToken = g.issueToken(t, source, sync.OnceFunc(func() { close(blocked) }))
 	}()
 	select {
 	case <-hasToken:

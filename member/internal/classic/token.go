@@ -2,12 +2,12 @@ package classic
 
 import (
 	"context"
-
-	"github.com/twmb/franz-go/pkg/kgo"
+	"slices"
 
 	"github.com/groupkit/groupkit/assign"
-	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/planner"
 	"github.com/groupkit/groupkit/member/internal/request"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
@@ -19,19 +19,24 @@ import (
 
 // issueToken sets the fencing token of t, and has the Owner store it. If the coordinator rejects the
 // request for the offsets, the token stays the generation.
-func (g *Group) issueToken(t *term, client *kgo.Client, s kgox.Settings, blocked func()) (retry func()) {
-	// The timeout doubles, because a retry is useless against a coordinator that is slow in everything.
-	for timeout := s.Session / 3; t.Context().Err() == nil; timeout *= 2 {
+func (g *Group) issueToken(t *term, source lease.Classic, blocked func()) (retry func()) {
+	s := source.Settings
+	for timeout := s.Session / 3; t.Context().Err() == nil; {
 		ctx, cancel := context.WithTimeout(t.Context(), timeout)
-		commits, err := request.Commits(ctx, client, s.Group, nil)
-		done := request.IsFatal(err) || err == nil && g.setToken(ctx, t, client, commits)
+		commits, err := request.Commits(ctx, source.Client, s.Group, nil)
+		done := request.IsFatal(err) || err == nil && g.setToken(ctx, t, source, commits)
+		if ctx.Err() != nil {
+			timeout *= 2 // a retry is useless against a coordinator that is slow in everything
+		}
 		cancel()
 		if done {
 			break
 		}
 		xsync.Sleep(t.Context(), s.Heartbeat/10)
 	}
-	t.hasMember = nil
+	g.mu.Lock()
+	t.rebalances = nil
+	g.mu.Unlock()
 	if g.cfg.Owner == nil {
 		return nil
 	}
@@ -46,21 +51,33 @@ func (g *Group) issueToken(t *term, client *kgo.Client, s kgox.Settings, blocked
 
 // setToken sets the token of t from the group's commits. It reports false if the coordinator did not
 // confirm a token other than the generation.
-func (g *Group) setToken(ctx context.Context, t *term, client *kgo.Client, commits []request.Commit) bool {
-	began := t.Info().Generation
+func (g *Group) setToken(ctx context.Context, t *term, source lease.Classic, commits []request.Commit) bool {
+	began, self := t.Info().Generation, t.Info().Member
+	listed := make(map[string]bool)
 	next := func() int64 {
-		_, now := client.GroupMetadata()
-		latest := g.lastAdopted()
+		_, now := source.Identity()
+		g.mu.Lock()
+		rebalances := t.rebalances
+		g.mu.Unlock()
 		return nextToken(began, max(now, began), func(id string) bool {
-			return t.hasMember(id) || latest != nil && latest.HasMember(id)
+			return listed[id] || slices.ContainsFunc(rebalances, func(r *planner.Rebalance) bool { return r.HasMember(id) })
 		}, commits)
 	}
 	if next() == int64(began) {
 		return true
 	}
-	// An evicted member also reads commits of future generations. Its later commits would spread the
-	// raised token, which falls back to the generation once another client erases it.
-	if t.Check(ctx) != nil {
+
+	// A needlessly raised token would spread through commits, and fall back once another client erases
+	// it. So rule out that a static member has restarted under a new ID, or that the group has moved on
+	// without this member.
+	described, err := request.DescribeGroup(ctx, source.Client, source.Settings.Group)
+	if err != nil {
+		return false
+	}
+	for _, m := range described.Members {
+		listed[m.MemberID] = true
+	}
+	if !listed[self] || !lease.Accepted(source.Confirm(ctx, self)) {
 		return false
 	}
 	t.SetToken(next())
@@ -68,7 +85,7 @@ func (g *Group) setToken(ctx context.Context, t *term, client *kgo.Client, commi
 }
 
 // nextToken returns the token of a term that began in the given generation. The group was replaced if a
-// stored number belongs to a future generation, or to the current one but was written by a non-member.
+// stored number belongs to a future generation, or to one of the term's but was written by a non-member.
 // The token then counts on from the highest stored number.
 func nextToken(began, current int32, isMember func(id string) bool, commits []request.Commit) int64 {
 	var highest int64
@@ -76,7 +93,7 @@ func nextToken(began, current int32, isMember func(id string) bool, commits []re
 	for _, c := range commits {
 		writer, number := memberbytes.ReadFence(c.Metadata)
 		highest = max(highest, number)
-		replaced = replaced || number > int64(current) || number == int64(current) && !isMember(writer)
+		replaced = replaced || number > int64(current) || number >= int64(began) && !isMember(writer)
 	}
 	if !replaced {
 		return int64(began)

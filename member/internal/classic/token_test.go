@@ -20,6 +20,7 @@ func TestTheNextTokenExceedsAllStoredOnes(t *testing.T) {
 		"later rebalances":                {5, 7, []string{"b" + note + "7"}, 5},
 		"replaced group":                  {1, 1, []string{"gone" + note + "57"}, 58},
 		"replaced in the same generation": {1, 1, []string{"gone" + note + "1"}, 2},
+		"replaced, and rebalanced since":  {1, 3, []string{"gone" + note + "2"}, 3},
 		"second term after replacement":   {3, 3, []string{"a" + note + "58", "a" + note + "57"}, 61},
 		"generation has caught up":        {100, 100, []string{"a" + note + "99"}, 100},
 		"metadata of 153a1e2 and of kgo":  {5, 5, []string{"kgo-0a1b2c"}, 5},
