@@ -146,3 +146,43 @@ func TestAnEvictedLeaderDoesNotRaiseTheFencingToken(t *testing.T) {
 		}
 	})
 }
+
+// After generations have restarted, a term begins in the generation that equals its predecessor's token. Only the
+// new leader's own commits still have that token.
+func TestAFencingTokenIsNotReusedWhenTheGenerationReachesIt(t *testing.T) {
+	simulate(t, Setup{}, func(t *T, c *Cluster) {
+		c.Produce("t", time.Second)
+		var token atomic.Int64
+		start := func(name string, cfg member.Config) *Member {
+			defer time.Sleep(time.Minute)
+			return c.Host(name).Join(cfg, nil)
+		}
+		old := start("old", member.Config{})
+		for i := range 3 { // rebalances
+			shut(t, start(fmt.Sprint("visitor", i), member.Config{}))
+		}
+		shut(t, old)
+		shut(t, start("kip848", member.Config{GroupProtocol: member.ConsumerProtocol}))
+
+		leader := start("leader", member.Config{HooksConfig: member.HooksConfig{
+			Traits: member.Traits{Draining: true},
+			Lead: func(ctx context.Context, term member.Term) error {
+				token.Store(term.Fence().Number)
+				<-ctx.Done()
+				return nil
+			},
+		}})
+		successor := start("successor", member.Config{})
+		generation := func() int64 { return int64(lastOf(successor, member.EventAssigned).Generation) }
+		for range token.Load() - 1 - generation() {
+			leader.Replan("to advance the generation")
+			time.Sleep(time.Minute)
+		}
+		shut(t, leader)
+		time.Sleep(time.Minute)
+		if generation() != token.Load() {
+			t.Fatalf("the successor leads in generation %d, want %d", generation(), token.Load())
+		}
+		c.terms.wantTakeover("leader", "successor", t.began)
+	})
+}

@@ -112,7 +112,7 @@ func (c *Committer) readTokens(ctx context.Context, parts []Partition) error {
 // disconnected member has lost its lease.
 func (c *Committer) StoreToken(t *leadership.Term, owned func() (int32, []assign.TopicPartitions), blocked func()) (retry func()) {
 	ctx := t.Context()
-	c.raiseToken(t.Token())
+	c.raiseToken(tokenBound(t))
 	for end := time.Now().Add(2 * c.settings.Session); ctx.Err() == nil && time.Now().Before(end); {
 		if !c.turn.TryLock() {
 			blocked()
@@ -134,6 +134,15 @@ func (c *Committer) StoreToken(t *leadership.Term, owned func() (int32, []assign
 			xsync.Sleep(ctx, c.settings.Heartbeat)
 		}
 	}
+}
+
+// tokenBound returns the number to store for t. It is one above a raised token, because in the generation
+// that equals the stored number, a leader cannot tell that number from an ordinary commit's.
+func tokenBound(t *leadership.Term) int64 {
+	if t.Token() > int64(t.Info().Generation) {
+		return t.Token() + 1
+	}
+	return t.Token()
 }
 
 // rewriteMetadata recommits one stored offset with the token of t. kgo may not have assigned the
@@ -167,7 +176,7 @@ func (c *Committer) rewriteMetadata(t *leadership.Term, owned func() (int32, []a
 	commit, member := commits[i], t.Info().Member
 	partition := kmsg.NewOffsetCommitRequestTopicPartition()
 	partition.Partition, partition.Offset, partition.LeaderEpoch = commit.Partition, commit.Offset, commit.Epoch
-	partition.Metadata = new(memberbytes.RestoreNotes(member, commit.Metadata, t.Token()))
+	partition.Metadata = new(memberbytes.RestoreNotes(member, commit.Metadata, tokenBound(t)))
 	topic := kmsg.NewOffsetCommitRequestTopic()
 	topic.Topic, topic.Partitions = commit.Topic, append(topic.Partitions, partition)
 	req := kmsg.NewPtrOffsetCommitRequest()
