@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"testing"
 	"time"
@@ -52,16 +53,8 @@ func TestMigrationFromOtherClients(t *testing.T) {
 			}
 			harness.WaitStable(t, c, group, topic, size, partitions)
 			written := startPacedWriter(t, c, topic, 10*time.Millisecond)
-			// sarama starts at the end, so only records after the first commits are due.
-			var due int64
-			harness.Eventually(t, "each partition has a commit", func() (bool, string) {
-				offsets, err := admin.FetchOffsets(t.Context(), group)
-				due = 0
-				for _, o := range offsets[topic] {
-					due = max(due, o.At*partitions)
-				}
-				return len(offsets[topic]) == partitions, fmt.Sprint(offsets, err)
-			})
+			committed := awaitCommits(t, admin, group, topic, partitions)
+			alreadyHandled := b.counts()
 
 			if from.stopFirst {
 				for _, stop := range stops {
@@ -74,29 +67,49 @@ func TestMigrationFromOtherClients(t *testing.T) {
 					cfg.Protocols = from.protocols
 					cfg.Client = append([]kgo.Opt{kgo.SeedBrokers(c.Seeds()...)}, from.options...)
 				})
-				before := b.distinct()
-				harness.Eventually(t, "the new member has partitions, and 100 more records are handled", func() (bool, string) {
-					return r.Health().Owned > 0 && b.distinct() >= before+100, fmt.Sprint(r.Health(), b.distinct()-before)
-				})
+				harness.Eventually(t, "the new member has partitions", func() (bool, string) { return r.Health().Owned > 0, r.Health().String() })
+				b.awaitMore(t, 100)
 			}
 			harness.WaitStable(t, c, group, topic, size, partitions)
 			if got := protocolOf(t, admin, group); got != "cooperative-sticky" {
 				t.Errorf("got the protocol %q, want cooperative-sticky", got)
 			}
-			records := written()
+			records, due := written(), 0
+			if from.name == "sarama" { // it starts at the end, so it may skip the first records
+				due = committed
+			}
 			harness.Eventually(t, "no record is missing", func() (bool, string) {
-				b.mu.Lock()
-				defer b.mu.Unlock()
-				for value := int(due); value < records; value++ {
-					if b.handled[fmt.Sprint(value)] == 0 {
+				handled := b.counts()
+				for value := due; value < records; value++ {
+					if handled[fmt.Sprint(value)] == 0 {
 						return false, fmt.Sprintf("record %d of %d", value, records)
 					}
 				}
 				return true, ""
 			})
-			t.Logf("%d records after the first commits, %d redelivered", records-int(due), len(b.redelivered()))
+			handled := b.counts()
+			for value := range committed {
+				if v := fmt.Sprint(value); handled[v] != alreadyHandled[v] {
+					t.Errorf("committed record %s was handled %d times, want %d", v, handled[v], alreadyHandled[v])
+				}
+			}
 		})
 	}
+}
+
+// awaitCommits waits until each partition has a commit, and returns n such that the values below n
+// are committed. The values must have been written round-robin.
+func awaitCommits(t *testing.T, admin *kadm.Client, group, topic string, partitions int) (n int) {
+	t.Helper()
+	harness.Eventually(t, "each partition has a commit", func() (bool, string) {
+		offsets, err := admin.FetchOffsets(t.Context(), group)
+		n = math.MaxInt
+		for _, o := range offsets[topic] {
+			n = min(n, int(o.At)*partitions)
+		}
+		return len(offsets[topic]) == partitions && n > 0, fmt.Sprint(offsets, err)
+	})
+	return n
 }
 
 func startOldConsumer(t *testing.T, c *cluster.Cluster, group, topic string, b *recordLog, consume oldConsumer) (stop func()) {

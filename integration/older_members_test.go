@@ -22,7 +22,7 @@ func TestMembersOnTheOldestSupportedKafka(t *testing.T) {
 	t.Parallel()
 	for name, option := range map[string]cluster.Option{"KRaft": cluster.WithVersion("3.9.2"), "ZooKeeper": cluster.WithZooKeeper()} {
 		t.Run(name, func(t *testing.T) {
-			c := cluster.Start(t, option)
+			c := cluster.Start(t, option, cluster.WithPatience(), cluster.WithProperty("zookeeper.session.timeout.ms", "40000"))
 			for name, run := range runScenarios {
 				t.Run(name, func(t *testing.T) { run(t, c, member.ClassicProtocol) })
 			}
@@ -81,10 +81,16 @@ func productionConfigIsDeployed(t *testing.T, c *cluster.Cluster) {
 	settle()
 	written := startPacedWriter(t, c, topic, 10*time.Millisecond)
 	for i := range seats {
-		seats[i].close(t)
+		b.awaitMore(t, 100)
+		seats[i].signal()
+		seats[i].awaitReturn(t)
+		if err := seats[i].failed; err != nil {
+			t.Errorf("RunUntil returned %v, want nil", err)
+		}
 		seats[i] = start(i)
 		settle()
 	}
+	b.awaitMore(t, 100)
 	b.awaitDistinct(t, written())
 
 	var tenures []tenure

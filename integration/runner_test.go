@@ -51,6 +51,22 @@ func (b *recordLog) awaitDistinct(t *testing.T, n int) {
 	})
 }
 
+// awaitMore waits until n further distinct records have been handled.
+func (b *recordLog) awaitMore(t *testing.T, n int) {
+	t.Helper()
+	want := b.distinct() + n
+	harness.Eventually(t, fmt.Sprintf("%d records are handled", want), func() (bool, string) {
+		return b.distinct() >= want, fmt.Sprint(b.distinct())
+	})
+}
+
+// counts returns how often each value was handled.
+func (b *recordLog) counts() map[string]int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return maps.Clone(b.handled)
+}
+
 // redelivered lists the records that were handled more than once.
 func (b *recordLog) redelivered() []string {
 	b.mu.Lock()
@@ -71,6 +87,7 @@ type runner struct {
 
 	mu     sync.Mutex
 	events []member.Event
+	signal context.CancelFunc // like SIGTERM, for a member with HandOver
 	done   chan struct{}
 	failed error // the result of Run; valid after done is closed
 }
@@ -132,9 +149,14 @@ func startHandler(t *testing.T, c *cluster.Cluster, group, topic, name string, c
 	if r.Member, err = member.New(cfg); err != nil {
 		t.Fatal(err)
 	}
+	ctx, run := context.Background(), r.Run
+	if cfg.HandOver { // only RunUntil hands over
+		ctx, r.signal = context.WithCancel(ctx)
+		run = r.RunUntil
+	}
 	go func() {
 		defer close(r.done)
-		r.failed = r.Run(context.Background(), member.Each(handle))
+		r.failed = run(ctx, member.Each(handle))
 	}()
 	t.Cleanup(func() {
 		r.close(t)
