@@ -1,14 +1,12 @@
 package integration
 
 import (
-	"fmt"
 	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/inspect"
@@ -68,12 +66,11 @@ func electionsAreDocumented(t *testing.T, c *cluster.Cluster) {
 		cluster.Full(t) // the other parts of TestElections cover each failover
 	}
 	g := buildGroupctl(t, c)
-	client := harness.NewClient(t, c)
-	in := inspect.New(client, inspect.CreateInternalTopics())
+	in := inspect.New(harness.NewClient(t, c), inspect.CreateInternalTopics())
 	controller := *controllerOf(t, in, func(inspect.Controller) bool { return true }, harness.Patience).Node
 	second, third := controller%3+1, (controller+1)%3+1
 	createPlacedTopic(t, c, "orders", [][]int32{{controller, second, third}, {second, third, controller}, {third, controller, second}})
-	group := groupCoordinatedBy(t, client, controller)
+	group := harness.GroupAt(t, c, controller, "billing", "invoices", "shipping", "accounting", "mailing", "search", "audit", "reports")
 	startReader(t, c, group, "orders", kgo.ClientID("worker-a"))
 	harness.WaitStable(t, c, group, "orders", 1, 3)
 	other := startReader(t, c, group, "orders", kgo.ClientID("worker-b"))
@@ -99,27 +96,4 @@ func electionsAreDocumented(t *testing.T, c *cluster.Cluster) {
 	})
 	g.checkManual(t, "elect", "elect", "preferred", "orders:0")
 	other.leave()
-}
-
-// groupCoordinatedBy returns a group name that maps to the broker.
-func groupCoordinatedBy(t *testing.T, client *kgo.Client, broker int32) string {
-	t.Helper()
-	in := inspect.New(client, inspect.CreateInternalTopics())
-	candidates := []string{"billing", "invoices", "shipping", "accounting", "mailing", "search", "audit", "reports"}
-	for i := range 100 { // Kafka places replicas at random, so a few names can miss a broker
-		candidates = append(candidates, fmt.Sprint("billing-", i))
-	}
-	var found string
-	harness.Eventually(t, fmt.Sprintf("a group is coordinated by broker %d", broker), func() (bool, string) {
-		// On a busy machine, the broker may have been fenced and lost its partitions.
-		_, elected := kadm.NewClient(client).ElectLeaders(t.Context(), kadm.ElectPreferredReplica, nil)
-		answer, err := in.Coordinators(t.Context(), candidates...)
-		for _, row := range answer.Data {
-			if row.Coordinator != nil && *row.Coordinator == broker && found == "" {
-				found = row.Name
-			}
-		}
-		return found != "", fmt.Sprint(elected, err, answer.Err())
-	})
-	return found
 }

@@ -36,9 +36,10 @@ func TestMigrationFromOtherClients(t *testing.T) {
 		protocols []member.Protocol
 		options   []kgo.Opt
 		stopFirst bool
+		fromEnd   bool // the old client starts at the end, so it may skip the first records
 	}{
 		{name: "kgo", consume: consumeWithKgo},
-		{name: "sarama", consume: consumeWithSarama, protocols: withRange, options: []kgo.Opt{kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd())}},
+		{name: "sarama", consume: consumeWithSarama, protocols: withRange, options: []kgo.Opt{kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd())}, fromEnd: true},
 		{name: "kafka-go", consume: consumeWithKafkaGo, stopFirst: true},
 	} {
 		t.Run(from.name, func(t *testing.T) {
@@ -75,7 +76,7 @@ func TestMigrationFromOtherClients(t *testing.T) {
 				t.Errorf("got the protocol %q, want cooperative-sticky", got)
 			}
 			records, due := written(), 0
-			if from.name == "sarama" { // it starts at the end, so it may skip the first records
+			if from.fromEnd {
 				due = committed
 			}
 			harness.Eventually(t, "no record is missing", func() (bool, string) {

@@ -122,25 +122,13 @@ func (m *rawMember) commit(ctx context.Context, topic string, offset int64) erro
 	return err
 }
 
-// uniqueGroupAt returns a unique group name that maps to the broker.
-func uniqueGroupAt(t *testing.T, in *inspect.Inspector, broker int32) string {
-	t.Helper()
-	var group string
-	harness.Eventually(t, fmt.Sprintf("a group is coordinated by broker %d", broker), func() (bool, string) {
-		group = harness.UniqueName(t, "group")
-		found, err := in.Coordinators(t.Context(), group)
-		return err == nil && found.Err() == nil && *found.Data[0].Coordinator == broker, fmt.Sprint(err, found.Errors)
-	})
-	return group
-}
-
 // consumerGroupsOfAnOlderKafka runs KIP-848 groups on the only broker that enables the protocol,
 // and looks up missing groups on that broker and another.
 func consumerGroupsOfAnOlderKafka(t *testing.T, c *cluster.Cluster, with, without int32) {
 	in := inspect.New(harness.NewClient(t, c))
 	g := buildGroupctl(t, c)
 	for _, broker := range []int32{with, without} {
-		absent := uniqueGroupAt(t, in, broker)
+		absent := harness.GroupAt(t, c, broker)
 		if a := g.run(t, 3, nil, "group", "describe", absent); len(a.Errors) != 1 || a.Errors[0].Code != inspect.CodeGroupNotFound {
 			t.Errorf("describing a missing group on broker %d: got %+v, want group not found", broker, a)
 		}
@@ -151,7 +139,7 @@ func consumerGroupsOfAnOlderKafka(t *testing.T, c *cluster.Cluster, with, withou
 		w.await(t, "the watch reports the group as absent", func(e watch.Event) bool { return e.Snapshot != nil && slices.Contains(e.Snapshot.Absent, absent) })
 	}
 
-	topic, group := harness.NewTopic(t, c, 2), uniqueGroupAt(t, in, with)
+	topic, group := harness.NewTopic(t, c, 2), harness.GroupAt(t, c, with)
 	produceValues(t, c, topic, "value", 20)
 	w := startWatch(t, c, inspect.Watched{GroupNames: []string{group}})
 	w.await(t, "the group is absent", func(e watch.Event) bool { return e.Snapshot != nil && slices.Contains(e.Snapshot.Absent, group) })

@@ -3,7 +3,6 @@ package integration
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -105,9 +104,7 @@ func changesProtocol(t *testing.T, old, next member.Protocol) {
 	}
 	records := written()
 	handled := func() map[string]int {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		all := maps.Clone(b.handled)
+		all := b.counts()
 		for _, j := range peers {
 			for value, n := range j.values() {
 				all[value] += n

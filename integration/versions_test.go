@@ -74,7 +74,7 @@ func stalledGroupIsReported(t *testing.T, c *cluster.Cluster) {
 // it.
 func earlyConsumerGroupIsListed(t *testing.T, c *cluster.Cluster, broker int32) {
 	in := inspect.New(harness.NewClient(t, c))
-	group := uniqueGroupAt(t, in, broker)
+	group := harness.GroupAt(t, c, broker)
 	startRawMember(t, c, group, harness.NewTopic(t, c, 2), "early")
 	answer, err := in.Groups(t.Context(), group)
 	if err != nil || len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeUnsupported {

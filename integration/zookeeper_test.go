@@ -138,7 +138,7 @@ func zooKeeperControllerIsReplaced(t *testing.T, c *cluster.Cluster) int32 {
 	killed := *before.Node
 	survivors := slices.DeleteFunc(slices.Clone(before.ZooKeeper.Brokers), func(id int32) bool { return id == killed })
 	in := inspect.New(harness.NewClient(t, c))
-	topic, group := newPlacedTopic(t, c, [][]int32{append([]int32{killed}, survivors...)}), groupCoordinatedBy(t, harness.NewClient(t, c), killed)
+	topic, group := newPlacedTopic(t, c, [][]int32{append([]int32{killed}, survivors...)}), harness.GroupAt(t, c, killed)
 	watched := startWatch(t, c, inspect.Watched{Elections: true, Topics: []string{topic}})
 	// If the broker does not know the topic yet, it is reported after the snapshot.
 	watched.await(t, "the partition is reported", func(e watch.Event) bool {

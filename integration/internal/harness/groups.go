@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/integration/cluster"
 )
 
@@ -100,4 +101,29 @@ func SetGroupConfig(t *testing.T, c *cluster.Cluster, group, name, value string)
 			return is != nil && *is == value, fmt.Sprintf("%+v", told.Resources[0])
 		})
 	}
+}
+
+// GroupAt returns a group name that the broker coordinates: the first such name of preferred, or else a unique
+// name. If the broker leads no partition of __consumer_offsets, as after it was fenced on a busy machine,
+// GroupAt runs a preferred leader election.
+func GroupAt(t *testing.T, c *cluster.Cluster, broker int32, preferred ...string) (group string) {
+	t.Helper()
+	client := NewClient(t, c)
+	in := inspect.New(client, inspect.CreateInternalTopics())
+	names := slices.Clone(preferred)
+	for range 100 {
+		names = append(names, UniqueName(t, "group"))
+	}
+	Eventually(t, fmt.Sprintf("a group is coordinated by broker %d", broker), func() (bool, string) {
+		found, err := in.Coordinators(t.Context(), names...)
+		for _, row := range found.Data {
+			if row.Coordinator != nil && *row.Coordinator == broker {
+				group = row.Name
+				return true, ""
+			}
+		}
+		_, elected := kadm.NewClient(client).ElectLeaders(t.Context(), kadm.ElectPreferredReplica, nil)
+		return false, fmt.Sprint(err, found.Err(), elected)
+	})
+	return group
 }
