@@ -55,11 +55,14 @@ func TestTenTimesTheGroupsTakeTheExporterTenTimesTheWork(t *testing.T) {
 					crowd := kafkatest.Crowd{Groups: groups, Members: 1, Topics: groups / 5, Partitions: 10}
 					fake := newFake(t, crowd.Seed())
 					crowd.Serve(t, fake)
-					options := metrics.Options{MaxSeries: 1_000_000} // the default is too low for 10,000 groups
+					options := metrics.Options{
+						MaxSeries: 1_000_000, // the default is too low for 10,000 groups
+						Every:     time.Hour, // one whole poll at each size: canceling a second would count its error paths
+					}
 					prepare(fake, groups, &options)
 					work.During(func() {
 						exporter := start(t, fake.NewClient(t, kgo.WithHooks(work)), options)
-						time.Sleep(45 * time.Second) // the rate limit stretches the largest first poll to 37 s
+						time.Sleep(45 * time.Second) // the rate limit stretches the largest poll to 37 s
 						text := string(exporter.Text())
 						work.Add("bytes of the answer", len(text))
 						if last := kafkatest.GroupName(groups - 1); !strings.Contains(text, `groupkit_group_members{group="`+last+`"} 1`) {
