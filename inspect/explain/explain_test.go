@@ -211,6 +211,12 @@ func verdictCases() []verdictCase {
 			}, []Cause{SlowToRejoin}, Certain, `for "b-1" to rejoin`, "was the last to report joining",
 		},
 		{
+			"still waits, but not for the evicted member that tries to rejoin", []Observation{
+				polled(0, "Stable", a, b, c), polled(1, "PreparingRebalance", a, c), polled(12, "PreparingRebalance", a, c),
+				said(1.5, Said{Member: "a-1", Kind: "joining"}), said(9, Said{Member: "b-1", Kind: "joining"}),
+			}, []Cause{SlowToRejoin}, Possible, "the member could not be identified", "for at least 11s",
+		},
+		{
 			"waited for, from the log of an eager group", slices.Concat(
 				[]Observation{logged(0, 1, a, b), logged(30, 2, a, b, c)}, commits(1, 20, 0.5, 0, 1), commits(1, 29, 0.5, 2, 3), commits(30.5, 33, 0.5, 0, 1),
 			), []Cause{SlowToRejoin}, Likely, `for "b-1"`, "continued to commit for 9s",

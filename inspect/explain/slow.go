@@ -57,6 +57,11 @@ func (h *history) slow(departures []*departure) []*finding {
 		longest = max(longest, w.preparing())
 		v.quote(w.from, SourcePoll, fmt.Sprintf("the group has waited for its members since then, for at least %s%s", about.Duration(w.preparing()), h.bound(*before)))
 		open := &rebalance{at: last.At, waitedSince: w.from, before: *before, waited: w.preparing()}
+		listed := byID(*last.Look) // the group does not wait for a member that it has removed
+		open.before.Members = slices.DeleteFunc(slices.Clone(before.Members), func(m watch.Member) bool {
+			_, ok := listed[m.ID]
+			return !ok
+		})
 		h.findLateMember(open, involved, v)
 	}
 	if waits == 0 {
