@@ -27,14 +27,17 @@ var busyMachine = explain.Limits{Slow: 8 * time.Second, SlowPlan: 5 * time.Secon
 // __consumer_offsets as a source. GROUPKIT_DOCS=1 writes groupctl's output into the manual.
 // GROUPKIT_REPORTS names a directory for the HTML reports and the members' logs.
 //
-// It does not run alongside other tests. Those can stall the machine for longer than a session, and
-// the diagnosis then correctly reports slow or evicted members.
+// It does not run alongside other tests, and only a few cases run at a time. On an overloaded machine,
+// commits queue up and sessions expire, and the diagnosis then correctly reports slow or evicted members.
 func TestExplainFindsTheCause(t *testing.T) {
 	cluster.Full(t)
 	c := cluster.Shared(t)
+	running := make(chan struct{}, 6)
 	for _, test := range explaintest.Cases() {
 		t.Run(test.Name, func(t *testing.T) {
 			t.Parallel()
+			running <- struct{}{}
+			t.Cleanup(func() { <-running }) // after the group's members have left
 			g := newExplainGroup(t, c)
 			opts := explaintest.Options{OffsetsLog: true, Limits: busyMachine}
 			if os.Getenv("GROUPKIT_DOCS") == "1" {
