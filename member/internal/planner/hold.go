@@ -49,6 +49,10 @@ func (r *Rebalance) hold(previous *Rebalance, now time.Time) {
 	for _, m := range r.isolated {
 		joined[m.id] = true
 	}
+	var sentTo map[string]map[int32]string
+	if len(previous.held) > 0 {
+		sentTo = previous.sent.Assignment.Owners()
+	}
 	for i := range previous.group.Members {
 		m := previous.group.Members[i]
 		if joined[m.ID] {
@@ -57,6 +61,8 @@ func (r *Rebalance) hold(previous *Rebalance, now time.Time) {
 		until := now.Add(policy.For)
 		if was, ok := previous.held[m.ID]; ok {
 			until = was.until
+			// OnPlan or a warm-up may have moved a reserved partition. A claim on it would hide its real owner.
+			m.Owned = groupmeta.Without(m.Owned, func(topic string, p int32) bool { return sentTo[topic][p] != "" })
 		} else {
 			m.Owned = previous.sent.Assignment[m.ID]
 		}

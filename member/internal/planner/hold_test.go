@@ -132,3 +132,21 @@ func TestADuplicateLabelIsNotARestart(t *testing.T) {
 		wantShare(t, got, "b", 2)
 	})
 }
+
+// OnPlan or a finished warm-up can move a reserved partition. Its new owner must revoke it before it moves back.
+func TestAPartitionThatMovedDuringAHoldIsNoLongerReserved(t *testing.T) {
+	cfg, giveTo := holdPods, ""
+	cfg.OnPlan = func(_ context.Context, p Proposal) (assign.Plan, error) {
+		if giveTo == "" {
+			return p.Proposed, nil
+		}
+		return assign.Plan{Assignment: assign.Assignment{giveTo: {{Topic: "t", Partitions: []int32{0, 1}}}}}, nil
+	}
+	l := newLeader(t, cfg)
+	wantOwners(t, l.rebalance(2, l.pod("me", "p0", 0), l.pod("b", "p1", 1)), owners{"me": {0}, "b": {1}})
+	giveTo = "me"
+	wantOwners(t, l.rebalance(2, l.pod("me", "p0", 0)), owners{"me": {0, 1}})
+	giveTo = "b2"
+	wantOwners(t, l.rebalance(2, l.pod("me", "p0", 0, 1), l.pod("b2", "p1")), owners{"me": nil, "b2": nil})
+	wantOwners(t, l.rebalance(2, l.pod("me", "p0"), l.pod("b2", "p1")), owners{"me": nil, "b2": {0, 1}})
+}
