@@ -183,10 +183,11 @@ func (p *Policy) sum(m *memberLoad, id string, owned []assign.TopicPartitions, d
 			m.latest, m.backlog = m.latest+part.latest*cost, m.backlog+part.lag()*cost
 
 			stuck := p.observed-part.movedAt > p.patience
-			if stuck || part.failing {
+			failing := part.failing && !part.delayed // a retry topic collects the records that fail on any member
+			if stuck || failing {
 				troubled++
 			}
-			if stuck || part.failing || part.rate.Value()*p.patience >= 1 {
+			if stuck || failing || part.rate.Value()*p.patience >= 1 {
 				active++
 			}
 			if r := part.report; r.writer == id {
@@ -227,6 +228,9 @@ func (l *loads) apply(g assign.Group, owned assign.Assignment) assign.Group {
 	if 2*len(sick) > len(g.Members) { // the cause is not in the members
 		return g
 	}
+	if len(sick) > 0 && !l.healthyHaveRoom(g, owned) { // the assignor would exceed a cap to honor a refusal
+		return g
+	}
 	for _, m := range sick {
 		if len(sick)*partitions <= maxRefusals {
 			m.Refused = append(slices.Clip(m.Refused), others(g.Topics, owned[m.ID])...)
@@ -235,6 +239,31 @@ func (l *loads) apply(g assign.Group, owned assign.Assignment) assign.Group {
 		}
 	}
 	return g
+}
+
+// healthyHaveRoom reports whether the caps of the healthy members add up to all that the sick do not own.
+func (l *loads) healthyHaveRoom(g assign.Group, owned assign.Assignment) bool {
+	var partitions, weight float64 // without room so far
+	sick := make(assign.Assignment)
+	for i := range g.Members {
+		switch m := &g.Members[i]; {
+		case m.Draining:
+		case l.members[m.ID] != nil && l.members[m.ID].sick:
+			sick[m.ID] = owned[m.ID]
+		default:
+			partitions -= cmp.Or(float64(m.MaxPartitions), math.Inf(1))
+			weight -= cmp.Or(m.MaxWeight, math.Inf(1))
+		}
+	}
+	kept := sick.Owners()
+	for _, t := range g.Topics {
+		for n, w := range t.Weights {
+			if kept[t.Name][int32(n)] == "" {
+				partitions, weight = partitions+1, weight+w
+			}
+		}
+	}
+	return partitions <= 0 && weight <= 0
 }
 
 // weights returns the weights of a topic. They are equal if the measurement error explains their differences.

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -49,6 +50,53 @@ func TestOnlyAStuckMemberRefusesPartitions(t *testing.T) {
 			if got, want := len(m.Refused) > 0, m.ID == "m0" && !delayed; got != want {
 				t.Errorf("records wait for a retry delay: %t; %s refuses partitions: got %t, want %t", delayed, m.ID, got, want)
 			}
+		}
+	}
+}
+
+// failingOnM0 returns a policy that has seen m0 of fourMembers fail on the given topics, and all else succeed.
+func failingOnM0(topics []string, delayed bool, failing ...string) *autobalance.Policy {
+	policy := autobalance.New(time.Second)
+	for second := int64(0); second <= 120; second += 5 {
+		at, reading := epoch.Add(time.Duration(second)*time.Second), autobalance.Reading{}
+		for _, topic := range topics {
+			fails := slices.Contains(failing, topic)
+			for n := range 8 {
+				load := memberbytes.Load{At: at, Rate: 10, Cost: 0.01, Slots: 1, Limit: memberbytes.KnownLimit, Failing: fails && n%4 == 0}
+				reading[topic] = append(reading[topic], autobalance.Sample{End: 10 * second, Committed: 10 * second, Delayed: fails && delayed,
+					Metadata: fmt.Sprint("m", n%4) + memberbytes.FenceNote + "1" + load.Note()})
+			}
+		}
+		policy.Observe(at, reading)
+	}
+	return policy
+}
+
+func TestFailuresInRetryTopicsDoNotCountAgainstAMember(t *testing.T) {
+	topics := []string{"r1", "r2", "t"}
+	for _, delayed := range []bool{false, true} {
+		g, _ := failingOnM0(topics, delayed, "r1", "r2").Weigh(fourMembers(topics...), balanced)
+		if got := len(g.Members[0].Refused) > 0; got == delayed {
+			t.Errorf("the failures are in retry topics: %t; m0 refuses partitions: got %t, want %t", delayed, got, !delayed)
+		}
+	}
+}
+
+func TestCapsTakePriorityOverSparingAFailingMember(t *testing.T) {
+	for _, tc := range []struct {
+		maxPartitions int32
+		maxWeight     float64
+		spared        bool
+	}{{0, 0, true}, {3, 0, true}, {2, 0, false}, {0, 2, true}, {0, 0.05, false}} {
+		g := fourMembers("t")
+		g.Members[1].Draining = true
+		for i := 2; i < 4; i++ {
+			g.Members[i].MaxPartitions, g.Members[i].MaxWeight = tc.maxPartitions, tc.maxWeight
+		}
+		g, a := failingOnM0([]string{"t"}, false, "t").Weigh(g, balanced)
+		plan, err := assign.NewReview(g).Assign(a)
+		if spared := plan.Assignment.Count("m0") <= 2; err != nil || len(plan.Unmet) > 0 || spared != tc.spared {
+			t.Errorf("%+v: got assignment %v, unmet constraints %v and error %v; want all caps met", tc, plan.Assignment, plan.Unmet, err)
 		}
 	}
 }
