@@ -102,3 +102,41 @@ func TestTheCoordinatorMovesAsAGroupGoesBackToTheClassicProtocol(t *testing.T) {
 		})
 	})
 }
+
+// Kafka cannot convert a classic group before its first rebalance has completed, and each attempt fails the
+// JoinGroup requests of that rebalance.
+func TestMembersOfBothProtocolsStartANewGroupTogether(t *testing.T) {
+	for _, lead := range []time.Duration{100 * time.Millisecond, time.Second, 2900 * time.Millisecond} {
+		t.Run(lead.String(), func(t *testing.T) {
+			simulate(t, Setup{}, func(t *T, c *Cluster) {
+				first := c.Host("first").Join(asInstance("pod-0", member.ClassicProtocol), nil)
+				second := c.Host("second").Join(asInstance("pod-1", member.ClassicProtocol), nil)
+				time.Sleep(lead)
+				third := c.Host("third").Join(member.Config{GroupProtocol: member.ConsumerProtocol}, nil)
+				time.Sleep(30 * time.Second)
+				for i, m := range []*Member{first, second, third} {
+					if len(m.Partitions()) == 0 {
+						t.Errorf("member %d has no partitions after 30 s, want some", i)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestARejectedKIP848MemberShutsDownWhileTheGroupRebalances(t *testing.T) {
+	simulate(t, Setup{Config: map[string]string{"group.initial.rebalance.delay.ms": "60000"}}, func(t *T, c *Cluster) {
+		c.Host("classic").Join(asInstance("pod-0", member.ClassicProtocol), nil)
+		time.Sleep(time.Second)
+		rejected := c.Host("kip848").Join(member.Config{GroupProtocol: member.ConsumerProtocol}, nil)
+		time.Sleep(5 * time.Second)
+		if err := lastOf(rejected, member.EventLost).Err; err == nil {
+			t.Fatal("the KIP-848 member has no lost event, want its join rejected")
+		}
+		began := time.Now()
+		shut(t, rejected)
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("the shutdown took %s, want at most 1s", took)
+		}
+	})
+}

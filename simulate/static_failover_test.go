@@ -160,3 +160,43 @@ func TestARestartedInstanceOutwaitsUnnoticedFailovers(t *testing.T) {
 		})
 	})
 }
+
+// The frozen broker handles the member's first JoinGroup after the member has joined through another broker. To
+// the coordinator, that request comes from a second process.
+func TestAStaticMemberSurvivesItsOwnDelayedJoin(t *testing.T) {
+	simulate(t, Setup{Brokers: 2}, func(t *T, c *Cluster) {
+		host := c.Host("pod")
+		host.DelayJoins(2 * time.Second)
+		m := host.Join(asInstance("pod-0", member.ClassicProtocol), nil)
+		time.Sleep(time.Second)
+		thaw := c.Freeze(0, 10*time.Second, 0)
+		time.Sleep(2 * time.Minute)
+		awaitOwned(t, 4, m)
+		thaw()
+		c.Move(0, 0)
+		await(t, "the coordinator fences the member", func() (bool, string) {
+			err := lastOf(m, member.EventLost).Err
+			return errors.Is(err, kerr.FencedInstanceID), fmt.Sprint(err)
+		})
+		wantConsuming(t, m)
+	})
+}
+
+func TestADuplicateInstanceIsFencedAfterALostJoin(t *testing.T) {
+	simulate(t, Setup{}, func(t *T, c *Cluster) {
+		c.Host("leader").Join(member.Config{}, nil)
+		time.Sleep(time.Minute)
+		host := c.Host("older")
+		host.DelayJoins(2 * time.Second)
+		older := host.Join(asInstance("pod-0", member.ClassicProtocol), nil)
+		time.Sleep(time.Second)
+		host.Break()
+		time.Sleep(time.Minute)
+		awaitOwned(t, 2, older)
+		newer := c.Host("newer").Join(asInstance("pod-0", member.ClassicProtocol), nil)
+		if _, err := runResult(older); !errors.Is(err, member.ErrFenced) {
+			t.Errorf("Run of the older process returned %v, want ErrFenced", err)
+		}
+		wantConsuming(t, newer)
+	})
+}

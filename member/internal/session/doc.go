@@ -7,6 +7,7 @@
 //   - emits the group events of a KIP-848 member, which has no classic.Group;
 //   - reads the brokers' session timeout for KIP-848;
 //   - polls for the partitions of a new KIP-848 member;
+//   - keeps a rejected KIP-848 member from interrupting classic rebalances repeatedly;
 //   - detects a second process with the same instance ID;
 //   - explains why a member cannot join for the first time.
 //

@@ -19,18 +19,26 @@ const unnoticedFailovers = 2
 // over before the member's first SyncGroup, which is what stores the new member ID. Both errors
 // prove a duplicate only if they outlast that session, because no request shows whether a member is
 // alive. Each failover restarts the session.
+//
+// A JoinGroup without a member ID that got no response can still reach the coordinator, for example
+// when a frozen broker resumes. It then replaces the member as a second process would, but never sends
+// a heartbeat. After such a request, even an admitted member waits for that session to expire.
 type duplicateDetector struct {
 	admitted    string        // the member ID that last got an assignment
+	strayJoin   bool          // a JoinGroup without a member ID got no response
 	rejected    time.Time     // when the coordinator last rejected the instance ID; zero if it does not
 	rejectedFor time.Duration // for how long it has been seen to
 }
+
+// admit records that the member of the given ID got an assignment.
+func (d *duplicateDetector) admit(id string) { d.admitted, d.rejected = id, time.Time{} }
 
 // observe takes the error with which the member of the given ID lost or was denied its membership, and
 // reports whether there is a duplicate. moved is when the member last noticed a failover.
 func (d *duplicateDetector) observe(err error, id string, moved time.Time, session time.Duration) bool {
 	fenced := errors.Is(err, kerr.FencedInstanceID)
 	switch {
-	case fenced && id == d.admitted:
+	case fenced && id == d.admitted && !d.strayJoin:
 		return true
 	// Kafka also rejects a member whose own join was stored but not acknowledged. Only the message says so.
 	case !fenced && (!errors.Is(err, kerr.UnreleasedInstanceID) || id != "" && strings.Contains(err.Error(), "owned by "+id)):

@@ -117,6 +117,9 @@ func (o observer) Finished(r *kgox.GroupRequest, resp kgox.GroupResponse) {
 	if kgox.IsMembershipRequest(r.Key) {
 		s.coordinator.Finished(resp)
 	}
+	if r.Key == kmsg.JoinGroup && resp.Failure != nil {
+		s.noteStrayJoin()
+	}
 	if !keepsSession(r) {
 		return
 	}
@@ -168,6 +171,16 @@ func (o observer) OnGroupManageError(raw error) {
 	case report:
 		s.cfg.Events.Emit(events.Event{Kind: events.Joining, Reason: "the coordinator rejected the join"})
 	}
+	if s.cfg.Classic == nil && !wasIn && isFailedConversion(raw) {
+		s.awaitClassicRebalance() // kgo retries after this hook has returned
+	}
+}
+
+func (s *Session) noteStrayJoin() {
+	id, _ := s.created.Load().GroupMetadata()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.duplicate.strayJoin = s.duplicate.strayJoin || id == ""
 }
 
 func (s *Session) isDuplicate(err error) bool {

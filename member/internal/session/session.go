@@ -59,6 +59,8 @@ type Session struct {
 	keeper      *lease.Keeper
 	heartbeats  lease.Consumer
 	coordinator kgox.CoordinatorWatch
+	staying     context.Context // canceled by Leave
+	stopStaying context.CancelFunc
 
 	// Set by Attach.
 	client   *kgo.Client
@@ -88,6 +90,7 @@ type Session struct {
 // New returns a session. Pass its Opts to the client, and then call Attach and Run.
 func New(cfg Config) *Session {
 	s := &Session{cfg: cfg, switched: make(chan struct{}, 1), admitted: make(chan struct{}, 1)}
+	s.staying, s.stopStaying = context.WithCancel(context.Background())
 	s.keeper = lease.NewKeeper(s.heartbeat,
 		func(cause error) {
 			cfg.Suspended(cause)
@@ -198,7 +201,8 @@ func (s *Session) Assigned(apply func(), owned func() []assign.TopicPartitions) 
 
 	s.mu.Lock()
 	was := s.joined
-	s.joined, s.lost, s.rejections, s.duplicate = true, nil, xsync.Throttle{}, duplicateDetector{admitted: id}
+	s.joined, s.lost, s.rejections = true, nil, xsync.Throttle{}
+	s.duplicate.admit(id)
 	a.Settings.Session, _ = s.timeoutBoundsLocked()
 	s.keeper.Admit(a)
 	s.mu.Unlock()
@@ -283,6 +287,7 @@ func (s *Session) AwaitsID() bool {
 // Leave leaves the group within the timeout, and logs a failure. A static member stays unless
 // releaseInstance is true.
 func (s *Session) Leave(timeout time.Duration, releaseInstance bool) {
+	s.stopStaying()
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	id, _ := s.client.GroupMetadata()
