@@ -49,9 +49,13 @@ func (r *Rebalance) hold(previous *Rebalance, now time.Time) {
 	for _, m := range r.isolated {
 		joined[m.id] = true
 	}
-	var sentTo map[string]map[int32]string
+	var sentTo, claimedBy map[string]map[int32]string
 	if len(previous.held) > 0 {
-		sentTo = previous.sent.Assignment.Owners()
+		claims := make(assign.Assignment, len(r.group.Members))
+		for i := range r.group.Members {
+			claims[r.group.Members[i].ID] = r.group.Members[i].Owned
+		}
+		sentTo, claimedBy = previous.sent.Assignment.Owners(), claims.Owners()
 	}
 	for i := range previous.group.Members {
 		m := previous.group.Members[i]
@@ -62,7 +66,7 @@ func (r *Rebalance) hold(previous *Rebalance, now time.Time) {
 		if was, ok := previous.held[m.ID]; ok {
 			until = was.until
 			// OnPlan or a warm-up may have moved a reserved partition. A claim on it would hide its real owner.
-			m.Owned = groupmeta.Without(m.Owned, func(topic string, p int32) bool { return sentTo[topic][p] != "" })
+			m.Owned = groupmeta.Without(m.Owned, func(topic string, p int32) bool { return sentTo[topic][p] != "" || claimedBy[topic][p] != "" })
 		} else {
 			m.Owned = previous.sent.Assignment[m.ID]
 		}

@@ -150,3 +150,27 @@ func TestAPartitionThatMovedDuringAHoldIsNoLongerReserved(t *testing.T) {
 	wantOwners(t, l.rebalance(2, l.pod("me", "p0", 0, 1), l.pod("b2", "p1")), owners{"me": nil, "b2": nil})
 	wantOwners(t, l.rebalance(2, l.pod("me", "p0"), l.pod("b2", "p1")), owners{"me": nil, "b2": {0, 1}})
 }
+
+// The leader misses the SyncGroup response of the rebalance that moves a reserved partition.
+func TestAReservationEndsWhenAnotherMemberClaimsThePartition(t *testing.T) {
+	cfg, giveTo := holdPods, ""
+	cfg.OnPlan = func(_ context.Context, p Proposal) (assign.Plan, error) {
+		if giveTo != "" {
+			p.Proposed.Move("t", 1, giveTo)
+		}
+		return p.Proposed, nil
+	}
+	l := newLeader(t, cfg)
+	l.rebalance(3, l.pod("me", "p0", 0), l.pod("b", "p1", 1), l.pod("c", "p2", 2))
+	l.rebalance(3, l.pod("me", "p0", 0), l.pod("c", "p2", 2))
+	adopted := l.adopted
+	giveTo = "c"
+	wantOwners(t, l.rebalance(3, l.pod("me", "p0", 0), l.pod("c", "p2", 2)), owners{"me": {0}, "c": {1, 2}})
+	l.adopted = adopted
+
+	c := l.pod("c", "p2", 1, 2) // it misses the next SyncGroup response, and keeps this claim
+	giveTo = "me"
+	l.rebalance(3, l.pod("me", "p0", 0), c)
+	giveTo = "b2"
+	wantOwners(t, l.rebalance(3, l.pod("me", "p0", 0), c, l.pod("b2", "p1")), owners{"me": {0}, "c": {2}, "b2": nil})
+}
