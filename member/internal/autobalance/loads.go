@@ -183,11 +183,11 @@ func (p *Policy) sum(m *memberLoad, id string, owned []assign.TopicPartitions, d
 			m.latest, m.backlog = m.latest+part.latest*cost, m.backlog+part.lag()*cost
 
 			stuck := p.observed-part.movedAt > p.patience
-			failing := part.failing && !part.delayed // a retry topic collects the records that fail on any member
-			if stuck || failing {
-				troubled++
-			}
-			if stuck || failing || part.rate.Value()*p.patience >= 1 {
+			switch {
+			case part.delayed: // a retry topic collects the records that fail on any member
+			case stuck || part.failing:
+				active, troubled = active+1, troubled+1
+			case part.rate.Value()*p.patience >= 1:
 				active++
 			}
 			if r := part.report; r.writer == id {
@@ -213,57 +213,44 @@ func (l *loads) apply(g assign.Group, owned assign.Assignment) assign.Group {
 		t.Weights = weights(l.topics[t.Name], padding)
 	}
 
-	var sick []*assign.Member
+	var sick []int
 	for i := range g.Members {
 		m := &g.Members[i]
 		if load := l.members[m.ID]; load != nil {
 			if m.Capacity = load.capacity; load.sick {
-				sick = append(sick, m)
+				sick = append(sick, i)
 			}
 			if m.MaxWeight > 0 { // padding is not load
 				m.MaxWeight += padding * math.Ceil(float64(partitions)*load.capacity/l.total)
 			}
 		}
 	}
-	if 2*len(sick) > len(g.Members) { // the cause is not in the members
+	if len(sick) == 0 || 2*len(sick) > len(g.Members) { // if most fail, the cause is not in the members
 		return g
 	}
-	if len(sick) > 0 && !l.healthyHaveRoom(g, owned) { // the assignor would exceed a cap to honor a refusal
-		return g
-	}
-	for _, m := range sick {
+	spared := g
+	spared.Members = slices.Clone(g.Members)
+	for _, i := range sick {
+		m := &spared.Members[i]
 		if len(sick)*partitions <= maxRefusals {
 			m.Refused = append(slices.Clip(m.Refused), others(g.Topics, owned[m.ID])...)
 		} else if count := int32(owned.Count(m.ID)); m.MaxPartitions == 0 || count < m.MaxPartitions {
 			m.MaxPartitions = count
 		}
 	}
-	return g
+	hasCaps := slices.ContainsFunc(g.Members, func(m assign.Member) bool { return m.MaxPartitions > 0 || m.MaxWeight > 0 })
+	if hasCaps && exceedsCaps(spared) { // assignors rank refusals above caps
+		return g
+	}
+	return spared
 }
 
-// healthyHaveRoom reports whether the caps of the healthy members add up to all that the sick do not own.
-func (l *loads) healthyHaveRoom(g assign.Group, owned assign.Assignment) bool {
-	var partitions, weight float64 // without room so far
-	sick := make(assign.Assignment)
-	for i := range g.Members {
-		switch m := &g.Members[i]; {
-		case m.Draining:
-		case l.members[m.ID] != nil && l.members[m.ID].sick:
-			sick[m.ID] = owned[m.ID]
-		default:
-			partitions -= cmp.Or(float64(m.MaxPartitions), math.Inf(1))
-			weight -= cmp.Or(m.MaxWeight, math.Inf(1))
-		}
-	}
-	kept := sick.Owners()
-	for _, t := range g.Topics {
-		for n, w := range t.Weights {
-			if kept[t.Name][int32(n)] == "" {
-				partitions, weight = partitions+1, weight+w
-			}
-		}
-	}
-	return partitions <= 0 && weight <= 0
+// exceedsCaps reports whether a balanced assignment of g exceeds the cap of a member.
+func exceedsCaps(g assign.Group) bool {
+	plan, _ := assign.NewReview(g).Assign(assign.Balanced{}) // the real assignment reports an invalid group
+	return slices.ContainsFunc(plan.Unmet, func(u assign.Unmet) bool {
+		return u.Constraint == assign.ConstraintMaxPartitions || u.Constraint == assign.ConstraintMaxWeight
+	})
 }
 
 // weights returns the weights of a topic. They are equal if the measurement error explains their differences.

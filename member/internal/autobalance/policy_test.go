@@ -55,7 +55,8 @@ func TestOnlyAStuckMemberRefusesPartitions(t *testing.T) {
 }
 
 // failingOnM0 returns a policy that has seen m0 of fourMembers fail on the given topics, and all else succeed.
-func failingOnM0(topics []string, delayed bool, failing ...string) *autobalance.Policy {
+// All topics but t are retry topics.
+func failingOnM0(topics []string, failing ...string) *autobalance.Policy {
 	policy := autobalance.New(time.Second)
 	for second := int64(0); second <= 120; second += 5 {
 		at, reading := epoch.Add(time.Duration(second)*time.Second), autobalance.Reading{}
@@ -63,7 +64,7 @@ func failingOnM0(topics []string, delayed bool, failing ...string) *autobalance.
 			fails := slices.Contains(failing, topic)
 			for n := range 8 {
 				load := memberbytes.Load{At: at, Rate: 10, Cost: 0.01, Slots: 1, Limit: memberbytes.KnownLimit, Failing: fails && n%4 == 0}
-				reading[topic] = append(reading[topic], autobalance.Sample{End: 10 * second, Committed: 10 * second, Delayed: fails && delayed,
+				reading[topic] = append(reading[topic], autobalance.Sample{End: 10 * second, Committed: 10 * second, Delayed: topic != "t",
 					Metadata: fmt.Sprint("m", n%4) + memberbytes.FenceNote + "1" + load.Note()})
 			}
 		}
@@ -72,31 +73,36 @@ func failingOnM0(topics []string, delayed bool, failing ...string) *autobalance.
 	return policy
 }
 
-func TestFailuresInRetryTopicsDoNotCountAgainstAMember(t *testing.T) {
+func TestRetryTopicsDoNotDecideWhetherAMemberFails(t *testing.T) {
 	topics := []string{"r1", "r2", "t"}
-	for _, delayed := range []bool{false, true} {
-		g, _ := failingOnM0(topics, delayed, "r1", "r2").Weigh(fourMembers(topics...), balanced)
-		if got := len(g.Members[0].Refused) > 0; got == delayed {
-			t.Errorf("the failures are in retry topics: %t; m0 refuses partitions: got %t, want %t", delayed, got, !delayed)
+	for _, failing := range [][]string{{"r1", "r2"}, {"t"}, topics} {
+		g, _ := failingOnM0(topics, failing...).Weigh(fourMembers(topics...), balanced)
+		if got, want := len(g.Members[0].Refused) > 0, slices.Contains(failing, "t"); got != want {
+			t.Errorf("m0 fails on %v and refuses partitions: got %t, want %t", failing, got, want)
 		}
 	}
 }
 
 func TestCapsTakePriorityOverSparingAFailingMember(t *testing.T) {
-	for _, tc := range []struct {
-		maxPartitions int32
-		maxWeight     float64
-		spared        bool
-	}{{0, 0, true}, {3, 0, true}, {2, 0, false}, {0, 2, true}, {0, 0.05, false}} {
+	for name, tc := range map[string]struct {
+		limit  func(m2, m3 *assign.Member)
+		spared bool
+	}{
+		"no caps":           {func(_, _ *assign.Member) {}, true},
+		"enough partitions": {func(m2, m3 *assign.Member) { m2.MaxPartitions, m3.MaxPartitions = 3, 3 }, true},
+		"enough weight":     {func(m2, m3 *assign.Member) { m2.MaxWeight, m3.MaxWeight = 2, 2 }, true},
+		"few partitions":    {func(m2, m3 *assign.Member) { m2.MaxPartitions, m3.MaxPartitions = 2, 2 }, false},
+		"little weight":     {func(m2, m3 *assign.Member) { m2.MaxWeight, m3.MaxWeight = 0.05, 0.05 }, false},
+		"mixed caps":        {func(m2, m3 *assign.Member) { m2.MaxPartitions, m3.MaxWeight = 2, 0.05 }, false},
+		"other topics":      {func(m2, m3 *assign.Member) { m2.MaxPartitions, m3.Topics = 3, nil }, false},
+	} {
 		g := fourMembers("t")
 		g.Members[1].Draining = true
-		for i := 2; i < 4; i++ {
-			g.Members[i].MaxPartitions, g.Members[i].MaxWeight = tc.maxPartitions, tc.maxWeight
-		}
-		g, a := failingOnM0([]string{"t"}, false, "t").Weigh(g, balanced)
+		tc.limit(&g.Members[2], &g.Members[3])
+		g, a := failingOnM0([]string{"t"}, "t").Weigh(g, balanced)
 		plan, err := assign.NewReview(g).Assign(a)
 		if spared := plan.Assignment.Count("m0") <= 2; err != nil || len(plan.Unmet) > 0 || spared != tc.spared {
-			t.Errorf("%+v: got assignment %v, unmet constraints %v and error %v; want all caps met", tc, plan.Assignment, plan.Unmet, err)
+			t.Errorf("%s: got spared %t, unmet constraints %v and error %v; want %t and none", name, spared, plan.Unmet, err, tc.spared)
 		}
 	}
 }
