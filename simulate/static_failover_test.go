@@ -193,9 +193,10 @@ func TestADuplicateInstanceIsFencedAfterALostJoin(t *testing.T) {
 		host.Break()
 		time.Sleep(time.Minute)
 		awaitOwned(t, 2, older)
-		newer := c.Host("newer").Join(asInstance("pod-0", member.ClassicProtocol), nil)
-		if _, err := runResult(older); !errors.Is(err, member.ErrFenced) {
-			t.Errorf("Run of the older process returned %v, want ErrFenced", err)
+		newer, began := c.Host("newer").Join(asInstance("pod-0", member.ClassicProtocol), nil), time.Now()
+		_, err := runResult(older)
+		if sessions := time.Since(began).Seconds() / 45; !errors.Is(err, member.ErrFenced) || sessions < 3.25 || sessions > 3.75 {
+			t.Errorf("Run of the older process returned %v after %.2f sessions, want ErrFenced after about 3.25", err, sessions)
 		}
 		wantConsuming(t, newer)
 	})

@@ -17,7 +17,7 @@ import (
 const classicPollInterval = time.Second
 
 // isFailedConversion reports whether err is how Kafka rejects a KIP-848 join if it cannot convert a classic
-// group. It returns UNKNOWN_SERVER_ERROR for a group that has not chosen its protocol yet.
+// group. Kafka returns UNKNOWN_SERVER_ERROR for a group that has not chosen its protocol yet.
 func isFailedConversion(err error) bool {
 	return errors.Is(err, kerr.GroupIDNotFound) || errors.Is(err, kerr.UnknownServerError)
 }
@@ -27,14 +27,14 @@ func isFailedConversion(err error) bool {
 // Each attempt to convert the group fails the pending JoinGroup requests (GroupMetadataManager.convertToConsumerGroup).
 // A member that retried every few seconds could keep the rebalance from ever completing.
 func (s *Session) awaitClassicRebalance() {
-	ctx, cancel := context.WithTimeout(s.staying, s.settings.Rebalance)
+	ctx, cancel := context.WithTimeout(s.ctx, s.settings.Rebalance)
 	defer cancel()
 	for {
 		group, err := kgox.Await(ctx, func(ctx context.Context) (*kmsg.DescribeGroupsResponseGroup, error) {
 			return request.DescribeGroup(ctx, s.client, s.cfg.Group)
 		})
 		rebalancing := err == nil && (group.State == "PreparingRebalance" || group.State == "CompletingRebalance")
-		if !rebalancing || !xsync.Sleep(ctx, classicPollInterval) {
+		if !rebalancing && !kerr.IsRetriable(err) || !xsync.Sleep(ctx, classicPollInterval) {
 			return
 		}
 	}

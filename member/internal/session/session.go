@@ -59,8 +59,8 @@ type Session struct {
 	keeper      *lease.Keeper
 	heartbeats  lease.Consumer
 	coordinator kgox.CoordinatorWatch
-	staying     context.Context // canceled by Leave
-	stopStaying context.CancelFunc
+	ctx         context.Context // canceled by Leave
+	cancel      context.CancelFunc
 
 	// Set by Attach.
 	client   *kgo.Client
@@ -90,7 +90,7 @@ type Session struct {
 // New returns a session. Pass its Opts to the client, and then call Attach and Run.
 func New(cfg Config) *Session {
 	s := &Session{cfg: cfg, switched: make(chan struct{}, 1), admitted: make(chan struct{}, 1)}
-	s.staying, s.stopStaying = context.WithCancel(context.Background())
+	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.keeper = lease.NewKeeper(s.heartbeat,
 		func(cause error) {
 			cfg.Suspended(cause)
@@ -287,7 +287,7 @@ func (s *Session) AwaitsID() bool {
 // Leave leaves the group within the timeout, and logs a failure. A static member stays unless
 // releaseInstance is true.
 func (s *Session) Leave(timeout time.Duration, releaseInstance bool) {
-	s.stopStaying()
+	s.cancel()
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	id, _ := s.client.GroupMetadata()
