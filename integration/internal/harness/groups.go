@@ -117,7 +117,7 @@ func GroupAt(t *testing.T, c *cluster.Cluster, broker int32, preferred ...string
 	Eventually(t, fmt.Sprintf("a group is coordinated by broker %d", broker), func() (bool, string) {
 		found, err := in.Coordinators(t.Context(), names...)
 		for _, row := range found.Data {
-			if row.Coordinator != nil && *row.Coordinator == broker {
+			if err == nil && found.Err() == nil && row.Coordinator != nil && *row.Coordinator == broker {
 				group = row.Name
 				return true, ""
 			}
