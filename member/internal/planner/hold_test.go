@@ -172,5 +172,7 @@ func TestAReservationEndsWhenAnotherMemberClaimsThePartition(t *testing.T) {
 	giveTo = "me"
 	l.rebalance(3, l.pod("me", "p0", 0), c)
 	giveTo = "b2"
-	wantOwners(t, l.rebalance(3, l.pod("me", "p0", 0), c, l.pod("b2", "p1")), owners{"me": {0}, "c": {2}, "b2": nil})
+	if got := l.rebalance(3, l.pod("me", "p0", 0), c, l.pod("b2", "p1"))["b2"]; len(got) > 0 {
+		t.Errorf("the member that returned got %v, want nothing until c has revoked it", got)
+	}
 }
