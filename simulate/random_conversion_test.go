@@ -3,15 +3,18 @@
 package simulate
 
 import (
+	"slices"
 	"sync"
 	"time"
+
+	"github.com/groupkit/groupkit/assign"
 )
 
 // conversions is the only exception to exclusive ownership. When a KIP-848 member converts a classic group, Kafka
 // reassigns the partitions that the last assignment revoked from a cooperative member. That member may still be
 // draining them, or may not have received the assignment: ConsumerGroup.fromClassicGroup uses what members were
-// assigned, not what they own. The member finds out within its session, or loses the session. Until then it may
-// also start another record, and so look like the new owner's successor.
+// assigned, not what they own. The member finds out within its session, or loses the session. Until it has
+// drained them it may also start another record, as ByKey does, and so look like the new owner's successor.
 type conversions struct {
 	c       *Cluster
 	session time.Duration
@@ -20,11 +23,19 @@ type conversions struct {
 	classic map[string]assignments // by host
 }
 
-// assignments holds the times of a classic member's first and last assignment.
+// assignments holds when a classic member completed its first and its last assignment.
 type assignments struct{ first, last time.Time }
 
-// assigned records that a classic member got an assignment.
-func (v *conversions) assigned(host string) {
+// revokes reports whether the assignment next lacks a partition of previous.
+func revokes(previous, next []assign.TopicPartitions) bool {
+	return slices.ContainsFunc(previous, func(was assign.TopicPartitions) bool {
+		i := slices.IndexFunc(next, func(is assign.TopicPartitions) bool { return is.Topic == was.Topic })
+		return slices.ContainsFunc(was.Partitions, func(p int32) bool { return i < 0 || !slices.Contains(next[i].Partitions, p) })
+	})
+}
+
+// settled records that a classic member has an assignment, and has revoked all other partitions.
+func (v *conversions) settled(host string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	times := v.classic[host]

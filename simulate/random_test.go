@@ -305,13 +305,18 @@ func (w *randomRun) event(p *runProcess, e member.Event) {
 		if p.data = e.Data; len(e.Data) > 0 && !bytes.HasPrefix(e.Data, p.dataPrefix()) {
 			w.t.Errorf("%s was assigned the data %q, want its own, which starts with %q", p.host.Name, e.Data, p.dataPrefix())
 		}
-		if p.assigned = e.Assigned; !p.kip848 {
-			w.conversions.assigned(p.host.Name)
+		if !p.kip848 && !revokes(p.assigned, e.Assigned) {
+			w.conversions.settled(p.host.Name)
 		}
+		p.assigned = e.Assigned
 		for _, topic := range e.Assigned {
 			for _, partition := range topic.Partitions {
 				w.noticed[topic.Topic] = max(w.noticed[topic.Topic], partition+1)
 			}
+		}
+	case member.EventRevoked:
+		if !p.kip848 {
+			w.conversions.settled(p.host.Name)
 		}
 	case member.EventLost:
 		p.assigned = nil
