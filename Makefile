@@ -81,7 +81,7 @@ fuzz: ## random tests and fuzz targets with new inputs, FUZZTIME=10s each; SEED=
 integration: ## tests on a real Kafka in containers
 	integration/engine.sh run -- integration/test.sh
 
-full: ## all tests on a real Kafka, including older versions, ZooKeeper and other clients, and browser tests (40 minutes)
+full: ## all tests on a real Kafka, including older versions, ZooKeeper and other clients, and browser tests (50 minutes)
 	scripts/debian-packages.sh chromium=chromium pg_createcluster=postgresql
 	go test $(RACE) $(TAGS) -count=1 -timeout 20m $(HEAVY)
 	go -C integration/browser test -count=1 .
