@@ -153,7 +153,7 @@ func (m *Member) wireConsumer(client *kgo.Client, hooks *consume.Hooks, strays *
 	starts := start.New(client, cfg.Topics, cfg.OnOutOfRange == OutOfRangeReset)
 	writer := retry.NewWriter(*cfg.retries(), client, m.events, cfg.Logger)
 	committing := commit.Config{
-		Client: client, Interval: cfg.CommitInterval, Renew: cfg.GroupProtocol == ConsumerProtocol,
+		Client: client, Interval: cfg.CommitInterval, Renew: cfg.GroupProtocol == ConsumerProtocol, Classic: m.group != nil,
 		Partitions: func() []commit.Partition { return m.consumer.Committable() },
 		Suspended:  func() error { _, suspended := m.session.Lease(); return suspended },
 		Annotate:   starts.Annotate,
@@ -202,6 +202,7 @@ func (m *Member) synced(traits []byte, owned []assign.TopicPartitions, note memb
 	if !m.await() {
 		return
 	}
+	m.commits.Synced()
 	m.handover.Assigned(traits, owned, note.Moving)
 	if m.warmUps != nil {
 		m.warmUps.Assigned(note.WarmUp, owned)

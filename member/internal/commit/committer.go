@@ -68,6 +68,7 @@ type Config struct {
 	Client   *kgo.Client
 	Interval time.Duration // between periodic commits
 	Renew    bool          // recommit quiet partitions, for KIP-848
+	Classic  bool          // the member calls Synced after each rebalance
 
 	// Partitions returns the owned partitions.
 	Partitions func() []Partition

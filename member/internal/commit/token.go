@@ -29,11 +29,22 @@ func (c *Committer) raiseToken(to int64) {
 	c.token = max(c.token, to)
 }
 
+// Synced records that the coordinator has stored the member's current generation. Until then a failover can
+// discard a classic generation, and a commit that carried it would look as if generations had restarted.
+func (c *Committer) Synced() {
+	_, generation := c.cfg.Client.GroupMetadata()
+	c.raiseToken(int64(generation))
+}
+
 // writeTokens sets the metadata of a commit. owners has the tokens of Claim, also of earlier owners.
 func (c *Committer) writeTokens(req *kmsg.OffsetCommitRequest, owners map[kgox.TopicPartition]int64) {
 	c.mu.Lock()
-	metadata := req.MemberID + memberbytes.FenceNote + strconv.FormatInt(max(c.token, int64(req.Generation)), 10)
+	bound := c.token
 	c.mu.Unlock()
+	if !c.cfg.Classic {
+		bound = max(bound, int64(req.Generation))
+	}
+	metadata := req.MemberID + memberbytes.FenceNote + strconv.FormatInt(bound, 10)
 	for i := range req.Topics {
 		for j := range req.Topics[i].Partitions {
 			p := &req.Topics[i].Partitions[j]
