@@ -345,6 +345,8 @@ func TestFailingDeadLetterWritesAreOnlyReported(t *testing.T) {
 				r := startRun(t, cluster, func(cfg *member.Config) {
 					cfg.Attempts, cfg.DeadLetterTopic, cfg.StallTimeout, cfg.OnStall = 1, "dead", stall, member.StallLeave
 					cfg.OnFailure = func(context.Context, member.Failure) member.Decision { return member.DeadLetter }
+					// Each attempt compresses the record again, which is slow with the race detector.
+					cfg.Backoff = func(int) time.Duration { return stall / 3 }
 				}, handle)
 				const want = "acknowledge a write to the dead-letter topic"
 				if e := r.await(t, member.EventStalled); errors.Is(e.Err, member.ErrStalled) || !strings.Contains(e.Err.Error(), want) || e.Offset != 1 {
