@@ -21,7 +21,7 @@ var releasedCommits = []string{"153a1e2", "59eaf87"}
 // unpacked as a module with its own path, so that one binary can import all of them. That needs
 // another go.mod, so the scenarios in testdata/versions run in a child process.
 func TestMembersOfTwoVersionsShareAGroup(t *testing.T) {
-	work := t.TempDir()
+	work := filepath.Join(os.Getenv("GROUPKIT_SIMULATE"), "releases") // a fixed path lets Go cache the build
 	write := func(name, content string) string {
 		t.Helper()
 		path := filepath.Join(work, name)
