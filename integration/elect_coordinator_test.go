@@ -108,6 +108,7 @@ func (m *team) terms() int { return len(harness.Terms(m.ledger.Entries())) }
 // The number of terms of the group with the long session is not checked, because kgo drops its
 // membership if the coordinator refuses connections for about two seconds.
 func termsOutliveTheirCoordinator(t *testing.T, c *cluster.Cluster) {
+	cluster.Full(t)
 	client := harness.NewClient(t, c)
 	admin, in := kadm.NewClient(client), inspect.New(client)
 	preferred := func(partitions ...int32) {

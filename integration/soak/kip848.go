@@ -35,6 +35,7 @@ func (s *soakGroup) awaitHandling(since int64, processes ...*childProcess) {
 // process must handle all partitions until the others return. The broker is running again when the
 // function returns.
 func CrashWithCoordinator(t *testing.T, c *cluster.Cluster) {
+	cluster.Full(t)
 	s := newGroup(t, c, kip848Kind)
 	stop := s.startProducer()
 	defer stop()
