@@ -34,7 +34,9 @@ playground: ## build the `groupctl demo --web` page as a static site
 
 test: ## unit tests, simulations and tests on a real Kafka; on Debian as root it installs what is missing
 	rm -rf .cache/tests
-	$(MAKE) unit simulate integration
+	scripts/c-compiler.sh
+	$(MAKE) --no-print-directory -j3 unit-race unit-modules simulate
+	$(MAKE) --no-print-directory integration
 	scripts/get-plugins.sh $(PLUGINS)
 	scripts/slowest.sh
 
@@ -52,22 +54,27 @@ RACE := -race -cpu 1
 # Packages whose tests take minutes with the race detector. They use it only in `make full`.
 HEAVY := ./inspect ./cmd/groupctl/... ./docs/... ./examples/...
 
+# Tests in package member that fetch hundreds of megabytes. They too use the race detector only in `make full`.
+BACKLOGS := TestABacklogInManyPartitions
+
 # The race detector would sleep for a second after each package, and it makes collections slow.
-unit: export GORACE ?= atexit_sleep_ms=0
-unit: export GOGC ?= 400
+unit-race unit-modules: export GORACE ?= atexit_sleep_ms=0
+unit-race unit-modules: export GOGC ?= 400
+
 unit: ## tests that need no Kafka, most with the race detector
 	scripts/c-compiler.sh
-	scripts/gotest.sh $(TAGS) -timeout 20m $(PURE)
-	cd integration && ../scripts/gotest.sh $(TAGS) ./released/...
 	@$(MAKE) --no-print-directory -j2 unit-race unit-modules
 
 # Packages start in the order in which they are named, and member takes longest.
 unit-race:
-	scripts/gotest.sh $(RACE) $(TAGS) -timeout 20m ./member $$(go list ./... | grep -vxF "$$(go list $(PURE) $(HEAVY))")
+	scripts/gotest.sh $(RACE) $(TAGS) -timeout 20m -skip $(BACKLOGS) ./member $$(go list ./... | grep -vxF "$$(go list $(PURE) $(HEAVY))")
 
-# Each of these keeps one processor busy at most, so they run beside the others.
+# One package at a time, because these run beside unit-race.
 unit-modules:
+	scripts/gotest.sh -p 1 $(TAGS) -timeout 20m $(PURE)
 	scripts/gotest.sh -p 1 -cpu 1 $(TAGS) -timeout 20m $(HEAVY)
+	scripts/gotest.sh -cpu 1 $(TAGS) -run $(BACKLOGS) ./member
+	cd integration && ../scripts/gotest.sh $(TAGS) ./released/...
 	for plugin in $(PLUGINS); do ( cd $$plugin && ../../scripts/gotest.sh $(RACE) $(TAGS) ./... ) || exit 1; done
 	cd tools && ../scripts/gotest.sh ./...
 
@@ -84,6 +91,7 @@ integration: ## tests on a real Kafka in containers
 full: ## all tests on a real Kafka, including older versions, ZooKeeper and other clients, and browser tests (50 minutes)
 	scripts/debian-packages.sh chromium=chromium pg_createcluster=postgresql
 	go test $(RACE) $(TAGS) -count=1 -timeout 20m $(HEAVY)
+	go test $(RACE) $(TAGS) -count=1 -run $(BACKLOGS) ./member
 	go -C integration/browser test -count=1 .
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run TestWatchToleratesBrokerFaults ./inspect
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run TestTenTimes ./assign ./member ./member/internal/planner ./inspect/... ./cmd/groupctl

@@ -26,6 +26,8 @@ if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
   echo "${missing[*]} not found: install the package that has it (on Debian: ${packages[*]//|/ or })" >&2
   exit 1
 fi
+# Test targets run concurrently, and `apt-get update` does not wait for its lock.
+[ -n "${GROUPKIT_APT_LOCKED:-}" ] || GROUPKIT_APT_LOCKED=1 exec flock --close "$0" "$0" "$@"
 export DEBIAN_FRONTEND=noninteractive
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
