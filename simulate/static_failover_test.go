@@ -172,8 +172,8 @@ func TestAStaticMemberSurvivesItsOwnDelayedJoin(t *testing.T) {
 		thaw := c.Freeze(0, 10*time.Second, 0)
 		time.Sleep(2 * time.Minute)
 		awaitOwned(t, 4, m)
+		c.Move(0, 0) // before the thaw, or the broker could reject the request with NOT_COORDINATOR
 		thaw()
-		c.Move(0, 0)
 		await(t, "the coordinator fences the member", func() (bool, string) {
 			err := lastOf(m, member.EventLost).Err
 			return errors.Is(err, kerr.FencedInstanceID), fmt.Sprint(err)
