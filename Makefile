@@ -32,7 +32,7 @@ playground: ## build the `groupctl demo --web` page as a static site
 	cp cmd/groupctl/internal/web/page/* $(PLAYGROUND)
 	cp cmd/groupctl/internal/web/wasm/*.js "$$(go env GOROOT)/lib/wasm/wasm_exec.js" $(PLAYGROUND)
 
-test: ## unit tests, simulations and tests on a real Kafka; on Debian as root it installs what is missing
+test: $(BIN)/gotestsum ## unit tests, simulations and tests on a real Kafka; on Debian as root it installs what is missing
 	rm -rf .cache/tests
 	scripts/c-compiler.sh
 	$(MAKE) --no-print-directory -j3 unit-race unit-modules simulate
@@ -61,9 +61,13 @@ BACKLOGS := TestABacklogInManyPartitions
 unit-race unit-modules: export GORACE ?= atexit_sleep_ms=0
 unit-race unit-modules: export GOGC ?= 400
 
-unit: ## tests that need no Kafka, most with the race detector
+unit: $(BIN)/gotestsum ## tests that need no Kafka, most with the race detector
 	scripts/c-compiler.sh
 	@$(MAKE) --no-print-directory -j2 unit-race unit-modules
+
+# gotest.sh builds it too, but concurrent first builds would replace a running binary.
+$(BIN)/gotestsum: tools/go.mod tools/go.sum
+	go -C tools build -o $@ gotest.tools/gotestsum
 
 # Packages start in the order in which they are named, and member takes longest.
 unit-race:

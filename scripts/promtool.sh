@@ -3,7 +3,8 @@
 # Debian's package into .cache/bin, because installing it needs root and may start a server.
 # Without apt-get it exits with 3.
 set -euo pipefail
-bin=$(cd "$(dirname "$0")/.." && pwd)/.cache/bin
+root=$(cd "$(dirname "$0")/.." && pwd)
+bin=$root/.cache/bin
 export PATH=$PATH:$bin
 if ! command -v promtool >/dev/null; then
   if ! command -v apt-get >/dev/null || ! command -v dpkg-deb >/dev/null; then
@@ -15,9 +16,10 @@ if ! command -v promtool >/dev/null; then
   cd "$folder"
   # Debian 12 has promtool in the package prometheus. Newer distributions package it separately.
   download() { apt-get -o Acquire::Retries=3 download promtool || apt-get -o Acquire::Retries=3 download prometheus; }
+  # debian-packages.sh takes the same lock, and may be running.
+  update() { flock --close "$root/scripts/debian-packages.sh" apt-get -o DPkg::Lock::Timeout=300 -o Acquire::Retries=3 update; }
   {
-    download ||
-      { [ "$(id -u)" = 0 ] && apt-get -o DPkg::Lock::Timeout=300 -o Acquire::Retries=3 update && download; }
+    download || { [ "$(id -u)" = 0 ] && update && download; }
   } >log 2>&1 || { cat log >&2; echo "apt-get could not download promtool or prometheus: run apt-get update as root, or install promtool" >&2; exit 1; }
   dpkg-deb --fsys-tarfile ./*.deb | tar -x ./usr/bin/promtool
   mkdir -p "$bin"

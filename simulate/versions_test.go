@@ -2,6 +2,7 @@ package simulate
 
 import (
 	"archive/tar"
+	"cmp"
 	"compress/gzip"
 	"encoding/json"
 	"fmt"
@@ -21,14 +22,16 @@ var releasedCommits = []string{"153a1e2", "59eaf87"}
 // unpacked as a module with its own path, so that one binary can import all of them. That needs
 // another go.mod, so the scenarios in testdata/versions run in a child process.
 func TestMembersOfTwoVersionsShareAGroup(t *testing.T) {
-	work := filepath.Join(os.Getenv("GROUPKIT_SIMULATE"), "releases") // a fixed path lets Go cache the build
-	write := func(name, content string) string {
+	// A fixed path for the sources lets Go cache the build. Concurrent runs share it, so writes are atomic.
+	shared, private := filepath.Join(os.Getenv("GROUPKIT_SIMULATE"), "releases"), t.TempDir()
+	write := func(dir, name, content string) string {
 		t.Helper()
-		path := filepath.Join(work, name)
+		path := filepath.Join(dir, name)
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.WriteFile(path, []byte(content), 0o644); err != nil {
+		temporary := fmt.Sprintf("%s.%d", path, os.Getpid())
+		if err := cmp.Or(os.WriteFile(temporary, []byte(content), 0o644), os.Rename(temporary, path)); err != nil {
 			t.Fatal(err)
 		}
 		return path
@@ -64,19 +67,19 @@ func TestMembersOfTwoVersionsShareAGroup(t *testing.T) {
 	for _, commit := range releasedCommits {
 		module := "github.com/groupkit/release-" + commit
 		for path, source := range sources[commit] {
-			write(filepath.Join(commit, path), strings.ReplaceAll(source, `"github.com/groupkit/groupkit/`, `"`+module+`/`))
+			write(shared, filepath.Join(commit, path), strings.ReplaceAll(source, `"github.com/groupkit/groupkit/`, `"`+module+`/`))
 		}
-		write(commit+"/go.mod", "module "+module+"\n\ngo 1.26.0\n") // it uses today's franz-go
-		mod += fmt.Sprintf("\nrequire %s v0.0.0\nreplace %[1]s => %s\n", module, filepath.Join(work, commit))
+		write(shared, commit+"/go.mod", "module "+module+"\n\ngo 1.26.0\n") // it uses today's franz-go
+		mod += fmt.Sprintf("\nrequire %s v0.0.0\nreplace %[1]s => %s\n", module, filepath.Join(shared, commit))
 		adapter := "release" + commit + "_test.go"
-		added[filepath.Join(here, adapter)] = write(adapter, strings.ReplaceAll(read("testdata/versions/release_test.go"), "COMMIT", commit))
+		added[filepath.Join(here, adapter)] = write(shared, adapter, strings.ReplaceAll(read("testdata/versions/release_test.go"), "COMMIT", commit))
 	}
 	overlay, err := json.Marshal(map[string]map[string]string{"Replace": added})
 	if err != nil {
 		t.Fatal(err)
 	}
-	write("go.sum", read("go.sum"))
-	output, err := exec.Command("go", "test", "-mod=mod", "-modfile="+write("go.mod", mod), "-overlay="+write("overlay.json", string(overlay)),
+	write(private, "go.sum", read("go.sum"))
+	output, err := exec.Command("go", "test", "-mod=mod", "-modfile="+write(private, "go.mod", mod), "-overlay="+write(private, "overlay.json", string(overlay)),
 		"-tags=synctests", "-count=1", "-timeout=15m", "-v", "-run=^TestTogether", ".").CombinedOutput()
 	if t.Logf("%s", output); err != nil {
 		t.Fatal(err)

@@ -33,7 +33,7 @@ func (s *soakGroup) awaitHandling(since int64, processes ...*childProcess) {
 // CrashWithCoordinator runs three KIP-848 members and injects three faults at once: it kills their coordinator,
 // kills one process, and pauses another in a handler call for longer than its session. The third
 // process must handle all partitions until the others return. The broker is running again when the
-// function returns.
+// function returns. It runs only in `make full`.
 func CrashWithCoordinator(t *testing.T, c *cluster.Cluster) {
 	cluster.Full(t)
 	s := newGroup(t, c, kip848Kind)
