@@ -12,7 +12,12 @@ import (
 type lagState struct {
 	committed int64
 	at        time.Time // of the last poll
-	clock     progress.Clock
+	backlog   *backlog  // nil while no record is waiting, to save memory
+}
+
+// backlog tracks how long a partition's records have waited without a new commit.
+type backlog struct {
+	clock progress.Clock
 	// stall is the reported stall, or nil, and since is when it began.
 	stall *LagChange
 	since time.Time
@@ -59,14 +64,23 @@ func (s *lagState) update(look OffsetsLook, o Offset, owned bool, stallAfter tim
 	lag := max(o.End-max(o.Committed, o.From, 0), 0)
 	moved, waiting := o.Committed != s.committed, lag > 0 && !o.CaughtUp
 	s.committed, s.at = o.Committed, look.At
+	if waiting && s.backlog == nil {
+		s.backlog = &backlog{}
+	}
+	b := s.backlog
+	if b == nil {
+		return nil
+	}
 	if moved || !waiting {
-		s.clock = progress.Clock{}
+		b.clock = progress.Clock{}
 	}
 	if waiting {
-		s.clock.Observe(look.At, owned)
+		b.clock.Observe(look.At, owned)
+	} else {
+		s.backlog = nil
 	}
-	stalled := s.clock.Stalled(o.Due, stallAfter)
-	if stalled == (s.stall != nil) && (!stalled || sameTransaction(s.stall.Transaction, o.Transaction)) {
+	stalled := b.clock.Stalled(o.Due, stallAfter)
+	if stalled == (b.stall != nil) && (!stalled || sameTransaction(b.stall.Transaction, o.Transaction)) {
 		return nil
 	}
 	change := &LagChange{
@@ -74,13 +88,13 @@ func (s *lagState) update(look OffsetsLook, o Offset, owned bool, stallAfter tim
 		Committed: o.Committed, End: o.End, Lag: lag,
 	}
 	if stalled {
-		s.stall, s.since = change, look.At.Add(-s.clock.Waited(o.Due))
+		b.stall, b.since = change, look.At.Add(-b.clock.Waited(o.Due))
 		change.Transaction = o.Transaction
 	} else {
-		change.Owner, change.Abandoned = s.stall.Owner, waiting && !moved && s.clock.Since().IsZero()
-		s.stall = nil
+		change.Owner, change.Abandoned = b.stall.Owner, waiting && !moved && b.clock.Since().IsZero()
+		b.stall = nil
 	}
-	change.For = Millis(look.At.Sub(s.since))
+	change.For = Millis(look.At.Sub(b.since))
 	return change
 }
 
@@ -97,10 +111,11 @@ func expire(lags map[partitionKey]*lagState, now time.Time) []Event {
 			continue
 		}
 		delete(lags, key)
-		if was := s.stall; was != nil {
+		if b := s.backlog; b != nil && b.stall != nil {
+			was := b.stall
 			events = append(events, Event{Kind: KindLag, At: now, After: s.at, Lag: &LagChange{
 				Group: was.Group, Topic: was.Topic, Partition: was.Partition, Abandoned: true,
-				Committed: was.Committed, End: was.End, Lag: was.Lag, For: Millis(s.at.Sub(s.since)), Owner: was.Owner,
+				Committed: was.Committed, End: was.End, Lag: was.Lag, For: Millis(s.at.Sub(b.since)), Owner: was.Owner,
 			}})
 		}
 	}

@@ -279,20 +279,19 @@ func wasElected(before, now Partition) bool {
 
 func leaderChange(e election) *LeaderChange {
 	before, now := e.before, e.after
-	change := &LeaderChange{
-		Topic: now.Topic, Partition: now.Partition,
-		From: before.Leader, To: now.Leader, FromEpoch: before.LeaderEpoch, ToEpoch: now.LeaderEpoch,
-	}
 	switch {
 	case before.LeaderEpoch != nil && now.LeaderEpoch != nil:
 		if equal(before.Leader, now.Leader) && !wasElected(before, now) {
 			return nil
 		}
-		change.Unseen = max(0, *now.LeaderEpoch-*before.LeaderEpoch-1)
+		e.unseen = max(0, *now.LeaderEpoch-*before.LeaderEpoch-1)
 	case equal(before.Leader, now.Leader):
 		return nil
 	}
-	e.unseen = change.Unseen
+	change := &LeaderChange{
+		Topic: now.Topic, Partition: now.Partition, Unseen: e.unseen,
+		From: before.Leader, To: now.Leader, FromEpoch: before.LeaderEpoch, ToEpoch: now.LeaderEpoch,
+	}
 	change.Cause, change.Evidence = e.cause()
 	return change
 }
