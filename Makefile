@@ -137,10 +137,10 @@ $(BIN)/govulncheck: tools/go.mod tools/go.sum
 # lists the cells, and the variables for an existing broker and for CPU profiles.
 CELLS ?=
 
-COST := -run NONE -benchtime 1x -timeout 25m
+COST := -run NONE -benchtime 1x
 
 cost: export GROUPKIT_COST_CELLS := $(value CELLS)
-cost: ## Run compared with kgo poll loops and the Parallel Consumer (25 minutes at most); CELLS=regexp measures only these workloads
+cost: ## Run compared with kgo poll loops and the Parallel Consumer (25 minutes); CELLS=regexp measures only these workloads
 ifdef GROUPKIT_COST_PORT
 	go -C integration test $(COST) -bench BenchmarkGrid ./bench
 else ifdef CELLS

@@ -14,7 +14,7 @@ golden: ## regenerate assign/testdata/java from Kafka's assignors
 
 .PHONY: full quick render
 
-full: ## benchmark all assignors into RESULTS.md (at most 25 minutes); PEERS= or SCENARIOS= reruns a subset
+full: ## benchmark all assignors into RESULTS.md (at most 45 minutes); PEERS= or SCENARIOS= reruns a subset
 	go run ./sidebyside -peers '$(PEERS)' -scenarios '$(SCENARIOS)'
 
 quick: ## print the benchmarks at a tenth of the size (at most 3 minutes)

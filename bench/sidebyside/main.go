@@ -63,7 +63,7 @@ func (p part) has() (func(peer, scenario string) bool, error) {
 func main() {
 	worker := flag.Bool("worker", false, "solve problems from standard input (used internally to run peers)")
 	quick := flag.Bool("quick", false, "run at a tenth of the size (at most 3 minutes) and print the report instead of updating RESULTS.md")
-	limit := flag.Duration("limit", 24*time.Minute, "time limit for the whole run")
+	limit := flag.Duration("limit", 44*time.Minute, "time limit for the whole run")
 	cutOff := flag.Duration("cut", 2*time.Minute, "time limit for one peer on one problem")
 	render := flag.Bool("render", false, "regenerate RESULTS.md from the last run")
 	var only part
