@@ -34,7 +34,7 @@ type Watched struct {
 	// the brokers instead. This field is ignored if only groups are watched.
 	Controllers *kgo.Client
 	// StallAfter is how long an assigned partition may have waiting records but no new commit
-	// before Watch reports it as stalled. 0 means one minute. See [watch.Differ.Offsets].
+	// before Watch reports it as stalled. 0 or less means one minute. See [watch.Differ.Offsets].
 	StallAfter time.Duration
 }
 

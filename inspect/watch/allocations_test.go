@@ -23,3 +23,13 @@ func TestUnchangedPartitionsAllocateNothing(t *testing.T) {
 		t.Errorf("got %v allocations for 1,000 unchanged partitions, want %v as for one", many, few)
 	}
 }
+
+func TestOnlyAWaitingPartitionHoldsABacklog(t *testing.T) {
+	var s lagState
+	for _, o := range []Offset{{Committed: 5, End: 5}, {Committed: 5, End: 9}, {Committed: 9, End: 9}} {
+		s.update(OffsetsLook{At: time.Unix(1, 0)}, o, true, time.Minute)
+		if got, want := s.backlog != nil, o.End > o.Committed; got != want {
+			t.Errorf("committed %d, end %d: got a backlog: %v, want %v", o.Committed, o.End, got, want)
+		}
+	}
+}

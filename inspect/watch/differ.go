@@ -38,7 +38,7 @@ type Config struct {
 	// only to report changes of group coordinators.
 	OnlyCoordinators bool
 	// StallAfter is how long the committed offset of a partition with lag may stay unchanged before
-	// a stall is reported. 0 means one minute.
+	// a stall is reported. 0 or less means one minute.
 	StallAfter time.Duration
 	// Patience is how long polls may keep failing before the Differ reports an outage
 	// ([KindSight]). 0 means two seconds.
@@ -55,7 +55,7 @@ const (
 
 // NewDiffer returns a Differ with no previous state.
 func NewDiffer(config Config) *Differ {
-	config.StallAfter = cmp.Or(config.StallAfter, DefaultStallAfter)
+	config.StallAfter = cmp.Or(max(config.StallAfter, 0), DefaultStallAfter)
 	config.Patience = cmp.Or(config.Patience, defaultPatience)
 	return &Differ{
 		config: config, named: setOf(config.Topics),

@@ -77,3 +77,9 @@ func TestWhenAPartitionStalls(t *testing.T) {
 		}
 	}
 }
+
+func TestANegativeStallAfterMeansTheDefault(t *testing.T) {
+	if got := NewDiffer(Config{StallAfter: -time.Second}).config.StallAfter; got != DefaultStallAfter {
+		t.Errorf("got StallAfter %v, want %v", got, DefaultStallAfter)
+	}
+}

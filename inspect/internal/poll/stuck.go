@@ -63,7 +63,7 @@ func (s *stuck) due(topic string) time.Time {
 }
 
 func (w *watcher) stallAfter() time.Duration {
-	return cmp.Or(w.opts.StallAfter, watch.DefaultStallAfter)
+	return cmp.Or(max(w.opts.StallAfter, 0), watch.DefaultStallAfter)
 }
 
 // isOverdue reports whether a position has had lag for long enough to be a stall.
