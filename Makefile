@@ -171,6 +171,6 @@ bench: ## Kafka's, kgo's and sarama's assignors compared with ours, into bench/R
 	$(MAKE) -C bench full
 
 bench-inspect: ## the inspector's benchmarks, compared with kadm and Kafka's own tool
-	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -v -run 'TestMemoryOf|TestWatchKeepsToItsRate' ./inspect
 	GROUPKIT_FULL=1 GROUPKIT_FIGURES=1 integration/engine.sh run -- integration/test.sh -v -timeout 15m \
 	  -run 'TestLagOfAllGroups|TestTheLeaderIsFound|TestWatchOfAThousand|TestWatchReports(Every|Elections)' . ./bench
+	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -v -run 'TestMemoryOf|TestWatchKeepsToItsRate' ./inspect
