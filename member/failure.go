@@ -22,7 +22,7 @@ type Failure struct {
 	// Records are the records that failed; there is at least one. With [Each], it
 	// is the one record that failed. For a batch handler, it is every record that
 	// was not marked with [Progress], so most of the records may be valid; see
-	// [Skip].
+	// [Skip]. They are copies of the originals, without the handler's changes.
 	Records []*kgo.Record
 
 	Attempts int   // the attempts made; starts again after each OnFailure decision

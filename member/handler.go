@@ -3,7 +3,6 @@ package member
 import (
 	"context"
 	"errors"
-	"reflect"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -13,7 +12,10 @@ import (
 )
 
 // A Handler processes a batch of records from one partition, in offset order.
-// It must not modify the records or the slice.
+// It gets a new slice of copies, so it may sort, filter, keep or produce the
+// records, and replace any field or header. Retries, retry topics and the
+// dead-letter topic get the original. Only the bytes of keys, values and header
+// values are shared with the original: clone them before you overwrite them.
 //
 // Returning nil marks all records as handled, and the member then commits them.
 // If the handler produced records with [Member.Client], the commit waits until
@@ -37,36 +39,40 @@ import (
 // from ctx react slightly later, so check ctx.Err before critical writes.
 //
 // If a kgo hook has set record.Context, as tracing hooks do, you can use that
-// context in place of ctx. The handler gets a copy of the record whose Context
-// keeps the hook's values, is canceled together with ctx, and works with
-// [Progress] and [Halting].
+// context in place of ctx. It keeps the hook's values, is canceled together
+// with ctx, and works with [Progress] and [Halting].
 type Handler func(ctx context.Context, records []*kgo.Record) error
 
 func (handle Handler) work() (consume.Work, error) {
 	if handle == nil {
 		return consume.Work{}, errors.New("the handler is nil: pass a Handler to Run")
 	}
-	return consume.Work{Handle: consume.Handler(handle), Each: isEach(handle)}, nil
+	return consume.Work{Handle: consume.Handler(handle), Each: handling.SameCode(handle, Each(nil))}, nil
 }
 
-// Each returns a Handler that calls handle for one record at a time, and
-// reports [Progress] after each. An error therefore affects only one record,
-// and a revoked partition is released after the current record.
+// Each returns a Handler that calls handle for one record at a time. A record
+// is finished when handle returns nil for it. An error therefore affects only
+// one record, and a revoked partition is released after the current record.
 //
-// When [Config.Concurrency] is used up, partitions take turns: the Handler
-// stops between two records so that a waiting partition can run, and continues
-// later. This works only if you pass the Handler directly to the member,
-// without wrapping it in another Handler.
+// If you pass the Handler directly to the member, it reports [Progress] after
+// each record. When [Config.Concurrency] is used up, it also stops between two
+// records so that a waiting partition can run, and continues later.
+//
+// If another Handler calls it, nothing is committed until that wrapper returns:
+//
+//   - If the wrapper passed on the delivered records, all and in order, and
+//     returns the error of Each, the finished records count as handled. It may
+//     wrap that error, but not join it with another.
+//   - After any other error, all records are redelivered, except those that the
+//     wrapper marked with Progress.
+//
+// For a step that does not finish a record, such as a check before a bulk
+// write, use a loop instead of Each.
 func Each(handle func(ctx context.Context, record *kgo.Record) error) Handler {
 	return recordHandler(handle).each
 }
 
 type recordHandler func(context.Context, *kgo.Record) error
-
-// isEach reports whether Each returned handle. All values of one method have the same code pointer.
-func isEach(handle Handler) bool {
-	return reflect.ValueOf(handle).Pointer() == reflect.ValueOf(Each(nil)).Pointer()
-}
 
 func (handle recordHandler) each(ctx context.Context, records []*kgo.Record) error {
 	return consume.Each(ctx, records, handle)
@@ -76,6 +82,9 @@ func (handle recordHandler) each(ctx context.Context, records []*kgo.Record) err
 // They can then be committed, and are not redelivered if the handler fails on
 // later records. Passing a smaller n later unmarks nothing. Every call of
 // Progress restarts the [Config.StallTimeout] timer, even if n is unchanged.
+//
+// n counts in the order of delivery: it always means the n lowest offsets of
+// the batch, even if the handler has since sorted or filtered its slice.
 //
 // Progress may be called from any goroutine until the handler returns. Outside
 // a handler, it does nothing.
@@ -106,6 +115,14 @@ func Halting(ctx context.Context) bool {
 	c := handling.Of(ctx)
 	return ctx.Err() != nil || c != nil && c.Halting.Load()
 }
+
+// Untracked returns a context like ctx whose records are no handler's output:
+// commits do not wait for them, and their failure fails no call. Use it to
+// produce unrelated records with [Member.Client].
+//
+// The context of [HooksConfig.Lead] is untracked too. A context that was passed
+// to [Member.Run] is not, because a handler may produce with it.
+func Untracked(ctx context.Context) context.Context { return &handling.Untracked{Context: ctx} }
 
 // Origin returns a record's original topic, partition and offset. These differ
 // from the record's own fields if it came through a retry topic

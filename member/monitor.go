@@ -31,8 +31,9 @@ import (
 // [Outcome] of the handler call is known. If the call failed and is retried,
 // done is called just before the retry.
 //
-// The Monitor and done run on the handler's goroutine, and must not block or
-// modify the records. Panics are recovered and logged.
+// The Monitor and done run on the handler's goroutine, and must not block. Each
+// Monitor gets its own copies of the records, as a [Handler] does. Panics are
+// recovered and logged.
 type Monitor func(ctx context.Context, records []*kgo.Record) (values context.Context, done func(HandlerCall))
 
 // A HandlerCall describes a completed handler call to a [Monitor].

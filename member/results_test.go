@@ -213,30 +213,41 @@ func TestADecisionStandsIfItsOutputFails(t *testing.T) {
 	})
 }
 
-// Unacknowledged records of other goroutines block neither handlers nor commits.
-func TestOutputOfOtherGoroutinesBlocksNoCommit(t *testing.T) {
-	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-		kafka.CreateTopic("t", 1)
-		kafka.CreateTopic("elsewhere", 1)
-		fault := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: "elsewhere", Err: kerr.NotEnoughReplicas, Count: -1})
-		defer fault.Remove()
-		m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}}, work(100*time.Millisecond))
-		ctx, cancel := context.WithCancel(t.Context())
-		defer cancel()
-		go func() {
-			for ctx.Err() == nil {
-				m.Client().Produce(ctx, &kgo.Record{Topic: "elsewhere"}, nil)
-				time.Sleep(10 * time.Millisecond)
+// Unacknowledged records that are no handler's output block neither handlers nor commits.
+func TestUntrackedOutputBlocksNoCommit(t *testing.T) {
+	for _, inLead := range []bool{false, true} {
+		testResults(t, 0, func(t *testing.T, kafka *membertest.Kafka) {
+			fault := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: "out", Err: kerr.NotEnoughReplicas, Count: -1})
+			defer fault.Remove()
+			leading := make(chan context.Context, 1)
+			cfg := member.Config{Group: "g", Topics: []string{"t"}}
+			cfg.Lead = func(ctx context.Context, _ member.Term) error {
+				leading <- ctx
+				<-ctx.Done()
+				return nil
 			}
-		}()
-		for i := range 10 {
-			numbered(kafka, i, i+1)
-			time.Sleep(2 * time.Second)
-			if at := kafka.Committed("g", "t"); at[0] != int64(i+1) {
-				t.Errorf("2 s after record %d was produced the committed offset is %d, want %d", i, at[0], i+1)
+			m := kafka.Start(cfg, work(100*time.Millisecond))
+			parent := member.Untracked(t.Context())
+			if inLead {
+				parent = <-leading
 			}
-		}
-	})
+			ctx, cancel := context.WithCancel(parent)
+			defer cancel()
+			go func() {
+				for ctx.Err() == nil {
+					m.Client().Produce(ctx, &kgo.Record{Topic: "out"}, nil)
+					time.Sleep(10 * time.Millisecond)
+				}
+			}()
+			for i := range 10 {
+				numbered(kafka, i, i+1)
+				time.Sleep(2 * time.Second)
+				if at := kafka.Committed("g", "t"); at[0] != int64(i+1) {
+					t.Errorf("in Lead %t: 2 s after record %d was produced the committed offset is %d, want %d", inLead, i, at[0], i+1)
+				}
+			}
+		})
+	}
 }
 
 // A handler that sees the error of its output decides what it means.

@@ -12,13 +12,14 @@ import (
 
 // A Call describes one completed handler call.
 type Call struct {
-	// Records are the records passed to the handler.
+	// Records are the records as they were passed to the handler, without its
+	// changes.
 	Records []*kgo.Record
 
 	// Handled is the number of records that were handled, counted from the start
 	// of Records. If the handler returned nil, that is all of them. Otherwise it
-	// is the number that the handler marked with [member.Progress], which
-	// [member.Each] does after each successful record.
+	// is the number that the handler marked with [member.Progress], or finished
+	// with [member.Each].
 	Handled int
 
 	// Err is the handler's return value. After a panic, Err is nil and Panicked
@@ -31,26 +32,34 @@ type Call struct {
 }
 
 // Handle calls a handler once with records, as a member would, and returns the
-// result. The handler's context derives from ctx, and member.Halting is false
+// result. The handler gets copies of the records. Its context derives from ctx, and member.Halting is false
 // until ctx is canceled. Handle does not retry or commit, and needs neither
 // Kafka nor virtual time. A panic in the handler propagates to the caller.
 func Handle(ctx context.Context, handle member.Handler, records ...*kgo.Record) Call {
 	var call Call
-	reported := &handling.Call{Records: len(records)}
-	ctx = context.WithValue(ctx, handling.Key{}, reported)
-	_ = observe(handle, func(c Call) { call = c })(ctx, handling.Lend(ctx, records))
+	state := &handling.Call{Records: records}
+	ctx = context.WithValue(ctx, handling.Key{}, state)
+	state.Lent = handling.Lend(ctx, records)
+	_ = observe(handle, func(c Call) { call = c })(ctx, state.Lent.Records())
 	call.Records = records
 	return call
 }
 
 // observe wraps handle, and passes each completed call to see on the handler's goroutine.
 func observe(handle member.Handler, see func(Call)) member.Handler {
+	direct := handling.SameCode(handle, member.Each(nil))
 	return func(ctx context.Context, records []*kgo.Record) (err error) {
-		call := Call{Records: records, Began: time.Now(), Panicked: true}
+		state := handling.Of(ctx)
+		state.Direct.Store(direct)
+		call := Call{Records: handling.Lend(ctx, records).Records(), Began: time.Now(), Panicked: true}
 		defer func() { // also runs after a panic, without recovering it, which preserves its stack
-			call.Took = time.Since(call.Began)
-			call.Handled = int(handling.Of(ctx).Handled.Load())
-			if call.Err = err; err == nil && !call.Panicked {
+			call.Took, call.Err = time.Since(call.Began), err
+			switch {
+			case call.Panicked:
+				call.Handled = state.Finished(handling.ErrPanic).Handled
+			case err != nil:
+				call.Handled = state.Finished(err).Handled
+			default:
 				call.Handled = len(records)
 			}
 			see(call)

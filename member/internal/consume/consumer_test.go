@@ -16,6 +16,7 @@ import (
 	"github.com/groupkit/groupkit/internal/testutil/leaktest"
 	"github.com/groupkit/groupkit/member/internal/commit"
 	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/handling"
 	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/shutdown"
 	"github.com/groupkit/groupkit/member/internal/start"
@@ -82,7 +83,16 @@ func (f *fixture) start(t *testing.T, handle Handler) *Run {
 
 // begin starts a call without a worker.
 func (f *fixture) begin(t *testing.T) *call {
-	return f.p.begin(&Run{ctx: t.Context()}, f.p.next(batching{}), f.lease)
+	return beginNext(f.p, &Run{ctx: t.Context()}, f.lease)
+}
+
+// beginNext starts a call for the partition's next records, or returns nil.
+func beginNext(p *partition, r *Run, current *lease.Lease) *call {
+	c := &call{Call: handling.Call{Records: p.next(batching{})}, run: r, lane: &p.lane}
+	if !p.begin(c, current) {
+		return nil
+	}
+	return c
 }
 
 func (f *fixture) eventsOf(kind events.Kind) []events.Event {

@@ -1,19 +1,18 @@
 package consume
 
 import (
+	"context"
 	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/handling"
 	"github.com/groupkit/groupkit/member/internal/monitor"
 )
 
-// ErrPermanent is member.ErrPermanent.
-var ErrPermanent = errors.New("permanent error")
-
-func isPermanent(err error) bool { return errors.Is(err, ErrPermanent) }
+func isPermanent(err error) bool { return errors.Is(err, handling.ErrPermanent) }
 
 // A Failure is a member.Failure.
 type Failure struct {
@@ -41,7 +40,15 @@ const (
 // A failure is a Failure with the span that monitors its records.
 type failure struct {
 	Failure
-	span *monitor.Span
+	span   *monitor.Span
+	single bool // the function of Each failed on the first record
+}
+
+// public returns the error for user code, which may change it while the records are still queued.
+func (r *Run) public(f *failure) error {
+	lent := f.Failure
+	lent.Records = handling.Lend(context.Background(), f.Records).Records()
+	return r.cfg.FailureError(&lent)
 }
 
 func (f *failure) event(kind events.Kind, attempt int, err error) events.Event {
@@ -115,12 +122,12 @@ func (r *Run) decide(l *lane, f *failure, decision Decision) (n int, ok bool) {
 		return r.finishFailure(l, f, monitor.DeadLettered, events.DeadLettered)
 	case StopPartition:
 		f.decided(monitor.Stopped)
-		err := r.cfg.FailureError(&f.Failure)
+		err := r.public(f)
 		r.consumer.stopPartition(l.of, err)
 		r.consumer.emit(f.event(events.PartitionStopped, 0, err))
 	default:
 		f.decided(monitor.Stopped)
-		r.Stop(r.cfg.FailureError(&f.Failure))
+		r.Stop(r.public(f))
 	}
 	return 0, false
 }
@@ -146,15 +153,15 @@ func (r *Run) handleAlone(l *lane, f *failure, batch *batchDecision) (n int, ok 
 
 // askOnFailure calls OnFailure in a slot. ok is false if the call was interrupted or not made.
 func (r *Run) askOnFailure(l *lane, f *failure) (decision Decision, ok bool) {
-	c := r.beginCall(l, f.Records)
+	c := r.beginCall(l, f.Records, userCall)
 	if c == nil {
 		return 0, false
 	}
 	defer r.endCall(c)
 
 	asked := f.Failure
-	ctx, records := f.span.Lend(outsideHandler{c}, f.Records)
-	asked.Records = records
+	ctx, loan := f.span.Lend(outsideHandler{c}, f.Records)
+	asked.Records = loan.Records()
 	decision, err := r.cfg.OnFailure(ctx, asked)
 	if err != nil {
 		f.Err = errors.Join(f.Err, err)

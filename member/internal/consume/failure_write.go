@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/handling"
 	"github.com/groupkit/groupkit/member/internal/retry"
 )
 
@@ -97,16 +98,16 @@ func (r *Run) writeDeadLetters(l *lane, original *failure) (_ Decision, f *failu
 
 // write makes one write attempt in a Concurrency slot.
 func (r *Run) write(l *lane, f *failure, write func(context.Context, retry.Write) error) error {
-	c := r.beginCall(l, f.Records)
+	c := r.beginCall(l, f.Records, memberCall)
 	if c == nil {
 		return retry.ErrInterrupted
 	}
 	defer r.endCall(c)
-	return write(c, retry.Write{
+	return write(&handling.Untracked{Context: c}, retry.Write{
 		Source: l.of.id, Cause: f.Err,
 		Records: func(ctx context.Context) []*kgo.Record {
-			_, records := f.span.Lend(ctx, f.Records)
-			return records
+			_, loan := f.span.Lend(ctx, f.Records)
+			return loan.Records()
 		},
 		Sleep: func(d time.Duration) bool { return r.sleep(l, d) },
 	})

@@ -8,17 +8,17 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/member/internal/handling"
 	"github.com/groupkit/groupkit/member/internal/lease"
 )
 
 // A lane makes handler calls one at a time. Each partition has one. With ByKey, that lane only starts
 // others: one for each record in flight.
 //
-// The partition's lock guards all but the first two fields.
+// The partition's lock guards all but the first three fields.
 type lane struct {
 	of      *partition
 	hasSlot bool // the next call already has its slot; used only by the lane's goroutine
+	solo    bool // its last call failed on output of an unknown owner; likewise
 
 	call      *call
 	progress  time.Time // when the handler last made progress or was first needed; in the future during a backoff
@@ -63,13 +63,6 @@ func (p *partition) inFlight() (calls []*call) {
 	return calls
 }
 
-// inFlight returns the call in flight, or nil.
-func (l *lane) inFlight() *call {
-	l.of.mu.Lock()
-	defer l.of.mu.Unlock()
-	return l.call
-}
-
 // cancelCalls cancels the calls in flight, and the tenure.
 func (p *partition) cancelCalls(cause error) {
 	p.mu.Lock()
@@ -92,15 +85,16 @@ func (p *partition) interrupt() {
 	}
 }
 
-// begin starts a call, or returns nil if none may start.
-func (l *lane) begin(r *Run, records []*kgo.Record, current *lease.Lease) *call {
-	c := &call{Call: handling.Call{Records: len(records)}, lease: current, run: r, lane: l, records: records, began: time.Now()}
+// begin starts a call, and returns false if none may start.
+func (l *lane) begin(c *call, current *lease.Lease) bool {
+	r := c.run
+	c.lease, c.began = current, time.Now()
 	p := l.of
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c.owed = l.isOwedLocked() && r.ctx.Err() == nil
 	if !p.mayHandleLocked() || l.taken != p.seeks || (p.closing || r.isHalted()) && !c.owed {
-		return nil
+		return false
 	}
 	c.Context, c.cancel = context.WithCancelCause(r.ctx)
 	if c.handle = r.handle; p.tenure != nil {
@@ -108,7 +102,7 @@ func (l *lane) begin(r *Run, records []*kgo.Record, current *lease.Lease) *call 
 	}
 	l.call = c
 	l.progressLocked()
-	return c
+	return true
 }
 
 // finish ends a call, and reports whether it was the partition's last evicted one.

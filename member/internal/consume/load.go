@@ -32,9 +32,9 @@ func (p *partition) meterArrivalsLocked(now time.Time) {
 
 // endTiming is called when the handler has returned err.
 func (c *call) endTiming(err error) {
-	result := meter.Result{Handled: len(c.records), Single: c.Single.Load()}
+	result := meter.Result{Handled: len(c.Records), Single: c.Single.Load()}
 	if err != nil || c.yielded {
-		result.Handled = int(c.Handled.Load())
+		result.Handled = c.result.Handled
 	}
 	result.Failed, result.Interrupted = err != nil, err != nil && c.Halting.Load()
 	c.timing.End(time.Now(), result)

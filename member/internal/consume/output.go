@@ -10,23 +10,22 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/member/internal/goroutine"
-	"github.com/groupkit/groupkit/member/internal/handling"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 var errUnacknowledged = errors.New("the handler's output is not acknowledged")
 
-// output tracks the records that one call produced with the member's client. Its input is committed only
-// after they are acknowledged.
+// output tracks the records that one call may have produced with the member's client. Its input is
+// committed only after they are acknowledged.
 type output struct {
 	any    atomic.Bool // so that a call without output takes no lock
 	broken atomic.Bool // failed is set
 
 	mu       sync.Mutex
 	spare    []outputContext // allocated in chunks
+	steps    []outputStep    // from the oldest with an unacknowledged or failed record
+	first    int             // the number of steps[0]
 	open     int             // unacknowledged records
-	safe     int64           // input records that are handled, with their output acknowledged
 	returned bool            // the handler has returned
 	over     bool            // the call has ended
 	settled  chan struct{}   // closed when open drops to 0
@@ -34,15 +33,74 @@ type output struct {
 	failed   error           // the first failure after that
 }
 
-// done records the outcome of one record. late means that the function of Each that produced it has returned.
-func (s *output) done(err error, late bool) {
+// An outputStep is the output between two reports of progress.
+type outputStep struct {
+	reports int64 // the call's Reports at the time
+	input   int64 // how many records of the call were handled
+	missing int   // records that are unacknowledged, or have failed the call
+}
+
+// A ticket makes a call wait for one produced record.
+type ticket struct {
+	call *call
+	step int
+}
+
+// track gives a produced record a context that holds its ticket. It returns false if the call has ended.
+func (c *call) track(r *kgo.Record) bool {
+	s := &c.output
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.returned || late {
+	if s.over {
+		return false
+	}
+	t := c.ticketLocked()
+	if len(s.spare) == 0 {
+		s.spare = make([]outputContext, min(s.open, 128))
+	}
+	s.spare[0] = outputContext{Context: r.Context, record: r, owner: t}
+	r.Context, s.spare = &s.spare[0], s.spare[1:]
+	return true
+}
+
+// ticket counts a produced record for a running call.
+func (c *call) ticket() ticket {
+	c.output.mu.Lock()
+	defer c.output.mu.Unlock()
+	return c.ticketLocked()
+}
+
+func (c *call) ticketLocked() ticket {
+	s := &c.output
+	if !s.any.Load() {
+		s.any.Store(true) // before Handled is read; see acknowledged
+	}
+	if s.open++; s.open == 1 {
+		s.settled = make(chan struct{})
+	}
+	if reports := c.Reports(); len(s.steps) == 0 || s.steps[len(s.steps)-1].reports != reports {
+		s.steps = append(s.steps, outputStep{reports: reports, input: c.Handled.Load()})
+	}
+	s.steps[len(s.steps)-1].missing++
+	return ticket{c, s.first + len(s.steps) - 1}
+}
+
+// done records the outcome of the record.
+func (t ticket) done(err error) {
+	c, s := t.call, &t.call.output
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	step := &s.steps[t.step-s.first]
+	// With Each, the function that produced the record cannot react once it has returned.
+	if err != nil && (s.returned || c.Single.Load() && c.Reports() > step.reports) {
 		s.failed = cmp.Or(s.failed, err)
-		s.broken.Store(s.failed != nil)
+		s.broken.Store(true)
 	} else {
 		s.known = cmp.Or(s.known, err)
+		step.missing--
+	}
+	for len(s.steps) > 0 && s.steps[0].missing == 0 {
+		s.steps, s.first = s.steps[1:], s.first+1
 	}
 	if s.open--; s.open == 0 {
 		close(s.settled)
@@ -69,96 +127,6 @@ func (s *output) end() (failed, known error) {
 	return s.failed, s.known
 }
 
-// An outputContext is the context of a produced record until it is acknowledged or has failed.
-type outputContext struct {
-	context.Context
-	record *kgo.Record // nil once it is settled
-	of     *call
-	input  int64 // how many records of the call were handled when it was produced
-}
-
-type (
-	outputKey struct{}
-	callKey   = handling.CallKey
-)
-
-// Value implements context.Context.
-func (c *outputContext) Value(key any) any {
-	if key == (outputKey{}) {
-		return c
-	}
-	return c.Context.Value(key)
-}
-
-// outputHook is the kgo hook that attributes produced records to handler calls. It recognizes a handler by
-// its context or by its goroutine, because many programs produce with context.Background so that the
-// record outlives the call.
-type outputHook struct {
-	lanes sync.Map // goroutine.ID → *lane
-}
-
-// OnProduceRecordBuffered implements kgo.HookProduceRecordBuffered. It runs on the producing goroutine.
-func (h *outputHook) OnProduceRecordBuffered(r *kgo.Record) {
-	c, _ := r.Context.Value(callKey{}).(*call)
-	if c != nil && c.track(r, r.Context) {
-		return
-	}
-	earlier := c // a record that is produced again still has its first context
-	c = nil
-	if l, ok := h.lanes.Load(goroutine.ID()); ok {
-		c = l.(*lane).inFlight()
-	}
-	if c == nil && earlier != nil {
-		c = earlier.lane.inFlight()
-	}
-	switch {
-	case c == nil:
-	case earlier != nil && r.Context.Err() != nil:
-		c.track(r, c) // or kgo would fail the record
-	default:
-		c.track(r, r.Context)
-	}
-}
-
-// OnProduceRecordUnbuffered implements kgo.HookProduceRecordUnbuffered.
-func (h *outputHook) OnProduceRecordUnbuffered(r *kgo.Record, err error) {
-	// Other hooks may have wrapped the context.
-	if result, ok := r.Context.Value(outputKey{}).(*outputContext); ok && result.record == r {
-		result.record = nil
-		if r.Context == result {
-			r.Context = result.Context
-		}
-		c := result.of
-		c.output.done(err, c.Single.Load() && c.Handled.Load() > result.input)
-	}
-}
-
-// track counts a produced record, and gives it a context that wraps ctx. It returns false if the call has ended.
-func (c *call) track(r *kgo.Record, ctx context.Context) bool {
-	s := &c.output
-	if !s.any.Load() {
-		s.any.Store(true)
-	}
-	handled := c.Handled.Load()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.over {
-		return false
-	}
-	if s.open == 0 {
-		if s.settled = make(chan struct{}); s.failed == nil {
-			s.safe = handled
-		}
-	}
-	if s.open++; len(s.spare) == 0 {
-		s.spare = make([]outputContext, min(s.open, 128))
-	}
-	result := &s.spare[0]
-	*result, s.spare = outputContext{Context: ctx, record: r, of: c, input: handled}, s.spare[1:]
-	r.Context = result
-	return true
-}
-
 // acknowledged returns how many of the call's records are handled, with their output acknowledged.
 func (c *call) acknowledged() int64 {
 	n := c.Handled.Load() // read first, so that the output of these records is already tracked
@@ -168,10 +136,10 @@ func (c *call) acknowledged() int64 {
 	s := &c.output
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.open == 0 && s.failed == nil {
-		s.safe = n
+	if len(s.steps) > 0 {
+		return min(n, s.steps[0].input)
 	}
-	return s.safe
+	return n
 }
 
 // settle waits for the output of a call that returned err. It returns how many records are handled, and
@@ -180,6 +148,7 @@ func (c *call) acknowledged() int64 {
 // Output that fails after the handler returned is a handler failure. kgo reports an earlier failure to the
 // handler, through the promise or ProduceSync. The handler's result then stands, and known is that failure.
 func (r *Run) settle(c *call, err error) (n int, known, _ error) {
+	r.cfg.Hooks.outputs.running.leave(c)
 	var ended error
 	if pending := c.output.pending(); pending != nil {
 		ended = r.awaitOutput(c, pending)
@@ -192,9 +161,9 @@ func (r *Run) settle(c *call, err error) (n int, known, _ error) {
 	case failed != nil:
 		return int(c.acknowledged()), known, err
 	case err != nil || c.yielded:
-		return int(c.Handled.Load()), known, err
+		return c.result.Handled, known, err
 	}
-	return len(c.records), known, nil
+	return len(c.Records), known, nil
 }
 
 // awaitOutput waits until the output of a call is settled, or the call is canceled.

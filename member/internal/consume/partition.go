@@ -116,7 +116,7 @@ func (p *partition) positionLocked() kgo.EpochOffset {
 	}
 	if c := p.call; c != nil && !c.counted {
 		if n := c.acknowledged(); n > 0 {
-			return after(c.records[n-1])
+			return after(c.Records[n-1])
 		}
 	}
 	return p.position

@@ -32,6 +32,7 @@ type handlerFailure struct {
 	progress.Setback
 	offset int64
 	number int64 // in the window, with ByKey
+	single bool  // the function of Each failed on it
 	seeks  int
 	last   time.Time // the partition's latest failure, also of another key
 }
@@ -120,7 +121,7 @@ func (p *partition) judgeLocked(now time.Time, f progress.Facts, limits progress
 			f.Stalled, f.StallWrite = progress.Setback{Err: l.stalled, At: l.progress}, !errors.Is(l.stalled, ErrStalled)
 		}
 		if c := l.call; c != nil && (f.Call.Began.IsZero() || c.began.Before(f.Call.Began)) {
-			f.Call = progress.Call{Began: c.began, Reports: c.Handled.Load() + c.Beats.Load()}
+			f.Call = progress.Call{Began: c.began, Reports: c.Reports()}
 		} else if l.waits == errPredecessor {
 			f.Call = progress.Call{Began: l.progress}
 		}
@@ -172,6 +173,7 @@ func (l *lane) noteRetry(f *failure) {
 	}
 	known.last = time.Now()
 	if offset == known.offset {
+		known.single = f.single
 		known.Err = fmt.Errorf("the handler fails at offset %d: %w", offset, f.Err)
 	}
 }
@@ -183,6 +185,9 @@ func (p *partition) isFailingLocked() bool {
 		return false
 	case p.keys != nil:
 		return f.number >= p.keys.first && p.keys.at(f.number).record != nil
+	case f.single && p.call != nil: // inside a wrapper, Each passes the record long before the position does
+		next, _ := p.call.remaining()
+		return next <= f.offset
 	default:
 		return p.positionLocked().Offset <= f.offset
 	}

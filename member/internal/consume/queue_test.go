@@ -128,7 +128,7 @@ func TestHandlingAllocatesNothingPerRecord(t *testing.T) {
 		q, records := newQueue(1<<40), polled(0, int64(n))
 		return testing.AllocsPerRun(50, func() {
 			q.push(records)
-			c := q.begin(&Run{ctx: context.Background(), handle: handle}, q.next(batching{}), nil)
+			c := beginNext(q.partition, &Run{ctx: context.Background(), handle: handle, each: true}, nil)
 			if err := c.invoke(); err != nil {
 				t.Fatal(err)
 			}

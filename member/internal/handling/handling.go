@@ -3,23 +3,33 @@ package handling
 import (
 	"context"
 	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// A Call is one handler call. The handler updates it through member.Progress.
+// A Call is one handler call. The handler updates it through member.Progress and member.Each.
 type Call struct {
-	Records int          // the number of records in the call
+	Records []*kgo.Record // the originals, which user code never gets
+	Lent    Loan          // the handler's copies
+
 	Handled atomic.Int64 // the number of leading records that are handled
-	Beats   atomic.Int64 // the number of Progress calls
+	Beats   atomic.Int64 // the number of Progress calls, and of records that Each finished without marking them
 	Halting atomic.Bool  // whether the handler should start no further record
-	Single  atomic.Bool  // whether an error concerns one record; read after the call
+	Direct  atomic.Bool  // whether member.Each returned the handler, and nothing wraps it
+	Single  atomic.Bool  // whether the handler used member.Each
+
+	passes passes
 }
+
+// Reports returns a number that grows with each sign of progress.
+func (c *Call) Reports() int64 { return c.Handled.Load() + c.Beats.Load() }
 
 // Progress reports that the first n records are handled. Handled never decreases.
 func (c *Call) Progress(n int) {
 	c.Beats.Add(1)
 	for {
 		before := c.Handled.Load()
-		if int64(n) <= before || c.Handled.CompareAndSwap(before, int64(min(n, c.Records))) {
+		if int64(n) <= before || c.Handled.CompareAndSwap(before, int64(min(n, len(c.Records)))) {
 			return
 		}
 	}
@@ -35,4 +45,19 @@ type CallKey struct{}
 func Of(ctx context.Context) *Call {
 	c, _ := ctx.Value(Key{}).(*Call)
 	return c
+}
+
+// OwnerKey is the context key of the owner of records that are produced with the context: the consumer's
+// state for a call, or an *Untracked.
+type OwnerKey struct{}
+
+// Untracked is a context whose produced records belong to no call.
+type Untracked struct{ context.Context }
+
+// Value implements context.Context.
+func (u *Untracked) Value(key any) any {
+	if key == (OwnerKey{}) {
+		return u
+	}
+	return u.Context.Value(key)
 }

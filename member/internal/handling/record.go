@@ -16,7 +16,7 @@ type recordContext struct {
 // Value implements context.Context.
 func (c *recordContext) Value(key any) any {
 	switch key {
-	case Key{}, CallKey{}:
+	case Key{}, CallKey{}, OwnerKey{}, passKey{}:
 		return c.Context.Value(key) // c.values may come from an earlier call
 	case recycleKey:
 		return nil
@@ -39,51 +39,60 @@ func Values(records []*kgo.Record) context.Context {
 	return context.WithoutCancel(records[0].Context)
 }
 
-// LendWith is Lend for a monitored call. It returns ctx with the given values added, and the records to use
-// with it. A single record gets that same context.
-func LendWith(ctx, values context.Context, records []*kgo.Record) (context.Context, []*kgo.Record) {
-	merged := &recordContext{ctx, context.WithoutCancel(values)}
-	if len(records) != 1 {
-		return merged, Lend(ctx, records)
+// A Loan is copies of records for user code, which may change or keep them. They share only the bytes of
+// keys, values and header values with the originals.
+type Loan []kgo.Record
+
+// Records returns a new slice of the copies.
+func (l Loan) Records() []*kgo.Record {
+	records := make([]*kgo.Record, len(l))
+	for i := range l {
+		records[i] = &l[i]
 	}
-	record := *records[0]
-	record.Context = merged
-	return merged, []*kgo.Record{&record}
+	return records
 }
 
-// Lend returns the records to pass to a call with the context ctx. A record that has a context is copied, and
-// the copy's context keeps the values but is canceled with ctx. Hooks such as kotel's give records a context
-// that is never canceled, and tracing code does its work under that context.
-//
-// The original records are not modified, because hooks and goroutines of an earlier call may still read them.
-func Lend(ctx context.Context, records []*kgo.Record) []*kgo.Record {
-	own := 0
-	for _, r := range records {
-		if r.Context != nil {
-			own++
-		}
-	}
-	if own == 0 {
-		return records
-	}
-	type loan struct {
-		record  kgo.Record
-		context recordContext
-	}
-	lent, loans := make([]*kgo.Record, len(records)), make([]loan, own)
+// Lend copies records for a call with the context ctx. If a record has a context, that of its copy keeps the
+// values but is canceled with ctx. Hooks such as kotel's give records a context that is never canceled, and
+// tracing code does its work under that context.
+func Lend(ctx context.Context, records []*kgo.Record) Loan {
+	loan, headers, contexts := make(Loan, len(records)), 0, 0
 	for i, r := range records {
-		if lent[i] = r; r.Context == nil {
-			continue
+		loan[i] = *r
+		if len(r.Headers) == 0 {
+			loan[i].Headers = nil // it may have room to append
 		}
-		l := &loans[0]
-		loans = loans[1:]
-		// WithoutCancel makes context.Cause find the call's cause.
-		l.context = recordContext{ctx, context.WithoutCancel(r.Context)}
-		l.record = *r
-		l.record.Context = &l.context
-		lent[i] = &l.record
+		if headers += len(r.Headers); r.Context != nil {
+			contexts++
+		}
 	}
-	return lent
+	if headers+contexts == 0 {
+		return loan
+	}
+	spareHeaders, spareContexts := make([]kgo.RecordHeader, headers), make([]recordContext, contexts)
+	for i := range loan {
+		r := &loan[i]
+		if r.Headers != nil {
+			n := copy(spareHeaders, r.Headers)
+			r.Headers, spareHeaders = spareHeaders[:n:n], spareHeaders[n:]
+		}
+		if r.Context != nil {
+			// WithoutCancel makes context.Cause find the call's cause.
+			spareContexts[0] = recordContext{ctx, context.WithoutCancel(r.Context)}
+			r.Context, spareContexts = &spareContexts[0], spareContexts[1:]
+		}
+	}
+	return loan
+}
+
+// LendWith is Lend for a monitored call. It also returns ctx with the given values added. A single record
+// gets that same context.
+func LendWith(ctx, values context.Context, records []*kgo.Record) (context.Context, Loan) {
+	merged, loan := &recordContext{ctx, context.WithoutCancel(values)}, Lend(ctx, records)
+	if len(loan) == 1 {
+		loan[0].Context = merged
+	}
+	return merged, loan
 }
 
 // recycleKey is the context key under which kgo finds a record's pool (kgo.WithPools). A copy belongs to no

@@ -2,30 +2,41 @@ package handling
 
 import (
 	"context"
+	"reflect"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Most clients have no hooks, so this case must not allocate.
-func TestRecordsWithoutAContextAreNotCopied(t *testing.T) {
-	records := []*kgo.Record{{}, {}}
-	if n := testing.AllocsPerRun(10, func() {
-		if lent := Lend(t.Context(), records); &lent[0] != &records[0] {
-			t.Error("got a new slice, want the original")
+func TestChangesToALoanReachNoOtherRecord(t *testing.T) {
+	originals := func() []*kgo.Record {
+		headers := []kgo.RecordHeader{{Key: "a"}, {Key: "b"}, {Key: "c"}}
+		return []*kgo.Record{{Offset: 1, Headers: headers[:0]}, {Offset: 2, Headers: headers[:1]}, {Offset: 3, Headers: headers[1:]}}
+	}
+	records := originals()
+	lent := Lend(t.Context(), records).Records()
+	for i, r := range lent {
+		if len(r.Headers) != i || i > 0 && r.Headers[0].Key != records[i].Headers[0].Key {
+			t.Errorf("record %d has the headers %v, want %v", i, r.Headers, records[i].Headers)
 		}
-	}); n > 0 {
-		t.Errorf("got %v allocations, want 0", n)
+		r.Headers = append(r.Headers, kgo.RecordHeader{Key: "added"})
+		r.Offset = -1
+	}
+	clear(lent[2].Headers)
+	clear(Lend(t.Context(), records)[2].Headers)
+	clear(lent)
+	if !reflect.DeepEqual(records, originals()) {
+		t.Errorf("got the originals %+v, want them unchanged", records)
 	}
 }
 
-func TestOnlyRecordsWithAContextAreCopied(t *testing.T) {
+func TestARecordsContextLeadsToTheCurrentCall(t *testing.T) {
 	ctx := context.WithValue(t.Context(), Key{}, &Call{})
-	earlier := Lend(context.WithValue(t.Context(), Key{}, &Call{}), []*kgo.Record{{Context: context.Background()}})[0]
-	records := []*kgo.Record{{Offset: 1}, {Offset: 2, Context: context.Background()}, earlier}
-	lent := Lend(ctx, records)
-	if lent[0] != records[0] || lent[1] == records[1] || lent[1].Offset != 2 || records[1].Context != context.Background() {
-		t.Errorf("got %v, want only the records with a context copied, and the originals unchanged", lent)
+	earlier := Lend(context.WithValue(t.Context(), Key{}, &Call{}), []*kgo.Record{{Context: context.Background()}})
+	records := []*kgo.Record{{}, {Context: context.Background()}, &earlier[0]}
+	lent := Lend(ctx, records).Records()
+	if lent[0].Context != nil || records[1].Context != context.Background() {
+		t.Errorf("got the contexts %v and %v, want none added, and the original's unchanged", lent[0].Context, records[1].Context)
 	}
 	for _, r := range lent[1:] {
 		if Of(r.Context) != Of(ctx) {

@@ -83,12 +83,15 @@ func (set *Set) NewSpan(each bool) *Span {
 }
 
 // Enter is called before the handler, and returns its arguments. Exit must follow.
-func (s *Span) Enter(ctx context.Context, call *handling.Call, records []*kgo.Record) (context.Context, []*kgo.Record) {
+func (s *Span) Enter(ctx context.Context, call *handling.Call) (context.Context, []*kgo.Record) {
 	if s != nil && !s.each {
-		return s.begin(ctx, records)
+		s.begin(call.Records)
+		ctx, call.Lent = s.Lend(ctx, call.Records)
+	} else {
+		s.setRunning(call)
+		call.Lent = handling.Lend(ctx, call.Records)
 	}
-	s.setRunning(call)
-	return ctx, handling.Lend(ctx, records)
+	return ctx, call.Lent.Records()
 }
 
 // Exit is called when the handler has returned.
@@ -105,8 +108,8 @@ func (s *Span) setRunning(call *handling.Call) {
 	}
 }
 
-// begin reports a call, and returns the handler's arguments.
-func (s *Span) begin(ctx context.Context, records []*kgo.Record) (context.Context, []*kgo.Record) {
+// begin reports a call.
+func (s *Span) begin(records []*kgo.Record) {
 	attempt := 1
 	if s.open { // a retry; with Each, possibly of an earlier record whose output failed
 		same := !s.each || s.first == records[0].Offset
@@ -122,7 +125,7 @@ func (s *Span) begin(ctx context.Context, records []*kgo.Record) (context.Contex
 	s.done = s.done[:0]
 	for _, monitor := range s.set.Funcs {
 		s.set.guard(func() {
-			values, done := monitor(given, records)
+			values, done := monitor(given, handling.Lend(context.Background(), records).Records())
 			if values != nil {
 				given, s.values = values, values
 			}
@@ -132,11 +135,10 @@ func (s *Span) begin(ctx context.Context, records []*kgo.Record) (context.Contex
 		})
 	}
 	s.open, s.call, s.first, s.began = true, Call{Left: len(records), Attempt: attempt}, records[0].Offset, time.Now()
-	return s.Lend(ctx, records)
 }
 
 // Lend returns ctx with the monitors' values, and the records to use with it.
-func (s *Span) Lend(ctx context.Context, records []*kgo.Record) (context.Context, []*kgo.Record) {
+func (s *Span) Lend(ctx context.Context, records []*kgo.Record) (context.Context, handling.Loan) {
 	if s == nil || s.values == nil {
 		return ctx, handling.Lend(ctx, records)
 	}
@@ -154,9 +156,15 @@ func (s *Span) Handle(ctx context.Context, call *handling.Call, record *kgo.Reco
 	if s == nil || !s.each {
 		return handle(ctx, record)
 	}
-	records := []*kgo.Record{record}
-	s.during(call, func() { ctx, records = s.begin(ctx, records) })
-	err := handle(ctx, records[0])
+	s.during(call, func() {
+		records := []*kgo.Record{record}
+		if s.begin(records); s.values != nil {
+			var loan handling.Loan
+			ctx, loan = s.Lend(ctx, records)
+			record = &loan[0]
+		}
+	})
+	err := handle(ctx, record)
 	s.during(call, func() {
 		if s.returned(err); err == nil {
 			s.call.Handled, s.call.Left = 1, 0
@@ -176,12 +184,13 @@ func (s *Span) during(call *handling.Call, f func()) {
 }
 
 // Settled records that n of a call's records are handled, and their output is acknowledged.
-func (s *Span) Settled(ctx context.Context, call *handling.Call, records []*kgo.Record, n int, err error) {
+func (s *Span) Settled(call *handling.Call, n int, err error) {
+	records := call.Records
 	switch {
 	case s == nil || s.each && call.Single.Load():
 		return
 	case s.each: // this call did not use Each, so the monitors have not seen it
-		s.begin(ctx, records)
+		s.begin(records)
 	}
 	s.call.Handled, s.call.Left, s.call.Err = n, len(records)-n, err
 	switch n {
@@ -202,7 +211,7 @@ func (s *Span) Decided(outcome Outcome, records []*kgo.Record, err error) {
 		s.end(Retried, false) // the handler wraps Each, and the outcome is only for the first remaining record
 	}
 	if !s.open && outcome != Retried { // or the record's output failed after Each had moved on
-		s.begin(context.Background(), records)
+		s.begin(records)
 		s.returned(err)
 	}
 	s.end(outcome, false)

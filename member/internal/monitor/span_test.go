@@ -27,10 +27,10 @@ func TestEachCallIsEndedOnceWithItsOutcome(t *testing.T) {
 	for _, set := range []*Set{nil, {Funcs: []Func{record}}} {
 		span := set.NewSpan(false)
 		attempt := func(records []*kgo.Record, handled int) {
-			call := new(handling.Call)
-			span.Enter(t.Context(), call, records)
+			call := &handling.Call{Records: records}
+			span.Enter(t.Context(), call)
 			span.Exit(failed)
-			span.Settled(t.Context(), call, records, handled, failed)
+			span.Settled(call, handled, failed)
 		}
 		attempt(records, 0)
 		attempt(records, 0)

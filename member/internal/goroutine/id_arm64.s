@@ -1,9 +1,0 @@
-//go:build gc
-
-#include "textflag.h"
-
-// func id() uintptr
-TEXT ·id(SB), NOSPLIT, $0-8
-	MOVD g, R0
-	MOVD R0, ret+0(FP)
-	RET

@@ -1,5 +1,0 @@
-//go:build !(amd64 || arm64) || !gc
-
-package goroutine
-
-func id() uintptr { return traceID() }

@@ -1,0 +1,148 @@
+package handling
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+var (
+	// ErrPermanent is member.ErrPermanent.
+	ErrPermanent = errors.New("permanent error")
+	// ErrPanic stands for the error of a function that panicked.
+	ErrPanic = errors.New("panic")
+)
+
+// SameCode reports whether two handlers are the same function, or values of the same method.
+func SameCode(a, b func(context.Context, []*kgo.Record) error) bool {
+	return reflect.ValueOf(a).Pointer() == reflect.ValueOf(b).Pointer()
+}
+
+// A Pass is one run of member.Each over a slice. A wrapper may make several, also concurrently.
+type Pass struct {
+	First bool // no other pass of the call was running when it began
+	Whole bool // its slice is the delivered batch
+	Marks bool // it is the handler itself, so its records are handled at once
+
+	call   *Call
+	nested bool // in the function of another pass, which decides whether its record is finished
+	done   int
+}
+
+// passes is what a call knows about its passes.
+type passes struct {
+	reached atomic.Int64 // records that the latest whole pass has finished
+
+	mu       sync.Mutex
+	running  int
+	err      error // of the last pass that failed
+	finished int   // the leading records of the batch that every failed pass finished
+	single   bool  // err concerns the record after those
+}
+
+// passKey is the context key of the call whose pass made the context.
+type passKey struct{}
+
+// BeginPass starts a pass over records, and returns the context for its function. End must follow.
+func (c *Call) BeginPass(ctx context.Context, records []*kgo.Record) (context.Context, Pass) {
+	c.Single.Store(true)
+	c.passes.mu.Lock()
+	c.passes.running++
+	p := Pass{call: c, First: c.passes.running == 1, nested: ctx.Value(passKey{}) == c}
+	c.passes.mu.Unlock()
+	p.Whole = !p.nested && c.isDelivered(records)
+	if p.Marks = p.Whole && p.First && c.Direct.Load(); !p.Marks && !p.nested {
+		ctx = context.WithValue(ctx, passKey{}, c)
+	}
+	return ctx, p
+}
+
+// isDelivered reports whether records are the handler's copies, all and in order.
+func (c *Call) isDelivered(records []*kgo.Record) bool {
+	if len(records) != len(c.Lent) {
+		return false
+	}
+	for i, r := range records {
+		if r != &c.Lent[i] || r.Offset != c.Records[i].Offset {
+			return false
+		}
+	}
+	return true
+}
+
+// Step notes that the function has finished the next record.
+func (p *Pass) Step() {
+	c := p.call
+	p.done++
+	if p.Marks && c.Handled.CompareAndSwap(int64(p.done-1), int64(p.done)) {
+		return
+	}
+	c.Beats.Add(1)
+	if p.Whole {
+		c.passes.reached.Store(int64(p.done))
+	}
+}
+
+// End ends the pass with the error that Each returns, or ErrPanic.
+func (p *Pass) End(err error) {
+	s := &p.call.passes
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.running--; err == nil || p.nested {
+		return
+	}
+	finished := 0
+	if p.Whole {
+		finished = p.done
+	}
+	if s.err == nil || finished < s.finished {
+		s.finished = finished
+	}
+	s.err, s.single = err, p.Whole && finished == s.finished
+}
+
+// Reached returns the number of records before the one that the handler is working on, as far as is known.
+func (c *Call) Reached() int { return int(max(c.Handled.Load(), c.passes.reached.Load())) }
+
+// A Result is the progress of a call that ended before its last record.
+type Result struct {
+	Handled int  // leading records
+	Single  bool // the error concerns only the next record
+}
+
+// Finished returns the progress of a call that ended with err. What a wrapped Each has finished counts only
+// if err is its error. Any other error may mean that the wrapper failed to complete those records.
+func (c *Call) Finished(err error) Result {
+	r := Result{Handled: int(c.Handled.Load()), Single: c.Direct.Load()}
+	s := &c.passes
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !r.Single && s.running == 0 && s.finished >= r.Handled && onlyWraps(err, s.err) {
+		return Result{s.finished, s.single}
+	}
+	return r
+}
+
+// onlyWraps is like errors.Is, but returns false if err also reports another failure.
+func onlyWraps(err, target error) bool {
+	if err == nil || target == nil {
+		return false
+	}
+	if reflect.ValueOf(target).Comparable() {
+		if err == target {
+			return true
+		}
+	} else if reflect.DeepEqual(err, target) { // such as a slice of validation errors
+		return true
+	}
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		causes := slices.DeleteFunc(slices.Clone(joined.Unwrap()), func(e error) bool { return e == ErrPermanent })
+		return len(causes) == 1 && onlyWraps(causes[0], target)
+	}
+	return onlyWraps(errors.Unwrap(err), target)
+}
