@@ -29,25 +29,29 @@ type Stateful struct {
 func (h *Host) JoinPartitions(cfg member.Config, script Stateful) *Member {
 	h.c.t.Helper()
 	cfg.Group = cmp.Or(cfg.Group, "g")
+	open := h.opens(cfg.Group, script)
+	return h.start(cfg, func(ctx context.Context, m *member.Member) error { return m.RunPartitions(ctx, open) })
+}
+
+// opens returns an open function whose handlers run the script, with the checks of their lifecycle.
+func (h *Host) opens(group string, script Stateful) func(context.Context, member.Partition) (member.PartitionHandler, error) {
 	if script.Handle == nil {
 		script.Handle = Work(0)
 	}
-	if script.Handle = h.handles(cfg.Group, script.Handle); script.Each {
+	if script.Handle = h.handles(group, script.Handle); script.Each {
 		script.Handle = each(script.Handle)
 	}
-	return h.start(cfg, func(ctx context.Context, m *member.Member) error {
-		return m.RunPartitions(ctx, func(ctx context.Context, p member.Partition) (member.PartitionHandler, error) {
-			if script.Open != nil {
-				if err := script.Open(ctx, p); err != nil {
-					return nil, err
-				}
+	return func(ctx context.Context, p member.Partition) (member.PartitionHandler, error) {
+		if script.Open != nil {
+			if err := script.Open(ctx, p); err != nil {
+				return nil, err
 			}
-			return h.c.owners.add(&checkedHandler{
-				HandlerLife: HandlerLife{Host: h.Name, Partition: p},
-				host:        h, script: script, resource: partitionName(cfg.Group, p.Topic, p.Number),
-			}), nil
-		})
-	})
+		}
+		return h.c.owners.add(&checkedHandler{
+			HandlerLife: HandlerLife{Host: h.Name, Partition: p},
+			host:        h, script: script, resource: partitionName(group, p.Topic, p.Number),
+		}), nil
+	}
 }
 
 // A HandlerLife is the history of one partition handler. Times are zero until the step has succeeded.

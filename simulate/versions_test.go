@@ -10,13 +10,17 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
 
 // releasedCommits each have an archive in testdata/versions, because a checkout may lack the
 // history. It holds package member and the packages that it imports, without their tests.
-var releasedCommits = []string{"153a1e2", "59eaf87"}
+var releasedCommits = []string{"153a1e2", "59eaf87", "b3276e33"}
+
+// statelessCommits are the releases without RunPartitions, warm-ups, JoinData and Plan.Data.
+var statelessCommits = releasedCommits[:2]
 
 // During a deploy, members of two versions share a group, and either may lead. Each release is
 // unpacked as a module with its own path, so that one binary can import all of them. That needs
@@ -71,8 +75,13 @@ func TestMembersOfTwoVersionsShareAGroup(t *testing.T) {
 		}
 		write(shared, commit+"/go.mod", "module "+module+"\n\ngo 1.26.0\n") // it uses today's franz-go
 		mod += fmt.Sprintf("\nrequire %s v0.0.0\nreplace %[1]s => %s\n", module, filepath.Join(shared, commit))
-		adapter := "release" + commit + "_test.go"
-		added[filepath.Join(here, adapter)] = write(shared, adapter, strings.ReplaceAll(read("testdata/versions/release_test.go"), "COMMIT", commit))
+		adapt := func(name string) {
+			adapter := name + commit + "_test.go"
+			added[filepath.Join(here, adapter)] = write(shared, adapter, strings.ReplaceAll(read("testdata/versions/"+name+"_test.go"), "COMMIT", commit))
+		}
+		if adapt("release"); !slices.Contains(statelessCommits, commit) {
+			adapt("stateful")
+		}
 	}
 	overlay, err := json.Marshal(map[string]map[string]string{"Replace": added})
 	if err != nil {
@@ -85,7 +94,11 @@ func TestMembersOfTwoVersionsShareAGroup(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, commit := range releasedCommits {
-		if want := "--- PASS: TestTogether/" + commit + " "; !strings.Contains(string(output), want) {
+		want := "--- PASS: TestTogether/" + commit + " "
+		if !slices.Contains(statelessCommits, commit) {
+			want = "--- PASS: TestTogether/" + commit + "/stateful "
+		}
+		if !strings.Contains(string(output), want) {
 			t.Errorf("the output lacks %q", want)
 		}
 	}

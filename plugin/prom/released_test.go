@@ -1,10 +1,12 @@
 package prom_test
 
 import (
+	"context"
 	"regexp"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/plugin/prom"
@@ -20,7 +22,10 @@ var (
 	_ func(*prom.Metrics, chan<- *prometheus.Desc)  = (*prom.Metrics).Describe
 )
 
-// The metrics of 153a1e2 still exist with the same labels, so its dashboards and alerts keep working.
+// The API that b3276e33 added.
+var _ func(*prom.Metrics, context.Context, []*kgo.Record) (context.Context, func(member.HandlerCall)) = (*prom.Metrics).Monitor
+
+// The released metrics still exist with the same labels, so that dashboards and alerts keep working.
 func TestReleasedMetricsStillExist(t *testing.T) {
 	described := make(chan *prometheus.Desc, 1000)
 	prom.New("g").Describe(described)
@@ -33,6 +38,7 @@ func TestReleasedMetricsStillExist(t *testing.T) {
 		}
 	}
 	for name, want := range map[string]string{
+		// In 153a1e2.
 		"groupkit_events_total":            "kind",
 		"groupkit_fallbacks_total":         "",
 		"groupkit_generation":              "",
@@ -49,6 +55,18 @@ func TestReleasedMetricsStillExist(t *testing.T) {
 		"groupkit_state":                   "state",
 		"groupkit_term":                    "",
 		"groupkit_terms_total":             "",
+
+		// Added up to b3276e33.
+		"groupkit_handler_blocked_seconds":  "topic,partition,cause",
+		"groupkit_handler_demand":           "topic,partition",
+		"groupkit_handler_duration_seconds": "topic,outcome",
+		"groupkit_handler_paused":           "topic,partition",
+		"groupkit_handler_records_total":    "topic,outcome",
+		"groupkit_handler_retries_total":    "topic",
+		"groupkit_load_capacity":            "",
+		"groupkit_load_demand":              "",
+		"groupkit_missed_records_total":     "",
+		"groupkit_ready":                    "",
 	} {
 		if got, found := labels[name]; !found || got != want {
 			t.Errorf("%s has the labels %q (found: %t), want %q", name, got, found, want)

@@ -30,6 +30,38 @@ type libraryVersion struct {
 // releases is filled by the copies of release_test.go.
 var releases []libraryVersion
 
+// A statefulVersion starts a member with RunPartitions. A classic member has a WarmUp, and sends its host's name
+// as JoinData. As the leader, it returns each member's data through [reply].
+type statefulVersion func(h *Host, kip848 bool, script Stateful) versionProcess
+
+// statefulVersions is keyed by libraryVersion.name. The copies of stateful_test.go add the releases.
+var statefulVersions = map[string]statefulVersion{
+	currentVersion.name: func(h *Host, kip848 bool, script Stateful) versionProcess {
+		cfg := member.Config{GroupProtocol: member.ConsumerProtocol}
+		if !kip848 {
+			cfg = warmConfig()
+			cfg.JoinData = func() []byte { return []byte(h.Name) }
+			cfg.OnPlan = func(_ context.Context, r member.Round) (assign.Plan, error) {
+				r.Proposed.Data = make(map[string][]byte)
+				for _, m := range r.Problem.Members {
+					r.Proposed.Data[m.ID] = reply(h, m.Data)
+				}
+				return r.Proposed, nil
+			}
+		}
+		m := h.JoinPartitions(cfg, script)
+		return versionProcess{
+			close: m.Stop, owned: func() int { return m.Health().Owned },
+			generation: func() int32 { return lastOf(m, member.EventAssigned).Generation },
+			data:       func() string { return string(lastOf(m, member.EventAssigned).Data) },
+		}
+	},
+}
+
+func reply(leader *Host, joinData []byte) []byte {
+	return fmt.Appendf(nil, "from %s to %s", leader.Name, joinData)
+}
+
 type memberSettings struct {
 	traits, rangeAssignor bool
 	instance              string // "" for a dynamic member
@@ -48,6 +80,7 @@ type versionProcess struct {
 	close      func(context.Context) error
 	owned      func() int    // of a member
 	generation func() int32  // of a member's last assignment
+	data       func() string // the same
 	leader     func() string // the leader's payload, as a candidate sees it
 }
 
@@ -99,6 +132,9 @@ func TestTogether(t *testing.T) {
 			t.Run("warm-up", func(t *testing.T) { warmUpWithARelease(t, release) })
 			t.Run("static rollback during a warm-up", func(t *testing.T) { rollBackDuringAWarmUp(t, release) })
 			t.Run("static restart", func(t *testing.T) { restartUnderAnOldLeader(t, release) })
+			if statefulVersions[release.name] != nil {
+				t.Run("stateful", func(t *testing.T) { moveStateBetweenVersions(t, release) })
+			}
 		})
 	}
 }
@@ -283,7 +319,7 @@ func TestTogetherWithTheParsersOf59eaf87(t *testing.T) {
 }
 
 // warmUpWithARelease adds a member that warms up to a group with one member of each version. It waits for
-// its open function only if the current version leads. A member of the release never waits.
+// its open function only if the leader knows warm-ups. A member without WarmUp never waits.
 func warmUpWithARelease(t *testing.T, release libraryVersion) {
 	for _, versions := range [][2]libraryVersion{{release, currentVersion}, {currentVersion, release}} {
 		t.Run(versions[0].name+" leads", func(t *testing.T) {
@@ -298,7 +334,7 @@ func warmUpWithARelease(t *testing.T, release libraryVersion) {
 				warm := c.Host("warm").JoinPartitions(warmConfig(), Stateful{Open: slowOpen(openTime), Handle: l.handler(0)})
 				time.Sleep(openTime / 2)
 				want := 0
-				if versions[0].name == release.name {
+				if statefulVersions[versions[0].name] == nil {
 					want = 4
 				}
 				if got := warm.Health().Owned; got != want || !members[0].leading() {
@@ -320,8 +356,58 @@ func warmUpWithARelease(t *testing.T, release libraryVersion) {
 	}
 }
 
-// rollBackDuringAWarmUp replaces a static next owner with the release, which causes no rebalance and never
-// reports the end of the warm-up.
+// moveStateBetweenVersions moves partition handlers from the release to the current version and back. Each version
+// leads while the other warms up, and continues the other's fencing tokens after the generation has restarted.
+func moveStateBetweenVersions(t *testing.T, release libraryVersion) {
+	simulate(t, Setup{}, func(t *T, c *Cluster) {
+		c.Produce("t", 5*time.Second)
+		var l ledger
+		start := func(v libraryVersion, host string, kip848 bool) versionProcess {
+			return statefulVersions[v.name](c.Host(host), kip848, Stateful{Open: slowOpen(openTime), Handle: l.handler(0)})
+		}
+		leader, leaderHost := start(release, "first", false), "first"
+		time.Sleep(2 * openTime)
+		for _, v := range []libraryVersion{currentVersion, release} {
+			next := start(v, v.name, false)
+			wantShares := func(when string, leaders, others int) {
+				if leader.owned() != leaders || next.owned() != others {
+					t.Errorf("%s, %s owns %d partitions and %s %d, want %d and %d", when, leaderHost, leader.owned(), v.name, next.owned(), leaders, others)
+				}
+				if want := "from " + leaderHost + " to " + v.name; next.data() != want {
+					t.Errorf("%s, got the data %q, want %q", when, next.data(), want)
+				}
+			}
+			time.Sleep(openTime / 2)
+			wantShares("during the warm-up", 4, 0)
+			time.Sleep(openTime) // WarmUp has not expired, so the leader must have read the report
+			wantShares("after the warm-up", 2, 2)
+			leader.stop(t)
+			time.Sleep(10 * time.Second)
+			wantStarted(t, c, v.name, 4) // the others were opened before the handover
+			leader, leaderHost = next, v.name
+		}
+
+		// A change of protocol restarts the generation. Cluster.owners checks that the tokens still increase.
+		for i, v := range []libraryVersion{currentVersion, release} {
+			leader.stop(t)
+			host := v.name + "-restarted"
+			leader = start(v, host, i == 0)
+			time.Sleep(2 * openTime)
+			wantStarted(t, c, host, 4)
+			for _, h := range c.owners.of(host) {
+				if generation := int64(leader.generation()); h.Token <= generation {
+					t.Errorf("%s started %s with the token %d, want one above its generation %d", host, h.Partition, h.Token, generation)
+				}
+			}
+		}
+		if total, twice := l.awaitHandled(t, c); twice > 0 {
+			t.Errorf("got %d of %d records redelivered, want none", twice, total)
+		}
+	})
+}
+
+// rollBackDuringAWarmUp replaces a static next owner with a member of the release without WarmUp. That causes no
+// rebalance, and the replacement has no warm-up whose end it could report.
 func rollBackDuringAWarmUp(t *testing.T, release libraryVersion) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		a := startWarm(c, "a")

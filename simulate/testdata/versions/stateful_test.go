@@ -1,0 +1,78 @@
+package simulate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	oldassign "github.com/groupkit/release-COMMIT/assign"
+	old "github.com/groupkit/release-COMMIT/member"
+
+	"github.com/groupkit/groupkit/member"
+)
+
+// This file is compiled like release_test.go, for each release that has RunPartitions.
+func init() {
+	statefulVersions["COMMIT"] = func(h *Host, kip848 bool, script Stateful) versionProcess {
+		cfg := old.Config{Group: "g", Topics: []string{"t"}, Client: h.Opts(), GroupProtocol: old.ConsumerProtocol}
+		if !kip848 {
+			warm := warmConfig(h.Opts()...)
+			cfg.GroupProtocol, cfg.WarmUp, cfg.HandOver, cfg.Client = old.ClassicProtocol, warm.WarmUp, warm.HandOver, warm.Client
+			cfg.JoinData = func() []byte { return []byte(h.Name) }
+			cfg.OnPlan = func(_ context.Context, r old.Round) (oldassign.Plan, error) {
+				r.Proposed.Data = make(map[string][]byte)
+				for _, m := range r.Problem.Members {
+					r.Proposed.Data[m.ID] = reply(h, m.Data)
+				}
+				return r.Proposed, nil
+			}
+		}
+		var assigned atomic.Pointer[old.Event]
+		assigned.Store(new(old.Event))
+		cfg.OnEvent = func(e old.Event) {
+			h.c.t.Logf("%s (COMMIT): %s, generation %d, %v %v", h.Name, e.Kind, e.Generation, e.Assigned, e.Err)
+			if e.Kind == old.EventAssigned {
+				assigned.Store(&e)
+			}
+		}
+		m, err := old.New(cfg)
+		if err != nil {
+			h.c.t.Fatal(err)
+		}
+		until, end := context.WithCancel(context.Background())
+		open, returned := h.opens("g", script), make(chan error, 1)
+		go func() {
+			returned <- m.RunPartitions(until, func(ctx context.Context, p old.Partition) (old.PartitionHandler, error) {
+				handler, err := open(ctx, member.Partition(p))
+				if err != nil {
+					return nil, err
+				}
+				return handlerOfCOMMIT{handler}, nil
+			})
+		}()
+		h.c.t.Cleanup(func() { h.closed(m.Close) })
+		return versionProcess{
+			close:      func(context.Context) error { end(); return <-returned },
+			owned:      func() int { return m.Health().Owned },
+			generation: func() int32 { return assigned.Load().Generation },
+			data:       func() string { return string(assigned.Load().Data) },
+		}
+	}
+}
+
+// A handlerOfCOMMIT translates the types and errors of the release.
+type handlerOfCOMMIT struct{ member.PartitionHandler }
+
+func (h handlerOfCOMMIT) Start(ctx context.Context, fence old.Fence) (int64, error) {
+	return h.PartitionHandler.Start(ctx, member.Fence(fence))
+}
+
+func (h handlerOfCOMMIT) Close(ctx context.Context, cause error) error {
+	for theirs, ours := range map[error]error{old.ErrRevoked: member.ErrRevoked, old.ErrLost: member.ErrLost, old.ErrNotStarted: member.ErrNotStarted} {
+		if errors.Is(cause, theirs) {
+			cause = fmt.Errorf("%w: %w", ours, cause)
+		}
+	}
+	return h.PartitionHandler.Close(ctx, cause)
+}
