@@ -14,9 +14,12 @@ type Assignor interface {
 
 	// Assign returns the target assignment for g, in which each partition of
 	// every subscribed topic has exactly one owner that subscribes to the topic.
-	// Assign must be deterministic, and must not modify or retain g. The slices
-	// in the returned Plan may share memory with g, so the caller must use
-	// [Plan.Clone] before modifying them.
+	// Assign must be deterministic.
+	//
+	// Assign may modify or keep g and the returned Plan: this package and package
+	// member pass it a deep copy of the group, and copy the plan when it returns.
+	// If you call another Assignor yourself, use [Review.Assign] for the same
+	// protection. The assignors of this package never modify g.
 	Assign(g Group) (Plan, error)
 }
 
@@ -33,3 +36,17 @@ type assignorFunc struct {
 
 func (a assignorFunc) Name() string                 { return a.name }
 func (a assignorFunc) Assign(g Group) (Plan, error) { return a.assign(g) }
+
+// A builtin is an assignor of this package that neither modifies the group nor shares memory with its plan.
+type builtin struct{ assignorFunc }
+
+// call runs an assignor so that it cannot modify g, and returns a plan that the caller owns.
+func call(a Assignor, g Group) (Plan, error) {
+	// Not a marker method, which a user's type would inherit by embedding a built-in assignor.
+	switch a.(type) {
+	case builtin, sticky, partial, Balanced, *Balanced, Rendezvous, *Rendezvous, Failover, *Failover:
+		return a.Assign(g)
+	}
+	plan, err := a.Assign(g.Clone())
+	return plan.Clone(), err
+}

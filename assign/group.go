@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 )
@@ -196,13 +197,7 @@ func (g Group) Clone() Group {
 		m.Owned = cloneTopicPartitions(m.Owned)
 		m.Refused = cloneTopicPartitions(m.Refused)
 		m.Data = slices.Clone(m.Data)
-		if m.Labels != nil {
-			labels := make(map[string]string, len(m.Labels))
-			for k, v := range m.Labels {
-				labels[k] = v
-			}
-			m.Labels = labels
-		}
+		m.Labels = maps.Clone(m.Labels)
 	}
 	topics := slices.Clone(g.Topics)
 	for i := range topics {

@@ -20,8 +20,8 @@ func LimitMoves(a Assignor, most int) Assignor {
 	if IsPartial(a) {
 		return a
 	}
-	return New(a.Name(), func(g Group) (Plan, error) {
-		plan, err := a.Assign(g)
+	limit := func(g Group) (Plan, error) {
+		plan, err := call(a, g)
 		if err != nil || len(plan.Withheld) > 0 || plan.Partial || Validate(g, plan) != nil {
 			return plan, err
 		}
@@ -39,5 +39,6 @@ func LimitMoves(a Assignor, most int) Assignor {
 		limited := p.plan()
 		limited.Unmet, limited.Data = plan.Unmet, plan.Data
 		return limited, nil
-	})
+	}
+	return builtin{assignorFunc{a.Name(), limit}}
 }

@@ -18,7 +18,7 @@ func IsPartial(a Assignor) bool {
 type partial struct{ Assignor }
 
 func (a partial) Assign(g Group) (Plan, error) {
-	plan, err := a.Assignor.Assign(g)
+	plan, err := call(a.Assignor, g)
 	plan.Partial = true
 	return plan, err
 }

@@ -223,9 +223,17 @@ func (a Assignment) Equal(b Assignment) bool {
 }
 
 func cloneTopicPartitions(list []TopicPartitions) []TopicPartitions {
-	c := slices.Clone(list)
-	for i := range c {
-		c[i].Partitions = slices.Clone(c[i].Partitions)
+	c, total := slices.Clone(list), 0
+	for _, tp := range c {
+		total += len(tp.Partitions)
+	}
+	numbers := make([]int32, 0, total) // one array for all topics
+	for i, tp := range c {
+		if tp.Partitions != nil {
+			from := len(numbers)
+			numbers = append(numbers, tp.Partitions...)
+			c[i].Partitions = slices.Clip(numbers[from:])
+		}
 	}
 	return c
 }

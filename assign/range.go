@@ -17,7 +17,7 @@ import "slices"
 // Range produces the same assignments as
 // org.apache.kafka.clients.consumer.RangeAssignor in Kafka 4.4. It ignores
 // current ownership, weights, capacities and draining.
-func Range() Assignor { return New("range", assignRange) }
+func Range() Assignor { return builtin{assignorFunc{"range", assignRange}} }
 
 func assignRange(g Group) (Plan, error) {
 	if err := g.Check(); err != nil {

@@ -25,12 +25,11 @@ func NewReview(g Group) *Review {
 
 // Assign runs the assignor on the group and returns the validated plan, with
 // empty topic entries removed. It returns the assignor's error, or the error
-// from [Validate] if the plan is invalid. The plan is a copy that the caller
-// owns.
+// from [Validate] if the plan is invalid. The assignor cannot modify the
+// Review's group, and the caller owns the plan.
 func (r *Review) Assign(a Assignor) (Plan, error) {
 	r.valid = nil
-	plan, err := a.Assign(r.group)
-	plan = plan.Clone()
+	plan, err := call(a, r.group)
 	if err == nil {
 		err = r.Validate(plan)
 	}

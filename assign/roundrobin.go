@@ -7,7 +7,7 @@ package assign
 // RoundRobin produces the same assignments as
 // org.apache.kafka.clients.consumer.RoundRobinAssignor in Kafka 4.4. It ignores
 // current ownership, weights, capacities, racks and draining.
-func RoundRobin() Assignor { return New("roundrobin", assignRoundRobin) }
+func RoundRobin() Assignor { return builtin{assignorFunc{"roundrobin", assignRoundRobin}} }
 
 func assignRoundRobin(g Group) (Plan, error) {
 	if err := g.Check(); err != nil {

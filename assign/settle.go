@@ -29,7 +29,7 @@ func Settle(g Group, a Assignor, limit int) (plan Plan, rounds int, err error) {
 	if limit <= 0 {
 		limit = 10
 	}
-	target, err := a.Assign(g)
+	target, err := call(a, g)
 	if err != nil {
 		return Plan{}, 0, fmt.Errorf("assignor %q failed: %w", a.Name(), err)
 	}
