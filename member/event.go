@@ -3,6 +3,7 @@ package member
 import (
 	"cmp"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/groupkit/groupkit/assign"
@@ -216,7 +217,8 @@ const (
 )
 
 // An Event reports something that happened to a member. Fields that do not
-// apply to its Kind, or whose value is unknown, are zero.
+// apply to its Kind, or whose value is unknown, are zero. Its slices, Plan and
+// Stats are copies, which OnEvent may modify or keep.
 type Event struct {
 	Kind       EventKind
 	Time       time.Time
@@ -303,7 +305,12 @@ func orDiscard(logger *slog.Logger) *slog.Logger {
 	return cmp.Or(logger, slog.New(slog.DiscardHandler))
 }
 
+// newEvent copies everything that the member may still use. Plan and Stats are copies already.
 func newEvent(e events.Event) Event {
+	assigned := slices.Clone(e.Assigned)
+	for i := range assigned {
+		assigned[i].Partitions = slices.Clone(assigned[i].Partitions)
+	}
 	var loads []LoadChange
 	for _, c := range e.Loads {
 		loads = append(loads, LoadChange(c))
@@ -311,8 +318,8 @@ func newEvent(e events.Event) Event {
 	return Event{
 		Kind: EventKind(e.Kind), Time: e.Time, Group: e.Group, Member: e.Member, Generation: e.Generation, Protocol: e.Protocol,
 		From: State(e.From), State: State(e.State), Reason: e.Reason,
-		Topics: e.Topics, Subject: e.Subject, Plan: e.Plan, Stats: e.Stats, Causes: newCauses(e.Causes), Took: e.Took, Loads: loads,
-		Assigned: e.Assigned, Data: e.Data, Leader: e.Leader, LeaderID: e.LeaderID, Err: e.Err,
+		Topics: slices.Clone(e.Topics), Subject: e.Subject, Plan: e.Plan, Stats: e.Stats, Causes: newCauses(e.Causes), Took: e.Took, Loads: loads,
+		Assigned: assigned, Data: slices.Clone(e.Data), Leader: e.Leader, LeaderID: e.LeaderID, Err: e.Err,
 		Topic: e.Topic, Partition: e.Partition, Offset: e.Offset, Records: e.Records, Attempt: e.Attempt,
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"math"
 	"time"
 	"unicode/utf8"
@@ -17,6 +18,9 @@ import (
 )
 
 // HooksConfig configures [Hooks]. Only Protocols is required.
+//
+// Assignors and hooks receive deep copies, and their results are copied when
+// they return. They may modify or keep both without affecting the member.
 type HooksConfig struct {
 	// Protocols are the assignors that the member offers, in order of
 	// preference.
@@ -271,7 +275,7 @@ func (cfg *HooksConfig) checkSession(session time.Duration) error {
 func (cfg *HooksConfig) newGroup(emitter *events.Emitter, owner *classic.Owner) *classic.Group {
 	c := classic.Config{
 		Planner: planner.Config{
-			Classes: cfg.Classes, Weights: cfg.Weights, Hold: planner.Hold(cfg.Hold), PlanTimeout: cfg.PlanTimeout, HonorRefusals: owner != nil,
+			Classes: maps.Clone(cfg.Classes), Weights: cfg.Weights, Hold: planner.Hold(cfg.Hold), PlanTimeout: cfg.PlanTimeout, HonorRefusals: owner != nil,
 		},
 		JoinData: cfg.JoinData, Lead: leadFunc(cfg.Lead), TakeoverDelay: cfg.TakeoverDelay, Announce: cfg.Announce,
 		ReplanOnLoad: load.Policy(cfg.ReplanOnLoad), ReplanInterval: cfg.ReplanInterval,

@@ -7,7 +7,8 @@ import (
 )
 
 // A Round is the argument of [HooksConfig.OnPlan]. It describes one rebalance:
-// the group, and the plan that the assignor proposes.
+// the group, and the plan that the assignor proposes. It is a deep copy, which
+// OnPlan may modify or keep. Only the plan that OnPlan returns has an effect.
 type Round struct {
 	Group      string // the group ID
 	Generation int32  // the generation that the plan is for
@@ -18,9 +19,9 @@ type Round struct {
 	// partition reaches its new owner only after the old owner has revoked it.
 	Cooperative bool
 
-	// Problem is the assignor's input: the members and topics. It must not be
-	// modified. If a member is preparing to take over a partition (see
-	// [Config.WarmUp]), Problem already shows that member as the owner.
+	// Problem is the assignor's input: the members and topics. If a member is
+	// preparing to take over a partition (see [Config.WarmUp]), Problem already
+	// shows that member as the owner.
 	Problem assign.Group
 
 	// Held lists the IDs of members that have left, but whose partitions [Hold]

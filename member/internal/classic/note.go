@@ -1,6 +1,7 @@
 package classic
 
 import (
+	"bytes"
 	"fmt"
 	"math"
 
@@ -25,7 +26,7 @@ func (g *Group) joinNote() (note memberbytes.JoinNote) {
 		return note
 	}
 	err := safecall.Run("JoinData", g.cfg.Panicked, func() error {
-		if note.Data = g.cfg.JoinData(); len(note.Data) > maxJoinData {
+		if note.Data = bytes.Clone(g.cfg.JoinData()); len(note.Data) > maxJoinData {
 			return fmt.Errorf("JoinData returned %d bytes: return at most %d", len(note.Data), maxJoinData)
 		}
 		return nil

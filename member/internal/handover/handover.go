@@ -3,6 +3,7 @@ package handover
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"sync"
 	"sync/atomic"
 
@@ -39,6 +40,7 @@ type Handover struct {
 
 // New returns a Handover.
 func New(cfg Config) *Handover {
+	cfg.Traits.Labels = maps.Clone(cfg.Traits.Labels) // the user may reuse the map
 	return &Handover{cfg: cfg, traits: cfg.Traits, done: make(chan struct{}, 1)}
 }
 
@@ -50,6 +52,7 @@ func (h *Handover) SetTraits(traits memberbytes.Traits) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.traits = traits
+	h.traits.Labels = maps.Clone(traits.Labels) // the user may reuse the map
 	return h.sendLocked(true)
 }
 

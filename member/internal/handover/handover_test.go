@@ -34,3 +34,21 @@ func TestTraitsAreSentEvenIfTheRefusedPartitionsDoNotFit(t *testing.T) {
 		t.Errorf("got %v and capacity %v after oversized traits, want an error and the previous 2", err, sent.Capacity)
 	}
 }
+
+func TestTheUserMayReuseTheLabelMap(t *testing.T) {
+	var sent memberbytes.Traits
+	traits := memberbytes.Traits{Labels: map[string]string{"zone": "a"}}
+	h := New(Config{Traits: traits, Refused: func() map[string][]int32 { return nil }, Send: func(encoded []byte, _ bool) {
+		sent, _ = memberbytes.ParseTraits(encoded)
+	}})
+	for _, next := range []string{"b", "c"} {
+		want := traits.Labels["zone"]
+		traits.Labels["zone"] = next
+		if h.RefusedChanged(true); sent.Labels["zone"] != want {
+			t.Errorf("got zone %q, want %q", sent.Labels["zone"], want)
+		}
+		if err := h.SetTraits(traits); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

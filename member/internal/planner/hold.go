@@ -2,6 +2,8 @@ package planner
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/groupkit/groupkit/assign"
@@ -149,7 +151,8 @@ func (r *Rebalance) present() assign.Group {
 
 // withholdHeld withholds the partitions of departed members.
 func (r *Rebalance) withholdHeld() {
-	for id, h := range r.held {
+	for _, id := range slices.Sorted(maps.Keys(r.held)) {
+		h := r.held[id]
 		for _, tp := range r.sent.Assignment[id] {
 			for _, p := range tp.Partitions {
 				r.sent.Withheld = append(r.sent.Withheld, assign.Withheld{

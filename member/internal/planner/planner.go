@@ -91,7 +91,7 @@ func (p *Planner) Reweigh(ctx context.Context, r *Rebalance, s kgox.Settings) (a
 
 // weigh calls Weights, and returns g with the result.
 func (p *Planner) weigh(ctx context.Context, guard *safecall.Guard, limit time.Duration, g assign.Group) (assign.Group, error) {
-	topics := g.Clone().Topics // a call that times out may keep reading them
+	topics := assign.Group{Topics: g.Topics}.Clone().Topics // Weights may modify or keep them
 	weights, err := safecall.Call(ctx, guard, limit, func(ctx context.Context) (map[string][]float64, error) {
 		return p.cfg.Weights(ctx, topics)
 	})

@@ -8,13 +8,12 @@ import (
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 )
 
-// honorRefusals moves the partitions that a valid plan assigns to members that refuse them.
+// honorRefusals moves the partitions that a valid plan assigns to members that refuse them. It modifies plan.
 func honorRefusals(review *assign.Review, g assign.Group, plan assign.Plan) (assign.Plan, error) {
 	ignored := ignoredRefusals(g, plan)
 	if len(ignored) == 0 {
 		return plan, nil
 	}
-	plan = plan.Clone() // it may share slices with the group or the assignor
 	moveRefused(g, &plan, ignored)
 	return plan, review.Validate(plan)
 }
