@@ -41,10 +41,11 @@ func New(cfg Config) (*Member, error) {
 
 	m := &Member{cfg: cfg, budget: cfg.newBudget(), ready: make(chan struct{}), finished: make(chan struct{})}
 	m.events = newEmitter(events.Config{Name: logName, Group: cfg.Group, ConsumerProtocol: cfg.GroupProtocol == ConsumerProtocol, Logger: cfg.Logger}, cfg.OnEvent)
-	m.wireMembership()
+	bypasses := &commit.BypassWatch{Group: cfg.Group, Logger: cfg.Logger}
+	m.wireMembership(bypasses)
 
 	hooks, strays := new(consume.Hooks), new(commit.StrayWatch)
-	opts := m.clientOptions(hooks, strays)
+	opts := m.clientOptions(hooks, strays, bypasses)
 	if err := kgo.ValidateOpts(opts...); err != nil {
 		return nil, fmt.Errorf("cannot create the client for group %q: %w", cfg.Group, err)
 	}
@@ -52,7 +53,7 @@ func New(cfg Config) (*Member, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cannot create the client for group %q: %w", cfg.Group, err)
 	}
-	err = m.wireConsumer(client, hooks, strays)
+	err = m.wireConsumer(client, hooks, strays, bypasses)
 	close(m.ready)
 	if err != nil {
 		client.Close()
@@ -62,14 +63,15 @@ func New(cfg Config) (*Member, error) {
 }
 
 // wireMembership creates the components that the client's options refer to.
-func (m *Member) wireMembership() {
+func (m *Member) wireMembership(bypasses *commit.BypassWatch) {
 	cfg := &m.cfg
 	membership := session.Config{
 		Group: cfg.Group, Topics: cfg.Topics, RangeAssignor: len(cfg.RetryDelays) > 0, Ready: m.ready,
-		Suspended: func(cause error) { m.consumer.Suspend(cause) },
-		Resumed:   func() { m.consumer.Wake() },
-		Duplicate: m.fenced,
-		Events:    m.events, Logger: cfg.Logger, Panicked: panicked,
+		Suspended:  func(cause error) { m.consumer.Suspend(cause) },
+		Resumed:    func() { m.consumer.Wake() },
+		Duplicate:  m.fenced,
+		Committing: bypasses.Observe,
+		Events:     m.events, Logger: cfg.Logger, Panicked: panicked,
 	}
 	if cfg.GroupProtocol == ClassicProtocol {
 		m.handover = handover.New(handover.Config{
@@ -108,7 +110,7 @@ func (m *Member) wireMembership() {
 }
 
 // clientOptions returns the complete options of the member's client.
-func (m *Member) clientOptions(hooks *consume.Hooks, strays *commit.StrayWatch) []kgo.Opt {
+func (m *Member) clientOptions(hooks *consume.Hooks, strays *commit.StrayWatch, bypasses *commit.BypassWatch) []kgo.Opt {
 	cfg := &m.cfg
 	protocol := []kgo.Opt{kgo.ServerSideBalancer(), kgo.Balancers(kgo.CooperativeStickyBalancer())}
 	if m.group != nil {
@@ -133,14 +135,14 @@ func (m *Member) clientOptions(hooks *consume.Hooks, strays *commit.StrayWatch) 
 			}
 			return m.consumer.AdjustOffsets(ctx, offsets)
 		}),
-		kgo.WithHooks(strays, closeHook{m}),
+		kgo.WithHooks(strays, bypasses, closeHook{m}),
 	})
 	opts, m.cancelClient = kgox.WithCancel(opts)
 	return m.session.Opts(opts)
 }
 
 // wireConsumer creates the components that need the client, and starts their goroutines.
-func (m *Member) wireConsumer(client *kgo.Client, hooks *consume.Hooks, strays *commit.StrayWatch) error {
+func (m *Member) wireConsumer(client *kgo.Client, hooks *consume.Hooks, strays *commit.StrayWatch, bypasses *commit.BypassWatch) error {
 	cfg, settings := &m.cfg, kgox.SettingsOf(client)
 	drainTimeout, err := cfg.drainTimeout(settings.Rebalance)
 	if err != nil {
@@ -157,7 +159,7 @@ func (m *Member) wireConsumer(client *kgo.Client, hooks *consume.Hooks, strays *
 		Partitions: func() []commit.Partition { return m.consumer.Committable() },
 		Suspended:  func() error { _, suspended := m.session.Lease(); return suspended },
 		Annotate:   starts.Annotate,
-		Strays:     strays, Budget: m.budget, Events: m.events, Logger: cfg.Logger,
+		Strays:     strays, Bypasses: bypasses, Budget: m.budget, Events: m.events, Logger: cfg.Logger,
 	}
 	if cfg.AutoBalance {
 		committing.Note, committing.Stored = consume.LoadNote, consume.InheritLoad

@@ -138,7 +138,7 @@ func BenchmarkTapFetch(b *testing.B) {
 func FuzzTap(f *testing.F) {
 	f.Add(heartbeatFrame("g", 1), responseFrame(&kmsg.ConsumerGroupHeartbeatResponse{Version: 1, Assignment: new(kmsg.ConsumerGroupHeartbeatResponseAssignment)}, 1), uint8(3))
 	for _, version := range []int16{0, 4} {
-		for _, req := range []kmsg.Request{&kmsg.JoinGroupRequest{Group: "g"}, &kmsg.SyncGroupRequest{Group: "g"}, &kmsg.HeartbeatRequest{Group: "g"}, &kmsg.LeaveGroupRequest{Group: "g"}} {
+		for _, req := range []kmsg.Request{&kmsg.JoinGroupRequest{Group: "g"}, &kmsg.SyncGroupRequest{Group: "g"}, &kmsg.HeartbeatRequest{Group: "g"}, &kmsg.LeaveGroupRequest{Group: "g"}, &kmsg.OffsetCommitRequest{Group: "g"}} {
 			req.SetVersion(version)
 			f.Add(requestFrame(req, 1), responseFrame(req.ResponseKind(), 1), uint8(0))
 		}

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// auditInterval is how often the stored offsets are checked for strays and for their age.
+	// auditInterval is how often the stored offsets are checked for overwrites and for their age.
 	auditInterval = 30 * time.Second
 	// strayLifetime is about as long as TCP retransmits on Linux.
 	strayLifetime = 15 * time.Minute
@@ -35,37 +35,38 @@ func (w *StrayWatch) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.Broker
 	}
 }
 
-// findStrays reports whether a stray has overwritten the offset of a partition, which then has to be
-// committed again. It checks first, because a blind commit could give an old position to a recreated topic.
-// If a stray has overwritten the owner's token, it restores that at once, so that the next owner does not reuse it.
-func (c *Committer) findStrays(ctx context.Context, parts []Partition) (found bool) {
-	if last := c.cfg.Strays.last.Load(); last == nil || time.Since(*last) > strayLifetime || len(parts) == 0 {
-		return false
+// audit commits again the partitions whose commit was overwritten by a stray, or by a commit that bypassed
+// the committer. That also restores the owner's token, so that the next owner does not reuse it. It checks
+// first, because a blind commit could give an old position to a recreated topic.
+func (c *Committer) audit(ctx context.Context, parts []Partition) error {
+	last, bypassed := c.cfg.Strays.last.Load(), c.cfg.Bypasses.recent()
+	strayed := last != nil && time.Since(*last) <= strayLifetime
+	if !strayed && !bypassed || len(parts) == 0 {
+		return nil
 	}
 	var outdated []Partition
 	c.eachStored(ctx, parts, func(p Partition, stored request.Commit) {
 		id, _ := c.cfg.Client.GroupMetadata()
-		if writer, _ := memberbytes.ReadFence(stored.Metadata); writer != id || stored.Offset < 0 {
-			return
-		}
-		found = p.Correct(stored.EpochOffset) || found
-		if memberbytes.ReadOwner(stored.Metadata) < c.owners[p] {
+		switch writer, _ := memberbytes.ReadFence(stored.Metadata); {
+		case stored.Offset < 0:
+		case writer != id:
+			// Not passed to Correct: the member must not adopt an offset past unhandled records.
+			if bypassed {
+				outdated = append(outdated, p)
+			}
+		case p.Correct(stored.EpochOffset) || memberbytes.ReadOwner(stored.Metadata) < c.owners[p]:
 			outdated = append(outdated, p)
 		}
 	})
 	if len(outdated) == 0 {
-		return found
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.settings.Session/3)
 	defer cancel()
-	err := c.commit(ctx, outdated, func(p Partition) (kgo.EpochOffset, bool) {
+	return c.commit(ctx, outdated, func(p Partition) (kgo.EpochOffset, bool) {
 		o := p.Offsets()
 		return o.Position, o.committable() && o.Position.Offset >= 0
 	})
-	if err != nil { // the next audit tries again
-		c.cfg.Logger.Debug("the fencing tokens of partitions were not restored", "group", c.settings.Group, "err", err)
-	}
-	return found
 }
 
 // renew recommits the offsets that this member has not committed for the given time. A failure is left

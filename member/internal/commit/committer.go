@@ -82,10 +82,11 @@ type Config struct {
 	// Annotate may append to the metadata of a commit.
 	Annotate func(*kmsg.OffsetCommitRequest)
 
-	Strays *StrayWatch
-	Budget *shutdown.Budget
-	Events *events.Emitter
-	Logger *slog.Logger
+	Strays   *StrayWatch
+	Bypasses *BypassWatch // may be nil
+	Budget   *shutdown.Budget
+	Events   *events.Emitter
+	Logger   *slog.Logger
 }
 
 // A Committer commits the offsets of one member.
@@ -137,7 +138,9 @@ func (c *Committer) Run(stop <-chan struct{}) {
 
 		began, parts, deadline := time.Now(), c.cfg.Partitions(), c.cfg.Budget.Deadlines().Commit
 		if began.Sub(audited) >= auditInterval {
-			c.findStrays(deadline, parts)
+			if err := c.audit(deadline, parts); err != nil { // the next audit tries again
+				c.cfg.Logger.Debug("overwritten commits were not restored", "group", c.settings.Group, "err", err)
+			}
 			c.renew(deadline, parts, renewInterval)
 			audited = time.Now()
 		}
@@ -179,8 +182,8 @@ func (c *Committer) Final(ctx context.Context, parts []Partition) {
 	}
 	for attempt := 1; ctx.Err() == nil; attempt++ {
 		err := c.commit(ctx, parts, pending)
-		if err == nil && c.findStrays(ctx, parts) {
-			err = c.commit(ctx, parts, pending)
+		if err == nil {
+			err = c.audit(ctx, parts)
 		}
 		if err == nil {
 			ctx, cancel := context.WithTimeout(ctx, finalRenewTimeout)

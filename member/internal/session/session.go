@@ -47,6 +47,8 @@ type Config struct {
 	Resumed   func()
 	// Duplicate is called when another live process has the member's instance ID.
 	Duplicate func(err error)
+	// Committing, if set, is called before each OffsetCommit request is written, whatever its group.
+	Committing func(*kmsg.OffsetCommitRequest)
 
 	Events   *events.Emitter
 	Logger   *slog.Logger
