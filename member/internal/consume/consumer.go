@@ -81,7 +81,9 @@ func (co *Consumer) Assign(added map[string][]int32) {
 	co.mu.Lock()
 	defer co.mu.Unlock()
 	for _, p := range parts {
-		p.last, p.paused = co.lingering[p.id], co.paused[p.id]
+		if p.last = co.lingering[p.id]; co.paused[p.id] {
+			p.gate.pause()
+		}
 		delete(co.lingering, p.id)
 		co.partitions[p.id] = p
 		if co.run != nil {

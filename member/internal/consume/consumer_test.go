@@ -141,7 +141,7 @@ func TestADrainCancelsAndThenAbandonsAHandler(t *testing.T) {
 
 func TestEachRunStopsOnceForARecreatedTopic(t *testing.T) {
 	withConsumer(t, Options{StopOnRecreated: true}, func(t *testing.T, f *fixture) {
-		f.p.paused = true
+		f.p.gate.paused = true
 		for n := range 2 {
 			r := f.start(t, succeed)
 			r.recreated("t")
@@ -155,7 +155,7 @@ func TestEachRunStopsOnceForARecreatedTopic(t *testing.T) {
 
 func TestAPanicOutsideTheHandlerEndsTheRun(t *testing.T) {
 	withConsumer(t, Options{}, func(t *testing.T, f *fixture) {
-		f.p.queue = []batch{{records: []*kgo.Record{nil}}}
+		f.p.queue.batches = []batch{{records: []*kgo.Record{nil}}}
 		r := f.start(t, succeed)
 		<-r.halted
 		if err := r.finish(); !errors.Is(err, errPanicked) {

@@ -25,7 +25,7 @@ func (co *Consumer) Pause(topic string, number int32) bool {
 	co.paused[tp] = true
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.paused = true
+	p.gate.pause()
 	for l := range p.lanesLocked() {
 		if l.call != nil {
 			l.call.askToStop()
@@ -45,12 +45,12 @@ func (co *Consumer) Resume(topic string, number int32) bool {
 		return was // between two assignments
 	}
 	p.mu.Lock()
-	stopped := p.stopped != nil
+	stopped := p.gate.resume()
 	if stopped {
-		p.stopped, p.fetchPaused = nil, false
+		p.fetch.setPaused(false)
 	}
 	if stopped || was {
-		p.paused, p.progress = false, time.Now()
+		p.progress = time.Now()
 	}
 	p.mu.Unlock()
 	co.mu.Unlock()
@@ -68,7 +68,8 @@ func (co *Consumer) stopPartition(p *partition, cause error) {
 	co.mu.Lock() // throughout, so that Resume cannot interleave
 	defer co.mu.Unlock()
 	p.mu.Lock()
-	p.stopped, p.fetchPaused = cause, true
+	p.gate.stop(cause)
+	p.fetch.setPaused(true)
 	p.mu.Unlock()
 	if co.partitions[p.id] == p {
 		co.client.PauseFetchPartitions(map[string][]int32{p.id.Topic: {p.id.Partition}})
@@ -111,16 +112,11 @@ func (p *partition) moveTo(offset int64) bool {
 	if p.phase != open {
 		return false
 	}
-	p.seeks++
-	p.seekedTo = offset
-	close(p.moved)
-	p.moved = make(chan struct{})
 	p.dropLocked()
-	p.fetchPaused, p.trimmedAt, p.rewound = p.stopped != nil, nil, false
-	p.position = kgo.EpochOffset{Epoch: -1, Offset: offset}
-	// Unknown, because a commit of before may be on its way.
-	p.committed = unknownOffset
-	p.expected, p.unresolved, p.unknownTopic, p.outOfRange = offset, nil, false, nil
+	p.seeks.seek(offset)
+	p.fetch.seek(offset, p.gate.stopped != nil)
+	p.offsets.seek(offset)
+	p.gate.setOutOfRange(nil)
 	for l := range p.lanesLocked() {
 		if l.call != nil {
 			l.call.counted = true // so that its progress does not move the position
@@ -138,10 +134,5 @@ func (l *lane) wasMoved() bool { return xsync.Closed(l.moving()) }
 func (l *lane) moving() <-chan struct{} {
 	l.of.mu.Lock()
 	defer l.of.mu.Unlock()
-	if l.taken != l.of.seeks {
-		return alreadyClosed
-	}
-	return l.of.moved
+	return l.of.seeks.since(l.taken)
 }
-
-var alreadyClosed = func() <-chan struct{} { c := make(chan struct{}); close(c); return c }()

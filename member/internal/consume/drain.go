@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/member/internal/events"
-	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // A partition closes when it is revoked or the member shuts down gracefully. Calls in flight are
@@ -92,7 +91,7 @@ func (p *partition) close() {
 }
 
 func (p *partition) closeLocked() {
-	p.closing = true
+	p.drain.close()
 	p.cancelTenureLocked(ErrRevoked, true)
 	for l := range p.lanesLocked() {
 		if l.call != nil && !l.isOwedLocked() {
@@ -105,28 +104,20 @@ func (p *partition) closeLocked() {
 // expire ends the calls in flight, and lets no other begin.
 func (p *partition) expire(cause error) {
 	p.mu.Lock()
-	if p.closing {
-		p.expireLocked()
-	}
+	p.drain.expire()
 	p.mu.Unlock()
-	p.cancelCalls(cause)
-}
-
-func (p *partition) expireLocked() {
-	if !xsync.Closed(p.expired) {
-		close(p.expired)
-	}
 	p.notify()
+	p.cancelCalls(cause)
 }
 
 // isOwedLocked reports whether the partition is closing, and the lane's records are to be handled
 // nevertheless. For the lane that starts the others of ByKey, those are any that are ready.
 func (l *lane) isOwedLocked() bool {
 	switch p := l.of; {
-	case !p.closing || !p.mayHandleLocked():
+	case !p.drain.closing || !p.mayHandleLocked():
 		return false
 	case p.keys == nil:
-		return p.lastBatch
+		return p.drain.lastBatch
 	case l == &p.lane:
 		return len(p.keys.ready) > 0 && p.keys.isGap(p.keys.ready[0])
 	default:
@@ -153,7 +144,7 @@ func (l *lane) stopFilling() {
 	p := l.of
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.lastBatch, p.drained = false, p.closing; p.closing && l.number > 0 {
+	if p.drain.stopFilling(); p.drain.closing && l.number > 0 {
 		p.keys.failed = min(p.keys.failed, l.number)
 	}
 }
@@ -162,5 +153,5 @@ func (l *lane) stopFilling() {
 func (p *partition) drainState() (closing, busy bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.closing, p.keys != nil && len(p.keys.idle) < len(p.keys.lanes)
+	return p.drain.closing, p.keys != nil && len(p.keys.idle) < len(p.keys.lanes)
 }

@@ -112,7 +112,7 @@ func (r *Run) revive(topic string) {
 func (p *partition) lacksOffset() (unread, uncommitted bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.watched.stage == progress.AwaitingOffset, p.unresolved != nil && p.unresolved.offset == kgo.NewOffset().AtCommitted()
+	return p.watched.stage == progress.AwaitingOffset, p.offsets.unresolved != nil && p.offsets.unresolved.offset == kgo.NewOffset().AtCommitted()
 }
 
 // recreated applies Config.OnRecreated, once per deletion.
@@ -150,7 +150,7 @@ func (co *Consumer) markDeleted(topic string) {
 	for _, p := range co.partitions {
 		if p.id.Topic == topic {
 			p.mu.Lock()
-			p.deleted = true
+			p.offsets.markDeleted()
 			p.mu.Unlock()
 		}
 	}

@@ -79,7 +79,7 @@ func (p *partition) interrupt() {
 	defer p.mu.Unlock()
 	p.cancelTenureLocked(errShutDown, true)
 	for l := range p.lanesLocked() {
-		if l.call != nil && !p.closing {
+		if l.call != nil && !p.drain.closing {
 			l.call.askToStop()
 		}
 	}
@@ -93,7 +93,7 @@ func (l *lane) begin(c *call, current *lease.Lease) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c.owed = l.isOwedLocked() && r.ctx.Err() == nil
-	if !p.mayHandleLocked() || l.taken != p.seeks || (p.closing || r.isHalted()) && !c.owed {
+	if !p.mayHandleLocked() || l.taken != p.seeks.count || (p.drain.closing || r.isHalted()) && !c.owed {
 		return false
 	}
 	c.Context, c.cancel = context.WithCancelCause(r.ctx)
@@ -113,10 +113,7 @@ func (l *lane) finish(c *call) (recovered bool) {
 	l.call = nil
 	l.progressLocked()
 	c.cancel(nil)
-	if c.evicted {
-		p.evicted--
-	}
-	return c.evicted && p.evicted == 0
+	return c.evicted && p.gate.evictedReturned()
 }
 
 // waitingLocked returns the oldest records that the lane is handling or could handle.
@@ -129,10 +126,10 @@ func (l *lane) waitingLocked() []*kgo.Record {
 		return nil
 	case p.keys != nil && len(p.keys.ready) > 0:
 		return p.keys.at(p.keys.ready[0]).record
-	case len(p.queue) == 0 || p.keys != nil && p.keys.isFull():
+	case p.queue.isEmpty() || p.keys != nil && p.keys.isFull():
 		return nil
 	}
-	return p.queue[0].records
+	return p.queue.oldest().records
 }
 
 // progressLocked records that a call starts or returns. That is not progress while a write is unacknowledged.

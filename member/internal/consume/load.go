@@ -26,7 +26,7 @@ func InheritLoad(p commit.Partition, metadata string) {
 // meterArrivalsLocked passes the partition's totals to its meter.
 func (p *partition) meterArrivalsLocked(now time.Time) {
 	if p.meter != nil {
-		p.meter.Arrived(now, meter.Arrivals{End: p.highest, Polled: p.polled, Kept: p.kept})
+		p.meter.Arrived(now, meter.Arrivals{End: p.fetch.highest, Polled: p.polled, Kept: p.kept})
 	}
 }
 

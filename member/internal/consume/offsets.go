@@ -4,74 +4,82 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"github.com/groupkit/groupkit/internal/kgox"
-	"github.com/groupkit/groupkit/member/internal/commit"
 )
 
-func forCommit(parts []*partition) []commit.Partition {
-	list := make([]commit.Partition, len(parts))
-	for i, p := range parts {
-		list[i] = p
-	}
-	return list
+// unknownOffset is the value of an offset that is not known.
+var unknownOffset = kgo.EpochOffset{Epoch: -1, Offset: -1}
+
+// An offsetTracker holds what a partition may commit, and has committed.
+type offsetTracker struct {
+	position     kgo.EpochOffset // after the handled records, without the progress of calls in flight
+	committed    kgo.EpochOffset
+	committedAt  time.Time
+	unresolved   *startQuery // set while a partition without a commit has no start offset
+	unknownTopic bool        // see commit.Offsets
+	deleted      bool
 }
 
-// ID implements commit.Partition.
-func (p *partition) ID() kgox.TopicPartition { return p.id }
+func newOffsetTracker() offsetTracker {
+	return offsetTracker{position: unknownOffset, committed: unknownOffset}
+}
 
-// Offsets implements commit.Partition.
-func (p *partition) Offsets() commit.Offsets {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	position := p.positionLocked()
-	if p.awaitsCloseLocked() {
-		position = p.committed
-	}
-	return commit.Offsets{
-		Position: position, Committed: p.committed, CommittedAt: p.committedAt,
-		Revoking: p.phase == draining, Released: p.phase == released, Unknown: p.unknownTopic, Deleted: p.deleted,
+func (o *offsetTracker) moveTo(position kgo.EpochOffset) { o.position = position }
+
+// startAt sets the position of a partition whose start offset is now known.
+func (o *offsetTracker) startAt(position kgo.EpochOffset) { o.position, o.unresolved = position, nil }
+
+// polled notes the offset of a poll's first record. If the start was unresolved, kgo has resolved it.
+func (o *offsetTracker) polled(first int64) {
+	if o.unresolved != nil {
+		o.startAt(kgo.EpochOffset{Epoch: -1, Offset: first})
 	}
 }
 
-// SetCommitted implements commit.Partition.
-func (p *partition) SetCommitted(offset kgo.EpochOffset) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.committed, p.committedAt = offset, time.Now()
+// register makes a query start at the position if that is not committed, as after a Seek, or when kgo fetches
+// the offsets a second time. Otherwise it marks a partition without a commit as unresolved.
+func (o *offsetTracker) register(q *startQuery) {
+	switch {
+	case q.seeks > 0:
+		q.offset = kgo.NewOffset().At(o.position.Offset)
+	case q.committed.Offset >= 0:
+		o.unresolved = nil
+	case o.position.Offset >= 0:
+		q.offset = kgo.NewOffset().At(o.position.Offset)
+	default:
+		o.unresolved = q
+	}
 }
 
-// Correct implements commit.Partition.
-func (p *partition) Correct(stored kgo.EpochOffset) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.committed.Offset < 0 || stored.Offset == p.committed.Offset {
+// seek makes offset the position to commit. The committed offset becomes unknown, because an earlier commit
+// may be in flight.
+func (o *offsetTracker) seek(offset int64) {
+	o.startAt(kgo.EpochOffset{Epoch: -1, Offset: offset})
+	o.committed, o.unknownTopic = unknownOffset, false
+}
+
+// inherit records the offset that the group had committed before.
+func (o *offsetTracker) inherit(committed kgo.EpochOffset) { o.committed = committed }
+
+// setCommitted records a commit of this member.
+func (o *offsetTracker) setCommitted(offset kgo.EpochOffset) {
+	o.committed, o.committedAt = offset, time.Now()
+}
+
+// correct implements commit.Partition.Correct.
+func (o *offsetTracker) correct(stored kgo.EpochOffset) bool {
+	if o.committed.Offset < 0 || stored.Offset == o.committed.Offset {
 		return false
 	}
-	p.committed = stored
+	o.committed = stored
 	return true
 }
 
-// SetUnknown implements commit.Partition.
-func (p *partition) SetUnknown(unknown bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.unknownTopic = unknown
-}
+func (o *offsetTracker) setUnknown(unknown bool) { o.unknownTopic = unknown }
 
-// CommitFailed implements commit.Partition.
-func (p *partition) CommitFailed(err error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if w := &p.watched; p.isUncommittedLocked() {
-		if w.commitFailure.Err == nil || w.committedThen != p.committed {
-			w.commitFailure.At, w.committedThen = time.Now(), p.committed
-		}
-		w.commitFailure.Err = err
-	}
-}
+// markDeleted prevents further commits.
+func (o *offsetTracker) markDeleted() { o.deleted = true }
 
-func (p *partition) isUncommittedLocked() bool {
-	position := p.positionLocked().Offset
-	return position >= 0 && position != p.committed.Offset && !p.unknownTopic && !p.deleted
+// isUncommitted reports whether a position should be committed, and is not.
+func (o *offsetTracker) isUncommitted(position int64) bool {
+	return position >= 0 && position != o.committed.Offset && !o.unknownTopic && !o.deleted
 }

@@ -1,7 +1,6 @@
 package consume
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -84,7 +83,7 @@ func (co *Consumer) sample(p *partition) (e events.Event, query *endQuery) {
 	}
 	p.meterArrivalsLocked(now)
 	if p.watched.NeedsEnd(now) {
-		query = &endQuery{partition: p, at: now, next: p.expected, idle: p.isIdleLocked(), unplaced: p.handledUpToLocked() < 0}
+		query = &endQuery{partition: p, at: now, next: p.fetch.expected, idle: p.isIdleLocked(), unplaced: p.handledUpToLocked() < 0}
 	}
 	return events.Event{Kind: p.watched.Announce(now, v), Topic: p.id.Topic, Partition: p.id.Partition, Reason: string(v.Blocker), Err: v.Err}, query
 }
@@ -99,15 +98,15 @@ func (co *Consumer) fetchFacts(p *partition, running bool) progress.Facts {
 // judgeLocked completes the facts and applies the rule.
 func (p *partition) judgeLocked(now time.Time, f progress.Facts, limits progress.Limits) progress.Diagnosis {
 	w := &p.watched
-	if p.paused || !f.Active || !p.isFailingLocked() {
+	if p.gate.paused || !f.Active || !p.isFailingLocked() {
 		w.failure = handlerFailure{}
 	}
-	if !p.isUncommittedLocked() || p.committed != w.committedThen {
+	if !p.isUncommittedLocked() || p.offsets.committed != w.committedThen {
 		w.commitFailure = progress.Setback{}
 	}
 	f.Active = f.Active && p.phase == open
-	f.Paused, f.Stopped, f.Stage = p.paused, cmp.Or(p.stopped, p.outOfRange), w.stage
-	f.Next, f.End, f.Queued = p.expected, p.highest, len(p.queue) > 0 || !p.keys.isEmpty()
+	f.Paused, f.Stopped, f.Stage = p.gate.paused, p.gate.err(), w.stage
+	f.Next, f.End, f.Queued = p.fetch.expected, p.fetch.highest, !p.queue.isEmpty() || !p.keys.isEmpty()
 	f.Handler, f.Commit = w.failure.Setback, w.commitFailure
 	f.LastFailure = w.failure.last
 	if p.opening != nil {
@@ -156,10 +155,10 @@ func (p *partition) handledUpToLocked() int64 {
 		return position
 	case !p.keys.isEmpty() && p.keys.entries[0].record != nil:
 		return p.keys.entries[0].record[0].Offset
-	case len(p.queue) > 0:
-		return p.queue[0].records[0].Offset
+	case !p.queue.isEmpty():
+		return p.queue.oldest().records[0].Offset
 	}
-	return p.expected
+	return p.fetch.expected
 }
 
 // noteRetry records that the lane is about to retry the records of a failure.
@@ -181,7 +180,7 @@ func (l *lane) noteRetry(f *failure) {
 // isFailingLocked reports whether the record of the last noted failure is still unhandled.
 func (p *partition) isFailingLocked() bool {
 	switch f := &p.watched.failure; {
-	case f.Err == nil || f.seeks != p.seeks:
+	case f.Err == nil || f.seeks != p.seeks.count:
 		return false
 	case p.keys != nil:
 		return f.number >= p.keys.first && p.keys.at(f.number).record != nil
@@ -195,7 +194,7 @@ func (p *partition) isFailingLocked() bool {
 
 // isIdleLocked reports whether the partition is being fetched from a known offset, and has nothing queued.
 func (p *partition) isIdleLocked() bool {
-	return p.phase == open && len(p.queue) == 0 && p.keys.isEmpty() && !p.fetchPaused && p.trimmedAt == nil && p.outOfRange == nil && p.expected >= 0
+	return p.phase == open && p.queue.isEmpty() && p.keys.isEmpty() && p.fetch.isFollowing() && p.gate.outOfRange == nil
 }
 
 // setStage records how far a partition is from its first fetch.

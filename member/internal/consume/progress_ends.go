@@ -92,10 +92,10 @@ func (q *endQuery) apply(result progress.Listing, end int64) {
 	p := q.partition
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.expected != q.next {
+	if p.fetch.expected != q.next {
 		return
 	}
 	if p.watched.SetListing(result); result.Answered {
-		p.highest = end
+		p.fetch.setEnd(end)
 	}
 }

@@ -59,32 +59,17 @@ func (r *Run) refetchTrimmed() {
 func (p *partition) takeTrim() *kgo.EpochOffset {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	at := p.trimmedAt
-	if at == nil || p.phase != open {
+	if p.phase != open {
 		return nil
 	}
-	p.trimmedAt, p.rewound = nil, true
-	return at
+	return p.fetch.takeTrim()
 }
 
-// rewindLocked has kgo fetch from offset again. After a rewind kgo treats an offset that is out of
-// range as it does at the start, and may skip records by kgo.ConsumeResetOffset.
-func (p *partition) rewindLocked(offset int64) {
-	p.expected, p.trimmedAt = offset, &kgo.EpochOffset{Epoch: -1, Offset: offset}
-	xsync.Signal(p.refetch)
-}
-
-// rewindInPlace marks the partition for a rewind that drops nothing, and reports whether it did. It
-// needs a backlog, because kgo cannot detect truncation until the next record, and it must have had
-// records since its last rewind, because kgo ignores a repeated offset.
+// rewindInPlace marks a partition with queued records for a rewind that drops nothing, and reports whether it did.
 func (p *partition) rewindInPlace() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.phase != open || len(p.queue) == 0 || p.expected >= p.highest || p.trimmedAt != nil || p.rewound {
-		return false
-	}
-	p.trimmedAt = &kgo.EpochOffset{Epoch: -1, Offset: p.expected}
-	return true
+	return p.phase == open && !p.queue.isEmpty() && p.fetch.rewindInPlace()
 }
 
 // resumeFetching resumes those of the partitions that have room. The member's lock orders it with
@@ -95,7 +80,7 @@ func (co *Consumer) resumeFetching(parts ...*partition) {
 	resumed := make(map[string][]int32)
 	for _, p := range parts {
 		p.mu.Lock()
-		paused, trimmed := p.fetchPaused, p.trimmedAt != nil
+		paused, trimmed := p.fetch.paused, p.fetch.isTrimmed()
 		p.mu.Unlock()
 		switch {
 		case paused || co.partitions[p.id] != p:

@@ -10,18 +10,18 @@ import (
 
 func TestALateStartOffsetDoesNotSkipPolledRecords(t *testing.T) {
 	for _, polled := range []bool{false, true} {
-		p := &partition{position: unknownOffset}
+		p := &partition{offsets: newOffsetTracker()}
 		first := &startQuery{of: p, committed: unknownOffset}
 		first.register()
 		want := int64(9)
 		if polled {
 			want = 5
-			p.position, p.unresolved = kgo.EpochOffset{Epoch: -1, Offset: want}, nil
+			p.offsets.position, p.offsets.unresolved = kgo.EpochOffset{Epoch: -1, Offset: want}, nil
 		}
 		late := &startQuery{of: p, committed: unknownOffset, repeats: first}
 		late.apply(start.Result{Outcome: start.Resolved, Offset: kgo.EpochOffset{Epoch: -1, Offset: 9}, End: 9}, false)
-		if p.position.Offset != want {
-			t.Errorf("polled %t: the position is %d, want %d", polled, p.position.Offset, want)
+		if p.offsets.position.Offset != want {
+			t.Errorf("polled %t: the position is %d, want %d", polled, p.offsets.position.Offset, want)
 		}
 	}
 }

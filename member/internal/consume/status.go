@@ -1,7 +1,6 @@
 package consume
 
 import (
-	"cmp"
 	"time"
 
 	"github.com/groupkit/groupkit/member/internal/progress"
@@ -42,8 +41,8 @@ func (p *partition) status(facts progress.Facts, limits progress.Limits) Status 
 	defer p.mu.Unlock()
 	v := p.judgeLocked(time.Now(), facts, limits)
 	s := Status{
-		Topic: p.id.Topic, Partition: p.id.Partition, Committed: p.committed.Offset, HighWatermark: p.highest,
-		Position: p.positionLocked().Offset, Stopped: cmp.Or(p.stopped, p.outOfRange), Paused: p.paused,
+		Topic: p.id.Topic, Partition: p.id.Partition, Committed: p.offsets.committed.Offset, HighWatermark: p.fetch.highest,
+		Position: p.positionLocked().Offset, Stopped: p.gate.err(), Paused: p.gate.paused,
 		Blocked: v.Blocker, BlockedSince: v.Since, Err: v.Err, FetchErr: facts.FetchErr,
 	}
 	s.Stalled = v.Unready && v.Blocker != progress.ByStop && !(v.Reported && v.Blocker == progress.ByFetch) // these have their own fields
@@ -57,9 +56,7 @@ func (p *partition) status(facts progress.Facts, limits progress.Limits) Status 
 			}
 		}
 	}
-	for _, b := range p.queue {
-		s.Queued += len(b.records)
-	}
+	s.Queued += p.queue.count()
 	if !p.keys.isEmpty() {
 		s.Queued += p.keys.open
 		s.Ahead = len(p.keys.entries) - p.keys.open

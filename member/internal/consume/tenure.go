@@ -78,14 +78,14 @@ func (r *Run) whileOwned(p *partition) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(r.ctx)
 	current, suspended := r.cfg.Session.Lease()
 	p.mu.Lock() // a loss closes over and expired together
-	expired := xsync.Closed(p.expired)
+	expired := p.drain.isExpired()
 	p.mu.Unlock()
 	if expired || current == nil || suspended != nil {
 		cancel()
 	}
 	go func() {
 		select {
-		case <-p.expired:
+		case <-p.drain.expired:
 			cancel()
 		case <-ctx.Done():
 		}
@@ -202,10 +202,7 @@ func (r *Run) startTenure(p *partition, t *tenure) error {
 // partition is being revoked.
 func (co *Consumer) rewindToCommitted(p *partition) bool {
 	p.mu.Lock()
-	offset := p.committed.Offset
-	if p.seeks > 0 && (offset < p.seekedTo || offset > p.position.Offset) { // unknown, or from before the last Seek
-		offset = p.seekedTo
-	}
+	offset := p.seeks.restart(p.offsets.committed.Offset, p.offsets.position.Offset)
 	p.mu.Unlock()
 	if !co.seek(p, offset) {
 		return false
@@ -264,5 +261,5 @@ func (p *partition) tenureEnded() bool {
 
 // awaitsCloseLocked reports whether the position may be committed only after a successful Close.
 func (p *partition) awaitsCloseLocked() bool {
-	return p.tenure != nil && p.tenure.started && (p.closing || p.tenureEndedLocked())
+	return p.tenure != nil && p.tenure.started && (p.drain.closing || p.tenureEndedLocked())
 }

@@ -96,7 +96,7 @@ func (l *lane) evict() (c *call, first bool) {
 	defer l.of.mu.Unlock()
 	if first = l.call != nil && !l.call.evicted; first {
 		l.call.evicted = true
-		l.of.evicted++
+		l.of.gate.evict()
 	}
 	return l.call, first
 }
@@ -105,7 +105,7 @@ func (l *lane) evict() (c *call, first bool) {
 func (p *partition) isEvicted() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.evicted == 0 {
+	if p.gate.evicted == 0 {
 		return false
 	}
 	for l := range p.lanesLocked() {

@@ -66,7 +66,7 @@ func TestAPartitionWithoutACallStallsUnlessItsWaitIsExpected(t *testing.T) {
 		},
 		"long backoff":      {handle: func(context.Context, []*kgo.Record) error { return errors.New("no") }},
 		"lease suspended":   {handle: succeed, prepare: func(f *fixture) { f.suspended = lease.ErrExpired }},
-		"partition stopped": {handle: succeed, prepare: func(f *fixture) { f.p.stopped = errors.New("no") }},
+		"partition stopped": {handle: succeed, prepare: func(f *fixture) { f.p.gate.stopped = errors.New("no") }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := Options{Concurrency: 1, StallTimeout: stallTimeout, Attempts: 100, Backoff: func(int) time.Duration { return 2 * stallTimeout }}

@@ -22,21 +22,21 @@ func polled(from, to int64) kgo.FetchPartition {
 	return f
 }
 
-// A queue is a partition with a buffer of its own.
-type queue struct {
+// A buffered is a partition with a buffer of its own.
+type buffered struct {
 	*partition
 	buffer *buffer.Buffer
 	size   int64
 }
 
-func newQueue(size int64) queue {
+func newQueue(size int64) buffered {
 	b := buffer.New(size)
-	return queue{newPartition(kgox.TP("t", 0), b.NewAccount(), nil), b, size}
+	return buffered{newPartition(kgox.TP("t", 0), b.NewAccount(), nil), b, size}
 }
 
-func (q queue) push(f kgo.FetchPartition) (pause bool) { return q.add(f, q.buffer.NewResponse()) }
+func (q buffered) push(f kgo.FetchPartition) (pause bool) { return q.add(f, q.buffer.NewResponse()) }
 
-func (q queue) bytes() int64 { return q.size - q.memory.Room() }
+func (q buffered) bytes() int64 { return q.size - q.queue.memory.Room() }
 
 // After an unclean leader election, the log continues below the committed offset.
 func TestThePositionFollowsATruncatedLog(t *testing.T) {
@@ -110,7 +110,7 @@ func TestAWaitingWorkerRereadsTheClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for wait, want := range map[time.Duration]time.Duration{time.Second: time.Second, 5 * time.Hour: time.Minute} {
 			q, began := newQueue(1<<40), time.Now()
-			q.dueAt = began.Add(wait)
+			q.queue.dueAt = began.Add(wait)
 			due, over := q.untilDue()
 			<-due
 			if over(); time.Since(began) != want {

@@ -1,0 +1,72 @@
+package consume
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/commit"
+)
+
+func forCommit(parts []*partition) []commit.Partition {
+	list := make([]commit.Partition, len(parts))
+	for i, p := range parts {
+		list[i] = p
+	}
+	return list
+}
+
+// ID implements commit.Partition.
+func (p *partition) ID() kgox.TopicPartition { return p.id }
+
+// Offsets implements commit.Partition.
+func (p *partition) Offsets() commit.Offsets {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	position := p.positionLocked()
+	if p.awaitsCloseLocked() {
+		position = p.offsets.committed
+	}
+	return commit.Offsets{
+		Position: position, Committed: p.offsets.committed, CommittedAt: p.offsets.committedAt,
+		Revoking: p.phase == draining, Released: p.phase == released, Unknown: p.offsets.unknownTopic, Deleted: p.offsets.deleted,
+	}
+}
+
+// SetCommitted implements commit.Partition.
+func (p *partition) SetCommitted(offset kgo.EpochOffset) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.offsets.setCommitted(offset)
+}
+
+// Correct implements commit.Partition.
+func (p *partition) Correct(stored kgo.EpochOffset) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.offsets.correct(stored)
+}
+
+// SetUnknown implements commit.Partition.
+func (p *partition) SetUnknown(unknown bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.offsets.setUnknown(unknown)
+}
+
+// CommitFailed implements commit.Partition.
+func (p *partition) CommitFailed(err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if w := &p.watched; p.isUncommittedLocked() {
+		if w.commitFailure.Err == nil || w.committedThen != p.offsets.committed {
+			w.commitFailure.At, w.committedThen = time.Now(), p.offsets.committed
+		}
+		w.commitFailure.Err = err
+	}
+}
+
+func (p *partition) isUncommittedLocked() bool {
+	return p.offsets.isUncommitted(p.positionLocked().Offset)
+}
