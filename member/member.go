@@ -60,6 +60,8 @@ type Member struct {
 // [Member.Close] closes the client; if anything else closes it, Run returns
 // kgo.ErrClientClosed. Do not use it to join another group: kgo sends all
 // JoinGroup requests to a broker over one connection, so they block each other.
+// A commit through this client, such as CommitUncommittedOffsets, can include
+// unhandled records; the member reports [ErrCommitBypassed] in [Health.Err].
 //
 // A handler can produce without waiting for the result, because the member
 // commits the handler's input only after the brokers have acknowledged its
