@@ -45,7 +45,7 @@ TAGS := -tags synctests
 
 # Packages whose tests share nothing between goroutines, so that the race detector would find nothing.
 PURE := ./assign/... ./inspect/predict ./inspect/watch ./inspect/explain ./internal/memberbytes ./internal/testutil/randomtest \
-  $(addprefix ./member/internal/,autobalance ballot buffer estimate events groupmeta load meter monitor progress request start xsync)
+  $(addprefix ./member/internal/,autobalance ballot buffer estimate events groupmeta replan meter monitor blocked request start xsync)
 
 # With a second processor the race detector crashes if two timers of a bubble end at once
 # (github.com/golang/go/issues/78156). Packages still run side by side.

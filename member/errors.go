@@ -7,10 +7,10 @@ import (
 	"log/slog"
 	"runtime/debug"
 
+	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/classic"
 	"github.com/groupkit/groupkit/member/internal/consume"
 	"github.com/groupkit/groupkit/member/internal/election"
-	"github.com/groupkit/groupkit/member/internal/handling"
 	"github.com/groupkit/groupkit/member/internal/leadership"
 	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/planner"
@@ -92,7 +92,7 @@ var ErrStalled = consume.ErrStalled
 
 // ErrPermanent is wrapped by every error that [Permanent] returns, so errors.Is
 // finds it in Failure.Err.
-var ErrPermanent = handling.ErrPermanent
+var ErrPermanent = callstate.ErrPermanent
 
 // ErrNotStarted is the cause passed to [PartitionHandler.Close] if the
 // handler's Start method was not called or never succeeded. For example, the

@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/consume"
-	"github.com/groupkit/groupkit/member/internal/handling"
 	"github.com/groupkit/groupkit/member/internal/retry"
 )
 
@@ -47,7 +47,7 @@ func (handle Handler) work() (consume.Work, error) {
 	if handle == nil {
 		return consume.Work{}, errors.New("the handler is nil: pass a Handler to Run")
 	}
-	return consume.Work{Handle: consume.Handler(handle), Each: handling.SameCode(handle, Each(nil))}, nil
+	return consume.Work{Handle: consume.Handler(handle), Each: callstate.SameCode(handle, Each(nil))}, nil
 }
 
 // Each returns a Handler that calls handle for one record at a time. A record
@@ -89,7 +89,7 @@ func (handle recordHandler) each(ctx context.Context, records []*kgo.Record) err
 // Progress may be called from any goroutine until the handler returns. Outside
 // a handler, it does nothing.
 func Progress(ctx context.Context, n int) {
-	if c := handling.Of(ctx); c != nil {
+	if c := callstate.Of(ctx); c != nil {
 		c.Progress(n)
 	}
 }
@@ -112,7 +112,7 @@ func Progress(ctx context.Context, n int) {
 //     finish, so that both can be committed.
 //   - With [Config.BatchWait], the call for the final, incomplete batch.
 func Halting(ctx context.Context) bool {
-	c := handling.Of(ctx)
+	c := callstate.Of(ctx)
 	return ctx.Err() != nil || c != nil && c.Halting.Load()
 }
 
@@ -122,7 +122,7 @@ func Halting(ctx context.Context) bool {
 //
 // The context of [HooksConfig.Lead] is untracked too. A context that was passed
 // to [Member.Run] is not, because a handler may produce with it.
-func Untracked(ctx context.Context) context.Context { return &handling.Untracked{Context: ctx} }
+func Untracked(ctx context.Context) context.Context { return &callstate.Untracked{Context: ctx} }
 
 // Origin returns a record's original topic, partition and offset. These differ
 // from the record's own fields if it came through a retry topic

@@ -13,8 +13,8 @@ import (
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/member/internal/classic"
 	"github.com/groupkit/groupkit/member/internal/events"
-	"github.com/groupkit/groupkit/member/internal/load"
 	"github.com/groupkit/groupkit/member/internal/planner"
+	"github.com/groupkit/groupkit/member/internal/replan"
 )
 
 // HooksConfig configures [Hooks]. Only Protocols is required.
@@ -278,7 +278,7 @@ func (cfg *HooksConfig) newGroup(emitter *events.Emitter, owner *classic.Owner) 
 			Classes: maps.Clone(cfg.Classes), Weights: cfg.Weights, Hold: planner.Hold(cfg.Hold), PlanTimeout: cfg.PlanTimeout, HonorRefusals: owner != nil,
 		},
 		JoinData: cfg.JoinData, Lead: leadFunc(cfg.Lead), TakeoverDelay: cfg.TakeoverDelay, Announce: cfg.Announce,
-		ReplanOnLoad: load.Policy(cfg.ReplanOnLoad), ReplanInterval: cfg.ReplanInterval,
+		ReplanOnLoad: replan.Policy(cfg.ReplanOnLoad), ReplanInterval: cfg.ReplanInterval,
 		Events: emitter, Panicked: panicked, Owner: owner,
 	}
 	c.Traits, _ = cfg.Traits.encode()

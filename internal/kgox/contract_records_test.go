@@ -251,7 +251,7 @@ type keyCounter struct {
 
 func (c *keyCounter) Value(any) any { c.keys++; return nil }
 
-// Relied on by recycleKey in package handling.
+// Relied on by recycleKey in package callstate.
 func TestKgoRecycleRequestsOneContextValue(t *testing.T) {
 	var ctx keyCounter
 	(&kgo.Record{Context: &ctx}).Recycle()

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/member"
-	"github.com/groupkit/groupkit/member/internal/handling"
+	"github.com/groupkit/groupkit/member/internal/callstate"
 )
 
 // A Call describes one completed handler call.
@@ -37,9 +37,9 @@ type Call struct {
 // Kafka nor virtual time. A panic in the handler propagates to the caller.
 func Handle(ctx context.Context, handle member.Handler, records ...*kgo.Record) Call {
 	var call Call
-	state := &handling.Call{Records: records}
-	ctx = context.WithValue(ctx, handling.Key{}, state)
-	state.Lent = handling.Lend(ctx, records)
+	state := &callstate.Call{Records: records}
+	ctx = context.WithValue(ctx, callstate.Key{}, state)
+	state.Lent = callstate.Lend(ctx, records)
 	_ = observe(handle, func(c Call) { call = c })(ctx, state.Lent.Records())
 	call.Records = records
 	return call
@@ -47,16 +47,16 @@ func Handle(ctx context.Context, handle member.Handler, records ...*kgo.Record) 
 
 // observe wraps handle, and passes each completed call to see on the handler's goroutine.
 func observe(handle member.Handler, see func(Call)) member.Handler {
-	direct := handling.SameCode(handle, member.Each(nil))
+	direct := callstate.SameCode(handle, member.Each(nil))
 	return func(ctx context.Context, records []*kgo.Record) (err error) {
-		state := handling.Of(ctx)
+		state := callstate.Of(ctx)
 		state.Direct.Store(direct)
-		call := Call{Records: handling.Lend(ctx, records).Records(), Began: time.Now(), Panicked: true}
+		call := Call{Records: callstate.Lend(ctx, records).Records(), Began: time.Now(), Panicked: true}
 		defer func() { // also runs after a panic, without recovering it, which preserves its stack
 			call.Took, call.Err = time.Since(call.Began), err
 			switch {
 			case call.Panicked:
-				call.Handled = state.Finished(handling.ErrPanic).Handled
+				call.Handled = state.Finished(callstate.ErrPanic).Handled
 			case err != nil:
 				call.Handled = state.Finished(err).Handled
 			default:

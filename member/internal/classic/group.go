@@ -18,8 +18,8 @@ import (
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 	"github.com/groupkit/groupkit/member/internal/leadership"
 	"github.com/groupkit/groupkit/member/internal/lease"
-	"github.com/groupkit/groupkit/member/internal/load"
 	"github.com/groupkit/groupkit/member/internal/planner"
+	"github.com/groupkit/groupkit/member/internal/replan"
 	"github.com/groupkit/groupkit/member/internal/safecall"
 	"github.com/groupkit/groupkit/member/internal/shutdown"
 	"github.com/groupkit/groupkit/member/internal/xsync"
@@ -35,7 +35,7 @@ type Config struct {
 	Lead           leadership.LeadFunc // may be nil
 	TakeoverDelay  time.Duration
 	Announce       bool
-	ReplanOnLoad   load.Policy
+	ReplanOnLoad   replan.Policy
 	ReplanInterval time.Duration
 
 	Events   *events.Emitter

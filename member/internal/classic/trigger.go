@@ -11,8 +11,8 @@ import (
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/events"
-	"github.com/groupkit/groupkit/member/internal/load"
 	"github.com/groupkit/groupkit/member/internal/planner"
+	"github.com/groupkit/groupkit/member/internal/replan"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
@@ -133,7 +133,7 @@ func (g *Group) watchLoad(t *term, s kgox.Settings) {
 	if policy.Every == 0 {
 		return
 	}
-	watch := load.NewWatch(policy)
+	watch := replan.NewWatch(policy)
 	ticker := time.NewTicker(policy.Every)
 	defer ticker.Stop()
 	for {
@@ -152,7 +152,7 @@ func (g *Group) watchLoad(t *term, s kgox.Settings) {
 		case err != nil:
 			t.Emit(events.Event{Kind: events.LoadUnknown, Err: fmt.Errorf("cannot determine the load: %w", err)})
 		default:
-			if imbalance := load.Imbalance(group, r.Sent()); watch.Check(imbalance, r.Sent().Assignment) {
+			if imbalance := replan.Imbalance(group, r.Sent()); watch.Check(imbalance, r.Sent().Assignment) {
 				g.Replan(fmt.Sprintf("the highest member load is %.2f times the lower bound", imbalance))
 			}
 		}
@@ -169,7 +169,7 @@ func (g *Group) lagWeights(ctx context.Context, topics []assign.Topic) (map[stri
 			return nil, errors.New("the hooks have no client; call Attach after creating it")
 		}
 	}
-	lag := load.Lag{Client: client, Group: s.Group}
+	lag := replan.Lag{Client: client, Group: s.Group}
 	if g.cfg.Owner != nil {
 		lag.RetryDelay = g.cfg.Owner.RetryDelay
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/leadership"
 	"github.com/groupkit/groupkit/member/internal/lease"
-	"github.com/groupkit/groupkit/member/internal/load"
 	"github.com/groupkit/groupkit/member/internal/planner"
+	"github.com/groupkit/groupkit/member/internal/replan"
 )
 
 // The next rebalance would otherwise only complete the plan.
@@ -78,7 +78,7 @@ func TestALeaderReplansWhenTheLoadStaysUneven(t *testing.T) {
 		var calls atomic.Int32
 		weights.Store(&[]float64{1, 1, 1, 1})
 		l := newLeader(t, Config{
-			ReplanOnLoad: load.Policy{Every: time.Minute, Looks: 2},
+			ReplanOnLoad: replan.Policy{Every: time.Minute, Looks: 2},
 			Planner: planner.Config{Weights: func(context.Context, []assign.Topic) (map[string][]float64, error) {
 				calls.Add(1)
 				if w := weights.Load(); w != nil {
@@ -128,7 +128,7 @@ func TestALoadCheckThatIgnoresItsContextDoesNotDelayTheEndOfATerm(t *testing.T) 
 	synctest.Test(t, func(t *testing.T) {
 		hangs, called := false, make(chan context.Context)
 		l := newLeader(t, Config{
-			ReplanOnLoad: load.Policy{Every: time.Minute},
+			ReplanOnLoad: replan.Policy{Every: time.Minute},
 			Planner: planner.Config{Weights: func(ctx context.Context, _ []assign.Topic) (map[string][]float64, error) {
 				if hangs {
 					called <- ctx

@@ -11,12 +11,12 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/blocked"
 	"github.com/groupkit/groupkit/member/internal/buffer"
 	"github.com/groupkit/groupkit/member/internal/commit"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 	"github.com/groupkit/groupkit/member/internal/lease"
-	"github.com/groupkit/groupkit/member/internal/progress"
 )
 
 // A Consumer holds the partitions of one member.
@@ -26,8 +26,8 @@ type Consumer struct {
 
 	buffer      *buffer.Buffer
 	polls       pollGate
-	fetchErrors progress.FetchErrors
-	limits      progress.Limits
+	fetchErrors blocked.FetchErrors
+	limits      blocked.Limits
 	refetch     chan struct{} // capacity 1: a trimmed partition has room again
 	renew       chan struct{} // capacity 1: the fetch sessions have outdated limits
 
@@ -50,7 +50,7 @@ func New(cfg Config) *Consumer {
 	cfg.Hooks.fetches.SetMaxBytes(maxBytes)
 	return &Consumer{
 		cfg: cfg, client: cfg.Client, buffer: buffer.New(cfg.BufferBytes),
-		limits:  progress.Limits{StallTimeout: cfg.StallTimeout, FetchWait: kgox.Value[time.Duration](cfg.Client, kgo.FetchMaxWait)},
+		limits:  blocked.Limits{StallTimeout: cfg.StallTimeout, FetchWait: kgox.Value[time.Duration](cfg.Client, kgo.FetchMaxWait)},
 		refetch: make(chan struct{}, 1), renew: make(chan struct{}, 1),
 		partitions: make(map[topicPartition]*partition), lingering: make(map[topicPartition]*worker),
 		reviving: make(map[string]bool), revived: make(map[string]time.Time), prepared: make(map[topicPartition]*opening),

@@ -14,9 +14,9 @@ import (
 
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/internal/testutil/leaktest"
+	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/commit"
 	"github.com/groupkit/groupkit/member/internal/events"
-	"github.com/groupkit/groupkit/member/internal/handling"
 	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/shutdown"
 	"github.com/groupkit/groupkit/member/internal/start"
@@ -88,7 +88,7 @@ func (f *fixture) begin(t *testing.T) *call {
 
 // beginNext starts a call for the partition's next records, or returns nil.
 func beginNext(p *partition, r *Run, current *lease.Lease) *call {
-	c := &call{Call: handling.Call{Records: p.next(batching{})}, run: r, lane: &p.lane}
+	c := &call{Call: callstate.Call{Records: p.next(batching{})}, run: r, lane: &p.lane}
 	if !p.begin(c, current) {
 		return nil
 	}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/member/internal/handling"
+	"github.com/groupkit/groupkit/member/internal/callstate"
 )
 
 var errDown, errOther = errors.New("down"), errors.New("other")
@@ -42,17 +42,17 @@ func TestEachCountsOnlyWhatIsTrueOfTheDeliveredBatch(t *testing.T) {
 	passing := func(change func(batch) batch) Handler {
 		return func(ctx context.Context, records batch) error { return at6(ctx, change(records)) }
 	}
-	none, six := handling.Result{}, handling.Result{Handled: 6, Single: true}
+	none, six := callstate.Result{}, callstate.Result{Handled: 6, Single: true}
 	for name, c := range map[string]struct {
 		wrapper Handler
-		want    handling.Result
+		want    callstate.Result
 	}{
 		"passes it on":          {at6, six},
 		"passes on a clone":     {passing(slices.Clone), six},
 		"function panics":       {failAt(6, nil), six},
 		"uncomparable error":    {failAt(6, fieldErrors{"id"}), six},
 		"wraps the error":       {returning(at6, func(err error) error { return fmt.Errorf("batch: %w", err) }), six},
-		"makes it permanent":    {returning(at6, func(err error) error { return errors.Join(err, handling.ErrPermanent) }), six},
+		"makes it permanent":    {returning(at6, func(err error) error { return errors.Join(err, callstate.ErrPermanent) }), six},
 		"joins another error":   {returning(at6, func(err error) error { return errors.Join(err, errOther) }), none},
 		"replaces the error":    {returning(at6, func(error) error { return errOther }), none},
 		"fails after Each":      {returning(never, func(error) error { return errDown }), none},
@@ -61,7 +61,7 @@ func TestEachCountsOnlyWhatIsTrueOfTheDeliveredBatch(t *testing.T) {
 		"passes more records":   {passing(func(b batch) batch { return slices.Concat(b[:6], b) }), none},
 		"reverses the slice":    {passing(func(b batch) batch { slices.Reverse(b); return b }), none},
 		"swaps record contents": {passing(func(b batch) batch { *b[0], *b[9] = *b[9], *b[0]; return b }), none},
-		"derives other records": {passing(func(b batch) batch { return handling.Lend(t.Context(), b).Records() }), none},
+		"derives other records": {passing(func(b batch) batch { return callstate.Lend(t.Context(), b).Records() }), none},
 		"checks, then writes": {func(ctx context.Context, b batch) error {
 			_ = never(ctx, b)
 			return at6(ctx, b)
@@ -69,22 +69,22 @@ func TestEachCountsOnlyWhatIsTrueOfTheDeliveredBatch(t *testing.T) {
 		"an earlier Each failed sooner": {func(ctx context.Context, b batch) error {
 			_ = failAt(2, errOther)(ctx, b)
 			return at6(ctx, b)
-		}, handling.Result{Handled: 2}},
+		}, callstate.Result{Handled: 2}},
 		"an earlier Each failed on a part": {func(ctx context.Context, b batch) error {
 			_ = at6(ctx, b[1:])
 			return at6(ctx, b)
 		}, none},
 		"a concurrent Each has not returned": {func(ctx context.Context, b batch) error {
-			handling.Of(ctx).BeginPass(ctx, b)
+			callstate.Of(ctx).BeginPass(ctx, b)
 			return at6(ctx, b)
 		}, none},
 		"a nested Each fails": {func(ctx context.Context, b batch) error {
 			return Each(ctx, b, func(ctx context.Context, r *kgo.Record) error { return at6(ctx, batch{r, r}) })
 		}, six},
 		"marked more with Progress": {func(ctx context.Context, b batch) error {
-			handling.Of(ctx).Progress(8)
+			callstate.Of(ctx).Progress(8)
 			return at6(ctx, b)
-		}, handling.Result{Handled: 8}},
+		}, callstate.Result{Handled: 8}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			q := newQueue(1 << 40)

@@ -7,12 +7,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/events"
-	"github.com/groupkit/groupkit/member/internal/handling"
 	"github.com/groupkit/groupkit/member/internal/monitor"
 )
 
-func isPermanent(err error) bool { return errors.Is(err, handling.ErrPermanent) }
+func isPermanent(err error) bool { return errors.Is(err, callstate.ErrPermanent) }
 
 // A Failure is a member.Failure.
 type Failure struct {
@@ -47,7 +47,7 @@ type failure struct {
 // public returns the error for user code, which may change it while the records are still queued.
 func (r *Run) public(f *failure) error {
 	lent := f.Failure
-	lent.Records = handling.Lend(context.Background(), f.Records).Records()
+	lent.Records = callstate.Lend(context.Background(), f.Records).Records()
 	return r.cfg.FailureError(&lent)
 }
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/events"
-	"github.com/groupkit/groupkit/member/internal/handling"
 	"github.com/groupkit/groupkit/member/internal/retry"
 )
 
@@ -103,7 +103,7 @@ func (r *Run) write(l *lane, f *failure, write func(context.Context, retry.Write
 		return retry.ErrInterrupted
 	}
 	defer r.endCall(c)
-	return write(&handling.Untracked{Context: c}, retry.Write{
+	return write(&callstate.Untracked{Context: c}, retry.Write{
 		Source: l.of.id, Cause: f.Err,
 		Records: func(ctx context.Context) []*kgo.Record {
 			_, loan := f.span.Lend(ctx, f.Records)

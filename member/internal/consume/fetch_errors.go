@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/blocked"
 	"github.com/groupkit/groupkit/member/internal/events"
-	"github.com/groupkit/groupkit/member/internal/progress"
 )
 
 // ErrRecreated is member.ErrRecreated.
@@ -112,7 +112,7 @@ func (r *Run) revive(topic string) {
 func (p *partition) lacksOffset() (unread, uncommitted bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.watched.stage == progress.AwaitingOffset, p.offsets.unresolved != nil && p.offsets.unresolved.offset == kgo.NewOffset().AtCommitted()
+	return p.watched.stage == blocked.AwaitingOffset, p.offsets.unresolved != nil && p.offsets.unresolved.offset == kgo.NewOffset().AtCommitted()
 }
 
 // recreated applies Config.OnRecreated, once per deletion.

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/blocked"
 	"github.com/groupkit/groupkit/member/internal/events"
-	"github.com/groupkit/groupkit/member/internal/progress"
 	"github.com/groupkit/groupkit/member/internal/safecall"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
@@ -40,7 +40,7 @@ type opening struct {
 	handler chan PartitionHandler // unbuffered
 	cancel  context.CancelFunc    // nil until a run has started it; guarded by the consumer's lock
 
-	failure atomic.Pointer[progress.Setback] // of open or Start; At is the first one
+	failure atomic.Pointer[blocked.Setback] // of open or Start; At is the first one
 }
 
 // Prepare implements warmup.Config.Prepare. Without a run, the partition is opened when one starts.
@@ -137,7 +137,7 @@ func (r *Run) openWithRetries(ctx context.Context, o *opening) (handler Partitio
 
 // startupFailed reports a failure of open or Start.
 func (r *Run) startupFailed(o *opening, attempt int, err error) {
-	failure := progress.Setback{Err: err, At: time.Now()}
+	failure := blocked.Setback{Err: err, At: time.Now()}
 	if first := o.failure.Load(); first != nil {
 		failure.At = first.At
 	}

@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/events"
-	"github.com/groupkit/groupkit/member/internal/handling"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
@@ -62,7 +62,7 @@ func (f *fixture) skipped() map[int32]int64 {
 
 // The output of offset 1 fails after the handler has returned. That of offset 0 is acknowledged even later.
 func TestThePositionStopsAtFailedOutput(t *testing.T) {
-	untracked := func(ctx context.Context) context.Context { return &handling.Untracked{Context: ctx} }
+	untracked := func(ctx context.Context) context.Context { return &callstate.Untracked{Context: ctx} }
 	parent := untracked(context.Background())
 	for name, c := range map[string]struct {
 		context func(context.Context) context.Context
@@ -127,7 +127,7 @@ func TestOnlyTheOwnerOfFailedOutputUsesUpItsAttempts(t *testing.T) {
 				f.run(t, t.Context(), each(func(ctx context.Context, r *kgo.Record) error {
 					time.Sleep(10 * time.Millisecond)
 					var err error
-					if ctx.Value(handling.CallKey{}).(*call).lane.of.id.Partition == 1 && r.Offset == 7 {
+					if ctx.Value(callstate.CallKey{}).(*call).lane.of.id.Partition == 1 && r.Offset == 7 {
 						err = errDown
 						poisoned.Add(1)
 					}
@@ -158,7 +158,7 @@ func TestAHungCallHoldsUpOthersOnceAndNothingIsSkippedForIt(t *testing.T) {
 	withConsumer(t, o, func(t *testing.T, f *fixture) {
 		release := make(chan struct{})
 		f.run(t, t.Context(), Work{Handle: func(ctx context.Context, _ []*kgo.Record) error {
-			switch ctx.Value(handling.CallKey{}).(*call).lane.of.id.Partition {
+			switch ctx.Value(callstate.CallKey{}).(*call).lane.of.id.Partition {
 			case 0:
 				<-release
 			case 1:

@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/member/internal/blocked"
 	"github.com/groupkit/groupkit/member/internal/events"
-	"github.com/groupkit/groupkit/member/internal/progress"
 )
 
 // progressInterval is how often the progress of all partitions is sampled.
@@ -17,18 +17,18 @@ const progressInterval = 5 * time.Second
 
 // partitionProgress is what the progress rule keeps for one partition. The partition's lock guards it.
 type partitionProgress struct {
-	progress.Tracker
-	stage    progress.Stage
+	blocked.Tracker
+	stage    blocked.Stage
 	estimate *int64 // where the partition will probably start, for its lag while the position is unknown
 
 	failure       handlerFailure
-	commitFailure progress.Setback
+	commitFailure blocked.Setback
 	committedThen kgo.EpochOffset // the committed offset at the time of commitFailure
 }
 
 // A handlerFailure is the oldest record of a partition that the handler is retrying.
 type handlerFailure struct {
-	progress.Setback
+	blocked.Setback
 	offset int64
 	number int64 // in the window, with ByKey
 	single bool  // the function of Each failed on it
@@ -89,20 +89,20 @@ func (co *Consumer) sample(p *partition) (e events.Event, query *endQuery) {
 }
 
 // fetchFacts returns the facts about a partition that its own lock does not guard.
-func (co *Consumer) fetchFacts(p *partition, running bool) progress.Facts {
-	f := progress.Facts{Active: running, FetchErr: co.fetchErrors.Err(p.id), LastFetch: co.fetchErrors.Last(p.id)}
+func (co *Consumer) fetchFacts(p *partition, running bool) blocked.Facts {
+	f := blocked.Facts{Active: running, FetchErr: co.fetchErrors.Err(p.id), LastFetch: co.fetchErrors.Last(p.id)}
 	co.cfg.Hooks.fetches.Fill(&f)
 	return f
 }
 
 // judgeLocked completes the facts and applies the rule.
-func (p *partition) judgeLocked(now time.Time, f progress.Facts, limits progress.Limits) progress.Diagnosis {
+func (p *partition) judgeLocked(now time.Time, f blocked.Facts, limits blocked.Limits) blocked.Diagnosis {
 	w := &p.watched
 	if p.gate.paused || !f.Active || !p.isFailingLocked() {
 		w.failure = handlerFailure{}
 	}
 	if !p.isUncommittedLocked() || p.offsets.committed != w.committedThen {
-		w.commitFailure = progress.Setback{}
+		w.commitFailure = blocked.Setback{}
 	}
 	f.Active = f.Active && p.phase == open
 	f.Paused, f.Stopped, f.Stage = p.gate.paused, p.gate.err(), w.stage
@@ -117,12 +117,12 @@ func (p *partition) judgeLocked(now time.Time, f progress.Facts, limits progress
 	}
 	for l := range p.lanesLocked() {
 		if l.stalled != nil && f.Stalled.Err == nil {
-			f.Stalled, f.StallWrite = progress.Setback{Err: l.stalled, At: l.progress}, !errors.Is(l.stalled, ErrStalled)
+			f.Stalled, f.StallWrite = blocked.Setback{Err: l.stalled, At: l.progress}, !errors.Is(l.stalled, ErrStalled)
 		}
 		if c := l.call; c != nil && (f.Call.Began.IsZero() || c.began.Before(f.Call.Began)) {
-			f.Call = progress.Call{Began: c.began, Reports: c.Reports()}
+			f.Call = blocked.Call{Began: c.began, Reports: c.Reports()}
 		} else if l.waits == errPredecessor {
-			f.Call = progress.Call{Began: l.progress}
+			f.Call = blocked.Call{Began: l.progress}
 		}
 		if c := l.call; c != nil && l.number == w.failure.number && c.Beats.Load() > 0 {
 			f.RetryAdvances = true
@@ -132,7 +132,7 @@ func (p *partition) judgeLocked(now time.Time, f progress.Facts, limits progress
 		case !isInFlight(l.unwritten):
 			f.Refused = l.unwritten
 		case f.Write.Err == nil || l.progress.Before(f.Write.At):
-			f.Write = progress.Setback{Err: l.unwritten, At: l.progress} // which does not change during a write
+			f.Write = blocked.Setback{Err: l.unwritten, At: l.progress} // which does not change during a write
 		}
 	}
 	v := w.Judge(now, f, limits)
@@ -168,7 +168,7 @@ func (l *lane) noteRetry(f *failure) {
 	defer p.mu.Unlock()
 	offset, known := f.Records[0].Offset, &p.watched.failure
 	if !p.isFailingLocked() || offset < known.offset {
-		*known = handlerFailure{Setback: progress.Setback{At: time.Now()}, offset: offset, number: l.number, seeks: l.taken}
+		*known = handlerFailure{Setback: blocked.Setback{At: time.Now()}, offset: offset, number: l.number, seeks: l.taken}
 	}
 	known.last = time.Now()
 	if offset == known.offset {
@@ -198,10 +198,10 @@ func (p *partition) isIdleLocked() bool {
 }
 
 // setStage records how far a partition is from its first fetch.
-func (p *partition) setStage(stage progress.Stage) {
+func (p *partition) setStage(stage blocked.Stage) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.watched.stage != progress.Started {
+	if p.watched.stage != blocked.Started {
 		p.watched.stage = stage
 		p.notify() // see beginTenure
 	}

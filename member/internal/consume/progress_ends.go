@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/internal/kgox"
-	"github.com/groupkit/groupkit/member/internal/progress"
+	"github.com/groupkit/groupkit/member/internal/blocked"
 	"github.com/groupkit/groupkit/member/internal/request"
 )
 
@@ -57,7 +57,7 @@ func (r *Run) refreshEnds(ctx context.Context, queries []*endQuery) {
 	for _, q := range queries {
 		p := q.partition
 		end, answered := ends[p.id]
-		result := progress.Listing{At: q.at, Answered: answered, OpenAt: -1}
+		result := blocked.Listing{At: q.at, Answered: answered, OpenAt: -1}
 		if offset, ok := stable[p.id]; ok && offset < end {
 			result.OpenAt = offset
 		}
@@ -88,7 +88,7 @@ func (r *Run) refreshEnds(ctx context.Context, queries []*endQuery) {
 }
 
 // apply stores the result of the query, unless a fetch has returned a newer one.
-func (q *endQuery) apply(result progress.Listing, end int64) {
+func (q *endQuery) apply(result blocked.Listing, end int64) {
 	p := q.partition
 	p.mu.Lock()
 	defer p.mu.Unlock()

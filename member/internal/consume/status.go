@@ -3,7 +3,7 @@ package consume
 import (
 	"time"
 
-	"github.com/groupkit/groupkit/member/internal/progress"
+	"github.com/groupkit/groupkit/member/internal/blocked"
 )
 
 // A Status is a member.PartitionStatus.
@@ -17,7 +17,7 @@ type Status struct {
 	HeldUp              bool
 	Since               time.Time
 	Stalled             bool
-	Blocked             progress.Blocker
+	Blocked             blocked.Blocker
 	BlockedSince        time.Time
 	Err                 error
 	Stopped             error
@@ -36,7 +36,7 @@ func (co *Consumer) Status() []Status {
 	return all
 }
 
-func (p *partition) status(facts progress.Facts, limits progress.Limits) Status {
+func (p *partition) status(facts blocked.Facts, limits blocked.Limits) Status {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	v := p.judgeLocked(time.Now(), facts, limits)
@@ -45,7 +45,7 @@ func (p *partition) status(facts progress.Facts, limits progress.Limits) Status 
 		Position: p.positionLocked().Offset, Stopped: p.gate.err(), Paused: p.gate.paused,
 		Blocked: v.Blocker, BlockedSince: v.Since, Err: v.Err, FetchErr: facts.FetchErr,
 	}
-	s.Stalled = v.Unready && v.Blocker != progress.ByStop && !(v.Reported && v.Blocker == progress.ByFetch) // these have their own fields
+	s.Stalled = v.Unready && v.Blocker != blocked.ByStop && !(v.Reported && v.Blocker == blocked.ByFetch) // these have their own fields
 	for l := range p.lanesLocked() {
 		if c := l.call; c != nil {
 			if s.Since.IsZero() || c.began.Before(s.Since) {

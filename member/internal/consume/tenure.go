@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/groupkit/groupkit/member/internal/blocked"
 	"github.com/groupkit/groupkit/member/internal/lease"
-	"github.com/groupkit/groupkit/member/internal/progress"
 	"github.com/groupkit/groupkit/member/internal/safecall"
 	"github.com/groupkit/groupkit/member/internal/shutdown"
 	"github.com/groupkit/groupkit/member/internal/xsync"
@@ -228,7 +228,7 @@ func (p *partition) setOpening(o *opening) {
 func (p *partition) isFetching() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.watched.stage == progress.Started
+	return p.watched.stage == blocked.Started
 }
 
 // cancelTenureLocked cancels the context of Start. If onlyStarting is true, a started handler keeps it for

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/events"
-	"github.com/groupkit/groupkit/member/internal/handling"
 	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
@@ -53,7 +53,7 @@ func TestAPartitionWithoutACallStallsUnlessItsWaitIsExpected(t *testing.T) {
 		},
 		"the slot's handler makes progress": {handle: func(ctx context.Context, _ []*kgo.Record) error {
 			for xsync.Sleep(ctx, time.Second) {
-				handling.Of(ctx).Progress(0)
+				callstate.Of(ctx).Progress(0)
 			}
 			return nil
 		}},

@@ -11,8 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/events"
-	"github.com/groupkit/groupkit/member/internal/handling"
 	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/safecall"
 	"github.com/groupkit/groupkit/member/internal/xsync"
@@ -157,7 +157,7 @@ func (t *Term) Lead(lead LeadFunc, panicked safecall.PanicFunc) {
 	ctx := t.binding.Lease.Context(t.ctx)
 	var done error
 	safecall.Restart(ctx, "Lead", panicked, func() error {
-		err := lead(&handling.Untracked{Context: ctx}, t)
+		err := lead(&callstate.Untracked{Context: ctx}, t)
 		if errors.Is(err, ErrDone) {
 			done = err
 			return nil

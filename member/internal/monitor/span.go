@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/member/internal/handling"
+	"github.com/groupkit/groupkit/member/internal/callstate"
 )
 
 // A Set holds a member's monitors.
@@ -63,8 +63,8 @@ type Span struct {
 	set  *Set
 	each bool // member.Each reports record by record
 
-	mu      sync.Mutex     // held by Handle
-	running *handling.Call // nil while no handler runs
+	mu      sync.Mutex      // held by Handle
+	running *callstate.Call // nil while no handler runs
 
 	open   bool // the outcome of the last call is not reported yet
 	call   Call
@@ -83,13 +83,13 @@ func (set *Set) NewSpan(each bool) *Span {
 }
 
 // Enter is called before the handler, and returns its arguments. Exit must follow.
-func (s *Span) Enter(ctx context.Context, call *handling.Call) (context.Context, []*kgo.Record) {
+func (s *Span) Enter(ctx context.Context, call *callstate.Call) (context.Context, []*kgo.Record) {
 	if s != nil && !s.each {
 		s.begin(call.Records)
 		ctx, call.Lent = s.Lend(ctx, call.Records)
 	} else {
 		s.setRunning(call)
-		call.Lent = handling.Lend(ctx, call.Records)
+		call.Lent = callstate.Lend(ctx, call.Records)
 	}
 	return ctx, call.Lent.Records()
 }
@@ -100,7 +100,7 @@ func (s *Span) Exit(err error) {
 	s.returned(err)
 }
 
-func (s *Span) setRunning(call *handling.Call) {
+func (s *Span) setRunning(call *callstate.Call) {
 	if s != nil {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -120,12 +120,12 @@ func (s *Span) begin(records []*kgo.Record) {
 	}
 	given := s.values
 	if given == nil {
-		given = handling.Values(records)
+		given = callstate.Values(records)
 	}
 	s.done = s.done[:0]
 	for _, monitor := range s.set.Funcs {
 		s.set.guard(func() {
-			values, done := monitor(given, handling.Lend(context.Background(), records).Records())
+			values, done := monitor(given, callstate.Lend(context.Background(), records).Records())
 			if values != nil {
 				given, s.values = values, values
 			}
@@ -138,11 +138,11 @@ func (s *Span) begin(records []*kgo.Record) {
 }
 
 // Lend returns ctx with the monitors' values, and the records to use with it.
-func (s *Span) Lend(ctx context.Context, records []*kgo.Record) (context.Context, handling.Loan) {
+func (s *Span) Lend(ctx context.Context, records []*kgo.Record) (context.Context, callstate.Loan) {
 	if s == nil || s.values == nil {
-		return ctx, handling.Lend(ctx, records)
+		return ctx, callstate.Lend(ctx, records)
 	}
-	return handling.LendWith(ctx, s.values, records)
+	return callstate.LendWith(ctx, s.values, records)
 }
 
 func (s *Span) returned(err error) {
@@ -152,14 +152,14 @@ func (s *Span) returned(err error) {
 }
 
 // Handle calls the function of member.Each for one record of call.
-func (s *Span) Handle(ctx context.Context, call *handling.Call, record *kgo.Record, handle func(context.Context, *kgo.Record) error) error {
+func (s *Span) Handle(ctx context.Context, call *callstate.Call, record *kgo.Record, handle func(context.Context, *kgo.Record) error) error {
 	if s == nil || !s.each {
 		return handle(ctx, record)
 	}
 	s.during(call, func() {
 		records := []*kgo.Record{record}
 		if s.begin(records); s.values != nil {
-			var loan handling.Loan
+			var loan callstate.Loan
 			ctx, loan = s.Lend(ctx, records)
 			record = &loan[0]
 		}
@@ -175,7 +175,7 @@ func (s *Span) Handle(ctx context.Context, call *handling.Call, record *kgo.Reco
 }
 
 // during calls f unless the handler has returned. Each may run on a goroutine that the handler does not wait for.
-func (s *Span) during(call *handling.Call, f func()) {
+func (s *Span) during(call *callstate.Call, f func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.running == call {
@@ -184,7 +184,7 @@ func (s *Span) during(call *handling.Call, f func()) {
 }
 
 // Settled records that n of a call's records are handled, and their output is acknowledged.
-func (s *Span) Settled(call *handling.Call, n int, err error) {
+func (s *Span) Settled(call *callstate.Call, n int, err error) {
 	records := call.Records
 	switch {
 	case s == nil || s.each && call.Single.Load():

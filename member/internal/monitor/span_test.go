@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/member/internal/handling"
+	"github.com/groupkit/groupkit/member/internal/callstate"
 )
 
 type recorder []Call
@@ -27,7 +27,7 @@ func TestEachCallIsEndedOnceWithItsOutcome(t *testing.T) {
 	for _, set := range []*Set{nil, {Funcs: []Func{record}}} {
 		span := set.NewSpan(false)
 		attempt := func(records []*kgo.Record, handled int) {
-			call := &handling.Call{Records: records}
+			call := &callstate.Call{Records: records}
 			span.Enter(t.Context(), call)
 			span.Exit(failed)
 			span.Settled(call, handled, failed)

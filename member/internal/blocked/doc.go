@@ -1,8 +1,8 @@
-// Package progress has the one rule that decides whether a partition is blocked: it
+// Package blocked has the one rule that decides whether a partition is blocked: it
 // has work, and does not advance.
 //
 // A [Tracker] applies the rule to samples of one partition's [Facts], and names the
 // [Blocker]. It does no I/O and reads no clock, and its owner provides the locking.
 // [FetchErrors] and [FetchWatch] collect the facts that kgo reports only in passing;
 // they are safe for concurrent use.
-package progress
+package blocked

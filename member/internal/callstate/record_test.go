@@ -1,4 +1,4 @@
-package handling
+package callstate
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package load
+package replan
 
 import (
 	"cmp"

@@ -1,8 +1,8 @@
-// Package handling holds the state of a handler call that the handler reaches through its context.
+// Package callstate holds the state of a handler call that the handler reaches through its context.
 // Package member and package membertest both call handlers, and share it.
 //
 //   - User code gets only copies of records; see [Lend].
 //   - A record counts as handled before the handler returns only if the handler said so with Progress,
 //     or is member.Each itself. Inside a wrapper, the progress of Each depends on what the wrapper
 //     returns; see [Call.Finished].
-package handling
+package callstate
