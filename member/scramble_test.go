@@ -163,3 +163,18 @@ func TestChangingAReturnedFailureChangesNoRecord(t *testing.T) {
 		}
 	})
 }
+
+func TestTheResultOfAdjustFetchOffsetsFnStaysTheUsers(t *testing.T) {
+	testResults(t, 3, func(t *testing.T, kafka *membertest.Kafka) {
+		want := kgo.NewOffset().AtEnd().Relative(-1)
+		kept := map[string]map[int32]kgo.Offset{"t": {0: want}}
+		adjust := kgo.AdjustFetchOffsetsFn(func(context.Context, map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
+			return kept, nil
+		})
+		m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}, Client: []kgo.Opt{adjust}}, work(0))
+		m.WaitCommitted()
+		if got := kept["t"][0]; got != want || len(m.Handled()) != 1 {
+			t.Errorf("got offset %v in the user's map and %d records, want %v and 1", got, len(m.Handled()), want)
+		}
+	})
+}
