@@ -10,7 +10,7 @@ PLUGINS := plugin/otel plugin/prom
 # Modules whose code is checked.
 MODULES := . examples/stateful integration integration/browser simulate bench tools $(PLUGINS)
 
-.PHONY: help demo kafka playground test unit unit-race unit-modules simulate fuzz integration full predict soak lint vulncheck bench bench-deploy bench-skew bench-inspect cost
+.PHONY: help demo kafka playground test unit unit-race unit-modules simulate fuzz mutate integration full predict soak lint vulncheck bench bench-deploy bench-skew bench-inspect cost
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | expand -t 14
@@ -88,6 +88,17 @@ simulate: ## members against Kafka's coordinator in virtual time; SEED, WALKS or
 
 fuzz: ## random tests and fuzz targets with new inputs, FUZZTIME=10s each; SEED= sets the first seed
 	FUZZTIME='$(FUZZTIME)' SEED='$(SEED)' scripts/fuzz.sh
+
+# The components whose tests must kill 80% of their mutants, and the parts of consume whose tests must.
+MUTATED := $(addprefix ./member/internal/,commit lease session election retry handover warmup planner)
+MUTATED_PARTS := queue.go fetch_state.go offsets.go gate.go drain_status.go seek.go
+
+mutate: ## mutation testing of member's components; PKG=./member/internal/lease selects one, and FILES=keeper.go its files
+ifdef PKG
+	FILES='$(FILES)' scripts/mutate.sh $(PKG)
+else
+	FILES='$(MUTATED_PARTS)' scripts/mutate.sh ./member/internal/consume; parts=$$?; scripts/mutate.sh $(MUTATED) && exit $$parts
+endif
 
 integration: ## tests on a real Kafka in containers
 	integration/engine.sh run -- integration/test.sh

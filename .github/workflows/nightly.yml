@@ -49,6 +49,17 @@ jobs:
           seed=$((100000000 + GITHUB_RUN_NUMBER * 10000 + JOB_INDEX * 1000))
           make simulate SEED="$seed" WALKS=250 HOURS=2 TIMEOUTS="$TIMEOUTS"
 
+  mutate:
+    name: Mutation testing
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: make mutate
+
   franz-go:
     name: Newest franz-go
     runs-on: ubuntu-24.04

@@ -1,0 +1,54 @@
+#!/usr/bin/env bash
+# mutate.sh PACKAGE... changes each package's source one operator at a time, and runs that package's own tests.
+# It lists the mutants that survive, and fails if the tests of a package kill less than 80% of all its mutants.
+# A mutant that no test covers is a survivor.
+#
+#   FILES     mutate only these files of the package, such as "queue.go gate.go"
+#   WORKERS   mutants tested at a time; by default the number of processors
+set -euo pipefail
+cd "$(dirname "$0")/.."
+target=80
+
+# go test runs each test binary through this script. A limit on processor time ends a mutant's endless loop,
+# and unlike a timeout it kills no survivor on a busy machine.
+if [ -n "${MUTANT_SECONDS:-}" ]; then
+  ulimit -t "$MUTANT_SECONDS"
+  cd "$OLDPWD"
+  exec "$@"
+fi
+
+gremlins=$PWD/.cache/bin/gremlins
+[ -x "$gremlins" ] || GOBIN=$PWD/.cache/bin go install github.com/go-gremlins/gremlins/cmd/gremlins@v0.6.0
+
+# gremlins works on copies of the module, which share the build cache only with -trimpath.
+export GOFLAGS="-trimpath -vet=off -count=1 -ldflags=-s"
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+code=0
+for package; do
+  package=./${package#./}
+  go test -tags synctests -c -o "$work/test" "$package"
+  SECONDS=0
+  (cd "$package" && "$work/test" >"$work/log" 2>&1) || { cat "$work/log" >&2; exit 1; }
+  limit=$((3 * SECONDS + 5))
+
+  excluded=(-E /) # subdirectories
+  for file in "$package"/*.go; do
+    file=${file##*/}
+    [[ -z ${FILES:-} || " $FILES " == *" $file "* ]] || excluded+=(-E "^$file\$")
+  done
+  MUTANT_SECONDS=$limit GOFLAGS="$GOFLAGS '-exec=$PWD/scripts/mutate.sh'" "$gremlins" unleash --tags synctests \
+    --workers "${WORKERS:-0}" --timeout-coefficient 20 "${excluded[@]}" "$package" >"$work/log" 2>&1 || { cat "$work/log" >&2; exit 1; }
+
+  awk -v package="$package" -v target=$target '
+    /^ *(KILLED|TIMED OUT) .* at / { killed++ }
+    /^ *TIMED OUT .* at / { hung++ }
+    /^ *(LIVED|NOT COVERED) .* at / { survived++; sub(/ at /, " at " package "/"); print }
+    END {
+      all = killed + survived
+      if (all == 0) { print package ": no mutants; check PKG and FILES"; exit 1 }
+      printf "%s: %d of %d mutants killed (%d%%), %d of them by a timeout\n", package, killed, all, 100 * killed / all, hung
+      exit 100 * killed < target * all
+    }' "$work/log" || code=1
+done
+exit "$code"
