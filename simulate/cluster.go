@@ -39,6 +39,7 @@ type Cluster struct {
 	versions     map[int16][]byte        // kfake's ApiVersions responses, by request version
 	fences       map[string]member.Fence // the latest fencing token of each group
 	onlyClassic  bool                    // all groups are classic consumer groups, so fencing tokens are generations
+	scrambles    bool                    // see Scramble
 	converted    []time.Time             // see conversions
 	joined       map[string]time.Time    // by host, when its last JoinGroup arrived
 

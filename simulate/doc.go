@@ -43,12 +43,14 @@
 //   - [Host.Join], [Host.Elect] and [Host.Hook] to start a member, a candidate, or a client with hooks. Their
 //     events are logged and recorded, and the scenario closes them. [Host.Client] returns a plain kgo client,
 //     for example for admin requests.
+//   - [Host.JoinAs] to choose the [Style] of the handler, such as [member.Each] inside a wrapper.
 //   - [Host.JoinPartitions] to start a member with RunPartitions, whose handlers a [Stateful] scripts.
 //   - [Host.Cut], [Host.Clog], [Host.DelayJoins], Up.Hold and Down.Hold to delay a host's traffic.
 //     [Host.RejectWrites] fails its Produce requests, and [Host.Kill] crashes its processes.
 //   - [Cluster.Move], [Cluster.Freeze], [Cluster.SlowReplication], [Cluster.SetPartitions]
 //     and [Cluster.SetGroupConfig] to change the cluster.
 //   - [Cluster.Produce] to write records, and [Work] as a slow handler.
+//   - [Cluster.Scramble] to make all callbacks overwrite their arguments.
 //
 // Every scenario checks that no two members lead a group, or handle a partition, at the same time. Half of the
 // members have a [member.Monitor], which must get the outcome of each handler call exactly once. An idle group
@@ -68,10 +70,10 @@
 //
 //	Hold           the leader holds the partitions of a static member for two sessions
 //	ByKey          five keys per partition, and one call in 20 fails
-//	tuned          members differ in Each, BatchWait, MaxBatch, Concurrency, BufferBytes and StallTimeout
+//	tuned          members differ in Style, BatchWait, MaxBatch, Concurrency, BufferBytes and StallTimeout
 //	DeadLetter     one record in 40 always fails and is dead-lettered, and one call in 20 fails
 //	RetryDelays    failed records pass through two retry topics first, unless the error is permanent
-//	forward        handlers produce a result for each record, without waiting for it
+//	forward        handlers produce a result for each record, without waiting for it; some use child goroutines
 //	Pause, Seek    are called for random partitions; Seek goes back and forward, also from handlers
 //	RunPartitions  most members use it; open and Start take up to three sessions, and they and Close may fail
 //	stored         all members use RunPartitions, and Start returns the offset that Handle has stored
@@ -79,6 +81,7 @@
 //	AutoBalance    most classic members have it
 //	Data           JoinData changes with each JoinGroup, and OnPlan returns it, unless the group mixes protocols
 //	Balancer       a kgo client with member.Balancer and a topic of its own comes and goes, and sometimes leads
+//	scramble       handlers, OnFailure, monitors, assignors, OnPlan, Weights and OnEvent overwrite their arguments
 //
 // At all times:
 //

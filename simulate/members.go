@@ -63,28 +63,17 @@ type Hooked struct {
 // immediately. The scenario closes the member.
 func (h *Host) Join(cfg member.Config, handler member.Handler) *Member {
 	h.c.t.Helper()
+	return h.JoinAs(Batch, cfg, handler)
+}
+
+// JoinAs is [Host.Join] with a handler of the given style.
+func (h *Host) JoinAs(style Style, cfg member.Config, handler member.Handler) *Member {
+	h.c.t.Helper()
 	if handler == nil {
 		handler = func(context.Context, []*kgo.Record) error { return nil }
 	}
 	cfg.Group = cmp.Or(cfg.Group, "g")
-	return h.join(cfg, h.handles(cfg.Group, handler))
-}
-
-// JoinEach is like [Host.Join], but the member runs a [member.Each] handler, which calls handler with one
-// record at a time.
-func (h *Host) JoinEach(cfg member.Config, handler member.Handler) *Member {
-	h.c.t.Helper()
-	cfg.Group = cmp.Or(cfg.Group, "g")
-	return h.join(cfg, each(h.handles(cfg.Group, handler)))
-}
-
-// each calls a handler with one record at a time.
-func each(handler member.Handler) member.Handler {
-	return member.Each(func(ctx context.Context, r *kgo.Record) error { return handler(ctx, []*kgo.Record{r}) })
-}
-
-func (h *Host) join(cfg member.Config, handler member.Handler) *Member {
-	h.c.t.Helper()
+	handler = h.styled(style, cfg.Group, handler)
 	return h.start(cfg, func(ctx context.Context, m *member.Member) error {
 		if cfg.HandOver {
 			return m.RunUntil(ctx, handler)
@@ -103,6 +92,7 @@ func (h *Host) start(cfg member.Config, run func(context.Context, *member.Member
 	if h.c.calls.joins() {
 		cfg.Monitors = append(cfg.Monitors, h.c.calls.monitor(h.Name))
 	}
+	h.c.scrambleConfig(&cfg)
 	m := &Member{closed: make(chan error, 1), host: h, warmUp: cfg.WarmUp, returned: make(chan struct{})}
 	m.on(h, &cfg.OnEvent)
 	if cfg.GroupProtocol == member.ClassicProtocol {
@@ -146,6 +136,7 @@ func (h *Host) Hook(cfg member.HooksConfig, opts ...kgo.Opt) *Hooked {
 		cfg.Protocols = []member.Protocol{{Assignor: assign.CooperativeSticky()}}
 	}
 	cfg.Lead = h.leads(cfg.Lead)
+	h.c.scrambleHooks(&cfg)
 	k := &Hooked{}
 	k.on(h, &cfg.OnEvent)
 	var err error
@@ -225,6 +216,10 @@ type recorder struct {
 func (r *recorder) on(h *Host, onEvent *func(member.Event)) {
 	then := *onEvent
 	*onEvent = func(e member.Event) {
+		if h.c.scrambles {
+			defer h.c.scramble(e)
+			e = cloneEvent(e)
+		}
 		r.mu.Lock()
 		r.events = append(r.events, e)
 		r.mu.Unlock()

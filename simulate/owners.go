@@ -20,9 +20,7 @@ type Stateful struct {
 	Start  func(context.Context, member.Partition) (offset int64, err error)
 	Handle member.Handler
 	Close  func(ctx context.Context, cause error) error
-
-	// Each wraps Handle in [member.Each].
-	Each bool
+	Style  Style // of Handle
 }
 
 // JoinPartitions is Join for [member.Member.RunPartitions].
@@ -38,9 +36,7 @@ func (h *Host) opens(group string, script Stateful) func(context.Context, member
 	if script.Handle == nil {
 		script.Handle = Work(0)
 	}
-	if script.Handle = h.handles(group, script.Handle); script.Each {
-		script.Handle = each(script.Handle)
-	}
+	script.Handle = h.styled(script.Style, group, script.Handle)
 	return func(ctx context.Context, p member.Partition) (member.PartitionHandler, error) {
 		if script.Open != nil {
 			if err := script.Open(ctx, p); err != nil {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -74,6 +75,9 @@ func (w *randomRun) memberConfig(p *runProcess) member.Config {
 		cfg.GroupProtocol = member.ConsumerProtocol
 	}
 	cfg.AutoBalance = w.balances && !p.kip848 && w.roll(5) > 0
+	if w.scrambles && !p.kip848 {
+		w.addCallbacks(&cfg.HooksConfig, cfg.AutoBalance)
+	}
 	if w.byKey {
 		cfg.Order, cfg.MaxAhead = member.ByKey, maxAhead
 	}
@@ -90,12 +94,11 @@ func (w *randomRun) memberConfig(p *runProcess) member.Config {
 
 // run starts a process that consumes with Member.Run or Member.RunPartitions.
 func (w *randomRun) run(p *runProcess) {
-	join := p.host.Join
-	switch {
-	case p.stateful:
+	join := func(cfg member.Config, handle member.Handler) *Member {
+		return p.host.JoinAs(p.tuning.Style, cfg, handle)
+	}
+	if p.stateful {
 		join = func(cfg member.Config, handle member.Handler) *Member { return w.joinPartitions(p, cfg, handle) }
-	case p.tuning.Each:
-		join = p.host.JoinEach
 	}
 	m := join(w.memberConfig(p), func(ctx context.Context, records []*kgo.Record) error {
 		err := w.handle(ctx, p, records)
@@ -164,18 +167,25 @@ func (w *randomRun) poison(records []*kgo.Record) error {
 
 // forward produces a result for each record, and leaves the waiting to the member.
 func (w *randomRun) forward(ctx context.Context, p *runProcess, records []*kgo.Record) {
-	// The member recognizes a handler by the values of its context or by its goroutine.
+	// Without the values of the handler's context, a result is the output of all running calls.
 	ctx = []context.Context{context.WithoutCancel(ctx), context.Background()}[w.roll(2)]
+	var children sync.WaitGroup
 	for _, r := range records {
-		p.client.Produce(ctx, &kgo.Record{Topic: resultTopic, Value: r.Value}, nil)
+		produce := func() { p.client.Produce(ctx, &kgo.Record{Topic: resultTopic, Value: r.Value}, nil) }
+		if p.fansOut {
+			children.Go(produce)
+		} else {
+			produce()
+		}
 	}
+	children.Wait()
 }
 
 // workTime returns how long a handler call takes. Long calls expose overlaps. A throttled member cannot
 // keep up with them, so it builds a backlog during faults and speeds up afterwards.
 func (w *randomRun) workTime(p *runProcess) time.Duration {
 	t := p.tuning
-	switch throttled := t.Each || t.MaxBatch > 0 || t.Concurrency > 0 || t.BufferBytes > 0 || w.deadLetters; {
+	switch throttled := t.Style != Batch || t.MaxBatch > 0 || t.Concurrency > 0 || t.BufferBytes > 0 || w.deadLetters; {
 	case throttled && w.calm:
 		return 10 * time.Millisecond
 	case w.byKey:

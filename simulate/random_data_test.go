@@ -79,7 +79,7 @@ func (w *randomRun) stepPlain() {
 		h := w.c.Host(fmt.Sprint(plainHost, w.started))
 		w.t.Logf("%s starts", h.Name)
 		w.plainClient = &plainClient{h, h.Client(append(w.options(new(runProcess)),
-			kgo.ConsumerGroup("g"), kgo.ConsumeTopics(plainTopic), kgo.DisableAutoCommit(), kgo.Balancers(member.Balancer(assignor)))...)}
+			kgo.ConsumerGroup("g"), kgo.ConsumeTopics(plainTopic), kgo.DisableAutoCommit(), kgo.Balancers(member.Balancer(w.c.scramblingAssignor(assignor))))...)}
 		w.t.Cleanup(w.plainClient.client.Close)
 		return
 	}

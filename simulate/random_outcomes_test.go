@@ -100,7 +100,7 @@ func (l *outcomeLedger) returned(records []*kgo.Record, err error) {
 	for _, r := range records {
 		o := l.of(r)
 		if err != nil {
-			o.failed = append(o.failed, r)
+			o.failed = append(o.failed, new(*r)) // the handler may scramble r
 			continue
 		}
 		o.handled = true

@@ -31,6 +31,7 @@ type processConfig struct {
 	kip848   bool
 	handOver bool
 	stateful bool // it uses RunPartitions
+	fansOut  bool // its handler produces from child goroutines
 	warmUp   time.Duration
 	tuning   tuning
 
@@ -65,6 +66,7 @@ func (w *randomRun) newConfig() (config processConfig) {
 		config.kip848 = w.mixed && w.roll(3) == 0
 		config.handOver = !config.kip848 && w.roll(2) == 0
 		config.tuning = w.drawTuning()
+		config.fansOut = w.forwards && w.styles.IntN(2) == 0
 		config.stateful = w.stored || w.partitions && w.roll(4) > 0
 		if w.warm && !config.kip848 && w.roll(5) > 0 {
 			config.warmUp = w.session / 2 * time.Duration(1+w.roll(4))
@@ -117,8 +119,8 @@ func (c processConfig) String() string {
 	if c.topics == nil {
 		return fmt.Sprintf("priority %d, observer %t", c.priority, c.observer)
 	}
-	return fmt.Sprintf("instance %q, topics %v, MaxPartitions %d, KIP-848 %t, HandOver %t, RunPartitions %t, WarmUp %s, %+v",
-		c.instance, c.topics, c.traits.MaxPartitions, c.kip848, c.handOver, c.stateful, c.warmUp, c.tuning)
+	return fmt.Sprintf("instance %q, topics %v, MaxPartitions %d, KIP-848 %t, HandOver %t, RunPartitions %t, WarmUp %s, child goroutines %t, %+v",
+		c.instance, c.topics, c.traits.MaxPartitions, c.kip848, c.handOver, c.stateful, c.warmUp, c.fansOut, c.tuning)
 }
 
 // remove takes a process out of the run, and returns a function that shuts it down and waits for that.
@@ -186,8 +188,32 @@ func (w *randomRun) hooksConfig(p *runProcess) member.HooksConfig {
 	return cfg
 }
 
+// addCallbacks sets the missing callbacks to ones that act like the defaults, so that they can scramble.
+func (w *randomRun) addCallbacks(cfg *member.HooksConfig, autoBalance bool) {
+	if cfg.Protocols == nil {
+		sticky := assign.CooperativeSticky()
+		if autoBalance {
+			sticky = assign.Balanced{ProtocolName: sticky.Name()}
+		}
+		if w.retries {
+			cfg.Protocols = []member.Protocol{{Assignor: assign.Balanced{}}}
+		}
+		cfg.Protocols = append(cfg.Protocols, member.Protocol{Assignor: sticky})
+	}
+	if cfg.OnPlan == nil {
+		cfg.OnPlan = func(_ context.Context, round member.Round) (assign.Plan, error) { return round.Proposed, nil }
+	}
+	if !autoBalance {
+		cfg.Weights = func(context.Context, []assign.Topic) (map[string][]float64, error) { return nil, nil }
+	}
+}
+
 func (w *randomRun) hook(p *runProcess) {
-	k := p.host.Hook(w.hooksConfig(p), append(w.options(p), kgo.ConsumeTopics(p.topics...))...)
+	cfg := w.hooksConfig(p)
+	if w.scrambles {
+		w.addCallbacks(&cfg, false)
+	}
+	k := p.host.Hook(cfg, append(w.options(p), kgo.ConsumeTopics(p.topics...))...)
 	p.client, p.leading = k.Client, k.Leading
 	p.close = func(context.Context) error {
 		k.Hooks.Close()

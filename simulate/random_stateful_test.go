@@ -27,8 +27,8 @@ type offsetStore struct {
 func (w *randomRun) joinPartitions(p *runProcess, cfg member.Config, handle member.Handler) *Member {
 	expected := map[place]int64{} // the next offset of each handler that got one from the store, which guards it
 	return p.host.JoinPartitions(cfg, Stateful{
-		Each: p.tuning.Each,
-		Open: func(ctx context.Context, _ member.Partition) error { return w.startUp(ctx) },
+		Style: p.tuning.Style,
+		Open:  func(ctx context.Context, _ member.Partition) error { return w.startUp(ctx) },
 		Start: func(ctx context.Context, partition member.Partition) (int64, error) {
 			if err := w.startUp(ctx); err != nil {
 				return 0, err

@@ -67,6 +67,7 @@ type randomRun struct {
 	selection
 
 	// Only the run's goroutine changes these fields.
+	styles      *rand.Rand // draws handler styles, without affecting the faults of a seed
 	processes   []*runProcess
 	started     int
 	last        *runProcess // the target of the last step
@@ -145,11 +146,14 @@ func TestRandomizedRun(t *testing.T) {
 		c.onlyClassic = !selected.mixed && load.kind != "Elect"
 		w = &randomRun{
 			pace: pace, t: t, c: c, workload: load, selection: selected, health: newLeaderHealth(c, pace),
-			random:  rand.New(rand.NewPCG(*seed, 0)),
+			random: rand.New(rand.NewPCG(*seed, 0)), styles: rand.New(rand.NewPCG(*seed, 2)),
 			noticed: map[string]int32{}, timedOut: map[string]bool{}, offsets: offsetStore{next: map[place]int64{}},
 			conversions: &conversions{c: c, session: pace.session, classic: map[string]assignments{}},
 		}
 		c.onResponse = w.observe
+		if load.scrambles {
+			c.Scramble()
+		}
 		w.execute()
 		w.report(realTime() - from)
 	})

@@ -15,6 +15,8 @@ type workload struct {
 	data  bool   // members send JoinData, and leaders Plan.Data
 	plain bool   // a client with member.Balancer comes and goes
 
+	scrambles bool // callbacks overwrite their arguments
+
 	// With Run only.
 	byKey       bool
 	tuned       bool // each process draws a tuning
@@ -49,6 +51,7 @@ func drawWorkload(seed uint64) workload {
 		l.data, l.plain = oneIn(3), oneIn(2)
 	}
 	l.balances = l.kind == "Run" && oneIn(3)
+	l.scrambles = oneIn(2)
 	return l
 }
 
@@ -61,7 +64,7 @@ func (l workload) String() string {
 		{"Hold", l.holds}, {"ByKey", l.byKey}, {"tuned", l.tuned}, {"DeadLetter", l.deadLetters},
 		{"RetryDelays", l.retries}, {"forward", l.forwards}, {"Pause", l.pauses}, {"Seek", l.seeks},
 		{"RunPartitions", l.partitions}, {"stored", l.stored}, {"WarmUp", l.warm}, {"Data", l.data}, {"Balancer", l.plain},
-		{"AutoBalance", l.balances},
+		{"AutoBalance", l.balances}, {"scramble", l.scrambles},
 	} {
 		if feature.on {
 			names = append(names, feature.name)
@@ -80,7 +83,7 @@ func (w *randomRun) holdFor() time.Duration {
 
 // A tuning holds the options in which the members of a group may differ.
 type tuning struct {
-	Each         bool // the handler is made by member.Each
+	Style        Style
 	BatchWait    time.Duration
 	MaxBatch     int
 	Concurrency  int
@@ -92,7 +95,14 @@ func (w *randomRun) drawTuning() (t tuning) {
 	if !w.tuned {
 		return t
 	}
-	t.Each = w.roll(3) == 0
+	if w.roll(3) == 0 {
+		t.Style = Each
+	} else if w.styles.IntN(2) == 0 {
+		t.Style = WrappedEach
+		if !w.stored && w.styles.IntN(2) == 0 { // stored offsets need records in order
+			t.Style = SplitEach
+		}
+	}
 	if !w.byKey && w.roll(2) == 0 {
 		t.BatchWait = w.session / 10 * time.Duration(1+w.roll(15)) // up to three records per partition
 	}

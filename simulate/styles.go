@@ -1,0 +1,48 @@
+package simulate
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member"
+)
+
+// A Style is the way in which a member's handler calls that of a scenario. Except with Batch, the scenario's
+// handler gets one record at a time.
+type Style string
+
+const (
+	// Batch passes on the whole batch.
+	Batch Style = ""
+	// Each is a handler that [member.Each] returned.
+	Each Style = "Each"
+	// WrappedEach passes its batch to such a handler, and returns the result.
+	WrappedEach Style = "WrappedEach"
+	// SplitEach passes it every other record of the batch, and then the rest.
+	SplitEach Style = "SplitEach"
+)
+
+// styled returns the handler for a member of the group, with the checks of [Host.handles].
+func (h *Host) styled(style Style, group string, handler member.Handler) member.Handler {
+	handler = h.c.scramblingHandler(h.handles(group, handler))
+	each := member.Each(func(ctx context.Context, r *kgo.Record) error { return handler(ctx, []*kgo.Record{r}) })
+	switch style {
+	case Each:
+		return each
+	case WrappedEach:
+		return h.c.scramblingHandler(each)
+	case SplitEach:
+		return h.c.scramblingHandler(func(ctx context.Context, records []*kgo.Record) error {
+			var parts [2][]*kgo.Record
+			for i, r := range records {
+				parts[i%2] = append(parts[i%2], r)
+			}
+			if err := each(ctx, parts[0]); err != nil {
+				return err
+			}
+			return each(ctx, parts[1])
+		})
+	}
+	return handler
+}
