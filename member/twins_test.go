@@ -72,7 +72,7 @@ func TestTwinsHaveTheSameConstants(t *testing.T) {
 		{"State", "", "events", "State"},
 		{"CauseKind", "", "events", "CauseKind"},
 		{"Outcome", "Outcome", "monitor", "Outcome"},
-		{"Blocker", "Blocked", "progress", "Blocker"},
+		{"Blocker", "Blocked", "blocked", "Blocker"},
 		{"Decision", "", "consume", "Decision"},
 		{"StallAction", "", "consume", "StallAction"},
 	} {
