@@ -45,17 +45,14 @@ TAGS := -tags synctests
 
 # Packages whose tests share nothing between goroutines, so that the race detector would find nothing.
 PURE := ./assign/... ./inspect/predict ./inspect/watch ./inspect/explain ./internal/memberbytes ./internal/testutil/randomtest \
-  $(addprefix ./member/internal/,autobalance ballot buffer estimate events groupmeta replan meter monitor blocked request start xsync)
+  $(addprefix ./member/internal/,autobalance ballot estimate events groupmeta replan meter monitor blocked request start xsync)
 
 # With a second processor the race detector crashes if two timers of a bubble end at once
 # (github.com/golang/go/issues/78156). Packages still run side by side.
 RACE := -race -cpu 1
 
 # Packages whose tests take minutes with the race detector. They use it only in `make full`.
-HEAVY := ./inspect ./cmd/groupctl/... ./docs/... ./examples/...
-
-# Tests in package member that fetch hundreds of megabytes. They too use the race detector only in `make full`.
-BACKLOGS := TestABacklogInManyPartitions
+HEAVY := ./member/internal/buffer ./inspect ./cmd/groupctl/... ./docs/... ./examples/...
 
 # The race detector would sleep for a second after each package, and it makes collections slow.
 unit-race unit-modules: export GORACE ?= atexit_sleep_ms=0
@@ -71,13 +68,12 @@ $(BIN)/gotestsum: tools/go.mod tools/go.sum
 
 # Packages start in the order in which they are named, and member takes longest.
 unit-race:
-	scripts/gotest.sh $(RACE) $(TAGS) -timeout 20m -skip $(BACKLOGS) ./member $$(go list ./... | grep -vxF "$$(go list $(PURE) $(HEAVY))")
+	scripts/gotest.sh $(RACE) $(TAGS) -timeout 20m ./member $$(go list ./... | grep -vxF "$$(go list $(PURE) $(HEAVY))")
 
 # One package at a time, because these run beside unit-race.
 unit-modules:
 	scripts/gotest.sh -p 1 $(TAGS) -timeout 20m $(PURE)
 	scripts/gotest.sh -p 1 -cpu 1 $(TAGS) -timeout 20m $(HEAVY)
-	scripts/gotest.sh -cpu 1 $(TAGS) -run $(BACKLOGS) ./member
 	cd integration && ../scripts/gotest.sh $(TAGS) ./released/...
 	for plugin in $(PLUGINS); do ( cd $$plugin && ../../scripts/gotest.sh $(RACE) $(TAGS) ./... ) || exit 1; done
 	cd tools && ../scripts/gotest.sh ./...
@@ -106,21 +102,17 @@ integration: ## tests on a real Kafka in containers
 full: ## all tests on a real Kafka, including older versions, ZooKeeper and other clients, and browser tests (50 minutes)
 	scripts/debian-packages.sh chromium=chromium pg_createcluster=postgresql
 	go test $(RACE) $(TAGS) -count=1 -timeout 20m $(HEAVY)
-	go test $(RACE) $(TAGS) -count=1 -run $(BACKLOGS) ./member
 	go -C integration/browser test -count=1 .
-	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run TestWatchToleratesBrokerFaults ./inspect
-	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run TestTenTimes ./assign ./member ./member/internal/planner ./inspect/... ./cmd/groupctl
-	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -run TestAutoBalance ./member
-	go test $(TAGS) -count=1 -skip 'TestWithRealMembers/.*/80' ./member/internal/autobalance -seeds 1
-	GROUPKIT_FULL=1 simulate/test.sh -run TestRequestsPerMemberDoNotGrowWithTheGroup
+	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -timeout 40m ./...
+	GROUPKIT_FULL=1 simulate/test.sh -timeout 40m
 	GROUPKIT_FULL=1 integration/engine.sh run -- integration/test.sh
 
 predict: ## compare predictions with Kafka for each broker and each pair of five brokers (20 minutes)
 	GROUPKIT_FULL=1 GROUPKIT_PREDICT_EVERY=1 integration/engine.sh run -- integration/test.sh -v -timeout 60m -parallel 2 -run TestPredictionsComeTrue .
 
-# The number of leader changes per fault in the soak, and the tests to run.
+# The number of leader changes per fault in the soak, and a regexp of the tests to run.
 SOAK ?= 22
-SOAK_RUN ?= TestSoak
+SOAK_RUN ?= .
 
 soak: ## over 300 leader failovers, then 1,000 rebalances and 5 million records under random faults, on a real Kafka (25 minutes)
 	GROUPKIT_FULL=1 GROUPKIT_FIGURES=1 GROUPKIT_SOAK=$(SOAK) integration/engine.sh run -- integration/test.sh -timeout 90m -parallel 8 -v -run '$(SOAK_RUN)' ./soak
@@ -158,8 +150,8 @@ else ifdef CELLS
 	integration/engine.sh run -- integration/test.sh $(COST) -bench BenchmarkGrid ./bench
 else
 	scripts/debian-packages.sh mvn=maven 'javac=openjdk-17-jdk-headless|openjdk-21-jdk-headless'
-	go test -run NONE -bench BenchmarkAdapter -benchtime 30x ./member/internal/planner
-	integration/engine.sh run -- integration/test.sh $(COST) -bench 'BenchmarkGrid|BenchmarkAutoBalance|BenchmarkHeap|BenchmarkRebalance|BenchmarkByKey' ./bench
+	go test -run NONE -bench . -benchtime 30x ./member/internal/planner
+	integration/engine.sh run -- integration/test.sh $(COST) -bench . ./bench
 endif
 
 # Setups to measure alone, such as "groupkit,kgo".

@@ -276,8 +276,8 @@ func TestIndexListsEveryPage(t *testing.T) {
 }
 
 var (
-	named     = regexp.MustCompile(`\bTest[A-Z]\w+`)
-	declared  = regexp.MustCompile(`(?m)^func (Test[A-Z]\w+)\(`)
+	named     = regexp.MustCompile(`\b(Test|Benchmark|Fuzz)[A-Z]\w+`)
+	declared  = regexp.MustCompile(`(?m)^func ((?:Test|Benchmark|Fuzz)[A-Z]\w+)\(`)
 	namedFile = regexp.MustCompile("`([\\w/]+\\.go)`")
 )
 
@@ -298,12 +298,12 @@ func TestNamedTestsExist(t *testing.T) {
 		}
 	}
 	texts := pages(t)
-	for _, makefile := range []string{"Makefile", "bench/Makefile"} {
-		text, err := os.ReadFile("../" + makefile)
+	for _, script := range []string{"Makefile", "bench/Makefile", "simulate/walks.sh"} {
+		text, err := os.ReadFile("../" + script)
 		if err != nil {
 			t.Fatal(err)
 		}
-		texts[makefile] = string(text)
+		texts[script] = string(text)
 	}
 	for page, text := range texts {
 		for _, name := range named.FindAllString(text, -1) {

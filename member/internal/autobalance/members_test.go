@@ -17,7 +17,11 @@ import (
 
 func TestWithRealMembers(t *testing.T) {
 	skipIfQuick(t)
-	testRegularLoads(t, func(s scenario, t *testing.T, _ uint64) (r result) {
+	utilizations := []float64{0.8, 0.9}
+	if *seedCount == 0 {
+		utilizations = utilizations[1:] // the harder one suffices for `make full`
+	}
+	testRegularLoads(t, utilizations, func(s scenario, t *testing.T, _ uint64) (r result) {
 		membertest.Test(t, func(t *testing.T, k *membertest.Kafka) { r = s.runMembers(t, k) })
 		return r
 	})

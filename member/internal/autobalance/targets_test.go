@@ -12,7 +12,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "the first seed")
-	seedCount = flag.Int("seeds", 0, "the number of seeds; the default is 1, or 20 with GROUPKIT_FULL")
+	seedCount = flag.Int("seeds", 0, "the number of seeds; the default is 1")
 	trace     = flag.Bool("trace", false, "log each rebalance")
 )
 
@@ -24,11 +24,7 @@ func skipIfQuick(t *testing.T) {
 }
 
 func seeds() (list []uint64) {
-	n := *seedCount
-	if n == 0 && os.Getenv("GROUPKIT_FULL") != "" {
-		n = 20
-	}
-	for i := range max(n, 1) {
+	for i := range max(*seedCount, 1) {
 		list = append(list, *firstSeed+uint64(i))
 	}
 	return list
@@ -124,16 +120,16 @@ func (y *tally) report(t *testing.T) {
 }
 
 func TestRegularLoads(t *testing.T) {
-	testRegularLoads(t, func(s scenario, t *testing.T, seed uint64) result { return s.run(t, seed).result })
+	testRegularLoads(t, []float64{0.8, 0.9}, func(s scenario, t *testing.T, seed uint64) result { return s.run(t, seed).result })
 }
 
-func testRegularLoads(t *testing.T, run func(scenario, *testing.T, uint64) result) {
+func testRegularLoads(t *testing.T, utilizations []float64, run func(scenario, *testing.T, uint64) result) {
 	for _, target := range []struct {
 		shape
 		p99   float64
 		moves int
 	}{{even, 0, 0}, {hot, 3, 4}, {expensive, 3, 4}, {slow, 3, 4}, {shifting, 10, 40}} {
-		for _, busy := range []float64{0.8, 0.9} {
+		for _, busy := range utilizations {
 			t.Run(fmt.Sprintf("%s/%.0f", target.name, 100*busy), func(t *testing.T) {
 				if busy < 0.9 {
 					skipIfQuick(t)

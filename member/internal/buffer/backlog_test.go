@@ -1,4 +1,4 @@
-package member_test
+package buffer_test
 
 import (
 	"context"
@@ -64,7 +64,7 @@ func TestABacklogInManyPartitionsKeepsTheHandlersBusy(t *testing.T) {
 		fetchInTurns(kafka.Fake())
 		var began atomic.Pointer[time.Time]
 		var handled, inTime atomic.Int64
-		runDirectly(t, kafka, member.Config{BufferBytes: size}, func(*member.Member) member.Handler {
+		run(t, kafka, member.Config{BufferBytes: size}, func(*member.Member) member.Handler {
 			return member.Each(func(context.Context, *kgo.Record) error {
 				began.CompareAndSwap(nil, new(time.Now()))
 				time.Sleep(time.Millisecond)
@@ -75,7 +75,9 @@ func TestABacklogInManyPartitionsKeepsTheHandlersBusy(t *testing.T) {
 			})
 		})
 		const all = partitions * batches * each
-		eventually(t, "the backlog is handled", func() bool { return handled.Load() == all })
+		if time.Sleep(10 * time.Second); handled.Load() != all {
+			t.Fatalf("got %d records handled, want %d", handled.Load(), all)
+		}
 		if busy := 100 * inTime.Load() / all; busy < 70 {
 			t.Errorf("the handlers were busy for %d%% of the first %s, want at least 70%%", busy, ideal)
 		}
