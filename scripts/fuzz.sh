@@ -3,29 +3,49 @@
 #
 #   FUZZTIME   the duration of each, 10s by default
 #   SEED       the first seed of each randomized test, random by default
+#   ONLY       a regular expression that selects tests and targets by name, all by default
 #
 # After a failure the rest still runs. The failures are listed at the end.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 FUZZTIME=${FUZZTIME:-10s}
 failed=()
+binary=$(mktemp) || exit
+trap 'rm -f "$binary"' EXIT
 
-# Searches the test files, except in hidden top-level directories.
-tests() { grep -r --include='*_test.go' "$@" -- */; }
+# Prints a line for each folder: its path, then the selected functions that have a line matching $1.
+# A function that is neither a test nor a target stands for all tests, because any of them may call it.
+functions() {
+  grep -rlE --include='*_test.go' "$1" -- */ | grep -v '^internal/testutil/randomtest/' |
+    pattern=$1 xargs awk '
+      /^func / { name = $2; sub(/[[(].*/, "", name); if (name !~ /^(Test|Fuzz)/) name = "Test.*" }
+      $0 ~ ENVIRON["pattern"] && name ~ ENVIRON["ONLY"] {
+        folder = FILENAME; sub(/\/[^\/]*$/, "", folder); names[folder] = names[folder] " " name
+      }
+      END { for (folder in names) print folder names[folder] }' | sort
+}
 
-while read -r folder; do
+while read -r folder tests; do
   printf '\nrandom tests of %s, %s each\n' "$folder" "$FUZZTIME"
-  GROUPKIT_FUZZTIME=$FUZZTIME ${SEED:+env GROUPKIT_SEED="$SEED"} go -C "$folder" test -tags synctests -v -timeout 0 -run '^Test' . </dev/null |
+  GROUPKIT_FUZZTIME=$FUZZTIME ${SEED:+env GROUPKIT_SEED="$SEED"} go -C "$folder" test -tags synctests -vet off -v -timeout 0 -run "^(${tests// /|})\$" . </dev/null |
     grep -Ev '^(=== .*|PASS| *--- PASS.*)$'
   [ "${PIPESTATUS[0]}" = 0 ] || failed+=("random tests of $folder: run the lines above that begin with 'repeat this case'")
-done < <(tests -lF 'range randomtest.Cases(' | grep -v '^internal/testutil/randomtest/' | xargs -n 1 dirname | sort -u)
+done < <(functions 'range randomtest[.]Cases[(]')
 
-while IFS=: read -r file line; do
-  folder=$(dirname "$file") target=${line#func } target=${target%%(*}
-  printf '\n%s of %s, %s\n' "$target" "$folder" "$FUZZTIME"
-  go -C "$folder" test -tags synctests -run '^$' -fuzz "^$target\$" -fuzztime "$FUZZTIME" . </dev/null ||
-    failed+=("$target of $folder: go -C $folder test -tags synctests -run '^$target\$' repeats it, from the new file in $folder/testdata/fuzz")
-done < <(tests -oE '^func Fuzz[A-Za-z0-9_]*\(' | sort)
+while read -r folder targets; do
+  # One instrumented binary serves all targets of a package, where go test would link it for each.
+  if ! go -C "$folder" test -tags synctests -vet off -c -fuzz . -o "$binary" . </dev/null; then
+    failed+=("$folder does not build")
+    continue
+  fi
+  corpus=$(go env GOCACHE)/fuzz/$(go -C "$folder" list .)
+  for target in $targets; do
+    printf '\n%s of %s, %s\n' "$target" "$folder" "$FUZZTIME"
+    # By default, minimizing one new input may take a minute, which leaves a short run no time to fuzz.
+    (cd "$folder" && "$binary" -test.run '^$' -test.fuzz "^$target\$" -test.fuzztime "$FUZZTIME" -test.fuzzminimizetime 100x -test.fuzzcachedir "$corpus" </dev/null) ||
+      failed+=("$target of $folder: go -C $folder test -tags synctests -run '^$target\$' repeats it, from the new file in $folder/testdata/fuzz")
+  done
+done < <(functions '^func Fuzz')
 
 if [ ${#failed[@]} -gt 0 ]; then
   printf '\nFAILED\n'
