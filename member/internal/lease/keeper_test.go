@@ -215,3 +215,141 @@ func TestAKeeperSuspendsNineTenthsIntoTheSessionAndResumes(t *testing.T) {
 		})
 	}
 }
+
+func TestASuspendedLeaseResumesOnlyWithProof(t *testing.T) {
+	readmitted := fmt.Errorf("%w: %w", ErrLost, ErrReadmitted)
+	for name, c := range map[string]struct {
+		causes []error
+		age    time.Duration // of the successful heartbeat
+		want   error
+	}{
+		"expired":                  {[]error{ErrExpired}, time.Second, nil},
+		"lost":                     {[]error{ErrLost}, time.Second, nil},
+		"heartbeat too old":        {[]error{ErrExpired}, 9 * time.Second, ErrExpired},
+		"readmitted":               {[]error{readmitted}, 0, ErrReadmitted},
+		"expired, then readmitted": {[]error{ErrExpired, readmitted}, 0, ErrReadmitted},
+		"readmitted, then expired": {[]error{readmitted, ErrExpired}, 0, ErrReadmitted},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var calls []error // nil for onResume
+				k := NewKeeper(nil, func(cause error) { calls = append(calls, cause) }, func(bool) { calls = append(calls, nil) })
+				old := admit(k, false)
+				for _, cause := range c.causes {
+					k.Suspend(old, cause)
+				}
+				k.resume(old, time.Now().Add(-c.age), nil)
+				wantSuspended(t, k, c.want)
+				want := []error{c.causes[0]}
+				if l, _ := k.Current(); c.want == nil {
+					want = append(want, nil)
+					wantLeft(t, l, time.Now(), 9*time.Second-c.age)
+				}
+				if !slices.Equal(calls, want) || k.Check(old) == nil {
+					t.Errorf("got callbacks %v and %v for the old lease, want %v and an error", calls, k.Check(old), want)
+				}
+			})
+		})
+	}
+}
+
+func TestResultsForAnEarlierLeaseDoNotApplyToTheNext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := idleKeeper()
+		old := admit(k, true)
+		k.Reset()
+		l := admit(k, true)
+		k.resume(old, time.Now(), nil)
+		wantSuspended(t, k, ErrUnconfirmed)
+		k.resume(l, time.Now(), nil)
+		k.Suspend(old, ErrLost)
+		if current, earlier := k.Check(l), k.Check(old); current != nil || !errors.Is(earlier, ErrLost) {
+			t.Errorf("got %v for the current lease and %v for the earlier, want nil and ErrLost", current, earlier)
+		}
+	})
+}
+
+func TestTheRebalanceTimeoutCountsFromTheLastStableState(t *testing.T) {
+	for name, c := range map[string]struct {
+		classic bool
+		result  error         // of the first heartbeat, after 1 s
+		synced  time.Duration // when a second assignment arrives, if at all
+		ends    time.Duration
+	}{
+		"first heartbeat stable":      {true, nil, 0, 10 * time.Second},
+		"first heartbeat rebalancing": {true, ErrRebalancing, 0, 9 * time.Second},
+		"SyncGroup":                   {true, ErrRebalancing, 5 * time.Second, 14 * time.Second},
+		"SyncGroup after the expiry":  {true, ErrRebalancing, 9 * time.Second, 9 * time.Second},
+		"KIP-848 assignment":          {false, ErrRebalancing, 5 * time.Second, 9 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				k, began := idleKeeper(), time.Now()
+				a := Admission{Settings: kgox.Settings{Session: time.Minute, Rebalance: 10 * time.Second}, Sent: began, Classic: c.classic}
+				k.Admit(a)
+				l, _ := k.Current()
+				k.resume(l, began.Add(time.Second), c.result)
+				if time.Sleep(c.synced); c.synced > 0 {
+					a.Sent = time.Now()
+					k.Admit(a)
+				}
+				wantLeft(t, l, began, c.ends)
+			})
+		})
+	}
+}
+
+// With KIP-848, the brokers set the session timeout.
+func TestAShorterSessionAppliesToTheCurrentAndLaterLeases(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := idleKeeper()
+		k.SetSession(time.Hour) // without a lease
+		l := admit(k, false)
+		k.SetSession(5 * time.Second)
+		wantLeft(t, l, time.Now(), 5*time.Second-l.Margin())
+		k.Suspend(l, ErrExpired)
+		k.resume(l, time.Now(), nil)
+		l, _ = k.Current()
+		wantLeft(t, l, time.Now(), 4500*time.Millisecond)
+	})
+}
+
+func TestWhenHeartbeatsAreSentAndWhichNeedProof(t *testing.T) {
+	for name, c := range map[string]struct {
+		admission Admission
+		results   script
+		again     time.Duration // when a second assignment arrives, if at all
+		want      string        // in the first 2.5 s; "!" marks a request for proof
+	}{
+		"KIP-848":                       {Admission{}, always(nil), 0, "[1s 2s]"},
+		"an assignment postpones none":  {Admission{}, always(nil), 900 * time.Millisecond, "[1s 2s]"},
+		"classic":                       {Admission{Classic: true}, always(nil), 0, "[0s! 1s 2s]"},
+		"unconfirmed":                   {Admission{Classic: true}, code(kerr.IllegalGeneration), 0, "[0s! 1s! 2s!]"},
+		"lost":                          {Admission{}, always(ErrLost), 0, "[1s 2s!]"},
+		"a second rebalance may follow": {Admission{Classic: true, Cooperative: true}, always(nil), 0, "[0s! 25ms 50ms 100ms 200ms 400ms 800ms 1.6s]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				began, sent := time.Now(), make(chan string, 20)
+				k := NewKeeper(func(ctx context.Context, suspended bool) (time.Time, error) {
+					sent <- time.Since(began).String() + map[bool]string{true: "!"}[suspended]
+					return time.Now(), c.results(ctx, 0)
+				}, func(error) {}, func(bool) {})
+				c.admission.Settings, c.admission.Sent = tenSeconds, began
+				if k.Admit(c.admission); c.again > 0 {
+					time.AfterFunc(c.again, func() { k.Admit(c.admission) })
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), 2500*time.Millisecond)
+				defer cancel()
+				k.Run(ctx, tenSeconds)
+				var got []string
+				for len(sent) > 0 {
+					got = append(got, <-sent)
+				}
+				if fmt.Sprint(got) != c.want {
+					t.Errorf("got heartbeats at %v, want %s", got, c.want)
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,100 @@
+package lease
+
+import (
+	"context"
+	"errors"
+	"math"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+)
+
+// hangUp stands for a connection that closes instead of a response.
+var hangUp = &kerr.Error{Message: "connection closed"}
+
+// scriptedClassic returns the source of static member "m" in generation 7. Its heartbeats get the given
+// responses, of which the last repeats. Those in an impossible generation get the proofs instead.
+func scriptedClassic(t *testing.T, responses, proofs []*kerr.Error) Classic {
+	cluster := kafkatest.NewCluster(t, kfake.NumBrokers(1))
+	cluster.ControlKey(int16(kmsg.Heartbeat), func(request kmsg.Request) (kmsg.Response, error, bool) {
+		cluster.KeepControl()
+		req, resp, script := request.(*kmsg.HeartbeatRequest), request.ResponseKind().(*kmsg.HeartbeatResponse), &responses
+		if req.Generation == math.MaxInt32 {
+			script = &proofs
+		}
+		if req.Group != "g" || req.MemberID != "m" || req.InstanceID == nil || script == &responses && req.Generation != 7 || len(*script) == 0 {
+			t.Errorf("got the heartbeat %+v, want only those of the script", req)
+			return resp, nil, true
+		}
+		next := (*script)[0]
+		if len(*script) > 1 {
+			*script = (*script)[1:]
+		}
+		if next == hangUp {
+			return nil, hangUp, true
+		} else if next != nil {
+			resp.ErrorCode = next.Code
+		}
+		return resp, nil, true
+	})
+	return Classic{
+		Client: cluster.NewClient(t, kgo.RequestRetries(0)), Settings: kgox.Settings{Group: "g", Instance: "i"},
+		Identity:  func() (string, int32) { return "m", 7 },
+		Interpret: func(_ int32, result error) error { return result },
+	}
+}
+
+func TestConfirmTrustsOnlyACoordinatorThatHasLoadedTheGroup(t *testing.T) {
+	type codes = []*kerr.Error
+	ok, known, unknown := codes{nil}, codes{kerr.IllegalGeneration}, kerr.UnknownMemberID
+	for name, c := range map[string]struct {
+		responses, proofs codes
+		want              error
+	}{
+		"member":                     {ok, known, nil},
+		"rebalancing":                {codes{kerr.RebalanceInProgress, unknown}, nil, RebalancingIn(7)},
+		"evicted":                    {codes{unknown, nil}, nil, ErrLost},
+		"evicted before the proof":   {ok, codes{unknown}, ErrLost},
+		"loading, then member":       {ok, codes{nil, kerr.IllegalGeneration}, nil},
+		"loading, then evicted":      {codes{nil, unknown}, ok, ErrLost},
+		"loads twice, then evicted":  {codes{nil, nil, unknown}, ok, ErrLost},
+		"proof lost, then evicted":   {codes{nil, unknown}, codes{hangUp}, ErrLost},
+		"response lost, then member": {codes{hangUp, nil}, known, nil},
+		"moved, then member":         {codes{kerr.NotCoordinator, nil}, known, nil},
+		"keeps moving":               {codes{kerr.NotCoordinator}, nil, kerr.NotCoordinator},
+		"new generation in flight":   {codes{kerr.IllegalGeneration, nil}, nil, kerr.IllegalGeneration},
+		"never checks generations":   {ok, ok, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			kafkatest.InVirtualTime(t, func(t *testing.T) {
+				if err := scriptedClassic(t, c.responses, c.proofs).Confirm(t.Context(), "m"); !errors.Is(err, c.want) {
+					t.Errorf("got %v, want %v", err, c.want)
+				}
+			})
+		})
+	}
+}
+
+func TestAHeartbeatCountsOnlyForItsMemberAndAsInterpreted(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		c := scriptedClassic(t, []*kerr.Error{nil}, nil)
+		if err := c.Heartbeat(t.Context(), "previous"); !errors.Is(err, ErrLost) {
+			t.Errorf("got %v for a previous member ID, want ErrLost", err)
+		}
+		c.Interpret = func(generation int32, _ error) error { return RebalancingIn(generation) }
+		if err := c.Heartbeat(t.Context(), "m"); err != RebalancingIn(7) {
+			t.Errorf("got %#v before the SyncGroup, want RebalancingIn(7)", err)
+		}
+		canceled, cancel := context.WithCancel(t.Context())
+		cancel()
+		if err := c.Confirm(canceled, "m"); !errors.Is(err, context.Canceled) {
+			t.Errorf("got %v without a coordinator, want context.Canceled", err)
+		}
+	})
+}
