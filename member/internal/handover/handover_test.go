@@ -2,13 +2,10 @@ package handover
 
 import (
 	"fmt"
-	"log/slog"
 	"strings"
 	"testing"
 
-	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/memberbytes"
-	"github.com/groupkit/groupkit/member/internal/groupmeta"
 )
 
 func TestTraitsAreSentEvenIfTheRefusedPartitionsDoNotFit(t *testing.T) {
@@ -16,11 +13,9 @@ func TestTraitsAreSentEvenIfTheRefusedPartitionsDoNotFit(t *testing.T) {
 	for n := range int32(200) {
 		refused[strings.Repeat("x", 40)+fmt.Sprint(n)] = []int32{n}
 	}
-	var sent assign.Member
-	h := New(Config{Logger: slog.New(slog.DiscardHandler), Refused: func() map[string][]int32 { return refused }, Send: func(encoded []byte, _ bool) {
-		traits, _ := memberbytes.ParseTraits(encoded)
-		groupmeta.ApplyTraits(traits, &sent)
-	}})
+	h := newRig(0, memberbytes.Traits{})
+	h.refused = refused
+	sent := &h.seen
 	label := func(size int) map[string]string { return map[string]string{"big": strings.Repeat("y", size)} }
 
 	if err := h.SetTraits(memberbytes.Traits{Draining: true, Labels: label(15_800)}); err != nil || !sent.Draining || len(sent.Labels) != 1 {
@@ -36,11 +31,9 @@ func TestTraitsAreSentEvenIfTheRefusedPartitionsDoNotFit(t *testing.T) {
 }
 
 func TestTheUserMayReuseTheLabelMap(t *testing.T) {
-	var sent memberbytes.Traits
 	traits := memberbytes.Traits{Labels: map[string]string{"zone": "a"}}
-	h := New(Config{Traits: traits, Refused: func() map[string][]int32 { return nil }, Send: func(encoded []byte, _ bool) {
-		sent, _ = memberbytes.ParseTraits(encoded)
-	}})
+	h := newRig(0, traits)
+	sent := &h.seen
 	for _, next := range []string{"b", "c"} {
 		want := traits.Labels["zone"]
 		traits.Labels["zone"] = next
