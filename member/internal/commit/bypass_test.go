@@ -2,7 +2,6 @@ package commit
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"log/slog"
 	"net"
@@ -13,26 +12,21 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
-	"github.com/groupkit/groupkit/member/internal/events"
 )
 
-// A bypassRig is a committer whose client has polled the 10 records of t[0] in group "g", and has
+// A bypassRig is a rig whose client has polled the 10 records of t[0] in group "g", and has
 // committed position 3.
 type bypassRig struct {
-	*Committer
+	*rig
 	kgox.GroupObserver // only Claim is called
 
-	cluster *kafkatest.Cluster
-	client  *kgo.Client
 	watch   *BypassWatch
-	part    *fakePartition
 	records []*kgo.Record
 	log     bytes.Buffer
 	written atomic.Int32 // commit requests
@@ -50,47 +44,29 @@ func (r *bypassRig) Claim(req *kgox.GroupRequest) bool {
 	return false
 }
 
-// A correctablePartition is a fakePartition that an audit can check.
-type correctablePartition struct{ *fakePartition }
-
-func (p correctablePartition) Correct(stored kgo.EpochOffset) bool {
-	unexpected := stored.Offset != p.offsets.Committed.Offset
-	p.offsets.Committed = stored
-	return unexpected
-}
-
 func withBypassRig(t *testing.T, name string, test func(*testing.T, *bypassRig)) {
 	for protocol, opts := range map[string][]kgo.Opt{"classic": nil, "KIP-848": {kgo.ServerSideBalancer()}} {
 		t.Run(name+"/"+protocol, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
-				r := &bypassRig{cluster: kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))}
+				r, cluster := new(bypassRig), newCluster(t)
 				logger := slog.New(slog.NewTextHandler(&r.log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 				r.watch = &BypassWatch{Group: "g", Logger: logger}
-				r.client = r.cluster.NewClient(t, append(opts, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit(),
-					kgo.WithHooks(r, r.watch), kgo.Dialer(new(kgox.CoordinatorWatch).Dialer(r.cluster.Dial)))...)
+				r.rig = newRig(t, cluster, append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()),
+					kgo.WithHooks(r, r.watch), kgo.Dialer(new(kgox.CoordinatorWatch).Dialer(cluster.Dial)))...)
+				r.cfg.Bypasses = r.watch
 				for len(r.records) < 10 {
 					if err := r.client.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr(); err != nil {
 						t.Fatal(err)
 					}
 					r.records = append(r.records, r.client.PollFetches(t.Context()).Records()...)
 				}
-				r.part = &fakePartition{offsets: Offsets{Position: kgo.EpochOffset{Offset: 3}}}
-				r.Committer = New(Config{
-					Client: r.client, Strays: new(StrayWatch), Bypasses: r.watch, Logger: logger,
-					Events:     events.New(events.Config{Logger: slog.New(slog.DiscardHandler)}),
-					Partitions: func() []Partition { return []Partition{correctablePartition{r.part}} },
-					Suspended:  func() error { return nil },
-					Annotate:   func(*kmsg.OffsetCommitRequest) {},
-				})
-				r.final(t.Context())
+				r.commitAt(3)
 				r.wantWarnings(t, 0, nil)
 				test(t, r)
 			})
 		})
 	}
 }
-
-func (r *bypassRig) final(ctx context.Context) { r.Final(ctx, r.cfg.Partitions()) }
 
 func (r *bypassRig) wantWarnings(t *testing.T, want int, wantErr error) {
 	t.Helper()
@@ -99,7 +75,7 @@ func (r *bypassRig) wantWarnings(t *testing.T, want int, wantErr error) {
 	}
 }
 
-func (r *bypassRig) stored(t *testing.T) kadm.Offsets {
+func (r *bypassRig) fetched(t *testing.T) kadm.Offsets {
 	t.Helper()
 	stored, err := kadm.NewClient(r.client).FetchOffsets(t.Context(), "g")
 	if err != nil {
@@ -139,7 +115,7 @@ func TestACommitThatBypassesTheCommitterIsReported(t *testing.T) {
 			<-done
 		},
 		"kadm with the stored metadata": func(t *testing.T, r *bypassRig) {
-			_, _ = kadm.NewClient(r.client).CommitOffsets(t.Context(), "g", r.stored(t))
+			_, _ = kadm.NewClient(r.client).CommitOffsets(t.Context(), "g", r.fetched(t))
 		},
 		"raw request without metadata": func(t *testing.T, r *bypassRig) {
 			req := &kmsg.OffsetCommitRequest{Group: "g", Topics: []kmsg.OffsetCommitRequestTopic{{Topic: "t", Partitions: make([]kmsg.OffsetCommitRequestTopicPartition, 1)}}}
@@ -162,15 +138,14 @@ func TestOtherCommitsAreNotReportedAsBypasses(t *testing.T) {
 	retried := func(refusal *kerr.Error) func(*testing.T, *bypassRig) {
 		return func(t *testing.T, r *bypassRig) {
 			r.failCommit(refusal)
-			r.part.offsets.Position.Offset++
-			r.final(t.Context())
+			r.commitAt(4)
 		}
 	}
 	for name, commit := range map[string]func(*testing.T, *bypassRig){
 		"retry after a closed connection": retried(nil),
 		"retry after a stale epoch":       retried(kerr.StaleMemberEpoch),
 		"retry after a coordinator move":  retried(kerr.NotCoordinator),
-		"claim":                           func(t *testing.T, r *bypassRig) { _, _ = r.Committer.Claim(t.Context(), r.cfg.Partitions()[0]) },
+		"claim":                           func(t *testing.T, r *bypassRig) { _, _ = r.Committer.Claim(t.Context(), r.part) },
 		"token with the notes of another member": func(t *testing.T, r *bypassRig) {
 			metadata := memberbytes.RestoreNotes("me", "other"+memberbytes.OwnerNote+"5", 7)
 			r.Claim(&kgox.GroupRequest{Commit: &kmsg.OffsetCommitRequest{Group: "g", MemberID: "me", Topics: []kmsg.OffsetCommitRequestTopic{
@@ -178,7 +153,7 @@ func TestOtherCommitsAreNotReportedAsBypasses(t *testing.T) {
 			}}})
 		},
 		"another group": func(t *testing.T, r *bypassRig) {
-			_, _ = kadm.NewClient(r.client).CommitOffsets(t.Context(), "other", r.stored(t))
+			_, _ = kadm.NewClient(r.client).CommitOffsets(t.Context(), "other", r.fetched(t))
 		},
 		"another member with the same options": func(t *testing.T, r *bypassRig) {
 			other := r.clone(t)
@@ -186,7 +161,7 @@ func TestOtherCommitsAreNotReportedAsBypasses(t *testing.T) {
 			_ = other.CommitRecords(t.Context(), r.records...)
 		},
 		"kadm on another client with the same options": func(t *testing.T, r *bypassRig) {
-			_, _ = kadm.NewClient(r.clone(t, kgo.ConsumerGroup("other"))).CommitOffsets(t.Context(), "g", r.stored(t))
+			_, _ = kadm.NewClient(r.clone(t, kgo.ConsumerGroup("other"))).CommitOffsets(t.Context(), "g", r.fetched(t))
 		},
 	} {
 		withBypassRig(t, name, func(t *testing.T, r *bypassRig) {
@@ -218,16 +193,16 @@ func TestABypassIsLoggedOnceAndReportedFor15Minutes(t *testing.T) {
 func TestTheFinalCommitRepairsABypassThoughThePositionIsUnchanged(t *testing.T) {
 	for name, refusal := range map[string]*kerr.Error{"at once": nil, "after a refusal": kerr.RebalanceInProgress} {
 		withBypassRig(t, name, func(t *testing.T, r *bypassRig) {
-			token, err := r.Committer.Claim(t.Context(), r.cfg.Partitions()[0])
+			token, err := r.Committer.Claim(t.Context(), r.part)
 			if err := errors.Join(err, r.client.CommitUncommittedOffsets(t.Context())); err != nil {
 				t.Fatal(err)
 			}
 			if refusal != nil {
 				r.failCommit(refusal)
 			}
-			r.final(t.Context())
-			if got := r.stored(t)["t"][0]; got.At != 3 || memberbytes.ReadOwner(got.Metadata) != token {
-				t.Errorf("got offset %d with metadata %q, want 3 with the owner's token %d", got.At, got.Metadata, token)
+			r.final()
+			if got := r.stored(r.part); got.Offset != 3 || memberbytes.ReadOwner(got.Metadata) != token {
+				t.Errorf("got offset %d with metadata %q, want 3 with the owner's token %d", got.Offset, got.Metadata, token)
 			}
 		})
 	}

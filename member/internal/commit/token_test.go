@@ -1,25 +1,161 @@
 package commit
 
 import (
+	"context"
+	"fmt"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/leadership"
+	"github.com/groupkit/groupkit/member/internal/lease"
 )
+
+func (r *rig) wantBound(p *fakePartition, offset, bound int64) {
+	r.t.Helper()
+	stored := r.stored(p)
+	if _, got := memberbytes.ReadFence(stored.Metadata); stored.Offset != offset || got != bound {
+		r.t.Errorf("got %+v for %v, want offset %d with the token bound %d", stored, p.ID(), offset, bound)
+	}
+}
 
 // A classic coordinator accepts commits in a generation that a failover can still discard. A KIP-848 epoch is
 // stored before the member learns it.
 func TestACommitCarriesOnlyAStoredGeneration(t *testing.T) {
-	for classic, want := range map[bool]int64{true: 53, false: 55} {
-		c := &Committer{cfg: Config{Classic: classic}}
-		c.raiseToken(53)
-		req := &kmsg.OffsetCommitRequest{MemberID: "m", Generation: 55, Topics: []kmsg.OffsetCommitRequestTopic{
-			{Topic: "t", Partitions: make([]kmsg.OffsetCommitRequestTopicPartition, 1)},
-		}}
-		c.writeTokens(req, nil)
-		if _, got := memberbytes.ReadFence(*req.Topics[0].Partitions[0].Metadata); got != want {
-			t.Errorf("classic %t: got the token bound %d, want %d", classic, got, want)
+	withRig(t, "classic", func(t *testing.T, r *rig) {
+		r.cfg.Classic = true
+		r.commitAt(1)
+		r.wantBound(r.part, 1, 0)
+		r.Synced()
+		r.commitAt(2)
+		r.wantBound(r.part, 2, int64(r.generation))
+	})
+	withRig(t, "KIP-848", func(t *testing.T, r *rig) {
+		r.commitAt(1)
+		r.wantBound(r.part, 1, int64(r.generation))
+	})
+}
+
+func TestACommitPreservesTheStoredTokens(t *testing.T) {
+	metadata := "earlier" + memberbytes.FenceNote + "90" + memberbytes.OwnerNote + "7"
+	withRig(t, "after a failed read", func(t *testing.T, r *rig) {
+		r.overwrite(r.part, 0, metadata)
+		inherited := make(map[Partition]string)
+		r.cfg.Stored = func(p Partition, metadata string) { inherited[p] += metadata }
+		time.AfterFunc(2*time.Minute, r.reject(kmsg.OffsetFetch, kerr.CoordinatorLoadInProgress, -1).Remove)
+		r.commitAt(1)
+		r.Synced()
+		r.other.moveTo(1)
+		r.commitAt(2)
+		r.wantBound(r.part, 2, 90)
+		r.wantBound(r.other, 1, 90)
+		if got := [2]int64{memberbytes.ReadOwner(r.stored(r.part).Metadata), memberbytes.ReadOwner(r.stored(r.other).Metadata)}; got != [2]int64{7, 0} {
+			t.Errorf("got the owners' tokens %v, want [7 0]", got)
 		}
+		if got := inherited[r.part]; got != metadata {
+			t.Errorf("Stored got %q, want %q once", got, metadata)
+		}
+	})
+	withRig(t, "unless the member may not read them", func(t *testing.T, r *rig) {
+		r.reject(kmsg.OffsetFetch, kerr.GroupAuthorizationFailed, -1)
+		r.commitAt(1)
+		r.wantStored(r.part, 1)
+	})
+}
+
+// storeToken calls StoreToken for a term in the rig's generation, whose plan gives the member these partitions.
+func (r *rig) storeToken(token int64, blocked func(), partitions ...int32) (retry func()) {
+	ctx, cancel := context.WithTimeout(r.t.Context(), time.Hour)
+	r.t.Cleanup(cancel)
+	term := leadership.New(ctx, leadership.Info{Member: r.member, Generation: r.generation}, nil)
+	term.Bind(leadership.Binding{Lease: lease.New(kgox.Settings{Session: time.Hour, Rebalance: time.Hour}, time.Now())})
+	term.SetToken(token)
+	return r.StoreToken(term, func() (int32, []assign.TopicPartitions) {
+		return r.generation, []assign.TopicPartitions{{Topic: "t", Partitions: partitions}}
+	}, blocked)
+}
+
+func TestATermsTokenIsStoredWithoutMovingAnOffset(t *testing.T) {
+	for name, c := range map[string]struct {
+		raised   int64 // above the generation
+		failures int
+		want     int64 // above the generation
+	}{
+		"the generation":    {0, 0, 0},
+		"a raised token":    {50, 0, 51},
+		"after a rebalance": {50, 2, 51},
+	} {
+		withRig(t, name, func(t *testing.T, r *rig) {
+			r.overwrite(r.other, 0, "earlier"+memberbytes.OwnerNote+"7")
+			if c.failures > 0 {
+				r.reject(kmsg.OffsetCommit, kerr.RebalanceInProgress, c.failures)
+			}
+			if retry := r.storeToken(int64(r.generation)+c.raised, nil, 0, 1); retry != nil {
+				t.Error("got a retry, want the token stored")
+			}
+			r.wantBound(r.other, 0, int64(r.generation)+c.want)
+			r.wantStored(r.part, -1)
+			if got := memberbytes.ReadOwner(r.stored(r.other).Metadata); got != 7 {
+				t.Errorf("got the owner's token %d, want 7", got)
+			}
+			r.commitAt(1)
+			r.wantBound(r.part, 1, int64(r.generation)+c.want)
+		})
 	}
+}
+
+func TestATokenThatCannotBeStoredYetIsStoredDuringItsTerm(t *testing.T) {
+	reject := func(key kmsg.Key, err *kerr.Error) func(*rig) {
+		return func(r *rig) { time.AfterFunc(2*time.Minute, r.reject(key, err, -1).Remove) }
+	}
+	for name, c := range map[string]struct {
+		event      func(*rig)
+		partitions []int32
+		delay      time.Duration // of the term
+	}{
+		"no partition":      {func(*rig) {}, nil, 0},
+		"no offset":         {func(*rig) {}, []int32{0}, 0},
+		"commit rejected":   {reject(kmsg.OffsetCommit, kerr.GroupAuthorizationFailed), []int32{1}, 0},
+		"read rejected":     {reject(kmsg.OffsetFetch, kerr.GroupAuthorizationFailed), []int32{1}, 0},
+		"endless rebalance": {reject(kmsg.OffsetCommit, kerr.RebalanceInProgress), []int32{1}, 90 * time.Second},
+		"no assignment yet": {func(r *rig) { r.generation = -1 }, nil, 90 * time.Second},
+	} {
+		withRig(t, name, func(t *testing.T, r *rig) {
+			r.other.moveTo(0)
+			r.final()
+			c.event(r)
+			began := time.Now()
+			retry := r.storeToken(50, nil, c.partitions...)
+			if took := time.Since(began); retry == nil || took != c.delay {
+				t.Fatalf("got a retry: %t after %s, want one after %s", retry != nil, took, c.delay)
+			}
+			r.other.moveTo(9)
+			retry()
+			r.wantBound(r.other, 0, 51)
+			r.wantStored(r.part, -1)
+			if took := time.Since(began); took > 3*time.Minute {
+				t.Errorf("the retry returned after %s, want it to end with its success", took)
+			}
+		})
+	}
+}
+
+func TestStoreTokenWaitsForACommitInFlight(t *testing.T) {
+	withRig(t, "and says so", func(t *testing.T, r *rig) {
+		r.commitAt(1)
+		r.turn.Lock()
+		blocked := make(chan struct{})
+		go r.storeToken(50, func() { close(blocked) }, 0)
+		<-blocked
+		synctest.Wait()
+		r.overwrite(r.part, 2, fmt.Sprint(r.member, memberbytes.FenceNote, r.generation))
+		r.turn.Unlock()
+		r.wantBound(r.part, 2, 51)
+	})
 }
