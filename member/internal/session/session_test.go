@@ -1,38 +1,270 @@
 package session
 
 import (
+	"errors"
 	"fmt"
+	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lease"
 )
 
-func TestALateRejectionProvesNoDuplicate(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var d duplicateDetector
-		d.observe(kerr.FencedInstanceID, "me", time.Time{}, 10*time.Second)
-		time.Sleep(time.Hour)
-		if d.observe(kerr.FencedInstanceID, "me", time.Time{}, 10*time.Second) {
-			t.Error("got a duplicate after two rejections, want the member to keep joining")
+// The coordinator evicts a member a session after its last accepted heartbeat. With KIP-848, kgo restarts its
+// session with the same partitions meanwhile, which must not renew the lease either.
+func TestHandlersStopBeforeTheSessionExpires(t *testing.T) {
+	for _, p := range protocols {
+		inGroup(t, "", p, func(t *testing.T, g *group) {
+			patience := kgo.RetryTimeout(time.Hour) // so that a classic kgo keeps its membership
+			if p == kip848 {
+				patience = kgo.RequestRetries(2)
+			}
+			m := g.join(patience)
+			pass(rebalance)
+			m.wantWorking(t, 2)
+			l, _ := m.Lease()
+			end, assigned := time.Now().Add(m.Status().Lease), len(m.all(events.Assigned))
+			if left := time.Until(end); left > timeout-margin || left < timeout-margin-interval {
+				t.Errorf("the lease has %s left, want up to a heartbeat interval less than %s", left, timeout-margin)
+			}
+
+			fault := g.fail(kerr.NotCoordinator, -1, kmsg.Heartbeat, kmsg.ConsumerGroupHeartbeat)
+			pass(time.Until(end))
+			fenced, s := m.all(events.Fenced), m.Status()
+			if len(fenced) != 1 || !fenced[0].Time.Equal(end) || s.Lease != 0 {
+				t.Fatalf("got %+v and %+v, want one Fenced event at %s and no lease", fenced, s, end)
+			}
+			for _, err := range []error{fenced[0].Err, s.Suspended, m.observed().stopped, m.CheckLease(l)} {
+				if !errors.Is(err, lease.ErrExpired) {
+					t.Errorf("got the cause %v, want ErrExpired", err)
+				}
+			}
+			if p == kip848 && len(m.all(events.Assigned)) == assigned {
+				t.Error("got no Assigned event during the fault, want kgo to have restarted its session")
+			}
+			fault.Remove()
+			pass(timeout)
+			m.wantWorking(t, 2)
+			if err := m.CheckLease(l); err == nil {
+				t.Error("the expired lease is valid again, want its handlers to stay stopped")
+			}
+		})
+	}
+}
+
+// A coordinator that is loading the group accepts any heartbeat, even that of a member that it has evicted.
+func TestALoadingCoordinatorResumesNoHandlers(t *testing.T) {
+	for _, p := range []protocol{classic, fallback} {
+		inGroup(t, "", p, func(t *testing.T, g *group) {
+			m := g.join()
+			loading := g.fail(kerr.CoordinatorLoadInProgress, -1, kmsg.OffsetFetch)
+			l, _ := m.Lease()
+			m.keeper.Suspend(l, lease.ErrExpired)
+			pass(timeout)
+			if m.observed().stopped == nil {
+				t.Errorf("got %+v while the group is loading, want handlers stopped", m.Status())
+			}
+			loading.Remove()
+			pass(timeout / 2)
+			m.wantWorking(t, 2)
+			if err, n := m.observed().stopped, len(m.all(events.Acknowledged)); err != nil || n != 1 {
+				t.Errorf("handlers are stopped by %v after %d Acknowledged events, want them resumed after 1", err, n)
+			}
+		})
+	}
+}
+
+// Between JoinGroup and SyncGroup the coordinator accepts heartbeats, but evicts a member that does not sync in time.
+func TestHandlersStopBeforeAFallbackMemberThatDoesNotSyncIsEvicted(t *testing.T) {
+	inGroup(t, "", fallback, func(t *testing.T, g *group) {
+		m := g.join()
+		intercept(g, func(*kmsg.SyncGroupRequest) kmsg.Response {
+			g.SleepControl(func() { time.Sleep(2 * rebalance) })
+			return nil
+		})
+		intercept(g, func(*kmsg.HeartbeatRequest) kmsg.Response { return new(kmsg.HeartbeatResponse) })
+		m.client.ForceRebalance()
+		pass(rebalance - margin - interval)
+		if err := m.observed().stopped; err != nil {
+			t.Errorf("handlers were stopped by %v, want them to run for most of the rebalance timeout", err)
+		}
+		pass(interval)
+		if err := m.observed().stopped; !errors.Is(err, lease.ErrExpired) {
+			t.Errorf("handlers were stopped by %v, want ErrExpired before the rebalance timeout", err)
 		}
 	})
 }
 
-func TestAMemberThatHoldsItsOwnInstanceIDIsNoDuplicate(t *testing.T) {
-	for owner, want := range map[string]bool{"me": false, "other": true} {
-		synctest.Test(t, func(t *testing.T) {
-			var d duplicateDetector
-			err := fmt.Errorf("%w: Static member me with instance id i cannot join the group because the instance id is owned by %s member", kerr.UnreleasedInstanceID, owner)
-			for range 100 {
-				d.observe(err, "me", time.Time{}, 10*time.Second)
-				time.Sleep(5 * time.Second)
+// With KIP-848 a probe finds the removal, because the brokers may set a long heartbeat interval.
+func TestHandlersStopSoonAfterARemoval(t *testing.T) {
+	for _, p := range protocols {
+		inGroup(t, "", p, func(t *testing.T, g *group) {
+			m := g.join()
+			l, _ := m.Lease()
+			key := map[bool]kmsg.Key{true: kmsg.OffsetFetch, false: kmsg.Heartbeat}[p == kip848]
+			g.fail(kerr.UnknownMemberID, -1, key)
+			pass(interval)
+			if err := m.CheckLease(l); !errors.Is(err, lease.ErrLost) {
+				t.Errorf("CheckLease returned %v, want ErrLost", err)
 			}
-			if got := d.observe(err, "me", time.Time{}, 10*time.Second); got != want {
-				t.Errorf("owned by %s: got duplicate %t, want %t", owner, got, want)
+		})
+	}
+}
+
+// A response may be slow, and the coordinator counts from when the request arrived.
+func TestTheFirstLeaseCountsFromTheRequest(t *testing.T) {
+	inGroup(t, "", kip848, func(t *testing.T, g *group) {
+		const slow = 3 * time.Second
+		intercept(g, func(*kmsg.ConsumerGroupHeartbeatRequest) kmsg.Response {
+			g.SleepControl(func() { time.Sleep(slow) })
+			return nil
+		})
+		m := g.start(Config{})
+		pass(slow)
+		if s := m.Status(); !s.Joined || s.Lease != timeout-margin-slow {
+			t.Errorf("got %+v, want a member with a lease of %s", s, timeout-margin-slow)
+		}
+	})
+}
+
+func TestAFollowerThatMayHaveBeenReadmittedDropsItsPartitions(t *testing.T) {
+	for name, c := range map[string]struct {
+		lease string
+		probe *kerr.Error // nil in a classic group
+		want  error
+	}{
+		"no lease":                   {"none", kerr.UnknownMemberID, nil},
+		"no handler has run yet":     {"unconfirmed", kerr.UnknownMemberID, nil},
+		"a valid lease":              {"valid", kerr.UnknownMemberID, nil},
+		"expired in a classic group": {"expired", nil, nil},
+		"expired, not yet noticed":   {"expired", kerr.UnknownMemberID, lease.ErrReadmitted},
+		"suspended":                  {"suspended", kerr.UnknownMemberID, lease.ErrReadmitted},
+		"the group type is unknown":  {"expired", kerr.GroupAuthorizationFailed, lease.ErrReadmitted},
+	} {
+		inGroup(t, name, classic, func(t *testing.T, g *group) {
+			m := New(Config{Group: "g"}) // which sends no heartbeats
+			m.keeper = lease.NewKeeper(nil, func(error) {}, nil)
+			m.client, m.settings = g.NewClient(t), kgox.Settings{Session: timeout, Rebalance: rebalance, Heartbeat: interval}
+			g.join()
+			if c.probe != nil {
+				g.fail(c.probe, -1, kmsg.OffsetFetch)
+			}
+			a := lease.Admission{Settings: m.settings, Sent: time.Now(), Classic: c.lease == "unconfirmed"}
+			if c.lease == "expired" || c.lease == "unconfirmed" {
+				a.Sent = a.Sent.Add(-timeout)
+			}
+			if c.lease != "none" {
+				m.keeper.Admit(a)
+			}
+			l, _ := m.Lease()
+			if c.lease == "suspended" {
+				m.keeper.Suspend(l, lease.ErrLost)
+			}
+			if err := m.CheckSync(); err != c.want || c.want != nil && !errors.Is(m.CheckLease(l), c.want) {
+				t.Errorf("CheckSync returned %v and CheckLease %v, want %v", err, m.CheckLease(l), c.want)
+			}
+		})
+	}
+}
+
+func TestStatusKeepsTheMostSpecificCauseOfALoss(t *testing.T) {
+	first, second := errors.New("first"), errors.New("second")
+	for name, c := range map[string]struct {
+		causes []error
+		want   error
+	}{
+		"only a bare loss":      {[]error{lease.ErrLost}, lease.ErrLost},
+		"the cause comes later": {[]error{lease.ErrLost, first}, first},
+		"the cause comes first": {[]error{first, lease.ErrLost}, first},
+		"another cause":         {[]error{first, second}, second},
+	} {
+		for _, joined := range []bool{true, false} {
+			s := New(Config{})
+			s.joined = joined
+			s.keeper.Admit(lease.Admission{})
+			l, _ := s.Lease()
+			for i, cause := range c.causes {
+				if was, want := s.End(cause), joined && i == 0; was != want {
+					t.Errorf("%s: End %d returned %t, want %t", name, i, was, want)
+				}
+			}
+			if got := s.Status(); got != (Status{Err: c.want}) || s.CheckLease(l) != lease.ErrLost {
+				t.Errorf("%s: got %+v and CheckLease %v, want only the error %v, and ErrLost", name, got, s.CheckLease(l), c.want)
+			}
+		}
+	}
+}
+
+// A static member stays in the group for its restart, unless it releases its instance ID.
+func TestLeaveFreesPartitionsAtOnceUnlessTheMemberIsStatic(t *testing.T) {
+	for _, p := range []protocol{classic, kip848} {
+		for _, c := range []struct {
+			static, release bool
+			want            int
+		}{{false, false, 2}, {false, true, 2}, {true, false, 1}, {true, true, 2}} {
+			inGroup(t, fmt.Sprintf("%+v", c), p, func(t *testing.T, g *group) {
+				var options []kgo.Opt
+				if c.static {
+					options = append(options, kgo.InstanceID("i"))
+				}
+				other, m := g.join(), g.join(options...)
+				m.wantWorking(t, 1)
+				m.Leave(timeout, c.release)
+				pass(timeout / 2)
+				other.wantWorking(t, c.want)
+				if log := m.observed().log; log != "" {
+					t.Errorf("got the log %q, want none", log)
+				}
+				if c.static && !c.release {
+					g.join(options...).wantWorking(t, 1)
+					if o := other.observed(); o.changes != 3 {
+						t.Errorf("the other member gained or lost %d partitions, want 3, all before the restart", o.changes)
+					}
+				}
+			})
+		}
+	}
+}
+
+func TestAFailedLeaveIsLoggedWithinItsTimeout(t *testing.T) {
+	inGroup(t, "", classic, func(t *testing.T, g *group) {
+		m := g.join(kgo.InstanceID("i"))
+		g.Hang()
+		defer g.Recover()
+		began := time.Now()
+		m.Leave(interval, true)
+		if took, log := time.Since(began), m.observed().log; took > interval || !strings.Contains(log, "could not leave the group") {
+			t.Errorf("Leave took %s and logged %q, want at most %s and a warning", took, log, interval)
+		}
+	})
+}
+
+func TestOnlyAStaticMemberThatReachesABrokerAwaitsItsID(t *testing.T) {
+	for name, c := range map[string]struct {
+		static  bool
+		prepare func(*group)
+		want    bool
+	}{
+		"joining":     {true, func(g *group) { g.Hang() }, true},
+		"joined":      {true, func(*group) {}, false},
+		"unreachable": {true, func(g *group) { g.Refuse() }, false},
+		"dynamic":     {false, func(g *group) { g.Hang() }, false},
+	} {
+		inGroup(t, name, classic, func(t *testing.T, g *group) {
+			defer g.Recover()
+			c.prepare(g)
+			var options []kgo.Opt
+			if c.static {
+				options = append(options, kgo.InstanceID("i"))
+			}
+			if got := g.join(options...).AwaitsID(); got != c.want {
+				t.Errorf("AwaitsID returned %t, want %t", got, c.want)
 			}
 		})
 	}

@@ -1,0 +1,66 @@
+package session
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// wantSession checks that the lease is nine tenths of a session, minus the time since the last heartbeat.
+func (c *consumer) wantSession(t *testing.T, session time.Duration) {
+	t.Helper()
+	if got, want := c.Status().Lease, session*9/10; got > want || got < want-interval {
+		t.Errorf("the lease has %s left, want up to a heartbeat interval less than %s", got, want)
+	}
+}
+
+func TestTheLeaseUsesTheSessionTimeoutThatTheCoordinatorApplies(t *testing.T) {
+	const client = 2 * time.Minute
+	for p, want := range map[protocol]time.Duration{classic: client, fallback: client, kip848: timeout} {
+		inGroup(t, "", p, func(t *testing.T, g *group) {
+			m := g.join(kgo.SessionTimeout(client), kgo.RebalanceTimeout(2*client))
+			m.wantSession(t, want)
+			pass(timeoutRefresh)
+			m.wantSession(t, want)
+			if log := m.observed().log; log != "" {
+				t.Errorf("got the log %q, want none", log)
+			}
+		})
+	}
+}
+
+func TestTheLeaseFollowsAnAlteredSessionTimeout(t *testing.T) {
+	inGroup(t, "", kip848, func(t *testing.T, g *group) {
+		g.described.Store(new("20000"))
+		m := g.join()
+		m.wantSession(t, 20*time.Second)
+		// An invalid value leaves the last known one in place.
+		for _, next := range []*string{new("2500"), new("0"), new("soon"), nil} {
+			g.described.Store(next)
+			pass(timeoutRefresh)
+			m.wantSession(t, 2500*time.Millisecond)
+		}
+		if log := m.observed().log; !strings.Contains(log, "using the last known value") || strings.Contains(log, "assumed") {
+			t.Errorf("got the log %q, want a warning about the last known value, and none about an assumed one", log)
+		}
+	})
+}
+
+func TestAnUnreadableSessionTimeoutIsAssumedLow(t *testing.T) {
+	for _, c := range []struct {
+		client, want time.Duration
+		warnings     int
+	}{{2 * time.Minute, 45 * time.Second, 0}, {3 * interval, 3 * interval, 0}, {2 * interval, 2 * interval, 1}} {
+		inGroup(t, c.client.String(), kip848, func(t *testing.T, g *group) {
+			g.described.Store(nil)
+			m := g.join(kgo.SessionTimeout(c.client), kgo.RebalanceTimeout(5*time.Minute))
+			pass(timeout)
+			m.wantSession(t, c.want)
+			if got := strings.Count(m.observed().log, "below three heartbeat intervals"); got != c.warnings || m.observed().stopped != nil {
+				t.Errorf("got %d warnings and handlers stopped by %v, want %d and nil", got, m.observed().stopped, c.warnings)
+			}
+		})
+	}
+}
