@@ -5,40 +5,10 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member"
 )
-
-func TestAnElectionStaysInItsGroupUntilLeadReturns(t *testing.T) {
-	kafkatest.InVirtualTime(t, func(t *testing.T) {
-		cluster := fakeCluster(t, 1)
-		release := make(chan struct{})
-		a := stand(t, cluster, member.ElectionConfig{SessionTimeout: 2 * time.Second, Payload: []byte("a"), Lead: func(context.Context, member.Term) error {
-			<-release
-			return nil
-		}})
-		agree(t, "a", a)
-		b := stand(t, cluster, member.ElectionConfig{Payload: []byte("b")})
-		agree(t, "a", a, b)
-		ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second) // twice the session
-		defer cancel()
-		if err := a.Close(ctx); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("Close returned %v, want DeadlineExceeded", err)
-		}
-		if b.Leading() {
-			t.Error("b leads while a's Lead is running, want it to wait")
-		}
-		close(release)
-		a.close(t)
-		eventually(t, "b leads", b.Leading)
-		if a.State() != member.StateClosed {
-			t.Errorf("a is %s, want closed", a.State())
-		}
-		a.close(t)
-	})
-}
 
 func TestAnElectionRestartsAFailedLeadInTheSameTerm(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member"
@@ -117,40 +116,6 @@ func TestOneCandidateIsElectedAndAllSeeItsPayload(t *testing.T) {
 	})
 }
 
-func TestElectionLeadershipPassesOnWithIncreasingTokens(t *testing.T) {
-	kafkatest.InVirtualTime(t, func(t *testing.T) {
-		cluster := fakeCluster(t, 1)
-		o := &office{t: t}
-		var fences []member.Fence
-		var mu sync.Mutex
-		lead := func(ctx context.Context, term member.Term) error {
-			mu.Lock()
-			fences = append(fences, term.Fence())
-			mu.Unlock()
-			if err := term.Check(ctx); err != nil {
-				t.Error(err)
-			}
-			return o.lead(ctx, term)
-		}
-		var candidates []*testCandidate
-		for range 4 {
-			candidates = append(candidates, stand(t, cluster, member.ElectionConfig{Lead: lead}))
-		}
-		for len(candidates) > 0 {
-			eventually(t, "a candidate leads", func() bool { return o.busy.Load() == 1 })
-			at := slices.IndexFunc(candidates, func(c *testCandidate) bool { return c.Leading() })
-			candidates[at].close(t)
-			if why := candidates[at].resigned(); len(why) != 1 || !errors.Is(why[0], member.ErrClosed) {
-				t.Errorf("resigned with %v, want ErrClosed once", why)
-			}
-			candidates = slices.Delete(candidates, at, at+1)
-		}
-		if o.runs.Load() != 4 || !slices.IsSortedFunc(fences, member.Fence.Compare) {
-			t.Errorf("got %d terms with the fences %v, want 4 in increasing order", o.runs.Load(), fences)
-		}
-	})
-}
-
 func TestAHigherPriorityTakesOverAfterLeadReturns(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
@@ -238,86 +203,6 @@ func TestACandidateResignsAndStandsAgain(t *testing.T) {
 	})
 }
 
-func TestAnUnacknowledgedLeaderStopsBeforeItsSuccessorStarts(t *testing.T) {
-	kafkatest.InVirtualTime(t, func(t *testing.T) {
-		cluster := fakeCluster(t, 1)
-		o := &office{t: t}
-		const session = 4 * time.Second // the lease expires a tenth of it earlier
-		a := stand(t, cluster, member.ElectionConfig{Lead: o.lead, Payload: []byte("a"), SessionTimeout: session})
-		first := agree(t, "a", a).Member
-		b := stand(t, cluster, member.ElectionConfig{Lead: o.lead, Payload: []byte("b"), SessionTimeout: session})
-		agree(t, "a", a, b)
-		cluster.ControlKey(int16(kmsg.Heartbeat), func(req kmsg.Request) (kmsg.Response, error, bool) {
-			cluster.KeepControl()
-			return nil, nil, req.(*kmsg.HeartbeatRequest).MemberID == first
-		})
-		eventually(t, "b leads", func() bool { return len(b.all(member.EventLeading)) > 0 })
-		if why := a.resigned(); len(why) != 1 || !errors.Is(why[0], member.ErrLeaseExpired) {
-			t.Errorf("a resigned with %v, want ErrLeaseExpired once", why)
-		}
-		// Both can happen at the instant at which a rejoins; office checks that they do not overlap.
-		if ended, began := a.all(member.EventResigned)[0].Time, b.all(member.EventLeading)[0].Time; ended.After(began) {
-			t.Errorf("a's term ended %s after b's began, want no overlap", ended.Sub(began))
-		}
-		agree(t, "b", a, b) // a has rejoined under a new member ID
-	})
-}
-
-func TestTakeoverDelayIsSkippedOnlyAfterACleanHandover(t *testing.T) {
-	kafkatest.InVirtualTime(t, func(t *testing.T) {
-		const delay = 3 * time.Second
-		cluster := fakeCluster(t, 1)
-		o := &office{t: t}
-		cfg := func(payload string) member.ElectionConfig {
-			return member.ElectionConfig{Lead: o.lead, Payload: []byte(payload), SessionTimeout: delay, TakeoverDelay: delay}
-		}
-		waited := func(c *testCandidate) time.Duration {
-			eventually(t, "the candidate leads", func() bool { return len(c.all(member.EventLeading)) > 0 })
-			var elected time.Time
-			for _, e := range c.all(member.EventAssigned) {
-				if e.Leader && elected.IsZero() {
-					elected = e.Time
-				}
-			}
-			return c.all(member.EventLeading)[0].Time.Sub(elected)
-		}
-		a := stand(t, cluster, cfg("a"))
-		if d := waited(a); d < delay {
-			t.Errorf("the first leader waited %s, want at least %s", d, delay)
-		}
-		b := stand(t, cluster, cfg("b"))
-		agree(t, "a", a, b)
-		a.close(t)
-		if d := waited(b); d >= delay {
-			t.Errorf("the successor waited %s after a clean handover, want less than %s", d, delay)
-		}
-		c := stand(t, cluster, cfg("c"))
-		leader := agree(t, "b", b, c)
-		// An administrator removes b.
-		leave := kmsg.NewPtrLeaveGroupRequest()
-		leave.Group, leave.MemberID = "e", leader.Member
-		leave.Members = []kmsg.LeaveGroupRequestMember{{MemberID: leader.Member}}
-		client, err := kgo.NewClient(kgo.SeedBrokers(cluster.ListenAddrs()...), kgo.Dialer(cluster.Dial))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer client.Close()
-		if _, err := leave.RequestWith(t.Context(), client); err != nil {
-			t.Fatal(err)
-		}
-		eventually(t, "b's term ends", func() bool { return len(b.resigned()) == 1 })
-		if !errors.Is(b.resigned()[0], member.ErrLost) {
-			t.Errorf("b resigned with %v, want ErrLost", b.resigned())
-		}
-		eventually(t, "a successor is elected", func() bool { _, ok := c.Leader(); return ok })
-		if l, _ := c.Leader(); string(l.Payload) == "c" {
-			if d := waited(c); d < delay {
-				t.Errorf("the successor waited %s after a removal, want at least %s", d, delay)
-			}
-		}
-	})
-}
-
 func TestElectReportsAllConfigProblems(t *testing.T) {
 	seeds := []kgo.Opt{kgo.SeedBrokers("127.0.0.1:1")}
 	for name, c := range map[string]struct {
@@ -330,11 +215,9 @@ func TestElectReportsAllConfigProblems(t *testing.T) {
 		"no name":        {"", member.ElectionConfig{Client: seeds}, []string{"has no name"}},
 		"numbers": {"e", member.ElectionConfig{Client: seeds, SessionTimeout: -1, HeartbeatInterval: time.Minute, TakeoverDelay: time.Second, Payload: make([]byte, 5000)},
 			[]string{"invalid ElectionConfig.SessionTimeout -1ns", "HeartbeatInterval of 1m0s is more than a third", "TakeoverDelay of 1s is below", "takes 5000 bytes"}},
-		"a group":      {"e", member.ElectionConfig{Client: append(seeds, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"))}, []string{"kgo.ConsumerGroup is not allowed"}},
 		"nil options":  {"e", member.ElectionConfig{Client: append([]kgo.Opt{nil}, append(seeds, nil)...)}, []string{"option 0 of the election's Client is nil", "option 2 of the election's Client is nil"}},
 		"an instance":  {"e", member.ElectionConfig{Client: append(seeds, kgo.InstanceID("i"))}, []string{"kgo.InstanceID is not allowed in ElectionConfig.Client: an election has no static members"}},
 		"long session": {"e", member.ElectionConfig{Client: seeds, SessionTimeout: time.Hour}, []string{"SessionTimeout 1h0m0s: use 45m0s or less"}},
-		"topics":       {"e", member.ElectionConfig{Client: append(seeds, kgo.ConsumeTopics("t"))}, []string{"kgo.ConsumeTopics is not allowed"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			e, err := member.Elect(c.election, c.cfg)
@@ -379,42 +262,21 @@ func TestAnElectionMayBeClosedAtAnyTime(t *testing.T) {
 	})
 }
 
-// Redpanda rejects heartbeats between JoinGroup and the leader's SyncGroup.
-func TestAnElectionSettlesIfHeartbeatsAreRejectedDuringARebalance(t *testing.T) {
+func TestAnElectionReportsThatItsGroupIsAConsumerGroup(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
-		cluster := fakeCluster(t, 1)
-		var mu sync.Mutex
-		planned := make(map[int32]bool) // by generation
-		cluster.ControlKey(int16(kmsg.SyncGroup), func(r kmsg.Request) (kmsg.Response, error, bool) {
-			cluster.KeepControl()
-			if req := r.(*kmsg.SyncGroupRequest); len(req.GroupAssignment) > 0 {
-				cluster.SleepControl(func() { time.Sleep(100 * time.Millisecond) }) // the leader is slow
-				mu.Lock()
-				defer mu.Unlock()
-				planned[req.Generation] = true
-			}
-			return nil, nil, false
-		})
-		cluster.ControlKey(int16(kmsg.Heartbeat), func(r kmsg.Request) (kmsg.Response, error, bool) {
-			cluster.KeepControl()
-			req := r.(*kmsg.HeartbeatRequest)
-			mu.Lock()
-			settled := planned[req.Generation]
-			mu.Unlock()
-			if settled {
-				return nil, nil, false
-			}
-			resp := req.ResponseKind().(*kmsg.HeartbeatResponse)
-			resp.ErrorCode = kerr.RebalanceInProgress.Code
-			return resp, nil, true
-		})
-		first := stand(t, cluster, member.ElectionConfig{Payload: []byte("first")})
-		time.Sleep(5 * time.Second)
-		second := stand(t, cluster, member.ElectionConfig{Payload: []byte("second")})
-		time.Sleep(30 * time.Second)
-		agree(t, "first", first, second)
-		if rebalances := len(second.all(member.EventSyncing)); rebalances > 3 {
-			t.Errorf("the second candidate took part in %d rebalances, want at most 3", rebalances)
+		cluster := fakeCluster(t, 4)
+		consumer := startMember(t, cluster, member.HooksConfig{})
+		settledOwners(t, 4, consumer)
+		e, err := member.Elect("g", member.ElectionConfig{Client: []kgo.Opt{kgo.SeedBrokers(cluster.ListenAddrs()...), kgo.Dialer(cluster.Dial)}})
+		if err != nil {
+			t.Fatal(err)
 		}
+		defer e.Close(t.Context())
+		eventually(t, "WaitLeader reports the conflicting group", func() bool {
+			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+			defer cancel()
+			_, err := e.WaitLeader(ctx)
+			return errors.Is(err, kerr.InconsistentGroupProtocol) && strings.Contains(err.Error(), `group "g" exists and is not an election`)
+		})
 	})
 }

@@ -77,6 +77,18 @@ func TestFailureSaysWhyTheProcessCannotJoin(t *testing.T) {
 	}
 }
 
+func TestAProcessWithoutBrokersSaysWhyAndCloses(t *testing.T) {
+	inGroup(t, func(t *testing.T, g *group) {
+		g.Refuse()
+		const want = `the coordinator of election "e" did not respond to JoinGroup`
+		a := g.start("a")
+		pass(session)
+		if err := a.Failure(); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want an error containing %q", err, want)
+		}
+	})
+}
+
 // No other member could decode a verdict that names a longer ID.
 func TestAMemberIDAboveTheLimitIsRejected(t *testing.T) {
 	for length, want := range map[int]bool{memberbytes.MaxElectionMemberID: false, memberbytes.MaxElectionMemberID + 1: true} {
