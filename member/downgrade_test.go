@@ -45,8 +45,8 @@ func TestAssignmentsOfAnotherVersionAreAccepted(t *testing.T) {
 					time.Sleep(5 * time.Second)
 				}
 				r := startRun(t, cluster, func(cfg *member.Config) {
-					cfg.Group, cfg.Protocols = "g", nil
-				}, ignore,
+					cfg.Protocols, cfg.CommitInterval = nil, time.Second
+				}, ignore, kgo.FetchMaxWait(5*time.Second),
 					kgo.SessionTimeout(45*time.Second), kgo.HeartbeatInterval(3*time.Second), kgo.RebalanceTimeout(time.Minute))
 				time.Sleep(2 * time.Minute)
 				rebalances := len(slices.DeleteFunc(r.copied(), func(e member.Event) bool { return e.Kind != member.EventAssigned }))

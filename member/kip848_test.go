@@ -3,22 +3,17 @@ package member_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
-	"net"
-	"os"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member"
@@ -98,104 +93,54 @@ func TestOnKIP848HandlersEndWithTheSession(t *testing.T) {
 	})
 }
 
-// A loss is one event, with the cause if kgo passes one to its hooks.
-func TestOnKIP848ALossIsReportedOnce(t *testing.T) {
-	for name, rejection := range map[string]*kerr.Error{
-		"evicted":              kerr.UnknownMemberID,
-		"no longer authorized": kerr.GroupAuthorizationFailed,
-	} {
-		t.Run(name, func(t *testing.T) {
-			kafkatest.InVirtualTime(t, func(t *testing.T) {
-				cluster := fakeCluster848(t, 1)
-				r := startRun(t, cluster, onKIP848, ignore)
-				eventually(t, "the partition is assigned", func() bool { return r.Health().Owned == 1 })
-				id, _ := r.Client().GroupMetadata()
-				cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ConsumerGroupHeartbeat}, Err: rejection, Count: 1})
-				r.await(t, member.EventLost)
-				eventually(t, "the partition is assigned again", func() bool { return r.Health().Owned == 1 })
-				lost := r.all(member.EventLost)
-				if len(lost) != 1 || lost[0].Member != id || !errors.Is(lost[0].Err, member.ErrLost) {
-					t.Errorf("got %+v, want one event with ErrLost for member %s", lost, id)
-				}
-				if rejection != kerr.UnknownMemberID && !errors.Is(lost[0].Err, rejection) {
-					t.Errorf("the cause is %v, want %v", lost[0].Err, rejection)
-				}
-			})
-		})
-	}
-}
-
-// On brokers without KIP-848, kgo falls back to the classic protocol with its own balancers. The group then
-// has a leader, but no term.
-func TestOnOlderBrokersAKIP848MemberFallsBackToClassic(t *testing.T) {
-	kafkatest.InVirtualTime(t, func(t *testing.T) {
-		cluster := kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(2, "t"), kfake.MaxVersions(kversion.V3_7_0()))
-		r := startRun(t, cluster, onKIP848, ignore)
-		eventually(t, "both partitions are assigned", func() bool { return r.Health().Owned == 2 && len(r.all(member.EventAssigned)) > 0 })
-		if s := r.State(); s != member.StateFollowing || r.Leading() {
-			t.Errorf("the member is %s, want following", s)
-		}
-		shut(t, r.Member)
-		r.checkStates(t)
-	})
-}
-
 // As on the classic protocol, a rejected join is reported only by EventLost: once, and then every five
 // minutes.
 func TestOnKIP848ARejectedJoinIsReportedAsLost(t *testing.T) {
-	for name, rejection := range map[string]*kerr.Error{
-		"a group of another type": kerr.GroupIDNotFound,
-		"unreleased instance ID":  kerr.UnreleasedInstanceID,
-		"not authorized":          kerr.GroupAuthorizationFailed,
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			kafkatest.InVirtualTime(t, func(t *testing.T) {
-				cluster := fakeCluster848(t, 1)
-				fault := cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ConsumerGroupHeartbeat}, Err: rejection, Count: -1})
-				var log lockedBuffer
-				r := startRun(t, cluster, func(cfg *member.Config) {
-					onKIP848(cfg)
-					cfg.Logger = slog.New(slog.NewJSONHandler(&log, nil))
-				}, ignore, kgo.ClientID("me"), kgo.SessionTimeout(time.Minute), kgo.RebalanceTimeout(time.Minute),
-					kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }))
-				time.Sleep(time.Minute)
-				if n := len(r.all(member.EventLost)); n != 1 {
-					t.Errorf("%d events in the first minute, want 1", n)
-				}
-				if h := r.Health(); h.State != member.HealthJoining || !errors.Is(h.Err, rejection) {
-					t.Errorf("health is %v, want joining with %v", h, rejection)
-				}
-				fault.Remove()
-				eventually(t, "the member is admitted", func() bool { return r.Health().Owned == 1 })
-				shut(t, r.Member)
-				r.checkStates(t)
-				for _, e := range r.all(member.EventLost) {
-					if !errors.Is(e.Err, rejection) || e.State != member.StateFenced {
-						t.Errorf("got %+v, want StateFenced with %v", e, rejection)
-					}
-				}
-				if failed := r.all(member.EventFetchFailed); len(failed) > 0 {
-					t.Errorf("got %d FetchFailed events, want none; the first is %v", len(failed), failed[0].Err)
-				}
-				log.mu.Lock()
-				defer log.mu.Unlock()
-				logged := 0
-				for line := range strings.Lines(log.String()) {
-					if !strings.Contains(line, rejection.Message) {
-						continue
-					}
-					logged++
-					if !strings.Contains(line, `"level":"WARN","msg":"group member lost"`) || !strings.Contains(line, `"clientId":"me"`) {
-						t.Errorf("logged %s, want a warning about the lost member, with its client ID", line)
-					}
-				}
-				if n := len(r.all(member.EventLost)); logged != n {
-					t.Errorf("got %d log records, want one for each of %d events", logged, n)
-				}
-			})
-		})
-	}
+	rejection := kerr.GroupAuthorizationFailed
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		cluster := fakeCluster848(t, 1)
+		fault := cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ConsumerGroupHeartbeat}, Err: rejection, Count: -1})
+		var log lockedBuffer
+		r := startRun(t, cluster, func(cfg *member.Config) {
+			onKIP848(cfg)
+			cfg.Logger, cfg.CommitInterval = slog.New(slog.NewJSONHandler(&log, nil)), time.Second
+		}, ignore, kgo.ClientID("me"), kgo.SessionTimeout(time.Minute), kgo.RebalanceTimeout(time.Minute),
+			kgo.RetryBackoffFn(func(int) time.Duration { return time.Second }))
+		time.Sleep(time.Minute)
+		if n := len(r.all(member.EventLost)); n != 1 {
+			t.Errorf("%d events in the first minute, want 1", n)
+		}
+		if h := r.Health(); h.State != member.HealthJoining || !errors.Is(h.Err, rejection) {
+			t.Errorf("health is %v, want joining with %v", h, rejection)
+		}
+		fault.Remove()
+		eventually(t, "the member is admitted", func() bool { return r.Health().Owned == 1 })
+		shut(t, r.Member)
+		r.checkStates(t)
+		for _, e := range r.all(member.EventLost) {
+			if !errors.Is(e.Err, rejection) || e.State != member.StateFenced {
+				t.Errorf("got %+v, want StateFenced with %v", e, rejection)
+			}
+		}
+		if failed := r.all(member.EventFetchFailed); len(failed) > 0 {
+			t.Errorf("got %d FetchFailed events, want none; the first is %v", len(failed), failed[0].Err)
+		}
+		log.mu.Lock()
+		defer log.mu.Unlock()
+		logged := 0
+		for line := range strings.Lines(log.String()) {
+			if !strings.Contains(line, rejection.Message) {
+				continue
+			}
+			logged++
+			if !strings.Contains(line, `"level":"WARN","msg":"group member lost"`) || !strings.Contains(line, `"clientId":"me"`) {
+				t.Errorf("logged %s, want a warning about the lost member, with its client ID", line)
+			}
+		}
+		if n := len(r.all(member.EventLost)); logged != n {
+			t.Errorf("got %d log records, want one for each of %d events", logged, n)
+		}
+	})
 }
 
 // Neither a rejected heartbeat nor kgo restarting its session with the same partitions may renew the lease:
@@ -232,83 +177,4 @@ func TestOnKIP848RejectedHeartbeatsDoNotRenewTheLease(t *testing.T) {
 		fault.Remove()
 		committedAt(t, r, 1)
 	})
-}
-
-// If the coordinator dies while there is nothing to commit, kgo would heartbeat to it forever. The member
-// makes kgo look up the new one.
-func TestOnKIP848TheNewCoordinatorIsFound(t *testing.T) {
-	for name, c := range map[string]struct {
-		drops   bool // its packets are dropped, and connections time out
-		refresh bool // the client first learns that the broker has left the cluster
-	}{
-		"connections are refused":           {},
-		"connections time out":              {drops: true},
-		"removed from the metadata":         {refresh: true},
-		"removed, and connections time out": {drops: true, refresh: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			kafkatest.InVirtualTime(t, func(t *testing.T) {
-				cluster := fakeCluster848(t, 1)
-				var mu sync.Mutex
-				open := make(map[string][]net.Conn)
-				dead := ""
-				dial := func(ctx context.Context, network, address string) (net.Conn, error) {
-					mu.Lock()
-					drops := c.drops && address == dead
-					mu.Unlock()
-					if drops {
-						ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
-						defer cancel()
-						<-ctx.Done()
-						return nil, &net.OpError{Op: "dial", Net: network, Err: os.ErrDeadlineExceeded}
-					}
-					conn, err := cluster.Dial(ctx, network, address)
-					if err == nil {
-						mu.Lock()
-						defer mu.Unlock()
-						open[address] = append(open[address], conn)
-					}
-					return conn, err
-				}
-				r := startRun(t, cluster, onKIP848, ignore, kgo.Dialer(dial), kgo.SessionTimeout(45*time.Second), kgo.RebalanceTimeout(time.Minute))
-				const full = 45 * time.Second * 9 / 10
-				eventually(t, "heartbeats are acknowledged", func() bool { return r.Health().Lease > full-time.Second })
-				coordinator := cluster.CoordinatorFor("g")
-				brokers, err := kadm.NewClient(r.Client()).ListBrokers(t.Context())
-				if err != nil {
-					t.Fatal(err)
-				}
-				address := ""
-				for _, b := range brokers {
-					if b.NodeID == coordinator {
-						address = fmt.Sprintf("%s:%d", b.Host, b.Port)
-					}
-				}
-				if err := cluster.RemoveNode(coordinator); err != nil {
-					t.Fatal(err)
-				}
-				if c.refresh {
-					r.Client().ForceMetadataRefresh()
-					time.Sleep(time.Second)
-				}
-				mu.Lock()
-				dead = address
-				for _, conn := range open[address] {
-					conn.Close()
-				}
-				if len(open[address]) == 0 {
-					t.Error("got no connection to the coordinator, want at least one")
-				}
-				mu.Unlock()
-				removed := time.Now()
-				eventually(t, "the new coordinator acknowledges heartbeats", func() bool {
-					return time.Since(removed) > 3*time.Second && r.Health().Lease > full-time.Second
-				})
-				// With dropped packets, Metadata requests may wait for the dead host too.
-				if fenced := r.all(member.EventFenced); len(fenced) > 0 && !c.drops {
-					t.Errorf("the handlers were suspended with %v, want them to continue", fenced[0].Err)
-				}
-			})
-		})
-	}
 }

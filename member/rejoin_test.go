@@ -264,6 +264,11 @@ func TestAfterAFallbackAnEvictedMemberRestartsAtTheCommittedOffset(t *testing.T)
 		if failed := r.all(member.EventCommitFailed); len(failed) > 3 {
 			t.Errorf("%d commits failed, want at most 3; the last error is %v", len(failed), failed[len(failed)-1].Err)
 		}
+		if s := r.State(); s != member.StateFollowing || r.Leading() { // the group has a leader, but no term
+			t.Errorf("the member is %s, want following", s)
+		}
+		shut(t, r.Member)
+		r.checkStates(t)
 	})
 }
 

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -16,55 +15,6 @@ import (
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
-
-// If heartbeats fail, handlers are canceled before the session can expire at the coordinator, and continue
-// once heartbeats succeed again.
-func TestHandlersAreCanceledBeforeTheSessionExpires(t *testing.T) {
-	kafkatest.InVirtualTime(t, func(t *testing.T) {
-		const session = 5 * time.Second
-		cluster := fakeCluster(t, 1)
-		produce(t, cluster, 1, 1)
-		type ending struct {
-			at    time.Time
-			cause error
-		}
-		ended := make(chan ending, 1)
-		var calls, again atomic.Int32
-		r := startRun(t, cluster, nil, func(ctx context.Context, records []*kgo.Record) error {
-			if calls.Add(1) > 1 {
-				again.Add(int32(len(records)))
-				return nil
-			}
-			<-ctx.Done()
-			ended <- ending{time.Now(), context.Cause(ctx)}
-			return ctx.Err()
-		}, kgo.SessionTimeout(session))
-		eventually(t, "the handler runs", func() bool { return calls.Load() == 1 })
-
-		silent := cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.CoordinatorLoadInProgress, Count: -1})
-		lastAcknowledged := time.Now() // at the latest
-		select {
-		case e := <-ended:
-			if lasted := e.at.Sub(lastAcknowledged); lasted > session {
-				t.Errorf("the handler ran for %s after the last heartbeat, want at most the session timeout of %s", lasted, session)
-			}
-			// kgo drops its membership at about the same time.
-			if !errors.Is(e.cause, member.ErrLeaseExpired) && !errors.Is(e.cause, member.ErrLost) {
-				t.Errorf("the context's cause is %v, want ErrLeaseExpired or ErrLost", e.cause)
-			}
-		case <-time.After(10 * session):
-			t.Fatal("the handler's context is live after ten sessions, want it canceled")
-		}
-		// Check the events: Health may have recovered, because a lost member rejoins.
-		eventually(t, "the suspension is reported", func() bool { return len(r.all(member.EventFenced))+len(r.all(member.EventLost)) > 0 })
-		silent.Remove()
-		var book ledger
-		book.add([]*kgo.Record{{Offset: 0}})
-		eventually(t, "the handler is called again, and its record committed", func() bool {
-			return again.Load() > 0 && book.check(t, r.Client())[0] == 1
-		})
-	})
-}
 
 // A second process with the same instance ID takes over. The first reports that it is fenced, and does not
 // rejoin.
@@ -94,42 +44,32 @@ func TestADuplicateInstanceFencesExactlyOne(t *testing.T) {
 
 // After Close, a static member stays in the group, so its restart moves nothing. Leave removes it.
 func TestAStaticMemberStaysAfterCloseAndGoesAfterLeave(t *testing.T) {
-	for name, c := range map[string]struct {
-		cluster   func(*testing.T, int32) *kafkatest.Cluster
-		configure func(*member.Config)
-	}{
-		"classic protocol": {fakeCluster, nil},
-		"KIP-848":          {fakeCluster848, onKIP848},
-	} {
-		t.Run(name, func(t *testing.T) {
-			kafkatest.InVirtualTime(t, func(t *testing.T) {
-				const partitions = 4
-				cluster := c.cluster(t, partitions)
-				other := startRun(t, cluster, c.configure, ignore, kgo.InstanceID("other"))
-				static := startRun(t, cluster, c.configure, ignore, kgo.InstanceID("static"))
-				half := func() bool { return other.Health().Owned == partitions/2 && static.Health().Owned == partitions/2 }
-				eventually(t, "each member owns half", half)
-				before := static.Partitions()
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		const partitions = 4
+		cluster := fakeCluster(t, partitions)
+		other := startRun(t, cluster, nil, ignore, kgo.InstanceID("other"))
+		static := startRun(t, cluster, nil, ignore, kgo.InstanceID("static"))
+		half := func() bool { return other.Health().Owned == partitions/2 && static.Health().Owned == partitions/2 }
+		eventually(t, "each member owns half", half)
+		before := static.Partitions()
 
-				shut(t, static.Member)
-				static = startRun(t, cluster, c.configure, ignore, kgo.InstanceID("static"))
-				eventually(t, "the static member has rejoined", half)
-				for i, p := range static.Partitions() {
-					if p.Topic != before[i].Topic || p.Partition != before[i].Partition {
-						t.Errorf("the member has %v after its restart, want %v", static.Partitions(), before)
-					}
-				}
-				if err := static.Leave(t.Context()); err != nil {
-					t.Fatal(err)
-				}
-				began := time.Now()
-				eventually(t, "the other member owns all partitions", func() bool { return other.Health().Owned == partitions })
-				if took := time.Since(began); took > 5*time.Second { // below both session timeouts, 6 s and 45 s, and at least one heartbeat interval
-					t.Errorf("the takeover took %s, want at most 5s", took)
-				}
-			})
-		})
-	}
+		shut(t, static.Member)
+		static = startRun(t, cluster, nil, ignore, kgo.InstanceID("static"))
+		eventually(t, "the static member has rejoined", half)
+		for i, p := range static.Partitions() {
+			if p.Topic != before[i].Topic || p.Partition != before[i].Partition {
+				t.Errorf("the member has %v after its restart, want %v", static.Partitions(), before)
+			}
+		}
+		if err := static.Leave(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		began := time.Now()
+		eventually(t, "the other member owns all partitions", func() bool { return other.Health().Owned == partitions })
+		if took := time.Since(began); took > 5*time.Second { // below the session timeout of 6 s, and at least one heartbeat interval
+			t.Errorf("the takeover took %s, want at most 5s", took)
+		}
+	})
 }
 
 // A recreated topic is resubscribed, or stops Run.

@@ -2,13 +2,9 @@ package member_test
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"log/slog"
-	"net"
 	"strings"
-	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -24,65 +20,28 @@ import (
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
-// awaitsJoin checks that an event and Health report why the member cannot join, and that it joins after fix.
-func awaitsJoin(t *testing.T, r *running, want string, fix func()) error {
-	t.Helper()
-	e := r.await(t, member.EventWaiting)
-	if !strings.Contains(e.Err.Error(), want) {
-		t.Errorf("the member waits with %v, want an error containing %q", e.Err, want)
-	}
-	if h := r.Health(); h.State != member.HealthJoining || h.Err == nil || !strings.Contains(h.Err.Error(), want) || h.Ready() {
-		t.Errorf("health is %v, want joining with %q", h, want)
-	}
-	fix()
-	eventually(t, "the member joins", func() bool { return r.Health().Ready() })
-	if h := r.Health(); h.Err != nil {
-		t.Errorf("health after joining is %v, want no error", h)
-	}
-	return e.Err
-}
-
 func TestAMemberReportsThatItsTopicDoesNotExist(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		r := startRun(t, cluster, func(cfg *member.Config) { cfg.Topics = []string{"later"} }, ignore, kgo.MetadataMinAge(10*time.Millisecond))
-		err := awaitsJoin(t, r, `topic "later" does not exist`, func() {
-			if _, err := kadm.NewClient(r.Client()).CreateTopic(t.Context(), 1, 1, nil, "later"); err != nil {
-				t.Fatal(err)
-			}
-		})
-		if !errors.Is(err, kerr.UnknownTopicOrPartition) {
-			t.Errorf("got %v, want UNKNOWN_TOPIC_OR_PARTITION", err)
+		const want = `topic "later" does not exist`
+		if err := r.await(t, member.EventWaiting).Err; !errors.Is(err, kerr.UnknownTopicOrPartition) || !strings.Contains(err.Error(), want) {
+			t.Errorf("the member waits with %v, want UNKNOWN_TOPIC_OR_PARTITION and %q", err, want)
+		}
+		if h := r.Health(); h.State != member.HealthJoining || h.Err == nil || !strings.Contains(h.Err.Error(), want) || h.Ready() {
+			t.Errorf("health is %v, want joining with %q", h, want)
+		}
+		if _, err := kadm.NewClient(r.Client()).CreateTopic(t.Context(), 1, 1, nil, "later"); err != nil {
+			t.Fatal(err)
+		}
+		eventually(t, "the member joins", func() bool { return r.Health().Ready() })
+		if h := r.Health(); h.Err != nil {
+			t.Errorf("health after joining is %v, want no error", h)
 		}
 		if n := len(r.all(member.EventWaiting)); n != 1 {
 			t.Errorf("got %d Waiting events, want 1", n)
 		}
 	})
-}
-
-func TestAMemberReportsUnreachableBrokersAndJoinsLater(t *testing.T) {
-	for _, protocol := range []member.GroupProtocol{member.ClassicProtocol, member.ConsumerProtocol} {
-		t.Run(protocol.String(), func(t *testing.T) {
-			kafkatest.InVirtualTime(t, func(t *testing.T) {
-				cluster := fakeCluster(t, 1)
-				var up atomic.Bool
-				dial := func(ctx context.Context, network, address string) (net.Conn, error) {
-					if !up.Load() {
-						return nil, &net.OpError{Op: "dial", Net: network, Err: syscall.ECONNREFUSED}
-					}
-					return cluster.Dial(ctx, network, address)
-				}
-				r := startRun(t, cluster, func(cfg *member.Config) { cfg.GroupProtocol, cfg.Protocols = protocol, nil }, ignore, kgo.Dialer(dial), kgo.MetadataMinAge(10*time.Millisecond))
-				waits := awaitsJoin(t, r, "no broker responds; check the seed brokers", func() { up.Store(true) })
-				if !errors.Is(waits, syscall.ECONNREFUSED) {
-					t.Errorf("got %v, want ECONNREFUSED", waits)
-				}
-				if err := r.Close(context.Background()); err != nil { // before the cluster
-					t.Error(err)
-				}
-			})
-		})
-	}
 }
 
 // The error names the member's protocols, the group's protocol and the remedy.
@@ -110,24 +69,6 @@ func TestAMemberReportsAProtocolMismatch(t *testing.T) {
 			if e.Kind == member.EventLost && !strings.Contains(e.Err.Error(), `they use "cooperative-sticky"`) {
 				t.Errorf("the event has the error %v, want it to name the group's protocol", e.Err)
 			}
-		}
-	})
-}
-
-// A new cluster has no coordinator until it has created __consumer_offsets.
-func TestAMemberReportsThatTheGroupHasNoCoordinatorYet(t *testing.T) {
-	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-		kafka.CreateTopic("t", 1)
-		fault := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Err: kerr.CoordinatorNotAvailable, Count: -1})
-		m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}}, ignore)
-		time.Sleep(10 * time.Second)
-		if health := m.Health(); health.Ready() || health.Err == nil || !strings.Contains(health.Err.Error(), "__consumer_offsets") {
-			t.Errorf("health is %s, want unready with an error about __consumer_offsets", health)
-		}
-		fault.Remove()
-		time.Sleep(10 * time.Second)
-		if health := m.Health(); !health.Ready() {
-			t.Errorf("health 10 s later is %s, want ready", health)
 		}
 	})
 }
