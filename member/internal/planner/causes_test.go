@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
@@ -80,5 +82,23 @@ func TestTheReasonListsOnlyTheFirstCauses(t *testing.T) {
 	l.rebalance(4, members...)
 	if got, want := l.planned().Reason, "joined h; and 4 more"; !strings.HasSuffix(got, want) {
 		t.Errorf("got reason %q, want it to end with %q", got, want)
+	}
+}
+
+func TestAChangedRackIsACause(t *testing.T) {
+	l := newLeader(t, Config{})
+	in := func(rack string) joinedMember {
+		return joined("me", (&kmsg.ConsumerMemberMetadata{Version: 3, Topics: []string{"t"}, Rack: &rack}).AppendTo(nil))
+	}
+	l.rebalance(1, in("a"))
+	l.wantReason(`traits me: rack "b" instead of "a"`, 1, in("b"))
+}
+
+func TestAnIsolatedMemberIsACauseOnlyWhenItJoinsOrLeaves(t *testing.T) {
+	l := newLeader(t, Config{})
+	l.protocol = cooperative(fixed(&owners{"me": {0}}))
+	l.rebalance(1, l.member("me", 0), l.member("you"))
+	for _, you := range []joinedMember{joined("you", unreadable), joined("you", unreadable), l.member("you")} {
+		l.wantReason("unknown", 1, l.member("me", 0), you)
 	}
 }

@@ -84,3 +84,14 @@ func TestAFallbackLastsForOneRebalance(t *testing.T) {
 	wantShare(t, got, "me", 3)
 	wantShare(t, got, "you", 3)
 }
+
+// A member that missed a generation still claims partitions that have moved on.
+func TestAnOutdatedClaimDoesNotRecomputeAPlan(t *testing.T) {
+	l, wantCalls := countingLeader(t, nil)
+	l.protocol = cooperative(fixed(&owners{"me": {0}, "you": {1}}))
+	late := l.member("you", 0)
+	l.generation++
+	wantOwners(t, l.rebalance(2, l.member("me", 0, 1), late), owners{"me": {0}, "you": nil})
+	wantOwners(t, l.rebalance(2, l.member("me", 0), late), owners{"me": {0}, "you": {1}})
+	wantCalls(1)
+}

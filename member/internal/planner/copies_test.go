@@ -24,7 +24,7 @@ type scrambler struct {
 	kept []func()
 }
 
-// keep has *value scrambled at each later call of scramble.
+// keep has *value scrambled at the next call of scramble.
 func keep[T any](v *scrambler, value *T) {
 	if v != nil {
 		v.kept = append(v.kept, func() { scrambletest.Scramble(v.r, value) })
@@ -36,6 +36,7 @@ func (v *scrambler) scramble() {
 		for _, f := range v.kept {
 			f()
 		}
+		v.kept = nil
 	}
 }
 
@@ -85,7 +86,7 @@ func randomRebalances(t *testing.T, seed uint64, v *scrambler, seen map[string]i
 	})
 	assignor = []assign.Assignor{assignor, assign.Partial(assignor), assign.LimitMoves(assignor, 2), inner}[r.IntN(4)]
 
-	l := &leader{t: t, protocol: cooperative(assignor), passive: r.IntN(5) == 0}
+	l := &leader{t: t, protocol: cooperative(assignor), settings: settings, passive: r.IntN(5) == 0}
 	l.protocol.Cooperative = r.IntN(4) > 0
 	l.planner = newPlanner(cfg, func(e events.Event) {
 		record("OnEvent", []any{e.Kind, e.Err, e.Causes})

@@ -73,3 +73,32 @@ func TestPlanDataAndWarmUpsShareTheSizeLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAPartialAssignorLeavesPartitionsUnassigned(t *testing.T) {
+	target := owners{"me": {0}}
+	for _, c := range []struct {
+		assignor        assign.Assignor
+		want, fallbacks int
+	}{{assign.Partial(fixed(&target)), 1, 0}, {fixed(&target), 3, 1}} {
+		l := newLeader(t, Config{})
+		l.protocol, target = cooperative(c.assignor), owners{"me": {0}}
+		got := l.rebalance(3, l.member("me"))
+		wantCount(t, got, c.want)
+		target = owners{"nobody": {0}}
+		wantOwners(t, l.rebalance(3, l.member("me", got["me"]...)), got)
+		if got := l.eventsOf(events.Fallback); len(got) != c.fallbacks+1 {
+			t.Errorf("got Fallback events %v, want %d", got, c.fallbacks+1)
+		}
+	}
+}
+
+func TestTheLeaderAnnouncesItselfOnlyOnRequest(t *testing.T) {
+	for announce, want := range map[bool][2]string{false: {}, true: {"me", "first"}} {
+		l := newLeader(t, Config{})
+		l.announce = func() bool { return announce }
+		got, err := groupmeta.DecodeAssignment(l.sync(2, l.member("me"), l.member("you"))["you"])
+		if err != nil || [2]string{got.Leader, got.Reason} != want {
+			t.Errorf("got %+v and error %v, want the leader and reason %q", got, err, want)
+		}
+	}
+}

@@ -49,6 +49,15 @@ func TestMembersKeepTheirPartitionsIfUserCodeFails(t *testing.T) {
 		"Weights times out":   {cfg: weights(func(context.Context) []float64 { time.Sleep(time.Hour); return nil }), want: "without weights: Weights did not return within 7.5s"},
 		"weights are invalid": {cfg: weights(func(context.Context) []float64 { return []float64{-1} }), want: "weight -1"},
 
+		"measuring times out": {cfg: Config{Measured: func(_ context.Context, g assign.Group, a assign.Assignor) (assign.Group, assign.Assignor, error) {
+			time.Sleep(time.Hour)
+			return g, a, nil
+		}}, want: "without weights: Weights did not return within 7.5s"},
+
+		"OnPlan sends too much data": {cfg: onPlan(func(_ context.Context, p *assign.Plan) error {
+			p.Data = map[string][]byte{"me": make([]byte, 2<<10+1)}
+			return nil
+		}), want: "at most 2048"},
 		"OnPlan vetoes":    {cfg: onPlan(func(context.Context, *assign.Plan) error { return fmt.Errorf("too much: %w", ErrVeto) }), kind: events.Vetoed, want: "too much"},
 		"OnPlan fails":     {cfg: onPlan(func(context.Context, *assign.Plan) error { return errors.New("no") }), want: "OnPlan failed: no"},
 		"OnPlan panics":    {cfg: onPlan(func(context.Context, *assign.Plan) error { panic("boom") }), want: "OnPlan panicked: boom"},
@@ -169,7 +178,7 @@ func TestReplicaRacksComeFromTheClientsMetadata(t *testing.T) {
 		Topics: func() map[string]kgo.TopicMetadata {
 			return map[string]kgo.TopicMetadata{"t": {Partitions: []kgo.PartitionMetadata{
 				{Partition: 0, Leader: 2, Replicas: []int32{1, 2, 3}},
-				{Partition: 7, Leader: 1, Replicas: []int32{1}}, // beyond the count that is assigned
+				{Partition: 2, Leader: 1, Replicas: []int32{1}}, // beyond the count that is assigned
 			}}}
 		},
 		Brokers: func() map[int32]kgo.BrokerMetadata {
@@ -204,9 +213,9 @@ func TestTopicsWithoutPartitionsAreNotSent(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			fixed := assign.Assignment{"me": {{Topic: "t"}}, "you": inT(0, 1)}
+			own := assign.Assignment{"me": {{Topic: "t"}}, "you": inT(0, 1)}
 			l := newLeader(t, Config{OnPlan: onPlan})
-			l.protocol = cooperative(assign.New("fixed", func(assign.Group) (assign.Plan, error) { return assign.Plan{Assignment: fixed}, nil }))
+			l.protocol = cooperative(assign.New("fixed", func(assign.Group) (assign.Plan, error) { return assign.Plan{Assignment: own}, nil }))
 			got := l.rebalance(2, l.member("me", 1), l.member("you", 0))
 			wantShare(t, l.rebalance(2, l.member("me"), l.member("you", got["you"]...)), "you", 2)
 			for _, e := range l.eventsOf(events.Planned) {
@@ -216,8 +225,8 @@ func TestTopicsWithoutPartitionsAreNotSent(t *testing.T) {
 					}
 				}
 			}
-			if len(fixed["me"]) != 1 {
-				t.Errorf("the assignor's plan became %v, want it unchanged", fixed)
+			if len(own["me"]) != 1 {
+				t.Errorf("the assignor's plan became %v, want it unchanged", own)
 			}
 		})
 	}

@@ -51,10 +51,11 @@ func TestAHoldExpiresDespiteOtherRebalances(t *testing.T) {
 		l := newLeader(t, Config{Hold: Hold{For: time.Minute}})
 		me := l.rebalance(4, l.member("me"), static("i", l.member("s")))["me"]
 		wantCount(t, l.rebalance(4, l.member("me", me...)), 2)
-		l.wantFollowUp(true)
+		l.wantFollowUpsAfter(time.Minute)
 		time.Sleep(59 * time.Second)
 		wantCount(t, l.rebalance(4, l.member("me", me...)), 2)
-		time.Sleep(2 * time.Second)
+		l.wantFollowUpsAfter(time.Second)
+		time.Sleep(time.Second)
 		wantCount(t, l.rebalance(4, l.member("me", me...)), 4)
 	})
 }
@@ -174,5 +175,38 @@ func TestAReservationEndsWhenAnotherMemberClaimsThePartition(t *testing.T) {
 	giveTo = "b2"
 	if got := l.rebalance(3, l.pod("me", "p0", 0), c, l.pod("b2", "p1"))["b2"]; len(got) > 0 {
 		t.Errorf("the member that returned got %v, want nothing until c has revoked it", got)
+	}
+}
+
+func TestTheLeaderRebalancesWhenTheFirstHoldExpires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLeader(t, holdPods)
+		l.rebalance(3, l.pod("me", "p0", 0), l.pod("b", "p1", 1), l.pod("c", "p2", 2))
+		l.rebalance(3, l.pod("me", "p0", 0), l.pod("c", "p2", 2))
+		time.Sleep(20 * time.Second)
+		wantOwners(t, l.rebalance(3, l.pod("me", "p0", 0)), owners{"me": {0}})
+		l.wantFollowUpsAfter(40 * time.Second)
+		l.wantReason("restarted b2; joined d", 3, l.pod("me", "p0", 0), l.pod("b2", "p1"), l.pod("d", "p3"))
+	})
+}
+
+// That member has nothing to revoke, so it would never rejoin.
+func TestTheLeaderRebalancesForPartitionsThatMoveAwayFromAMemberThatReturned(t *testing.T) {
+	for _, then := range []owners{{"me": {0, 1}}, {"me": {0}, "b2": {1}}} {
+		l, target := newLeader(t, holdPods), owners{"me": {0}, "b": {1}}
+		l.protocol = cooperative(fixed(&target))
+		l.rebalance(2, l.pod("me", "p0"), l.pod("b", "p1"))
+		target = then
+		got := l.rebalance(2, l.pod("me", "p0", 0), l.pod("b2", "p1"))
+		wantOwners(t, got, owners{"me": {0}, "b2": then["b2"]})
+		l.wantFollowUp(got.count() < 2)
+	}
+}
+
+func TestAMemberThatBecomesUnreadableHasNotDeparted(t *testing.T) {
+	l := newLeader(t, holdPods)
+	l.rebalance(2, l.pod("me", "p0", 0), l.pod("b", "p1", 1))
+	for _, want := range []owners{{"me": {0}, "b": nil}, {"me": {0, 1}, "b": nil}} {
+		wantOwners(t, l.rebalance(2, l.pod("me", "p0", 0), joined("b", unreadable)), want)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"reflect"
+	"slices"
 	"testing"
 	"time"
 
@@ -24,6 +25,9 @@ type leader struct {
 	planner    *Planner
 	protocol   groupmeta.Protocol
 	passive    bool // as member.Balancer
+	settings   kgox.Settings
+	client     *kgo.Client // may be nil
+	announce   func() bool // may be nil
 	generation int32
 	events     []events.Event
 
@@ -66,7 +70,7 @@ func newPlanner(cfg Config, onEvent func(events.Event)) *Planner {
 
 // newLeader returns a leader that uses assign.Balanced cooperatively.
 func newLeader(t *testing.T, cfg Config) *leader {
-	l := &leader{t: t, protocol: cooperative(assign.Balanced{})}
+	l := &leader{t: t, protocol: cooperative(assign.Balanced{}), settings: settings}
 	l.planner = newPlanner(cfg, func(e events.Event) { l.events = append(l.events, e) })
 	return l
 }
@@ -119,8 +123,9 @@ func (l *leader) sync(partitions int32, members ...joinedMember) map[string][]by
 	l.t.Helper()
 	l.generation++
 	r := l.planner.Begin(Input{
-		Protocol: l.protocol, Previous: l.adopted, Settings: settings, Reasons: l.reasons, Recompute: l.reasons != nil,
-		Unrevoked: !l.protocol.Cooperative && l.adopted == nil && !l.passive, Passive: l.passive,
+		Protocol: l.protocol, Previous: l.adopted, Settings: l.settings, Reasons: l.reasons, Recompute: l.reasons != nil,
+		Unrevoked: !l.protocol.Cooperative && (l.adopted == nil || l.adopted.Protocol().Cooperative) && !l.passive,
+		Passive:   l.passive, Client: l.client, Announce: l.announce,
 	})
 	for topic := range r.Read(members) {
 		if topic != "t" {
@@ -165,6 +170,25 @@ func (l *leader) wantFollowUp(want bool) {
 	if got := l.adopted.FollowUps(time.Second); len(got) > 0 != want {
 		l.t.Errorf("generation %d: got follow-ups %v, want any: %t", l.generation, got, want)
 	}
+}
+
+// wantFollowUpsAfter checks when the leader triggers rebalances, with a heartbeat interval of 1s.
+func (l *leader) wantFollowUpsAfter(want ...time.Duration) {
+	l.t.Helper()
+	if got := l.adopted.FollowUps(time.Second); !slices.EqualFunc(got, want, func(f FollowUp, d time.Duration) bool { return f.After == d }) {
+		l.t.Errorf("generation %d: got follow-ups %v, want them after %v", l.generation, got, want)
+	}
+}
+
+// fixed returns an assignor that assigns *target, whatever the group is.
+func fixed(target *owners) assign.Assignor {
+	return assign.New("fixed", func(assign.Group) (assign.Plan, error) {
+		plan := assign.Plan{Assignment: assign.Assignment{}}
+		for id, list := range *target {
+			plan.Assignment[id] = inT(list...)
+		}
+		return plan, nil
+	})
 }
 
 func wantOwners(t *testing.T, got, want owners) {

@@ -97,3 +97,42 @@ func TestInvalidClaimsAreDroppedIndividually(t *testing.T) {
 		t.Errorf("got %v, want no Isolated or Fallback event", got)
 	}
 }
+
+// Members revoke their partitions only after the SyncGroup of that rebalance.
+func TestNoPartitionGetsTwoOwnersInTheSwitchToAnEagerProtocol(t *testing.T) {
+	withheld, moved := owners{"me": {0}, "you": nil}, owners{"me": {0}, "you": {1}}
+	for name, steps := range map[string][]struct {
+		claims []int32 // of me
+		want   owners
+	}{
+		"with claims":      {{[]int32{0, 1}, withheld}, {[]int32{0}, moved}},
+		"without claims":   {{nil, withheld}, {nil, moved}},
+		"SyncGroup missed": {{[]int32{0, 1}, withheld}, {[]int32{0, 1}, withheld}, {[]int32{0}, moved}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLeader(t, Config{})
+			l.rebalance(2, l.member("me"))
+			l.protocol = eager(fixed(&moved))
+			for _, step := range steps {
+				wantOwners(t, l.rebalance(2, l.member("me", step.claims...), l.member("you")), step.want)
+				l.wantFollowUp(step.want.count() < 2)
+			}
+		})
+	}
+}
+
+func TestAnEagerGroupMovesPartitionsInOneRebalance(t *testing.T) {
+	l := newLeader(t, Config{})
+	l.protocol = eager(assign.Balanced{})
+	l.rebalance(4, l.member("me"))
+	l.wantFollowUp(false)
+	wantCount(t, l.rebalance(4, l.member("me", 0, 1, 2, 3), l.member("you")), 4)
+	l.wantFollowUp(false)
+}
+
+// It could not trigger the rebalance that assigns them.
+func TestAPassiveLeaderWithholdsNothingForAnIsolatedMember(t *testing.T) {
+	l := newLeader(t, Config{})
+	l.passive = true
+	wantShare(t, l.rebalance(4, l.member("me"), joined("bad", unreadable)), "me", 4)
+}

@@ -146,3 +146,21 @@ func TestARefusedPartitionMovesWithinTheConstraints(t *testing.T) {
 		})
 	}
 }
+
+// Member a owns partitions 0 to 2 and refuses 0, which the assignor ignores.
+func TestARefusedPartitionGoesToTheMemberWithTheFewestAndKeepsTheGroupBalanced(t *testing.T) {
+	for name, c := range map[string]struct{ planned, want owners }{
+		"fewest":               {owners{"a": {0, 1, 2}, "b": {3, 4}, "c": {5}}, owners{"a": {1, 2}, "b": {3, 4}, "c": {0, 5}}},
+		"tie":                  {owners{"a": {0, 1, 2}, "b": {3}, "c": {4}}, owners{"a": {1, 2}, "b": {0, 3}, "c": {4}}},
+		"instead of a move":    {owners{"a": {0}, "b": {1}, "c": {2, 3}}, owners{"a": {1}, "b": {0}, "c": {2, 3}}},
+		"no move to replace":   {owners{"a": {0}, "b": {3}, "c": {1, 2}}, owners{"a": nil, "b": {0, 3}, "c": {1, 2}}},
+		"balanced with a move": {owners{"a": {0, 2}, "b": {1}, "c": {3, 4}}, owners{"a": {2}, "b": {0, 1}, "c": {3, 4}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLeader(t, Config{HonorRefusals: true})
+			l.protocol, l.passive = eager(fixed(&c.planned)), true
+			a := l.memberWith("a", memberbytes.Traits{Labels: map[string]string{"groupkit.refused": `{"t":[0]}`}}, 0, 1, 2)
+			wantOwners(t, l.rebalance(int32(c.planned.count()), a, l.member("c"), l.member("b")), c.want)
+		})
+	}
+}

@@ -1,6 +1,8 @@
 package planner
 
 import (
+	"context"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -15,9 +17,14 @@ import (
 // preparing returns a member with a WarmUp of one minute that owns nothing.
 func (l *leader) preparing(id string, traits memberbytes.Traits, warming ...memberbytes.WarmUp) joinedMember {
 	l.t.Helper()
+	return l.preparingFor(time.Minute, id, traits, warming...)
+}
+
+func (l *leader) preparingFor(warmUp time.Duration, id string, traits memberbytes.Traits, warming ...memberbytes.WarmUp) joinedMember {
+	l.t.Helper()
 	userData, err := groupmeta.EncodeTraits(traits)
 	if err == nil {
-		userData, err = memberbytes.AddJoinNote(userData, memberbytes.JoinNote{Warms: true, Warming: warming, WarmUpMillis: 60_000}, -1)
+		userData, err = memberbytes.AddJoinNote(userData, memberbytes.JoinNote{Warms: true, Warming: warming, WarmUpMillis: int32(warmUp.Milliseconds())}, -1)
 	}
 	if err != nil {
 		l.t.Fatal(err)
@@ -60,5 +67,129 @@ func TestAPassiveLeaderDoesNotDivertAPartitionToFinishItsWarmUp(t *testing.T) {
 	r.Balance(map[string]int32{"t": 1})
 	if got := r.Sent().Assignment["me"]; len(got) != 1 || !slices.Equal(got[0].Partitions, []int32{0}) {
 		t.Errorf("got assignment %v, want the partition for the assignor's choice, me", r.Sent().Assignment)
+	}
+}
+
+// wantNotes checks the warm-ups that members were sent, such as "b prepares [map[t:[0]]]" and "me keeps".
+func (l *leader) wantNotes(want ...string) {
+	l.t.Helper()
+	var got []string
+	for _, sent := range l.adopted.encoded.Members {
+		a, err := groupmeta.DecodeAssignment(sent.MemberAssignment)
+		if err != nil {
+			l.t.Fatal(err)
+		}
+		if len(a.WarmUp) > 0 {
+			got = append(got, fmt.Sprint(sent.MemberID, " prepares ", a.WarmUp))
+		}
+		if a.Moving {
+			got = append(got, sent.MemberID+" keeps")
+		}
+	}
+	if slices.Sort(got); !slices.Equal(got, want) {
+		l.t.Errorf("generation %d: got the notes %q, want %q", l.generation, got, want)
+	}
+}
+
+var plain memberbytes.Traits
+
+func TestAPartitionStaysWithItsOwnerUntilTheNextIsReadyAndIsThenWithheld(t *testing.T) {
+	for name, newLeaders := range map[string]bool{"one leader": false, "a new leader each time": true} {
+		t.Run(name, func(t *testing.T) {
+			l := newLeader(t, Config{})
+			l.protocol = cooperative(fixed(&owners{"b": {0}}))
+			step := func(want owners, reason string, complete bool, members ...joinedMember) {
+				t.Helper()
+				if newLeaders {
+					l.adopted, reason = nil, "first"
+				}
+				wantOwners(t, l.rebalance(1, members...), want)
+				_, settled := l.adopted.Settled()
+				if r := l.adopted; r.Reason() != reason || r.IsComplete() != complete || settled != complete {
+					t.Errorf("generation %d: got reason %q, complete %t and settled %t; want %q and %t", l.generation, r.Reason(), r.IsComplete(), settled, reason, complete)
+				}
+			}
+			step(owners{"me": {0}, "b": nil}, "first", false, l.member("me", 0), l.preparing("b", plain))
+			l.wantNotes("b prepares [map[t:[0]]]", "me keeps")
+			step(owners{"me": {0}, "b": nil}, "unknown", false, l.member("me", 0), l.preparing("b", plain, warmUpOfFirst(1, false)))
+			l.wantNotes("b prepares [map[t:[0]]]", "me keeps")
+			step(owners{"me": nil, "b": nil}, "warmed-up", false, l.member("me", 0), l.preparing("b", plain, warmUpOfFirst(1, true)))
+			l.wantNotes("b prepares [map[t:[0]]]")
+			step(owners{"me": nil, "b": {0}}, "revoked", true, l.member("me"), l.preparing("b", plain, warmUpOfFirst(1, true)))
+			l.wantNotes()
+		})
+	}
+}
+
+func TestAPartitionThatNobodyConsumesDoesNotWaitForAWarmUp(t *testing.T) {
+	l := newLeader(t, Config{})
+	l.protocol = cooperative(fixed(&owners{"b": {0, 1}}))
+	refusing := l.memberWith("me", memberbytes.Traits{Labels: map[string]string{"groupkit.refused": `{"t":[0]}`}}, 0)
+	wantOwners(t, l.rebalance(2, refusing, l.preparing("b", plain)), owners{"me": nil, "b": {1}})
+	l.wantNotes()
+}
+
+// A WarmUp of 0 is unknown.
+func TestTheLeaderWaitsForTheShortestWarmUp(t *testing.T) {
+	for range 10 { // the members are in a map
+		l := newLeader(t, Config{})
+		l.protocol = cooperative(fixed(&owners{"b": {0}, "c": {1}, "d": {2}}))
+		l.rebalance(3, l.member("me", 0, 1, 2), l.preparingFor(time.Hour, "b", plain), l.preparingFor(time.Minute, "c", plain), l.preparingFor(0, "d", plain))
+		l.wantFollowUpsAfter(time.Minute + time.Second)
+	}
+}
+
+// Members b and c both prepare partition 0 of me, and b began first. d is a third member.
+func TestUserCodeSeesAWarmUpAsMovedAndMayCancelIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		to    string // or "" for a veto
+		notes []string
+	}{
+		"accepted":         {"b", []string{"b prepares [map[t:[0]]]", "me keeps"}},
+		"to its owner":     {"me", nil},
+		"vetoed":           {"", nil},
+		"to a third":       {"d", []string{"b prepares [map[t:[0]]]", "me keeps"}},
+		"to the latecomer": {"c", []string{"b prepares [map[t:[0]]]", "me keeps"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLeader(t, Config{OnPlan: func(_ context.Context, p Proposal) (assign.Plan, error) {
+				if got := p.Problem.Ownership().Owners()["t"][0]; got != "b" {
+					t.Errorf("OnPlan sees the owner %q, want b", got)
+				}
+				if c.to == "" {
+					return assign.Plan{}, ErrVeto
+				}
+				p.Proposed.Move("t", 0, c.to)
+				return p.Proposed, nil
+			}})
+			got := l.rebalance(1, l.member("me", 0), l.preparing("c", plain, warmUpOfFirst(2, false)), l.preparing("b", plain, warmUpOfFirst(1, false)), l.member("d"))
+			wantOwners(t, got, owners{"me": {0}, "b": nil, "c": nil, "d": nil})
+			l.wantNotes(c.notes...)
+		})
+	}
+}
+
+func TestADivertedPartitionMovesOnOnceItsWarmUpHasFinished(t *testing.T) {
+	l := newLeader(t, Config{})
+	l.protocol = cooperative(fixed(&owners{"c": {0}}))
+	ready := l.preparing("b", plain, warmUpOfFirst(1, true))
+	wantCount(t, l.rebalance(1, l.member("me", 0), ready, l.member("c")), 0)
+	l.wantFollowUp(false)
+	wantShare(t, l.rebalance(1, l.member("me"), ready, l.member("c")), "b", 1)
+	l.wantFollowUpsAfter(time.Second)
+	wantCount(t, l.rebalance(1, l.member("me"), l.member("b", 0), l.member("c")), 0)
+	wantShare(t, l.rebalance(1, l.member("me"), l.member("b"), l.member("c")), "c", 1)
+}
+
+func TestAFailedAssignorCancelsAWarmUpUnlessOnPlanDecides(t *testing.T) {
+	accept := func(_ context.Context, p Proposal) (assign.Plan, error) { return p.Proposed, nil }
+	for _, c := range []struct {
+		cfg   Config
+		notes []string
+	}{{Config{}, nil}, {Config{OnPlan: accept}, []string{"b prepares [map[t:[0]]]", "me keeps"}}} {
+		l := newLeader(t, c.cfg)
+		l.protocol = cooperative(fixed(&owners{"nobody": {0}}))
+		wantOwners(t, l.rebalance(1, l.member("me", 0), l.preparing("b", plain, warmUpOfFirst(1, false))), owners{"me": {0}, "b": nil})
+		l.wantNotes(c.notes...)
 	}
 }
