@@ -31,13 +31,16 @@ type fixture struct {
 	log      strings.Builder
 }
 
-// onCluster runs a subtest on a cluster that has one broker, unless opts say otherwise.
-func onCluster(t *testing.T, name string, test func(*testing.T, *fixture), opts ...kfake.Opt) {
-	t.Run(name, func(t *testing.T) {
-		kafkatest.InVirtualTime(t, func(t *testing.T) {
-			test(t, &fixture{t: t, kafka: kafkatest.NewCluster(t, append([]kfake.Opt{kfake.NumBrokers(1)}, opts...)...)})
-		})
+// onCluster runs a test on a cluster that has one broker, unless opts say otherwise.
+func onCluster(t *testing.T, test func(*testing.T, *fixture), opts ...kfake.Opt) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		test(t, &fixture{t: t, kafka: kafkatest.NewCluster(t, append([]kfake.Opt{kfake.NumBrokers(1)}, opts...)...)})
 	})
+}
+
+// runOnCluster is onCluster for a subtest.
+func runOnCluster(t *testing.T, name string, test func(*testing.T, *fixture), opts ...kfake.Opt) {
+	t.Run(name, func(t *testing.T) { onCluster(t, test, opts...) })
 }
 
 // start runs a Writer until the test ends, and lets it check its topics.

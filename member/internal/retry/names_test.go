@@ -43,7 +43,8 @@ func TestSubscription(t *testing.T) {
 
 // Spring Kafka's names may have an index, or nothing, in place of the delay. No record there may be due early.
 func TestTheDelayOfATopic(t *testing.T) {
-	own, spring, none := twoDelays(), twoDelays(), twoDelays()
+	own, spring, long, none := twoDelays(), twoDelays(), twoDelays(), twoDelays()
+	long.Suffix, long.Delays = "-retry", []time.Duration{2 * day}
 	spring.Suffix, none.Delays = "-retry", nil
 	for _, c := range []struct {
 		cfg   *Config
@@ -64,6 +65,7 @@ func TestTheDelayOfATopic(t *testing.T) {
 		{spring, "t-retry-1", time.Minute},
 		{spring, "t-retry-120000", 2 * time.Minute},
 		{spring, "t-retry-x", 0},
+		{long, "t-retry-0", 2 * day},
 	} {
 		if got := c.cfg.Delay(c.topic); got != c.want {
 			t.Errorf("%s with the delays %v: got %s, want %s", c.topic, c.cfg.Delays, got, c.want)

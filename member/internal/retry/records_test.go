@@ -132,6 +132,10 @@ func TestTheWaitOfARecord(t *testing.T) {
 				t.Errorf("%s: got %s, want %s", name, topic.Until(r, now), c.want)
 			}
 		}
+		long := twoDelays().topic("t", 2*day)
+		if got := long.Until(retried(original(), &long, 0), now); got != 2*day {
+			t.Errorf("a delay of two days: got %s, want 48h", got)
+		}
 		if got := topic.Until(&kgo.Record{}, now); got != 0 {
 			t.Errorf("without headers: got %s, want 0", got)
 		}

@@ -43,7 +43,7 @@ func TestRetryTopicsAreAsDurableAsTheirSource(t *testing.T) {
 		"not authorized": {source: source, want: configs{"min.insync.replicas": "", "max.message.bytes": "", "retention.ms": retention(7 * day)},
 			key: kmsg.DescribeConfigs, fault: kerr.TopicAuthorizationFailed, warns: true},
 	} {
-		onCluster(t, name, func(t *testing.T, f *fixture) {
+		runOnCluster(t, name, func(t *testing.T, f *fixture) {
 			f.create(c.source, 4, "t")
 			if c.fault != nil {
 				f.fail(c.key, c.fault, 1)
@@ -69,7 +69,7 @@ func TestRetryTopicsAreAsDurableAsTheirSource(t *testing.T) {
 }
 
 func TestARetryTopicThatCannotBeCreatedIsReportedOnceForEachReason(t *testing.T) {
-	onCluster(t, "", func(t *testing.T, f *fixture) {
+	onCluster(t, func(t *testing.T, f *fixture) {
 		f.create(nil, 1, "t")
 		fault := f.fail(kmsg.CreateTopics, kerr.TopicAuthorizationFailed, -1)
 		f.start(oneDelay())
@@ -99,7 +99,7 @@ func TestARetryTopicThatIsNotReadyYetIsNoProblem(t *testing.T) {
 		"another member creates it": {Keys: []kmsg.Key{kmsg.CreateTopics}, Err: kerr.TopicAlreadyExists},
 		"it has no leader":          {Keys: []kmsg.Key{kmsg.Metadata}, Topic: first, Err: kerr.LeaderNotAvailable, Count: 3},
 	} {
-		onCluster(t, name, func(t *testing.T, f *fixture) {
+		runOnCluster(t, name, func(t *testing.T, f *fixture) {
 			f.create(nil, 1, "t")
 			f.kafka.Fault(fault)
 			f.start(oneDelay())
@@ -111,7 +111,7 @@ func TestARetryTopicThatIsNotReadyYetIsNoProblem(t *testing.T) {
 }
 
 func TestRetriesWorkAsSoonAsTheSourceTopicExists(t *testing.T) {
-	onCluster(t, "", func(t *testing.T, f *fixture) {
+	onCluster(t, func(t *testing.T, f *fixture) {
 		f.start(oneDelay())
 		f.wantReports(`will be created once topic "t" can be described`)
 		if err := f.Problem(first); err != nil {
@@ -141,7 +141,7 @@ func TestMissingPermissionsAreReportedBeforeARecordFails(t *testing.T) {
 		for _, operation := range c.allowed {
 			acls = append(acls, kfake.ACL{Resource: kmsg.ACLResourceTypeTopic, Name: "*", Pattern: kmsg.ACLResourcePatternTypeLiteral, Operation: operation, Allow: true})
 		}
-		onCluster(t, name, func(t *testing.T, f *fixture) {
+		runOnCluster(t, name, func(t *testing.T, f *fixture) {
 			f.create(nil, 1, "t", first, "dead")
 			f.start(c.cfg, kgo.SASL(plain.Auth{User: "user", Pass: "secret"}.AsMechanism()))
 			f.wantReports(c.want...)
@@ -153,7 +153,7 @@ func TestMissingPermissionsAreReportedBeforeARecordFails(t *testing.T) {
 }
 
 func TestAMissingDeadLetterTopicIsReportedOnce(t *testing.T) {
-	onCluster(t, "after an outage", func(t *testing.T, f *fixture) {
+	runOnCluster(t, "after an outage", func(t *testing.T, f *fixture) {
 		f.kafka.Refuse()
 		f.start(&Config{DeadLetterTopic: "dead"})
 		time.Sleep(time.Minute)
@@ -162,7 +162,7 @@ func TestAMissingDeadLetterTopicIsReportedOnce(t *testing.T) {
 		time.Sleep(5 * time.Minute)
 		f.wantReports(`dead: cannot write dead-letter records to topic "dead"; create it: UNKNOWN_TOPIC_OR_PARTITION`)
 	})
-	onCluster(t, "unless the write creates it", func(t *testing.T, f *fixture) {
+	runOnCluster(t, "unless the write creates it", func(t *testing.T, f *fixture) {
 		f.start(&Config{DeadLetterTopic: "dead"}, kgo.AllowAutoTopicCreation())
 		f.wantReports()
 	})
@@ -170,7 +170,7 @@ func TestAMissingDeadLetterTopicIsReportedOnce(t *testing.T) {
 
 func TestTheRetryTopicsOfRemovedDelaysAreConsumed(t *testing.T) {
 	for name, outage := range map[string]time.Duration{"at the start": 0, "after an outage": time.Minute} {
-		onCluster(t, name, func(t *testing.T, f *fixture) {
+		runOnCluster(t, name, func(t *testing.T, f *fixture) {
 			const former = "t-g-retry-5000"
 			f.create(nil, 1, "t", first, former, "t-other-retry-5000", "u-g-retry-5000")
 			if outage > 0 {
@@ -192,7 +192,7 @@ func TestTheRetryTopicsOfRemovedDelaysAreConsumed(t *testing.T) {
 }
 
 func TestANewRetryTopicIsConsumedAtOnce(t *testing.T) {
-	onCluster(t, "", func(t *testing.T, f *fixture) {
+	onCluster(t, func(t *testing.T, f *fixture) {
 		f.create(nil, 1, "t")
 		fault := f.fail(kmsg.CreateTopics, kerr.TopicAuthorizationFailed, -1)
 		f.start(oneDelay(), kgo.ConsumeTopics("t", first), kgo.MetadataMaxAge(time.Hour))
@@ -223,7 +223,7 @@ func TestRetryPartitionsStartWhereSpringKafkaStopped(t *testing.T) {
 		"not authorized":          {"-retry", "g-retry-10000", kerr.GroupAuthorizationFailed, fromStart, true},
 		"coordinator unavailable": {"-retry", "g-retry-10000", kerr.CoordinatorLoadInProgress, nil, false},
 	} {
-		onCluster(t, name, func(t *testing.T, f *fixture) {
+		runOnCluster(t, name, func(t *testing.T, f *fixture) {
 			cfg := oneDelay()
 			cfg.Suffix = c.suffix
 			topic := cfg.all()[0].Name
@@ -247,6 +247,26 @@ func TestRetryPartitionsStartWhereSpringKafkaStopped(t *testing.T) {
 				t.Errorf("got %v and the error %v, want %v", got, err, c.want)
 			}
 			f.wantWarning("allow DESCRIBE on its group", c.warns)
+		})
+	}
+}
+
+func TestTopicChecksSpareTheBrokers(t *testing.T) {
+	for name, c := range map[string]struct {
+		cfg  *Config
+		most int
+	}{
+		"nothing to check":          {&Config{Topics: []string{"t"}}, 0},
+		"a topic that stays absent": {oneDelay(), 40},
+	} {
+		runOnCluster(t, name, func(t *testing.T, f *fixture) {
+			f.create(nil, 1, "t")
+			f.fail(kmsg.CreateTopics, kerr.TopicAlreadyExists, -1)
+			requests := f.kafka.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Observe: true, Count: -1})
+			f.start(c.cfg)
+			if time.Sleep(time.Minute); requests.Hits() > c.most {
+				t.Errorf("got %d Metadata requests in a minute, want at most %d", requests.Hits(), c.most)
+			}
 		})
 	}
 }

@@ -48,7 +48,7 @@ func TestAWriteThatIsNotAcknowledgedFails(t *testing.T) {
 		"canceled, record in flight":   {func(f *fixture) { f.mustWrite("dead", failed("")); f.kafka.Hang() }, 3 * time.Second, ErrInterrupted, 3 * time.Second, "", false},
 		"canceled, metadata in flight": {func(f *fixture) { f.kafka.Hang() }, 3 * time.Second, ErrInterrupted, 3 * time.Second, "", false},
 	} {
-		onCluster(t, name, func(t *testing.T, f *fixture) {
+		runOnCluster(t, name, func(t *testing.T, f *fixture) {
 			f.create(nil, 1, "dead")
 			f.start(&Config{DeadLetterTopic: "dead"})
 			c.fault(f)
@@ -68,7 +68,7 @@ func TestAWriteThatIsNotAcknowledgedFails(t *testing.T) {
 }
 
 func TestAWriteWaitsForAMissingTopicUnlessItsCallerStopsIt(t *testing.T) {
-	onCluster(t, "", func(t *testing.T, f *fixture) {
+	onCluster(t, func(t *testing.T, f *fixture) {
 		f.start(&Config{DeadLetterTopic: "dead"})
 		stopped := Write{Cause: errBad, Records: func(context.Context) []*kgo.Record { return []*kgo.Record{failed("stopped")} }, Sleep: func(time.Duration) bool { return false }}
 		if err := f.DeadLetter(t.Context(), stopped, 1, 1); !errors.Is(err, ErrInterrupted) {
@@ -88,7 +88,7 @@ func TestWritesIgnoreTheProducerOptionsForOutput(t *testing.T) {
 		"leader ack":      {kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite()},
 		"small buffer":    {kgo.MaxBufferedBytes(10), kgo.ProducerLinger(time.Minute)},
 	} {
-		onCluster(t, name, func(t *testing.T, f *fixture) {
+		runOnCluster(t, name, func(t *testing.T, f *fixture) {
 			f.create(nil, 1, "t", "dead", "results")
 			weak := f.kafka.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Observe: true, When: func(req kmsg.Request) bool { return req.(*kmsg.ProduceRequest).Acks != -1 }})
 			f.start(twoDelays(), opts...)
@@ -105,7 +105,7 @@ func TestWritesIgnoreTheProducerOptionsForOutput(t *testing.T) {
 }
 
 func TestTheClientsPartitionerSeesTheOriginalPartition(t *testing.T) {
-	onCluster(t, "", func(t *testing.T, f *fixture) {
+	onCluster(t, func(t *testing.T, f *fixture) {
 		f.create(nil, 4, "t")
 		f.create(nil, 3, "dead")
 		f.start(twoDelays(), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchMaxBytes(1000))
@@ -128,7 +128,7 @@ func TestTheClientsPartitionerSeesTheOriginalPartition(t *testing.T) {
 }
 
 func TestTheAttemptsHeaderCountsEarlierDeliveries(t *testing.T) {
-	onCluster(t, "", func(t *testing.T, f *fixture) {
+	onCluster(t, func(t *testing.T, f *fixture) {
 		f.create(nil, 1, "t", "dead")
 		f.start(twoDelays())
 		f.mustWrite("dead", retried(retried(original(), f.cfg.Lookup(first), 0), f.cfg.Lookup(second), 0))
@@ -154,13 +154,13 @@ func TestARecordThatItsSourceAcceptedIsWrittenWithTheHeadersThatFit(t *testing.T
 		headers int // in addition to the record's own
 		hasText bool
 	}{
-		"retry, only with gzip":       {first, text[:45_000], 9, true},
+		"retry, only with gzip":       {first, text, 9, true},
 		"retry, no error text":        {first, noise[:limit-375], 9, false},
-		"dead letter, only with gzip": {"dead", text[:45_000], 7, true},
+		"dead letter, only with gzip": {"dead", text, 7, true},
 		"dead letter, no error text":  {"dead", noise[:limit-500], 7, false},
 		"dead letter, no headers":     {"dead", noise[:limit-90], 0, false},
 	} {
-		onCluster(t, name, func(t *testing.T, f *fixture) {
+		runOnCluster(t, name, func(t *testing.T, f *fixture) {
 			f.create(map[string]string{"max.message.bytes": fmt.Sprint(limit)}, 1, "t", first, "dead")
 			f.start(twoDelays())
 			r := original()
@@ -190,7 +190,7 @@ func TestAWriteReachesARecreatedTopic(t *testing.T) {
 		"retry topic":                   {first, true},
 		"retry topic that is only gone": {first, false},
 	} {
-		onCluster(t, name, func(t *testing.T, f *fixture) {
+		runOnCluster(t, name, func(t *testing.T, f *fixture) {
 			f.create(nil, 1, "t", "dead")
 			f.start(twoDelays())
 			f.mustWrite(c.topic, failed("before"))
@@ -208,7 +208,7 @@ func TestAWriteReachesARecreatedTopic(t *testing.T) {
 }
 
 func TestWritesDoNotWaitForARetryTopicThatCannotBeCreated(t *testing.T) {
-	onCluster(t, "", func(t *testing.T, f *fixture) {
+	onCluster(t, func(t *testing.T, f *fixture) {
 		f.create(nil, 1, "t", "dead")
 		f.start(twoDelays())
 		f.mustWrite(first, failed("before"))
