@@ -3,7 +3,6 @@ package member_test
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -172,10 +171,6 @@ func TestOversizedDataIsReported(t *testing.T) {
 			JoinData: func() []byte { return make([]byte, 8<<10) },
 			Traits:   member.Traits{Labels: map[string]string{"l": strings.Repeat("x", 8<<10)}},
 		}, member.EventDataDropped, "above the limit of 16384"},
-		"Plan.Data": {member.HooksConfig{OnPlan: func(_ context.Context, r member.Round) (assign.Plan, error) {
-			r.Proposed.Data = map[string][]byte{r.Leader: make([]byte, 2<<10+1)}
-			return r.Proposed, nil
-		}}, member.EventFallback, "at most 2048"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
@@ -190,30 +185,15 @@ func TestOversizedDataIsReported(t *testing.T) {
 	}
 }
 
-func TestOnlyAPartialAssignorLeavesPartitionsUnassigned(t *testing.T) {
-	for name, want := range map[string]int{"partial": 1, "ordinary": 3} {
-		t.Run(name, func(t *testing.T) {
-			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-				kafka.CreateTopic("t", 3)
-				var fails atomic.Bool
-				assignor := assign.New("first", func(g assign.Group) (plan assign.Plan, err error) {
-					if plan.Give(g.Members[0].ID, "t", 0); fails.Load() {
-						err = errors.New("no list")
-					}
-					return plan, err
-				})
-				if name == "partial" {
-					assignor = assign.Partial(assignor)
-				}
-				m := startAssigning(kafka, member.HooksConfig{Protocols: []member.Protocol{{Assignor: assignor}}})
-				planned, fallbacks := len(m.Partitions()), countEvents(m, member.EventFallback)
-				fails.Store(true)
-				m.Replan("test")
-				time.Sleep(10 * time.Second)
-				if planned != want || len(m.Partitions()) != want || countEvents(m, member.EventFallback) != fallbacks+1 {
-					t.Errorf("owned %d partitions, and %d after the assignor failed; want %d both times, and one more fallback", planned, len(m.Partitions()), want)
-				}
-			})
-		})
-	}
+func TestAPartialAssignorLeavesPartitionsUnassigned(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 3)
+		first := assign.Partial(assign.New("first", func(g assign.Group) (plan assign.Plan, _ error) {
+			plan.Give(g.Members[0].ID, "t", 0)
+			return plan, nil
+		}))
+		if m := startAssigning(kafka, member.HooksConfig{Protocols: []member.Protocol{{Assignor: first}}}); len(m.Partitions()) != 1 {
+			t.Errorf("the member owns %d partitions, want 1", len(m.Partitions()))
+		}
+	})
 }

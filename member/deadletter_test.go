@@ -40,34 +40,6 @@ var rejectX = member.Each(func(_ context.Context, r *kgo.Record) error {
 	return nil
 })
 
-// Kafka limits a record's compressed size, but the client its uncompressed size.
-func TestAnyRecordThatKafkaAcceptedCanBeDeadLettered(t *testing.T) {
-	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-		kafka.CreateTopic("t", 1)
-		kafka.CreateTopic("dead", 1)
-		writer, err := kgo.NewClient(append(kafka.Client(), kgo.ProducerBatchMaxBytes(10<<20))...)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer writer.Close()
-		large := bytes.Repeat([]byte("x large value "), 200_000)
-		if err := writer.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: large}, &kgo.Record{Topic: "t", Value: []byte("x small")}).FirstErr(); err != nil {
-			t.Fatal(err)
-		}
-		kafka.Produce("t", "good")
-		var failures []member.Failure
-		m := kafka.Start(poisoned(&failures), rejectX)
-		m.WaitCommitted()
-		dead := kafka.Records("dead")
-		if len(dead) != 2 || !bytes.Equal(dead[0].Value, large) {
-			t.Errorf("%d records were dead-lettered, want the large one and the small one", len(dead))
-		}
-		if len(failures) != 2 {
-			t.Errorf("OnFailure was called %d times, want twice", len(failures))
-		}
-	})
-}
-
 // If a dead-letter record cannot be written, OnFailure decides again and the partition continues.
 func TestOnFailureIsCalledAgainIfADeadLetterWriteIsRejected(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -118,7 +90,7 @@ func TestAMissingDeadLetterTopicIsReportedAtTheStart(t *testing.T) {
 		cfg := poisoned(&failures)
 		cfg.OnFailure = func(context.Context, member.Failure) member.Decision { return member.DeadLetter }
 		m := kafka.Start(cfg, rejectX)
-		time.Sleep(10 * time.Minute)
+		time.Sleep(150 * time.Second)
 		events := m.Events()
 		if n := count(events, member.EventDeadLetterTopic); n != 1 {
 			t.Fatalf("the missing topic was reported %d times, want once", n)

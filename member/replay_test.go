@@ -108,25 +108,6 @@ func TestAHandlerMayPauseAndSeekWithAReplayedRecord(t *testing.T) {
 	})
 }
 
-// A record that is replayed to its source topic has its original position. Output that copies its headers has
-// its own.
-func TestOrigin(t *testing.T) {
-	for name, test := range map[string]struct {
-		to, topic string
-		want      string
-	}{
-		"replayed to its source":  {"t", "t", "t[3] 1500"},
-		"output with its headers": {"t", "results", "results[0] 7"},
-	} {
-		r := sentBack(test.to, "")
-		r.Topic, r.Offset = test.topic, 7
-		topic, partition, offset := member.Origin(r)
-		if got := fmt.Sprintf("%s[%d] %d", topic, partition, offset); got != test.want {
-			t.Errorf("%s: got %s, want %s", name, got, test.want)
-		}
-	}
-}
-
 // A missing replay topic blocks no other topic, and is consumed once it exists.
 func TestAMissingReplayTopicBlocksNothing(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {

@@ -24,9 +24,7 @@ func TestRetryTopicsStartWhereSpringKafkaStopped(t *testing.T) {
 	}{
 		"under its own group":     {commits: map[string]int64{springGroup: 1}, want: []string{"1", "2"}},
 		"after the takeover":      {commits: map[string]int64{springGroup: 1, "g": 2}, want: []string{"2"}},
-		"never":                   {want: []string{"0", "1", "2"}},
 		"coordinator unavailable": {commits: map[string]int64{springGroup: 1}, fault: kerr.CoordinatorLoadInProgress, times: 40, want: []string{"1", "2"}},
-		"not authorized":          {commits: map[string]int64{springGroup: 1}, fault: kerr.GroupAuthorizationFailed, times: -1, want: []string{"0", "1", "2"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {

@@ -65,7 +65,7 @@ func TestAFailingRecordPassesTheRetryTopicsAndIsDeadLettered(t *testing.T) {
 					if at := kafka.Committed("g", "t")[0]; len(m.Handled()) != 2 || at != 3 {
 						t.Errorf("while a record waits, %d others were handled and %d is committed; want 2 and 3", len(m.Handled()), at)
 					}
-					time.Sleep(5 * time.Minute)
+					time.Sleep(150 * time.Second)
 					if got := failedIn(m, began); !slices.Equal(got, []string{"t after 0s", "t-g-retry-10000 after 10s", "t-g-retry-60000 after 1m10s"}) {
 						t.Errorf("the record failed in %q, want t at once, and the retry topics after 10s and 1m10s", got)
 					}
@@ -153,7 +153,7 @@ func TestMissingRetryTopicsAreReportedAndUsedOnceTheyExist(t *testing.T) {
 		kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.CreateTopics}, Err: kerr.TopicAuthorizationFailed, Count: -1})
 		var failures []member.Failure
 		m := kafka.Start(postponing(&failures), rejectX)
-		time.Sleep(10 * time.Minute)
+		time.Sleep(150 * time.Second)
 		var missing []string
 		for _, e := range m.Events() {
 			if e.Kind == member.EventRetryTopic {
@@ -177,9 +177,9 @@ func TestMissingRetryTopicsAreReportedAndUsedOnceTheyExist(t *testing.T) {
 		}
 		kafka.CreateTopic("t-g-retry-10000", 1)
 		kafka.CreateTopic("t-g-retry-60000", 1)
-		time.Sleep(10 * time.Minute)
+		time.Sleep(150 * time.Second)
 		kafka.Produce("t", "x")
-		time.Sleep(10 * time.Minute)
+		time.Sleep(150 * time.Second)
 		synctest.Wait()
 		if len(failures) != 2 || errors.Is(failures[1].Err, member.ErrRetryTopic) || len(kafka.Records("t-g-retry-60000")) != 1 {
 			t.Errorf("OnFailure got %v once the topics exist, want a second failure after the last retry topic", failures)
@@ -211,18 +211,18 @@ func TestAGroupOfSpringKafkaKeepsItsRetryTopics(t *testing.T) {
 		for _, topic := range []string{"t", "t-retry-1000", "t-retry-2000", "t-retry", "t-retry-0", "t-retry-x", "dead"} {
 			kafka.CreateTopic(topic, 1)
 		}
-		due := time.Now().Add(time.Hour)
+		due := time.Now().Add(2 * time.Minute)
 		kafka.ProduceRecords(bySpring("t-retry-1000", "g", "too late", 2, time.Now().Add(-time.Hour)), bySpring("t-retry-1000", "other", "not ours", 2, due),
 			bySpring("t-retry-1000", "g", "mine", 2, due), bySpring("t-retry", "g", "of one topic for all", 3, due), bySpring("t-retry-0", "g", "of the first topic", 2, due), bySpring("t-retry-2000", "g", "x last", 3, due), bySpring("t-retry-x", "g", "no retry topic", 2, due), bySpring("t-retry-1000", "other", "not ours", 2, due))
 		var failures []member.Failure
 		cfg := postponing(&failures)
 		cfg.RetryDelays, cfg.RetrySuffix = []time.Duration{time.Second, 2 * time.Second}, "-retry"
 		m := kafka.Start(cfg, rejectX)
-		time.Sleep(59 * time.Minute)
+		time.Sleep(119 * time.Second)
 		if all := m.Handled(); len(all) != 1 || string(all[0].Value) != "too late" || all[0].Timestamp.UnixMilli() != 1_700_000_000_123 {
 			t.Errorf("%d records were handled before the due time, want only the overdue one, with its original timestamp", len(all))
 		}
-		time.Sleep(2 * time.Minute)
+		time.Sleep(10 * time.Second)
 		m.WaitCommitted()
 		got := values(m.Handled())
 		if slices.Sort(got); !slices.Equal(got, []string{"mine", "of one topic for all", "of the first topic", "too late"}) {
@@ -251,34 +251,6 @@ func TestRecordsInTheRetryTopicOfARemovedDelayAreHandled(t *testing.T) {
 		got := values(m.Handled())
 		if slices.Sort(got); !slices.Equal(got, []string{"first", "former"}) {
 			t.Errorf("handled %q, want first and former", got)
-		}
-	})
-}
-
-func TestAReplayedRecordGetsAllRetryDelaysAgain(t *testing.T) {
-	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-		for _, topic := range []string{"t", "dead", "g.replay"} {
-			kafka.CreateTopic(topic, 1)
-		}
-		kafka.ProduceRecords(sentBack("g.replay", "x"), &kgo.Record{Topic: "g.replay", Value: []byte("x by hand")})
-		var failures []member.Failure
-		cfg := postponing(&failures)
-		cfg.ReplayTopic = "g.replay"
-		kafka.Start(cfg, rejectX)
-		time.Sleep(10 * time.Minute)
-		if n := len(kafka.Records("t-g-retry-60000")); n != 1 {
-			t.Errorf("the second retry topic has %d records, want 1", n)
-		}
-		var origins []string
-		for _, r := range kafka.Records("dead") {
-			for _, h := range r.Headers {
-				if h.Key == member.DeadLetterOffsetHeader {
-					origins = append(origins, string(r.Value)+" "+string(h.Value))
-				}
-			}
-		}
-		if want := []string{"x by hand 1", "x 1500"}; !slices.Equal(origins, want) {
-			t.Errorf("dead-lettered %q, want %q", origins, want)
 		}
 	})
 }

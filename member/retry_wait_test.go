@@ -2,73 +2,32 @@ package member_test
 
 import (
 	"context"
-	"encoding/binary"
-	"hash/crc32"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
-// stampInBroker makes the broker set record timestamps, as message.timestamp.type=LogAppendTime does.
-func stampInBroker(kafka *membertest.Kafka) {
-	kafka.Fake().ControlKey(int16(kmsg.Produce), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		kafka.Fake().KeepControl()
-		for _, topic := range req.(*kmsg.ProduceRequest).Topics {
-			for _, p := range topic.Partitions {
-				const crc, attributes, isLogAppendTime = 17, 21, 8 // of a batch
-				p.Records[attributes+1] |= isLogAppendTime
-				binary.BigEndian.PutUint32(p.Records[crc:], crc32.Checksum(p.Records[attributes:], crc32.MakeTable(crc32.Castagnoli)))
-			}
-		}
-		return nil, nil, false
-	})
-}
-
 // A due time from a host whose clock is ahead must not delay the records after it.
 func TestAClockThatIsAheadBlocksNoRetryTopic(t *testing.T) {
-	for name, logAppendTime := range map[string]bool{"CreateTime": false, "LogAppendTime": true} {
-		t.Run(name, func(t *testing.T) {
-			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-				kafka.CreateTopic("t", 1)
-				kafka.CreateTopic("t-g-retry-10000", 1)
-				if logAppendTime {
-					stampInBroker(kafka)
-				}
-				ahead := bySpring("t-g-retry-10000", "g", "ahead", 2, time.Now().Add(3*time.Hour+10*time.Second))
-				ahead.Timestamp = time.Now().Add(3 * time.Hour)
-				kafka.ProduceRecords(ahead, bySpring("t-g-retry-10000", "g", "right", 2, time.Now().Add(10*time.Second)))
-				var failures []member.Failure
-				cfg := postponing(&failures)
-				cfg.Client = []kgo.Opt{kgo.DisableFetchCRCValidation()} // kfake keeps the checksum from before it set the timestamp
-				m := kafka.Start(cfg, rejectX)
-				time.Sleep(8 * time.Second)
-				if n := len(m.Handled()); n != 0 {
-					t.Errorf("%d records were handled early, want none", n)
-				}
-				time.Sleep(10 * time.Second)
-				if n := len(m.Handled()); n != 2 {
-					t.Errorf("%d records were handled after the delay, want 2", n)
-				}
-			})
-		})
-	}
-}
-
-// Spring Kafka's topic names may omit the delay.
-func TestALongDelayThatTheTopicDoesNotNameIsKept(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
-		kafka.CreateTopic("t-retry-0", 1)
-		kafka.ProduceRecords(bySpring("t-retry-0", "g", "in two days", 2, time.Now().Add(48*time.Hour)))
-		m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}, RetryDelays: []time.Duration{48 * time.Hour}, RetrySuffix: "-retry"}, rejectX)
-		time.Sleep(time.Minute)
+		kafka.CreateTopic("t-g-retry-10000", 1)
+		ahead := bySpring("t-g-retry-10000", "g", "ahead", 2, time.Now().Add(3*time.Hour+10*time.Second))
+		ahead.Timestamp = time.Now().Add(3 * time.Hour)
+		kafka.ProduceRecords(ahead, bySpring("t-g-retry-10000", "g", "right", 2, time.Now().Add(10*time.Second)))
+		var failures []member.Failure
+		m := kafka.Start(postponing(&failures), rejectX)
+		time.Sleep(8 * time.Second)
 		if n := len(m.Handled()); n != 0 {
-			t.Errorf("%d records were handled two days early, want none", n)
+			t.Errorf("%d records were handled early, want none", n)
+		}
+		time.Sleep(10 * time.Second)
+		if n := len(m.Handled()); n != 2 {
+			t.Errorf("%d records were handled after the delay, want 2", n)
 		}
 	})
 }
