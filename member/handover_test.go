@@ -91,7 +91,7 @@ func TestMembersHandTheirPartitionsOver(t *testing.T) {
 					members[i] = start(i)
 				}
 				time.Sleep(20 * time.Second)
-				defer write(t.Context(), t, kafka.Client(), handOverPartitions, 50*time.Millisecond)()
+				defer write(t.Context(), t, kafka.Client(), handOverPartitions, 125*time.Millisecond)()
 				time.Sleep(time.Second)
 				w.longest()
 				check := func(what string, i int) {

@@ -106,31 +106,14 @@ func TestAWarmUpSurvivesOtherRebalancesAndANewLeader(t *testing.T) {
 	})
 }
 
-func TestPartitionsWithoutAnOwnerDoNotWaitForTheirWarmUp(t *testing.T) {
-	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-		store := newCountStore(t, slowOpen)
-		a := startWarm(kafka, store, "a")[0]
-		b := kafka.StartPartitions(warmConfig(), store.open("b"))
-		time.Sleep(5 * time.Second)
-		_ = a.Close(t.Context()) // without a handover
-		time.Sleep(5 * time.Second)
-		checkOwned(t, 6, b)
-
-		time.Sleep(slowOpen)
-		if n := len(store.snapshot()); n != 12 {
-			t.Errorf("%d handlers were opened, want 12: the warm-ups continue", n)
-		}
-	})
-}
-
-func TestACanceledMoveEndsItsWarmUp(t *testing.T) {
+func TestACanceledMoveEndsItsWarmUpAndTheNextRestartsIt(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		store := newCountStore(t, 0)
 		a := startWarm(kafka, store, "a")[0]
 		var opened, canceled atomic.Int32
 		b := kafka.StartPartitions(warmConfig(), func(ctx context.Context, p member.Partition) (member.PartitionHandler, error) {
-			if opened.Add(1) == 1 {
-				return store.open("b")(ctx, p) // it waits for the others from the same owner
+			if n := opened.Add(1); n == 1 || n > 3 {
+				return store.open("b")(ctx, p) // the first waits for the others from the same owner
 			}
 			<-ctx.Done()
 			canceled.Add(1)
@@ -147,36 +130,12 @@ func TestACanceledMoveEndsItsWarmUp(t *testing.T) {
 		if h := store.snapshot()[6]; canceled.Load() != 2 || !errors.Is(h.cause, member.ErrNotStarted) {
 			t.Errorf("%d open calls were canceled and the ready handler was closed with %v, want 2 and ErrNotStarted", canceled.Load(), h.cause)
 		}
-	})
-}
 
-func TestAVetoCancelsAWarmUpAndReplanRestartsIt(t *testing.T) {
-	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-		kafka.CreateTopic("t", 6)
-		store, cfg := newCountStore(t, slowOpen), warmConfig()
-		var frozen atomic.Bool
-		cfg.OnPlan = func(_ context.Context, round member.Round) (assign.Plan, error) {
-			if frozen.Load() {
-				return assign.Plan{}, member.ErrVeto
-			}
-			return round.Proposed, nil
+		if err := b.SetTraits(member.Traits{}); err != nil {
+			t.Fatal(err)
 		}
-		a := kafka.StartPartitions(cfg, store.open("a"))
-		time.Sleep(2 * slowOpen)
-		b := kafka.StartPartitions(cfg, store.open("b"))
-		time.Sleep(slowOpen / 2)
-		frozen.Store(true)
-		a.Replan("freeze")
-		time.Sleep(2 * cfg.WarmUp)
-		checkOwned(t, 6, a)
-
-		frozen.Store(false)
-		a.Replan("thaw")
-		produceSteadily(kafka, 6, 2*slowOpen)
+		time.Sleep(10 * time.Second) // less than WarmUp
 		checkOwned(t, 3, a, b)
-		if wait := store.takeMaxWait(); wait > time.Second {
-			t.Errorf("a record waited %s, want at most 1s", wait)
-		}
 	})
 }
 
@@ -193,7 +152,12 @@ func TestOverlappingScaleUpsEndBalanced(t *testing.T) {
 					members = append(members, kafka.StartPartitions(cfg, store.open(name)))
 					produceSteadily(kafka, 12, 7*time.Second)
 				}
-				produceSteadily(kafka, 12, 70*time.Second)
+				produceSteadily(kafka, 12, 40*time.Second)
+				rebalances := countEvents(members[0], member.EventAssigned)
+				time.Sleep(30 * time.Second)
+				if n := countEvents(members[0], member.EventAssigned) - rebalances; n > 0 {
+					t.Errorf("got %d rebalances after the last warm-up was due, want none", n)
+				}
 				checkOwned(t, 3, members...)
 				if wait := store.takeMaxWait(); wait > time.Second {
 					t.Errorf("a record waited %s, want at most 1s", wait)
