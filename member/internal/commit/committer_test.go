@@ -195,7 +195,7 @@ func TestACommitInFlightBlocksTheNextUntilItIsCanceled(t *testing.T) {
 	} {
 		withRig(t, name, func(t *testing.T, r *rig) {
 			r.Abort() // nothing is in flight
-			r.ignoreCommit()
+			r.ignore(kmsg.OffsetCommit)
 			r.part.moveTo(3)
 			began, result := time.Now(), make(chan error, 1)
 			go func() { result <- r.commit(t.Context(), []Partition{r.part}, pending) }()
@@ -228,5 +228,31 @@ func TestNotesAreDroppedIfTheyMakeACommitTooLarge(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// Periodic commits wait for these requests.
+func TestASilentCoordinatorHoldsTheTurnForAThirdOfTheSession(t *testing.T) {
+	for name, call := range map[string]func(*rig){
+		"audit": func(r *rig) {
+			r.stray()
+			r.part.SetCommitted(kgo.EpochOffset{})
+			_ = r.audit(r.t.Context(), r.cfg.Partitions())
+		},
+		"renewal": func(r *rig) { r.cfg.Renew = true; r.renew(r.t.Context(), r.cfg.Partitions(), 0) },
+		"token":   func(r *rig) { r.rewriteMetadata(r.term(50), r.plan(0)) },
+	} {
+		for _, key := range []kmsg.Key{kmsg.OffsetFetch, kmsg.OffsetCommit} {
+			withRig(t, name+"/"+key.Name(), func(t *testing.T, r *rig) {
+				r.settings.Session = 9 * time.Second // below kgo's own timeouts
+				r.commitAt(3)
+				r.ignore(key)
+				began := time.Now()
+				call(r)
+				if took := time.Since(began); took != 3*time.Second {
+					t.Errorf("got a delay of %s, want 3s", took)
+				}
+			})
+		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
@@ -96,11 +97,12 @@ func newRig(t *testing.T, cluster *kafkatest.Cluster, opts ...kgo.Opt) *rig {
 	return r
 }
 
-// withRig runs a subtest with a classic member that fetches nothing.
+// withRig runs a subtest with a classic member that fetches nothing. It commits by topic name, as with
+// Kafka 4.0, so the broker does not protect a recreated topic.
 func withRig(t *testing.T, name string, test func(*testing.T, *rig)) {
 	t.Run(name, func(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
-			r := newRig(t, newCluster(t), kgo.HeartbeatInterval(10*time.Second))
+			r := newRig(t, newCluster(t), kgo.HeartbeatInterval(10*time.Second), kgo.MaxVersions(kversion.V4_0_0()))
 			r.client.PauseFetchTopics("t")
 			test(t, r)
 		})
@@ -163,9 +165,9 @@ func (r *rig) reject(key kmsg.Key, err *kerr.Error, count int) *kfake.FaultHandl
 	return r.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{key}, Err: err, Count: count})
 }
 
-// ignoreCommit leaves the next commit without a response.
-func (r *rig) ignoreCommit() {
-	r.cluster.ControlKey(int16(kmsg.OffsetCommit), func(kmsg.Request) (kmsg.Response, error, bool) { return nil, nil, true })
+// ignore leaves the next request of a kind without a response.
+func (r *rig) ignore(key kmsg.Key) {
+	r.cluster.ControlKey(int16(key), func(kmsg.Request) (kmsg.Response, error, bool) { return nil, nil, true })
 }
 
 // stray reports a commit without a response.

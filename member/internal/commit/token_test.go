@@ -69,16 +69,21 @@ func TestACommitPreservesTheStoredTokens(t *testing.T) {
 	})
 }
 
-// storeToken calls StoreToken for a term in the rig's generation, whose plan gives the member these partitions.
-func (r *rig) storeToken(token int64, blocked func(), partitions ...int32) (retry func()) {
+// term returns a term in the rig's generation.
+func (r *rig) term(token int64) *leadership.Term {
 	ctx, cancel := context.WithTimeout(r.t.Context(), time.Hour)
 	r.t.Cleanup(cancel)
 	term := leadership.New(ctx, leadership.Info{Member: r.member, Generation: r.generation}, nil)
 	term.Bind(leadership.Binding{Lease: lease.New(kgox.Settings{Session: time.Hour, Rebalance: time.Hour}, time.Now())})
 	term.SetToken(token)
-	return r.StoreToken(term, func() (int32, []assign.TopicPartitions) {
+	return term
+}
+
+// plan returns the member's share of a plan.
+func (r *rig) plan(partitions ...int32) func() (int32, []assign.TopicPartitions) {
+	return func() (int32, []assign.TopicPartitions) {
 		return r.generation, []assign.TopicPartitions{{Topic: "t", Partitions: partitions}}
-	}, blocked)
+	}
 }
 
 func TestATermsTokenIsStoredWithoutMovingAnOffset(t *testing.T) {
@@ -96,7 +101,7 @@ func TestATermsTokenIsStoredWithoutMovingAnOffset(t *testing.T) {
 			if c.failures > 0 {
 				r.reject(kmsg.OffsetCommit, kerr.RebalanceInProgress, c.failures)
 			}
-			if retry := r.storeToken(int64(r.generation)+c.raised, nil, 0, 1); retry != nil {
+			if retry := r.StoreToken(r.term(int64(r.generation)+c.raised), r.plan(0, 1), nil); retry != nil {
 				t.Error("got a retry, want the token stored")
 			}
 			r.wantBound(r.other, 0, int64(r.generation)+c.want)
@@ -131,7 +136,7 @@ func TestATokenThatCannotBeStoredYetIsStoredDuringItsTerm(t *testing.T) {
 			r.final()
 			c.event(r)
 			began := time.Now()
-			retry := r.storeToken(50, nil, c.partitions...)
+			retry := r.StoreToken(r.term(50), r.plan(c.partitions...), nil)
 			if took := time.Since(began); retry == nil || took != c.delay {
 				t.Fatalf("got a retry: %t after %s, want one after %s", retry != nil, took, c.delay)
 			}
@@ -151,7 +156,7 @@ func TestStoreTokenWaitsForACommitInFlight(t *testing.T) {
 		r.commitAt(1)
 		r.turn.Lock()
 		blocked := make(chan struct{})
-		go r.storeToken(50, func() { close(blocked) }, 0)
+		go r.StoreToken(r.term(50), r.plan(0), func() { close(blocked) })
 		<-blocked
 		synctest.Wait()
 		r.overwrite(r.part, 2, fmt.Sprint(r.member, memberbytes.FenceNote, r.generation))
