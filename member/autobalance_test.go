@@ -134,6 +134,16 @@ func TestAutoBalanceRejectsContradictions(t *testing.T) {
 	}
 }
 
+func TestAutoBalanceAcceptsACustomAssignor(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 2)
+		cfg := member.Config{Group: "g", Topics: []string{"t"}, AutoBalance: true}
+		cfg.Protocols = []member.Protocol{{Assignor: assign.New("custom", assign.Balanced{}.Assign)}}
+		m := kafka.Start(cfg, ignore)
+		eventually(t, "the member owns both partitions", func() bool { return m.Health().Owned == 2 })
+	})
+}
+
 // sleeper is a PartitionHandler that takes 100 ms per record.
 type sleeper struct{}
 

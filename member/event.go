@@ -120,7 +120,7 @@ const (
 	// EventHandlerFailed: a handler call failed with [Event.Err]. Event.Offset
 	// and Event.Records identify the records that it did not mark with
 	// [Progress], and Event.Attempt is the number of the attempt. It is 0 if the
-	// attempt does not count, because the failed output may be another call's.
+	// attempt does not count, because the failed output may not be the call's.
 	//
 	// The event also reports these failures:
 	//
@@ -131,9 +131,7 @@ const (
 	// EventProduceFailed: the handler produced a record with [Member.Client], the
 	// write failed with [Event.Err], and the handler then reported success
 	// anyway. Its input records are committed, so the output is lost.
-	// Event.Offset and Event.Records identify the input records. A record that
-	// was produced without a handler's context is reported for every call that
-	// was running.
+	// Event.Offset and Event.Records identify the input records.
 	EventProduceFailed EventKind = "produce-failed"
 	// EventSkipped: [Config.OnFailure] returned [Skip] for the records identified
 	// by Event.Offset and Event.Records.

@@ -63,11 +63,12 @@ func (handle Handler) work() (consume.Work, error) {
 //   - If the wrapper passed on the delivered records, all and in order, and
 //     returns the error of Each, the finished records count as handled. It may
 //     wrap that error, but not join it with another.
-//   - After any other error, all records are redelivered, except those that the
+//   - After any other error or a panic, all records are redelivered, except those that the
 //     wrapper marked with Progress.
 //
-// For a step that does not finish a record, such as a check before a bulk
-// write, use a loop instead of Each.
+// Use a loop instead of Each if handle does not finish a record, for example
+// because it only checks or buffers the record, or writes it in a transaction
+// that the wrapper may roll back.
 func Each(handle func(ctx context.Context, record *kgo.Record) error) Handler {
 	return recordHandler(handle).each
 }
@@ -121,7 +122,8 @@ func Halting(ctx context.Context) bool {
 // produce unrelated records with [Member.Client].
 //
 // The context of [HooksConfig.Lead] is untracked too. A context that was passed
-// to [Member.Run] is not, because a handler may produce with it.
+// to [Member.Run] is not, because a handler may produce with it. If a record
+// has a Context, kgo uses that in place of the argument of Produce.
 func Untracked(ctx context.Context) context.Context { return &callstate.Untracked{Context: ctx} }
 
 // Origin returns a record's original topic, partition and offset. These differ

@@ -77,9 +77,9 @@ type Member struct {
 // A record that is produced with a running handler's context, or a context
 // derived from it, is that call's output. Any other record counts as output of
 // every call that is running at that moment, unless its context comes from
-// [Untracked] or Lead. If such a write fails several calls, the member retries
-// them one at a time, and only those attempts count toward [Config.Attempts].
-// Close flushes all records.
+// [Untracked] or Lead. If such a write fails, the member retries those calls
+// one at a time, and only those attempts count toward [Config.Attempts]. Close
+// flushes all records.
 func (m *Member) Client() *kgo.Client { return m.client }
 
 // Leading reports whether this member is the group leader; see [Hooks.Leading].

@@ -54,13 +54,8 @@ func observe(handle member.Handler, see func(Call)) member.Handler {
 		call := Call{Records: callstate.Lend(ctx, records).Records(), Began: time.Now(), Panicked: true}
 		defer func() { // also runs after a panic, without recovering it, which preserves its stack
 			call.Took, call.Err = time.Since(call.Began), err
-			switch {
-			case call.Panicked:
-				call.Handled = state.Finished(callstate.ErrPanic).Handled
-			case err != nil:
+			if call.Handled = len(records); err != nil || call.Panicked {
 				call.Handled = state.Finished(err).Handled
-			default:
-				call.Handled = len(records)
 			}
 			see(call)
 		}()

@@ -14,7 +14,7 @@ import (
 var (
 	// ErrPermanent is member.ErrPermanent.
 	ErrPermanent = errors.New("permanent error")
-	// ErrPanic stands for the error of a function that panicked.
+	// ErrPanic ends a pass whose function panicked. No handler returns it.
 	ErrPanic = errors.New("panic")
 )
 
@@ -36,7 +36,8 @@ type Pass struct {
 
 // passes is what a call knows about its passes.
 type passes struct {
-	reached atomic.Int64 // records that the latest whole pass has finished
+	unmarked atomic.Int64 // records that they finished without marking them as handled
+	reached  atomic.Int64 // records that the latest whole pass has finished
 
 	mu       sync.Mutex
 	running  int
@@ -82,7 +83,7 @@ func (p *Pass) Step() {
 	if p.Marks && c.Handled.CompareAndSwap(int64(p.done-1), int64(p.done)) {
 		return
 	}
-	c.Beats.Add(1)
+	c.passes.unmarked.Add(1)
 	if p.Whole {
 		c.passes.reached.Store(int64(p.done))
 	}
@@ -115,8 +116,8 @@ type Result struct {
 	Single  bool // the error concerns only the next record
 }
 
-// Finished returns the progress of a call that ended with err. What a wrapped Each has finished counts only
-// if err is its error. Any other error may mean that the wrapper failed to complete those records.
+// Finished returns the progress of a call that returned err, which is nil after a panic. What a wrapped Each
+// has finished counts only if err is its error. Otherwise the wrapper may not have completed those records.
 func (c *Call) Finished(err error) Result {
 	r := Result{Handled: int(c.Handled.Load()), Single: c.Direct.Load()}
 	s := &c.passes

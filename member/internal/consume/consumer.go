@@ -127,7 +127,7 @@ func (co *Consumer) Lose(lost map[string][]int32) {
 	for _, p := range parts {
 		p.setPhase(released, lease.ErrLost)
 		for _, c := range p.inFlight() {
-			time.AfterFunc(co.cfg.DrainTimeout/2, c.releaseSlot) // as for an abandoned handler
+			time.AfterFunc(co.cfg.DrainTimeout/2, c.abandon)
 		}
 	}
 	co.polls.pass()

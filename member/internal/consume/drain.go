@@ -74,7 +74,7 @@ func (co *Consumer) abandon(p *partition, since time.Time) (errs []error) {
 			if asked := c.askedToStop.Load(); asked != nil {
 				since = *asked
 			}
-			c.releaseSlot()
+			c.abandon()
 		}
 		e.Err = fmt.Errorf("%s[%d] was released %s after its handler was told to stop: %w", p.id.Topic, p.id.Partition, time.Since(since).Round(time.Millisecond), ErrAbandoned)
 		co.emit(e)

@@ -49,7 +49,7 @@ func TestEachCountsOnlyWhatIsTrueOfTheDeliveredBatch(t *testing.T) {
 	}{
 		"passes it on":          {at6, six},
 		"passes on a clone":     {passing(slices.Clone), six},
-		"function panics":       {failAt(6, nil), six},
+		"function panics":       {failAt(6, nil), none},
 		"uncomparable error":    {failAt(6, fieldErrors{"id"}), six},
 		"wraps the error":       {returning(at6, func(err error) error { return fmt.Errorf("batch: %w", err) }), six},
 		"makes it permanent":    {returning(at6, func(err error) error { return errors.Join(err, callstate.ErrPermanent) }), six},

@@ -33,9 +33,9 @@ type output struct {
 	failed   error           // the first failure after that
 }
 
-// An outputStep is the output between two reports of progress.
+// An outputStep is the output between two finished records.
 type outputStep struct {
-	reports int64 // the call's Reports at the time
+	number  int64 // the call's Steps at the time
 	input   int64 // how many records of the call were handled
 	missing int   // records that are unacknowledged, or have failed the call
 }
@@ -63,11 +63,14 @@ func (c *call) track(r *kgo.Record) bool {
 	return true
 }
 
-// ticket counts a produced record for a running call.
-func (c *call) ticket() ticket {
+// ticket counts a produced record for the call, unless its handler has returned.
+func (c *call) ticket() (t ticket, running bool) {
 	c.output.mu.Lock()
 	defer c.output.mu.Unlock()
-	return c.ticketLocked()
+	if c.output.returned {
+		return t, false
+	}
+	return c.ticketLocked(), true
 }
 
 func (c *call) ticketLocked() ticket {
@@ -78,21 +81,22 @@ func (c *call) ticketLocked() ticket {
 	if s.open++; s.open == 1 {
 		s.settled = make(chan struct{})
 	}
-	if reports := c.Reports(); len(s.steps) == 0 || s.steps[len(s.steps)-1].reports != reports {
-		s.steps = append(s.steps, outputStep{reports: reports, input: c.Handled.Load()})
+	if number := c.Steps(); len(s.steps) == 0 || s.steps[len(s.steps)-1].number != number {
+		s.steps = append(s.steps, outputStep{number: number, input: c.Handled.Load()})
 	}
 	s.steps[len(s.steps)-1].missing++
 	return ticket{c, s.first + len(s.steps) - 1}
 }
 
-// done records the outcome of the record.
-func (t ticket) done(err error) {
+// done records the outcome of the record. If retry is true, a failure fails the call even if the handler
+// could still deal with it.
+func (t ticket) done(err error, retry bool) {
 	c, s := t.call, &t.call.output
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	step := &s.steps[t.step-s.first]
 	// With Each, the function that produced the record cannot react once it has returned.
-	if err != nil && (s.returned || c.Single.Load() && c.Reports() > step.reports) {
+	if err != nil && (retry || s.returned || c.Single.Load() && c.Steps() > step.number) {
 		s.failed = cmp.Or(s.failed, err)
 		s.broken.Store(true)
 	} else {
@@ -148,7 +152,6 @@ func (c *call) acknowledged() int64 {
 // Output that fails after the handler returned is a handler failure. kgo reports an earlier failure to the
 // handler, through the promise or ProduceSync. The handler's result then stands, and known is that failure.
 func (r *Run) settle(c *call, err error) (n int, known, _ error) {
-	r.cfg.Hooks.outputs.running.leave(c)
 	var ended error
 	if pending := c.output.pending(); pending != nil {
 		ended = r.awaitOutput(c, pending)

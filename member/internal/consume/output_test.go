@@ -14,6 +14,7 @@ import (
 
 	"github.com/groupkit/groupkit/member/internal/callstate"
 	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
@@ -42,6 +43,10 @@ func (f *fixture) run(t *testing.T, ctx context.Context, work Work) {
 
 func each(handle func(context.Context, *kgo.Record) error) Work {
 	return Work{Each: true, Handle: func(ctx context.Context, records []*kgo.Record) error { return Each(ctx, records, handle) }}
+}
+
+func partitionOf(ctx context.Context) int32 {
+	return ctx.Value(callstate.CallKey{}).(*call).lane.of.id.Partition
 }
 
 // skipping returns options that skip a record after two attempts.
@@ -127,7 +132,7 @@ func TestOnlyTheOwnerOfFailedOutputUsesUpItsAttempts(t *testing.T) {
 				f.run(t, t.Context(), each(func(ctx context.Context, r *kgo.Record) error {
 					time.Sleep(10 * time.Millisecond)
 					var err error
-					if ctx.Value(callstate.CallKey{}).(*call).lane.of.id.Partition == 1 && r.Offset == 7 {
+					if partitionOf(ctx) == 1 && r.Offset == 7 {
 						err = errDown
 						poisoned.Add(1)
 					}
@@ -158,7 +163,7 @@ func TestAHungCallHoldsUpOthersOnceAndNothingIsSkippedForIt(t *testing.T) {
 	withConsumer(t, o, func(t *testing.T, f *fixture) {
 		release := make(chan struct{})
 		f.run(t, t.Context(), Work{Handle: func(ctx context.Context, _ []*kgo.Record) error {
-			switch ctx.Value(callstate.CallKey{}).(*call).lane.of.id.Partition {
+			switch partitionOf(ctx) {
 			case 0:
 				<-release
 			case 1:
@@ -208,5 +213,132 @@ func TestARevocationDoesNotWaitForATurn(t *testing.T) {
 			t.Error("the revoked partition still waits for its turn, or holds up the next; want neither")
 		}
 		time.Sleep(time.Second)
+	})
+}
+
+// Twelve partitions keep failing, so that a solo call is always waiting.
+func TestSoloCallsLeaveHalfOfTheTimeToOthers(t *testing.T) {
+	o := skipping()
+	o.Attempts, o.MaxBatch = 1000, 1
+	withConsumer(t, o, func(t *testing.T, f *fixture) {
+		for n := range int32(12) {
+			f.assign(n+1, 1)
+		}
+		healthy := f.assign(13, 1200)
+		f.run(t, t.Context(), each(func(ctx context.Context, _ *kgo.Record) error {
+			if partitionOf(ctx) == 13 {
+				time.Sleep(100 * time.Millisecond)
+			} else if partitionOf(ctx) > 0 && xsync.Sleep(ctx, 2*time.Second) {
+				f.produce(context.Background(), 10*time.Millisecond, errDown)
+			}
+			return nil
+		}))
+		time.Sleep(2 * time.Minute)
+		if got, failures := healthy.Offsets().Position.Offset, len(f.eventsOf(events.HandlerFailed)); got < 480 || failures < 24 {
+			t.Errorf("got %d healthy records of 1,200 and %d failed calls of 60, want about half of each", got, failures)
+		}
+	})
+}
+
+// With one attempt, a counted failure would skip a record.
+func TestAFailureThatMayNotBeTheCallsOwnIsRetried(t *testing.T) {
+	for name, c := range map[string]struct {
+		partitions int32
+		fails      time.Duration // after it was produced; the calls return after a second
+		calls      int64
+	}{
+		"after the only call":  {1, 2 * time.Second, 2},
+		"during the only call": {1, time.Millisecond, 1},
+		"during one of two":    {2, time.Millisecond, 4},
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := skipping()
+			o.Attempts = 1
+			withConsumer(t, o, func(t *testing.T, f *fixture) {
+				if c.partitions == 2 {
+					f.assign(1, 2)
+				}
+				var calls atomic.Int64
+				f.run(t, t.Context(), Work{Handle: func(context.Context, []*kgo.Record) error {
+					calls.Add(1)
+					time.Sleep(time.Second)
+					return nil
+				}})
+				synctest.Wait()
+				f.produce(context.Background(), c.fails, errDown)
+				time.Sleep(time.Minute)
+				if calls.Load() != c.calls || len(f.skipped()) > 0 || f.p.Offsets().Position.Offset != 2 {
+					t.Errorf("got %d calls, the skipped offsets %v and %+v; want %d, none and position 2", calls.Load(), f.skipped(), f.p.Offsets(), c.calls)
+				}
+				if got, want := len(f.eventsOf(events.ProduceFailed)) > 0, c.calls == 1; got != want {
+					t.Errorf("got a report of lost output %t, want %t", got, want)
+				}
+			})
+		})
+	}
+}
+
+func TestAHeartbeatLeavesFailedOutputToTheHandler(t *testing.T) {
+	withConsumer(t, skipping(), func(t *testing.T, f *fixture) {
+		f.run(t, t.Context(), each(func(ctx context.Context, _ *kgo.Record) error {
+			f.produce(ctx, time.Second, errDown)
+			callstate.Of(ctx).Progress(0)
+			time.Sleep(2 * time.Second)
+			return nil
+		}))
+		time.Sleep(time.Minute)
+		if failed := f.eventsOf(events.HandlerFailed); len(failed) > 0 {
+			t.Errorf("got %v, want the handler's result to stand", failed[0].Err)
+		}
+	})
+}
+
+func TestTheContextOfAnEndedCallStopsWritesOnceItsPartitionIsLost(t *testing.T) {
+	withConsumer(t, Options{}, func(t *testing.T, f *fixture) {
+		f.assign(1, 1)
+		ended := make(chan context.Context, 1)
+		f.run(t, t.Context(), Work{Handle: func(ctx context.Context, _ []*kgo.Record) error {
+			if partitionOf(ctx) == 0 {
+				ended <- ctx
+			} else {
+				<-ctx.Done()
+			}
+			return nil
+		}})
+		synctest.Wait()
+		ctx := <-ended
+		for _, lost := range []bool{false, true} {
+			if lost {
+				f.p.setPhase(released, lease.ErrLost)
+			}
+			r := &kgo.Record{Context: ctx}
+			if f.cfg.Hooks.outputs.OnProduceRecordBuffered(r); (r.Context.Err() != nil) != lost {
+				t.Errorf("lost %t: got the context error %v, want one only after the loss", lost, r.Context.Err())
+			}
+		}
+	})
+}
+
+// Brokers reject a producer batch as a whole, so the output of a solo call must not share one.
+func TestASoloCallsOutputIsWrittenAlone(t *testing.T) {
+	withConsumer(t, skipping(), func(t *testing.T, f *fixture) {
+		f.assign(1, 2)
+		var writing, solo atomic.Int64
+		f.run(t, t.Context(), Work{Handle: func(ctx context.Context, _ []*kgo.Record) error {
+			time.Sleep(10 * time.Millisecond)
+			alone := ctx.Value(callstate.CallKey{}).(*call).solo
+			if others := writing.Add(1) - 1; alone {
+				if solo.Add(1); others > 0 {
+					t.Errorf("got a solo call with %d writes of others in flight, want none", others)
+				}
+			}
+			time.AfterFunc(time.Second-time.Millisecond, func() { writing.Add(-1) })
+			f.produce(context.Background(), time.Second, errDown)
+			time.Sleep(10 * time.Millisecond)
+			return nil
+		}})
+		if time.Sleep(time.Minute); solo.Load() < 4 {
+			t.Errorf("got %d solo calls, want two or more for each partition", solo.Load())
+		}
 	})
 }
