@@ -21,7 +21,10 @@ import (
 // store is what a truststore or keystore holds, in PEM.
 type store struct{ authorities, chain, key []byte }
 
-var errStorePassword = errors.New("its password is missing or wrong; test the password with keytool -list")
+var (
+	errStorePassword = errors.New("its password is missing or wrong; test the password with keytool -list")
+	errDamagedKey    = errors.New("it is damaged; restore it, or export it again")
+)
 
 // stores reads the certificates, which are inline or in stores. A store's type is detected from its content.
 func (c *Config) stores(r *reader, folder string) error {
@@ -166,12 +169,22 @@ func decrypted(text []byte, password string) ([]byte, error) {
 		if block.Type != "ENCRYPTED PRIVATE KEY" {
 			continue
 		}
-		key, _, err := pkcs8.ParsePrivateKey(block.Bytes, []byte(password))
-		if err != nil {
-			return nil, errStorePassword
-		}
-		return keyBlock(key)
+		return decryptKey(block.Bytes, password)
 	}
+}
+
+// decryptKey decrypts an EncryptedPrivateKeyInfo, and returns the key in PEM.
+func decryptKey(der []byte, password string) (text []byte, err error) {
+	defer func() {
+		if recover() != nil { // pkcs8 checks the length of neither the IV nor the ciphertext
+			text, err = nil, errDamagedKey
+		}
+	}()
+	key, _, err := pkcs8.ParsePrivateKey(der, []byte(password))
+	if err != nil {
+		return nil, errStorePassword
+	}
+	return keyBlock(key)
 }
 
 func certificateBlock(der []byte) []byte {

@@ -3,6 +3,7 @@ package clientfile
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -90,6 +91,17 @@ func TestDamagedStoresAreRejected(t *testing.T) {
 					t.Errorf("%d bytes of %s were accepted as a %s, want an error", size, name, kind)
 				}
 			}
+		}
+	}
+}
+
+func TestADamagedEncryptedKeyIsAnError(t *testing.T) {
+	shortIV, partialBlock := ownKey(t), ownKey(t)
+	shortIV.Scheme.Parameters.Cipher.IV = shortIV.Scheme.Parameters.Cipher.IV[1:]
+	partialBlock.Data = partialBlock.Data[:75]
+	for name, key := range map[string]pbes2Key{"a short IV": shortIV, "a partial block": partialBlock} {
+		if _, err := decrypted(encryptedKeyBlock(encodeDER(t, key)), "changeit"); !errors.Is(err, errDamagedKey) {
+			t.Errorf("%s: got %v, want %v", name, err, errDamagedKey)
 		}
 	}
 }
