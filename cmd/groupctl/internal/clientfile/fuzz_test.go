@@ -139,6 +139,13 @@ func FuzzNormalPEM(f *testing.F) {
 	})
 }
 
+// skipSlow skips an input whose key derivation is allowed, but too slow to fuzz.
+func skipSlow(t *testing.T, der []byte) {
+	if n := iterations(der, 0); n > 20_000 && n <= maxIterations {
+		t.Skipf("the key derivation has %v iterations", n)
+	}
+}
+
 // fuzzStore checks that a store that is accepted with its password has the content of an undamaged one.
 // Without a password nothing verifies the content, so the fuzzer reaches the entries.
 func fuzzStore(f *testing.F, read func(content []byte, password string) (store, error), names ...string) {
@@ -152,6 +159,7 @@ func fuzzStore(f *testing.F, read func(content []byte, password string) (store, 
 		f.Add(javaFile(f, name), "changeit")
 	}
 	f.Fuzz(func(t *testing.T, content []byte, password string) {
+		skipSlow(t, content)
 		var got store
 		var err error
 		fuzztest.Bounded(t, len(content)+len(password), func() { got, err = read(content, password) })
@@ -181,6 +189,7 @@ func FuzzPKCS12(f *testing.F) {
 
 // checkDecryption checks that an EncryptedPrivateKeyInfo gives an error or a valid key.
 func checkDecryption(t *testing.T, der []byte) {
+	skipSlow(t, der)
 	var text []byte
 	var err error
 	fuzztest.Bounded(t, len(der), func() { text, err = decrypted(encryptedKeyBlock(der), "changeit") })

@@ -107,6 +107,9 @@ func holds(text []byte, kind string) bool {
 // readPKCS12 reads a store with trusted certificates, or with a key and its chain. As in Java, a key store
 // that is used as a truststore trusts the first certificate of its chain.
 func readPKCS12(content []byte, password string) (s store, err error) {
+	if iterations(content, 0) > maxIterations {
+		return s, errIterations
+	}
 	trusted, err := pkcs12.DecodeTrustStore(content, password)
 	if errors.Is(err, pkcs12.ErrIncorrectPassword) {
 		return s, errStorePassword
@@ -175,6 +178,9 @@ func decrypted(text []byte, password string) ([]byte, error) {
 
 // decryptKey decrypts an EncryptedPrivateKeyInfo, and returns the key in PEM.
 func decryptKey(der []byte, password string) (text []byte, err error) {
+	if iterations(der, 0) > maxIterations {
+		return nil, errIterations
+	}
 	defer func() {
 		if recover() != nil { // pkcs8 checks the length of neither the IV nor the ciphertext
 			text, err = nil, errDamagedKey

@@ -3,12 +3,17 @@ package clientfile
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/asn1"
 	"errors"
+	"math/big"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/youmark/pkcs8"
+	"software.sslmate.com/src/go-pkcs12"
 )
 
 // keytoolStores generates testdata/java: key stores with a self-signed certificate for "client", and
@@ -103,5 +108,55 @@ func TestADamagedEncryptedKeyIsAnError(t *testing.T) {
 		if _, err := decrypted(encryptedKeyBlock(encodeDER(t, key)), "changeit"); !errors.Is(err, errDamagedKey) {
 			t.Errorf("%s: got %v, want %v", name, err, errDamagedKey)
 		}
+	}
+}
+
+func TestAKeyThatWouldTakeTooLongToDecryptIsRejected(t *testing.T) {
+	pbkdf2, scrypt := ownKey(t), ownKey(t)
+	pbkdf2.Scheme.Parameters.Derivation.Parameters.Cost = big.NewInt(814_827_817)
+	scrypt.Scheme.Parameters.Derivation.Parameters.Cost = big.NewInt(1 << 20)
+	scrypt.useScrypt(t, big.NewInt(8), big.NewInt(1)) // 1 GiB
+	for name, key := range map[string]pbes2Key{"PBKDF2": pbkdf2, "scrypt": scrypt} {
+		if _, err := decrypted(encryptedKeyBlock(encodeDER(t, key)), "changeit"); !errors.Is(err, errIterations) {
+			t.Errorf("%s: got %v, want %v", name, err, errIterations)
+		}
+	}
+}
+
+func TestAStoreThatWouldTakeTooLongToVerifyIsRejected(t *testing.T) {
+	var pfx struct {
+		Version int
+		Content asn1.RawValue
+		MAC     struct {
+			Digest     asn1.RawValue
+			Salt       []byte
+			Iterations int
+		}
+	}
+	if _, err := asn1.Unmarshal(javaFile(t, "own.p12"), &pfx); err != nil {
+		t.Fatal(err)
+	}
+	pfx.MAC.Iterations = maxIterations + 1
+	if _, err := readPKCS12(encodeDER(t, pfx), "changeit"); !errors.Is(err, errIterations) {
+		t.Errorf("got %v, want %v", err, errIterations)
+	}
+	pfx.MAC.Iterations = 1
+	if got := iterations(encodeDER(t, pfx), 0); got != 10_000 {
+		t.Errorf("got %v iterations, want the 10,000 of the nested key", got)
+	}
+}
+
+func TestAKeyWithOpenSSLsScryptDefaultsIsRead(t *testing.T) {
+	key, _, err := pkcs12.Decode(javaFile(t, "own.p12"), "changeit")
+	if err != nil {
+		t.Fatal(err)
+	}
+	options := pkcs8.ScryptOpts{SaltSize: 16, CostParameter: 1 << 14, BlockSize: 8, ParallelizationParameter: 1}
+	der, err := pkcs8.MarshalPrivateKey(key, []byte("changeit"), &pkcs8.Opts{Cipher: pkcs8.AES256CBC, KDFOpts: options})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if text, err := decrypted(encryptedKeyBlock(der), "changeit"); err != nil || !holds(text, "PRIVATE KEY") {
+		t.Errorf("got %q, %v, want a key", text, err)
 	}
 }
