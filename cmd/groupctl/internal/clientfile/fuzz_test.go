@@ -51,6 +51,7 @@ func FuzzProperties(f *testing.F) {
 		f.Add(text)
 	}
 	f.Add("! note\na\\ b\\:c = \\uD83D\\uDE00\\t\\\\\nempty\n")
+	f.Add("ssl.truststore.certificates=" + strings.Repeat(strings.Repeat("A", 64)+" \\\n", 3000)) // a bundle of public CAs
 	escape := strings.NewReplacer(`\`, `\\`, "\n", `\n`, "\t", `\t`, "\f", `\f`, " ", `\ `, "=", `\=`, ":", `\:`, "#", `\#`, "!", `\!`).Replace
 	f.Fuzz(func(t *testing.T, text string) {
 		var want map[string]property

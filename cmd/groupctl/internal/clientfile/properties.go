@@ -31,23 +31,24 @@ func parseProperties(text string) (map[string]property, error) {
 	values := map[string]property{}
 	lines := strings.Split(text, "\n")
 	for i := 0; i < len(lines); i++ {
-		line, first := "", i+1
+		var line strings.Builder
+		first := i + 1
 		for {
 			next := strings.TrimLeft(lines[i], " \t\f")
-			if line == "" && (next == "" || next[0] == '#' || next[0] == '!') {
+			if line.Len() == 0 && (next == "" || next[0] == '#' || next[0] == '!') {
 				break
 			}
-			line += next
-			if !continues(line) || i+1 == len(lines) {
+			if !continues(next) || i+1 == len(lines) {
+				line.WriteString(next)
 				break
 			}
-			line = line[:len(line)-1]
+			line.WriteString(next[:len(next)-1])
 			i++
 		}
-		if line == "" {
+		if line.Len() == 0 {
 			continue
 		}
-		key, value := splitPair(line)
+		key, value := splitPair(line.String())
 		key, err := unescape(key)
 		if err == nil {
 			value, err = unescape(value)
