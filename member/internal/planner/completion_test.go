@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/groupmeta"
 )
 
 // countingLeader returns a leader whose OnPlan accepts each plan, and a check of how often it was called.
@@ -94,4 +96,30 @@ func TestAnOutdatedClaimDoesNotRecomputeAPlan(t *testing.T) {
 	wantOwners(t, l.rebalance(2, l.member("me", 0, 1), late), owners{"me": {0}, "you": nil})
 	wantOwners(t, l.rebalance(2, l.member("me", 0), late), owners{"me": {0}, "you": {1}})
 	wantCalls(1)
+}
+
+// The old target could omit a partition, or give it to a member that cannot consume it.
+func TestAnyChangeOfTheGroupReplacesAnIncompletePlan(t *testing.T) {
+	m := newLeader(t, Config{})
+	you, bad := m.member("you"), joined("bad", unreadable)
+	for name, c := range map[string]struct {
+		partitions int32
+		you, bad   joinedMember
+		calls      int
+	}{
+		"no change":       {4, you, bad, 1},
+		"partitions":      {6, you, bad, 2},
+		"member ID":       {4, m.member("other"), bad, 2},
+		"instance ID":     {4, static("i", you), bad, 2},
+		"traits":          {4, m.memberWith("you", memberbytes.Traits{Draining: true}), bad, 2},
+		"subscription":    {4, joined("you", groupmeta.EncodeSubscription(m.protocol.Name, nil, nil, 0, nil)), bad, 2},
+		"isolated member": {4, you, joined("worse", unreadable), 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l, wantCalls := countingLeader(t, nil)
+			first := l.rebalance(4, l.member("me", 0, 1, 2, 3), you, bad)
+			l.rebalance(c.partitions, l.member("me", first["me"]...), c.you, c.bad)
+			wantCalls(c.calls)
+		})
+	}
 }

@@ -22,14 +22,15 @@ func TestTopicCount(t *testing.T) {
 		confirmed                bool
 	}
 	for name, steps := range map[string][]step{
-		"grown":               {{1, 4, 6, 6, true}},
-		"no response":         {{100, 6, failed, 6, false}},
-		"stale after current": {{1, 4, 6, 6, true}, {1, 4, 4, 6, false}, {1, 4, 6, 6, true}},
-		"one stale broker":    {{5, 6, 4, 6, false}, {1, 6, 6, 6, true}, {5, 6, 4, 6, false}},
-		"outage between":      {{1, 6, 4, 6, false}, {100, 6, failed, 6, false}, {1, 6, 4, 6, false}},
-		"recreated smaller":   {{5, 6, 2, 6, false}, {100, 6, 2, 2, true}, {1, 6, failed, 2, false}},
-		"recreated and grown": {{5, 6, 2, 6, false}, {1, 6, 2, 2, true}, {1, 6, 4, 4, true}, {1, 6, 2, 4, false}},
-		"deleted":             {{5, 6, 0, 6, false}, {1, 6, 0, 0, true}},
+		"grown":                   {{1, 4, 6, 6, true}},
+		"no response":             {{100, 6, failed, 6, false}},
+		"stale after current":     {{1, 4, 6, 6, true}, {1, 4, 4, 6, false}, {1, 4, 6, 6, true}},
+		"one stale broker":        {{5, 6, 4, 6, false}, {1, 6, 6, 6, true}, {5, 6, 4, 6, false}},
+		"outage between":          {{1, 6, 4, 6, false}, {100, 6, failed, 6, false}, {1, 6, 4, 6, false}},
+		"recreated smaller":       {{5, 6, 2, 6, false}, {100, 6, 2, 2, true}, {1, 6, failed, 2, false}},
+		"recreated and grown":     {{5, 6, 2, 6, false}, {1, 6, 2, 2, true}, {1, 6, 4, 4, true}, {1, 6, 2, 4, false}},
+		"recreated, then claimed": {{5, 6, 2, 6, false}, {1, 6, 2, 2, true}, {1, 2, 2, 2, true}, {1, 4, failed, 4, false}},
+		"deleted":                 {{5, 6, 0, 6, false}, {1, 6, 0, 0, true}},
 	} {
 		var count topicCount
 		now := time.Now()
@@ -76,10 +77,10 @@ func onCluster(t *testing.T, cfg Config, partitions int32) (*leader, *kafkatest.
 	return l, kafka
 }
 
-// The client has cached 4 partitions. A fault lasts for the first rebalance only.
+// The client has cached 4 partitions. An outage lasts for the first rebalance only.
 func TestTheLeaderAssignsTheHigherCountUntilBrokersConfirmAnother(t *testing.T) {
 	deny := func(kafka *kafkatest.Cluster) {
-		kafka.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: "t", Err: kerr.TopicAuthorizationFailed})
+		kafka.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: "t", Err: kerr.TopicAuthorizationFailed, Count: 10})
 	}
 	for name, c := range map[string]struct {
 		actual      int32
@@ -89,7 +90,7 @@ func TestTheLeaderAssignsTheHigherCountUntilBrokersConfirmAnother(t *testing.T) 
 	}{
 		"grown":             {6, nil, 6, 6, 0},
 		"grown, no broker":  {6, func(kafka *kafkatest.Cluster) { kafka.Hang() }, 4, 6, 3 * time.Second},
-		"topic error":       {4, deny, 4, 4, 3 * time.Second},
+		"topic error":       {4, deny, 4, 4, 30 * time.Second},
 		"recreated smaller": {2, nil, 4, 2, 15 * time.Second},
 		"deleted":           {4, func(kafka *kafkatest.Cluster) { _ = kafka.DeleteTopic("t") }, 4, 0, 15 * time.Second},
 	} {

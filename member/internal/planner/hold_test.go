@@ -210,3 +210,20 @@ func TestAMemberThatBecomesUnreadableHasNotDeparted(t *testing.T) {
 		wantOwners(t, l.rebalance(2, l.pod("me", "p0", 0), joined("b", unreadable)), want)
 	}
 }
+
+func TestHoldIdentifiesAMemberByItsInstanceIDBeforeItsLabel(t *testing.T) {
+	l := newLeader(t, holdPods)
+	l.rebalance(2, l.member("me", 0), static("i", l.pod("b", "p1", 1)), l.member("unlabeled"))
+	wantOwners(t, l.rebalance(2, l.member("me", 0), static("j", l.pod("c", "p1"))), owners{"me": {0}, "c": nil})
+	if got, want := l.planned().Reason, "joined c; left b; left unlabeled"; got != want {
+		t.Errorf("got reason %q, want %q", got, want)
+	}
+}
+
+func TestADrainingMemberThatLeavesEarlyIsNotHeld(t *testing.T) {
+	l, target, draining := newLeader(t, holdPods), owners{"me": {0}, "b": {1}}, pod("p1")
+	l.protocol, draining.Draining = cooperative(fixed(&target)), true
+	wantOwners(t, l.rebalance(2, l.member("me", 0), l.memberWith("b", draining, 1)), target)
+	target = owners{"me": {0, 1}}
+	wantOwners(t, l.rebalance(2, l.member("me", 0)), target)
+}

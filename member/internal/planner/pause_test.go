@@ -122,3 +122,12 @@ func TestAPauseIsRejectedUnlessAllMembersSupportIt(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyARequestWithoutTopicsPausesTheGroup(t *testing.T) {
+	l := newLeader(t, Config{})
+	idle := joined("you", groupmeta.EncodeSubscription(l.protocol.Name, nil, nil, -1, memberbytes.AddAble(nil, -1)))
+	subscribed := joined("you", groupmeta.EncodeSubscription(l.protocol.Name, []string{"t"}, nil, -1, memberbytes.PauseNote{Asks: 1}.Encode()))
+	for _, you := range []joinedMember{idle, subscribed} {
+		wantCount(t, l.rebalance(4, l.pausable("me"), you), 4)
+	}
+}

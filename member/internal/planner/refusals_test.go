@@ -11,6 +11,8 @@ import (
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 )
 
+var refusesFirst = memberbytes.Traits{Labels: map[string]string{"groupkit.refused": `{"t":[0]}`}}
+
 func assignHonoringRefusals(g assign.Group, assignor assign.Assignor) (assign.Plan, error) {
 	review := assign.NewReview(g)
 	plan, err := review.Assign(assignor)
@@ -62,7 +64,7 @@ func refusingGroup(topics []string) (g assign.Group) {
 		g.Topics = append(g.Topics, assign.Topic{Name: name, Partitions: 4})
 		g.Members[0].Owned = append(g.Members[0].Owned, assign.TopicPartitions{Topic: name, Partitions: []int32{0, 1}})
 	}
-	groupmeta.ApplyTraits(memberbytes.Traits{Labels: map[string]string{"groupkit.refused": `{"t":[0]}`}}, &g.Members[0])
+	groupmeta.ApplyTraits(refusesFirst, &g.Members[0])
 	return g
 }
 
@@ -159,8 +161,25 @@ func TestARefusedPartitionGoesToTheMemberWithTheFewestAndKeepsTheGroupBalanced(t
 		t.Run(name, func(t *testing.T) {
 			l := newLeader(t, Config{HonorRefusals: true})
 			l.protocol, l.passive = eager(fixed(&c.planned)), true
-			a := l.memberWith("a", memberbytes.Traits{Labels: map[string]string{"groupkit.refused": `{"t":[0]}`}}, 0, 1, 2)
+			a := l.memberWith("a", refusesFirst, 0, 1, 2)
 			wantOwners(t, l.rebalance(int32(c.planned.count()), a, l.member("c"), l.member("b")), c.want)
 		})
 	}
+}
+
+func TestARefusalMovesOnlyThePartitionOfItsTopic(t *testing.T) {
+	g := refusingGroup([]string{"s", "t"})
+	g.Members = g.Members[:2]
+	g.Members[1].Owned = []assign.TopicPartitions{{Topic: "s", Partitions: []int32{2, 3}}, {Topic: "t", Partitions: []int32{2, 3}}}
+	plan, err := assignHonoringRefusals(g, sharing{})
+	if got, want := fmt.Sprint(plan.Assignment["a"]), fmt.Sprint(append([]assign.TopicPartitions{{Topic: "s", Partitions: []int32{0, 1}}}, inT(1)...)); err != nil || got != want {
+		t.Errorf("got %s for a and error %v, want %s", got, err, want)
+	}
+}
+
+func TestTheAssignorsPlanStandsWithoutHonorRefusals(t *testing.T) {
+	l, target := newLeader(t, Config{}), owners{"me": {0}, "you": {1}}
+	l.protocol = cooperative(fixed(&target))
+	refusing := l.memberWith("me", refusesFirst)
+	wantOwners(t, l.rebalance(2, refusing, l.member("you")), target)
 }

@@ -117,6 +117,7 @@ func TestAPartitionStaysWithItsOwnerUntilTheNextIsReadyAndIsThenWithheld(t *test
 			l.wantNotes("b prepares [map[t:[0]]]")
 			step(owners{"me": nil, "b": {0}}, "revoked", true, l.member("me"), l.preparing("b", plain, warmUpOfFirst(1, true)))
 			l.wantNotes()
+			l.wantFollowUp(false)
 		})
 	}
 }
@@ -124,8 +125,15 @@ func TestAPartitionStaysWithItsOwnerUntilTheNextIsReadyAndIsThenWithheld(t *test
 func TestAPartitionThatNobodyConsumesDoesNotWaitForAWarmUp(t *testing.T) {
 	l := newLeader(t, Config{})
 	l.protocol = cooperative(fixed(&owners{"b": {0, 1}}))
-	refusing := l.memberWith("me", memberbytes.Traits{Labels: map[string]string{"groupkit.refused": `{"t":[0]}`}}, 0)
+	refusing := l.memberWith("me", refusesFirst, 0)
 	wantOwners(t, l.rebalance(2, refusing, l.preparing("b", plain)), owners{"me": nil, "b": {1}})
+	l.wantNotes()
+
+	l, target := newLeader(t, holdPods), owners{"a": {0}}
+	l.protocol = cooperative(fixed(&target))
+	l.rebalance(1, l.pod("a", "p0"))
+	target = owners{"b": {0}}
+	l.rebalance(1, l.pod("restarted", "p0"), l.preparing("b", plain))
 	l.wantNotes()
 }
 
@@ -139,17 +147,16 @@ func TestTheLeaderWaitsForTheShortestWarmUp(t *testing.T) {
 	}
 }
 
-// Members b and c both prepare partition 0 of me, and b began first. d is a third member.
+// Members b, c and d all prepare partition 0 of me, and b began first.
 func TestUserCodeSeesAWarmUpAsMovedAndMayCancelIt(t *testing.T) {
 	for name, c := range map[string]struct {
 		to    string // or "" for a veto
 		notes []string
 	}{
-		"accepted":         {"b", []string{"b prepares [map[t:[0]]]", "me keeps"}},
-		"to its owner":     {"me", nil},
-		"vetoed":           {"", nil},
-		"to a third":       {"d", []string{"b prepares [map[t:[0]]]", "me keeps"}},
-		"to the latecomer": {"c", []string{"b prepares [map[t:[0]]]", "me keeps"}},
+		"accepted":     {"b", []string{"b prepares [map[t:[0]]]", "me keeps"}},
+		"to its owner": {"me", nil},
+		"vetoed":       {"", nil},
+		"to a third":   {"d", []string{"b prepares [map[t:[0]]]", "me keeps"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLeader(t, Config{OnPlan: func(_ context.Context, p Proposal) (assign.Plan, error) {
@@ -162,7 +169,7 @@ func TestUserCodeSeesAWarmUpAsMovedAndMayCancelIt(t *testing.T) {
 				p.Proposed.Move("t", 0, c.to)
 				return p.Proposed, nil
 			}})
-			got := l.rebalance(1, l.member("me", 0), l.preparing("c", plain, warmUpOfFirst(2, false)), l.preparing("b", plain, warmUpOfFirst(1, false)), l.member("d"))
+			got := l.rebalance(1, l.member("me", 0), l.preparing("c", plain, warmUpOfFirst(2, false)), l.preparing("b", plain, warmUpOfFirst(1, false)), l.preparing("d", plain, warmUpOfFirst(3, false)))
 			wantOwners(t, got, owners{"me": {0}, "b": nil, "c": nil, "d": nil})
 			l.wantNotes(c.notes...)
 		})
@@ -191,5 +198,28 @@ func TestAFailedAssignorCancelsAWarmUpUnlessOnPlanDecides(t *testing.T) {
 		l.protocol = cooperative(fixed(&owners{"nobody": {0}}))
 		wantOwners(t, l.rebalance(1, l.member("me", 0), l.preparing("b", plain, warmUpOfFirst(1, false))), owners{"me": {0}, "b": nil})
 		l.wantNotes(c.notes...)
+	}
+}
+
+func TestAWarmUpThatCannotLeadToAWarmMoveIsIgnored(t *testing.T) {
+	for name, c := range map[string]struct {
+		protocol func(assign.Assignor) groupmeta.Protocol
+		traits   memberbytes.Traits // of b, which still reports its warm-up
+		to       string
+	}{
+		"refused":                {cooperative, refusesFirst, "c"},
+		"draining":               {cooperative, memberbytes.Traits{Draining: true}, "c"},
+		"eager":                  {eager, plain, "c"},
+		"eager, to its preparer": {eager, plain, "b"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLeader(t, Config{})
+			l.protocol = c.protocol(fixed(&owners{c.to: {0}}))
+			l.rebalance(1, l.member("me", 0), l.preparing("b", c.traits, warmUpOfFirst(1, false)), l.member("c"))
+			if got := l.adopted.Sent().Withheld; len(got) != 1 || got[0].Member != c.to {
+				t.Errorf("got %v withheld, want the partition, for %s", got, c.to)
+			}
+			l.wantNotes()
+		})
 	}
 }
