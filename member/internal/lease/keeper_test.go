@@ -322,6 +322,7 @@ func TestWhenHeartbeatsAreSentAndWhichNeedProof(t *testing.T) {
 		want      string        // in the first 2.5 s; "!" marks a request for proof
 	}{
 		"KIP-848":                       {Admission{}, always(nil), 0, "[1s 2s]"},
+		"three per lease":               {Admission{Settings: kgox.Settings{Session: 2 * time.Second, Rebalance: time.Minute}}, always(nil), 0, "[600ms 1.2s 1.8s 2.4s]"},
 		"an assignment postpones none":  {Admission{}, always(nil), 900 * time.Millisecond, "[1s 2s]"},
 		"classic":                       {Admission{Classic: true}, always(nil), 0, "[0s! 1s 2s]"},
 		"unconfirmed":                   {Admission{Classic: true}, code(kerr.IllegalGeneration), 0, "[0s! 1s! 2s!]"},
@@ -335,7 +336,7 @@ func TestWhenHeartbeatsAreSentAndWhichNeedProof(t *testing.T) {
 					sent <- time.Since(began).String() + map[bool]string{true: "!"}[suspended]
 					return time.Now(), c.results(ctx, 0)
 				}, func(error) {}, func(bool) {})
-				c.admission.Settings, c.admission.Sent = tenSeconds, began
+				c.admission.Settings, c.admission.Sent = cmp.Or(c.admission.Settings, tenSeconds), began
 				if k.Admit(c.admission); c.again > 0 {
 					time.AfterFunc(c.again, func() { k.Admit(c.admission) })
 				}
