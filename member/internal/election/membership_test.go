@@ -6,10 +6,12 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member/internal/ballot"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lease"
@@ -38,18 +40,39 @@ func TestADisconnectedLeaderStopsBeforeItsSuccessorStarts(t *testing.T) {
 	}
 }
 
+// The second attempt, on a new connection, must fit into the lease.
+func TestATermSurvivesASilentConnection(t *testing.T) {
+	inGroup(t, func(t *testing.T, g *group) {
+		network := &kafkatest.Misbehaving{Key: kmsg.Heartbeat, Fault: kafkatest.NeverAnswers, Network: g.Dial}
+		a := g.stand("a", func(cfg *Config) { cfg.Client = g.Client(kgo.Dialer(network.Dial)) })
+		network.Begin()
+		pass(heartbeat)
+		network.End()
+		pass(session)
+		wantLeader(t, a)
+		a.wantResigned(t)
+	})
+}
+
 // The coordinator accepts heartbeats during a rebalance, but evicts a member that does not complete it in time.
 func TestALeaderStopsIfARebalanceNeverCompletes(t *testing.T) {
-	inGroup(t, func(t *testing.T, g *group) {
-		a := g.stand("a")
-		g.joinStranger()
-		last := g.lastHeartbeat(a)
-		pass(2*heartbeat + heartbeat/3)
-		stable := last()
-		a.setPriority(1)
-		pass(rebalance)
-		within(t, "the leader stopped", stable, a.ended(), rebalance-margin, rebalance-margin)
-	})
+	for name, block := range map[string]func(*group){
+		"JoinGroup waits for another member": func(g *group) { g.joinStranger() },
+		"SyncGroup is lost": func(g *group) {
+			g.ControlKey(kmsg.SyncGroup.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) { return nil, nil, true })
+		},
+	} {
+		runInGroup(t, name, func(t *testing.T, g *group) {
+			a := g.stand("a")
+			block(g)
+			last := g.lastHeartbeat(a)
+			pass(2*heartbeat + heartbeat/3)
+			stable := last()
+			a.setPriority(1)
+			pass(rebalance)
+			within(t, "the leader stopped", stable, a.ended(), rebalance-margin, rebalance-margin)
+		})
+	}
 }
 
 func TestAHeartbeatIsInterpretedByThePhaseOfTheRebalance(t *testing.T) {
@@ -107,6 +130,20 @@ func TestATermEndsOnceTheGroupMayHaveAnotherLeader(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestARemovedFollowerRejoinsWithoutEndingTheTerm(t *testing.T) {
+	inGroup(t, func(t *testing.T, g *group) {
+		a, b := g.stand("a"), g.stand("b")
+		id := b.id()
+		g.remove(b)
+		pass(session)
+		wantLeader(t, a, b)
+		a.wantResigned(t)
+		if lost := b.all(events.Lost); len(lost) != 1 || lost[0].Member != id || b.id() == id {
+			t.Errorf("got %+v and the member ID %s, want one Lost event for %s and a new ID", lost, b.id(), id)
+		}
+	})
 }
 
 // The coordinator's session may count from before a slow SyncGroup.

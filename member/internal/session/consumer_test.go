@@ -175,10 +175,10 @@ func (g *group) start(cfg Config, options ...kgo.Opt) *consumer {
 	cfg.Events = events.New(events.Config{ConsumerProtocol: g.protocol != classic, Logger: slog.New(slog.DiscardHandler), OnEvent: func(e events.Event) {
 		c.record(func(o *observed) { o.events = append(o.events, e) })
 	}})
-	if g.protocol == classic {
-		cfg.Classic = plainGroup{}
-	} else {
+	if g.protocol != classic {
 		options = append(options, kgo.ServerSideBalancer())
+	} else if cfg.Classic == nil {
+		cfg.Classic = plainGroup{}
 	}
 	c.Session = New(cfg)
 

@@ -80,12 +80,15 @@ func TestWhichKIP848HeartbeatsRenewTheLease(t *testing.T) {
 		each func(observer) // every interval
 		want time.Duration
 	}{
-		"successful":              {func(o observer) { beat(o, 1, success); unread(o, kmsg.ConsumerGroupHeartbeat, nil) }, forever},
-		"joining":                 {func(o observer) { beat(o, 0, success) }, forever},
-		"another request fails":   {func(o observer) { unread(o, kmsg.Fetch, io.EOF); beat(o, 1, success) }, forever},
-		"leaving":                 {func(o observer) { beat(o, -1, success) }, timeout - margin},
-		"leaving for a restart":   {func(o observer) { beat(o, -2, success) }, timeout - margin},
-		"rejected":                {func(o observer) { beat(o, 1, refusal) }, timeout - margin},
+		"successful":            {func(o observer) { beat(o, 1, success); unread(o, kmsg.ConsumerGroupHeartbeat, nil) }, forever},
+		"joining":               {func(o observer) { beat(o, 0, success) }, forever},
+		"another request fails": {func(o observer) { unread(o, kmsg.Fetch, io.EOF); beat(o, 1, success) }, forever},
+		"leaving":               {func(o observer) { beat(o, -1, success) }, timeout - margin},
+		"leaving for a restart": {func(o observer) { beat(o, -2, success) }, timeout - margin},
+		"rejected":              {func(o observer) { beat(o, 1, refusal) }, timeout - margin},
+		"answered late": {func(o observer) {
+			o.Finished(&kgox.GroupRequest{Sent: time.Now().Add(-timeout), Heartbeat: new(kmsg.ConsumerGroupHeartbeatRequest)}, success)
+		}, timeout - margin},
 		"unanswered":              {func(o observer) { beat(o, 1, kgox.GroupResponse{Failure: io.EOF}) }, timeout - margin},
 		"after a rejection":       {func(o observer) { beat(o, 1, refusal); beat(o, 1, success) }, rebalance - margin},
 		"after a dropped success": {func(o observer) { unread(o, kmsg.ConsumerGroupHeartbeat, io.EOF); beat(o, 1, success) }, rebalance - margin},
@@ -224,7 +227,7 @@ func TestTheRangeAssignorIsRequestedIfTheBrokersHaveIt(t *testing.T) {
 			var accepted atomic.Value
 			intercept(g, func(req *kmsg.ConsumerGroupHeartbeatRequest) kmsg.Response {
 				switch name := req.ServerAssignor; {
-				case name == nil:
+				case name == nil || req.MemberEpoch != 0:
 				case *name == "range" && !c.supported:
 					return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: kerr.UnsupportedAssignor.Code}
 				default:

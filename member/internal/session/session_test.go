@@ -101,6 +101,21 @@ func TestHandlersStopBeforeAFallbackMemberThatDoesNotSyncIsEvicted(t *testing.T)
 	})
 }
 
+// syncingGroup is a classic group that knows its member to be waiting for SyncGroup.
+type syncingGroup struct{ plainGroup }
+
+func (syncingGroup) InterpretHeartbeat(int32, error) error { return lease.ErrRebalancing }
+
+func TestHandlersStopBeforeAClassicMemberThatDoesNotSyncIsEvicted(t *testing.T) {
+	inGroup(t, "", classic, func(t *testing.T, g *group) {
+		m := g.start(Config{Classic: syncingGroup{}})
+		pass(rebalance - margin)
+		if err := m.observed().stopped; !errors.Is(err, lease.ErrExpired) {
+			t.Errorf("handlers were stopped by %v, want ErrExpired before the rebalance timeout", err)
+		}
+	})
+}
+
 // With KIP-848 a probe finds the removal, because the brokers may set a long heartbeat interval.
 func TestHandlersStopSoonAfterARemoval(t *testing.T) {
 	for _, p := range protocols {
@@ -119,18 +134,25 @@ func TestHandlersStopSoonAfterARemoval(t *testing.T) {
 
 // A response may be slow, and the coordinator counts from when the request arrived.
 func TestTheFirstLeaseCountsFromTheRequest(t *testing.T) {
-	inGroup(t, "", kip848, func(t *testing.T, g *group) {
-		const slow = 3 * time.Second
-		intercept(g, func(*kmsg.ConsumerGroupHeartbeatRequest) kmsg.Response {
-			g.SleepControl(func() { time.Sleep(slow) })
-			return nil
+	for p, key := range map[protocol]kmsg.Key{classic: kmsg.SyncGroup, kip848: kmsg.ConsumerGroupHeartbeat} {
+		inGroup(t, "", p, func(t *testing.T, g *group) {
+			const slow = 3 * time.Second
+			g.ControlKey(key.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+				g.SleepControl(func() { time.Sleep(slow) })
+				return nil, nil, false
+			})
+			g.fail(kerr.CoordinatorLoadInProgress, -1, kmsg.OffsetFetch) // so that no heartbeat confirms the lease
+			m := g.start(Config{})
+			pass(slow)
+			l, _ := m.Lease()
+			if l == nil {
+				t.Fatalf("got %+v, want a lease", m.Status())
+			}
+			if got, want := l.Left(time.Now()), timeout-margin-slow; got != want {
+				t.Errorf("the lease has %s left, want %s", got, want)
+			}
 		})
-		m := g.start(Config{})
-		pass(slow)
-		if s := m.Status(); !s.Joined || s.Lease != timeout-margin-slow {
-			t.Errorf("got %+v, want a member with a lease of %s", s, timeout-margin-slow)
-		}
-	})
+	}
 }
 
 func TestAFollowerThatMayHaveBeenReadmittedDropsItsPartitions(t *testing.T) {
