@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -70,6 +71,20 @@ func TestAnAuditRestoresOnlyWhatAStrayOverwrote(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAuditsAreRareAndFollowOnlyAStray(t *testing.T) {
+	withRig(t, "idle", func(t *testing.T, r *rig) {
+		r.commitAt(3)
+		reads := r.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "t", Observe: true, Count: -1})
+		r.start()
+		time.Sleep(2*auditInterval + time.Second)
+		r.stray()
+		time.Sleep(2 * auditInterval)
+		if got := reads.Hits(); got != 2 {
+			t.Errorf("got %d reads of the offsets, want 2, in the two intervals after the stray", got)
+		}
+	})
 }
 
 func TestOffsetsOfQuietPartitionsAreRenewed(t *testing.T) {

@@ -140,6 +140,16 @@ func TestRunCommitsAtMostOncePerInterval(t *testing.T) {
 			r.wantStored(r.part, step.want)
 		}
 	})
+	withRig(t, "which includes a slow commit", func(t *testing.T, r *rig) {
+		r.cfg.Annotate = func(*kmsg.OffsetCommitRequest) { time.Sleep(2 * time.Second) }
+		r.part.moveTo(1)
+		r.Notify()
+		r.start()
+		time.Sleep(time.Second)
+		r.part.moveTo(2)
+		time.Sleep(6 * time.Second)
+		r.wantStored(r.part, 2)
+	})
 }
 
 func TestRunReportsAFailedCommitAndRetriesWithBackoff(t *testing.T) {
