@@ -26,6 +26,9 @@ func FuzzToken(f *testing.F) {
 func FuzzTokenExpiry(f *testing.F) {
 	f.Add(`{"sub":"groupctl","exp":1798358400}`)
 	f.Add(`{"exp":1.5e3}`)
+	f.Add(`{"exp":4102444800}`)    // the year 2100
+	f.Add(`{"exp":1798358400000}`) // milliseconds by mistake
+	f.Add(`{"exp":9223372036854775807}`)
 	f.Fuzz(func(t *testing.T, claims string) {
 		synctest.Test(t, func(t *testing.T) {
 			fetches := 0

@@ -22,6 +22,9 @@ type issued struct {
 // unknownLifetime is how long a token without an expiry is used.
 const unknownLifetime = time.Minute
 
+// latestExpiry, in Unix seconds, keeps the expiry of a token that never expires from overflowing.
+const latestExpiry = 1 << 40
+
 // cached fetches a new token after four fifths of the last one's lifetime, as Kafka's clients do. If that
 // fails, it uses the last token until it expires.
 func cached(fetch func(context.Context) (issued, error)) Source {
@@ -52,7 +55,7 @@ func cached(fetch func(context.Context) (issued, error)) Source {
 		if next.expires.IsZero() {
 			next.expires = now.Add(unknownLifetime)
 		}
-		last, renewal = next, now.Add(next.expires.Sub(now)*4/5)
+		last, renewal = next, now.Add(next.expires.Sub(now)/5*4)
 		return last.text, nil
 	}
 }
@@ -85,7 +88,7 @@ func (i issued) checked() (issued, error) {
 		Seconds float64 `json:"exp"`
 	}
 	if json.Unmarshal(claims, &expiry) == nil && expiry.Seconds > 0 {
-		i.expires = time.UnixMilli(int64(expiry.Seconds * 1000))
+		i.expires = time.UnixMilli(int64(min(expiry.Seconds, latestExpiry) * 1000))
 	}
 	return i, nil
 }
