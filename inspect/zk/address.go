@@ -5,6 +5,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"unicode"
 )
 
 // defaultPort is ZooKeeper's default client port.
@@ -30,7 +31,7 @@ func parseConnect(connect string) (servers []string, chroot string, err error) {
 			host = net.JoinHostPort(strings.Trim(host, "[]"), defaultPort)
 		}
 		name, port, err := net.SplitHostPort(host)
-		if err != nil || name == "" || port == "" || strings.ContainsAny(name, " @") {
+		if err != nil || name == "" || port == "" || strings.Contains(name, "@") || strings.ContainsFunc(name, unicode.IsSpace) {
 			return nil, "", fmt.Errorf("%q is not a valid ZooKeeper address; use host:port", host)
 		}
 		servers = append(servers, host)

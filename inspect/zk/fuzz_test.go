@@ -64,6 +64,7 @@ func FuzzFrames(f *testing.F) {
 func FuzzParseConnect(f *testing.F) {
 	f.Add("zk-1:2181, zk-2,[::1]:2182/kafka/prod/")
 	f.Add("::1")
+	f.Add("[\tzk-1]")
 	f.Fuzz(func(t *testing.T, connect string) {
 		servers, chroot, err := parseConnect(connect)
 		if err != nil {
