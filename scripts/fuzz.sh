@@ -10,8 +10,9 @@ set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 FUZZTIME=${FUZZTIME:-10s}
 failed=()
-binary=$(mktemp) || exit
-trap 'rm -f "$binary"' EXIT
+scratch=$(mktemp -d) || exit
+trap 'rm -rf "$scratch"' EXIT
+binary=$scratch/fuzz.test output=$scratch/output
 
 # Prints a line for each folder: its path, then the selected functions that have a line matching $1.
 # A function that is neither a test nor a target stands for all tests, because any of them may call it.
@@ -23,6 +24,11 @@ functions() {
         folder = FILENAME; sub(/\/[^\/]*$/, "", folder); names[folder] = names[folder] " " name
       }
       END { for (folder in names) print folder names[folder] }' | sort
+}
+
+# Go's fuzzing engine sometimes reports the end of FUZZTIME as a failure, with no failing input.
+only_ran_out() {
+  [ "$(sed '1,/^--- FAIL/d' "$output")" = $'    context deadline exceeded\nFAIL' ] && echo 'no input failed: the time was up'
 }
 
 while read -r folder tests; do
@@ -42,7 +48,8 @@ while read -r folder targets; do
   for target in $targets; do
     printf '\n%s of %s, %s\n' "$target" "$folder" "$FUZZTIME"
     # By default, minimizing one new input may take a minute, which leaves a short run no time to fuzz.
-    (cd "$folder" && "$binary" -test.run '^$' -test.fuzz "^$target\$" -test.fuzztime "$FUZZTIME" -test.fuzzminimizetime 100x -test.fuzzcachedir "$corpus" </dev/null) ||
+    (cd "$folder" && "$binary" -test.run '^$' -test.fuzz "^$target\$" -test.fuzztime "$FUZZTIME" -test.fuzzminimizetime 100x -test.fuzzcachedir "$corpus" </dev/null) | tee "$output" ||
+      only_ran_out ||
       failed+=("$target of $folder: go -C $folder test -tags synctests -run '^$target\$' repeats it, from the new file in $folder/testdata/fuzz")
   done
 done < <(functions '^func Fuzz')
