@@ -2,6 +2,7 @@ package commit
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -45,7 +46,7 @@ func (c *Committer) audit(ctx context.Context, parts []Partition) error {
 		return nil
 	}
 	var outdated []Partition
-	c.eachStored(ctx, parts, func(p Partition, stored request.Commit) {
+	err := c.eachStored(ctx, parts, func(p Partition, stored request.Commit) {
 		id, _ := c.cfg.Client.GroupMetadata()
 		switch writer, _ := memberbytes.ReadFence(stored.Metadata); {
 		case stored.Offset < 0:
@@ -58,6 +59,9 @@ func (c *Committer) audit(ctx context.Context, parts []Partition) error {
 			outdated = append(outdated, p)
 		}
 	})
+	if err != nil && bypassed { // a stray is too unlikely to delay a release
+		return fmt.Errorf("cannot check the committed offsets: %w", err)
+	}
 	if len(outdated) == 0 {
 		return nil
 	}
@@ -91,7 +95,7 @@ func (c *Committer) renew(ctx context.Context, parts []Partition, age time.Durat
 
 	// Only offsets that the coordinator still has: a recreated topic must not inherit an old position.
 	stored := make(map[Partition]int64)
-	c.eachStored(ctx, parts, func(p Partition, commit request.Commit) { stored[p] = commit.Offset })
+	_ = c.eachStored(ctx, parts, func(p Partition, commit request.Commit) { stored[p] = commit.Offset })
 	err := c.commit(ctx, parts, func(p Partition) (kgo.EpochOffset, bool) {
 		o := p.Offsets()
 		offset, found := stored[p]
@@ -103,7 +107,7 @@ func (c *Committer) renew(ctx context.Context, parts []Partition, age time.Durat
 }
 
 // eachStored calls f with each offset that the coordinator returns, while no commit is in flight.
-func (c *Committer) eachStored(ctx context.Context, parts []Partition, f func(Partition, request.Commit)) {
+func (c *Committer) eachStored(ctx context.Context, parts []Partition, f func(Partition, request.Commit)) error {
 	c.turn.Lock()
 	defer c.turn.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, c.settings.Session/3)
@@ -113,7 +117,7 @@ func (c *Committer) eachStored(ctx context.Context, parts []Partition, f func(Pa
 
 	commits, err := request.Commits(ctx, c.cfg.Client, c.settings.Group, ids(parts))
 	if err != nil {
-		return
+		return err
 	}
 	index := byID(parts)
 	for _, stored := range commits {
@@ -121,4 +125,5 @@ func (c *Committer) eachStored(ctx context.Context, parts []Partition, f func(Pa
 			f(p, stored)
 		}
 	}
+	return nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -206,4 +207,19 @@ func TestTheFinalCommitRepairsABypassThoughThePositionIsUnchanged(t *testing.T) 
 			}
 		})
 	}
+}
+
+func TestTheFinalCommitRepairsABypassAfterAFailedCheck(t *testing.T) {
+	withBypassRig(t, "for a second", func(t *testing.T, r *bypassRig) {
+		_, err := r.Committer.Claim(t.Context(), r.part)
+		if err := errors.Join(err, r.client.CommitUncommittedOffsets(t.Context())); err != nil {
+			t.Fatal(err)
+		}
+		fault := r.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Err: kerr.GroupAuthorizationFailed, Count: -1})
+		time.AfterFunc(time.Second, func() { fault.Remove() })
+		r.final()
+		if time.Sleep(time.Second); r.stored(r.part).Offset != 3 {
+			t.Errorf("got offset %d, want 3", r.stored(r.part).Offset)
+		}
+	})
 }
