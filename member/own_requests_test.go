@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
-	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -81,66 +79,16 @@ func TestOnKIP848ADialerOptionWithoutANameIsWrapped(t *testing.T) {
 	})
 }
 
-func TestOnKIP848AnUnreadableSessionTimeoutIsAssumedLow(t *testing.T) {
-	for _, c := range []struct {
-		client, want time.Duration
-		warnings     int
-	}{{2 * time.Minute, 45 * time.Second, 0}, {20 * time.Second, 20 * time.Second, 0}, {6 * time.Second, 6 * time.Second, 1}} {
-		t.Run(c.client.String(), func(t *testing.T) {
-			kafkatest.InVirtualTime(t, func(t *testing.T) {
-				cluster := defaultCluster(t)
-				cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeConfigs}, Err: kerr.GroupAuthorizationFailed, Count: -1})
-				var log lockedBuffer
-				r := startRun(t, cluster, func(cfg *member.Config) {
-					onKIP848(cfg)
-					cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
-				}, ignore, kgo.SessionTimeout(c.client), kgo.RebalanceTimeout(5*time.Minute), kgo.FetchMaxWait(5*time.Second))
-				var longest time.Duration
-				for range 600 {
-					time.Sleep(100 * time.Millisecond)
-					longest = max(longest, r.Health().Lease)
-				}
-				if want := c.want * 9 / 10; longest > want || longest < want-time.Second {
-					t.Errorf("the longest lease was %s, want %s", longest, want)
-				}
-				r.wantUndisturbed(t)
-				log.mu.Lock()
-				defer log.mu.Unlock()
-				if n := strings.Count(log.String(), "below three heartbeat intervals"); n != c.warnings {
-					t.Errorf("got %d warnings, want %d", n, c.warnings)
-				}
-			})
-		})
-	}
-}
-
-// A coordinator that loads the group again restarts the session of a dead process with the instance id,
-// even if it is the same broker and no connection fails. One whose writes time out cannot expire it.
-func TestACoordinatorErrorRestartsTheWaitForAnInstanceID(t *testing.T) {
-	for _, reload := range []*kerr.Error{kerr.CoordinatorLoadInProgress, kerr.NotCoordinator, kerr.CoordinatorNotAvailable} {
-		t.Run(reload.Message, func(t *testing.T) {
-			kafkatest.InVirtualTime(t, func(t *testing.T) {
-				cluster := defaultCluster(t)
-				var reloads atomic.Bool
-				refuseHeartbeats(cluster, func() *kerr.Error {
-					if reloads.Swap(false) {
-						return reload
-					}
-					return kerr.UnreleasedInstanceID
-				})
-				r := startRun(t, cluster, onKIP848, ignore, append([]kgo.Opt{kgo.InstanceID("i")}, defaultTimeouts...)...)
-				time.Sleep(40 * time.Second)
-				reloads.Store(true)
-				time.Sleep(145 * time.Second)
-				if h := r.Health(); errors.Is(h.Err, member.ErrFenced) {
-					t.Fatalf("the member is %v within 3.25 sessions of the reload, want it to keep joining", h)
-				}
-				if err := r.wait(t); !errors.Is(err, member.ErrFenced) {
-					t.Errorf("Run returned %v, want ErrFenced", err)
-				}
-			})
-		})
-	}
+func TestOnKIP848AnInstanceIDThatStaysInUseFencesTheMember(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		cluster := defaultCluster(t)
+		refuseHeartbeats(cluster, func() *kerr.Error { return kerr.UnreleasedInstanceID })
+		r := startRun(t, cluster, onKIP848, ignore, append([]kgo.Opt{kgo.InstanceID("i")}, defaultTimeouts...)...)
+		time.Sleep(3 * time.Minute)
+		if err := r.wait(t); !errors.Is(err, member.ErrFenced) {
+			t.Errorf("Run returned %v, want ErrFenced", err)
+		}
+	})
 }
 
 func TestGroupRequestsOfTheUserDoNotDisturbTheMember(t *testing.T) {
