@@ -2,7 +2,6 @@ package member_test
 
 import (
 	"context"
-	"math/rand/v2"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -13,12 +12,6 @@ import (
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
-
-func noise(n int) []byte {
-	b := make([]byte, n)
-	_, _ = rand.NewChaCha8([32]byte{}).Read(b)
-	return b
-}
 
 func TestFetchSizesFollowBufferBytesUnlessTheyAreSet(t *testing.T) {
 	for name, c := range map[string]struct {
