@@ -45,7 +45,10 @@ func (m *model) balance() {
 	var voters []Voter
 	var readers []*modelProcess // those that get a response
 	known := func(but *modelProcess) bool {
-		return slices.ContainsFunc(readers, func(p *modelProcess) bool { return p.Candidacy().Last.Number >= but.last.Number })
+		return slices.ContainsFunc(readers, func(p *modelProcess) bool {
+			last := p.Candidacy().Last // with clock skew, a higher number may be that of an earlier term
+			return last == but.last || !m.skewed && last.Number >= but.last.Number
+		})
 	}
 	for _, i := range m.rng.Perm(len(m.processes)) {
 		p := m.processes[i]
