@@ -31,5 +31,5 @@ func (d *drainStatus) offer(partial bool) bool {
 	return d.lastBatch
 }
 
-// stopFilling notes that the worker has given up its batch. If the partition is closing, it gets no other.
+// stopFilling notes that the worker will not retry its batch. If the partition is closing, it gets no other.
 func (d *drainStatus) stopFilling() { d.lastBatch, d.drained = false, d.closing }
