@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/testutil/greynet"
 	"github.com/groupkit/groupkit/internal/testutil/virtualtime"
 )
 
@@ -50,6 +51,14 @@ func NewCluster(t testing.TB, options ...kfake.Opt) *Cluster {
 // Dial connects to a broker; it is for [kgo.Dialer].
 func (c *Cluster) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	return c.outages.track(ctx, network, address, c.network.DialContext)
+}
+
+// NewLink returns a network for one client, on which a test can inject delays and faults. Pass its Dial to
+// [kgo.Dialer]. The link is closed when the test ends.
+func (c *Cluster) NewLink(t testing.TB) *greynet.Link {
+	link := greynet.Over(c.Dial)
+	t.Cleanup(link.Close)
+	return link
 }
 
 // Client returns the options for connecting to this cluster, followed by more.
