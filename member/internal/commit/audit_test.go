@@ -73,6 +73,19 @@ func TestAnAuditRestoresOnlyWhatAStrayOverwrote(t *testing.T) {
 	}
 }
 
+func TestAFailedCheckForAStrayDoesNotDelayARelease(t *testing.T) {
+	withRig(t, "rejected", func(t *testing.T, r *rig) {
+		r.commitAt(3)
+		r.stray()
+		time.AfterFunc(time.Second, r.reject(kmsg.OffsetFetch, kerr.GroupAuthorizationFailed, -1).Remove)
+		r.commitAt(4)
+		r.wantStored(r.part, 4)
+		if got := len(r.failures); got > 0 {
+			t.Errorf("got %d failed attempts, want none", got)
+		}
+	})
+}
+
 func TestAuditsAreRareAndFollowOnlyAStray(t *testing.T) {
 	withRig(t, "idle", func(t *testing.T, r *rig) {
 		r.commitAt(3)

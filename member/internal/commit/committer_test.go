@@ -219,6 +219,22 @@ func TestACommitInFlightBlocksTheNextUntilItIsCanceled(t *testing.T) {
 	}
 }
 
+// The member rejoins after Abort, and kgo would send a commit that is still in flight in the new generation.
+func TestAbortWaitsForTheCommitInFlight(t *testing.T) {
+	withRig(t, "that is about to be sent", func(t *testing.T, r *rig) {
+		r.cfg.Annotate = func(*kmsg.OffsetCommitRequest) { time.Sleep(time.Second) }
+		r.part.moveTo(3)
+		began := time.Now()
+		go func() { _ = r.commit(t.Context(), []Partition{r.part}, pending) }()
+		synctest.Wait()
+		r.Abort()
+		if took := time.Since(began); took != time.Second {
+			t.Errorf("Abort returned after %s, want 1s, when the commit returns", took)
+		}
+		r.wantStored(r.part, -1)
+	})
+}
+
 func TestNotesAreDroppedIfTheyMakeACommitTooLarge(t *testing.T) {
 	for refusal, dropped := range map[*kerr.Error]bool{
 		kerr.OffsetMetadataTooLarge: true, kerr.InvalidCommitOffsetSize: true, kerr.RebalanceInProgress: false,

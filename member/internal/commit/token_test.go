@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/assign"
@@ -60,6 +61,17 @@ func TestACommitPreservesTheStoredTokens(t *testing.T) {
 		}
 		if got := inherited[r.part]; got != metadata {
 			t.Errorf("Stored got %q, want %q once", got, metadata)
+		}
+	})
+	withRig(t, "when a term's token is stored after a failed read", func(t *testing.T, r *rig) {
+		r.overwrite(r.part, 0, metadata)
+		r.part.SetCommitted(kgo.EpochOffset{})
+		retry := r.StoreToken(r.term(50), r.plan(), nil)
+		time.AfterFunc(2*time.Minute, r.reject(kmsg.OffsetFetch, kerr.CoordinatorLoadInProgress, -1).Remove)
+		retry()
+		r.wantBound(r.part, 0, 90)
+		if got := memberbytes.ReadOwner(r.stored(r.part).Metadata); got != 7 {
+			t.Errorf("got the owner's token %d, want 7", got)
 		}
 	})
 	withRig(t, "unless the member may not read them", func(t *testing.T, r *rig) {
@@ -129,6 +141,7 @@ func TestATokenThatCannotBeStoredYetIsStoredDuringItsTerm(t *testing.T) {
 		"commit rejected":   {reject(kmsg.OffsetCommit, kerr.GroupAuthorizationFailed), []int32{1}, 0},
 		"read rejected":     {reject(kmsg.OffsetFetch, kerr.GroupAuthorizationFailed), []int32{1}, 0},
 		"endless rebalance": {reject(kmsg.OffsetCommit, kerr.RebalanceInProgress), []int32{1}, 90 * time.Second},
+		"an outdated plan":  {func(r *rig) { r.generation-- }, []int32{1}, 90 * time.Second},
 		"no assignment yet": {func(r *rig) { r.generation = -1 }, nil, 90 * time.Second},
 	} {
 		withRig(t, name, func(t *testing.T, r *rig) {
