@@ -155,6 +155,24 @@ func TestTheFirstLeaseCountsFromTheRequest(t *testing.T) {
 	}
 }
 
+func TestAClassicHeartbeatCountsFromItsRequest(t *testing.T) {
+	inGroup(t, "", classic, func(t *testing.T, g *group) {
+		const slow = 2 * interval
+		m := g.join()
+		intercept(g, func(*kmsg.HeartbeatRequest) kmsg.Response {
+			g.SleepControl(func() { time.Sleep(slow) })
+			return nil
+		})
+		pass(timeout)
+		for range 4 * slow / interval {
+			pass(interval / 2)
+			if got, most := m.Status().Lease, timeout-margin-slow; got <= 0 || got > most {
+				t.Fatalf("the lease has %s left, want a valid one of at most %s", got, most)
+			}
+		}
+	})
+}
+
 func TestAFollowerThatMayHaveBeenReadmittedDropsItsPartitions(t *testing.T) {
 	for name, c := range map[string]struct {
 		lease string

@@ -5,7 +5,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/member/internal/events"
 )
 
 // wantSession checks that the lease is nine tenths of a session, minus the time since the last heartbeat.
@@ -29,6 +34,24 @@ func TestTheLeaseUsesTheSessionTimeoutThatTheCoordinatorApplies(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The brokers' KIP-848 session timeout does not apply to a classic member, even if it is read after the fallback.
+func TestAMemberWhoseKIP848JoinIsUnsupportedUsesItsOwnSessionTimeout(t *testing.T) {
+	inGroup(t, "", kip848, func(t *testing.T, g *group) {
+		g.fail(kerr.UnsupportedVersion, -1, kmsg.ConsumerGroupHeartbeat)
+		g.described.Store(new("60000"))
+		g.ControlKey(kmsg.ConsumerGroupHeartbeat.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			g.SleepControl(func() { time.Sleep(time.Millisecond) }) // until DescribeConfigs is in flight
+			return nil, nil, false
+		})
+		slow := &kafkatest.Misbehaving{Key: kmsg.DescribeConfigs, Fault: kafkatest.AnswersLate, Network: g.Dial}
+		slow.Begin()
+		m := g.join(kgo.Dialer(slow.Dial))
+		pass(timeout)
+		m.wantWorking(t, 2)
+		m.wantSession(t, timeout)
+	})
 }
 
 func TestTheLeaseFollowsAnAlteredSessionTimeout(t *testing.T) {
@@ -56,10 +79,13 @@ func TestAnUnreadableSessionTimeoutIsAssumedLow(t *testing.T) {
 		inGroup(t, c.client.String(), kip848, func(t *testing.T, g *group) {
 			g.described.Store(nil)
 			m := g.join(kgo.SessionTimeout(c.client), kgo.RebalanceTimeout(5*time.Minute))
-			pass(timeout)
+			pass(2 * timeoutRefresh)
 			m.wantSession(t, c.want)
-			if got := strings.Count(m.observed().log, "below three heartbeat intervals"); got != c.warnings || m.observed().stopped != nil {
-				t.Errorf("got %d warnings and handlers stopped by %v, want %d and nil", got, m.observed().stopped, c.warnings)
+			if got := strings.Count(m.observed().log, "below three heartbeat intervals"); got != c.warnings {
+				t.Errorf("got %d warnings, want %d", got, c.warnings)
+			}
+			if got := append(m.all(events.Fenced), m.all(events.Lost)...); len(got) > 0 {
+				t.Errorf("got %+v, want no Fenced or Lost event", got)
 			}
 		})
 	}
