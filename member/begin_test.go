@@ -122,7 +122,7 @@ func TestNewPartitionsAndTopicsStartAtTheirFirstRecord(t *testing.T) {
 			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 				kafka.CreateTopic("t", 1)
 				kafka.Produce("t", "old")
-				cfg := atEnd(protocol, kgo.ConsumeRegex())
+				cfg := atEnd(protocol, kgo.ConsumeRegex(), rareFetches)
 				cfg.Topics = []string{"t.*"}
 				m := kafka.Start(cfg, handleAll)
 				time.Sleep(10 * time.Second)

@@ -25,6 +25,9 @@ func fakeCluster(t *testing.T, partitions int32) *kafkatest.Cluster {
 	return kafkatest.NewCluster(t, kfake.SeedTopics(partitions, "t"), kfake.GroupMinSessionTimeout(100*time.Millisecond))
 }
 
+// rareFetches makes a test that idles for minutes cheaper: each empty fetch takes real time.
+var rareFetches = kgo.FetchMaxWait(5 * time.Second)
+
 // eventually waits until cond holds, for two minutes of virtual time, which exceeds every timeout in the
 // tests. Each check runs while all other goroutines are blocked.
 func eventually(t *testing.T, what string, cond func() bool) {

@@ -58,10 +58,10 @@ func TestEventsAndConfigsShareNoMemoryWithTheMember(t *testing.T) {
 					scrambletest.Scramble(r, &cfg)
 				}
 				members = append(members, m)
-				time.Sleep(30 * time.Second)
+				time.Sleep(12 * time.Second)
 			}
 			members[0].Replan("to see what the members own")
-			time.Sleep(30 * time.Second)
+			time.Sleep(12 * time.Second)
 			mu.Lock()
 			defer mu.Unlock()
 			result = seen

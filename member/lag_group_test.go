@@ -18,7 +18,7 @@ import (
 func TestPartitionsMoveByLagAndStayWithoutIt(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 4)
-		cfg := member.Config{Group: "g", Topics: []string{"t"}, HooksConfig: member.HooksConfig{
+		cfg := member.Config{Group: "g", Topics: []string{"t"}, Client: []kgo.Opt{rareFetches}, HooksConfig: member.HooksConfig{
 			Protocols:    []member.Protocol{{Assignor: assign.Balanced{}}},
 			ReplanOnLoad: member.LoadPolicy{Every: 30 * time.Second},
 		}}
@@ -91,7 +91,7 @@ func TestNothingMovesForRecordsThatAreNotDue(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 4)
 		kafka.CreateTopic("t-g-retry-300000", 4)
-		cfg := member.Config{Group: "g", Topics: []string{"t"}, RetryDelays: []time.Duration{5 * time.Minute}, HooksConfig: member.HooksConfig{
+		cfg := member.Config{Group: "g", Topics: []string{"t"}, Client: []kgo.Opt{rareFetches}, RetryDelays: []time.Duration{5 * time.Minute}, HooksConfig: member.HooksConfig{
 			Protocols:    []member.Protocol{{Assignor: assign.Balanced{}}},
 			ReplanOnLoad: member.LoadPolicy{Every: 30 * time.Second},
 		}}

@@ -326,7 +326,7 @@ func TestAfterAGapTheMemberFollowsTheResetOffset(t *testing.T) {
 				}
 				fault := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Err: kerr.NotLeaderForPartition, Count: -1})
 				time.AfterFunc(10*time.Second, fault.Remove)
-				m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}, Client: []kgo.Opt{kgo.ConsumeResetOffset(c.reset)}}, handleAll)
+				m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}, Client: []kgo.Opt{kgo.ConsumeResetOffset(c.reset), rareFetches}}, handleAll)
 				time.Sleep(5 * time.Minute)
 				expectMissed(t, m, 30, c.missed)
 				if at := kafka.Committed("g", "t"); at[0] != int64(c.next) {

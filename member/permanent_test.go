@@ -78,7 +78,9 @@ func TestARecordWithAPermanentErrorIsDeadLetteredAtOnce(t *testing.T) {
 							}
 						}
 						m := kafka.Start(cfg, handle)
-						time.Sleep(5 * time.Minute)
+						for _, delay := range delays {
+							time.Sleep(delay + 10*time.Second) // with the backoffs of the attempts
+						}
 						m.WaitCommitted()
 						dead := values(kafka.Records("dead"))
 						if slices.Sort(dead); !slices.Equal(dead, []string{"x", "y"}) {

@@ -113,7 +113,7 @@ func TestAMissingReplayTopicBlocksNothing(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		kafka.Produce("t", "new")
-		m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}, ReplayTopic: "g.replay"}, member.Each(func(context.Context, *kgo.Record) error { return nil }))
+		m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}, ReplayTopic: "g.replay", Client: []kgo.Opt{rareFetches}}, member.Each(func(context.Context, *kgo.Record) error { return nil }))
 		time.Sleep(10 * time.Minute)
 		if health := m.Health(); !health.Ready() || len(m.Handled()) != 1 {
 			t.Errorf("%d records were handled and health is %s, want 1 and ready", len(m.Handled()), health)

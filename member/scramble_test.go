@@ -115,7 +115,11 @@ func outcomeOf(t *testing.T, seed uint64, change func([]*kgo.Record)) (outcome [
 		for i := range total {
 			kafka.ProduceRecords(&kgo.Record{Topic: "t", Key: []byte(strconv.Itoa(i % 5)), Value: []byte(strconv.Itoa(i)), Headers: []kgo.RecordHeader{{Key: "h", Value: []byte("v")}}})
 		}
-		for _, until := range []int{total / 2, total} {
+		halfHandled := func(m *membertest.Member) bool { return len(m.Handled()) >= total/2 }
+		finished := func(*membertest.Member) bool {
+			return kafka.Committed("g", "t")[0] == total && kafka.Fake().PartitionInfos("dead")[0].HighWatermark >= int64(len(bad))
+		}
+		for _, done := range []func(*membertest.Member) bool{halfHandled, finished} {
 			var m *membertest.Member
 			if style == 4 {
 				m = kafka.StartPartitions(cfg, func(context.Context, member.Partition) (member.PartitionHandler, error) {
@@ -124,7 +128,7 @@ func outcomeOf(t *testing.T, seed uint64, change func([]*kgo.Record)) (outcome [
 			} else {
 				m = kafka.Start(cfg, handle)
 			}
-			for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline) && len(m.Handled()) < until; {
+			for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline) && !done(m); {
 				time.Sleep(50 * time.Millisecond)
 			}
 			if err := m.Stop(); err != nil {
