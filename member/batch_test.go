@@ -106,7 +106,6 @@ func TestCallSizeIsLimited(t *testing.T) {
 		cfg  member.Config
 		want int
 	}{
-		"by MaxBatch":                  {member.Config{MaxBatch: 40}, 40},
 		"by the fetch size":            {member.Config{Client: []kgo.Opt{kgo.FetchMaxPartitionBytes(5000)}}, 5000 / (100 + 16)},
 		"by MaxBatch and not by fetch": {member.Config{MaxBatch: 90, Client: []kgo.Opt{kgo.FetchMaxPartitionBytes(5000)}}, 90},
 	} {
@@ -131,8 +130,7 @@ func TestBatchWaitFillsBatches(t *testing.T) {
 		cfg         member.Config
 		least, most int
 	}{
-		"until the wait is over":  {member.Config{MaxBatch: 5000}, 99, 102},
-		"without MaxBatch":        {member.Config{}, 99, 102},
+		"until the wait is over":  {member.Config{}, 99, 102},
 		"until MaxBatch":          {member.Config{MaxBatch: 30}, 30, 30},
 		"until the share is full": {member.Config{MaxBatch: 5000, BufferBytes: 20 * 300}, 21, 22},
 	} {

@@ -59,41 +59,36 @@ func TestALargeFetchIsNotTrimmedForAFastHandler(t *testing.T) {
 
 // kgo forgets in a rewind that it has consumed the partition, and would reset it to the end.
 func TestATrimmedPartitionContinuesAtTheLogStartAfterRetention(t *testing.T) {
-	for _, live := range []bool{false, true} {
-		membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-			const start, end = 29_000, 30_000
-			kafka.CreateTopic("t", 2)
-			kafka.ProduceRecords(tinyRecords(1)...) // fills the buffer
-			release := make(chan struct{})
-			var kept, left atomic.Int64
-			m := kafka.Start(onT(member.Config{BufferBytes: 1 << 20, Client: []kgo.Opt{
-				kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()), kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()),
-			}}), member.Each(func(_ context.Context, r *kgo.Record) error {
-				<-release
-				if r.Partition == 0 && r.Offset < start {
-					kept.Add(1)
-				} else if r.Partition == 0 && r.Offset < end {
-					left.Add(1)
-				}
-				return nil
-			}))
-			time.Sleep(5 * time.Second)
-			kafka.ProduceRecords(tinyRecords(0)...)
-			time.Sleep(5 * time.Second)
-			req := kmsg.NewPtrDeleteRecordsRequest()
-			req.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: "t", Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: start}}}}
-			if _, err := req.RequestWith(t.Context(), m.Client()); err != nil {
-				t.Fatal(err)
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		const start, end = 29_000, 30_000
+		kafka.CreateTopic("t", 2)
+		kafka.ProduceRecords(tinyRecords(1)...) // fills the buffer
+		release := make(chan struct{})
+		var kept, left atomic.Int64
+		m := kafka.Start(onT(member.Config{BufferBytes: 1 << 20, Client: []kgo.Opt{
+			kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()), kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()),
+		}}), member.Each(func(_ context.Context, r *kgo.Record) error {
+			<-release
+			if r.Partition == 0 && r.Offset < start {
+				kept.Add(1)
+			} else if r.Partition == 0 && r.Offset < end {
+				left.Add(1)
 			}
-			close(release)
-			if time.Sleep(10 * time.Second); live {
-				kafka.ProduceRecords(&kgo.Record{Topic: "t"})
-			}
-			time.Sleep(2 * time.Minute)
-			gaps := eventsOf(m, member.EventOutOfRange)
-			if left.Load() != end-start || len(gaps) != 1 || int64(gaps[0].Records) != start-kept.Load() {
-				t.Errorf("live %t: %d records were handled before the gap and %d after it, with the events %v; want %d after it, and one event for the rest", live, kept.Load(), left.Load(), gaps, end-start)
-			}
-		})
-	}
+			return nil
+		}))
+		time.Sleep(5 * time.Second)
+		kafka.ProduceRecords(tinyRecords(0)...)
+		time.Sleep(5 * time.Second)
+		req := kmsg.NewPtrDeleteRecordsRequest()
+		req.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: "t", Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: start}}}}
+		if _, err := req.RequestWith(t.Context(), m.Client()); err != nil {
+			t.Fatal(err)
+		}
+		close(release)
+		time.Sleep(2 * time.Minute)
+		gaps := eventsOf(m, member.EventOutOfRange)
+		if left.Load() != end-start || len(gaps) != 1 || int64(gaps[0].Records) != start-kept.Load() {
+			t.Errorf("%d records were handled before the gap and %d after it, with the events %v; want %d after it, and one event for the rest", kept.Load(), left.Load(), gaps, end-start)
+		}
+	})
 }

@@ -55,20 +55,25 @@ func between(from, to int64) (list []int64) {
 	return list
 }
 
-// seekable runs test on both protocols, with one partition of 20 records.
-func seekable(t *testing.T, test func(t *testing.T, kafka *membertest.Kafka, cfg member.Config)) {
-	for name, cfg := range map[string]member.Config{
-		"classic": {},
-		"KIP-848": {GroupProtocol: member.ConsumerProtocol},
-	} {
+type seekTest func(t *testing.T, kafka *membertest.Kafka, cfg member.Config)
+
+// seekable runs test with one partition of 20 records.
+func seekable(t *testing.T, test seekTest) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 1)
+		for i := range 20 {
+			kafka.Produce("t", fmt.Sprint(i))
+		}
+		test(t, kafka, onT(member.Config{Backoff: func(int) time.Duration { return time.Hour }}))
+	})
+}
+
+// seekableOnBoth is seekable on both group protocols, for tests that depend on the assignment or on commits.
+func seekableOnBoth(t *testing.T, test seekTest) {
+	for name, protocol := range protocols {
 		t.Run(name, func(t *testing.T) {
-			membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-				kafka.CreateTopic("t", 1)
-				for i := range 20 {
-					kafka.Produce("t", fmt.Sprint(i))
-				}
-				cfg.Group, cfg.Topics = "g", []string{"t"}
-				cfg.Backoff = func(int) time.Duration { return time.Hour }
+			seekable(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
+				cfg.GroupProtocol = protocol
 				test(t, kafka, cfg)
 			})
 		})
@@ -76,7 +81,7 @@ func seekable(t *testing.T, test func(t *testing.T, kafka *membertest.Kafka, cfg
 }
 
 func TestSeekGoesBackAndCommitsTheLowerOffset(t *testing.T) {
-	seekable(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
+	seekableOnBoth(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
 		var s sequence
 		m := kafka.Start(cfg, member.Each(s.handle))
 		m.WaitCommitted()
@@ -200,7 +205,7 @@ func TestSeekEndsABackoff(t *testing.T) {
 
 // The committed offset is read after the assignment, and must not override the Seek.
 func TestSeekOverridesTheStartOffset(t *testing.T) {
-	seekable(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
+	seekableOnBoth(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
 		var s sequence
 		var m *membertest.Member
 		began := make(chan struct{})
@@ -224,7 +229,7 @@ func TestSeekOverridesTheStartOffset(t *testing.T) {
 
 // The next Run, or the next owner, continues from the new offset.
 func TestSeekWithoutARun(t *testing.T) {
-	seekable(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
+	seekableOnBoth(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
 		cfg.Client = kafka.Client()
 		m, err := member.New(cfg)
 		if err != nil {
@@ -246,7 +251,7 @@ func TestSeekWithoutARun(t *testing.T) {
 }
 
 func TestSeekRejectsInvalidArguments(t *testing.T) {
-	seekable(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
+	seekableOnBoth(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
 		m := kafka.Start(cfg, ignore)
 		m.WaitCommitted()
 		if err := m.Seek("t", 1, 0); !errors.Is(err, member.ErrNotAssigned) {
@@ -262,7 +267,7 @@ func TestSeekRejectsInvalidArguments(t *testing.T) {
 }
 
 func TestPauseStopsDeliveryButNotCommits(t *testing.T) {
-	seekable(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
+	seekableOnBoth(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
 		cfg.StallTimeout = time.Minute
 		var s sequence
 		running, release := make(chan struct{}), make(chan struct{})
@@ -375,7 +380,7 @@ func TestAPauseOutlastsRebalances(t *testing.T) {
 // Whether records are handled, failing, being committed or queued at the time of a Seek, the new offset is
 // committed, and handling continues from it without a gap.
 func TestEachSeekIsCommitted(t *testing.T) {
-	seekable(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
+	seekableOnBoth(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
 		var mu sync.Mutex
 		random := rand.New(rand.NewPCG(1, 2))
 		cfg.Backoff = func(int) time.Duration { return time.Second }
