@@ -99,10 +99,12 @@ func TestNothingIsLostWhenAMemberJoins(t *testing.T) {
 				want := 0
 				for range 300 { // while partitions move
 					time.Sleep(50 * time.Millisecond)
+					var records []*kgo.Record
 					for p := range int32(partitions) {
-						kafka.ProduceRecords(&kgo.Record{Topic: "t", Partition: p, Value: fmt.Append(nil, want)})
+						records = append(records, &kgo.Record{Topic: "t", Partition: p, Value: fmt.Append(nil, want)})
 						want++
 					}
+					kafka.ProduceRecords(records...)
 				}
 				first.WaitCommitted()
 				if len(second.Partitions()) == 0 {
