@@ -120,9 +120,10 @@ func TestAStaticLeaderRestarts(t *testing.T) {
 					t.Fatal(err)
 				}
 				a = join("a")
-				time.Sleep(time.Hour)
+				wait := sized(10*time.Minute, time.Hour)
+				time.Sleep(wait)
 				if !a.Leading() {
-					t.Errorf("a is %s an hour after its restart, want it to lead", a.State())
+					t.Errorf("a is %s %s after its restart, want it to lead", a.State(), wait)
 				}
 			})
 		})

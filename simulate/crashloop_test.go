@@ -13,6 +13,9 @@ import (
 func TestACrashLoopDoesNotEndATerm(t *testing.T) {
 	for _, period := range []time.Duration{2 * time.Second, 6 * time.Second} {
 		t.Run(period.String(), func(t *testing.T) {
+			if period < 6*time.Second {
+				fullOnly(t)
+			}
 			simulate(t, Setup{}, func(t *T, c *Cluster) {
 				host := c.Host("observer")
 				host.Elect("e", member.ElectionConfig{Observer: true})

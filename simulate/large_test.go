@@ -2,7 +2,6 @@ package simulate
 
 import (
 	"fmt"
-	"os"
 	"testing"
 	"time"
 
@@ -48,10 +47,7 @@ func TestRequestsPerMemberDoNotGrowWithTheGroup(t *testing.T) {
 		})
 		return perMember
 	}
-	size := 4
-	if os.Getenv("GROUPKIT_FULL") != "" {
-		size = 20
-	}
+	size := sized(4, 20)
 	few, many := requests(size, int32(25*size)), requests(10*size, int32(250*size))
 	t.Logf("requests per member: %.1f with %d members, %.1f with %d", few, size, many, 10*size)
 	for i, what := range []string{"to join", "when one leaves"} {

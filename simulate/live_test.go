@@ -40,11 +40,12 @@ func TestAGroupIsResetWhileItRuns(t *testing.T) {
 	for name, trouble := range map[string]struct {
 		happens func(c *Cluster, leader, follower, groupctl *Host)
 		fails   bool // the reset fails, and must change nothing
+		full    bool // runs only in `make full`
 	}{
-		"nothing happens":       {happens: func(*Cluster, *Host, *Host, *Host) {}},
+		"nothing happens":       {happens: func(*Cluster, *Host, *Host, *Host) {}, full: true},
 		"the leader dies":       {happens: func(_ *Cluster, leader, _, _ *Host) { leader.Cut(time.Hour) }},
 		"a follower dies":       {happens: func(_ *Cluster, _, follower, _ *Host) { follower.Cut(time.Hour) }},
-		"both die":              {happens: func(_ *Cluster, leader, follower, _ *Host) { leader.Cut(time.Hour); follower.Cut(time.Hour) }},
+		"both die":              {happens: func(_ *Cluster, leader, follower, _ *Host) { leader.Cut(time.Hour); follower.Cut(time.Hour) }, full: true},
 		"a member joins":        {happens: func(c *Cluster, _, _, _ *Host) { c.Host("late").Join(quick(), nil) }},
 		"the coordinator moves": {happens: func(c *Cluster, _, _, _ *Host) { c.Move(1, 0) }},
 		"responses are late":    {happens: func(_ *Cluster, leader, follower, groupctl *Host) { groupctl.Down.Hold(3 * time.Second) }},
@@ -53,6 +54,9 @@ func TestAGroupIsResetWhileItRuns(t *testing.T) {
 		"groupctl is cut off":   {happens: func(_ *Cluster, _, _, groupctl *Host) { groupctl.Cut(15 * time.Second) }},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if trouble.full {
+				fullOnly(t)
+			}
 			simulate(t, Setup{Brokers: 2, Topics: map[string]int32{"t": 6}}, func(t *T, c *Cluster) {
 				c.CheckCommits()
 				groupctl, follower, leader := c.Host(resetter), c.Host("b"), c.Host("a")

@@ -102,7 +102,9 @@ func (o *outage) awaitHandled(t *T, c *Cluster) {
 // One record in a hundred fails for a minute and waits in retry topics. The other records are not delayed.
 func TestFailingRecordsDelayNoOtherRecords(t *testing.T) {
 	late := map[int64][]time.Duration{}
-	for _, every := range []int64{0, 100} {
+	// Both sizes have the same number of failures.
+	interval, failEvery := sized(50*time.Millisecond, 25*time.Millisecond), sized[int64](50, 100)
+	for _, every := range []int64{0, failEvery} {
 		t.Run(fmt.Sprintf("one of %d fails", every), func(t *testing.T) {
 			simulate(t, Setup{}, func(t *T, c *Cluster) {
 				o := newOutage(every, 80*time.Second)
@@ -110,7 +112,7 @@ func TestFailingRecordsDelayNoOtherRecords(t *testing.T) {
 					c.Host(name).Join(member.Config{RetryDelays: o.delays}, member.Each(o.handle))
 				}
 				time.Sleep(20 * time.Second)
-				stop := c.Produce("t", 25*time.Millisecond)
+				stop := c.Produce("t", interval)
 				time.Sleep(70 * time.Second)
 				stop()
 				o.awaitHandled(t, c)
@@ -126,7 +128,7 @@ func TestFailingRecordsDelayNoOtherRecords(t *testing.T) {
 	}
 	const write = 20 * time.Millisecond // the time to write the previous record to its retry topic
 	for i, of := range []string{"in the middle", "in 99 %", "at most"} {
-		if without, with := late[0][i], late[100][i]; with > without+write {
+		if without, with := late[0][i], late[failEvery][i]; with > without+write {
 			t.Errorf("%s the other records have a latency of %s, want about the %s without failures", of, with, without)
 		}
 	}
@@ -139,12 +141,12 @@ func TestRecordsInRetryTopicsAreNeitherLostNorEarly(t *testing.T) {
 		topics[fmt.Sprintf("t-g-retry-%d", delay.Milliseconds())] = 4
 	}
 	onBoth(t, topics, func(t *T, c *Cluster, on member.Config) {
-		o := newOutage(20, 90*time.Second)
+		o := newOutage(sized[int64](10, 20), 90*time.Second)
 		on.RetryDelays = o.delays
 		a := c.Host("a").Join(on, member.Each(o.handle))
 		c.Host("b").Join(on, member.Each(o.handle))
 		time.Sleep(20 * time.Second)
-		stop := c.Produce("t", 100*time.Millisecond)
+		stop := c.Produce("t", sized(200*time.Millisecond, 100*time.Millisecond))
 		for i := range 4 {
 			time.Sleep(7 * time.Second)
 			c.Host(fmt.Sprintf("new-%d", i)).Join(on, member.Each(o.handle))

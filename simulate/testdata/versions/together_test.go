@@ -113,9 +113,9 @@ var currentVersion = libraryVersion{
 }
 
 func TestTogether(t *testing.T) {
-	for _, release := range releases {
+	for i, release := range releases {
 		t.Run(release.name, func(t *testing.T) {
-			for _, c := range []struct {
+			for j, c := range []struct {
 				name     string
 				settings memberSettings
 				static   bool
@@ -125,7 +125,12 @@ func TestTogether(t *testing.T) {
 				{name: "range", settings: memberSettings{rangeAssignor: true}},
 				{name: "static", static: true},
 			} {
-				t.Run("deploy/"+c.name, func(t *testing.T) { deployAndRollBack(t, release, c.settings, c.static) })
+				t.Run("deploy/"+c.name, func(t *testing.T) {
+					if j%len(releases) != i { // the releases share the deploys
+						fullOnly(t)
+					}
+					deployAndRollBack(t, release, c.settings, c.static)
+				})
 			}
 			t.Run("election", func(t *testing.T) { shareAnElection(t, release) })
 			t.Run("notes", func(t *testing.T) { sendNotesTo(t, release) })
