@@ -25,6 +25,7 @@ import (
 // live traffic, and then kills its successor. With GROUPKIT_FIGURES it uses the default session
 // timeouts and checks how long the election has no leader.
 func TestLeadershipSurvivesItsCoordinator(t *testing.T) {
+	cluster.Full(t) // it needs its own cluster; simulate/ has both faults
 	t.Parallel()
 	c := cluster.Start(t, cluster.WithProperty("offsets.topic.num.partitions", "1"), cluster.WithProperty("auto.leader.rebalance.enable", "false"))
 	session := 4 * time.Minute

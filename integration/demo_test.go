@@ -20,6 +20,7 @@ import (
 const demoPrefix = "groupctl-demo-"
 
 func TestDemoOnRealBrokers(t *testing.T) {
+	cluster.Full(t)
 	t.Parallel()
 	g := buildGroupctl(t, cluster.Shared(t))
 	ctx, cancel := context.WithTimeout(t.Context(), 2*harness.Patience)

@@ -24,8 +24,11 @@ import (
 func TestExamplesRunOnRealKafka(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
-	binaries := t.TempDir()
-	build := exec.Command("go", "build", "-buildvcs=false", "-o", binaries+string(filepath.Separator), "./examples/...")
+	binaries, err := filepath.Abs("../.cache/integration/examples") // Go does not link a current binary again
+	if err != nil {
+		t.Fatal(err)
+	}
+	build := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", binaries+string(filepath.Separator), "./examples/...")
 	build.Dir = ".."
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("building the examples: %v: %s", err, out)

@@ -33,6 +33,7 @@ func TestAHandlerThatForwardsItsRecordsLosesNone(t *testing.T) {
 
 // The error comes after Each has finished one part, whose records are not a prefix of the batch.
 func TestAWrapperThatSplitsItsBatchLosesNoRecord(t *testing.T) {
+	cluster.Full(t)
 	t.Parallel()
 	var failed atomic.Bool
 	copyThroughARestart(t, func(client *kgo.Client, output string, work func()) member.Handler {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -30,6 +31,9 @@ func TestRun(t *testing.T) {
 	for _, protocol := range []member.GroupProtocol{member.ClassicProtocol, member.ConsumerProtocol} {
 		for name, run := range runScenarios {
 			t.Run(fmt.Sprintf("%s/%s", protocol, name), func(t *testing.T) {
+				if protocol == member.ConsumerProtocol && strings.HasPrefix(name, "failed records") {
+					cluster.Full(t) // failure handling does not depend on the protocol
+				}
 				t.Parallel()
 				run(t, cluster.Shared(t), protocol)
 			})
