@@ -51,14 +51,14 @@ PURE := ./assign/... ./inspect/predict ./inspect/watch ./inspect/explain ./inter
 # (github.com/golang/go/issues/78156). Packages still run side by side.
 RACE := -race -cpu 1
 
-# Packages whose tests take minutes with the race detector. They use it only in `make full`.
-HEAVY := ./member/internal/buffer ./inspect ./cmd/groupctl/... ./docs/... ./examples/...
+# Packages whose tests are slow with the race detector. Like the plugins, they use it only in `make full`.
+HEAVY := ./member/internal/buffer ./inspect ./inspect/act ./inspect/deadletters ./inspect/metrics ./cmd/groupctl/... ./docs/... ./examples/...
 
 # The race detector would sleep for a second after each package, and it makes collections slow.
 unit-race unit-modules: export GORACE ?= atexit_sleep_ms=0
 unit-race unit-modules: export GOGC ?= 400
 
-unit: $(BIN)/gotestsum ## tests that need no Kafka, most with the race detector
+unit: $(BIN)/gotestsum ## tests that need no Kafka; those of the concurrent core with the race detector
 	scripts/c-compiler.sh
 	@$(MAKE) --no-print-directory -j2 unit-race unit-modules
 
@@ -75,7 +75,7 @@ unit-modules:
 	scripts/gotest.sh -p 1 $(TAGS) -timeout 20m $(PURE)
 	scripts/gotest.sh -p 1 -cpu 1 $(TAGS) -timeout 20m $(HEAVY)
 	cd integration && ../scripts/gotest.sh $(TAGS) ./released/...
-	for plugin in $(PLUGINS); do ( cd $$plugin && ../../scripts/gotest.sh $(RACE) $(TAGS) ./... ) || exit 1; done
+	for plugin in $(PLUGINS); do ( cd $$plugin && ../../scripts/gotest.sh -cpu 1 $(TAGS) ./... ) || exit 1; done
 	cd tools && ../scripts/gotest.sh ./...
 
 simulate: ## members against Kafka's coordinator in virtual time; SEED, WALKS or HOURS select only the random runs
@@ -99,9 +99,10 @@ endif
 integration: ## tests on a real Kafka in containers
 	integration/engine.sh run -- integration/test.sh
 
-full: ## all tests on a real Kafka, including older versions, ZooKeeper and other clients, and browser tests (50 minutes)
+full: ## all tests at full size, with older Kafka versions, ZooKeeper, other clients and browsers (about an hour)
 	scripts/debian-packages.sh chromium=chromium pg_createcluster=postgresql
 	go test $(RACE) $(TAGS) -count=1 -timeout 20m $(HEAVY)
+	for plugin in $(PLUGINS); do go -C $$plugin test $(RACE) $(TAGS) -count=1 ./... || exit 1; done
 	go -C integration/browser test -count=1 .
 	GROUPKIT_FULL=1 go test $(TAGS) -count=1 -timeout 40m ./...
 	GROUPKIT_FULL=1 simulate/test.sh -timeout 40m

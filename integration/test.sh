@@ -10,8 +10,13 @@ image/ensure.sh
 # kcat is the librdkafka member. If it cannot be installed, only the tests that need it fail.
 ../scripts/debian-packages.sh kcat=kcat || true
 
-# The tests mostly wait, so parallelism can exceed the number of CPUs. It lets the longest start early.
-[ $# -gt 0 ] || set -- -timeout 60m -parallel 16 ./...
+# One package at a time, because each starts its own clusters. In `make test` only the first does.
+packages=1
+if [ $# = 0 ]; then
+  [ -n "${GROUPKIT_FULL:-}" ] || packages=2
+  # The tests mostly wait, so parallelism can exceed the number of CPUs. It lets the longest start early.
+  # `make unit` runs the tests of released/.
+  set -- -timeout 60m -parallel 16 $(go list ./... | grep -v /integration/released)
+fi
 export GOTESTSUM_FORMAT=${GOTESTSUM_FORMAT:-testname}
-# One package at a time, because each starts its own clusters.
-exec ../scripts/gotest.sh -p 1 -count=1 "$@"
+exec ../scripts/gotest.sh -p "$packages" -count=1 "$@"

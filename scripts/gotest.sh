@@ -14,7 +14,8 @@ for arg; do
 done
 times=$(mktemp "$root/.cache/tests/times.XXXXXXXX")
 code=0
-"$root/.cache/bin/gotestsum" --format "$format" --hide-summary skipped --jsonfile-timing-events "$times" -- "$@" || code=$?
+# `make lint` runs go vet.
+"$root/.cache/bin/gotestsum" --format "$format" --hide-summary skipped --jsonfile-timing-events "$times" -- -vet=off "$@" || code=$?
 # Tests are skipped only if `make full` runs them.
 left=$(sed -nE 's/.*"Action":"skip".*"Test":"([^"]+)".*/  \1/p' "$times")
 [ -z "$left" ] || printf '%d tests run only in `make full`:\n%s\n' "$(wc -l <<<"$left")" "$left"
