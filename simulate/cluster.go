@@ -103,7 +103,7 @@ func (c *Cluster) close() {
 	c.timer.Stop()
 	c.mu.Unlock()
 	for _, h := range c.hosts {
-		h.Break()
+		h.Close()
 	}
 	c.Cluster.Close()
 }

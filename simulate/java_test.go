@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/greynet"
 	"github.com/groupkit/groupkit/member"
 )
 
@@ -144,10 +145,10 @@ func (j *javaConsumer) send(what byte, numbers []int32, more ...byte) []byte {
 	for _, n := range numbers {
 		request = binary.BigEndian.AppendUint32(request, uint32(n))
 	}
-	if err := writeFrame(j.process.in, append(request, more...)); err != nil {
+	if err := greynet.WriteFrame(j.process.in, append(request, more...)); err != nil {
 		j.t.Fatalf("cannot write to Java's assignor: %v", err)
 	}
-	response, err := readFrame(j.process.out)
+	response, err := greynet.ReadFrame(j.process.out)
 	if err != nil {
 		j.t.Fatalf("cannot read from Java's assignor: %v", err)
 	}

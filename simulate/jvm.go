@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"time"
 	"unsafe"
+
+	"github.com/groupkit/groupkit/internal/testutil/greynet"
 )
 
 // The types of messages to the JVM. Simulation.java documents their bodies.
@@ -106,7 +108,7 @@ func (j *jvm) send(kind byte, token int32, body []byte, respond func(token int32
 	if _, err := j.in.Write(message); err != nil {
 		return effect{}, fmt.Errorf("the coordinator JVM has exited; see its output: %w", err)
 	}
-	reply, err := readFrame(j.out)
+	reply, err := greynet.ReadFrame(j.out)
 	if err != nil {
 		return effect{}, fmt.Errorf("the coordinator JVM has exited; see its output: %w", err)
 	}
@@ -146,20 +148,4 @@ func realTime() time.Duration {
 	var now syscall.Timeval
 	_ = syscall.Gettimeofday(&now)
 	return time.Duration(now.Nano())
-}
-
-// readFrame reads a size-prefixed frame of Kafka's protocol, or of the JVM's.
-func readFrame(r io.Reader) ([]byte, error) {
-	var size [4]byte
-	if _, err := io.ReadFull(r, size[:]); err != nil {
-		return nil, err
-	}
-	frame := make([]byte, binary.BigEndian.Uint32(size[:]))
-	_, err := io.ReadFull(r, frame)
-	return frame, err
-}
-
-func writeFrame(w io.Writer, frame []byte) error {
-	_, err := w.Write(append(binary.BigEndian.AppendUint32(make([]byte, 0, 4+len(frame)), uint32(len(frame))), frame...))
-	return err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/testutil/greynet"
 )
 
 // A kfakeConnection serves the requests that the JVM does not. ApiVersions and FindCoordinator, the most frequent
@@ -81,15 +82,15 @@ func (c *Cluster) endLastEpoch(request, frame []byte, version int16) []byte {
 func (k *kfakeConnection) roundTrip(frame []byte) []byte {
 	if k.conn == nil {
 		var err error
-		if k.conn, err = k.c.network.DialContext(context.Background(), "tcp", fmt.Sprint("localhost:", firstPort+k.broker)); err != nil {
+		if k.conn, err = k.c.network.DialContext(context.Background(), "tcp", address(k.broker)); err != nil {
 			return nil
 		}
 		k.in = bufio.NewReader(k.conn)
 	}
-	if writeFrame(k.conn, frame) != nil {
+	if greynet.WriteFrame(k.conn, frame) != nil {
 		return nil
 	}
-	response, _ := readFrame(k.in)
+	response, _ := greynet.ReadFrame(k.in)
 	return response
 }
 

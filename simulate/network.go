@@ -2,38 +2,40 @@ package simulate
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/testutil/greynet"
 )
 
-// latency is the one-way network delay.
-const latency = time.Millisecond
+const (
+	roundTrip   = 2 * time.Millisecond // of a healthy network
+	dialTimeout = 3 * time.Second
+)
 
-// A Host is a machine on which clients run. Its requests (Up) and responses (Down) can be delayed. As with TCP,
-// they still arrive in order.
+// A Host is a machine on which clients run. Its link injects network faults.
 type Host struct {
+	*greynet.Link
 	Name     string
-	Up, Down Link
-	rejected Link // see RejectWrites
-	joins    Link // see DelayJoins
+	rejected greynet.Gate // see RejectWrites
+	joins    greynet.Gate // see DelayJoins
 	c        *Cluster
 	alive    context.Context // canceled by Kill
 	kill     context.CancelFunc
-
-	mu          sync.Mutex
-	connections []*connection
 }
 
 // Host returns a new machine. Its name appears in the log, and is the client ID of its clients.
 func (c *Cluster) Host(name string) *Host {
 	h := &Host{Name: name, c: c}
+	h.Link = greynet.New(h.accept)
+	h.SetLatency(roundTrip, 0)
 	h.alive, h.kill = context.WithCancel(context.Background())
 	c.mu.Lock()
 	c.hosts = append(c.hosts, h)
@@ -58,16 +60,13 @@ func (h *Host) Client(opts ...kgo.Opt) *kgo.Client {
 // Cut delays all traffic in both directions for d.
 func (h *Host) Cut(d time.Duration) {
 	h.c.t.Logf("%s is cut off for %s", h.Name, d)
-	h.Up.Hold(d)
-	h.Down.Hold(d)
+	h.Stall(d)
 }
 
 // Clog delays requests on the host's existing connections for d. New connections overtake them.
 func (h *Host) Clog(d time.Duration) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for _, c := range h.connections {
-		c.clogged.Hold(d)
+	for _, conn := range h.Conns() {
+		conn.Up.Hold(d)
 	}
 }
 
@@ -76,33 +75,20 @@ func (h *Host) DelayJoins(d time.Duration) { h.joins.Hold(d) }
 
 // Heal ends all delays and rejections.
 func (h *Host) Heal() {
-	h.Up.release()
-	h.Down.release()
-	h.rejected.release()
-	h.joins.release()
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for _, c := range h.connections {
-		c.clogged.release()
+	h.Up.Release()
+	h.Down.Release()
+	h.rejected.Release()
+	h.joins.Release()
+	for _, conn := range h.Conns() {
+		conn.Up.Release()
 	}
 }
 
 // Break closes all connections of the host. Data in flight is lost.
-func (h *Host) Break() { h.breakIf(func(*connection) bool { return true }) }
-
-func (h *Host) breakIf(matches func(*connection) bool) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.connections = slices.DeleteFunc(h.connections, func(c *connection) bool {
-		if !matches(c) {
-			return false
-		}
-		close(c.broken)
-		c.client.end()
-		c.up.close()
-		c.down.close()
-		return true
-	})
+func (h *Host) Break() {
+	for _, conn := range h.Conns() {
+		conn.Break()
+	}
 }
 
 // Kill simulates SIGKILL for the host's processes. Their connections close, they cannot reconnect, and the
@@ -129,152 +115,70 @@ func (c *Cluster) BreakConnections(broker int32) {
 	hosts := slices.Clone(c.hosts)
 	c.mu.Unlock()
 	for _, h := range hosts {
-		h.breakIf(func(c *connection) bool { return c.id == broker })
-	}
-}
-
-// A Link is one direction of a host's network.
-type Link struct {
-	mu       sync.Mutex
-	until    time.Time
-	released chan struct{} // closed when a delay ends early
-}
-
-// Hold delays all delivery for d.
-func (w *Link) Hold(d time.Duration) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if until := time.Now().Add(d); until.After(w.until) {
-		w.until = until
-	}
-}
-
-func (w *Link) holds() bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return time.Now().Before(w.until)
-}
-
-func (w *Link) release() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.until = time.Time{}
-	if w.released != nil {
-		close(w.released)
-		w.released = nil
-	}
-}
-
-// wait blocks until data that was sent at the given time arrives. It returns false if gone is closed first.
-func (w *Link) wait(sent time.Time, gone <-chan struct{}) bool {
-	time.Sleep(time.Until(sent.Add(latency)))
-	for {
-		w.mu.Lock()
-		held := time.Until(w.until)
-		if held > 0 && w.released == nil {
-			w.released = make(chan struct{})
-		}
-		released := w.released
-		w.mu.Unlock()
-		if held <= 0 {
-			select {
-			case <-gone:
-				return false
-			default:
-				return true
+		for _, conn := range h.Conns() {
+			if conn.Address == address(broker) {
+				conn.Break()
 			}
 		}
-		timer := time.NewTimer(held)
-		select {
-		case <-timer.C:
-		case <-released:
-			timer.Stop()
-		case <-gone:
-			timer.Stop()
-			return false
-		}
 	}
 }
 
-// A connection links a client to a broker through the host's network.
-type connection struct {
-	h        *Host
-	id       int32 // of the broker
-	client   *socket
-	up, down *queue
-	clogged  Link // delays requests
-	broken   chan struct{}
-}
-
-func (h *Host) dial(ctx context.Context, _, address string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second) // with a Dialer kgo sets no timeout
+func (h *Host) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	if !h.Up.wait(time.Now(), ctx.Done()) {
-		return nil, ctx.Err()
-	}
+	return h.Dial(ctx, network, address)
+}
+
+// accept returns the broker's end of a new connection.
+func (h *Host) accept(ctx context.Context, conn *greynet.Conn) (greynet.Broker, error) {
 	if h.killed() {
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
-	port, err := strconv.Atoi(address[strings.LastIndex(address, ":")+1:])
+	broker, err := brokerAt(conn.Address)
 	if err != nil {
 		return nil, err
 	}
-	c := &connection{h: h, id: int32(port - firstPort), up: newQueue(), down: newQueue(), broken: make(chan struct{})}
-	c.client = newSocket(c.up)
-	h.mu.Lock()
-	h.connections = append(h.connections, c)
-	h.mu.Unlock()
-	go c.serve()
-	go c.deliver()
-	return c.client, nil
+	return &connection{h: h, conn: conn, kfake: kfakeConnection{c: h.c, broker: broker}}, nil
 }
 
-// serve is the broker's side. Like Kafka, it handles one request per connection at a time, including requests that
-// were sent before the client closed the connection.
-func (c *connection) serve() {
-	defer c.down.close()
-	kfake := &kfakeConnection{c: c.h.c, broker: c.id}
-	defer kfake.close()
-	for {
-		p, ok := c.up.next()
-		if ok && keyOf(p.frame) == kmsg.JoinGroup {
-			ok = c.h.joins.wait(p.sent, c.broken)
-		}
-		if !ok || !c.clogged.wait(p.sent, c.broken) || !c.h.Up.wait(p.sent, c.broken) || !c.h.c.awaitRunning(c.id, c.broken) {
-			return
-		}
-		var response []byte
-		switch {
-		case isCoordinated(p.frame):
-			response = c.h.c.coordinate(c.h.Name, c.id, p.frame)
-		case keyOf(p.frame) == kmsg.Produce:
-			response = c.h.produce(kfake, p.frame)
-		default:
-			response = kfake.request(p.frame)
-		}
-		if response == nil || !c.h.c.awaitRunning(c.id, c.broken) {
-			return
-		}
-		c.down.push(response)
-	}
+// address returns the address that Metadata responses give for a broker.
+func address(broker int32) string { return fmt.Sprint("localhost:", firstPort+broker) }
+
+func brokerAt(address string) (int32, error) {
+	port, err := strconv.Atoi(address[strings.LastIndex(address, ":")+1:])
+	return int32(port - firstPort), err
 }
 
-// deliver passes responses to the client.
-func (c *connection) deliver() {
-	defer func() {
-		c.client.end()
-		c.h.mu.Lock()
-		if i := slices.Index(c.h.connections, c); i >= 0 {
-			c.h.connections = slices.Delete(c.h.connections, i, i+1)
-		}
-		c.h.mu.Unlock()
-	}()
-	for {
-		p, ok := c.down.next()
-		if !ok || !c.h.Down.wait(p.sent, c.broken) {
-			return
-		}
-		c.client.arrive(p.frame)
-	}
+// A connection is the broker's end of a host's connection.
+type connection struct {
+	h     *Host
+	conn  *greynet.Conn
+	kfake kfakeConnection
 }
+
+// Serve implements [greynet.Broker].
+func (c *connection) Serve(request []byte) (response []byte) {
+	h, broker, broken := c.h, c.kfake.broker, c.conn.Broken()
+	if keyOf(request) == kmsg.JoinGroup && h.joins.Holds() && !(h.joins.Wait(broken) && h.Up.Wait(broken)) {
+		return nil
+	}
+	if !h.c.awaitRunning(broker, broken) {
+		return nil
+	}
+	switch {
+	case isCoordinated(request):
+		response = h.c.coordinate(h.Name, broker, request)
+	case keyOf(request) == kmsg.Produce:
+		response = h.produce(&c.kfake, request)
+	default:
+		response = c.kfake.request(request)
+	}
+	if response == nil || !h.c.awaitRunning(broker, broken) {
+		return nil
+	}
+	return response
+}
+
+// Close implements [greynet.Broker].
+func (c *connection) Close() { c.kfake.close() }

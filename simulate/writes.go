@@ -15,7 +15,7 @@ func (h *Host) RejectWrites(d time.Duration) { h.rejected.Hold(d) }
 // produce handles a Produce request of the host, and passes the stored records to c.onStored. It returns nil if
 // the cluster closes first.
 func (h *Host) produce(kfake *kfakeConnection, frame []byte) []byte {
-	rejected := h.rejected.holds()
+	rejected := h.rejected.Holds()
 	if !rejected && h.c.onStored == nil {
 		return kfake.request(frame)
 	}
