@@ -10,7 +10,7 @@ PLUGINS := plugin/otel plugin/prom
 # Modules whose code is checked.
 MODULES := . examples/stateful integration integration/browser simulate bench tools $(PLUGINS)
 
-.PHONY: help demo kafka playground test unit unit-race unit-modules simulate fuzz mutate integration full predict soak lint vulncheck bench bench-deploy bench-skew bench-inspect cost
+.PHONY: help demo kafka playground test unit unit-race unit-modules simulate compare fuzz mutate integration full predict soak lint vulncheck bench bench-deploy bench-skew bench-inspect cost
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort | expand -t 14
@@ -81,6 +81,9 @@ unit-modules:
 simulate: ## members against Kafka's coordinator in virtual time; SEED, WALKS or HOURS select only the random runs
 	$(if $(SEED)$(WALKS)$(HOURS),,simulate/test.sh)
 	@SEED=$(SEED) WALKS=$(WALKS) HOURS=$(HOURS) TIMEOUTS=$(TIMEOUTS) FAULTS=$(FAULTS) EVENTS=$(EVENTS) REQUESTS=$(REQUESTS) RESULTS=$(RESULTS) simulate/walks.sh
+
+compare: ## members compared with plain kgo loops on slow and half-broken networks; SEED= is the first seed, SEEDS= their number
+	@SEED=$(SEED) SEEDS=$(SEEDS) SUBJECT=$(SUBJECT) PHASE=$(PHASE) EVENTS=$(EVENTS) REQUESTS=$(REQUESTS) RESULTS=$(RESULTS) simulate/compare.sh
 
 fuzz: ## random tests and fuzz targets with new inputs, FUZZTIME=10s each; SEED= sets the first seed
 	FUZZTIME='$(FUZZTIME)' SEED='$(SEED)' scripts/fuzz.sh

@@ -73,10 +73,15 @@ func (h *Host) Clog(d time.Duration) {
 // DelayJoins delays the host's JoinGroup requests for d. Its heartbeats use another connection, and arrive.
 func (h *Host) DelayJoins(d time.Duration) { h.joins.Hold(d) }
 
-// Heal ends all delays and rejections.
+// Heal ends all delays and rejections. A dropped connection stays dropped.
 func (h *Host) Heal() {
 	h.Up.Release()
 	h.Down.Release()
+	h.SetLatency(roundTrip, 0)
+	h.SetBandwidth(0)
+	for _, address := range h.c.addrs {
+		h.Slow(address, 0)
+	}
 	h.rejected.Release()
 	h.joins.Release()
 	for _, conn := range h.Conns() {

@@ -19,11 +19,13 @@ package greynet
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"math/rand/v2"
 	"net"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -69,6 +71,15 @@ func (c Counts) Total() (requests int) {
 		requests += n
 	}
 	return requests
+}
+
+// String implements fmt.Stringer.
+func (c Counts) String() string {
+	var requests []string
+	for _, key := range slices.Sorted(maps.Keys(c.Requests)) {
+		requests = append(requests, fmt.Sprintf("%d %s", c.Requests[key], key.Name()))
+	}
+	return fmt.Sprintf("%d requests (%s), %d dials, longest queue %d", c.Total(), strings.Join(requests, ", "), c.Dials, c.LongestQueue)
 }
 
 // New returns a link that calls connect for the broker's end of each connection. Close it. For brokers that
