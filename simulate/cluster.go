@@ -186,12 +186,15 @@ func (c *Cluster) lastJoin(host string) time.Time {
 
 // heal ends all network delays.
 func (c *Cluster) heal() {
-	c.mu.Lock()
-	hosts := slices.Clone(c.hosts)
-	c.mu.Unlock()
-	for _, h := range hosts {
+	for _, h := range c.allHosts() {
 		h.Heal()
 	}
+}
+
+func (c *Cluster) allHosts() []*Host {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.hosts)
 }
 
 // checkFence checks that a new term has a higher fencing token than all earlier terms.

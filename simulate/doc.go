@@ -47,6 +47,7 @@
 //   - [Host.JoinPartitions] to start a member with RunPartitions, whose handlers a [Stateful] scripts.
 //   - [Host.Cut], [Host.Clog], [Host.DelayJoins], Up.Hold and Down.Hold to delay a host's traffic.
 //     [Host.RejectWrites] fails its Produce requests, and [Host.Kill] crashes its processes.
+//   - The host's embedded link for latency, limited bandwidth, slow brokers, and dropped or reset connections.
 //   - [Cluster.Move], [Cluster.Freeze], [Cluster.SlowReplication], [Cluster.SetPartitions]
 //     and [Cluster.SetGroupConfig] to change the cluster.
 //   - [Cluster.Produce] to write records, and [Work] as a slow handler.

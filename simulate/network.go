@@ -73,7 +73,7 @@ func (h *Host) Clog(d time.Duration) {
 // DelayJoins delays the host's JoinGroup requests for d. Its heartbeats use another connection, and arrive.
 func (h *Host) DelayJoins(d time.Duration) { h.joins.Hold(d) }
 
-// Heal ends all delays and rejections. A dropped connection stays dropped.
+// Heal ends all delays and rejections, and resets dropped connections.
 func (h *Host) Heal() {
 	h.Up.Release()
 	h.Down.Release()
@@ -85,7 +85,9 @@ func (h *Host) Heal() {
 	h.rejected.Release()
 	h.joins.Release()
 	for _, conn := range h.Conns() {
-		conn.Up.Release()
+		if conn.Up.Release(); conn.Dropped() {
+			conn.Reset()
+		}
 	}
 }
 
@@ -101,7 +103,7 @@ func (h *Host) Break() {
 func (h *Host) Kill() {
 	h.c.t.Logf("%s is killed", h.Name)
 	h.kill()
-	h.Break()
+	h.Close()
 }
 
 func (h *Host) killed() bool { return h.alive.Err() != nil }
@@ -116,10 +118,7 @@ func (h *Host) whileAlive(ctx context.Context) (context.Context, context.CancelF
 
 // BreakConnections closes all connections to a broker, as a restart does.
 func (c *Cluster) BreakConnections(broker int32) {
-	c.mu.Lock()
-	hosts := slices.Clone(c.hosts)
-	c.mu.Unlock()
-	for _, h := range hosts {
+	for _, h := range c.allHosts() {
 		for _, conn := range h.Conns() {
 			if conn.Address == address(broker) {
 				conn.Break()

@@ -10,7 +10,8 @@ import (
 )
 
 // defaultFaults is FAULTS if it is not set. The top of walks.sh describes each name.
-const defaultFaults = "cut,early,late,load,lost,reject,move,slow,mixed,freeze,grow,reconfigure,followers,crashloop"
+const defaultFaults = "cut,early,late,load,lost,reject,move,slow,mixed,freeze,grow,reconfigure,followers,crashloop," +
+	"latency,bandwidth,busy,overload,drop,rst"
 
 // hostFaults hit the network of one process for d.
 var hostFaults = map[string]func(h *Host, d time.Duration){
@@ -26,11 +27,13 @@ var clusterFaults = map[string]func(w *randomRun, d time.Duration){
 	"move": func(w *randomRun, _ time.Duration) { w.move(0) },
 	"load": (*randomRun).move,
 	"slow": func(w *randomRun, d time.Duration) { w.slowReplication(d / 10) },
+
+	"overload": (*randomRun).overload,
 }
 
 // A selection holds the features that FAULTS and the seed enable in a run.
 type selection struct {
-	faults   []string // of hostFaults and clusterFaults
+	faults   []string // of hostFaults, greyFaults and clusterFaults
 	episodes []func(*randomRun)
 
 	mixed     bool // some members use KIP-848, and the group converts between the protocols
@@ -51,6 +54,10 @@ func selectFaults(names string, seed uint64, load workload) (selection, error) {
 			s.resets = load.kind == "Run"
 		case "reject":
 			if load.deadLetters || load.forwards {
+				s.faults = append(s.faults, name)
+			}
+		case "latency", "bandwidth", "busy", "overload", "drop", "rst":
+			if seed%3 != 0 { // the other runs have more of the other faults
 				s.faults = append(s.faults, name)
 			}
 		case "static":
@@ -99,6 +106,12 @@ func (w *randomRun) fault(h *Host) {
 	}
 	kind, d := w.faults[w.roll(len(w.faults))], time.Duration(w.roll(int(2*w.session)))
 	inject := hostFaults[kind]
+	if grey := greyFaults[kind]; grey != nil {
+		inject = func(h *Host, d time.Duration) { grey(w, h, d) }
+		if kind != "rst" {
+			d *= greyStretch
+		}
+	}
 	if w.spared != nil && (inject == nil || h == w.spared.host) {
 		return
 	}

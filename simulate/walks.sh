@@ -20,6 +20,11 @@
 #              crashloop         one of those is killed and restarted repeatedly; elections have observers
 #              mixed             with an even seed, some members use KIP-848
 #              reset             the group's offsets are changed while it runs
+#            and, unless the seed is a multiple of 3, the grey faults:
+#              latency           a process's round trips take up to 800 ms, with jitter
+#              bandwidth         its bandwidth is limited
+#              busy, overload    a broker takes up to 4 s per request, for one process or for all
+#              drop, rst         some of its connections are dropped silently, or reset
 #   TIMEOUTS short: sessions of 10 s (the default); usual: sessions of 45 s and default heartbeat
 #            intervals, with proportionally longer and rarer faults
 #   EVENTS   log every event

@@ -51,6 +51,9 @@ func (c *Conn) Drop() {
 	}
 }
 
+// Dropped reports whether [Conn.Drop] was called.
+func (c *Conn) Dropped() bool { return c.droppedBy(time.Now()) }
+
 // droppedBy reports whether the connection was dropped at or before the given time.
 func (c *Conn) droppedBy(at time.Time) bool {
 	c.mu.Lock()
@@ -131,16 +134,16 @@ func (c *Conn) admit(key kmsg.Key) bool {
 	if onRequest == nil {
 		return true
 	}
-	before := c.droppedBy(time.Now())
+	before := c.Dropped()
 	onRequest(c, key)
-	return c.droppedBy(time.Now()) == before && sleep(0, c.broken)
+	return c.Dropped() == before && sleep(0, c.broken)
 }
 
 // deliver passes responses to the client.
 func (c *Conn) deliver() {
 	l := c.link
 	defer func() {
-		if !c.droppedBy(time.Now()) {
+		if !c.Dropped() {
 			c.client.end(io.EOF)
 		}
 		l.mu.Lock()
@@ -152,13 +155,13 @@ func (c *Conn) deliver() {
 		if !ok || !sleep(time.Until(p.due), c.broken) {
 			return
 		}
-		if c.droppedBy(time.Now()) || !c.client.open() { // uses no bandwidth
+		if c.Dropped() || !c.client.open() { // uses no bandwidth
 			continue
 		}
 		if !l.down.transmit(len(p.frame), c.broken) || !l.Down.Wait(c.broken) {
 			return
 		}
-		if c.droppedBy(time.Now()) {
+		if c.Dropped() {
 			continue
 		}
 		if l.Logf != nil {
