@@ -145,6 +145,12 @@
 //   - A KIP-848 member that tries to join during a rebalance makes Kafka fail the leader's JoinGroup. See
 //     TestARejectedKIP848MemberInterruptsARebalance.
 //
+// # Comparison with kgo
+//
+// "make compare" runs the differential simulation, TestNeverWorseThanKgo. Each seed plays one slow or half-broken
+// environment twice, with members and with plain kgo loops. docs/maintainers/simulation.md gives the method, and
+// the top of compare.sh lists the variables.
+//
 // # Reproducing a run
 //
 // A failure prints the last events, and the command that reproduces the run exactly. To be deterministic, each run
