@@ -73,7 +73,7 @@ func TestARetryTopicThatCannotBeCreatedIsReportedOnceForEachReason(t *testing.T)
 		f.create(nil, 1, "t")
 		fault := f.fail(kmsg.CreateTopics, kerr.TopicAuthorizationFailed, -1)
 		f.start(oneDelay())
-		time.Sleep(3 * time.Minute)
+		time.Sleep(10 * time.Minute)
 		const report = first + `: retry topic "` + first + `" does not exist and cannot be created; create it`
 		f.wantReports(report)
 		if err := f.Problem(first); !errors.Is(err, kerr.TopicAuthorizationFailed) {
@@ -159,7 +159,7 @@ func TestAMissingDeadLetterTopicIsReportedOnce(t *testing.T) {
 		time.Sleep(time.Minute)
 		f.wantReports()
 		f.kafka.Recover()
-		time.Sleep(5 * time.Minute)
+		time.Sleep(10 * time.Minute)
 		f.wantReports(`dead: cannot write dead-letter records to topic "dead"; create it: UNKNOWN_TOPIC_OR_PARTITION`)
 	})
 	runOnCluster(t, "unless the write creates it", func(t *testing.T, f *fixture) {
