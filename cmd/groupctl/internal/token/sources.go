@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"net/url"
 	"os/exec"
@@ -36,6 +37,9 @@ func FromFile(path string) Source {
 		return token.text, nil
 	}
 }
+
+// longestLifetime, in seconds, keeps expires_in from overflowing a Duration. Package oauth2 has the same limit.
+const longestLifetime = math.MaxInt32
 
 // FromCommand runs a shell command that prints a token, or a token endpoint's JSON response. The
 // command runs again before the token expires.
@@ -67,7 +71,7 @@ func FromCommand(command string) Source {
 		if json.Unmarshal([]byte(text), &response) == nil && response.Token != "" {
 			token.text = response.Token
 			if response.ExpiresIn > 0 {
-				token.expires = time.Now().Add(time.Duration(response.ExpiresIn * float64(time.Second)))
+				token.expires = time.Now().Add(time.Duration(min(response.ExpiresIn, longestLifetime) * float64(time.Second)))
 			}
 		}
 		if _, err := token.checked(); err != nil {

@@ -110,6 +110,16 @@ func TestATokenFromACommand(t *testing.T) {
 	}
 }
 
+func TestACommandsTokenThatExpiresInTheDistantFutureIsReused(t *testing.T) {
+	for _, seconds := range []string{"1e10", "9223372036854775807"} {
+		source := FromCommand(`echo '{"access_token":"'$$'","expires_in":` + seconds + `}'`) // $$ differs for each run
+		first, _ := source(t.Context())
+		if second, err := source(t.Context()); second != first || err != nil {
+			t.Errorf("expires_in %s: got %q, %v; want the cached %q", seconds, second, err, first)
+		}
+	}
+}
+
 func TestATokenFromAnEndpoint(t *testing.T) {
 	requests := 0
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
