@@ -85,14 +85,14 @@ simulate: ## members against Kafka's coordinator in virtual time; SEED, WALKS or
 compare: ## members compared with plain kgo loops on slow and half-broken networks; SEED= is the first seed, SEEDS= their number
 	@SEED=$(SEED) SEEDS=$(SEEDS) SUBJECT=$(SUBJECT) PHASE=$(PHASE) EVENTS=$(EVENTS) REQUESTS=$(REQUESTS) RESULTS=$(RESULTS) simulate/compare.sh
 
-fuzz: ## random tests and fuzz targets with new inputs, FUZZTIME=10s each; SEED= sets the first seed
+fuzz: ## random tests and fuzz targets with new inputs, FUZZTIME=10s each; ONLY=regexp selects them by name, SEED= sets the first seed
 	FUZZTIME='$(FUZZTIME)' SEED='$(SEED)' scripts/fuzz.sh
 
 # The components whose tests must kill 80% of their mutants, and the parts of consume whose tests must.
 MUTATED := $(addprefix ./member/internal/,commit lease session election retry handover warmup planner)
 MUTATED_PARTS := queue.go fetch_state.go offsets.go gate.go drain_status.go seek.go
 
-mutate: ## mutation testing of member's components; PKG=./member/internal/lease selects one, and FILES=keeper.go its files
+mutate: ## mutation testing of member's components; PKG=./member/internal/lease selects one, FILES=keeper.go its files, WORKERS= the mutants tested at a time
 ifdef PKG
 	FILES='$(FILES)' scripts/mutate.sh $(PKG)
 else

@@ -31,12 +31,18 @@ only_ran_out() {
   [ "$(sed '1,/^--- FAIL/d' "$output")" = $'    context deadline exceeded\nFAIL' ] && echo 'no input failed: the time was up'
 }
 
+random_tests='range randomtest[.]Cases[(]' fuzz_targets='^func Fuzz'
+if [ -z "$(functions "$random_tests")$(functions "$fuzz_targets")" ]; then
+  echo "ONLY=${ONLY:-} matches no randomized test or fuzz target; git grep '$fuzz_targets' lists the targets" >&2
+  exit 1
+fi
+
 while read -r folder tests; do
   printf '\nrandom tests of %s, %s each\n' "$folder" "$FUZZTIME"
   GROUPKIT_FUZZTIME=$FUZZTIME ${SEED:+env GROUPKIT_SEED="$SEED"} go -C "$folder" test -tags synctests -vet off -v -timeout 0 -run "^(${tests// /|})\$" . </dev/null |
     grep -Ev '^(=== .*|PASS| *--- PASS.*)$'
   [ "${PIPESTATUS[0]}" = 0 ] || failed+=("random tests of $folder: run the lines above that begin with 'repeat this case'")
-done < <(functions 'range randomtest[.]Cases[(]')
+done < <(functions "$random_tests")
 
 while read -r folder targets; do
   # One instrumented binary serves all targets of a package, where go test would link it for each.
@@ -52,7 +58,7 @@ while read -r folder targets; do
       only_ran_out ||
       failed+=("$target of $folder: go -C $folder test -tags synctests -run '^$target\$' repeats it, from the new file in $folder/testdata/fuzz")
   done
-done < <(functions '^func Fuzz')
+done < <(functions "$fuzz_targets")
 
 if [ ${#failed[@]} -gt 0 ]; then
   printf '\nFAILED\n'
