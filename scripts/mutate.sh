@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # mutate.sh PACKAGE... changes each package's source one operator at a time, and runs that package's own tests.
 # It lists the mutants that survive, and fails if the tests of a package kill less than 80% of all its mutants.
-# A mutant that no test covers is a survivor.
+# A mutant that no test covers is a survivor. A covered mutant that does not compile is not counted.
 #
 #   FILES     mutate only these files of the package, such as "queue.go gate.go"
 #   WORKERS   mutants tested at a time; by default the number of processors
@@ -24,6 +24,18 @@ gremlins=$PWD/.cache/bin/gremlins
 export GOFLAGS="-trimpath -vet=off -count=1 -ldflags=-s"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
+
+# gremlins expects exit status 2 for a mutant that does not compile, but go test exits with 1, as for a failed test.
+mkdir "$work/bin"
+cat >"$work/bin/go" <<'EOF'
+#!/usr/bin/env bash
+PATH=${PATH#*:}
+[ "$1" = test ] || exec go "$@"
+go "$@" | awk '{ print } /^FAIL.*\[build failed\]$/ { status = 2 } END { exit status }'
+exit $((PIPESTATUS[1] ? 2 : PIPESTATUS[0]))
+EOF
+chmod +x "$work/bin/go"
+
 code=0
 for package; do
   package=./${package#./}
@@ -37,17 +49,18 @@ for package; do
     file=${file##*/}
     [[ -z ${FILES:-} || " $FILES " == *" $file "* ]] || excluded+=(-E "^$file\$")
   done
-  MUTANT_SECONDS=$limit GOFLAGS="$GOFLAGS '-exec=$PWD/scripts/mutate.sh'" "$gremlins" unleash --tags synctests \
+  PATH=$work/bin:$PATH MUTANT_SECONDS=$limit GOFLAGS="$GOFLAGS '-exec=$PWD/scripts/mutate.sh'" "$gremlins" unleash --tags synctests \
     --workers "${WORKERS:-0}" --timeout-coefficient 20 "${excluded[@]}" "$package" >"$work/log" 2>&1 || { cat "$work/log" >&2; exit 1; }
 
   awk -v package="$package" -v target=$target '
     /^ *(KILLED|TIMED OUT) .* at / { killed++ }
     /^ *TIMED OUT .* at / { hung++ }
+    /^ *NOT VIABLE .* at / { invalid++ }
     /^ *(LIVED|NOT COVERED) .* at / { survived++; sub(/ at /, " at " package "/"); print }
     END {
       all = killed + survived
       if (all == 0) { print package ": no mutants; check PKG and FILES"; exit 1 }
-      printf "%s: %d of %d mutants killed (%d%%), %d of them by a timeout\n", package, killed, all, 100 * killed / all, hung
+      printf "%s: %d of %d mutants killed (%d%%), %d of them by a timeout; %d more did not compile\n", package, killed, all, 100 * killed / all, hung, invalid
       exit 100 * killed < target * all
     }' "$work/log" || code=1
 done
