@@ -34,12 +34,19 @@ func TestReplayedRecordsReachTheHandlerWithTheirOrigin(t *testing.T) {
 				var failures []member.Failure
 				cfg := poisoned(&failures)
 				cfg.ReplayTopic = "g.replay"
+				var retryTopics []string
 				if patterns {
 					cfg.Topics, cfg.Client = []string{"^t$"}, []kgo.Opt{kgo.ConsumeRegex()}
+				} else {
+					cfg.RetryDelays = []time.Duration{5 * time.Second, 10 * time.Second}
+					retryTopics = []string{"t-g-retry-5000", "t-g-retry-10000"}
 				}
 				m := kafka.Start(cfg, rejectX)
 				time.Sleep(time.Minute)
 				m.WaitCommitted()
+				for _, topic := range retryTopics { // a replayed record gets all delays again
+					expectValues(t, topic, kafka.Records(topic), "x bad")
+				}
 				var got []string
 				for _, r := range m.Handled() {
 					topic, partition, offset := member.Origin(r)

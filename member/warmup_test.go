@@ -106,6 +106,27 @@ func TestAWarmUpSurvivesOtherRebalancesAndANewLeader(t *testing.T) {
 	})
 }
 
+func TestAPartitionAssignedDuringItsWarmUpKeepsItsOpenCall(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		store := newCountStore(t, slowOpen)
+		a := startWarm(kafka, store, "a")[0]
+		var opens atomic.Int32
+		b := kafka.StartPartitions(warmConfig(), func(ctx context.Context, p member.Partition) (member.PartitionHandler, error) {
+			opens.Add(1)
+			return store.open("b")(ctx, p)
+		})
+		time.Sleep(5 * time.Second)
+		_ = a.Close(t.Context()) // without a handover
+		time.Sleep(5 * time.Second)
+		checkOwned(t, 6, b)
+
+		time.Sleep(slowOpen)
+		if n := len(store.snapshot()); n != 12 || opens.Load() != 6 {
+			t.Errorf("got %d handlers and %d open calls of b, want 12 and 6", n, opens.Load())
+		}
+	})
+}
+
 func TestACanceledMoveEndsItsWarmUpAndTheNextRestartsIt(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		store := newCountStore(t, 0)
@@ -136,6 +157,36 @@ func TestACanceledMoveEndsItsWarmUpAndTheNextRestartsIt(t *testing.T) {
 		}
 		time.Sleep(10 * time.Second) // less than WarmUp
 		checkOwned(t, 3, a, b)
+	})
+}
+
+func TestAVetoCancelsAWarmUpAndReplanRestartsIt(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 6)
+		store, cfg := newCountStore(t, slowOpen), warmConfig()
+		var frozen atomic.Bool
+		cfg.OnPlan = func(_ context.Context, round member.Round) (assign.Plan, error) {
+			if frozen.Load() {
+				return assign.Plan{}, member.ErrVeto
+			}
+			return round.Proposed, nil
+		}
+		a := kafka.StartPartitions(cfg, store.open("a"))
+		time.Sleep(2 * slowOpen)
+		b := kafka.StartPartitions(cfg, store.open("b"))
+		time.Sleep(slowOpen / 2)
+		frozen.Store(true)
+		a.Replan("freeze")
+		time.Sleep(cfg.WarmUp)
+		checkOwned(t, 6, a)
+
+		frozen.Store(false)
+		a.Replan("thaw")
+		produceSteadily(kafka, 6, 30*time.Second)
+		checkOwned(t, 3, a, b)
+		if wait := store.takeMaxWait(); wait > time.Second {
+			t.Errorf("a record waited %s, want at most 1s", wait)
+		}
 	})
 }
 
