@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -114,6 +116,30 @@ func TestADeletedRetryTopicIsCreatedAndConsumedAgain(t *testing.T) {
 			if errors.Is(e.Err, member.ErrDeadLetter) || errors.Is(e.Err, member.ErrRetryTopic) {
 				t.Errorf("got event %v, want no failed write", e.Err)
 			}
+		}
+	})
+}
+
+func TestADeletedRetryTopicThatCannotBeCreatedDoesNotBlockThePartition(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 1)
+		kafka.CreateTopic("dead", 1)
+		var failures []member.Failure
+		m := kafka.Start(postponing(&failures), rejectX)
+		kafka.Produce("t", "x")
+		time.Sleep(130 * time.Second)
+		delayFetches(kafka)
+		kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.CreateTopics}, Err: kerr.TopicAuthorizationFailed, Count: -1})
+		if _, err := kadm.NewClient(clientOf(t, kafka)).DeleteTopic(t.Context(), firstRetryTopic); err != nil {
+			t.Fatal(err)
+		}
+		kafka.Produce("t", slices.Repeat([]string{"x"}, 20)...)
+		time.Sleep(10 * time.Second)
+		if n := len(kafka.Records("dead")); n != 21 {
+			t.Errorf("got %d dead-letter records, want all 21 failed records", n)
+		}
+		if n := count(m.Events(), member.EventRetryTopic); n != 1 {
+			t.Errorf("got %d EventRetryTopic, want 1", n)
 		}
 	})
 }
