@@ -165,7 +165,11 @@ func (e *environment) drawIncidents(d dice) {
 			if e.kip848 {
 				key = e.heartbeat()
 			}
-			e.incidents = append(e.incidents, incident{at: at, kind: oneOf(d, drops, resets), seat: oneOf(d, others...), key: key})
+			loss := incident{at: at, kind: oneOf(d, drops, resets), seat: oneOf(d, others...), key: key}
+			// The restart of a static consumer may cause no rebalance, so that only one side would lose a request.
+			if e.kip848 || !e.static || next.kind != restarts {
+				e.incidents = append(e.incidents, loss)
+			}
 		}
 		e.incidents = append(e.incidents, next)
 	}
