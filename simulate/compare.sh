@@ -2,7 +2,7 @@
 # Runs the differential simulation: members and plain kgo loops in the same random environments (see doc.go).
 # Environment variables:
 #
-#   SEED     the first seed (default 1, or the one after the last in RESULTS)
+#   SEED     the first seed (default 1, or the one after the last in RESULTS), or a list such as 4,9,22
 #   SEEDS    the number of seeds (default 20, or 1 if SEED is set)
 #   SUBJECT  what to compare with kgo: member (the default), or kgo, to check the failure rule
 #   PHASE    a number that varies the consumers' timing in the same environment, to tell bad luck from a defect
@@ -26,7 +26,7 @@ sort -k2n "$results" | awk -F ' [|] ' -v subject="${SUBJECT:-member}" -v seconds
   /^seed / {
     split($1, words, /:? /)
     verdict = words[3] == "worse" || !/FAILED$/ ? words[3] : "broken"
-    seeds++; count[verdict]++; list[verdict] = list[verdict] " " words[2]
+    seeds++; count[verdict]++; list[verdict] = list[verdict] (count[verdict] > 1 ? "," : " ") words[2]
     if (verdict != "ok" && verdict != "worse") next
     compared++
     for (side = 2; side <= 3; side++) for (m in measures) sum[side, measures[m]] += number($side, measures[m])

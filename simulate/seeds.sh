@@ -9,6 +9,8 @@ results=${results:-$work/results}
 touch "$results"
 last=$(sed -n 's/^seed \([0-9]*\):.*/\1/p' "$results" | sort -n | tail -1)
 first=${SEED:-$((${last:-0} + 1))} runs=${count:-$([ -n "${SEED:-}" ] && echo 1 || echo "$default_count")}
+if [[ $first = *,* ]]; then seeds=$(tr , '\n' <<<"$first"); else seeds=$(seq "$first" $((first + runs - 1))); fi
+runs=$(wc -l <<<"$seeds")
 [ -z "${REQUESTS:-}" ] || { flags+=(-requests "$REQUESTS") && export EVENTS=1; }
 [ -z "${EVENTS:-}" ] || flags+=(-events -test.v)
 
@@ -74,7 +76,7 @@ export -f run processor
 export work results processors GROUPKIT_SIMULATE=$work GOMAXPROCS=1 GOGC=off GOMEMLIMIT=off GODEBUG=adaptivestackstart=0
 began=$(date +%s)
 code=0
-seq "$first" $((first + runs - 1)) | xargs -P "$slots" --process-slot-var SLOT -I SEED bash -c 'run "$@"' run SEED "${flags[@]}" || code=1
+echo "$seeds" | xargs -P "$slots" --process-slot-var SLOT -I SEED bash -c 'run "$@"' run SEED "${flags[@]}" || code=1
 
 rm "$work"/*.in # stops the JVMs
 for pipe in "${held[@]}"; do exec {pipe}>&-; done

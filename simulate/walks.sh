@@ -2,7 +2,7 @@
 # Starts randomized runs, each in its own process, so that its seed alone determines everything that
 # happens, including the workload (see doc.go). Environment variables:
 #
-#   SEED     the first seed (default 1, or the one after the last in RESULTS)
+#   SEED     the first seed (default 1, or the one after the last in RESULTS), or a list such as 4,9,22
 #   WALKS    the number of runs (default 7, or 1 if SEED is set)
 #   HOURS    virtual hours per run (default 1); each takes 300 MB of memory, or 100 MB with
 #            the usual timeouts
