@@ -123,7 +123,7 @@ func (m *Member) clientOptions(hooks *consume.Hooks, strays *commit.StrayWatch, 
 			}
 		}
 	}
-	opts := slices.Concat(cfg.clientDefaults(), hooks.Defaults(cfg.BufferBytes, cfg.Client), cfg.Client, protocol, hooks.Opts(), []kgo.Opt{
+	opts := slices.Concat(cfg.clientDefaults(), hooks.Defaults(cfg.BufferBytes, cfg.Client), kgox.UnwrapForHooks(cfg.Client), protocol, hooks.Opts(), []kgo.Opt{
 		kgo.ConsumerGroup(cfg.Group),
 		kgo.ConsumeTopics(cfg.Topics...),
 		kgo.OnPartitionsAssigned(callback(m.assigned)),

@@ -79,7 +79,7 @@ func Start(cfg Config) (*Election, error) {
 		kgo.DialTimeout(session / 3),
 		kgo.RetryTimeout(session),
 		kgo.WithHooks(coordinator),
-	}, cfg.Client), coordinator.Dialer)...)
+	}, kgox.UnwrapForHooks(cfg.Client)), coordinator.Dialer)...)
 	if err != nil {
 		return nil, fmt.Errorf("cannot create the client for election %q: %w", cfg.Settings.Group, err)
 	}
