@@ -308,6 +308,10 @@ type Config struct {
 	// Java client. kgo.RebalanceTimeout is the session timeout plus 45 s, and
 	// at least a minute.
 	//
+	// kgo.WithPools does not recycle records or decompression buffers. Handlers
+	// may keep a record's bytes, so the member returns nothing to those pools,
+	// and Record.Recycle does nothing.
+	//
 	// A separate producer with these options writes dead-letter and retry records.
 	// It always uses acks=all, and ignores kgo.DefaultProduceTopic and
 	// kgo.ManualFlushing. A custom kgo.RecordPartitioner sees these records with
