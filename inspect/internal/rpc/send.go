@@ -50,6 +50,7 @@ func Any[R kmsg.Response](ctx context.Context, cluster *Cluster, build func() km
 	if !isBrokerSpecific(err) {
 		return As[R](resp, err)
 	}
+	cluster.refreshAddresses(err)
 	brokers := cluster.client.DiscoveredBrokers()
 	if seeds := cluster.client.SeedBrokers(); len(brokers) == 0 && len(seeds) > 1 {
 		brokers = seeds
@@ -87,6 +88,14 @@ func (cluster *Cluster) sendRouted(ctx context.Context, req kmsg.Request) (kmsg.
 		cluster.Limiter.markFailed(node)
 	}
 	return resp, err
+}
+
+// refreshAddresses has the client reload the broker addresses in the background, if err may mean that a broker
+// has moved. Requests by broker ID never do that, and the client's routing may reach no seed before a deadline.
+func (cluster *Cluster) refreshAddresses(err error) {
+	if (isConnectionError(err) || errors.Is(err, context.DeadlineExceeded)) && len(cluster.client.DiscoveredBrokers()) > 0 {
+		cluster.client.ForceMetadataRefresh()
+	}
 }
 
 // clientShare is the fraction of the time that Any allows for the client's own routing.
@@ -137,6 +146,7 @@ func One[R kmsg.Response](ctx context.Context, cluster *Cluster, node int32, req
 	}
 	broker := cluster.client.Broker(int(node))
 	resp, err := exchange.Await(ctx, func() (kmsg.Response, error) { return broker.Request(ctx, req) })
+	cluster.refreshAddresses(err)
 	cause := err
 	for range 1 + decodeRetries {
 		if !isBrokerSpecific(err) || ctx.Err() != nil {
