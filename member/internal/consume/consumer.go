@@ -46,6 +46,7 @@ type Consumer struct {
 // New returns a consumer without partitions.
 func New(cfg Config) *Consumer {
 	cfg.Hooks.sizes.Attach(cfg.Client)
+	cfg.Hooks.turns.attach(cfg.Client)
 	maxBytes, _ := cfg.Hooks.sizes.Initial()
 	cfg.Hooks.fetches.SetMaxBytes(maxBytes)
 	return &Consumer{

@@ -9,12 +9,13 @@ import (
 )
 
 // refetchInterval is the least time between two rewinds, each of which cancels kgo's fetches.
+// A slow broker extends it; see fetchTurns.
 const refetchInterval = time.Second
 
 // refetchTrimmed rewinds kgo to the first dropped record of each trimmed partition, whenever one
 // of them has room again. Any rewind also starts new fetch sessions, which kgo has no other call for.
 func (r *Run) refetchTrimmed() {
-	co := r.consumer
+	co, turns := r.consumer, &r.cfg.Hooks.turns
 	for {
 		renew := false
 		select {
@@ -22,6 +23,9 @@ func (r *Run) refetchTrimmed() {
 		case <-co.renew:
 			renew = true
 		case <-r.halted:
+			return
+		}
+		if !turns.await(r.halted) {
 			return
 		}
 		var trimmed []*partition
@@ -44,7 +48,10 @@ func (r *Run) refetchTrimmed() {
 					trimmed = append(trimmed, p)
 				}
 			}
-			co.client.SetOffsets(offsets)
+			if len(offsets) > 0 {
+				turns.restart()
+				co.client.SetOffsets(offsets)
+			}
 		})
 		co.resumeFetching(trimmed...)
 		select {
