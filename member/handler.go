@@ -97,7 +97,7 @@ func Progress(ctx context.Context, n int) {
 
 // Halting reports whether the current [Handler] call should stop early. It
 // becomes true when the partition is being revoked, the member is closing, or
-// [Member.Pause] or [Member.Seek] is called for the partition. Outside a
+// the partition is paused or repositioned with [Member.Seek]. Outside a
 // handler, Halting reports whether ctx is canceled.
 //
 // When Halting is true, the handler should finish the record that it is working

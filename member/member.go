@@ -134,8 +134,23 @@ func (m *Member) Pause(topic string, number int32) bool { return m.consumer.Paus
 
 // Resume restarts a partition that was paused by [Member.Pause] or stopped by
 // [StopPartition], at the first unhandled record. It reports whether the
-// partition was paused or stopped.
+// partition was paused or stopped in one of these ways. It does not override
+// [Member.PauseAll].
 func (m *Member) Resume(topic string, number int32) bool { return m.consumer.Resume(topic, number) }
+
+// PauseAll pauses every partition until [Member.ResumeAll] is called, including
+// retry topics and partitions that are assigned later. Use it while a
+// dependency of the handler is down. It can be called before Run, and from a
+// handler. Each partition behaves as described for [Member.Pause].
+//
+// The member stays ready and in its group, so its partitions do not move to
+// other members. [Member.RunPartitions] still opens and starts handlers for new
+// partitions, but delivers no records to them.
+func (m *Member) PauseAll() { m.consumer.SetPausedAll(true) }
+
+// ResumeAll undoes [Member.PauseAll]. Partitions that were paused by
+// [Member.Pause] or stopped by [StopPartition] still need [Member.Resume].
+func (m *Member) ResumeAll() { m.consumer.SetPausedAll(false) }
 
 // Seek sets the position of an owned partition, forward or backward. The
 // handler next receives the first record at or after offset, and buffered

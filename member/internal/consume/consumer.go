@@ -41,6 +41,7 @@ type Consumer struct {
 	reviving      map[string]bool // topics; see Run.revive
 	revived       map[string]time.Time
 	run           *Run // nil between runs
+	pausedAll     bool // also applies to partitions that are assigned later
 }
 
 // New returns a consumer without partitions.
@@ -85,6 +86,7 @@ func (co *Consumer) Assign(added map[string][]int32) {
 		if p.last = co.lingering[p.id]; co.paused[p.id] {
 			p.gate.pause()
 		}
+		p.gate.setPausedAll(co.pausedAll)
 		delete(co.lingering, p.id)
 		co.partitions[p.id] = p
 		if co.run != nil {

@@ -26,12 +26,36 @@ func (co *Consumer) Pause(topic string, number int32) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.gate.pause()
+	p.askToStopLocked()
+	return true
+}
+
+// SetPausedAll implements member.Member.PauseAll and ResumeAll.
+func (co *Consumer) SetPausedAll(on bool) {
+	co.mu.Lock()
+	defer co.mu.Unlock()
+	if co.pausedAll == on {
+		return
+	}
+	co.pausedAll = on
+	for _, p := range co.partitions {
+		p.mu.Lock()
+		if p.gate.setPausedAll(on); on {
+			p.askToStopLocked()
+		} else {
+			p.progress = time.Now() // the pause was not a stall
+			p.notify()
+		}
+		p.mu.Unlock()
+	}
+}
+
+func (p *partition) askToStopLocked() {
 	for l := range p.lanesLocked() {
 		if l.call != nil {
 			l.call.askToStop()
 		}
 	}
-	return true
 }
 
 // Resume implements member.Member.Resume.

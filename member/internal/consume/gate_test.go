@@ -10,6 +10,9 @@ func TestEachReasonKeepsTheGateClosedUntilItEnds(t *testing.T) {
 	}{
 		"new":                      {change: func(*gate) {}, open: true},
 		"paused":                   {change: (*gate).pause, awaits: true},
+		"all paused":               {change: func(g *gate) { g.setPausedAll(true); g.resume() }, awaits: true},
+		"all resumed":              {change: func(g *gate) { g.setPausedAll(true); g.setPausedAll(false) }, open: true},
+		"all resumed but this one": {change: func(g *gate) { g.pause(); g.setPausedAll(false) }, awaits: true},
 		"stopped":                  {change: func(g *gate) { g.stop(errDown) }, awaits: true, err: errDown},
 		"resumed":                  {change: func(g *gate) { g.pause(); g.stop(errDown); g.resume() }, open: true},
 		"out of range":             {change: func(g *gate) { g.setOutOfRange(errOther); g.resume() }, err: errOther},

@@ -98,14 +98,14 @@ func (co *Consumer) fetchFacts(p *partition, running bool) blocked.Facts {
 // judgeLocked completes the facts and applies the rule.
 func (p *partition) judgeLocked(now time.Time, f blocked.Facts, limits blocked.Limits) blocked.Diagnosis {
 	w := &p.watched
-	if p.gate.paused || !f.Active || !p.isFailingLocked() {
+	if p.gate.isPaused() || !f.Active || !p.isFailingLocked() {
 		w.failure = handlerFailure{}
 	}
 	if !p.isUncommittedLocked() || p.offsets.committed != w.committedThen {
 		w.commitFailure = blocked.Setback{}
 	}
 	f.Active = f.Active && p.phase == open
-	f.Paused, f.Stopped, f.Stage = p.gate.paused, p.gate.err(), w.stage
+	f.Paused, f.Stopped, f.Stage = p.gate.isPaused(), p.gate.err(), w.stage
 	f.Next, f.End, f.Queued = p.fetch.expected, p.fetch.highest, !p.queue.isEmpty() || !p.keys.isEmpty()
 	f.Handler, f.Commit = w.failure.Setback, w.commitFailure
 	f.LastFailure = w.failure.last

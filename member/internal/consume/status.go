@@ -42,7 +42,7 @@ func (p *partition) status(facts blocked.Facts, limits blocked.Limits) Status {
 	v := p.judgeLocked(time.Now(), facts, limits)
 	s := Status{
 		Topic: p.id.Topic, Partition: p.id.Partition, Committed: p.offsets.committed.Offset, HighWatermark: p.fetch.highest,
-		Position: p.positionLocked().Offset, Stopped: p.gate.err(), Paused: p.gate.paused,
+		Position: p.positionLocked().Offset, Stopped: p.gate.err(), Paused: p.gate.isPaused(),
 		Blocked: v.Blocker, BlockedSince: v.Since, Err: v.Err, FetchErr: facts.FetchErr,
 	}
 	s.Stalled = v.Unready && v.Blocker != blocked.ByStop && !(v.Reported && v.Blocker == blocked.ByFetch) // these have their own fields
