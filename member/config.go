@@ -59,6 +59,17 @@ type Config struct {
 	// key with [ByKey].
 	Order Order
 
+	// OrderKey returns the key by which [ByKey] orders a record, such as a header
+	// or a field of the value. The default is the record's Key. A record whose key
+	// is nil is unordered. The order holds only within a partition, so records
+	// with the same key must be produced to the same partition.
+	//
+	// OrderKey gets a copy of the record, as a [Handler] does. It runs on the
+	// partition's goroutine, concurrently for different partitions, and must not
+	// block. If it panics, the member logs the panic and handles the record after
+	// all earlier records of its partition, and before all later ones.
+	OrderKey func(record *kgo.Record) []byte
+
 	// Concurrency limits the number of concurrent handler calls. The default is
 	// one per assigned partition, or 100 with [ByKey].
 	//

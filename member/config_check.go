@@ -61,6 +61,9 @@ func (cfg *Config) check() error {
 	case cfg.Order != ByKey && cfg.MaxAhead > 0:
 		invalid("Config.MaxAhead has no effect with ByPartition: set Config.Order to ByKey")
 	}
+	if cfg.Order == ByPartition && cfg.OrderKey != nil {
+		invalid("Config.OrderKey has no effect with ByPartition: set Config.Order to ByKey")
+	}
 	if least := cfg.WarmUp + minStopAfterWarmUp; cfg.WarmUp > 0 && cfg.StopTimeout > 0 && cfg.StopTimeout < least {
 		invalid("Config.StopTimeout of %s leaves no time to shut down after a WarmUp of %s: use at least %s, or 0 for the default", cfg.StopTimeout, cfg.WarmUp, least)
 	}

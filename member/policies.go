@@ -1,5 +1,14 @@
 package member
 
+import (
+	"fmt"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
 // An Order selects which records of a partition are handled sequentially.
 type Order int
 
@@ -10,9 +19,35 @@ const (
 	// records concurrently. Each handler call gets one record. Records without
 	// a key are unordered. Config.Concurrency limits the number of concurrent
 	// calls, and Config.MaxAhead limits how far they get ahead of the oldest
-	// unhandled record.
+	// unhandled record. [Config.OrderKey] selects another key than the record's.
 	ByKey
 )
+
+// orderKey wraps OrderKey, if it is set, in a function that returns false instead of panicking.
+func (cfg *Config) orderKey() func(*kgo.Record) ([]byte, bool) {
+	if cfg.OrderKey == nil {
+		return nil
+	}
+	var mu sync.Mutex
+	var logged xsync.Throttle // every record may cause a panic
+	return func(record *kgo.Record) (_ []byte, ok bool) {
+		topic, partition, offset := record.Topic, record.Partition, record.Offset
+		defer func() {
+			p := recover()
+			if p == nil {
+				return
+			}
+			mu.Lock()
+			allowed := logged.Allow(fmt.Errorf("%v", p))
+			mu.Unlock()
+			if allowed {
+				logger := cfg.Logger.With("topic", topic, "partition", partition, "offset", offset)
+				logPanic(logger, cfg.Group, "OrderKey failed; handling the record alone", "OrderKey", p)
+			}
+		}()
+		return cfg.OrderKey(record), true
+	}
+}
 
 // A StallAction selects what happens when a handler makes no progress for
 // Config.StallTimeout.

@@ -75,6 +75,7 @@ func (co *Consumer) Assign(added map[string][]int32) {
 			}
 			if co.cfg.ByKey {
 				p.keys = newWindow(co.cfg.MaxAhead)
+				p.keys.custom = co.cfg.OrderKey != nil
 			}
 			parts = append(parts, p)
 		}

@@ -126,7 +126,7 @@ func (l *lane) waitingLocked() []*kgo.Record {
 		return nil
 	case p.keys != nil && len(p.keys.ready) > 0:
 		return p.keys.at(p.keys.ready[0]).record
-	case p.queue.isEmpty() || p.keys != nil && p.keys.isFull():
+	case p.queue.isEmpty() || p.keys != nil && !p.keys.admits(p.queue.oldest()):
 		return nil
 	}
 	return p.queue.oldest().records

@@ -23,7 +23,8 @@ type batch struct {
 	next    kgo.EpochOffset // the position once all are handled, past any transaction markers
 	memory  *buffer.Allocation
 	queued  time.Time
-	wire    int64 // the approximate uncompressed size of its records in the fetch
+	wire    int64      // the approximate uncompressed size of its records in the fetch
+	keys    []orderKey // of the leading records, with Config.OrderKey; only the oldest batch has any
 }
 
 // batching says how many queued records make one handler call.
@@ -147,6 +148,9 @@ func (q *recordQueue) removeEntry() entry {
 	b := q.oldest()
 	b.memory.Split(len(b.records))
 	e := entry{record: b.records[:1:1], next: after(b.records[0]), memory: b.memory}
+	if len(b.keys) > 0 {
+		e.key, b.keys = b.keys[0], b.keys[1:]
+	}
 	if b.records = b.records[1:]; len(b.records) == 0 {
 		e.next = b.next
 		q.pop()

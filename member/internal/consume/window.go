@@ -20,6 +20,8 @@ type window struct {
 	last    map[uint64]int64 // the newest entry of each key hash that has an unhandled one
 	ready   []int64          // entries that may start now, ascending
 	seed    maphash.Seed
+	custom  bool // keys come from Config.OrderKey; see orderkey.go
+	alone   bool // the newest entry's key is unknown
 
 	newest int64 // the highest handled entry
 	failed int64 // the lowest entry that will not be handled before the partition closes; see drain.go
@@ -38,9 +40,8 @@ type entry struct {
 	next   kgo.EpochOffset // the position once this and all earlier entries are handled
 	memory *buffer.Allocation
 	lane   *lane // nil while it waits
-	keyed  bool
-	key    uint64 // a hash; colliding keys only wait for each other
-	after  int64  // the next entry with the same key, or 0
+	key    orderKey
+	after  int64 // the next entry with the same key, or 0
 }
 
 func newWindow(most int) *window {
@@ -73,15 +74,17 @@ func (w *window) clear() {
 func (w *window) add(e entry) bool {
 	number := w.first + int64(len(w.entries))
 	w.open++
-	if key := e.record[0].Key; key != nil {
-		e.keyed, e.key = true, maphash.Bytes(w.seed, key)
-		if before, waits := w.last[e.key]; waits {
+	if !w.custom {
+		e.key = w.keyOf(e.record[0].Key)
+	}
+	if w.alone = e.key.unknown; e.key.present {
+		if before, waits := w.last[e.key.hash]; waits {
 			w.at(before).after = number
-			w.last[e.key] = number
+			w.last[e.key.hash] = number
 			w.entries = append(w.entries, e)
 			return false
 		}
-		w.last[e.key] = number
+		w.last[e.key.hash] = number
 	}
 	w.entries = append(w.entries, e)
 	w.makeReady(number)
