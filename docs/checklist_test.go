@@ -3,7 +3,6 @@ package docs
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"os"
 	"regexp"
 	"strconv"
@@ -23,19 +22,11 @@ func checklistConfig() member.Config {
 		Group:           "billing",
 		Topics:          []string{"orders"},
 		HandOver:        true,
+		AutoBalance:     true,
 		StallTimeout:    5 * time.Minute,
 		DeadLetterTopic: "orders.dead",
-		OnFailure: func(_ context.Context, f member.Failure) member.Decision {
-			switch {
-			case errors.Is(f.Err, member.ErrDeadLetter): // the dead-letter write failed
-				return member.StopPartition
-			case errors.Is(f.Err, member.ErrPermanent): // the record is bad
-				return member.DeadLetter
-			default: // probably an outage
-				return member.Retry
-			}
-		},
-		HooksConfig: member.HooksConfig{Logger: slog.New(slog.DiscardHandler)},
+		OnFailure:       member.DeadLetterPermanent,
+		HooksConfig:     member.HooksConfig{Announce: true},
 	}
 }
 

@@ -220,6 +220,7 @@ type Config struct {
 	// Attempts and RetryDelays. It is called immediately for a [Permanent]
 	// error. It runs on the handler's goroutine, so later records wait for it.
 	// If OnFailure is nil or panics, the decision is [StopMember].
+	// [DeadLetterPermanent] suits most consumers.
 	OnFailure func(ctx context.Context, failure Failure) Decision
 
 	// DeadLetterTopic is the topic (DLQ) that the [DeadLetter] decision writes

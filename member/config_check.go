@@ -3,6 +3,7 @@ package member
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"regexp"
 	"slices"
 	"time"
@@ -78,6 +79,9 @@ func (cfg *Config) check() error {
 	}
 	if cfg.ReplayTopic != "" && cfg.ReplayTopic == cfg.DeadLetterTopic {
 		invalid("Config.ReplayTopic and Config.DeadLetterTopic are both %q, so the member would consume its own dead-letter records: use different topics", cfg.ReplayTopic)
+	}
+	if cfg.DeadLetterTopic == "" && reflect.ValueOf(cfg.OnFailure).Pointer() == reflect.ValueOf(DeadLetterPermanent).Pointer() {
+		invalid("Config.OnFailure is DeadLetterPermanent, but there is no dead-letter topic: set Config.DeadLetterTopic")
 	}
 	if by, consumes := cfg.consumesDeadLetters(); consumes {
 		invalid("invalid Config.DeadLetterTopic %q: it matches %q in Config.Topics; use a topic that the member does not consume", cfg.DeadLetterTopic, by)

@@ -89,6 +89,26 @@ const (
 	StopPartition
 )
 
+// DeadLetterPermanent is a [Config.OnFailure] policy that dead-letters bad
+// records and waits out outages. It requires [Config.DeadLetterTopic], and
+// returns:
+//
+//   - [DeadLetter] for a [Permanent] error.
+//   - [StopPartition] if the dead-letter write keeps failing.
+//   - [Retry] for any other error, including a panic. A bad record whose error is
+//     not marked as permanent is therefore retried forever. With
+//     [Config.RetryDelays], that happens in the last retry topic.
+func DeadLetterPermanent(_ context.Context, failure Failure) Decision {
+	switch {
+	case errors.Is(failure.Err, ErrDeadLetter):
+		return StopPartition
+	case errors.Is(failure.Err, ErrPermanent):
+		return DeadLetter
+	default:
+		return Retry
+	}
+}
+
 // Headers added to dead-letter records, after the original headers. Their
 // values are text.
 const (
