@@ -85,6 +85,12 @@ type HooksConfig struct {
 	// lead, so return promptly. Once ctx.Done is closed, context.Cause(ctx)
 	// returns the reason.
 	//
+	// Lead runs nowhere while another Kafka client leads the group, as is usual
+	// during a migration. Use [Elect] for work that cannot wait. A follower cannot
+	// see who leads, so it logs a warning whenever a rebalance leaves other clients
+	// in the group, at most every five minutes, unless the leader has Announce set.
+	// [Hooks], and members of a "sticky" group, need Announce to notice most clients.
+	//
 	// Check ctx.Err before each action that must not overlap with another leader.
 	// If the term ends while the process is suspended, ctx.Err reports that as
 	// soon as the process resumes. ctx.Done and contexts derived from ctx react

@@ -100,6 +100,8 @@ type Group struct {
 	terms      terms
 	trigger    trigger
 	conversion conversion
+
+	leaderCheck leaderCheck
 }
 
 // membership is the client's status in its group.

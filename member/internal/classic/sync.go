@@ -28,6 +28,7 @@ func (g *Group) synced(s syncResult) {
 	g.noteConversionLocked(s)
 	g.expectAttachLocked()
 	g.joinedLocked()
+	g.scheduleLeaderCheckLocked(s, r != nil)
 
 	var rejoin, restarted bool
 	var started *term

@@ -83,6 +83,11 @@ func (em *Emitter) Emit(e Event) {
 	em.cfg.OnEvent(e)
 }
 
+// Warn logs a warning that has no event.
+func (em *Emitter) Warn(message string, attrs ...slog.Attr) {
+	em.cfg.Logger.LogAttrs(context.Background(), slog.LevelWarn, message, attrs...)
+}
+
 // Close emits the Closed event, once.
 func (em *Emitter) Close(cause error) {
 	em.closeOnce.Do(func() { em.Emit(Event{Kind: Closed, Err: cause}) })
