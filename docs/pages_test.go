@@ -109,7 +109,7 @@ var (
 	lead           func(context.Context, member.Term) error
 	loadSnapshot   func(context.Context, string, int32) (member.PartitionHandler, error)
 	process        func(context.Context, *kgo.Record) error
-	report         func(context.Context, member.Fence) error
+	report         func(context.Context, member.FencingToken) error
 
 	// Stand-ins for packages of other modules.
 	otel struct {

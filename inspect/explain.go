@@ -32,7 +32,7 @@ type Explaining struct {
 	Since time.Duration
 	// Said optionally supplies events from the members' own logs, which can reveal causes that the
 	// brokers do not show. It should return the events logged since the given time, for example by
-	// calling [explain.ReadSaid]. It is called once, after polling. If it returns both events and
+	// calling [explain.ReadMemberEvents]. It is called once, after polling. If it returns both events and
 	// an error, the events are still used.
 	Said func(ctx context.Context, since time.Time) ([]explain.Observation, error)
 	// NoLog skips reading __consumer_offsets. Without that history, Explain can miss rebalances

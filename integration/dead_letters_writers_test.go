@@ -65,7 +65,7 @@ func TestDeadLettersOfOtherPrograms(t *testing.T) {
 	defer startJavaApp(t, "writers", "Writers", "-Dbrokers="+strings.Join(c.Seeds(), ","), "-Dprefix="+prefix, "-Ddirectory="+t.TempDir())()
 
 	// await returns n records of a topic, sorted by original offset.
-	await := func(topic string, filter deadletters.Filter, n int) (letters []deadletters.Letter) {
+	await := func(topic string, filter deadletters.Filter, n int) (letters []deadletters.Record) {
 		harness.Eventually(t, fmt.Sprintf("%s has %d matching records", topic, n), func() (bool, string) {
 			harness.Sleep(t.Context(), 300*time.Millisecond)
 			found, err := deadletters.In(client, prefix+topic).Find(t.Context(), filter, 100)
@@ -74,10 +74,10 @@ func TestDeadLettersOfOtherPrograms(t *testing.T) {
 			}
 			return len(letters) == n, fmt.Sprint(len(letters), err, found.Errors)
 		})
-		slices.SortFunc(letters, func(a, b deadletters.Letter) int { return cmp.Compare(originalOffset(a), originalOffset(b)) })
+		slices.SortFunc(letters, func(a, b deadletters.Record) int { return cmp.Compare(originalOffset(a), originalOffset(b)) })
 		return letters
 	}
-	first := map[string][]deadletters.Letter{}
+	first := map[string][]deadletters.Record{}
 	for _, p := range programs {
 		first[p.name] = await(p.dead, deadletters.Filter{}, len(p.records))
 		if os.Getenv("GROUPKIT_DOCS") == "1" {
@@ -97,7 +97,7 @@ func TestDeadLettersOfOtherPrograms(t *testing.T) {
 	}
 	for _, p := range programs {
 		for i, again := range await(p.again, deadletters.Filter{MinReplays: 1}, p.replayable) {
-			for _, l := range []deadletters.Letter{first[p.name][i], again} {
+			for _, l := range []deadletters.Record{first[p.name][i], again} {
 				record := string(l.Record.Key) + "=" + string(l.Record.Value)
 				if record != p.records[i] || originalOffset(l) != int64(i) || l.Origin.Topic != prefix+p.topic || l.Origin.Time == nil || !l.Origin.Time.Equal(produced) {
 					t.Errorf("%s, after %d replays: got %s from %+v, want %s from offset %d of %s at %v", p.name, l.Replays, record, l.Origin, p.records[i], i, p.topic, produced)
@@ -110,7 +110,7 @@ func TestDeadLettersOfOtherPrograms(t *testing.T) {
 	}
 }
 
-func originalOffset(l deadletters.Letter) int64 {
+func originalOffset(l deadletters.Record) int64 {
 	if l.Origin == nil || l.Origin.Offset == nil {
 		return math.MaxInt64
 	}
@@ -118,7 +118,7 @@ func originalOffset(l deadletters.Letter) int64 {
 }
 
 // saveHeaders writes a block of lines for each record, without the prefix of this run's names.
-func saveHeaders(t *testing.T, name, prefix string, letters []deadletters.Letter) {
+func saveHeaders(t *testing.T, name, prefix string, letters []deadletters.Record) {
 	t.Helper()
 	var blocks []string
 	for _, l := range letters {

@@ -32,7 +32,7 @@ const teamSize = 3
 func (m *team) lead(process int) func(context.Context, member.Term) error {
 	return func(ctx context.Context, term member.Term) error {
 		for {
-			e := harness.Entry{Kind: harness.Acted, Process: process, At: harness.Clock(), Member: term.Member, Fence: term.Fence().Number}
+			e := harness.Entry{Kind: harness.Acted, Process: process, At: harness.Clock(), Member: term.Member, Fence: term.FencingToken().Number}
 			if ctx.Err() != nil {
 				e.Kind = harness.TermEnded
 				m.ledger.Add(&e)

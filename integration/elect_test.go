@@ -140,8 +140,8 @@ func TestACandidateOfHigherPriorityTakesOver(t *testing.T) {
 	})
 	ended, resigned := low.lastEvent(member.EventResigned)
 	began, _ := high.lastEvent(member.EventLeading)
-	if !ended.Before(began) || !errors.Is(resigned.Err, member.ErrSucceeded) {
-		t.Errorf("the term ended %s after the next started, with %v; want it to end first, with ErrSucceeded", ended.Sub(began), resigned.Err)
+	if !ended.Before(began) || !errors.Is(resigned.Err, member.ErrSuperseded) {
+		t.Errorf("the term ended %s after the next started, with %v; want it to end first, with ErrSuperseded", ended.Sub(began), resigned.Err)
 	}
 
 	awaitShown(t, ctl, election, high, counts.Member)

@@ -46,9 +46,9 @@ func productionConfigIsDeployed(t *testing.T, c *cluster.Cluster) {
 	lead := func(ctx context.Context, term member.Term) error {
 		mu.Lock()
 		if leading {
-			t.Errorf("the term with token %d began before the previous term ended", term.Fence().Number)
+			t.Errorf("the term with token %d began before the previous term ended", term.FencingToken().Number)
 		}
-		leading, tokens = true, append(tokens, term.Fence().Number)
+		leading, tokens = true, append(tokens, term.FencingToken().Number)
 		mu.Unlock()
 		<-ctx.Done()
 		mu.Lock()

@@ -67,9 +67,11 @@ func TestABalancerExchangesDataWithHooksAndAMember(t *testing.T) {
 // idleHandler is a partition handler without state.
 type idleHandler struct{}
 
-func (idleHandler) Start(context.Context, member.Fence) (int64, error) { return member.Committed, nil }
-func (idleHandler) Handle(context.Context, []*kgo.Record) error        { return nil }
-func (idleHandler) Close(context.Context, error) error                 { return nil }
+func (idleHandler) Start(context.Context, member.FencingToken) (int64, error) {
+	return member.Committed, nil
+}
+func (idleHandler) Handle(context.Context, []*kgo.Record) error { return nil }
+func (idleHandler) Close(context.Context, error) error          { return nil }
 
 func TestGroupctlShowsAWarmHandover(t *testing.T) {
 	t.Parallel()

@@ -147,8 +147,10 @@ func TestAutoBalanceAcceptsACustomAssignor(t *testing.T) {
 // sleeper is a PartitionHandler that takes 100 ms per record.
 type sleeper struct{}
 
-func (sleeper) Start(context.Context, member.Fence) (int64, error) { return member.Committed, nil }
-func (sleeper) Close(context.Context, error) error                 { return nil }
+func (sleeper) Start(context.Context, member.FencingToken) (int64, error) {
+	return member.Committed, nil
+}
+func (sleeper) Close(context.Context, error) error { return nil }
 func (sleeper) Handle(_ context.Context, records []*kgo.Record) error {
 	time.Sleep(time.Duration(len(records)) * 100 * time.Millisecond)
 	return nil
@@ -170,7 +172,7 @@ func TestAutoBalanceRespectsOtherOptions(t *testing.T) {
 			cfg.Protocols = []member.Protocol{{Assignor: assign.Balanced{
 				CoPartition: [][]string{{"t", "u"}}, Pins: []assign.Pin{{Topic: "t", Partitions: []int32{0}, Label: "name=a"}},
 			}}}
-			cfg.OnPlan = func(_ context.Context, r member.Round) (assign.Plan, error) {
+			cfg.OnPlan = func(_ context.Context, r member.Rebalance) (assign.Plan, error) {
 				weighed.Store(len(r.Problem.Topics[0].Weights) > 0 && r.Problem.Topics[0].Weights[0] > 0.4)
 				return r.Proposed, nil
 			}

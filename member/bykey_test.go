@@ -341,8 +341,8 @@ func TestSeekByKey(t *testing.T) {
 				return nil
 			}
 			<-release
-			if !member.Halting(ctx) || ctx.Err() != nil {
-				t.Errorf("Halting is %t and the context's error is %v, want true and nil", member.Halting(ctx), ctx.Err())
+			if !member.Interrupted(ctx) || ctx.Err() != nil {
+				t.Errorf("Interrupted is %t and the context's error is %v, want true and nil", member.Interrupted(ctx), ctx.Err())
 			}
 			return nil
 		})

@@ -122,7 +122,7 @@
 //   - A broker that is partitioned from its cluster keeps acknowledging
 //     heartbeats after the group has moved to another coordinator.
 //
-// If work must never overlap, pass the fencing token from [Term.Fence] to the
+// If work must never overlap, pass the fencing token from [Term.FencingToken] to the
 // store that it writes to. [Term.Check] confirms leadership with the
 // coordinator.
 //

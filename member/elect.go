@@ -17,10 +17,10 @@ import (
 
 // A Leader identifies the winner of an election.
 type Leader struct {
-	Member   string // the leader's member ID
-	Priority int32  // the leader's ElectionConfig.Priority
-	Payload  []byte // the leader's ElectionConfig.Payload
-	Fence    Fence  // the fencing token of the leader's term
+	Member   string       // the leader's member ID
+	Priority int32        // the leader's ElectionConfig.Priority
+	Payload  []byte       // the leader's ElectionConfig.Payload
+	Fence    FencingToken // the fencing token of the leader's term
 }
 
 // An Election is one process's participation in a leader election. It needs a
@@ -42,7 +42,7 @@ type Election struct {
 //	election, err := member.Elect("billing-reports", member.ElectionConfig{
 //		Client: []kgo.Opt{kgo.SeedBrokers("localhost:9092")},
 //		Lead: func(ctx context.Context, term member.Term) error {
-//			return report(ctx, term.Fence())
+//			return report(ctx, term.FencingToken())
 //		},
 //	})
 //
@@ -81,7 +81,7 @@ func (e *Election) leader() (_ Leader, changed <-chan struct{}) {
 	if l.Member == "" {
 		return Leader{}, changed
 	}
-	return Leader{Member: l.Member, Priority: l.Priority, Payload: l.Payload, Fence: Fence{Group: e.name, Member: l.Member, Number: l.Token}}, changed
+	return Leader{Member: l.Member, Priority: l.Priority, Payload: l.Payload, Fence: FencingToken{Group: e.name, Member: l.Member, Number: l.Token}}, changed
 }
 
 // Leaders yields the current leader and then each change, until ctx is canceled
@@ -138,15 +138,15 @@ func (e *Election) Leading() bool { return e.election.Leading() }
 func (e *Election) State() State { return State(e.events.State()) }
 
 // Resign ends the term, if this process is the leader, and withdraws its
-// candidacy until [Election.Stand] is called. Another candidate, if there is
+// candidacy until [Election.Campaign] is called. Another candidate, if there is
 // one, takes over within a heartbeat interval plus two round trips. Resign
 // waits for Lead to return. If ctx is canceled first, Resign returns an error
 // and the resignation continues in the background.
 func (e *Election) Resign(ctx context.Context) error { return e.election.Resign(ctx) }
 
-// Stand makes this process a candidate, after Resign or if it started with
+// Campaign makes this process a candidate, after Resign or if it started with
 // [ElectionConfig.Observer] set.
-func (e *Election) Stand() { e.election.Update(func(c *ballot.Candidate) { c.Standing = true }) }
+func (e *Election) Campaign() { e.election.Update(func(c *ballot.Candidate) { c.Standing = true }) }
 
 // SetPriority changes the priority of this process.
 func (e *Election) SetPriority(priority int32) {

@@ -48,7 +48,7 @@ type ElectionConfig struct {
 	NoTakeover bool
 
 	// Observer makes this process follow the election without being a
-	// candidate, until [Election.Stand] is called.
+	// candidate, until [Election.Campaign] is called.
 	Observer bool
 
 	// Payload is data that all participants can read in [Leader.Payload] while

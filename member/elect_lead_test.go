@@ -15,7 +15,7 @@ func TestAnElectionRestartsAFailedLeadInTheSameTerm(t *testing.T) {
 		cluster := fakeCluster(t, 1)
 		numbers := make(chan int64, 2)
 		c := stand(t, cluster, member.ElectionConfig{Lead: func(ctx context.Context, term member.Term) error {
-			numbers <- term.Fence().Number
+			numbers <- term.FencingToken().Number
 			if len(numbers) == 1 {
 				panic("boom")
 			}

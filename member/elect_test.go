@@ -134,8 +134,8 @@ func TestAHigherPriorityTakesOverAfterLeadReturns(t *testing.T) {
 		agree(t, "low", low, same, patient)
 		high := stand(t, cluster, member.ElectionConfig{Payload: []byte("high"), Priority: 2, Lead: o.lead})
 		eventually(t, "low's term ends", func() bool { return len(low.resigned()) == 1 })
-		if why := low.resigned()[0]; !errors.Is(why, member.ErrSucceeded) {
-			t.Errorf("resigned with %v, want ErrSucceeded", why)
+		if why := low.resigned()[0]; !errors.Is(why, member.ErrSuperseded) {
+			t.Errorf("resigned with %v, want ErrSuperseded", why)
 		}
 		rebalances, priority := len(high.all(member.EventAssigned)), int32(0)
 		eventually(t, "several more rebalances complete", func() bool {
@@ -185,9 +185,9 @@ func TestACandidateResignsAndStandsAgain(t *testing.T) {
 		if l, err := b.WaitLeader(ctx); err == nil || !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("WaitLeader returned %v, %v; want DeadlineExceeded", l, err)
 		}
-		b.Stand()
+		b.Campaign()
 		agree(t, "b", a, b)
-		a.Stand()
+		a.Campaign()
 		agree(t, "a", a, b) // it has the higher priority
 		if err := b.Resign(t.Context()); err != nil {
 			t.Errorf("Resign of a follower returned %v, want nil", err)

@@ -82,12 +82,12 @@ func (w *simulation) lead(ctx context.Context, term member.Term) error {
 		defer w.mu.Unlock()
 		w.busy--
 	}()
-	number := term.Fence().Number
+	number := term.FencingToken().Number
 	for range 1 + w.others.IntN(1000) {
 		w.mu.Lock()
 		if ctx.Err() != nil {
 			w.mu.Unlock()
-			if why := context.Cause(ctx); errors.Is(why, member.ErrResigned) || errors.Is(why, member.ErrSucceeded) || errors.Is(why, member.ErrClosed) {
+			if why := context.Cause(ctx); errors.Is(why, member.ErrResigned) || errors.Is(why, member.ErrSuperseded) || errors.Is(why, member.ErrClosed) {
 				time.Sleep(max(0, upTo(w.others, 2*timedSession)-timedSession))
 			}
 			return nil
@@ -169,7 +169,7 @@ func (w *simulation) step() {
 			}
 		})
 	case 3, 4:
-		c.Stand()
+		c.Campaign()
 	case 5, 6:
 		c.priority = int32(w.random.IntN(3))
 		c.SetPriority(c.priority)
@@ -191,7 +191,7 @@ func (w *simulation) step() {
 		}
 	default:
 		for _, c := range w.candidates {
-			c.Stand()
+			c.Campaign()
 		}
 	}
 }
@@ -223,7 +223,7 @@ func (w *simulation) settle() {
 	}
 	highest := int32(-1)
 	for _, c := range w.candidates {
-		c.Stand()
+		c.Campaign()
 		if c.takesOver {
 			highest = max(highest, c.priority)
 		}

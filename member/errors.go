@@ -25,14 +25,13 @@ var (
 	// ErrClosed means that the Hooks or Member were closed.
 	ErrClosed = shutdown.ErrClosed
 
-	// ErrSucceeded means that this member is no longer the leader: after a
-	// rebalance, another member leads, or no member does. The name refers to a
-	// successor, not to success.
-	ErrSucceeded = leadership.ErrSucceeded
+	// ErrSuperseded means that this member is no longer the leader: after a
+	// rebalance, another member leads, or no member does.
+	ErrSuperseded = leadership.ErrSuperseded
 
 	// ErrLeaderless means that a member using the KIP-848 protocol joined. The
 	// group switched to server-side assignment, and so has no leader. If the
-	// coordinator is slow to confirm the switch, the error is [ErrSucceeded]
+	// coordinator is slow to confirm the switch, the error is [ErrSuperseded]
 	// instead.
 	ErrLeaderless = classic.ErrLeaderless
 
@@ -83,9 +82,9 @@ var ErrRevoked = consume.ErrRevoked
 // may overlap with the partition's next owner.
 var ErrAbandoned = consume.ErrAbandoned
 
-// ErrHalted is the error that a handler should return when it stops early
-// because [Halting] reported true. It does not count as a failure.
-var ErrHalted = consume.ErrHalted
+// ErrInterrupted is the error that a handler should return when it stops early
+// because [Interrupted] reported true. It does not count as a failure.
+var ErrInterrupted = consume.ErrInterrupted
 
 // ErrStalled means that a handler made no progress for Config.StallTimeout.
 var ErrStalled = consume.ErrStalled

@@ -62,11 +62,11 @@ const (
 	// Event.Reason says why, and Event.Loads has each member's utilization
 	// before and after the rebalance.
 	EventLoadRebalance EventKind = "load-rebalance"
-	// EventOversized: for a minute, the records of a single partition have arrived
+	// EventHotPartition: for a minute, the records of a single partition have arrived
 	// faster than its owner can handle them. The leader emits this event if
 	// [Config.AutoBalance] is set. Event.Topic and Event.Partition identify the
 	// partition.
-	EventOversized EventKind = "oversized"
+	EventHotPartition EventKind = "oversized"
 	// EventResigned: this member's [Term] of leadership ended, voluntarily or
 	// not. [Event.Err] is the cause. Lead's context is canceled, but Lead may
 	// still be running.
@@ -77,9 +77,9 @@ const (
 	// EventLeaderless: a KIP-848 member joined, so the group uses server-side
 	// assignment and has no leader.
 	EventLeaderless EventKind = "leaderless"
-	// EventLed: the group has returned from server-side assignment (see
+	// EventLeaderRestored: the group has returned from server-side assignment (see
 	// [EventLeaderless]), and another member is now its leader.
-	EventLed EventKind = "led"
+	EventLeaderRestored EventKind = "led"
 	// EventLost: the member lost its membership and all its partitions, or the
 	// group rejected its join; Err is the cause. The member rejoins. Repeated
 	// rejections are reported every five minutes, and when the cause changes.

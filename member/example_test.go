@@ -61,9 +61,9 @@ func ExampleHooks() {
 	leading := make(chan struct{})
 	hooks, err := member.NewHooks(member.HooksConfig{
 		Protocols: []member.Protocol{{Assignor: assign.Balanced{}}},
-		OnPlan: func(_ context.Context, round member.Round) (assign.Plan, error) {
-			fmt.Println("plan for", len(round.Problem.Members), "member,", round.Stats.Partitions, "partitions")
-			return round.Proposed, nil
+		OnPlan: func(_ context.Context, rebalance member.Rebalance) (assign.Plan, error) {
+			fmt.Println("plan for", len(rebalance.Problem.Members), "member,", rebalance.Stats.Partitions, "partitions")
+			return rebalance.Proposed, nil
 		},
 		Lead: func(ctx context.Context, term member.Term) error {
 			fmt.Println("leading", term.Group)

@@ -87,10 +87,10 @@ func TestACallThatFailsAfterFullProgressIsNotRetried(t *testing.T) {
 			r := startRun(t, cluster, nil, func(ctx context.Context, records []*kgo.Record) error {
 				member.Progress(ctx, len(records))
 				close(handles)
-				for !member.Halting(ctx) {
+				for !member.Interrupted(ctx) {
 					time.Sleep(time.Millisecond)
 				}
-				return member.ErrHalted
+				return member.ErrInterrupted
 			})
 			<-handles
 			r.stop()

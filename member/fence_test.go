@@ -18,8 +18,8 @@ import (
 
 // A store keeps the highest fencing token and rejects lower ones, so that a former leader cannot write.
 func ExampleFence() {
-	var highest member.Fence
-	write := func(f member.Fence, what string) {
+	var highest member.FencingToken
+	write := func(f member.FencingToken, what string) {
 		if f.Compare(highest) < 0 {
 			fmt.Printf("rejected %q of %s\n", what, f)
 			return
@@ -27,8 +27,8 @@ func ExampleFence() {
 		highest = f
 		fmt.Printf("wrote %q of %s\n", what, f)
 	}
-	first := member.Term{Group: "billing", Member: "a", Generation: 4}.Fence()
-	second := member.Term{Group: "billing", Member: "b", Generation: 7}.Fence()
+	first := member.Term{Group: "billing", Member: "a", Generation: 4}.FencingToken()
+	second := member.Term{Group: "billing", Member: "b", Generation: 7}.FencingToken()
 	write(first, "1")
 	write(first, "2")
 	write(second, "3")
@@ -82,8 +82,8 @@ func TestCheckQueriesTheCoordinatorAndEndsALostTerm(t *testing.T) {
 			t.Errorf("Check of an ended term returned %v, want ErrLost", err)
 		}
 		next := <-ch
-		if next.Fence().Compare(term.Fence()) != 1 || term.Fence().Compare(next.Fence()) != -1 || term.Fence().Compare(term.Fence()) != 0 {
-			t.Errorf("got the fence %s, want it to compare after %s", next.Fence(), term.Fence())
+		if next.FencingToken().Compare(term.FencingToken()) != 1 || term.FencingToken().Compare(next.FencingToken()) != -1 || term.FencingToken().Compare(term.FencingToken()) != 0 {
+			t.Errorf("got the fence %s, want it to compare after %s", next.FencingToken(), term.FencingToken())
 		}
 		m.close()
 		if err := next.Check(t.Context()); !errors.Is(err, member.ErrClosed) {
@@ -122,12 +122,12 @@ func TestFencesOfLaterTermsAreHigher(t *testing.T) {
 		cluster := fakeCluster(t, 4)
 		cfg, ch := terms(member.HooksConfig{})
 		current := startMember(t, cluster, cfg)
-		before := (<-ch).Fence()
+		before := (<-ch).FencingToken()
 		for range 4 {
 			next := startMember(t, cluster, cfg)
 			settledOwners(t, 4, current, next)
 			current.close()
-			fence := (<-ch).Fence()
+			fence := (<-ch).FencingToken()
 			if fence.Compare(before) <= 0 {
 				t.Errorf("got the fence %s, want one higher than %s", fence, before)
 			}

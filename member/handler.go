@@ -40,7 +40,7 @@ import (
 //
 // If a kgo hook has set record.Context, as tracing hooks do, you can use that
 // context in place of ctx. It keeps the hook's values, is canceled together
-// with ctx, and works with [Progress] and [Halting].
+// with ctx, and works with [Progress] and [Interrupted].
 type Handler func(ctx context.Context, records []*kgo.Record) error
 
 func (handle Handler) work() (consume.Work, error) {
@@ -95,26 +95,26 @@ func Progress(ctx context.Context, n int) {
 	}
 }
 
-// Halting reports whether the current [Handler] call should stop early. It
+// Interrupted reports whether the current [Handler] call should stop early. It
 // becomes true when the partition is being revoked, the member is closing, or
 // the partition is paused or repositioned with [Member.Seek]. Outside a
-// handler, Halting reports whether ctx is canceled.
+// handler, Interrupted reports whether ctx is canceled.
 //
-// When Halting is true, the handler should finish the record that it is working
-// on, and return [ErrHalted]. Returning nil would mark all of its records as
+// When Interrupted is true, the handler should finish the record that it is working
+// on, and return [ErrInterrupted]. Returning nil would mark all of its records as
 // handled, including those that it did not get to. The records that it marked
 // with [Progress] are committed, unless Seek was called.
 //
-// During a revocation or shutdown, Halting stays false in two kinds of calls,
+// During a revocation or shutdown, Interrupted stays false in two kinds of calls,
 // which get [Config.DrainTimeout] to finish:
 //
 //   - With [ByKey], a call that holds up the commit of later records. For
 //     example, if offset 6 is already handled, the call for offset 5 may
 //     finish, so that both can be committed.
 //   - With [Config.BatchWait], the call for the final, incomplete batch.
-func Halting(ctx context.Context) bool {
+func Interrupted(ctx context.Context) bool {
 	c := callstate.Of(ctx)
-	return ctx.Err() != nil || c != nil && c.Halting.Load()
+	return ctx.Err() != nil || c != nil && c.Interrupted.Load()
 }
 
 // Untracked returns a context like ctx whose records are no handler's output:

@@ -62,7 +62,7 @@ type HooksConfig struct {
 	Weights func(ctx context.Context, topics []assign.Topic) (map[string][]float64, error)
 
 	// OnPlan, if set, is called on the leader with each proposed plan before it
-	// is sent. It returns the plan to send: Round.Proposed, modified or not, or
+	// is sent. It returns the plan to send: Rebalance.Proposed, modified or not, or
 	// a different plan. Returning [ErrVeto] keeps the current owners.
 	//
 	// Like an assignor, OnPlan returns the final owner of each partition. A
@@ -76,7 +76,7 @@ type HooksConfig struct {
 	//
 	// Each call runs on its own goroutine. The client's group management waits
 	// for it, for at most PlanTimeout.
-	OnPlan func(ctx context.Context, round Round) (assign.Plan, error)
+	OnPlan func(ctx context.Context, rebalance Rebalance) (assign.Plan, error)
 
 	// Lead, if set, runs while this member is the group leader. Use it for work
 	// that only one member should do. It starts once the group has received the
@@ -292,7 +292,9 @@ func (cfg *HooksConfig) newGroup(emitter *events.Emitter, owner *classic.Owner) 
 		c.Protocols = append(c.Protocols, p.resolve())
 	}
 	if onPlan := cfg.OnPlan; onPlan != nil {
-		c.Planner.OnPlan = func(ctx context.Context, p planner.Proposal) (assign.Plan, error) { return onPlan(ctx, newRound(p)) }
+		c.Planner.OnPlan = func(ctx context.Context, p planner.Proposal) (assign.Plan, error) {
+			return onPlan(ctx, newRebalance(p))
+		}
 	}
 	return classic.New(c)
 }

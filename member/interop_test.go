@@ -138,7 +138,7 @@ func TestEagerMembersKeepTheirPartitions(t *testing.T) {
 				cluster := fakeCluster(t, 6)
 				cfg := member.HooksConfig{Protocols: []member.Protocol{protocol}}
 				follower := cfg
-				cfg.OnPlan = func(_ context.Context, r member.Round) (assign.Plan, error) {
+				cfg.OnPlan = func(_ context.Context, r member.Rebalance) (assign.Plan, error) {
 					if len(r.Problem.Members) == 2 && len(r.Previous.Members()) == 1 {
 						plan := assign.NewPlan(r.Problem) // even partitions for one, odd ones for the other
 						for p := range int32(6) {

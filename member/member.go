@@ -122,7 +122,7 @@ func (m *Member) SetAnnounce(on bool) {
 // Config.BufferBytes.
 //
 // Pause does not wait for an in-flight handler, so handlers can call it.
-// [Halting] becomes true for that handler, and [Each] stops after the current
+// [Interrupted] becomes true for that handler, and [Each] stops after the current
 // record. Records that the handler leaves unfinished or fails on are
 // redelivered after Resume.
 //
@@ -159,7 +159,7 @@ func (m *Member) ResumeAll() { m.consumer.SetPausedAll(false) }
 // stopped.
 //
 // Seek does not wait for an in-flight handler, so handlers can call it.
-// [Halting] becomes true for that handler, but its context is not canceled, and
+// [Interrupted] becomes true for that handler, but its context is not canceled, and
 // the next call waits for it to return. Whatever that handler still does is
 // ignored: its records are neither committed nor retried.
 //

@@ -25,7 +25,7 @@ import (
 // nil. The member adds those values to the handler's context and to the context
 // of any dead-letter write. If the call has one record, it also adds them to
 // record.Context. The returned context does not affect cancellation, [Progress]
-// or [Halting].
+// or [Interrupted].
 //
 // If the Monitor returns a done function, the member calls it once, when the
 // [Outcome] of the handler call is known. If the call failed and is retried,

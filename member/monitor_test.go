@@ -246,7 +246,7 @@ func TestMonitorsOnlyAddValuesToTheContext(t *testing.T) {
 							if its.Value(numberKey{}) == nil {
 								t.Error("the context lacks the monitor's value, want it inherited")
 							}
-							if its.Err() != nil || member.Halting(its) {
+							if its.Err() != nil || member.Interrupted(its) {
 								t.Errorf("the call starts halted or with the error %v, want neither", its.Err())
 							}
 						}

@@ -67,10 +67,10 @@ type PartitionHandler interface {
 	// it with the token of another partition or of a leader's [Term].
 	//
 	// Tokens can start over, for example if the group's offsets are deleted; see
-	// [Fence]. Rarely, a restarted static member gets the same token as before.
+	// [FencingToken]. Rarely, a restarted static member gets the same token as before.
 	// This can happen if a delayed commit overwrote the token in Kafka within the
 	// last 30 s.
-	Start(ctx context.Context, fence Fence) (offset int64, err error)
+	Start(ctx context.Context, fence FencingToken) (offset int64, err error)
 
 	// Handle processes records as a [Handler] does. A failed call is repeated
 	// with the same records, so a call that fails must leave the state unchanged.
@@ -106,7 +106,7 @@ type partitionHandler struct {
 }
 
 func (h partitionHandler) Start(ctx context.Context, member string, token int64) (int64, error) {
-	offset, err := h.PartitionHandler.Start(ctx, Fence{Group: h.group, Member: member, Number: token})
+	offset, err := h.PartitionHandler.Start(ctx, FencingToken{Group: h.group, Member: member, Number: token})
 	if err == nil && offset < Committed {
 		err = fmt.Errorf("invalid offset %d: return 0 or more, or member.Committed", offset)
 	}

@@ -18,7 +18,7 @@ type wordCount struct {
 	done  func()
 }
 
-func (c *wordCount) Start(context.Context, member.Fence) (int64, error) {
+func (c *wordCount) Start(context.Context, member.FencingToken) (int64, error) {
 	fmt.Println("start at offset", c.next) // claim the stored state with the fencing token here
 	return c.next, nil
 }

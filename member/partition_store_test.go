@@ -109,7 +109,7 @@ func (s *countStore) takeMaxWait() time.Duration {
 	return wait
 }
 
-func (h *countHandler) Start(ctx context.Context, fence member.Fence) (int64, error) {
+func (h *countHandler) Start(ctx context.Context, fence member.FencingToken) (int64, error) {
 	s := h.store
 	if s.onStart != nil {
 		if err := s.onStart(ctx); err != nil {

@@ -61,8 +61,8 @@ func TestAHandlerCallsPauseAll(t *testing.T) {
 				return nil
 			}
 			down = false
-			if m.PauseAll(); !member.Halting(ctx) {
-				t.Error("Halting is false after PauseAll, want true")
+			if m.PauseAll(); !member.Interrupted(ctx) {
+				t.Error("Interrupted is false after PauseAll, want true")
 			}
 			return errors.New("the database is down")
 		})

@@ -280,8 +280,8 @@ func TestARetryThatCallsProgressIsBlockedOnlyIfItKeepsFailing(t *testing.T) {
 							return errBad
 						}
 						for range test.retryTakes {
-							if member.Progress(ctx, 0); member.Halting(ctx) {
-								return member.ErrHalted
+							if member.Progress(ctx, 0); member.Interrupted(ctx) {
+								return member.ErrInterrupted
 							}
 							time.Sleep(time.Second)
 						}

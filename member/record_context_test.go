@@ -91,15 +91,15 @@ func TestARecordsContextIsCanceledWithTheHandlers(t *testing.T) {
 	}
 }
 
-// Progress and Halting accept the record's context, in retries too.
+// Progress and Interrupted accept the record's context, in retries too.
 func TestARecordsContextBelongsToTheCall(t *testing.T) {
 	testResults(t, 3, func(t *testing.T, kafka *membertest.Kafka) {
 		var firsts []string
 		m := start(kafka, traced(&tracer{}, member.Config{}), func(*membertest.Member) member.Handler {
 			return func(_ context.Context, records []*kgo.Record) error {
 				firsts = append(firsts, string(records[0].Value))
-				if member.Halting(records[0].Context) {
-					t.Error("Halting = true, want false")
+				if member.Interrupted(records[0].Context) {
+					t.Error("Interrupted = true, want false")
 				}
 				member.Progress(records[0].Context, 1)
 				if len(records) > 1 {

@@ -31,8 +31,10 @@ func scrambleRecords(records []*kgo.Record) {
 // A handlerOnly is a PartitionHandler without state.
 type handlerOnly member.Handler
 
-func (handlerOnly) Start(context.Context, member.Fence) (int64, error) { return member.Committed, nil }
-func (handlerOnly) Close(context.Context, error) error                 { return nil }
+func (handlerOnly) Start(context.Context, member.FencingToken) (int64, error) {
+	return member.Committed, nil
+}
+func (handlerOnly) Close(context.Context, error) error { return nil }
 func (h handlerOnly) Handle(ctx context.Context, records []*kgo.Record) error {
 	return h(ctx, records)
 }

@@ -107,8 +107,8 @@ func TestSeekDiscardsTheResultOfTheCallInFlight(t *testing.T) {
 	for name, end := range map[string]func(context.Context) error{
 		"returns nil":      func(context.Context) error { return nil },
 		"fails":            func(context.Context) error { return errBad },
-		"reports progress": func(ctx context.Context) error { member.Progress(ctx, 20); return member.ErrHalted },
-		"halts":            func(ctx context.Context) error { return member.ErrHalted },
+		"reports progress": func(ctx context.Context) error { member.Progress(ctx, 20); return member.ErrInterrupted },
+		"halts":            func(ctx context.Context) error { return member.ErrInterrupted },
 	} {
 		t.Run(name, func(t *testing.T) {
 			seekable(t, func(t *testing.T, kafka *membertest.Kafka, cfg member.Config) {
@@ -125,8 +125,8 @@ func TestSeekDiscardsTheResultOfTheCallInFlight(t *testing.T) {
 					case 1:
 						close(running)
 						<-release
-						if !member.Halting(ctx) || ctx.Err() != nil {
-							t.Errorf("Halting is %t and the context's error is %v, want true and nil", member.Halting(ctx), ctx.Err())
+						if !member.Interrupted(ctx) || ctx.Err() != nil {
+							t.Errorf("Interrupted is %t and the context's error is %v, want true and nil", member.Interrupted(ctx), ctx.Err())
 						}
 						return end(ctx)
 					case 2:

@@ -22,10 +22,10 @@ type Term struct {
 	check  func(context.Context) error
 }
 
-// Fence returns the term's fencing token, to include in writes to external
+// FencingToken returns the term's fencing token, to include in writes to external
 // stores. It is constant for the whole term.
-func (t Term) Fence() Fence {
-	return Fence{Group: t.Group, Member: t.Member, Number: cmp.Or(t.number, int64(t.Generation))}
+func (t Term) FencingToken() FencingToken {
+	return FencingToken{Group: t.Group, Member: t.Member, Number: cmp.Or(t.number, int64(t.Generation))}
 }
 
 // Check confirms with the coordinator that the member is still the leader. A
@@ -35,7 +35,7 @@ func (t Term) Fence() Fence {
 // group, for example after a broker restart, Check waits.
 //
 // After the term has ended, Check returns the context.Cause of Lead's context,
-// which wraps ErrLost, ErrLeaseExpired, ErrLeaderless, ErrSucceeded, ErrLeft,
+// which wraps ErrLost, ErrLeaseExpired, ErrLeaderless, ErrSuperseded, ErrLeft,
 // ErrClosed or, in an [Election], ErrResigned. Any other error means that the
 // coordinator could not be reached before ctx was canceled. The term may then
 // still be valid, and work can continue until Lead's context is canceled. ctx
@@ -61,7 +61,7 @@ func leadFunc(lead func(context.Context, Term) error) leadership.LeadFunc {
 	}
 }
 
-// A Fence is a fencing token: a number that increases with each [Term] of
+// A FencingToken is a number that increases with each [Term] of
 // leadership, or with each new owner of a partition (see [PartitionHandler]).
 // It lets an external store reject late writes from a former leader or owner.
 // The store keeps the highest token that it has seen, and rejects writes with a
@@ -100,7 +100,7 @@ func leadFunc(lead func(context.Context, Term) error) leadership.LeadFunc {
 // group is deleted. Only clock skew can break this. For example, suppose that a
 // token came from a clock that was a minute ahead. If all candidates restart
 // within that minute, they forget that token, and the next one can be lower.
-type Fence struct {
+type FencingToken struct {
 	Group  string `json:"group"`
 	Member string `json:"member"` // the member ID of the leader or partition owner
 	Number int64  `json:"number"` // the token; higher for each new leader or owner
@@ -110,7 +110,7 @@ type Fence struct {
 // term, and 1 for a later term. Only tokens of the same group are comparable.
 // Two members never lead with the same number, unless the group was deleted in
 // between.
-func (f Fence) Compare(other Fence) int { return cmp.Compare(f.Number, other.Number) }
+func (f FencingToken) Compare(other FencingToken) int { return cmp.Compare(f.Number, other.Number) }
 
 // String formats the token for logs.
-func (f Fence) String() string { return fmt.Sprintf("%s@%d by %s", f.Group, f.Number, f.Member) }
+func (f FencingToken) String() string { return fmt.Sprintf("%s@%d by %s", f.Group, f.Number, f.Member) }

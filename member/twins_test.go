@@ -143,7 +143,7 @@ func wantCarried[Public, Twin any](t *testing.T, convert func(Twin) Public) {
 
 func TestConversionsCarryEveryField(t *testing.T) {
 	wantCarried(t, newEvent)
-	wantCarried(t, newRound)
+	wantCarried(t, newRebalance)
 	wantCarried(t, func(c events.Cause) Cause { return newCauses([]events.Cause{c})[0] })
 	wantCarried(t, func(c monitor.Call) (got HandlerCall) {
 		monitorDone(func(c HandlerCall) { got = c }).Report(c)

@@ -74,9 +74,9 @@ func TestProgressKeepsTheWatchdogQuiet(t *testing.T) {
 
 // A stalled partition moves to another member, even if OnPlan replaces the plan.
 func TestAStalledPartitionIsReleased(t *testing.T) {
-	for name, onPlan := range map[string]func(context.Context, member.Round) (assign.Plan, error){
+	for name, onPlan := range map[string]func(context.Context, member.Rebalance) (assign.Plan, error){
 		"by the assignor": nil,
-		"by OnPlan": func(_ context.Context, r member.Round) (assign.Plan, error) {
+		"by OnPlan": func(_ context.Context, r member.Rebalance) (assign.Plan, error) {
 			return assign.Balanced{}.Assign(r.Problem)
 		},
 	} {
@@ -86,7 +86,7 @@ func TestAStalledPartitionIsReleased(t *testing.T) {
 	}
 }
 
-func stalledIsReleased(t *testing.T, onPlan func(context.Context, member.Round) (assign.Plan, error)) {
+func stalledIsReleased(t *testing.T, onPlan func(context.Context, member.Rebalance) (assign.Plan, error)) {
 	const partitions = 4
 	cluster := fakeCluster(t, partitions)
 	release := make(chan struct{})

@@ -47,7 +47,7 @@ func TestAPanicInAHookIsReportedAsAPanicError(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		kafka.CreateTopic("t", 1)
 		cfg := member.Config{Group: "g", Topics: []string{"t"}}
-		cfg.OnPlan = func(context.Context, member.Round) (assign.Plan, error) { panic("boom") }
+		cfg.OnPlan = func(context.Context, member.Rebalance) (assign.Plan, error) { panic("boom") }
 		m := kafka.Start(cfg, func(context.Context, []*kgo.Record) error { return nil })
 		time.Sleep(10 * time.Second)
 		for _, e := range m.Events() {

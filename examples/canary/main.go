@@ -58,8 +58,8 @@ func main() {
 
 // small recomputes the assignment with at most one partition per canary. Its result is validated
 // like any other plan.
-func small(_ context.Context, round member.Round) (assign.Plan, error) {
-	problem := round.Problem.Clone()
+func small(_ context.Context, rebalance member.Rebalance) (assign.Plan, error) {
+	problem := rebalance.Problem.Clone()
 	stable := 0
 	for i := range problem.Members {
 		if m := &problem.Members[i]; m.Labels["version"] == "canary" {
@@ -69,7 +69,7 @@ func small(_ context.Context, round member.Round) (assign.Plan, error) {
 		}
 	}
 	if stable == 0 {
-		return round.Proposed, nil // only canaries are left, so they take everything
+		return rebalance.Proposed, nil // only canaries are left, so they take everything
 	}
 	return assign.Balanced{}.Assign(problem)
 }

@@ -34,7 +34,7 @@ func main() {
 		Payload:  []byte(*address),
 		Logger:   slog.Default(),
 		Lead: func(ctx context.Context, term member.Term) error {
-			fmt.Println("leading with fencing token", term.Fence().Number)
+			fmt.Println("leading with fencing token", term.FencingToken().Number)
 			<-ctx.Done() // the leader's work goes here
 			fmt.Println("no longer leading:", context.Cause(ctx))
 			return nil

@@ -55,7 +55,7 @@ func run(ctx context.Context, brokers []string) error {
 			Protocols: []member.Protocol{{Assignor: byNumber}},
 			// Lead runs on one member at a time.
 			Lead: func(ctx context.Context, term member.Term) error {
-				fmt.Printf("leading with fencing token %d\n", term.Fence().Number)
+				fmt.Printf("leading with fencing token %d\n", term.FencingToken().Number)
 				<-ctx.Done()
 				return nil
 			},

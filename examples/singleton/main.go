@@ -55,7 +55,7 @@ func report(ctx context.Context, term member.Term) error {
 	for ctx.Err() == nil { // Err checks the lease, so call it before each write
 		// A store that keeps the fencing token rejects late writes from a former leader:
 		// UPDATE report SET … , fence = $1 WHERE fence <= $1
-		fmt.Println("reporting with fencing token", term.Fence().Number)
+		fmt.Println("reporting with fencing token", term.FencingToken().Number)
 		select {
 		case <-every.C:
 		case <-ctx.Done():

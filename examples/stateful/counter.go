@@ -47,7 +47,7 @@ func (c *counter) load(ctx context.Context) (changed int64, err error) {
 
 // Start first stores the fencing token, so that the database rejects further writes from earlier
 // owners. It then loads the counts that changed while this member was warming up.
-func (c *counter) Start(ctx context.Context, fence member.Fence) (int64, error) {
+func (c *counter) Start(ctx context.Context, fence member.FencingToken) (int64, error) {
 	var offset int64
 	err := c.db.QueryRow(ctx, `
 		INSERT INTO partitions (topic, partition, fence) VALUES ($1, $2, $3)

@@ -15,7 +15,7 @@ const CodeTopicRecreated inspect.Code = "TOPIC_RECREATED"
 
 // PlanUndo plans a reset to the offsets that a reset or a deletion saved. Offsets are restored with
 // their commit metadata. If a partition had no committed offset when the offsets were saved, its
-// offset is deleted. A fencing token (member.Fence) in the commit metadata is not restored, because
+// offset is deleted. A fencing token (member.FencingToken) in the commit metadata is not restored, because
 // it must never decrease.
 //
 // As with [Actor.PlanReset], an offset that is now out of range is replaced by the nearest valid

@@ -68,7 +68,7 @@ func (t *Topic) Count(ctx context.Context, filter Filter) (inspect.Answer[*Count
 	counts := &Counts{Topic: t.name, Kinds: []Kind{}, Hidden: l.hidden}
 	answer.Data = counts
 	by := kinds{families: map[familyKey]*family{}}
-	answer.Errors = append(answer.Errors, t.visit(ctx, l, &filter, func(letter Letter) bool {
+	answer.Errors = append(answer.Errors, t.visit(ctx, l, &filter, func(letter Record) bool {
 		if letter.format == ordinary {
 			counts.Ordinary++
 			return true

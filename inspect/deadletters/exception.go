@@ -10,7 +10,7 @@ import (
 var springPreamble = regexp.MustCompile(`^Listener (?:failed|method '[^']*' threw exception); `)
 
 // readException sets Error to the root cause of a Java exception. Any argument may be nil.
-func (l *Letter) readException(class, message *string, trace []byte) {
+func (l *Record) readException(class, message *string, trace []byte) {
 	l.trace, l.reported = trace, exceptionText(class, message)
 	if cause := rootCause(trace); cause != "" {
 		l.Error = &cause

@@ -40,16 +40,16 @@ type Place struct {
 }
 
 // matcher compiles the filter into a predicate.
-func (f *Filter) matcher() func(Letter) bool {
+func (f *Filter) matcher() func(Record) bool {
 	text := patternOf(f.Error)
 	contains := func(s *string) bool { return s != nil && text.MatchString(*s) }
-	return func(l Letter) bool {
+	return func(l Record) bool {
 		return f.matches(l) && (f.Error == "" || contains(l.Error) || contains(l.reported))
 	}
 }
 
 // matches checks every field except Error.
-func (f *Filter) matches(l Letter) bool {
+func (f *Filter) matches(l Record) bool {
 	switch {
 	case f.Group != "" && (l.Group == nil || *l.Group != f.Group),
 		f.Topic != "" && (l.Origin == nil || l.Origin.Topic != f.Topic),

@@ -49,7 +49,7 @@ func formatOf(r *kgo.Record) format {
 	return ordinary
 }
 
-func (l *Letter) readGroupkit() {
+func (l *Record) readGroupkit() {
 	h := headers(l.Record.Headers)
 	if topic := h.text(memberbytes.LetterTopic); topic != nil {
 		// The first release wrote fewer headers, so earlier ones must not fill the gaps.
@@ -60,7 +60,7 @@ func (l *Letter) readGroupkit() {
 	l.Error = h.text(memberbytes.LetterError)
 }
 
-func (l *Letter) readSpring(prefix string) {
+func (l *Record) readSpring(prefix string) {
 	h := headers(l.Record.Headers)
 	l.Origin = originOf(h.text(prefix+"original-topic"), h.binary(prefix+"original-partition", 4), h.binary(prefix+"original-offset", 8), h.binary(prefix+"original-timestamp", 8))
 	l.Group = h.text(springPrefix + "original-consumer-group") // the same name in both families
@@ -75,7 +75,7 @@ func (l *Letter) readSpring(prefix string) {
 	l.readException(class, h.text(exception+"message"), h.value(exception+"stacktrace"))
 }
 
-func (l *Letter) readConnect() {
+func (l *Record) readConnect() {
 	h := headers(l.Record.Headers)
 	l.readTextOrigin(connectPrefix)
 	if name := h.text(connectPrefix + "connector.name"); name != nil {
@@ -84,7 +84,7 @@ func (l *Letter) readConnect() {
 	l.readException(h.text(connectPrefix+"exception.class.name"), h.text(connectPrefix+"exception.message"), h.value(connectPrefix+"exception.stacktrace"))
 }
 
-func (l *Letter) readStreams() {
+func (l *Record) readStreams() {
 	h := headers(l.Record.Headers)
 	l.readTextOrigin(streamsPrefix) // the topic is null if a punctuator failed
 	l.readException(h.text(streamsPrefix+"exception"), h.text(streamsPrefix+"message"), h.value(streamsPrefix+"stacktrace"))
@@ -92,7 +92,7 @@ func (l *Letter) readStreams() {
 
 // readTextOrigin reads the origin of Connect and Streams, which give the dead-letter record the
 // original timestamp.
-func (l *Letter) readTextOrigin(prefix string) {
+func (l *Record) readTextOrigin(prefix string) {
 	const createTime = 0
 	h := headers(l.Record.Headers)
 	l.Origin = originOf(h.text(prefix+"topic"), h.decimal(prefix+"partition"), h.decimal(prefix+"offset"), nil)

@@ -40,7 +40,7 @@ type row struct {
 	credit int64
 }
 
-func (k *kinds) add(letter Letter) {
+func (k *kinds) add(letter Record) {
 	if k.rows == 2*maxKinds {
 		k.evict()
 	}
@@ -190,7 +190,7 @@ func optionalKey(text *string) string {
 	return "=" + *text
 }
 
-func (k *Kind) add(letter Letter) {
+func (k *Kind) add(letter Record) {
 	offset := letter.Offset // a pointer into letter would retain its record
 	one := Kind{Letters: 1, First: letter.Written, Last: letter.Written, Example: Place{Partition: letter.Partition, Offset: &offset}}
 	if letter.Replays > 0 {

@@ -30,7 +30,7 @@ func TestErrorsOfOneKindAreCountedTogether(t *testing.T) {
 		k := kinds{families: map[familyKey]*family{}}
 		for i, text := range test.errors {
 			written := time.UnixMilli(int64(i))
-			k.add(Letter{Offset: int64(i), Error: &text, Written: &written})
+			k.add(Record{Offset: int64(i), Error: &text, Written: &written})
 		}
 		var got []string
 		listed, _ := k.list()
@@ -78,7 +78,7 @@ func TestTheMostFrequentKindsAreKeptInBoundedMemory(t *testing.T) {
 		for i := range n {
 			text := errorAt(i)
 			exact[text]++
-			if k.add(Letter{Error: &text}); k.rows > 2*maxKinds || len(k.families) > k.rows {
+			if k.add(Record{Error: &text}); k.rows > 2*maxKinds || len(k.families) > k.rows {
 				t.Fatalf("%s: got %d rows in %d families, want at most %d", name, k.rows, len(k.families), 2*maxKinds)
 			}
 		}

@@ -35,7 +35,7 @@ func FuzzProgressMetadata(f *testing.F) {
 			t.Errorf("got offsets %v, want them sorted and at least %d", p.ahead, next)
 		}
 		if p.filter != nil {
-			p.filter.matcher()(Letter{Error: &metadata})
+			p.filter.matcher()(Record{Error: &metadata})
 		}
 	})
 }

@@ -88,7 +88,7 @@ func (t *Topic) Replay(ctx context.Context, plan inspect.Answer[*Replay], rate f
 
 // record builds the record to replay. It keeps the original partition, to
 // preserve per-key order.
-func (r *Replay) record(letter Letter) *kgo.Record {
+func (r *Replay) record(letter Record) *kgo.Record {
 	route, _ := r.request.route(letter)
 	back := memberbytes.Replay{Count: letter.Replays + 1, To: route.To, Topic: letter.Origin.Topic, Partition: -1, Offset: -1, Time: -1}
 	partition := letter.Partition

@@ -18,18 +18,18 @@ const CodeSentBefore inspect.Code = "SENT_BEFORE"
 // otherReplays returns a predicate for the records that replays of other
 // requests have sent. A replay with an unknown filter is assumed to match all
 // records.
-func (t *Topic) otherReplays(ctx context.Context, own string) (func(Letter) bool, error) {
+func (t *Topic) otherReplays(ctx context.Context, own string) (func(Record) bool, error) {
 	admin := kadm.NewClient(t.client)
 	listed, err := exchange.Await(ctx, func() (kadm.ListedGroups, error) { return admin.ListGroups(ctx) })
 	if err != nil {
-		return func(Letter) bool { return false }, err
+		return func(Record) bool { return false }, err
 	}
 	groups := slices.DeleteFunc(listed.Groups(), func(group string) bool { return group == own || progressOf(group) != t.name })
 	if len(groups) == 0 {
-		return func(Letter) bool { return false }, nil
+		return func(Record) bool { return false }, nil
 	}
 	fetched, err := exchange.Await(ctx, func() (kadm.FetchOffsetsResponses, error) { return admin.FetchManyOffsets(ctx, groups...), nil })
-	sent := map[int32][]func(Letter) bool{}
+	sent := map[int32][]func(Record) bool{}
 	for _, of := range fetched {
 		err = errors.Join(err, of.Err)
 		of.Fetched.Each(func(r kadm.OffsetResponse) {
@@ -38,18 +38,18 @@ func (t *Topic) otherReplays(ctx context.Context, own string) (func(Letter) bool
 				return
 			}
 			p := progressFrom(r.At, r.Metadata)
-			selected := func(Letter) bool { return true }
+			selected := func(Record) bool { return true }
 			if p.filter != nil {
 				matches := p.filter.matcher()
-				selected = func(l Letter) bool { return l.Replays < p.maxReplays && matches(l) }
+				selected = func(l Record) bool { return l.Replays < p.maxReplays && matches(l) }
 			}
-			sent[r.Partition] = append(sent[r.Partition], func(l Letter) bool {
+			sent[r.Partition] = append(sent[r.Partition], func(l Record) bool {
 				return p.isAhead(l.Offset) || l.Offset < p.next && !slices.Contains(p.skipped, l.Offset) && selected(l)
 			})
 		})
 	}
-	return func(l Letter) bool {
-		return slices.ContainsFunc(sent[l.Partition], func(has func(Letter) bool) bool { return has(l) })
+	return func(l Record) bool {
+		return slices.ContainsFunc(sent[l.Partition], func(has func(Record) bool) bool { return has(l) })
 	}, err
 }
 

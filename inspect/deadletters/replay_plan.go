@@ -141,7 +141,7 @@ func (t *Topic) PlanReplay(ctx context.Context, request Request) (inspect.Answer
 	}
 	noGroup, noOrigin, duplicates := int64(0), int64(0), int64(0)
 	routes := map[string]*Route{}
-	unread := t.visit(ctx, l, &request.Filter, func(letter Letter) bool {
+	unread := t.visit(ctx, l, &request.Filter, func(letter Record) bool {
 		route, ok := request.route(letter)
 		switch {
 		case plan.done[letter.Partition].isAhead(letter.Offset):
@@ -224,7 +224,7 @@ func (t *Topic) progressGroup(request Request) string {
 }
 
 // route returns a record's destination, and false if it is unknown.
-func (r *Request) route(letter Letter) (Route, bool) {
+func (r *Request) route(letter Record) (Route, bool) {
 	route := Route{Group: letter.Group, Others: []string{}}
 	if letter.Origin != nil {
 		route.From = letter.Origin.Topic

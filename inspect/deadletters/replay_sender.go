@@ -30,7 +30,7 @@ type sender struct {
 	rate    float64
 	run     string    // unique to this replay
 	next    time.Time // earliest time for the next batch
-	matches func(Letter) bool
+	matches func(Record) bool
 
 	// The state of the current partition: what was last committed, and what was skipped.
 	partition int32
@@ -50,7 +50,7 @@ func (s *sender) send(ctx context.Context, part span) error {
 		limit = min(max(int(s.rate/10), 1), replayBatch)
 	}
 	err := s.plan.log.reader.Read(ctx, rpc.PartitionID{Topic: s.t.name, Partition: part.partition}, part.from, part.to, func(records []*kgo.Record, next int64) error {
-		var batch []Letter
+		var batch []Record
 		for i, r := range records {
 			switch letter := Read(r); {
 			case !s.matches(letter) || letter.Origin == nil || letter.Replays >= s.plan.request.MaxReplays:
@@ -76,11 +76,11 @@ func (s *sender) send(ctx context.Context, part span) error {
 
 // write waits for the rate limit, sends a batch, and commits the progress, which is next if all
 // records were acknowledged.
-func (s *sender) write(ctx context.Context, batch []Letter, next int64) error {
+func (s *sender) write(ctx context.Context, batch []Record, next int64) error {
 	if !rpc.Sleep(ctx, time.Until(s.next)) || ctx.Err() != nil {
 		return ctx.Err()
 	}
-	batch = slices.DeleteFunc(batch, func(l Letter) bool { return s.done.isAhead(l.Offset) })
+	batch = slices.DeleteFunc(batch, func(l Record) bool { return s.done.isAhead(l.Offset) })
 	if s.rate > 0 {
 		s.next = time.Now().Add(time.Duration(float64(len(batch)) / s.rate * float64(time.Second)))
 	}

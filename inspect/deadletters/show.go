@@ -11,7 +11,7 @@ import (
 type Letters struct {
 	Topic string `json:"topic"`
 	// Letters are sorted by partition and offset.
-	Letters []Letter `json:"letters"`
+	Letters []Record `json:"letters"`
 	// More reports whether more records match the filter.
 	More bool `json:"more"`
 }
@@ -25,18 +25,18 @@ func (t *Topic) Find(ctx context.Context, filter Filter, limit int) (inspect.Ans
 	if l == nil {
 		return answer, err
 	}
-	found := &Letters{Topic: t.name, Letters: []Letter{}}
+	found := &Letters{Topic: t.name, Letters: []Record{}}
 	answer.Data = found
-	answer.Errors = append(answer.Errors, t.visit(ctx, l, &filter, func(letter Letter) bool {
+	answer.Errors = append(answer.Errors, t.visit(ctx, l, &filter, func(letter Record) bool {
 		if found.More = len(found.Letters) == limit; found.More {
 			return false
 		}
 		found.Letters = append(found.Letters, letter.detached())
 		return true
 	})...)
-	isOrdinary := func(l Letter) bool { return l.format == ordinary }
+	isOrdinary := func(l Record) bool { return l.format == ordinary }
 	if slices.ContainsFunc(found.Letters, isOrdinary) {
-		isLetter := func(l Letter) bool { return !isOrdinary(l) }
+		isLetter := func(l Record) bool { return !isOrdinary(l) }
 		answer.Warnings = append(answer.Warnings, t.ordinaryRecords("ordinary records", slices.ContainsFunc(found.Letters, isLetter)))
 	}
 	return answer, nil

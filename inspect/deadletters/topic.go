@@ -154,7 +154,7 @@ var errEnough = errors.New("enough was read")
 
 // visit calls each for the matching records, in partition and offset order,
 // until it returns false. It returns the read failures.
-func (t *Topic) visit(ctx context.Context, l *log, filter *Filter, each func(Letter) bool) (unread []inspect.Problem) {
+func (t *Topic) visit(ctx context.Context, l *log, filter *Filter, each func(Record) bool) (unread []inspect.Problem) {
 	matches := filter.matcher()
 	all, read := int64(0), int64(0)
 	for _, s := range l.spans {

@@ -26,14 +26,14 @@ func loggedRebalances(from float64, first, n int32, every float64, ids ...string
 }
 
 func joining(seconds float64, id string) Observation {
-	return said(seconds, Said{
+	return said(seconds, MemberEvent{
 		Member: id, Kind: "joining", Topics: []string{"orders"},
 		SessionTimeout: watch.Millis(45 * time.Second), RebalanceTimeout: watch.Millis(time.Minute),
 	})
 }
 
 func assigned(seconds float64, id string, generation int32) Observation {
-	return said(seconds, Said{Member: id, Kind: "assigned", Protocol: "range", Generation: generation})
+	return said(seconds, MemberEvent{Member: id, Kind: "assigned", Protocol: "range", Generation: generation})
 }
 
 type ambiguousCase struct {
@@ -56,9 +56,9 @@ func ambiguousCases() []ambiguousCase {
 	for g := range int32(10) {
 		when := 10 + float64(g)*3
 		failed = append(failed, joining(when, "a-1"), joining(when+0.1, "b-1"),
-			said(when+0.2, Said{Member: "a-1", Kind: "elected", Protocol: "range", Generation: 2 + g}), said(when+0.2, Said{Member: "b-1", Kind: "syncing", Protocol: "range", Generation: 2 + g}))
+			said(when+0.2, MemberEvent{Member: "a-1", Kind: "elected", Protocol: "range", Generation: 2 + g}), said(when+0.2, MemberEvent{Member: "b-1", Kind: "syncing", Protocol: "range", Generation: 2 + g}))
 	}
-	rejected := func(text string) Observation { return said(3, Said{ClientID: "x", Kind: "lost", Error: text}) }
+	rejected := func(text string) Observation { return said(3, MemberEvent{ClientID: "x", Kind: "lost", Error: text}) }
 	return []ambiguousCase{
 		{
 			"most members learn of a rebalance late", [][]Observation{

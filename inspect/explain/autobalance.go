@@ -15,7 +15,7 @@ const loadReason = "AutoBalance:"
 // also joined or left, they are the cause.
 func (r *rebalance) isForLoad() bool {
 	return r.isQuiet() && (r.loadBalancer() != nil ||
-		slices.ContainsFunc(r.causes, func(c SaidCause) bool { return c.Kind == "forced" && strings.HasPrefix(c.Detail, loadReason) }))
+		slices.ContainsFunc(r.causes, func(c MemberEventCause) bool { return c.Kind == "forced" && strings.HasPrefix(c.Detail, loadReason) }))
 }
 
 // loadBalancer returns the member whose count of load rebalances rose in r, or nil.

@@ -40,7 +40,7 @@ func loadCases() []loadCase {
 	reason := func(detail string) []Observation {
 		return slices.Concat(loggedRebalances(0, 1, 1, 1, "a-1", "b-1"), []Observation{
 			joining(20, "a-1"), joining(20.1, "b-1"),
-			said(20.3, Said{Member: "a-1", Kind: "planned", Protocol: "range", Generation: 2, Causes: []SaidCause{{Kind: "forced", Detail: detail}}}),
+			said(20.3, MemberEvent{Member: "a-1", Kind: "planned", Protocol: "range", Generation: 2, Causes: []MemberEventCause{{Kind: "forced", Detail: detail}}}),
 			assigned(20.4, "a-1", 2), assigned(20.4, "b-1", 2),
 		})
 	}

@@ -199,7 +199,7 @@ func splitByProtocol(g watch.Group) (classic, modern []watch.MemberRef) {
 	return classic, modern
 }
 
-func refOf(s Said) watch.MemberRef {
+func refOf(s MemberEvent) watch.MemberRef {
 	ref := watch.MemberRef{ID: s.Member, ClientID: s.ClientID, Host: s.Host}
 	if s.Instance != "" {
 		ref.Instance = &s.Instance

@@ -237,7 +237,7 @@ func (d *day) perform(words []string) {
 			m := d.members[name]
 			d.kill(name)
 			d.after(lasts, func() {
-				d.say(m, Said{Kind: "lost", Error: "UNKNOWN_MEMBER_ID: the coordinator does not know the member"})
+				d.say(m, MemberEvent{Kind: "lost", Error: "UNKNOWN_MEMBER_ID: the coordinator does not know the member"})
 				d.join(name)
 			})
 		})
@@ -265,8 +265,8 @@ func (d *day) perform(words []string) {
 	case "broker":
 		for _, name := range slices.Sorted(maps.Keys(d.members)) {
 			m := d.members[name]
-			d.say(m, Said{Kind: "fenced", Error: "the coordinator did not acknowledge the member in time"})
-			d.after(10*time.Second, func() { d.say(m, Said{Kind: "acknowledged"}) })
+			d.say(m, MemberEvent{Kind: "fenced", Error: "the coordinator did not acknowledge the member in time"})
+			d.after(10*time.Second, func() { d.say(m, MemberEvent{Kind: "acknowledged"}) })
 		}
 	case "explain":
 		// Poll the coordinator at the end.
@@ -307,7 +307,7 @@ func (d *day) list() []watch.Member {
 	return all
 }
 
-func (d *day) say(m *life, s Said) {
+func (d *day) say(m *life, s MemberEvent) {
 	s.Member, s.ClientID, s.Host, s.Protocol = m.ID, m.ClientID, m.Host, d.assignor
 	if d.isModern() {
 		s.Protocol = ""
@@ -346,7 +346,7 @@ func (d *day) leave(name string) {
 		return
 	}
 	m := d.members[name]
-	d.say(m, Said{Kind: "closed", State: "closed"})
+	d.say(m, MemberEvent{Kind: "closed", State: "closed"})
 	d.remove(name, m)
 }
 
@@ -386,7 +386,7 @@ func (d *day) rebalance() {
 		wait = max(wait, m.ends.Sub(d.now)) // the group waits for its session to expire
 		d.after(joins, func() {
 			if !m.isSilent {
-				d.say(m, Said{Kind: "joining", Topics: m.Topics, SessionTimeout: m.SessionTimeout, RebalanceTimeout: m.RebalanceTimeout})
+				d.say(m, MemberEvent{Kind: "joining", Topics: m.Topics, SessionTimeout: m.SessionTimeout, RebalanceTimeout: m.RebalanceTimeout})
 			}
 		})
 	}
@@ -411,10 +411,10 @@ func (d *day) complete() {
 		switch m := d.members[name]; {
 		case m.isSilent:
 		case d.isModern():
-			d.say(m, Said{Kind: "syncing", State: "syncing", Generation: d.generation})
-			d.say(m, Said{Kind: "assigned", State: "leaderless", Generation: d.generation})
+			d.say(m, MemberEvent{Kind: "syncing", State: "syncing", Generation: d.generation})
+			d.say(m, MemberEvent{Kind: "assigned", State: "leaderless", Generation: d.generation})
 		default:
-			d.say(m, Said{Kind: "assigned", Generation: d.generation})
+			d.say(m, MemberEvent{Kind: "assigned", Generation: d.generation})
 		}
 	}
 	if moved && d.assignor == "cooperative-sticky" {

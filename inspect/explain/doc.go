@@ -3,7 +3,7 @@
 //
 // It does no I/O. An [Observation] is a record from __consumer_offsets, a coordinator response, a
 // commit, a topic's partition count, a partition's backlog, or an event that a member logged. Package
-// inspect collects observations, and [ReadSaid] reads member events from a JSON Lines file.
+// inspect collects observations, and [ReadMemberEvents] reads member events from a JSON Lines file.
 //
 // # Analysis
 //

@@ -10,8 +10,8 @@ func TestTwoProcessesWithOneInstanceID(t *testing.T) {
 	a, b := member("a-1", 0, 1), member("b-1", 2, 3)
 	d := Diagnose("g", []Observation{
 		polled(0, "Stable", static(a), b), polled(9, "Stable", static(a), b),
-		said(3, Said{Member: "inst-a-2", Instance: "inst-a", ClientID: "other", Kind: "joining"}),
-		said(4, Said{Member: "a-1", Instance: "inst-a", ClientID: "a", Kind: "lost", Error: "FENCED_INSTANCE_ID"}),
+		said(3, MemberEvent{Member: "inst-a-2", Instance: "inst-a", ClientID: "other", Kind: "joining"}),
+		said(4, MemberEvent{Member: "a-1", Instance: "inst-a", ClientID: "a", Kind: "lost", Error: "FENCED_INSTANCE_ID"}),
 	}, Limits{})
 	want := `Two processes use the instance id "inst-a" (client ids "a" and "other").`
 	if v := d.Verdicts[0]; len(d.Verdicts) != 1 || v.Cause != DuplicateInstance || v.Sure != Certain || v.Says != want || !strings.Contains(v.Evidence[0].Text, `"a-1" was fenced`) {
@@ -31,7 +31,7 @@ func TestRejectedKIP848Member(t *testing.T) {
 	} {
 		d := Diagnose("g", []Observation{
 			polled(0, "Stable", member("a-1", 0, 1)), polled(9, "Stable", member("a-1", 0, 1)),
-			said(3, Said{Member: "a-2", Instance: "inst-a", ClientID: "a", Kind: "lost", Error: test.err}),
+			said(3, MemberEvent{Member: "a-2", Instance: "inst-a", ClientID: "a", Kind: "lost", Error: test.err}),
 		}, Limits{})
 		if v := d.Verdicts[0]; v.Cause != test.cause || v.Sure != test.sure || v.Says != test.says {
 			t.Errorf("got verdicts %+v, want %s (%s) saying %q first", d.Verdicts, test.cause, test.sure, test.says)

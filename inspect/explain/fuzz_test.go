@@ -22,7 +22,7 @@ panic: not JSON`)
 	f.Fuzz(func(t *testing.T, log string) {
 		var heard Heard
 		var err error
-		fuzztest.Bounded(t, len(log), func() { heard, err = ReadSaid(strings.NewReader(log), "g", since) })
+		fuzztest.Bounded(t, len(log), func() { heard, err = ReadMemberEvents(strings.NewReader(log), "g", since) })
 		lines, counted := 0, len(heard.Said)+heard.Skipped+heard.Early+heard.MoreOthers
 		for range strings.Lines(log) {
 			lines++
@@ -35,7 +35,7 @@ panic: not JSON`)
 		}
 		for _, o := range heard.Said {
 			want, _ := json.Marshal(o.Said)
-			again, _ := ReadSaid(strings.NewReader(`{"time":"2026-01-02T03:04:05Z",`+string(want[1:])), "g", since)
+			again, _ := ReadMemberEvents(strings.NewReader(`{"time":"2026-01-02T03:04:05Z",`+string(want[1:])), "g", since)
 			if len(again.Said) != 1 {
 				t.Fatalf("got %+v from %s, want one event", again, want)
 			}

@@ -16,11 +16,11 @@ type reportedGeneration struct {
 	// at is the first event that shows a completed assignment. elected is when
 	// the leader began computing it, or zero.
 	at, elected time.Time
-	assigned    map[string]*Said  // members that logged their assignment, by ID
-	instances   map[string]string // instance → member ID
+	assigned    map[string]*MemberEvent // members that logged their assignment, by ID
+	instances   map[string]string       // instance → member ID
 	// causes are the leader's reasons. causesKnown is false if it logged none, or
 	// had no previous assignment to compare with.
-	causes      []SaidCause
+	causes      []MemberEventCause
 	causesKnown bool
 	leader      string
 	protocol    string
@@ -53,7 +53,7 @@ func (h *history) reportedGenerations() []*reportedGeneration {
 			}
 		}
 		if r == nil {
-			r = &reportedGeneration{generation: s.Generation, assigned: map[string]*Said{}, instances: map[string]string{}, protocol: s.Protocol}
+			r = &reportedGeneration{generation: s.Generation, assigned: map[string]*MemberEvent{}, instances: map[string]string{}, protocol: s.Protocol}
 			all = append(all, r)
 		}
 		if s.Instance != "" {
@@ -69,7 +69,7 @@ func (h *history) reportedGenerations() []*reportedGeneration {
 			continue
 		case "planned":
 			r.leader, r.causes = s.Member, s.Causes
-			r.causesKnown = len(s.Causes) > 0 && !slices.ContainsFunc(s.Causes, func(c SaidCause) bool { return c.Kind == "first" })
+			r.causesKnown = len(s.Causes) > 0 && !slices.ContainsFunc(s.Causes, func(c MemberEventCause) bool { return c.Kind == "first" })
 		case "assigned":
 			r.assigned[s.Member] = s
 		}

@@ -21,14 +21,14 @@ const (
 	maxOtherGroups = 100
 )
 
-// Heard is the result of [ReadSaid]: the events that one group's members logged, and counts of the
+// Heard is the result of [ReadMemberEvents]: the events that one group's members logged, and counts of the
 // lines that were ignored.
 type Heard struct {
 	// Said has the members' events, in the order of the file.
 	Said []Observation
 	// Lines is the number of lines read. Skipped counts the lines that are not a JSON object, have
 	// no time, or exceed 1 MiB. Early counts the lines about the group that are older than the
-	// since argument of [ReadSaid].
+	// since argument of [ReadMemberEvents].
 	Lines, Skipped, Early int
 	// Others maps the ID of each other group in the log to the number of lines about that group. It
 	// holds at most 100 groups; MoreOthers is the number of lines about any further groups.
@@ -71,14 +71,14 @@ func (h Heard) Without(group string) string {
 	return fmt.Sprintf("none of its %s is about group %q; %d %s about %s", lines, group, of+h.MoreOthers, plural(of+h.MoreOthers, "is", "are"), listed(quoted))
 }
 
-// ReadSaid reads the events that a group's members logged, one JSON object per line. Package member
+// ReadMemberEvents reads the events that a group's members logged, one JSON object per line. Package member
 // writes such lines if its Logger uses slog's JSON handler.
 //
-// To supply events from another client, write the JSON fields of [Said] at the top level of each
+// To supply events from another client, write the JSON fields of [MemberEvent] at the top level of each
 // line, and add "time" in ISO 8601 format with a time zone. You may write "event" instead of
 // "kind", and "err" instead of "error".
 //
-// You can pass a service's entire log. ReadSaid counts every line in Heard.Lines, and ignores lines
+// You can pass a service's entire log. ReadMemberEvents counts every line in Heard.Lines, and ignores lines
 // that:
 //
 //   - are not about membership;
@@ -86,9 +86,9 @@ func (h Heard) Without(group string) string {
 //   - predate the since parameter (counted in Heard.Early);
 //   - are not a JSON object, have no time, or exceed 1 MiB (counted in Heard.Skipped).
 //
-// If r fails or there are more than a million events, ReadSaid returns an error together with the
+// If r fails or there are more than a million events, ReadMemberEvents returns an error together with the
 // events read so far.
-func ReadSaid(r io.Reader, group string, since time.Time) (heard Heard, err error) {
+func ReadMemberEvents(r io.Reader, group string, since time.Time) (heard Heard, err error) {
 	lines := bufio.NewReaderSize(r, maxLineBytes)
 	for {
 		raw, err := readLine(lines)
@@ -100,7 +100,7 @@ func ReadSaid(r io.Reader, group string, since time.Time) (heard Heard, err erro
 		}
 		heard.Lines++
 		var line struct {
-			Said
+			MemberEvent
 			Time  logTime `json:"time"`
 			Group string  `json:"group"`
 			Event string  `json:"event"`
@@ -112,7 +112,7 @@ func ReadSaid(r io.Reader, group string, since time.Time) (heard Heard, err erro
 			heard.Skipped++
 			continue
 		}
-		said := line.Said
+		said := line.MemberEvent
 		said.Error = cmp.Or(said.Error, line.Err)
 		said.Kind = cmp.Or(said.Kind, line.Event)
 		if said.Kind == "" {

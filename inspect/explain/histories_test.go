@@ -216,8 +216,8 @@ func historyCases() []historyCase {
 		},
 		{
 			"static members leave, and are back", []Observation{
-				logged(0, 1, a, static(b), static(c)), said(9.5, Said{Member: "b-1", Kind: "left"}), logged(10, 2, a, static(c)), logged(40, 3, a, static(b2), static(c)),
-				said(99.5, Said{Member: "c-1", Kind: "left"}), logged(100, 4, a, static(b2)), logged(130, 5, a, static(b2), static(c2)),
+				logged(0, 1, a, static(b), static(c)), said(9.5, MemberEvent{Member: "b-1", Kind: "left"}), logged(10, 2, a, static(c)), logged(40, 3, a, static(b2), static(c)),
+				said(99.5, MemberEvent{Member: "c-1", Kind: "left"}), logged(100, 4, a, static(b2)), logged(130, 5, a, static(b2), static(c2)),
 			}, Fine, Likely, "members went away twice, and were back", "without leaving", []Cause{RollingRestart},
 		},
 		{"candidates are restarted one after the other", elected[0], RollingRestart, Likely, "2 members were restarted one after the other, within 20s: a rolling restart.", "Restart the leader last", nil},

@@ -57,7 +57,7 @@ func (h *history) assumeExpired(d *departure) {
 	for _, o := range said {
 		hasLog = hasLog || o.Said.Kind == "joining" || o.Said.Kind == "assigned"
 	}
-	last := lastBefore(said, d.rebalance.at, func(s Said) bool {
+	last := lastBefore(said, d.rebalance.at, func(s MemberEvent) bool {
 		switch s.Kind {
 		case "syncing", "elected", "planned", "assigned":
 			return true // these events follow a coordinator response
@@ -69,7 +69,7 @@ func (h *history) assumeExpired(d *departure) {
 		return // no usable log, or too early for a session timeout
 	}
 	d.how = howExpired
-	isOut := func(s Said) bool { return s.Kind == "fenced" || s.Kind == "lost" }
+	isOut := func(s MemberEvent) bool { return s.Kind == "fenced" || s.Kind == "lost" }
 	if o := lastBefore(said, d.rebalance.at.Add(2*time.Minute), isOut); o != nil && o.At.After(d.rebalance.at.Add(-2*time.Minute)) {
 		d.sure = Likely
 		d.quote(o.At, SourceMember, fmt.Sprintf("%s reported that it was out of the group: %s", named(d.member.MemberRef), o.Said.Error))
@@ -80,7 +80,7 @@ func (h *history) assumeExpired(d *departure) {
 }
 
 // lastBefore returns the last matching observation at or before by, or nil.
-func lastBefore(all []Observation, by time.Time, fits func(Said) bool) *Observation {
+func lastBefore(all []Observation, by time.Time, fits func(MemberEvent) bool) *Observation {
 	var last *Observation
 	for i := range all {
 		if all[i].At.After(by) {
@@ -94,8 +94,8 @@ func lastBefore(all []Observation, by time.Time, fits func(Said) bool) *Observat
 }
 
 // causesOf returns the causes of one kind that the leader logged.
-func (r *rebalance) causesOf(kind string) []SaidCause {
-	var of []SaidCause
+func (r *rebalance) causesOf(kind string) []MemberEventCause {
+	var of []MemberEventCause
 	for _, c := range r.causes {
 		if c.Kind == kind {
 			of = append(of, c)

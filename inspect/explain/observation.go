@@ -37,7 +37,7 @@ type Observation struct {
 	// Topic is the number of partitions of a topic.
 	Topic *TopicSize
 	// Said is an event that a member logged ([SourceMember]).
-	Said *Said
+	Said *MemberEvent
 	// Backlog describes the records that a poll found waiting in a partition ([SourcePoll]).
 	Backlog *Backlog
 }

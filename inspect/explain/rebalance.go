@@ -32,7 +32,7 @@ type rebalance struct {
 	// long after the last join, so some member never rejoined.
 	waitedForAbsent bool
 	// causes are the reasons that the leader logged.
-	causes []SaidCause
+	causes []MemberEventCause
 	// failed means that an earlier attempt of the leader's assignor failed.
 	failed bool
 	// allJoined is when the last member had joined according to member logs, or

@@ -54,7 +54,7 @@ func (h *history) findSoftware() {
 }
 
 // inElection reports whether an election candidate logged the event.
-func (s Said) inElection() bool { return strings.HasPrefix(s.Protocol, electionProtocol) }
+func (s MemberEvent) inElection() bool { return strings.HasPrefix(s.Protocol, electionProtocol) }
 
 // adviceOnProtocols returns the advice for a protocol mismatch, where either
 // the client or the group may be an election.

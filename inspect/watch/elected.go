@@ -7,7 +7,7 @@ import "bytes"
 type Elected struct {
 	// Member is the winner's member ID, or nil if there is no leader.
 	Member *string `json:"member"`
-	// Ballot is the winner's fencing token (member.Fence.Number), which increases with each new
+	// Ballot is the winner's fencing token (member.FencingToken.Number), which increases with each new
 	// leader. It is usually the time of the election in Unix milliseconds. If there is no leader,
 	// it is the last leader's token, or 0 if there never was a leader.
 	Ballot int64 `json:"ballot"`

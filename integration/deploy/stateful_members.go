@@ -41,7 +41,7 @@ func runWarmUp(ctx context.Context, s seat) error {
 // loadedPartition implements member.PartitionHandler.
 type loadedPartition struct{}
 
-func (loadedPartition) Start(ctx context.Context, _ member.Fence) (int64, error) {
+func (loadedPartition) Start(ctx context.Context, _ member.FencingToken) (int64, error) {
 	return member.Committed, pause(ctx, switchTime)
 }
 

@@ -163,7 +163,7 @@ func (s *child) do(c command) {
 		s.client.ForceRebalance()
 	case doResign:
 		_ = s.el.Resign(context.Background())
-		s.el.Stand()
+		s.el.Campaign()
 	}
 }
 
@@ -318,7 +318,7 @@ func (s *child) lead(ctx context.Context, term member.Term) error {
 	<-s.ready
 	before, generation := harness.Clock(), s.generation()
 	for {
-		e := harness.Entry{Kind: harness.Acted, At: harness.Clock(), Member: term.Member, Fence: term.Fence().Number}
+		e := harness.Entry{Kind: harness.Acted, At: harness.Clock(), Member: term.Member, Fence: term.FencingToken().Number}
 		over := ctx.Err() != nil
 		if over {
 			e.At = harness.Clock() // the process may have been paused since it read the clock
@@ -348,7 +348,7 @@ func (s *child) lead(ctx context.Context, term member.Term) error {
 		}
 	}
 	time.Sleep(time.Duration(s.slow.Swap(0)))
-	s.record(harness.Entry{Kind: harness.TermEnded, At: harness.Clock(), Member: term.Member, Fence: term.Fence().Number})
+	s.record(harness.Entry{Kind: harness.TermEnded, At: harness.Clock(), Member: term.Member, Fence: term.FencingToken().Number})
 	<-ctx.Done()
 	return nil
 }

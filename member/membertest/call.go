@@ -32,7 +32,7 @@ type Call struct {
 }
 
 // Handle calls a handler once with records, as a member would, and returns the
-// result. The handler gets copies of the records. Its context derives from ctx, and member.Halting is false
+// result. The handler gets copies of the records. Its context derives from ctx, and member.Interrupted is false
 // until ctx is canceled. Handle does not retry or commit, and needs neither
 // Kafka nor virtual time. A panic in the handler propagates to the caller.
 func Handle(ctx context.Context, handle member.Handler, records ...*kgo.Record) Call {

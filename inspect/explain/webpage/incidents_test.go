@@ -77,7 +77,7 @@ func (i *incident) add(m watch.Member) {
 	i.rebalance()
 }
 
-func (i *incident) say(s explain.Said) {
+func (i *incident) say(s explain.MemberEvent) {
 	i.seen = append(i.seen, explain.Observation{At: i.now, Source: explain.SourceMember, Said: &s})
 }
 
@@ -127,7 +127,7 @@ func hostile() Content {
 		i.wait(10 * time.Second)
 		i.remove(0)
 		i.wait(5 * time.Second)
-		i.say(explain.Said{ClientID: "new " + name, Kind: "lost", Error: "INCONSISTENT_GROUP_PROTOCOL " + name})
+		i.say(explain.MemberEvent{ClientID: "new " + name, Kind: "lost", Error: "INCONSISTENT_GROUP_PROTOCOL " + name})
 		again := memberOf(name, 100+n)
 		again.Host = "/" + name
 		i.add(again)

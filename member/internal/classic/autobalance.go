@@ -63,7 +63,7 @@ func (g *Group) checkLoad(t *term, s kgox.Settings) error {
 	}
 	proposal, oversized := policy.Check(group)
 	for _, p := range oversized {
-		t.Emit(events.Event{Kind: events.Oversized, Topic: p.Topic, Partition: p.Partition,
+		t.Emit(events.Event{Kind: events.HotPartition, Topic: p.Topic, Partition: p.Partition,
 			Reason: "records arrive faster than its owner can handle them; spread the keys, speed up the handler, or use ByKey"})
 	}
 	if proposal == nil {

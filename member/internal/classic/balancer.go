@@ -145,7 +145,7 @@ func (g *Group) isElected() bool {
 func (g *Group) syncing() {
 	joined := g.events.Phase() == events.StateJoining
 	if !g.isElected() { // the new leader may start as soon as its own SyncGroup returns
-		g.endTerm(leadership.ErrSucceeded)
+		g.endTerm(leadership.ErrSuperseded)
 	}
 	if joined {
 		g.events.Emit(events.Event{Kind: events.Syncing, Reason: "another member was elected"})

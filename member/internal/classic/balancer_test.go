@@ -79,8 +79,8 @@ func TestATermEndsWhenTheMemberSyncsAsAFollower(t *testing.T) {
 	if l.join(); ctx.Err() != nil {
 		t.Errorf("got %v after JoinGroup, want the term to continue", context.Cause(ctx))
 	}
-	if l.RequestWritten(kmsg.SyncGroup, nil); !errors.Is(context.Cause(ctx), leadership.ErrSucceeded) {
-		t.Errorf("got %v after SyncGroup, want ErrSucceeded", context.Cause(ctx))
+	if l.RequestWritten(kmsg.SyncGroup, nil); !errors.Is(context.Cause(ctx), leadership.ErrSuperseded) {
+		t.Errorf("got %v after SyncGroup, want ErrSuperseded", context.Cause(ctx))
 	}
 }
 

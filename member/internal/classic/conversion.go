@@ -108,7 +108,7 @@ func (g *Group) probeOnce(client *kgo.Client, s kgox.Settings, probe int) bool {
 		g.endTerm(ErrLeaderless)
 		g.events.Emit(events.Event{Kind: events.Leaderless, Err: ErrLeaderless})
 	default:
-		g.events.Emit(events.Event{Kind: events.Led, Reason: "the group returned to the classic protocol"})
+		g.events.Emit(events.Event{Kind: events.LeaderRestored, Reason: "the group returned to the classic protocol"})
 	}
 	return is
 }

@@ -56,7 +56,7 @@ func (g *Group) synced(s syncResult) {
 
 	e := events.Event{Kind: events.Assigned, Protocol: s.protocol.Name, Assigned: owned, Data: s.Data, LeaderID: s.Leader, Reason: s.Reason}
 	if r == nil {
-		g.endTerm(leadership.ErrSucceeded)
+		g.endTerm(leadership.ErrSuperseded)
 	} else { // before Attach, only the rebalance knows this member's ID
 		info := r.Info()
 		e.Leader, e.LeaderID, e.Reason, e.Member, e.Generation = true, info.LeaderID, r.Reason(), info.LeaderID, info.Generation

@@ -127,8 +127,8 @@ func TestADrainCancelsAndThenAbandonsAHandler(t *testing.T) {
 				f.p.setPhase(draining, nil)
 				began := time.Now()
 				err := f.drain([]*partition{f.p}, ErrRevoked)
-				if took, canceled := time.Since(began), errors.Is(context.Cause(call), ErrRevoked); took != c.takes || canceled != c.canceled || !call.Halting.Load() {
-					t.Errorf("got %s, canceled %t, Halting %t; want %s, %t, true", took, canceled, call.Halting.Load(), c.takes, c.canceled)
+				if took, canceled := time.Since(began), errors.Is(context.Cause(call), ErrRevoked); took != c.takes || canceled != c.canceled || !call.Interrupted.Load() {
+					t.Errorf("got %s, canceled %t, Interrupted %t; want %s, %t, true", took, canceled, call.Interrupted.Load(), c.takes, c.canceled)
 				}
 				if got := f.eventsOf(events.Abandoned); errors.Is(err, ErrAbandoned) != c.abandoned || (len(got) == 1) != c.abandoned {
 					t.Errorf("got %v and events %v, want ErrAbandoned and one event: %t", err, got, c.abandoned)

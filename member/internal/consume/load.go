@@ -36,6 +36,6 @@ func (c *call) endTiming(err error) {
 	if err != nil || c.yielded {
 		result.Handled = c.result.Handled
 	}
-	result.Failed, result.Interrupted = err != nil, err != nil && c.Halting.Load()
+	result.Failed, result.Interrupted = err != nil, err != nil && c.Interrupted.Load()
 	c.timing.End(time.Now(), result)
 }

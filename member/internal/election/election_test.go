@@ -147,7 +147,7 @@ func TestATakeoverWaitsForLead(t *testing.T) {
 			}
 			within(t, "the term ended", from, a.ended(), 0, heartbeat)
 			within(t, "the successor began", a.ended(), b.began(), takes, takes+heartbeat)
-			a.wantResigned(t, leadership.ErrSucceeded)
+			a.wantResigned(t, leadership.ErrSuperseded)
 			wantLeader(t, b, a)
 		})
 	}

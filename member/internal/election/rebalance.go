@@ -247,9 +247,9 @@ func (e *Election) adopt(sent time.Time, joined *kmsg.JoinGroupResponse, verdict
 	case ballot.Begin:
 		e.workers.Go(func() { e.runTerm(term, v.Clean) })
 	case ballot.End:
-		term.Cancel(leadership.ErrSucceeded)
+		term.Cancel(leadership.ErrSuperseded)
 	case ballot.Yield:
-		term.Cancel(fmt.Errorf("%w: a candidate with a higher priority is taking over", leadership.ErrSucceeded))
+		term.Cancel(fmt.Errorf("%w: a candidate with a higher priority is taking over", leadership.ErrSuperseded))
 	}
 	return nil
 }

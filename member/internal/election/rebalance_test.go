@@ -144,7 +144,7 @@ func TestATermEndsIfTheVerdictDoesNotConfirmIt(t *testing.T) {
 			g.forgeVerdicts(func(string) []byte { return c.verdict })
 			a.setPriority(1)
 			pass(heartbeat)
-			a.wantResigned(t, leadership.ErrSucceeded)
+			a.wantResigned(t, leadership.ErrSuperseded)
 			if isolated := len(a.all(events.Isolated)) > 0; a.Leading() || a.last(events.Assigned).Leader || isolated != c.unreadable {
 				t.Errorf("got Leading() = %t, %+v and an Isolated event %t; want no leadership and %t", a.Leading(), a.last(events.Assigned), isolated, c.unreadable)
 			}

@@ -21,7 +21,7 @@ const maxLogged = 100
 // (KIP-394), so that one join logs one line.
 func (e *Event) level(twoStepJoin bool) slog.Level {
 	switch e.Kind {
-	case Isolated, Fallback, LeadFailed, LoadUnknown, Oversized, Lost, Leaderless, Abandoned, HandlerFailed,
+	case Isolated, Fallback, LeadFailed, LoadUnknown, HotPartition, Lost, Leaderless, Abandoned, HandlerFailed,
 		Skipped, DeadLettered, PartitionStopped, Stalled, Blocked, Fenced, CommitFailed,
 		FetchFailed, ProduceFailed, OutOfRange, Recreated, Waiting, Unattached, DataDropped, DeadLetterTopic, RetryTopic:
 		return slog.LevelWarn

@@ -80,7 +80,7 @@ func (m machine) after(kind Kind, leader bool) machine {
 			m.phase = StateLeaderless
 		}
 		m.resign()
-	case Led:
+	case LeaderRestored:
 		m.serverSide = false
 		if m.phase == StateLeaderless {
 			m.phase = StateFollowing

@@ -11,7 +11,7 @@ import (
 
 var stateKinds = []Kind{
 	Joining, Syncing, Elected, Isolated, Vetoed, Fallback, Planned, Assigned,
-	Leading, LeadFailed, LeadDone, LoadUnknown, Resigned, LeadReturned, Leaderless, Led, Lost, Unattached, Closed,
+	Leading, LeadFailed, LeadDone, LoadUnknown, Resigned, LeadReturned, Leaderless, LeaderRestored, Lost, Unattached, Closed,
 }
 
 // For any order of events, every state change is in the table, and every entry of the table occurs.
@@ -80,7 +80,7 @@ func TestTypicalEventSequences(t *testing.T) {
 			[]State{StateSyncing, StateFollowing, StateLeading, StateLeading, StateLeading, StateLeading}},
 		{"a fenced leader whose Lead is slow to return", []Kind{Elected, Assigned, Leading, Resigned, Lost, LeadReturned, Joining},
 			[]State{StateSyncing, StateFollowing, StateLeading, StateResigning, StateResigning, StateFenced, StateJoining}},
-		{"server-side assignment and back", []Kind{Syncing, Assigned, Leaderless, Joining, Syncing, Assigned, Led},
+		{"server-side assignment and back", []Kind{Syncing, Assigned, Leaderless, Joining, Syncing, Assigned, LeaderRestored},
 			[]State{StateSyncing, StateFollowing, StateLeaderless, StateJoining, StateSyncing, StateLeaderless, StateFollowing}},
 		{"a member that is closed", []Kind{Syncing, Assigned, Closed, Joining, Lost},
 			[]State{StateSyncing, StateFollowing, StateClosed, StateClosed, StateClosed}},

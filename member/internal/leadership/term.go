@@ -19,8 +19,8 @@ import (
 )
 
 var (
-	// ErrSucceeded is member.ErrSucceeded.
-	ErrSucceeded = errors.New("the group has another leader, or none")
+	// ErrSuperseded is member.ErrSuperseded.
+	ErrSuperseded = errors.New("the group has another leader, or none")
 	// ErrDone is member.ErrTermDone.
 	ErrDone = errors.New("the work is done for this term")
 

@@ -19,7 +19,7 @@ var ErrVeto = errors.New("the plan was vetoed")
 // A WeightsFunc returns partition weights by topic.
 type WeightsFunc = func(context.Context, []assign.Topic) (map[string][]float64, error)
 
-// A Proposal is a member.Round.
+// A Proposal is a member.Rebalance.
 type Proposal struct {
 	Group       string
 	Generation  int32

@@ -139,7 +139,7 @@ func (e *Engine) lead(ctx context.Context, p *participant, term member.Term) err
 			e.emitLocked(AboutLead, text)
 		}
 	}
-	report(true, fmt.Sprintf("Lead starts on %s with fencing token %d.", p.name, term.Fence().Number))
+	report(true, fmt.Sprintf("Lead starts on %s with fencing token %d.", p.name, term.FencingToken().Number))
 	<-ctx.Done()
 	report(false, fmt.Sprintf("Lead stops on %s: %v.", p.name, context.Cause(ctx)))
 	return nil

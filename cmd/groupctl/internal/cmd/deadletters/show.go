@@ -29,7 +29,7 @@ type shownRecords struct {
 
 // shownRecord is a dead-letter record with its sizes and optional payload.
 type shownRecord struct {
-	deadletters.Letter
+	deadletters.Record
 	KeyBytes   int `json:"keyBytes"`
 	ValueBytes int `json:"valueBytes"`
 	// Payload is nil without --payload.
@@ -68,8 +68,8 @@ func contentOf(value []byte) *content {
 	return &content{Text: &text}
 }
 
-func show(letter deadletters.Letter, withPayload bool) shownRecord {
-	shown := shownRecord{Letter: letter, KeyBytes: len(letter.Record.Key), ValueBytes: len(letter.Record.Value)}
+func show(letter deadletters.Record, withPayload bool) shownRecord {
+	shown := shownRecord{Record: letter, KeyBytes: len(letter.Record.Key), ValueBytes: len(letter.Record.Value)}
 	if withPayload {
 		shown.Payload = &contents{Key: contentOf(letter.Record.Key), Value: contentOf(letter.Record.Value), Headers: []header{}, StackTrace: letter.StackTrace()}
 		for _, h := range letter.Headers() {

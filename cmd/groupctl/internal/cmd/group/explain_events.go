@@ -53,5 +53,5 @@ func (f *eventFiles) readFile(ctx context.Context, path, group string, since tim
 		return explain.Heard{}, err
 	}
 	defer file.Close()
-	return explain.ReadSaid(file, group, since)
+	return explain.ReadMemberEvents(file, group, since)
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/groupkit/groupkit/inspect/watch"
 )
 
-// Said is an event logged by a member, or by a client that has not joined yet. Its JSON encoding is
-// a valid line for [ReadSaid].
-type Said struct {
+// MemberEvent is an event logged by a member, or by a client that has not joined yet. Its JSON encoding is
+// a valid line for [ReadMemberEvents].
+type MemberEvent struct {
 	// Member is the member's ID, empty if it has none yet.
 	Member string `json:"member,omitempty"`
 	// Instance, ClientID and Host further identify the member.
@@ -42,11 +42,11 @@ type Said struct {
 	SessionTimeout   watch.Millis `json:"sessionTimeoutMs,omitempty"`
 	RebalanceTimeout watch.Millis `json:"rebalanceTimeoutMs,omitempty"`
 	// Causes are the reasons for a rebalance, as the group leader logged them.
-	Causes []SaidCause `json:"causes,omitempty"`
+	Causes []MemberEventCause `json:"causes,omitempty"`
 }
 
-// SaidCause is one reason for a rebalance, like member.Cause.
-type SaidCause struct {
+// MemberEventCause is one reason for a rebalance, like member.Cause.
+type MemberEventCause struct {
 	Kind   string `json:"kind"`
 	Member string `json:"member,omitempty"`
 	Topic  string `json:"topic,omitempty"`
@@ -54,7 +54,7 @@ type SaidCause struct {
 }
 
 // String describes the cause in a few words.
-func (c SaidCause) String() string {
+func (c MemberEventCause) String() string {
 	words := c.Kind
 	if subject := cmp.Or(c.Member, c.Topic); subject != "" {
 		words += fmt.Sprintf(" %q", subject)
@@ -88,7 +88,7 @@ func hasMembershipError(text string) bool {
 
 // nameByID sets the client ID from the member ID if the event names neither client nor
 // instance.
-func (s *Said) nameByID() {
+func (s *MemberEvent) nameByID() {
 	if s.ClientID == "" && s.Instance == "" {
 		s.ClientID = nameIn(s.Member)
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
-// Letter is a dead-letter record: a copy of a record that a group failed to process.
-type Letter struct {
+// Record is a dead-letter record: a copy of a record that a group failed to process.
+type Record struct {
 	// Partition and Offset are its position in the dead-letter topic.
 	Partition int32 `json:"partition"`
 	Offset    int64 `json:"offset"`
@@ -51,8 +51,8 @@ type Origin struct {
 
 // Read parses the headers that groupkit, Spring Kafka, Kafka Connect or Kafka Streams added to a
 // dead-letter record. If the record was dead-lettered several times, the latest headers apply.
-func Read(r *kgo.Record) Letter {
-	letter := Letter{Partition: r.Partition, Offset: r.Offset, Written: timeOrNil(r.Timestamp.UnixMilli()), Record: r, format: formatOf(r)}
+func Read(r *kgo.Record) Record {
+	letter := Record{Partition: r.Partition, Offset: r.Offset, Written: timeOrNil(r.Timestamp.UnixMilli()), Record: r, format: formatOf(r)}
 	switch letter.format {
 	case ordinary, groupkit:
 		letter.readGroupkit()
@@ -71,7 +71,7 @@ func Read(r *kgo.Record) Letter {
 
 // readReplay sets Replays, and restores the origin from before the first
 // replay.
-func (l *Letter) readReplay() {
+func (l *Record) readReplay() {
 	replay, ok := memberbytes.ReadReplay(l.Record.Headers)
 	if !ok || l.Origin == nil {
 		return
@@ -124,7 +124,7 @@ func timeOrNil(millis int64) *time.Time {
 }
 
 // Headers returns the headers that the record had before it was dead-lettered.
-func (l *Letter) Headers() []kgo.RecordHeader {
+func (l *Record) Headers() []kgo.RecordHeader {
 	var own []kgo.RecordHeader
 	for _, h := range l.Record.Headers {
 		switch {
@@ -142,10 +142,10 @@ func (l *Letter) Headers() []kgo.RecordHeader {
 }
 
 // StackTrace returns the stack trace of a Java exception, or "" if it is not in the headers.
-func (l *Letter) StackTrace() string { return validText(string(l.trace)) }
+func (l *Record) StackTrace() string { return validText(string(l.trace)) }
 
 // detached returns a copy that does not keep the rest of the record's batch in memory.
-func (l *Letter) detached() Letter {
+func (l *Record) detached() Record {
 	r := *l.Record
 	r.Key, r.Value, r.Headers = bytes.Clone(r.Key), bytes.Clone(r.Value), slices.Clone(r.Headers)
 	for i, h := range r.Headers {

@@ -6,10 +6,10 @@ import (
 	"github.com/groupkit/groupkit/member/internal/planner"
 )
 
-// A Round is the argument of [HooksConfig.OnPlan]. It describes one rebalance:
+// A Rebalance is the argument of [HooksConfig.OnPlan]. It describes one rebalance:
 // the group, and the plan that the assignor proposes. It is a deep copy, which
 // OnPlan may modify or keep. Only the plan that OnPlan returns has an effect.
-type Round struct {
+type Rebalance struct {
 	Group      string // the group ID
 	Generation int32  // the generation that the plan is for
 	Leader     string // this member's ID
@@ -34,7 +34,7 @@ type Round struct {
 	Causes []Cause
 
 	// Isolated lists the IDs of members with unreadable metadata. They are not
-	// in Round.Problem, and cannot be assigned partitions.
+	// in Rebalance.Problem, and cannot be assigned partitions.
 	Isolated []string
 
 	// Proposed is the plan that the assignor returned, and Stats describes its
@@ -49,8 +49,8 @@ type Round struct {
 	PreviousMembers []assign.Member
 }
 
-func newRound(p planner.Proposal) Round {
-	return Round{
+func newRebalance(p planner.Proposal) Rebalance {
+	return Rebalance{
 		Group: p.Group, Generation: p.Generation, Leader: p.Leader, Protocol: p.Protocol, Cooperative: p.Cooperative,
 		Problem: p.Problem, Held: p.Held, Causes: newCauses(p.Causes), Isolated: p.Isolated,
 		Proposed: p.Proposed, Stats: p.Stats, Previous: p.Previous, PreviousMembers: p.PreviousMembers,

@@ -1,0 +1,6 @@
+package deadletters
+
+// Letter is [Record].
+//
+// Deprecated: Use [Record].
+type Letter = Record
