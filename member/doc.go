@@ -1,7 +1,43 @@
-// Package member runs Kafka consumer group members on franz-go (kgo), with
-// custom assignors, a leader hook and at-least-once record processing.
+// Package member runs Kafka consumer group members on franz-go (kgo). Write
+// your own partition assignor, run code on the group leader, and process
+// records at least once:
 //
-// It has four entry points, and each can be used alone:
+//	m, err := member.New(member.Config{
+//		Group:       "billing",
+//		Topics:      []string{"orders"},
+//		AutoBalance: true,
+//		HandOver:    true,
+//		Client:      []kgo.Opt{kgo.SeedBrokers("localhost:9092")},
+//	})
+//	if err != nil {
+//		return err
+//	}
+//	return m.RunUntil(ctx, member.Each(process))
+//
+// # Features
+//
+// Each of these features has an example below.
+//
+//   - Balancing by load: [Config.AutoBalance] assigns partitions by measured
+//     load, so that hot partitions or a slow machine do not leave one member
+//     behind. [Member.Load] reports the measurements, for example to an autoscaler.
+//   - Warm handover: with [Config.WarmUp], a member loads a partition's state
+//     before the partition moves to it.
+//   - Graceful deploys: with [Config.HandOver], a member that shuts down keeps
+//     consuming each partition until that partition moves.
+//   - Fenced leadership: [HooksConfig.Lead] runs on one member at a time, under
+//     a lease and with a [FencingToken].
+//   - Custom assignors: [HooksConfig.Protocols] takes plain functions, with a
+//     fallback if they fail.
+//   - Retries and dead-letter topics: see [Config.RetryDelays] and
+//     [DeadLetterPermanent].
+//   - Ordering by key: [ByKey] handles the keys of a partition concurrently.
+//   - Batching: [Config.MaxBatch] and [Config.BatchWait] size the batches for a
+//     bulk write.
+//
+// # Entry points
+//
+// There are four entry points, and each can be used alone:
 //
 //   - [Member] is a complete consumer: it polls, calls your handler and
 //     commits. It supports the classic protocol and server-side assignment
@@ -94,7 +130,8 @@
 // Its term as leader starts when the group adopts its first plan.
 // [HooksConfig].Lead runs during the term, on one member at a time. If Lead
 // returns or panics during the term, it is restarted with backoff, unless it
-// returns [ErrTermDone].
+// returns [ErrTermDone]. Lead runs nowhere while another Kafka client leads the
+// group; [Elect] does not depend on the group's other members.
 //
 // A lease is the period for which a member can be sure that the coordinator has
 // not replaced it. Each heartbeat that the coordinator acknowledges renews the
