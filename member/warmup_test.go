@@ -165,7 +165,7 @@ func TestAVetoCancelsAWarmUpAndReplanRestartsIt(t *testing.T) {
 		kafka.CreateTopic("t", 6)
 		store, cfg := newCountStore(t, slowOpen), warmConfig()
 		var frozen atomic.Bool
-		cfg.OnPlan = func(_ context.Context, round member.Round) (assign.Plan, error) {
+		cfg.OnPlan = func(_ context.Context, round member.Rebalance) (assign.Plan, error) {
 			if frozen.Load() {
 				return assign.Plan{}, member.ErrVeto
 			}
