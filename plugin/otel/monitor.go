@@ -128,7 +128,7 @@ func recordAttrs(r *kgo.Record) (attrs []attribute.KeyValue) {
 
 // finish records a call's outcome in the span, and ends the span unless a retry continues it.
 func finish(span trace.Span, returned time.Time, call member.HandlerCall) {
-	failed := call.Err != nil && !errors.Is(call.Err, member.ErrHalted)
+	failed := call.Err != nil && !errors.Is(call.Err, member.ErrInterrupted)
 	err := call.Err
 	if failed && !utf8.ValidString(err.Error()) {
 		// Errors may quote records, and one invalid string makes OTLP drop a whole batch of spans.

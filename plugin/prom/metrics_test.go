@@ -171,7 +171,7 @@ func TestAServerSideGroupHasNoLeader(t *testing.T) {
 		awaitSeries(t, scraper, append(state(member.StateLeaderless), `groupkit_leader{group="g"} 0`, `groupkit_term{group="g"} 0`,
 			`groupkit_events_total{group="g",kind="leaderless"} 1`, `groupkit_terms_total{group="g"} 1`)...)
 
-		metrics.Observe(member.Event{Kind: member.EventLed, From: member.StateLeaderless, State: member.StateFollowing})
+		metrics.Observe(member.Event{Kind: member.EventLeaderRestored, From: member.StateLeaderless, State: member.StateFollowing})
 		awaitSeries(t, scraper, append(state(member.StateFollowing), `groupkit_leader{group="g"} 0`)...)
 	})
 }
