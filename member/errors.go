@@ -82,6 +82,12 @@ var ErrRevoked = consume.ErrRevoked
 // may overlap with the partition's next owner.
 var ErrAbandoned = consume.ErrAbandoned
 
+// ErrUncommitted is returned by [Member.Close], [Member.Leave] and
+// [Member.RunUntil] if the offsets of handled records could not be committed
+// within [Config.StopTimeout]. It wraps the error of the last commit. No record
+// is lost, but the partitions' next owners handle those records again.
+var ErrUncommitted = consume.ErrUncommitted
+
 // ErrInterrupted is the error that a handler should return when it stops early
 // because [Interrupted] reported true. It does not count as a failure.
 var ErrInterrupted = consume.ErrInterrupted

@@ -10,27 +10,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/testutil/greynet"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member"
 )
 
-// A metadataFault is how brokers respond to Metadata requests, given the response from before the topic grew.
-type metadataFault func(cluster *kafkatest.Cluster, old kmsg.MetadataResponse) *kmsg.MetadataResponse
+// metadataFaults are how brokers respond to Metadata requests. Each returns the response from before the topic grew.
+var metadataFaults = map[string]metadataFault{"stale": {}, "error": {failure: kerr.LeaderNotAvailable}, "slow": {delay: 2 * time.Second}}
 
-var metadataFaults = map[string]metadataFault{
-	"stale": func(_ *kafkatest.Cluster, old kmsg.MetadataResponse) *kmsg.MetadataResponse { return &old },
-	"error": func(_ *kafkatest.Cluster, old kmsg.MetadataResponse) *kmsg.MetadataResponse {
-		old.Topics = []kmsg.MetadataResponseTopic{{Topic: old.Topics[0].Topic, ErrorCode: kerr.LeaderNotAvailable.Code}}
-		return &old
-	},
-	"slow": func(cluster *kafkatest.Cluster, old kmsg.MetadataResponse) *kmsg.MetadataResponse {
-		cluster.SleepControl(func() { time.Sleep(2 * time.Second) })
-		return &old
-	},
+type metadataFault struct {
+	failure *kerr.Error
+	delay   time.Duration
 }
 
-// growTopic grows "t" to 6 partitions. The fault applies while the result is true.
-func growTopic(t *testing.T, cluster *kafkatest.Cluster, fault metadataFault) *atomic.Bool {
+// growTopic grows "t" to 6 partitions. The fault applies while the result is true, and its delay only on link.
+func growTopic(t *testing.T, cluster *kafkatest.Cluster, link *greynet.Link, fault metadataFault) *atomic.Bool {
 	t.Helper()
 	client := cluster.NewClient(t)
 	old, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), client)
@@ -46,7 +40,16 @@ func growTopic(t *testing.T, cluster *kafkatest.Cluster, fault metadataFault) *a
 		if !on.Load() {
 			return nil, nil, false
 		}
-		return fault(cluster, *old), nil, true
+		resp := *old
+		if fault.failure != nil {
+			resp.Topics = []kmsg.MetadataResponseTopic{{Topic: old.Topics[0].Topic, ErrorCode: fault.failure.Code}}
+		}
+		return &resp, nil, true
+	})
+	link.OnRequest(func(_ *greynet.Conn, key kmsg.Key) {
+		if key == kmsg.Metadata && on.Load() {
+			time.Sleep(fault.delay)
+		}
 	})
 	return on
 }
@@ -68,11 +71,12 @@ func TestANewLeaderKeepsPartitionsBeyondAStaleCount(t *testing.T) {
 				draining := member.HooksConfig{Traits: member.Traits{Draining: true}}
 				first := startMember(t, cluster, draining)
 				eventually(t, "the first member leads", first.hooks.Leading)
-				successor := startMember(t, cluster, draining)
+				link := cluster.NewLink(t)
+				successor := startMember(t, cluster, draining, kgo.Dialer(link.Dial))
 				time.Sleep(5 * time.Second)
-				owner := startMember(t, cluster, member.HooksConfig{})
+				owner := startMember(t, cluster, member.HooksConfig{}, kgo.Dialer(link.Dial))
 				time.Sleep(5 * time.Second)
-				faulty := growTopic(t, cluster, fault)
+				faulty := growTopic(t, cluster, link, fault)
 				first.hooks.Replan("test")
 				eventually(t, "one member has 6 partitions", func() bool { return partitionsOf(owner) == 6 })
 				time.Sleep(5 * time.Second)
@@ -100,9 +104,10 @@ func TestALeaderRechecksACountThatItCouldNotGet(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
 				cluster := fakeCluster(t, 4)
-				leader := startMember(t, cluster, member.HooksConfig{PlanTimeout: 4 * time.Second})
+				link := cluster.NewLink(t)
+				leader := startMember(t, cluster, member.HooksConfig{PlanTimeout: 4 * time.Second}, kgo.Dialer(link.Dial))
 				eventually(t, "the member leads", leader.hooks.Leading)
-				faulty := growTopic(t, cluster, metadataFaults[name])
+				faulty := growTopic(t, cluster, link, metadataFaults[name])
 				faulty.Store(true)
 				leader.hooks.Replan("test")
 				eventually(t, "the rebalance ends", func() bool { return len(leader.all(member.EventAssigned)) == 2 })

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/classic"
 	"github.com/groupkit/groupkit/member/internal/commit"
 	"github.com/groupkit/groupkit/member/internal/consume"
@@ -17,6 +18,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/session"
 	"github.com/groupkit/groupkit/member/internal/shutdown"
 	"github.com/groupkit/groupkit/member/internal/warmup"
+	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // A Member is a consumer group member with at-least-once delivery: it commits
@@ -33,6 +35,7 @@ type Member struct {
 	// The components; docs/architecture.md shows how they relate.
 	events   *events.Emitter
 	budget   *shutdown.Budget
+	channel  *channel.Channel
 	session  *session.Session
 	group    *classic.Group     // nil with ConsumerProtocol
 	handover *handover.Handover // likewise
@@ -46,12 +49,14 @@ type Member struct {
 
 	background     sync.WaitGroup
 	stopBackground context.CancelFunc
+	callbacks      xsync.Mutex // held during the partition callbacks
 	leaveOnce      sync.Once
 	finished       chan struct{} // closed when the member is closed
 
 	mu              sync.Mutex
 	closed          bool
 	fatal           error // why no run can continue
+	uncommitted     error // for Close to return
 	releaseInstance bool  // a static member leaves its group too
 }
 

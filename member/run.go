@@ -33,9 +33,10 @@ import (
 // [Config.StopTimeout]. If a handler ignores the cancellation and is still
 // running, Run returns [ErrAbandoned].
 //
-// Handled records are committed before Run returns. Records that were fetched
-// but not handled go to the next Run, or to the partition's next owner. The
-// member stays in the group until Close.
+// Run commits the handled records before it returns; if that fails, the next
+// Run or Close tries again. Records that were fetched but not handled go to the
+// next Run, or to the partition's next owner. The member stays in the group
+// until Close.
 func (m *Member) Run(ctx context.Context, handle Handler) error {
 	work, err := handle.work()
 	if err != nil {
@@ -63,8 +64,9 @@ func (m *Member) Run(ctx context.Context, handle Handler) error {
 // values of ctx but not its cancellation; the shutdown cancels them only after
 // Config.DrainTimeout.
 //
-// RunUntil returns nil if ctx was canceled or the member was closed, and all
-// handlers have returned. Otherwise it returns the same errors as [Member.Run].
+// RunUntil returns nil if ctx was canceled or the member was closed, all
+// handlers have returned, and their records are committed. Otherwise it returns
+// [ErrUncommitted] or the same errors as [Member.Run].
 // It always closes the member, unless it fails because another Run is active.
 // If [HooksConfig.Lead] ignores its cancellation, RunUntil returns an error
 // that says so. Exit the process then, because the member stays in the group
@@ -222,6 +224,9 @@ func (m *Member) clientClosed() error {
 // With [Hold], the leader can delay the reassignment even if the member has
 // left.
 //
+// Close returns [ErrUncommitted] if it cannot commit the handled records of a
+// partition that the member still owns. The member is closed nevertheless.
+//
 // If ctx is canceled first, Close returns its error and continues in the
 // background. The member stays in the group until Lead has returned, so exit
 // the process if Lead may hang. Close may be called more than once.
@@ -236,7 +241,9 @@ func (m *Member) close(ctx context.Context, releaseInstance bool) error {
 	m.beginClose(releaseInstance)
 	select {
 	case <-m.finished:
-		return nil
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		return m.uncommitted
 	case <-ctx.Done():
 		what := "the member is still closing in the background"
 		if m.group != nil && m.group.LeadRunning() {
@@ -286,7 +293,7 @@ func (m *Member) leave() {
 		m.mu.Lock()
 		releaseInstance := m.releaseInstance
 		m.mu.Unlock()
-		m.session.Leave(m.budget.ForLeave(), releaseInstance)
+		m.session.Leave(m.budget.ForLeave(), releaseInstance, m.revokeAll)
 	})
 }
 

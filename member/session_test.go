@@ -181,7 +181,7 @@ func TestHandlersAreCanceledBeforeAMemberThatDoesNotSyncIsEvicted(t *testing.T) 
 	})
 }
 
-// The member checks that the group is loaded with an OffsetFetch for no topic, which other broker
+// The member probes the group with an OffsetFetch for no topic, which other broker
 // implementations may reject. Handlers and Lead must still start.
 func TestAMemberWorksIfTheCoordinatorRejectsTheProbe(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
@@ -204,7 +204,9 @@ func TestAMemberWorksIfTheCoordinatorRejectsTheProbe(t *testing.T) {
 		})
 		lead := func(ctx context.Context, _ member.Term) error { terms.Add(1); <-ctx.Done(); return nil }
 		m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}, HooksConfig: member.HooksConfig{Lead: lead}}, ignore)
-		time.Sleep(time.Minute)
+		time.Sleep(30 * time.Second)
+		kafka.Start(member.Config{Group: "g", Topics: []string{"t"}}, ignore)
+		time.Sleep(30 * time.Second)
 		if rejected.Load() == 0 {
 			t.Error("the coordinator got no probe, want at least one")
 		}

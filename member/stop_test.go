@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/testutil/greynet"
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
 )
@@ -59,8 +62,9 @@ func TestAMemberHasStoppedAfter25SecondsWhateverBrokersDo(t *testing.T) {
 					begin(kafka)
 					time.Sleep(2 * time.Second)
 					began := time.Now()
-					if err := m.Stop(); err != nil {
-						t.Errorf("RunUntil returned %v, want nil", err)
+					want := map[string]error{"hang": member.ErrUncommitted, "refuse": member.ErrUncommitted}[fault]
+					if err := m.Stop(); !errors.Is(err, want) {
+						t.Errorf("RunUntil returned %v, want %v", err, want)
 					}
 					took := time.Since(began)
 					t.Logf("from the signal to the end of the shutdown: %s", took)
@@ -74,6 +78,36 @@ func TestAMemberHasStoppedAfter25SecondsWhateverBrokersDo(t *testing.T) {
 			})
 		}
 	}
+}
+
+// One member has crashed and another joins, so the rebalance waits for a session of 45 s.
+func TestAShutdownCommitsAndLeavesWhileARebalanceWaits(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 2)
+		cfg := member.Config{Group: "g", Topics: []string{"t"}, CommitInterval: time.Minute}
+		m, crashing := kafka.Start(cfg, ignore), cfg
+		link := greynet.Over(kgox.ValueOf[kgox.DialFunc](kgox.Find(kafka.Client(), "Dialer"), kgo.Dialer))
+		crashing.Client = []kgo.Opt{kgo.Dialer(link.Dial)}
+		defer func(m *membertest.Member) { _ = m.Stop() }(kafka.Start(crashing, ignore))
+		time.Sleep(10 * time.Second)
+		link.Close()
+		kafka.Start(cfg, ignore)
+		for range 10 {
+			kafka.ProduceRecords(&kgo.Record{Topic: "t"}, &kgo.Record{Topic: "t", Partition: 1})
+			time.Sleep(time.Second)
+		}
+		began, owned := time.Now(), m.Partitions()
+		if err := m.Stop(); err != nil || time.Since(began) > 2*time.Second {
+			t.Errorf("RunUntil returned %v after %s, want nil within 2s", err, time.Since(began))
+		}
+		if got := kafka.Committed("g", "t")[owned[0].Partition]; got != 10 || owned[0].Committed == 10 {
+			t.Errorf("committed %d, and %d before the shutdown; want 10, and less", got, owned[0].Committed)
+		}
+		lost := slices.ContainsFunc(m.Events(), func(e member.Event) bool { return e.Kind == member.EventLost })
+		if members := len(kafka.Fake().GroupInfo("g").Members); members != 2 || lost {
+			t.Errorf("got %d members, and a Lost event: %t; want 2 and false", members, lost)
+		}
+	})
 }
 
 // A handler that ignores its context does not prolong the shutdown either.
@@ -208,8 +242,8 @@ func TestAMemberHasStoppedAfter25SecondsWhateverItProduced(t *testing.T) {
 				time.Sleep(2 * time.Second)
 				began := time.Now()
 				err := m.Stop()
-				if took := time.Since(began); took > 25*time.Second || err != nil {
-					t.Errorf("the shutdown took %s and RunUntil returned %v, want at most 25s and nil", took, err)
+				if took := time.Since(began); took > 25*time.Second || !errors.Is(err, member.ErrUncommitted) {
+					t.Errorf("the shutdown took %s and RunUntil returned %v, want at most 25s and ErrUncommitted", took, err)
 				}
 			})
 		})

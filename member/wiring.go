@@ -1,6 +1,7 @@
 package member
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member/internal/autobalance"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/classic"
 	"github.com/groupkit/groupkit/member/internal/commit"
 	"github.com/groupkit/groupkit/member/internal/consume"
@@ -65,8 +67,9 @@ func New(cfg Config) (*Member, error) {
 // wireMembership creates the components that the client's options refer to.
 func (m *Member) wireMembership(bypasses *commit.BypassWatch) {
 	cfg := &m.cfg
+	m.channel = channel.New(channel.Config{Tapped: true, Prepared: []channel.Purpose{channel.Lease, channel.General}})
 	membership := session.Config{
-		Group: cfg.Group, Topics: cfg.Topics, RangeAssignor: len(cfg.RetryDelays) > 0, Ready: m.ready,
+		Channel: m.channel, Group: cfg.Group, Topics: cfg.Topics, RangeAssignor: len(cfg.RetryDelays) > 0, Ready: m.ready,
 		Suspended:  func(cause error) { m.consumer.Suspend(cause) },
 		Resumed:    func() { m.consumer.Wake() },
 		Duplicate:  m.fenced,
@@ -81,6 +84,8 @@ func (m *Member) wireMembership(bypasses *commit.BypassWatch) {
 			Refused: func() map[string][]int32 { return m.consumer.Refused() },
 		})
 		owner := &classic.Owner{
+			Channel:   m.channel,
+			Leaving:   func() bool { return m.session.Leaving() },
 			Ready:     m.ready,
 			Evicted:   func(cause error) { m.session.End(cause) },
 			CheckSync: func() error { return m.session.CheckSync() },
@@ -119,6 +124,8 @@ func (m *Member) clientOptions(hooks *consume.Hooks, strays *commit.StrayWatch, 
 	callback := func(f func(map[string][]int32)) func(context.Context, *kgo.Client, map[string][]int32) {
 		return func(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
 			if m.await() {
+				m.callbacks.Lock()
+				defer m.callbacks.Unlock()
 				f(partitions)
 			}
 		}
@@ -152,12 +159,14 @@ func (m *Member) wireConsumer(client *kgo.Client, hooks *consume.Hooks, strays *
 		return err
 	}
 
-	starts := start.New(client, cfg.Topics, cfg.OnOutOfRange == OutOfRangeReset)
+	starts := start.New(m.channel, cfg.Topics, cfg.OnOutOfRange == OutOfRangeReset)
 	writer := retry.NewWriter(*cfg.retries(), client, m.events, cfg.Logger)
 	committing := commit.Config{
-		Client: client, Interval: cfg.CommitInterval, Renew: cfg.GroupProtocol == ConsumerProtocol, Classic: m.group != nil,
+		Channel: m.channel, Interval: cfg.CommitInterval, Renew: cfg.GroupProtocol == ConsumerProtocol, Classic: m.group != nil,
 		Partitions: func() []commit.Partition { return m.consumer.Committable() },
 		Suspended:  func() error { _, suspended := m.session.Lease(); return suspended },
+		Leased:     func() bool { return m.session.Status().Lease > 0 },
+		Rejoining:  m.session.Rejoining,
 		Annotate:   starts.Annotate,
 		Strays:     strays, Bypasses: bypasses, Budget: m.budget, Events: m.events, Logger: cfg.Logger,
 	}
@@ -167,7 +176,7 @@ func (m *Member) wireConsumer(client *kgo.Client, hooks *consume.Hooks, strays *
 	m.commits = commit.New(committing)
 	m.consumer = consume.New(consume.Config{
 		Options: cfg.consumeOptions(drainTimeout),
-		Client:  client, Hooks: hooks, Session: m.session, Commits: m.commits, Starts: starts, Writer: writer, Meter: m.meter,
+		Client:  client, Channel: m.channel, Hooks: hooks, Session: m.session, Commits: m.commits, Starts: starts, Writer: writer, Meter: m.meter,
 		Budget: m.budget, Events: m.events, Logger: cfg.Logger,
 		RefusedChanged: func(now bool) {
 			if m.handover != nil {
@@ -218,9 +227,26 @@ func (m *Member) assigned(added map[string][]int32) {
 }
 
 func (m *Member) revoked(partitions map[string][]int32) {
-	if m.consumer.Revoke(partitions) && m.handover != nil {
+	emptied, uncommitted := m.consumer.Revoke(partitions)
+	if emptied && m.handover != nil {
 		m.handover.Emptied()
 	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.closed || m.fatal != nil {
+		m.uncommitted = cmp.Or(m.uncommitted, uncommitted)
+	}
+}
+
+// revokeAll revokes the partitions that kgo has not, because it is waiting for a rebalance.
+func (m *Member) revokeAll() {
+	m.callbacks.Lock()
+	defer m.callbacks.Unlock()
+	owned := make(map[string][]int32)
+	for _, t := range m.consumer.Owned() {
+		owned[t.Topic] = t.Partitions
+	}
+	m.revoked(owned)
 }
 
 func (m *Member) lost(partitions map[string][]int32) {

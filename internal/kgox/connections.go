@@ -18,9 +18,15 @@ var errAbandoned = fmt.Errorf("the broker does not respond and is no longer the 
 // and gives up, but a TCP proxy whose broker is restarting closes connections too.
 var errPeerClosed = fmt.Errorf("EOF: the broker or a proxy closed the connection: %w", net.ErrClosed)
 
-// connections are a client's connections by broker address, so that those to a broker that hangs
+// After failed dials, the next one to that address waits between these bounds.
+const (
+	minRedial = 50 * time.Millisecond
+	maxRedial = time.Second
+)
+
+// Connections are a client's connections by broker address, so that those to a broker that hangs
 // can be closed. The zero value is ready to use.
-type connections struct {
+type Connections struct {
 	// retriesEOF reports whether the client's settings are known to work; nil for never. Unlike
 	// kgo.AlwaysRetryEOF, it lets wrong settings fail at once and with kgo's advice.
 	retriesEOF func() bool
@@ -33,10 +39,14 @@ type brokerAddress struct {
 	ctx          context.Context // canceled when the address is abandoned
 	cancel       context.CancelFunc
 	refusedUntil time.Time
+
+	failure  error // of the last dial
+	redial   time.Duration
+	redialAt time.Time
 }
 
 // use returns the context of a new connection to address.
-func (c *connections) use(address string) context.Context {
+func (c *Connections) use(address string) context.Context {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	a := c.addresses[address]
@@ -51,8 +61,8 @@ func (c *connections) use(address string) context.Context {
 	return a.ctx
 }
 
-// abandon closes the connections to address, and refuses new ones for the given time.
-func (c *connections) abandon(address string, refuse time.Duration) {
+// Abandon closes the connections to address, and refuses new ones for the given time.
+func (c *Connections) Abandon(address string, refuse time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if a := c.addresses[address]; a != nil {
@@ -61,16 +71,47 @@ func (c *connections) abandon(address string, refuse time.Duration) {
 	}
 }
 
-// refuses reports whether new connections to address are refused.
-func (c *connections) refuses(address string) bool {
+// Refuses reports whether new connections to address are refused.
+func (c *Connections) Refuses(address string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	a := c.addresses[address]
 	return a != nil && time.Now().Before(a.refusedUntil)
 }
 
-// track returns a dialer whose connections abandon can close.
-func (c *connections) track(dial DialFunc) DialFunc {
+// MemberDialer is like Dialer, and also makes kgo retry refused and closed connections while inGroup
+// returns true. Call it before the client is created.
+func (c *Connections) MemberDialer(dial DialFunc, inGroup func() bool) DialFunc {
+	c.retriesEOF = inGroup
+	return c.Dialer(RetryingDialer(c.paced(dial, inGroup), inGroup))
+}
+
+// paced returns a dialer that repeats the error of a recent dial to the same address. Each of kgo's
+// requests retries on its own, so together they would dial many times a second.
+func (c *Connections) paced(dial DialFunc, enabled func() bool) DialFunc {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		c.mu.Lock()
+		a := c.addresses[address] // Dialer has added it
+		failure, recent := a.failure, time.Now().Before(a.redialAt)
+		c.mu.Unlock()
+		if recent && enabled() {
+			return nil, failure
+		}
+		conn, err := dial(ctx, network, address)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if err == nil {
+			a.redial, a.redialAt = 0, time.Time{}
+		} else if ctx.Err() == nil {
+			a.failure, a.redial = err, min(max(2*a.redial, minRedial), maxRedial)
+			a.redialAt = time.Now().Add(a.redial)
+		}
+		return conn, err
+	}
+}
+
+// Dialer returns a dialer whose connections Abandon can close.
+func (c *Connections) Dialer(dial DialFunc) DialFunc {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		used := c.use(address)
 		if used.Err() == nil {
@@ -92,14 +133,26 @@ func (c *connections) track(dial DialFunc) DialFunc {
 	}
 }
 
-func (c *connections) isRetriedEOF(err error) bool {
+func (c *Connections) isRetriedEOF(err error) bool {
 	return c.retriesEOF != nil && errors.Is(err, io.EOF) && c.retriesEOF()
+}
+
+// Interrupt fails the read or write that kgo has in progress on conn. kgo then closes the connection, and
+// retries the request as after a timeout.
+func Interrupt(conn net.Conn) { _ = conn.SetDeadline(time.Now()) } // fails only if conn is closed
+
+// Dialed returns the connection that the user's dialer returned.
+func Dialed(conn net.Conn) net.Conn {
+	if c, ok := conn.(*brokerConn); ok {
+		return c.Conn
+	}
+	return conn
 }
 
 // A brokerConn is a connection that can be abandoned, and on which a Member observes its group requests.
 type brokerConn struct {
 	net.Conn
-	of      *connections
+	of      *Connections
 	used    context.Context
 	untrack func() bool
 	tap     atomic.Pointer[groupTap] // nil during the handshake, and in other clients than a Member's

@@ -70,7 +70,14 @@ func WrapDialer(opts []kgo.Opt, wrap func(DialFunc) DialFunc) []kgo.Opt {
 		return opts
 	}
 	defer client.Close()
-	dial := wrap(Value[DialFunc](client, kgo.Dialer))
+	return WithDialer(opts, wrap(DialerOf(client)))
+}
+
+// DialerOf returns the dialer of client, which includes its TLS options.
+func DialerOf(client *kgo.Client) DialFunc { return Value[DialFunc](client, kgo.Dialer) }
+
+// WithDialer returns opts with dial in place of their options about dialing.
+func WithDialer(opts []kgo.Opt, dial DialFunc) []kgo.Opt {
 	return append(slices.DeleteFunc(slices.Clone(opts), configuresDialer), kgo.Dialer(dial))
 }
 

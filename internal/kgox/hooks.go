@@ -85,20 +85,12 @@ type connectHook struct{ user kgo.HookBrokerConnect }
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.
 func (h connectHook) OnBrokerConnect(broker kgo.BrokerMetadata, took time.Duration, conn net.Conn, err error) {
-	h.user.OnBrokerConnect(broker, took, dialed(conn), err)
+	h.user.OnBrokerConnect(broker, took, Dialed(conn), err)
 }
 
 type disconnectHook struct{ user kgo.HookBrokerDisconnect }
 
 // OnBrokerDisconnect implements kgo.HookBrokerDisconnect.
 func (h disconnectHook) OnBrokerDisconnect(broker kgo.BrokerMetadata, conn net.Conn) {
-	h.user.OnBrokerDisconnect(broker, dialed(conn))
-}
-
-// dialed returns the connection that the user's dialer returned. conn is nil after a failed dial.
-func dialed(conn net.Conn) net.Conn {
-	if c, ok := conn.(*brokerConn); ok {
-		return c.Conn
-	}
-	return conn
+	h.user.OnBrokerDisconnect(broker, Dialed(conn))
 }

@@ -2,8 +2,12 @@ package kgox
 
 import (
 	"context"
+	"math"
 	"slices"
+	"sync/atomic"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -58,11 +62,59 @@ func CoordinatorRequest(group string) *kmsg.FindCoordinatorRequest {
 }
 
 // CoordinatorIn reads either form of the response to CoordinatorRequest.
-func CoordinatorIn(resp kmsg.Response) (broker int32, code int16) {
-	found := resp.(*kmsg.FindCoordinatorResponse)
-	broker, code = found.NodeID, found.ErrorCode
-	for _, c := range found.Coordinators {
-		broker, code = c.NodeID, c.ErrorCode
+func CoordinatorIn(response kmsg.Response) kmsg.FindCoordinatorResponseCoordinator {
+	resp := response.(*kmsg.FindCoordinatorResponse)
+	if len(resp.Coordinators) > 0 {
+		return resp.Coordinators[0]
 	}
-	return broker, code
+	return kmsg.FindCoordinatorResponseCoordinator{NodeID: resp.NodeID, Host: resp.Host, Port: resp.Port, ErrorCode: resp.ErrorCode}
+}
+
+// OffsetFetchCode returns the group-level error code of an OffsetFetch response of any version.
+func OffsetFetchCode(resp *kmsg.OffsetFetchResponse) int16 {
+	if len(resp.Groups) > 0 {
+		return resp.Groups[0].ErrorCode
+	}
+	return resp.ErrorCode
+}
+
+// CachedMetadata returns the brokers and topics as the client last saw them, or nil if it lacks any. It
+// sends no request.
+func CachedMetadata(client *kgo.Client, topics ...string) *kmsg.MetadataResponse {
+	if len(client.DiscoveredBrokers()) == 0 {
+		return nil
+	}
+	canceled, cancel := context.WithCancel(context.Background())
+	cancel()
+	metadata, _ := client.RequestCachedMetadata(canceled, MetadataRequest(topics...), math.MaxInt64)
+	return metadata
+}
+
+// Connect opens the connection that broker's ordinary requests use, unless it is open. It sends
+// nothing but the handshake.
+func Connect(ctx context.Context, broker *kgo.Broker) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	req := &unsendable{Request: kmsg.NewPtrMetadataRequest(), cancel: cancel}
+	if _, err := broker.Request(ctx, req); !req.connected.Load() {
+		return err
+	}
+	return nil
+}
+
+// unsendable is a request that cancels itself just before kgo would write it.
+type unsendable struct {
+	kmsg.Request
+	cancel    context.CancelFunc
+	connected atomic.Bool
+}
+
+// SetVersion implements kmsg.Request. kgo calls it once it has a connection.
+func (r *unsendable) SetVersion(int16) { r.connected.Store(true); r.cancel() }
+
+// WouldRetry reports whether the client's settings allow another attempt of a request after a number of
+// tries, if that attempt begins the given time after the first.
+func WouldRetry(client *kgo.Client, key int16, tries int, after time.Duration) bool {
+	timeout := Value[func(int16) time.Duration](client, kgo.RetryTimeoutFn)(key)
+	return int64(tries) <= Value[int64](client, kgo.RequestRetries) && (timeout == 0 || after <= timeout)
 }

@@ -1,6 +1,14 @@
 package sideclient
 
-import "github.com/twmb/franz-go/pkg/kgo"
+import (
+	"net"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+)
 
 // ProduceHooks returns an option that forwards to the client's produce hooks. Other hooks are
 // omitted, because plugins register and unregister metrics when a client opens and closes.
@@ -33,4 +41,40 @@ func (p *produceHooks) OnProduceRecordUnbuffered(r *kgo.Record, err error) {
 
 func (p *produceHooks) OnProduceBatchWritten(broker kgo.BrokerMetadata, topic string, partition int32, metrics kgo.ProduceBatchMetrics) {
 	each(p.all, func(h kgo.HookProduceBatchWritten) { h.OnProduceBatchWritten(broker, topic, partition, metrics) })
+}
+
+// BrokerHooks returns an option that forwards to the client's connection and request hooks, except one.
+// It is for a side client whose only seed is the given broker.
+func BrokerHooks(client *kgo.Client, broker kgo.BrokerMetadata, except kgo.Hook) kgo.Opt {
+	hooks, _ := client.OptValue(kgo.WithHooks).([]kgo.Hook)
+	return kgo.WithHooks(&brokerHooks{slices.DeleteFunc(slices.Clone(hooks), func(h kgo.Hook) bool { return h == except }), broker})
+}
+
+type brokerHooks struct {
+	all    []kgo.Hook
+	broker kgo.BrokerMetadata
+}
+
+func (b *brokerHooks) OnBrokerConnect(_ kgo.BrokerMetadata, took time.Duration, conn net.Conn, err error) {
+	each(b.all, func(h kgo.HookBrokerConnect) { h.OnBrokerConnect(b.broker, took, kgox.Dialed(conn), err) })
+}
+
+func (b *brokerHooks) OnBrokerDisconnect(_ kgo.BrokerMetadata, conn net.Conn) {
+	each(b.all, func(h kgo.HookBrokerDisconnect) { h.OnBrokerDisconnect(b.broker, kgox.Dialed(conn)) })
+}
+
+func (b *brokerHooks) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, bytes int, waited, took time.Duration, err error) {
+	each(b.all, func(h kgo.HookBrokerWrite) { h.OnBrokerWrite(b.broker, key, bytes, waited, took, err) })
+}
+
+func (b *brokerHooks) OnBrokerRead(_ kgo.BrokerMetadata, key int16, bytes int, waited, took time.Duration, err error) {
+	each(b.all, func(h kgo.HookBrokerRead) { h.OnBrokerRead(b.broker, key, bytes, waited, took, err) })
+}
+
+func (b *brokerHooks) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
+	each(b.all, func(h kgo.HookBrokerE2E) { h.OnBrokerE2E(b.broker, key, e2e) })
+}
+
+func (b *brokerHooks) OnBrokerThrottle(_ kgo.BrokerMetadata, interval time.Duration, afterResponse bool) {
+	each(b.all, func(h kgo.HookBrokerThrottle) { h.OnBrokerThrottle(b.broker, interval, afterResponse) })
 }

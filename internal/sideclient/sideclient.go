@@ -23,6 +23,15 @@ var inherited = []string{
 // New returns a client with the given client's configuration plus more. It consumes nothing and
 // inherits no hooks. The caller must close it.
 func New(client *kgo.Client, more ...kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(append(options(client), more...)...)
+}
+
+// Dialing is New with another dialer, which also replaces the client's TLS options.
+func Dialing(client *kgo.Client, dial kgox.DialFunc, more ...kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(append(kgox.WithDialer(options(client), dial), more...)...)
+}
+
+func options(client *kgo.Client) []kgo.Opt {
 	opts := slices.DeleteFunc(slices.Clone(client.Opts()), func(opt kgo.Opt) bool {
 		switch name := kgox.OptionName(opt); opt.(type) {
 		case kgo.ConsumerOpt, kgo.GroupOpt:
@@ -37,7 +46,7 @@ func New(client *kgo.Client, more ...kgo.Opt) (*kgo.Client, error) {
 	for _, mechanism := range mechanisms {
 		opts = append(opts, kgo.SASL(borrowed{mechanism}))
 	}
-	return kgo.NewClient(append(append(opts, more...), kgo.DisableClientMetrics())...)
+	return append(opts, kgo.DisableClientMetrics())
 }
 
 // borrowed hides a mechanism's Close method, which kgo would call while the user's client still needs it.

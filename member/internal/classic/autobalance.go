@@ -2,7 +2,6 @@ package classic
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -105,10 +104,6 @@ func readInterval(topics []assign.Topic) time.Duration {
 
 // readLoad passes the end offsets and commits of the topics to the policy.
 func (g *Group) readLoad(ctx context.Context, topics []assign.Topic, timeout time.Duration) error {
-	client, s := g.attached()
-	if client == nil {
-		return errors.New("the member has no client")
-	}
 	reading := make(autobalance.Reading, len(topics))
 	var parts []kgox.TopicPartition
 	for _, t := range topics {
@@ -126,10 +121,10 @@ func (g *Group) readLoad(ctx context.Context, topics []assign.Topic, timeout tim
 	}
 	for chunk := range slices.Chunk(parts, readChunk) {
 		ctx, cancel := context.WithTimeout(ctx, readTimeout)
-		commits, err := request.Commits(ctx, client, s.Group, chunk)
+		commits, err := request.Commits(ctx, g.channel, chunk)
 		cancel()
 		if err != nil {
-			return fmt.Errorf("cannot fetch the offsets of group %q: %w", s.Group, err)
+			return fmt.Errorf("cannot fetch the offsets of group %q: %w", g.channel.Settings().Group, err)
 		}
 		for _, c := range commits {
 			if to := sample(c.TopicPartition); c.Err == nil {
@@ -141,7 +136,7 @@ func (g *Group) readLoad(ctx context.Context, topics []assign.Topic, timeout tim
 	if deadline, ok := ctx.Deadline(); ok { // the notes are useful even if a broker does not respond
 		timeout = min(timeout, deadline.Sub(at)/2)
 	}
-	for tp, end := range request.Offsets(ctx, client, parts, kgox.AtEnd, kgox.ReadUncommitted, timeout) {
+	for tp, end := range request.Offsets(ctx, g.channel, parts, kgox.AtEnd, kgox.ReadUncommitted, timeout) {
 		sample(tp).End = end
 	}
 	if ctx.Err() != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 	"github.com/groupkit/groupkit/member/internal/request"
@@ -70,9 +71,9 @@ func (g *Group) probeConversion() <-chan struct{} {
 	g.conversion.probe++
 	probe := g.conversion.probe
 	g.background.Go(func() {
-		serverSide := g.probeOnce(client, s, probe)
+		serverSide := g.probeOnce(s, probe)
 		close(done)
-		for ; serverSide; serverSide = g.probeOnce(client, s, probe) {
+		for ; serverSide; serverSide = g.probeOnce(s, probe) {
 			if !xsync.Sleep(g.ctx, s.Session) {
 				return
 			}
@@ -87,10 +88,10 @@ func (g *Group) probeConversion() <-chan struct{} {
 }
 
 // probeOnce reports whether the group is server-side as far as is known, or false if a newer probe has started.
-func (g *Group) probeOnce(client *kgo.Client, s kgox.Settings, probe int) bool {
+func (g *Group) probeOnce(s kgox.Settings, probe int) bool {
 	ctx, cancel := context.WithTimeout(g.ctx, s.Session)
 	defer cancel()
-	_, is, err := request.ProbeGroup(ctx, client, s.Group)
+	_, is, err := request.ProbeGroup(ctx, g.channel.Coordinator(channel.General))
 
 	g.mu.Lock()
 	was, stale := g.events.ServerSide(), probe != g.conversion.probe
@@ -128,7 +129,7 @@ func (g *Group) triggerElectionLocked(probe int, reason string) {
 //     assignment, so foreign is true.
 //   - The coordinator named the member's own former ID, because JoinGroup before version 9 (Kafka 3.2)
 //     cannot tell a leader to skip the assignment (KIP-814).
-func (g *Group) ensureLeader(client *kgo.Client, foreign bool) {
+func (g *Group) ensureLeader(foreign bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.ctx.Err() != nil {
@@ -138,8 +139,8 @@ func (g *Group) ensureLeader(client *kgo.Client, foreign bool) {
 	g.background.Go(func() {
 		ctx, cancel := context.WithTimeout(g.ctx, s.Session)
 		defer cancel()
-		coordinator, serverSide, err := request.ProbeGroup(ctx, client, s.Group)
-		if err != nil || serverSide || !foreign && supportsSkipAssignment(ctx, client, coordinator) {
+		coordinator, serverSide, err := request.ProbeGroup(ctx, g.channel.Coordinator(channel.General))
+		if err != nil || serverSide || !foreign && supportsSkipAssignment(ctx, g.channel, coordinator) {
 			return
 		}
 		g.mu.Lock()
@@ -149,18 +150,18 @@ func (g *Group) ensureLeader(client *kgo.Client, foreign bool) {
 }
 
 // supportsSkipAssignment reports whether both the client and the broker implement KIP-814.
-func supportsSkipAssignment(ctx context.Context, client *kgo.Client, broker int32) bool {
+func supportsSkipAssignment(ctx context.Context, ch *channel.Channel, broker channel.Broker) bool {
 	const since = 9
-	if versions := kgox.Value[*kversion.Versions](client, kgo.MaxVersions); versions != nil {
+	if versions := kgox.Value[*kversion.Versions](ch.Client(), kgo.MaxVersions); versions != nil {
 		if highest, _ := versions.LookupMaxKeyVersion(int16(kmsg.JoinGroup)); highest < since {
 			return false
 		}
 	}
-	resp, err := client.Broker(int(broker)).RetriableRequest(ctx, kmsg.NewPtrApiVersionsRequest())
+	resp, err := ch.Send(ctx, channel.General, broker, kmsg.NewPtrApiVersionsRequest())
 	if err != nil {
 		return true
 	}
-	for _, key := range resp.(*kmsg.ApiVersionsResponse).ApiKeys {
+	for _, key := range resp.Response.(*kmsg.ApiVersionsResponse).ApiKeys {
 		if key.ApiKey == int16(kmsg.JoinGroup) {
 			return key.MaxVersion >= since
 		}
@@ -187,7 +188,7 @@ func (g *Group) dropLeftovers(assigned map[string][]int32) bool {
 	}
 	ctx, cancel := context.WithTimeout(g.ctx, s.Session/3)
 	defer cancel()
-	if !g.mayBeLeftOver(ctx, client, s.Group) {
+	if !g.mayBeLeftOver(ctx) {
 		return false
 	}
 	for topic, partitions := range assigned {
@@ -201,13 +202,12 @@ func (g *Group) dropLeftovers(assigned map[string][]int32) bool {
 
 // mayBeLeftOver returns false if the group is server-side, if another client may have led it, or if the
 // coordinator rejects the requests.
-func (g *Group) mayBeLeftOver(ctx context.Context, client *kgo.Client, name string) bool {
-	group, err := kgox.Await(ctx, func(ctx context.Context) (*kmsg.DescribeGroupsResponseGroup, error) {
-		if _, serverSide, err := request.ProbeGroup(ctx, client, name); err != nil || serverSide {
-			return nil, err
-		}
-		return request.DescribeGroup(ctx, client, name)
-	})
+func (g *Group) mayBeLeftOver(ctx context.Context) bool {
+	var group *kmsg.DescribeGroupsResponseGroup
+	_, serverSide, err := request.ProbeGroup(ctx, g.channel.Coordinator(channel.General))
+	if err == nil && !serverSide {
+		group, err = request.DescribeGroup(ctx, g.channel)
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -14,6 +13,7 @@ import (
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member/internal/autobalance"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 	"github.com/groupkit/groupkit/member/internal/leadership"
@@ -45,9 +45,13 @@ type Config struct {
 }
 
 // An Owner is the consumer that a Group belongs to. It drains and commits partitions before it revokes
-// them, watches the coordinator, and passes its own requests to RequestWritten. All fields but those for
+// them, and passes its own requests to RequestWritten. All fields but those for
 // warm-ups are required.
 type Owner struct {
+	// Channel is a hook of the client.
+	Channel *channel.Channel
+	// Leaving reports whether the member is leaving the group, which kgo may take for an eviction.
+	Leaving func() bool
 	// Ready is closed once the Group is attached. The client does not join earlier.
 	Ready <-chan struct{}
 	// Evicted is called when the client is about to rejoin under a new member ID.
@@ -80,10 +84,9 @@ type Group struct {
 	cancel     context.CancelCauseFunc
 	background sync.WaitGroup // added to with mu held, while ctx is live
 
-	coordinator kgox.CoordinatorWatch      // unused if there is an Owner
-	created     atomic.Pointer[kgo.Client] // known before Attach
-	static      staticJoin
-	note        memberbytes.JoinNote // of the JoinGroup in progress; used only by kgo's group goroutine
+	channel *channel.Channel // has its client before Attach
+	static  staticJoin
+	note    memberbytes.JoinNote // of the JoinGroup in progress; used only by kgo's group goroutine
 
 	mu             sync.Mutex
 	client         *kgo.Client // nil before Attach
@@ -121,6 +124,9 @@ type membership struct {
 func New(cfg Config) *Group {
 	g := &Group{cfg: cfg, events: cfg.Events, traits: cfg.Traits, announce: cfg.Announce, settings: kgox.Settings{Session: kgox.DefaultSessionTimeout}}
 	g.ctx, g.cancel = context.WithCancelCause(context.Background())
+	if g.channel = channel.New(channel.Config{}); cfg.Owner != nil {
+		g.channel = cfg.Owner.Channel
+	}
 
 	plan := cfg.Planner
 	plan.Events, plan.Panicked, plan.WeightsName = cfg.Events, cfg.Panicked, "Weights"
@@ -142,7 +148,7 @@ func (g *Group) Opts() []kgo.Opt {
 	}
 	hooks := []kgo.Hook{clientHook{g}}
 	if g.cfg.Owner == nil {
-		hooks = append(hooks, writeHook{g}, &g.coordinator)
+		hooks = append(hooks, writeHook{g}, g.channel)
 	}
 	return []kgo.Opt{kgo.Balancers(balancers...), kgo.WithHooks(hooks...)}
 }
@@ -163,9 +169,6 @@ func (g *Group) Attach(client *kgo.Client) error {
 	if g.client != nil && g.client != client {
 		g.mu.Unlock()
 		return errors.New("the hooks are attached to another client: create separate Hooks for each client")
-	}
-	if g.client == nil && g.cfg.Owner == nil {
-		go g.coordinator.Run(client, s)
 	}
 	g.client, g.settings = client, s
 	g.events.Attach(s, client.GroupMetadata)

@@ -113,9 +113,9 @@ func (g *Group) explainProtocols(err error) error {
 	client, s := g.attached()
 	theirs := ""
 	if client != nil {
-		ctx, cancel := context.WithTimeout(context.Background(), s.Heartbeat)
+		ctx, cancel := context.WithTimeout(context.Background(), s.Session/3)
 		defer cancel()
-		if group, failed := request.DescribeGroup(ctx, client, s.Group); failed == nil {
+		if group, failed := request.DescribeGroup(ctx, g.channel); failed == nil {
 			if ours := kgox.Value[string](client, kgo.GroupProtocol); group.ProtocolType != "" && group.ProtocolType != ours {
 				return fmt.Errorf("group %q has members of type %q, but this member has type %q; use a separate group: %w", s.Group, group.ProtocolType, ours, err)
 			}
@@ -130,9 +130,6 @@ func (g *Group) explainProtocols(err error) error {
 
 // clientHook receives what the client reports outside rebalances.
 type clientHook struct{ group *Group }
-
-// OnNewClient implements kgo.HookNewClient.
-func (h clientHook) OnNewClient(client *kgo.Client) { h.group.created.CompareAndSwap(nil, client) }
 
 // OnGroupManageError implements kgo.HookGroupManageError.
 func (h clientHook) OnGroupManageError(err error) {
@@ -152,7 +149,7 @@ func (h clientHook) OnGroupManageError(err error) {
 	if wasIn {
 		err = lost
 	}
-	if report {
+	if report && (g.cfg.Owner == nil || !g.cfg.Owner.Leaving()) {
 		g.events.Emit(events.Event{Kind: events.Lost, Err: err})
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 	"github.com/groupkit/groupkit/member/internal/request"
 	"github.com/groupkit/groupkit/member/internal/xsync"
@@ -51,8 +52,9 @@ type staticJoin struct {
 	otherClients bool // the stable group has another member that is not a Member
 }
 
-// prepare is called before each JoinGroup. client may be nil.
-func (j *staticJoin) prepare(ctx context.Context, client *kgo.Client, topics []string) {
+// prepare is called before each JoinGroup.
+func (j *staticJoin) prepare(ctx context.Context, ch *channel.Channel, topics []string) {
+	client := ch.Client()
 	unknown := j.unknown // an attempt whose response was lost may have overwritten the subscription
 	*j = staticJoin{}
 	if client == nil {
@@ -66,15 +68,13 @@ func (j *staticJoin) prepare(ctx context.Context, client *kgo.Client, topics []s
 
 	ctx, cancel := context.WithTimeout(ctx, min(maxDescribeWait, kgox.Value[time.Duration](client, kgo.SessionTimeout)/4))
 	defer cancel()
-	group, err := kgox.Await(ctx, func(ctx context.Context) (*kmsg.DescribeGroupsResponseGroup, error) {
-		for retries := 0; ; retries++ {
-			group, err := request.DescribeGroup(ctx, client, kgox.Value[string](client, kgo.ConsumerGroup))
-			completing := err == nil && group.State == "CompletingRebalance" && findInstance(group, instance) != nil
-			if !completing || retries == completingRetries || !xsync.Sleep(ctx, completingBackoff) {
-				return group, err
-			}
+	group, err := request.DescribeGroup(ctx, ch)
+	for range completingRetries {
+		if err != nil || group.State != "CompletingRebalance" || findInstance(group, instance) == nil || !xsync.Sleep(ctx, completingBackoff) {
+			break
 		}
-	})
+		group, err = request.DescribeGroup(ctx, ch)
+	}
 	switch {
 	case errors.Is(err, kerr.GroupIDNotFound): // a new group, or a KIP-848 group, where the broker compares subscriptions
 	case err != nil:

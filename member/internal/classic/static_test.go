@@ -8,8 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 )
 
@@ -60,7 +62,7 @@ func TestStaticJoin(t *testing.T) {
 					return resp, nil, true
 				})
 				var join staticJoin
-				join.prepare(t.Context(), cluster.NewClient(t, kgo.ConsumerGroup("g"), kgo.InstanceID("i")), topics)
+				join.prepare(t.Context(), channel.For(cluster.NewClient(t, kgo.ConsumerGroup("g"), kgo.InstanceID("i")), kgox.Settings{}), topics)
 				want := own
 				if test.replays {
 					want = test.stored

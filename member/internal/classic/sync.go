@@ -70,7 +70,7 @@ func (g *Group) synced(s syncResult) {
 	}
 	if restarted && !rejoin {
 		// In a classic group with other clients, one of them wrote the assignment, not the broker.
-		g.ensureLeader(client, s.Foreign && !g.static.otherClients)
+		g.ensureLeader(s.Foreign && !g.static.otherClients)
 	}
 	if started != nil {
 		g.runTerm(started)

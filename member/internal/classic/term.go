@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/leadership"
 	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/planner"
@@ -41,7 +42,7 @@ func (g *Group) installLocked(t *term) {
 }
 
 func (g *Group) heartbeatsLocked() lease.Classic {
-	return lease.Classic{Client: g.client, Settings: g.settings, Identity: g.client.GroupMetadata, Interpret: g.InterpretHeartbeat}
+	return lease.Classic{Route: g.channel.Coordinator(channel.Term), Settings: g.settings, Identity: g.client.GroupMetadata, Interpret: g.InterpretHeartbeat}
 }
 
 // runTerm starts an installed term. If nothing delays it, the term has begun when runTerm returns, so
@@ -73,7 +74,9 @@ func (g *Group) runTerm(t *term) {
 
 	var running sync.WaitGroup
 	running.Go(func() {
-		g.lose(t, lease.Keep(t.Context(), t.Lease(), s, func(ctx context.Context) error { return source.Heartbeat(ctx, t.Info().Member) }))
+		g.lose(t, lease.Keep(t.Context(), t.Lease(), s, func(ctx context.Context) (time.Time, error) {
+			return source.Heartbeat(ctx, t.Info().Member)
+		}))
 	})
 	running.Go(func() {
 		if !immediate {

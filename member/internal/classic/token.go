@@ -6,6 +6,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/planner"
 	"github.com/groupkit/groupkit/member/internal/request"
@@ -23,7 +24,7 @@ func (g *Group) issueToken(t *term, source lease.Classic, blocked func()) (retry
 	s := source.Settings
 	for timeout := s.Session / 3; t.Context().Err() == nil; {
 		ctx, cancel := context.WithTimeout(t.Context(), timeout)
-		commits, err := request.Commits(ctx, source.Client, s.Group, nil)
+		commits, err := request.Commits(ctx, g.channel, nil)
 		done := request.IsFatal(err) || err == nil && g.setToken(ctx, t, source, commits)
 		if ctx.Err() != nil {
 			timeout *= 2 // a retry is useless against a coordinator that is slow in everything
@@ -70,14 +71,18 @@ func (g *Group) setToken(ctx context.Context, t *term, source lease.Classic, com
 	// A needlessly raised token would spread through commits, and fall back once another client erases
 	// it. So rule out that a static member has restarted under a new ID, or that the group has moved on
 	// without this member.
-	described, err := request.DescribeGroup(ctx, source.Client, source.Settings.Group)
+	described, err := request.DescribeGroup(ctx, g.channel)
 	if err != nil {
 		return false
 	}
 	for _, m := range described.Members {
 		listed[m.MemberID] = true
 	}
-	if !listed[self] || !lease.Accepted(source.Confirm(ctx, self)) {
+	if !listed[self] {
+		return false
+	}
+	source.Route.Purpose = channel.General // the term's heartbeats wait behind nothing
+	if _, result := source.Confirm(ctx, self); !lease.Accepted(result) {
 		return false
 	}
 	t.SetToken(next())

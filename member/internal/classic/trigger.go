@@ -3,7 +3,6 @@ package classic
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -13,7 +12,6 @@ import (
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/planner"
 	"github.com/groupkit/groupkit/member/internal/replan"
-	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 const (
@@ -159,17 +157,9 @@ func (g *Group) watchLoad(t *term, s kgox.Settings) {
 	}
 }
 
-// lagWeights weighs partitions by lag. It waits briefly for Attach, because a client may join first.
+// lagWeights weighs partitions by lag.
 func (g *Group) lagWeights(ctx context.Context, topics []assign.Topic) (map[string][]float64, error) {
-	waiting, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	client, s := g.attached()
-	for ; client == nil; client, s = g.attached() {
-		if !xsync.Sleep(waiting, 10*time.Millisecond) {
-			return nil, errors.New("the hooks have no client; call Attach after creating it")
-		}
-	}
-	lag := replan.Lag{Client: client, Group: s.Group}
+	lag := replan.Lag{Channel: g.channel}
 	if g.cfg.Owner != nil {
 		lag.RetryDelay = g.cfg.Owner.RetryDelay
 	}

@@ -47,7 +47,7 @@ func (c *Committer) audit(ctx context.Context, parts []Partition) error {
 	}
 	var outdated []Partition
 	err := c.eachStored(ctx, parts, func(p Partition, stored request.Commit) {
-		id, _ := c.cfg.Client.GroupMetadata()
+		id, _ := c.client.GroupMetadata()
 		switch writer, _ := memberbytes.ReadFence(stored.Metadata); {
 		case stored.Offset < 0:
 		case writer != id:
@@ -115,7 +115,7 @@ func (c *Committer) eachStored(ctx context.Context, parts []Partition, f func(Pa
 	ctx, cancel = c.cancelable(ctx)
 	defer cancel()
 
-	commits, err := request.Commits(ctx, c.cfg.Client, c.settings.Group, ids(parts))
+	commits, err := request.Commits(ctx, c.cfg.Channel, ids(parts))
 	if err != nil {
 		return err
 	}

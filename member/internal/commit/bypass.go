@@ -3,14 +3,11 @@ package commit
 import (
 	"errors"
 	"log/slog"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
 // bypassLifetime is how long a bypassing commit is reported and audited, and the time between two warnings.
@@ -22,8 +19,8 @@ var ErrBypassed = errors.New("offsets were committed through Member.Client, so a
 	"remove the calls to CommitUncommittedOffsets, CommitRecords, CommitOffsets, CommitOffsetsSync and CommitMarkedOffsets, " +
 	"and any kadm or raw commit for this group; the member commits handled records itself")
 
-// A BypassWatch notices commits for the member's group that its client sends for other code than the
-// Committer. It is a kgo hook, and must also be given the client's requests through Observe.
+// A BypassWatch notices commits for the member's group that its client sends; the Committer's go
+// through a channel.Channel. It is a kgo hook, and must also be given the client's requests through Observe.
 type BypassWatch struct {
 	Group  string
 	Logger *slog.Logger
@@ -45,7 +42,7 @@ func (w *BypassWatch) OnNewClient(client *kgo.Client) {
 
 // Observe checks a commit that is about to be written.
 func (w *BypassWatch) Observe(req *kmsg.OffsetCommitRequest) {
-	if req.Group == w.Group && !isSigned(req) && w.record(req.MemberID) {
+	if req.Group == w.Group && w.record(req.MemberID) {
 		w.Logger.Warn("a commit bypassed the member", "group", w.Group, "err", ErrBypassed)
 	}
 }
@@ -74,20 +71,6 @@ func (w *BypassWatch) recent() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return time.Since(w.last) < bypassLifetime
-}
-
-// isSigned reports whether each partition has the Committer's metadata: the sender's member ID, then notes.
-// The content identifies a commit however often and however late kgo writes it.
-func isSigned(req *kmsg.OffsetCommitRequest) bool {
-	prefix := req.MemberID + " "
-	for _, t := range req.Topics {
-		for _, p := range t.Partitions {
-			if p.Metadata == nil || !strings.HasPrefix(*p.Metadata, prefix) || !memberbytes.HasNotes(*p.Metadata) {
-				return false
-			}
-		}
-	}
-	return true
 }
 
 // Bypassed returns ErrBypassed if a commit has recently bypassed c, or else nil.

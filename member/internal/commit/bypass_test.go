@@ -37,9 +37,14 @@ func (r *bypassRig) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, 
 	kgox.Observe(conn, broker, r)
 }
 
+func (r *bypassRig) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if kmsg.Key(key) == kmsg.OffsetCommit {
+		r.written.Add(1)
+	}
+}
+
 func (r *bypassRig) Claim(req *kgox.GroupRequest) bool {
 	if req.Commit != nil {
-		r.written.Add(1)
 		r.watch.Observe(req.Commit)
 	}
 	return false
@@ -53,7 +58,7 @@ func withBypassRig(t *testing.T, name string, test func(*testing.T, *bypassRig))
 				logger := slog.New(slog.NewTextHandler(&r.log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 				r.watch = &BypassWatch{Group: "g", Logger: logger}
 				r.rig = newRig(t, cluster, append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()),
-					kgo.WithHooks(r, r.watch), kgo.Dialer(new(kgox.CoordinatorWatch).Dialer(cluster.Dial)))...)
+					kgo.WithHooks(r, r.watch), kgo.Dialer(new(kgox.Connections).Dialer(cluster.Dial)))...)
 				r.cfg.Bypasses = r.watch
 				for len(r.records) < 10 {
 					if err := r.client.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr(); err != nil {
@@ -147,12 +152,6 @@ func TestOtherCommitsAreNotReportedAsBypasses(t *testing.T) {
 		"retry after a stale epoch":       retried(kerr.StaleMemberEpoch),
 		"retry after a coordinator move":  retried(kerr.NotCoordinator),
 		"claim":                           func(t *testing.T, r *bypassRig) { _, _ = r.Committer.Claim(t.Context(), r.part) },
-		"token with the notes of another member": func(t *testing.T, r *bypassRig) {
-			metadata := memberbytes.RestoreNotes("me", "other"+memberbytes.OwnerNote+"5", 7)
-			r.Claim(&kgox.GroupRequest{Commit: &kmsg.OffsetCommitRequest{Group: "g", MemberID: "me", Topics: []kmsg.OffsetCommitRequestTopic{
-				{Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Metadata: &metadata}}},
-			}}})
-		},
 		"another group": func(t *testing.T, r *bypassRig) {
 			_, _ = kadm.NewClient(r.client).CommitOffsets(t.Context(), "other", r.fetched(t))
 		},

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // counterBits is the part of an owner's token that counts owners within one generation. A static member's
@@ -28,9 +30,14 @@ type claim struct {
 // The token is the stored one plus 1, but at least the generation shifted by counterBits. So it also
 // increases after a client that does not store tokens has owned the partition in an earlier generation.
 func (c *Committer) Claim(ctx context.Context, p Partition) (token int64, err error) {
+	var deferred deferrals
 	for {
+		token, err = c.claimOnce(ctx, p)
+		if wait, ok := deferred.next(err, c.settings.Session); ok && xsync.Sleep(ctx, wait) {
+			continue
+		}
 		// A shared request is also canceled when another partition is revoked or lost.
-		if token, err = c.claimOnce(ctx, p); !errors.Is(err, context.Canceled) || ctx.Err() != nil || c.cfg.Client.Context().Err() != nil {
+		if !errors.Is(err, context.Canceled) || ctx.Err() != nil || c.client.Context().Err() != nil {
 			return token, err
 		}
 	}
@@ -71,7 +78,12 @@ func (c *Committer) commitClaims(ctx context.Context, claims []*claim) {
 		parts = append(parts, claim.partition)
 	}
 	err := c.readTokens(ctx, parts)
-	_, generation := c.cfg.Client.GroupMetadata()
+	_, generation := c.client.GroupMetadata()
+	if c.cfg.Classic { // a failover can discard a generation until its SyncGroup
+		c.mu.Lock()
+		generation = c.synced.generation
+		c.mu.Unlock()
+	}
 	offsets := make(map[Partition]kgo.EpochOffset)
 	for _, claim := range claims {
 		p, o := claim.partition, claim.partition.Offsets()

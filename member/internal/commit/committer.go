@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/request"
@@ -25,6 +25,8 @@ import (
 
 // minCheckInterval is the minimum time between two checks for progress that handlers have reported.
 const minCheckInterval = 10 * time.Millisecond
+
+var errNoResponse = errors.New("cannot commit offsets: the coordinator did not respond in time")
 
 // A Partition is one period of ownership of a partition. Its methods must not block.
 type Partition interface {
@@ -42,6 +44,7 @@ type Partition interface {
 
 // Offsets is a snapshot of a partition. Unknown offsets are -1.
 type Offsets struct {
+	TopicID     [16]byte        // zero if unknown
 	Position    kgo.EpochOffset // after the handled records; below Committed if the log lost records
 	Committed   kgo.EpochOffset
 	CommittedAt time.Time // of this member's last commit
@@ -65,7 +68,7 @@ func pending(p Partition) (kgo.EpochOffset, bool) {
 
 // Config configures a Committer.
 type Config struct {
-	Client   *kgo.Client
+	Channel  *channel.Channel
 	Interval time.Duration // between periodic commits
 	Renew    bool          // recommit quiet partitions, for KIP-848
 	Classic  bool          // the member calls Synced after each rebalance
@@ -74,6 +77,10 @@ type Config struct {
 	Partitions func() []Partition
 	// Suspended returns why the member's lease is suspended, or nil.
 	Suspended func() error
+	// Leased reports whether the member has a valid lease. It is needed only with Classic.
+	Leased func() bool
+	// Rejoining reports whether the member is between a JoinGroup request and its SyncGroup response.
+	Rejoining func() bool
 	// Note, if set, returns a note for a partition's metadata. If the broker rejects the size of a
 	// commit, it is sent again without these notes, and so are all later ones.
 	Note func(Partition) string
@@ -92,24 +99,26 @@ type Config struct {
 // A Committer commits the offsets of one member.
 type Committer struct {
 	cfg      Config
+	client   *kgo.Client
 	settings kgox.Settings
 	dirty    chan struct{} // capacity 1
 
-	// turn is held during each request. kgo commits with the member ID and generation at the time of
-	// sending, when a released partition may belong to another member.
+	// turn is held during each request.
 	turn   xsync.Mutex
 	terse  bool                // Note is not used; guarded by turn
 	owners map[Partition]int64 // the owner's token of each partition whose metadata was read; guarded by turn
 
-	mu     sync.Mutex
-	cancel context.CancelFunc // of the last request
-	token  int64              // the highest known fencing token
-	claims []*claim           // waiting for the turn
+	mu      sync.Mutex
+	cancel  context.CancelFunc // of the last request
+	failure error              // of the last commit that was not canceled
+	synced  identity           // after the last classic rebalance
+	token   int64              // the highest known fencing token
+	claims  []*claim           // waiting for the turn
 }
 
 // New returns a committer.
 func New(cfg Config) *Committer {
-	return &Committer{cfg: cfg, settings: kgox.SettingsOf(cfg.Client), dirty: make(chan struct{}, 1)}
+	return &Committer{cfg: cfg, client: cfg.Channel.Client(), settings: cfg.Channel.Settings(), dirty: make(chan struct{}, 1)}
 }
 
 // Notify makes Run check for offsets to commit. It does not block.
@@ -123,6 +132,7 @@ func (c *Committer) Run(stop <-chan struct{}) {
 	ticker := time.NewTicker(max(c.cfg.Interval, minCheckInterval))
 	defer ticker.Stop()
 	failures, audited := 0, time.Now()
+	var deferred deferrals
 	for {
 		select {
 		case <-c.dirty:
@@ -152,8 +162,12 @@ func (c *Committer) Run(stop <-chan struct{}) {
 		ctx, cancel := context.WithTimeout(deadline, c.settings.Session)
 		err := c.commit(ctx, parts, pending)
 		cancel()
-		pause := c.cfg.Interval - time.Since(began)
-		if err == nil {
+		// A slow coordinator gets time for other requests.
+		pause := max(c.cfg.Interval-time.Since(began), min(time.Since(began), c.settings.Session/10))
+		if wait, ok := deferred.next(err, c.settings.Session); ok {
+			pause = wait
+			c.Notify()
+		} else if err == nil {
 			failures = 0
 		} else {
 			failures++
@@ -174,13 +188,14 @@ func (c *Committer) Run(stop <-chan struct{}) {
 }
 
 // Final commits partitions before they are released. It retries until it succeeds, the member is out of
-// the group, or ctx is canceled.
-func (c *Committer) Final(ctx context.Context, parts []Partition) {
+// the group, or ctx is canceled, and returns the last error.
+func (c *Committer) Final(ctx context.Context, parts []Partition) error {
 	defer context.AfterFunc(ctx, c.Cancel)() // an earlier commit may hold the turn
 	for _, p := range parts {
 		p.SetUnknown(false) // a broker that did not know the topic may know it now
 	}
-	for attempt := 1; ctx.Err() == nil; attempt++ {
+	var deferred deferrals
+	for attempt := 1; ctx.Err() == nil; {
 		err := c.commit(ctx, parts, pending)
 		if err == nil {
 			err = c.audit(ctx, parts)
@@ -189,13 +204,21 @@ func (c *Committer) Final(ctx context.Context, parts []Partition) {
 			ctx, cancel := context.WithTimeout(ctx, finalRenewTimeout)
 			defer cancel()
 			c.renew(ctx, parts, finalRenewAge)
-			return
+			return nil
+		}
+		if wait, ok := deferred.next(err, c.settings.Session); ok && xsync.Sleep(ctx, wait) {
+			continue
 		}
 		c.cfg.Events.Emit(events.Event{Kind: events.CommitFailed, Attempt: attempt, Err: err})
-		if errors.Is(err, lease.ErrLost) || request.IsOutOfGroup(err) || !xsync.Sleep(ctx, xsync.Backoff(attempt)) {
-			return
+		if errors.Is(err, lease.ErrLost) || request.IsOutOfGroup(err) {
+			return err
 		}
+		xsync.Sleep(ctx, xsync.Backoff(attempt))
+		attempt++
 	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return cmp.Or(c.failure, errNoResponse)
 }
 
 // Cancel cancels the request in flight, if any.
@@ -224,7 +247,7 @@ func (c *Committer) cancelable(ctx context.Context) (context.Context, context.Ca
 	return ctx, cancel
 }
 
-// commit sends one commit with the offsets that pick selects, and returns its first error.
+// commit commits the offsets that pick selects, and returns the first error.
 func (c *Committer) commit(ctx context.Context, parts []Partition, pick picker) error {
 	c.turn.Lock()
 	defer c.turn.Unlock()
@@ -235,19 +258,12 @@ func (c *Committer) commit(ctx context.Context, parts []Partition, pick picker) 
 
 // commitLocked is commit for a caller that holds the turn.
 func (c *Committer) commitLocked(ctx context.Context, parts []Partition, pick picker) error {
-	offsets := make(map[string]map[int32]kgo.EpochOffset)
+	offsets := make(map[Partition]kgo.EpochOffset)
 	var picked []Partition
 	for _, p := range parts {
-		offset, ok := pick(p)
-		if !ok {
-			continue
+		if offset, ok := pick(p); ok {
+			offsets[p], picked = offset, append(picked, p)
 		}
-		id := p.ID()
-		if offsets[id.Topic] == nil {
-			offsets[id.Topic] = make(map[int32]kgo.EpochOffset)
-		}
-		offsets[id.Topic][id.Partition] = offset
-		picked = append(picked, p)
 	}
 	if len(picked) == 0 {
 		return nil
@@ -255,11 +271,7 @@ func (c *Committer) commitLocked(ctx context.Context, parts []Partition, pick pi
 
 	err := c.readTokens(ctx, picked)
 	if err == nil {
-		c.cfg.Client.CommitOffsetsSync(c.guard(ctx, picked), offsets, func(_ *kgo.Client, req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse, failed error) {
-			if err = failed; err == nil {
-				err = applyResponse(picked, offsets, req, resp)
-			}
-		})
+		err = c.send(ctx, picked, offsets)
 	}
 	if c.cfg.Note != nil && !c.terse && (errors.Is(err, kerr.OffsetMetadataTooLarge) || errors.Is(err, kerr.InvalidCommitOffsetSize)) {
 		c.terse = true
@@ -267,68 +279,14 @@ func (c *Committer) commitLocked(ctx context.Context, parts []Partition, pick pi
 		return c.commitLocked(ctx, parts, pick)
 	}
 	if err != nil {
-		return fmt.Errorf("cannot commit offsets: %w", err)
+		err = fmt.Errorf("cannot commit offsets: %w", err)
 	}
-	return nil
-}
-
-// guard returns a context that fails the commit if a partition is lost by the time it is sent, and that
-// fills in its metadata. The caller holds the turn.
-func (c *Committer) guard(ctx context.Context, parts []Partition) context.Context {
-	owners := make(map[kgox.TopicPartition]int64)
-	for _, p := range parts {
-		if token := c.owners[p]; token > 0 {
-			owners[p.ID()] = token
-		}
+	if !errors.Is(err, context.Canceled) {
+		c.mu.Lock()
+		c.failure = err
+		c.mu.Unlock()
 	}
-	notes := c.notes(parts)
-	return kgo.PreCommitFnContext(ctx, func(req *kmsg.OffsetCommitRequest) error {
-		if err := c.cfg.Suspended(); errors.Is(err, lease.ErrLost) {
-			return err
-		}
-		if slices.ContainsFunc(parts, func(p Partition) bool { return p.Offsets().Released }) {
-			return lease.ErrLost
-		}
-		c.writeTokens(req, owners)
-		appendNotes(req, notes)
-		c.cfg.Annotate(req)
-		return nil
-	})
-}
-
-// applyResponse passes each partition its result, and returns the first error.
-func applyResponse(parts []Partition, offsets map[string]map[int32]kgo.EpochOffset, req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse) (first error) {
-	names := make(map[[16]byte]string, len(req.Topics)) // OffsetCommit v10 responds with topic IDs
-	for _, t := range req.Topics {
-		names[t.TopicID] = t.Topic
-	}
-	awaited := byID(parts)
-	for _, t := range resp.Topics {
-		for _, result := range t.Partitions {
-			id := kgox.TP(cmp.Or(t.Topic, names[t.TopicID]), result.Partition)
-			p := awaited[id]
-			if p == nil {
-				continue
-			}
-			delete(awaited, id)
-			err := kerr.ErrorForCode(result.ErrorCode)
-			switch {
-			case err == nil:
-				p.SetCommitted(offsets[id.Topic][id.Partition])
-				continue
-			case errors.Is(err, kerr.UnknownTopicID), errors.Is(err, kerr.UnknownTopicOrPartition):
-				p.SetUnknown(true) // the offsets were deleted with the topic
-			}
-			if first == nil {
-				first = fmt.Errorf("%s[%d]: %w", id.Topic, id.Partition, err)
-			}
-		}
-	}
-	if first == nil && len(awaited) > 0 {
-		id := slices.MinFunc(slices.Collect(maps.Keys(awaited)), kgox.TopicPartition.Compare)
-		return fmt.Errorf("%s[%d]: missing from the coordinator's response", id.Topic, id.Partition)
-	}
-	return first
+	return err
 }
 
 func byID(parts []Partition) map[kgox.TopicPartition]Partition {

@@ -51,11 +51,11 @@ func TestAFailedCommitStaysPendingUnlessTheTopicIsUnknown(t *testing.T) {
 		"wrong partition":  {results{{}, {Partition: 2}}, [2]bool{false, true}, "t[1]: missing"},
 	} {
 		parts, id := []Partition{newPartition(0), newPartition(1)}, [16]byte{1}
-		offsets := map[int32]kgo.EpochOffset{0: {Offset: 10}, 1: {Offset: 20}}
-		for n, offset := range offsets {
-			parts[n].(*fakePartition).offsets.Position = offset
+		offsets := map[Partition]kgo.EpochOffset{parts[0]: {Offset: 10}, parts[1]: {Offset: 20}}
+		for p, offset := range offsets {
+			p.(*fakePartition).offsets.Position = offset
 		}
-		err := applyResponse(parts, map[string]map[int32]kgo.EpochOffset{"t": offsets},
+		err := applyResponse(parts, offsets,
 			&kmsg.OffsetCommitRequest{Topics: []kmsg.OffsetCommitRequestTopic{{Topic: "t", TopicID: id}}},
 			&kmsg.OffsetCommitResponse{Topics: []kmsg.OffsetCommitResponseTopic{{TopicID: id, Partitions: c.results}}})
 		var got [2]bool

@@ -16,6 +16,7 @@ import (
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/shutdown"
 )
@@ -88,21 +89,25 @@ func newRig(t *testing.T, cluster *kafkatest.Cluster, opts ...kgo.Opt) *rig {
 	synctest.Wait()
 	r.member, r.generation = r.client.GroupMetadata()
 	r.Committer = New(Config{
-		Client: r.client, Interval: 5 * time.Second, Strays: strays, Budget: shutdown.NewBudget(time.Minute), Logger: logger,
+		Channel: channel.For(r.client, kgox.Settings{}), Interval: 5 * time.Second, Strays: strays, Budget: shutdown.NewBudget(time.Minute), Logger: logger,
 		Events:     events.New(events.Config{Logger: logger, OnEvent: func(e events.Event) { r.failures <- e }}),
 		Partitions: func() []Partition { return []Partition{r.part, r.other} },
 		Suspended:  func() error { return nil },
+		Leased:     func() bool { return true },
+		Rejoining:  func() bool { return false },
 		Annotate:   func(*kmsg.OffsetCommitRequest) {},
 	})
 	return r
 }
+
+var byName = kgo.MaxVersions(kversion.V4_0_0())
 
 // withRig runs a subtest with a classic member that fetches nothing. It commits by topic name, as with
 // Kafka 4.0, so the broker does not protect a recreated topic.
 func withRig(t *testing.T, name string, test func(*testing.T, *rig)) {
 	t.Run(name, func(t *testing.T) {
 		kafkatest.InVirtualTime(t, func(t *testing.T) {
-			r := newRig(t, newCluster(t), kgo.HeartbeatInterval(10*time.Second), kgo.MaxVersions(kversion.V4_0_0()))
+			r := newRig(t, newCluster(t), kgo.HeartbeatInterval(10*time.Second), byName)
 			r.client.PauseFetchTopics("t")
 			test(t, r)
 		})

@@ -15,6 +15,7 @@ import (
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/leadership"
 	"github.com/groupkit/groupkit/member/internal/request"
 	"github.com/groupkit/groupkit/member/internal/xsync"
@@ -32,54 +33,33 @@ func (c *Committer) raiseToken(to int64) {
 // Synced records that the coordinator has stored the member's current generation. Until then a failover can
 // discard a classic generation, and a commit that carried it would look as if generations had restarted.
 func (c *Committer) Synced() {
-	_, generation := c.cfg.Client.GroupMetadata()
-	c.raiseToken(int64(generation))
+	member, generation := c.client.GroupMetadata()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.synced, c.token = identity{member, generation}, max(c.token, int64(generation))
 }
 
-// writeTokens sets the metadata of a commit. owners has the tokens of Claim, also of earlier owners.
-func (c *Committer) writeTokens(req *kmsg.OffsetCommitRequest, owners map[kgox.TopicPartition]int64) {
+// metadataPrefix returns the metadata that all partitions of a commit share.
+func (c *Committer) metadataPrefix(as identity) string {
 	c.mu.Lock()
 	bound := c.token
 	c.mu.Unlock()
 	if !c.cfg.Classic {
-		bound = max(bound, int64(req.Generation))
+		bound = max(bound, int64(as.generation))
 	}
-	metadata := req.MemberID + memberbytes.FenceNote + strconv.FormatInt(bound, 10)
-	for i := range req.Topics {
-		for j := range req.Topics[i].Partitions {
-			p := &req.Topics[i].Partitions[j]
-			p.Metadata = &metadata
-			if token, ok := owners[kgox.TP(req.Topics[i].Topic, p.Partition)]; ok {
-				p.Metadata = new(metadata + memberbytes.OwnerNote + strconv.FormatInt(token, 10))
-			}
-		}
-	}
+	return as.member + memberbytes.FenceNote + strconv.FormatInt(bound, 10)
 }
 
-// notes returns the result of Config.Note for each partition. The caller holds the turn.
-func (c *Committer) notes(parts []Partition) map[kgox.TopicPartition]string {
-	if c.cfg.Note == nil || c.terse {
-		return nil
+// notes returns the rest of a partition's metadata: the token of Claim, also of an earlier owner, and the
+// result of Config.Note. The caller holds the turn.
+func (c *Committer) notes(p Partition) (notes string) {
+	if token := c.owners[p]; token > 0 {
+		notes = memberbytes.OwnerNote + strconv.FormatInt(token, 10)
 	}
-	notes := make(map[kgox.TopicPartition]string, len(parts))
-	for _, p := range parts {
-		notes[p.ID()] = c.cfg.Note(p)
+	if c.cfg.Note != nil && !c.terse {
+		notes += c.cfg.Note(p)
 	}
 	return notes
-}
-
-func appendNotes(req *kmsg.OffsetCommitRequest, notes map[kgox.TopicPartition]string) {
-	if len(notes) == 0 {
-		return
-	}
-	for i := range req.Topics {
-		for j := range req.Topics[i].Partitions {
-			p := &req.Topics[i].Partitions[j]
-			if note := notes[kgox.TP(req.Topics[i].Topic, p.Partition)]; note != "" {
-				p.Metadata = new(*p.Metadata + note)
-			}
-		}
-	}
 }
 
 // readTokens reads the stored tokens of partitions before their first commit overwrites them. If the
@@ -89,7 +69,7 @@ func (c *Committer) readTokens(ctx context.Context, parts []Partition) error {
 	if len(unread) == 0 {
 		return nil
 	}
-	commits, err := request.Commits(ctx, c.cfg.Client, c.settings.Group, ids(unread))
+	commits, err := request.Commits(ctx, c.cfg.Channel, ids(unread))
 	if request.IsRejected(err) {
 		return nil
 	}
@@ -175,7 +155,7 @@ func (c *Committer) rewriteMetadata(t *leadership.Term, owned func() (int32, []a
 	if len(parts) == 0 {
 		return false, generation >= 0
 	}
-	commits, err := request.Commits(ctx, c.cfg.Client, c.settings.Group, parts)
+	commits, err := request.Commits(ctx, c.cfg.Channel, parts)
 	if err != nil {
 		return false, request.IsRejected(err)
 	}
@@ -194,13 +174,9 @@ func (c *Committer) rewriteMetadata(t *leadership.Term, owned func() (int32, []a
 	req.Group, req.Generation, req.MemberID, req.InstanceID = c.settings.Group, generation, member, c.settings.InstanceID()
 	req.Topics = append(req.Topics, topic)
 
-	coordinator, err := request.LoadedCoordinator(ctx, c.cfg.Client, c.settings.Group)
-	if err != nil {
-		return false, false
-	}
-	resp, err := c.cfg.Client.Broker(int(coordinator)).Request(ctx, kgox.ByTopicName(req))
+	resp, err := req.RequestWith(ctx, c.cfg.Channel.Coordinator(channel.General))
 	if err == nil {
-		err = singleResult(resp.(*kmsg.OffsetCommitResponse))
+		err = singleResult(resp)
 	}
 	return err == nil, request.IsRejected(err)
 }
@@ -217,18 +193,11 @@ func (c *Committer) recommitOne(ctx context.Context) (done bool) {
 	parts := c.cfg.Partitions()
 	slices.SortFunc(parts, func(a, b Partition) int { return a.ID().Compare(b.ID()) })
 	for _, p := range parts {
-		o, id := p.Offsets(), p.ID()
+		o := p.Offsets()
 		if o.Revoking || o.Released || o.Deleted || o.Committed.Offset < 0 {
 			continue
 		}
-		if c.readTokens(ctx, []Partition{p}) != nil {
-			return false
-		}
-		offsets := map[string]map[int32]kgo.EpochOffset{id.Topic: {id.Partition: o.Committed}}
-		c.cfg.Client.CommitOffsetsSync(c.guard(ctx, []Partition{p}), offsets, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse, err error) {
-			done = err == nil && singleResult(resp) == nil
-		})
-		return done
+		return c.commitLocked(ctx, []Partition{p}, func(Partition) (kgo.EpochOffset, bool) { return o.Committed, true }) == nil
 	}
 	return false
 }

@@ -30,7 +30,7 @@ func (r *rig) wantBound(p *fakePartition, offset, bound int64) {
 // stored before the member learns it.
 func TestACommitCarriesOnlyAStoredGeneration(t *testing.T) {
 	withRig(t, "classic", func(t *testing.T, r *rig) {
-		r.cfg.Classic = true
+		r.cfg.Classic, r.synced.member = true, r.member
 		r.commitAt(1)
 		r.wantBound(r.part, 1, 0)
 		r.Synced()

@@ -1,6 +1,8 @@
 package consume
 
 import (
+	"errors"
+	"fmt"
 	"iter"
 	"maps"
 	"slices"
@@ -17,6 +19,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/request"
 )
 
 // A Consumer holds the partitions of one member.
@@ -66,10 +69,11 @@ func (co *Consumer) emit(e events.Event) { co.cfg.Events.Emit(e) }
 func (co *Consumer) Assign(added map[string][]int32) {
 	var parts []*partition
 	for topic, numbers := range added {
-		retries := co.cfg.Retry.Lookup(topic)
+		retries, topicID := co.cfg.Retry.Lookup(topic), co.cfg.Channel.TopicID(topic)
 		for _, number := range numbers {
 			p := newPartition(kgox.TP(topic, number), co.buffer.NewAccount(), co.refetch)
 			p.markers, p.retries = co.cfg.KeepMarkers, retries
+			p.offsets.fetchedFrom(topicID)
 			if co.cfg.Meter != nil {
 				p.meter = co.cfg.Meter.Partition(topic)
 			}
@@ -98,11 +102,12 @@ func (co *Consumer) Assign(added map[string][]int32) {
 	co.buffer.Divide(len(co.partitions))
 }
 
-// Revoke drains, commits and releases partitions. It reports whether they were the last ones.
-func (co *Consumer) Revoke(revoked map[string][]int32) (emptied bool) {
+// Revoke drains, commits and releases partitions. It reports whether they were the last ones, and
+// returns ErrUncommitted if handled records will be redelivered.
+func (co *Consumer) Revoke(revoked map[string][]int32) (emptied bool, uncommitted error) {
 	parts := co.find(revoked)
 	if len(parts) == 0 {
-		return false
+		return false, nil
 	}
 	co.cfg.Session.SetRevoking(true)
 	defer co.cfg.Session.SetRevoking(false)
@@ -113,13 +118,17 @@ func (co *Consumer) Revoke(revoked map[string][]int32) (emptied bool) {
 	defer cancel()
 	co.polls.pass()
 	_ = co.drain(parts, ErrRevoked) // events report abandoned handlers
-	co.cfg.Commits.Final(ctx, forCommit(parts))
+	err := co.cfg.Commits.Final(ctx, forCommit(parts))
 	if co.resolveLate(ctx, parts) {
-		co.cfg.Commits.Final(ctx, forCommit(parts))
+		err = co.cfg.Commits.Final(ctx, forCommit(parts))
+	}
+	evicted := errors.Is(err, lease.ErrLost) || request.IsOutOfGroup(err) // then the member no longer owns them
+	if err != nil && !evicted && slices.ContainsFunc(parts, (*partition).hasUncommittedRecords) {
+		uncommitted = fmt.Errorf("%w: %w", ErrUncommitted, err)
 	}
 	co.remove(parts)
 	co.emit(events.Event{Kind: events.Revoked, Assigned: groupmeta.List(revoked)})
-	return co.Count() == 0
+	return co.Count() == 0, uncommitted
 }
 
 // Lose releases partitions without a commit. It cancels their handlers, and does not wait for them.

@@ -12,9 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/internal/testutil/leaktest"
 	"github.com/groupkit/groupkit/member/internal/callstate"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/commit"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lease"
@@ -47,10 +49,11 @@ func withConsumer(t *testing.T, o Options, test func(*testing.T, *fixture)) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		f, logger := new(fixture), slog.New(slog.DiscardHandler)
 		client := kafkatest.NewCluster(t, kfake.NumBrokers(1)).NewClient(t)
+		ch := channel.For(client, kgox.Settings{})
 		o.BufferBytes, o.DrainTimeout = 1<<40, 4*time.Second
 		f.Consumer = New(Config{
-			Options: o, Client: client, Hooks: new(Hooks), Session: f, Starts: start.New(client, nil, true),
-			Commits: commit.New(commit.Config{Client: client, Strays: new(commit.StrayWatch)}),
+			Options: o, Client: client, Channel: ch, Hooks: new(Hooks), Session: f, Starts: start.New(ch, nil, true),
+			Commits: commit.New(commit.Config{Channel: ch, Strays: new(commit.StrayWatch)}),
 			Budget:  shutdown.NewBudget(time.Minute), Logger: logger,
 			Panicked: func(string, any) error { return errPanicked },
 			Events: events.New(events.Config{Logger: logger, OnEvent: func(e events.Event) {

@@ -20,6 +20,8 @@ import (
 var (
 	// ErrRevoked is member.ErrRevoked.
 	ErrRevoked = errors.New("the partition was revoked")
+	// ErrUncommitted is member.ErrUncommitted.
+	ErrUncommitted = errors.New("handled records were not committed, and will be redelivered")
 	// ErrAbandoned is member.ErrAbandoned.
 	ErrAbandoned = errors.New("the handler did not return after its context was canceled")
 )

@@ -1,6 +1,7 @@
 package consume
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -12,6 +13,8 @@ var unknownOffset = kgo.EpochOffset{Epoch: -1, Offset: -1}
 // An offsetTracker holds what a partition may commit, and has committed.
 type offsetTracker struct {
 	position     kgo.EpochOffset // after the handled records, without the progress of calls in flight
+	start        int64           // the position before any record was handled
+	topicID      [16]byte        // of the topic that the offsets belong to; zero if unknown
 	committed    kgo.EpochOffset
 	committedAt  time.Time
 	unresolved   *startQuery // set while a partition without a commit has no start offset
@@ -20,13 +23,18 @@ type offsetTracker struct {
 }
 
 func newOffsetTracker() offsetTracker {
-	return offsetTracker{position: unknownOffset, committed: unknownOffset}
+	return offsetTracker{position: unknownOffset, start: -1, committed: unknownOffset}
 }
 
 func (o *offsetTracker) moveTo(position kgo.EpochOffset) { o.position = position }
 
 // startAt sets the position of a partition whose start offset is now known.
-func (o *offsetTracker) startAt(position kgo.EpochOffset) { o.position, o.unresolved = position, nil }
+func (o *offsetTracker) startAt(position kgo.EpochOffset) {
+	o.position, o.start, o.unresolved = position, position.Offset, nil
+}
+
+// fetchedFrom notes the topic ID of a poll's records, if the brokers have topic IDs.
+func (o *offsetTracker) fetchedFrom(topicID [16]byte) { o.topicID = cmp.Or(topicID, o.topicID) }
 
 // polled notes the offset of a poll's first record. If the start was unresolved, kgo has resolved it.
 func (o *offsetTracker) polled(first int64) {

@@ -29,7 +29,7 @@ func (p *partition) Offsets() commit.Offsets {
 		position = p.offsets.committed
 	}
 	return commit.Offsets{
-		Position: position, Committed: p.offsets.committed, CommittedAt: p.offsets.committedAt,
+		TopicID: p.offsets.topicID, Position: position, Committed: p.offsets.committed, CommittedAt: p.offsets.committedAt,
 		Revoking: p.phase == draining, Released: p.phase == released, Unknown: p.offsets.unknownTopic, Deleted: p.offsets.deleted,
 	}
 }
@@ -69,4 +69,17 @@ func (p *partition) CommitFailed(err error) {
 
 func (p *partition) isUncommittedLocked() bool {
 	return p.offsets.isUncommitted(p.positionLocked().Offset)
+}
+
+// hasUncommittedRecords reports whether handled records would be redelivered to the next owner.
+func (p *partition) hasUncommittedRecords() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.phase != released && p.isUncommittedLocked() && p.positionLocked().Offset != p.offsets.start
+}
+
+func (p *partition) fetchedFrom(topicID [16]byte) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.offsets.fetchedFrom(topicID)
 }

@@ -73,6 +73,9 @@ func (r *Run) dispatch(fetches kgo.Fetches, queued func()) buffer.Load {
 				if p != nil && p.retries != nil {
 					p.retries.Restore(polled.Records)
 				}
+				if p != nil && len(polled.Records) > 0 {
+					p.fetchedFrom(topic.TopicID)
+				}
 				if p != nil && p.add(*polled, response) {
 					if full == nil {
 						full = make(map[string][]int32)

@@ -9,8 +9,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/request"
 )
 
-// endsTimeout bounds each request for end offsets. It is generous, because a request that times out
-// closes the connection that heartbeats and commits use.
+// endsTimeout bounds each request for end offsets.
 const endsTimeout = 10 * time.Second
 
 // An endQuery is a partition whose end offset is requested, with its state at that time.
@@ -26,7 +25,6 @@ type endQuery struct {
 // ListOffsets request to each leader. Only partitions that should have received records cost more: a
 // request for their log start, and with kgo.ReadCommitted one for their last stable offset.
 func (r *Run) refreshEnds(ctx context.Context, queries []*endQuery) {
-	client := r.cfg.Client
 	list := func(timestamp int64, isolation kgox.Isolation, include func(*endQuery) bool) map[topicPartition]int64 {
 		var parts []topicPartition
 		for _, q := range queries {
@@ -37,7 +35,7 @@ func (r *Run) refreshEnds(ctx context.Context, queries []*endQuery) {
 		if len(parts) == 0 {
 			return nil
 		}
-		return request.Offsets(ctx, client, parts, timestamp, isolation, endsTimeout)
+		return request.Offsets(ctx, r.cfg.Channel, parts, timestamp, isolation, endsTimeout)
 	}
 	ends := list(kgox.AtEnd, kgox.ReadUncommitted, func(*endQuery) bool { return true })
 	suspect := func(q *endQuery) bool {
@@ -46,7 +44,7 @@ func (r *Run) refreshEnds(ctx context.Context, queries []*endQuery) {
 	}
 	starts := list(kgox.AtStart, kgox.ReadUncommitted, suspect)
 	var stable map[topicPartition]int64
-	if kgox.IsolationOf(client) == kgox.ReadCommitted {
+	if kgox.IsolationOf(r.cfg.Client) == kgox.ReadCommitted {
 		stable = list(kgox.AtEnd, kgox.ReadCommitted, suspect)
 	}
 	if ctx.Err() != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member/internal/ballot"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/leadership"
 	"github.com/groupkit/groupkit/member/internal/safecall"
@@ -45,8 +46,9 @@ type Leader struct {
 
 // An Election is one process's participation in an election.
 type Election struct {
-	cfg    Config
-	client *kgo.Client
+	cfg     Config
+	client  *kgo.Client
+	channel *channel.Channel
 
 	ctx     context.Context // canceled by Close
 	cancel  context.CancelCauseFunc
@@ -72,14 +74,14 @@ type Election struct {
 // Start creates a client and joins the election in the background.
 func Start(cfg Config) (*Election, error) {
 	session := cfg.Settings.Session
-	coordinator := new(kgox.CoordinatorWatch)
+	ch := channel.New(channel.Config{Settings: cfg.Settings, Prepared: []channel.Purpose{channel.Lease}})
 	client, err := kgo.NewClient(kgox.WrapDialer(slices.Concat([]kgo.Opt{
 		// Two attempts must fit into a session, in case a connection goes silent.
 		kgo.RequestTimeoutOverhead(max(session/3, 100*time.Millisecond)),
 		kgo.DialTimeout(session / 3),
 		kgo.RetryTimeout(session),
-		kgo.WithHooks(coordinator),
-	}, kgox.UnwrapForHooks(cfg.Client)), coordinator.Dialer)...)
+		kgo.WithHooks(ch),
+	}, kgox.UnwrapForHooks(cfg.Client)), ch.Connections.Dialer)...)
 	if err != nil {
 		return nil, fmt.Errorf("cannot create the client for election %q: %w", cfg.Settings.Group, err)
 	}
@@ -90,12 +92,11 @@ func Start(cfg Config) (*Election, error) {
 	cfg.Settings.ClientID = kgox.Value[string](client, kgo.ClientID)
 
 	e := &Election{
-		cfg: cfg, client: client, me: cfg.Candidate,
+		cfg: cfg, client: client, channel: ch, me: cfg.Candidate,
 		stopped: make(chan struct{}), wake: make(chan struct{}, 1), changed: make(chan struct{}),
 	}
 	e.ctx, e.cancel = context.WithCancelCause(context.Background())
 	cfg.Events.Attach(cfg.Settings, e.identity)
-	go coordinator.Run(client, cfg.Settings)
 	go e.run()
 	return e, nil
 }

@@ -125,7 +125,7 @@ func (e *Election) leave() {
 		xsync.Sleep(ctx, e.cfg.Settings.Heartbeat)
 	}
 	if id != "" {
-		_ = request.Leave(ctx, e.client, e.cfg.Settings, id, new("the election was closed")) // otherwise the session expires
+		_ = request.Leave(ctx, e.channel, id, new("the election was closed")) // otherwise the session expires
 	}
 	if m != nil {
 		m.cancel(shutdown.ErrClosed)

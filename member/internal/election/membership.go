@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/leadership"
 	"github.com/groupkit/groupkit/member/internal/lease"
@@ -51,7 +52,7 @@ func (e *Election) renewMembershipLocked(id string, sent time.Time) *membership 
 func (e *Election) keep(m *membership) {
 	defer xsync.Signal(e.wake)
 	source := e.heartbeats(m)
-	err := lease.Keep(m.ctx, m.lease, e.cfg.Settings, func(ctx context.Context) error { return source.Heartbeat(ctx, m.id) })
+	err := lease.Keep(m.ctx, m.lease, e.cfg.Settings, func(ctx context.Context) (time.Time, error) { return source.Heartbeat(ctx, m.id) })
 	m.cancel(err)
 	if !errors.Is(err, lease.ErrLost) && !errors.Is(err, lease.ErrExpired) {
 		return
@@ -71,7 +72,7 @@ func (e *Election) keep(m *membership) {
 
 // heartbeats returns the heartbeat source of m.
 func (e *Election) heartbeats(m *membership) lease.Classic {
-	return lease.Classic{Client: e.client, Settings: e.cfg.Settings, Identity: e.identity, Interpret: func(generation int32, result error) error {
+	return lease.Classic{Route: e.channel.Coordinator(channel.Lease), Settings: e.cfg.Settings, Identity: e.identity, Interpret: func(generation int32, result error) error {
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		switch {

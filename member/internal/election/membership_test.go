@@ -2,6 +2,7 @@ package election
 
 import (
 	"errors"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/internal/testutil/greynet"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
 	"github.com/groupkit/groupkit/member/internal/ballot"
 	"github.com/groupkit/groupkit/member/internal/events"
@@ -54,12 +56,29 @@ func TestATermSurvivesASilentConnection(t *testing.T) {
 	})
 }
 
+// The process's heartbeats would otherwise make the group wait for the rebalance timeout.
+func TestALostJoinGroupDelaysAnElectionForLessThanASession(t *testing.T) {
+	inGroup(t, func(t *testing.T, g *group) {
+		link, dropped := g.NewLink(t), new(atomic.Bool)
+		a := g.stand("a")
+		b := g.stand("b", func(cfg *Config) { cfg.Client = g.Client(kgo.Dialer(link.Dial)) })
+		link.OnRequest(func(c *greynet.Conn, key kmsg.Key) {
+			if key == kmsg.JoinGroup && !dropped.Swap(true) {
+				c.Drop()
+			}
+		})
+		_ = a.Close(t.Context())
+		pass(session)
+		wantLeader(t, b)
+	})
+}
+
 // The coordinator accepts heartbeats during a rebalance, but evicts a member that does not complete it in time.
 func TestALeaderStopsIfARebalanceNeverCompletes(t *testing.T) {
 	for name, block := range map[string]func(*group){
 		"JoinGroup waits for another member": func(g *group) { g.joinStranger() },
-		"SyncGroup is lost": func(g *group) {
-			g.ControlKey(kmsg.SyncGroup.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) { return nil, nil, true })
+		"every SyncGroup is lost": func(g *group) {
+			g.ControlKey(kmsg.SyncGroup.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) { g.KeepControl(); return nil, nil, true })
 		},
 	} {
 		runInGroup(t, name, func(t *testing.T, g *group) {

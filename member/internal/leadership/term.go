@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/groupkit/groupkit/member/internal/callstate"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/safecall"
@@ -205,8 +206,7 @@ func (t *Term) Check(ctx context.Context) error {
 		if err := t.Err(); err != nil {
 			return err
 		}
-		sent := time.Now()
-		switch err := t.confirm(ctx); {
+		switch sent, err := t.confirm(ctx); {
 		case lease.Accepted(err):
 			// The member still leads during a rebalance. A successor is elected only if the
 			// rebalance completes without it.
@@ -230,10 +230,13 @@ func (t *Term) Check(ctx context.Context) error {
 	}
 }
 
-// confirm sends a heartbeat that is canceled with ctx, the term or its lease.
-func (t *Term) confirm(ctx context.Context) error {
+// confirm sends a heartbeat that is canceled with ctx, the term or its lease. The user may call Check at any
+// rate, so it stays off the connection that renews the lease.
+func (t *Term) confirm(ctx context.Context) (sent time.Time, result error) {
 	ctx, cancel := context.WithTimeout(ctx, t.binding.Lease.Left(time.Now()))
 	defer cancel()
 	defer context.AfterFunc(t.ctx, cancel)()
-	return t.binding.Source.Confirm(ctx, t.info.Member)
+	source := t.binding.Source
+	source.Route.Purpose = channel.General
+	return source.Confirm(ctx, t.info.Member)
 }

@@ -5,19 +5,19 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/request"
 )
 
-// Classic sends the heartbeats of the classic protocol. kgo sends them on the connection of its own
-// heartbeats, which JoinGroup and SyncGroup do not block.
+// Classic sends the heartbeats of the classic protocol.
 type Classic struct {
-	Client   *kgo.Client
+	Route    channel.Route
 	Settings kgox.Settings
 
 	// Identity returns the current member ID and generation.
@@ -29,47 +29,65 @@ type Classic struct {
 	Interpret func(generation int32, result error) error
 }
 
-// Heartbeat sends one heartbeat for the given member ID.
-func (c Classic) Heartbeat(ctx context.Context, member string) error {
-	return c.send(ctx, c.Client, member)
+// Heartbeat sends one heartbeat for the given member ID, and returns when it was sent.
+func (c Classic) Heartbeat(ctx context.Context, member string) (sent time.Time, result error) {
+	return c.send(ctx, member, c.Route.Send)
 }
 
 // Confirm is Heartbeat for a member that may have been evicted. A coordinator that is loading the group
 // accepts any heartbeat (Kafka's GroupCoordinatorService.heartbeat), so Confirm first waits for the load
 // to finish. It sends the heartbeat to that same broker, which rejects it if the group has moved again.
-func (c Classic) Confirm(ctx context.Context, member string) error {
+func (c Classic) Confirm(ctx context.Context, member string) (sent time.Time, result error) {
 	const attempts = 3
 	for attempt := 1; ; attempt++ {
-		id, err := request.LoadedCoordinator(ctx, c.Client, c.Settings.Group)
-		if err != nil {
-			return err
+		// A coordinator that rejects the probe is not loading.
+		loaded, _, err := request.ProbeGroup(ctx, c.Route)
+		if loaded == (channel.Broker{}) || err != nil && !request.IsFatal(err) {
+			return sent, err
 		}
-		var to kmsg.Requestor = c.Client.Broker(int(id))
+		var to sender = func(ctx context.Context, req kmsg.Request) (channel.Response, error) {
+			return c.Route.Channel.Send(ctx, c.Route.Purpose, loaded, req)
+		}
 		if attempt < attempts { // a server that never checks generations must not block the member
-			to = confirming{to}
+			to = c.proving(to)
 		}
-		err = c.send(ctx, to, member)
-		code, responded := errors.AsType[*kerr.Error](err)
-		conclusive := Accepted(err) || errors.Is(err, ErrLost) || responded && code != kerr.NotCoordinator && code != kerr.CoordinatorLoadInProgress
-		if conclusive || attempt == attempts || ctx.Err() != nil {
-			return err
+		if sent, result = c.send(ctx, member, to); isConclusive(result) || attempt == attempts || ctx.Err() != nil {
+			return sent, result
 		}
 	}
 }
 
-func (c Classic) send(ctx context.Context, to kmsg.Requestor, member string) error {
+// ConfirmSynced is Confirm for a member whose SyncGroup has succeeded less than a rebalance timeout ago. Such
+// a member cannot have missed a rebalance, so it need not wait for a load before its heartbeat.
+func (c Classic) ConfirmSynced(ctx context.Context, member string) (sent time.Time, result error) {
+	if sent, result = c.send(ctx, member, c.proving(c.Route.Send)); isConclusive(result) || ctx.Err() != nil {
+		return sent, result
+	}
+	return c.Confirm(ctx, member)
+}
+
+func isConclusive(result error) bool {
+	code, responded := errors.AsType[*kerr.Error](result)
+	return Accepted(result) || errors.Is(result, ErrLost) || responded && code != kerr.NotCoordinator && code != kerr.CoordinatorLoadInProgress
+}
+
+type sender func(context.Context, kmsg.Request) (channel.Response, error)
+
+func (c Classic) send(ctx context.Context, member string, to sender) (sent time.Time, result error) {
 	id, generation := c.Identity()
 	if id != member {
-		return ErrLost // the client has rejoined under another ID
+		return sent, ErrLost // the client has rejoined under another ID
 	}
 	req := kmsg.NewPtrHeartbeatRequest()
 	req.Group, req.MemberID, req.Generation, req.InstanceID = c.Settings.Group, id, generation, c.Settings.InstanceID()
-	resp, err := req.RequestWith(ctx, to)
+	resp, err := to(ctx, req)
 	if err != nil {
-		return err
+		return sent, err
 	}
-	return c.Interpret(generation, heartbeatResult(resp.ErrorCode, generation))
+	return resp.Sent, c.Interpret(generation, heartbeatResult(errorCode(resp), generation))
 }
+
+func errorCode(resp channel.Response) int16 { return resp.Response.(*kmsg.HeartbeatResponse).ErrorCode }
 
 // heartbeatResult classifies the error code of a Heartbeat response.
 func heartbeatResult(code int16, generation int32) error {
@@ -85,27 +103,26 @@ func heartbeatResult(code int16, generation int32) error {
 	return err
 }
 
-// confirming sends each successful heartbeat again with a generation that no group has, because the
+// proving sends each successful heartbeat again with a generation that no group has, because the
 // broker may have begun to load the group just before the first. A loading coordinator accepts the
 // second too. ILLEGAL_GENERATION comes only from one that has loaded the group and knows the member.
-type confirming struct{ kmsg.Requestor }
-
-// Request implements kmsg.Requestor for heartbeats.
-func (c confirming) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	resp, err := c.Requestor.Request(ctx, req)
-	if err != nil || resp.(*kmsg.HeartbeatResponse).ErrorCode != 0 {
-		return resp, err
+func (c Classic) proving(to sender) sender {
+	return func(ctx context.Context, req kmsg.Request) (channel.Response, error) {
+		resp, err := to(ctx, req)
+		if err != nil || errorCode(resp) != 0 {
+			return resp, err
+		}
+		stale := *req.(*kmsg.HeartbeatRequest)
+		stale.Generation = math.MaxInt32
+		proof, err := c.Route.Channel.Send(ctx, c.Route.Purpose, resp.From, &stale)
+		switch {
+		case err != nil:
+			return proof, err
+		case errorCode(proof) == 0:
+			return proof, kerr.CoordinatorLoadInProgress
+		case errorCode(proof) == kerr.IllegalGeneration.Code:
+			return resp, nil
+		}
+		return proof, nil
 	}
-	stale := *req.(*kmsg.HeartbeatRequest)
-	stale.Generation = math.MaxInt32
-	proof, err := stale.RequestWith(ctx, c.Requestor)
-	switch {
-	case err != nil:
-		return nil, err
-	case proof.ErrorCode == 0:
-		return nil, kerr.CoordinatorLoadInProgress
-	case proof.ErrorCode == kerr.IllegalGeneration.Code:
-		return resp, nil
-	}
-	return proof, nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/member/internal/channel"
 )
 
 // hangUp stands for a connection that closes instead of a response.
@@ -20,8 +22,14 @@ var hangUp = &kerr.Error{Message: "connection closed"}
 
 // scriptedClassic returns the source of static member "m" in generation 7. Its heartbeats get the given
 // responses, of which the last repeats. Those in an impossible generation get the proofs instead.
+// The coordinator rejects the first probe for a loaded group, as other broker implementations may.
 func scriptedClassic(t *testing.T, responses, proofs []*kerr.Error) Classic {
 	cluster := kafkatest.NewCluster(t, kfake.NumBrokers(1))
+	cluster.ControlKey(int16(kmsg.OffsetFetch), func(request kmsg.Request) (kmsg.Response, error, bool) {
+		resp := request.ResponseKind().(*kmsg.OffsetFetchResponse)
+		resp.Groups = []kmsg.OffsetFetchResponseGroup{{ErrorCode: kerr.InvalidRequest.Code}}
+		return resp, nil, true
+	})
 	cluster.ControlKey(int16(kmsg.Heartbeat), func(request kmsg.Request) (kmsg.Response, error, bool) {
 		cluster.KeepControl()
 		req, resp, script := request.(*kmsg.HeartbeatRequest), request.ResponseKind().(*kmsg.HeartbeatResponse), &responses
@@ -43,8 +51,9 @@ func scriptedClassic(t *testing.T, responses, proofs []*kerr.Error) Classic {
 		}
 		return resp, nil, true
 	})
+	settings := kgox.Settings{Group: "g", Instance: "i", Session: 10 * time.Second}
 	return Classic{
-		Client: cluster.NewClient(t, kgo.RequestRetries(0)), Settings: kgox.Settings{Group: "g", Instance: "i"},
+		Route: channel.For(cluster.NewClient(t, kgo.RequestRetries(0)), settings).Coordinator(channel.Lease), Settings: settings,
 		Identity:  func() (string, int32) { return "m", 7 },
 		Interpret: func(_ int32, result error) error { return result },
 	}
@@ -71,29 +80,31 @@ func TestConfirmTrustsOnlyACoordinatorThatHasLoadedTheGroup(t *testing.T) {
 		"new generation in flight":   {codes{kerr.IllegalGeneration, nil}, nil, kerr.IllegalGeneration},
 		"never checks generations":   {ok, ok, nil},
 	} {
-		t.Run(name, func(t *testing.T) {
-			kafkatest.InVirtualTime(t, func(t *testing.T) {
-				if err := scriptedClassic(t, c.responses, c.proofs).Confirm(t.Context(), "m"); !errors.Is(err, c.want) {
-					t.Errorf("got %v, want %v", err, c.want)
-				}
+		for method, confirm := range map[string]func(Classic, context.Context, string) (time.Time, error){"Confirm": Classic.Confirm, "ConfirmSynced": Classic.ConfirmSynced} {
+			t.Run(name+"/"+method, func(t *testing.T) {
+				kafkatest.InVirtualTime(t, func(t *testing.T) {
+					if _, err := confirm(scriptedClassic(t, c.responses, c.proofs), t.Context(), "m"); !errors.Is(err, c.want) {
+						t.Errorf("got %v, want %v", err, c.want)
+					}
+				})
 			})
-		})
+		}
 	}
 }
 
 func TestAHeartbeatCountsOnlyForItsMemberAndAsInterpreted(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		c := scriptedClassic(t, []*kerr.Error{nil}, nil)
-		if err := c.Heartbeat(t.Context(), "previous"); !errors.Is(err, ErrLost) {
+		if _, err := c.Heartbeat(t.Context(), "previous"); !errors.Is(err, ErrLost) {
 			t.Errorf("got %v for a previous member ID, want ErrLost", err)
 		}
 		c.Interpret = func(generation int32, _ error) error { return RebalancingIn(generation) }
-		if err := c.Heartbeat(t.Context(), "m"); err != RebalancingIn(7) {
+		if _, err := c.Heartbeat(t.Context(), "m"); err != RebalancingIn(7) {
 			t.Errorf("got %#v before the SyncGroup, want RebalancingIn(7)", err)
 		}
 		canceled, cancel := context.WithCancel(t.Context())
 		cancel()
-		if err := c.Confirm(canceled, "m"); !errors.Is(err, context.Canceled) {
+		if _, err := c.Confirm(canceled, "m"); !errors.Is(err, context.Canceled) {
 			t.Errorf("got %v without a coordinator, want context.Canceled", err)
 		}
 	})

@@ -9,9 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/request"
 )
 
@@ -27,7 +26,6 @@ type Consumer struct {
 	mu sync.Mutex
 
 	// The last successful heartbeat.
-	broker int32
 	sent   time.Time
 	result error // ErrRebalancing if a revocation may be outstanding, otherwise nil
 
@@ -37,13 +35,13 @@ type Consumer struct {
 }
 
 // Succeeded records a successful heartbeat, and returns its result for Lease.Renew.
-func (c *Consumer) Succeeded(broker int32, sent time.Time) (result error) {
+func (c *Consumer) Succeeded(sent time.Time) (result error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.failed || c.revoking || sent.Before(c.revoked) {
 		result = ErrRebalancing
 	}
-	c.broker, c.sent, c.result, c.failed = broker, sent, result, false
+	c.sent, c.result, c.failed = sent, result, false
 	return result
 }
 
@@ -74,19 +72,18 @@ func (c *Consumer) SetRevoking(revoking bool) {
 //
 // It probes with an invalid epoch, which yields STALE_MEMBER_EPOCH only for a member. No error means
 // that the group was deleted, or has become a classic one.
-func (c *Consumer) Confirm(ctx context.Context, client *kgo.Client, s kgox.Settings) (sent time.Time, err error) {
+func (c *Consumer) Confirm(ctx context.Context, ch *channel.Channel) (sent time.Time, err error) {
+	client := ch.Client()
 	c.mu.Lock()
-	broker, sent, result := c.broker, c.sent, c.result
+	sent, result := c.sent, c.result
 	c.mu.Unlock()
 	id, _ := client.GroupMetadata()
 	if sent.IsZero() {
 		return sent, errors.New("no heartbeat has succeeded yet")
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.Session/5)
-	defer cancel()
-	resp, err := client.Broker(int(broker)).Request(ctx, request.MembershipProbe(s.Group, id, math.MaxInt32))
+	resp, err := ch.Coordinator(channel.Lease).Request(ctx, request.MembershipProbe(ch.Settings().Group, id, math.MaxInt32))
 	if err != nil {
-		return sent, err // the kgox.CoordinatorWatch finds the next coordinator
+		return sent, err
 	}
 	switch err = request.OffsetFetchError(resp); {
 	case errors.Is(err, kerr.StaleMemberEpoch):

@@ -1,17 +1,20 @@
 package lease
 
 import (
-	"context"
 	"errors"
+	"os"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/member/internal/channel"
 )
 
 func TestAHeartbeatIsStableOnlyIfNoRevocationCanBeOutstanding(t *testing.T) {
@@ -29,7 +32,7 @@ func TestAHeartbeatIsStableOnlyIfNoRevocationCanBeOutstanding(t *testing.T) {
 				consumer, sent := new(Consumer), time.Now()
 				time.Sleep(time.Second)
 				c.inFlight(consumer)
-				if got := [2]error{consumer.Succeeded(0, sent), consumer.Succeeded(0, time.Now())}; got != c.want || consumer.Failing() {
+				if got := [2]error{consumer.Succeeded(sent), consumer.Succeeded(time.Now())}; got != c.want || consumer.Failing() {
 					t.Errorf("got %v and failing %t, want %v and false", got, consumer.Failing(), c.want)
 				}
 			})
@@ -50,7 +53,7 @@ func TestAProbeDetectsARemovalButExtendsNothing(t *testing.T) {
 		"group deleted":     {kerr.GroupIDNotFound, false, ErrLost},
 		"now classic":       {&kerr.Error{}, false, ErrLost},
 		"coordinator moved": {kerr.NotCoordinator, false, kerr.NotCoordinator},
-		"silent":            {hangUp, false, context.DeadlineExceeded},
+		"silent":            {hangUp, false, os.ErrDeadlineExceeded},
 	} {
 		t.Run(name, func(t *testing.T) {
 			kafkatest.InVirtualTime(t, func(t *testing.T) {
@@ -64,18 +67,19 @@ func TestAProbeDetectsARemovalButExtendsNothing(t *testing.T) {
 					resp.Groups = []kmsg.OffsetFetchResponseGroup{{ErrorCode: c.response.Code}}
 					return resp, nil, true
 				})
-				client, consumer, heartbeat := cluster.NewClient(t), new(Consumer), time.Now()
-				if _, err := consumer.Confirm(t.Context(), client, tenSeconds); Accepted(err) || errors.Is(err, ErrLost) {
+				ch := channel.For(cluster.NewClient(t, kgo.RequestRetries(0)), kgox.Settings{Group: "g", Session: tenSeconds.Session})
+				consumer, heartbeat := new(Consumer), time.Now()
+				if _, err := consumer.Confirm(t.Context(), ch); Accepted(err) || errors.Is(err, ErrLost) {
 					t.Errorf("got %v before the first heartbeat, want an error that proves nothing", err)
 				}
 				consumer.SetRevoking(c.revoking)
-				_ = consumer.Succeeded(0, heartbeat)
+				_ = consumer.Succeeded(heartbeat)
 				time.Sleep(time.Second)
-				sent, err := consumer.Confirm(t.Context(), client, tenSeconds)
+				sent, err := consumer.Confirm(t.Context(), ch)
 				if !errors.Is(err, c.want) || errors.Is(err, ErrLost) != (c.want == ErrLost) || !sent.Equal(heartbeat) {
 					t.Errorf("got %v as of %s, want %v as of %s", err, sent, c.want, heartbeat)
 				}
-				if took := time.Since(heartbeat); took > tenSeconds.Session/2 {
+				if took := time.Since(heartbeat) - time.Second; took > tenSeconds.Session/2 {
 					t.Errorf("the probe returned after %s, want time for another within the lease", took)
 				}
 			})

@@ -24,8 +24,8 @@ var (
 const firstPoll = 25 * time.Millisecond
 
 // A Source sends a heartbeat, and returns its result and the time from which it counts. If suspended
-// is true the member may have been evicted, so the result must prove that it was not.
-type Source func(ctx context.Context, suspended bool) (sent time.Time, result error)
+// is not nil the member may have been evicted, so the result must prove that it was not.
+type Source func(ctx context.Context, suspended error) (sent time.Time, result error)
 
 // A Keeper renews a member's lease, and reports when work has to stop and when it may continue.
 type Keeper struct {
@@ -49,13 +49,10 @@ func NewKeeper(source Source, onSuspend func(cause error), onResume func(first b
 
 // Keep renews l until it ends, and returns the cause: that of ctx, ErrLost or ErrExpired. It is for
 // work that never resumes under the same lease, such as a term.
-func Keep(ctx context.Context, l *Lease, s kgox.Settings, heartbeat func(context.Context) error) error {
+func Keep(ctx context.Context, l *Lease, s kgox.Settings, heartbeat func(context.Context) (sent time.Time, result error)) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	k := NewKeeper(func(ctx context.Context, _ bool) (time.Time, error) {
-		sent := time.Now()
-		return sent, heartbeat(ctx)
-	}, cancel, nil)
+	k := NewKeeper(func(ctx context.Context, _ error) (time.Time, error) { return heartbeat(ctx) }, cancel, nil)
 	k.lease = l
 	k.Run(ctx, s)
 	return context.Cause(ctx)
@@ -127,6 +124,7 @@ func (k *Keeper) Check(l *Lease) error {
 // own, which stop during a JoinGroup and whose results kgo does not report.
 func (k *Keeper) Run(ctx context.Context, s kgox.Settings) {
 	var tried *Lease      // the last lease for which a heartbeat was sent
+	var renewed time.Time // from when that lease counted before the heartbeat
 	var waiting time.Time // since when the next heartbeat is awaited; an assignment does not postpone it
 	for ctx.Err() == nil {
 		l, suspended := k.Current()
@@ -140,7 +138,9 @@ func (k *Keeper) Run(ctx context.Context, s kgox.Settings) {
 			case l != tried && suspended == ErrUnconfirmed:
 				wait = 0 // handlers are waiting
 			case suspended == nil:
-				wait = min(wait, l.Left(time.Now()))
+				if wait = min(wait, l.Left(time.Now())); l != tried || l.from().After(renewed) { // a failure is not repeated at once
+					wait = min(wait, l.renewIn(time.Now()))
+				}
 			}
 			due = time.After(wait)
 		}
@@ -148,8 +148,8 @@ func (k *Keeper) Run(ctx context.Context, s kgox.Settings) {
 		case <-ctx.Done():
 		case <-k.changed:
 		case <-due:
-			waiting, tried = time.Time{}, l
-			k.heartbeat(ctx, l, suspended != nil, min(s.Session, 3*s.Heartbeat))
+			waiting, tried, renewed = time.Time{}, l, l.from()
+			k.heartbeat(ctx, l, suspended != nil, s.Session)
 		}
 	}
 }
@@ -168,7 +168,7 @@ func (k *Keeper) heartbeat(ctx context.Context, l *Lease, suspended bool, timeou
 	defer cancel()
 	sent, result := kgox.Await(ctx, func(ctx context.Context) (time.Time, error) {
 		_, why := k.Current()
-		return k.source(ctx, why != nil)
+		return k.source(ctx, why)
 	})
 	switch {
 	case errors.Is(result, ErrLost):

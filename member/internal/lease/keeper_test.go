@@ -101,7 +101,10 @@ func TestKeepEndsBeforeTheCoordinatorCanEvictTheMember(t *testing.T) {
 						l.Renew(time.Now(), nil)
 					}
 				}()
-				err := Keep(ctx, l, settings, func(ctx context.Context) error { return c.results(ctx, time.Since(began)) })
+				err := Keep(ctx, l, settings, func(ctx context.Context) (time.Time, error) {
+					sent := time.Now()
+					return sent, c.results(ctx, time.Since(began))
+				})
 				if got := time.Since(began); got != c.ends || !errors.Is(err, c.cause) {
 					t.Errorf("got %v after %s, want %v after %s", err, got, c.cause, c.ends)
 				}
@@ -113,9 +116,9 @@ func TestKeepEndsBeforeTheCoordinatorCanEvictTheMember(t *testing.T) {
 func TestKeepSendsNoHeartbeatForAnExpiredLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New(tenSeconds, time.Now().Add(-time.Hour))
-		err := Keep(t.Context(), l, tenSeconds, func(context.Context) error {
+		err := Keep(t.Context(), l, tenSeconds, func(context.Context) (time.Time, error) {
 			t.Error("got a heartbeat, want none")
-			return nil
+			return time.Now(), nil
 		})
 		if left := l.Left(time.Now()); !errors.Is(err, ErrExpired) || left > 0 {
 			t.Errorf("got %v with %s left, want ErrExpired", err, left)
@@ -182,7 +185,7 @@ func TestAKeeperSuspendsNineTenthsIntoTheSessionAndResumes(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				began, results := time.Now(), until(3*time.Second, always(nil), until(40*time.Second, outage, always(nil)))
 				calls := make(chan string, 100)
-				k := NewKeeper(func(ctx context.Context, _ bool) (time.Time, error) {
+				k := NewKeeper(func(ctx context.Context, _ error) (time.Time, error) {
 					sent := time.Now()
 					return sent, results(ctx, sent.Sub(began))
 				},
@@ -197,7 +200,7 @@ func TestAKeeperSuspendsNineTenthsIntoTheSessionAndResumes(t *testing.T) {
 				if err := k.Check(l); !errors.Is(err, ErrExpired) {
 					t.Errorf("got %v from Check during the outage, want ErrExpired", err)
 				}
-				time.Sleep(6 * time.Second) // a heartbeat in flight times out after three intervals
+				time.Sleep(13 * time.Second) // a heartbeat in flight times out after a session
 				wantSuspended(t, k, nil)
 				cancel()
 				running.Wait()
@@ -332,8 +335,8 @@ func TestWhenHeartbeatsAreSentAndWhichNeedProof(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				began, sent := time.Now(), make(chan string, 20)
-				k := NewKeeper(func(ctx context.Context, suspended bool) (time.Time, error) {
-					sent <- time.Since(began).String() + map[bool]string{true: "!"}[suspended]
+				k := NewKeeper(func(ctx context.Context, suspended error) (time.Time, error) {
+					sent <- time.Since(began).String() + map[bool]string{true: "!"}[suspended != nil]
 					return time.Now(), c.results(ctx, 0)
 				}, func(error) {}, func(bool) {})
 				c.admission.Settings, c.admission.Sent = cmp.Or(c.admission.Settings, tenSeconds), began
@@ -351,6 +354,25 @@ func TestWhenHeartbeatsAreSentAndWhichNeedProof(t *testing.T) {
 					t.Errorf("got heartbeats at %v, want %s", got, c.want)
 				}
 			})
+		})
+	}
+}
+
+// The lease is 9 s. With the interval of 3 s after each response, it would expire once responses take 3 s.
+func TestASlowCoordinatorGetsItsHeartbeatsEarlier(t *testing.T) {
+	for took, want := range map[time.Duration]error{4400 * time.Millisecond: context.DeadlineExceeded, 4600 * time.Millisecond: ErrExpired} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			s := kgox.Settings{Session: 10 * time.Second, Rebalance: time.Minute, Heartbeat: 3 * time.Second}
+			err := Keep(ctx, New(s, time.Now().Add(-took)), s, func(ctx context.Context) (time.Time, error) {
+				sent := time.Now()
+				xsync.Sleep(ctx, took)
+				return sent, ctx.Err()
+			})
+			if !errors.Is(err, want) {
+				t.Errorf("with responses after %s, Keep returned %v, want %v", took, err, want)
+			}
 		})
 	}
 }

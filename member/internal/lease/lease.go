@@ -68,6 +68,13 @@ func (l *Lease) Margin() time.Duration {
 	return l.marginLocked()
 }
 
+// Length returns how long an accepted heartbeat keeps the lease valid, from when it was sent.
+func (l *Lease) Length() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return min(l.session, l.rebalance) - l.marginLocked()
+}
+
 func (l *Lease) marginLocked() time.Duration { return min(l.session, l.rebalance) / 10 }
 
 func (l *Lease) setSession(session time.Duration) {
@@ -78,9 +85,22 @@ func (l *Lease) setSession(session time.Duration) {
 
 // interval returns the configured heartbeat interval, or a shorter one if three would not fit into the lease.
 func (l *Lease) interval(configured time.Duration) time.Duration {
+	return min(configured, l.Length()/3)
+}
+
+// from returns when the last accepted request was sent.
+func (l *Lease) from() time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return min(configured, (min(l.session, l.rebalance)-l.marginLocked())/3)
+	return l.acknowledged
+}
+
+// renewIn returns the time until half of the session's lease has passed. If the next heartbeat is sent by
+// then, its response may take as long as the other half.
+func (l *Lease) renewIn(now time.Time) time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return (l.session-l.marginLocked())/2 - now.Sub(l.acknowledged)
 }
 
 // Renew applies the result of a heartbeat that was sent at the given time. A leader's successful

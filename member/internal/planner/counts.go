@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/assign"
@@ -31,8 +30,8 @@ const (
 	// recheckInterval is the time between Metadata requests while a count is unconfirmed, and their timeout.
 	recheckInterval = 3 * time.Second
 
-	// A lower count is accepted after this many responses in a row, over at least this time. kgo sends
-	// Metadata requests to the brokers in turn.
+	// A lower count is accepted after this many responses in a row, over at least this time. Metadata
+	// requests go to the brokers in turn.
 	shrinkResponses = 5
 	shrinkDelay     = 15 * time.Second
 
@@ -118,14 +117,13 @@ func (c *partitionCounts) update(expected, reported map[string]int32) (counts ma
 
 // requestCounts returns the partition counts that one broker reports within the timeout. A topic that
 // the broker does not know has 0; a topic with any other error is left out.
-func requestCounts(ctx context.Context, client *kgo.Client, topics []string, timeout time.Duration) map[string]int32 {
+func requestCounts(ctx context.Context, brokers kmsg.Requestor, topics []string, timeout time.Duration) map[string]int32 {
 	if len(topics) == 0 {
 		return nil // a request without topics returns all of them
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	req := kgox.MetadataRequest(topics...)
-	resp, err := kgox.Await(ctx, func(ctx context.Context) (*kmsg.MetadataResponse, error) { return req.RequestWith(ctx, client) })
+	resp, err := kgox.MetadataRequest(topics...).RequestWith(ctx, brokers)
 	if err != nil {
 		return nil
 	}
@@ -168,8 +166,8 @@ func expectedCounts(topics map[string]struct{}, cached map[string]int32, members
 
 // currentCounts returns the partition counts to assign, given those that kgo has cached.
 func (r *Rebalance) currentCounts(cached map[string]int32) map[string]int32 {
-	p, client, s := r.planner, r.in.Client, r.in.Settings
-	if client == nil {
+	p, ch, s := r.planner, r.in.Channel, r.in.Settings
+	if ch == nil || ch.Client() == nil {
 		return cached
 	}
 	expected := expectedCounts(r.topics, cached, r.group.Members)
@@ -180,7 +178,7 @@ func (r *Rebalance) currentCounts(cached map[string]int32) map[string]int32 {
 
 	// At most half of the time that PlanTimeout leaves before the coordinator evicts the leader.
 	wait := min(maxCountsWait, (min(s.Session, cmp.Or(s.Rebalance, s.Session))-p.timeout(s))/2)
-	reported := requestCounts(client.Context(), client, slices.Collect(maps.Keys(expected)), wait)
+	reported := requestCounts(ch.Client().Context(), ch, slices.Collect(maps.Keys(expected)), wait)
 	var counts map[string]int32
 	counts, r.unconfirmed = p.counts.update(expected, reported)
 	return counts
@@ -192,18 +190,18 @@ func (r *Rebalance) HasUnconfirmedCounts() bool { return len(r.unconfirmed) > 0 
 // RecheckCounts requests the unconfirmed partition counts until they are confirmed, ctx is canceled or
 // current returns false. It reports whether a count differs from the one that was assigned.
 func (r *Rebalance) RecheckCounts(ctx context.Context, current func() bool) (changed bool) {
-	client := r.in.Client
+	ch := r.in.Channel
 	assigned := make(map[string]int32, len(r.group.Topics))
 	for _, t := range r.group.Topics {
 		assigned[t.Name] = t.Partitions
 	}
-	for topics := r.unconfirmed; len(topics) > 0 && xsync.Sleep(ctx, recheckInterval) && client.Context().Err() == nil && current(); {
+	for topics := r.unconfirmed; len(topics) > 0 && xsync.Sleep(ctx, recheckInterval) && ch.Client().Context().Err() == nil && current(); {
 		expected := make(map[string]int32, len(topics))
 		for _, topic := range topics {
 			expected[topic] = assigned[topic]
 		}
 		var counts map[string]int32
-		if counts, topics = r.planner.counts.update(expected, requestCounts(ctx, client, topics, recheckInterval)); !maps.Equal(counts, expected) {
+		if counts, topics = r.planner.counts.update(expected, requestCounts(ctx, ch, topics, recheckInterval)); !maps.Equal(counts, expected) {
 			return true
 		}
 	}

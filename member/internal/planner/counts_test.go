@@ -11,7 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/assign"
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/member/internal/channel"
 )
 
 func TestTopicCount(t *testing.T) {
@@ -73,7 +75,7 @@ func TestExpectedCountsBoundClaims(t *testing.T) {
 // onCluster returns a leader whose broker has the given number of partitions.
 func onCluster(t *testing.T, cfg Config, partitions int32) (*leader, *kafkatest.Cluster) {
 	l, kafka := newLeader(t, cfg), kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(partitions, "t"))
-	l.client = kafka.NewClient(t)
+	l.channel = channel.For(kafka.NewClient(t), kgox.Settings{})
 	return l, kafka
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 )
@@ -26,8 +27,8 @@ type leader struct {
 	protocol   groupmeta.Protocol
 	passive    bool // as member.Balancer
 	settings   kgox.Settings
-	client     *kgo.Client // may be nil
-	announce   func() bool // may be nil
+	channel    *channel.Channel // may be nil
+	announce   func() bool      // may be nil
 	generation int32
 	events     []events.Event
 
@@ -125,7 +126,7 @@ func (l *leader) sync(partitions int32, members ...joinedMember) map[string][]by
 	r := l.planner.Begin(Input{
 		Protocol: l.protocol, Previous: l.adopted, Settings: l.settings, Reasons: l.reasons, Recompute: l.reasons != nil,
 		Unrevoked: !l.protocol.Cooperative && (l.adopted == nil || l.adopted.Protocol().Cooperative) && !l.passive,
-		Passive:   l.passive, Client: l.client, Announce: l.announce,
+		Passive:   l.passive, Channel: l.channel, Announce: l.announce,
 	})
 	for topic := range r.Read(members) {
 		if topic != "t" {

@@ -11,6 +11,7 @@ import (
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 )
@@ -36,7 +37,7 @@ type Input struct {
 	Unrevoked bool
 
 	Settings kgox.Settings
-	Client   *kgo.Client // for partition counts; nil to rely on kgo's cache
+	Channel  *channel.Channel // for partition counts; nil to rely on kgo's cache
 }
 
 // An isolated member has unreadable metadata.

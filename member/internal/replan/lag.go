@@ -12,6 +12,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/request"
 )
 
@@ -25,8 +26,7 @@ const (
 
 // Lag weighs partitions by their backlog.
 type Lag struct {
-	Client *kgo.Client
-	Group  string
+	Channel *channel.Channel
 	// RetryDelay returns how long records wait in a topic before they are due. It may be nil.
 	RetryDelay func(topic string) time.Duration
 }
@@ -60,10 +60,10 @@ func (l Lag) Weights(ctx context.Context, topics []assign.Topic) (map[string][]f
 	all.Go(func() { ends = l.offsets(ctx, parts, kgox.AtEnd) })
 	all.Go(func() { recent = l.dueSince(ctx, parts, lagWindow) })
 	all.Go(func() { due = l.dueSince(ctx, retried, 0) })
-	commits, err := request.Commits(ctx, l.Client, l.Group, parts)
+	commits, err := request.Commits(ctx, l.Channel, parts)
 	all.Wait()
 	if err != nil {
-		return nil, fmt.Errorf("cannot fetch the offsets of group %q: %w", l.Group, err)
+		return nil, fmt.Errorf("cannot fetch the offsets of group %q: %w", l.Channel.Settings().Group, err)
 	}
 
 	logs := make(map[kgox.TopicPartition]*consumedLog, len(parts))
@@ -82,7 +82,7 @@ func (l Lag) Weights(ctx context.Context, topics []assign.Topic) (map[string][]f
 		}
 		logs[tp] = &consumedLog{at: start, recent: min(since, end), end: end}
 	}
-	startsAtEnd := kgox.PartsOf(kgox.Value[kgo.Offset](l.Client, kgo.ConsumeStartOffset)).At == kgox.AtEnd
+	startsAtEnd := kgox.PartsOf(kgox.Value[kgo.Offset](l.Channel.Client(), kgo.ConsumeStartOffset)).At == kgox.AtEnd
 	for _, c := range commits {
 		switch log := logs[c.TopicPartition]; {
 		case log == nil:
@@ -108,7 +108,7 @@ func (l Lag) delay(topic string) time.Duration {
 }
 
 func (l Lag) offsets(ctx context.Context, parts []kgox.TopicPartition, timestamp int64) map[kgox.TopicPartition]int64 {
-	return request.Offsets(ctx, l.Client, parts, timestamp, kgox.IsolationOf(l.Client), request.ListTimeout)
+	return request.Offsets(ctx, l.Channel, parts, timestamp, kgox.IsolationOf(l.Channel.Client()), request.ListTimeout)
 }
 
 // dueSince returns the first offset of each partition that was not yet written, or not yet due in its

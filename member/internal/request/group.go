@@ -6,10 +6,10 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/channel"
 )
 
 // probeMemberID is a member ID that no group has.
@@ -20,25 +20,20 @@ const probeMemberID = "no-member:groupkit-asks-for-the-group-type"
 // OffsetFetch without partitions is the cheapest request that reveals this. A KIP-848 group rejects an
 // unknown member ID, and a classic group ignores it (validateOffsetFetch in Kafka's ConsumerGroup and
 // ClassicGroup). Brokers up to 3.6 have neither the field nor KIP-848. While the coordinator is loading
-// the group, kgo retries.
-func ProbeGroup(ctx context.Context, client *kgo.Client, group string) (coordinator int32, serverSide bool, err error) {
-	req := MembershipProbe(group, probeMemberID, 0)
-	req.Group, req.Topics = group, []kmsg.OffsetFetchRequestTopic{} // for versions before 8
-	shards := client.RequestSharded(ctx, req)
-	if len(shards) != 1 {
-		return 0, false, fmt.Errorf("cannot determine the type of group %q: %d brokers responded", group, len(shards))
-	}
-	coordinator, err = shards[0].Meta.NodeID, shards[0].Err
+// the group, the request is retried.
+func ProbeGroup(ctx context.Context, route channel.Route) (coordinator channel.Broker, serverSide bool, err error) {
+	group := route.Channel.Settings().Group
+	resp, err := route.Send(ctx, MembershipProbe(group, probeMemberID, 0))
 	if err == nil {
-		err = OffsetFetchError(shards[0].Resp)
+		err = OffsetFetchError(resp.Response)
 		if errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.StaleMemberEpoch) {
-			return coordinator, true, nil
+			return resp.From, true, nil
 		}
 	}
 	if err != nil {
 		err = fmt.Errorf("cannot determine the type of group %q: %w", group, err)
 	}
-	return coordinator, false, err
+	return resp.From, false, err
 }
 
 // MembershipProbe returns an OffsetFetch request without partitions. A KIP-848 group validates its
@@ -49,34 +44,21 @@ func MembershipProbe(group, member string, epoch int32) *kmsg.OffsetFetchRequest
 	g.Topics = []kmsg.OffsetFetchRequestGroupTopic{} // nil would request all topics
 	req := kmsg.NewPtrOffsetFetchRequest()
 	req.Groups = append(req.Groups, g)
+	req.Group, req.Topics = group, []kmsg.OffsetFetchRequestTopic{} // for versions before 8
 	return req
 }
 
 // OffsetFetchError returns the group-level error of an OffsetFetch response of any version.
-func OffsetFetchError(response kmsg.Response) error {
-	resp := response.(*kmsg.OffsetFetchResponse)
-	code := resp.ErrorCode
-	for _, g := range resp.Groups {
-		code = g.ErrorCode
-	}
-	return kerr.ErrorForCode(code)
-}
-
-// LoadedCoordinator returns the group's coordinator, once it has loaded the group. A coordinator that
-// rejects the probe is not loading.
-func LoadedCoordinator(ctx context.Context, client *kgo.Client, group string) (int32, error) {
-	id, _, err := ProbeGroup(ctx, client, group)
-	if IsFatal(err) {
-		return id, nil
-	}
-	return id, err
+func OffsetFetchError(resp kmsg.Response) error {
+	return kerr.ErrorForCode(kgox.OffsetFetchCode(resp.(*kmsg.OffsetFetchResponse)))
 }
 
 // DescribeGroup describes a classic group.
-func DescribeGroup(ctx context.Context, client *kgo.Client, group string) (*kmsg.DescribeGroupsResponseGroup, error) {
+func DescribeGroup(ctx context.Context, ch *channel.Channel) (*kmsg.DescribeGroupsResponseGroup, error) {
+	group := ch.Settings().Group
 	req := kmsg.NewPtrDescribeGroupsRequest()
 	req.Groups = []string{group}
-	resp, err := req.RequestWith(ctx, client)
+	resp, err := req.RequestWith(ctx, ch.Coordinator(channel.General))
 	if err != nil {
 		return nil, err
 	}
@@ -87,13 +69,14 @@ func DescribeGroup(ctx context.Context, client *kgo.Client, group string) (*kmsg
 }
 
 // Leave removes a member from a classic group. Unlike kgo, it also removes a static member.
-func Leave(ctx context.Context, client *kgo.Client, s kgox.Settings, id string, reason *string) error {
+func Leave(ctx context.Context, ch *channel.Channel, id string, reason *string) error {
+	s := ch.Settings()
 	req := kmsg.NewPtrLeaveGroupRequest()
 	req.Group, req.MemberID = s.Group, id
 	member := kmsg.NewLeaveGroupRequestMember()
 	member.MemberID, member.InstanceID, member.Reason = id, s.InstanceID(), reason
 	req.Members = append(req.Members, member)
-	resp, err := req.RequestWith(ctx, client)
+	resp, err := req.RequestWith(ctx, ch.Coordinator(channel.Lease))
 	if err != nil {
 		return err
 	}
@@ -106,10 +89,11 @@ func Leave(ctx context.Context, client *kgo.Client, s kgox.Settings, id string, 
 }
 
 // LeaveConsumerGroup is Leave for KIP-848.
-func LeaveConsumerGroup(ctx context.Context, client *kgo.Client, s kgox.Settings, id string) error {
+func LeaveConsumerGroup(ctx context.Context, ch *channel.Channel, id string) error {
+	s := ch.Settings()
 	req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	req.Group, req.MemberID, req.MemberEpoch, req.InstanceID = s.Group, id, -1, s.InstanceID()
-	resp, err := req.RequestWith(ctx, client)
+	resp, err := req.RequestWith(ctx, ch.Coordinator(channel.Lease))
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/channel"
+	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // A Commit is the offset that a coordinator stores for a partition.
@@ -25,11 +27,8 @@ type Commit struct {
 
 // Commits returns the group's committed offsets for the given partitions, or for all if parts is nil.
 // It does not wait for open transactions.
-func Commits(ctx context.Context, client *kgo.Client, group string, parts []kgox.TopicPartition) ([]Commit, error) {
-	coordinator, err := LoadedCoordinator(ctx, client, group)
-	if err != nil {
-		return nil, err
-	}
+func Commits(ctx context.Context, ch *channel.Channel, parts []kgox.TopicPartition) ([]Commit, error) {
+	group := ch.Settings().Group
 	g := kmsg.NewOffsetFetchRequestGroup()
 	req := kmsg.NewPtrOffsetFetchRequest()
 	for topic, numbers := range byTopic(parts) {
@@ -38,7 +37,7 @@ func Commits(ctx context.Context, client *kgo.Client, group string, parts []kgox
 	}
 	g.Group = group
 	req.Group, req.Groups = group, append(req.Groups, g)
-	response, err := client.Broker(int(coordinator)).RetriableRequest(ctx, kgox.ByTopicName(req))
+	resp, err := req.RequestWith(ctx, ch.Coordinator(channel.General))
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +50,6 @@ func Commits(ctx context.Context, client *kgo.Client, group string, parts []kgox
 		}
 		commits = append(commits, c)
 	}
-	resp := response.(*kmsg.OffsetFetchResponse)
 	for _, g := range resp.Groups {
 		for _, t := range g.Topics {
 			for _, p := range t.Partitions {
@@ -88,45 +86,67 @@ const ListTimeout = 3 * time.Second
 // Offsets returns, for each partition, the first offset at or after a timestamp in milliseconds, or -1
 // if there is none. The timestamp can also be kgox.AtStart or kgox.AtEnd. Partitions whose leader fails
 // or does not respond within the timeout are omitted.
-func Offsets(ctx context.Context, client *kgo.Client, parts []kgox.TopicPartition, timestamp int64, isolation kgox.Isolation, timeout time.Duration) map[kgox.TopicPartition]int64 {
+func Offsets(ctx context.Context, ch *channel.Channel, parts []kgox.TopicPartition, timestamp int64, isolation kgox.Isolation, timeout time.Duration) map[kgox.TopicPartition]int64 {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.ReplicaID, req.IsolationLevel = -1, int8(isolation)
-	for name, numbers := range byTopic(parts) {
-		topic := kmsg.NewListOffsetsRequestTopic()
-		topic.Topic = name
-		for _, number := range numbers {
-			partition := kmsg.NewListOffsetsRequestTopicPartition()
-			partition.Partition, partition.Timestamp = number, timestamp
-			topic.Partitions = append(topic.Partitions, partition)
-		}
-		req.Topics = append(req.Topics, topic)
-	}
-
+	var mu sync.Mutex
 	offsets := make(map[kgox.TopicPartition]int64, len(parts))
-	for _, shard := range client.RequestSharded(ctx, req) { // one per leader
-		resp, ok := shard.Resp.(*kmsg.ListOffsetsResponse)
-		if shard.Err != nil || !ok {
-			continue
+	atLeaders(ctx, ch, parts, 1, func(leader channel.Broker, parts []kgox.TopicPartition) (again []kgox.TopicPartition) {
+		req := kmsg.NewPtrListOffsetsRequest()
+		req.ReplicaID, req.IsolationLevel, req.TimeoutMillis = -1, int8(isolation), int32(ListTimeout.Milliseconds())
+		for name, numbers := range byTopic(parts) {
+			topic := kmsg.NewListOffsetsRequestTopic()
+			topic.Topic = name
+			for _, number := range numbers {
+				partition := kmsg.NewListOffsetsRequestTopicPartition()
+				partition.Partition, partition.Timestamp = number, timestamp
+				topic.Partitions = append(topic.Partitions, partition)
+			}
+			req.Topics = append(req.Topics, topic)
 		}
-		for _, topic := range resp.Topics {
+		resp, err := ch.Send(ctx, channel.General, leader, req)
+		if err != nil {
+			return parts
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		for _, topic := range resp.Response.(*kmsg.ListOffsetsResponse).Topics {
 			for _, partition := range topic.Partitions {
-				if partition.ErrorCode == 0 {
-					offsets[kgox.TP(topic.Topic, partition.Partition)] = partition.Offset
+				if tp, err := kgox.TP(topic.Topic, partition.Partition), kerr.ErrorForCode(partition.ErrorCode); err == nil {
+					offsets[tp] = partition.Offset
+				} else if kerr.IsRetriable(err) {
+					again = append(again, tp)
 				}
 			}
 		}
-	}
+		return again
+	})
 	return offsets
 }
 
+// leaderAttempts bounds the requests for a partition whose leader fails or has moved.
+const leaderAttempts = 3
+
+// atLeaders calls send concurrently for each leader of the partitions, and then with fresh metadata for the
+// partitions that send returns.
+func atLeaders(ctx context.Context, ch *channel.Channel, parts []kgox.TopicPartition, attempt int, send func(channel.Broker, []kgox.TopicPartition) (again []kgox.TopicPartition)) {
+	var all sync.WaitGroup
+	defer all.Wait()
+	for leader, parts := range ch.Leaders(ctx, parts, attempt > 1) {
+		all.Go(func() {
+			if again := send(leader, parts); len(again) > 0 && attempt < leaderAttempts && xsync.Sleep(ctx, xsync.Backoff(attempt)) {
+				atLeaders(ctx, ch, again, attempt+1, send)
+			}
+		})
+	}
+}
+
 // Logs returns the start and end offsets of the partitions whose leader responds within ListTimeout.
-func Logs(ctx context.Context, client *kgo.Client, parts []kgox.TopicPartition, isolation kgox.Isolation) map[kgox.TopicPartition]kgox.Log {
+func Logs(ctx context.Context, ch *channel.Channel, parts []kgox.TopicPartition, isolation kgox.Isolation) map[kgox.TopicPartition]kgox.Log {
 	var starts, ends map[kgox.TopicPartition]int64
 	var both sync.WaitGroup
-	both.Go(func() { starts = Offsets(ctx, client, parts, kgox.AtStart, isolation, ListTimeout) })
-	both.Go(func() { ends = Offsets(ctx, client, parts, kgox.AtEnd, isolation, ListTimeout) })
+	both.Go(func() { starts = Offsets(ctx, ch, parts, kgox.AtStart, isolation, ListTimeout) })
+	both.Go(func() { ends = Offsets(ctx, ch, parts, kgox.AtEnd, isolation, ListTimeout) })
 	both.Wait()
 
 	logs := make(map[kgox.TopicPartition]kgox.Log, len(starts))
@@ -140,7 +160,7 @@ func Logs(ctx context.Context, client *kgo.Client, parts []kgox.TopicPartition, 
 
 // EndOfEpoch returns the offset at which a leader epoch ends (KIP-320), or -1 if the partition's leader
 // does not report it within ListTimeout.
-func EndOfEpoch(ctx context.Context, client *kgo.Client, tp kgox.TopicPartition, epoch int32) int64 {
+func EndOfEpoch(ctx context.Context, ch *channel.Channel, tp kgox.TopicPartition, epoch int32) (end int64) {
 	ctx, cancel := context.WithTimeout(ctx, ListTimeout)
 	defer cancel()
 	partition := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
@@ -149,9 +169,18 @@ func EndOfEpoch(ctx context.Context, client *kgo.Client, tp kgox.TopicPartition,
 	topic.Topic, topic.Partitions = tp.Topic, append(topic.Partitions, partition)
 	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
 	req.ReplicaID, req.Topics = -1, append(req.Topics, topic)
-	resp, err := req.RequestWith(ctx, client)
-	if err != nil || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 || resp.Topics[0].Partitions[0].ErrorCode != 0 {
-		return -1
-	}
-	return resp.Topics[0].Partitions[0].EndOffset
+	end = -1
+	atLeaders(ctx, ch, []kgox.TopicPartition{tp}, 1, func(leader channel.Broker, parts []kgox.TopicPartition) (again []kgox.TopicPartition) {
+		resp, err := ch.Send(ctx, channel.General, leader, req)
+		if err != nil {
+			return parts
+		}
+		topics := resp.Response.(*kmsg.OffsetForLeaderEpochResponse).Topics
+		if len(topics) != 1 || len(topics[0].Partitions) != 1 || topics[0].Partitions[0].ErrorCode != 0 {
+			return parts
+		}
+		end = topics[0].Partitions[0].EndOffset
+		return nil
+	})
+	return end
 }

@@ -20,6 +20,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 )
 
@@ -180,6 +181,7 @@ func (g *group) start(cfg Config, options ...kgo.Opt) *consumer {
 	} else if cfg.Classic == nil {
 		cfg.Classic = plainGroup{}
 	}
+	cfg.Channel = channel.New(channel.Config{Tapped: true})
 	c.Session = New(cfg)
 
 	callback := func(sign int, then func()) func(context.Context, *kgo.Client, map[string][]int32) {
@@ -207,7 +209,7 @@ func (g *group) start(cfg Config, options ...kgo.Opt) *consumer {
 	running.Go(func() { c.Run(g.t.Context()) })
 	g.t.Cleanup(func() {
 		running.Wait()
-		c.Leave(timeout, false)
+		c.Leave(timeout, false, func() {})
 		client.Close()
 		if g.t.Failed() {
 			for _, e := range c.observed().events {

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/xsync"
@@ -95,7 +96,7 @@ func TestWhichKIP848HeartbeatsRenewTheLease(t *testing.T) {
 		"during a revocation":     {func(o observer) { o.s.SetRevoking(true); beat(o, 1, success) }, rebalance - margin},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			s, began := New(Config{}), time.Now()
+			s, began := New(Config{Channel: channel.New(channel.Config{})}), time.Now()
 			s.keeper.Admit(lease.Admission{Settings: kgox.Settings{Session: timeout, Rebalance: rebalance}, Sent: began})
 			for s.Status().Lease > 0 && time.Since(began) < forever {
 				time.Sleep(interval)

@@ -62,18 +62,13 @@ func (s *Session) findObstacle(ctx context.Context) error {
 
 // checkCoordinator returns why the group has no coordinator, or nil if it has one or that is unknown.
 func (s *Session) checkCoordinator(ctx context.Context) error {
-	brokers := s.client.DiscoveredBrokers()
-	if len(brokers) == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, s.settings.Heartbeat)
+	ctx, cancel := context.WithTimeout(ctx, s.settings.Session)
 	defer cancel()
-	resp, err := brokers[0].Request(ctx, kgox.CoordinatorRequest(s.cfg.Group)) // once; the client would retry for 30 s
+	resp, err := s.cfg.Channel.Request(ctx, kgox.CoordinatorRequest(s.cfg.Group))
 	if err != nil {
 		return nil
 	}
-	_, code := kgox.CoordinatorIn(resp)
-	switch err := kerr.ErrorForCode(code); {
+	switch err := kerr.ErrorForCode(kgox.CoordinatorIn(resp).ErrorCode); {
 	case errors.Is(err, kerr.CoordinatorNotAvailable):
 		return fmt.Errorf("group %q has no coordinator yet, because __consumer_offsets is being created or is unavailable; if this persists, check offsets.topic.replication.factor and which brokers are up: %w", s.cfg.Group, err)
 	case errors.Is(err, kerr.GroupAuthorizationFailed):
@@ -87,7 +82,7 @@ func (s *Session) CheckTopics(ctx context.Context, topics ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, min(s.settings.Session, 10*time.Second))
 	defer cancel()
 	req := kgox.MetadataRequest(topics...)
-	resp, err := req.RequestWith(ctx, s.client)
+	resp, err := req.RequestWith(ctx, s.cfg.Channel)
 	if err != nil {
 		if dialErr := s.dialErr.Load(); dialErr != nil {
 			err = *dialErr // more useful than the timeout of the retries

@@ -6,9 +6,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/request"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
@@ -30,9 +28,7 @@ func (s *Session) awaitClassicRebalance() {
 	ctx, cancel := context.WithTimeout(s.ctx, s.settings.Rebalance)
 	defer cancel()
 	for {
-		group, err := kgox.Await(ctx, func(ctx context.Context) (*kmsg.DescribeGroupsResponseGroup, error) {
-			return request.DescribeGroup(ctx, s.client, s.cfg.Group)
-		})
+		group, err := request.DescribeGroup(ctx, s.cfg.Channel)
 		rebalancing := err == nil && (group.State == "PreparingRebalance" || group.State == "CompletingRebalance")
 		if !rebalancing && !kerr.IsRetriable(err) || !xsync.Sleep(ctx, classicPollInterval) {
 			return

@@ -10,11 +10,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/request"
@@ -32,6 +34,7 @@ type Classic interface {
 
 // Config configures a Session.
 type Config struct {
+	Channel *channel.Channel // with Config.Tapped
 	Group   string
 	Topics  []string // or patterns
 	Classic Classic  // nil if the member joins with KIP-848
@@ -57,36 +60,37 @@ type Config struct {
 
 // A Session is one consumer's membership in its group.
 type Session struct {
-	cfg         Config
-	keeper      *lease.Keeper
-	heartbeats  lease.Consumer
-	coordinator kgox.CoordinatorWatch
-	ctx         context.Context // canceled by Leave
-	cancel      context.CancelFunc
+	cfg        Config
+	keeper     *lease.Keeper
+	heartbeats lease.Consumer
+	ctx        context.Context // canceled by Leave
+	cancel     context.CancelFunc
 
 	// Set by Attach.
 	client   *kgo.Client
 	settings kgox.Settings
 
 	// Written by kgo's hooks.
-	created          atomic.Pointer[kgo.Client] // known before the first request
-	usesKIP848       atomic.Bool                // the protocol of the client's last join
-	switched         chan struct{}              // capacity 1: usesKIP848 became true
-	admitted         chan struct{}              // capacity 1: the coordinator accepted a KIP-848 join
-	rejoining        atomic.Bool                // a KIP-848 member is in a rebalance of the classic fallback
-	rangeUnsupported atomic.Bool                // the brokers' group.consumer.assignors omits range
-	synced           atomic.Pointer[time.Time]  // when the last SyncGroup or successful KIP-848 heartbeat was sent
-	unreportedLoss   atomic.Pointer[string]     // the member ID of a KIP-848 loss that has no Lost event yet
-	dialErr          atomic.Pointer[error]      // of the last connection attempt; nil if it succeeded
-	groupErr         atomic.Pointer[error]      // the last error of kgo's group management
+	usesKIP848       atomic.Bool               // the protocol of the client's last join
+	switched         chan struct{}             // capacity 1: usesKIP848 became true
+	admitted         chan struct{}             // capacity 1: the coordinator accepted a KIP-848 join
+	rejoining        atomic.Bool               // a KIP-848 member is in a rebalance of the classic fallback
+	joining          atomic.Bool               // from a JoinGroup request to a successful SyncGroup response
+	rangeUnsupported atomic.Bool               // the brokers' group.consumer.assignors omits range
+	synced           atomic.Pointer[time.Time] // when the last SyncGroup or successful KIP-848 heartbeat was sent
+	unreportedLoss   atomic.Pointer[string]    // the member ID of a KIP-848 loss that has no Lost event yet
+	dialErr          atomic.Pointer[error]     // of the last connection attempt; nil if it succeeded
+	groupErr         atomic.Pointer[error]     // the last error of kgo's group management
 
-	mu         sync.Mutex // taken before the keeper's
-	joined     bool       // the member has an assignment, which may be empty
-	lost       error      // why it is out of the group; nil if it is in, or never was
-	obstacle   error      // why it cannot join for the first time
-	rejections xsync.Throttle
-	duplicate  duplicateDetector
-	broker     brokerTiming
+	mu          sync.Mutex     // taken before the keeper's
+	joined      bool           // the member has an assignment, which may be empty
+	lost        error          // why it is out of the group; nil if it is in, or never was
+	obstacle    error          // why it cannot join for the first time
+	unconfirmed error          // why the last heartbeat did not start or resume the lease
+	warnings    xsync.Throttle // about unconfirmed
+	rejections  xsync.Throttle
+	duplicate   duplicateDetector
+	broker      brokerTiming
 }
 
 // New returns a session. Pass its Opts to the client, and then call Attach and Run.
@@ -108,15 +112,14 @@ func New(cfg Config) *Session {
 
 // Opts returns the complete options of the client: opts with the session's hooks and dialer.
 func (s *Session) Opts(opts []kgo.Opt) []kgo.Opt {
-	return kgox.WrapDialer(append(opts, kgo.WithHooks(observer{s})), func(dial kgox.DialFunc) kgox.DialFunc {
-		return s.coordinator.MemberDialer(dial, func() bool { return s.Status().Joined })
+	return kgox.WrapDialer(append(opts, kgo.WithHooks(s.cfg.Channel, observer{s})), func(dial kgox.DialFunc) kgox.DialFunc {
+		return s.cfg.Channel.Connections.MemberDialer(dial, func() bool { return s.Status().Joined })
 	})
 }
 
-// Attach gives s its client, and watches the coordinator until that client is closed.
+// Attach gives s its client.
 func (s *Session) Attach(client *kgo.Client) {
 	s.client, s.settings = client, kgox.SettingsOf(client)
-	go s.coordinator.Run(client, s.settings)
 	if s.cfg.Classic == nil {
 		s.cfg.Events.Attach(s.settings, client.GroupMetadata)
 		s.cfg.Events.Emit(events.Event{Kind: events.Joining})
@@ -136,18 +139,45 @@ func (s *Session) Run(ctx context.Context) {
 }
 
 // heartbeat is the lease.Source for the protocol in use.
-func (s *Session) heartbeat(ctx context.Context, suspended bool) (sent time.Time, result error) {
+func (s *Session) heartbeat(ctx context.Context, suspended error) (sent time.Time, result error) {
+	defer func() { s.noteConfirmation(ctx, suspended, sent, result) }()
 	if s.usesKIP848.Load() {
-		return s.heartbeats.Confirm(ctx, s.client, s.settings)
+		return s.heartbeats.Confirm(ctx, s.cfg.Channel)
 	}
-	source := lease.Classic{Client: s.client, Settings: s.settings, Identity: s.client.GroupMetadata, Interpret: s.interpret}
-	send := source.Heartbeat
-	if suspended {
-		send = source.Confirm
-	}
+	source := lease.Classic{Route: s.cfg.Channel.Coordinator(channel.Lease), Settings: s.settings, Identity: s.client.GroupMetadata, Interpret: s.interpret}
 	id, _ := s.client.GroupMetadata()
-	sent = time.Now()
-	return sent, send(ctx, id)
+	if suspended == nil {
+		return source.Heartbeat(ctx, id)
+	}
+	if synced := s.synced.Load(); suspended == lease.ErrUnconfirmed && synced != nil {
+		ctx, cancel := context.WithDeadline(ctx, synced.Add(min(s.settings.Session, s.settings.Rebalance)))
+		defer cancel()
+		if sent, result = source.ConfirmSynced(ctx, id); ctx.Err() == nil {
+			return sent, result
+		}
+	}
+	return source.Confirm(ctx, id)
+}
+
+// noteConfirmation records and logs why a heartbeat leaves the handlers suspended.
+func (s *Session) noteConfirmation(ctx context.Context, suspended error, sent time.Time, result error) {
+	var err error
+	switch l, _ := s.keeper.Current(); {
+	case suspended == nil || l == nil || errors.Is(ctx.Err(), context.Canceled) || errors.Is(result, lease.ErrLost):
+	case !lease.Accepted(result):
+		if !errors.Is(result, kerr.IllegalGeneration) { // a JoinGroup response is in flight
+			err = fmt.Errorf("cannot confirm the lease with the coordinator: %w", result)
+		}
+	case !s.usesKIP848.Load() && time.Since(sent) >= l.Length():
+		err = fmt.Errorf("cannot confirm the lease, because the coordinator responds too slowly for a session timeout of %s; raise kgo.SessionTimeout", s.settings.Session)
+	}
+	s.mu.Lock()
+	s.unconfirmed = err
+	warn := err != nil && s.warnings.Allow(err)
+	s.mu.Unlock()
+	if warn {
+		s.cfg.Logger.Warn("handlers wait for the coordinator", "group", s.cfg.Group, "err", err)
+	}
 }
 
 func (s *Session) interpret(generation int32, result error) error {
@@ -172,10 +202,11 @@ func (s *Session) CheckLease(l *lease.Lease) error { return s.keeper.Check(l) }
 
 // A Status is a snapshot of the membership.
 type Status struct {
-	Joined    bool
-	Err       error         // why the member is not in the group, if that is known
-	Suspended error         // why no handler may run
-	Lease     time.Duration // how much longer handlers may run
+	Joined      bool
+	Err         error         // why the member is not in the group, if that is known
+	Suspended   error         // why no handler may run
+	Unconfirmed error         // why the heartbeats do not end that suspension, if that is known
+	Lease       time.Duration // how much longer handlers may run
 }
 
 // Status returns the current status.
@@ -184,7 +215,9 @@ func (s *Session) Status() Status {
 	defer s.mu.Unlock()
 	l, suspended := s.keeper.Current()
 	status := Status{Joined: s.joined, Err: cmp.Or(s.lost, s.obstacle), Suspended: suspended}
-	if l != nil && suspended == nil {
+	if suspended != nil {
+		status.Unconfirmed = s.unconfirmed
+	} else if l != nil {
 		status.Lease = max(0, l.Left(time.Now()))
 	}
 	return status
@@ -220,6 +253,9 @@ func (s *Session) Assigned(apply func(), owned func() []assign.TopicPartitions) 
 	s.cfg.Events.Emit(events.Event{Kind: events.Assigned, Assigned: owned()})
 }
 
+// Rejoining reports whether the member is between a JoinGroup request and a successful SyncGroup response.
+func (s *Session) Rejoining() bool { return s.joining.Load() }
+
 // SetRevoking records that the member starts or finishes revoking partitions.
 func (s *Session) SetRevoking(revoking bool) { s.heartbeats.SetRevoking(revoking) }
 
@@ -248,7 +284,7 @@ func (s *Session) End(cause error) (was bool) {
 	if was || s.lost == nil || cause != lease.ErrLost { // a bare ErrLost must not replace a specific cause
 		s.lost = cause
 	}
-	s.joined = false
+	s.joined, s.unconfirmed = false, nil
 	s.keeper.Reset()
 	return was
 }
@@ -271,9 +307,9 @@ func (s *Session) CheckSync() error {
 	if l == nil || suspended == lease.ErrUnconfirmed || suspended == nil && !l.Expired(time.Now()) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), s.settings.Heartbeat)
+	ctx, cancel := context.WithTimeout(context.Background(), s.settings.Session/2)
 	defer cancel()
-	if _, serverSide, err := request.ProbeGroup(ctx, s.client, s.cfg.Group); err == nil && !serverSide {
+	if _, serverSide, err := request.ProbeGroup(ctx, s.cfg.Channel.Coordinator(channel.General)); err == nil && !serverSide {
 		return nil
 	}
 	s.keeper.Suspend(l, fmt.Errorf("%w: %w", lease.ErrLost, lease.ErrReadmitted))
@@ -284,24 +320,4 @@ func (s *Session) CheckSync() error {
 func (s *Session) AwaitsID() bool {
 	id, _ := s.client.GroupMetadata()
 	return s.settings.Instance != "" && id == "" && s.dialErr.Load() == nil
-}
-
-// Leave leaves the group within the timeout, and logs a failure. A static member stays unless
-// releaseInstance is true.
-func (s *Session) Leave(timeout time.Duration, releaseInstance bool) {
-	s.cancel()
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
-	defer cancel()
-	id, _ := s.client.GroupMetadata()
-	err := s.client.LeaveGroupContext(ctx)
-	switch {
-	case !releaseInstance || s.settings.Instance == "" || id == "":
-	case s.usesKIP848.Load():
-		err = request.LeaveConsumerGroup(ctx, s.client, s.settings, id)
-	default:
-		err = request.Leave(ctx, s.client, s.settings, id, nil)
-	}
-	if err != nil {
-		s.cfg.Logger.Warn("could not leave the group; the member remains until its session expires", "group", s.cfg.Group, "member", id, "instance", s.settings.Instance, "err", err)
-	}
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/testutil/greynet"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lease"
 )
@@ -83,10 +85,12 @@ func TestALoadingCoordinatorResumesNoHandlers(t *testing.T) {
 // Between JoinGroup and SyncGroup the coordinator accepts heartbeats, but evicts a member that does not sync in time.
 func TestHandlersStopBeforeAFallbackMemberThatDoesNotSyncIsEvicted(t *testing.T) {
 	inGroup(t, "", fallback, func(t *testing.T, g *group) {
-		m := g.join()
-		intercept(g, func(*kmsg.SyncGroupRequest) kmsg.Response {
-			g.SleepControl(func() { time.Sleep(2 * rebalance) })
-			return nil
+		link := g.NewLink(t)
+		m := g.join(kgo.Dialer(link.Dial))
+		link.OnRequest(func(c *greynet.Conn, key kmsg.Key) {
+			if key == kmsg.SyncGroup {
+				c.Drop()
+			}
 		})
 		intercept(g, func(*kmsg.HeartbeatRequest) kmsg.Response { return new(kmsg.HeartbeatResponse) })
 		m.client.ForceRebalance()
@@ -141,7 +145,7 @@ func TestTheFirstLeaseCountsFromTheRequest(t *testing.T) {
 				g.SleepControl(func() { time.Sleep(slow) })
 				return nil, nil, false
 			})
-			g.fail(kerr.CoordinatorLoadInProgress, -1, kmsg.OffsetFetch) // so that no heartbeat confirms the lease
+			g.fail(kerr.CoordinatorLoadInProgress, -1, kmsg.OffsetFetch, kmsg.Heartbeat) // so that no heartbeat confirms the lease
 			m := g.start(Config{})
 			pass(slow)
 			l, _ := m.Lease()
@@ -191,6 +195,7 @@ func TestAFollowerThatMayHaveBeenReadmittedDropsItsPartitions(t *testing.T) {
 			m := New(Config{Group: "g"}) // which sends no heartbeats
 			m.keeper = lease.NewKeeper(nil, func(error) {}, nil)
 			m.client, m.settings = g.NewClient(t), kgox.Settings{Session: timeout, Rebalance: rebalance, Heartbeat: interval}
+			m.cfg.Channel = channel.For(m.client, kgox.Settings{Group: "g", Session: timeout})
 			g.join()
 			if c.probe != nil {
 				g.fail(c.probe, -1, kmsg.OffsetFetch)
@@ -255,7 +260,7 @@ func TestLeaveFreesPartitionsAtOnceUnlessTheMemberIsStatic(t *testing.T) {
 				}
 				other, m := g.join(), g.join(options...)
 				m.wantWorking(t, 1)
-				m.Leave(timeout, c.release)
+				m.Leave(timeout, c.release, func() {})
 				pass(timeout / 2)
 				other.wantWorking(t, c.want)
 				if log := m.observed().log; log != "" {
@@ -272,13 +277,58 @@ func TestLeaveFreesPartitionsAtOnceUnlessTheMemberIsStatic(t *testing.T) {
 	}
 }
 
+// kgo leaves only after the response to its JoinGroup.
+func TestAMemberLeavesWhileARebalanceWaitsForAnother(t *testing.T) {
+	inGroup(t, "", classic, func(t *testing.T, g *group) {
+		link := g.NewLink(t)
+		crashing, m := g.join(kgo.Dialer(link.Dial)), g.join()
+		defer crashing.client.Close()
+		link.Close()
+		m.client.ForceRebalance()
+		pass(interval)
+		began, revoked := time.Now(), 0
+		m.Leave(timeout, false, func() { revoked = len(g.GroupInfo("g").Members) })
+		if took, left := time.Since(began), len(g.GroupInfo("g").Members); took > time.Second || revoked != 2 || left != 1 {
+			t.Errorf("Leave took %s, revoked among %d members and left %d; want at most 1s, 2 and 1", took, revoked, left)
+		}
+		if o := m.observed(); o.log != "" {
+			t.Errorf("got the log %q, want none", o.log)
+		}
+	})
+}
+
+func TestAMemberConfirmsItsLeaseDespiteLatencyOrSaysWhyNot(t *testing.T) {
+	inGroup(t, "latency", classic, func(t *testing.T, g *group) {
+		link := g.NewLink(t)
+		link.SetLatency(500*time.Millisecond, 0)
+		m := g.start(Config{}, kgo.Dialer(link.Dial), kgo.HeartbeatInterval(100*time.Millisecond))
+		pass(2 * timeout)
+		m.wantWorking(t, 2)
+	})
+	inGroup(t, "no coordinator", classic, func(t *testing.T, g *group) {
+		m := g.join()
+		fault := g.fail(kerr.CoordinatorNotAvailable, -1, kmsg.OffsetFetch)
+		l, _ := m.Lease()
+		m.keeper.Suspend(l, lease.ErrExpired)
+		pass(3 * timeout)
+		if err, log := m.Status().Unconfirmed, m.observed().log; err == nil || strings.Count(log, "cannot confirm the lease") != 1 {
+			t.Errorf("got the error %v and the log %q, want both to say that the lease is not confirmed, once", err, log)
+		}
+		fault.Remove()
+		pass(timeout)
+		if s := m.Status(); s.Unconfirmed != nil || s.Suspended != nil {
+			t.Errorf("got %+v, want a lease again", s)
+		}
+	})
+}
+
 func TestAFailedLeaveIsLoggedWithinItsTimeout(t *testing.T) {
 	inGroup(t, "", classic, func(t *testing.T, g *group) {
 		m := g.join(kgo.InstanceID("i"))
 		g.Hang()
 		defer g.Recover()
 		began := time.Now()
-		m.Leave(interval, true)
+		m.Leave(interval, true, func() {})
 		if took, log := time.Since(began), m.observed().log; took > interval || !strings.Contains(log, "could not leave the group") {
 			t.Errorf("Leave took %s and logged %q, want at most %s and a warning", took, log, interval)
 		}

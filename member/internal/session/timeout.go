@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/member/internal/safecall"
@@ -71,7 +70,7 @@ func (s *Session) readBrokerTimeout(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.settings.Session)
 	defer cancel()
-	session, err := brokerSession(ctx, s.client, s.cfg.Group)
+	session, err := brokerSession(ctx, s.cfg.Channel, s.cfg.Group)
 	if err != nil {
 		return err
 	}
@@ -110,14 +109,14 @@ func (s *Session) warnOfShortTimeout() {
 }
 
 // brokerSession returns the session timeout that the brokers set for the group.
-func brokerSession(ctx context.Context, client *kgo.Client, group string) (time.Duration, error) {
+func brokerSession(ctx context.Context, brokers kmsg.Requestor, group string) (time.Duration, error) {
 	const name = "consumer.session.timeout.ms"
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	resource := kmsg.NewDescribeConfigsRequestResource()
 	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeGroupConfig, group
 	resource.ConfigNames = []string{name}
 	req.Resources = append(req.Resources, resource)
-	resp, err := req.RequestWith(ctx, client)
+	resp, err := req.RequestWith(ctx, brokers)
 	if err != nil {
 		return 0, err
 	}

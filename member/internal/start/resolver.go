@@ -5,15 +5,16 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/request"
 )
 
 // A Resolver resolves the start offsets of one member.
 type Resolver struct {
+	channel *channel.Channel
 	client  *kgo.Client
 	initial kgo.Offset // kgo.ConsumeStartOffset
 	resets  bool       // continue after a gap
@@ -22,10 +23,11 @@ type Resolver struct {
 
 // New returns a resolver for a client that subscribes to topics. If resets is false, an offset that is
 // out of range is reported but not replaced.
-func New(client *kgo.Client, topics []string, resets bool) *Resolver {
+func New(ch *channel.Channel, topics []string, resets bool) *Resolver {
+	client := ch.Client()
 	return &Resolver{
-		client: client, initial: kgox.Value[kgo.Offset](client, kgo.ConsumeStartOffset), resets: resets,
-		sizes: initialSizes{client: client, topics: topics},
+		channel: ch, client: client, initial: kgox.Value[kgo.Offset](client, kgo.ConsumeStartOffset), resets: resets,
+		sizes: initialSizes{channel: ch, topics: topics},
 	}
 }
 
@@ -71,14 +73,14 @@ func (r *Resolver) Resolve(ctx context.Context, offsets map[kgox.TopicPartition]
 	}
 
 	isolation := kgox.IsolationOf(r.client)
-	logs := request.Logs(ctx, r.client, all, kgox.ReadUncommitted)
+	logs := request.Logs(ctx, r.channel, all, kgox.ReadUncommitted)
 	visible := logs
 	if isolation == kgox.ReadCommitted && len(relative) > 0 {
-		visible = request.Logs(ctx, r.client, slices.Collect(maps.Keys(relative)), isolation)
+		visible = request.Logs(ctx, r.channel, slices.Collect(maps.Keys(relative)), isolation)
 	}
 	timed := make(map[kgox.TopicPartition]int64)
 	for timestamp, parts := range byTimestamp {
-		maps.Copy(timed, request.Offsets(ctx, r.client, parts, timestamp, isolation, request.ListTimeout))
+		maps.Copy(timed, request.Offsets(ctx, r.channel, parts, timestamp, isolation, request.ListTimeout))
 	}
 
 	results := make(map[kgox.TopicPartition]Result, len(all))
@@ -129,13 +131,13 @@ func (r *Resolver) resetOffset(ctx context.Context, tp kgox.TopicPartition, at k
 		return 0, false
 	}
 	if at.Epoch >= 0 && at.Offset > log.End {
-		if end := request.EndOfEpoch(ctx, r.client, tp, at.Epoch); end >= log.Start && end <= log.End {
+		if end := request.EndOfEpoch(ctx, r.channel, tp, at.Epoch); end >= log.Start && end <= log.End {
 			return end, true
 		}
 	}
 	timed := int64(-1)
 	if reset.ByTime {
-		if timed, known = request.Offsets(ctx, r.client, []kgox.TopicPartition{tp}, reset.At, kgox.IsolationOf(r.client), request.ListTimeout)[tp]; !known {
+		if timed, known = request.Offsets(ctx, r.channel, []kgox.TopicPartition{tp}, reset.At, kgox.IsolationOf(r.client), request.ListTimeout)[tp]; !known {
 			return 0, false
 		}
 	}
@@ -162,15 +164,21 @@ func (r *Resolver) AfterEmptied(ctx context.Context, tp kgox.TopicPartition, exp
 // wait for open transactions to commit their offsets. Without a commit, a topic for which fromStart returns
 // true starts at its first record.
 func (r *Resolver) Estimate(ctx context.Context, logs map[kgox.TopicPartition]kgox.Log, fromStart func(topic string) bool) map[kgox.TopicPartition]int64 {
-	commits, err := kadm.NewClient(r.client).FetchOffsets(ctx, kgox.Value[string](r.client, kgo.ConsumerGroup))
+	commits, err := request.Commits(ctx, r.channel, slices.Collect(maps.Keys(logs)))
 	if err != nil {
 		return nil
+	}
+	committed := make(map[kgox.TopicPartition]int64, len(commits))
+	for _, c := range commits {
+		if c.Err == nil && c.Offset >= 0 {
+			committed[c.TopicPartition] = c.Offset
+		}
 	}
 	estimates := make(map[kgox.TopicPartition]int64, len(logs))
 	for tp, log := range logs {
 		from := kgox.PartsOf(r.initial)
-		if commit, ok := commits.Lookup(tp.Topic, tp.Partition); ok && commit.Err == nil && commit.At >= 0 {
-			from = kgox.OffsetParts{At: commit.At}
+		if offset, ok := committed[tp]; ok {
+			from = kgox.OffsetParts{At: offset}
 		} else if fromStart(tp.Topic) {
 			from = kgox.OffsetParts{At: kgox.AtStart}
 		}

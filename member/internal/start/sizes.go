@@ -8,13 +8,13 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/request"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
@@ -26,8 +26,8 @@ const unknownSize = math.MaxInt32
 // are added later start at their first record, even if kgo.ConsumeStartOffset is the end. The commits of
 // partition 0 store the count for later members. Without such a commit, a member uses its own start.
 type initialSizes struct {
-	client *kgo.Client
-	topics []string
+	channel *channel.Channel
+	topics  []string
 
 	mu     xsync.Mutex
 	counts map[string]int32 // nil until a broker has responded
@@ -51,10 +51,10 @@ func (s *initialSizes) fetch(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, request.ListTimeout)
 	defer cancel()
 	req := kgox.MetadataRequest(s.topics...)
-	if kgox.Value[bool](s.client, kgo.ConsumeRegex) {
+	if kgox.Value[bool](s.channel.Client(), kgo.ConsumeRegex) {
 		req.Topics = nil // all
 	}
-	resp, err := req.RequestWith(ctx, s.client)
+	resp, err := req.RequestWith(ctx, s.channel)
 	if err != nil {
 		return false
 	}
@@ -94,16 +94,19 @@ func (r *Resolver) LoadSizes(ctx context.Context, topics []string) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, request.ListTimeout)
 	defer cancel()
-	commits, err := kadm.NewClient(s.client).FetchOffsets(ctx, kgox.Value[string](s.client, kgo.ConsumerGroup))
+	var firsts []kgox.TopicPartition
+	for _, topic := range topics {
+		firsts = append(firsts, kgox.TP(topic, 0))
+	}
+	commits, err := request.Commits(ctx, s.channel, firsts)
 	if err != nil {
 		return
 	}
-	for _, topic := range topics {
-		s.loaded[topic] = true
-		first, _ := commits.Lookup(topic, 0)
+	for _, first := range commits {
+		s.loaded[first.Topic] = true
 		if _, count, found := strings.Cut(first.Metadata, memberbytes.PartitionsNote); found {
 			if n, err := strconv.ParseInt(count, 10, 32); err == nil && n >= 0 {
-				s.counts[topic] = int32(n)
+				s.counts[first.Topic] = int32(n)
 			}
 		}
 	}

@@ -1,0 +1,52 @@
+package kgox_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
+)
+
+// Relied on by Connect.
+func TestKgoSetsARequestsVersionBetweenTheHandshakeAndTheWrite(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		cluster := kafkatest.NewCluster(t, kfake.NumBrokers(1))
+		link := cluster.NewLink(t)
+		seed := cluster.NewClient(t, kgo.Dialer(link.Dial)).SeedBrokers()[0]
+		for range 2 {
+			if err := kgox.Connect(t.Context(), seed); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if c := link.Counts(); c.Dials != 1 || c.Total() != c.Requests[kmsg.ApiVersions] {
+			t.Errorf("got %v, want one dial and only its handshake", c)
+		}
+		link.Close()
+		if err := kgox.Connect(t.Context(), cluster.NewClient(t, kgo.Dialer(link.Dial)).SeedBrokers()[0]); err == nil {
+			t.Error("got no error without a network, want that of the dial")
+		}
+	})
+}
+
+// Relied on by CachedMetadata.
+func TestKgoReturnsCachedMetadataWithoutARequestDespiteACanceledContext(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		cluster := kafkatest.NewCluster(t, kfake.NumBrokers(2), kfake.SeedTopics(1, "t", "other"))
+		link := cluster.NewLink(t)
+		client := cluster.NewClient(t, kgo.Dialer(link.Dial), kgo.ConsumeTopics("t"))
+		time.Sleep(time.Minute)
+		before := link.Counts().Requests[kmsg.Metadata]
+		if got := kgox.CachedMetadata(client, "t"); got == nil || len(got.Brokers) != 2 || got.Topics[0].TopicID != cluster.TopicInfo("t").TopicID {
+			t.Errorf("got %+v, want both brokers and the topic's ID", got)
+		}
+		got := kgox.CachedMetadata(client, "other")
+		if time.Sleep(time.Second); got != nil || link.Counts().Requests[kmsg.Metadata] != before {
+			t.Errorf("got %+v and %v for a topic that is not cached, want nil and no request", got, link.Counts())
+		}
+	})
+}

@@ -1,0 +1,155 @@
+package channel
+
+import (
+	"context"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+)
+
+// maxCandidates is how many known brokers, and how many seeds, a request for any broker tries.
+const maxCandidates = 3
+
+// Request sends req to any broker, and implements kmsg.Requestor. It tries the brokers in rotation, and then
+// the seeds. While one is slow it also tries the next, so req must be safe to repeat.
+func (c *Channel) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	return c.first(ctx, c.candidates(""), req)
+}
+
+// first returns the first response of any of the brokers, or else the last error.
+func (c *Channel) first(ctx context.Context, brokers []Broker, req kmsg.Request) (_ kmsg.Response, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	type result struct {
+		resp Response
+		err  error
+	}
+	results := make(chan result, len(brokers))
+	for pending := 0; len(brokers) > 0 || pending > 0; {
+		var next <-chan time.Time
+		if len(brokers) > 0 {
+			b, req := brokers[0], own(req) // the caller may reuse req while this attempt is running
+			if !c.spawn(func() { resp, err := c.Send(ctx, General, b, req); results <- result{resp, err} }) {
+				return nil, kgo.ErrClientClosed
+			}
+			brokers, pending, next = brokers[1:], pending+1, time.After(c.period/4)
+		}
+		select {
+		case r := <-results:
+			if pending, err = pending-1, r.err; err == nil {
+				return r.resp.Response, nil
+			}
+		case <-next:
+		}
+	}
+	return nil, err
+}
+
+// candidates returns the brokers to try. The one with the address last comes after all others.
+func (c *Channel) candidates(last string) []Broker {
+	known := c.known()
+	var seeds []Broker
+	for i, address := range kgox.Value[[]string](c.client, kgo.SeedBrokers) {
+		if !slices.ContainsFunc(known, func(b Broker) bool { return b.Address == address }) {
+			seeds = append(seeds, Broker{math.MinInt32 + int32(i), address}) // as kgo numbers them
+		}
+	}
+	c.mu.Lock()
+	if c.rotation == 0 {
+		c.rotation = rand.N(1 << 16) // so that the members of a group do not all begin with one broker
+	}
+	c.rotation++
+	turn := c.rotation
+	c.mu.Unlock()
+
+	var list, tail []Broker
+	for _, from := range [][]Broker{known, seeds} {
+		for i := range min(len(from), maxCandidates) {
+			if b := from[(turn+i)%len(from)]; b.Address == last {
+				tail = append(tail, b)
+			} else {
+				list = append(list, b)
+			}
+		}
+	}
+	return append(list, tail...)
+}
+
+// known returns the brokers in kgo's metadata.
+func (c *Channel) known() []Broker {
+	if metadata := kgox.CachedMetadata(c.client); metadata != nil {
+		return brokersIn(metadata)
+	}
+	return nil
+}
+
+func brokersIn(metadata *kmsg.MetadataResponse) (brokers []Broker) {
+	for _, b := range metadata.Brokers {
+		brokers = append(brokers, brokerAt(b.NodeID, b.Host, b.Port))
+	}
+	return brokers
+}
+
+// Leaders groups partitions by their leader, and omits those without one. It uses kgo's metadata, unless
+// refresh is true, that lacks a partition, or a leader has failed to respond.
+func (c *Channel) Leaders(ctx context.Context, parts []kgox.TopicPartition, refresh bool) map[Broker][]kgox.TopicPartition {
+	brokers, ids := c.known(), make(map[kgox.TopicPartition]int32, len(parts))
+	group := func() (leaders map[Broker][]kgox.TopicPartition, complete bool) {
+		byID := make(map[int32]Broker, len(brokers))
+		for _, b := range brokers {
+			byID[b.ID] = b
+		}
+		leaders, complete = make(map[Broker][]kgox.TopicPartition), true
+		for _, tp := range parts {
+			if b, ok := byID[ids[tp]]; ok {
+				leaders[b] = append(leaders[b], tp)
+			} else {
+				complete = false
+			}
+		}
+		return leaders, complete
+	}
+
+	topics := make([]string, len(parts))
+	for i, tp := range parts {
+		topics[i] = tp.Topic
+		ids[tp], _, _ = c.client.PartitionLeader(tp.Topic, tp.Partition) // -1 if unknown
+	}
+	leaders, complete := group()
+	for b := range leaders {
+		complete = complete && !c.line(General, b).failing.Load()
+	}
+	if complete && !refresh {
+		return leaders
+	}
+
+	metadata, err := kgox.MetadataRequest(topics...).RequestWith(ctx, c)
+	if err != nil {
+		return leaders
+	}
+	brokers = brokersIn(metadata)
+	for _, t := range metadata.Topics {
+		for i := 0; t.Topic != nil && i < len(t.Partitions); i++ {
+			ids[kgox.TP(*t.Topic, t.Partitions[i].Partition)] = t.Partitions[i].Leader
+		}
+	}
+	leaders, _ = group()
+	return leaders
+}
+
+// TopicID returns the latest ID that kgo has seen for a topic, or zero. It sends no request.
+func (c *Channel) TopicID(topic string) [16]byte {
+	metadata := kgox.CachedMetadata(c.client, topic)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if metadata != nil && len(metadata.Topics) == 1 && metadata.Topics[0].TopicID != [16]byte{} {
+		c.topicIDs[topic] = metadata.Topics[0].TopicID // kgo may prune its cache
+	}
+	return c.topicIDs[topic]
+}

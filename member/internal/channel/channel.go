@@ -1,0 +1,173 @@
+package channel
+
+import (
+	"context"
+	"net"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+// A Purpose selects one of the connections to a broker.
+type Purpose int
+
+const (
+	General Purpose = iota // commits, offsets, lookups and probes
+	Lease                  // the heartbeats of a member's lease, and its LeaveGroup
+	Term                   // the heartbeats of a group leader's term
+)
+
+// Config configures a Channel. The zero value is for a kgo client that consumes as a group member.
+type Config struct {
+	// Settings replace the client's if the caller sends JoinGroup and SyncGroup itself, and repeats them
+	// after any failure.
+	Settings kgox.Settings
+	// Tapped means that the caller reports kgo's group requests through Sending and Finished, because
+	// the client may also carry requests for other groups.
+	Tapped bool
+	// Prepared are the connections to the coordinator that are opened during a rebalance, so that no
+	// partition waits for their handshakes.
+	Prepared []Purpose
+}
+
+// A Channel sends the requests of one member. Pass it to kgo.WithHooks; it serves the first client that
+// is created with it.
+type Channel struct {
+	// Connections lets the channel close kgo's connections to a former coordinator, if the client dials
+	// through it.
+	Connections kgox.Connections
+
+	cfg     Config
+	doubted chan struct{} // capacity 1: look the coordinator up
+	moved   chan struct{} // capacity 1: a lookup has found another coordinator
+	watched groupWatch
+
+	// Set by OnNewClient.
+	bind     sync.Once
+	client   *kgo.Client
+	settings kgox.Settings
+	period   time.Duration // how long the coordinator may be silent before other brokers are asked about it
+
+	mu          sync.Mutex
+	workers     sync.WaitGroup // added to with mu held, while the client is open
+	lines       map[lineKey]*line
+	coordinator coordinator
+	rotation    int // of the brokers for Any
+	topicIDs    map[string][16]byte
+}
+
+type lineKey struct {
+	purpose Purpose
+	broker  Broker
+}
+
+// A Broker is a broker at one address. A seed broker has a negative ID.
+type Broker struct {
+	ID      int32
+	Address string
+}
+
+func brokerAt(id int32, host string, port int32) Broker {
+	return Broker{id, net.JoinHostPort(host, strconv.Itoa(int(port)))}
+}
+
+// A Response is a response and its origin.
+type Response struct {
+	kmsg.Response
+	From Broker
+	Sent time.Time // just before the request was written
+}
+
+// New returns a channel without a client.
+func New(cfg Config) *Channel {
+	c := &Channel{
+		cfg: cfg, doubted: make(chan struct{}, 1), moved: make(chan struct{}, 1),
+		lines: make(map[lineKey]*line), topicIDs: make(map[string][16]byte),
+	}
+	c.coordinator.changed, c.coordinator.change = context.WithCancel(context.Background())
+	return c
+}
+
+// For returns a channel for a client that exists already. It does not watch the client's requests.
+func For(client *kgo.Client, s kgox.Settings) *Channel {
+	c := New(Config{Settings: s})
+	c.OnNewClient(client)
+	return c
+}
+
+// OnNewClient implements kgo.HookNewClient.
+func (c *Channel) OnNewClient(client *kgo.Client) {
+	c.bind.Do(func() {
+		s := c.cfg.Settings
+		if s.Group == "" {
+			s = kgox.SettingsOf(client)
+		}
+		c.mu.Lock()
+		c.client, c.settings, c.period = client, s, min(max(s.Session/10, 500*time.Millisecond), 2*time.Second)
+		c.mu.Unlock()
+		c.watched.start()
+		c.spawn(c.locate)
+		c.spawn(c.watch)
+	})
+}
+
+// OnClientClosed implements kgo.HookClientClosed. It waits until all connections are closed.
+func (c *Channel) OnClientClosed(client *kgo.Client) {
+	c.mu.Lock() // after any spawn that found the client open
+	own := client == c.client
+	c.mu.Unlock()
+	if own {
+		c.workers.Wait()
+	}
+}
+
+// Client returns the client that c serves, or nil before it is created.
+func (c *Channel) Client() *kgo.Client {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.client
+}
+
+// Settings returns the group's settings.
+func (c *Channel) Settings() kgox.Settings { return c.settings }
+
+// spawn runs f on a goroutine, unless the client is closed.
+func (c *Channel) spawn(f func()) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.client.Context().Err() != nil {
+		return false
+	}
+	c.workers.Go(f)
+	return true
+}
+
+// backoff returns the wait after a number of failures in a row. It stays short, because a lease may be running out.
+func (c *Channel) backoff(failures int) time.Duration { return min(xsync.Backoff(failures), c.period) }
+
+func (c *Channel) line(purpose Purpose, b Broker) *line {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	key := lineKey{purpose, b}
+	if c.lines[key] == nil {
+		// Heartbeats that take half a session cannot renew a lease, and a second attempt should fit into it.
+		timeout := c.settings.Session
+		if purpose != General {
+			timeout /= 2
+		}
+		timeout = min(timeout, kgox.Value[time.Duration](c.client, kgo.RequestTimeoutOverhead))
+		c.lines[key] = &line{channel: c, broker: b, timeout: max(timeout, 100*time.Millisecond)} // kgo's minimum
+	}
+	return c.lines[key]
+}
+
+// Send sends req to one broker, without retries.
+func (c *Channel) Send(ctx context.Context, purpose Purpose, to Broker, req kmsg.Request) (Response, error) {
+	return c.line(purpose, to).send(ctx, req)
+}

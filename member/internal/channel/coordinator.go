@@ -1,0 +1,216 @@
+package channel
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+// coordinator is what a Channel knows about the group's coordinator. The Channel's lock guards it.
+type coordinator struct {
+	broker  Broker // zero while unknown
+	since   time.Time
+	changed context.Context // canceled when broker changes, or while it is unknown, when a lookup fails
+	change  context.CancelFunc
+	failure error // of the last lookup
+
+	pending      int       // requests that wait for it
+	pendingSince time.Time // since when there have been any
+	heard        time.Time // when it last responded
+	heartbeat    struct {  // the last one that it responded to
+		sent time.Time
+		took time.Duration
+	}
+}
+
+// A Route leads to the group's coordinator, over the connection of one purpose.
+type Route struct {
+	Channel *Channel
+	Purpose Purpose
+}
+
+// Coordinator returns the route for a purpose.
+func (c *Channel) Coordinator(purpose Purpose) Route { return Route{c, purpose} }
+
+// Request is Send for kmsg.Requestor.
+func (r Route) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	resp, err := r.Send(ctx, req)
+	return resp.Response, err
+}
+
+// Send sends req to the coordinator. While that is unreachable, loading or moving, it retries within ctx,
+// kgo.RequestRetries and kgo.RetryTimeout.
+func (r Route) Send(ctx context.Context, req kmsg.Request) (Response, error) {
+	c, began := r.Channel, time.Now()
+	var last error
+	for tries := 1; ; tries++ {
+		resp, changed, err := r.try(ctx, req)
+		refusal := coordinatorError(resp.Response)
+		switch code, responded := errors.AsType[*kerr.Error](err); {
+		case err == nil && refusal == nil:
+			return resp, nil
+		case ctx.Err() != nil && last != nil:
+			return Response{}, fmt.Errorf("%w, after an attempt failed with: %s", ctx.Err(), last.Error())
+		case ctx.Err() != nil:
+			return Response{}, ctx.Err()
+		case c.client.Context().Err() != nil:
+			return Response{}, kgo.ErrClientClosed
+		case responded && !code.Retriable: // from SASL, or from the lookup
+			return Response{}, err
+		}
+		if last = cmp.Or(err, refusal); refusal != kerr.CoordinatorLoadInProgress {
+			xsync.Signal(c.doubted)
+		}
+		backoff := c.backoff(tries)
+		if !kgox.WouldRetry(c.client, req.Key(), tries, time.Since(began)+backoff) {
+			return resp, err
+		}
+		select {
+		case <-time.After(backoff):
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+var errMoved = errors.New("the group's coordinator has moved")
+
+// try sends req once. The channel is closed when there is another coordinator to try.
+func (r Route) try(ctx context.Context, req kmsg.Request) (Response, <-chan struct{}, error) {
+	c := r.Channel
+	to, changed, _ := c.current()
+	if to == (Broker{}) {
+		xsync.Signal(c.doubted)
+		select {
+		case <-changed.Done():
+		case <-ctx.Done():
+			return Response{}, nil, ctx.Err()
+		case <-c.client.Context().Done():
+			return Response{}, nil, kgo.ErrClientClosed
+		}
+		var failure error
+		if to, changed, failure = c.current(); to == (Broker{}) {
+			return Response{}, nil, fmt.Errorf("cannot find the coordinator of group %q: %w", c.settings.Group, failure)
+		}
+	}
+
+	l := c.line(r.Purpose, to)
+	attempt, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(changed, func() { cancel(); l.interrupt() })()
+	c.update(func(co *coordinator) {
+		if co.pending++; co.pending == 1 {
+			co.pendingSince = time.Now()
+		}
+	})
+	resp, err := l.send(attempt, req)
+	c.update(func(co *coordinator) {
+		if co.pending--; err != nil || co.broker != to || coordinatorError(resp.Response) == kerr.NotCoordinator {
+			return
+		}
+		if co.heard = time.Now(); req.Key() == int16(kmsg.Heartbeat) {
+			co.heartbeat.sent, co.heartbeat.took = resp.Sent, time.Since(resp.Sent)
+		}
+	})
+	if err != nil && changed.Err() != nil {
+		err = errMoved
+	}
+	return resp, changed.Done(), err
+}
+
+// Prepare opens the route's connection in the background, if the coordinator is known.
+func (r Route) Prepare() {
+	if to, _, _ := r.Channel.current(); to != (Broker{}) {
+		r.Channel.line(r.Purpose, to).prepare()
+	}
+}
+
+func (c *Channel) current() (_ Broker, changed context.Context, failure error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.coordinator.broker, c.coordinator.changed, c.coordinator.failure
+}
+
+func (c *Channel) update(f func(*coordinator)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f(&c.coordinator)
+}
+
+// found records the result of a lookup, ours or kgo's, and reports whether the coordinator has changed.
+func (c *Channel) found(b Broker, failure error) (changed bool) {
+	c.update(func(co *coordinator) {
+		co.failure = failure
+		if changed = failure == nil && b != co.broker; changed {
+			co.broker, co.since = b, time.Now()
+		}
+		if changed || co.broker == (Broker{}) {
+			co.change()
+			co.changed, co.change = context.WithCancel(context.Background())
+		}
+	})
+	return changed
+}
+
+// locate looks the coordinator up whenever it is in doubt. It prefers other brokers, because the
+// coordinator may be slow or hang.
+func (c *Channel) locate() {
+	ctx := c.client.Context()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-c.doubted:
+		}
+		former, _, _ := c.current()
+		var b Broker
+		resp, err := c.first(ctx, c.candidates(former.Address), kgox.CoordinatorRequest(c.settings.Group))
+		if err == nil {
+			found := kgox.CoordinatorIn(resp)
+			b, err = brokerAt(found.NodeID, found.Host, found.Port), kerr.ErrorForCode(found.ErrorCode)
+		}
+		if c.found(b, err) {
+			xsync.Signal(c.moved)
+		}
+	}
+}
+
+// coordinatorError returns the error with which a broker says that it cannot act as the coordinator, or nil.
+func coordinatorError(resp kmsg.Response) error {
+	var code int16
+	switch resp := resp.(type) {
+	case *kmsg.HeartbeatResponse:
+		code = resp.ErrorCode
+	case *kmsg.LeaveGroupResponse:
+		code = resp.ErrorCode
+	case *kmsg.ConsumerGroupHeartbeatResponse:
+		code = resp.ErrorCode
+	case *kmsg.OffsetFetchResponse:
+		code = kgox.OffsetFetchCode(resp)
+	case *kmsg.DescribeGroupsResponse:
+		if len(resp.Groups) > 0 {
+			code = resp.Groups[0].ErrorCode
+		}
+	case *kmsg.OffsetCommitResponse:
+		if len(resp.Topics) > 0 && len(resp.Topics[0].Partitions) > 0 {
+			code = resp.Topics[0].Partitions[0].ErrorCode
+		}
+	}
+	if err := kerr.ErrorForCode(code); isCoordinatorError(err) {
+		return err
+	}
+	return nil
+}
+
+func isCoordinatorError(err error) bool {
+	return err == kerr.NotCoordinator || err == kerr.CoordinatorNotAvailable || err == kerr.CoordinatorLoadInProgress
+}

@@ -1,0 +1,20 @@
+// Package channel sends a member's own requests, on connections that kgo's group and fetch logic do not use.
+//
+// A broker serves the requests of a connection one at a time. On kgo's connections, our requests would
+// delay its heartbeats and each other, and a request that timed out would stay in the queue. A [Channel]
+// has one connection per broker and [Purpose], and guarantees that:
+//
+//   - A connection has one request in flight. A request whose context is canceled before its turn is
+//     never sent.
+//   - Lease heartbeats wait behind no other request.
+//   - A request without a response in a time that derives from the session timeout closes its connection.
+//     A caller that stops waiting does not, so a slow broker causes no reconnects.
+//   - Failures back off, and idle connections close after kgo.ConnIdleTimeout.
+//
+// The connections use the client's dialer, TLS, SASL, client ID, logger and broker hooks.
+//
+// A Channel also watches kgo's group requests. It moves kgo off a coordinator that hangs and has been
+// replaced, and makes kgo repeat an overdue JoinGroup or SyncGroup on a new connection.
+//
+// All methods are safe for concurrent use. The goroutines end when the client is closed.
+package channel

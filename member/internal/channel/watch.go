@@ -1,0 +1,183 @@
+package channel
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+// kgo looks a coordinator up again only if it refuses a connection, returns NOT_COORDINATOR or leaves the
+// metadata. A frozen broker accepts connections and returns nothing, and kgo refreshes metadata every five
+// minutes. So while the coordinator is silent, the channel asks other brokers whether it has moved.
+
+// A groupWatch follows kgo's group requests.
+type groupWatch struct {
+	mu sync.Mutex
+	groupRequests
+	joins joinWatch
+}
+
+type groupRequests struct {
+	broker   Broker // where the last one went; zero before the first
+	status   requestStatus
+	statusAt time.Time
+	movedAt  time.Time
+	settled  time.Time // when one last got a response that kgo does not retry
+}
+
+// requestStatus is the state of the latest group request.
+type requestStatus int
+
+const (
+	requestAnswered requestStatus = iota
+	requestInFlight
+	requestFailed
+)
+
+func (w *groupWatch) update(f func(*groupRequests)) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	f(&w.groupRequests)
+}
+
+func (w *groupWatch) start() {
+	w.update(func(g *groupRequests) { g.statusAt, g.settled = time.Now(), time.Now() })
+}
+
+// OnBrokerWrite implements kgo.HookBrokerWrite.
+func (c *Channel) OnBrokerWrite(broker kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	c.watched.written(broker.NodeID, kmsg.Key(key))
+	if !c.cfg.Tapped && kgox.IsMembershipRequest(kmsg.Key(key)) {
+		c.Sending(broker, kmsg.Key(key))
+	}
+}
+
+// OnBrokerE2E implements kgo.HookBrokerE2E.
+func (c *Channel) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
+	c.watched.finished(kmsg.Key(key))
+	if !c.cfg.Tapped && kgox.IsMembershipRequest(kmsg.Key(key)) {
+		c.Finished(kgox.GroupResponse{Failure: e2e.Err()})
+	}
+}
+
+// Sending records that kgo sends a group request to broker.
+func (c *Channel) Sending(broker kgo.BrokerMetadata, key kmsg.Key) {
+	to, moved := brokerAt(broker.NodeID, broker.Host, broker.Port), false
+	c.watched.update(func(g *groupRequests) {
+		if moved = to != g.broker; moved {
+			g.broker, g.movedAt = to, time.Now()
+		}
+		if g.status == requestAnswered {
+			g.status, g.statusAt = requestInFlight, time.Now()
+		}
+	})
+	if moved {
+		c.found(to, nil)
+	}
+	if moved || key == kmsg.JoinGroup || key == kmsg.SyncGroup {
+		for _, purpose := range c.cfg.Prepared {
+			c.Coordinator(purpose).Prepare()
+		}
+	}
+}
+
+// Finished records the outcome of a group request of kgo.
+func (c *Channel) Finished(resp kgox.GroupResponse) {
+	c.watched.update(func(g *groupRequests) {
+		switch now := time.Now(); {
+		case resp.Failure != nil:
+			g.status, g.movedAt = requestFailed, now
+		case isCoordinatorError(resp.Refusal):
+			g.status, g.statusAt, g.movedAt = requestAnswered, now, now
+		default:
+			g.status, g.statusAt, g.settled = requestAnswered, now, now
+		}
+	})
+}
+
+// Unreachable records a failed connection to a broker. A group request may have been waiting for it.
+func (c *Channel) Unreachable(broker int32) {
+	c.watched.update(func(g *groupRequests) {
+		if g.broker != (Broker{}) && g.broker.ID == broker {
+			g.status, g.movedAt = requestFailed, time.Now()
+		}
+	})
+}
+
+// LastMove returns when a group request last went to another broker, failed as it does when the
+// broker restarts, or got a coordinator error. A coordinator restarts all sessions when it loads the
+// group, and cannot expire one while its writes time out.
+func (c *Channel) LastMove() (at time.Time) {
+	c.watched.update(func(g *groupRequests) { at = g.movedAt })
+	return at
+}
+
+// watch runs until the client is closed, which includes its LeaveGroup.
+func (c *Channel) watch() {
+	s, ticker := c.settings, time.NewTicker(c.period)
+	defer ticker.Stop()
+	var refreshed Broker // the coordinator at the last refresh, before kgo's first group request
+	for {
+		select {
+		case <-c.client.Context().Done():
+			return
+		case <-ticker.C:
+		case <-c.moved:
+		}
+		var g groupRequests
+		var co coordinator
+		c.watched.update(func(now *groupRequests) { g = *now })
+		c.update(func(now *coordinator) { co = *now })
+		c.repeatOverdueJoin(co)
+
+		// Hooks do not see a request that waits for a connection, so long silence counts too.
+		silent := time.Since(g.statusAt)
+		stuck := g.status == requestFailed || g.status == requestInFlight && silent >= c.period || silent >= max(s.Session/3, s.Heartbeat)+c.period
+		unheard := time.Since(co.heard)
+		if co.pending > 0 && min(time.Since(co.pendingSince), unheard) >= c.period || stuck && unheard >= s.Heartbeat+c.period {
+			xsync.Signal(c.doubted)
+		}
+		switch {
+		case !stuck || co.broker == g.broker || co.broker == (Broker{}):
+		case g.broker == (Broker{}):
+			if refreshed != co.broker && c.refreshBrokers() {
+				refreshed = co.broker
+			}
+		case g.status != requestAnswered || time.Since(co.since) < s.Session: // otherwise kgo is merely idle
+			c.redirect(g.broker)
+		}
+	}
+}
+
+// redirect moves kgo off a former coordinator. If that responds, kgo finds out by itself.
+func (c *Channel) redirect(former Broker) {
+	ctx, cancel := context.WithTimeout(c.client.Context(), c.period)
+	defer cancel()
+	if !c.Connections.Refuses(former.Address) {
+		if _, err := c.Send(ctx, Lease, former, kgox.MetadataRequest()); err != nil {
+			// For long enough that kgo does not pick this broker for its own lookup.
+			c.Connections.Abandon(former.Address, 3*c.period)
+			// A retriable request that fails to dial clears kgo's cached coordinator. KIP-848 heartbeats are not retriable.
+			c.throughKgo(c.client.Broker(int(former.ID)).RetriableRequest)
+		}
+	}
+	c.refreshBrokers()
+}
+
+// refreshBrokers has kgo drop the brokers that have left the cluster, and learn new addresses.
+func (c *Channel) refreshBrokers() bool { return c.throughKgo(c.client.Request) }
+
+// throughKgo sends a Metadata request for its effect on kgo, and reports whether it got a response.
+// kgo may pick the broker that hangs, so the timeout is short.
+func (c *Channel) throughKgo(send func(context.Context, kmsg.Request) (kmsg.Response, error)) bool {
+	ctx, cancel := context.WithTimeout(c.client.Context(), c.period)
+	defer cancel()
+	_, err := kgox.Await(ctx, func(ctx context.Context) (kmsg.Response, error) { return send(ctx, kgox.MetadataRequest()) })
+	return err == nil
+}

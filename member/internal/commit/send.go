@@ -1,0 +1,194 @@
+package commit
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/channel"
+	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/xsync"
+)
+
+const (
+	// maxCommitBytes bounds the records that one request makes the coordinator write. They must fit into one
+	// batch, which is at most 1 MiB by default.
+	maxCommitBytes = 512 << 10
+	// recordOverhead bounds the size of such a record, without its group, topic and member ID.
+	recordOverhead = 256
+)
+
+// errRebalancing marks a commit that failed only because the member's generation or epoch is changing.
+var errRebalancing = errors.New("a rebalance is in progress")
+
+// An identity is the member ID and the generation, or epoch, of a commit.
+type identity struct {
+	member     string
+	generation int32
+}
+
+// identity returns the identity to commit with.
+//
+// A group with server-side assignment may admit an evicted classic member under the same ID, and would accept
+// its commits. The member checks for that after its SyncGroup. Until then, only its lease rules it out.
+func (c *Committer) identity() (identity, error) {
+	var now identity
+	now.member, now.generation = c.client.GroupMetadata()
+	c.mu.Lock()
+	synced := c.synced
+	c.mu.Unlock()
+	switch {
+	case now.member == "" || now.generation < 0: // an empty group would accept that commit
+		return now, lease.ErrLost
+	case c.cfg.Classic && now != synced && (now.member != synced.member || !c.cfg.Leased()):
+		return now, errRebalancing
+	}
+	return now, nil
+}
+
+// send commits offsets in as many requests as their size needs, and returns the first error. The caller holds
+// the turn.
+func (c *Committer) send(ctx context.Context, parts []Partition, offsets map[Partition]kgo.EpochOffset) error {
+	parts, first := c.withoutRecreated(parts)
+	slices.SortFunc(parts, func(a, b Partition) int { return a.ID().Compare(b.ID()) })
+	for len(parts) > 0 {
+		// The identity comes first: if a partition is lost after the check, the coordinator rejects it.
+		as, err := c.identity()
+		if suspended := c.cfg.Suspended(); errors.Is(suspended, lease.ErrLost) {
+			err = suspended
+		} else if slices.ContainsFunc(parts, func(p Partition) bool { return p.Offsets().Released }) {
+			err = lease.ErrLost
+		}
+		if err != nil {
+			return err
+		}
+
+		req, n := c.request(as, parts, offsets)
+		resp, err := req.RequestWith(ctx, c.cfg.Channel.Coordinator(channel.General))
+		if err != nil {
+			return err
+		}
+		if err = applyResponse(parts[:n], offsets, req, resp); c.isOutdated(as, err) {
+			return fmt.Errorf("%w: %s", errRebalancing, err.Error()) // the code alone would mean an eviction
+		}
+		first, parts = cmp.Or(first, err), parts[n:]
+	}
+	return first
+}
+
+// withoutRecreated omits the partitions whose topic has another ID by now. A broker that commits by name
+// would give their offsets to the new topic.
+func (c *Committer) withoutRecreated(parts []Partition) (_ []Partition, first error) {
+	latest := make(map[string][16]byte)
+	return slices.DeleteFunc(slices.Clone(parts), func(p Partition) bool {
+		id, own := p.ID(), p.Offsets().TopicID
+		now, known := latest[id.Topic]
+		if !known {
+			now = c.cfg.Channel.TopicID(id.Topic)
+			latest[id.Topic] = now
+		}
+		if own == now || own == [16]byte{} || now == [16]byte{} {
+			return false
+		}
+		p.SetUnknown(true)
+		first = cmp.Or(first, fmt.Errorf("%s[%d]: %w", id.Topic, id.Partition, kerr.UnknownTopicID))
+		return true
+	}), first
+}
+
+// request returns the commit of the first n of the sorted partitions.
+func (c *Committer) request(as identity, parts []Partition, offsets map[Partition]kgo.EpochOffset) (_ *kmsg.OffsetCommitRequest, n int) {
+	req := kmsg.NewPtrOffsetCommitRequest()
+	req.Group, req.MemberID, req.Generation, req.InstanceID = c.settings.Group, as.member, as.generation, c.settings.InstanceID()
+	prefix, size := c.metadataPrefix(as), 0
+	for _, p := range parts {
+		id, metadata := p.ID(), prefix+c.notes(p)
+		if size += len(req.Group) + len(id.Topic) + len(metadata) + recordOverhead; n > 0 && size > maxCommitBytes {
+			break
+		}
+		if n == 0 || parts[n-1].ID().Topic != id.Topic {
+			topic := kmsg.NewOffsetCommitRequestTopic()
+			topic.Topic = id.Topic
+			req.Topics = append(req.Topics, topic)
+		}
+		partition := kmsg.NewOffsetCommitRequestTopicPartition()
+		partition.Partition, partition.Offset, partition.LeaderEpoch, partition.Metadata = id.Partition, offsets[p].Offset, offsets[p].Epoch, &metadata
+		topic := &req.Topics[len(req.Topics)-1]
+		topic.TopicID, topic.Partitions = cmp.Or(topic.TopicID, p.Offsets().TopicID), append(topic.Partitions, partition)
+		n++
+	}
+	c.cfg.Annotate(req)
+	return req, n
+}
+
+// isOutdated reports whether a commit was rejected because it crossed a rebalance in which the member takes part.
+func (c *Committer) isOutdated(as identity, err error) bool {
+	if errors.Is(err, kerr.IllegalGeneration) || errors.Is(err, kerr.RebalanceInProgress) {
+		rejoining := c.cfg.Rejoining()
+		_, generation := c.client.GroupMetadata()
+		return rejoining || generation != as.generation
+	}
+	return errors.Is(err, kerr.StaleMemberEpoch)
+}
+
+// deferrals are the commits in a row that a rebalance has made fail. They are repeated without being reported.
+type deferrals struct {
+	count int
+	since time.Time
+}
+
+// next reports whether to repeat a commit with the given result, and when. After the limit it counts as a failure.
+func (d *deferrals) next(err error, limit time.Duration) (wait time.Duration, ok bool) {
+	if d.count == 0 {
+		d.since = time.Now()
+	}
+	if d.count++; !errors.Is(err, errRebalancing) || time.Since(d.since) >= limit {
+		d.count = 0
+		return 0, false
+	}
+	return xsync.Backoff(min(d.count, 4)), true
+}
+
+// applyResponse passes each partition its result, and returns the first error.
+func applyResponse(parts []Partition, offsets map[Partition]kgo.EpochOffset, req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse) (first error) {
+	names := make(map[[16]byte]string, len(req.Topics)) // OffsetCommit v10 responds with topic IDs
+	for _, t := range req.Topics {
+		names[t.TopicID] = t.Topic
+	}
+	awaited := byID(parts)
+	for _, t := range resp.Topics {
+		for _, result := range t.Partitions {
+			id := kgox.TP(cmp.Or(t.Topic, names[t.TopicID]), result.Partition)
+			p := awaited[id]
+			if p == nil {
+				continue
+			}
+			delete(awaited, id)
+			err := kerr.ErrorForCode(result.ErrorCode)
+			switch {
+			case err == nil:
+				p.SetCommitted(offsets[p])
+				continue
+			case errors.Is(err, kerr.UnknownTopicID), errors.Is(err, kerr.UnknownTopicOrPartition):
+				p.SetUnknown(true) // the offsets were deleted with the topic
+			}
+			if first == nil {
+				first = fmt.Errorf("%s[%d]: %w", id.Topic, id.Partition, err)
+			}
+		}
+	}
+	if first == nil && len(awaited) > 0 {
+		id := slices.MinFunc(slices.Collect(maps.Keys(awaited)), kgox.TopicPartition.Compare)
+		return fmt.Errorf("%s[%d]: missing from the coordinator's response", id.Topic, id.Partition)
+	}
+	return first
+}
