@@ -90,6 +90,7 @@ func New(cfg Config) *Channel {
 		cfg: cfg, doubted: make(chan struct{}, 1), moved: make(chan struct{}, 1),
 		lines: make(map[lineKey]*line), topicIDs: make(map[string][16]byte),
 	}
+	c.watched.conns = connWatch{unused: make(map[int32]net.Conn), conns: make(map[connKey]net.Conn)}
 	c.coordinator.changed, c.coordinator.change = context.WithCancel(context.Background())
 	return c
 }

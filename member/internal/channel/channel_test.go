@@ -245,6 +245,18 @@ func TestAnOverdueJoinOrSyncIsRepeated(t *testing.T) {
 	}
 }
 
+func TestKgoKeepsItsPartitionsIfItsHeartbeatConnectionIsDropped(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		for _, c := range r.link.Conns() {
+			c.Drop()
+		}
+		r.keepLease()
+		if time.Sleep(3 * session); r.losses.Load() > 0 {
+			t.Errorf("kgo lost its partitions %d times, want it to reconnect within the session", r.losses.Load())
+		}
+	})
+}
+
 // kgo stops retrying after the session timeout, and would then drop its partitions.
 func TestAJoinThatWaitsForOthersCostsNoPartitions(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {

@@ -117,7 +117,7 @@ func (r Route) try(ctx context.Context, req kmsg.Request) (Response, <-chan stru
 		if co.pending--; err != nil || co.broker != to || coordinatorError(resp.Response) == kerr.NotCoordinator {
 			return
 		}
-		if co.heard = time.Now(); req.Key() == int16(kmsg.Heartbeat) {
+		if co.heard = time.Now(); r.Purpose != General {
 			co.heartbeat.sent, co.heartbeat.took = resp.Sent, time.Since(resp.Sent)
 		}
 	})

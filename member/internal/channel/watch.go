@@ -20,7 +20,7 @@ import (
 type groupWatch struct {
 	mu sync.Mutex
 	groupRequests
-	joins joinWatch
+	conns connWatch
 }
 
 type groupRequests struct {
@@ -134,7 +134,7 @@ func (c *Channel) watch() {
 		var co coordinator
 		c.watched.update(func(now *groupRequests) { g = *now })
 		c.update(func(now *coordinator) { co = *now })
-		c.repeatOverdueJoin(co)
+		c.repeatOverdue(co)
 
 		// Hooks do not see a request that waits for a connection, so long silence counts too.
 		silent := time.Since(g.statusAt)
