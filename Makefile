@@ -78,9 +78,13 @@ unit-modules:
 	for plugin in $(PLUGINS); do ( cd $$plugin && ../../scripts/gotest.sh -cpu 1 $(TAGS) ./... ) || exit 1; done
 	cd tools && ../scripts/gotest.sh ./...
 
+# Seeds of `make compare` that `make simulate` includes: failover timeouts with latency, a slow coordinator with each
+# protocol, and a lost SyncGroup.
+COMPARED := 36,38,72,83
+
 simulate: ## members against Kafka's coordinator in virtual time; SEED, WALKS or HOURS select only the random runs
 	$(if $(SEED)$(WALKS)$(HOURS),,simulate/test.sh)
-	@SEED=$(SEED) WALKS=$(WALKS) HOURS=$(HOURS) TIMEOUTS=$(TIMEOUTS) FAULTS=$(FAULTS) EVENTS=$(EVENTS) REQUESTS=$(REQUESTS) RESULTS=$(RESULTS) simulate/walks.sh
+	@COMPARE=$(if $(SEED)$(WALKS)$(HOURS),,$(COMPARED)) SEED=$(SEED) WALKS=$(WALKS) HOURS=$(HOURS) TIMEOUTS=$(TIMEOUTS) FAULTS=$(FAULTS) EVENTS=$(EVENTS) REQUESTS=$(REQUESTS) RESULTS=$(RESULTS) simulate/walks.sh
 
 compare: ## members compared with plain kgo loops on slow and half-broken networks; SEED= is the first seed, SEEDS= their number
 	@SEED=$(SEED) SEEDS=$(SEEDS) SUBJECT=$(SUBJECT) PHASE=$(PHASE) EVENTS=$(EVENTS) REQUESTS=$(REQUESTS) RESULTS=$(RESULTS) simulate/compare.sh

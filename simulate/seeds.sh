@@ -1,6 +1,6 @@
 # walks.sh and compare.sh source this file. It runs the test that the array $flags selects, in one process per seed,
-# for $count seeds (or $default_count). It reads SEED, EVENTS, REQUESTS and RESULTS. Afterwards, the file $results has
-# a line for each seed, $began is the start time, and $code is 1 if a seed failed.
+# for $count seeds (or $default_count). It reads SEED, EVENTS, REQUESTS, RESULTS and COMPARE. Afterwards, the file
+# $results has a line for each seed, $began is the start time, and $code is 1 if a seed failed.
 results=${RESULTS:+$(realpath "$RESULTS")}
 cd "$(dirname "$0")"
 work=$(mktemp -d)
@@ -76,7 +76,11 @@ export -f run processor
 export work results processors GROUPKIT_SIMULATE=$work GOMAXPROCS=1 GOGC=off GOMEMLIMIT=off GODEBUG=adaptivestackstart=0
 began=$(date +%s)
 code=0
-echo "$seeds" | xargs -P "$slots" --process-slot-var SLOT -I SEED bash -c 'run "$@"' run SEED "${flags[@]}" || code=1
+run_all() { xargs -P "$slots" --process-slot-var SLOT -I SEED bash -c 'run "$@"' run SEED "$@"; }
+run_all "${flags[@]}" <<<"$seeds" || code=1
+if [ -n "${COMPARE:-}" ]; then
+  tr , '\n' <<<"$COMPARE" | results=$work/compared run_all -test.run 'TestNeverWorseThanKgo$' || code=1
+fi
 
 rm "$work"/*.in # stops the JVMs
 for pipe in "${held[@]}"; do exec {pipe}>&-; done
