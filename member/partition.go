@@ -20,6 +20,19 @@ type Partition struct {
 // String formats the partition as "orders[3]".
 func (p Partition) String() string { return fmt.Sprintf("%s[%d]", p.Topic, p.Number) }
 
+// TopicID returns the ID that Kafka assigned to the partition's topic (KIP-516).
+// ctx must be that of the open function of [Member.RunPartitions] or of
+// [PartitionHandler.Start], or be derived from it. A handler gets the same ID in
+// both, and only that topic's records.
+//
+// A topic that is deleted and recreated keeps its name, but gets a new ID, and its
+// offsets start over. Include the ID in the key of stored offsets. Otherwise Start
+// returns an offset of the deleted topic, and the member skips new records.
+//
+// The ID is zero for any other context, and with brokers before Kafka 2.8. A copy
+// of the topic in another cluster has a different ID.
+func TopicID(ctx context.Context) [16]byte { return consume.TopicID(ctx) }
+
 // Committed is a special offset that [PartitionHandler.Start] can return. It
 // makes the member start at the group's committed offset. If the group has none
 // for the partition, kgo.ConsumeStartOffset applies.
@@ -31,12 +44,14 @@ const Committed = -1
 //
 // To apply each record to your state exactly once, even after a crash:
 //
-//  1. Store the next offset in the same transaction as the state.
+//  1. Store the next offset in the same transaction as the state, under the
+//     partition and its [TopicID].
 //  2. Make that transaction conditional on the fencing token passed to Start.
 //  3. Return the stored offset from Start.
 //
 // The offset that Start returns overrides the group's committed offset, so
-// 'groupctl group reset' has no effect on such a handler.
+// 'groupctl group reset' has no effect on such a handler. To rewind, stop all
+// members, change the stored state and offset together, and start them again.
 //
 // Do not save state only in Close. The member commits offsets periodically, so
 // a crash would lose the state of records that are already committed.

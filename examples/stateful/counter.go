@@ -22,6 +22,7 @@ var errFenced = errors.New("the database has a higher fencing token: " +
 type counter struct {
 	db        *pgxpool.Pool
 	partition member.Partition
+	topicID   [16]byte
 	fence     int64
 	counts    map[string]int64
 	loaded    int64 // the highest version that load has read
@@ -30,8 +31,8 @@ type counter struct {
 // load reads the counts that changed since the last load, and returns how many there were.
 func (c *counter) load(ctx context.Context) (changed int64, err error) {
 	rows, _ := c.db.Query(ctx, // ForEachRow returns the error
-		`SELECT key, count, version FROM counts WHERE topic = $1 AND partition = $2 AND version > $3`,
-		c.partition.Topic, c.partition.Number, c.loaded)
+		`SELECT key, count, version FROM counts WHERE topic = $1 AND topic_id = $2 AND partition = $3 AND version > $4`,
+		c.partition.Topic, c.topicID, c.partition.Number, c.loaded)
 	var key []byte
 	var count, version, highest int64
 	result, err := pgx.ForEachRow(rows, []any{&key, &count, &version}, func() error {
@@ -50,10 +51,10 @@ func (c *counter) load(ctx context.Context) (changed int64, err error) {
 func (c *counter) Start(ctx context.Context, fence member.FencingToken) (int64, error) {
 	var offset int64
 	err := c.db.QueryRow(ctx, `
-		INSERT INTO partitions (topic, partition, fence) VALUES ($1, $2, $3)
-		ON CONFLICT (topic, partition) DO UPDATE SET fence = $3 WHERE partitions.fence <= $3
-		RETURNING coalesce(next_offset, $4)`,
-		c.partition.Topic, c.partition.Number, fence.Number, member.Committed).Scan(&offset)
+		INSERT INTO partitions (topic, topic_id, partition, fence) VALUES ($1, $2, $3, $4)
+		ON CONFLICT (topic, topic_id, partition) DO UPDATE SET fence = $4 WHERE partitions.fence <= $4
+		RETURNING coalesce(next_offset, $5)`,
+		c.partition.Topic, c.topicID, c.partition.Number, fence.Number, member.Committed).Scan(&offset)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return 0, errFenced
 	}
@@ -86,15 +87,15 @@ func (c *counter) Handle(ctx context.Context, records []*kgo.Record) error {
 	// keep its row lock, and block the next owner's Start.
 	result, err := c.db.Exec(ctx, `
 		WITH owned AS (
-			UPDATE partitions SET next_offset = $4
-			WHERE topic = $1 AND partition = $2 AND fence = $3 AND coalesce(next_offset, 0) <= $4
-			RETURNING topic, partition, next_offset
+			UPDATE partitions SET next_offset = $5
+			WHERE topic = $1 AND topic_id = $2 AND partition = $3 AND fence = $4 AND coalesce(next_offset, 0) <= $5
+			RETURNING topic, topic_id, partition, next_offset
 		)
-		INSERT INTO counts (topic, partition, key, count, version)
-		SELECT topic, partition, key, count, next_offset
-		FROM owned, unnest($5::bytea[], $6::bigint[]) AS updated (key, count)
-		ON CONFLICT (topic, partition, key) DO UPDATE SET count = excluded.count, version = excluded.version`,
-		c.partition.Topic, c.partition.Number, c.fence, records[len(records)-1].Offset+1, keys, totals)
+		INSERT INTO counts (topic, topic_id, partition, key, count, version)
+		SELECT topic, topic_id, partition, key, count, next_offset
+		FROM owned, unnest($6::bytea[], $7::bigint[]) AS updated (key, count)
+		ON CONFLICT (topic, topic_id, partition, key) DO UPDATE SET count = excluded.count, version = excluded.version`,
+		c.partition.Topic, c.topicID, c.partition.Number, c.fence, records[len(records)-1].Offset+1, keys, totals)
 	if err != nil {
 		return fmt.Errorf("store the counts: %w", err)
 	}

@@ -69,7 +69,7 @@ func run() error {
 	}
 	return m.RunPartitions(ctx, func(ctx context.Context, p member.Partition) (member.PartitionHandler, error) {
 		// Another member may still own the partition, so this only reads.
-		c := &counter{db: db, partition: p, counts: make(map[string]int64)}
+		c := &counter{db: db, partition: p, topicID: member.TopicID(ctx), counts: make(map[string]int64)}
 		if _, err := c.load(ctx); err != nil {
 			return nil, err
 		}

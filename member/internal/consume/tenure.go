@@ -180,7 +180,7 @@ func (r *Run) startTenure(p *partition, t *tenure) error {
 	member, _ := co.client.GroupMetadata()
 	var offset int64
 	err = safecall.Run("Start", r.cfg.Panicked, func() (err error) {
-		offset, err = t.handler.Start(t.ctx, member, token)
+		offset, err = t.handler.Start(context.WithValue(t.ctx, topicIDKey{}, p.Offsets().TopicID), member, token)
 		return err
 	})
 	if err != nil {

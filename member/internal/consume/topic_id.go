@@ -1,0 +1,80 @@
+package consume
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/member/internal/request"
+)
+
+type topicIDKey struct{}
+
+// TopicID implements member.TopicID.
+func TopicID(ctx context.Context) [16]byte {
+	id, _ := ctx.Value(topicIDKey{}).([16]byte)
+	return id
+}
+
+// withTopicID returns an open function whose handlers each belong to one topic ID.
+func (co *Consumer) withTopicID(open OpenFunc) OpenFunc {
+	if open == nil {
+		return nil
+	}
+	return func(ctx context.Context, tp kgox.TopicPartition) (_ PartitionHandler, err error) {
+		id := co.cfg.Channel.TopicID(tp.Topic)
+		if id == [16]byte{} { // kgo has pruned its cache, or the brokers have no topic IDs
+			if id, err = request.TopicID(ctx, co.cfg.Channel, tp.Topic); err != nil {
+				return nil, err
+			}
+		}
+		h := &topicHandler{open: open, partition: tp}
+		return h, h.openFor(ctx, id)
+	}
+}
+
+// A topicHandler replaces its handler if the topic was recreated between open and Start, as during a warm-up.
+type topicHandler struct {
+	open      OpenFunc
+	partition kgox.TopicPartition
+	id        [16]byte
+	handler   PartitionHandler // nil if the replacement failed to open
+}
+
+func (h *topicHandler) openFor(ctx context.Context, id [16]byte) error {
+	handler, err := h.open(context.WithValue(ctx, topicIDKey{}, id), h.partition)
+	if err == nil {
+		h.id, h.handler = id, handler
+	}
+	return err
+}
+
+// Start expects the partition's topic ID in ctx, if that is known.
+func (h *topicHandler) Start(ctx context.Context, member string, token int64) (int64, error) {
+	id := cmp.Or(TopicID(ctx), h.id)
+	if id != h.id || h.handler == nil {
+		err := h.Close(ctx, ErrNotStarted)
+		if err == nil {
+			err = h.openFor(ctx, id)
+		}
+		if err != nil {
+			return 0, fmt.Errorf("cannot replace the handler of the deleted topic: %w", err)
+		}
+	}
+	return h.handler.Start(context.WithValue(ctx, topicIDKey{}, id), member, token)
+}
+
+func (h *topicHandler) Handle(ctx context.Context, records []*kgo.Record) error {
+	return h.handler.Handle(ctx, records)
+}
+
+func (h *topicHandler) Close(ctx context.Context, cause error) error {
+	handler := h.handler
+	if h.handler = nil; handler == nil {
+		return nil
+	}
+	return handler.Close(ctx, cause)
+}
