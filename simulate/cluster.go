@@ -36,12 +36,12 @@ type Cluster struct {
 	config       map[string]string // broker config
 	groupConfigs map[string]map[string]string
 	topics       map[[16]byte]string
-	versions     map[int16][]byte        // kfake's ApiVersions responses, by request version
-	fences       map[string]member.Fence // the latest fencing token of each group
-	onlyClassic  bool                    // all groups are classic consumer groups, so fencing tokens are generations
-	scrambles    bool                    // see Scramble
-	converted    []time.Time             // see conversions
-	joined       map[string]time.Time    // by host, when its last JoinGroup arrived
+	versions     map[int16][]byte               // kfake's ApiVersions responses, by request version
+	fences       map[string]member.FencingToken // the latest fencing token of each group
+	onlyClassic  bool                           // all groups are classic consumer groups, so fencing tokens are generations
+	scrambles    bool                           // see Scramble
+	converted    []time.Time                    // see conversions
+	joined       map[string]time.Time           // by host, when its last JoinGroup arrived
 
 	produced atomic.Int64 // number of records written by Produce
 
@@ -73,7 +73,7 @@ func keyOf(request []byte) kmsg.Key { return kmsg.Key(binary.BigEndian.Uint16(re
 
 func newCluster(t *T, jvm *jvm, setup Setup) *Cluster {
 	c := &Cluster{
-		t: t, jvm: jvm, config: setup.Config, groupConfigs: map[string]map[string]string{}, closed: make(chan struct{}), waiting: map[int32]chan []byte{}, fences: map[string]member.Fence{}, topics: map[[16]byte]string{}, versions: map[int16][]byte{},
+		t: t, jvm: jvm, config: setup.Config, groupConfigs: map[string]map[string]string{}, closed: make(chan struct{}), waiting: map[int32]chan []byte{}, fences: map[string]member.FencingToken{}, topics: map[[16]byte]string{}, versions: map[int16][]byte{},
 		frozen: map[int32]*frozenBroker{}, joined: map[string]time.Time{},
 		terms: exclusive{t: t, what: "leading"}, handling: exclusive{t: t, what: "handling"}, calls: newCallLedger(t), owners: newOwnerLedger(t),
 	}
@@ -198,7 +198,7 @@ func (c *Cluster) allHosts() []*Host {
 }
 
 // checkFence checks that a new term has a higher fencing token than all earlier terms.
-func (c *Cluster) checkFence(fence member.Fence) {
+func (c *Cluster) checkFence(fence member.FencingToken) {
 	c.mu.Lock()
 	newest := c.fences[fence.Group]
 	if fence.Compare(newest) > 0 {

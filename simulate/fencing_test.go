@@ -159,7 +159,7 @@ func TestAFencingTokenIsNotReusedWhenTheGenerationReachesIt(t *testing.T) {
 		leader := start("leader", member.Config{HooksConfig: member.HooksConfig{
 			Traits: member.Traits{Draining: true},
 			Lead: func(ctx context.Context, term member.Term) error {
-				token.Store(term.Fence().Number)
+				token.Store(term.FencingToken().Number)
 				<-ctx.Done()
 				return nil
 			},

@@ -40,7 +40,7 @@ func TestAnElectionHandsOverWhenItsLeaderLeaves(t *testing.T) {
 		for i := range 4 {
 			candidates = append(candidates, c.Host(fmt.Sprint("candidate ", i)).Elect("e", member.ElectionConfig{}))
 		}
-		var before member.Fence
+		var before member.FencingToken
 		for len(candidates) > 0 {
 			leader := awaitElected(t, candidates...)
 			l, _ := leader.Leader()

@@ -170,8 +170,8 @@ func (h *Host) leads(lead func(context.Context, member.Term) error) func(context
 		}
 		alive, _ := h.whileAlive(ctx) // canceled with the term, which may outlast this call
 		h.c.terms.begin(alive, "group "+term.Group, h.Name)
-		h.c.checkFence(term.Fence())
-		if token := term.Fence().Number; h.c.onlyClassic && token != int64(term.Generation) {
+		h.c.checkFence(term.FencingToken())
+		if token := term.FencingToken().Number; h.c.onlyClassic && token != int64(term.Generation) {
 			h.c.t.Errorf("the term of generation %d has the fencing token %d, want the generation", term.Generation, token)
 		}
 		if lead != nil {

@@ -157,7 +157,7 @@ func (k *checkedHandler) enter(method string, check func() (problem string)) (le
 }
 
 // Start implements member.PartitionHandler.
-func (k *checkedHandler) Start(ctx context.Context, fence member.Fence) (offset int64, err error) {
+func (k *checkedHandler) Start(ctx context.Context, fence member.FencingToken) (offset int64, err error) {
 	l := k.ledger
 	defer k.enter("Start", func() string {
 		l.t.Logf("%s starts %s with the token %d", k.Host, k.Partition, fence.Number)

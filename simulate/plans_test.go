@@ -99,7 +99,7 @@ func TestMembersGetTheAssignmentOfACustomAssignor(t *testing.T) {
 func TestMembersGetThePlanThatOnPlanChanged(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		cfg := balanced
-		cfg.OnPlan = func(_ context.Context, round member.Round) (assign.Plan, error) {
+		cfg.OnPlan = func(_ context.Context, round member.Rebalance) (assign.Plan, error) {
 			plan := round.Proposed
 			for _, m := range round.Problem.Members {
 				if m.Labels["canary"] == "yes" {
@@ -123,7 +123,7 @@ func TestAVetoLeavesAssignmentsUntouched(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		var veto atomic.Bool
 		cfg := balanced
-		cfg.OnPlan = func(_ context.Context, round member.Round) (assign.Plan, error) {
+		cfg.OnPlan = func(_ context.Context, round member.Rebalance) (assign.Plan, error) {
 			if veto.Load() {
 				return assign.Plan{}, member.ErrVeto
 			}
@@ -151,7 +151,7 @@ func TestAVetoLeavesAssignmentsUntouched(t *testing.T) {
 func TestAPlanThatBreaksTheRulesIsNotSent(t *testing.T) {
 	simulate(t, Setup{}, func(t *T, c *Cluster) {
 		cfg := balanced
-		cfg.OnPlan = func(_ context.Context, round member.Round) (assign.Plan, error) {
+		cfg.OnPlan = func(_ context.Context, round member.Rebalance) (assign.Plan, error) {
 			return assign.NewPlan(round.Problem), nil // assigns no partitions
 		}
 		leader := c.Host("leader").Hook(cfg)

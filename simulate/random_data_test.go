@@ -28,7 +28,7 @@ func (w *randomRun) exchangeData(p *runProcess, cfg *member.HooksConfig) {
 	if w.mixed { // Plan.Data would prevent conversions
 		return
 	}
-	cfg.OnPlan = func(_ context.Context, round member.Round) (assign.Plan, error) {
+	cfg.OnPlan = func(_ context.Context, round member.Rebalance) (assign.Plan, error) {
 		round.Proposed.Data = map[string][]byte{}
 		for _, m := range round.Problem.Members {
 			if len(m.Data) > 0 {

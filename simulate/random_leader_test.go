@@ -164,7 +164,7 @@ func (l *leaderHealth) displaced(p *runProcess, why error) bool {
 		return true
 	}
 	for priority, joined := range l.joined {
-		if errors.Is(why, member.ErrSucceeded) && priority > p.priority && time.Since(joined) < l.quiet {
+		if errors.Is(why, member.ErrSuperseded) && priority > p.priority && time.Since(joined) < l.quiet {
 			return true
 		}
 	}

@@ -201,7 +201,7 @@ func (w *randomRun) addCallbacks(cfg *member.HooksConfig, autoBalance bool) {
 		cfg.Protocols = append(cfg.Protocols, member.Protocol{Assignor: sticky})
 	}
 	if cfg.OnPlan == nil {
-		cfg.OnPlan = func(_ context.Context, round member.Round) (assign.Plan, error) { return round.Proposed, nil }
+		cfg.OnPlan = func(_ context.Context, round member.Rebalance) (assign.Plan, error) { return round.Proposed, nil }
 	}
 	if !autoBalance {
 		cfg.Weights = func(context.Context, []assign.Topic) (map[string][]float64, error) { return nil, nil }
@@ -230,7 +230,7 @@ func (w *randomRun) hook(p *runProcess) {
 }
 
 // keepGroup commits an offset for clients that consume nothing. Kafka deletes a group that has neither offsets nor
-// members, and its fencing tokens then restart; see [member.Fence].
+// members, and its fencing tokens then restart; see [member.FencingToken].
 func (w *randomRun) keepGroup() {
 	client := w.c.Host("administrator").Client(kgo.MaxVersions(kversion.V4_0_0())) // responses have topic names
 	defer client.Close()

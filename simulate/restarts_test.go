@@ -111,10 +111,10 @@ func TestARestartedStaticLeaderAssignsItsNewTopics(t *testing.T) {
 	for _, protocol := range []member.Protocol{{Assignor: assign.Balanced{}}, {Assignor: assign.Balanced{}, Name: "cooperative-sticky"}} {
 		t.Run(protocol.Name, func(t *testing.T) {
 			simulate(t, Setup{Topics: map[string]int32{"t": 4, "u": 4}}, func(t *T, c *Cluster) {
-				var fences []member.Fence
+				var fences []member.FencingToken
 				start := func(instance string, topics ...string) *Hooked {
 					return c.Host(instance).Hook(member.HooksConfig{Protocols: []member.Protocol{protocol}, Lead: func(ctx context.Context, term member.Term) error {
-						fences = append(fences, term.Fence()) // terms do not overlap, so no lock is needed
+						fences = append(fences, term.FencingToken()) // terms do not overlap, so no lock is needed
 						<-ctx.Done()
 						return nil
 					}}, kgo.InstanceID(instance), kgo.ConsumeTopics(topics...))

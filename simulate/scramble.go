@@ -121,7 +121,7 @@ func (c *Cluster) scrambleHooks(cfg *member.HooksConfig) {
 		}
 	}
 	if onPlan := cfg.OnPlan; onPlan != nil && c.scrambles {
-		cfg.OnPlan = func(ctx context.Context, round member.Round) (assign.Plan, error) {
+		cfg.OnPlan = func(ctx context.Context, round member.Rebalance) (assign.Plan, error) {
 			defer c.scramble(round)
 			plan, err := onPlan(ctx, round)
 			return plan.Clone(), err

@@ -86,7 +86,7 @@ func outcomesOf(t *testing.T, style Style, stateful, scrambles bool) (outcomes [
 				Weights: func(context.Context, []assign.Topic) (map[string][]float64, error) {
 					return map[string][]float64{"t": {8, 4, 2, 1}}, nil
 				},
-				OnPlan: func(_ context.Context, r member.Round) (assign.Plan, error) { return r.Proposed, nil },
+				OnPlan: func(_ context.Context, r member.Rebalance) (assign.Plan, error) { return r.Proposed, nil },
 			},
 		}
 		var members []*Member

@@ -53,7 +53,7 @@ func (g *Group) Logs() []*Log {
 // ReadLogs parses all logs. It is a value for inspect.Explaining.Said.
 func (g *Group) ReadLogs(_ context.Context, since time.Time) (all []explain.Observation, err error) {
 	for _, l := range g.Logs() {
-		parsed, err := explain.ReadSaid(strings.NewReader(l.String()), g.Name, since)
+		parsed, err := explain.ReadMemberEvents(strings.NewReader(l.String()), g.Name, since)
 		if err != nil {
 			return nil, err
 		}
