@@ -71,18 +71,20 @@
 //
 //	Hold           the leader holds the partitions of a static member for two sessions
 //	ByKey          five keys per partition, and one call in 20 fails
+//	OrderKey       merges those keys into three, and panics for one record in 23
 //	tuned          members differ in Style, BatchWait, MaxBatch, Concurrency, BufferBytes and StallTimeout
 //	DeadLetter     one record in 40 always fails and is dead-lettered, and one call in 20 fails
 //	RetryDelays    failed records pass through two retry topics first, unless the error is permanent
+//	policy         OnFailure is DeadLetterPermanent, and a partition that it stops is resumed
 //	forward        handlers produce a result for each record, without waiting for it; some use child goroutines
-//	Pause, Seek    are called for random partitions; Seek goes back and forward, also from handlers
+//	Pause, Seek    are called for random partitions, or PauseAll is; Seek goes back and forward, also from handlers
 //	RunPartitions  most members use it; open and Start take up to three sessions, and they and Close may fail
 //	stored         all members use RunPartitions, and Start returns the offset that Handle has stored
 //	WarmUp         most classic members have one, of up to two sessions
 //	AutoBalance    most classic members have it
 //	Data           JoinData changes with each JoinGroup, and OnPlan returns it, unless the group mixes protocols
 //	Balancer       a kgo client with member.Balancer and a topic of its own comes and goes, and sometimes leads
-//	scramble       handlers, OnFailure, monitors, assignors, OnPlan, Weights and OnEvent overwrite their arguments
+//	scramble       handlers, OrderKey, OnFailure, monitors, assignors, OnPlan, Weights and OnEvent overwrite their arguments
 //
 // At all times:
 //

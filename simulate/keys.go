@@ -9,7 +9,8 @@ import (
 
 // A keyLedger checks that the records of a key are handled one at a time and in offset order, across all members.
 type keyLedger struct {
-	t *T
+	t     *T
+	keyOf func(*kgo.Record) []byte // of a record that has a Key
 
 	mu   sync.Mutex
 	keys map[string]*handledKey // by group, partition and key
@@ -24,7 +25,7 @@ type handledKey struct {
 // CheckKeys fails the scenario if a member handles records of one key concurrently or out of order. Call it before
 // members start. Overlaps between members are always checked.
 func (c *Cluster) CheckKeys() {
-	c.keys = &keyLedger{t: c.t, keys: map[string]*handledKey{}}
+	c.keys = &keyLedger{t: c.t, keyOf: func(r *kgo.Record) []byte { return r.Key }, keys: map[string]*handledKey{}}
 }
 
 // startOver allows any record to be next, because the group's offsets were changed.
@@ -41,7 +42,7 @@ func (l *keyLedger) startOver() {
 
 // key returns the entry for the key of a record, and its name; l.mu is held.
 func (l *keyLedger) key(group string, r *kgo.Record) (string, *handledKey) {
-	name := fmt.Sprintf("key %s of %s-%d in group %s", r.Key, r.Topic, r.Partition, group)
+	name := fmt.Sprintf("key %s of %s-%d in group %s", l.keyOf(r), r.Topic, r.Partition, group)
 	if l.keys[name] == nil {
 		l.keys[name] = &handledKey{busy: map[string]int64{}, newest: -1, handled: map[int64]bool{}}
 	}

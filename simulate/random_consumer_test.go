@@ -33,6 +33,9 @@ func (w *randomRun) prepareConsumers() {
 	if w.byKey {
 		w.c.CheckKeys()
 	}
+	if w.orderKey {
+		w.c.keys.keyOf = mergedKey
+	}
 	w.outcomes = newOutcomeLedger(w.c, w.forwards)
 	if !w.resets { // which may skip records
 		w.c.onStored, w.c.ledger.onCommit = w.outcomes.stored, w.outcomes.committed
@@ -81,6 +84,14 @@ func (w *randomRun) memberConfig(p *runProcess) member.Config {
 	if w.byKey {
 		cfg.Order, cfg.MaxAhead = member.ByKey, maxAhead
 	}
+	if w.orderKey {
+		cfg.OrderKey = func(r *kgo.Record) []byte {
+			if crc32.ChecksumIEEE(r.Value)%23 == 0 {
+				panic("this record has no key")
+			}
+			return mergedKey(r)
+		}
+	}
 	decision := member.Retry
 	if w.deadLetters {
 		decision, cfg.DeadLetterTopic = member.DeadLetter, deadLetterTopic
@@ -89,8 +100,14 @@ func (w *randomRun) memberConfig(p *runProcess) member.Config {
 		cfg.Attempts = 2
 	}
 	cfg.OnFailure = func(context.Context, member.Failure) member.Decision { return decision }
+	if w.policy {
+		cfg.OnFailure = member.DeadLetterPermanent
+	}
 	return cfg
 }
+
+// mergedKey gives the keys "a" and "b" one order, and "c" and "d" another.
+func mergedKey(r *kgo.Record) []byte { return []byte{'a' + (r.Key[0]-'a')&^1} }
 
 // run starts a process that consumes with Member.Run or Member.RunPartitions.
 func (w *randomRun) run(p *runProcess) {
@@ -157,6 +174,9 @@ func (w *randomRun) poison(records []*kgo.Record) error {
 	for _, r := range records {
 		switch crc32.ChecksumIEEE(r.Value) % 80 {
 		case 0:
+			if w.policy { // it would retry forever
+				return member.Permanent(errPoison)
+			}
 			return errPoison
 		case 1:
 			return member.Permanent(errPoison)

@@ -13,11 +13,12 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-// controls checks the handler calls of one process against its calls of Pause and Seek. A handler call
-// that begins at the same instant as one of those may have been dispatched before it.
+// controls checks the handler calls of one process against its calls of Pause, PauseAll and Seek. A
+// handler call that begins at the same instant as one of those may have been dispatched before it.
 type controls struct {
 	mu     sync.Mutex
 	paused map[place]time.Time
+	all    time.Time      // when PauseAll was called; zero after ResumeAll
 	sought map[place]seek // until the next handler call
 }
 
@@ -37,6 +38,9 @@ func (c *controls) called(r *kgo.Record, byKey bool) string {
 	at := place{r.Topic, r.Partition}
 	if since, paused := c.paused[at]; paused && time.Since(since) > 0 {
 		return fmt.Sprintf("got offset %d of %s, want no call: it was paused %s ago", r.Offset, at, time.Since(since))
+	}
+	if !c.all.IsZero() && time.Since(c.all) > 0 {
+		return fmt.Sprintf("got offset %d of %s, want no call: PauseAll was called %s ago", r.Offset, at, time.Since(c.all))
 	}
 	s, sought := c.sought[at]
 	if !sought || time.Since(s.at) == 0 {
@@ -67,7 +71,7 @@ func (c *controls) event(e member.Event) {
 	}
 }
 
-// control calls Pause or Seek for a random partition of a random process.
+// control calls Pause or Seek for a random partition of a random process, or PauseAll.
 func (w *randomRun) control() {
 	p := w.processes[w.roll(len(w.processes))]
 	owned := slices.DeleteFunc(p.member.Partitions(), func(s member.PartitionStatus) bool { return !slices.Contains(runTopics, s.Topic) })
@@ -78,6 +82,8 @@ func (w *randomRun) control() {
 	at := place{status.Topic, status.Partition}
 	if w.seeks && (!w.pauses || w.roll(2) == 0) {
 		w.seek(p, at)
+	} else if w.roll(3) == 0 {
+		w.pauseAll(p)
 	} else if p.member.Pause(at.topic, at.partition) {
 		w.t.Logf("%s pauses %s", p.host.Name, at)
 		p.controls.mu.Lock()
@@ -92,6 +98,23 @@ func (w *randomRun) control() {
 			p.member.Resume(at.topic, at.partition)
 		})
 	}
+}
+
+func (w *randomRun) pauseAll(p *runProcess) {
+	note := func(at time.Time) {
+		p.controls.mu.Lock()
+		defer p.controls.mu.Unlock()
+		p.controls.all = at
+	}
+	w.t.Logf("%s pauses all partitions", p.host.Name)
+	p.member.PauseAll()
+	note(time.Now())
+	w.paused++
+	w.resumes = append(w.resumes, func() {
+		w.t.Logf("%s resumes all partitions", p.host.Name)
+		note(time.Time{})
+		p.member.ResumeAll()
+	})
 }
 
 func (w *randomRun) resumeAll() {

@@ -120,6 +120,7 @@ func TestRandomizedRun(t *testing.T) {
 	}
 	if selected.resets { // a reset skips records and ends pauses, which the checks of these features do not expect
 		load.deadLetters, load.retries, load.forwards, load.pauses, load.seeks = false, false, false, false, false
+		load.policy = false
 		load.stored = false // Start would override the reset
 	}
 	load.plain = load.plain && !selected.mixed // only a classic group elects it
@@ -291,6 +292,9 @@ func (w *randomRun) roll(n int) int {
 func (w *randomRun) event(p *runProcess, e member.Event) {
 	w.health.event(p, e)
 	p.controls.event(e)
+	if e.Kind == member.EventPartitionStopped && w.policy { // brokers rejected a dead-letter record
+		time.AfterFunc(w.session/5, func() { p.member.Resume(e.Topic, e.Partition) })
+	}
 	if panicked, ok := errors.AsType[*member.PanicError](e.Err); ok { // the member recovers from it
 		w.t.Errorf("%s: %v\n%s", p.host.Name, panicked, panicked.Stack)
 	}

@@ -19,9 +19,11 @@ type workload struct {
 
 	// With Run only.
 	byKey       bool
+	orderKey    bool // OrderKey merges keys, and panics for some records
 	tuned       bool // each process draws a tuning
 	deadLetters bool // some records always fail, and are dead-lettered
 	retries     bool // they pass through two retry topics first
+	policy      bool // they fail permanently instead, and OnFailure is DeadLetterPermanent
 	forwards    bool // handlers produce a result for each record
 	pauses      bool
 	seeks       bool
@@ -52,6 +54,8 @@ func drawWorkload(seed uint64) workload {
 	}
 	l.balances = l.kind == "Run" && oneIn(3)
 	l.scrambles = oneIn(2)
+	l.orderKey = l.byKey && oneIn(2)
+	l.policy = l.deadLetters && !l.pauses && oneIn(2) // resuming a stopped partition would end its pause
 	return l
 }
 
@@ -64,7 +68,7 @@ func (l workload) String() string {
 		{"Hold", l.holds}, {"ByKey", l.byKey}, {"tuned", l.tuned}, {"DeadLetter", l.deadLetters},
 		{"RetryDelays", l.retries}, {"forward", l.forwards}, {"Pause", l.pauses}, {"Seek", l.seeks},
 		{"RunPartitions", l.partitions}, {"stored", l.stored}, {"WarmUp", l.warm}, {"Data", l.data}, {"Balancer", l.plain},
-		{"AutoBalance", l.balances}, {"scramble", l.scrambles},
+		{"AutoBalance", l.balances}, {"scramble", l.scrambles}, {"OrderKey", l.orderKey}, {"policy", l.policy},
 	} {
 		if feature.on {
 			names = append(names, feature.name)

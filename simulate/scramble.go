@@ -141,6 +141,12 @@ func (c *Cluster) scrambleConfig(cfg *member.Config) {
 			return onFailure(ctx, failure)
 		}
 	}
+	if orderKey := cfg.OrderKey; orderKey != nil {
+		cfg.OrderKey = func(r *kgo.Record) []byte {
+			defer c.scramble(r)
+			return orderKey(r)
+		}
+	}
 	if len(cfg.Monitors) > 0 { // else it would change the size of the first batch
 		cfg.Monitors = slices.Insert(slices.Clone(cfg.Monitors), 0, func(_ context.Context, records []*kgo.Record) (context.Context, func(member.HandlerCall)) {
 			c.scramble(records)
