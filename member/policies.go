@@ -97,11 +97,12 @@ const (
 	// OutOfRangeStop makes Run return [ErrOutOfRange] before any record past
 	// the gap is handled. The committed offset is unchanged, so the next Run
 	// and the partition's next owner also stop, until you reset the group's
-	// offset to one within the log.
+	// offset to one within the log. With [Member.RunPartitions], an offset that
+	// Start returns is checked instead of the committed offset.
 	//
 	// On a transactional topic, Run can stop although no record was lost. This
-	// happens if another client committed the offset of a transaction marker, and
-	// retention then deleted that marker.
+	// happens if another client committed the offset of a transaction marker, or
+	// the member stopped just before one, and retention then deleted that marker.
 	OutOfRangeStop
 )
 
@@ -117,6 +118,7 @@ const (
 	// selects the end of the log, the member starts at the earliest record
 	// instead, so that it misses no records.
 	RecreatedResubscribe RecreatedAction = iota
-	// RecreatedStop makes Run return [ErrRecreated].
+	// RecreatedStop makes Run return [ErrRecreated] if the topic is deleted while
+	// the member consumes it. A member that starts later reads the new topic.
 	RecreatedStop
 )

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/internal/kgox"
@@ -136,6 +137,12 @@ func (m *Member) clientOptions(hooks *consume.Hooks, strays *commit.StrayWatch, 
 		kgo.OnPartitionsAssigned(callback(m.assigned)),
 		kgo.OnPartitionsRevoked(callback(m.revoked)),
 		kgo.OnPartitionsLost(callback(m.lost)),
+		kgo.OnOffsetsFetched(func(ctx context.Context, client *kgo.Client, resp *kmsg.OffsetFetchResponse) error {
+			if !m.await() {
+				return nil
+			}
+			return m.consumer.OffsetsFetched(ctx, client, resp)
+		}),
 		kgo.AdjustFetchOffsetsFn(func(ctx context.Context, offsets map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
 			if !m.await() {
 				return offsets, nil

@@ -90,6 +90,14 @@ func CachedMetadata(client *kgo.Client, topics ...string) *kmsg.MetadataResponse
 	return metadata
 }
 
+// ClusterID returns the cluster's ID as the client last saw it, or "". It sends no request.
+func ClusterID(client *kgo.Client) string {
+	if metadata := CachedMetadata(client); metadata != nil && metadata.ClusterID != nil {
+		return *metadata.ClusterID
+	}
+	return ""
+}
+
 // Connect opens the connection that broker's ordinary requests use, unless it is open. It sends
 // nothing but the handshake.
 func Connect(ctx context.Context, broker *kgo.Broker) error {

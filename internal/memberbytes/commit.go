@@ -55,11 +55,7 @@ func readToken(metadata, note string) (before string, token int64) {
 }
 
 // ReadMoved returns the ID that [MarkMoved] put in offset metadata, or "".
-func ReadMoved(metadata string) string {
-	_, rest, _ := strings.Cut(metadata, commitNote+movedKey)
-	id, _, _ := strings.Cut(rest, " ")
-	return id
-}
+func ReadMoved(metadata string) string { return readNote(metadata, commitNote+movedKey) }
 
 // MarkMoved notes in offset metadata that the live reset with this ID wrote it. The note lasts until
 // a member commits, and keeps a concurrent reset from overwriting the offset unnoticed.

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/internal/kgox"
+	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/lease"
@@ -48,6 +49,7 @@ type Offsets struct {
 	Position    kgo.EpochOffset // after the handled records; below Committed if the log lost records
 	Committed   kgo.EpochOffset
 	CommittedAt time.Time // of this member's last commit
+	Passed      memberbytes.Passed
 
 	Revoking bool
 	Released bool // another member may own the partition

@@ -109,9 +109,9 @@ func (c *Committer) withoutRecreated(parts []Partition) (_ []Partition, first er
 func (c *Committer) request(as identity, parts []Partition, offsets map[Partition]kgo.EpochOffset) (_ *kmsg.OffsetCommitRequest, n int) {
 	req := kmsg.NewPtrOffsetCommitRequest()
 	req.Group, req.MemberID, req.Generation, req.InstanceID = c.settings.Group, as.member, as.generation, c.settings.InstanceID()
-	prefix, size := c.metadataPrefix(as), 0
+	prefix, cluster, size := c.metadataPrefix(as), kgox.ClusterID(c.client), 0
 	for _, p := range parts {
-		id, metadata := p.ID(), prefix+c.notes(p)
+		id, metadata := p.ID(), prefix+c.notes(p, cluster, offsets[p].Offset)
 		if size += len(req.Group) + len(id.Topic) + len(metadata) + recordOverhead; n > 0 && size > maxCommitBytes {
 			break
 		}

@@ -50,12 +50,14 @@ func (c *Committer) metadataPrefix(as identity) string {
 	return as.member + memberbytes.FenceNote + strconv.FormatInt(bound, 10)
 }
 
-// notes returns the rest of a partition's metadata: the token of Claim, also of an earlier owner, and the
-// result of Config.Note. The caller holds the turn.
-func (c *Committer) notes(p Partition) (notes string) {
+// notes returns the rest of a partition's metadata: the token of Claim, also of an earlier owner, the notes
+// about the offset, and the result of Config.Note. The caller holds the turn.
+func (c *Committer) notes(p Partition, cluster string, offset int64) (notes string) {
+	o := p.Offsets()
 	if token := c.owners[p]; token > 0 {
-		notes = memberbytes.OwnerNote + strconv.FormatInt(token, 10)
+		notes = memberbytes.OwnerNote + strconv.FormatInt(token, 10) + o.Passed.Note(offset) // only Start needs the range
 	}
+	notes += memberbytes.TopicOffset{Cluster: cluster, TopicID: o.TopicID, Offset: offset}.Note()
 	if c.cfg.Note != nil && !c.terse {
 		notes += c.cfg.Note(p)
 	}

@@ -73,7 +73,7 @@ func (co *Consumer) Assign(added map[string][]int32) {
 		for _, number := range numbers {
 			p := newPartition(kgox.TP(topic, number), co.buffer.NewAccount(), co.refetch)
 			p.markers, p.retries = co.cfg.KeepMarkers, retries
-			p.offsets.fetchedFrom(topicID)
+			p.offsets.setTopicID(topicID)
 			if co.cfg.Meter != nil {
 				p.meter = co.cfg.Meter.Partition(topic)
 			}

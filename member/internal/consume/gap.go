@@ -20,6 +20,28 @@ func (p *partition) reportGapLocked(g start.Gap, stop bool) events.Event {
 	return e
 }
 
+// holdGap keeps the event of a gap while the partition's Start may still select another offset, and reports
+// whether it did.
+func (p *partition) holdGap(e events.Event) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.phase != open || p.tenure != nil && p.tenure.started {
+		return false
+	}
+	p.offsets.holdGap(&e)
+	return true
+}
+
+// emitHeldGap emits the event of holdGap, if any.
+func (co *Consumer) emitHeldGap(p *partition) {
+	p.mu.Lock()
+	e := p.offsets.holdGap(nil)
+	p.mu.Unlock()
+	if e != nil {
+		co.emit(*e)
+	}
+}
+
 // isOutOfRange returns the gap at which the run has to stop, or nil.
 func (p *partition) isOutOfRange() error {
 	p.mu.Lock()

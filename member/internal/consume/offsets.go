@@ -5,6 +5,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/internal/memberbytes"
+	"github.com/groupkit/groupkit/member/internal/events"
 )
 
 // unknownOffset is the value of an offset that is not known.
@@ -20,6 +23,10 @@ type offsetTracker struct {
 	unresolved   *startQuery // set while a partition without a commit has no start offset
 	unknownTopic bool        // see commit.Offsets
 	deleted      bool
+
+	metadata string             // of the commit that kgo fetched
+	passed   memberbytes.Passed // the latest offsets that held no record for the handler
+	heldGap  *events.Event      // see partition.holdGap
 }
 
 func newOffsetTracker() offsetTracker {
@@ -28,13 +35,21 @@ func newOffsetTracker() offsetTracker {
 
 func (o *offsetTracker) moveTo(position kgo.EpochOffset) { o.position = position }
 
+// pass moves the position past the offsets from from on, which hold no record for the handler.
+func (o *offsetTracker) pass(from int64, position kgo.EpochOffset) {
+	if from != o.passed.To {
+		o.passed.From = from
+	}
+	o.position, o.passed.To = position, position.Offset
+}
+
 // startAt sets the position of a partition whose start offset is now known.
 func (o *offsetTracker) startAt(position kgo.EpochOffset) {
 	o.position, o.start, o.unresolved = position, position.Offset, nil
 }
 
-// fetchedFrom notes the topic ID of a poll's records, if the brokers have topic IDs.
-func (o *offsetTracker) fetchedFrom(topicID [16]byte) { o.topicID = cmp.Or(topicID, o.topicID) }
+// setTopicID ignores a zero ID.
+func (o *offsetTracker) setTopicID(topicID [16]byte) { o.topicID = cmp.Or(topicID, o.topicID) }
 
 // polled notes the offset of a poll's first record. If the start was unresolved, kgo has resolved it.
 func (o *offsetTracker) polled(first int64) {
@@ -66,7 +81,20 @@ func (o *offsetTracker) seek(offset int64) {
 }
 
 // inherit records the offset that the group had committed before.
-func (o *offsetTracker) inherit(committed kgo.EpochOffset) { o.committed = committed }
+func (o *offsetTracker) inherit(committed kgo.EpochOffset) {
+	o.committed = committed
+	if passed := memberbytes.ReadPassed(o.metadata); passed.To == committed.Offset {
+		o.passed = passed
+	}
+}
+
+func (o *offsetTracker) setMetadata(metadata string) { o.metadata = metadata }
+
+// holdGap replaces the held event, and returns the previous one.
+func (o *offsetTracker) holdGap(e *events.Event) (previous *events.Event) {
+	previous, o.heldGap = o.heldGap, e
+	return previous
+}
 
 // setCommitted records a commit of this member.
 func (o *offsetTracker) setCommitted(offset kgo.EpochOffset) {

@@ -1,6 +1,7 @@
 package consume
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -29,7 +30,7 @@ func (p *partition) Offsets() commit.Offsets {
 		position = p.offsets.committed
 	}
 	return commit.Offsets{
-		TopicID: p.offsets.topicID, Position: position, Committed: p.offsets.committed, CommittedAt: p.offsets.committedAt,
+		TopicID: p.offsets.topicID, Position: position, Committed: p.offsets.committed, CommittedAt: p.offsets.committedAt, Passed: p.offsets.passed,
 		Revoking: p.phase == draining, Released: p.phase == released, Unknown: p.offsets.unknownTopic, Deleted: p.offsets.deleted,
 	}
 }
@@ -78,8 +79,10 @@ func (p *partition) hasUncommittedRecords() bool {
 	return p.phase != released && p.isUncommittedLocked() && p.positionLocked().Offset != p.offsets.start
 }
 
-func (p *partition) fetchedFrom(topicID [16]byte) {
+// fetchedFrom notes the topic ID of polled records, and returns false if the partition belongs to another.
+func (p *partition) fetchedFrom(topicID [16]byte) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.offsets.fetchedFrom(topicID)
+	p.offsets.setTopicID(cmp.Or(p.offsets.topicID, topicID))
+	return topicID == p.offsets.topicID || topicID == [16]byte{}
 }

@@ -71,7 +71,7 @@ func (p *partition) passLocked(next kgo.EpochOffset) {
 	case !p.queue.isEmpty():
 		p.queue.pass(next)
 	case p.keys.isEmpty():
-		p.offsets.moveTo(next)
+		p.offsets.pass(p.offsets.position.Offset, next)
 	default:
 		p.keys.entries[len(p.keys.entries)-1].next = next
 	}
@@ -164,7 +164,7 @@ func (p *partition) handled(n int) (resume bool) {
 	if p.call != nil {
 		p.call.counted = true
 	}
-	p.offsets.moveTo(p.queue.remove(n))
+	p.offsets.pass(p.queue.remove(n))
 	return p.resumeLocked()
 }
 

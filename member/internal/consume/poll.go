@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/kgox"
@@ -53,6 +54,9 @@ func (r *Run) dispatch(fetches kgo.Fetches, queued func()) buffer.Load {
 			for k := range topic.Partitions {
 				polled := &topic.Partitions[k]
 				p := co.partitions[kgox.TP(topic.Topic, polled.Partition)]
+				if p != nil && len(polled.Records) > 0 && !p.fetchedFrom(topic.TopicID) { // it was assigned with outdated metadata
+					polled.Records, polled.Err = nil, kerr.UnknownTopicID
+				}
 				if p != nil {
 					if e, found := p.findGap(polled, co.cfg.StopOnOutOfRange); found {
 						news = append(news, e)
@@ -72,9 +76,6 @@ func (r *Run) dispatch(fetches kgo.Fetches, queued func()) buffer.Load {
 				}
 				if p != nil && p.retries != nil {
 					p.retries.Restore(polled.Records)
-				}
-				if p != nil && len(polled.Records) > 0 {
-					p.fetchedFrom(topic.TopicID)
 				}
 				if p != nil && p.add(*polled, response) {
 					if full == nil {

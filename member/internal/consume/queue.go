@@ -127,20 +127,21 @@ func (q *recordQueue) peek(batches, n int) []*kgo.Record {
 // lend notes that the worker holds records of the oldest batches.
 func (q *recordQueue) lend(batches int) { q.lent = batches }
 
-// remove removes the oldest n records, at least one, and returns the position after them.
-func (q *recordQueue) remove(n int) (position kgo.EpochOffset) {
+// remove removes the oldest n records, at least one, and returns the offset after the last one. The position
+// is also past the transaction markers that follow it.
+func (q *recordQueue) remove(n int) (end int64, position kgo.EpochOffset) {
 	for n > 0 {
 		b := q.oldest()
 		if n < len(b.records) {
 			position, b.records = after(b.records[n-1]), b.records[n:]
-			break
+			return position.Offset, position
 		}
 		n -= len(b.records)
-		position = b.next
+		end, position = after(b.records[len(b.records)-1]).Offset, b.next
 		q.memory.Free(b.memory)
 		q.pop()
 	}
-	return position
+	return end, position
 }
 
 // removeEntry removes the oldest record for a window, which frees its share of the memory later.

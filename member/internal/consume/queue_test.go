@@ -71,7 +71,7 @@ func TestRemovingRecordsGivesThePositionAfterThem(t *testing.T) {
 	}{{1, 1, 4, 5}, {2, 2, 3, 3}, {4, 4, 1, 3}, {5, 7, 0, 0}} {
 		q := queueOf(0, 2, 2, 5)
 		q.pass(kgo.EpochOffset{Offset: 7}) // transaction markers
-		if got := q.remove(c.n).Offset; got != c.position || int64(q.count()) != c.left || queueRoom-q.memory.Room() != c.use*recordSize {
+		if _, got := q.remove(c.n); got.Offset != c.position || int64(q.count()) != c.left || queueRoom-q.memory.Room() != c.use*recordSize {
 			t.Errorf("%d removed: got position %d, %d records and %d bytes; want %d, %d and %d", c.n, got, q.count(), queueRoom-q.memory.Room(), c.position, c.left, c.use*recordSize)
 		}
 	}

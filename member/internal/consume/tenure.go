@@ -30,6 +30,7 @@ type tenure struct {
 // run ends. If the lease is suspended and resumes, the handler is replaced, because it was told that it
 // had lost the partition.
 func (r *Run) serve(p *partition, o *opening) {
+	defer r.consumer.emitHeldGap(p)
 	for o != nil && r.serveOnce(p, o) {
 		co := r.consumer
 		co.mu.Lock()
@@ -173,6 +174,10 @@ func (r *Run) startTenure(p *partition, t *tenure) error {
 	if position := p.Offsets().Position.Offset; resolvedLate && position >= 0 {
 		co.seek(p, position) // kgo may resolve another offset
 	}
+	if gap, o := p.isOutOfRange(), p.Offsets(); gap != nil && o.Position.Offset < 0 && o.Committed.Offset < 0 {
+		r.Stop(gap) // there is no offset to store a token with
+		return gap
+	}
 	token, err := r.cfg.Commits.Claim(t.ctx, p)
 	if err = cmp.Or(err, t.ctx.Err()); err != nil {
 		return fmt.Errorf("cannot store the partition's fencing token: %w", err)
@@ -189,9 +194,8 @@ func (r *Run) startTenure(p *partition, t *tenure) error {
 
 	// A revocation makes the seek fail. Until started is set, it also cancels the tenure, so that the
 	// handler gets no last batch from the wrong offset.
-	if offset >= 0 && offset != p.Offsets().Position.Offset && t.ctx.Err() == nil {
-		co.seek(p, offset)
-	}
+	co.startFrom(t.ctx, p, offset)
+	defer co.emitHeldGap(p)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	t.started = true

@@ -17,6 +17,7 @@ type Gap struct {
 	Records int64 // at most, because transaction markers and compacted records count
 	Next    int64 // where the partition continues; -1 if unknown
 	Deleted bool  // by retention; otherwise the log ends at From
+	Stored  bool  // the offset is from a handler's store, so resetting the group does not help
 	Cause   error // kgo's error, if kgo found the gap
 }
 
@@ -40,6 +41,8 @@ func (g Gap) Event(tp kgox.TopicPartition, stops bool) events.Event {
 	}
 	then := ""
 	switch {
+	case stops && g.Stored:
+		then = "; change the offset that Start returns to one within the log, or set Config.OnOutOfRange to OutOfRangeReset"
 	case stops:
 		then = "; reset the group's offset to one within the log, or set Config.OnOutOfRange to OutOfRangeReset"
 	case g.Next >= 0:

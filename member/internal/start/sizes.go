@@ -32,6 +32,8 @@ type initialSizes struct {
 	mu     xsync.Mutex
 	counts map[string]int32 // nil until a broker has responded
 	loaded map[string]bool  // topics whose stored count was requested
+
+	recreated map[string]bool
 }
 
 // Run records the current partition counts, if the member starts at the end. It retries until a broker
@@ -135,9 +137,11 @@ func (r *Resolver) Annotate(req *kmsg.OffsetCommitRequest) {
 	}
 }
 
-// Recreated makes all partitions of a topic count as new.
-func (r *Resolver) Recreated(topic string) {
+// Recreated makes all partitions of a topic count as new. It reports whether this is the first call for the topic.
+func (r *Resolver) Recreated(topic string) (first bool) {
 	r.sizes.mu.Lock()
 	defer r.sizes.mu.Unlock()
 	delete(r.sizes.counts, topic)
+	first, r.sizes.recreated[topic] = !r.sizes.recreated[topic], true
+	return first
 }
