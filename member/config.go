@@ -177,9 +177,11 @@ type Config struct {
 	//
 	// The member prepares by running the open function of [Member.RunPartitions],
 	// while the current owner keeps consuming. The partition moves when open
-	// returns, or when WarmUp expires. Partitions that move between the same two
-	// members wait for each other, and move together. A partition without a live
-	// owner moves immediately.
+	// succeeds, or when WarmUp expires. If open has failed or exceeded
+	// StartTimeout, the partition stays with its owner until open succeeds or the
+	// owner leaves. Partitions that move between the same two members wait for
+	// each other, and move together. A partition moves immediately if it has no
+	// live owner, or its owner has not started it yet.
 	//
 	// Warm-ups work with any cooperative assignor, whether partitions move
 	// because of a new member, [Member.Replan] or HandOver. Set WarmUp on all
@@ -293,9 +295,21 @@ type Config struct {
 	// Backoff, or waiting for an unresponsive coordinator, does not count.
 	StallTimeout time.Duration
 
+	// StartTimeout is how long one call of the open function of
+	// [Member.RunPartitions], or of [PartitionHandler.Start], may run without
+	// returning or calling [Progress]. After that, the member emits EventStalled,
+	// becomes unready and takes the OnStall action. It also applies to warm-ups.
+	// The default, 0, disables the timeout.
+	//
+	// [StallRelease] cancels the call, and retries it while the partition stays.
+	// The member refuses the partition until it starts here, or until 5 minutes
+	// after it has left and the call has returned. A later rebalance can then
+	// return it.
+	StartTimeout time.Duration
+
 	// OnStall selects the action to take, in addition to emitting EventStalled,
-	// when a running handler stalls. The default is [StallReport]; the other
-	// actions require StallTimeout.
+	// when a handler stalls. The default is [StallReport]; the other actions
+	// require StallTimeout or StartTimeout.
 	OnStall StallAction
 
 	// OnOutOfRange selects the action to take when records were deleted before

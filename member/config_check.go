@@ -46,7 +46,7 @@ func (cfg *Config) check() error {
 		value time.Duration
 	}{
 		{"BatchWait", cfg.BatchWait}, {"CommitInterval", cfg.CommitInterval}, {"DrainTimeout", cfg.DrainTimeout}, {"StopTimeout", cfg.StopTimeout}, {"StallTimeout", cfg.StallTimeout},
-		{"WarmUp", cfg.WarmUp},
+		{"StartTimeout", cfg.StartTimeout}, {"WarmUp", cfg.WarmUp},
 	} {
 		if number.value < 0 {
 			invalid("invalid Config.%s %s: use a positive duration, or 0 for the default", number.name, number.value)
@@ -74,8 +74,8 @@ func (cfg *Config) check() error {
 	if cfg.OnStall < StallReport || cfg.OnStall > StallLeave {
 		invalid("invalid Config.OnStall %d: use StallReport, StallRelease or StallLeave", cfg.OnStall)
 	}
-	if cfg.OnStall > StallReport && cfg.OnStall <= StallLeave && cfg.StallTimeout == 0 {
-		invalid("Config.OnStall has no effect without stall detection: set Config.StallTimeout")
+	if cfg.OnStall > StallReport && cfg.OnStall <= StallLeave && cfg.StallTimeout == 0 && cfg.StartTimeout == 0 {
+		invalid("Config.OnStall has no effect without stall detection: set Config.StallTimeout or Config.StartTimeout")
 	}
 	if cfg.ReplayTopic != "" && cfg.ReplayTopic == cfg.DeadLetterTopic {
 		invalid("Config.ReplayTopic and Config.DeadLetterTopic are both %q, so the member would consume its own dead-letter records: use different topics", cfg.ReplayTopic)

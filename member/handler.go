@@ -87,8 +87,10 @@ func (handle recordHandler) each(ctx context.Context, records []*kgo.Record) err
 // n counts in the order of delivery: it always means the n lowest offsets of
 // the batch, even if the handler has since sorted or filtered its slice.
 //
-// Progress may be called from any goroutine until the handler returns. Outside
-// a handler, it does nothing.
+// Progress may be called from any goroutine until the handler returns. In the
+// open function of [Member.RunPartitions] and in [PartitionHandler.Start], it
+// restarts the [Config.StartTimeout] timer, and ignores n. Elsewhere, it does
+// nothing.
 func Progress(ctx context.Context, n int) {
 	if c := callstate.Of(ctx); c != nil {
 		c.Progress(n)

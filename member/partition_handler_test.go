@@ -198,6 +198,21 @@ func TestASlowStartupDelaysNoRebalanceAndIsNoStall(t *testing.T) {
 	}
 }
 
+func TestStartTimeoutReleasesAPartitionWhoseOpenHangs(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 2)
+		cfg := statefulConfig()
+		cfg.StartTimeout, cfg.OnStall = 10*time.Second, member.StallRelease
+		healthy := kafka.StartPartitions(cfg, newCountStore(t, 0).open("a"))
+		hung := kafka.StartPartitions(cfg, newCountStore(t, time.Hour).open("b"))
+		time.Sleep(30 * time.Second)
+		checkOwned(t, 2, healthy)
+		if h := hung.Health(); h.Ready() || !errors.Is(h.Err, member.ErrStalled) {
+			t.Errorf("got health %q, want unready with ErrStalled", h)
+		}
+	})
+}
+
 func TestAnExpiredLeaseReplacesTheHandler(t *testing.T) {
 	onBothGroupProtocols(t, func(t *testing.T, kafka *membertest.Kafka, protocol member.GroupProtocol) {
 		kafka.CreateTopic("t", 1)

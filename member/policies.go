@@ -59,7 +59,8 @@ const (
 	StallReport StallAction = iota
 	// StallRelease cancels the handler's context, and asks the leader to move the
 	// partition to another member. The member withdraws this request when the
-	// stalled handler returns.
+	// stalled handler returns. For the open function and Start, see
+	// [Config.StartTimeout].
 	//
 	// The partition stays with this member in these cases:
 	//

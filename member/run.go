@@ -90,11 +90,12 @@ func (m *Member) RunUntil(ctx context.Context, handle Handler) error {
 // does not count toward [Config.Concurrency]. Its context is canceled if the
 // member no longer needs the partition, and at the latest when the returned
 // handler has been closed. Every handler that open returns is closed exactly
-// once.
+// once. The member opens a partition only after its previous handler for that
+// partition has closed, or its previous call of open has returned.
 //
 // If open fails, the member emits [EventHandlerFailed] and calls it again after
-// [Config.Backoff]. This causes no rebalance. Once the member owns the
-// partition, [Member.Health] also reports the failure.
+// [Config.Backoff]. This causes no rebalance. The member is not ready until its
+// first Start succeeds; see [HealthStarting] and [Config.StartTimeout].
 //
 // RunPartitions works with both group protocols. It returns an error if the
 // config has [ByKey], RetryDelays or ReplayTopic.

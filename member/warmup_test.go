@@ -218,6 +218,31 @@ func TestOverlappingScaleUpsEndBalanced(t *testing.T) {
 	}
 }
 
+func TestABrokenReleaseIsUnreadyAndTakesNoPartition(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		store, errFormat := newCountStore(t, 0), errors.New("unknown snapshot format")
+		a := startWarm(kafka, store, "a")[0]
+		b := kafka.StartPartitions(warmConfig(), func(context.Context, member.Partition) (member.PartitionHandler, error) { return nil, errFormat })
+		time.Sleep(warmConfig().WarmUp + 10*time.Second)
+		checkOwned(t, 6, a)
+		if h := b.Health(); h.Ready() || h.State != member.HealthStarting || !errors.Is(h.Err, errFormat) || !a.Health().Ready() {
+			t.Errorf("got health %q and for the owner %q, want starting with the error of open, and ready", h, a.Health())
+		}
+	})
+}
+
+func TestAColdStartDoesNotWaitForWarmUps(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 6)
+		store := newCountStore(t, slowOpen)
+		a := kafka.StartPartitions(warmConfig(), store.open("a"))
+		time.Sleep(5 * time.Second)
+		b := kafka.StartPartitions(warmConfig(), store.open("b"))
+		time.Sleep(5 * time.Second)
+		checkOwned(t, 3, a, b)
+	})
+}
+
 func TestAMemberWithoutWarmUpGetsAnOrdinaryMove(t *testing.T) {
 	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
 		store := newCountStore(t, slowOpen)

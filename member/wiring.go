@@ -101,9 +101,11 @@ func (m *Member) wireMembership(bypasses *commit.BypassWatch) {
 				Timeout: cfg.WarmUp,
 				Prepare: func(tp kgox.TopicPartition, done func()) { m.consumer.Prepare(tp, done) },
 				Retain:  func(keep func(kgox.TopicPartition) bool) { m.consumer.Retain(keep) },
+				Failing: func() map[kgox.TopicPartition]bool { return m.consumer.Failing() },
 				Rejoin:  func(reason string) { m.group.Rejoin(reason) },
 			})
 			owner.WarmUps, owner.WarmUpTimeout = m.warmUps.Report, cfg.WarmUp
+			owner.Unstarted = func() memberbytes.Partitions { return m.consumer.Unstarted() }
 		}
 		if cfg.AutoBalance {
 			owner.AutoBalance = autobalance.New(cfg.CommitInterval)

@@ -26,6 +26,8 @@ type JoinNote struct {
 	Warming []WarmUp `json:"warming,omitempty"`
 	// WarmUpMillis is the member's Config.WarmUp.
 	WarmUpMillis int32 `json:"warmUpMs,omitempty"`
+	// Unstarted lists owned partitions that the member is not consuming yet, so that a warm-up gains nothing.
+	Unstarted Partitions `json:"unstarted,omitempty"`
 
 	// LoadRebalances counts the rebalances that the member's AutoBalance has triggered. Only observers
 	// read it. Unlike a flag, it still shows in later generations, and unlike assignment user data, it
@@ -36,8 +38,9 @@ type JoinNote struct {
 // A WarmUp is a set of partitions that a member is preparing, and that move together.
 type WarmUp struct {
 	Partitions Partitions `json:"partitions"`
-	Since      int64      `json:"since"`           // Unix milliseconds on the member's clock
-	Ready      bool       `json:"ready,omitempty"` // they are prepared, or the member's WarmUp has expired
+	Since      int64      `json:"since"`             // Unix milliseconds on the member's clock
+	Ready      bool       `json:"ready,omitempty"`   // they are prepared, or the member's WarmUp has expired
+	Failing    bool       `json:"failing,omitempty"` // the open function fails or stalls for one of them; never with Ready
 }
 
 // AddJoinNote adds a note to a subscription's user data, which may be nil; see [AddAble] for generation.

@@ -62,11 +62,12 @@ type Call struct {
 // Facts is a snapshot of a partition, and the only input of the progress rule.
 type Facts struct {
 	// Conditions that have their own events, and make the member unready at once.
-	Stopped    error
-	Refused    error   // a broker rejected a dead-letter or retry record
-	Stalled    Setback // found by the watchdog; At is the last progress
-	StallWrite bool    // the stalled lane waits for a write, not for a handler
-	FetchErr   error   // a fetch error that keeps recurring
+	Stopped      error
+	Refused      error   // a broker rejected a dead-letter or retry record
+	Stalled      Setback // found by the watchdog; At is the last progress
+	StallWrite   bool    // the stalled lane waits for a write, not for a handler
+	StartStalled error   // the open function or Start has exceeded StartTimeout
+	FetchErr     error   // a fetch error that keeps recurring
 
 	Active bool // Run is in progress, and the partition is not being revoked
 	Paused bool
@@ -195,7 +196,7 @@ func (t *Tracker) Judge(now time.Time, f Facts, limits Limits) Diagnosis {
 	case starting >= brokerTimeout:
 		v = Diagnosis{Blocker: ByStart, Since: t.starting.since, Err: f.Stage.problem()}
 	case f.Active && !f.Startup.At.IsZero() && now.Sub(f.Startup.At) >= handlerTimeout:
-		v = Diagnosis{Blocker: ByStart, Since: f.Startup.At, Err: errors.New("the open function or Start has not returned")}
+		v = Diagnosis{Blocker: ByStart, Since: f.Startup.At, Err: errors.New("the open function or Start has not returned or called Progress, or the previous handler has not closed")}
 	case due && abandoned && f.Next < tooLarge.NextOffset:
 		v = Diagnosis{Blocker: ByFetch, Since: f.LastFetch.At,
 			Err: fmt.Errorf("kgo stopped fetching; raise kgo.MaxDecompressBatchBytes, or Seek to offset %d: %w", tooLarge.NextOffset, tooLarge)}
@@ -223,6 +224,8 @@ func (f *Facts) halt() Diagnosis {
 		return Diagnosis{Blocker: ByWrite, Since: f.Stalled.At, Err: f.Stalled.Err}
 	case f.Stalled.Err != nil:
 		return Diagnosis{Blocker: ByStall, Since: f.Stalled.At, Err: f.Stalled.Err}
+	case f.StartStalled != nil:
+		return Diagnosis{Blocker: ByStart, Since: f.Startup.At, Err: f.StartStalled}
 	case f.Refused != nil:
 		return Diagnosis{Blocker: ByWrite, Err: f.Refused}
 	case f.FetchErr != nil:

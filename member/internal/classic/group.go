@@ -63,6 +63,8 @@ type Owner struct {
 	Assigned func(traits []byte, owned []assign.TopicPartitions, note memberbytes.AssignmentNote)
 	// WarmUps returns the partitions that the member is preparing. If it is nil, the member prepares none.
 	WarmUps func() []memberbytes.WarmUp
+	// Unstarted returns the owned partitions that the member is not consuming yet. WarmUps requires it.
+	Unstarted func() memberbytes.Partitions
 	// WarmUpTimeout is the longest time that a warm-up takes.
 	WarmUpTimeout time.Duration
 	// StoreToken makes a term's fencing token durable before the term begins. It calls blocked if it

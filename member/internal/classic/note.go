@@ -19,7 +19,7 @@ func (g *Group) joinNote() (note memberbytes.JoinNote) {
 	note.LoadRebalances = g.trigger.countJoin()
 	g.mu.Unlock()
 	if owner := g.cfg.Owner; owner != nil && owner.WarmUps != nil {
-		note.Warms, note.Warming = true, owner.WarmUps()
+		note.Warms, note.Warming, note.Unstarted = true, owner.WarmUps(), owner.Unstarted()
 		note.WarmUpMillis = int32(min(owner.WarmUpTimeout.Milliseconds(), math.MaxInt32))
 	}
 	if g.cfg.JoinData == nil {
@@ -41,11 +41,16 @@ func (g *Group) joinNote() (note memberbytes.JoinNote) {
 // addNote adds as much of g.note to a subscription's user data as fits. report is false for all protocols
 // but one, so that a JoinGroup emits one event.
 func (g *Group) addNote(userData []byte, generation int32, report bool) []byte {
-	joined, err := memberbytes.AddJoinNote(userData, g.note, generation)
+	note := g.note
+	joined, err := memberbytes.AddJoinNote(userData, note, generation)
+	if err != nil { // without the list, these partitions only move later
+		note.Unstarted = nil
+		joined, err = memberbytes.AddJoinNote(userData, note, generation)
+	}
 	if err == nil {
 		return joined
 	}
-	dropped, note := "data", g.note
+	dropped := "data"
 	note.Data = nil
 	joined, tooLarge := memberbytes.AddJoinNote(userData, note, generation)
 	if tooLarge != nil {

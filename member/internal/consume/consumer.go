@@ -36,15 +36,19 @@ type Consumer struct {
 
 	mu            sync.Mutex
 	partitions    map[topicPartition]*partition
-	lingering     map[topicPartition]*worker  // of released partitions, while their handler is still running
-	refused       map[topicPartition]bool     // stalled, and offered to other members
-	paused        map[topicPartition]bool     // by the user; survives a rebalance that returns the partition
-	prepared      map[topicPartition]*opening // warm-ups, until a worker takes them
+	lingering     map[topicPartition]*worker   // of released partitions, while their handler is still running
+	refused       map[topicPartition]bool      // stalled, and offered to other members
+	paused        map[topicPartition]bool      // by the user; survives a rebalance that returns the partition
+	prepared      map[topicPartition]*opening  // warm-ups, until a worker takes them
+	live          map[topicPartition]*opening  // from before the open function until after Close
+	refusedStarts map[topicPartition]time.Time // like refused, for StartTimeout; when they were last stalled
 	resubscribing map[string]bool
 	reviving      map[string]bool // topics; see Run.revive
 	revived       map[string]time.Time
-	run           *Run // nil between runs
-	pausedAll     bool // also applies to partitions that are assigned later
+	run           *Run  // nil between runs
+	pausedAll     bool  // also applies to partitions that are assigned later
+	started       bool  // a Start has succeeded
+	startErr      error // of the last opening that ended with a failure or a stall
 }
 
 // New returns a consumer without partitions.
@@ -59,6 +63,7 @@ func New(cfg Config) *Consumer {
 		refetch: make(chan struct{}, 1), renew: make(chan struct{}, 1),
 		partitions: make(map[topicPartition]*partition), lingering: make(map[topicPartition]*worker),
 		reviving: make(map[string]bool), revived: make(map[string]time.Time), prepared: make(map[topicPartition]*opening),
+		live: make(map[topicPartition]*opening), refusedStarts: make(map[topicPartition]time.Time),
 		refused: make(map[topicPartition]bool), paused: make(map[topicPartition]bool), resubscribing: make(map[string]bool),
 	}
 }
@@ -220,7 +225,11 @@ func (co *Consumer) Owned() []assign.TopicPartitions {
 func (co *Consumer) Refused() map[string][]int32 {
 	co.mu.Lock()
 	defer co.mu.Unlock()
-	return byTopic(maps.Keys(co.refused))
+	refused := maps.Clone(co.refused)
+	for tp := range co.refusedStarts {
+		refused[tp] = true
+	}
+	return byTopic(maps.Keys(refused))
 }
 
 func byTopic(parts iter.Seq[topicPartition]) map[string][]int32 {

@@ -6,13 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync/atomic"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/internal/kgox"
-	"github.com/groupkit/groupkit/member/internal/blocked"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/safecall"
 	"github.com/groupkit/groupkit/member/internal/xsync"
@@ -31,16 +28,21 @@ type PartitionHandler interface {
 // An OpenFunc creates the handler of a partition.
 type OpenFunc func(ctx context.Context, tp kgox.TopicPartition) (PartitionHandler, error)
 
-// An opening calls the open function for one partition until it succeeds. It then offers the handler to the
-// partition's worker, and closes the handler itself if it is canceled first. Nobody waits for it before the
-// run ends, so a slow open function cannot delay a rebalance.
+// An opening waits until the partition's previous handler is closed, and calls the open function until it
+// succeeds. It then offers the handler to the partition's worker, and closes the handler itself if it is
+// canceled first. No revocation waits for it, so a slow open function cannot delay a rebalance.
 type opening struct {
 	id      topicPartition
 	ready   func()                // called once the handler exists; may be nil
 	handler chan PartitionHandler // unbuffered
 	cancel  context.CancelFunc    // nil until a run has started it; guarded by the consumer's lock
 
-	failure atomic.Pointer[blocked.Setback] // of open or Start; At is the first one
+	lifecycle
+	released chan struct{} // closed when the partition may be opened again
+}
+
+func newOpening(tp topicPartition, ready func()) *opening {
+	return &opening{id: tp, ready: ready, handler: make(chan PartitionHandler), released: make(chan struct{})}
 }
 
 // Prepare implements warmup.Config.Prepare. Without a run, the partition is opened when one starts.
@@ -48,7 +50,7 @@ func (co *Consumer) Prepare(tp kgox.TopicPartition, done func()) {
 	co.mu.Lock()
 	defer co.mu.Unlock()
 	co.dropOpeningLocked(tp)
-	o := &opening{id: tp, ready: done, handler: make(chan PartitionHandler)}
+	o := newOpening(tp, done)
 	if co.prepared[tp] = o; co.run != nil {
 		co.run.startOpening(o)
 	}
@@ -78,7 +80,7 @@ func (r *Run) takeOpeningLocked(tp topicPartition) *opening {
 	o := r.consumer.prepared[tp]
 	delete(r.consumer.prepared, tp)
 	if o == nil {
-		o = &opening{id: tp, handler: make(chan PartitionHandler)}
+		o = newOpening(tp, nil)
 		r.startOpening(o)
 	}
 	if o.cancel == nil {
@@ -99,15 +101,26 @@ func (r *Run) startOpening(o *opening) {
 	var ctx context.Context
 	ctx, o.cancel = context.WithCancel(r.ctx)
 	r.openings.Go(func() {
+		if !r.consumer.acquire(ctx, o) {
+			return
+		}
+		taken := false // then the worker releases it
+		defer func() {
+			if !taken {
+				r.consumer.release(o)
+			}
+		}()
 		handler := r.openWithRetries(ctx, o)
 		if handler == nil {
 			return
 		}
+		o.advance(stageStarting)
 		if o.ready != nil {
 			o.ready()
 		}
 		select {
 		case o.handler <- handler:
+			taken = true
 		case <-ctx.Done():
 			r.closeUnstarted(r.ctx, o.id, handler)
 		}
@@ -116,13 +129,25 @@ func (r *Run) startOpening(o *opening) {
 
 // openWithRetries returns the handler, or nil if ctx is canceled before an attempt succeeds.
 func (r *Run) openWithRetries(ctx context.Context, o *opening) (handler PartitionHandler) {
+	var calling context.Context
+	var cancel context.CancelCauseFunc // for the watchdog
 	for attempt := 1; ; attempt++ {
-		err := safecall.Run("the open function", r.cfg.Panicked, func() (err error) {
-			handler, err = r.open(ctx, o.id)
-			return err
+		if calling == nil || calling.Err() != nil {
+			calling, cancel = context.WithCancelCause(ctx)
+		}
+		err := o.run(calling, cancel, func(ctx context.Context) error {
+			return safecall.Run("the open function", r.cfg.Panicked, func() (err error) {
+				handler, err = r.open(ctx, o.id)
+				return err
+			})
 		})
+		if wasStalled(calling) {
+			if err == nil { // the handler may depend on its context
+				r.closeUnstarted(r.ctx, o.id, handler)
+			}
+			err = context.Cause(calling)
+		}
 		if err == nil {
-			o.failure.Store(nil)
 			return handler
 		}
 		if ctx.Err() != nil {
@@ -137,11 +162,7 @@ func (r *Run) openWithRetries(ctx context.Context, o *opening) (handler Partitio
 
 // startupFailed reports a failure of open or Start.
 func (r *Run) startupFailed(o *opening, attempt int, err error) {
-	failure := blocked.Setback{Err: err, At: time.Now()}
-	if first := o.failure.Load(); first != nil {
-		failure.At = first.At
-	}
-	o.failure.Store(&failure)
+	o.setBack(err)
 	r.consumer.emit(events.Event{Kind: events.HandlerFailed, Topic: o.id.Topic, Partition: o.id.Partition, Attempt: attempt, Err: err})
 }
 

@@ -42,7 +42,7 @@ type partition struct {
 	last  *worker // nil before the first
 
 	// With an OpenFunc; see tenure.go.
-	opening *opening // set until the handler has started
+	opening *opening // of the current handler
 	tenure  *tenure
 
 	// These parts have no lock of their own, and change only through their methods.

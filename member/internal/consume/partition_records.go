@@ -59,7 +59,7 @@ func (p *partition) add(polled kgo.FetchPartition, from *buffer.Response) (pause
 }
 
 // isBlockedLocked reports whether the partition's records wait for the user.
-func (p *partition) isBlockedLocked() bool { return p.gate.awaitsResume() || p.opening != nil }
+func (p *partition) isBlockedLocked() bool { return p.gate.awaitsResume() || p.isStartingLocked() }
 
 // isMarker reports whether the record only ends a transaction.
 func isMarker(r *kgo.Record) bool { return r.Attrs.IsControl() }

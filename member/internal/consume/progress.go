@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -109,10 +110,10 @@ func (p *partition) judgeLocked(now time.Time, f blocked.Facts, limits blocked.L
 	f.Next, f.End, f.Queued = p.fetch.expected, p.fetch.highest, !p.queue.isEmpty() || !p.keys.isEmpty()
 	f.Handler, f.Commit = w.failure.Setback, w.commitFailure
 	f.LastFailure = w.failure.last
-	if p.opening != nil {
-		f.Startup.At = p.progress
-		if failure := p.opening.failure.Load(); failure != nil {
-			f.Startup = *failure
+	if p.isStartingLocked() {
+		s := p.opening.snapshot()
+		if f.Startup, f.StartStalled = s.setback, s.stalled; f.Startup.Err == nil {
+			f.Startup.At = slices.MaxFunc([]time.Time{p.progress, s.progress}, time.Time.Compare)
 		}
 	}
 	for l := range p.lanesLocked() {

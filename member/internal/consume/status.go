@@ -1,8 +1,12 @@
 package consume
 
 import (
+	"fmt"
+	"maps"
+	"slices"
 	"time"
 
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/blocked"
 )
 
@@ -73,4 +77,54 @@ func (p *partition) status(facts blocked.Facts, limits blocked.Limits) Status {
 		s.Lag = max(0, s.HighWatermark-from)
 	}
 	return s
+}
+
+// Starting reports whether open functions or Start make the member unready, and their error, if any.
+func (co *Consumer) Starting() (unready bool, err error) {
+	co.mu.Lock()
+	defer co.mu.Unlock()
+	if co.run == nil || co.run.open == nil {
+		return false, nil
+	}
+	for _, tp := range slices.SortedFunc(maps.Keys(co.live), topicPartition.Compare) {
+		s := co.live[tp].snapshot()
+		if s.problem() != nil && (!co.started || co.prepared[tp] != nil && (s.failures > 1 || s.stalled != nil)) {
+			return true, fmt.Errorf("%s[%d] cannot start: %w", tp.Topic, tp.Partition, s.problem())
+		}
+	}
+	if co.started {
+		return false, nil
+	}
+	return co.startErr != nil || len(co.partitions)+len(co.prepared) > 0, co.startErr
+}
+
+// Failing implements warmup.Config.Failing.
+func (co *Consumer) Failing() map[kgox.TopicPartition]bool {
+	co.mu.Lock()
+	defer co.mu.Unlock()
+	failing := make(map[topicPartition]bool)
+	for tp, o := range co.live {
+		if o.snapshot().problem() != nil {
+			failing[tp] = true
+		}
+	}
+	return failing
+}
+
+// Unstarted lists the owned partitions whose own handler has not started. It omits those that were warmed up and
+// have not failed: they are about to start, sooner than they could on another member.
+func (co *Consumer) Unstarted() map[string][]int32 {
+	var unstarted []topicPartition
+	for _, p := range co.sorted() {
+		p.mu.Lock()
+		o := p.opening
+		p.mu.Unlock()
+		if o == nil {
+			continue
+		}
+		if s := o.snapshot(); s.stage == stageOpening || s.stage == stageStarting && (o.ready == nil || s.problem() != nil) {
+			unstarted = append(unstarted, p.id)
+		}
+	}
+	return byTopic(slices.Values(unstarted))
 }

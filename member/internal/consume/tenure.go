@@ -46,6 +46,7 @@ func (r *Run) serveOnce(p *partition, o *opening) (again bool) {
 	var handler PartitionHandler
 	select {
 	case handler = <-o.handler:
+		defer r.consumer.release(o)
 	case <-p.over:
 		return false
 	case <-r.halted:
@@ -59,7 +60,8 @@ func (r *Run) serveOnce(p *partition, o *opening) (again bool) {
 		r.closeUnstarted(ctx, p.id, handler)
 		return false
 	}
-	p.setOpening(nil)
+	p.countFrom(time.Now())
+	r.consumer.markRunning(t.ctx, o)
 	worked := false
 	defer func() {
 		if !worked { // Handle has exited the goroutine, which stops the run
@@ -102,6 +104,8 @@ func (r *Run) endTenure(p *partition, t *tenure) {
 		cause = fmt.Errorf("%w: %w", lease.ErrLost, lease.ErrExpired)
 	case errors.Is(ended, lease.ErrLost):
 		cause = ended
+	case errors.Is(ended, ErrStalled): // Start succeeded although the watchdog had canceled it
+		cause = fmt.Errorf("%w: %w", ErrRevoked, ended)
 	case !xsync.Closed(p.over):
 		cause = errShutDown
 	}
@@ -122,7 +126,7 @@ func (r *Run) startWithRetries(p *partition, o *opening, handler PartitionHandle
 		if t == nil {
 			return nil
 		}
-		err := r.startTenure(p, t)
+		err := r.startTenure(p, o, t)
 		if err == nil {
 			return t
 		}
@@ -168,7 +172,7 @@ func (r *Run) beginTenure(p *partition, handler PartitionHandler) *tenure {
 }
 
 // startTenure stores a fencing token, calls Start, and moves the partition to the offset that Start returns.
-func (r *Run) startTenure(p *partition, t *tenure) error {
+func (r *Run) startTenure(p *partition, o *opening, t *tenure) error {
 	co := r.consumer
 	resolvedLate := co.resolveLate(t.ctx, []*partition{p})
 	if position := p.Offsets().Position.Offset; resolvedLate && position >= 0 {
@@ -184,9 +188,11 @@ func (r *Run) startTenure(p *partition, t *tenure) error {
 	}
 	member, _ := co.client.GroupMetadata()
 	var offset int64
-	err = safecall.Run("Start", r.cfg.Panicked, func() (err error) {
-		offset, err = t.handler.Start(context.WithValue(t.ctx, topicIDKey{}, p.Offsets().TopicID), member, token)
-		return err
+	err = o.run(t.ctx, t.cancel, func(ctx context.Context) error {
+		return safecall.Run("Start", r.cfg.Panicked, func() (err error) {
+			offset, err = t.handler.Start(context.WithValue(ctx, topicIDKey{}, p.Offsets().TopicID), member, token)
+			return err
+		})
 	})
 	if err != nil {
 		return fmt.Errorf("the partition handler's Start failed: %w", err)
@@ -221,7 +227,7 @@ func (p *partition) setTenure(t *tenure) {
 	p.tenure = t
 }
 
-// setOpening records that the partition waits for its handler to start, or that it no longer does.
+// setOpening records that the partition waits for the handler of o to start.
 func (p *partition) setOpening(o *opening) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -3,6 +3,8 @@ package consume
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/groupkit/groupkit/member/internal/events"
@@ -49,6 +51,70 @@ func (r *Run) watchStalls() {
 				r.stalled(l, e.Err)
 			}
 		}
+	}
+}
+
+// refusalTime is how long a partition stays refused after its stalled open function or Start has returned.
+// Such a call usually returns as soon as it is canceled, which is before the partition has moved.
+const refusalTime = 5 * time.Minute
+
+// watchStarts applies Config.OnStall to stalled calls of the open function and Start, until the run ends.
+func (r *Run) watchStarts() {
+	ticker := time.NewTicker(max(r.cfg.StartTimeout/8, time.Millisecond))
+	defer ticker.Stop()
+	co := r.consumer
+	for {
+		select {
+		case <-ticker.C:
+		case <-r.halted:
+			return
+		}
+		co.mu.Lock()
+		live := slices.SortedFunc(maps.Values(co.live), func(a, b *opening) int { return a.id.Compare(b.id) })
+		co.mu.Unlock()
+		var refused []topicPartition
+		for _, o := range live {
+			e := events.Event{Kind: events.Recovered, Topic: o.id.Topic, Partition: o.id.Partition}
+			recovered, stalled := o.checkStall(r.cfg.StartTimeout, r.cfg.OnStall != StallReport)
+			if stalled != nil {
+				e.Kind, e.Err = events.Stalled, fmt.Errorf("%s[%d]: %w", o.id.Topic, o.id.Partition, stalled)
+			}
+			if recovered || stalled != nil {
+				co.emit(e)
+			}
+			if stalled != nil && r.cfg.OnStall == StallLeave {
+				r.cfg.Leave(e.Err)
+			} else if stalled != nil && r.cfg.OnStall == StallRelease {
+				refused = append(refused, o.id)
+			}
+		}
+		co.refuseStarts(refused)
+	}
+}
+
+// refuseStarts asks the leader to move the given partitions, and withdraws the requests that have ended.
+func (co *Consumer) refuseStarts(stalled []topicPartition) {
+	co.mu.Lock()
+	before, grew := len(co.refusedStarts), false
+	for _, tp := range stalled {
+		grew = grew || co.refusedStarts[tp].IsZero()
+		co.refusedStarts[tp] = time.Now()
+	}
+	for tp, last := range co.refusedStarts {
+		var s lifeState
+		if o := co.live[tp]; o != nil {
+			s = o.snapshot()
+		}
+		if s.stalled != nil {
+			co.refusedStarts[tp] = time.Now()
+		} else if s.stage == stageRunning || time.Since(last) >= refusalTime {
+			delete(co.refusedStarts, tp)
+		}
+	}
+	changed := grew || len(co.refusedStarts) != before
+	co.mu.Unlock()
+	if changed {
+		co.cfg.RefusedChanged(grew)
 	}
 }
 
@@ -125,7 +191,7 @@ func (l *lane) lastProgress(now time.Time, suspended bool) time.Time {
 		if seen := c.Reports(); seen != c.seen {
 			c.seen, l.progress = seen, now
 		}
-	} else if suspended && l.of.opening == nil && l.stalled == nil && now.After(l.progress) {
+	} else if suspended && !l.of.isStartingLocked() && l.stalled == nil && now.After(l.progress) {
 		l.progress = now // no handler may be called
 	}
 	switch {

@@ -12,14 +12,17 @@ import (
 )
 
 // A warm move takes three steps. The leader leaves the partition with its owner, and tells the next owner
-// to prepare it. That member rejoins when it is ready, or when its own WarmUp has expired. The leader then
-// moves the partition as usual. All state is in the members' JoinGroup metadata, so any leader can continue.
+// to prepare it. That member rejoins when it is ready, or when its own WarmUp has expired without a
+// failure. The leader then moves the partition as usual. All state is in the members' JoinGroup metadata, so
+// any leader can continue.
 
 // warmUps are the warm moves of a rebalance. The zero value has none.
 type warmUps struct {
-	able    map[string]time.Duration // the WarmUp of members that prepare partitions
-	reports map[kgox.TopicPartition]warmReport
-	ready   map[kgox.TopicPartition][]string // the members that are ready for a partition
+	able      map[string]time.Duration // the WarmUp of members that prepare partitions
+	reports   map[kgox.TopicPartition]warmReport
+	ready     map[kgox.TopicPartition][]string // the members that are ready for a partition
+	unstarted map[kgox.TopicPartition][]string // the members that own it, but are not consuming it yet
+	failing   map[string]bool                  // the members that have a failing warm-up
 
 	prepare  map[string][]memberbytes.Partitions // by next owner, with one entry per current owner
 	keeping  map[string]bool                     // owners of partitions whose next owner is not ready
@@ -41,10 +44,17 @@ func (w *warmUps) add(m *assign.Member, note memberbytes.JoinNote) {
 	}
 	if w.able == nil {
 		w.able, w.reports = make(map[string]time.Duration), make(map[kgox.TopicPartition]warmReport)
-		w.ready = make(map[kgox.TopicPartition][]string)
+		w.ready, w.failing = make(map[kgox.TopicPartition][]string), make(map[string]bool)
+		w.unstarted = make(map[kgox.TopicPartition][]string)
+	}
+	for topic, numbers := range note.Unstarted {
+		for _, n := range numbers {
+			w.unstarted[kgox.TP(topic, n)] = append(w.unstarted[kgox.TP(topic, n)], m.ID)
+		}
 	}
 	w.able[m.ID] = time.Duration(max(0, note.WarmUpMillis)) * time.Millisecond
 	for _, batch := range note.Warming {
+		w.failing[m.ID] = w.failing[m.ID] || batch.Failing
 		for topic, numbers := range batch.Partitions {
 			for _, n := range numbers {
 				tp := kgox.TP(topic, n)
@@ -136,6 +146,14 @@ func (r *Rebalance) delayForWarmUps(target assign.Plan) assign.Plan {
 			}
 		}
 		for _, owner := range slices.Sorted(maps.Keys(byOwner)) {
+			waits := w.waiting(byOwner[owner], owner, next)
+			for topic, numbers := range byOwner[owner] { // a warm-up that has begun continues during the move
+				byOwner[owner][topic] = slices.DeleteFunc(numbers, func(p int32) bool { return !waits[p] && w.reports[kgox.TP(topic, p)].member != next })
+			}
+			maps.DeleteFunc(byOwner[owner], func(_ string, numbers []int32) bool { return len(numbers) == 0 })
+			if len(byOwner[owner]) == 0 {
+				continue
+			}
 			batches := append(w.prepare[next], byOwner[owner])
 			if !groupmeta.Fits(memberbytes.AssignmentNote{Data: target.Data[next], WarmUp: batches, Moving: true}) {
 				continue // these move without a warm-up
@@ -145,7 +163,7 @@ func (r *Rebalance) delayForWarmUps(target assign.Plan) assign.Plan {
 				for _, p := range numbers {
 					if slices.Contains(w.ready[kgox.TP(topic, p)], next) {
 						w.released = true
-					} else {
+					} else if waits[p] {
 						delayed[kgox.TP(topic, p)], w.keeping[owner] = owner, true
 						if w.timeout == 0 || 0 < timeout && timeout < w.timeout {
 							w.timeout = timeout
@@ -159,6 +177,18 @@ func (r *Rebalance) delayForWarmUps(target assign.Plan) assign.Plan {
 		target.Assignment = reassign(target.Assignment, delayed)
 	}
 	return target
+}
+
+// waiting returns the partition numbers of a move that wait for a warm-up: those that the owner has started, or
+// all if the next owner is failing. Equal numbers share the result, which keeps topics co-partitioned.
+func (w *warmUps) waiting(move memberbytes.Partitions, owner, next string) map[int32]bool {
+	waits := make(map[int32]bool)
+	for topic, numbers := range move {
+		for _, p := range numbers {
+			waits[p] = waits[p] || w.failing[next] || !slices.Contains(w.unstarted[kgox.TP(topic, p)], owner)
+		}
+	}
+	return waits
 }
 
 // finishedDiverted reports whether a diverted partition has reached the member that prepared it, so that

@@ -223,3 +223,40 @@ func TestAWarmUpThatCannotLeadToAWarmMoveIsIgnored(t *testing.T) {
 		})
 	}
 }
+
+// me owns partitions 0 and 1, and both move to b.
+func TestAPartitionThatItsOwnerHasNotStartedMovesAtOnce(t *testing.T) {
+	failing := memberbytes.WarmUp{Partitions: memberbytes.Partitions{"t": {1}}, Failing: true}
+	for name, c := range map[string]struct {
+		unstarted []int32
+		warming   []memberbytes.WarmUp
+		keeps     []int32
+		notes     []string
+	}{
+		"none started":          {[]int32{0, 1}, nil, nil, nil},
+		"one started":           {[]int32{0}, nil, []int32{1}, []string{"b prepares [map[t:[1]]]", "me keeps"}},
+		"its warm-up has begun": {[]int32{0, 1}, []memberbytes.WarmUp{warmUpOfFirst(1, false)}, nil, []string{"b prepares [map[t:[0]]]"}},
+		"the next owner fails":  {[]int32{0, 1}, []memberbytes.WarmUp{failing}, []int32{0, 1}, []string{"b prepares [map[t:[0 1]]]", "me keeps"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLeader(t, Config{})
+			l.protocol = cooperative(fixed(&owners{"b": {0, 1}}))
+			note, err := memberbytes.AddJoinNote(nil, memberbytes.JoinNote{Warms: true, Unstarted: memberbytes.Partitions{"t": c.unstarted}}, -1)
+			if err != nil {
+				t.Fatal(err)
+			}
+			me := joined("me", groupmeta.EncodeSubscription(l.protocol.Name, []string{"t"}, inT(0, 1), l.generation, note))
+			wantOwners(t, l.rebalance(2, me, l.preparing("b", plain, c.warming...)), owners{"me": c.keeps, "b": nil})
+			l.wantNotes(c.notes...)
+		})
+	}
+}
+
+func TestAnUnstartedPartitionWaitsForItsStartedTwinAndOnlyItsOwnerCounts(t *testing.T) {
+	var w warmUps
+	w.add(&assign.Member{ID: "owner"}, memberbytes.JoinNote{Warms: true, Unstarted: memberbytes.Partitions{"t": {0, 1}, "u": {0}}})
+	w.add(&assign.Member{ID: "other"}, memberbytes.JoinNote{Warms: true, Unstarted: memberbytes.Partitions{"t": {2}}})
+	if got := w.waiting(memberbytes.Partitions{"t": {0, 1, 2}, "u": {0, 1}}, "owner", "next"); got[0] || !got[1] || !got[2] {
+		t.Errorf("got the waiting partitions %v, want 1 and 2", got)
+	}
+}

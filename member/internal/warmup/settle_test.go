@@ -28,6 +28,7 @@ func TestABatchLetsTheMovesOfALaterRebalanceStartFirst(t *testing.T) {
 				began, rejoins := time.Now(), make(chan time.Duration, 10)
 				tracker := New(Config{
 					Timeout: timeout,
+					Failing: func() map[kgox.TopicPartition]bool { return nil },
 					Prepare: func(_ kgox.TopicPartition, done func()) { time.AfterFunc(test.prepared, done) },
 					Retain:  func(func(kgox.TopicPartition) bool) {},
 					Rejoin:  func(string) { rejoins <- time.Since(began) },

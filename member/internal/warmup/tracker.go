@@ -25,6 +25,8 @@ type Config struct {
 	Prepare func(tp kgox.TopicPartition, done func())
 	// Retain cancels the preparation of all other partitions.
 	Retain func(keep func(kgox.TopicPartition) bool)
+	// Failing returns the partitions whose last attempt at preparation has failed or stalled.
+	Failing func() map[kgox.TopicPartition]bool
 	// Rejoin triggers a rebalance.
 	Rejoin func(reason string)
 }
@@ -42,6 +44,7 @@ type batch struct {
 	since    time.Time
 	timer    *time.Timer
 	settling *time.Timer // nil unless the batch is waiting for settleTime
+	expired  bool
 	ready    bool
 }
 
@@ -97,7 +100,7 @@ func (t *Tracker) update(wanted map[kgox.TopicPartition]int) (started map[kgox.T
 		b := byOwner[owner]
 		if b == nil {
 			b = &batch{prepared: make(map[kgox.TopicPartition]bool), since: time.Now()}
-			b.timer = time.AfterFunc(t.cfg.Timeout, func() { t.expire(b) })
+			b.timer = time.AfterFunc(t.cfg.Timeout, func() { t.change(b, func() { b.expired = true }) })
 			byOwner[owner], t.batches = b, append(t.batches, b)
 		}
 		b.prepared[tp], started[tp] = false, b
@@ -115,15 +118,11 @@ func (t *Tracker) settleLocked(b *batch) {
 	}
 	var timer *time.Timer
 	timer = time.AfterFunc(settleTime, func() {
-		t.mu.Lock()
-		if b.settling == timer {
-			b.settling = nil
-		}
-		finished := b.finish(false)
-		t.mu.Unlock()
-		if finished {
-			t.cfg.Rejoin(readyReason)
-		}
+		t.change(b, func() {
+			if b.settling == timer {
+				b.settling = nil
+			}
+		})
 	})
 	b.settling = timer
 }
@@ -134,39 +133,54 @@ const (
 )
 
 func (t *Tracker) markPrepared(b *batch, tp kgox.TopicPartition) {
+	t.change(b, func() {
+		if _, listed := b.prepared[tp]; listed {
+			b.prepared[tp] = true
+		}
+	})
+}
+
+// change calls apply with the lock held, and tells the leader if that has made the batch ready.
+func (t *Tracker) change(b *batch, apply func()) {
+	var failing map[kgox.TopicPartition]bool
 	t.mu.Lock()
-	if _, listed := b.prepared[tp]; listed {
-		b.prepared[tp] = true
+	if apply(); b.expired { // until then, it makes no difference
+		t.mu.Unlock()
+		failing = t.cfg.Failing()
+		t.mu.Lock()
 	}
-	finished := b.finish(false)
+	reason := b.finish(failing)
 	t.mu.Unlock()
-	if finished {
-		t.cfg.Rejoin(readyReason)
+	if reason != "" {
+		t.cfg.Rejoin(reason)
 	}
 }
 
-func (t *Tracker) expire(b *batch) {
-	t.mu.Lock()
-	finished := b.finish(true)
-	t.mu.Unlock()
-	if finished {
-		t.cfg.Rejoin(expiredReason)
+// finish marks the batch ready if it is fully prepared and settled, or has expired and is not failing. It
+// returns the reason to rejoin, or "".
+func (b *batch) finish(failing map[kgox.TopicPartition]bool) (reason string) {
+	if b.ready || b.settling != nil && !b.expired || b.fails(failing) {
+		return ""
 	}
-}
-
-// finish marks the batch ready if it has expired or is fully prepared and settled, and reports whether the
-// leader has to be told.
-func (b *batch) finish(expired bool) bool {
-	if b.ready || b.settling != nil && !expired {
-		return false
-	}
+	reason = readyReason
 	for _, prepared := range b.prepared {
-		if !prepared && !expired {
-			return false
+		if !prepared && !b.expired {
+			return ""
+		} else if !prepared {
+			reason = expiredReason
 		}
 	}
 	b.stop()
-	return true
+	return reason
+}
+
+func (b *batch) fails(failing map[kgox.TopicPartition]bool) bool {
+	for tp := range failing {
+		if prepared, listed := b.prepared[tp]; listed && !prepared {
+			return true
+		}
+	}
+	return false
 }
 
 // stop ends the batch's wait.
@@ -180,6 +194,7 @@ func (b *batch) stop() {
 
 // Report returns the warm-ups for a JoinGroup request.
 func (t *Tracker) Report() []memberbytes.WarmUp {
+	failing := t.cfg.Failing()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	var report []memberbytes.WarmUp
@@ -188,7 +203,9 @@ func (t *Tracker) Report() []memberbytes.WarmUp {
 		for _, tp := range slices.SortedFunc(maps.Keys(b.prepared), kgox.TopicPartition.Compare) {
 			partitions[tp.Topic] = append(partitions[tp.Topic], tp.Partition)
 		}
-		report = append(report, memberbytes.WarmUp{Partitions: partitions, Since: b.since.UnixMilli(), Ready: b.ready})
+		fails := b.fails(failing)
+		b.ready = b.ready && !fails // it may have failed since it expired
+		report = append(report, memberbytes.WarmUp{Partitions: partitions, Since: b.since.UnixMilli(), Ready: b.ready, Failing: fails})
 	}
 	return report
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,6 +22,7 @@ type rig struct {
 	began     time.Time
 	preparing map[int32]func() // the done function of each preparation that was not canceled
 	rejoins   chan string
+	failing   atomic.Pointer[int32]
 }
 
 func withRig(t *testing.T, test func(*rig)) {
@@ -36,6 +38,12 @@ func withRig(t *testing.T, test func(*rig)) {
 			},
 			Retain: func(keep func(kgox.TopicPartition) bool) {
 				maps.DeleteFunc(r.preparing, func(n int32, _ func()) bool { return !keep(kgox.TP("t", n)) })
+			},
+			Failing: func() map[kgox.TopicPartition]bool {
+				if n := r.failing.Load(); n != nil {
+					return map[kgox.TopicPartition]bool{kgox.TP("t", *n): true}
+				}
+				return nil
 			},
 			Rejoin: func(reason string) { r.rejoins <- reason },
 		})
@@ -60,6 +68,9 @@ func (r *rig) wantAt(at time.Duration, report string, rejoins ...string) {
 	var batches, reasons []string
 	for _, w := range r.Report() {
 		state := map[bool]string{false: "warming", true: "ready"}[w.Ready]
+		if w.Failing {
+			state += " and failing"
+		}
 		batches = append(batches, fmt.Sprint(w.Partitions["t"], " of ", time.UnixMilli(w.Since).Sub(r.began), " ", state))
 	}
 	slices.Sort(batches)
@@ -137,5 +148,28 @@ func TestAStoppedTrackerTriggersNoRebalance(t *testing.T) {
 		r.Stop()
 		r.preparing[1]()
 		r.wantAt(time.Hour, "")
+	})
+}
+
+func TestAFailingWarmUpDoesNotExpire(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.list(nil, []int32{0, 1}, []int32{2})
+		r.failing.Store(new(int32(0)))
+		r.wantAt(time.Hour, "[0 1] of 0s warming and failing, [2] of 0s ready", expiredReason)
+		r.list(nil, []int32{0, 1}, []int32{2})
+		r.wantAt(2*time.Hour, "[0 1] of 0s warming and failing, [2] of 0s ready")
+		r.preparing[0]() // the other is only slow
+		r.wantAt(2*time.Hour, "[0 1] of 0s ready, [2] of 0s ready", expiredReason)
+	})
+}
+
+func TestAWarmUpThatFailsAfterItExpiredIsNoLongerReady(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.list(nil, []int32{0})
+		r.wantAt(time.Minute, "[0] of 0s ready", expiredReason)
+		r.failing.Store(new(int32(0)))
+		r.wantAt(time.Hour, "[0] of 0s warming and failing")
+		r.preparing[0]()
+		r.wantAt(time.Hour, "[0] of 0s ready", readyReason)
 	})
 }
