@@ -78,9 +78,10 @@
 //	policy         OnFailure is DeadLetterPermanent, and a partition that it stops is resumed
 //	forward        handlers produce a result for each record, without waiting for it; some use child goroutines
 //	Pause, Seek    are called for random partitions, or PauseAll is; Seek goes back and forward, also from handlers
-//	RunPartitions  most members use it; open and Start take up to three sessions, and they and Close may fail
+//	RunPartitions  most members use it; open and Start take up to three sessions, and they and Close may fail;
+//	               some members have a StartTimeout, and the open function of some always fails or hangs
 //	stored         all members use RunPartitions, and Start returns the offset that Handle has stored
-//	WarmUp         most classic members have one, of up to two sessions
+//	WarmUp         most classic members have one, of up to two sessions, and the group often scales up and down
 //	AutoBalance    most classic members have it
 //	Data           JoinData changes with each JoinGroup, and OnPlan returns it, unless the group mixes protocols
 //	Balancer       a kgo client with member.Balancer and a topic of its own comes and goes, and sometimes leads
@@ -130,7 +131,8 @@
 //
 // Every 120 session timeouts, the faults stop for longer, and the group must become idle. Rebalances must end
 // within 2 min (5 min with TIMEOUTS=usual). All records must be committed, and either handled or dead-lettered.
-// Every member must be ready, with no error and no lag, and must have received its own JoinData back from OnPlan.
+// Every member must be ready, with no error and no lag, unless it is a standby whose only startups have failed.
+// It must also have received its own JoinData back from OnPlan.
 // No handler may be open for a partition that its member does not own, so an endless warm-up fails the run.
 //
 // A healthy, reachable leader keeps its term, whatever happens to other processes. A leader is healthy if

@@ -33,6 +33,7 @@ type processConfig struct {
 	stateful bool // it uses RunPartitions
 	fansOut  bool // its handler produces from child goroutines
 	warmUp   time.Duration
+	startup  startup
 	tuning   tuning
 
 	priority int32
@@ -50,6 +51,7 @@ type runProcess struct {
 	owns     func(topic string, partition int32) bool
 	close    func(context.Context) error
 	stopping atomic.Bool
+	ran      atomic.Bool // a partition handler was called
 
 	assigned []assign.TopicPartitions // from its last event; guarded by randomRun.mu
 	data     []byte                   // the same
@@ -68,6 +70,9 @@ func (w *randomRun) newConfig() (config processConfig) {
 		config.tuning = w.drawTuning()
 		config.fansOut = w.forwards && w.styles.IntN(2) == 0
 		config.stateful = w.stored || w.partitions && w.roll(4) > 0
+		if config.stateful {
+			config.startup = w.drawStartup(config)
+		}
 		if w.warm && !config.kip848 && w.roll(5) > 0 {
 			config.warmUp = w.session / 2 * time.Duration(1+w.roll(4))
 		}
@@ -119,8 +124,8 @@ func (c processConfig) String() string {
 	if c.topics == nil {
 		return fmt.Sprintf("priority %d, observer %t", c.priority, c.observer)
 	}
-	return fmt.Sprintf("instance %q, topics %v, MaxPartitions %d, KIP-848 %t, HandOver %t, RunPartitions %t, WarmUp %s, child goroutines %t, %+v",
-		c.instance, c.topics, c.traits.MaxPartitions, c.kip848, c.handOver, c.stateful, c.warmUp, c.fansOut, c.tuning)
+	return fmt.Sprintf("instance %q, topics %v, MaxPartitions %d, KIP-848 %t, HandOver %t, RunPartitions %t, WarmUp %s, child goroutines %t, %+v, %+v",
+		c.instance, c.topics, c.traits.MaxPartitions, c.kip848, c.handOver, c.stateful, c.warmUp, c.fansOut, c.tuning, c.startup)
 }
 
 // remove takes a process out of the run, and returns a function that shuts it down and waits for that.

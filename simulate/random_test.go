@@ -259,9 +259,12 @@ func (w *randomRun) step() {
 	if w.plain && w.roll(6) == 0 {
 		w.stepPlain()
 	}
+	w.checkStarting()
 	switch {
 	case w.resets && w.roll(20) == 0:
 		w.resetOffsets()
+	case w.warm && w.roll(25) == 0:
+		w.rescale()
 	case len(w.processes) < 3 || len(w.processes) < 6 && w.roll(5) == 0:
 		w.start(w.newConfig())
 	case w.roll(20) == 0:

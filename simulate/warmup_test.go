@@ -137,6 +137,25 @@ func TestANewLeaderNeitherRetargetsNorRestartsAWarmUp(t *testing.T) {
 	})
 }
 
+func TestAFailingWarmUpMovesNothingUntilItSucceeds(t *testing.T) {
+	simulate(t, Setup{}, func(t *T, c *Cluster) {
+		a, repaired := startWarm(c, "a"), time.Now().Add(3*warmUp)
+		b := c.Host("b").JoinPartitions(warmConfig(), Stateful{Open: func(context.Context, member.Partition) error {
+			if time.Now().Before(repaired) {
+				return errors.New("unknown snapshot format")
+			}
+			return nil
+		}})
+		time.Sleep(time.Until(repaired) - time.Second)
+		if wantOwned(t, 4, a); len(a.Events(member.EventRevoked)) > 0 || b.Health().Ready() {
+			t.Errorf("a revoked %d times and b is %s, want no revocation and b unready", len(a.Events(member.EventRevoked)), b.Health())
+		}
+		time.Sleep(20 * time.Second)
+		wantStarted(t, c, "b", 2)
+		wantQuiet(t, a)
+	})
+}
+
 func TestCoPartitionedTopicsMoveTogether(t *testing.T) {
 	simulate(t, Setup{Topics: map[string]int32{"t": 6, "u": 6}}, func(t *T, c *Cluster) {
 		cfg := warmConfig()
