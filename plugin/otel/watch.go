@@ -19,7 +19,7 @@ const (
 	causeKey  = attribute.Key("groupkit.cause")  // a member.Blocker
 )
 
-var healthStates = []member.HealthState{member.HealthJoining, member.HealthIdle, member.HealthWorking, member.HealthStalled, member.HealthFenced, member.HealthClosed}
+var healthStates = []member.HealthState{member.HealthJoining, member.HealthStarting, member.HealthIdle, member.HealthWorking, member.HealthStalled, member.HealthFenced, member.HealthClosed}
 
 // Watch registers gauges that are read from the member whenever metrics are collected:
 //

@@ -279,7 +279,7 @@ func (m *Metrics) Collect(to chan<- prometheus.Metric) {
 	send(m.owned, float64(health.Owned))
 	send(m.ready, number(health.Ready()))
 	send(m.leaseLeft, health.Lease.Seconds())
-	for _, s := range []member.HealthState{member.HealthJoining, member.HealthIdle, member.HealthWorking, member.HealthStalled, member.HealthFenced, member.HealthClosed} {
+	for _, s := range []member.HealthState{member.HealthJoining, member.HealthStarting, member.HealthIdle, member.HealthWorking, member.HealthStalled, member.HealthFenced, member.HealthClosed} {
 		send(m.health, number(s == health.State), string(s))
 	}
 	load := watched.Load()
