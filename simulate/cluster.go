@@ -293,6 +293,17 @@ func (c *Cluster) SetPartitions(topic string, partitions int32) {
 	c.send(messageTopic, 0, binary.BigEndian.AppendUint32(body, uint32(partitions)))
 }
 
+// Recreate deletes a topic with its offsets, and creates it again. Members must commit by topic name, because
+// the simulated brokers do not reject a deleted topic's ID. The checks of commits and key order do not expect it.
+func (c *Cluster) Recreate(topic string) {
+	partitions := len(c.PartitionInfos(topic))
+	if err := c.DeleteTopic(topic); err != nil {
+		c.t.Fatalf("cannot delete topic %s: %v", topic, err)
+	}
+	c.t.Logf("topic %s is recreated", topic)
+	c.SetPartitions(topic, int32(partitions))
+}
+
 func (c *Cluster) topicName(id [16]byte) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()

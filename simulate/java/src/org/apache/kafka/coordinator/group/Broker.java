@@ -18,6 +18,7 @@ import org.apache.kafka.common.message.ConsumerGroupDescribeResponseData;
 import org.apache.kafka.common.message.DeleteGroupsResponseData;
 import org.apache.kafka.common.message.DescribeGroupsResponseData;
 import org.apache.kafka.common.metadata.PartitionRecord;
+import org.apache.kafka.common.metadata.RemoveTopicRecord;
 import org.apache.kafka.common.metadata.TopicRecord;
 import org.apache.kafka.common.metrics.Metrics;
 import org.apache.kafka.common.network.ClientInformation;
@@ -31,6 +32,8 @@ import org.apache.kafka.common.utils.internals.LogContext;
 import org.apache.kafka.coordinator.common.runtime.CoordinatorRecord;
 import org.apache.kafka.coordinator.common.runtime.CoordinatorRuntime;
 import org.apache.kafka.coordinator.common.runtime.CoordinatorRuntimeMetrics;
+import org.apache.kafka.coordinator.common.runtime.KRaftCoordinatorMetadataDelta;
+import org.apache.kafka.coordinator.common.runtime.KRaftCoordinatorMetadataImage;
 import org.apache.kafka.coordinator.group.metrics.GroupCoordinatorMetrics;
 import org.apache.kafka.coordinator.group.modern.share.ShareGroupConfig;
 import org.apache.kafka.image.MetadataDelta;
@@ -42,6 +45,7 @@ import org.apache.kafka.server.share.persister.NoOpStatePersister;
 final class Broker {
     final int id;
     final GroupCoordinatorService service;
+    private final CoordinatorRuntime<GroupCoordinatorShard, CoordinatorRecord> runtime;
     private final boolean supportsKIP848;
     private final Map<Uuid, String> topics = new HashMap<>();
     private MetadataImage metadata = MetadataImage.EMPTY;
@@ -58,7 +62,7 @@ final class Broker {
             new Class<?>[] {CoordinatorRuntimeMetrics.class}, (proxy, method, arguments) -> null);
         var logContext = new LogContext("[broker " + id + "] ");
         var replica = log.replicaOf(id);
-        var runtime = new CoordinatorRuntime.Builder<GroupCoordinatorShard, CoordinatorRecord>()
+        runtime = new CoordinatorRuntime.Builder<GroupCoordinatorShard, CoordinatorRecord>()
             .withTime(clock)
             .withTimer(timers)
             .withLogPrefix("")
@@ -92,8 +96,18 @@ final class Broker {
         service.onResignation(0, OptionalInt.of(epoch));
     }
 
-    /** Notifies the coordinator of a new topic, or of added partitions. */
+    /** Notifies the coordinator of a new or recreated topic, or of added partitions. */
     void setTopic(String name, Uuid topic, int partitions) {
+        var previous = metadata.topics().getTopic(name);
+        if (previous != null && !previous.id().equals(topic)) {
+            var deletion = new MetadataDelta.Builder().setImage(metadata).build();
+            deletion.replay(new RemoveTopicRecord().setTopicId(previous.id()));
+            metadata = deletion.apply(MetadataProvenance.EMPTY);
+            // As service.onMetadataUpdate, which would wait for this thread to replicate the write.
+            runtime.onMetadataUpdate(new KRaftCoordinatorMetadataDelta(deletion), new KRaftCoordinatorMetadataImage(metadata));
+            runtime.scheduleWriteAllOperation("on-topics-deleted",
+                shard -> shard.onTopicsDeleted(List.of(new GroupCoordinatorShard.DeletedTopic(previous.id(), name))));
+        }
         var delta = new MetadataDelta.Builder().setImage(metadata).build();
         var known = metadata.topics().getTopic(topic);
         if (known == null) delta.replay(new TopicRecord().setTopicId(topic).setName(name));
