@@ -197,14 +197,18 @@ func (w *randomRun) rescale() {
 		defer func() { w.calm = false }()
 	}
 	unlimited := func(p *runProcess) bool { return p.traits.MaxPartitions == 0 }
-	for range 10 {
+	for range 16 {
 		if n := len(w.processes); n > 2 || n == 2 && w.roll(2) == 0 {
 			p := w.processes[w.roll(n)]
 			if slices.ContainsFunc(w.processes, func(other *runProcess) bool { return other != p && unlimited(other) }) {
 				w.leave(p)
 			}
 		} else {
-			w.start(w.newConfig())
+			config := w.newConfig()
+			if !config.kip848 {
+				config.handOver, config.warmUp = true, max(config.warmUp, w.session/2)
+			}
+			w.start(config)
 		}
 		w.sleepUpTo(w.session)
 	}

@@ -263,7 +263,7 @@ func (w *randomRun) step() {
 	switch {
 	case w.resets && w.roll(20) == 0:
 		w.resetOffsets()
-	case w.warm && w.roll(25) == 0:
+	case w.warm && w.roll(12) == 0:
 		w.rescale()
 	case len(w.processes) < 3 || len(w.processes) < 6 && w.roll(5) == 0:
 		w.start(w.newConfig())
