@@ -81,10 +81,9 @@ type PartitionHandler interface {
 	// higher than that of every earlier owner of this partition. Do not compare
 	// it with the token of another partition or of a leader's [Term].
 	//
-	// Tokens can start over, for example if the group's offsets are deleted; see
-	// [FencingToken]. Rarely, a restarted static member gets the same token as before.
-	// This can happen if a delayed commit overwrote the token in Kafka within the
-	// last 30 s.
+	// If the store rejects the token, return [StaleToken] with the store's token.
+	// That lets the member recover if the group's offsets were deleted while
+	// clocks disagree; see [FencingToken].
 	Start(ctx context.Context, fence FencingToken) (offset int64, err error)
 
 	// Handle processes records as a [Handler] does. A failed call is repeated

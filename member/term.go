@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/groupkit/groupkit/member/internal/commit"
 	"github.com/groupkit/groupkit/member/internal/leadership"
 )
 
@@ -69,15 +70,20 @@ func leadFunc(lead func(context.Context, Term) error) leadership.LeadFunc {
 //
 //	UPDATE job SET state = $1, fence = $2 WHERE id = $3 AND fence <= $2
 //
-// In a consumer group, the token is based on the generation in which the term
-// started. Each term starts in a new generation, so a later term has a higher
-// token, whichever member leads. Until generations restart, Number is the
+// A partition owner's token is the previous owner's plus 1, but at least the
+// time in Unix microseconds. The previous token is stored with the partition's
+// committed offset, so clocks matter only if that token is lost, for example
+// with its group. See [StaleToken] for that case.
+//
+// A leader's token in a consumer group is based on the generation in which the
+// term started. Each term starts in a new generation, so a later term has a
+// higher token, whichever member leads. Until generations restart, Number is the
 // generation itself.
 //
 // Kafka restarts generations at 1 when an empty group switches between the
 // classic protocol and KIP-848. To keep tokens increasing anyway, a [Member]
 // stores its token in the metadata of its committed offsets before each term
-// starts. Tokens can still restart at 1 in these cases:
+// starts. A leader's token can still restart at 1 in these cases:
 //
 //   - The group switched protocols, and no token was stored. Only a Member that
 //     owns a partition stores its token.
@@ -89,6 +95,7 @@ func leadFunc(lead func(context.Context, Term) error) leadership.LeadFunc {
 //     expired (offsets.retention.minutes). If the group never committed, that
 //     happens at the next check (offsets.retention.check.interval.ms, ten
 //     minutes by default).
+//   - The group was renamed, even if its offsets were copied.
 //
 // After tokens restart, the store rejects the current leader's writes. If that
 // can happen to your group, combine the token with a number that increases with
@@ -114,3 +121,16 @@ func (f FencingToken) Compare(other FencingToken) int { return cmp.Compare(f.Num
 
 // String formats the token for logs.
 func (f FencingToken) String() string { return fmt.Sprintf("%s@%d by %s", f.Group, f.Number, f.Member) }
+
+// StaleToken returns the error with which [PartitionHandler.Start] reports that
+// the store rejected its fencing token, because the store holds the token
+// stored. Start may wrap the error. If the member still owns the partition, it
+// calls Start again after Config.Backoff, with a token above stored. A former
+// owner gets no such token, because the coordinator rejects its commit.
+//
+// The partition's current owner has a stale token only if the previous token
+// was lost in Kafka, and came from a clock that was ahead of this member's.
+//
+// stored must be below 2^62 - 1. Otherwise the error is an ordinary failure, as
+// it is if Handle returns it.
+func StaleToken(stored int64) error { return &commit.StaleTokenError{Stored: stored} }

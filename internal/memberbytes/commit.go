@@ -25,8 +25,8 @@ const (
 	loadKey  = "load="
 	// movedKey precedes the ID of the live reset that wrote the commit. Members ignore it.
 	movedKey = "moved="
-	// maxFence prevents overflow, because any client that can commit can write a fencing token.
-	maxFence = math.MaxInt64 / 2
+	// MaxToken prevents overflow, because any client that can commit can write a fencing token.
+	MaxToken = math.MaxInt64 / 2
 )
 
 // HasNotes reports whether offset metadata contains a note from a Member.
@@ -48,7 +48,7 @@ func readToken(metadata, note string) (before string, token int64) {
 	before, rest, _ := strings.Cut(metadata, note)
 	number, _, _ := strings.Cut(rest, " ")
 	token, err := strconv.ParseInt(number, 10, 64)
-	if err != nil || token < 0 || token > maxFence {
+	if err != nil || token < 0 || token > MaxToken {
 		return "", 0
 	}
 	return before, token

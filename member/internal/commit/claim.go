@@ -4,16 +4,45 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/groupkit/groupkit/internal/memberbytes"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
-// counterBits is the part of an owner's token that counts owners within one generation. A static member's
-// replacement keeps the generation.
+// counterBits is the shift of the generation in a token. Members that do not use the clock count the owners
+// within one generation in these bits.
 const counterBits = 20
+
+// nextOwnerToken returns the token that follows the stored one, which makes it independent of clocks. The time
+// covers a stored token that was deleted or overwritten. In microseconds it exceeds any shifted generation in
+// practice, and is exact as a float64 until the year 2255.
+func nextOwnerToken(stored int64, generation int32, now time.Time) int64 {
+	return max(stored+1, int64(generation)<<counterBits, now.UnixMicro())
+}
+
+// A StaleTokenError is the result of member.StaleToken.
+type StaleTokenError struct{ Stored int64 }
+
+// Error implements error.
+func (e *StaleTokenError) Error() string {
+	return fmt.Sprintf("the fencing token is stale: the store holds %d", e.Stored)
+}
+
+// Exceed makes the partition's next Claim return more than token, unless commit metadata cannot hold that.
+func (c *Committer) Exceed(ctx context.Context, p Partition, token int64) {
+	if token >= memberbytes.MaxToken || !c.turn.LockContext(ctx) {
+		return
+	}
+	defer c.turn.Unlock()
+	if stored, known := c.owners[p]; known {
+		c.owners[p] = max(stored, token)
+	}
+}
 
 // A claim is a pending call of Claim. The turn guards its results.
 type claim struct {
@@ -26,9 +55,6 @@ type claim struct {
 // Claim returns a fencing token that is higher than that of every earlier owner of the partition, once it
 // is stored in the partition's commit metadata. The coordinator accepts that commit only from a current
 // member. Concurrent calls share one request.
-//
-// The token is the stored one plus 1, but at least the generation shifted by counterBits. So it also
-// increases after a client that does not store tokens has owned the partition in an earlier generation.
 func (c *Committer) Claim(ctx context.Context, p Partition) (token int64, err error) {
 	var deferred deferrals
 	for {
@@ -97,7 +123,7 @@ func (c *Committer) commitClaims(ctx context.Context, claims []*claim) {
 		case !o.committable() || o.Position.Offset < 0:
 			claim.err = errors.New("the partition has no offset to commit")
 		default:
-			claim.token = max(stored+1, int64(generation)<<counterBits)
+			claim.token = nextOwnerToken(stored, generation, time.Now())
 			c.owners[p], offsets[p] = claim.token, o.Position
 		}
 	}

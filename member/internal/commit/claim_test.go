@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"sync"
 	"testing"
@@ -28,14 +29,22 @@ func (r *rig) claim(p *fakePartition) int64 {
 	return token
 }
 
+const decade = 10 * 365 * 24 * time.Hour
+
 func TestAClaimExceedsTheTokenOfEveryEarlierOwner(t *testing.T) {
-	for name, stored := range map[string]int64{"another client": 0, "an earlier generation": 7, "generations restarted": 90 << counterBits} {
+	for name, earlier := range map[string]func() int64{
+		"another client":          func() int64 { return 0 },
+		"a version without clock": func() int64 { return 90 << counterBits },
+		"a clock that is behind":  func() int64 { return time.Now().Add(-decade).UnixMicro() },
+		"a clock that is ahead":   func() int64 { return time.Now().Add(decade).UnixMicro() },
+	} {
 		withRig(t, name, func(t *testing.T, r *rig) {
+			stored := earlier()
 			r.overwrite(r.part, 0, fmt.Sprint("earlier", memberbytes.OwnerNote, stored))
 			r.part.SetCommitted(kgo.EpochOffset{}) // it has no position yet
 			r.part.SetUnknown(true)
 			first := r.claim(r.part)
-			if floor := int64(r.generation) << counterBits; first <= stored || first < floor {
+			if floor := time.Now().UnixMicro(); first <= stored || first < floor {
 				t.Errorf("got the token %d, want more than %d, and at least %d", first, stored, floor)
 			}
 			r.wantStored(r.part, 0)
@@ -47,6 +56,62 @@ func TestAClaimExceedsTheTokenOfEveryEarlierOwner(t *testing.T) {
 			r.commitAt(2)
 			if got := memberbytes.ReadOwner(r.stored(r.part).Metadata); second <= first || got != second {
 				t.Errorf("got the token %d, and %d in a later commit; want both the same and above %d", second, got, first)
+			}
+		})
+	}
+}
+
+// Owners take turns, with clocks that disagree by decades and with the formula of versions that have no clock.
+func TestTokensIncreaseAcrossClocksAndVersions(t *testing.T) {
+	now := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+	owners := []func(stored int64) int64{func(stored int64) int64 { return max(stored+1, 5<<counterBits) }}
+	for _, skew := range []time.Duration{-7 * decade, -decade, 0, decade, 20 * decade} {
+		owners = append(owners, func(stored int64) int64 { return nextOwnerToken(stored, 5, now.Add(skew)) })
+	}
+	for i, first := range owners {
+		for j, second := range owners {
+			earlier := first(0)
+			later := second(memberbytes.ReadOwner(fmt.Sprint("m", memberbytes.OwnerNote, earlier)))
+			if earlier < 5<<counterBits || later <= earlier || later >= 1<<53 {
+				t.Errorf("owners %d and %d got the tokens %d and %d, want them to increase from the generation, below 2^53", i, j, earlier, later)
+			}
+		}
+	}
+}
+
+func TestAClaimExceedsALostToken(t *testing.T) {
+	for name, c := range map[string]struct {
+		skew     time.Duration // of the earlier owner's clock
+		reported bool          // by Start
+	}{
+		"the same clock":          {0, false},
+		"a clock that was behind": {-decade, false},
+		"a clock that was ahead":  {decade, true},
+	} {
+		withRig(t, name, func(t *testing.T, r *rig) {
+			lost := nextOwnerToken(0, 1000, time.Now().Add(c.skew))
+			time.Sleep(time.Millisecond)
+			r.part.moveTo(0)
+			token := r.claim(r.part)
+			if c.reported {
+				r.Exceed(t.Context(), r.part, lost)
+				token = r.claim(r.part)
+			}
+			if token <= lost {
+				t.Errorf("got the token %d, want more than %d", token, lost)
+			}
+		})
+	}
+}
+
+func TestExceedIgnoresLowAndUnstorableTokens(t *testing.T) {
+	for _, reported := range []int64{-1, 7, memberbytes.MaxToken, math.MaxInt64} {
+		withRig(t, fmt.Sprint(reported), func(t *testing.T, r *rig) {
+			r.part.moveTo(0)
+			first := r.claim(r.part)
+			r.Exceed(t.Context(), r.part, reported)
+			if second := r.claim(r.part); second != first+1 {
+				t.Errorf("got the token %d, want %d", second, first+1)
 			}
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/groupkit/groupkit/member/internal/blocked"
+	"github.com/groupkit/groupkit/member/internal/commit"
 	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/safecall"
 	"github.com/groupkit/groupkit/member/internal/shutdown"
@@ -194,6 +195,9 @@ func (r *Run) startTenure(p *partition, o *opening, t *tenure) error {
 			return err
 		})
 	})
+	if stale, ok := errors.AsType[*commit.StaleTokenError](err); ok {
+		r.cfg.Commits.Exceed(t.ctx, p, stale.Stored)
+	}
 	if err != nil {
 		return fmt.Errorf("the partition handler's Start failed: %w", err)
 	}
