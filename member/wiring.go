@@ -94,7 +94,8 @@ func (m *Member) wireMembership(bypasses *commit.BypassWatch) {
 			StoreToken: func(t *leadership.Term, owned func() (int32, []assign.TopicPartitions), blocked func()) func() {
 				return m.commits.StoreToken(t, owned, blocked) // a term needs Attach, which follows the committer
 			},
-			RetryDelay: cfg.retries().Delay,
+			CancelDrains: func(kept []assign.TopicPartitions, cause error) { m.consumer.CancelDrains(kept, cause) },
+			RetryDelay:   cfg.retries().Delay,
 		}
 		if cfg.WarmUp > 0 {
 			m.warmUps = warmup.New(warmup.Config{

@@ -19,8 +19,8 @@ const resetter = "groupctl"
 type commitLedger struct {
 	t *T
 
-	// allowed reports whether a host may rewind another host's commit. If nil, none may.
-	allowed func(who, other string) bool
+	// allowed reports whether a host may rewind another host's commit of a partition. If nil, none may.
+	allowed func(on, who, other string) bool
 
 	// onCommit, if set, is called for each offset that a member commits.
 	onCommit func(host, topic string, partition int32, offset int64)
@@ -120,7 +120,7 @@ func (l *commitLedger) commit(host, group, topic string, partition int32, offset
 	}
 	switch {
 	case offset >= p.committed || host == p.by || slices.Contains(p.seekers, host):
-	case l.allowed != nil && l.allowed(host, p.by):
+	case l.allowed != nil && l.allowed(partitionName(group, topic, partition), host, p.by):
 		l.excused++
 	default:
 		l.t.Errorf("%s committed offset %d of %s-%d, want at least %d, which %s committed", host, offset, topic, partition, p.committed, p.by)

@@ -12,8 +12,8 @@ type exclusive struct {
 	t    reporter
 	what string
 
-	// allowed returns how long a host may overlap with its successor. If nil, it may not.
-	allowed func(who, successor string) time.Duration
+	// allowed returns how long a host may overlap with its successor on a resource. If nil, it may not.
+	allowed func(on, who, successor string) time.Duration
 
 	mu        sync.Mutex
 	active    map[string][]*turn     // by resource
@@ -102,7 +102,7 @@ func (e *exclusive) excuse(on string, earlier, later *turn) bool {
 	if e.allowed == nil {
 		return false
 	}
-	over, allowed := time.Since(earlier.succeeded), e.allowed(earlier.who, later.who)
+	over, allowed := time.Since(earlier.succeeded), e.allowed(on, earlier.who, later.who)
 	if allowed == 0 || over > allowed {
 		return false
 	}

@@ -38,7 +38,7 @@ func TestExclusiveReportsOverlapsBeyondTheAllowance(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var got failures
-				e := exclusive{t: &got, what: "handling", allowed: func(_, _ string) time.Duration { return test.allowed }}
+				e := exclusive{t: &got, what: "handling", allowed: func(_, _, _ string) time.Duration { return test.allowed }}
 				var turns sync.WaitGroup
 				for _, s := range test.turns {
 					turns.Go(func() {

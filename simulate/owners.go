@@ -67,7 +67,7 @@ type ownerLedger struct {
 	t *T
 
 	// allowed reports whether a host's token may be lower than that of another host. If nil, none may.
-	allowed func(who, other string) bool
+	allowed func(on, who, other string) bool
 
 	mu       sync.Mutex
 	handlers []*checkedHandler
@@ -171,7 +171,7 @@ func (k *checkedHandler) Start(ctx context.Context, fence member.FencingToken) (
 		case k.host.killed(): // a real process would not get here
 		case k.Token > highest.Token:
 			l.highest[k.resource] = k.HandlerLife
-		case l.allowed != nil && k.Host != highest.Host && l.allowed(k.Host, highest.Host):
+		case l.allowed != nil && k.Host != highest.Host && l.allowed(k.resource, k.Host, highest.Host):
 			l.excused++
 		default:
 			return fmt.Sprintf("with the token %d, want one above the %d of %s", k.Token, highest.Token, highest.Host)

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/groupkit/groupkit/assign"
 )
 
@@ -21,6 +23,59 @@ type conversions struct {
 
 	mu      sync.Mutex
 	classic map[string]assignments // by host
+	synced  []leaderSync           // in the order of their responses
+}
+
+// A leaderSync is the SyncGroup request of a leader. One that failed may still have been stored.
+type leaderSync struct {
+	arrived   time.Time
+	succeeded bool
+	assigned  map[string]bool // by partitionName; a partition that is being revoked is assigned to no member
+}
+
+// observe records the assignments of classic leaders.
+func (v *conversions) observe(e exchange) {
+	if e.key() != kmsg.SyncGroup {
+		return
+	}
+	request, response, err := e.decode()
+	if err != nil {
+		v.c.t.Fatalf("%s: %v", e.host, err)
+	}
+	members := request.(*kmsg.SyncGroupRequest).GroupAssignment
+	if len(members) == 0 {
+		return
+	}
+	s := leaderSync{e.arrived, response.(*kmsg.SyncGroupResponse).ErrorCode == 0, map[string]bool{}}
+	for _, m := range members {
+		var assignment kmsg.ConsumerMemberAssignment
+		if err := assignment.ReadFrom(m.MemberAssignment); err != nil {
+			v.c.t.Fatalf("%s: %v", e.host, err)
+		}
+		for _, topic := range assignment.Topics {
+			for _, partition := range topic.Partitions {
+				s.assigned[partitionName("g", topic.Topic, partition)] = true
+			}
+		}
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.synced = append(v.synced, s)
+}
+
+// wasRevokingLocked reports whether a partition may have been in revocation at the last conversion. Any may, if no
+// leader has assigned since the conversion before: the group then has the target assignment of the broker.
+func (v *conversions) wasRevokingLocked(partition string, previous, last time.Time) bool {
+	for _, s := range slices.Backward(v.synced) {
+		switch {
+		case s.arrived.After(last):
+		case s.arrived.Before(previous) || !s.assigned[partition]:
+			return true
+		case s.succeeded:
+			return false
+		}
+	}
+	return true
 }
 
 // assignments holds when a classic member completed its first and its last assignment.
@@ -46,13 +101,16 @@ func (v *conversions) settled(host string) {
 }
 
 // overlap returns how long a member may still handle a partition after its successor started.
-func (v *conversions) overlap(who, successor string) time.Duration {
-	_, converted := v.c.conversions()
-	if time.Since(converted) >= 2*v.session {
-		return 0
-	}
+func (v *conversions) overlap(partition, who, successor string) time.Duration {
+	v.c.mu.Lock()
+	times := append(make([]time.Time, 2), v.c.converted[max(0, len(v.c.converted)-2):]...)
+	v.c.mu.Unlock()
+	previous, converted := times[len(times)-2], times[len(times)-1]
 	v.mu.Lock()
 	defer v.mu.Unlock()
+	if time.Since(converted) >= 2*v.session || !v.wasRevokingLocked(partition, previous, converted) {
+		return 0
+	}
 	before := func(at time.Time) bool { return !at.IsZero() && at.Before(converted) }
 	if before(v.classic[who].first) || before(v.classic[successor].last) {
 		return v.session + longestWork
@@ -61,6 +119,6 @@ func (v *conversions) overlap(who, successor string) time.Duration {
 }
 
 // rewind reports whether a member may commit below the offset of another: either may commit last.
-func (v *conversions) rewind(who, other string) bool {
-	return v.overlap(who, other) > 0 || v.overlap(other, who) > 0
+func (v *conversions) rewind(partition, who, other string) bool {
+	return v.overlap(partition, who, other) > 0 || v.overlap(partition, other, who) > 0
 }

@@ -81,6 +81,9 @@ func (w *randomRun) fetchOffsets() kadm.OffsetResponses {
 // observe records a coordinator's response.
 func (w *randomRun) observe(e exchange) {
 	w.health.observe(e)
+	if w.mixed {
+		w.conversions.observe(e)
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if *requests >= 0 && e.responded.Sub(w.t.began) >= *requests {

@@ -42,7 +42,7 @@ func (b *balancer) JoinGroupMetadata(topics []string, current map[string][]int32
 	owned := groupmeta.List(current)
 
 	g.mu.Lock()
-	g.conversion.joinedWith, g.sentTraits = owned, g.traits
+	g.conversion.joinedWith, g.conversion.joinedIn, g.sentTraits = owned, generation, g.traits
 	userData := g.traits
 	switch {
 	case b.protocol.Cooperative:
@@ -103,6 +103,7 @@ func (g *Group) joining(topics []string) {
 		g.trigger.restore(r)
 	}
 	g.trigger.cancel()
+	g.conversion.joins++
 	// After a missed SyncGroup, the group may have changed its protocol unnoticed.
 	g.membership.eager = g.membership.eager && g.membership.synced
 	g.membership.synced = false

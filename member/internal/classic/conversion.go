@@ -3,6 +3,7 @@ package classic
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
+	"github.com/groupkit/groupkit/member/internal/lease"
 	"github.com/groupkit/groupkit/member/internal/request"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
@@ -25,6 +27,8 @@ import (
 
 // ErrLeaderless is member.ErrLeaderless.
 var ErrLeaderless = errors.New("the group has no leader: a KIP-848 member joined, so the broker assigns partitions")
+
+var errConverted = fmt.Errorf("%w: the group changed its protocol while the partition was being revoked", lease.ErrLost)
 
 const (
 	// maxProbeWait bounds how long a request of ours delays kgo's group goroutine.
@@ -41,6 +45,8 @@ type conversion struct {
 	unled        bool                     // the group was server-side, and no kgo client has led or triggered a rebalance since
 	otherClients bool                     // it has had a member since then that is not a member.Member
 	joinedWith   []assign.TopicPartitions // the partitions owned at the last JoinGroup
+	joinedIn     int32                    // the generation before that JoinGroup
+	joins        int                      // counts JoinGroup requests, each of which ends a revocation
 	drops        int                      // see maxDrops
 }
 
@@ -52,6 +58,37 @@ func (g *Group) noteConversionLocked(s syncResult) {
 	}
 	g.conversion.drops++
 	g.triggerLocked(g.settings.Heartbeat, "the assignment may be left over from server-side assignment")
+}
+
+// watchRevocationLocked probes the group's type once per heartbeat interval while the member revokes the
+// partitions that s takes from it, and reports them as lost if the type changes.
+//
+// A conversion in either direction keeps what members are assigned, not what they own
+// (ConsumerGroup.fromClassicGroup, ClassicGroup.fromConsumerGroup). The next owner then does not wait.
+func (g *Group) watchRevocationLocked(s syncResult, owned []assign.TopicPartitions) {
+	had, join, settings := g.conversion.joinedWith, g.conversion.joins, g.settings
+	if g.cfg.Owner == nil || g.client == nil || g.ctx.Err() != nil || !s.protocol.Cooperative || groupmeta.Subset(had, owned) {
+		return
+	}
+	// The first probe after a conversion is still to come. But only a broker revokes without a new generation.
+	_, generation := g.client.GroupMetadata()
+	byBroker := s.Foreign && (generation == g.conversion.joinedIn || g.events.ServerSide())
+	revoking := func() bool {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		return g.conversion.joins == join
+	}
+	g.background.Go(func() {
+		for xsync.Sleep(g.ctx, settings.Heartbeat) && revoking() {
+			ctx, cancel := context.WithTimeout(g.ctx, settings.Session/3)
+			_, serverSide, err := request.ProbeGroup(ctx, g.channel.Coordinator(channel.General))
+			cancel()
+			if err == nil && serverSide != byBroker && revoking() {
+				g.cfg.Owner.CancelDrains(owned, errConverted)
+				return
+			}
+		}
+	})
 }
 
 // probeConversion probes the group's type in the background, and closes the channel after the first result.

@@ -26,6 +26,7 @@ func (g *Group) synced(s syncResult) {
 	g.leading = nil
 	g.membership.owned, g.membership.synced, g.membership.eager = owned, true, !s.protocol.Cooperative
 	g.noteConversionLocked(s)
+	g.watchRevocationLocked(s, owned)
 	g.expectAttachLocked()
 	g.joinedLocked()
 	g.scheduleLeaderCheckLocked(s, r != nil)

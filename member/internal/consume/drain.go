@@ -4,10 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"time"
 
+	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/groupmeta"
+	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // A partition closes when it is revoked or the member shuts down gracefully. Calls in flight are
@@ -63,6 +67,22 @@ func (co *Consumer) drain(parts []*partition, cause error) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// CancelDrains cancels the handlers of the partitions that are being revoked and are not in kept. Revoke then
+// releases them without a commit, which could rewind their new owner's.
+func (co *Consumer) CancelDrains(kept []assign.TopicPartitions, cause error) {
+	canceled := 0
+	for _, p := range co.list() {
+		if xsync.Closed(p.over) && !groupmeta.Contains(kept, p.id.Topic, p.id.Partition) {
+			p.setPhase(released, cause)
+			canceled++
+		}
+	}
+	if canceled > 0 {
+		co.cfg.Commits.Cancel()
+		co.cfg.Events.Warn("canceled the drain of revoked partitions", slog.Int("partitions", canceled), slog.Any("err", cause))
+	}
 }
 
 // abandon reports the calls in flight, and frees their slots.

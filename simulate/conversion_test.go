@@ -1,0 +1,69 @@
+package simulate
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/member"
+)
+
+// A classic member's Close takes longer than its session. Kafka does not wait for it if the group is converted
+// meanwhile, so the member cancels it. Revocations before and after a conversion are not canceled.
+func TestAConversionCancelsADrain(t *testing.T) {
+	const heartbeat = time.Second
+	classic := func(opts ...kgo.Opt) member.Config {
+		return member.Config{Client: append(opts, kgo.SessionTimeout(6*time.Second), kgo.HeartbeatInterval(heartbeat))}
+	}
+	kip848 := func(opts ...kgo.Opt) member.Config {
+		return member.Config{GroupProtocol: member.ConsumerProtocol, Client: opts}
+	}
+	for name, test := range map[string]struct {
+		second   member.Config  // starts the revocation
+		third    *member.Config // joins during it
+		replaces bool           // the third replaces the second
+		want     error
+	}{
+		"to KIP-848":           {second: classic(), third: new(kip848()), want: member.ErrLost},
+		"back to classic":      {second: kip848(kgo.InstanceID("i")), third: new(classic(kgo.InstanceID("i"))), replaces: true, want: member.ErrLost},
+		"no conversion":        {second: classic(), want: member.ErrRevoked},
+		"after the conversion": {second: kip848(), want: member.ErrRevoked},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, Setup{Topics: map[string]int32{"t": 6}}, func(t *T, c *Cluster) {
+				if test.third != nil {
+					c.handling.allowed = func(string, string, string) time.Duration { return heartbeat }
+				}
+				closing, ended := make(chan struct{}, 6), make(chan error, 6)
+				c.Host("a").JoinPartitions(classic(), Stateful{Close: func(ctx context.Context, cause error) error {
+					closing <- struct{}{}
+					if Work(14*time.Second)(ctx, nil) != nil {
+						cause = context.Cause(ctx)
+					}
+					ended <- cause
+					return nil
+				}})
+				time.Sleep(10 * time.Second)
+				second := c.Host("b").JoinPartitions(test.second, Stateful{})
+				<-closing
+				time.Sleep(3 * heartbeat / 2)
+				if test.replaces {
+					shut(t, second)
+				}
+				if test.third != nil {
+					c.Host("c").JoinPartitions(*test.third, Stateful{})
+				}
+				if cause := <-ended; !errors.Is(cause, test.want) {
+					t.Errorf("Close ended with the cause %v, want %v", cause, test.want)
+				}
+				time.Sleep(time.Minute)
+				if open := c.owners.unclosed(); len(open) != 6 {
+					t.Errorf("got the open handlers %+v, want 6", open)
+				}
+			})
+		})
+	}
+}
