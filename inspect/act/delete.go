@@ -232,6 +232,9 @@ func (a *Actor) previewDeletion(ctx context.Context, group string, partitions []
 	case assignsManually(d.group, committed):
 		warn(CodeKeepsState, "no member has ever joined the group %q, so its client may assign partitions manually, as Flink does: a running client cannot be detected, and would commit these offsets again; stop it first", group)
 	}
+	if len(kept) == 0 { // the coordinator deletes an empty group without offsets
+		d.answer.Warnings = append(d.answer.Warnings, tokensRestart(group, 0, highestFence(committed))...)
+	}
 	return d, kept, nil
 }
 

@@ -110,7 +110,7 @@ type Commit struct {
 // The warning [CodeKeepsState] means that the group appears to use Kafka Streams or Flink, whose
 // state a reset does not rewind. [CodeRewindsCopies] means that the reset also rewinds the group's
 // retry or replay topics. [CodeFutureTime], [CodeTimestampAsOffset] and [CodeSkipsNoRecord] name
-// likely mistakes in the position.
+// likely mistakes in the position. With [ToGroup], see also [CodeTokensRestart].
 //
 // It requires DESCRIBE on the group and the topics.
 func (a *Actor) PlanReset(ctx context.Context, group string, position Position, partitions ...predict.TopicPartition) (inspect.Answer[*Reset], error) {
@@ -121,7 +121,7 @@ func (a *Actor) PlanReset(ctx context.Context, group string, position Position, 
 	}
 	switch {
 	case position.from != nil:
-		offsets, problems := a.offsetsFrom(ctx, position.from, partitions)
+		offsets, fence, problems := a.offsetsFrom(ctx, position.from, partitions)
 		answer.Errors = append(answer.Errors, problems...)
 		answer.Warnings = append(answer.Warnings, position.from.warnings...)
 		if len(offsets) == 0 {
@@ -133,6 +133,7 @@ func (a *Actor) PlanReset(ctx context.Context, group string, position Position, 
 		if len(partitions) == 0 && position.from.group != "" {
 			answer.Warnings = append(answer.Warnings, unchangedWarning(group, position.from.group, committed, offsets)...)
 		}
+		answer.Warnings = append(answer.Warnings, tokensRestart(group, highestFence(committed), fence)...)
 		position.from = &offsetsFrom{offsets: offsets}
 		partitions = slices.Collect(maps.Keys(offsets))
 	case len(partitions) == 0:

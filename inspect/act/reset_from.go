@@ -31,29 +31,29 @@ type offsetsFrom struct {
 }
 
 // offsetsFrom returns the source offsets of the requested partitions, or of all
-// if none is requested. The problems explain any missing offsets.
-func (a *Actor) offsetsFrom(ctx context.Context, from *offsetsFrom, requested []predict.TopicPartition) (map[predict.TopicPartition]int64, []inspect.Problem) {
+// if none is requested, and the source's highest leader token. The problems explain any missing offsets.
+func (a *Actor) offsetsFrom(ctx context.Context, from *offsetsFrom, requested []predict.TopicPartition) (_ map[predict.TopicPartition]int64, fence int64, _ []inspect.Problem) {
 	offsets, whose := from.offsets, "there are no given offsets"
 	if from.group != "" {
 		whose = fmt.Sprintf("the group %q has no committed offsets", from.group)
 		answer, found, _ := a.describe(ctx, from.group) // the error is also in Errors
 		if found == nil {
-			return nil, answer.Errors
+			return nil, 0, answer.Errors
 		}
 		committed, err := a.offsetsOf(ctx, *found)
 		if err != nil {
-			return nil, []inspect.Problem{fetchFailed(err, from.group, fmt.Sprintf("read the offsets of the group %q", from.group))}
+			return nil, 0, []inspect.Problem{fetchFailed(err, from.group, fmt.Sprintf("read the offsets of the group %q", from.group))}
 		}
-		offsets = map[predict.TopicPartition]int64{}
+		offsets, fence = map[predict.TopicPartition]int64{}, highestFence(committed)
 		for at, commit := range committed {
 			offsets[at] = commit.Offset
 		}
 	}
 	if len(offsets) == 0 {
-		return nil, []inspect.Problem{{Code: CodeNotCommitted, Target: from.group, Message: whose + "; check the source of the offsets"}}
+		return nil, 0, []inspect.Problem{{Code: CodeNotCommitted, Target: from.group, Message: whose + "; check the source of the offsets"}}
 	}
 	if len(requested) == 0 {
-		return offsets, nil
+		return offsets, fence, nil
 	}
 	picked, problems := map[predict.TopicPartition]int64{}, []inspect.Problem(nil)
 	for _, wanted := range requested {
@@ -71,7 +71,7 @@ func (a *Actor) offsetsFrom(ctx context.Context, from *offsetsFrom, requested []
 			problems = append(problems, inspect.Problem{Code: CodeNotCommitted, Target: nameOf(wanted), Message: fmt.Sprintf("%s in %s; name only partitions that have a source offset", whose, nameOf(wanted))})
 		}
 	}
-	return picked, problems
+	return picked, fence, problems
 }
 
 // unchangedWarning reports partitions for which the source group has no offset.
