@@ -101,10 +101,14 @@
 //   - no call exceeds MaxBatch or begins while its partition is paused, and the first call after Seek
 //     begins at the new offset.
 //
-// The checks are relaxed for two session timeouts after the coordinator converts a classic group to KIP-848. A
-// classic member from before the conversion may then overlap with another member, for at most a session timeout
-// plus one handler call. Commits may go backward ("rewinds"), and fencing tokens may fail to increase. The output
-// counts these violations as "excused", with one overlap per handler call. EVENTS=1 logs each overlap.
+// The checks are relaxed for two session timeouts after the coordinator converts a classic group to KIP-848, for the
+// partitions that were being revoked then. If no leader has assigned partitions since the previous conversion, that
+// can be any. A classic member from before the conversion may overlap with another member, for at most a session
+// timeout plus one handler call. Commits may go backward ("rewinds"), and fencing tokens may fail to increase. The
+// output counts these violations as "excused", with one overlap per handler call. EVENTS=1 logs each overlap.
+//
+// With "delete" in FAULTS all members are stopped occasionally, the group is deleted, and its offsets are restored
+// without their metadata. The fencing tokens of leaders then restart; those of partition owners must not.
 //
 // With "reset" in FAULTS the offsets of groups with Run are reset occasionally while they run. Each
 // record from the new offset on has to be handled again before it is committed. Such runs have no failing records,

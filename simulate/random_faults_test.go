@@ -5,13 +5,18 @@ package simulate
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kversion"
 )
 
 // defaultFaults is FAULTS if it is not set. The top of walks.sh describes each name.
 const defaultFaults = "cut,early,late,load,lost,reject,move,slow,mixed,freeze,grow,reconfigure,followers,crashloop," +
-	"latency,bandwidth,busy,overload,drop,rst"
+	"delete,latency,bandwidth,busy,overload,drop,rst"
 
 // hostFaults hit the network of one process for d.
 var hostFaults = map[string]func(h *Host, d time.Duration){
@@ -69,6 +74,10 @@ func selectFaults(names string, seed uint64, load workload) (selection, error) {
 			s.episodes = append(s.episodes, (*randomRun).freezeCoordinator)
 		case "grow":
 			s.episodes = append(s.episodes, (*randomRun).growTopic)
+		case "delete":
+			if load.partitions {
+				s.episodes = append(s.episodes, (*randomRun).deleteGroup)
+			}
 		case "followers":
 			s.episodes = append(s.episodes, (*randomRun).disturbFollowers)
 		case "crashloop":
@@ -167,4 +176,45 @@ func (w *randomRun) resetOffsets() {
 		response, err := h.resetLive(ctx, to)
 		w.t.Logf("%s is done: %v, %v", h.Name, err, response.Errors)
 	})
+}
+
+// deleteGroup restarts all processes in a new group of the same name. Only the offsets are copied, as when an
+// operator renames a group, so Kafka forgets all fencing tokens.
+func (w *randomRun) deleteGroup() {
+	w.calm = true
+	defer func() { w.calm = false }()
+	w.checkLiveness()
+	w.thawBroker() // the operator's client is not under test
+	stopped := slices.Clone(w.processes)
+	for _, p := range stopped {
+		w.terminate(p)
+	}
+	if plain := w.plainClient; plain != nil { // a later step starts another
+		w.plainClient = nil
+		plain.client.Close()
+	}
+	w.leaving.Wait()
+	time.Sleep(w.rebalance + w.session)
+	w.removeDead()
+
+	var offsets kadm.Offsets
+	w.fetchOffsets().Each(func(o kadm.OffsetResponse) { offsets.AddOffset(o.Topic, o.Partition, o.At, -1) })
+	client := w.c.Host("administrator").Client(kgo.MaxVersions(kversion.V4_0_0())) // responses have topic names
+	defer client.Close()
+	admin := kadm.NewClient(client)
+	if _, err := admin.DeleteGroup(w.t.Context(), "g"); err != nil {
+		w.t.Fatalf("cannot delete the group after all processes have ended: %v", err)
+	}
+	if err := admin.CommitAllOffsets(w.t.Context(), "g", offsets); err != nil {
+		w.t.Fatalf("cannot restore the offsets: %v", err)
+	}
+	w.t.Logf("the group was deleted")
+	w.deleted++
+	w.c.mu.Lock()
+	delete(w.c.fences, "g") // as member.FencingToken documents for leaders
+	w.c.mu.Unlock()
+	for _, p := range stopped {
+		w.start(p.processConfig)
+	}
+	w.checkLiveness()
 }

@@ -78,6 +78,7 @@ type randomRun struct {
 	thaw        func()                   // thaws the frozen broker; nil if there is none
 	grown       time.Time                // when a topic last grew
 	removed     int                      // members removed by removeDead
+	deleted     int                      // how often the group was deleted
 	checks      int                      // number of liveness checks
 	slowest     time.Duration            // the slowest recovery in these checks
 	paused      int                      // calls of Pause
@@ -194,6 +195,9 @@ func (w *randomRun) report(took time.Duration) {
 	}
 	if w.resets {
 		parts = append(parts, fmt.Sprintf("%d resets that moved %d offsets", w.reset, w.c.ledger.resets))
+	}
+	if w.deleted > 0 {
+		parts = append(parts, fmt.Sprintf("%d deletions of the group", w.deleted))
 	}
 	if w.removed > 0 {
 		parts = append(parts, fmt.Sprintf("%d dead members removed", w.removed))

@@ -18,6 +18,7 @@
 #              reconfigure       static, and a restart may change the topics or, with an odd seed, the traits
 #              followers         for a while, faults hit only processes other than the leader
 #              crashloop         one of those is killed and restarted repeatedly; elections have observers
+#              delete            in runs with RunPartitions, the group is deleted between two deployments
 #              mixed             with an even seed, some members use KIP-848
 #              reset             the group's offsets are changed while it runs
 #            and, unless the seed is a multiple of 3, the grey faults:
