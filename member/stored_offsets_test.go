@@ -153,7 +153,7 @@ func TestCommitsForADeletedTopicAreDiscarded(t *testing.T) {
 			m := k.Start(cfg, handle)
 			time.Sleep(5 * time.Second)
 			k.Produce("t", strings.Fields(strings.Repeat(strings.Repeat("x", 50<<10)+" ", 40))...)
-			time.Sleep(2 * time.Second)
+			time.Sleep(2500 * time.Millisecond) // between two commits, so that none finds the topic missing
 			recreateWith(t, k, strings.Fields(strings.Repeat("new ", 50))...)
 			time.Sleep(6 * time.Second)
 			if got := k.Committed("g", "t")[0]; got <= 0 || fresh.Load() > 0 {
