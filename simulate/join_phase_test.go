@@ -32,6 +32,7 @@ type joinPhases struct {
 type joinPhase struct {
 	generation  int32
 	first, last time.Time
+	joined      bool      // the host's JoinGroup arrived promptly; a repeated one may follow
 	syncing     time.Time // when the host's SyncGroup arrived, if this join phase interrupted it
 }
 
@@ -55,6 +56,7 @@ func (j *joinPhases) observe(e exchange) {
 			phase = joinPhase{generation: request.Generation, first: e.arrived}
 		}
 		phase.last = e.arrived
+		phase.joined = phase.joined || j.c.lastJoin(e.host).Sub(phase.first).Abs() <= j.session/2
 		j.phases[e.host] = phase
 	}
 }
@@ -78,8 +80,7 @@ func (j *joinPhases) exhausted(host string) (began time.Time, ok bool) {
 	// A member that never got its assignment has been rebalancing since its SyncGroup.
 	began = cmp.Or(phase.syncing, phase.first)
 	lasted := time.Since(began) >= lease-5*j.interval/2 && time.Since(phase.last) <= 2*j.interval
-	joined := j.c.lastJoin(host).Sub(phase.first).Abs() <= j.session/2
-	return began, lasted && joined
+	return began, lasted && phase.joined
 }
 
 // The leader gets the same responses whether the coordinator has its JoinGroup and waits for other members,

@@ -116,8 +116,18 @@ func (l *leaderHealth) observe(e exchange) {
 
 // healthy reports whether a process is healthy and reachable; l.mu is held.
 func (l *leaderHealth) healthy(p *runProcess) bool {
-	return !p.stopping.Load() && !p.host.killed() && l.slow == 0 &&
-		time.Since(l.cluster) >= l.quiet && time.Since(l.hosts[p.host]) >= l.quiet
+	return !p.stopping.Load() && l.sparedLocked(p)
+}
+
+// spared reports whether no recent fault has hit a process or the cluster.
+func (l *leaderHealth) spared(p *runProcess) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.sparedLocked(p)
+}
+
+func (l *leaderHealth) sparedLocked(p *runProcess) bool {
+	return !p.host.killed() && l.slow == 0 && time.Since(l.cluster) >= l.quiet && time.Since(l.hosts[p.host]) >= l.quiet
 }
 
 // count counts a fault of a host if the check applies to it.
