@@ -46,7 +46,7 @@ func options(client *kgo.Client) []kgo.Opt {
 	for _, mechanism := range mechanisms {
 		opts = append(opts, kgo.SASL(borrowed{mechanism}))
 	}
-	return append(opts, kgo.DisableClientMetrics())
+	return append(opts, kgo.DisableClientMetrics(), kgo.FetchMaxBytes(1<<10)) // the default may exceed kgo.BrokerMaxReadBytes
 }
 
 // borrowed hides a mechanism's Close method, which kgo would call while the user's client still needs it.
