@@ -67,6 +67,8 @@ type Member struct {
 // JoinGroup requests to a broker over one connection, so they block each other.
 // A commit through this client, such as CommitUncommittedOffsets, can include
 // unhandled records; the member reports [ErrCommitBypassed] in [Health.Err].
+// The client's CommittedOffsets and UncommittedOffsets do not know of the
+// member's commits; use [Member.Partitions].
 //
 // A handler can produce without waiting for the result, because the member
 // commits the handler's input only after the brokers have acknowledged its

@@ -278,24 +278,27 @@ func (m *Member) shutDown(awaitRun func()) {
 	}
 	m.stopBackground()
 	m.background.Wait()
-	m.leave()
+	joining := m.leave()
 	m.events.Close(ErrClosed)
 
 	timeout := m.budget.ForFlush()
 	defer m.cancelClient()
 	defer time.AfterFunc(timeout, m.cancelClient).Stop()
-	m.flush(timeout)
+	if m.flush(timeout); joining {
+		m.cancelClient() // or Close would wait for the JoinGroup response
+	}
 	m.client.Close()
 }
 
-// leave leaves the group, once.
-func (m *Member) leave() {
+// leave leaves the group, once. It reports whether kgo is left waiting for a rebalance.
+func (m *Member) leave() (joining bool) {
 	m.leaveOnce.Do(func() {
 		m.mu.Lock()
 		releaseInstance := m.releaseInstance
 		m.mu.Unlock()
-		m.session.Leave(m.budget.ForLeave(), releaseInstance, m.revokeAll)
+		joining = m.session.Leave(m.budget.ForLeave(), releaseInstance, m.revokeAll)
 	})
+	return joining
 }
 
 // flush writes the produced records that are still buffered.

@@ -82,32 +82,39 @@ func TestAMemberHasStoppedAfter25SecondsWhateverBrokersDo(t *testing.T) {
 
 // One member has crashed and another joins, so the rebalance waits for a session of 45 s.
 func TestAShutdownCommitsAndLeavesWhileARebalanceWaits(t *testing.T) {
-	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
-		kafka.CreateTopic("t", 2)
-		cfg := member.Config{Group: "g", Topics: []string{"t"}, CommitInterval: time.Minute}
-		m, crashing := kafka.Start(cfg, ignore), cfg
-		link := greynet.Over(kgox.ValueOf[kgox.DialFunc](kgox.Find(kafka.Client(), "Dialer"), kgo.Dialer))
-		crashing.Client = []kgo.Opt{kgo.Dialer(link.Dial)}
-		defer func(m *membertest.Member) { _ = m.Stop() }(kafka.Start(crashing, ignore))
-		time.Sleep(10 * time.Second)
-		link.Close()
-		kafka.Start(cfg, ignore)
-		for range 10 {
-			kafka.ProduceRecords(&kgo.Record{Topic: "t"}, &kgo.Record{Topic: "t", Partition: 1})
-			time.Sleep(time.Second)
-		}
-		began, owned := time.Now(), m.Partitions()
-		if err := m.Stop(); err != nil || time.Since(began) > 2*time.Second {
-			t.Errorf("RunUntil returned %v after %s, want nil within 2s", err, time.Since(began))
-		}
-		if got := kafka.Committed("g", "t")[owned[0].Partition]; got != 10 || owned[0].Committed == 10 {
-			t.Errorf("committed %d, and %d before the shutdown; want 10, and less", got, owned[0].Committed)
-		}
-		lost := slices.ContainsFunc(m.Events(), func(e member.Event) bool { return e.Kind == member.EventLost })
-		if members := len(kafka.Fake().GroupInfo("g").Members); members != 2 || lost {
-			t.Errorf("got %d members, and a Lost event: %t; want 2 and false", members, lost)
-		}
-	})
+	for stays, opts := range [][]kgo.Opt{nil, {kgo.InstanceID("static")}} {
+		membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+			kafka.CreateTopic("t", 2)
+			cfg := member.Config{Group: "g", Topics: []string{"t"}, CommitInterval: time.Minute, Client: opts}
+			m := kafka.Start(cfg, ignore)
+			link := greynet.Over(kgox.ValueOf[kgox.DialFunc](kgox.Find(kafka.Client(), "Dialer"), kgo.Dialer))
+			cfg.Client = append(kafka.Client(), kgo.Dialer(link.Dial))
+			crashing, err := member.New(cfg)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer crashing.Close(t.Context())
+			time.Sleep(10 * time.Second)
+			link.Close()
+			cfg.Client = nil
+			kafka.Start(cfg, ignore)
+			for range 10 {
+				kafka.ProduceRecords(&kgo.Record{Topic: "t"}, &kgo.Record{Topic: "t", Partition: 1})
+				time.Sleep(time.Second)
+			}
+			began, owned, state := time.Now(), m.Partitions(), kafka.Fake().GroupInfo("g").State
+			if err := m.Stop(); err != nil || time.Since(began) > 2*time.Second || state != "PreparingRebalance" {
+				t.Errorf("in state %s, RunUntil returned %v after %s; want PreparingRebalance, and nil within 2s", state, err, time.Since(began))
+			}
+			if got := kafka.Committed("g", "t")[owned[0].Partition]; got != 10 || owned[0].Committed == 10 {
+				t.Errorf("committed %d, and %d before the shutdown; want 10, and less", got, owned[0].Committed)
+			}
+			lost := slices.ContainsFunc(m.Events(), func(e member.Event) bool { return e.Kind == member.EventLost })
+			if members := len(kafka.Fake().GroupInfo("g").Members); members != 2+stays || lost {
+				t.Errorf("got %d members, and a Lost event: %t; want %d and false", members, lost, 2+stays)
+			}
+		})
+	}
 }
 
 // A handler that ignores its context does not prolong the shutdown either.

@@ -19,7 +19,7 @@ func TestKgoSetsARequestsVersionBetweenTheHandshakeAndTheWrite(t *testing.T) {
 		link := cluster.NewLink(t)
 		seed := cluster.NewClient(t, kgo.Dialer(link.Dial)).SeedBrokers()[0]
 		for range 2 {
-			if err := kgox.Connect(t.Context(), seed); err != nil {
+			if err := kgox.Connect(t.Context(), seed, kmsg.Metadata); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -27,7 +27,7 @@ func TestKgoSetsARequestsVersionBetweenTheHandshakeAndTheWrite(t *testing.T) {
 			t.Errorf("got %v, want one dial and only its handshake", c)
 		}
 		link.Close()
-		if err := kgox.Connect(t.Context(), cluster.NewClient(t, kgo.Dialer(link.Dial)).SeedBrokers()[0]); err == nil {
+		if err := kgox.Connect(t.Context(), cluster.NewClient(t, kgo.Dialer(link.Dial)).SeedBrokers()[0], kmsg.Metadata); err == nil {
 			t.Error("got no error without a network, want that of the dial")
 		}
 	})

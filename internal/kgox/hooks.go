@@ -64,8 +64,16 @@ func unwrapping(hook kgo.Hook) []kgo.Hook {
 		adapt(hook, func(h kgo.HookGroupManageError) kgo.Hook { return struct{ kgo.HookGroupManageError }{h} }),
 		adapt(hook, func(h kgo.HookProduceBatchWritten) kgo.Hook { return struct{ kgo.HookProduceBatchWritten }{h} }),
 		adapt(hook, func(h kgo.HookProduceRecordBuffered) kgo.Hook { return struct{ kgo.HookProduceRecordBuffered }{h} }),
-		adapt(hook, func(h kgo.HookProduceRecordPartitioned) kgo.Hook { return struct{ kgo.HookProduceRecordPartitioned }{h} }),
-		adapt(hook, func(h kgo.HookProduceRecordUnbuffered) kgo.Hook { return struct{ kgo.HookProduceRecordUnbuffered }{h} }),
+		adapt(hook, func(h kgo.HookProduceRecordPartitioned) kgo.Hook {
+			return struct {
+				kgo.HookProduceRecordPartitioned
+			}{h}
+		}),
+		adapt(hook, func(h kgo.HookProduceRecordUnbuffered) kgo.Hook {
+			return struct {
+				kgo.HookProduceRecordUnbuffered
+			}{h}
+		}),
 		adapt(hook, func(h kgo.HookFetchBatchRead) kgo.Hook { return struct{ kgo.HookFetchBatchRead }{h} }),
 		adapt(hook, func(h kgo.HookFetchRecordBuffered) kgo.Hook { return struct{ kgo.HookFetchRecordBuffered }{h} }),
 		adapt(hook, func(h kgo.HookFetchRecordUnbuffered) kgo.Hook { return struct{ kgo.HookFetchRecordUnbuffered }{h} }),

@@ -12,10 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// DefaultSessionTimeout and DefaultRebalanceTimeout are kgo's defaults.
+// These are kgo's defaults.
 const (
 	DefaultSessionTimeout   = 45 * time.Second
 	DefaultRebalanceTimeout = time.Minute
+	DefaultRetryTimeout     = 30 * time.Second // of other than group requests
 )
 
 // Settings are the group options of a client.

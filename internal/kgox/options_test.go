@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
@@ -95,17 +96,21 @@ func options() map[string]option {
 		"RebalanceTimeout":          is(kgo.RebalanceTimeout(d), "time.Duration", d),
 		"SeedBrokers":               is(kgo.SeedBrokers("127.0.0.1:1"), "[]string", []string{"127.0.0.1:1"}),
 		"ServerSideBalancer":        is(kgo.ServerSideBalancer(), "bool", true, group),
-		"RequestRetries":            is(kgo.RequestRetries(7), "int64", int64(7)),
-		"RequestTimeoutOverhead":    is(kgo.RequestTimeoutOverhead(d), "time.Duration", d),
-		"RetryBackoffFn":            satisfies(kgo.RetryBackoffFn(func(int) time.Duration { return d }), "func(int) time.Duration", func(f func(int) time.Duration) bool { return f(1) == d }),
-		"RetryTimeoutFn":            satisfies(kgo.RetryTimeoutFn(func(int16) time.Duration { return d }), "func(int16) time.Duration", func(f func(int16) time.Duration) bool { return f(1) == d }),
-		"SessionTimeout":            is(kgo.SessionTimeout(d), "time.Duration", d),
-		"ShareGroup":                is(kgo.ShareGroup("s"), "string", "s"),
-		"TransactionalID":           is(kgo.TransactionalID("t"), "string", "t"),
-		"WithCompressor":            is[kgo.Compressor](kgo.WithCompressor(marker{}), "kgo.Compressor", marker{}),
-		"WithContext":               is(kgo.WithContext(ctx), "context.Context", ctx),
-		"WithDecompressor":          is[kgo.Decompressor](kgo.WithDecompressor(marker{}), "kgo.Decompressor", marker{}),
-		"WithHooks":                 is(kgo.WithHooks(marker{}), "[]kgo.Hook", []kgo.Hook{marker{}}),
+		"OnOffsetsFetched": satisfies(kgo.OnOffsetsFetched(func(context.Context, *kgo.Client, *kmsg.OffsetFetchResponse) error { return errMarker }), "consume.FetchedFunc",
+			func(f func(context.Context, *kgo.Client, *kmsg.OffsetFetchResponse) error) bool {
+				return f(ctx, nil, nil) == errMarker
+			}),
+		"RequestRetries":         is(kgo.RequestRetries(7), "int64", int64(7)),
+		"RequestTimeoutOverhead": is(kgo.RequestTimeoutOverhead(d), "time.Duration", d),
+		"RetryBackoffFn":         satisfies(kgo.RetryBackoffFn(func(int) time.Duration { return d }), "func(int) time.Duration", func(f func(int) time.Duration) bool { return f(1) == d }),
+		"RetryTimeoutFn":         satisfies(kgo.RetryTimeoutFn(func(int16) time.Duration { return d }), "func(int16) time.Duration", func(f func(int16) time.Duration) bool { return f(1) == d }),
+		"SessionTimeout":         is(kgo.SessionTimeout(d), "time.Duration", d),
+		"ShareGroup":             is(kgo.ShareGroup("s"), "string", "s"),
+		"TransactionalID":        is(kgo.TransactionalID("t"), "string", "t"),
+		"WithCompressor":         is[kgo.Compressor](kgo.WithCompressor(marker{}), "kgo.Compressor", marker{}),
+		"WithContext":            is(kgo.WithContext(ctx), "context.Context", ctx),
+		"WithDecompressor":       is[kgo.Decompressor](kgo.WithDecompressor(marker{}), "kgo.Decompressor", marker{}),
+		"WithHooks":              is(kgo.WithHooks(marker{}), "[]kgo.Hook", []kgo.Hook{marker{}}),
 		"Balancers": satisfies(kgo.Balancers(kgo.RangeBalancer()), "[]kgo.GroupBalancer",
 			func(b []kgo.GroupBalancer) bool { return len(b) == 1 && b[0].ProtocolName() == "range" }),
 		"ProducerBatchMaxBytesFn": satisfies(kgo.ProducerBatchMaxBytes(7000), "func(string) int32",

@@ -98,12 +98,12 @@ func ClusterID(client *kgo.Client) string {
 	return ""
 }
 
-// Connect opens the connection that broker's ordinary requests use, unless it is open. It sends
+// Connect opens the connection that broker uses for requests with the key, unless it is open. It sends
 // nothing but the handshake.
-func Connect(ctx context.Context, broker *kgo.Broker) error {
+func Connect(ctx context.Context, broker *kgo.Broker, key kmsg.Key) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	req := &unsendable{Request: kmsg.NewPtrMetadataRequest(), cancel: cancel}
+	req := &unsendable{Request: key.Request(), cancel: cancel}
 	if _, err := broker.Request(ctx, req); !req.connected.Load() {
 		return err
 	}

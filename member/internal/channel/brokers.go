@@ -3,7 +3,6 @@ package channel
 import (
 	"context"
 	"math"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -13,7 +12,7 @@ import (
 	"github.com/groupkit/groupkit/internal/kgox"
 )
 
-// maxCandidates is how many known brokers, and how many seeds, a request for any broker tries.
+// maxCandidates is how many known brokers, and how many seeds, the requests for any broker use.
 const maxCandidates = 3
 
 // Request sends req to any broker, and implements kmsg.Requestor. It tries the brokers in rotation, and then
@@ -31,22 +30,33 @@ func (c *Channel) first(ctx context.Context, brokers []Broker, req kmsg.Request)
 		err  error
 	}
 	results := make(chan result, len(brokers))
+	c.mu.Lock()
+	patience := min(max(c.period/4, 2*c.latency), c.settings.Session/3) // the whole network may be slow
+	c.mu.Unlock()
 	for pending := 0; len(brokers) > 0 || pending > 0; {
 		var next <-chan time.Time
 		if len(brokers) > 0 {
 			b, req := brokers[0], own(req) // the caller may reuse req while this attempt is running
-			if !c.spawn(func() { resp, err := c.Send(ctx, General, b, req); results <- result{resp, err} }) {
+			if !c.spawn(func() { resp, err := c.Send(ctx, Cluster, b, req); results <- result{resp, err} }) {
 				return nil, kgo.ErrClientClosed
 			}
-			brokers, pending, next = brokers[1:], pending+1, time.After(c.period/4)
+			brokers, pending, next = brokers[1:], pending+1, time.After(patience)
 		}
 		select {
 		case r := <-results:
 			if pending, err = pending-1, r.err; err == nil {
+				c.mu.Lock()
+				defer c.mu.Unlock()
+				c.latency = time.Since(r.resp.Sent)
 				return r.resp.Response, nil
 			}
 		case <-next:
 		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if ctx.Err() == nil {
+		c.offset += maxCandidates
 	}
 	return nil, err
 }
@@ -61,17 +71,15 @@ func (c *Channel) candidates(last string) []Broker {
 		}
 	}
 	c.mu.Lock()
-	if c.rotation == 0 {
-		c.rotation = rand.N(1 << 16) // so that the members of a group do not all begin with one broker
-	}
 	c.rotation++
-	turn := c.rotation
+	turn, offset := c.rotation, c.offset
 	c.mu.Unlock()
 
 	var list, tail []Broker
 	for _, from := range [][]Broker{known, seeds} {
-		for i := range min(len(from), maxCandidates) {
-			if b := from[(turn+i)%len(from)]; b.Address == last {
+		n := min(len(from), maxCandidates)
+		for i := range n {
+			if b := from[(offset+(turn+i)%n)%len(from)]; b.Address == last {
 				tail = append(tail, b)
 			} else {
 				list = append(list, b)
@@ -123,7 +131,7 @@ func (c *Channel) Leaders(ctx context.Context, parts []kgox.TopicPartition, refr
 	}
 	leaders, complete := group()
 	for b := range leaders {
-		complete = complete && !c.line(General, b).failing.Load()
+		complete = complete && !c.line(Cluster, b).failing.Load()
 	}
 	if complete && !refresh {
 		return leaders
@@ -141,6 +149,28 @@ func (c *Channel) Leaders(ctx context.Context, parts []kgox.TopicPartition, refr
 	}
 	leaders, _ = group()
 	return leaders
+}
+
+// PrepareFetches opens kgo's connections to the leaders of new partitions, unless stop is called soon. kgo
+// would otherwise begin its handshakes only after the member's requests to the same slow brokers.
+func (c *Channel) PrepareFetches(partitions map[string]map[int32]kgo.Offset) (stop func()) {
+	leaders := make(map[int32]bool)
+	for topic, numbers := range partitions {
+		for number := range numbers {
+			if id, _, _ := c.client.PartitionLeader(topic, number); id >= 0 {
+				leaders[id] = true
+			}
+		}
+	}
+	timer := time.AfterFunc(c.period/8, func() {
+		for id := range leaders {
+			c.spawn(func() { // kgo reports a failure when it needs the connection
+				_ = kgox.Connect(c.client.Context(), c.client.Broker(int(id)), kmsg.OffsetForLeaderEpoch)
+				_ = kgox.Connect(c.client.Context(), c.client.Broker(int(id)), kmsg.Fetch)
+			})
+		}
+	})
+	return func() { timer.Stop() }
 }
 
 // TopicID returns the latest ID that kgo has seen for a topic, or zero. It sends no request.

@@ -2,6 +2,7 @@ package channel
 
 import (
 	"context"
+	"math/rand/v2"
 	"net"
 	"strconv"
 	"sync"
@@ -18,9 +19,10 @@ import (
 type Purpose int
 
 const (
-	General Purpose = iota // commits, offsets, lookups and probes
+	General Purpose = iota // commits, committed offsets and probes
 	Lease                  // the heartbeats of a member's lease, and its LeaveGroup
 	Term                   // the heartbeats of a group leader's term
+	Cluster                // requests that are not for the coordinator: ListOffsets, Metadata and lookups
 )
 
 // Config configures a Channel. The zero value is for a kgo client that consumes as a group member.
@@ -31,13 +33,15 @@ type Config struct {
 	// Tapped means that the caller reports kgo's group requests through Sending and Finished, because
 	// the client may also carry requests for other groups.
 	Tapped bool
+	// Commits means that the user commits through the client, so the connection of its heartbeats is never interrupted.
+	Commits bool
 	// Prepared are the connections to the coordinator that are opened during a rebalance, so that no
 	// partition waits for their handshakes.
 	Prepared []Purpose
 }
 
-// A Channel sends the requests of one member. Pass it to kgo.WithHooks; it serves the first client that
-// is created with it.
+// A Channel sends the requests of one member. Pass it to kgo.WithHooks; it serves the first client of a
+// group that is created with it.
 type Channel struct {
 	// Connections lets the channel close kgo's connections to a former coordinator, if the client dials
 	// through it.
@@ -54,12 +58,13 @@ type Channel struct {
 	settings kgox.Settings
 	period   time.Duration // how long the coordinator may be silent before other brokers are asked about it
 
-	mu          sync.Mutex
-	workers     sync.WaitGroup // added to with mu held, while the client is open
-	lines       map[lineKey]*line
-	coordinator coordinator
-	rotation    int // of the brokers for Any
-	topicIDs    map[string][16]byte
+	mu               sync.Mutex
+	workers          sync.WaitGroup // added to with mu held, while the client is open
+	lines            map[lineKey]*line
+	coordinator      coordinator
+	offset, rotation int           // select the brokers for Request
+	latency          time.Duration // of the last such request
+	topicIDs         map[string][16]byte
 }
 
 type lineKey struct {
@@ -88,7 +93,8 @@ type Response struct {
 func New(cfg Config) *Channel {
 	c := &Channel{
 		cfg: cfg, doubted: make(chan struct{}, 1), moved: make(chan struct{}, 1),
-		lines: make(map[lineKey]*line), topicIDs: make(map[string][16]byte),
+		offset: rand.N(1 << 16), // so that the members of a group do not all use the same brokers
+		lines:  make(map[lineKey]*line), topicIDs: make(map[string][16]byte),
 	}
 	c.watched.conns = connWatch{unused: make(map[int32]net.Conn), conns: make(map[connKey]net.Conn)}
 	c.coordinator.changed, c.coordinator.change = context.WithCancel(context.Background())
@@ -98,12 +104,18 @@ func New(cfg Config) *Channel {
 // For returns a channel for a client that exists already. It does not watch the client's requests.
 func For(client *kgo.Client, s kgox.Settings) *Channel {
 	c := New(Config{Settings: s})
-	c.OnNewClient(client)
+	c.bindTo(client)
 	return c
 }
 
 // OnNewClient implements kgo.HookNewClient.
 func (c *Channel) OnNewClient(client *kgo.Client) {
+	if c.cfg.Settings.Group != "" || kgox.SettingsOf(client).Group != "" {
+		c.bindTo(client)
+	}
+}
+
+func (c *Channel) bindTo(client *kgo.Client) {
 	c.bind.Do(func() {
 		s := c.cfg.Settings
 		if s.Group == "" {
@@ -111,6 +123,7 @@ func (c *Channel) OnNewClient(client *kgo.Client) {
 		}
 		c.mu.Lock()
 		c.client, c.settings, c.period = client, s, min(max(s.Session/10, 500*time.Millisecond), 2*time.Second)
+		c.coordinator.lookedUp = time.Now()
 		c.mu.Unlock()
 		c.watched.start()
 		c.spawn(c.locate)
@@ -159,7 +172,7 @@ func (c *Channel) line(purpose Purpose, b Broker) *line {
 	if c.lines[key] == nil {
 		// Heartbeats that take half a session cannot renew a lease, and a second attempt should fit into it.
 		timeout := c.settings.Session
-		if purpose != General {
+		if purpose == Lease || purpose == Term {
 			timeout /= 2
 		}
 		timeout = min(timeout, kgox.Value[time.Duration](c.client, kgo.RequestTimeoutOverhead))

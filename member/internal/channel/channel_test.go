@@ -108,7 +108,7 @@ func TestImpatientCallersNeitherQueueRequestsNorReconnect(t *testing.T) {
 				time.Sleep(4 * time.Second)
 			}
 		})
-		conn := r.line(General, Broker{r.coordinatorID(), r.address(r.coordinatorID())}).conn.Load()
+		conn := r.line(General, Broker{r.coordinatorID(), r.address(r.coordinatorID())}).conn()
 		for range 38 {
 			if err := r.describe(100 * time.Millisecond); !errors.Is(err, context.DeadlineExceeded) {
 				t.Fatalf("got %v, want the caller's timeout", err)
@@ -119,7 +119,7 @@ func TestImpatientCallersNeitherQueueRequestsNorReconnect(t *testing.T) {
 			t.Errorf("a heartbeat returned %v after %s, want it to wait behind nothing", err, time.Since(began))
 		}
 		time.Sleep(time.Second)
-		same := conn == r.line(General, Broker{r.coordinatorID(), r.address(r.coordinatorID())}).conn.Load()
+		same := conn == r.line(General, Broker{r.coordinatorID(), r.address(r.coordinatorID())}).conn()
 		if sent := r.link.Counts().Requests[kmsg.DescribeGroups] - 1; sent != 1 || !same {
 			t.Errorf("got %d requests, on the same connection: %t; want 1 and true", sent, same)
 		}
@@ -181,6 +181,36 @@ func TestRequestsFollowTheCoordinator(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A former coordinator that is cut off from the controller still names itself.
+func TestRequestsReturnToTheCoordinatorThatRespondsToKgo(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		other := (r.coordinatorID() + 1) % 3
+		r.found(Broker{other, r.address(other)}, nil)
+		time.Sleep(2 * time.Second)
+		if got, _, _ := r.current(); got.ID != r.coordinatorID() {
+			t.Errorf("got the coordinator %v, want broker %d", got, r.coordinatorID())
+		}
+	})
+}
+
+func TestAWorkingConnectionStaysOpenWhileNewOnesFail(t *testing.T) {
+	kafkatest.InVirtualTime(t, func(t *testing.T) {
+		cluster, full := kafkatest.NewCluster(t, kfake.NumBrokers(1)), new(atomic.Bool)
+		ch := For(cluster.NewClient(t, kgo.BrokerMaxReadBytes(1<<20), kgo.FetchMaxBytes(1<<20), kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+			if full.Load() {
+				return nil, errors.New("too many connections")
+			}
+			return cluster.Dial(ctx, network, address)
+		})), kgox.Settings{Group: "g", Session: time.Hour})
+		for began := time.Now(); time.Since(began) < clientLifetime+5*time.Minute; time.Sleep(20 * time.Second) {
+			if _, err := ch.Send(t.Context(), Lease, Broker{0, cluster.ListenAddrs()[0]}, &kmsg.ListGroupsRequest{}); err != nil {
+				t.Fatalf("got %v after %s, want a response", err, time.Since(began))
+			}
+			full.Store(true)
+		}
+	})
 }
 
 func TestARejectedLookupIsNotRetried(t *testing.T) {
@@ -343,8 +373,8 @@ func TestAnIdleConnectionClosesAndSendsNothing(t *testing.T) {
 			if time.Sleep(2 * time.Minute); conn.Open() {
 				t.Error("the connection is open after two minutes, want it closed")
 			}
-			last := line.conn.Load()
-			if time.Sleep(time.Hour); line.conn.Load() != last {
+			last := line.conn()
+			if time.Sleep(time.Hour); line.conn() != nil && line.conn() != last {
 				t.Error("the line has dialed without a request, want no metadata refresh")
 			}
 		}

@@ -17,11 +17,12 @@ import (
 
 // coordinator is what a Channel knows about the group's coordinator. The Channel's lock guards it.
 type coordinator struct {
-	broker  Broker // zero while unknown
-	since   time.Time
-	changed context.Context // canceled when broker changes, or while it is unknown, when a lookup fails
-	change  context.CancelFunc
-	failure error // of the last lookup
+	broker   Broker // zero while unknown
+	since    time.Time
+	changed  context.Context // canceled when broker changes, or while it is unknown, when a lookup fails
+	change   context.CancelFunc
+	failure  error     // of the last lookup
+	lookedUp time.Time // when it ended; zero while one is in flight
 
 	pending      int       // requests that wait for it
 	pendingSince time.Time // since when there have been any
@@ -117,7 +118,7 @@ func (r Route) try(ctx context.Context, req kmsg.Request) (Response, <-chan stru
 		if co.pending--; err != nil || co.broker != to || coordinatorError(resp.Response) == kerr.NotCoordinator {
 			return
 		}
-		if co.heard = time.Now(); r.Purpose != General {
+		if co.heard = time.Now(); r.Purpose == Lease || r.Purpose == Term {
 			co.heartbeat.sent, co.heartbeat.took = resp.Sent, time.Since(resp.Sent)
 		}
 	})
@@ -172,13 +173,14 @@ func (c *Channel) locate() {
 		case <-c.doubted:
 		}
 		former, _, _ := c.current()
+		c.update(func(co *coordinator) { co.lookedUp = time.Time{} })
 		var b Broker
 		resp, err := c.first(ctx, c.candidates(former.Address), kgox.CoordinatorRequest(c.settings.Group))
 		if err == nil {
 			found := kgox.CoordinatorIn(resp)
 			b, err = brokerAt(found.NodeID, found.Host, found.Port), kerr.ErrorForCode(found.ErrorCode)
 		}
-		if c.found(b, err) {
+		if c.update(func(co *coordinator) { co.lookedUp = time.Now() }); c.found(b, err) {
 			xsync.Signal(c.moved)
 		}
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
-// clientLifetime ends a line's client before it refreshes its metadata, which kgo does at least hourly.
+// clientLifetime replaces a line's client before it refreshes its metadata, which kgo does at least hourly.
 const clientLifetime = 50 * time.Minute
 
 // A line is one connection to one broker. It is a kgo client whose only seed is that broker, so kgo does
@@ -28,15 +28,23 @@ type line struct {
 	broker  Broker
 	timeout time.Duration // of each step of the handshake, and of each request
 
-	conn    atomic.Pointer[net.Conn] // the last one that was dialed
-	failing atomic.Bool              // the last request got no response
+	link    atomic.Pointer[link] // replaced with the turn held
+	failing atomic.Bool          // the last request got no response
+	used    atomic.Pointer[time.Time]
 
 	turn     xsync.Mutex // held until the response has arrived; guards the fields below
-	client   *kgo.Client
-	failures int // to connect, in a row
+	failures int         // to connect, in a row
 	failure  error
 	retryAt  time.Time
 }
+
+// A link is a line's client, and the last connection that it dialed.
+type link struct {
+	*kgo.Client
+	conn atomic.Pointer[net.Conn]
+}
+
+func (k *link) connect() error { return kgox.Connect(k.Context(), k.SeedBrokers()[0], kmsg.Metadata) }
 
 // send sends req when it is its turn. If ctx is canceled after that, the request keeps the turn.
 func (l *line) send(ctx context.Context, req kmsg.Request) (Response, error) {
@@ -89,7 +97,7 @@ func own(req kmsg.Request) kmsg.Request {
 
 func (l *line) exchange(ctx context.Context, req kmsg.Request) (Response, error) {
 	for {
-		before := l.conn.Load()
+		before := l.conn()
 		if err := l.connect(); err != nil {
 			l.failing.Store(true)
 			return Response{}, err
@@ -97,11 +105,11 @@ func (l *line) exchange(ctx context.Context, req kmsg.Request) (Response, error)
 		if ctx.Err() != nil {
 			return Response{}, ctx.Err()
 		}
-		sent := time.Now()
-		resp, err := l.client.SeedBrokers()[0].Request(l.client.Context(), req)
+		k, sent := l.link.Load(), time.Now()
+		resp, err := k.SeedBrokers()[0].Request(k.Context(), req)
 		l.failing.Store(err != nil)
 		// The broker or a proxy may have closed an old connection while it was idle.
-		if err == nil || l.conn.Load() != before || !isClosed(err) || ctx.Err() != nil {
+		if err == nil || l.conn() != before || !isClosed(err) || ctx.Err() != nil {
 			return Response{resp, l.broker, sent}, err
 		}
 	}
@@ -111,17 +119,31 @@ func isClosed(err error) bool {
 	return kgo.IsRetryableBrokerErr(err) && !errors.Is(err, os.ErrDeadlineExceeded)
 }
 
+// conn returns the last connection that was dialed, or nil.
+func (l *line) conn() *net.Conn {
+	if k := l.link.Load(); k != nil {
+		return k.conn.Load()
+	}
+	return nil
+}
+
 // connect opens the connection, unless it is open or has failed too recently. The caller holds the turn.
-func (l *line) connect() (err error) {
-	if time.Now().Before(l.retryAt) {
+func (l *line) connect() error {
+	if l.used.Store(new(time.Now())); time.Now().Before(l.retryAt) {
 		return l.failure
 	}
-	if l.client == nil {
-		if l.client, err = l.newClient(); err != nil {
+	if l.link.Load() == nil {
+		k, err := l.newLink()
+		if err != nil {
 			return err
 		}
+		if !l.channel.spawn(func() { l.maintain(k) }) {
+			k.Close()
+			return kgo.ErrClientClosed
+		}
+		l.link.Store(k)
 	}
-	if l.failure = kgox.Connect(l.client.Context(), l.client.SeedBrokers()[0]); l.failure == nil {
+	if l.failure = l.link.Load().connect(); l.failure == nil {
 		l.failures = 0
 		return nil
 	}
@@ -130,38 +152,47 @@ func (l *line) connect() (err error) {
 	return l.failure
 }
 
-func (l *line) newClient() (*kgo.Client, error) {
-	c := l.channel
-	ctx, dial := c.client.Context(), kgox.DialerOf(c.client)
-	client, err := sideclient.Dialing(c.client, func(ctx context.Context, network, address string) (net.Conn, error) {
+func (l *line) newLink() (_ *link, err error) {
+	c, k := l.channel, new(link)
+	dial := kgox.DialerOf(c.client)
+	k.Client, err = sideclient.Dialing(c.client, func(ctx context.Context, network, address string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, l.timeout)
 		defer cancel()
 		conn, err := dial(ctx, network, address)
 		if err == nil {
-			l.conn.Store(&conn)
+			k.conn.Store(&conn)
 		}
 		return conn, err
-	}, kgo.WithContext(ctx), kgo.SeedBrokers(l.broker.Address), kgo.RequestTimeoutOverhead(l.timeout), kgo.MetadataMaxAge(time.Hour),
-		sideclient.BrokerHooks(c.client, l.broker.metadata(), c))
-	if err != nil {
-		return nil, err
-	}
-	if !c.spawn(func() {
-		if xsync.Sleep(ctx, clientLifetime) && l.turn.LockContext(ctx) {
-			l.client = nil
+	}, kgo.WithContext(c.client.Context()), kgo.SeedBrokers(l.broker.Address), kgo.RequestTimeoutOverhead(l.timeout),
+		kgo.MetadataMaxAge(time.Hour), sideclient.BrokerHooks(c.client, l.broker.metadata(), c))
+	return k, err
+}
+
+// maintain closes k after clientLifetime, or with the member's client. If the line is in use, a replacement
+// connects first, because new connections may fail while the open ones work.
+func (l *line) maintain(k *link) {
+	ctx := l.channel.client.Context()
+	for wait := clientLifetime; k != nil; {
+		var next *link
+		if xsync.Sleep(ctx, wait) && time.Since(*l.used.Load()) < time.Minute {
+			if next, _ = l.newLink(); next != nil && next.connect() != nil { // the options have worked before
+				next.Close()
+				wait = time.Minute
+				continue
+			}
+		}
+		if l.turn.LockContext(ctx) {
+			l.link.Store(next)
 			l.turn.Unlock()
 		}
-		client.Close()
-	}) {
-		client.Close()
-		return nil, kgo.ErrClientClosed
+		k.Close()
+		k, wait = next, clientLifetime
 	}
-	return client, nil
 }
 
 // interrupt fails the request in flight, which closes the connection.
 func (l *line) interrupt() {
-	if conn := l.conn.Load(); conn != nil {
+	if conn := l.conn(); conn != nil {
 		kgox.Interrupt(*conn)
 	}
 }

@@ -1,7 +1,9 @@
 package channel
 
 import (
+	"maps"
 	"net"
+	"reflect"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -55,12 +57,22 @@ func (c *Channel) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, co
 	}
 }
 
+// OnBrokerDisconnect implements kgo.HookBrokerDisconnect.
+func (c *Channel) OnBrokerDisconnect(_ kgo.BrokerMetadata, conn net.Conn) {
+	w := &c.watched
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	closed := func(other net.Conn) bool { return reflect.TypeOf(conn).Comparable() && other == conn }
+	maps.DeleteFunc(w.conns.conns, func(_ connKey, other net.Conn) bool { return closed(other) })
+	maps.DeleteFunc(w.conns.unused, func(_ int32, other net.Conn) bool { return closed(other) })
+}
+
 func (w *groupWatch) written(broker int32, key kmsg.Key) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	j := &w.conns
 	on, ok := connOf(broker, key)
-	if conn := j.unused[broker]; ok && conn != nil {
+	if conn := j.unused[broker]; ok && conn != nil && j.conns[on] == nil { // otherwise it was for a canceled request
 		j.conns[on] = conn
 	}
 	delete(j.unused, broker)
@@ -85,7 +97,10 @@ func (c *Channel) repeatOverdue(co coordinator) {
 	defer w.mu.Unlock()
 	j := &w.conns
 	// A slow coordinator needs time for the other members' requests, and for a new handshake.
-	patience := c.settings.Session/3 + 4*co.heartbeat.took
+	patience := c.settings.Session/3<<min(j.repeats, 8) + 4*co.heartbeat.took
+	if c.cfg.Commits && j.key == kmsg.Heartbeat {
+		return // nothing would repair a commit that arrives after its retry
+	}
 	if j.conn == nil || time.Since(j.written) < patience || co.heartbeat.sent.Sub(j.written) < patience/2 {
 		return
 	}

@@ -89,6 +89,7 @@ func (c *Channel) Sending(broker kgo.BrokerMetadata, key kmsg.Key) {
 
 // Finished records the outcome of a group request of kgo.
 func (c *Channel) Finished(resp kgox.GroupResponse) {
+	var working Broker
 	c.watched.update(func(g *groupRequests) {
 		switch now := time.Now(); {
 		case resp.Failure != nil:
@@ -96,9 +97,12 @@ func (c *Channel) Finished(resp kgox.GroupResponse) {
 		case isCoordinatorError(resp.Refusal):
 			g.status, g.statusAt, g.movedAt = requestAnswered, now, now
 		default:
-			g.status, g.statusAt, g.settled = requestAnswered, now, now
+			g.status, g.statusAt, g.settled, working = requestAnswered, now, now, g.broker
 		}
 	})
+	if working != (Broker{}) { // a lookup may have reached a broker with old metadata
+		c.found(working, nil)
+	}
 }
 
 // Unreachable records a failed connection to a broker. A group request may have been waiting for it.
@@ -140,7 +144,8 @@ func (c *Channel) watch() {
 		silent := time.Since(g.statusAt)
 		stuck := g.status == requestFailed || g.status == requestInFlight && silent >= c.period || silent >= max(s.Session/3, s.Heartbeat)+c.period
 		unheard := time.Since(co.heard)
-		if co.pending > 0 && min(time.Since(co.pendingSince), unheard) >= c.period || stuck && unheard >= s.Heartbeat+c.period {
+		doubtful := co.pending > 0 && min(time.Since(co.pendingSince), unheard) >= c.period || stuck && unheard >= s.Heartbeat+c.period
+		if doubtful && !co.lookedUp.IsZero() && time.Since(co.lookedUp) >= c.period/2 {
 			xsync.Signal(c.doubted)
 		}
 		switch {

@@ -121,10 +121,10 @@ func (g *Group) readLoad(ctx context.Context, topics []assign.Topic, timeout tim
 	}
 	for chunk := range slices.Chunk(parts, readChunk) {
 		ctx, cancel := context.WithTimeout(ctx, readTimeout)
-		commits, err := request.Commits(ctx, g.channel, chunk)
+		commits, err := request.Commits(ctx, g.channel.Load(), chunk)
 		cancel()
 		if err != nil {
-			return fmt.Errorf("cannot fetch the offsets of group %q: %w", g.channel.Settings().Group, err)
+			return fmt.Errorf("cannot fetch the offsets of group %q: %w", g.channel.Load().Settings().Group, err)
 		}
 		for _, c := range commits {
 			if to := sample(c.TopicPartition); c.Err == nil {
@@ -136,7 +136,7 @@ func (g *Group) readLoad(ctx context.Context, topics []assign.Topic, timeout tim
 	if deadline, ok := ctx.Deadline(); ok { // the notes are useful even if a broker does not respond
 		timeout = min(timeout, deadline.Sub(at)/2)
 	}
-	for tp, end := range request.Offsets(ctx, g.channel, parts, kgox.AtEnd, kgox.ReadUncommitted, timeout) {
+	for tp, end := range request.Offsets(ctx, g.channel.Load(), parts, kgox.AtEnd, kgox.ReadUncommitted, timeout) {
 		sample(tp).End = end
 	}
 	if ctx.Err() != nil {

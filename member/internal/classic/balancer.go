@@ -36,7 +36,7 @@ func (b *balancer) JoinGroupMetadata(topics []string, current map[string][]int32
 	g := b.group
 	if b.first {
 		g.joining(topics)
-		g.static.prepare(g.ctx, g.channel, topics)
+		g.static.prepare(g.ctx, g.channel.Load(), topics)
 		g.note = g.joinNote()
 	}
 	owned := groupmeta.List(current)
@@ -124,11 +124,11 @@ func (g *Group) joining(topics []string) {
 
 // elected starts a rebalance that this member leads.
 func (g *Group) elected(protocol groupmeta.Protocol) *planner.Rebalance {
-	g.channel.Coordinator(channel.Term).Prepare()
+	g.channel.Load().Coordinator(channel.Term).Prepare()
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	in := planner.Input{
-		Protocol: protocol, Previous: g.adopted, Announce: g.announces, Settings: g.settings, Channel: g.channel,
+		Protocol: protocol, Previous: g.adopted, Announce: g.announces, Settings: g.settings, Channel: g.channel.Load(),
 		Unrevoked: !protocol.Cooperative && !g.membership.eager, // a leader that has just joined cannot know
 	}
 	in.Reasons, in.Recompute = g.trigger.take()

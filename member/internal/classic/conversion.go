@@ -81,7 +81,7 @@ func (g *Group) watchRevocationLocked(s syncResult, owned []assign.TopicPartitio
 	g.background.Go(func() {
 		for xsync.Sleep(g.ctx, settings.Heartbeat) && revoking() {
 			ctx, cancel := context.WithTimeout(g.ctx, settings.Session/3)
-			_, serverSide, err := request.ProbeGroup(ctx, g.channel.Coordinator(channel.General))
+			_, serverSide, err := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.General))
 			cancel()
 			if err == nil && serverSide != byBroker && revoking() {
 				g.cfg.Owner.CancelDrains(owned, errConverted)
@@ -128,7 +128,7 @@ func (g *Group) probeConversion() <-chan struct{} {
 func (g *Group) probeOnce(s kgox.Settings, probe int) bool {
 	ctx, cancel := context.WithTimeout(g.ctx, s.Session)
 	defer cancel()
-	_, is, err := request.ProbeGroup(ctx, g.channel.Coordinator(channel.General))
+	_, is, err := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.General))
 
 	g.mu.Lock()
 	was, stale := g.events.ServerSide(), probe != g.conversion.probe
@@ -176,8 +176,8 @@ func (g *Group) ensureLeader(foreign bool) {
 	g.background.Go(func() {
 		ctx, cancel := context.WithTimeout(g.ctx, s.Session)
 		defer cancel()
-		coordinator, serverSide, err := request.ProbeGroup(ctx, g.channel.Coordinator(channel.General))
-		if err != nil || serverSide || !foreign && supportsSkipAssignment(ctx, g.channel, coordinator) {
+		coordinator, serverSide, err := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.General))
+		if err != nil || serverSide || !foreign && supportsSkipAssignment(ctx, g.channel.Load(), coordinator) {
 			return
 		}
 		g.mu.Lock()
@@ -241,9 +241,9 @@ func (g *Group) dropLeftovers(assigned map[string][]int32) bool {
 // coordinator rejects the requests.
 func (g *Group) mayBeLeftOver(ctx context.Context) bool {
 	var group *kmsg.DescribeGroupsResponseGroup
-	_, serverSide, err := request.ProbeGroup(ctx, g.channel.Coordinator(channel.General))
+	_, serverSide, err := request.ProbeGroup(ctx, g.channel.Load().Coordinator(channel.General))
 	if err == nil && !serverSide {
-		group, err = request.DescribeGroup(ctx, g.channel)
+		group, err = request.DescribeGroup(ctx, g.channel.Load())
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()

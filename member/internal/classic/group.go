@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -88,7 +89,7 @@ type Group struct {
 	cancel     context.CancelCauseFunc
 	background sync.WaitGroup // added to with mu held, while ctx is live
 
-	channel *channel.Channel // has its client before Attach
+	channel atomic.Pointer[channel.Channel] // has its client before Attach
 	static  staticJoin
 	note    memberbytes.JoinNote // of the JoinGroup in progress; used only by kgo's group goroutine
 
@@ -128,8 +129,10 @@ type membership struct {
 func New(cfg Config) *Group {
 	g := &Group{cfg: cfg, events: cfg.Events, traits: cfg.Traits, announce: cfg.Announce, settings: kgox.Settings{Session: kgox.DefaultSessionTimeout}}
 	g.ctx, g.cancel = context.WithCancelCause(context.Background())
-	if g.channel = channel.New(channel.Config{}); cfg.Owner != nil {
-		g.channel = cfg.Owner.Channel
+	if cfg.Owner != nil {
+		g.channel.Store(cfg.Owner.Channel)
+	} else {
+		g.channel.Store(channel.New(channel.Config{Commits: true}))
 	}
 
 	plan := cfg.Planner
@@ -152,7 +155,7 @@ func (g *Group) Opts() []kgo.Opt {
 	}
 	hooks := []kgo.Hook{clientHook{g}}
 	if g.cfg.Owner == nil {
-		hooks = append(hooks, writeHook{g}, g.channel)
+		hooks = append(hooks, writeHook{g}, g.channel.Load())
 	}
 	return []kgo.Opt{kgo.Balancers(balancers...), kgo.WithHooks(hooks...)}
 }
@@ -173,6 +176,9 @@ func (g *Group) Attach(client *kgo.Client) error {
 	if g.client != nil && g.client != client {
 		g.mu.Unlock()
 		return errors.New("the hooks are attached to another client: create separate Hooks for each client")
+	}
+	if g.channel.Load().Client() != client { // another client was created with Opts first
+		g.channel.Store(channel.For(client, s))
 	}
 	g.client, g.settings = client, s
 	g.events.Attach(s, client.GroupMetadata)

@@ -52,7 +52,7 @@ func (g *Group) checkLeader() {
 	}
 	ctx, cancel := context.WithTimeout(g.ctx, s.Session)
 	defer cancel()
-	group, err := request.DescribeGroup(ctx, g.channel)
+	group, err := request.DescribeGroup(ctx, g.channel.Load())
 	if err != nil || group.State != "Stable" {
 		return
 	}

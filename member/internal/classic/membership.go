@@ -115,7 +115,7 @@ func (g *Group) explainProtocols(err error) error {
 	if client != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), s.Session/3)
 		defer cancel()
-		if group, failed := request.DescribeGroup(ctx, g.channel); failed == nil {
+		if group, failed := request.DescribeGroup(ctx, g.channel.Load()); failed == nil {
 			if ours := kgox.Value[string](client, kgo.GroupProtocol); group.ProtocolType != "" && group.ProtocolType != ours {
 				return fmt.Errorf("group %q has members of type %q, but this member has type %q; use a separate group: %w", s.Group, group.ProtocolType, ours, err)
 			}

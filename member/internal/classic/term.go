@@ -42,7 +42,7 @@ func (g *Group) installLocked(t *term) {
 }
 
 func (g *Group) heartbeatsLocked() lease.Classic {
-	return lease.Classic{Route: g.channel.Coordinator(channel.Term), Settings: g.settings, Identity: g.client.GroupMetadata, Interpret: g.InterpretHeartbeat}
+	return lease.Classic{Route: g.channel.Load().Coordinator(channel.Term), Settings: g.settings, Identity: g.client.GroupMetadata, Interpret: g.InterpretHeartbeat}
 }
 
 // runTerm starts an installed term. If nothing delays it, the term has begun when runTerm returns, so
@@ -138,6 +138,15 @@ func (g *Group) end(t *term, cause error) bool {
 		t.Resign()
 	}
 	return current
+}
+
+// Acknowledged applies one of kgo's heartbeats to the lease of the current term.
+func (g *Group) Acknowledged(member string, sent time.Time, result error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if t := g.terms.current; t != nil && t.Info().Member == member {
+		t.Lease().Renew(sent, result)
+	}
 }
 
 // Leading reports whether a term is active.

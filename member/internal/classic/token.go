@@ -24,7 +24,7 @@ func (g *Group) issueToken(t *term, source lease.Classic, blocked func()) (retry
 	s := source.Settings
 	for timeout := s.Session / 3; t.Context().Err() == nil; {
 		ctx, cancel := context.WithTimeout(t.Context(), timeout)
-		commits, err := request.Commits(ctx, g.channel, nil)
+		commits, err := request.Commits(ctx, g.channel.Load(), nil)
 		done := request.IsFatal(err) || err == nil && g.setToken(ctx, t, source, commits)
 		if ctx.Err() != nil {
 			timeout *= 2 // a retry is useless against a coordinator that is slow in everything
@@ -71,7 +71,7 @@ func (g *Group) setToken(ctx context.Context, t *term, source lease.Classic, com
 	// A needlessly raised token would spread through commits, and fall back once another client erases
 	// it. So rule out that a static member has restarted under a new ID, or that the group has moved on
 	// without this member.
-	described, err := request.DescribeGroup(ctx, g.channel)
+	described, err := request.DescribeGroup(ctx, g.channel.Load())
 	if err != nil {
 		return false
 	}

@@ -159,7 +159,7 @@ func (g *Group) watchLoad(t *term, s kgox.Settings) {
 
 // lagWeights weighs partitions by lag.
 func (g *Group) lagWeights(ctx context.Context, topics []assign.Topic) (map[string][]float64, error) {
-	lag := replan.Lag{Channel: g.channel}
+	lag := replan.Lag{Channel: g.channel.Load()}
 	if g.cfg.Owner != nil {
 		lag.RetryDelay = g.cfg.Owner.RetryDelay
 	}

@@ -251,6 +251,9 @@ func (c *Committer) cancelable(ctx context.Context) (context.Context, context.Ca
 
 // commit commits the offsets that pick selects, and returns the first error.
 func (c *Committer) commit(ctx context.Context, parts []Partition, pick picker) error {
+	if !slices.ContainsFunc(parts, func(p Partition) bool { _, ok := pick(p); return ok }) {
+		return nil // a revocation need not wait for the commit of other partitions
+	}
 	c.turn.Lock()
 	defer c.turn.Unlock()
 	ctx, cancel := c.cancelable(ctx)

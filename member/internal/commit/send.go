@@ -16,6 +16,7 @@ import (
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/channel"
 	"github.com/groupkit/groupkit/member/internal/lease"
+	"github.com/groupkit/groupkit/member/internal/request"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
@@ -72,13 +73,16 @@ func (c *Committer) send(ctx context.Context, parts []Partition, offsets map[Par
 			return err
 		}
 
-		req, n := c.request(as, parts, offsets)
+		req, n := c.newRequest(as, parts, offsets)
 		resp, err := req.RequestWith(ctx, c.cfg.Channel.Coordinator(channel.General))
 		if err != nil {
 			return err
 		}
 		if err = applyResponse(parts[:n], offsets, req, resp); c.isOutdated(as, err) {
 			return fmt.Errorf("%w: %s", errRebalancing, err.Error()) // the code alone would mean an eviction
+		}
+		if c.cfg.Classic && request.IsOutOfGroup(err) {
+			c.client.ForceRebalance() // so that the member learns of its eviction before the next heartbeat
 		}
 		first, parts = cmp.Or(first, err), parts[n:]
 	}
@@ -105,8 +109,8 @@ func (c *Committer) withoutRecreated(parts []Partition) (_ []Partition, first er
 	}), first
 }
 
-// request returns the commit of the first n of the sorted partitions.
-func (c *Committer) request(as identity, parts []Partition, offsets map[Partition]kgo.EpochOffset) (_ *kmsg.OffsetCommitRequest, n int) {
+// newRequest returns the commit of the first n of the sorted partitions.
+func (c *Committer) newRequest(as identity, parts []Partition, offsets map[Partition]kgo.EpochOffset) (_ *kmsg.OffsetCommitRequest, n int) {
 	req := kmsg.NewPtrOffsetCommitRequest()
 	req.Group, req.MemberID, req.Generation, req.InstanceID = c.settings.Group, as.member, as.generation, c.settings.InstanceID()
 	prefix, cluster, size := c.metadataPrefix(as), kgox.ClusterID(c.client), 0

@@ -41,12 +41,12 @@ func (c *Committer) Synced() {
 
 // metadataPrefix returns the metadata that all partitions of a commit share.
 func (c *Committer) metadataPrefix(as identity) string {
+	if !c.cfg.Classic && !c.cfg.Rejoining() { // a KIP-848 member may have fallen back to the classic protocol
+		c.raiseToken(int64(as.generation))
+	}
 	c.mu.Lock()
 	bound := c.token
 	c.mu.Unlock()
-	if !c.cfg.Classic {
-		bound = max(bound, int64(as.generation))
-	}
 	return as.member + memberbytes.FenceNote + strconv.FormatInt(bound, 10)
 }
 

@@ -149,23 +149,26 @@ func (k *Keeper) Run(ctx context.Context, s kgox.Settings) {
 		case <-k.changed:
 		case <-due:
 			waiting, tried, renewed = time.Time{}, l, l.from()
-			k.heartbeat(ctx, l, suspended != nil, s.Session)
+			k.heartbeat(ctx, l, suspended != nil, 2*s.Session) // a handshake and three requests, of up to half a session each
 		}
 	}
 }
 
-// heartbeat sends one heartbeat for l and applies the result. timeout applies if l is suspended.
+// heartbeat sends one heartbeat for l and applies the result. It returns when a valid lease expires.
 func (k *Keeper) heartbeat(ctx context.Context, l *Lease, suspended bool, timeout time.Duration) {
-	switch now := time.Now(); {
-	case suspended:
-	case l.Expired(now):
+	if !suspended && l.Expired(time.Now()) {
 		k.Suspend(l, ErrExpired)
 		return
-	default:
-		timeout = l.Left(now)
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	if !suspended {
+		go func() { // other heartbeats may renew the lease meanwhile
+			for xsync.Sleep(ctx, l.Left(time.Now())) && !l.Expired(time.Now()) {
+			}
+			cancel()
+		}()
+	}
 	sent, result := kgox.Await(ctx, func(ctx context.Context) (time.Time, error) {
 		_, why := k.Current()
 		return k.source(ctx, why)

@@ -200,7 +200,7 @@ func TestAKeeperSuspendsNineTenthsIntoTheSessionAndResumes(t *testing.T) {
 				if err := k.Check(l); !errors.Is(err, ErrExpired) {
 					t.Errorf("got %v from Check during the outage, want ErrExpired", err)
 				}
-				time.Sleep(13 * time.Second) // a heartbeat in flight times out after a session
+				time.Sleep(23 * time.Second) // a heartbeat in flight times out after two sessions
 				wantSuspended(t, k, nil)
 				cancel()
 				running.Wait()

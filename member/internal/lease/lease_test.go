@@ -114,3 +114,29 @@ func TestEachGenerationRestartsTheRebalanceTimeout(t *testing.T) {
 		})
 	}
 }
+
+func TestATrailExtendsOnlyALeaseThatNeverExpired(t *testing.T) {
+	const s = time.Second
+	for name, c := range map[string]struct {
+		beats  [][2]time.Duration // sent and received
+		member string
+		want   time.Duration
+	}{
+		"in time":          {[][2]time.Duration{{2 * s, 8 * s}, {8 * s, 10 * s}}, "m", 8 * s},
+		"too late":         {[][2]time.Duration{{2 * s, 9 * s}, {9 * s, 10 * s}}, "m", 0},
+		"sent before":      {[][2]time.Duration{{-s, s}}, "m", 0},
+		"another identity": {[][2]time.Duration{{2 * s, 8 * s}}, "previous", 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var trail Trail
+			confirmed := time.Now()
+			for _, b := range c.beats {
+				time.Sleep(time.Until(confirmed.Add(b[1])))
+				trail.Add(c.member, confirmed.Add(b[0]))
+			}
+			if got := trail.Extend(tenSeconds, "m", confirmed).Sub(confirmed); got != c.want {
+				t.Errorf("%s: the lease counts from %s, want %s", name, got, c.want)
+			}
+		})
+	}
+}

@@ -104,7 +104,7 @@ func Offsets(ctx context.Context, ch *channel.Channel, parts []kgox.TopicPartiti
 			}
 			req.Topics = append(req.Topics, topic)
 		}
-		resp, err := ch.Send(ctx, channel.General, leader, req)
+		resp, err := ch.Send(ctx, channel.Cluster, leader, req)
 		if err != nil {
 			return parts
 		}
@@ -171,7 +171,7 @@ func EndOfEpoch(ctx context.Context, ch *channel.Channel, tp kgox.TopicPartition
 	req.ReplicaID, req.Topics = -1, append(req.Topics, topic)
 	end = -1
 	atLeaders(ctx, ch, []kgox.TopicPartition{tp}, 1, func(leader channel.Broker, parts []kgox.TopicPartition) (again []kgox.TopicPartition) {
-		resp, err := ch.Send(ctx, channel.General, leader, req)
+		resp, err := ch.Send(ctx, channel.Cluster, leader, req)
 		if err != nil {
 			return parts
 		}

@@ -106,6 +106,7 @@ func intercept[R kmsg.Request](g *group, control func(R) kmsg.Response) {
 // plainGroup is a classic group without a leader's duties.
 type plainGroup struct{}
 
+func (plainGroup) Acknowledged(string, time.Time, error)          {}
 func (plainGroup) IsEager() bool                                  { return false }
 func (plainGroup) InterpretHeartbeat(_ int32, result error) error { return result }
 func (plainGroup) RequestWritten(kmsg.Key, error)                 {}

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/groupkit/groupkit/member/internal/request"
+	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // leaveGrace is how long kgo may take to leave before the session sends its own request. kgo first waits for
@@ -17,44 +18,58 @@ const leaveGrace = 250 * time.Millisecond
 
 // Leave leaves the group within the timeout, and logs a failure. A static member stays unless releaseInstance is true.
 //
-// revoke must commit and release all partitions, and wait for kgo if that is doing so.
-func (s *Session) Leave(timeout time.Duration, releaseInstance bool, revoke func()) {
+// revoke must commit and release all partitions, and wait for kgo if that is doing so. joining means that kgo
+// still waits for a rebalance which no longer concerns it.
+func (s *Session) Leave(timeout time.Duration, releaseInstance bool, revoke func()) (joining bool) {
 	s.cancel()
-	deadline := time.Now().Add(timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
 	id, _ := s.client.GroupMetadata()
 	static := s.settings.Instance != ""
-	done := make(chan error, 1)
+	var kgoErr error
+	done := make(chan struct{})
 	go func() { // it outlives a leave of our own, at most until the client is closed
+		defer close(done)
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
-		done <- s.client.LeaveGroupContext(ctx)
+		kgoErr = s.client.LeaveGroupContext(ctx)
 	}()
-
-	var err error
-	waiting := false
 	select {
-	case err = <-done:
+	case <-done:
 	case <-time.After(min(leaveGrace, timeout/4)):
-		waiting = true
 	}
 	revoke()
+
+	var err error
 	switch {
-	case id != "" && (static && releaseInstance || !static && (waiting || err != nil)):
-		err = s.sendLeave(deadline, id)
-	case waiting:
-		err = <-done
+	case id != "" && static && releaseInstance:
+		err = s.sendLeave(ctx, id)
+	case id != "" && static && s.Rejoining(): // its replacement continues the rebalance
+	case id == "" || static:
+		<-done
+		err = kgoErr
+	case !xsync.Closed(done) || kgoErr != nil:
+		own := make(chan error, 1)
+		go func() { own <- s.sendLeave(ctx, id) }()
+		select {
+		case err = <-own:
+		case <-done:
+			if kgoErr != nil {
+				err = <-own
+			}
+		}
 	}
 	if err != nil {
 		s.cfg.Logger.Warn("could not leave the group; the member remains until its session expires", "group", s.cfg.Group, "member", id, "instance", s.settings.Instance, "err", err)
 	}
+	now, _ := s.client.GroupMetadata()
+	return err == nil && now == id && !xsync.Closed(done) && s.Rejoining()
 }
 
 // Leaving reports whether Leave was called.
 func (s *Session) Leaving() bool { return s.ctx.Err() != nil }
 
-func (s *Session) sendLeave(deadline time.Time, id string) (err error) {
-	ctx, cancel := context.WithDeadline(context.Background(), deadline)
-	defer cancel()
+func (s *Session) sendLeave(ctx context.Context, id string) (err error) {
 	if s.usesKIP848.Load() {
 		err = request.LeaveConsumerGroup(ctx, s.cfg.Channel, id)
 	} else {

@@ -11,25 +11,24 @@ import (
 
 	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/member/internal/events"
+	"github.com/groupkit/groupkit/member/internal/xsync"
 )
 
 // reportObstacles reports what keeps the client from joining for the first time. kgo retries silently
 // while no broker is reachable or the group has no coordinator, and does not join for topics that do
 // not exist. Later problems cause a Lost event instead.
 func (s *Session) reportObstacles(ctx context.Context) {
-	ticker := time.NewTicker(s.settings.Heartbeat)
-	defer ticker.Stop()
-	reported := ""
+	reported, took := "", time.Duration(0)
 	for joined := false; !joined; {
-		select {
-		case <-ctx.Done():
+		if !xsync.Sleep(ctx, max(s.settings.Heartbeat, took)) {
 			return
-		case <-ticker.C:
 		}
 		var err error
-		if joined = s.Status().Joined; !joined {
+		began := time.Now()
+		if joined = s.Status().Joined; !joined && !s.Rejoining() {
 			err = s.findObstacle(ctx)
 		}
+		took = min(time.Since(began), s.settings.Session/3)
 		if ctx.Err() != nil {
 			return
 		}

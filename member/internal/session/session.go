@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -28,6 +27,7 @@ import (
 type Classic interface {
 	IsEager() bool
 	InterpretHeartbeat(generation int32, result error) error
+	Acknowledged(member string, sent time.Time, result error)
 	RequestWritten(key kmsg.Key, err error)
 	Explain(err error) error
 }
@@ -88,6 +88,7 @@ type Session struct {
 	obstacle    error          // why it cannot join for the first time
 	unconfirmed error          // why the last heartbeat did not start or resume the lease
 	warnings    xsync.Throttle // about unconfirmed
+	trail       lease.Trail    // kgo's classic heartbeats
 	rejections  xsync.Throttle
 	duplicate   duplicateDetector
 	broker      brokerTiming
@@ -136,62 +137,6 @@ func (s *Session) Run(ctx context.Context) {
 		background.Go(func() { s.pollAfterJoins(ctx) })
 	}
 	s.keeper.Run(ctx, s.settings)
-}
-
-// heartbeat is the lease.Source for the protocol in use.
-func (s *Session) heartbeat(ctx context.Context, suspended error) (sent time.Time, result error) {
-	defer func() { s.noteConfirmation(ctx, suspended, sent, result) }()
-	if s.usesKIP848.Load() {
-		return s.heartbeats.Confirm(ctx, s.cfg.Channel)
-	}
-	source := lease.Classic{Route: s.cfg.Channel.Coordinator(channel.Lease), Settings: s.settings, Identity: s.client.GroupMetadata, Interpret: s.interpret}
-	id, _ := s.client.GroupMetadata()
-	if suspended == nil {
-		return source.Heartbeat(ctx, id)
-	}
-	if synced := s.synced.Load(); suspended == lease.ErrUnconfirmed && synced != nil {
-		ctx, cancel := context.WithDeadline(ctx, synced.Add(min(s.settings.Session, s.settings.Rebalance)))
-		defer cancel()
-		if sent, result = source.ConfirmSynced(ctx, id); ctx.Err() == nil {
-			return sent, result
-		}
-	}
-	return source.Confirm(ctx, id)
-}
-
-// noteConfirmation records and logs why a heartbeat leaves the handlers suspended.
-func (s *Session) noteConfirmation(ctx context.Context, suspended error, sent time.Time, result error) {
-	var err error
-	switch l, _ := s.keeper.Current(); {
-	case suspended == nil || l == nil || errors.Is(ctx.Err(), context.Canceled) || errors.Is(result, lease.ErrLost):
-	case !lease.Accepted(result):
-		if !errors.Is(result, kerr.IllegalGeneration) { // a JoinGroup response is in flight
-			err = fmt.Errorf("cannot confirm the lease with the coordinator: %w", result)
-		}
-	case !s.usesKIP848.Load() && time.Since(sent) >= l.Length():
-		err = fmt.Errorf("cannot confirm the lease, because the coordinator responds too slowly for a session timeout of %s; raise kgo.SessionTimeout", s.settings.Session)
-	}
-	s.mu.Lock()
-	s.unconfirmed = err
-	warn := err != nil && s.warnings.Allow(err)
-	s.mu.Unlock()
-	if warn {
-		s.cfg.Logger.Warn("handlers wait for the coordinator", "group", s.cfg.Group, "err", err)
-	}
-}
-
-func (s *Session) interpret(generation int32, result error) error {
-	switch {
-	case s.cfg.Classic != nil:
-		return s.cfg.Classic.InterpretHeartbeat(generation, result)
-	case result != nil:
-		return result
-	case s.cfg.Events.Rebalancing():
-		return lease.RebalancingIn(generation)
-	case s.rejoining.Load():
-		return lease.ErrRebalancing
-	}
-	return nil
 }
 
 // Lease returns the lease for handlers, which may be nil, and the reason why none may run.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -293,6 +294,39 @@ func TestAMemberLeavesWhileARebalanceWaitsForAnother(t *testing.T) {
 		}
 		if o := m.observed(); o.log != "" {
 			t.Errorf("got the log %q, want none", o.log)
+		}
+	})
+}
+
+// Each request takes 35% of the session, so a lease outlives only two of the three that resume it.
+func TestKgosHeartbeatsHelpToKeepAndResumeALease(t *testing.T) {
+	inGroup(t, "slow", classic, func(t *testing.T, g *group) {
+		link := g.NewLink(t)
+		m := g.join(kgo.Dialer(link.Dial))
+		link.Slow(g.ListenAddrs()[g.CoordinatorFor("g")], timeout*35/100)
+		l, _ := m.Lease()
+		m.keeper.Suspend(l, lease.ErrExpired)
+		pass(6 * timeout)
+		if fenced, s := len(m.all(events.Fenced)), m.Status(); fenced != 1 || s.Lease == 0 {
+			t.Errorf("got %d Fenced events and %+v, want 1 and a lease", fenced, s)
+		}
+	})
+	inGroup(t, "no new connection", classic, func(t *testing.T, g *group) {
+		link, kgos := g.NewLink(t), new(atomic.Pointer[greynet.Conn])
+		link.OnRequest(func(c *greynet.Conn, key kmsg.Key) {
+			if key == kmsg.OffsetFetch {
+				kgos.Store(c)
+			}
+		})
+		m := g.join(kgo.Dialer(link.Dial))
+		link.OnRequest(func(c *greynet.Conn, key kmsg.Key) {
+			if key == kmsg.Heartbeat && c != kgos.Load() {
+				c.Drop()
+			}
+		})
+		pass(3 * timeout)
+		if fenced := m.all(events.Fenced); len(fenced) > 0 {
+			t.Errorf("got %+v, want kgo's heartbeats to keep the lease", fenced)
 		}
 	})
 }

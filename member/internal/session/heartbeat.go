@@ -1,0 +1,100 @@
+package session
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/member/internal/channel"
+	"github.com/groupkit/groupkit/member/internal/lease"
+)
+
+// heartbeat is the lease.Source for the protocol in use.
+func (s *Session) heartbeat(ctx context.Context, suspended error) (sent time.Time, result error) {
+	defer func() { s.noteConfirmation(ctx, suspended, sent, result) }()
+	if s.usesKIP848.Load() {
+		return s.heartbeats.Confirm(ctx, s.cfg.Channel)
+	}
+	source := lease.Classic{Route: s.cfg.Channel.Coordinator(channel.Lease), Settings: s.settings, Identity: s.client.GroupMetadata, Interpret: s.interpret}
+	id, _ := s.client.GroupMetadata()
+	if suspended == nil {
+		return source.Heartbeat(ctx, id)
+	}
+	if sent, result = s.confirm(ctx, source, id, suspended); lease.Accepted(result) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		sent = s.trail.Extend(s.settings, id, sent)
+	}
+	return sent, result
+}
+
+func (s *Session) confirm(ctx context.Context, source lease.Classic, id string, suspended error) (sent time.Time, result error) {
+	if synced := s.synced.Load(); suspended == lease.ErrUnconfirmed && synced != nil {
+		ctx, cancel := context.WithDeadline(ctx, synced.Add(s.settings.Rebalance))
+		defer cancel()
+		if sent, result = source.ConfirmSynced(ctx, id); ctx.Err() == nil {
+			return sent, result
+		}
+	}
+	return source.Confirm(ctx, id)
+}
+
+// acknowledged applies a classic heartbeat of kgo that the coordinator has accepted. It travels on another
+// connection than ours, so together they keep a lease that either alone would lose.
+func (s *Session) acknowledged(req *kmsg.HeartbeatRequest, sent time.Time, stable bool) {
+	if id, _ := s.cfg.Channel.Client().GroupMetadata(); id != req.MemberID {
+		return
+	}
+	result := lease.ErrRebalancing
+	if stable && s.interpret(req.Generation, nil) == nil {
+		s.mu.Lock()
+		s.trail.Add(req.MemberID, sent)
+		s.mu.Unlock()
+		result = nil
+	}
+	if l, suspended := s.keeper.Current(); l != nil && suspended == nil {
+		l.Renew(sent, result)
+	}
+	if s.cfg.Classic != nil {
+		s.cfg.Classic.Acknowledged(req.MemberID, sent, result)
+	}
+}
+
+// noteConfirmation records and logs why a heartbeat leaves the handlers suspended.
+func (s *Session) noteConfirmation(ctx context.Context, suspended error, sent time.Time, result error) {
+	var err error
+	switch l, _ := s.keeper.Current(); {
+	case suspended == nil || l == nil || errors.Is(ctx.Err(), context.Canceled) || errors.Is(result, lease.ErrLost):
+	case !lease.Accepted(result):
+		if !errors.Is(result, kerr.IllegalGeneration) { // a JoinGroup response is in flight
+			err = fmt.Errorf("cannot confirm the lease with the coordinator: %w", result)
+		}
+	case !s.usesKIP848.Load() && time.Since(sent) >= l.Length():
+		err = fmt.Errorf("cannot confirm the lease, because the coordinator responds too slowly for a session timeout of %s; raise kgo.SessionTimeout", s.settings.Session)
+	}
+	s.mu.Lock()
+	s.unconfirmed = err
+	warn := err != nil && s.warnings.Allow(err)
+	s.mu.Unlock()
+	if warn {
+		s.cfg.Logger.Warn("handlers wait for the coordinator", "group", s.cfg.Group, "err", err)
+	}
+}
+
+func (s *Session) interpret(generation int32, result error) error {
+	switch {
+	case s.cfg.Classic != nil:
+		return s.cfg.Classic.InterpretHeartbeat(generation, result)
+	case result != nil:
+		return result
+	case s.cfg.Events.Rebalancing():
+		return lease.RebalancingIn(generation)
+	case s.rejoining.Load():
+		return lease.ErrRebalancing
+	}
+	return nil
+}
