@@ -206,7 +206,9 @@ func TestProgressRestartsTheStartTimeout(t *testing.T) {
 		return ctx.Err()
 	}
 	withScripts(t, StallReport, script{open: load, start: load}, script{}, func(t *testing.T, f *fixture, _ *Run) {
-		time.Sleep(30*time.Second + time.Second/2)
+		time.Sleep(28 * time.Second)
+		f.wantStarting(t, "while it reports progress", true, nil)
+		time.Sleep(2500 * time.Millisecond)
 		if s := f.Status()[0]; !s.Stalled || s.Blocked != blocked.ByStart || !errors.Is(s.Err, ErrStalled) {
 			t.Errorf("got the status %+v, want a stalled start", s)
 		}
