@@ -35,7 +35,7 @@ func (l *topicLedger) note(h *Host, id [16]byte) {
 
 // overlap allows two hosts to hold partitions of the same name in different topics, for two heartbeats.
 // A KIP-848 coordinator assigns the new topic without waiting for the deleted one to be revoked.
-func (l *topicLedger) overlap(who, successor string) time.Duration {
+func (l *topicLedger) overlap(_, who, successor string) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.topics[who] == l.topics[successor] {
