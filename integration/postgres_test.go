@@ -41,13 +41,9 @@ func startPostgres(t *testing.T) *postgres {
 		t.Fatalf("initdb: %v: %s", err, out)
 	}
 
-	free, err := net.Listen("tcp4", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	free.Close()
-	db.url = fmt.Sprintf("postgres://test@%s/postgres?sslmode=disable", free.Addr())
-	port := strconv.Itoa(free.Addr().(*net.TCPAddr).Port)
+	address := freeAddress(t)
+	db.url = fmt.Sprintf("postgres://test@%s/postgres?sslmode=disable", address)
+	port := strconv.Itoa(address.Port)
 	server := startChild(t, command("postgres", "-h", "127.0.0.1", "-p", port, "-c", "unix_socket_directories=", "-c", "fsync=off"))
 	t.Cleanup(func() {
 		server.signal(t, syscall.SIGINT) // fast shutdown
@@ -60,6 +56,17 @@ func startPostgres(t *testing.T) *postgres {
 		return strings.Contains(server.output(t), "ready to accept connections"), server.output(t)
 	})
 	return db
+}
+
+// freeAddress returns a loopback address on which a child can listen.
+func freeAddress(t *testing.T) *net.TCPAddr {
+	t.Helper()
+	free, err := net.Listen("tcp4", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer free.Close()
+	return free.Addr().(*net.TCPAddr)
 }
 
 // postgresPrograms finds the server's programs, which Debian does not put on the PATH.

@@ -14,8 +14,7 @@ import (
 	"github.com/groupkit/groupkit/member"
 )
 
-var errFenced = errors.New("the database has a higher fencing token: " +
-	"another member owns the partition, or the group was deleted and partitions.fence must be reset to 0")
+var errFenced = errors.New("the database has a higher fencing token: another member owns the partition")
 
 // A counter is the member.PartitionHandler of one partition. Its methods are never called
 // concurrently, so it needs no lock.
@@ -52,11 +51,11 @@ func (c *counter) Start(ctx context.Context, fence member.FencingToken) (int64, 
 	var offset int64
 	err := c.db.QueryRow(ctx, `
 		INSERT INTO partitions (topic, topic_id, partition, fence) VALUES ($1, $2, $3, $4)
-		ON CONFLICT (topic, topic_id, partition) DO UPDATE SET fence = $4 WHERE partitions.fence <= $4
+		ON CONFLICT (topic, topic_id, partition) DO UPDATE SET fence = $4 WHERE partitions.fence < $4
 		RETURNING coalesce(next_offset, $5)`,
 		c.partition.Topic, c.topicID, c.partition.Number, fence.Number, member.Committed).Scan(&offset)
 	if errors.Is(err, pgx.ErrNoRows) {
-		return 0, errFenced
+		return 0, c.staleToken(ctx)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("store the fencing token: %w", err)
@@ -68,6 +67,17 @@ func (c *counter) Start(ctx context.Context, fence member.FencingToken) (int64, 
 	}
 	slog.Info("started", "partition", c.partition, "fence", c.fence, "offset", offset, "changed", changed)
 	return offset, nil
+}
+
+// staleToken reports the database's token. If this member owns the partition, it starts again with a higher one.
+func (c *counter) staleToken(ctx context.Context) error {
+	var stored int64
+	err := c.db.QueryRow(ctx, `SELECT fence FROM partitions WHERE topic = $1 AND topic_id = $2 AND partition = $3`,
+		c.partition.Topic, c.topicID, c.partition.Number).Scan(&stored)
+	if err != nil {
+		return fmt.Errorf("read the fencing token: %w", err)
+	}
+	return member.StaleToken(stored)
 }
 
 // Handle stores the new counts and the next offset atomically, if the fencing token is still current.

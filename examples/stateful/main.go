@@ -6,7 +6,7 @@
 //
 //	go -C examples/stateful run . -database postgres://localhost/orders
 //
-// Use one database per group: the fencing tokens of different groups are not comparable.
+// Use one database per group: two running groups would fence each other.
 package main
 
 import (
@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"log"
 	"log/slog"
+	"net/http"
 	"os"
 	"os/signal"
 	"strings"
@@ -43,6 +44,8 @@ func run() error {
 	topic := flag.String("topic", "orders", "the topic to consume")
 	database := flag.String("database", "", "the PostgreSQL URL; if empty, PGHOST and the other PG variables apply")
 	session := flag.Duration("session", 45*time.Second, "the session timeout: how long the partitions of a crashed member wait")
+	warmUp := flag.Duration("warm-up", time.Minute, "the longest that a partition waits for its next owner to load the counts")
+	probe := flag.String("probe", "", "the host:port on which to serve /ready; a deploy should stop at a member that is not ready")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -59,13 +62,21 @@ func run() error {
 	m, err := member.New(member.Config{
 		Group: *group, Topics: []string{*topic},
 		// A shutdown can take WarmUp plus 25 s, so give the process that long after SIGTERM.
-		WarmUp:      time.Minute,
+		WarmUp:      *warmUp,
 		HandOver:    true,
 		HooksConfig: member.HooksConfig{Logger: slog.Default()},
 		Client:      []kgo.Opt{kgo.SeedBrokers(strings.Split(*brokers, ",")...), kgo.SessionTimeout(*session)},
 	})
 	if err != nil {
 		return err
+	}
+	if *probe != "" {
+		http.HandleFunc("/ready", func(w http.ResponseWriter, _ *http.Request) {
+			if health := m.Health(); !health.Ready() {
+				http.Error(w, health.String(), http.StatusServiceUnavailable)
+			}
+		})
+		go func() { log.Fatal(http.ListenAndServe(*probe, nil)) }()
 	}
 	return m.RunPartitions(ctx, func(ctx context.Context, p member.Partition) (member.PartitionHandler, error) {
 		// Another member may still own the partition, so this only reads.
