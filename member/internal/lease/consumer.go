@@ -73,10 +73,13 @@ func (c *Consumer) SetRevoking(revoking bool) {
 // It probes with an invalid epoch, which yields STALE_MEMBER_EPOCH only for a member. No error means
 // that the group was deleted, or has become a classic one.
 func (c *Consumer) Confirm(ctx context.Context, ch *channel.Channel) (sent time.Time, err error) {
+	last := func() (time.Time, error) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return c.sent, c.result
+	}
 	client := ch.Client()
-	c.mu.Lock()
-	sent, result := c.sent, c.result
-	c.mu.Unlock()
+	sent, _ = last()
 	id, _ := client.GroupMetadata()
 	if sent.IsZero() {
 		return sent, errors.New("no heartbeat has succeeded yet")
@@ -87,7 +90,7 @@ func (c *Consumer) Confirm(ctx context.Context, ch *channel.Channel) (sent time.
 	}
 	switch err = request.OffsetFetchError(resp); {
 	case errors.Is(err, kerr.StaleMemberEpoch):
-		return sent, result
+		return last() // on a slow coordinator, the one before the probe is too old by now
 	case err == nil:
 		err = kerr.GroupIDNotFound
 	case !errors.Is(err, kerr.UnknownMemberID) && !errors.Is(err, kerr.GroupIDNotFound):

@@ -15,7 +15,7 @@ var (
 	ErrUnconfirmed = errors.New("the coordinator has not acknowledged the member since it joined")
 	// ErrReadmitted means that the coordinator may have evicted the member and admitted it again
 	// under the same ID, so that its heartbeats succeed although its partitions have moved.
-	ErrReadmitted = errors.New("the group uses server-side assignment, and the coordinator may have evicted and readmitted the member")
+	ErrReadmitted = errors.New("the lease had ended, and if the group uses server-side assignment, the coordinator may have evicted and readmitted the member")
 )
 
 // firstPoll is the delay of the first heartbeat after a cooperative rebalance. A second rebalance
@@ -139,7 +139,7 @@ func (k *Keeper) Run(ctx context.Context, s kgox.Settings) {
 				wait = 0 // handlers are waiting
 			case suspended == nil:
 				if wait = min(wait, l.Left(time.Now())); l != tried || l.from().After(renewed) { // a failure is not repeated at once
-					wait = min(wait, l.renewIn(time.Now()))
+					wait = min(wait, l.RenewIn(time.Now()))
 				}
 			}
 			due = time.After(wait)

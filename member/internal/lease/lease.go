@@ -95,9 +95,9 @@ func (l *Lease) from() time.Time {
 	return l.acknowledged
 }
 
-// renewIn returns the time until half of the session's lease has passed. If the next heartbeat is sent by
+// RenewIn returns the time until half of the session's lease has passed. If the next heartbeat is sent by
 // then, its response may take as long as the other half.
-func (l *Lease) renewIn(now time.Time) time.Duration {
+func (l *Lease) RenewIn(now time.Time) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return (l.session-l.marginLocked())/2 - now.Sub(l.acknowledged)

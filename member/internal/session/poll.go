@@ -3,10 +3,36 @@ package session
 import (
 	"context"
 	"time"
+
+	"github.com/groupkit/groupkit/member/internal/lease"
 )
 
 // pollsPerInterval is how many heartbeats a new KIP-848 member sends in each of the brokers' heartbeat intervals.
 const pollsPerInterval = 10
+
+// hurry has kgo send its next KIP-848 heartbeat in time for the lease. kgo waits a whole interval after each
+// response, however long that took.
+func (s *Session) hurry(ctx context.Context) {
+	for due := (<-chan time.Time)(nil); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.renewed:
+			s.mu.Lock()
+			settings, interval := s.settings, s.broker.interval
+			settings.Session, _ = s.timeoutBoundsLocked()
+			s.mu.Unlock()
+			due = nil
+			if wait := lease.New(settings, *s.synced.Load()).RenewIn(time.Now()); wait < interval {
+				due = time.After(max(wait, interval/pollsPerInterval))
+			}
+		case <-due:
+			if s.usesKIP848.Load() {
+				s.client.ForceRebalance() // with KIP-848, this only sends a heartbeat
+			}
+		}
+	}
+}
 
 // pollAfterJoins sends extra heartbeats after each KIP-848 join.
 //

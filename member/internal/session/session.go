@@ -73,6 +73,7 @@ type Session struct {
 	// Written by kgo's hooks.
 	usesKIP848       atomic.Bool               // the protocol of the client's last join
 	switched         chan struct{}             // capacity 1: usesKIP848 became true
+	renewed          chan struct{}             // capacity 1: a KIP-848 heartbeat succeeded
 	admitted         chan struct{}             // capacity 1: the coordinator accepted a KIP-848 join
 	rejoining        atomic.Bool               // a KIP-848 member is in a rebalance of the classic fallback
 	joining          atomic.Bool               // from a JoinGroup request to a successful SyncGroup response
@@ -96,7 +97,7 @@ type Session struct {
 
 // New returns a session. Pass its Opts to the client, and then call Attach and Run.
 func New(cfg Config) *Session {
-	s := &Session{cfg: cfg, switched: make(chan struct{}, 1), admitted: make(chan struct{}, 1)}
+	s := &Session{cfg: cfg, switched: make(chan struct{}, 1), admitted: make(chan struct{}, 1), renewed: make(chan struct{}, 1)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.keeper = lease.NewKeeper(s.heartbeat,
 		func(cause error) {
@@ -135,6 +136,7 @@ func (s *Session) Run(ctx context.Context) {
 	if s.cfg.Classic == nil {
 		background.Go(func() { s.followBrokerTimeout(ctx) })
 		background.Go(func() { s.pollAfterJoins(ctx) })
+		background.Go(func() { s.hurry(ctx) })
 	}
 	s.keeper.Run(ctx, s.settings)
 }

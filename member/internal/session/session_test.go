@@ -311,6 +311,15 @@ func TestKgosHeartbeatsHelpToKeepAndResumeALease(t *testing.T) {
 			t.Errorf("got %d Fenced events and %+v, want 1 and a lease", fenced, s)
 		}
 	})
+	inGroup(t, "slow", kip848, func(t *testing.T, g *group) {
+		link := g.NewLink(t)
+		m := g.join(kgo.Dialer(link.Dial))
+		link.Slow(g.ListenAddrs()[g.CoordinatorFor("g")], (timeout-margin-interval/2)/2) // too slow with an interval after each
+		pass(6 * timeout)
+		if fenced := m.all(events.Fenced); len(fenced) > 0 {
+			t.Errorf("got %d Fenced events, want the heartbeats to come earlier", len(fenced))
+		}
+	})
 	inGroup(t, "no new connection", classic, func(t *testing.T, g *group) {
 		link, kgos := g.NewLink(t), new(atomic.Pointer[greynet.Conn])
 		link.OnRequest(func(c *greynet.Conn, key kmsg.Key) {
