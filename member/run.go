@@ -226,7 +226,8 @@ func (m *Member) clientClosed() error {
 // left.
 //
 // Close returns [ErrUncommitted] if it cannot commit the handled records of a
-// partition that the member still owns. The member is closed nevertheless.
+// partition that the member owned when the shutdown began. The member is closed
+// nevertheless.
 //
 // If ctx is canceled first, Close returns its error and continues in the
 // background. The member stays in the group until Lead has returned, so exit

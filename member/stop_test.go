@@ -80,6 +80,20 @@ func TestAMemberHasStoppedAfter25SecondsWhateverBrokersDo(t *testing.T) {
 	}
 }
 
+func TestAShutdownThatOutlastsTheSessionReportsItsUncommittedRecords(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 1)
+		m := kafka.Start(member.Config{Group: "g", Topics: []string{"t"}, Client: []kgo.Opt{kgo.SessionTimeout(10 * time.Second)}}, work(time.Second))
+		time.Sleep(5 * time.Second)
+		kafka.Produce("t", "x")
+		time.Sleep(time.Second / 2)
+		kafka.Refuse()
+		if err := m.Stop(); !errors.Is(err, member.ErrUncommitted) {
+			t.Errorf("RunUntil returned %v, want ErrUncommitted", err)
+		}
+	})
+}
+
 // One member has crashed and another joins, so the rebalance waits for a session of 45 s.
 func TestAShutdownCommitsAndLeavesWhileARebalanceWaits(t *testing.T) {
 	for stays, opts := range [][]kgo.Opt{nil, {kgo.InstanceID("static")}} {

@@ -232,7 +232,7 @@ func (m *Member) synced(traits []byte, owned []assign.TopicPartitions, note memb
 
 // assigned, revoked and lost are kgo's partition callbacks, which run one at a time.
 func (m *Member) assigned(added map[string][]int32) {
-	m.consumer.Lose(added) // after a topic was purged, kgo assigns its partitions again without revoking them
+	_ = m.consumer.Lose(added) // after a topic was purged, kgo assigns its partitions again without revoking them
 	m.session.Assigned(func() { m.consumer.Assign(added) }, m.consumer.Owned)
 }
 
@@ -241,9 +241,14 @@ func (m *Member) revoked(partitions map[string][]int32) {
 	if emptied && m.handover != nil {
 		m.handover.Emptied()
 	}
+	m.released(uncommitted)
+}
+
+// released keeps the error of partitions that are released during a shutdown, for Close.
+func (m *Member) released(uncommitted error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.closed || m.fatal != nil {
+	if m.closed && m.fatal == nil { // otherwise Run has said why the member lost its partitions
 		m.uncommitted = cmp.Or(m.uncommitted, uncommitted)
 	}
 }
@@ -261,7 +266,7 @@ func (m *Member) revokeAll() {
 
 func (m *Member) lost(partitions map[string][]int32) {
 	m.session.PartitionsLost()
-	m.consumer.Lose(partitions)
+	m.released(m.consumer.Lose(partitions))
 }
 
 // closeHook notices that the client was closed, possibly by someone other than the member.

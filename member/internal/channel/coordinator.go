@@ -33,6 +33,9 @@ type coordinator struct {
 	}
 }
 
+// ErrUnavailable marks a request that was canceled while it was being retried.
+var ErrUnavailable = errors.New("the coordinator is unavailable")
+
 // A Route leads to the group's coordinator, over the connection of one purpose.
 type Route struct {
 	Channel *Channel
@@ -60,7 +63,7 @@ func (r Route) Send(ctx context.Context, req kmsg.Request) (Response, error) {
 		case err == nil && refusal == nil:
 			return resp, nil
 		case ctx.Err() != nil && last != nil:
-			return Response{}, fmt.Errorf("%w, after an attempt failed with: %s", ctx.Err(), last.Error())
+			return Response{}, fmt.Errorf("%w: %w: %s", ctx.Err(), ErrUnavailable, last.Error())
 		case ctx.Err() != nil:
 			return Response{}, ctx.Err()
 		case c.client.Context().Err() != nil:

@@ -286,7 +286,7 @@ func (c *Committer) commitLocked(ctx context.Context, parts []Partition, pick pi
 	if err != nil {
 		err = fmt.Errorf("cannot commit offsets: %w", err)
 	}
-	if !errors.Is(err, context.Canceled) {
+	if !errors.Is(err, context.Canceled) || errors.Is(err, channel.ErrUnavailable) {
 		c.mu.Lock()
 		c.failure = err
 		c.mu.Unlock()

@@ -1,7 +1,6 @@
 package consume
 
 import (
-	"errors"
 	"fmt"
 	"iter"
 	"maps"
@@ -19,7 +18,6 @@ import (
 	"github.com/groupkit/groupkit/member/internal/events"
 	"github.com/groupkit/groupkit/member/internal/groupmeta"
 	"github.com/groupkit/groupkit/member/internal/lease"
-	"github.com/groupkit/groupkit/member/internal/request"
 )
 
 // A Consumer holds the partitions of one member.
@@ -127,21 +125,20 @@ func (co *Consumer) Revoke(revoked map[string][]int32) (emptied bool, uncommitte
 	if co.resolveLate(ctx, parts) {
 		err = co.cfg.Commits.Final(ctx, forCommit(parts))
 	}
-	evicted := errors.Is(err, lease.ErrLost) || request.IsOutOfGroup(err) // then the member no longer owns them
-	if err != nil && !evicted && slices.ContainsFunc(parts, (*partition).hasUncommittedRecords) {
-		uncommitted = fmt.Errorf("%w: %w", ErrUncommitted, err)
-	}
+	uncommitted = uncommittedIn(parts, err)
 	co.remove(parts)
 	co.emit(events.Event{Kind: events.Revoked, Assigned: groupmeta.List(revoked)})
 	return co.Count() == 0, uncommitted
 }
 
-// Lose releases partitions without a commit. It cancels their handlers, and does not wait for them.
-func (co *Consumer) Lose(lost map[string][]int32) {
+// Lose releases partitions without a commit. It cancels their handlers, and does not wait for them. It
+// returns ErrUncommitted as Revoke does.
+func (co *Consumer) Lose(lost map[string][]int32) (uncommitted error) {
 	parts := co.find(lost)
 	if len(parts) == 0 {
-		return
+		return nil
 	}
+	uncommitted = uncommittedIn(parts, lease.ErrLost)
 	for _, p := range parts {
 		p.setPhase(released, lease.ErrLost)
 		for _, c := range p.inFlight() {
@@ -151,6 +148,15 @@ func (co *Consumer) Lose(lost map[string][]int32) {
 	co.polls.pass()
 	co.cfg.Commits.Abort()
 	co.remove(parts)
+	return uncommitted
+}
+
+// uncommittedIn returns ErrUncommitted with its cause if that has left handled records without a commit.
+func uncommittedIn(parts []*partition, cause error) error {
+	if cause == nil || !slices.ContainsFunc(parts, (*partition).hasUncommittedRecords) {
+		return nil
+	}
+	return fmt.Errorf("%w: %w", ErrUncommitted, cause)
 }
 
 // remove takes partitions out of the table.

@@ -71,7 +71,7 @@ func (s *Session) noteConfirmation(ctx context.Context, suspended error, sent ti
 	case suspended == nil || l == nil || errors.Is(ctx.Err(), context.Canceled) || errors.Is(result, lease.ErrLost):
 	case !lease.Accepted(result):
 		if !errors.Is(result, kerr.IllegalGeneration) { // a JoinGroup response is in flight
-			err = fmt.Errorf("cannot confirm the lease with the coordinator: %w", result)
+			err = fmt.Errorf("cannot confirm the lease with the coordinator; if it is slow, raise kgo.SessionTimeout: %w", result)
 		}
 	case !s.usesKIP848.Load() && time.Since(sent) >= l.Length():
 		err = fmt.Errorf("cannot confirm the lease, because the coordinator responds too slowly for a session timeout of %s; raise kgo.SessionTimeout", s.settings.Session)
