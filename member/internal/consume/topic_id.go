@@ -3,6 +3,7 @@ package consume
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -41,7 +42,7 @@ type topicHandler struct {
 	open      OpenFunc
 	partition kgox.TopicPartition
 	id        [16]byte
-	handler   PartitionHandler // nil if the replacement failed to open
+	handler   PartitionHandler // nil if the replacement failed to open or start
 }
 
 func (h *topicHandler) openFor(ctx context.Context, id [16]byte) error {
@@ -55,7 +56,8 @@ func (h *topicHandler) openFor(ctx context.Context, id [16]byte) error {
 // Start expects the partition's topic ID in ctx, if that is known.
 func (h *topicHandler) Start(ctx context.Context, member string, token int64) (int64, error) {
 	id := cmp.Or(TopicID(ctx), h.id)
-	if id != h.id || h.handler == nil {
+	replace := id != h.id || h.handler == nil
+	if replace {
 		err := h.Close(ctx, ErrNotStarted)
 		if err == nil {
 			err = h.openFor(ctx, id)
@@ -64,7 +66,11 @@ func (h *topicHandler) Start(ctx context.Context, member string, token int64) (i
 			return 0, fmt.Errorf("cannot replace the handler of the deleted topic: %w", err)
 		}
 	}
-	return h.handler.Start(context.WithValue(ctx, topicIDKey{}, id), member, token)
+	offset, err := h.handler.Start(context.WithValue(ctx, topicIDKey{}, id), member, token)
+	if err != nil && replace { // it was opened with ctx, which the failure cancels
+		err = errors.Join(err, h.Close(ctx, ErrNotStarted))
+	}
+	return offset, err
 }
 
 func (h *topicHandler) Handle(ctx context.Context, records []*kgo.Record) error {

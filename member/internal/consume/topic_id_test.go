@@ -61,6 +61,32 @@ func TestAHandlerIsStartedForTheTopicItWasOpenedFor(t *testing.T) {
 	}
 }
 
+// The replacement is opened with the context of Start, which is canceled if Start fails.
+func TestAReplacementHandlerDoesNotOutliveItsContext(t *testing.T) {
+	opens, starts, closes := 0, 0, 0
+	h := &topicHandler{open: func(opened context.Context, _ kgox.TopicPartition) (PartitionHandler, error) {
+		opens++
+		return script{
+			start: func(context.Context) error {
+				if starts++; starts == 1 {
+					return errBroken
+				}
+				return opened.Err()
+			},
+			close: func(context.Context) error { closes++; return nil },
+		}, nil
+	}}
+	err := h.openFor(t.Context(), [16]byte{1})
+	for range 2 {
+		ctx, cancel := context.WithCancel(context.WithValue(t.Context(), topicIDKey{}, [16]byte{2}))
+		_, err = h.Start(ctx, "", 1)
+		cancel()
+	}
+	if err != nil || opens != 3 || closes != 2 {
+		t.Errorf("got %v from the second Start, %d opens and %d closes, want nil, 3 and 2", err, opens, closes)
+	}
+}
+
 func TestOpenRequestsATopicIDThatKgoLacks(t *testing.T) {
 	kafkatest.InVirtualTime(t, func(t *testing.T) {
 		cluster := kafkatest.NewCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "t"))
