@@ -104,6 +104,19 @@ func TestTheOffsetOfStartIsValidatedInsteadOfTheCommit(t *testing.T) {
 	}
 }
 
+func TestARevocationDuringStartDoesNotStopAtTheOverriddenCommit(t *testing.T) {
+	withConsumer(t, Options{StopOnOutOfRange: true}, func(t *testing.T, f *fixture) {
+		p := f.assign(1, 0)
+		f.cfg.Starts = &logOf{Log: kgox.Log{Start: 20, End: 40}}
+		f.resolve(t.Context(), []*startQuery{{of: p, offset: kgo.NewOffset().At(10), committed: at(10)}})
+		p.setPhase(draining, nil)
+		f.startFrom(t.Context(), p, 22)
+		if err, position := p.isOutOfRange(), p.Offsets().Position.Offset; err != nil || position >= 0 {
+			t.Errorf("got the error %v and position %d, want no error and nothing to commit", err, position)
+		}
+	})
+}
+
 func TestThePassedRangeBeginsAfterTheLastRecord(t *testing.T) {
 	withConsumer(t, Options{}, func(t *testing.T, f *fixture) {
 		want := func(from, to int64) {
