@@ -12,6 +12,7 @@ import (
 
 	"github.com/groupkit/groupkit/assign"
 	"github.com/groupkit/groupkit/member"
+	"github.com/groupkit/groupkit/member/internal/xsync"
 	"github.com/groupkit/groupkit/member/membertest"
 )
 
@@ -267,3 +268,37 @@ func TestNewRejectsAnUnusableWarmUp(t *testing.T) {
 		}
 	}
 }
+
+// The survivor of a crash is still loading the other's partitions when a broken release joins.
+func TestABrokenReleaseTakesNoPartitionThatAStartedMemberIsLoading(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 6)
+		cfg := warmConfig()
+		cfg.HandOver, cfg.Client = false, []kgo.Opt{rareFetches}
+		load := func(ctx context.Context, _ member.Partition) (member.PartitionHandler, error) {
+			xsync.Sleep(ctx, 20*time.Second)
+			return idleHandler{}, nil
+		}
+		survivor, stopping := kafka.StartPartitions(cfg, load), kafka.StartPartitions(cfg, load)
+		time.Sleep(time.Minute)
+		if survivor.Partitions()[0].Partition != 0 { // the assignor takes the highest partitions from a member
+			survivor, stopping = stopping, survivor
+		}
+		_ = stopping.Stop()
+		time.Sleep(10 * time.Second)
+		kafka.StartPartitions(cfg, func(context.Context, member.Partition) (member.PartitionHandler, error) {
+			return nil, errors.New("broken")
+		})
+		if time.Sleep(time.Minute); survivor.Health().Owned != 6 {
+			t.Errorf("the healthy member is %s, want 6 partitions", survivor.Health())
+		}
+	})
+}
+
+type idleHandler struct{}
+
+func (idleHandler) Start(context.Context, member.FencingToken) (int64, error) {
+	return member.Committed, nil
+}
+func (idleHandler) Handle(context.Context, []*kgo.Record) error { return nil }
+func (idleHandler) Close(context.Context, error) error          { return nil }

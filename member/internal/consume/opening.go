@@ -36,6 +36,7 @@ type opening struct {
 	ready   func()                // called once the handler exists; may be nil
 	handler chan PartitionHandler // unbuffered
 	cancel  context.CancelFunc    // nil until a run has started it; guarded by the consumer's lock
+	proven  bool                  // the member had started another partition when it got this one
 
 	lifecycle
 	released chan struct{} // closed when the partition may be opened again
@@ -81,6 +82,7 @@ func (r *Run) takeOpeningLocked(tp topicPartition) *opening {
 	delete(r.consumer.prepared, tp)
 	if o == nil {
 		o = newOpening(tp, nil)
+		o.proven = r.consumer.started
 		r.startOpening(o)
 	}
 	if o.cancel == nil {

@@ -112,7 +112,8 @@ func (co *Consumer) Failing() map[kgox.TopicPartition]bool {
 }
 
 // Unstarted lists the owned partitions whose own handler has not started. It omits those that were warmed up and
-// have not failed: they are about to start, sooner than they could on another member.
+// have not failed: they are about to start, sooner than they could on another member. After the cold start it lists
+// only those that fail, because the next owner may be a broken release.
 func (co *Consumer) Unstarted() map[string][]int32 {
 	var unstarted []topicPartition
 	for _, p := range co.sorted() {
@@ -122,7 +123,9 @@ func (co *Consumer) Unstarted() map[string][]int32 {
 		if o == nil {
 			continue
 		}
-		if s := o.snapshot(); s.stage == stageOpening || s.stage == stageStarting && (o.ready == nil || s.problem() != nil) {
+		s := o.snapshot()
+		loading := !o.proven && (s.stage == stageOpening || s.stage == stageStarting && o.ready == nil)
+		if loading || s.stage != stageRunning && s.problem() != nil {
 			unstarted = append(unstarted, p.id)
 		}
 	}
