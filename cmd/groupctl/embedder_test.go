@@ -15,7 +15,7 @@ import (
 func TestImportersDoNotDependOnGroupctlModules(t *testing.T) {
 	needed := []string{
 		"github.com/groupkit/groupkit", "github.com/klauspost/compress", "github.com/pierrec/lz4/v4",
-		"github.com/twmb/franz-go", "github.com/twmb/franz-go/pkg/kadm", "github.com/twmb/franz-go/pkg/kmsg",
+		"github.com/twmb/franz-go", "github.com/twmb/franz-go/pkg/kmsg",
 	}
 	checkout, err := filepath.Abs("../..")
 	if err != nil {
