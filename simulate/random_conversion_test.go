@@ -43,7 +43,7 @@ func (v *conversions) observe(e exchange) {
 		v.c.t.Fatalf("%s: %v", e.host, err)
 	}
 	members := request.(*kmsg.SyncGroupRequest).GroupAssignment
-	if len(members) == 0 {
+	if kind := request.(*kmsg.SyncGroupRequest).ProtocolType; len(members) == 0 || kind != nil && *kind != "consumer" {
 		return
 	}
 	s := leaderSync{e.arrived, response.(*kmsg.SyncGroupResponse).ErrorCode == 0, map[string]bool{}}
