@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -64,10 +65,11 @@ func TestABalancerExchangesDataWithHooksAndAMember(t *testing.T) {
 	await(3, true)
 }
 
-// idleHandler is a partition handler without state.
-type idleHandler struct{}
+// idleHandler is a partition handler without state, which counts its starts.
+type idleHandler struct{ started *atomic.Int32 }
 
-func (idleHandler) Start(context.Context, member.FencingToken) (int64, error) {
+func (h idleHandler) Start(context.Context, member.FencingToken) (int64, error) {
+	h.started.Add(1)
 	return member.Committed, nil
 }
 func (idleHandler) Handle(context.Context, []*kgo.Record) error { return nil }
@@ -77,7 +79,7 @@ func TestGroupctlShowsAWarmHandover(t *testing.T) {
 	t.Parallel()
 	c := cluster.Shared(t)
 	ctl, topic, group := buildGroupctl(t, c), harness.NewTopic(t, c, 4), harness.UniqueName(t, "group")
-	loaded := make(chan struct{})
+	loaded, started := make(chan struct{}), new(atomic.Int32)
 	start := func(name string, open func(context.Context)) *member.Member {
 		m, err := member.New(member.Config{Group: group, Topics: []string{topic}, WarmUp: harness.Patience, Client: []kgo.Opt{
 			kgo.SeedBrokers(c.Seeds()...), kgo.ClientID(name), longSession, kgo.HeartbeatInterval(200 * time.Millisecond),
@@ -89,14 +91,17 @@ func TestGroupctlShowsAWarmHandover(t *testing.T) {
 		go func() {
 			done <- m.RunPartitions(t.Context(), func(ctx context.Context, _ member.Partition) (member.PartitionHandler, error) {
 				open(ctx)
-				return idleHandler{}, nil
+				return idleHandler{started}, nil
 			})
 		}()
 		t.Cleanup(func() { <-done })
 		return m
 	}
-	start("old", func(context.Context) {})
+	old := start("old", func(context.Context) {})
 	harness.WaitStable(t, c, group, topic, 1, 4)
+	harness.Eventually(t, "all partitions have started", func() (bool, string) { // or they would move without a warm-up
+		return started.Load() == 4 && old.Health().Ready(), old.Health().String()
+	})
 	next := start("next", func(ctx context.Context) {
 		select {
 		case <-loaded:
