@@ -35,7 +35,7 @@ func TestRewindsAndOtherBrokersDoNotStarveEachOther(t *testing.T) {
 		"slow fetches":            {fetch: 1200 * time.Millisecond, wait: 3 * time.Second, rewinds: 65},
 		"very slow fetches":       {fetch: 8 * time.Second, wait: 10 * time.Second, rewinds: 11},
 		"slow requests":           {handshake: 2700 * time.Millisecond, fetch: 3 * time.Second, wait: 8 * time.Second, rewinds: 50},
-		"slow dials":              {dial: 2500 * time.Millisecond, wait: 6 * time.Second, rewinds: 45},
+		"slow dials":              {dial: 2500 * time.Millisecond, wait: 7500 * time.Millisecond, rewinds: 45}, // two dials, each after a rewind interval
 		"fetches hang":            {fetch: never, rewinds: 75},
 		"dials hang":              {dial: never, rewinds: 65},
 		"idle, long maximum wait": {maxWait: 5 * time.Second, rewinds: 75},
