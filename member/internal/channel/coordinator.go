@@ -138,6 +138,14 @@ func (r Route) Prepare() {
 	}
 }
 
+// IsSlow reports whether the coordinator has recently taken over a quarter of the session timeout for a heartbeat.
+func (c *Channel) IsSlow() (slow bool) {
+	c.update(func(co *coordinator) {
+		slow = co.heartbeat.took > c.settings.Session/4 && time.Since(co.heartbeat.sent) < 2*c.settings.Session
+	})
+	return slow
+}
+
 func (c *Channel) current() (_ Broker, changed context.Context, failure error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -2,6 +2,7 @@ package classic
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -11,6 +12,9 @@ import (
 	"github.com/groupkit/groupkit/member/internal/planner"
 	"github.com/groupkit/groupkit/member/internal/xsync"
 )
+
+// slowSessions bounds how long a slow coordinator postpones the rebalance after an expired term, in session timeouts.
+const slowSessions = 10
 
 // A term is a leadership.Term with the rebalance that started it.
 type term struct {
@@ -107,10 +111,34 @@ func (g *Group) lose(t *term, cause error) {
 	}
 	// The coordinator may still consider this member the leader. A rebalance starts a new term or
 	// reveals the successor, unless the client has already rejoined.
-	client, _ := g.attached()
-	if id, _ := client.GroupMetadata(); id == t.Info().Member {
-		client.ForceRebalance()
+	client, s := g.attached()
+	id, generation := client.GroupMetadata()
+	if id != t.Info().Member {
+		return
 	}
+	if !errors.Is(cause, lease.ErrExpired) || !g.channel.Load().IsSlow() {
+		client.ForceRebalance()
+		return
+	}
+	// On a slow coordinator the next term would expire too, and the rebalances would keep all members from working.
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.ctx.Err() != nil {
+		return
+	}
+	g.background.Go(func() {
+		for end := time.Now().Add(slowSessions * s.Session); g.channel.Load().IsSlow() && time.Now().Before(end); {
+			if !xsync.Sleep(g.ctx, s.Heartbeat) {
+				return
+			}
+		}
+		g.mu.Lock()
+		superseded := g.terms.last != t
+		g.mu.Unlock()
+		if _, now := client.GroupMetadata(); now == generation && !superseded {
+			client.ForceRebalance()
+		}
+	})
 }
 
 // endTerm ends the current or pending term, and reports whether there was a current one.
