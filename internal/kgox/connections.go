@@ -120,7 +120,7 @@ func (c *Connections) Dialer(dial DialFunc) DialFunc {
 			defer context.AfterFunc(used, cancel)()
 			conn, err := dial(ctx, network, address)
 			if err == nil {
-				return &brokerConn{Conn: conn, of: c, used: used, untrack: context.AfterFunc(used, func() { conn.Close() })}, nil
+				return &brokerConn{Conn: conn, of: c, used: used, dialed: time.Now(), untrack: context.AfterFunc(used, func() { conn.Close() })}, nil
 			}
 			if used.Err() == nil {
 				if c.isRetriedEOF(err) { // in the TLS handshake
@@ -149,6 +149,15 @@ func Dialed(conn net.Conn) net.Conn {
 	return conn
 }
 
+// LastRead returns when data last arrived on conn. It reports false unless conn is from [Connections.Dialer].
+func LastRead(conn net.Conn) (at time.Time, ok bool) {
+	c, ok := conn.(*brokerConn)
+	if !ok {
+		return at, false
+	}
+	return c.dialed.Add(time.Duration(c.lastRead.Load())), true
+}
+
 // A brokerConn is a connection that can be abandoned, and on which a Member observes its group requests.
 type brokerConn struct {
 	net.Conn
@@ -156,10 +165,16 @@ type brokerConn struct {
 	used    context.Context
 	untrack func() bool
 	tap     atomic.Pointer[groupTap] // nil during the handshake, and in other clients than a Member's
+
+	dialed   time.Time
+	lastRead atomic.Int64 // nanoseconds after dialed
 }
 
 func (c *brokerConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
+	if n > 0 {
+		c.lastRead.Store(int64(time.Since(c.dialed)))
+	}
 	if tap := c.tap.Load(); tap != nil {
 		if tap.read(p[:n]); err != nil {
 			tap.fail(err)

@@ -158,16 +158,22 @@ func (c *Conn) deliver() {
 		if c.Dropped() || !c.client.open() { // uses no bandwidth
 			continue
 		}
-		if !l.down.transmit(len(p.frame), c.broken) || !l.Down.Wait(c.broken) {
-			return
+		data := append(binary.BigEndian.AppendUint32(make([]byte, 0, 4+len(p.frame)), uint32(len(p.frame))), p.frame...)
+		for left := len(p.frame); left > 0; {
+			part, ok := l.down.turn(left, c.broken)
+			if !ok || !l.Down.Wait(c.broken) {
+				return
+			}
+			if c.Dropped() {
+				break
+			}
+			if left -= part; l.Logf != nil && left == 0 {
+				c.logf("%s response of %d bytes after %s", p.key.Name(), len(p.frame), time.Since(p.sent).Round(time.Millisecond))
+			}
+			end := len(data) - left
+			c.client.arrive(data[:end:end])
+			data = data[end:]
 		}
-		if c.Dropped() {
-			continue
-		}
-		if l.Logf != nil {
-			c.logf("%s response of %d bytes after %s", p.key.Name(), len(p.frame), time.Since(p.sent).Round(time.Millisecond))
-		}
-		c.client.arrive(p.frame)
 	}
 }
 

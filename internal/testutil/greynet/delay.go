@@ -80,22 +80,26 @@ func (w *wire) setBandwidth(bytesPerSecond int) {
 
 // transmit blocks until size bytes have passed. It returns false if gone is closed first.
 func (w *wire) transmit(size int, gone <-chan struct{}) bool {
-	for size > 0 {
-		w.mu.Lock()
-		if w.bandwidth == 0 {
-			w.mu.Unlock()
-			break
-		}
-		part := min(size, 1+w.bandwidth/turnsPerSecond)
-		wait := max(0, time.Until(w.free)) + time.Duration(part)*time.Second/time.Duration(w.bandwidth)
-		w.free = time.Now().Add(wait)
-		w.mu.Unlock()
-		if !sleep(wait, gone) {
+	for part, ok := 0, true; size > 0; size -= part {
+		if part, ok = w.turn(size, gone); !ok {
 			return false
 		}
-		size -= part
 	}
 	return true
+}
+
+// turn blocks until the first part of size bytes has passed. It returns false if gone is closed first.
+func (w *wire) turn(size int, gone <-chan struct{}) (part int, ok bool) {
+	w.mu.Lock()
+	if w.bandwidth == 0 {
+		w.mu.Unlock()
+		return size, true
+	}
+	part = min(size, 1+w.bandwidth/turnsPerSecond)
+	wait := max(0, time.Until(w.free)) + time.Duration(part)*time.Second/time.Duration(w.bandwidth)
+	w.free = time.Now().Add(wait)
+	w.mu.Unlock()
+	return part, sleep(wait, gone)
 }
 
 // sleep waits for d, and reports whether gone is still open.

@@ -77,14 +77,15 @@ func (s *socket) open() bool {
 	return !s.closed && s.ended == nil
 }
 
-// arrive delivers a response to the client.
-func (s *socket) arrive(frame []byte) {
+// arrive delivers part of a response to the client, and takes ownership of it.
+func (s *socket) arrive(data []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.in) == 0 {
-		s.in = make([]byte, 0, 4+len(frame))
+		s.in = data
+	} else {
+		s.in = append(s.in, data...)
 	}
-	s.in = append(binary.BigEndian.AppendUint32(s.in, uint32(len(frame))), frame...)
 	s.changed.Broadcast()
 }
 

@@ -96,7 +96,7 @@ func New(cfg Config) *Channel {
 		offset: rand.N(1 << 16), // so that the members of a group do not all use the same brokers
 		lines:  make(map[lineKey]*line), topicIDs: make(map[string][16]byte),
 	}
-	c.watched.conns = connWatch{unused: make(map[int32]net.Conn), conns: make(map[connKey]net.Conn)}
+	c.watched.conns = connWatch{unused: make(map[int32]net.Conn), conns: make(map[connKey]net.Conn), fetches: make(map[int32]*fetchWatch)}
 	c.coordinator.changed, c.coordinator.change = context.WithCancel(context.Background())
 	return c
 }
@@ -170,15 +170,19 @@ func (c *Channel) line(purpose Purpose, b Broker) *line {
 	defer c.mu.Unlock()
 	key := lineKey{purpose, b}
 	if c.lines[key] == nil {
-		// Heartbeats that take half a session cannot renew a lease, and a second attempt should fit into it.
-		timeout := c.settings.Session
-		if purpose == Lease || purpose == Term {
-			timeout /= 2
-		}
-		timeout = min(timeout, kgox.Value[time.Duration](c.client, kgo.RequestTimeoutOverhead))
-		c.lines[key] = &line{channel: c, broker: b, timeout: max(timeout, 100*time.Millisecond)} // kgo's minimum
+		c.lines[key] = c.newLine(purpose, b)
 	}
 	return c.lines[key]
+}
+
+func (c *Channel) newLine(purpose Purpose, b Broker) *line {
+	// Heartbeats that take half a session cannot renew a lease, and a second attempt should fit into it.
+	timeout := c.settings.Session
+	if purpose == Lease || purpose == Term {
+		timeout /= 2
+	}
+	timeout = min(timeout, kgox.Value[time.Duration](c.client, kgo.RequestTimeoutOverhead))
+	return &line{channel: c, broker: b, timeout: max(timeout, 100*time.Millisecond)} // kgo's minimum
 }
 
 // Send sends req to one broker, without retries.

@@ -18,7 +18,7 @@ import (
 // The coordinator treats that as a retry. The same applies to kgo's heartbeat, whose timeout of 10 s would
 // end a shorter session.
 
-// A connWatch finds the connection of kgo's group request. The groupWatch's lock guards it.
+// A connWatch finds the connections of kgo's requests. The groupWatch's lock guards it.
 type connWatch struct {
 	unused map[int32]net.Conn // by broker: a new connection, which kgo has opened for its next request
 	conns  map[connKey]net.Conn
@@ -28,21 +28,25 @@ type connWatch struct {
 	conn    net.Conn // nil if there is none
 	written time.Time
 	repeats int
+
+	fetches map[int32]*fetchWatch // by broker
 }
 
 // A connKey names one of kgo's connections.
 type connKey struct {
 	broker int32
-	joins  bool // it carries JoinGroup and SyncGroup, and otherwise the ordinary requests
+	key    kmsg.Key // JoinGroup, which includes SyncGroup; Fetch; or Heartbeat, for the ordinary requests
 }
 
-// connOf returns the connection of a request that a consumer sends to its coordinator.
+// connOf returns the connection of a request that a consumer sends.
 func connOf(broker int32, key kmsg.Key) (_ connKey, ok bool) {
 	switch key {
 	case kmsg.JoinGroup, kmsg.SyncGroup:
-		return connKey{broker, true}, true
+		return connKey{broker, kmsg.JoinGroup}, true
+	case kmsg.Fetch:
+		return connKey{broker, kmsg.Fetch}, true
 	case kmsg.Heartbeat, kmsg.ConsumerGroupHeartbeat, kmsg.FindCoordinator, kmsg.Metadata, kmsg.OffsetFetch, kmsg.OffsetCommit, kmsg.ListOffsets, kmsg.OffsetForLeaderEpoch:
-		return connKey{broker, false}, true
+		return connKey{broker, kmsg.Heartbeat}, true
 	}
 	return connKey{}, false
 }
@@ -67,10 +71,10 @@ func (c *Channel) OnBrokerDisconnect(_ kgo.BrokerMetadata, conn net.Conn) {
 	maps.DeleteFunc(w.conns.unused, func(_ int32, other net.Conn) bool { return closed(other) })
 }
 
-func (w *groupWatch) written(broker int32, key kmsg.Key) {
+func (w *groupWatch) written(to kgo.BrokerMetadata, key kmsg.Key) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	j := &w.conns
+	j, broker := &w.conns, to.NodeID
 	on, ok := connOf(broker, key)
 	if conn := j.unused[broker]; ok && conn != nil && j.conns[on] == nil { // otherwise it was for a canceled request
 		j.conns[on] = conn
@@ -79,11 +83,21 @@ func (w *groupWatch) written(broker int32, key kmsg.Key) {
 	if kgox.IsMembershipRequest(key) {
 		j.key, j.conn, j.written = key, j.conns[on], time.Now()
 	}
+	if key == kmsg.Fetch {
+		if j.fetches[broker] == nil {
+			j.fetches[broker] = new(fetchWatch)
+		}
+		f := j.fetches[broker]
+		f.to, f.conn, f.written = to, j.conns[on], time.Now()
+	}
 }
 
-func (w *groupWatch) finished(key kmsg.Key) {
+func (w *groupWatch) finished(broker int32, key kmsg.Key) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if f := w.conns.fetches[broker]; f != nil && key == kmsg.Fetch {
+		f.conn = nil
+	}
 	if j := &w.conns; key == j.key && j.conn != nil { // it was not interrupted
 		j.conn, j.repeats = nil, 0
 	}

@@ -52,15 +52,15 @@ func (w *groupWatch) start() {
 
 // OnBrokerWrite implements kgo.HookBrokerWrite.
 func (c *Channel) OnBrokerWrite(broker kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
-	c.watched.written(broker.NodeID, kmsg.Key(key))
+	c.watched.written(broker, kmsg.Key(key))
 	if !c.cfg.Tapped && kgox.IsMembershipRequest(kmsg.Key(key)) {
 		c.Sending(broker, kmsg.Key(key))
 	}
 }
 
 // OnBrokerE2E implements kgo.HookBrokerE2E.
-func (c *Channel) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
-	c.watched.finished(kmsg.Key(key))
+func (c *Channel) OnBrokerE2E(broker kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
+	c.watched.finished(broker.NodeID, kmsg.Key(key))
 	if !c.cfg.Tapped && kgox.IsMembershipRequest(kmsg.Key(key)) {
 		c.Finished(kgox.GroupResponse{Failure: e2e.Err()})
 	}
@@ -139,6 +139,7 @@ func (c *Channel) watch() {
 		c.watched.update(func(now *groupRequests) { g = *now })
 		c.update(func(now *coordinator) { co = *now })
 		c.repeatOverdue(co)
+		c.checkFetches()
 
 		// Hooks do not see a request that waits for a connection, so long silence counts too.
 		silent := time.Since(g.statusAt)

@@ -1,0 +1,73 @@
+package channel
+
+import (
+	"net"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/groupkit/groupkit/internal/kgox"
+)
+
+// kgo waits 10 s for a fetch on a silently dropped connection. A slow broker or network would also delay a
+// new connection. So if one completes its handshake while an overdue fetch stays silent, the fetch is repeated.
+
+const (
+	fetchPatience = time.Second // beyond kgo.FetchMaxWait
+	// recheckAfter limits the harm if only fetches are slow, as with a busy disk, and the dials if everything is.
+	recheckAfter = 30 * time.Second
+)
+
+// A fetchWatch follows kgo's fetches from one broker. The groupWatch's lock guards it.
+type fetchWatch struct {
+	to      kgo.BrokerMetadata
+	conn    net.Conn // of the fetch in flight, or nil
+	written time.Time
+	checked time.Time
+}
+
+// silence returns how long the fetch in flight has received nothing, or zero if that is unknown.
+func (f *fetchWatch) silence() time.Duration {
+	if read, ok := kgox.LastRead(f.conn); ok {
+		return min(time.Since(read), time.Since(f.written))
+	}
+	return 0
+}
+
+// checkFetches probes the brokers of overdue fetches, in the background.
+func (c *Channel) checkFetches() {
+	w, overdue := &c.watched, kgox.Value[time.Duration](c.client, kgo.FetchMaxWait)+fetchPatience
+	var due []func()
+	w.mu.Lock()
+	for id, f := range w.conns.fetches {
+		if f.silence() < overdue || time.Since(f.checked) < recheckAfter {
+			continue
+		}
+		f.checked = time.Now()
+		b := brokerAt(id, f.to.Host, f.to.Port)
+		due = append(due, func() {
+			if !c.accepts(b) {
+				return
+			}
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			if f.silence() >= overdue+time.Since(f.checked) {
+				kgox.Interrupt(f.conn)
+			}
+		})
+	}
+	w.mu.Unlock()
+	for _, probe := range due {
+		c.spawn(probe)
+	}
+}
+
+// accepts reports whether a new connection to b completes its handshake. The open ones may all be dropped.
+func (c *Channel) accepts(b Broker) bool {
+	k, err := c.newLine(Cluster, b).newLink()
+	if err != nil {
+		return false
+	}
+	defer k.Close()
+	return k.connect() == nil
+}
