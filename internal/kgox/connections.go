@@ -39,14 +39,15 @@ type brokerAddress struct {
 	ctx          context.Context // canceled when the address is abandoned
 	cancel       context.CancelFunc
 	refusedUntil time.Time
+	open         sync.Map // of *brokerConn
 
 	failure  error // of the last dial
 	redial   time.Duration
 	redialAt time.Time
 }
 
-// use returns the context of a new connection to address.
-func (c *Connections) use(address string) context.Context {
+// use returns the state of address for a new connection.
+func (c *Connections) use(address string) *brokerAddress {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	a := c.addresses[address]
@@ -58,7 +59,7 @@ func (c *Connections) use(address string) context.Context {
 		}
 		c.addresses[address] = a
 	}
-	return a.ctx
+	return a
 }
 
 // Abandon closes the connections to address, and refuses new ones for the given time.
@@ -113,14 +114,17 @@ func (c *Connections) paced(dial DialFunc, enabled func() bool) DialFunc {
 // Dialer returns a dialer whose connections Abandon can close.
 func (c *Connections) Dialer(dial DialFunc) DialFunc {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		used := c.use(address)
+		to := c.use(address)
+		used := to.ctx
 		if used.Err() == nil {
 			ctx, cancel := context.WithCancel(ctx)
 			defer cancel()
 			defer context.AfterFunc(used, cancel)()
 			conn, err := dial(ctx, network, address)
 			if err == nil {
-				return &brokerConn{Conn: conn, of: c, used: used, dialed: time.Now(), untrack: context.AfterFunc(used, func() { conn.Close() })}, nil
+				tracked := &brokerConn{Conn: conn, of: c, to: to, dialed: time.Now(), untrack: context.AfterFunc(used, func() { conn.Close() })}
+				to.open.Store(tracked, nil)
+				return tracked, nil
 			}
 			if used.Err() == nil {
 				if c.isRetriedEOF(err) { // in the TLS handshake
@@ -158,22 +162,36 @@ func LastRead(conn net.Conn) (at time.Time, ok bool) {
 	return c.dialed.Add(time.Duration(c.lastRead.Load())), true
 }
 
+// Dropped interrupts a connection from [Connections.Dialer] that was silently dropped before the given time. It
+// also closes the connections to that broker that have been idle since then, or each would cost a timeout.
+func Dropped(conn net.Conn, before time.Time) {
+	Interrupt(conn)
+	for key := range conn.(*brokerConn).to.open.Range {
+		other := key.(*brokerConn)
+		if read, _ := LastRead(other); other.idle.Load() && read.Before(before) {
+			other.Conn.Close()
+		}
+	}
+}
+
 // A brokerConn is a connection that can be abandoned, and on which a Member observes its group requests.
 type brokerConn struct {
 	net.Conn
 	of      *Connections
-	used    context.Context
+	to      *brokerAddress
 	untrack func() bool
 	tap     atomic.Pointer[groupTap] // nil during the handshake, and in other clients than a Member's
 
 	dialed   time.Time
 	lastRead atomic.Int64 // nanoseconds after dialed
+	idle     atomic.Bool  // data has arrived since the last write
 }
 
 func (c *brokerConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	if n > 0 {
 		c.lastRead.Store(int64(time.Since(c.dialed)))
+		c.idle.Store(true)
 	}
 	if tap := c.tap.Load(); tap != nil {
 		if tap.read(p[:n]); err != nil {
@@ -184,6 +202,7 @@ func (c *brokerConn) Read(p []byte) (int, error) {
 }
 
 func (c *brokerConn) Write(p []byte) (n int, err error) {
+	c.idle.Store(false)
 	if tap := c.tap.Load(); tap != nil {
 		n, err = tap.write(c.Conn, p)
 	} else {
@@ -194,6 +213,7 @@ func (c *brokerConn) Write(p []byte) (n int, err error) {
 
 func (c *brokerConn) Close() error {
 	c.untrack()
+	c.to.open.Delete(c)
 	if tap := c.tap.Load(); tap != nil {
 		tap.fail(net.ErrClosed)
 	}
@@ -203,7 +223,7 @@ func (c *brokerConn) Close() error {
 func (c *brokerConn) explain(err error) error {
 	switch {
 	case err == nil:
-	case c.used.Err() != nil:
+	case c.to.ctx.Err() != nil:
 		return errAbandoned
 	case c.of.isRetriedEOF(err):
 		return errPeerClosed

@@ -262,16 +262,20 @@ func TestLeadersComeFromKgoUnlessTheyAreRefreshed(t *testing.T) {
 
 func TestAnOverdueJoinOrSyncIsRepeated(t *testing.T) {
 	for _, key := range []kmsg.Key{kmsg.JoinGroup, kmsg.SyncGroup} {
-		withRig(t, func(t *testing.T, r *rig) {
-			r.keepLease()
-			r.onFirst(key, (*greynet.Conn).Drop)
-			before := r.link.Counts().Requests[key]
-			r.client.ForceRebalance()
-			time.Sleep(session / 2)
-			if state, sent := r.cluster.GroupInfo("g").State, r.link.Counts().Requests[key]-before; state != "Stable" || sent != 2 || r.losses.Load() > 0 {
-				t.Errorf("%s: got state %s after %d requests and %d losses, want Stable after 2 and none", key.Name(), state, sent, r.losses.Load())
-			}
-		})
+		for hasLease, within := range map[bool]time.Duration{true: session / 2, false: session * 2 / 3} {
+			withRig(t, func(t *testing.T, r *rig) {
+				if hasLease {
+					r.keepLease()
+				}
+				r.onFirst(key, (*greynet.Conn).Drop)
+				before := r.link.Counts().Requests[key]
+				r.client.ForceRebalance()
+				time.Sleep(within)
+				if state, sent := r.cluster.GroupInfo("g").State, r.link.Counts().Requests[key]-before; state != "Stable" || sent != 2 || r.losses.Load() > 0 {
+					t.Errorf("%s, lease %t: got state %s after %d requests and %d losses, want Stable after 2 and none", key.Name(), hasLease, state, sent, r.losses.Load())
+				}
+			})
+		}
 	}
 }
 

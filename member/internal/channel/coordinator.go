@@ -27,10 +27,13 @@ type coordinator struct {
 	pending      int       // requests that wait for it
 	pendingSince time.Time // since when there have been any
 	heard        time.Time // when it last responded
-	heartbeat    struct {  // the last one that it responded to
-		sent time.Time
-		took time.Duration
-	}
+	heartbeat    roundTrip // the last one that it responded to
+	handshake    roundTrip // the last one that probeCoordinator completed
+}
+
+type roundTrip struct {
+	sent time.Time
+	took time.Duration
 }
 
 // ErrUnavailable marks a request that was canceled while it was being retried.
@@ -122,7 +125,7 @@ func (r Route) try(ctx context.Context, req kmsg.Request) (Response, <-chan stru
 			return
 		}
 		if co.heard = time.Now(); r.Purpose == Lease || r.Purpose == Term {
-			co.heartbeat.sent, co.heartbeat.took = resp.Sent, time.Since(resp.Sent)
+			co.heartbeat = roundTrip{resp.Sent, time.Since(resp.Sent)}
 		}
 	})
 	if err != nil && changed.Err() != nil {

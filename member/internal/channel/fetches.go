@@ -37,28 +37,25 @@ func (f *fetchWatch) silence() time.Duration {
 // checkFetches probes the brokers of overdue fetches, in the background.
 func (c *Channel) checkFetches() {
 	w, overdue := &c.watched, kgox.Value[time.Duration](c.client, kgo.FetchMaxWait)+fetchPatience
-	var due []func()
 	w.mu.Lock()
+	defer w.mu.Unlock()
 	for id, f := range w.conns.fetches {
 		if f.silence() < overdue || time.Since(f.checked) < recheckAfter {
 			continue
 		}
-		f.checked = time.Now()
-		b := brokerAt(id, f.to.Host, f.to.Port)
-		due = append(due, func() {
+		began, b := time.Now(), brokerAt(id, f.to.Host, f.to.Port)
+		f.checked = began
+		c.spawn(func() {
 			if !c.accepts(b) {
 				return
 			}
 			w.mu.Lock()
-			defer w.mu.Unlock()
-			if f.silence() >= overdue+time.Since(f.checked) {
-				kgox.Interrupt(f.conn)
+			conn, dropped := f.conn, f.silence() >= overdue+time.Since(began)
+			w.mu.Unlock()
+			if dropped {
+				kgox.Dropped(conn, began.Add(-fetchPatience))
 			}
 		})
-	}
-	w.mu.Unlock()
-	for _, probe := range due {
-		c.spawn(probe)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/groupkit/groupkit/internal/kgox"
 	"github.com/groupkit/groupkit/internal/testutil/greynet"
 )
 
@@ -59,6 +60,26 @@ func TestSlowFetchesAreRepeatedRarely(t *testing.T) {
 		time.Sleep(2 * recheckAfter)
 		if dials := r.link.Counts().Dials - before; dials > 8 {
 			t.Errorf("got %d dials, want at most 8: the lease, and twice a probe, a fetch and metadata", dials)
+		}
+	}, kgo.FetchMaxWait(500*time.Millisecond))
+}
+
+func TestIdleConnectionsAreReplacedWithADroppedFetch(t *testing.T) {
+	withRig(t, func(t *testing.T, r *rig) {
+		id := r.cluster.LeaderFor("t", 0)
+		leader := Broker{id, r.address(id)}
+		if _, err := r.Send(t.Context(), Cluster, leader, kgox.MetadataRequest()); err != nil {
+			t.Fatal(err)
+		}
+		for _, c := range r.link.Conns() {
+			if c.Address == leader.Address {
+				c.Drop()
+			}
+		}
+		time.Sleep(4 * time.Second)
+		began := time.Now()
+		if _, err := r.Send(t.Context(), Cluster, leader, kgox.MetadataRequest()); err != nil || time.Since(began) > time.Second {
+			t.Errorf("got %v after %s, want a response within a second", err, time.Since(began))
 		}
 	}, kgo.FetchMaxWait(500*time.Millisecond))
 }

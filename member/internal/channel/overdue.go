@@ -16,7 +16,7 @@ import (
 // Without heartbeats the member's session would expire, but ours make the group wait for the whole rebalance
 // timeout. So while the coordinator responds to them, an overdue request is repeated on a new connection.
 // The coordinator treats that as a retry. The same applies to kgo's heartbeat, whose timeout of 10 s would
-// end a shorter session.
+// end a shorter session. A member that sends no heartbeats yet tests the coordinator with a handshake.
 
 // A connWatch finds the connections of kgo's requests. The groupWatch's lock guards it.
 type connWatch struct {
@@ -28,6 +28,7 @@ type connWatch struct {
 	conn    net.Conn // nil if there is none
 	written time.Time
 	repeats int
+	probed  bool
 
 	fetches map[int32]*fetchWatch // by broker
 }
@@ -81,7 +82,7 @@ func (w *groupWatch) written(to kgo.BrokerMetadata, key kmsg.Key) {
 	}
 	delete(j.unused, broker)
 	if kgox.IsMembershipRequest(key) {
-		j.key, j.conn, j.written = key, j.conns[on], time.Now()
+		j.key, j.conn, j.written, j.probed = key, j.conns[on], time.Now(), false
 	}
 	if key == kmsg.Fetch {
 		if j.fetches[broker] == nil {
@@ -109,13 +110,19 @@ func (c *Channel) repeatOverdue(co coordinator) {
 	w := &c.watched
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	j := &w.conns
-	// A slow coordinator needs time for the other members' requests, and for a new handshake.
-	patience := c.settings.Session/3<<min(j.repeats, 8) + 4*co.heartbeat.took
-	if c.cfg.Commits && j.key == kmsg.Heartbeat {
-		return // nothing would repair a commit that arrives after its retry
+	j, response := &w.conns, co.heartbeat
+	if j.conn == nil || c.cfg.Commits && j.key == kmsg.Heartbeat { // nothing would repair a commit that arrives after its retry
+		return
 	}
-	if j.conn == nil || time.Since(j.written) < patience || co.heartbeat.sent.Sub(j.written) < patience/2 {
+	patience := c.settings.Session / 3 << min(j.repeats, 8)
+	if !c.cfg.Commits && response.sent.Before(j.written) && co.pending == 0 {
+		if response = co.handshake; !j.probed && time.Since(j.written) >= patience {
+			j.probed = c.spawn(func() { c.probeCoordinator(co.broker) })
+		}
+	}
+	// A slow coordinator needs time for the other members' requests, and for a new handshake.
+	late := patience + 4*response.took
+	if time.Since(j.written) < late || response.sent.Sub(j.written) < min(late/2, patience) {
 		return
 	}
 	tries := j.repeats + 2 // allows for one failure of another kind
@@ -124,5 +131,11 @@ func (c *Channel) repeatOverdue(co coordinator) {
 		kgox.Interrupt(j.conn)
 		j.conn = nil
 		j.repeats++
+	}
+}
+
+func (c *Channel) probeCoordinator(b Broker) {
+	if began := time.Now(); c.accepts(b) {
+		c.update(func(co *coordinator) { co.handshake = roundTrip{began, time.Since(began)} })
 	}
 }
