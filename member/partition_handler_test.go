@@ -8,7 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/groupkit/groupkit/member"
 	"github.com/groupkit/groupkit/member/membertest"
@@ -73,6 +76,18 @@ func TestAStaticReplacementGetsAHigherToken(t *testing.T) {
 		}
 		if started != 6 {
 			t.Errorf("%d handlers started, want 6", started)
+		}
+	})
+}
+
+func TestAnEmptyPartitionStartsAfterItsFirstOffsetLookupFailed(t *testing.T) {
+	membertest.Test(t, func(t *testing.T, kafka *membertest.Kafka) {
+		kafka.CreateTopic("t", 1)
+		fault := kafka.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Err: kerr.NotLeaderForPartition, Count: -1})
+		time.AfterFunc(8*time.Second, fault.Remove)
+		m := kafka.StartPartitions(statefulConfig(), newCountStore(t, 0).open("a"))
+		if time.Sleep(30 * time.Second); !m.Health().Ready() {
+			t.Errorf("got %s, want a ready member", m.Health())
 		}
 	})
 }

@@ -122,7 +122,7 @@ func (co *Consumer) Revoke(revoked map[string][]int32) (emptied bool, uncommitte
 	co.polls.pass()
 	_ = co.drain(parts, ErrRevoked) // events report abandoned handlers
 	err := co.cfg.Commits.Final(ctx, forCommit(parts))
-	if co.resolveLate(ctx, parts) {
+	if co.resolveLate(ctx, parts, true) {
 		err = co.cfg.Commits.Final(ctx, forCommit(parts))
 	}
 	uncommitted = uncommittedIn(parts, err)

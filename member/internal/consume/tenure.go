@@ -175,7 +175,7 @@ func (r *Run) beginTenure(p *partition, handler PartitionHandler) *tenure {
 // startTenure stores a fencing token, calls Start, and moves the partition to the offset that Start returns.
 func (r *Run) startTenure(p *partition, o *opening, t *tenure) error {
 	co := r.consumer
-	resolvedLate := co.resolveLate(t.ctx, []*partition{p})
+	resolvedLate := co.resolveLate(t.ctx, []*partition{p}, false)
 	if position := p.Offsets().Position.Offset; resolvedLate && position >= 0 {
 		co.seek(p, position) // kgo may resolve another offset
 	}
