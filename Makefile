@@ -56,7 +56,7 @@ HEAVY := ./member/internal/buffer ./inspect ./inspect/act ./inspect/deadletters 
 
 # The race detector would sleep for a second after each package, and it makes collections slow.
 unit-race unit-modules: export GORACE ?= atexit_sleep_ms=0
-unit-race unit-modules: export GOGC ?= 400
+unit-race unit-modules simulate: export GOGC ?= 400
 
 unit: $(BIN)/gotestsum ## tests that need no Kafka; those of the concurrent core with the race detector
 	scripts/c-compiler.sh
@@ -83,7 +83,7 @@ unit-modules:
 COMPARED := 36,38,72,83
 
 simulate: ## members against Kafka's coordinator in virtual time; SEED, WALKS or HOURS select only the random runs
-	$(if $(SEED)$(WALKS)$(HOURS),,simulate/test.sh)
+	$(if $(SEED)$(WALKS)$(HOURS),,simulate/test.sh -cpu 1)
 	@COMPARE=$(if $(SEED)$(WALKS)$(HOURS),,$(COMPARED)) SEED=$(SEED) WALKS=$(WALKS) HOURS=$(HOURS) TIMEOUTS=$(TIMEOUTS) FAULTS=$(FAULTS) EVENTS=$(EVENTS) REQUESTS=$(REQUESTS) RESULTS=$(RESULTS) simulate/walks.sh
 
 compare: ## members compared with plain kgo loops on slow and half-broken networks; SEED= is the first seed, SEEDS= their number

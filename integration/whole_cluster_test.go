@@ -16,7 +16,7 @@ import (
 // TestElections runs all tests that kill brokers, one at a time on one cluster. Each broker is
 // restarted before the next is killed. The last tests change the dynamic quorum.
 func TestElections(t *testing.T) {
-	t.Parallel()
+	t.Parallel() // Go resumes the last file's tests first, and this one takes longest
 	c := cluster.Start(t, cluster.WithDynamicQuorum(), cluster.WithProperty("auto.create.topics.enable", "true"),
 		// Otherwise the controller moves leaders back every 5 minutes.
 		cluster.WithProperty("auto.leader.rebalance.enable", "false"))
