@@ -1,6 +1,7 @@
 package channel
 
 import (
+	"context"
 	"net"
 	"time"
 
@@ -9,13 +10,13 @@ import (
 	"github.com/groupkit/groupkit/internal/kgox"
 )
 
-// kgo waits 10 s for a fetch on a silently dropped connection. A slow broker or network would also delay a
-// new connection. So if one completes its handshake while an overdue fetch stays silent, the fetch is repeated.
+// kgo waits 10 s for a fetch on a silently dropped connection. An overdue fetch alone proves nothing, because the
+// broker's disk may be busy, and a slow broker or network would also delay a new connection. So the fetch is
+// repeated only if another old connection to its broker is silent too, while a new one works.
 
 const (
-	fetchPatience = time.Second // beyond kgo.FetchMaxWait
-	// recheckAfter limits the harm if only fetches are slow, as with a busy disk, and the dials if everything is.
-	recheckAfter = 30 * time.Second
+	fetchPatience = time.Second      // beyond kgo.FetchMaxWait, and for the old connection
+	recheckAfter  = 10 * time.Second // limits the requests and dials on a slow broker
 )
 
 // A fetchWatch follows kgo's fetches from one broker. The groupWatch's lock guards it.
@@ -46,7 +47,7 @@ func (c *Channel) checkFetches() {
 		began, b := time.Now(), brokerAt(id, f.to.Host, f.to.Port)
 		f.checked = began
 		c.spawn(func() {
-			if !c.accepts(b) {
+			if !c.hasDropped(b) {
 				return
 			}
 			w.mu.Lock()
@@ -54,9 +55,27 @@ func (c *Channel) checkFetches() {
 			w.mu.Unlock()
 			if dropped {
 				kgox.Dropped(conn, began.Add(-fetchPatience))
+				c.line(Cluster, b).interrupt()
 			}
 		})
 	}
+}
+
+// hasDropped reports whether the channel's open connection to b gets no response, although a later one does.
+func (c *Channel) hasDropped(b Broker) bool {
+	l, began := c.line(Cluster, b), time.Now()
+	old := l.conn()
+	silent := func() bool {
+		read, ok := kgox.LastRead(*old)
+		return ok && read.Before(began) && l.conn() == old
+	}
+	if old == nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(c.client.Context(), fetchPatience)
+	defer cancel()
+	_, _ = l.send(ctx, kgox.MetadataRequest()) // it stays in flight after the timeout
+	return silent() && c.accepts(b) && silent()
 }
 
 // accepts reports whether a new connection to b completes its handshake. The open ones may all be dropped.

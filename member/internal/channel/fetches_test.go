@@ -18,23 +18,26 @@ func TestOnlyAFetchOnADroppedConnectionIsRepeated(t *testing.T) {
 		within   time.Duration
 		repeated bool
 	}{
-		"dropped connection": {func(_ *rig, c *greynet.Conn) { c.Drop() }, 1, 4 * time.Second, true},
-		"slow broker":        {func(r *rig, c *greynet.Conn) { r.link.Slow(c.Address, 4*time.Second) }, 1, 5 * time.Second, false},
-		"stall":              {func(r *rig, _ *greynet.Conn) { r.link.Stall(4 * time.Second) }, 1, 5 * time.Second, false},
-		"large response":     {func(r *rig, _ *greynet.Conn) { r.link.SetBandwidth(10_000) }, 70_000, 9 * time.Second, false},
+		"dropped connections": {func(r *rig, c *greynet.Conn) { r.dropAll(c.Address) }, 1, 5 * time.Second, true},
+		"busy disk":           {func(*rig, *greynet.Conn) { time.Sleep(8 * time.Second) }, 1, 9 * time.Second, false},
+		"slow broker":         {func(r *rig, c *greynet.Conn) { r.link.Slow(c.Address, 4*time.Second) }, 1, 5 * time.Second, false},
+		"stall":               {func(r *rig, _ *greynet.Conn) { r.link.Stall(4 * time.Second) }, 1, 5 * time.Second, false},
+		"large response":      {func(r *rig, _ *greynet.Conn) { r.link.SetBandwidth(10_000) }, 70_000, 9 * time.Second, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withRig(t, func(t *testing.T, r *rig) {
 				producer := r.cluster.NewClient(t, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
+				r.useLeader()
 				fetches := make(chan *greynet.Conn, 1)
 				r.link.OnRequest(func(conn *greynet.Conn, key kmsg.Key) {
 					if key == kmsg.Fetch && conn.Address == r.address(r.cluster.LeaderFor("t", 0)) {
 						r.link.OnRequest(nil)
-						c.fault(r, conn)
 						fetches <- conn
+						c.fault(r, conn)
 					}
 				})
 				conn, began := <-fetches, time.Now()
+				time.Sleep(time.Millisecond) // for the fault
 				if err := producer.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: make([]byte, c.size)}).FirstErr(); err != nil {
 					t.Fatal(err)
 				}
@@ -47,39 +50,37 @@ func TestOnlyAFetchOnADroppedConnectionIsRepeated(t *testing.T) {
 	}
 }
 
-// With a busy disk, a broker completes handshakes at once and fetches late.
-func TestSlowFetchesAreRepeatedRarely(t *testing.T) {
+func TestIdleConnectionsAreReplacedWithADroppedFetch(t *testing.T) {
 	withRig(t, func(t *testing.T, r *rig) {
-		r.keepLease()
-		r.link.OnRequest(func(conn *greynet.Conn, key kmsg.Key) {
-			if key == kmsg.Fetch && conn.Address == r.address(r.cluster.LeaderFor("t", 0)) {
-				time.Sleep(5 * time.Second)
+		leader := r.useLeader()
+		if _, err := r.Send(t.Context(), General, leader, kgox.MetadataRequest()); err != nil {
+			t.Fatal(err)
+		}
+		r.dropAll(leader.Address)
+		time.Sleep(5 * time.Second)
+		for _, purpose := range []Purpose{General, Cluster} {
+			began := time.Now()
+			if _, err := r.Send(t.Context(), purpose, leader, kgox.MetadataRequest()); err != nil || time.Since(began) > time.Second {
+				t.Errorf("purpose %d: got %v after %s, want a response within a second", purpose, err, time.Since(began))
 			}
-		})
-		before := r.link.Counts().Dials
-		time.Sleep(2 * recheckAfter)
-		if dials := r.link.Counts().Dials - before; dials > 8 {
-			t.Errorf("got %d dials, want at most 8: the lease, and twice a probe, a fetch and metadata", dials)
 		}
 	}, kgo.FetchMaxWait(500*time.Millisecond))
 }
 
-func TestIdleConnectionsAreReplacedWithADroppedFetch(t *testing.T) {
-	withRig(t, func(t *testing.T, r *rig) {
-		id := r.cluster.LeaderFor("t", 0)
-		leader := Broker{id, r.address(id)}
-		if _, err := r.Send(t.Context(), Cluster, leader, kgox.MetadataRequest()); err != nil {
-			t.Fatal(err)
+// useLeader opens the connection to the leader of t[0] that a member has for ListOffsets.
+func (r *rig) useLeader() Broker {
+	id := r.cluster.LeaderFor("t", 0)
+	leader := Broker{id, r.address(id)}
+	if _, err := r.Send(r.t.Context(), Cluster, leader, kgox.MetadataRequest()); err != nil {
+		r.t.Fatal(err)
+	}
+	return leader
+}
+
+func (r *rig) dropAll(address string) {
+	for _, c := range r.link.Conns() {
+		if c.Address == address {
+			c.Drop()
 		}
-		for _, c := range r.link.Conns() {
-			if c.Address == leader.Address {
-				c.Drop()
-			}
-		}
-		time.Sleep(4 * time.Second)
-		began := time.Now()
-		if _, err := r.Send(t.Context(), Cluster, leader, kgox.MetadataRequest()); err != nil || time.Since(began) > time.Second {
-			t.Errorf("got %v after %s, want a response within a second", err, time.Since(began))
-		}
-	}, kgo.FetchMaxWait(500*time.Millisecond))
+	}
 }
