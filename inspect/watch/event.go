@@ -244,8 +244,15 @@ type GenerationChange struct {
 	ToElected   *Elected `json:"toElected,omitempty"`
 	// Assignor is the assignor in use, or nil if unknown.
 	Assignor *string `json:"assignor"`
-	// Moved is the number of partitions that changed owner, or nil if unknown.
+	// Moved is the number of partitions that were assigned to a member that did not own them in
+	// the previous generation, or nil if unknown.
 	Moved *int `json:"moved"`
+	// Revoked is the number of partitions that lost their owner and have none now. A cooperative
+	// move takes two rebalances: the first counts it in Revoked, and the second in Moved.
+	Revoked int `json:"revoked,omitempty"`
+	// AutoBalance reports that member.Config.AutoBalance triggered the rebalance, or the move that
+	// the rebalance continues. It is false if members also joined or left.
+	AutoBalance bool `json:"autoBalance,omitempty"`
 	// NotStable is how long the group was not stable. It is zero if __consumer_offsets shows that a
 	// static member was replaced without a rebalance.
 	NotStable Span `json:"notStable"`

@@ -17,7 +17,7 @@ func generationFromPolls(state *groupState, now Group, after, at time.Time) *Gen
 	advanced := !equal(change.From, change.To) && change.To != nil && change.From != nil
 	rejoined := anyRejoined(before, now)
 	voted := !sameElected(before.Elected, now.Elected)
-	if !notSettled && !advanced && !rejoined && !voted && len(change.Joined)+len(change.Left) == 0 && (change.Moved == nil || *change.Moved == 0) {
+	if !notSettled && !advanced && !rejoined && !voted && change.keepsAssignment() {
 		return nil
 	}
 	if now.Type == typeClassic {
@@ -69,8 +69,28 @@ func changeOf(before, now Group, source Source) *GenerationChange {
 			change.Left = append(change.Left, were[id].MemberRef)
 		}
 	}
-	change.Moved = moved(before, now)
+	change.Moved, change.Revoked = moved(before, now)
 	return change
+}
+
+// keepsAssignment reports whether the members and, as far as known, their
+// partitions are unchanged.
+func (c *GenerationChange) keepsAssignment() bool {
+	return len(c.Joined)+len(c.Left)+c.Revoked == 0 && (c.Moved == nil || *c.Moved == 0)
+}
+
+// attributeToLoad sets change.AutoBalance. The leader marks only the first
+// rebalance of a move, so the state carries the mark through the warm-up and
+// the revocation.
+func (s *groupState) attributeToLoad(change *GenerationChange, before, now Group) {
+	were := membersByID(before)
+	triggered := slices.ContainsFunc(now.Members, func(m Member) bool {
+		was := were[m.ID] // without topics, its metadata and so its count are unknown
+		return was.Topics != nil && m.LoadRebalances > was.LoadRebalances
+	})
+	warming := slices.ContainsFunc(now.Members, func(m Member) bool { return len(m.WarmUps) > 0 })
+	change.AutoBalance = (triggered || s.movingLoad) && len(change.Joined)+len(change.Left) == 0
+	s.movingLoad = change.AutoBalance && (warming || change.Revoked > 0)
 }
 
 func membersByID(g Group) map[string]Member {
@@ -81,26 +101,26 @@ func membersByID(g Group) map[string]Member {
 	return members
 }
 
-// moved counts the partitions whose owner changed, or returns nil if an
-// assignment is unknown.
-func moved(before, now Group) *int {
+// moved counts the partitions that have a new owner, and those that were left
+// without one. It returns nil and 0 if an assignment is unknown.
+func moved(before, now Group) (assigned *int, revoked int) {
 	were, known := owners(before)
 	are, knownNow := owners(now)
 	if !known || !knownNow {
-		return nil
+		return nil, 0
 	}
 	count := 0
-	for key, owner := range were {
-		if are[key] != owner {
+	for key, owner := range are {
+		if were[key] != owner {
 			count++
 		}
 	}
-	for key := range are {
-		if _, was := were[key]; !was {
-			count++
+	for key := range were {
+		if _, owned := are[key]; !owned {
+			revoked++
 		}
 	}
-	return &count
+	return &count, revoked
 }
 
 func owners(g Group) (map[partitionKey]string, bool) {

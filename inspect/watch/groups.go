@@ -27,6 +27,8 @@ type groupState struct {
 	// settledAt is when it was last observed stable. unsettledAt is the first
 	// unstable observation after that, or zero.
 	settledAt, unsettledAt time.Time
+	// movingLoad means that a move by AutoBalance needs another rebalance.
+	movingLoad bool
 
 	// followsLog means that new records are known to be later than reported, so
 	// events come from the log. Otherwise they come from polls.
@@ -307,6 +309,8 @@ func (s *groupState) reportFromPolls() []Event {
 		moved := changeOf(s.reported, s.seen, SourcePoll)
 		g := event.Generation
 		g.Joined, g.Left, g.Moved, g.Members, g.Assignor, g.ToElected = moved.Joined, moved.Left, moved.Moved, moved.Members, moved.Assignor, moved.ToElected
+		g.Revoked = moved.Revoked
+		s.attributeToLoad(g, s.reported, s.seen)
 	}
 	s.reported, s.pending, s.emptyReads = s.seen, nil, 0
 	if event == nil {

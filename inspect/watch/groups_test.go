@@ -78,6 +78,7 @@ func TestRebalanceBetweenTwoPolls(t *testing.T) {
 		"nothing":               {group("Stable", member("a", 0)), group("Stable", member("a", 0)), nil, false},
 		"another member":        {group("Stable", member("a", 0)), group("Stable", member("b", 0)), nil, true},
 		"partitions moved":      {group("Stable", member("a", 0), member("b", 1)), group("Stable", member("a", 1), member("b", 0)), nil, true},
+		"partitions revoked":    {group("Stable", member("a", 0, 1)), group("Stable", member("a", 0)), nil, true},
 		"joined again":          {group("Stable", joinedWith(member("a", 0), 3)), group("Stable", joinedWith(member("a", 0), 4)), node(0), true},
 		"joined again and more": {group("Stable", joinedWith(member("a", 0), 3)), group("Stable", joinedWith(member("a", 0), 7)), node(3), true},
 		"all left":              {group("Stable", member("a", 0)), group("Empty"), nil, true},

@@ -162,7 +162,7 @@ func recordEvents(state *groupState, record GroupRecord, at time.Time) []Event {
 	}
 	state.tombstoned = false
 	change := changeOf(before, now, SourceLog)
-	same := len(change.Joined)+len(change.Left) == 0 && (change.Moved == nil || *change.Moved == 0) && sameElected(before.Elected, now.Elected)
+	same := change.keepsAssignment() && sameElected(before.Elected, now.Elected)
 	if same && equal(change.From, change.To) && equal(change.FromLeader, change.ToLeader) {
 		return events
 	}
@@ -179,6 +179,7 @@ func recordEvents(state *groupState, record GroupRecord, at time.Time) []Event {
 	if !replacedOnly(change) || change.From == nil && !state.unsettledAt.IsZero() {
 		change.NotStable = notStableByRecord(state, record, at)
 	}
+	state.attributeToLoad(change, before, now)
 	state.reported, state.seen.Generation, state.seen.Leader, state.seen.State = now, now.Generation, now.Leader, now.State
 	if state.settledAt = at; state.pending == nil {
 		// With a pending event, unsettledAt already belongs to the next rebalance.

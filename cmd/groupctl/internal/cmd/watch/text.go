@@ -225,8 +225,14 @@ func rebalanceText(g *watch.GenerationChange) string {
 	case g.ToLeader != nil:
 		parts = append(parts, "led by "+shortName(*g.ToLeader))
 	}
-	if g.Moved != nil {
+	if g.Revoked > 0 {
+		parts = append(parts, output.Count(g.Revoked, "partition")+" revoked")
+	}
+	if g.Moved != nil && (*g.Moved > 0 || g.Revoked == 0) {
 		parts = append(parts, output.Count(*g.Moved, "partition")+" moved")
+	}
+	if g.AutoBalance {
+		parts = append(parts, "triggered by AutoBalance to even out load")
 	}
 	return output.Name(g.Group) + ": " + strings.Join(parts, ", ")
 }
