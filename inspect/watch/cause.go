@@ -74,7 +74,9 @@ func (e election) cause() (Cause, []string) {
 	case !live:
 		seen.note("broker %d is not among the live brokers %s", from, list(e.areLive))
 	case slices.Contains(after.Offline, from):
-		seen.note("broker %d is live but its replica is offline, as after a disk failure", from)
+		// A ZooKeeper-mode controller marks the replicas of a stopping broker offline
+		// (ControllerContext.isReplicaOnline).
+		seen.note("broker %d is live but its replica is offline, as in a controlled shutdown in ZooKeeper mode, or if its log directory is offline", from)
 	case !inSync:
 		seen.note("broker %d is live but left the ISR with the election, as in a controlled shutdown or after being fenced briefly", from)
 	default:

@@ -41,7 +41,7 @@ func TestCauses(t *testing.T) {
 		{"killed", part(1, 5, 1, 2, 3), part(2, 6, 2, 3), all, []int32{2, 3}, 0, CauseBrokerGone, "broker 1 is not among the live brokers [2,3]"},
 		{"killed, the ISR still old", part(1, 5, 1, 2, 3), part(2, 6, 2, 3), all, []int32{2, 3}, time.Minute, CauseBrokerGone, "not among the live"},
 		{"shutting down", part(1, 5, 1, 2, 3), part(2, 6, 2, 3), all, all, 0, CauseBrokerGone, "left the ISR with the election"},
-		{"disk failed", part(1, 5, 1, 2, 3), with(part(2, 6, 2, 3), func(p *Partition) { p.Offline = []int32{1} }), all, all, 0, CauseBrokerGone, "its replica is offline"},
+		{"shutting down with ZooKeeper, or disk failed", part(1, 5, 1, 2, 3), with(part(2, 6, 2, 3), func(p *Partition) { p.Offline = []int32{1} }), all, all, 0, CauseBrokerGone, "its replica is offline, as in a controlled shutdown"},
 		{"nobody can take over", part(1, 5, 1), part(-1, 6, 1), all, []int32{2, 3}, 0, CauseBrokerGone, "no in-sync replica"},
 		{"preferred", part(2, 6, 1, 2, 3), part(1, 7, 1, 2, 3), all, all, 0, CausePreferred, "broker 1 is the preferred replica"},
 		{"preferred, or gone and back unseen", part(2, 6, 1, 2, 3), part(1, 7, 1, 2, 3), all, all, time.Minute, CauseUnknown, "no successful poll for 1m0s"},
