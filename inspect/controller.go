@@ -107,8 +107,8 @@ const (
 	// MigrationWritesBoth: the dual-write phase. Brokers may run in either mode, and the KRaft
 	// controller also writes metadata changes to ZooKeeper.
 	MigrationWritesBoth = "writes-both"
-	// MigrationSilent: the KRaft controller has not written to ZooKeeper for 30 seconds. Either the
-	// migration was finalized, which ZooKeeper does not record, or the controller is down.
+	// MigrationSilent: the KRaft controller has stopped writing to ZooKeeper. Either the migration
+	// was finalized, which ZooKeeper does not record, or the controller is down.
 	MigrationSilent = "silent"
 	// MigrationUndone: the migration was rolled back, and a broker is the active controller again.
 	MigrationUndone = "undone"

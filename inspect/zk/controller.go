@@ -24,7 +24,9 @@ const (
 // In the result, [inspect.Controller.ZooKeeper] is set, and the KRaft quorum fields are nil. The
 // controller and its epoch (/controller_epoch) always come from the same election. During a KRaft
 // migration, Mode is the mode of the active controller, and the warning [inspect.CodeMigrating]
-// describes the stage.
+// describes the stage. In the dual-write phase, Controller waits up to 3 seconds for the KRaft
+// controller's next write, and reports [inspect.MigrationSilent] if there is none. If the deadline
+// ends that wait early, Errors has [inspect.CodeTimeout].
 //
 // If /controller does not exist, Errors has [inspect.CodeNoLeader]. The returned error is non-nil
 // only if ZooKeeper did not respond, and is an [inspect.Problem].
@@ -55,7 +57,28 @@ func Controller(ctx context.Context, connect string, options ...Option) (inspect
 	if err := s.readRest(&found); err != nil {
 		return fail(s.problem(ctx, err))
 	}
-	return answerFrom(found, observedAt), nil
+	wait := firstWriteWait
+	if deadline, ok := ctx.Deadline(); ok {
+		wait = min(wait, time.Until(deadline)*4/5)
+	}
+	silent, err := isSilent(ctx, found, wait, s.readMigration)
+	if err != nil {
+		return fail(s.problem(ctx, err))
+	}
+	found.silent = silent && wait == firstWriteWait
+	answer := answerFrom(found, observedAt)
+	if silent && !found.silent {
+		answer.Errors = append(answer.Errors, inspect.Problem{
+			Code: inspect.CodeTimeout, Target: migrationPath,
+			Message: "cannot confirm that the KRaft controller still writes to ZooKeeper: it did not before the timeout; increase the timeout to 5 seconds or more",
+		})
+	}
+	return answer, nil
+}
+
+func (s *session) readMigration() (node, error) {
+	content, stat, err := s.get(migrationPath)
+	return nodeOf(content, stat), err
 }
 
 // readElection reads the epoch and the controller, and retries if an election

@@ -18,8 +18,8 @@ const (
 	// BrokersChanged: brokers' sessions began or ended.
 	BrokersChanged Kind = "brokersChanged"
 	// MigrationChanged: the KRaft migration started, reached another stage, moved to another KRaft
-	// controller, or was rolled back. There is no event when the migration completes, because
-	// ZooKeeper does not record that.
+	// controller, or was rolled back. ZooKeeper does not record that a migration is complete;
+	// the stage becomes [inspect.MigrationSilent] instead.
 	MigrationChanged Kind = "migrationChanged"
 	// Disconnected: no ZooKeeper server responds. Changes in the meantime are reported after
 	// Reconnected.
@@ -102,8 +102,7 @@ func same(a, b *int32) bool {
 }
 
 // migrationState holds the fields whose change is a migration event. It
-// excludes the offset, which grows constantly, and treats MigrationSilent as
-// MigrationWritesBoth.
+// excludes the offset, which grows constantly.
 type migrationState struct {
 	stage                 string
 	controller, atEpoch   int32
@@ -117,9 +116,6 @@ func migrationOf(c inspect.Controller) migrationState {
 	}
 	if m := c.ZooKeeper.Migration; m != nil {
 		state.stage, state.controller, state.atEpoch = m.Stage, orNone(m.Controller), orNone(m.ControllerEpoch)
-		if state.stage == inspect.MigrationSilent {
-			state.stage = inspect.MigrationWritesBoth
-		}
 	}
 	if c.ZooKeeper.KRaftEpoch != nil {
 		state.claimed, state.claimedEpoch = orNone(c.Node), *c.ZooKeeper.KRaftEpoch

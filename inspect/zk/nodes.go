@@ -20,10 +20,6 @@ const (
 	clusterIDPath  = "/cluster/id"
 )
 
-// migrationSilence is well above both the write interval of a migrating KRaft
-// controller and the expected clock skew.
-const migrationSilence = 30 * time.Second
-
 // node is a znode. content is nil if it does not exist.
 type node struct {
 	content          []byte
@@ -35,6 +31,8 @@ type nodes struct {
 	controller, epoch, migration, clusterID node
 	// brokers are the children of /brokers/ids, or nil if it does not exist.
 	brokers []string
+	// silent means that the KRaft controller was observed not to write.
+	silent bool
 }
 
 // answerFrom decodes each znode independently, so that a malformed one does not
@@ -95,7 +93,7 @@ func answerFrom(n nodes, observedAt time.Time) inspect.Answer[inspect.Controller
 		if err != nil {
 			unreadable(migrationPath, err)
 		} else {
-			migration.Stage = stageOf(answer.Data, migration, observedAt)
+			migration.Stage = stageOf(answer.Data, migration, n.silent)
 			zk.Migration = migration
 		}
 	}
@@ -146,16 +144,16 @@ func readMigration(n node) (*inspect.Migration, error) {
 }
 
 // stageOf returns the stage of a migration.
-func stageOf(c inspect.Controller, m *inspect.Migration, at time.Time) string {
+func stageOf(c inspect.Controller, m *inspect.Migration, silent bool) string {
 	switch {
 	case c.ZooKeeper.KRaftEpoch == nil && m.MetadataOffset != nil && c.Node != nil:
 		return inspect.MigrationUndone
 	case c.ZooKeeper.KRaftEpoch == nil:
 		return inspect.MigrationBegun
-	case m.Written != nil && at.Sub(*m.Written) > migrationSilence:
-		return inspect.MigrationSilent
 	case m.MetadataOffset == nil:
 		return inspect.MigrationCopies
+	case silent && m.Written != nil:
+		return inspect.MigrationSilent
 	}
 	return inspect.MigrationWritesBoth
 }

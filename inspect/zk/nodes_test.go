@@ -35,27 +35,28 @@ func recorded(controller, epoch, migration string) nodes {
 func TestControllerDuringMigration(t *testing.T) {
 	for name, test := range map[string]struct {
 		controller, migration string
-		after                 time.Duration // since the nodes were written
+		silent                bool
 		mode                  string
 		node                  int32 // -1: none
 		stage                 string
 		warns                 string
 	}{
-		"a broker":                           {heldByBroker, "", 0, "zookeeper", 1, "", ""},
-		"a broker of an old version":         {beforeKIP866, "", 0, "zookeeper", 2, "", ""},
-		"a broker, before KRaft has claimed": {heldByBroker, begun, time.Hour, "zookeeper", 1, "begun", "ZooKeeper is in control: broker 1"},
-		"KRaft, before it copies":            {heldByKRaft, begun, 0, "kraft", 3000, "copies", "KRaft is in control: KRaft controller 3000"},
-		"KRaft, copying":                     {heldByKRaft, copying, 0, "kraft", 3000, "copies", "KRaft is in control: KRaft controller 3000"},
-		"KRaft, writing to both":             {heldByKRaft, copied, time.Second, "kraft", 3000, "writes-both", "also writes metadata changes to ZooKeeper"},
-		"KRaft, alone":                       {heldByKRaft, copied, time.Minute, "kraft", 3000, "silent", "has not written to ZooKeeper since 2025-11-24T09:53:20Z"},
-		"KRaft, by a clock that is ahead":    {heldByKRaft, copied, -time.Hour, "kraft", 3000, "writes-both", "KRaft is in control: KRaft controller 3000"},
-		"KRaft, and no node of a migration":  {heldByKRaft, "", 0, "kraft", 3000, "", "KRaft is in control: KRaft controller 3000"},
-		"a broker, after it was undone":      {heldByBroker, copied, 0, "zookeeper", 1, "undone", "the migration was rolled back"},
-		"nobody":                             {"", "", 0, "zookeeper", -1, "", ""},
-		"nobody, while migrating":            {"", copied, 0, "zookeeper", -1, "begun", "there is currently no controller"},
+		"a broker":                           {heldByBroker, "", false, "zookeeper", 1, "", ""},
+		"a broker of an old version":         {beforeKIP866, "", false, "zookeeper", 2, "", ""},
+		"a broker, before KRaft has claimed": {heldByBroker, begun, true, "zookeeper", 1, "begun", "ZooKeeper is in control: broker 1"},
+		"KRaft, before it copies":            {heldByKRaft, begun, true, "kraft", 3000, "copies", "KRaft is in control: KRaft controller 3000"},
+		"KRaft, copying":                     {heldByKRaft, copying, false, "kraft", 3000, "copies", "KRaft is in control: KRaft controller 3000"},
+		"KRaft, writing to both":             {heldByKRaft, copied, false, "kraft", 3000, "writes-both", "also writes metadata changes to ZooKeeper"},
+		"KRaft, alone":                       {heldByKRaft, copied, true, "kraft", 3000, "silent", "has not written to ZooKeeper since 2025-11-24T09:53:20Z"},
+		"KRaft, and no node of a migration":  {heldByKRaft, "", false, "kraft", 3000, "", "KRaft is in control: KRaft controller 3000"},
+		"a broker, after it was undone":      {heldByBroker, copied, false, "zookeeper", 1, "undone", "the migration was rolled back"},
+		"nobody":                             {"", "", false, "zookeeper", -1, "", ""},
+		"nobody, while migrating":            {"", copied, false, "zookeeper", -1, "begun", "there is currently no controller"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			answer := answerFrom(recorded(test.controller, "42", test.migration), made.Add(test.after))
+			found := recorded(test.controller, "42", test.migration)
+			found.silent = test.silent
+			answer := answerFrom(found, made.Add(time.Hour)) // the local clock must not matter
 			c := answer.Data
 			if *c.Mode != test.mode || *c.Epoch != 42 || *c.Source != "/controller" || *answer.ClusterID != "Sfr7YvlkRHSHrmSrwq9mug" || !slices.Equal(c.ZooKeeper.Brokers, []int32{1, 2, 10}) {
 				t.Errorf("got %+v, want mode %s, epoch 42, the cluster ID and brokers 1, 2 and 10", c, test.mode)
@@ -157,9 +158,9 @@ func TestChanges(t *testing.T) {
 		}
 	}
 	silent := recorded(heldByKRaft, "6", copied)
-	silent.brokers = []string{"1", "2", "3"}
-	if events := changes(state(heldByKRaft, "6", copied, "1", "2", "3"), answerFrom(silent, made.Add(time.Hour)).Data, time.Now()); len(events) > 0 {
-		t.Errorf("silent migration: got %+v, want no events", events)
+	silent.brokers, silent.silent = []string{"1", "2", "3"}, true
+	if events := changes(state(heldByKRaft, "6", copied, "1", "2", "3"), answerFrom(silent, made).Data, time.Now()); len(events) != 1 || events[0].Kind != MigrationChanged {
+		t.Errorf("silent migration: got %+v, want MigrationChanged", events)
 	}
 	if events := changes(state(heldByKRaft, "6", copying, "1", "2", "3"), state(heldByKRaft, "6", copied, "1", "2", "3"), time.Now()); len(events) != 1 || events[0].Kind != MigrationChanged {
 		t.Errorf("end of copying: got %+v, want MigrationChanged", events)

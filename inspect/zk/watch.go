@@ -20,7 +20,9 @@ const retryPause = time.Second
 // It uses ZooKeeper watches on /controller, /brokers/ids and /migration, and does not poll. If
 // several elections happen before Watch can read the znode, it reports the last one and counts the
 // others in [Event.Missed]. A dead broker is detected when its session expires, after
-// zookeeper.session.timeout.ms (18 s by default).
+// zookeeper.session.timeout.ms (18 s by default). In the dual-write phase of a migration, the
+// snapshot waits for a write as [Controller] does. After that, the stage becomes
+// [inspect.MigrationSilent] when the KRaft controller has not written for 30 seconds.
 //
 // The sequence survives lost connections and sessions, and ends when ctx is done. If the initial
 // read fails, the sequence yields an [inspect.Problem] and ends. It yields no other errors. Events
@@ -51,7 +53,8 @@ type watch struct {
 	*session
 	yield func(Event) bool
 
-	found nodes
+	found     nodes
+	lastWrite lastWrite
 	// Each channel is nil when its watch must be set again.
 	controller, brokers, migration <-chan zk.Event
 }
@@ -62,6 +65,9 @@ func (w *watch) run(ctx context.Context) error {
 	begun, connected := false, true
 	for {
 		err := w.refresh()
+		if err == nil && !begun {
+			w.found.silent, err = isSilent(ctx, w.found, firstWriteWait, w.readMigration)
+		}
 		now := time.Now().UTC()
 		switch {
 		case ctx.Err() != nil:
@@ -80,11 +86,12 @@ func (w *watch) run(ctx context.Context) error {
 					return nil
 				}
 			}
-			if !pause(ctx) {
+			if !pause(ctx, retryPause) {
 				return nil
 			}
 			continue
 		}
+		w.lastWrite.observe(&w.found, time.Now()) // now has no monotonic reading
 		answer := answerFrom(w.found, now)
 		var events []Event
 		if !connected {
@@ -106,7 +113,13 @@ func (w *watch) run(ctx context.Context) error {
 				return nil
 			}
 		}
+		var silence <-chan time.Time
+		if w.found.expectsWrites() {
+			silence = time.After(time.Until(w.lastWrite.silentAt))
+		}
 		select {
+		case <-silence:
+			w.migration = nil // read it again, because a stalled connection is silent too
 		case <-w.controller:
 			w.controller = nil
 		case <-w.brokers:
@@ -149,17 +162,17 @@ func (w *watch) refresh() error {
 		if err != nil {
 			return err
 		}
-		content, stat, err := w.get(migrationPath)
+		migration, err := w.readMigration()
 		if err != nil {
 			return err
 		}
-		w.found.migration, w.migration = nodeOf(content, stat), changed
+		w.found.migration, w.migration = migration, changed
 	}
 	return nil
 }
 
-func pause(ctx context.Context) bool {
-	timer := time.NewTimer(retryPause)
+func pause(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
 	case <-timer.C:

@@ -56,7 +56,11 @@ func eventLine(e zk.Event) string {
 	}
 	switch e.Kind {
 	case zk.Snapshot:
-		return fmt.Sprintf("%s  controller %s, epoch %s, held by %s; brokers %s", at, controller(e.Controller.Node), output.Number(e.Controller.Epoch), output.OptionalName(e.Controller.Mode), numbersOrNone(e.Controller.ZooKeeper.Brokers))
+		line := fmt.Sprintf("%s  controller %s, epoch %s, held by %s; brokers %s", at, controller(e.Controller.Node), output.Number(e.Controller.Epoch), output.OptionalName(e.Controller.Mode), numbersOrNone(e.Controller.ZooKeeper.Brokers))
+		if m := e.Controller.ZooKeeper.Migration; m != nil {
+			line += "; migration: " + output.Name(m.Stage)
+		}
+		return line
 	case zk.ControllerChanged:
 		line := fmt.Sprintf("%s  controller %s → %s, epoch %s, held by %s", at, controller(e.From), controller(e.To), output.Number(e.Controller.Epoch), output.OptionalName(e.Controller.Mode))
 		if e.Missed > 0 {
