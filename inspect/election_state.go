@@ -40,8 +40,10 @@ const (
 // controller. They still cover partition leaders, because ZooKeeper mode uses the same election
 // rules, except that it has no eligible leader replicas.
 //
-// The metadata lacks three facts, so ElectionState makes assumptions:
+// The metadata lacks some facts, so ElectionState makes assumptions:
 //
+//   - During a migration from ZooKeeper, the metadata can list fenced brokers. A broker is then
+//     assumed to be down if it does not respond and has left every ISR.
 //   - A broker that is down is assumed to have crashed rather than shut down cleanly.
 //   - A quorum voter is assumed to be down if it has not fetched for 10 s. If the voter is also a
 //     broker and that broker is fenced, the voter must fetch within 2 s to count as up.
@@ -63,6 +65,7 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 		table      *partitionTable
 		tableErr   error
 		configs    rpc.TopicConfigs
+		gone       []int32
 		quorum     *rpc.QuorumPartition
 		quorumErr  error
 		fenced     []kmsg.DescribeClusterResponseBroker
@@ -78,6 +81,10 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 	parts.Go(func() {
 		if table, tableErr = in.partitions(reading, racksOf(metadata.Brokers), nil); tableErr == nil {
 			configs = in.cluster.TopicConfigs(reading, topicsOf(table.rows), rpc.MinISRName, uncleanName)
+			listed := rpc.NodesOf(metadata.Brokers)
+			gone = in.cluster.ListedButFenced(reading, listed, rpc.OutOfSync(listed, table.rows, func(p Partition) (*int32, []int32, []int32) {
+				return p.Leader, p.Replicas, p.ISR
+			}))
 		}
 	})
 	parts.Go(func() { quorum, quorumErr = in.cluster.DescribeQuorum(reading, metadata.Brokers) })
@@ -109,6 +116,13 @@ func (in *Inspector) ElectionState(ctx context.Context) (Answer[predict.Cluster]
 	}
 	if featureErr != nil {
 		answer.warn(problem.From(featureErr, problem.Cluster, "determine whether eligible leader replicas (KIP-966) are enabled (predictions assume so if any partition has one)", "none"))
+	}
+	for _, node := range gone {
+		isGone := func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == node }
+		fenced = append(fenced, kmsg.DescribeClusterResponseBroker{NodeID: node, Rack: metadata.Brokers[slices.IndexFunc(metadata.Brokers, isGone)].Rack})
+		metadata.Brokers = slices.DeleteFunc(metadata.Brokers, isGone)
+		// A fenced broker coordinates no groups.
+		groups.Problems = slices.DeleteFunc(groups.Problems, func(p Problem) bool { return p.Target == fmt.Sprintf("broker %d", node) })
 	}
 	for _, p := range groups.Problems {
 		if p.Code == CodeUnreachable || p.Code == CodeTimeout {

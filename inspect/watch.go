@@ -31,7 +31,9 @@ type Watched struct {
 	// cluster.
 	//
 	// If no controller responds, Watch reports the failure with a [watch.KindSight] event and polls
-	// the brokers instead. This field is ignored if only groups are watched.
+	// the brokers instead. It does the same, with [CodeMigrating], until a migration from ZooKeeper
+	// is finalized, because the quorum leader may not be the controller yet. This field is ignored
+	// if only groups are watched.
 	Controllers *kgo.Client
 	// StallAfter is how long an assigned partition may have waiting records but no new commit
 	// before Watch reports it as stalled. 0 or less means one minute. See [watch.Differ.Offsets].

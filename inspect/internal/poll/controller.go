@@ -26,17 +26,19 @@ import (
 func (w *watcher) watchController(ctx context.Context) {
 	var mu sync.Mutex
 	pending := map[int32]bool{}
-	sent := map[int32]bool{} // the subset that is past the rate limiter and in flight
+	sent := map[int32]bool{}        // the subset that is past the rate limiter and in flight
+	unsupported := map[int32]bool{} // brokers in ZooKeeper mode
 	var last int32 = -1
 	if !w.awaitLayout(ctx) {
 		return
 	}
 	for began := time.Now(); rpc.Sleep(ctx, time.Until(began)); began = began.Add(pollInterval) {
-		if w.opts.Controllers != nil && w.hasController() {
+		if w.kraftOnly.Load() && w.hasController() {
 			continue
 		}
 		known, _ := w.layoutNow()
 		mu.Lock()
+		known.brokers = preferKRaft(known.brokers, unsupported)
 		node := nextIdle(known, last, pending)
 		if node == nil {
 			waits := len(sent) < len(pending)
@@ -63,14 +65,27 @@ func (w *watcher) watchController(ctx context.Context) {
 				mu.Lock()
 				sent[*node] = true
 				mu.Unlock()
-				w.pollController(ctx, *node, func() {
+				err := w.pollController(ctx, *node, func() {
 					mu.Lock()
 					defer mu.Unlock()
 					delete(sent, *node)
 				})
+				mu.Lock()
+				unsupported[*node] = errors.Is(err, kerr.UnsupportedVersion)
+				mu.Unlock()
 			}
 		})
 	}
+}
+
+// preferKRaft returns the brokers that are not known to lack DescribeQuorum, which during a
+// migration is only some. If all lack it, it forgets that, because any may restart in KRaft mode.
+func preferKRaft(brokers []int32, unsupported map[int32]bool) []int32 {
+	if rest := slices.DeleteFunc(slices.Clone(brokers), func(n int32) bool { return unsupported[n] }); len(rest) > 0 {
+		return rest
+	}
+	clear(unsupported)
+	return brokers
 }
 
 // nextIdle returns the next broker without a pending request. It avoids the broker that serves
@@ -92,8 +107,8 @@ func nextIdle(known layout, last int32, pending map[int32]bool) *int32 {
 }
 
 // pollController sends DescribeQuorum to one broker, and calls done as soon as the request
-// returns.
-func (w *watcher) pollController(ctx context.Context, node int32, done func()) {
+// returns. It returns the error that it reported, if any.
+func (w *watcher) pollController(ctx context.Context, node int32, done func()) error {
 	req := rpc.NewSlowQuorumRequest()
 	resp, began, err := sendNow[*kmsg.DescribeQuorumResponse](ctx, w, node, rpc.SlowQuorumTimeout, req)
 	done()
@@ -106,11 +121,11 @@ func (w *watcher) pollController(ctx context.Context, node int32, done func()) {
 		known := w.controllerSeen.After(began)
 		w.mu.Unlock()
 		if known {
-			return // another broker named the controller meanwhile
+			return nil // another broker named the controller meanwhile
 		}
 		err = w.checkUnsupported(ctx, node, req.Key(), err)
 		w.failed(ctx, subject{part: partController}, began, rpc.QuorumProblem(err, errors.Is(err, kerr.UnsupportedVersion)))
-		return
+		return err
 	}
 	// A blocked request reflects the state when it returned, not when it was sent.
 	at := time.Now()
@@ -118,6 +133,7 @@ func (w *watcher) pollController(ctx context.Context, node int32, done func()) {
 	w.controllerSeen = at
 	w.mu.Unlock()
 	w.succeeded(ctx, subject{part: partController}, at, func(d *watch.Differ) []watch.Event { return d.Controller(controllerLook(quorum, at)) })
+	return nil
 }
 
 // controllerTimeout is how long the controllers may fail to respond before polling falls back to
@@ -152,6 +168,10 @@ func (w *watcher) pollListener(ctx context.Context, seed *kgo.Broker) {
 	if err == nil {
 		quorum, err = rpc.QuorumFrom(r)
 	}
+	migrating := false
+	if err == nil && !w.kraftOnly.Load() {
+		migrating, err = rpc.IsMigrating(requestCtx, seed)
+	}
 	if err != nil {
 		// Standby controllers always fail, so report it only if no controller is active.
 		if !w.hasController() {
@@ -161,8 +181,21 @@ func (w *watcher) pollListener(ctx context.Context, seed *kgo.Broker) {
 	}
 	at := time.Now()
 	w.mu.Lock()
-	w.controllerResponded, w.controllerSeen = at, at
+	w.controllerResponded = at
+	if !migrating {
+		w.controllerSeen = at
+	}
 	w.mu.Unlock()
+	if migrating {
+		// The quorum elects a leader long before that leader takes over from ZooKeeper, and no
+		// request shows when it does. A broker in KRaft mode proves it.
+		w.failed(ctx, subject{part: partControllers}, began, problem.Problem{
+			Code:    problem.Migrating,
+			Message: fmt.Sprintf("node %d leads the KRaft quorum, which during a migration does not prove that it has taken over from ZooKeeper, so the brokers are polled instead; follow the migration with 'groupctl cluster controller --zookeeper HOST:PORT --watch'", quorum.LeaderID),
+		})
+		return
+	}
+	w.kraftOnly.Store(true)
 	w.succeeded(ctx, subject{part: partController}, at, func(d *watch.Differ) []watch.Event {
 		return append(d.Saw(partControllers, nil, "", at), d.Controller(controllerLook(quorum, at))...)
 	})

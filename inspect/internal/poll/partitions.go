@@ -65,6 +65,10 @@ type metadataPoller struct {
 	addresses   map[int32]string
 	refreshedAt time.Time
 	placement   *placement
+	// fenced are the brokers that node lists although they are fenced. notMigrating is set once
+	// node is known to list no such brokers.
+	fenced       []int32
+	notMigrating bool
 }
 
 func (w *watcher) watchPartitions(ctx context.Context) {
@@ -158,6 +162,7 @@ func (a *metadataPoller) timeout() time.Duration {
 
 // failOver switches to the broker after node. After the last one, the next poll bootstraps again.
 func (a *metadataPoller) failOver(node int32) {
+	a.notMigrating = false
 	known, _ := a.layoutNow()
 	i := slices.Index(known.brokers, node)
 	if i < 0 || i+1 >= len(known.brokers) {
@@ -170,6 +175,7 @@ func (a *metadataPoller) failOver(node int32) {
 // process passes a response to the differ and updates the layout that the other pollers use.
 func (a *metadataPoller) process(ctx context.Context, resp *kmsg.MetadataResponse, at time.Time) bool {
 	snapshot := partitionsLook(resp, at)
+	a.dropFenced(ctx, &snapshot)
 	known := layout{brokers: slices.Sorted(slices.Values(snapshot.Brokers))}
 	known.metadata = a.node
 	topics := resp.Topics
@@ -300,7 +306,7 @@ func (a *metadataPoller) check(ctx context.Context) {
 func (a *metadataPoller) applyCheck() {
 	select {
 	case other := <-a.switchTo:
-		a.node = &other
+		a.node, a.notMigrating = &other, false
 	default:
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -46,6 +47,9 @@ type watcher struct {
 	limiter *rpc.Limiter
 	updates chan update
 	all     sync.WaitGroup
+	// kraftOnly is set once a quorum leader turns out not to be migrating from ZooKeeper. A
+	// cluster cannot leave that state.
+	kraftOnly atomic.Bool
 
 	mu     sync.Mutex
 	layout layout

@@ -1,0 +1,52 @@
+package rpc
+
+import (
+	"context"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/groupkit/groupkit/inspect/internal/exchange"
+)
+
+// IsMigrating reports whether a controller or a broker is configured for a migration from
+// ZooKeeper (zookeeper.metadata.migration.enable, KIP-866).
+func IsMigrating(ctx context.Context, node *kgo.Broker) (bool, error) {
+	versions, err := As[*kmsg.ApiVersionsResponse](exchange.Await(ctx, func() (kmsg.Response, error) { return node.Request(ctx, versionsRequest()) }))
+	return err == nil && versions.ZkMigrationReady, err
+}
+
+// OutOfSync returns the listed brokers that host a replica, but are in the ISR of no partition
+// that has a leader. Fencing leaves a broker in that state.
+func OutOfSync[P any](listed []int32, partitions []P, describe func(P) (leader *int32, replicas, isr []int32)) []int32 {
+	rest, hosts := slices.Clone(listed), map[int32]bool{}
+	for _, p := range partitions {
+		leader, replicas, isr := describe(p)
+		rest = slices.DeleteFunc(rest, func(node int32) bool {
+			if slices.Contains(replicas, node) {
+				hosts[node] = true
+			}
+			return leader != nil && slices.Contains(isr, node)
+		})
+	}
+	return slices.DeleteFunc(rest, func(node int32) bool { return !hosts[node] })
+}
+
+// ListedButFenced returns the brokers in outOfSync that do not respond, if a listed broker is
+// migrating. Under a KRaft controller, brokers in ZooKeeper mode list every registered broker, even
+// a fenced one (MigrationControllerChannelContext.liveOrShuttingDownBrokers).
+func (cluster *Cluster) ListedButFenced(ctx context.Context, listed, outOfSync []int32) []int32 {
+	if len(outOfSync) == 0 {
+		return nil
+	}
+	ctx, cancel := Optional(ctx)
+	defer cancel()
+	versions, errs := fanOut(ctx, listed, 0, cluster.versionsOf)
+	for _, resp := range versions {
+		if resp.ZkMigrationReady {
+			return slices.DeleteFunc(slices.Clone(outOfSync), func(node int32) bool { return errs[node] == nil })
+		}
+	}
+	return nil
+}
