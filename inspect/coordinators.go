@@ -63,11 +63,12 @@ type Coordinator struct {
 // name.
 //
 // A FindCoordinator request makes the brokers create __consumer_offsets if it is missing. To avoid
-// that, Coordinators sends the request only if it can see the topic, or if [CreateInternalTopics]
-// is set. Otherwise each result has a hash but no coordinator, and a problem code gives the reason:
+// that, Coordinators sends the request only if it knows that the topic exists, or if
+// [CreateInternalTopics] is set. Otherwise each result has a hash but no coordinator, and a problem
+// code gives the reason:
 //
 //   - The topic does not exist: [CodeOffsetsTopicAbsent].
-//   - DESCRIBE on the topic is denied, so its existence cannot be checked: [CodeNotAuthorized].
+//   - DESCRIBE on the topic is denied, and no broker coordinates a visible group: [CodeNotAuthorized].
 //   - The brokers hide the topic, as some managed services do: [CodeOffsetsTopicConcealed].
 //
 // The coordinator should be the leader of the group's partition of __consumer_offsets. If
@@ -89,8 +90,9 @@ type Coordinator struct {
 // Brokers serve cached metadata. While there is no controller (see [Inspector.Controller]), a dead
 // broker is still returned as the coordinator; [CheckLiveness] detects that.
 //
-// Coordinators requires DESCRIBE on each group and on __consumer_offsets. The hashing follows
-// Kafka's GroupCoordinatorService.partitionFor.
+// Coordinators requires DESCRIBE on each group, which a consumer's READ implies. Without DESCRIBE on
+// __consumer_offsets, the partition and its health are unknown, and the answer warns with
+// [CodeNotAuthorized]. The hashing follows Kafka's GroupCoordinatorService.partitionFor.
 func (in *Inspector) Coordinators(ctx context.Context, groups ...string) (Answer[[]Coordinator], error) {
 	return in.coordinators(ctx, rpc.GroupKind, groups)
 }
@@ -136,6 +138,10 @@ func (in *Inspector) coordinators(ctx context.Context, kind rpc.CoordinatorKind,
 	switch {
 	case !topic.MayBeAbsent(), in.createInternalTopics:
 		topic, named = in.cluster.AwaitCoordinators(ctx, topic, names)
+	case topic.Hidden && kind.Topic == rpc.OffsetsTopicName:
+		if in.coordinatesGroups(ctx, topic.Brokers, names) {
+			named = in.cluster.FindCoordinatorsOf(ctx, kind, names)
+		}
 	case topic.Absent && kind.Topic == rpc.OffsetsTopicName:
 		if again, metadata, err := in.cluster.OffsetsTopicAndBrokers(ctx); err == nil {
 			in.cluster.ListAndDetectConcealed(ctx, again, metadata.Brokers)
@@ -165,19 +171,16 @@ func (in *Inspector) coordinators(ctx context.Context, kind rpc.CoordinatorKind,
 	if topic.Problem != nil {
 		p := *topic.Problem
 		switch {
-		case named == nil && topic.Hidden:
-			p.Message += "; FindCoordinator was not sent, because it could create the topic; grant that ACL, or allow the topic to be created (CreateInternalTopics, --create-internal-topic)"
-			answer.missing(p)
-		case named == nil && kind.Topic == rpc.ShareKind.Topic && !in.cluster.Supports(ctx, (&kmsg.ShareGroupDescribeRequest{}).Key()):
+		case named == nil && !topic.Hidden && kind.Topic == rpc.ShareKind.Topic && !in.cluster.Supports(ctx, (&kmsg.ShareGroupDescribeRequest{}).Key()):
 			p.Code, p.Message = CodeUnsupported, "the brokers do not support share groups (KIP-932, since Kafka 4.0), so there is no share coordinator"
 			answer.missing(p)
-		case named == nil && topic.Concealed:
+		case named == nil && (topic.Hidden || topic.Concealed):
 			p.Message += "; FindCoordinator was not sent, because it could create the topic; grant that ACL, or allow the topic to be created (CreateInternalTopics, --create-internal-topic)"
 			answer.missing(p)
 		case named == nil:
 			p.Message += "; to find the coordinator now, allow the topic to be created (CreateInternalTopics, --create-internal-topic)"
 			answer.missing(p)
-		case !topic.Absent:
+		case !topic.MayBeAbsent():
 			answer.missing(p)
 		default:
 			// The brokers return coordinators without the topic, so only the placement is unknown.
@@ -196,6 +199,24 @@ func (in *Inspector) coordinators(ctx context.Context, kind rpc.CoordinatorKind,
 	silent, _ := in.unresponsive(ctx, coordinators, "a coordinator")
 	answer.missing(silent...)
 	return answer, nil
+}
+
+// coordinatesGroups reports whether a broker lists any group, or responds as the coordinator of one
+// of the named groups, which need not exist. Either proves that __consumer_offsets exists.
+func (in *Inspector) coordinatesGroups(ctx context.Context, nodes []int32, groups []string) bool {
+	brokers := make([]kmsg.MetadataResponseBroker, len(nodes))
+	for i, node := range nodes {
+		brokers[i].NodeID = node
+	}
+	listing, cancel := rpc.Step(ctx, 0.3)
+	defer cancel()
+	if len(in.cluster.Groups(listing, brokers, groups).Groups) > 0 {
+		return true
+	}
+	describing, cancel := rpc.Step(ctx, 0.3)
+	defer cancel()
+	at, _ := in.cluster.CoordinatorsByDescribing(describing, brokers, groups)
+	return len(at) > 0
 }
 
 // addStateMinISR sets MinISR and UnderMinISR of the rows, if the topic's configuration can be read.

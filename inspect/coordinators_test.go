@@ -7,8 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
@@ -162,30 +164,53 @@ func TestCoordinatorsNameTheMissingACL(t *testing.T) {
 }
 
 func TestCoordinatorsWithAHiddenOffsetsTopic(t *testing.T) {
-	kafkatest.InVirtualTime(t, func(t *testing.T) {
-		fake := newFake(t)
-		hideOffsetsTopic(fake)
-		requests := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Observe: true, Count: -1})
-		for _, allowed := range []bool{false, true} {
-			var options []inspect.Option
-			if allowed {
-				options = append(options, inspect.CreateInternalTopics())
-			}
-			answer, err := inspect.New(newClient(t, fake), options...).Coordinators(testContext(t), "orders")
-			if err != nil {
-				t.Fatal(err)
-			}
-			if len(answer.Errors) != 1 || answer.Errors[0].Code != inspect.CodeNotAuthorized || !strings.Contains(answer.Errors[0].Message, "DESCRIBE on the topic __consumer_offsets") {
-				t.Errorf("creation allowed %v: got errors %+v, want one that names the topic ACL", allowed, answer.Errors)
-			}
-			if row := answer.Data[0]; row.Hash == 0 || row.Partition != nil || row.Agrees != nil || (row.Coordinator != nil) != allowed {
-				t.Errorf("creation allowed %v: got row %+v, want the hash, and a coordinator only if allowed", allowed, row)
-			}
-			if (requests.Hits() > 0) != allowed {
-				t.Errorf("creation allowed %v: got %d FindCoordinator requests, want some only if allowed", allowed, requests.Hits())
-			}
-		}
-	})
+	for name, test := range map[string]struct {
+		listed, described, create bool
+		found                     bool
+	}{
+		"no sign of the topic":            {},
+		"creation is allowed":             {create: true, found: true},
+		"another group is listed":         {listed: true, found: true},
+		"a broker responds for the group": {described: true, found: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			kafkatest.InVirtualTime(t, func(t *testing.T) {
+				fake := newFake(t, kfake.SeedTopics(1, "payments"))
+				if test.listed {
+					if err := kadm.NewClient(newClient(t, fake)).CommitAllOffsets(t.Context(), "other", kadm.OffsetsFromRecords(kgo.Record{Topic: "payments"})); err != nil {
+						t.Fatal(err)
+					}
+				}
+				if !test.described {
+					fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeGroups}, Err: kerr.CoordinatorNotAvailable, Count: -1})
+				}
+				hideOffsetsTopic(fake)
+				requests := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Observe: true, Count: -1})
+				var options []inspect.Option
+				if test.create {
+					options = append(options, inspect.CreateInternalTopics())
+				}
+				answer, err := inspect.New(newClient(t, fake), options...).Coordinators(testContext(t), "orders")
+				if err != nil {
+					t.Fatal(err)
+				}
+				named, other := answer.Errors, answer.Warnings
+				if test.found {
+					named, other = other, named
+				}
+				if len(other) > 0 || len(named) != 1 || named[0].Code != inspect.CodeNotAuthorized || !strings.Contains(named[0].Message, "DESCRIBE on the topic __consumer_offsets") {
+					t.Errorf("got errors %+v and warnings %+v, want the topic ACL named once, as a warning: %t", answer.Errors, answer.Warnings, test.found)
+				}
+				row := answer.Data[0]
+				if found := row.Coordinator != nil && *row.Coordinator == fake.CoordinatorFor("orders"); row.Hash == 0 || row.Partition != nil || row.Agrees != nil || found != test.found {
+					t.Errorf("got row %+v, want the hash, no partition, and the coordinator: %t", row, test.found)
+				}
+				if (requests.Hits() > 0) != test.found {
+					t.Errorf("got %d FindCoordinator requests, want any: %t", requests.Hits(), test.found)
+				}
+			})
+		})
+	}
 }
 
 func TestInvalidNamesAreRejected(t *testing.T) {

@@ -236,7 +236,7 @@ var withoutRight = map[string]map[string]struct{ holds, acl string }{
 		"elections":      {"partitions: 2", "DESCRIBE_CONFIGS"},
 	},
 	"offsetsTopic": {
-		"coordinators":      {noCoordinator, "DESCRIBE on the topic __consumer_offsets"},
+		"coordinators":      {"partition: false, leader: false, coordinator: true", "DESCRIBE on the topic __consumer_offsets"},
 		"classic group":     {noLog, "__consumer_offsets"},
 		"consumer group":    {noLog, "__consumer_offsets"},
 		"share group":       {noLog, "__consumer_offsets"},

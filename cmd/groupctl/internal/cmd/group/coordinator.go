@@ -38,9 +38,11 @@ not exist yet, only the hash is shown, because FindCoordinator would create the 
 The exit code is 5 if a coordinator is unavailable: it does not respond, or its partition has
 no leader or fewer in-sync replicas than min.insync.replicas.
 
-Needs DESCRIBE on the internal topic and on each group or transactional id. With --share, it
-needs DESCRIBE on the internal topic and CLUSTER_ACTION on the cluster. Without
-DESCRIBE_CONFIGS on the topic, min.insync.replicas is not checked.`,
+Needs DESCRIBE on each group, which a consumer's READ implies. Without DESCRIBE on
+__consumer_offsets, only HASH and COORDINATOR are shown, with a warning. --transactional-id
+needs DESCRIBE on the internal topic and on each id. --share needs DESCRIBE on the internal
+topic and CLUSTER_ACTION on the cluster. Without DESCRIBE_CONFIGS on the topic,
+min.insync.replicas is not checked.`,
 		Example: `  groupctl -b localhost:9092 group coordinator orders billing
   groupctl -b localhost:9092 group coordinator --transactional-id payments-writer-1
   groupctl -b localhost:9092 group coordinator --share jobs:orders:0
