@@ -48,9 +48,9 @@ func ReadPosition(text io.Reader, group string) (Position, error) {
 //
 // Semicolons or whitespace may replace the commas. Empty lines, trailing separators and comments
 // that start with # are ignored. If a header row names the columns, they may be in any order, and
-// extra columns are allowed.
+// extra columns are allowed. A quoted value may contain line breaks.
 //
-// The limits are 64 KiB per line and a million offsets. Errors include the line number.
+// The limits are 64 KiB per row and a million offsets. Errors include the line number.
 func ReadOffsets(text io.Reader, group string) (map[predict.TopicPartition]int64, error) {
 	file, err := readOffsetFile(text, group)
 	if err != nil {
@@ -80,11 +80,15 @@ type columns struct {
 func readOffsetFile(text io.Reader, group string) (*offsetFile, error) {
 	f := &offsetFile{group: group, offsets: map[predict.TopicPartition]int64{}}
 	lines, number := bufio.NewScanner(text), 1
-	for ; lines.Scan(); number++ {
-		// After a read error, the last line may be incomplete.
-		if err := f.add(number, lines.Text()); err != nil && lines.Err() == nil {
+	for lines.Scan() {
+		row, err := readRow(lines)
+		if err == nil {
+			err = f.add(number, row)
+		}
+		if err != nil && lines.Err() == nil { // after a read error, the last line may be incomplete
 			return nil, fmt.Errorf("line %d %w", number, err)
 		}
+		number += 1 + strings.Count(row, "\n")
 	}
 	switch err := lines.Err(); {
 	case errors.Is(err, bufio.ErrTooLong):
@@ -99,7 +103,35 @@ func readOffsetFile(text io.Reader, group string) (*offsetFile, error) {
 	return f, nil
 }
 
-// add reads one line. Its error continues the words "line N".
+// separators are the possible separators of a row, other than spaces.
+const separators = ";\t,"
+
+// readRow returns the current line, and the following lines while a quoted value is open. Its error
+// continues the words "line N".
+func readRow(lines *bufio.Scanner) (string, error) {
+	line := lines.Text()
+	quotes := strings.Count(line, `"`)
+	isValidIfClosed := func(separator rune) bool { _, err := readCSV(line+`"`, separator); return err == nil }
+	if quotes%2 == 0 || strings.HasPrefix(strings.TrimSpace(line), "#") || !strings.ContainsFunc(separators, isValidIfClosed) {
+		return line, nil
+	}
+	row := []byte(line)
+	for len(row) <= bufio.MaxScanTokenSize && lines.Scan() {
+		row = append(append(row, '\n'), lines.Bytes()...)
+		if quotes += strings.Count(lines.Text(), `"`); quotes%2 == 0 && len(row) <= bufio.MaxScanTokenSize {
+			return string(row), nil
+		}
+	}
+	return string(row), errors.New("is not CSV: it opens a quote that is not closed within 64 KiB")
+}
+
+func readCSV(row string, separator rune) ([]string, error) {
+	reader := csv.NewReader(strings.NewReader(row))
+	reader.Comma, reader.TrimLeadingSpace = separator, separator != '\t'
+	return reader.Read()
+}
+
+// add reads one row. Its error continues the words "line N".
 func (f *offsetFile) add(number int, line string) error {
 	trimmed := strings.TrimSpace(line)
 	if strings.Trim(trimmed, ",; \t\"") == "" || trimmed[0] == '#' || f.columns == nil && strings.HasPrefix(trimmed, "sep=") {
@@ -164,13 +196,11 @@ func (f *offsetFile) add(number int, line string) error {
 // splitRow splits a line at the separator that yields the most cells, or else at whitespace. It drops
 // a trailing comment and trailing empty cells. The comma loses a tie, because it also occurs in numbers.
 func splitRow(line string) (cells []string, delimited bool, err error) {
-	for _, separator := range ";\t," {
+	for _, separator := range separators {
 		if !strings.ContainsRune(line, separator) {
 			continue
 		}
-		reader := csv.NewReader(strings.NewReader(line))
-		reader.Comma, reader.TrimLeadingSpace = separator, separator != '\t'
-		if split, failed := reader.Read(); failed != nil {
+		if split, failed := readCSV(line, separator); failed != nil {
 			err = failed
 		} else if len(split) > len(cells) {
 			cells = split
