@@ -233,7 +233,7 @@ func (a *Actor) previewDeletion(ctx context.Context, group string, partitions []
 		warn(CodeKeepsState, "no member has ever joined the group %q, so its client may assign partitions manually, as Flink does: a running client cannot be detected, and would commit these offsets again; stop it first", group)
 	}
 	if len(kept) == 0 { // the coordinator deletes an empty group without offsets
-		d.answer.Warnings = append(d.answer.Warnings, tokensRestart(group, 0, highestFence(committed))...)
+		d.answer.Warnings = append(d.answer.Warnings, tokensRestart(group, highestFence(committed))...)
 	}
 	return d, kept, nil
 }

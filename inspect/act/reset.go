@@ -107,10 +107,10 @@ type Commit struct {
 // nearest valid one, with a warning. Errors reports active members ([CodeGroupNotEmpty]) and each
 // partition that could not be planned; [Actor.Reset] rejects such a plan.
 //
-// The warning [CodeKeepsState] means that the group appears to use Kafka Streams or Flink, whose
-// state a reset does not rewind. [CodeRewindsCopies] means that the reset also rewinds the group's
-// retry or replay topics. [CodeFutureTime], [CodeTimestampAsOffset] and [CodeSkipsNoRecord] name
-// likely mistakes in the position. With [ToGroup], see also [CodeTokensRestart].
+// The warning [CodeKeepsState] means that the group appears to use RunPartitions, Kafka Streams or
+// Flink, whose state a reset does not rewind. [CodeRewindsCopies] means that the reset also rewinds
+// the group's retry or replay topics. [CodeFutureTime], [CodeTimestampAsOffset] and
+// [CodeSkipsNoRecord] name likely mistakes in the position. With [ToGroup], see also [CodeTokensRestart].
 //
 // It requires DESCRIBE on the group and the topics.
 func (a *Actor) PlanReset(ctx context.Context, group string, position Position, partitions ...predict.TopicPartition) (inspect.Answer[*Reset], error) {
@@ -119,9 +119,11 @@ func (a *Actor) PlanReset(ctx context.Context, group string, position Position, 
 	if err != nil || answer.Data == nil {
 		return answer, err
 	}
+	var source sourceTokens
 	switch {
 	case position.from != nil:
-		offsets, fence, problems := a.offsetsFrom(ctx, position.from, partitions)
+		running := blocked(answer.Errors) != nil
+		offsets, tokens, problems := a.offsetsFrom(ctx, position.from, partitions)
 		answer.Errors = append(answer.Errors, problems...)
 		answer.Warnings = append(answer.Warnings, position.from.warnings...)
 		if len(offsets) == 0 {
@@ -133,8 +135,10 @@ func (a *Actor) PlanReset(ctx context.Context, group string, position Position, 
 		if len(partitions) == 0 && position.from.group != "" {
 			answer.Warnings = append(answer.Warnings, unchangedWarning(group, position.from.group, committed, offsets)...)
 		}
-		answer.Warnings = append(answer.Warnings, tokensRestart(group, highestFence(committed), fence)...)
-		position.from = &offsetsFrom{offsets: offsets}
+		if (running || tokens.running) && tokens.leader >= max(highestFence(committed), 1) {
+			answer.Warnings = append(answer.Warnings, tokensInUse(group, position.from.group))
+		}
+		position.from, source = &offsetsFrom{offsets: offsets}, tokens
 		partitions = slices.Collect(maps.Keys(offsets))
 	case len(partitions) == 0:
 		partitions = slices.Collect(maps.Keys(committed))
@@ -159,6 +163,7 @@ func (a *Actor) PlanReset(ctx context.Context, group string, position Position, 
 			continue
 		}
 		clamped = append(clamped, row.aim(to)...)
+		source.copyTo(&row)
 		row.measure()
 		answer.Data.Partitions = append(answer.Data.Partitions, row)
 	}

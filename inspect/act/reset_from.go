@@ -19,6 +19,10 @@ func ToOffsets(offsets map[predict.TopicPartition]int64) Position {
 
 // ToGroup resets to the committed offsets of another group of any type. Partitions in which that
 // group has no committed offset are unchanged.
+//
+// The fencing tokens of that group's leader and partition owners are copied too, unless the group
+// that is reset has higher tokens, so a renamed group's tokens keep increasing. If either group has
+// members, the plan warns with [CodeTokensRestart].
 func ToGroup(group string) Position {
 	return Position{kind: toOffsets, from: &offsetsFrom{group: group}}
 }
@@ -31,29 +35,30 @@ type offsetsFrom struct {
 }
 
 // offsetsFrom returns the source offsets of the requested partitions, or of all
-// if none is requested, and the source's highest leader token. The problems explain any missing offsets.
-func (a *Actor) offsetsFrom(ctx context.Context, from *offsetsFrom, requested []predict.TopicPartition) (_ map[predict.TopicPartition]int64, fence int64, _ []inspect.Problem) {
+// if none is requested, and the source's fencing tokens. The problems explain any missing offsets.
+func (a *Actor) offsetsFrom(ctx context.Context, from *offsetsFrom, requested []predict.TopicPartition) (_ map[predict.TopicPartition]int64, tokens sourceTokens, _ []inspect.Problem) {
 	offsets, whose := from.offsets, "there are no given offsets"
 	if from.group != "" {
 		whose = fmt.Sprintf("the group %q has no committed offsets", from.group)
 		answer, found, _ := a.describe(ctx, from.group) // the error is also in Errors
 		if found == nil {
-			return nil, 0, answer.Errors
+			return nil, tokens, answer.Errors
 		}
 		committed, err := a.offsetsOf(ctx, *found)
 		if err != nil {
-			return nil, 0, []inspect.Problem{fetchFailed(err, from.group, fmt.Sprintf("read the offsets of the group %q", from.group))}
+			return nil, tokens, []inspect.Problem{fetchFailed(err, from.group, fmt.Sprintf("read the offsets of the group %q", from.group))}
 		}
-		offsets, fence = map[predict.TopicPartition]int64{}, highestFence(committed)
+		offsets = map[predict.TopicPartition]int64{}
+		tokens = sourceTokens{leader: highestFence(committed), commits: committed, running: len(found.Members) > 0}
 		for at, commit := range committed {
 			offsets[at] = commit.Offset
 		}
 	}
 	if len(offsets) == 0 {
-		return nil, 0, []inspect.Problem{{Code: CodeNotCommitted, Target: from.group, Message: whose + "; check the source of the offsets"}}
+		return nil, tokens, []inspect.Problem{{Code: CodeNotCommitted, Target: from.group, Message: whose + "; check the source of the offsets"}}
 	}
 	if len(requested) == 0 {
-		return offsets, fence, nil
+		return offsets, tokens, nil
 	}
 	picked, problems := map[predict.TopicPartition]int64{}, []inspect.Problem(nil)
 	for _, wanted := range requested {
@@ -71,7 +76,7 @@ func (a *Actor) offsetsFrom(ctx context.Context, from *offsetsFrom, requested []
 			problems = append(problems, inspect.Problem{Code: CodeNotCommitted, Target: nameOf(wanted), Message: fmt.Sprintf("%s in %s; name only partitions that have a source offset", whose, nameOf(wanted))})
 		}
 	}
-	return picked, fence, problems
+	return picked, tokens, problems
 }
 
 // unchangedWarning reports partitions for which the source group has no offset.

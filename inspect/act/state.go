@@ -12,10 +12,11 @@ import (
 	"github.com/groupkit/groupkit/inspect"
 	"github.com/groupkit/groupkit/inspect/internal/exchange"
 	"github.com/groupkit/groupkit/inspect/predict"
+	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
-// CodeKeepsState warns that the group appears to belong to Kafka Streams or Flink. Such
-// applications keep state of their own, which an offset reset does not rewind.
+// CodeKeepsState warns that the group appears to use member.Member.RunPartitions, Kafka Streams or
+// Flink. Such applications keep state of their own, which an offset reset does not rewind.
 const CodeKeepsState inspect.Code = "KEEPS_STATE"
 
 // otherTool names the tool that resets a share or streams group. It returns ""
@@ -36,6 +37,11 @@ func otherTool(group inspect.Group) string {
 func (a *Actor) stateKept(ctx context.Context, group inspect.Group, committed map[predict.TopicPartition]Commit) []inspect.Problem {
 	warn := func(format string, args ...any) []inspect.Problem {
 		return []inspect.Problem{{Code: CodeKeepsState, Target: group.Group, Message: fmt.Sprintf(format, args...)}}
+	}
+	for _, commit := range committed {
+		if memberbytes.ReadOwner(commit.Metadata) > 0 {
+			return warn("the group %q has been consumed with RunPartitions: a reset does not rewind its handlers' state, and has no effect if their Start returns an offset from their own store; in that case, stop the members and change the offset in the store", group.Group)
+		}
 	}
 	if sign := a.signOfStreams(ctx, group, committed); sign != "" {
 		return warn("the group %q appears to be a Kafka Streams application, judging by %s: offsets alone do not rewind its state stores; use kafka-streams-application-reset.sh, and delete the local state of each instance", group.Group, sign)

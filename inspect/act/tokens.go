@@ -4,20 +4,51 @@ import (
 	"fmt"
 
 	"github.com/groupkit/groupkit/inspect"
+	"github.com/groupkit/groupkit/inspect/predict"
+	"github.com/groupkit/groupkit/internal/memberbytes"
 )
 
-// CodeTokensRestart warns that the fencing tokens of the group's leaders restart, because the group
-// is deleted, or continues from another group's offsets. It matters only to applications that pass
-// the token of member.Term to a store. The tokens of partition owners keep increasing.
+// CodeTokensRestart warns that the fencing tokens of the group's leaders can decrease, because the
+// group is deleted, or takes another group's offsets while either group is running. It matters only to
+// applications that pass the token of member.Term to a store. The tokens of partition owners keep
+// increasing.
 const CodeTokensRestart inspect.Code = "FENCING_TOKENS_RESTART"
 
-// tokensRestart warns if the highest leader token that a group stores is below that of the group it replaces.
-func tokensRestart(group string, highest, replaced int64) []inspect.Problem {
-	if highest >= replaced {
+// tokensRestart warns about the deletion of a group's last offsets, if they hold a leader token.
+func tokensRestart(group string, highest int64) []inspect.Problem {
+	if highest == 0 {
 		return nil
 	}
 	return []inspect.Problem{{
 		Code: CodeTokensRestart, Target: group,
-		Message: fmt.Sprintf("the fencing token of Lead has reached about %d, and will restart lower in the group %q; if a store checks that token, reset it there, or the store rejects the next leader", replaced, group),
+		Message: fmt.Sprintf("the fencing token of Lead has reached about %d, and will restart lower in the group %q; if a store checks that token, reset it there, or the store rejects the next leader", highest, group),
 	}}
+}
+
+// tokensInUse warns that a copied leader token is not final. A running source issues higher tokens,
+// and a running group keeps its lower token until its next term.
+func tokensInUse(group, source string) inspect.Problem {
+	return inspect.Problem{
+		Code: CodeTokensRestart, Target: group,
+		Message: fmt.Sprintf("while either group has members, the fencing token of Lead in the group %q can stay below that of the group %q; if they share a store that checks that token, stop both groups before the reset", group, source),
+	}
+}
+
+// sourceTokens are the fencing tokens of the group that a reset copies. The zero value has none.
+type sourceTokens struct {
+	leader  int64
+	commits map[predict.TopicPartition]Commit
+	running bool
+}
+
+// copyTo raises the tokens in the target of row. Members then count on from them, as they do after a
+// protocol switch. The source's other notes describe its own members and commits, and are not copied.
+func (s sourceTokens) copyTo(row *PartitionReset) {
+	var owner string
+	if token := memberbytes.ReadOwner(s.commits[row.TopicPartition].Metadata); token > 0 {
+		owner = fmt.Sprint(memberbytes.OwnerNote, token)
+	}
+	if owner != "" || s.leader > 0 {
+		row.To.Metadata = memberbytes.RestoreNotes(row.To.Metadata, owner, s.leader)
+	}
 }

@@ -42,7 +42,7 @@ func newResetCommand(s *session.Session) *cobra.Command {
   --to 2h                    the same, for two hours ago
   --to 1500                  that offset
   --by -100, --by 100        relative to the committed offset
-  --from-group billing       the committed offsets of another group
+  --from-group billing       the committed offsets and fencing tokens of another group
   --from-file offsets.csv    lines of topic,partition,offset, such as orders,0,1500; this is
                              the format of kafka-consumer-groups.sh; a header row and
                              semicolons are accepted, and - is standard input
@@ -56,9 +56,10 @@ them first, and remove stopped static members with 'group remove-member'. --wait
 the members to leave, and for any transaction that commits the group's offsets to end.
 
 --live resets a running group. groupctl joins the group and pauses it for a few seconds:
-members finish their in-flight records, and then resume from the new offsets. Every member
-must be a groupkit member.Member newer than the first release, and the group must not use
-KIP-848. Otherwise nothing changes, and the error says why.
+members finish their in-flight records, and then resume from the new offsets. RunPartitions
+reopens every partition, which can take longer. Every member must be a groupkit
+member.Member newer than the first release, and the group must not use KIP-848. Otherwise
+nothing changes, and the error says why.
 
 --save-plan FILE saves the preview, and --plan FILE --execute later commits exactly those
 offsets. The second command fails if the group has committed since the preview, or if an
@@ -67,8 +68,8 @@ offset is now out of range. --anyway overrides both checks.
 --execute first saves the current offsets to a file (--save) and prints its name. --undo FILE
 restores them. Add --topic to restore only some, for example if a topic was deleted since.
 
-A reset does not rewind the state of applications such as Kafka Streams and Flink. groupctl
-warns if it recognizes one.
+A reset does not rewind the state of RunPartitions, Kafka Streams or Flink applications, and
+has no effect on offsets in their own stores. groupctl warns if it recognizes one.
 
 The exit code is 5 if some offsets were not reset.
 
