@@ -29,6 +29,8 @@
 //	{"id":"x","results":{"balanced":{"assignment":{…},"stats":{…},"unmet":[]}}}
 //	{"id":"x","error":"members[0].capacity is \"2\"; use a number"}
 //
+// A result also has a list of "warnings" if [Problem.Warnings] returns any.
+//
 // The package does I/O only through the reader and writer passed to it. Results
 // are deterministic, except for the elapsed time.
 package offline

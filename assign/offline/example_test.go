@@ -20,7 +20,7 @@ func ExampleSolver_Run() {
 	// Output:
 	// {"id":"1","error":"unknown assignor \"best\": use one of balanced, cooperative-sticky, failover, keep, range, rendezvous, roundrobin, sticky"}
 	// {"id":"2","error":"topics[0].partitions is \"2\"; use an integer within int32 range"}
-	// {Problems:2 Failed:2} <nil>
+	// {Problems:2 Failed:2 Warned:0} <nil>
 }
 
 func ExampleSolver_Solve() {

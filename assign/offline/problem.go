@@ -61,6 +61,25 @@ func (p Problem) Check() error {
 	return errors.Join(errs...)
 }
 
+// Warnings describes likely mistakes that do not make p invalid. It returns one
+// message for each subscribed topic that the group does not list, in input order.
+func (p Problem) Warnings() (warnings []string) {
+	known := make(map[string]bool, len(p.Group.Topics))
+	for i := range p.Group.Topics {
+		known[p.Group.Topics[i].Name] = true
+	}
+	for i := range p.Group.Members {
+		m := &p.Group.Members[i]
+		for _, topic := range m.Topics {
+			if !known[topic] {
+				known[topic] = true
+				warnings = append(warnings, fmt.Sprintf("the member %.255q subscribes to the topic %q, which is not in topics, so it gets no partitions of it; correct the name, or add the topic", m.ID, topic))
+			}
+		}
+	}
+	return warnings
+}
+
 func (p Problem) assignors() []string {
 	if p.Assignors == nil {
 		return []string{"balanced"}

@@ -15,8 +15,8 @@ import (
 const MaxLine = 512 << 20
 
 // Counts holds the number of problems read, and how many of them produced an
-// error.
-type Counts struct{ Problems, Failed int }
+// error, or a result with warnings.
+type Counts struct{ Problems, Failed, Warned int }
 
 // Run reads one problem per line from r, and writes one result per line to w,
 // in input order and as soon as each is ready. An invalid line, including one
@@ -52,6 +52,8 @@ func (s Solver) Run(ctx context.Context, r io.Reader, w io.Writer) (Counts, erro
 		counts.Problems++
 		if result.Err != nil {
 			counts.Failed++
+		} else if len(result.Warnings) > 0 {
+			counts.Warned++
 		}
 		if err := encoder.Encode(result.line()); err != nil {
 			return counts, fmt.Errorf("cannot write the results: %w", err)
@@ -68,7 +70,9 @@ func (s Solver) line(line []byte) Result {
 		return Result{ID: readID(line), Err: err}
 	}
 	result := Result{ID: &p.ID}
-	result.Results, result.Err = s.solve(p)
+	if result.Results, result.Err = s.solve(p); result.Err == nil {
+		result.Warnings = p.Warnings()
+	}
 	return result
 }
 

@@ -39,7 +39,7 @@ func TestRun(t *testing.T) {
 	for name, solver := range map[string]Solver{"results.jsonl": {}, "settled.jsonl": {Settle: true}} {
 		t.Run(name, func(t *testing.T) {
 			got, counts := run(t, solver, string(problems))
-			if want := (Counts{18, 8}); counts != want {
+			if want := (Counts{18, 8, 1}); counts != want {
 				t.Errorf("got %+v, want %+v", counts, want)
 			}
 			golden := filepath.Join("testdata", name)
@@ -56,6 +56,15 @@ func TestRun(t *testing.T) {
 				t.Errorf("want\n%s\ngot\n%s", want, got)
 			}
 		})
+	}
+}
+
+func TestRunWarnsAboutUnlistedTopics(t *testing.T) {
+	got, counts := run(t, Solver{}, `{"id":"x","topics":[{"name":"orders","partitions":2}],"members":[`+
+		`{"id":"a","topics":["orders"]},{"id":"b","topics":["ordres"]},{"id":"c","topics":["ordres"]}]}`)
+	const want = `"warnings":["the member \"b\" subscribes to the topic \"ordres\"`
+	if counts != (Counts{Problems: 1, Warned: 1}) || !strings.Contains(got, want) || strings.Count(got, "ordres") != 1 || !strings.Contains(got, `"results"`) {
+		t.Errorf("got %+v and %s, want a result with one warning: %s", counts, got, want)
 	}
 }
 
@@ -90,7 +99,7 @@ func TestRunAcceptsLongLines(t *testing.T) {
 	}
 	padding := strings.Repeat(" ", 4<<20)
 	got, counts := run(t, Solver{}, `{"id":"long",`+padding+`"topics":[]}`+"\n"+`{"id":"next","topics":[]}`)
-	if counts != (Counts{2, 0}) || strings.Count(got, "\n") != 2 {
+	if counts != (Counts{Problems: 2}) || strings.Count(got, "\n") != 2 {
 		t.Errorf("got %+v, want 2 results and no failure: %s", counts, got)
 	}
 	var b strings.Builder
@@ -103,7 +112,7 @@ func TestRunAcceptsLongLines(t *testing.T) {
 		fmt.Fprintf(&b, `,{"id":"m%d","topics":["t"]}`, m+1)
 	}
 	b.WriteString(`]}`)
-	if got, counts = run(t, Solver{}, b.String()); counts != (Counts{1, 0}) {
+	if got, counts = run(t, Solver{}, b.String()); counts != (Counts{Problems: 1}) {
 		t.Errorf("got %+v, want 1 result and no failure: %.300s", counts, got)
 	}
 }

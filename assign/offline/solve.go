@@ -40,6 +40,8 @@ type Result struct {
 	ID      *string // nil if the ID could not be parsed
 	Results map[string]Outcome
 	Err     error
+	// Warnings are the result of [Problem.Warnings] for a solved problem.
+	Warnings []string
 }
 
 // MarshalJSON encodes r as an output line, without a trailing newline. Map keys
@@ -54,9 +56,10 @@ func (r Result) line() any {
 		}{r.ID, r.Err.Error()}
 	}
 	return struct {
-		ID      *string            `json:"id"`
-		Results map[string]Outcome `json:"results"`
-	}{r.ID, r.Results}
+		ID       *string            `json:"id"`
+		Results  map[string]Outcome `json:"results"`
+		Warnings []string           `json:"warnings,omitempty"`
+	}{r.ID, r.Results, r.Warnings}
 }
 
 // A Solver runs assignors on problems. The zero value is ready to use, and is

@@ -22,7 +22,7 @@ func TestResultsOfRandomProblemsAreValid(t *testing.T) {
 			t.Fatal(err)
 		}
 		counts, err := Solver{Settle: true}.Run(t.Context(), &in, &out)
-		if err != nil || counts != (Counts{1, 0}) {
+		if err != nil || counts.Problems != 1 || counts.Failed != 0 {
 			t.Fatalf("got %+v, %v; want 1 result and no failure: %s", counts, err, &out)
 		}
 		var line struct {

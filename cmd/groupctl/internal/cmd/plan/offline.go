@@ -42,6 +42,9 @@ func planOffline(ctx context.Context, s *session.Session, flags planFlags) error
 		if e.err != nil {
 			return e.err
 		}
+		if e.counts.Warned > 0 {
+			fmt.Fprintf(s.Stderr, "groupctl: %d of %d problems have warnings; see the \"warnings\" field of their results\n", e.counts.Warned, e.counts.Problems)
+		}
 		if e.counts.Failed > 0 {
 			fmt.Fprintf(s.Stderr, "groupctl: %d of %d problems failed; see the \"error\" field of their results\n", e.counts.Failed, e.counts.Problems)
 			return nil
