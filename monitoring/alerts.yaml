@@ -101,11 +101,12 @@ groups:
           summary: The group {{ $labels.group }} no longer subscribes to the topic {{ $labels.topic }}. If that is intended, run groupctl group delete-offsets.
           runbook_url: https://github.com/groupkit/groupkit/blob/main/docs/groupctl/runbook.md#topicunsubscribed
 
-      # The other alerts depend on the last successful poll.
+      # The other alerts depend on the last successful poll. The rule does not compare with time(),
+      # because the clocks of Prometheus and the exporter may differ.
       - alert: GroupsNotSeen
         expr: >
-          count by (job, instance) (time() - groupkit_group_look_timestamp_seconds > 600)
-          or time() - groupkit_look_timestamp_seconds > 600
+          count by (job, instance) (changes(groupkit_group_look_timestamp_seconds[10m]) == 0 and groupkit_group_look_timestamp_seconds)
+          or changes(groupkit_look_timestamp_seconds[10m]) == 0 and groupkit_look_timestamp_seconds
           or absent(groupkit_look_timestamp_seconds)
         for: 5m
         labels:

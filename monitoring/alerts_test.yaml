@@ -393,3 +393,24 @@ tests:
       - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[60m]))
         eval_time: 60m
         exp_samples: [{labels: '{alertname="GroupsNotSeen"}', value: 1}]
+
+  - name: the exporter's clock is an hour behind
+    interval: 1m
+    input_series:
+      - series: groupkit_look_timestamp_seconds
+        values: -3600+60x90
+      - series: groupkit_group_look_timestamp_seconds{group="orders"}
+        values: -3600+60x90
+    promql_expr_test: *nothing
+
+  - name: the exporter's clock is hours ahead, and one group cannot be polled
+    interval: 1m
+    input_series:
+      - series: groupkit_look_timestamp_seconds
+        values: 9000+60x90
+      - series: groupkit_group_look_timestamp_seconds{group="orders"}
+        values: 9000+60x20 10200x70
+    promql_expr_test:
+      - expr: count by (alertname) (count_over_time(ALERTS{alertstate="firing"}[40m]))
+        eval_time: 40m
+        exp_samples: [{labels: '{alertname="GroupsNotSeen"}', value: 1}]
