@@ -33,6 +33,8 @@ type group struct {
 	uncommitted, unknown, unseen int
 	counted                      bool // the counts above are set
 
+	members memberGauges
+
 	goodAt time.Time    // start of the last fully successful poll
 	failed inspect.Code // why the last poll failed, or empty
 
@@ -142,6 +144,7 @@ func (g *group) update(found inspect.Group, at time.Time, hasCommits bool) bool 
 	if found.Generation != nil {
 		g.generation = found.Generation
 	}
+	g.members.update(found, at, hasCommits)
 	whole := found.State != nil && found.Members != nil && found.Lag != nil && found.Lag.Unknown == 0
 	if found.Lag == nil {
 		return false

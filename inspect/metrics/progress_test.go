@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/groupkit/groupkit/inspect/metrics"
 	"github.com/groupkit/groupkit/internal/testutil/kafkatest"
@@ -74,4 +75,26 @@ func TestExcludedGroupsHaveNoSeries(t *testing.T) {
 			t.Errorf("want one excluded group and no series for it, got:\n%s", text)
 		}
 	})
+}
+
+func TestStallsIgnoreRecordTimestamps(t *testing.T) {
+	for _, skew := range []time.Duration{-time.Hour, time.Hour} {
+		kafkatest.InVirtualTime(t, func(t *testing.T) {
+			fake := newFake(t)
+			commit(t, fake, "billing", 0)
+			join(t, fake, "billing")
+			client := fake.NewClient(t, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+			exporter := start(t, fake.NewClient(t), metrics.Options{})
+			time.Sleep(70 * time.Second) // an old commit, and no backlog
+			if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Timestamp: time.Now().Add(skew)}).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+			arrived := time.Now()
+			all := await(t, exporter, `groupkit_group_stalled_partitions{group="billing"}`, 1)
+			got, waited := all[`groupkit_partition_stalled_seconds{group="billing",topic="orders",partition="0"}`], time.Since(arrived).Seconds()
+			if got < 60 || got > waited || waited > 120 {
+				t.Errorf("timestamp off by %v: got a stall of %vs, %vs after the record arrived; want both to be just over a minute", skew, got, waited)
+			}
+		})
+	}
 }

@@ -11,8 +11,10 @@ import (
 )
 
 const (
-	// perGroup and perPartition are the maximum numbers of series of each.
+	// perGroup and perPartition are the maximum numbers of series of each. A group's memberGauges
+	// add up to perMembers.
 	perGroup     = 19
+	perMembers   = 2
 	perPartition = 3
 )
 
@@ -63,6 +65,7 @@ type omitted struct{ groups, partitions, names, excluded int }
 // rows returns the sorted groups and partitions that fit within MaxSeries.
 func (e *Exporter) rows() ([]groupRow, []partitionRow, omitted) {
 	var left omitted
+	budget := e.options.MaxSeries
 	groups := make([]groupRow, 0, len(e.groups))
 	for _, name := range slices.Sorted(maps.Keys(e.groups)) {
 		if e.groups[name].isProgress && !e.named[name] {
@@ -78,9 +81,9 @@ func (e *Exporter) rows() ([]groupRow, []partitionRow, omitted) {
 		}
 		row := groupRow{group: e.groups[name], stalls: e.groups[name].stalls()}
 		row.lag, row.stable, row.age = row.sums()
-		groups = append(groups, row)
+		groups, budget = append(groups, row), budget-row.members.series()
 	}
-	if limit := max(1, e.options.MaxSeries/perGroup); len(groups) > limit {
+	if limit := max(1, budget/perGroup, e.options.MaxSeries/(perGroup+perMembers)); len(groups) > limit {
 		left.groups = len(groups) - limit
 		idle := func(g groupRow) int {
 			if g.lag == nil || *g.lag > 0 || len(g.described.Members) > 0 {
@@ -106,7 +109,7 @@ func (e *Exporter) rows() ([]groupRow, []partitionRow, omitted) {
 			partitions = append(partitions, partitionRow{g.name, key, g.partitions[key], g.stalls[key]})
 		}
 	}
-	if limit := max(0, e.options.MaxSeries-perGroup*len(groups)) / perPartition; len(partitions) > limit {
+	if limit := max(0, budget-perGroup*len(groups)) / perPartition; len(partitions) > limit {
 		left.partitions = len(partitions) - limit
 		slices.SortStableFunc(partitions, func(a, b partitionRow) int { return cmp.Compare(b.rank(), a.rank()) })
 		partitions = partitions[:limit]
@@ -205,6 +208,16 @@ func (e *Exporter) renderGroups(t *text, groups []groupRow, now time.Time) {
 		if g.counted {
 			t.sample(float64(g.uncommitted), "group", g.name, "reason", "uncommitted")
 			t.sample(float64(g.unknown), "group", g.name, "reason", "failed")
+		}
+	})
+	each("groupkit_group_max_member_utilization", gauge, "Highest utilization of any member, as measured by AutoBalance. Above 1, that member falls behind. Absent if no member has reached its capacity.", func(g groupRow) {
+		if g.members.utilization != nil {
+			t.sample(*g.members.utilization, "group", g.name)
+		}
+	})
+	each("groupkit_group_warm_up_seconds", gauge, "Time for which the exporter has seen the group's oldest warm-up. Absent if there is none.", func(g groupRow) {
+		if g.members.warmUpAge != nil {
+			t.sample(g.members.warmUpAge.Seconds(), "group", g.name)
 		}
 	})
 	each("groupkit_group_progress_total", counter, "Polls that found a changed committed offset.", func(g groupRow) {
