@@ -98,7 +98,7 @@ func TestResetPreviewExecuteAndUndo(t *testing.T) {
 			{"old --to 2d --execute=no", exit.OK, "2          0   2      0", "nothing was changed"},
 			{"old --to 1999-12-31", exit.OK, "2          0   2      0", "has no time zone, and is read as 1999-12-31T00:00:00Z"},
 			{"old --by -1", exit.OK, "orders  0          0      5    2          1   1      0", "nothing was changed"},
-			{"old --to end --execute --save " + file, exit.OK, "5   0      3        yes", "groupctl -b " + fake.address() + " group reset old --undo " + file + " --execute"},
+			{"old --to end --execute --save " + file, exit.OK, "5   0      3        yes", "groupctl -b " + fake.address() + " group reset old --undo " + file + "\n"},
 			{"old --to start --execute --save " + file, exit.Failure, "", "choose a new file with --save; nothing was changed"},
 			{"old --undo " + file + " --execute --save " + file + "2", exit.OK, "5          2   3      0        yes", `reset the group "old" in 1 of 1 partitions, as asked for by`},
 			{"old --undo " + file + " --topic orders:0", exit.OK, "2          2   0      0", "nothing was changed"},
@@ -111,7 +111,7 @@ func TestResetPreviewExecuteAndUndo(t *testing.T) {
 			{"old --to end --topic nothing", exit.NotFound, "", "no such topic"},
 			{"old --from-group nobody", exit.NotFound, "", `"nobody" does not exist`},
 			{"old --from-group workers --execute", exit.NotFound, "", `"workers" has no committed offsets`},
-			{"workers --to end --topic orders", exit.Partial, "orders  0", "groupctl -b " + fake.address() + " group remove-member workers --instance one --execute"},
+			{"workers --to end --topic orders", exit.Partial, "orders  0", "groupctl -b " + fake.address() + " group remove-member workers --instance one;"},
 			{"workers --to end --topic orders --execute --save " + file + "3", exit.Failure, "", "--instance one"},
 		} {
 			result := fake.run(t, append([]string{"group", "reset"}, strings.Fields(test.args)...)...)

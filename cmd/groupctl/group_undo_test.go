@@ -28,7 +28,7 @@ func TestDeletionsCanBeUndone(t *testing.T) {
 			produceAndCommit(t, fake, group, 0, 5, 2)
 			args := append(append([]string{"group"}, deletion...), group, "--execute")
 			fake.run(t, append(args, "--save", "missing/undo.json")...).wantCode(exit.Failure).wantStderr("--save; nothing was changed").wantNotInStderr("as asked for by")
-			fake.run(t, args...).wantCode(exit.OK).wantStderr("to restore them: ").wantStderr("as Flink does")
+			fake.run(t, args...).wantCode(exit.OK).wantStderr("to preview restoring them: ").wantStderr("as Flink does")
 			saved, _ := filepath.Glob("*.json")
 			if len(saved) != 1 {
 				t.Fatalf("%v: got the files %v, want one", deletion, saved)

@@ -140,7 +140,7 @@ func (a *Actor) notEmpty(group inspect.Group, doing string, members []inspect.Me
 	}
 	message := fmt.Sprintf("cannot %s: the group %q has members: %s; stop them and try again", doing, group.Group, strings.Join(names, ", "))
 	if static != "" {
-		message += fmt.Sprintf("; a stopped static member remains until its session times out, or until you remove it with: %s", a.command("remove-member", group.Group, "--instance", static, "--execute"))
+		message += fmt.Sprintf("; a stopped static member remains until its session times out, or until you remove it; preview that with: %s", a.command("remove-member", group.Group, "--instance", static))
 	}
 	return inspect.Problem{Code: CodeGroupNotEmpty, Target: group.Group, Message: message, Cause: kerr.NonEmptyGroup}
 }

@@ -219,7 +219,7 @@ func TestSuggestedCommandsAreQuoted(t *testing.T) {
 		fake, client := newGroup(t)
 		join(t, fake, "orders", kgo.InstanceID("web 1; date"))
 		_, err := act.New(client).DeleteGroup(t.Context(), "workers")
-		if command := "group remove-member workers --instance 'web 1; date' --execute"; err == nil || !strings.HasSuffix(err.Error(), command) {
+		if command := "group remove-member workers --instance 'web 1; date'"; err == nil || !strings.HasSuffix(err.Error(), command) {
 			t.Errorf("got error %v, want it to end with %q", err, command)
 		}
 	})

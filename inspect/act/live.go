@@ -347,8 +347,8 @@ func (r *liveReset) notReset(row PartitionReset, is *Commit, err error) inspect.
 	}
 	return inspect.Problem{
 		Code: CodeNotReset, Target: nameOf(row.TopicPartition), Cause: err,
-		Message: fmt.Sprintf("%s is at %s instead of the planned %s: %s; reset this partition with: %s", nameOf(row.TopicPartition), is, row.To, why,
-			r.actor.command("reset", r.answer.Data.Group, "--to", row.To.String(), "--topic", fmt.Sprintf("%s:%d", row.Topic, row.Partition), "--live", "--execute")),
+		Message: fmt.Sprintf("%s is at %s instead of the planned %s: %s; preview the reset of this partition with: %s", nameOf(row.TopicPartition), is, row.To, why,
+			r.actor.command("reset", r.answer.Data.Group, "--to", row.To.String(), "--topic", fmt.Sprintf("%s:%d", row.Topic, row.Partition), "--live")),
 	}
 }
 

@@ -98,20 +98,20 @@ func (a *Actor) Reset(ctx context.Context, plan inspect.Answer[*Reset], save fun
 		}
 		answer.Errors = append(answer.Errors, inspect.Problem{
 			Code: CodeNotReset, Target: nameOf(row.TopicPartition), Cause: failures[row.TopicPartition],
-			Message: fmt.Sprintf("%s is at %s instead of the planned %s: %s; make sure that no member is running, then reset this partition with: %s", nameOf(row.TopicPartition), offsetIn(committed, row.TopicPartition), row.To, why, a.retryCommand(group, *row)),
+			Message: fmt.Sprintf("%s is at %s instead of the planned %s: %s; make sure that no member is running, then preview the reset of this partition with: %s", nameOf(row.TopicPartition), offsetIn(committed, row.TopicPartition), row.To, why, a.retryCommand(group, *row)),
 		})
 	}
 	return answer, nil
 }
 
-// retryCommand returns the command that completes the reset of one partition.
+// retryCommand returns a dry run of the remaining reset of one partition.
 // Repeating a whole relative reset would shift the other partitions twice.
 func (a *Actor) retryCommand(group string, p PartitionReset) string {
 	at := fmt.Sprintf("%s:%d", p.Topic, p.Partition)
 	if p.To == nil {
-		return a.command("delete-offsets", group, "--topic", at, "--execute")
+		return a.command("delete-offsets", group, "--topic", at)
 	}
-	return a.command("reset", group, "--to", p.To.String(), "--topic", at, "--execute")
+	return a.command("reset", group, "--to", p.To.String(), "--topic", at)
 }
 
 // commit sends all offsets in one request, so that a non-empty group rejects

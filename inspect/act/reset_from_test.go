@@ -235,7 +235,7 @@ func TestAwaitEmpty(t *testing.T) {
 		if !ok || problem.Code != act.CodeGroupNotEmpty {
 			t.Errorf("with a member: got %v, want NON_EMPTY_GROUP", err)
 		}
-		if advice := "with: groupctl -b kafka:9092 group remove-member workers --instance web-1 --execute"; !strings.Contains(problem.Message, advice) {
+		if advice := "with: groupctl -b kafka:9092 group remove-member workers --instance web-1"; !strings.Contains(problem.Message, advice) || strings.Contains(problem.Message, "--execute") {
 			t.Errorf("got message %q, want it to contain %q", problem.Message, advice)
 		}
 		if !slices.Equal(seen, []int{1}) {

@@ -246,7 +246,7 @@ func TestResetReportsEachFailedPartition(t *testing.T) {
 		if p := answer.Errors[2]; p.Target != "returns-0" || !strings.Contains(p.Message, "INVALID_COMMIT_OFFSET_SIZE") {
 			t.Errorf("got error %+v, want INVALID_COMMIT_OFFSET_SIZE for returns-0", p)
 		}
-		if advice := "group reset workers --to 10 --topic orders:0 --execute"; !strings.HasSuffix(answer.Errors[0].Message, advice) {
+		if advice := "group reset workers --to 10 --topic orders:0"; !strings.HasSuffix(answer.Errors[0].Message, advice) {
 			t.Errorf("got message %q, want it to end with %q", answer.Errors[0].Message, advice)
 		}
 	})

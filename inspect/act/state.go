@@ -44,10 +44,10 @@ func (a *Actor) stateKept(ctx context.Context, group inspect.Group, committed ma
 		}
 	}
 	if sign := a.signOfStreams(ctx, group, committed); sign != "" {
-		return warn("the group %q appears to be a Kafka Streams application, judging by %s: offsets alone do not rewind its state stores; use kafka-streams-application-reset.sh, and delete the local state of each instance", group.Group, sign)
+		return warn("the group %q appears to be a Kafka Streams application, judging by %s: offsets alone do not rewind its state stores; if it is one, preview a full reset with kafka-streams-application-reset.sh --dry-run", group.Group, sign)
 	}
 	if assignsManually(group, committed) {
-		return warn("no member has ever joined the group %q, so its client may assign partitions manually, as Flink does: a running client cannot be detected, and Flink resumes from its checkpoint instead of these offsets; stop it first, and restart it without its state", group.Group)
+		return warn("no member has ever joined the group %q, so its client may assign partitions manually, as Flink does: a running client cannot be detected, so stop it first; Flink ignores these offsets if it resumes from a checkpoint", group.Group)
 	}
 	return nil
 }

@@ -242,7 +242,7 @@ func saveDeleted(s *session.Session, save string, before act.SavedOffsets) error
 	path, err := saveOffsets(save, before)
 	switch {
 	case err == nil:
-		s.Say("saved the current offsets; to restore them: " + s.GroupCommand("reset", before.Group, "--undo", path, "--execute"))
+		s.Say("saved the current offsets; to preview restoring them: " + s.GroupCommand("reset", before.Group, "--undo", path))
 	case save == "":
 		s.Warn(fmt.Sprintf("continuing without an undo file: %v", err))
 		return nil

@@ -79,8 +79,8 @@ DELETE on the group if a partition had no committed offset before the reset.`,
   groupctl -b localhost:9092 group reset orders --to start --topic orders:0,3 --execute
   groupctl -b localhost:9092 group reset orders --to 2h --save-plan plan.json
   groupctl -b localhost:9092 group reset orders --plan plan.json --execute --wait 5m
-  groupctl -b localhost:9092 group reset orders --to 2h --live --execute
-  groupctl -b localhost:9092 group reset orders --undo orders-20260131T120000.000Z.json --execute`,
+  groupctl -b localhost:9092 group reset orders --to 2h --live
+  groupctl -b localhost:9092 group reset orders --undo orders-20260131T120000.000Z.json`,
 		Annotations: map[string]string{output.SchemaAnnotation: "group-reset"},
 		Args:        cmdline.OneGroup,
 	}
@@ -134,7 +134,7 @@ func reset(command *cobra.Command, s *session.Session, flags resetFlags, group s
 			reply, err = flags.apply(ctx, command, actor, reply, func(before act.SavedOffsets) error {
 				path, err := saveOffsets(flags.save, before)
 				if err == nil {
-					s.Say("saved the current offsets; to restore them: " + s.GroupCommand("reset", group, flags.executeFlags("--undo", path)...))
+					s.Say("saved the current offsets; to preview restoring them: " + s.GroupCommand("reset", group, flags.withLive("--undo", path)...))
 					acted = fmt.Sprintf("tried to reset the group %q", group)
 				}
 				return err
@@ -157,7 +157,7 @@ func reset(command *cobra.Command, s *session.Session, flags resetFlags, group s
 	case acted != "":
 		s.LogAction(acted)
 	case err == nil && saved:
-		s.Say("nothing was changed; to commit these offsets later: " + s.GroupCommand("reset", group, flags.executeFlags("--plan", flags.savePlan)...))
+		s.Say("nothing was changed; to commit these offsets later: " + s.GroupCommand("reset", group, append(flags.withLive("--plan", flags.savePlan), "--execute")...))
 	case err == nil && flags.savePlan != "":
 		s.Say("no plan was saved, because of the errors")
 	case err == nil && planned && s.ExitCode() == exit.OK:

@@ -40,10 +40,10 @@ func (f resetFlags) apply(ctx context.Context, command *cobra.Command, a *act.Ac
 	return a.ResetLive(ctx, plan, save)
 }
 
-// executeFlags appends the flags that a suggested command needs to execute the plan.
-func (f resetFlags) executeFlags(flags ...string) []string {
+// withLive appends --live to the flags of a suggested command, if this command has it.
+func (f resetFlags) withLive(flags ...string) []string {
 	if f.live {
 		flags = append(flags, "--live")
 	}
-	return append(flags, "--execute")
+	return flags
 }
